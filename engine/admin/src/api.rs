@@ -10,7 +10,8 @@ use crate::problem::Problem;
 use std::sync::Arc;
 use tokio::sync::Semaphore;
 
-/// Most reads that run at one time. As many slow reads run beside them, and one change.
+/// Most reads that run at one time. As many slow reads run beside them, one change, and one kill
+/// switch.
 pub(crate) const READERS_MAX: usize = 4;
 
 pub(crate) struct Api {
@@ -19,6 +20,7 @@ pub(crate) struct Api {
     pub(crate) readers: Arc<Semaphore>,
     pub(crate) slow_readers: Arc<Semaphore>,
     pub(crate) writer: Arc<Semaphore>,
+    pub(crate) urgent: Arc<Semaphore>,
     pub(crate) large_body: Arc<Semaphore>,
     answers: Answers,
     begin: Begin,
@@ -26,8 +28,8 @@ pub(crate) struct Api {
 
 impl Api {
     pub(crate) fn new(node: Arc<dyn Node>, changes: Arc<Changes>) -> Self {
-        let [readers, slow_readers, writer, large_body] =
-            [READERS_MAX, READERS_MAX, 1, 1].map(|n| Arc::new(Semaphore::new(n)));
+        let [readers, slow_readers, writer, urgent, large_body] =
+            [READERS_MAX, READERS_MAX, 1, 1, 1].map(|n| Arc::new(Semaphore::new(n)));
         let target = Arc::clone(&node);
         let begin = Arc::new(move |change: &Change, caller: &Caller, dry_run| {
             target.begin(change, caller, dry_run)
@@ -38,6 +40,7 @@ impl Api {
             readers,
             slow_readers,
             writer,
+            urgent,
             large_body,
             answers: Answers::default(),
             begin,

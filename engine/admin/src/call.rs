@@ -15,6 +15,10 @@ pub(crate) const PROBLEM_JSON: &str = "application/problem+json";
 /// Most JSON values in a body. Each takes far more memory than its text.
 const VALUES_MAX: usize = 1_024;
 
+/// Most JSON values, and most objects among them, in a body that is read by [`Call::large_json`].
+const LARGE_VALUES_MAX: usize = 2 << 20;
+const LARGE_OBJECTS_MAX: usize = 1 << 18;
+
 pub(crate) struct Call {
     /// Method and path.
     pub(crate) request: String,
@@ -54,9 +58,25 @@ impl Call {
             return Err(Problem::new(413, "too_large", detail));
         }
         let object = if text.is_empty() { Ok(Map::new()) } else { serde_json::from_slice(text) };
-        object.and_then(|object| T::deserialize(with_integers(object))).map_err(|error| {
-            Problem::malformed(format!("The JSON body is wrong: {error}. See /openapi.json."))
-        })
+        object.and_then(|object| T::deserialize(with_integers(object))).map_err(wrong_json)
+    }
+
+    /// As [`Call::json`], for a body with long lists: it is read without a tree of JSON values.
+    pub(crate) fn large_json<T: DeserializeOwned>(&self) -> Result<T, Problem> {
+        let text = gavel_text::decode(&self.body)
+            .map_err(|why| Problem::malformed(format!("The body cannot be read: {why}.")))?;
+        let (values, objects) = (count_values(text.as_bytes()), text.matches('{').count());
+        if values <= VALUES_MAX || !text.trim_start().starts_with('{') {
+            return self.json();
+        }
+        if values > LARGE_VALUES_MAX || objects > LARGE_OBJECTS_MAX {
+            let detail = format!(
+                "The body has more than {LARGE_VALUES_MAX} JSON values or {LARGE_OBJECTS_MAX} \
+                 objects. Apply it in parts."
+            );
+            return Err(Problem::new(413, "too_large", detail));
+        }
+        serde_json::from_str(&text).map_err(wrong_json)
     }
 
     pub(crate) fn query<T: std::str::FromStr>(&self, name: &str) -> Result<Option<T>, Problem> {
@@ -77,6 +97,10 @@ impl Call {
     }
 }
 
+fn wrong_json(error: serde_json::Error) -> Problem {
+    Problem::malformed(format!("The JSON body is wrong: {error}. See /openapi.json."))
+}
+
 /// An upper bound of the values in a JSON text.
 fn count_values(text: &[u8]) -> usize {
     let (mut count, mut is_string, mut bytes) = (1, false, text.iter());
@@ -92,7 +116,7 @@ fn count_values(text: &[u8]) -> usize {
 }
 
 /// Converts whole floats below 2^53 to integers, because JSON Schema counts 5.0 as an integer.
-/// Requests have no nested numbers.
+/// Nested numbers stay as they are.
 fn with_integers(mut object: Map<String, Value>) -> Value {
     let is_whole =
         |number: &f64| number.fract() == 0.0 && (0.0..(1_u64 << 53) as f64).contains(number);

@@ -33,6 +33,7 @@ mod route;
 mod routes;
 mod server;
 pub mod tls;
+mod venue_routes;
 
 pub use changes::{Begin, Changes};
 pub use local::LocalRequest;

@@ -5,6 +5,7 @@ use crate::model::{
     Applied, Book, Change, ConfigCheck, Configuration, Consistency, Note, Order, Sessions,
     SnapshotFile, Status, SymbolSettings, Venue,
 };
+use crate::model::{Calendars, Firms, Keys, VenueAudit, VenueFile};
 use crate::model::{Export, ExportPage, Exposure, ListQuery, Market, TradeQuery};
 use crate::problem::Problem;
 use std::sync::Arc;
@@ -115,6 +116,36 @@ pub trait Node: Send + Sync {
     /// # Errors
     /// If the shadow does not answer.
     fn exposure(&self, query: &ListQuery) -> Result<Exposure, Problem>;
+
+    /// Instruments, calendars, firms, keys and limits.
+    ///
+    /// # Errors
+    /// If the consistency cannot be had in time.
+    fn venue_file(&self, how: Consistency) -> Result<VenueFile, Problem>;
+
+    /// The calendars.
+    ///
+    /// # Errors
+    /// If the consistency cannot be had in time.
+    fn calendars(&self, how: Consistency) -> Result<Calendars, Problem>;
+
+    /// The firms.
+    ///
+    /// # Errors
+    /// If the consistency cannot be had in time.
+    fn firms(&self, how: Consistency) -> Result<Firms, Problem>;
+
+    /// The clients' keys.
+    ///
+    /// # Errors
+    /// If the consistency cannot be had in time.
+    fn keys(&self, how: Consistency) -> Result<Keys, Problem>;
+
+    /// The log's audit trail after an entry, or else its newest entries.
+    ///
+    /// # Errors
+    /// If the consistency cannot be had in time.
+    fn venue_audit(&self, after: Option<u64>, how: Consistency) -> Result<VenueAudit, Problem>;
 
     /// The snapshots on the disk, newest first.
     fn snapshots(&self) -> Vec<SnapshotFile>;

@@ -4,7 +4,7 @@ use crate::call::{JSON, PROBLEM_JSON};
 use crate::changes::TEXT_CHARS_MAX;
 use crate::model::{DEPTH_MAX, Operation};
 use crate::problem::Problem;
-use crate::route::{BOOK, CSV, Handler, JSON_LINES, ORDER, Route, SESSIONS, SYMBOL, Values};
+use crate::route::{BOOK, CSV, Handler, JSON_LINES, ORDER, Route, Values};
 use schemars::generate::SchemaSettings;
 use schemars::{Schema, SchemaGenerator};
 use serde_json::{Value, json};
@@ -103,7 +103,7 @@ fn parameters(route: &Route) -> Vec<Value> {
         add("path", name, &schema, "A number; for a session, its UUID; for a symbol, its name");
     }
     let number = json!({ "type": "integer", "minimum": 0, "maximum": u64::MAX });
-    if [SESSIONS, BOOK, SYMBOL, ORDER].contains(&route.request) {
+    if route.takes_stale {
         add("query", "stale", &json!({ "type": "boolean" }), "Answer without asking the primary");
     }
     if route.request == BOOK {
@@ -113,8 +113,8 @@ fn parameters(route: &Route) -> Vec<Value> {
     if route.request == ORDER {
         add("query", "cl_ord_id", &number, "The order's ClOrdID");
     }
-    if route.request == "GET /admin/audit" {
-        add("query", "after", &number, "Records after this seq; by default the newest");
+    if route.request.ends_with("/audit") {
+        add("query", "after", &number, "Records after this number; by default the newest");
     }
     for (name, values, description) in route.parameters {
         let schema = match values {

@@ -22,6 +22,9 @@ documents! {
         /// With `not_primary`: the node to ask instead.
         #[serde(skip_serializing_if = "Option::is_none")]
         pub leader: Option<u8>,
+        /// The part of a venue's document that is wrong, as a JSON pointer.
+        #[serde(skip_serializing_if = "Option::is_none")]
+        pub pointer: Option<Box<str>>,
     }
 }
 
@@ -37,6 +40,7 @@ impl Problem {
             code: code.into(),
             detail: detail.as_ref().chars().take(DETAIL_CHARS_MAX).collect(),
             leader: None,
+            pointer: None,
         }
     }
 

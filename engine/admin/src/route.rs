@@ -14,6 +14,9 @@ pub(crate) const BOOK: &str = "GET /admin/book/{symbol}";
 pub(crate) const SYMBOL: &str = "GET /admin/symbols/{symbol}";
 pub(crate) const ORDER: &str = "GET /admin/session/{id}/order";
 
+/// Most bytes of a body with a configuration, a firm's accounts or a page of a symbol's orders.
+const LARGE_BODY_BYTES_MAX: usize = 4 << 20;
+
 pub(crate) const CSV: &str = "text/csv";
 pub(crate) const JSON_LINES: &str = "application/x-ndjson";
 
@@ -51,7 +54,13 @@ pub(crate) struct Route {
     pub(crate) handler: Handler,
     pub(crate) body: Option<SchemaOf>,
     pub(crate) needs_body: bool,
-    pub(crate) takes_large_body: bool,
+    /// Most bytes of its body, if that may be larger than other routes'. One such body is held at a
+    /// time.
+    pub(crate) large_body_bytes: Option<usize>,
+    /// The change does not queue behind other changes.
+    pub(crate) is_urgent: bool,
+    /// The read takes the parameter `stale`.
+    pub(crate) takes_stale: bool,
     pub(crate) parameters: &'static [Parameter],
     /// The read may wait for the shadow or the disk, so it must not take a thread from the probes.
     pub(crate) is_slow: bool,
@@ -93,7 +102,9 @@ impl Route {
             handler,
             body: None,
             needs_body: false,
-            takes_large_body: false,
+            large_body_bytes: None,
+            is_urgent: false,
+            takes_stale: false,
             parameters: &[],
             is_slow: false,
             media_type: JSON,
@@ -122,7 +133,19 @@ impl Route {
     }
 
     pub(crate) const fn large(self) -> Self {
-        Self { takes_large_body: true, ..self }
+        self.body_up_to(LARGE_BODY_BYTES_MAX)
+    }
+
+    pub(crate) const fn body_up_to(self, bytes: usize) -> Self {
+        Self { large_body_bytes: Some(bytes), ..self }
+    }
+
+    pub(crate) const fn urgent(self) -> Self {
+        Self { is_urgent: true, ..self }
+    }
+
+    pub(crate) const fn stale(self) -> Self {
+        Self { takes_stale: true, ..self }
     }
 
     pub(crate) const fn needs<T: JsonSchema>(self) -> Self {

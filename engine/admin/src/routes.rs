@@ -8,11 +8,17 @@ use crate::model::{
     Join, Leave, Limits, Maintenance, MemberLimits, Operation, Order, PhaseChange, Replication,
     RoleChange, Scope, Sessions, Status, SymbolMove, SymbolSettings, Target, Transfer, Verify,
 };
+use crate::model::{
+    Calendar, Calendars, Firm, Firms, Instrument, Key, Keys, LimitChange, VenueAudit, VenueFile,
+};
 use crate::model::{Export, Exposure, Market};
 use crate::problem::Problem;
 use crate::route::{BOOK, CSV, ORDER, Route, SESSIONS, SYMBOL, change, operation, probe, read};
-use crate::{exports, metrics, openapi, reads};
+use crate::{exports, metrics, openapi, reads, venue_routes};
 use schemars::JsonSchema;
+
+/// Most bytes of the venue's document.
+const VENUE_BYTES_MAX: usize = 32 << 20;
 
 pub(crate) static ROUTES: &[Route] = &[
     probe("GET /livez", "Whether every hot agent runs", ProbeKind::Live),
@@ -32,11 +38,11 @@ pub(crate) static ROUTES: &[Route] = &[
         ok(&api.node.status().replication)
     }),
     read::<reads::Latency>("GET /admin/latency", "Latency by stage", reads::latency),
-    read::<Sessions>(SESSIONS, "The sessions", reads::sessions),
-    read::<Book>(BOOK, "The best price levels of a symbol", reads::book),
-    read::<Order>(ORDER, "An order of a session", reads::order).role(Risk),
+    read::<Sessions>(SESSIONS, "The sessions", reads::sessions).stale(),
+    read::<Book>(BOOK, "The best price levels of a symbol", reads::book).stale(),
+    read::<Order>(ORDER, "An order of a session", reads::order).role(Risk).stale(),
     read::<reads::Symbols>("GET /admin/symbols", "The symbols", reads::symbols),
-    read::<SymbolSettings>(SYMBOL, "A symbol's definition, phase and bands", reads::symbol),
+    read::<SymbolSettings>(SYMBOL, "A symbol's definition, phase and bands", reads::symbol).stale(),
     read::<reads::KillSwitches>(
         "GET /admin/kill_switch",
         "Active kill switches",
@@ -79,6 +85,17 @@ pub(crate) static ROUTES: &[Route] = &[
         .role(Clearing),
     change("POST /admin/trades/{id}/bust", "Bust a trade; it needs a reason", exports::bust)
         .role(Risk),
+    read::<VenueFile>("GET /admin/venue", "The venue as a document", venue_routes::show)
+        .stale()
+        .slow(),
+    read::<VenueAudit>("GET /admin/venue/audit", "The log's audit trail", venue_routes::audit)
+        .stale()
+        .slow(),
+    read::<Calendars>("GET /admin/calendars", "The calendars", venue_routes::calendars)
+        .stale()
+        .slow(),
+    read::<Firms>("GET /admin/firms", "The firms", venue_routes::firms).stale().slow(),
+    read::<Keys>("GET /admin/keys", "The clients' keys", venue_routes::keys).stale().slow(),
     read::<reads::Snapshots>("GET /admin/snapshots", "The snapshots", reads::snapshots),
     read::<Operation>("GET /admin/ops/{id}", "A long operation", |api, call| {
         ok(&api.changes.operation(&call.parameter)?)
@@ -116,6 +133,7 @@ pub(crate) static ROUTES: &[Route] = &[
     change("POST /admin/kill_switch", "Cancel live orders and reject new ones", |call| {
         call.json().map(Change::Kill)
     })
+    .urgent()
     .needs::<Scope>()
     .role(Risk),
     change("DELETE /admin/kill_switch", "Release a kill switch", |call| {
@@ -148,6 +166,33 @@ pub(crate) static ROUTES: &[Route] = &[
     })
     .takes::<Bands>()
     .role(Risk),
+    change("PATCH /admin/venue", "Bring the venue to what a document says", venue_routes::apply)
+        .needs::<VenueFile>()
+        .body_up_to(VENUE_BYTES_MAX),
+    change("POST /admin/instruments", "List an instrument", venue_routes::add_instrument)
+        .needs::<Instrument>(),
+    change(
+        "PATCH /admin/instruments/{symbol}",
+        "Change, suspend, resume or delist an instrument",
+        venue_routes::change_instrument,
+    )
+    .takes::<Instrument>(),
+    change("PATCH /admin/calendars/{name}", "Add or change a calendar", venue_routes::set_calendar)
+        .takes::<Calendar>(),
+    change("DELETE /admin/calendars/{name}", "Remove a calendar", venue_routes::remove_calendar),
+    change("POST /admin/firms", "Admit a firm", venue_routes::admit_firm).needs::<Firm>().large(),
+    change("PATCH /admin/firms/{name}", "Change or remove a firm", venue_routes::change_firm)
+        .takes::<Firm>()
+        .large(),
+    change(
+        "PATCH /admin/firms/{name}/limits",
+        "Change a firm's risk limits",
+        venue_routes::limit_firm,
+    )
+    .takes::<LimitChange>()
+    .role(Risk),
+    change("POST /admin/keys", "Add a client's key", venue_routes::add_key).needs::<Key>(),
+    change("DELETE /admin/keys/{key}", "Revoke a client's key", venue_routes::revoke_key),
     change("POST /admin/ack_rule", "Change the acknowledgement rule", |call| {
         call.json().map(Change::SetAckRule)
     })
@@ -189,7 +234,7 @@ pub(crate) static ROUTES: &[Route] = &[
     operation("POST /admin/backup", "Write a backup", |call| bare(call, Change::Backup)),
 ];
 
-/// The venue or a session; without a scope, the venue.
+/// The venue, a firm or a session; without a scope, the venue.
 #[derive(JsonSchema)]
 #[serde(untagged)]
 #[expect(dead_code, reason = "only its schema is used")]

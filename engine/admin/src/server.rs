@@ -38,9 +38,6 @@ const CONNECTIONS_MAX: usize = 128;
 const HEAD_BYTES_MAX: usize = 64 << 10;
 /// Most bytes of a body.
 const BODY_BYTES_MAX: usize = 64 << 10;
-/// Most bytes of a body with a configuration or a page of a symbol's orders. One such body is held
-/// at a time.
-const LARGE_BODY_BYTES_MAX: usize = 4 << 20;
 /// Longest wait for a handshake, a request or a body.
 const READ_TIMEOUT: Duration = Duration::from_secs(30);
 /// Pause after a failed accept, for example at the limit of open files.
@@ -66,7 +63,7 @@ pub fn serve(
     let runtime = tokio::runtime::Builder::new_current_thread()
         .enable_all()
         .thread_name("gavel-admin")
-        .max_blocking_threads(2 * READERS_MAX + 1)
+        .max_blocking_threads(2 * READERS_MAX + 2)
         .thread_keep_alive(Duration::from_secs(u32::MAX.into()))
         .build()?;
     listener.set_nonblocking(true)?;
@@ -172,8 +169,12 @@ async fn handle(
         request.extensions_mut().remove().expect("`connect` has put it there");
     let access = api.node.access();
     let (mut call, large) = read(&api, &access, (route, &connection), request).await?;
-    let readers = if route.is_slow { &api.slow_readers } else { &api.readers };
-    let gate = if route.is_change() { &api.writer } else { readers };
+    let gate = match (route.is_change(), route.is_urgent) {
+        (true, true) => &api.urgent,
+        (true, false) => &api.writer,
+        (false, _) if route.is_slow => &api.slow_readers,
+        (false, _) => &api.readers,
+    };
     let permit = Arc::clone(gate).acquire_owned().await;
     // A change runs to its end, and is audited, even if its caller goes away.
     let task = tokio::task::spawn_blocking(move || {
@@ -225,12 +226,12 @@ async fn read(
     let parameters = RawPathParams::from_request_parts(&mut head, &()).await;
     let parameters = parameters.map_err(|_| Problem::not_found("The path is not UTF-8."))?;
     let is_small = body.size_hint().upper().is_some_and(|bytes| bytes <= BODY_BYTES_MAX as u64);
-    let (limit, large) = match &user {
-        None => (0, None),
-        Some(_) if is_small || !route.takes_large_body => (BODY_BYTES_MAX, None),
-        Some(user) => {
+    let (limit, large) = match (&user, route.large_body_bytes.filter(|_| !is_small)) {
+        (None, _) => (0, None),
+        (Some(_), None) => (BODY_BYTES_MAX, None),
+        (Some(user), Some(bytes)) => {
             user.require(route.role)?;
-            (LARGE_BODY_BYTES_MAX, Arc::clone(&api.large_body).acquire_owned().await.ok())
+            (bytes, Arc::clone(&api.large_body).acquire_owned().await.ok())
         }
     };
     let body = timeout(READ_TIMEOUT, axum::body::to_bytes(body, limit))

@@ -22,7 +22,12 @@ pub fn changes(log: &BookPlan, given: &BookPlan) -> Vec<String> {
     }
     let is_new = |here: &&SymbolSpec| log.symbols.iter().all(|there| there.symbol != here.symbol);
     let added = given.symbols.iter().filter(is_new).map(|here| here.symbol);
-    found.extend(added.map(|id| format!("symbol {id} is in the configuration and not in the log")));
+    found.extend(added.map(|id| {
+        format!(
+            "symbol {id} was added to the configuration after the log began (remove it there: \
+             `gavel venue instrument` lists and names symbols)"
+        )
+    }));
     found.extend(compare(&switches(&log.conventions), &switches(&given.conventions), ""));
     found
 }
@@ -45,8 +50,6 @@ fn compare(log: &[Key], given: &[Key], whose: &str) -> Vec<String> {
 }
 
 fn keys(spec: &SymbolSpec) -> Vec<Key> {
-    let stp =
-        crate::STP_NAMES.iter().find(|(_, stp)| *stp == spec.stp).map_or("", |(name, _)| name);
     vec![
         ("tick", spec.tick.decimal().to_string()),
         ("lot", spec.lot.to_string()),
@@ -54,7 +57,7 @@ fn keys(spec: &SymbolSpec) -> Vec<Key> {
         ("price_max", spec.price_max.decimal().to_string()),
         ("qty_max", spec.qty_max.to_string()),
         ("qty_scale", spec.qty_scale.to_string()),
-        ("stp", stp.to_owned()),
+        ("stp", crate::stp_name(spec.stp).to_owned()),
         ("protection", spec.protection.decimal().to_string()),
     ]
 }
@@ -102,7 +105,8 @@ mod tests {
             "symbol 2: tick is 0.25 in the configuration and 0.0001 in the log",
             "symbol 2: lot is 5 in the configuration and 1 in the log",
             "symbol 4 is in the log and not in the configuration",
-            "symbol 9 is in the configuration and not in the log",
+            "symbol 9 was added to the configuration after the log began (remove it there: \
+             `gavel venue instrument` lists and names symbols)",
             "conventions.market_rest_rests is true in the configuration and false in the log",
         ];
         assert_eq!(changes(&log, &given), expected);

@@ -37,12 +37,8 @@ pub(crate) fn line_at(text: &str, offset: usize) -> usize {
 
 /// Converts a TOML parser error into a [`ConfigError`] with its line. `manual` says where the keys
 /// are explained.
-pub(crate) fn from_toml(
-    file: &str,
-    text: &str,
-    error: &toml::de::Error,
-    manual: &str,
-) -> ConfigError {
+#[must_use]
+pub fn from_toml(file: &str, text: &str, error: &toml::de::Error, manual: &str) -> ConfigError {
     let line = error.span().map(|span| line_at(text, span.start));
     let said = error.message().trim_end_matches('.').replace('\n', " ");
     let blamed = line.and_then(|line| text.lines().nth(line - 1)).unwrap_or_default();

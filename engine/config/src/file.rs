@@ -111,7 +111,7 @@ section!(Rings {
 section!(Book {
     orders_max: u32 = 1_048_576,
     levels_max: u32 = 16_384,
-    symbols_max: u32 = BookPlan::SYMBOLS_MAX,
+    symbols_max: u32 = 16_384,
     pages_max: u32 = BookPlan::PAGES_MAX,
     accounts_max: u32 = BookPlan::ACCOUNTS_MAX,
     positions_max: u32 = BookPlan::POSITIONS_MAX,

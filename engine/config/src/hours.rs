@@ -10,7 +10,7 @@ use gavel_types::SymbolId;
 use std::collections::BTreeMap;
 
 /// Names of the days of the week, in the bit order of [`TradingHours::weekdays`].
-const WEEKDAYS: [&str; 7] = ["mon", "tue", "wed", "thu", "fri", "sat", "sun"];
+pub const WEEKDAYS: [&str; 7] = ["mon", "tue", "wed", "thu", "fri", "sat", "sun"];
 
 /// The largest offset from UTC (s).
 const UTC_OFFSET_MAX_S: i32 = 14 * 3_600;
@@ -24,8 +24,16 @@ pub(crate) struct BadHours {
     pub(crate) fix: &'static str,
 }
 
-/// Validates the sections, and returns the hours of each symbol that has any, ordered by symbol id.
-pub(crate) fn check(raw: &[Hours], symbols: &[Symbol]) -> Result<Vec<TradingHours>, BadHours> {
+/// Valid [[hours]].
+pub(crate) struct Checked {
+    /// The hours of each symbol that has any, ordered by symbol id.
+    pub(crate) by_symbol: Vec<TradingHours>,
+    /// The section that names no symbols.
+    pub(crate) default: Option<TradingHours>,
+}
+
+/// Validates the sections.
+pub(crate) fn check(raw: &[Hours], symbols: &[Symbol]) -> Result<Checked, BadHours> {
     let mut hours: BTreeMap<SymbolId, TradingHours> = BTreeMap::new();
     let mut others = None;
     for (nth, one) in raw.iter().enumerate() {
@@ -48,7 +56,7 @@ pub(crate) fn check(raw: &[Hours], symbols: &[Symbol]) -> Result<Vec<TradingHour
             hours.entry(symbol).or_insert(TradingHours { symbol, ..others });
         }
     }
-    Ok(hours.into_values().collect())
+    Ok(Checked { by_symbol: hours.into_values().collect(), default: others })
 }
 
 /// Parses one [[hours]] section. The result's symbol is a placeholder.

@@ -1,7 +1,7 @@
 //! The file of keys that may open sessions.
 
-use crate::ConfigError;
 use crate::error::{from_toml, line_of};
+use crate::{ConfigError, Flaw};
 use gavel_contract::SessionKey;
 use gavel_types::{Identity, KeyRole, SessionUuid};
 use serde::Deserialize;
@@ -95,29 +95,50 @@ fn one(
     if entry.name.trim().is_empty() {
         return Err(refuse("name", "is empty".into(), "Name it after its client"));
     }
-    let role = match entry.role.as_str() {
-        "trade" => KeyRole::Trade,
-        "read" => KeyRole::Read,
-        "admin" => KeyRole::Admin,
-        other => {
-            return Err(refuse("role", format!("is {other:?}"), "Choose trade, read or admin"));
-        }
-    };
-    let public_key = hex::<32>(&entry.public_key).filter(is_key).ok_or_else(|| {
-        let fix = "Write the 64 hex digits that gaveld --make-key showed";
-        refuse("public_key", "is not an Ed25519 public key".into(), fix)
-    })?;
-    let mut sessions = Vec::with_capacity(entry.sessions.len());
-    for name in &entry.sessions {
-        let uuid = hex::<16>(&name.replace('-', "")).map(SessionUuid);
-        let uuid = uuid.filter(|uuid| *uuid != SessionUuid::default()).ok_or_else(|| {
-            let fix = "Write 32 hex digits, with or without dashes, not all of them 0";
-            refuse("sessions", format!("has {name:?}, which is not a session id"), fix)
-        })?;
-        sessions.push(uuid);
-    }
-    let identity = Identity { key_id: entry.id, role };
+    let refuse = |Flaw { key, what, fix }| refuse(key, what, &fix);
+    let identity = Identity { key_id: entry.id, role: parse_role(&entry.role).map_err(refuse)? };
+    let public_key = parse_public_key(&entry.public_key, is_key).map_err(refuse)?;
+    let sessions = parse_sessions(&entry.sessions).map_err(refuse)?;
     Ok(SessionKey { name: entry.name.clone(), identity, public_key, sessions })
+}
+
+/// The role of a key with this name.
+///
+/// # Errors
+/// If there is none.
+pub fn parse_role(name: &str) -> Result<KeyRole, Flaw> {
+    match name {
+        "trade" => Ok(KeyRole::Trade),
+        "read" => Ok(KeyRole::Read),
+        "admin" => Ok(KeyRole::Admin),
+        other => Err(Flaw::new("role", format!("is {other:?}"), "Choose trade, read or admin")),
+    }
+}
+
+/// Reads a public key. `is_key` says whether 32 bytes are one that may be trusted.
+///
+/// # Errors
+/// If the text is no such key.
+pub fn parse_public_key(text: &str, is_key: impl Fn(&[u8; 32]) -> bool) -> Result<[u8; 32], Flaw> {
+    hex::<32>(text).filter(is_key).ok_or_else(|| {
+        let fix = "Write the 64 hex digits that gaveld --make-key showed";
+        Flaw::new("public_key", "is not an Ed25519 public key", fix)
+    })
+}
+
+/// Reads the ids of the sessions that a key may open.
+///
+/// # Errors
+/// If one of them is no session id.
+pub fn parse_sessions(names: &[String]) -> Result<Vec<SessionUuid>, Flaw> {
+    let parse = |name: &String| {
+        let uuid = hex::<16>(&name.replace('-', "")).map(SessionUuid);
+        uuid.filter(|uuid| *uuid != SessionUuid::default()).ok_or_else(|| {
+            let fix = "Write 32 hex digits, with or without dashes, not all of them 0";
+            Flaw::new("sessions", format!("has {name:?}, which is not a session id"), fix)
+        })
+    };
+    names.iter().map(parse).collect()
 }
 
 /// Decodes exactly `N` bytes from hex digits.

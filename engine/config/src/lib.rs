@@ -23,6 +23,7 @@ mod path;
 #[cfg(test)]
 mod reference;
 mod settings;
+mod symbol;
 mod topology;
 mod transport;
 mod typography;
@@ -34,11 +35,13 @@ pub use cluster::{ClusterSettings, FOUNDING_DISK, PEERS_MAX, PeerSettings};
 pub use decimal::parse_decimal;
 pub use directory::{DirectoryLogin, DirectorySettings};
 pub use directory_server::DirectoryServerSettings;
-pub use error::{ConfigError, line_of};
+pub use error::{ConfigError, from_toml, line_of};
 pub use file::{AdminUser, DirectoryRole};
-pub use keys::{key_entry, parse_keys};
+pub use hours::WEEKDAYS;
+pub use keys::{key_entry, parse_keys, parse_public_key, parse_role, parse_sessions};
 pub use path::{NoPath, expand};
-pub use settings::{DurableMode, HotAlloc, STP_NAMES, Settings};
+pub use settings::{DurableMode, HotAlloc, Settings};
+pub use symbol::{Flaw, QTY_SCALE_MAX, STP_NAMES, check_symbol, parse_stp, qty_most, stp_name};
 pub use topology::{AGENTS, Host, Idle, Tile, TileCpu, Topology};
 pub use transport::TransportSettings;
 

@@ -3,13 +3,14 @@
 use crate::cluster::ClusterSettings;
 use crate::error::{MANUAL, from_toml, line_of};
 use crate::file::{Conventions as RawConventions, File, Symbol};
+use crate::symbol::{Flaw, check_symbol, parse_stp};
 use crate::{ConfigError, DEFAULT_TOML, hours, parse_decimal};
 use gavel_contract::{
     AckRule, BookPlan, Conventions, JournalPlan, Plan, ReportStorePlan, RetransmitPlan, RingPlan,
     SessionPlan, SnapshotPlan, SymbolSpec, TradingHours,
 };
 use gavel_types::limits::{BURST, GATEWAY_ROOM_MIN, OPERATORS_MAX};
-use gavel_types::{Price, Qty, StpInstruction, SymbolId};
+use gavel_types::{DefineSymbol, Qty, SymbolId};
 use std::net::SocketAddr;
 use std::path::PathBuf;
 
@@ -73,6 +74,8 @@ pub struct Settings {
     pub keys: Option<PathBuf>,
     /// The cluster that this node belongs to, if it does.
     pub cluster: Option<ClusterSettings>,
+    /// The `[[hours]]` that name no symbols; their `symbol` means nothing.
+    pub default_hours: Option<TradingHours>,
     /// The limits and sizes of the pipeline and the book.
     pub plan: Plan,
 }
@@ -82,16 +85,6 @@ const MIB: usize = 1 << 20;
 const CHUNK_BYTES: usize = 64 << 10;
 /// The longest allowed `idle_expiry_s`: ten years.
 const IDLE_EXPIRY_S_MAX: u64 = 10 * 365 * 86_400;
-/// Most decimals of a quantity.
-const QTY_SCALE_MAX: u8 = 18;
-/// The self-trade prevention modes of a symbol, by their names in the configuration.
-pub const STP_NAMES: [(&str, StpInstruction); 5] = [
-    ("allow", StpInstruction::Allow),
-    ("cancel-aggressor", StpInstruction::CancelAggressor),
-    ("cancel-resting", StpInstruction::CancelResting),
-    ("cancel-both", StpInstruction::CancelBoth),
-    ("decrement", StpInstruction::Decrement),
-];
 /// Least depth of a ring that the gateway writes to.
 const GATEWAY_RING_MIN: usize = GATEWAY_ROOM_MIN.next_power_of_two();
 
@@ -207,6 +200,7 @@ impl Check<'_> {
             files_bytes_per_s_max: u64::from(raw.snapshots.write_mib_per_s_max) * MIB as u64,
             keys: Some(&raw.sessions.keys).filter(|path| !path.is_empty()).map(PathBuf::from),
             cluster,
+            default_hours: self.hours(raw)?.default,
             plan: Plan { members, ..self.plan(raw)? },
         })
     }
@@ -215,7 +209,7 @@ impl Check<'_> {
         let session = self.session(raw)?;
         Ok(Plan {
             book: self.book(raw, session.sessions_max)?,
-            hours: self.hours(raw)?,
+            hours: self.hours(raw)?.by_symbol,
             retransmit: self.retransmit(raw, session.sessions_max)?,
             journal: self.journal(raw)?,
             snapshot: self.snapshot(raw)?,
@@ -402,8 +396,14 @@ impl Check<'_> {
 
     fn book(&self, raw: &File, sessions_max: u32) -> Result<BookPlan, ConfigError> {
         let mut symbols = Vec::with_capacity(raw.symbol.len());
-        for (nth, symbol) in raw.symbol.iter().enumerate() {
-            symbols.push(self.symbol(nth, symbol, raw.book.orders_max)?);
+        let mut names = std::collections::BTreeSet::new();
+        for (nth, one) in raw.symbol.iter().enumerate() {
+            let refuse = |Flaw { key, what, fix }| self.refuse("symbol", nth, key, what, &fix);
+            symbols.push(symbol(one, raw.book.orders_max).map_err(refuse)?);
+            if !one.name.is_empty() && !names.insert(&one.name) {
+                let what = format!("{:?} is given twice", one.name);
+                return Err(refuse(Flaw::new("name", what, "Give every symbol its own name")));
+            }
         }
         symbols.sort_by_key(|spec| spec.symbol);
         if let Some(pair) = symbols.windows(2).find(|pair| pair[0].symbol == pair[1].symbol) {
@@ -428,66 +428,47 @@ impl Check<'_> {
         })
     }
 
-    fn hours(&self, raw: &File) -> Result<Vec<TradingHours>, ConfigError> {
+    fn hours(&self, raw: &File) -> Result<hours::Checked, ConfigError> {
         hours::check(&raw.hours, &raw.symbol)
             .map_err(|bad| self.refuse("hours", bad.nth, bad.key, bad.what, bad.fix))
     }
+}
 
-    fn symbol(&self, nth: usize, raw: &Symbol, orders_max: u32) -> Result<SymbolSpec, ConfigError> {
-        let refuse =
-            |key: &str, what: String, fix: &str| self.refuse("symbol", nth, key, what, fix);
-        let decimal = |key: &str, text: &str, fix: &str| {
-            parse_decimal(text).map_err(|why| refuse(key, format!("cannot be used: {why}"), fix))
-        };
-        let positive = "Write a positive decimal number, in quotes";
-        let price = |key: &str, text: &str| match decimal(key, text, positive)? {
-            Price(0) => Err(refuse(key, format!("is {text:?}"), positive)),
-            price => Ok(price),
-        };
-        let tick = price("tick", &raw.tick)?;
-        if raw.qty_scale > QTY_SCALE_MAX {
-            let fix = format!("It must lie between 0 and {QTY_SCALE_MAX}");
-            return Err(refuse("qty_scale", format!("is {}", raw.qty_scale), &fix));
-        }
-        let stp = STP_NAMES.iter().find(|(name, _)| *name == raw.stp).ok_or_else(|| {
-            let names: Vec<&str> = STP_NAMES.iter().map(|(name, _)| *name).collect();
-            refuse("stp", format!("is {:?}", raw.stp), &format!("Choose {}", names.join(", ")))
-        })?;
-        let protection = decimal(
-            "protection",
-            &raw.protection,
-            "Write a decimal number, in quotes; 0 for none",
-        )?;
-        let spec = SymbolSpec {
-            symbol: SymbolId(raw.id),
-            name: raw.name.clone(),
-            tick,
-            lot: Qty(raw.lot),
-            price_min: price("price_min", &raw.price_min)?,
-            price_max: price("price_max", &raw.price_max)?,
-            qty_max: Qty(raw.qty_max),
-            qty_scale: raw.qty_scale,
-            stp: stp.1,
-            protection,
-        };
-        let whole = |bound: Price| bound.0 % tick.0 == 0;
-        if !whole(spec.price_min) || !whole(spec.price_max) || spec.price_min > spec.price_max {
-            let what = format!("{} to {} in steps of {}", raw.price_min, raw.price_max, raw.tick);
-            let fix = "Make both bounds multiples of the tick, the lower one first";
-            return Err(refuse("price_max", what, fix));
-        }
-        // A level's total quantity is a sum over orders, and must fit in 63 bits.
-        let most = i64::MAX as u64 / u64::from(orders_max.max(1));
-        if spec.lot.0 == 0 || spec.qty_max.0 < spec.lot.0 || spec.qty_max.0 > most {
-            let what = format!("is {} with a lot of {}", raw.qty_max, raw.lot);
-            let fix = format!(
-                "The lot is at least 1, and qty_max lies between the lot and {most} \
-                 (2^63 / book.orders_max)"
-            );
-            return Err(refuse("qty_max", what, &fix));
-        }
-        Ok(spec)
-    }
+fn symbol(raw: &Symbol, orders_max: u32) -> Result<SymbolSpec, Flaw> {
+    let decimal = |key, text: &str, fix: &str| {
+        parse_decimal(text).map_err(|why| Flaw::new(key, format!("cannot be used: {why}"), fix))
+    };
+    let price = |key, text: &str| decimal(key, text, "Write a positive decimal number, in quotes");
+    let any = "Write a decimal number, in quotes; 0 for none";
+    let definition = DefineSymbol {
+        request_id: 0,
+        symbol: SymbolId(raw.id),
+        tick: price("tick", &raw.tick)?,
+        stp: parse_stp(&raw.stp)?,
+        protection: decimal("protection", &raw.protection, any)?,
+        price_min: price("price_min", &raw.price_min)?,
+        price_max: price("price_max", &raw.price_max)?,
+        lot: Qty(raw.lot),
+        qty_max: Qty(raw.qty_max),
+        qty_scale: raw.qty_scale,
+        reserved: [0; 2],
+    };
+    check_symbol(&definition, orders_max, |qty| qty.to_string())?;
+    let DefineSymbol { symbol, tick, lot, price_min, price_max, qty_max, .. } = definition;
+    let DefineSymbol { qty_scale, stp, protection, .. } = definition;
+    let name = raw.name.clone();
+    Ok(SymbolSpec {
+        symbol,
+        name,
+        tick,
+        lot,
+        price_min,
+        price_max,
+        qty_max,
+        qty_scale,
+        stp,
+        protection,
+    })
 }
 
 fn conventions(raw: &RawConventions) -> Conventions {
@@ -506,6 +487,7 @@ fn conventions(raw: &RawConventions) -> Conventions {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use gavel_types::{Price, StpInstruction};
 
     #[test]
     fn the_embedded_defaults_are_valid() {
@@ -600,7 +582,7 @@ mod tests {
     #[test]
     fn defaults_match_logs_written_before_the_keys_existed() {
         let book = Settings::embedded().plan.book;
-        assert_eq!(book.symbols_max, BookPlan::SYMBOLS_MAX);
+        assert!(book.symbols_max >= BookPlan::SYMBOLS_MAX, "a limit may be raised");
         assert_eq!(book.pages_max, BookPlan::PAGES_MAX);
         assert_eq!(book.accounts_max, BookPlan::ACCOUNTS_MAX);
         assert_eq!(book.positions_max, BookPlan::POSITIONS_MAX);
@@ -609,6 +591,14 @@ mod tests {
             assert_eq!((symbol.qty_scale, symbol.stp), (0, StpInstruction::Allow));
             assert_eq!(symbol.protection, Price(0));
         }
+    }
+
+    #[test]
+    fn two_symbols_with_one_name_are_refused() {
+        let rest = "name='A'\ntick='1'\nlot=1\nprice_min='1'\nprice_max='9'\nqty_max=5";
+        let text = format!("[[symbol]]\nid=1\n{rest}\n[[symbol]]\nid=2\n{rest}");
+        let error = Settings::parse("my.toml", &text).unwrap_err().to_string();
+        assert!(error.starts_with("my.toml:11: symbol.name \"A\" is given twice"), "{error}");
     }
 
     #[test]

@@ -29,7 +29,7 @@ pub(crate) enum Verb {
     Top(Connection),
     /// Trade by hand: see the book, enter orders, see the fills.
     Trade(TradeArgs),
-    /// Symbols, books, sessions, risk limits and kill switches.
+    /// Instruments, firms, trades, sessions, limits and kill switches.
     #[command(subcommand)]
     Venue(VenueVerb),
     /// Members, leadership and upgrades; a local cluster to try.

@@ -19,6 +19,13 @@ pub(super) fn check(found: &mut Findings, status: &Status) {
             "See `gavel venue sessions`; resume with `gavel venue start-orders --session ID`.";
         found.add(Warning, "sessions_stopped", summary, action);
     }
+    if let Some(first) = venue.firms_stopped.first() {
+        let summary = format!("Firms with order entry stopped: {}.", venue.firms_stopped.len());
+        let action = format!(
+            "See `gavel venue firms`; resume with `gavel venue start-orders --firm {first}`."
+        );
+        found.add(Warning, "firms_stopped", summary, &action);
+    }
     if let Some(first) = venue.kill_switches.first() {
         let mut names: Vec<_> =
             venue.kill_switches.iter().take(NAMED_MAX).map(Scope::to_string).collect();

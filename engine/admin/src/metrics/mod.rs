@@ -55,7 +55,7 @@ fn orders(page: &mut Text, Status { totals, venue, rates, .. }: &Status) {
     page.gauge("gavel_accepting_orders", "0 while the venue is stopped or killed.")
         .flag(!venue.stopped && !venue.kill_switches.contains(&Scope::Venue {}));
     page.gauge("gavel_kill_switch_active", "Active kill switches.");
-    for scope in ["venue", "member", "session", "symbol"] {
+    for scope in ["venue", "firm", "member", "session", "symbol"] {
         let active = venue.kill_switches.iter().filter(|each| each.kind() == scope);
         page.labelled(&[("scope", scope)], active.count());
     }

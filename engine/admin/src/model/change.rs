@@ -3,6 +3,7 @@
 use super::symbol::{Bands, Definition, PhaseChange, SymbolSettings};
 use super::symbol_move::{MoveStatus, SymbolMove};
 use super::venue::{Limits, Scope, Target};
+use super::venue_file::VenueChange;
 use super::verification::Verification;
 use crate::problem::Problem;
 use std::collections::BTreeMap;
@@ -32,6 +33,8 @@ pub enum Change {
     SetBands(String, Bands),
     /// Bust the trade with this id.
     Bust(u64),
+    /// Change instruments, calendars, firms, keys or their limits.
+    Venue(Box<VenueChange>),
     /// Hand leadership to another node.
     Transfer(Transfer),
     /// Make this node the primary.
@@ -142,6 +145,9 @@ documents! {
         /// which `symbol` is shown.
         #[serde(skip_serializing_if = "Option::is_none")]
         pub index: Option<u64>,
+        /// Each difference that a change of the venue has made, in a sentence.
+        #[serde(skip_serializing_if = "Option::is_none")]
+        pub changes: Option<Vec<String>>,
         /// Orders cancelled.
         #[serde(skip_serializing_if = "Option::is_none")]
         pub cancelled: Option<u64>,
@@ -254,7 +260,7 @@ documents! {
     pub struct Setting {
         /// The key's value in TOML.
         pub value: String,
-        /// default, file or flag.
+        /// default, file or flag; log if the venue has changed since it took the file's value.
         pub origin: String,
     }
 

@@ -18,4 +18,27 @@ documents! {
         #[serde(skip_serializing_if = "Vec::is_empty")]
         pub changes: Vec<String>,
     }
+
+    /// One entry of the log's audit trail.
+    pub struct VenueAuditEntry {
+        /// Its number, which is the same on every node.
+        pub number: u64,
+        /// The record that made the change.
+        pub index: u64,
+        /// The record's time (RFC 3339, UTC).
+        pub time: String,
+        /// Who changed what, and why.
+        #[serde(flatten)]
+        pub note: Note,
+    }
+
+    /// A part of the log's audit trail.
+    pub struct VenueAudit {
+        /// At most 1,000 entries, oldest first.
+        pub entries: Vec<VenueAuditEntry>,
+        /// The oldest entry that the state keeps; older ones are only in the log.
+        pub first: u64,
+        /// The newest entry.
+        pub last: u64,
+    }
 }

@@ -12,6 +12,8 @@ documents! {
         pub index: u64,
         /// The symbol's id.
         pub symbol: u32,
+        /// The symbol's name.
+        pub name: Option<String>,
         /// Best first.
         pub bids: Vec<Level>,
         /// Best first.
@@ -36,6 +38,8 @@ documents! {
         pub cl_ord_id: u64,
         /// The symbol's id.
         pub symbol: u32,
+        /// The symbol's name.
+        pub name: Option<String>,
         /// buy or sell.
         pub side: String,
         /// new, partially_filled, filled, canceled or expired.

@@ -262,6 +262,9 @@ documents! {
         pub sessions_disconnected: usize,
         /// Sessions whose order entry is stopped.
         pub sessions_stopped: usize,
+        /// The firms whose order entry is stopped.
+        #[serde(default)]
+        pub firms_stopped: Vec<String>,
         /// Up to ten sessions: connected ones first, then by messages sent.
         pub busiest_sessions: Vec<Session>,
         /// Live orders.

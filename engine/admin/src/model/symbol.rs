@@ -5,6 +5,7 @@ use super::venue::DECIMAL;
 documents! {
     /// A symbol's definition. A field that is left out keeps its value. A new symbol needs `tick`
     /// and `price_max`, and is closed at first.
+    #[derive(Default)]
     #[serde(deny_unknown_fields)]
     pub struct Definition {
         /// Smallest price step.
@@ -90,6 +91,9 @@ documents! {
     pub struct SymbolSettings {
         /// The symbol's id.
         pub id: u32,
+        /// The symbol's name.
+        #[serde(skip_serializing_if = "Option::is_none")]
+        pub name: Option<String>,
         /// The trading phase.
         pub phase: String,
         /// The reference price, if there is one.

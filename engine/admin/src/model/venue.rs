@@ -1,5 +1,6 @@
 //! Sessions, members, symbols and their risk controls.
 
+use super::symbol::Definition;
 use crate::primitives::{sha256_hex, to_json};
 use crate::problem::Problem;
 use std::fmt;
@@ -19,6 +20,11 @@ documents! {
             /// The account (tag 1).
             #[schemars(range(max = u32::MAX))]
             target: std::num::NonZeroU32,
+        },
+        /// The orders of all accounts of a firm.
+        Firm {
+            /// The firm's name.
+            target: String,
         },
         /// The orders of one session.
         Session {
@@ -115,7 +121,7 @@ documents! {
     pub struct Symbol {
         /// The symbol's id (tag 48).
         pub id: u32,
-        /// The symbol's name in the configuration.
+        /// The symbol's name.
         pub name: Option<String>,
         /// The symbol's trading phase.
         pub phase: String,
@@ -125,6 +131,17 @@ documents! {
         pub levels: u32,
         /// The symbol's kill switch is active.
         pub killed: bool,
+        /// The definition in force.
+        #[serde(default)]
+        pub definition: Definition,
+        /// The lot in the instrument's own units.
+        #[serde(default)]
+        pub lot_size: String,
+        /// listed, suspended or delisted.
+        #[serde(default)]
+        pub state: String,
+        /// The name of its calendar.
+        pub calendar: Option<String>,
     }
 }
 
@@ -139,6 +156,17 @@ pub struct Member {
     pub limits: Limits,
 }
 
+/// A firm whose order entry is stopped, or whose kill switch is active.
+#[derive(Clone, Debug)]
+pub struct BlockedFirm {
+    /// The firm's name.
+    pub name: String,
+    /// The firm's order entry is stopped.
+    pub stopped: bool,
+    /// The firm's kill switch is active.
+    pub killed: bool,
+}
+
 /// The tables of a venue.
 #[derive(Clone, Debug, Default)]
 pub struct Venue {
@@ -150,6 +178,8 @@ pub struct Venue {
     pub sessions: Vec<Session>,
     /// The accounts with risk controls.
     pub members: Vec<Member>,
+    /// The firms that cannot enter orders.
+    pub blocked_firms: Vec<BlockedFirm>,
     /// The symbols.
     pub symbols: Vec<Symbol>,
 }
@@ -166,22 +196,6 @@ impl Venue {
         found.ok_or_else(|| {
             Problem::not_found(format!(
                 "There is no session {name:?}. `gavel venue sessions` lists them."
-            ))
-        })
-    }
-
-    /// Finds a symbol by id or name. A string is a name first: symbols may be named by digits.
-    ///
-    /// # Errors
-    /// 404 if there is none.
-    pub fn symbol(&self, target: &Target) -> Result<&Symbol, Problem> {
-        let name = target.to_string();
-        let is_name = matches!(target, Target::Name(_));
-        let by_name = self.symbols.iter().find(|each| is_name && each.name.as_ref() == Some(&name));
-        let by_id = || self.symbols.iter().find(|each| Ok(each.id) == name.parse());
-        by_name.or_else(by_id).ok_or_else(|| {
-            Problem::not_found(format!(
-                "There is no symbol {name:?}. `gavel venue symbols` lists them."
             ))
         })
     }
@@ -220,6 +234,9 @@ impl Venue {
             let target = symbol.name.clone().map_or(Target::Number(symbol.id), Target::Name);
             active.push(Scope::Symbol { target });
         }
+        for firm in self.blocked_firms.iter().filter(|firm| firm.killed) {
+            active.push(Scope::Firm { target: firm.name.clone() });
+        }
         for member in self.members.iter().filter(|member| member.killed) {
             active.extend(member.account.try_into().map(|target| Scope::Member { target }));
         }
@@ -245,6 +262,7 @@ impl Scope {
         match self {
             Self::Venue {} => "venue",
             Self::Member { .. } => "member",
+            Self::Firm { .. } => "firm",
             Self::Session { .. } => "session",
             Self::Symbol { .. } => "symbol",
         }
@@ -256,6 +274,7 @@ impl fmt::Display for Scope {
         match self {
             Self::Venue {} => f.write_str("the venue"),
             Self::Member { target } => write!(f, "member {target}"),
+            Self::Firm { target } => write!(f, "firm {target}"),
             Self::Session { target } | Self::Symbol { target } => {
                 write!(f, "{} {target}", self.kind())
             }

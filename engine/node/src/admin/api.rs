@@ -9,8 +9,10 @@ use gavel_admin::model::{
     Book, Change, ConfigCheck, Configuration, Consistency, Order, Sessions, SnapshotFile, Status,
     SymbolSettings, Venue,
 };
+use gavel_admin::model::{Calendars, Firms, Keys, VenueAudit, VenueFile};
 use gavel_admin::model::{Export, ExportPage, Exposure, ListQuery, Market, TradeQuery};
 use gavel_admin::{Caller, Node, Problem, Progress};
+use gavel_contract::Clock;
 use gavel_pipeline::Handles;
 use gavel_types::{Nanos, OperatorAction};
 use std::sync::Arc;
@@ -81,6 +83,26 @@ impl Node for Service {
         self.read_exposure(query)
     }
 
+    fn venue_file(&self, how: Consistency) -> Result<VenueFile, Problem> {
+        Ok(gavel_venue::show(&*self.read_register(how)?))
+    }
+
+    fn calendars(&self, how: Consistency) -> Result<Calendars, Problem> {
+        Ok(gavel_venue::calendars(&*self.read_register(how)?, self.clock.now().utc))
+    }
+
+    fn firms(&self, how: Consistency) -> Result<Firms, Problem> {
+        Ok(gavel_venue::firms(&*self.read_register(how)?))
+    }
+
+    fn keys(&self, how: Consistency) -> Result<Keys, Problem> {
+        Ok(gavel_venue::keys(&*self.read_register(how)?))
+    }
+
+    fn venue_audit(&self, after: Option<u64>, how: Consistency) -> Result<VenueAudit, Problem> {
+        self.read_trail(after, how)
+    }
+
     fn snapshots(&self) -> Vec<SnapshotFile> {
         host::list(&self.start.settings.data_dir).1
     }
@@ -98,16 +120,21 @@ impl Node for Service {
             return Err(Problem::conflict("stopping", "The node is shutting down."));
         }
         let applied = match change {
-            Change::StopOrders(scope) => self.control(OperatorAction::Stop, scope, dry_run),
-            Change::StartOrders(scope) => self.control(OperatorAction::Start, scope, dry_run),
-            Change::Kill(scope) => self.control(OperatorAction::Kill, scope, dry_run),
-            Change::Release(scope) => self.control(OperatorAction::Release, scope, dry_run),
-            Change::MassCancel(scope) => self.control(OperatorAction::MassCancel, scope, dry_run),
-            Change::SetLimits(member, limits) => self.set_limits(member, limits, dry_run),
+            Change::StopOrders(scope) => self.control(OperatorAction::Stop, scope, caller, dry_run),
+            Change::StartOrders(scope) => {
+                self.control(OperatorAction::Start, scope, caller, dry_run)
+            }
+            Change::Kill(scope) => self.control(OperatorAction::Kill, scope, caller, dry_run),
+            Change::Release(scope) => self.control(OperatorAction::Release, scope, caller, dry_run),
+            Change::MassCancel(scope) => {
+                self.control(OperatorAction::MassCancel, scope, caller, dry_run)
+            }
+            Change::SetLimits(member, limits) => self.set_limits(member, limits, caller, dry_run),
             Change::Disconnect(session) => self.disconnect(session, dry_run),
-            Change::DefineSymbol(symbol, new) => self.define_symbol(symbol, new, dry_run),
-            Change::SetPhase(symbol, new) => self.set_phase(symbol, new, dry_run),
-            Change::SetBands(symbol, new) => self.set_bands(symbol, new, dry_run),
+            Change::DefineSymbol(symbol, new) => self.define_symbol(symbol, new, caller, dry_run),
+            Change::SetPhase(symbol, new) => self.set_phase(symbol, new, caller, dry_run),
+            Change::SetBands(symbol, new) => self.set_bands(symbol, new, caller, dry_run),
+            Change::Venue(change) => self.change_venue(change, caller, dry_run),
             Change::Bust(trade) => self.bust(*trade, caller, dry_run),
             Change::Transfer(_)
             | Change::Promote
@@ -118,14 +145,13 @@ impl Node for Service {
             | Change::SetAckRule(_)
             | Change::Upgrade
             | Change::Verify(_) => return self.cluster.begin(change, dry_run),
-            Change::Move(step) => self.move_symbol(step, dry_run),
+            Change::Move(step) => self.move_symbol(step, caller, dry_run),
             Change::Snapshot => self.take_snapshot(dry_run),
             Change::Backup => self.back_up(dry_run),
             Change::Reload => {
                 let applied = self.check_reload()?;
                 if !dry_run {
-                    // The main thread must do the reload, because it owns the authenticator of
-                    // clients' keys.
+                    // The main thread does every reload, so that two never overlap.
                     let has_ended = reload_result::trigger();
                     let late = "The keys are not in force yet. See the event `reloaded`.";
                     wait(CHANGE_TIMEOUT, || has_ended().then_some(()))

@@ -17,7 +17,7 @@ use gavel_types::Index;
 use std::sync::mpsc::{Receiver, RecvTimeoutError, Sender, channel};
 use std::sync::{Arc, OnceLock};
 use std::thread::{self, Thread};
-use std::time::Instant;
+use std::time::{Duration, Instant};
 
 type Read = Box<dyn FnOnce(&Sessioned<Book>, Option<&StoredTrades>) + Send>;
 
@@ -82,16 +82,25 @@ impl Service {
         &self,
         read: impl FnOnce(&Sessioned<Book>, Option<&StoredTrades>) -> T + Send + 'static,
     ) -> Result<T, Problem> {
+        self.ask_within(CHANGE_TIMEOUT, read)
+    }
+
+    /// As [`Service::ask_with_trades`], with another timeout.
+    pub(super) fn ask_within<T: Send + 'static>(
+        &self,
+        timeout: Duration,
+        read: impl FnOnce(&Sessioned<Book>, Option<&StoredTrades>) -> T + Send + 'static,
+    ) -> Result<T, Problem> {
         let (answer, answered) = channel();
         let question = Question {
             index: self.commit.read().index,
-            deadline: Instant::now() + CHANGE_TIMEOUT,
+            deadline: Instant::now() + timeout,
             read: Box::new(move |machine, trades| _ = answer.send(read(machine, trades))),
         };
         // If the shadow's thread has ended, the question is dropped, which ends the wait below.
         let _ = self.asker.questions.send(question);
         self.asker.thread.get().inspect(|thread| thread.unpark());
-        answered.recv_timeout(CHANGE_TIMEOUT).map_err(|why| {
+        answered.recv_timeout(timeout).map_err(|why| {
             let detail = match why {
                 RecvTimeoutError::Timeout => {
                     "The shadow is behind the log, or writes a snapshot. Try again."

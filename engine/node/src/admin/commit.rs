@@ -10,8 +10,11 @@ use super::wait::{CHANGE_TIMEOUT, wait_closely};
 use gavel_admin::model::Note;
 use gavel_admin::{Problem, lock};
 use gavel_contract::Clock;
+use gavel_session::register::ChangeRefusal;
 use gavel_session::register::{ChangeReceipt, Draft};
-use gavel_types::limits::{CHANGE_STEPS_MAX, NOTE_BYTES_MAX};
+use gavel_types::limits::{CHANGE_STEPS_MAX, NOTE_BYTES_MAX, REGISTER_ROWS_MAX};
+use gavel_types::{SteeringResult, SymbolId, VenueStep};
+use gavel_venue::InForce;
 
 /// The bytes of a note that are kept free for the line that counts the changes left out.
 const REST_BYTES: usize = 64;
@@ -66,6 +69,57 @@ impl Service {
         });
         committed.flatten().ok_or_else(not_committed)
     }
+}
+
+/// Explains why the machine has refused a change.
+pub(super) fn refusal(why: ChangeRefusal, venue: &InForce) -> Problem {
+    use SteeringResult::{NoRoom, OrdersLive};
+    use VenueStep::{Control, Define, Put, Redefine};
+    let (code, detail) = match why {
+        ChangeRefusal::Outdated | ChangeRefusal::Incomplete => {
+            ("outdated", "Another change or a failover came between. Try again.".into())
+        }
+        ChangeRefusal::TooLarge => (
+            "too_large",
+            format!("The change has more than {CHANGE_STEPS_MAX} steps. Apply it in parts."),
+        ),
+        ChangeRefusal::RegisterFull => {
+            ("no_room", format!("The register would have more than {REGISTER_ROWS_MAX} rows."))
+        }
+        ChangeRefusal::Moving(symbol) => (
+            "symbol_moved",
+            format!(
+                "Symbol {} is moving between clusters, or has left this one.",
+                venue.label(symbol)
+            ),
+        ),
+        ChangeRefusal::NotListed(symbol) => ("not_listed", not_listed(&venue.label(symbol))),
+        ChangeRefusal::Refused { step: Define | Redefine, why: NoRoom, .. } => {
+            ("no_room", "The table of symbols is full. Raise book.symbols_max and restart.".into())
+        }
+        ChangeRefusal::Refused { step: Control | Put, why: NoRoom, .. } => (
+            "no_room",
+            "The table of accounts is full. Raise book.accounts_max and restart.".into(),
+        ),
+        ChangeRefusal::Refused { id, why: OrdersLive, .. } => {
+            let symbol = venue.label(SymbolId(id as u32));
+            (
+                "orders_live",
+                format!(
+                    "Symbol {symbol} has resting orders that the definition does not fit. Cancel them first."
+                ),
+            )
+        }
+        other => return Problem::invalid(format!("The engine refused it: {other:?}.")),
+    };
+    Problem::conflict(code, detail)
+}
+
+/// Says why an instrument cannot have a phase.
+pub(super) fn not_listed(symbol: &str) -> String {
+    format!(
+        "Instrument {symbol} is suspended or delisted. Run `gavel venue instrument resume` first."
+    )
 }
 
 pub(super) fn not_committed() -> Problem {

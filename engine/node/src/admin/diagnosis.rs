@@ -38,6 +38,8 @@ pub(crate) struct Facts {
     pub(crate) intake_error: Option<String>,
     /// Why the last audit record could not be stored.
     pub(crate) audit_error: Option<String>,
+    /// Why the node cannot found the venue, take its files into it, or renew its calendars.
+    pub(crate) venue_error: Option<String>,
     /// When and why the last snapshot failed, unless one has succeeded since.
     pub(crate) snapshot_failure: Option<(Instant, String)>,
     /// The damage that scrubbing found, until it is repaired. `damage_found` counts such finds.

@@ -4,21 +4,23 @@
 //! Not here: figures that only the admin API has (service.rs); the health rules (gavel-admin).
 
 use super::diagnosis::Diagnosis;
+use super::keys::Admitted;
 use super::monitor::{Agents, Monitor, STALL};
 use super::observers::Readers;
-use super::wait::{CHANGE_TIMEOUT, wait};
+use super::wait::{CHANGE_TIMEOUT, wait, wait_eagerly};
 use super::{bypass, host, reload_result};
 use crate::cluster::member::Member;
 use crate::cluster::network;
 use crate::start::Start;
 use crate::start::admin_files::AdminFiles;
-use gavel_admin::model::{Link, Replication, Status, Venue};
+use gavel_admin::model::{Finding, Link, Replication, Severity, Status, Venue};
 use gavel_admin::{Problem, health, lock, unix_seconds};
 use gavel_io::clock::SystemClock;
 use gavel_io::peers::{AddressBook, DialResult};
 use gavel_link::Watermark;
 use gavel_pipeline::Handles;
 use gavel_types::{Nanos, NodeId};
+use gavel_venue::InForce;
 use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
 use std::sync::{Arc, Mutex, MutexGuard};
 use std::time::SystemTime;
@@ -27,6 +29,9 @@ pub(crate) struct Examiner {
     pub(super) start: Start,
     /// The `[admin]` section in force.
     pub(super) loaded: Mutex<Arc<AdminFiles>>,
+    /// The last copy of the committed state, and the keys that this node accepts.
+    pub(super) in_force: Mutex<Arc<InForce>>,
+    pub(super) admitted: Mutex<Arc<Admitted>>,
     pub(super) is_in_maintenance: AtomicBool,
     /// False on a directory node, which has no tables of a venue.
     pub(super) has_venue: bool,
@@ -54,6 +59,8 @@ impl Examiner {
         Self {
             start: start.clone(),
             loaded: Mutex::new(Arc::new(start.admin.clone())),
+            in_force: Mutex::default(),
+            admitted: Mutex::default(),
             is_in_maintenance: false.into(),
             has_venue: !matches!(agents, Agents::Hosted),
             clock,
@@ -86,7 +93,7 @@ impl Examiner {
     pub(super) fn venue(&self) -> Result<Arc<Venue>, Problem> {
         let asked = self.clock.mono();
         self.monitor().readers.tables.request_scan(asked);
-        let scanned = wait(CHANGE_TIMEOUT, || {
+        let scanned = wait_eagerly(CHANGE_TIMEOUT, || {
             let tables = &self.monitor().readers.tables;
             (tables.began >= asked).then(|| Arc::clone(&tables.venue))
         });
@@ -95,8 +102,10 @@ impl Examiner {
 
     /// Locks the monitor and drains all pending samples into it.
     pub(super) fn monitor(&self) -> MutexGuard<'_, Monitor> {
+        let venue = Arc::clone(&lock(&self.in_force));
+        let admitted = Arc::clone(&lock(&self.admitted));
         let mut monitor = lock(&self.monitor);
-        monitor.drain(&self.start, &self.loaded());
+        monitor.drain(&venue, &admitted);
         monitor
     }
 
@@ -108,11 +117,12 @@ impl Examiner {
         if with_tables {
             self.monitor().readers.tables.request_scan(asked);
         }
-        wait(STALL, || {
+        let is_sampled = || {
             let monitor = self.monitor();
             let has_tables = !with_tables || monitor.readers.tables.began >= asked;
             (has_tables && monitor.is_current(asked)).then_some(())
-        });
+        };
+        let _ = if with_tables { wait_eagerly(STALL, is_sampled) } else { wait(STALL, is_sampled) };
         asked
     }
 
@@ -125,6 +135,12 @@ impl Examiner {
         status.time = unix_seconds(SystemTime::now());
         status.findings = facts.of_service;
         status.findings.extend(reload_result::finding());
+        status.findings.extend(facts.venue_error.map(|why| {
+            let summary = format!("The node cannot keep the venue's register up to date: {why}");
+            let action =
+                "Correct the cause. A calendar whose turns have run out opens no instrument.";
+            Finding::new(Severity::Warning, "register_not_kept", summary, action)
+        }));
         status.bypass = bypass::figures();
         status.stopping = facts.is_stopping;
         status.maintenance = self.is_in_maintenance.load(Relaxed);

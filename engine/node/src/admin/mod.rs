@@ -24,14 +24,18 @@ mod episodes;
 mod examiner;
 mod export;
 mod host;
+mod keeper;
+pub(crate) mod keys;
 mod latency;
 mod listen;
 mod market;
 mod monitor;
+mod move_settings;
 mod observers;
 mod probe;
 mod queries;
 mod reads;
+mod register;
 pub(crate) mod reload_result;
 mod service;
 mod session;
@@ -42,11 +46,13 @@ mod symbol_changes;
 mod symbol_move;
 mod tables;
 mod trades;
+mod trail;
 mod venue_changes;
 mod wait;
 
 pub(crate) use ask::answering;
 pub(crate) use examiner::Examiner;
+pub(crate) use keeper::Found;
 pub(crate) use listen::{Listener, listen};
 pub(crate) use monitor::Agents;
 pub(crate) use observers::probes;
@@ -76,19 +82,24 @@ pub(crate) fn start_hosted(control: &Control) {
     examiner.diagnosis.start(move || examined.status(), replicator.clone());
 }
 
-/// Starts a matching node's diagnosis, a member's control socket, and the admin API if there is a
-/// listener. Their threads run on the caller's CPUs.
+/// Starts a matching node's diagnosis and keeper, a member's control socket, and the admin API if
+/// there is a listener. Their threads run on the caller's CPUs.
 pub(crate) fn start(
     control: &Control,
     listener: Option<Listener>,
     handles: &mut Handles,
-    asker: ask::Asker,
+    (asker, authenticator): (ask::Asker, keys::KeySender),
+    found: Found,
 ) -> std::io::Result<Arc<Service>> {
     let Cluster { examiner, replicator } = &*control.cluster;
     if replicator.is_some() {
         control.serve();
     }
-    let service = Service::new(&examiner.start, &control.cluster, handles, asker);
+    let (keeper, requests) = std::sync::mpsc::channel();
+    let service = Service::new(&examiner.start, &control.cluster, handles, (asker, keeper), found);
+    let member = examiner.start.settings.cluster.as_ref().zip(listener.as_ref());
+    let url = member.map(|(cluster, listener)| listener.url_at(&cluster.own().orders));
+    keeper::start(&service, authenticator, url, requests)?;
     if let Some(listener) = listener {
         control.cluster.resume_maintenance();
         gavel_admin::serve(listener.socket, service.clone(), Arc::clone(&control.changes))?;

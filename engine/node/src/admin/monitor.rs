@@ -5,17 +5,18 @@
 
 use super::cluster_view::ClusterView;
 use super::host;
+use super::keys::{Admitted, Refusals};
 use super::observers::Readers;
 use super::tables::snake_case;
 use crate::events::event;
 use crate::start::Start;
-use crate::start::admin_files::AdminFiles;
 use gavel_admin::model::{
     AgentLoad, Rates, Replication, Ring, Status, Storage, Totals, VenueSummary,
 };
 use gavel_link::Watermark;
 use gavel_pipeline::Occupancy;
 use gavel_types::{Index, Nanos, OrderRejectReason};
+use gavel_venue::InForce;
 use std::cmp::Reverse;
 use std::time::{Duration, SystemTime};
 
@@ -50,6 +51,7 @@ pub(super) struct Monitor {
     applied_at_start: Index,
     /// Rates are the difference of these two readings, the older first.
     readings: [Reading; 2],
+    refusals: Refusals,
 }
 
 /// The counters at one moment.
@@ -73,23 +75,31 @@ impl Monitor {
             Agents::Hosted => AGENTS.len() - 1..AGENTS.len(),
         };
         let applied_at_start = applied.read().index;
-        let (cluster, rings, readings) = Default::default();
+        let (cluster, rings, readings, refusals) = Default::default();
         let mut monitor =
-            Self { readers, probed, applied, cluster, rings, applied_at_start, readings };
+            Self { readers, probed, applied, cluster, rings, applied_at_start, readings, refusals };
         let first = monitor.read(monitor.readers.clock.mono());
         monitor.readings.fill(first);
         monitor
     }
 
-    pub(super) fn drain(&mut self, start: &Start, loaded: &AdminFiles) {
-        let Self { readers, rings, cluster, applied, .. } = self;
+    pub(super) fn drain(&mut self, venue: &InForce, admitted: &Admitted) {
+        let Self { readers, rings, cluster, applied, refusals, .. } = self;
         let mut note = |nth: usize, ring: Occupancy| {
             rings[nth] =
                 (ring, rings[nth].1 + u64::from(ring.used_slots * 8 >= ring.depth_slots * 7));
         };
-        let slow_before = readers.gateway.last.counts.0.slow_readers;
+        let before = readers.gateway.last.counts.0;
         readers.gateway.drain(|sample| note(0, sample.counts.1));
-        if let slow @ 1.. = readers.gateway.last.counts.0.slow_readers - slow_before {
+        if let count @ 1.. = readers.gateway.last.counts.0.wrong_logons - before.wrong_logons {
+            let why = if admitted.is_required {
+                "have no key, and the venue requires one"
+            } else {
+                "have a key, and authentication is off"
+            };
+            refusals.log(|| format!("logons refused because they {why}: {count}"));
+        }
+        if let slow @ 1.. = readers.gateway.last.counts.0.slow_readers - before.slow_readers {
             event!(
                 SlowReader,
                 "connections ended because their clients read too slowly: {slow}. They may return \
@@ -107,7 +117,7 @@ impl Monitor {
                 cluster.take(counts, sample.at, applied.read().index);
             }
         });
-        readers.tables.drain(&loaded.key_names, &start.settings.plan.book.symbols);
+        readers.tables.drain(&admitted.names, venue);
     }
 
     /// Called ten times a second.
@@ -221,6 +231,12 @@ impl Monitor {
             sessions_connected: connected,
             sessions_disconnected: sessions.len() - connected,
             sessions_stopped: sessions.iter().filter(|session| session.stopped).count(),
+            firms_stopped: venue
+                .blocked_firms
+                .iter()
+                .filter(|it| it.stopped)
+                .map(|it| it.name.clone())
+                .collect(),
             busiest_sessions: sessions.into_iter().take(BUSIEST_SESSIONS).cloned().collect(),
             orders: venue.symbols.iter().map(|symbol| u64::from(symbol.orders)).sum(),
             orders_max: start.settings.plan.book.orders_max.into(),

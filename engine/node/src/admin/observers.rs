@@ -20,6 +20,7 @@ use gavel_replication::{MemberStatus, ReplicatorCounts};
 use gavel_session::register::ChangeReceipt;
 use gavel_types::{ConnId, Index, MoveCommand, Nanos, Term};
 use std::collections::VecDeque;
+use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
 use std::sync::{Arc, Mutex};
 
 /// Most in-flight log writes that are timed at once.
@@ -47,6 +48,8 @@ pub(crate) struct Readers {
     pub(super) tables: Tables,
     pub(super) queries: Arc<Mutex<Queries>>,
     pub(super) disconnects: Writer<ConnId>,
+    /// Set to make the sequencer stop logging `[[hours]]`.
+    pub(super) is_founded: Arc<AtomicBool>,
     pub(super) clock: SystemClock,
 }
 
@@ -68,7 +71,8 @@ pub(crate) fn probes(clock: &SystemClock, is_on: bool) -> (Probes, Readers) {
         completed: 0,
     };
     let gateway = probe(GatewayObserver { stamper: read, disconnects: requests }, is_on);
-    let sequencer = probe(SequencerObserver(sequenced), is_on);
+    let is_founded = Arc::<AtomicBool>::default();
+    let sequencer = probe(SequencerObserver(sequenced, Arc::clone(&is_founded)), is_on);
     let journal = probe(journal, is_on);
     let executor = probe(ExecutorObserver { stamper: matched, scanner, responder }, is_on);
     let egress = probe(EgressObserver(sent), is_on);
@@ -92,6 +96,7 @@ pub(crate) fn probes(clock: &SystemClock, is_on: bool) -> (Probes, Readers) {
         tables,
         queries: Arc::new(Mutex::new(queries)),
         disconnects,
+        is_founded,
         clock: clock.clone(),
     };
     (probes, readers)
@@ -119,7 +124,7 @@ impl<P: Ingress> Observer<Gateway<P>> for GatewayObserver {
     }
 }
 
-pub(crate) struct SequencerObserver(Stamper);
+pub(crate) struct SequencerObserver(Stamper, Arc<AtomicBool>);
 
 impl Observer<Sequencer> for SequencerObserver {
     type Counts = (Index, [Occupancy; 2]);
@@ -132,6 +137,9 @@ impl Observer<Sequencer> for SequencerObserver {
 
     fn sample(&mut self, sequencer: &mut Sequencer, _: Nanos) -> Self::Counts {
         self.0.refresh();
+        if self.1.load(Relaxed) {
+            sequencer.end_hours();
+        }
         (sequencer.progress().0, sequencer.occupancy())
     }
 }
@@ -197,6 +205,7 @@ pub(crate) struct ExecutorSample {
     pub(super) receipt: Option<Receipt>,
     pub(super) change: Option<ChangeReceipt>,
     pub(super) has_register: bool,
+    pub(super) revision: u64,
     pub(super) next_thaw: Option<(Nanos, MoveCommand)>,
     pub(super) ring: Occupancy,
 }
@@ -241,6 +250,7 @@ impl Observer<Executor<Book>> for ExecutorObserver {
             // Until its first AdminStart record, a machine has the build's matching rules, not the
             // log's.
             has_register: machine.has_register() && machine.regime().has_limits(),
+            revision: machine.register().revision(),
             next_thaw: machine.next_thaw(),
             ring: executor.occupancy(),
         }

@@ -18,28 +18,23 @@ use super::wait::wait_briefly;
 use gavel_admin::model::{self, Consistency, Level, Sessions};
 use gavel_admin::{Problem, lock};
 use gavel_types::{ClOrdId, MdLevel, Price, SessionSlot, SessionUuid, SymbolId};
+use gavel_venue::InForce;
 
 impl Service {
-    /// The id of the symbol with this name in the configuration, or else the number in `name`.
-    pub(super) fn symbol_id(&self, name: &str) -> Result<SymbolId, Problem> {
-        let named = self.start.settings.plan.book.symbols.iter().find(|spec| spec.name == name);
-        let number = || name.parse().ok().filter(|id| *id != u32::MAX).map(SymbolId);
-        named.map(|spec| spec.symbol).or_else(number).ok_or_else(|| unknown_symbol(name))
-    }
-
     pub(super) fn read_book(
         &self,
         name: &str,
         depth: u8,
         how: Consistency,
     ) -> Result<model::Book, Problem> {
-        let SymbolId(symbol) = self.symbol_id(name)?;
         self.catch_up(how)?;
+        let SymbolId(symbol) = self.symbol_id(name)?;
         let answer = self.query(Query::Book(SymbolId(symbol), depth), how)?;
         let level = |level: &MdLevel| Level { price: price(level.price), qty: level.qty.0 };
-        let sides = answer.sides.ok_or_else(|| unknown_symbol(name))?;
+        let sides = answer.sides.ok_or_else(|| InForce::unknown_symbol(name))?;
         let [bids, asks] = sides.map(|(levels, count)| levels[..count].iter().map(level).collect());
-        Ok(model::Book { index: answer.index.0, symbol, bids, asks })
+        let name = self.in_force().name(SymbolId(symbol)).map(String::from);
+        Ok(model::Book { index: answer.index.0, symbol, name, bids, asks })
     }
 
     pub(super) fn read_order(
@@ -68,6 +63,7 @@ impl Service {
             order_id: order.order_id.0,
             cl_ord_id: order.cl_ord_id.0,
             symbol: order.symbol.0,
+            name: self.in_force().name(order.symbol).map(String::from),
             side: snake_case(&order.side),
             status: snake_case(&order.ord_status),
             price: (order.price != Price::NULL).then(|| price(order.price)),
@@ -116,10 +112,6 @@ impl Service {
         let may_leave = || how == Consistency::Stale || answer.index <= self.commit.read().index;
         wait_briefly(|| may_leave().then_some(answer)).ok_or_else(not_current)
     }
-}
-
-pub(super) fn unknown_symbol(name: &str) -> Problem {
-    Problem::not_found(format!("There is no symbol {name:?}. `gavel venue symbols` lists them."))
 }
 
 fn not_current() -> Problem {

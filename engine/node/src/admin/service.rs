@@ -8,6 +8,7 @@ use super::cluster_changes::{Cluster, not_primary};
 use super::examiner::Examiner;
 use super::export::Pages;
 use super::host;
+use super::keeper::{self, Files, Found};
 use super::market::Volumes;
 use super::monitor::Monitor;
 use super::queries::Queries;
@@ -15,13 +16,16 @@ use crate::start::Start;
 use crate::start::admin_files::AdminFiles;
 use gavel_admin::model::{Host, Replication, Status, Venue};
 use gavel_admin::{Problem, health, lock, unix_seconds};
+use gavel_contract::SymbolSpec;
 use gavel_io::clock::SystemClock;
 use gavel_link::{Watermark, Writer};
 use gavel_pipeline::Handles;
 use gavel_pipeline::trades::SymbolNames;
 use gavel_types::{Command, SessionUuid};
+use std::collections::BTreeMap;
 use std::path::Path;
 use std::sync::atomic::AtomicBool;
+use std::sync::mpsc::Sender;
 use std::sync::{Arc, Mutex, MutexGuard};
 use std::time::{Duration, Instant, SystemTime};
 
@@ -40,8 +44,12 @@ pub(crate) struct Service {
     pub(super) queries: Arc<Mutex<Queries>>,
     pub(super) applied: Watermark,
     pub(super) commit: Watermark,
-    /// The clients' keys in force.
-    pub(crate) keys: Mutex<Vec<gavel_contract::SessionKey>>,
+    /// The `[[symbol]]` entries of the configuration.
+    pub(super) configured: Arc<[SymbolSpec]>,
+    pub(super) files: Mutex<Files>,
+    pub(super) keeper: Sender<keeper::Request>,
+    /// The admin URL of each member that has been the primary.
+    pub(super) admin_urls: Mutex<BTreeMap<u8, String>>,
     pub(super) export: Mutex<Option<Pages>>,
     pub(super) examiner: Arc<Examiner>,
     pub(super) shadowed: Watermark,
@@ -60,9 +68,12 @@ impl Service {
         start: &Start,
         cluster: &Arc<Cluster>,
         handles: &mut Handles,
-        asker: Asker,
+        (asker, keeper): (Asker, Sender<keeper::Request>),
+        found: Found,
     ) -> Arc<Self> {
         let examiner = Arc::clone(&cluster.examiner);
+        *lock(&examiner.in_force) = Arc::new(found.venue);
+        *lock(&examiner.admitted) = found.admitted;
         let (clock, queries) = {
             let readers = &examiner.monitor().readers;
             (readers.clock.clone(), Arc::clone(&readers.queries))
@@ -76,7 +87,10 @@ impl Service {
             applied: handles.applied.clone(),
             commit: handles.commit.clone(),
             examiner,
-            keys: Mutex::new(start.keys.clone()),
+            configured: start.settings.plan.book.symbols.as_slice().into(),
+            files: Mutex::new(found.files),
+            keeper,
+            admin_urls: Mutex::new(found.admin_urls),
             export: Mutex::default(),
             cluster: Arc::clone(cluster),
             session: Mutex::default(),
@@ -110,7 +124,22 @@ impl Service {
 
     pub(super) fn require_primary(&self) -> Result<Replication, Problem> {
         let view = self.replication();
-        if view.primary { Ok(view) } else { Err(not_primary(view.node, view.leader)) }
+        if view.primary {
+            return Ok(view);
+        }
+        let mut problem = not_primary(view.node, view.leader);
+        let other = view.leader.filter(|leader| *leader != view.node);
+        if let Some(url) = other.and_then(|leader| lock(&self.admin_urls).get(&leader).cloned()) {
+            let is_local = url.contains("//127.") || url.contains("//[::1]");
+            let host = if is_local { " on its own host" } else { "" };
+            problem.detail += &format!(" Its admin API is {url}{host}.");
+        }
+        Err(problem)
+    }
+
+    /// Whether this node was the primary at the last sample.
+    pub(super) fn is_primary(&self) -> bool {
+        self.monitor().replication(&self.start).primary
     }
 
     /// Builds the status with its health findings. If `with_tables`, recounts sessions and orders.

@@ -1,5 +1,5 @@
-//! The session in which the admin API logs changes of symbols. They are the same records as those
-//! of an operator's session on the order port, so every build replays them.
+//! The session in which the admin API logs changes of symbols under matching rules without the
+//! register. They are the records of an operator's session, so every build replays them.
 //!
 //! Invariants: the session has no connection, and its UUID is random, so no client has opened it.
 //! It is used again only while it is not about to expire or be evicted, because its slot could then

@@ -4,6 +4,7 @@
 
 use super::reload_result;
 use super::service::Service;
+use crate::events::event;
 use crate::start::admin_files::{AdminFiles, check_exposure, load};
 use crate::start::credentials::read_keys;
 use crate::start::origin::Origin;
@@ -11,14 +12,19 @@ use crate::start::parse_budget;
 use gavel_admin::model::{Applied, ConfigCheck, Configuration, Difference, Setting};
 use gavel_admin::{Problem, lock};
 use gavel_config::{AdminSettings, Settings, effective_keys};
-use gavel_contract::SessionKey;
+use gavel_contract::{Clock, SessionKey};
 use gavel_io::peers::ClusterKey;
-use std::collections::BTreeMap;
+use gavel_venue::Seed;
+use std::collections::{BTreeMap, BTreeSet};
+use std::path::Path;
 use std::sync::{Arc, Mutex};
 
 /// Held while a configuration is parsed: the memory budget (parse_budget.rs) covers one parse at a
 /// time.
 static PARSING: Mutex<()> = Mutex::new(());
+
+const STANDBY: &str = " This node is a standby: changes of its key file are logged only if it becomes \
+                       the primary. Reload the primary, or use `gavel venue key`.";
 
 fn is_reloadable(key: &str) -> bool {
     key.starts_with("admin.") && key != "admin.listen"
@@ -43,7 +49,23 @@ impl Service {
             (key, setting)
         };
         let file = self.start.config_file.as_ref().map(|path| path.display().to_string());
-        Configuration { file, keys: self.keys_in_force().into_iter().map(setting).collect() }
+        let mut keys: BTreeMap<_, _> = self.keys_in_force().into_iter().map(setting).collect();
+        for (key, verb) in self.overruled() {
+            let value = format!("\"see `gavel venue {verb}`\"");
+            keys.insert(key.into(), Setting { value, origin: "log".into() });
+        }
+        Configuration { file, keys }
+    }
+
+    /// The keys whose value in the file is not in force, each with the verb that shows what is.
+    fn overruled(&self) -> Vec<(&'static str, &'static str)> {
+        // A round of the keeper renews the copy, and does not wait long for a shadow that is stuck.
+        let _ = self.keep(None);
+        let venue = self.in_force();
+        let keys = lock(&self.files).keys.clone();
+        let overruled = Seed::new(&self.start.settings, &keys).overruled(&venue, &self.configured);
+        let named = [("symbol", "show"), ("hours", "calendars"), ("sessions.keys", "keys")];
+        named.into_iter().zip(overruled).filter_map(|(key, is_so)| is_so.then_some(key)).collect()
     }
 
     fn differences(&self, text: &str) -> Vec<Difference> {
@@ -86,12 +108,12 @@ impl Service {
     }
 
     /// Reads the reloadable keys of the configuration, and the files that they name.
-    fn read_admin(&self, keys: &[SessionKey]) -> Result<AdminFiles, Problem> {
+    fn read_admin(&self) -> Result<AdminFiles, Problem> {
         let own = &self.start.settings;
         let loaded = self.start.read_configuration().and_then(|(file, text)| {
             let admin =
                 AdminSettings { listen: own.admin.listen, ..Settings::parse(&file, &text)?.admin };
-            load(&admin, keys, (&file, &text))
+            load(&admin, (&file, &text))
         });
         let loaded = loaded.map_err(not_reloaded)?;
         if loaded.settings.tls.is_some() != own.admin.tls.is_some() {
@@ -108,9 +130,56 @@ impl Service {
     /// Reloads `[admin]`, even if the other reloadable files are invalid.
     pub(super) fn reload_admin(&self) -> Result<(), Problem> {
         let _one_at_a_time = lock(&PARSING);
-        let loaded = self.read_admin(&lock(&self.keys))?;
+        let loaded = self.read_admin()?;
         *lock(&self.examiner.loaded) = Arc::new(loaded);
         Ok(())
+    }
+
+    /// Says what a reload does with these keys of the key file.
+    fn describe_keys(&self, keys: Vec<SessionKey>) -> Result<String, Problem> {
+        let (venue, is_primary, mut files) =
+            (self.in_force(), self.is_primary(), lock(&self.files).clone());
+        let kept: BTreeSet<_> = keys.iter().map(|key| key.identity.key_id).collect();
+        let gone = files.keys.iter().filter(|key| !kept.contains(&key.identity.key_id));
+        let gone: Vec<_> = gone.map(|key| format!("{:?}", key.name)).collect();
+        let mut summary = String::new();
+        if !gone.is_empty() {
+            summary += &format!(
+                " Withdrawn: {}. Their connections are ended; resting orders stay, except by \
+                 cancel-on-disconnect.",
+                gone.join(", ")
+            );
+        }
+        files.keys = keys;
+        let planned = files.plan(&self.start, &venue, is_primary, self.clock.now().utc)?;
+        summary.extend(planned.ignored.iter().map(|why| format!(" {why}")));
+        summary += match (&self.cluster.replicator, self.has_register(), is_primary) {
+            (None, ..) => "",
+            (_, false, _) => " The clients' keys hold for this node only.",
+            (_, _, true) => " Changes of the clients' keys are logged, and hold on every member.",
+            (_, _, false) => STANDBY,
+        };
+        Ok(summary)
+    }
+
+    /// Has the keeper take the key file, and says in an event what has come of it.
+    pub(crate) fn reload_keys(&self, path: &Path, keys: Vec<SessionKey>) {
+        let (count, path) = (keys.len(), path.display());
+        match self.keep(Some(keys)) {
+            Err(why) if why.code != "invalid_value" => {
+                event!(
+                    ReloadFailed,
+                    "the keys of {path} hold at this node, and are not logged: {why}"
+                );
+            }
+            _ => event!(
+                Reloaded,
+                "{count} keys are read from {path}. Connections whose key is gone or may do less \
+                 are ended. Other changes, except in [admin] and the cluster key, are read at the \
+                 next start.{}",
+                if self.has_register() && !self.is_primary() { STANDBY } else { "" }
+            ),
+        }
     }
 
     /// Checks every file that a reload reads, and says what it changes.
@@ -119,21 +188,12 @@ impl Service {
         let keys = own.keys.as_deref().map(read_keys).transpose().map_err(not_reloaded)?;
         let cluster_key = own.cluster.as_ref().map(|cluster| ClusterKey::read(&cluster.key));
         let cluster_key = cluster_key.transpose().map_err(|why| not_reloaded(format!("{why}.")))?;
-        let loaded = self.read_admin(&keys.unwrap_or_default())?;
+        let loaded = self.read_admin()?;
         let mut summary = "Keys, users and certificates are reloaded.".to_owned();
         summary.extend(cluster_key.map(|key| format!(" Cluster keys accepted: {}.", key.count())));
-        let before = self.loaded();
-        let gone = before.key_names.iter().filter(|(id, _)| !loaded.key_names.contains_key(id));
-        let gone: Vec<_> = gone.map(|(_, name)| format!("{name:?}")).collect();
-        if !gone.is_empty() {
-            summary += &format!(
-                " Withdrawn: {}. Their connections are ended; resting orders stay, except by \
-                 cancel-on-disconnect.",
-                gone.join(", ")
-            );
-        }
+        summary += &keys.map_or(Ok(String::new()), |keys| self.describe_keys(keys))?;
         if own.cluster.is_some() {
-            summary += " This holds for this node only: reload every member.";
+            summary += " Users, certificates and the cluster key are read by this node only: reload every member.";
         }
         for key in reload_result::copied() {
             summary +=

@@ -3,19 +3,24 @@
 //! Invariants: a request is laid over the committed settings, so what it leaves out stays. Success
 //! is reported only once the committed settings show the change.
 
+use super::commit::{not_listed, refusal};
 use super::queries::Query;
-use super::reads::{price, unknown_symbol};
+use super::reads::price;
 use super::service::Service;
 use super::tables::snake_case;
-use gavel_admin::Problem;
-use gavel_admin::model::{self, Applied, Bands, Consistency, Definition, Phase, PhaseChange};
+use gavel_admin::model::{
+    self, Applied, Bands, Consistency, Definition, Listing, Note, Phase, PhaseChange,
+};
+use gavel_admin::{Caller, Problem};
 use gavel_book::SymbolSettings;
-use gavel_config::STP_NAMES;
+use gavel_config::{STP_NAMES, stp_name};
 use gavel_session::moves::MoveState;
+use gavel_session::register::Draft;
 use gavel_types::{
     BandAction, Command, DefineSymbol, Price, Qty, SeqNo, SessionSlot, SetBands, SetPhase,
     SteeringResult, StpInstruction, SymbolId, TradingPhase,
 };
+use gavel_venue::{InForce, closed};
 
 /// The largest quantity of one order in a new symbol, unless the request names one.
 const QTY_MAX: Qty = Qty(1_000_000_000);
@@ -26,21 +31,24 @@ impl Service {
         name: &str,
         how: Consistency,
     ) -> Result<model::SymbolSettings, Problem> {
-        let symbol = self.symbol_id(name)?;
         self.catch_up(how)?;
+        let symbol = self.symbol_id(name)?;
         let found = self.query(Query::Symbol(symbol), how)?.symbol;
-        Ok(document(&found.ok_or_else(|| unknown_symbol(name))?.0))
+        Ok(self.document(&found.ok_or_else(|| InForce::unknown_symbol(name))?.0))
     }
 
     pub(super) fn define_symbol(
         &self,
         name: &str,
         new: &Definition,
+        caller: &Caller,
         dry_run: bool,
     ) -> Result<Applied, Problem> {
         let symbol = self.symbol_id(name).map_err(|mut unknown| {
-            unknown.detail +=
-                " To add one, give it a number: only the configuration names symbols.";
+            if unknown.status == 404 {
+                unknown.detail +=
+                    " To add one, give it a number, or use `gavel venue instrument add`.";
+            }
             unknown
         })?;
         let before = self.settings_to_change(symbol)?;
@@ -49,8 +57,12 @@ impl Service {
         check(self.query(Query::Define(definition), Consistency::Stale)?.definition)?;
         self.change_symbol(
             (before, SymbolSettings { definition, ..base }),
-            |slot, seq| Command::define_symbol(slot, seq, &definition),
+            (
+                |slot, seq| Command::define_symbol(slot, seq, &definition),
+                Draft::default().define(&definition, false),
+            ),
             |now| now.definition == definition,
+            caller,
             dry_run,
         )
     }
@@ -59,10 +71,11 @@ impl Service {
         &self,
         name: &str,
         new: &PhaseChange,
+        caller: &Caller,
         dry_run: bool,
     ) -> Result<Applied, Problem> {
         let before = self.settings_to_change(self.symbol_id(name)?)?;
-        let before = before.ok_or_else(|| unknown_symbol(name))?;
+        let before = before.ok_or_else(|| InForce::unknown_symbol(name))?;
         let reference = decimal("reference", &new.reference)?;
         if reference == Some(Price(0)) {
             return Err(Problem::invalid("reference must be above 0."));
@@ -75,6 +88,13 @@ impl Service {
             Phase::Halt => TradingPhase::Halt,
             Phase::Closed => TradingPhase::Closed,
         };
+        let (symbol, venue) = (before.definition.symbol, self.in_force());
+        match (venue.listing(symbol), phase) {
+            (Listing::Listed, _)
+            | (_, TradingPhase::Closed)
+            | (Listing::Suspended, TradingPhase::Halt) => {}
+            _ => return Err(Problem::conflict("not_listed", not_listed(&venue.label(symbol)))),
+        }
         let command =
             SetPhase { phase, reference: reference.unwrap_or(Price::NULL), ..before.phase };
         let after = SetPhase { reference: reference.unwrap_or(before.phase.reference), ..command };
@@ -82,8 +102,12 @@ impl Service {
         let compared = reference.is_none().then_some(before);
         self.change_symbol(
             (compared, SymbolSettings { phase: after, ..before }),
-            |slot, seq| Command::set_phase(slot, seq, &command),
+            (
+                |slot, seq| Command::set_phase(slot, seq, &command),
+                Draft::default().phase(symbol, phase, reference),
+            ),
             |now| now.phase.phase == phase,
+            caller,
             dry_run,
         )
     }
@@ -92,10 +116,11 @@ impl Service {
         &self,
         name: &str,
         new: &Bands,
+        caller: &Caller,
         dry_run: bool,
     ) -> Result<Applied, Problem> {
         let before = self.settings_to_change(self.symbol_id(name)?)?;
-        let before = before.ok_or_else(|| unknown_symbol(name))?;
+        let before = before.ok_or_else(|| InForce::unknown_symbol(name))?;
         let old = before.bands;
         let high =
             decimal("high", &new.high)?.map(|it| if it == Price(0) { Price::NULL } else { it });
@@ -116,8 +141,9 @@ impl Service {
         }
         self.change_symbol(
             (Some(before), SymbolSettings { bands, ..before }),
-            |slot, seq| Command::set_bands(slot, seq, &bands),
+            (|slot, seq| Command::set_bands(slot, seq, &bands), Draft::default().bands(&bands)),
             |now| now.bands == bands,
+            caller,
             dry_run,
         )
     }
@@ -137,17 +163,30 @@ impl Service {
         }
     }
 
-    /// Logs the command, unless it changes nothing, and answers with the settings in force.
+    /// Logs the draft, unless it changes nothing, and answers with the settings in force. Under
+    /// matching rules without the register, it logs the command instead.
     fn change_symbol(
         &self,
         (before, mut after): (Option<SymbolSettings>, SymbolSettings),
-        command: impl FnOnce(SessionSlot, SeqNo) -> Command,
+        (command, draft): (impl FnOnce(SessionSlot, SeqNo) -> Command, &Draft),
         is_in_force: impl FnOnce(&SymbolSettings) -> bool,
+        caller: &Caller,
         dry_run: bool,
     ) -> Result<Applied, Problem> {
         let (symbol, changed, mut index) = (after.definition.symbol, before != Some(after), None);
         if changed && !dry_run {
-            self.log_in_session(command)?;
+            if self.has_register() {
+                let asked = self.document(&after);
+                let note = Note {
+                    changes: vec![serde_json::json!(asked).to_string()],
+                    ..caller.note(summary(&asked))
+                };
+                self.commit(draft, None, &note)?
+                    .outcome
+                    .map_err(|why| refusal(why, &self.in_force()))?;
+            } else {
+                self.log_in_session(command)?;
+            }
             let answer = self.query(Query::Symbol(symbol), Consistency::Linearizable)?;
             let now = answer.symbol.map(|(settings, _)| settings).filter(is_in_force);
             after = now.ok_or_else(|| {
@@ -158,12 +197,16 @@ impl Service {
             })?;
             index = Some(answer.index.0);
         }
-        let settings = document(&after);
+        let settings = self.document(&after);
         Ok(Applied {
             index,
             symbol: Some(settings.clone()),
             ..Applied::new(changed, summary(&settings))
         })
+    }
+
+    fn document(&self, settings: &SymbolSettings) -> model::SymbolSettings {
+        document(settings, self.in_force().name(settings.definition.symbol).map(String::from))
     }
 }
 
@@ -175,25 +218,19 @@ fn new_symbol(symbol: SymbolId, new: &Definition) -> Result<SymbolSettings, Prob
             "There is no symbol {symbol}. A new one needs tick and price_max."
         ))
     })?;
-    let (request_id, zero, none, reserved) = (0, Price(0), Price::NULL, [0; 3]);
-    let definition = DefineSymbol {
-        request_id,
+    Ok(closed(DefineSymbol {
+        request_id: 0,
         tick,
         price_min: tick,
         price_max,
         lot: Qty(1),
         qty_max: QTY_MAX,
-        protection: zero,
+        protection: Price(0),
         symbol,
         qty_scale: 0,
         stp: StpInstruction::Allow,
         reserved: [0; 2],
-    };
-    let (phase, action) = (TradingPhase::Closed, BandAction::Reject);
-    let phase = SetPhase { request_id, reference: none, symbol, phase, reserved };
-    let bands =
-        SetBands { request_id, low: zero, high: none, dynamic: zero, symbol, action, reserved };
-    Ok(SymbolSettings { definition, phase, bands })
+    }))
 }
 
 fn overlay(old: DefineSymbol, new: &Definition) -> Result<DefineSymbol, Problem> {
@@ -228,7 +265,8 @@ fn check(result: SteeringResult) -> Result<(), Problem> {
         ),
         SteeringResult::OrdersLive => Problem::conflict(
             "orders_live",
-            "Only stp and protection can change while the symbol has live orders. Cancel them first.",
+            "The symbol has resting orders that the definition does not fit. Cancel them first, or \
+             use `gavel venue instrument change --cancel-orders`.",
         ),
         _ => Problem::invalid(
             "tick, price_min, lot and qty_max must be above 0, price_max at least price_min, \
@@ -246,23 +284,28 @@ fn decimal(name: &str, text: &Option<String>) -> Result<Option<Price>, Problem> 
     }
 }
 
-fn document(SymbolSettings { definition, phase, bands }: &SymbolSettings) -> model::SymbolSettings {
+pub(super) fn definition(rules: &DefineSymbol) -> Definition {
+    Definition {
+        tick: Some(price(rules.tick)),
+        price_min: Some(price(rules.price_min)),
+        price_max: Some(price(rules.price_max)),
+        lot: Some(rules.lot.0),
+        qty_max: Some(rules.qty_max.0),
+        qty_scale: Some(rules.qty_scale),
+        stp: Some(stp_name(rules.stp).into()),
+        protection: Some(price(rules.protection)),
+    }
+}
+
+fn document(settings: &SymbolSettings, name: Option<String>) -> model::SymbolSettings {
+    let SymbolSettings { definition: rules, phase, bands } = settings;
     let if_set = |value: Price| (value != Price(0) && value != Price::NULL).then(|| price(value));
-    let stp = STP_NAMES.iter().find(|(_, stp)| *stp == definition.stp);
     model::SymbolSettings {
-        id: definition.symbol.0,
+        id: rules.symbol.0,
+        name,
         phase: snake_case(&phase.phase),
         reference: if_set(phase.reference),
-        definition: Definition {
-            tick: Some(price(definition.tick)),
-            price_min: Some(price(definition.price_min)),
-            price_max: Some(price(definition.price_max)),
-            lot: Some(definition.lot.0),
-            qty_max: Some(definition.qty_max.0),
-            qty_scale: Some(definition.qty_scale),
-            stp: stp.map(|(name, _)| (*name).into()),
-            protection: Some(price(definition.protection)),
-        },
+        definition: definition(rules),
         bands: Bands {
             low: if_set(bands.low),
             high: if_set(bands.high),
@@ -275,6 +318,7 @@ fn document(SymbolSettings { definition, phase, bands }: &SymbolSettings) -> mod
     }
 }
 
-fn summary(model::SymbolSettings { id, phase, .. }: &model::SymbolSettings) -> String {
-    format!("Symbol {id} has the requested settings; its phase is {phase}.")
+fn summary(model::SymbolSettings { id, name, phase, .. }: &model::SymbolSettings) -> String {
+    let symbol = name.clone().unwrap_or_else(|| id.to_string());
+    format!("Symbol {symbol} has the requested settings; its phase is {phase}.")
 }

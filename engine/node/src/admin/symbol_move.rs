@@ -12,7 +12,7 @@ use super::tables::snake_case;
 use super::wait::wait_briefly;
 use base64::prelude::{BASE64_STANDARD, Engine};
 use gavel_admin::model::{Applied, Consistency, MoveAction, MoveStatus, SymbolCopy, SymbolMove};
-use gavel_admin::{Problem, lock};
+use gavel_admin::{Caller, Problem, lock};
 use gavel_contract::{Clock, MoveRefusal};
 use gavel_session::moves::{MoveReceipt, commands_of};
 use gavel_types::{Command, MoveCommand, MoveStep, SymbolId};
@@ -28,6 +28,7 @@ impl Service {
     pub(super) fn move_symbol(
         &self,
         asked: &SymbolMove,
+        caller: &Caller,
         dry_run: bool,
     ) -> Result<Applied, Problem> {
         // Trusting the last sample is safe if it says primary: a deposed primary commits nothing.
@@ -44,7 +45,11 @@ impl Service {
             MoveAction::Open => one(MoveStep::Open),
             MoveAction::Thaw => one(MoveStep::Thaw),
             MoveAction::Discard => one(MoveStep::Discard),
-            MoveAction::Import => self.check_copy(asked)?,
+            MoveAction::Import => {
+                let commands = self.check_copy(asked)?;
+                self.take_entry(asked, caller, dry_run)?;
+                commands
+            }
             MoveAction::Export => Vec::new(),
         };
         if !dry_run && asked.step == MoveAction::Export {
@@ -74,10 +79,6 @@ impl Service {
         {
             ring.push(Command::move_symbol(&thaw));
         }
-    }
-
-    fn is_primary(&self) -> bool {
-        self.monitor().replication(&self.start).primary
     }
 
     fn move_status(
@@ -146,60 +147,16 @@ impl Service {
         outcome
             .map_err(|why| refusal(why, &MoveCommand::new(symbol, number, MoveStep::Freeze, 0)))?;
         let keys: BTreeSet<u64> = rows.iter().filter_map(|row| row.key_id).collect();
-        let names = keys
-            .iter()
-            .map(|id| format!("key {id}"))
-            .chain(["conventions", "hours"].map(String::from));
-        let settings = names.map(|name| (name.clone(), self.setting(symbol, &name))).collect();
+        let settings = self.settings_of_move(symbol, &keys).collect();
         let commands = commands_of(rows, number);
         let orders = commands.iter().filter(|it| it.step == MoveStep::Order).count() as u64;
         Ok(Pages { of: (symbol, number), settings, commands, orders })
     }
 
-    /// A part of the configuration that the symbol or its clients depend on, as text to compare.
-    fn setting(&self, symbol: SymbolId, name: &str) -> String {
-        let settings = &self.start.settings;
-        let found = match name {
-            "conventions" => {
-                Some(gavel_config::conventions_set(&settings.plan.book.conventions).join(", "))
-            }
-            "hours" => settings.plan.hours.iter().find(|it| it.symbol == symbol).map(|it| {
-                format!(
-                    "{} s to {} s at UTC{:+} s on days {:07b}",
-                    it.begins_s, it.ends_s, it.utc_offset_s, it.weekdays
-                )
-            }),
-            _ if settings.keys.is_none() => Some("not asked for".into()),
-            _ => lock(&self.keys)
-                .iter()
-                .find(|it| format!("key {}", it.identity.key_id) == name)
-                .map(|key| {
-                    let public: String =
-                        key.public_key.iter().map(|it| format!("{it:02x}")).collect();
-                    let sessions: BTreeSet<_> =
-                        key.sessions.iter().map(|it| format!(" {it}")).collect();
-                    format!(
-                        "{public} {}{}",
-                        snake_case(&key.identity.role),
-                        String::from_iter(sessions)
-                    )
-                }),
-        };
-        found.filter(|text| !text.is_empty()).unwrap_or_else(|| "not set".into())
-    }
-
     fn check_copy(&self, asked: &SymbolMove) -> Result<Vec<MoveCommand>, Problem> {
         let invalid = || Problem::invalid("copy must be a page that export gave for this move.");
         let (copy, symbol) = (asked.copy.as_ref().ok_or_else(invalid)?, SymbolId(asked.symbol));
-        for (name, there) in &copy.settings {
-            let here = self.setting(symbol, name);
-            if here != *there {
-                let detail = format!(
-                    "The clusters differ in {name}: {there} at the source, {here} at the target."
-                );
-                return Err(Problem::conflict("settings_differ", detail));
-            }
-        }
+        self.compare_settings(symbol, copy)?;
         let read = |bytes| {
             let command = MoveCommand::try_read_from_bytes(bytes).ok()?;
             let is_copy = command.step.is_row() || command.step == MoveStep::Seal;

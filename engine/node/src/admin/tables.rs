@@ -4,12 +4,14 @@
 //! the rows of one scan may be from slightly different moments.
 //! Limits: one scan a second, and one when the API needs current tables.
 
-use gavel_admin::model::{self, Limits, Member, Symbol, Venue};
+use super::symbol_changes::definition;
+use gavel_admin::model::{self, BlockedFirm, Limits, Member, Symbol, Venue};
 use gavel_book::{Book, Controls, SymbolSummary};
-use gavel_contract::{OrderMachine, SymbolSpec};
+use gavel_contract::OrderMachine;
 use gavel_link::{Reader, Writer, touched_ring};
 use gavel_session::{Session, Sessioned};
-use gavel_types::{Account, Decimal, Nanos, RiskLimits, SessionSlot};
+use gavel_types::{Account, Decimal, DefineSymbol, FirmId, Name, Nanos, RiskLimits, SessionSlot};
+use gavel_venue::{InForce, quantity};
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
@@ -22,7 +24,8 @@ const SCAN_INTERVAL_NS: u64 = 1_000_000_000;
 enum Row {
     Session { slot: SessionSlot, session: Session, orders: u32, controls: Controls },
     Account(Account, Controls),
-    Symbol(SymbolSummary),
+    Firm(Name<64>, Controls),
+    Symbol(SymbolSummary, DefineSymbol),
     End { began: Nanos, venue: Controls },
 }
 
@@ -30,6 +33,7 @@ enum Row {
 enum Table {
     Sessions,
     Accounts,
+    Firms,
     Symbols,
 }
 
@@ -99,7 +103,17 @@ impl Scanner {
                 }
             }),
             Table::Accounts => book.account_controls(nth).map(|(id, own)| Row::Account(id, own)),
-            Table::Symbols => book.symbol_summary(nth).map(Row::Symbol),
+            Table::Firms => {
+                // Firms are numbered without a gap, and none is ever removed.
+                let firm = FirmId(nth as u32 + 1);
+                machine
+                    .register()
+                    .firm(firm)
+                    .map(|it| Row::Firm(it.name, book.firm_controls(firm).0))
+            }
+            Table::Symbols => book.symbol_summary(nth).and_then(|summary| {
+                Some(Row::Symbol(summary, book.symbol_settings(summary.symbol)?.definition))
+            }),
         };
         self.cursor = match (row, table) {
             (Some(row), _) => {
@@ -107,7 +121,8 @@ impl Scanner {
                 Some((table, nth + 1))
             }
             (None, Table::Sessions) => Some((Table::Accounts, 0)),
-            (None, Table::Accounts) => Some((Table::Symbols, 0)),
+            (None, Table::Accounts) => Some((Table::Firms, 0)),
+            (None, Table::Firms) => Some((Table::Symbols, 0)),
             (None, Table::Symbols) => {
                 self.finished = self.began;
                 self.rows.push(Row::End { began: self.began, venue: book.venue_controls() });
@@ -122,8 +137,8 @@ impl Tables {
         self.wanted.fetch_max(now.0, Relaxed);
     }
 
-    /// Takes in the rows that have arrived. `symbols` must be sorted by id.
-    pub(super) fn drain(&mut self, key_names: &BTreeMap<u64, String>, symbols: &[SymbolSpec]) {
+    /// Takes in the rows that have arrived.
+    pub(super) fn drain(&mut self, key_names: &BTreeMap<u64, String>, in_force: &InForce) {
         while let Some(row) = self.rows.pop() {
             match row {
                 Row::Session { session, .. } if !session.is_negotiated() => {}
@@ -148,12 +163,12 @@ impl Tables {
                     killed: controls.is_killed,
                     limits: limits(&controls.limits),
                 }),
-                Row::Symbol(SymbolSummary { symbol, phase, is_killed, orders, levels }) => {
-                    let at = symbols.binary_search_by_key(&symbol, |spec| spec.symbol).ok();
-                    let (name, phase) = (at.map(|at| symbols[at].name.clone()), snake_case(&phase));
-                    let row =
-                        Symbol { id: symbol.0, name, phase, orders, levels, killed: is_killed };
-                    self.partial.symbols.push(row);
+                Row::Firm(name, Controls { is_stopped: stopped, is_killed: killed, .. }) => {
+                    let firm = || BlockedFirm { name: name.as_str().into(), stopped, killed };
+                    self.partial.blocked_firms.extend((stopped || killed).then(firm));
+                }
+                Row::Symbol(summary, rules) => {
+                    self.partial.symbols.push(symbol(&summary, &rules, in_force))
                 }
                 Row::End { began, venue } => {
                     (self.partial.stopped, self.partial.killed) =
@@ -162,6 +177,22 @@ impl Tables {
                 }
             }
         }
+    }
+}
+
+fn symbol(summary: &SymbolSummary, rules: &DefineSymbol, in_force: &InForce) -> Symbol {
+    let SymbolSummary { symbol, phase, is_killed, orders, levels } = *summary;
+    Symbol {
+        id: symbol.0,
+        name: in_force.name(symbol).map(String::from),
+        phase: snake_case(&phase),
+        orders,
+        levels,
+        killed: is_killed,
+        definition: definition(rules),
+        lot_size: quantity(rules.lot.0, rules.qty_scale),
+        state: snake_case(&in_force.listing(symbol)),
+        calendar: in_force.calendar_of(symbol).and_then(|calendar| calendar.name.clone()),
     }
 }
 

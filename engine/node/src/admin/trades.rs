@@ -7,7 +7,6 @@
 //! trades is refused, unless the caller accepts that; then it names them.
 //! Limits: [`PAGE_CHUNKS_MAX`] for a page of trades. A page of sums reads all the selected trades.
 
-use super::reads::unknown_symbol;
 use super::service::Service;
 use crate::trades::selection::{Days, Missing, Scanned, Selection, Source};
 use crate::trades::totals::{Page, Position, Summary};
@@ -21,6 +20,7 @@ use gavel_io::files::DataFiles;
 use gavel_pipeline::trades::{Collector, Cursor, StoredTrades, SymbolNames, Trade};
 use gavel_session::Sessioned;
 use gavel_types::{FirmId, Index, Nanos, SymbolId, Table};
+use gavel_venue::InForce;
 use std::ops::ControlFlow::{Break, Continue};
 use std::sync::Arc;
 
@@ -103,9 +103,10 @@ pub(super) fn find_symbol(
     names: &SymbolNames,
     name: &str,
 ) -> Result<SymbolId, Problem> {
-    let named = symbols(machine).find(|symbol| names.of(machine, *symbol).as_str() == name);
-    let numbered = || symbols(machine).find(|symbol| name.parse() == Ok(symbol.0));
-    named.or_else(numbered).ok_or_else(|| unknown_symbol(name))
+    let named = |name: &str| symbols(machine).find(|it| names.of(machine, *it).as_str() == name);
+    let is_defined = |symbol: SymbolId| machine.machine().has_symbol(symbol);
+    let symbol = InForce::resolve(name, named, is_defined)?;
+    if is_defined(symbol) { Ok(symbol) } else { Err(InForce::unknown_symbol(name)) }
 }
 
 fn find_firm(machine: &Sessioned<Book>, name: &str) -> Result<FirmId, Problem> {

@@ -1,24 +1,31 @@
 //! Stops, kill switches, mass cancels, limits and disconnects. All of them go through the log.
 //!
 //! Invariants: success is reported only once the record is committed in the term that wrote it,
-//! whatever the acknowledgement rule; one command is under way at a time.
+//! whatever the acknowledgement rule; one command is under way at a time. None waits for the
+//! shadow, or is made for a revision.
 
+use super::commit::{not_committed, refusal};
 use super::service::Service;
 use super::tables;
 use super::wait::{CHANGE_TIMEOUT, wait};
-use gavel_admin::model::{Applied, Limits, Scope, Target, Venue};
-use gavel_admin::{Problem, lock};
-use gavel_book::Receipt;
+use gavel_admin::model::{Applied, Limits, Note, Scope, Target, Venue};
+use gavel_admin::{Caller, Problem, lock};
 use gavel_contract::Clock;
+use gavel_session::register::Draft;
 use gavel_types::{
-    Command, ConnId, KillScope, OperatorAction, OperatorCommand, Price, Qty, RiskLimits,
-    SteeringResult,
+    Command, ConnId, FirmId, KillScope, OperatorAction, OperatorCommand, Price, Qty, RiskLimits,
+    SteeringResult, SymbolId,
 };
+use gavel_venue::{COUNTING, InForce};
 
-/// The venue, account, session or symbol that a scope refers to, with its current state.
+/// The venue, firm, account, session or symbol that a scope refers to, with its current state.
 struct Resolved {
     scope: KillScope,
     target: u32,
+    /// The target is a firm, whatever the scope.
+    is_firm: bool,
+    /// Who or what it is, in words.
+    label: String,
     is_killed: bool,
     /// `None` where order entry cannot be stopped.
     is_stopped: Option<bool>,
@@ -26,11 +33,18 @@ struct Resolved {
     orders: Option<u64>,
 }
 
+/// A command that is committed.
+struct Done {
+    index: u64,
+    cancelled: u32,
+}
+
 impl Service {
     pub(super) fn control(
         &self,
         action: OperatorAction,
         scope: &Scope,
+        caller: &Caller,
         dry_run: bool,
     ) -> Result<Applied, Problem> {
         self.require_writable()?;
@@ -39,15 +53,16 @@ impl Service {
             // node's view of the switches is current.
             self.catch_up(gavel_admin::model::Consistency::Linearizable)?;
         }
-        let found = resolve(&*self.venue()?, scope)?;
-        let (changed, mut summary) = describe(action, scope, &found)?;
+        let found = self.resolve(&*self.venue()?, scope)?;
+        let (changed, mut summary) = describe(action, &found)?;
         let cancels = matches!(action, OperatorAction::Kill | OperatorAction::MassCancel);
         let (mut index, mut cancelled) = (None, found.orders);
         // Releasing an account that has no kill switch would use up a slot in the account table.
         let is_void = action == OperatorAction::Release && !changed;
         if !dry_run && !is_void {
-            let receipt = self.submit(action, &found, RiskLimits::default())?;
-            (index, cancelled) = (Some(receipt.stamp.index.0), Some(receipt.cancelled.into()));
+            let done =
+                self.submit(action, &found, RiskLimits::default(), &caller.note(&summary))?;
+            (index, cancelled) = (Some(done.index), Some(done.cancelled.into()));
         }
         let changed = changed || (cancels && cancelled != Some(0));
         let cancelled = cancelled.filter(|_| cancels);
@@ -59,6 +74,7 @@ impl Service {
         &self,
         member: &str,
         limits: &Limits,
+        caller: &Caller,
         dry_run: bool,
     ) -> Result<Applied, Problem> {
         let limits = parse_limits(limits)?;
@@ -70,15 +86,20 @@ impl Service {
         }
         let venue = self.venue()?;
         let (scope, before) = venue.limits(member)?;
-        let found = resolve(&venue, &scope)?;
+        let found = self.resolve(&venue, &scope)?;
         if found.scope == KillScope::Session && limits.position_max != Qty(0) {
             return Err(Problem::invalid("Only a member can have position_max, not a session."));
         }
         let changed = before.limits != tables::limits(&limits);
         let mut applied = Applied::new(changed, format!("The limits of {scope} are set."));
+        if limits.position_max != Qty(0) {
+            applied.summary += &format!(" {COUNTING}");
+        }
         if !dry_run && (changed || limits != RiskLimits::default()) {
-            let receipt = self.submit(OperatorAction::SetLimits, &found, limits)?;
-            applied.index = Some(receipt.stamp.index.0);
+            let changes = vec![serde_json::json!(tables::limits(&limits)).to_string()];
+            let note = Note { changes, ..caller.note(&applied.summary) };
+            applied.index =
+                Some(self.submit(OperatorAction::SetLimits, &found, limits, &note)?.index);
         }
         Ok(applied)
     }
@@ -121,7 +142,31 @@ impl Service {
         action: OperatorAction,
         found: &Resolved,
         limits: RiskLimits,
-    ) -> Result<Receipt, Problem> {
+        note: &Note,
+    ) -> Result<Done, Problem> {
+        let done = if self.has_register() {
+            let mut draft = Draft::default();
+            match found.is_firm {
+                true => draft.firm_control(FirmId(found.target), action, limits),
+                false => draft.control((found.scope, found.target), action, limits),
+            };
+            let receipt = self.commit(&draft, None, note)?;
+            receipt.outcome.map_err(|why| refusal(why, &self.in_force()))?;
+            Done { index: receipt.stamp.index.0, cancelled: receipt.cancelled }
+        } else {
+            self.submit_alone(action, found, limits)?
+        };
+        // Rescan the tables, so that the next status shows the change.
+        self.venue().map(|_| done)
+    }
+
+    /// Logs a command as one record without a note, as matching rules without the register need.
+    fn submit_alone(
+        &self,
+        action: OperatorAction,
+        found: &Resolved,
+        limits: RiskLimits,
+    ) -> Result<Done, Problem> {
         let mut ring = lock(&self.commands);
         if !ring.has_room(1) {
             return Err(Problem::conflict("busy", "The log takes no records. See /healthz."));
@@ -147,15 +192,11 @@ impl Service {
             let is_own = receipt.request_id == request_id && receipt.stamp.term.0 == view.term;
             (is_own && view.commit_index >= receipt.stamp.index.0).then_some(Some(receipt))
         });
-        let receipt = committed.flatten().ok_or_else(|| {
-            Problem::unconfirmed(
-                "The command is not committed: the disk is full or the primary has changed. It \
-                 may still take effect. Check the state at the primary.",
-            )
-        })?;
+        let receipt = committed.flatten().ok_or_else(not_committed)?;
         match receipt.result {
-            // Rescan the tables, so that the next status shows the change.
-            SteeringResult::Done => self.venue().map(|_| receipt),
+            SteeringResult::Done => {
+                Ok(Done { index: receipt.stamp.index.0, cancelled: receipt.cancelled })
+            }
             SteeringResult::NoRoom => Err(Problem::conflict(
                 "no_room",
                 "The table of accounts is full. Raise book.accounts_max and restart.",
@@ -163,41 +204,66 @@ impl Service {
             other => Err(Problem::invalid(format!("The engine refused it: {other:?}."))),
         }
     }
-}
 
-fn resolve(venue: &Venue, scope: &Scope) -> Result<Resolved, Problem> {
-    let (scope, target, is_killed, is_stopped, orders) = match scope {
-        Scope::Venue {} => {
-            let orders = venue.symbols.iter().map(|symbol| symbol.orders).sum();
-            (KillScope::Venue, 0, venue.killed, Some(venue.stopped), Some(orders))
-        }
-        Scope::Member { target } => {
-            let is_killed =
-                venue.members.iter().any(|each| each.account == target.get() && each.killed);
-            (KillScope::Account, target.get(), is_killed, None, None)
-        }
-        Scope::Session { target } => {
-            let found = venue.session(target)?;
-            (KillScope::Session, found.slot, found.killed, Some(found.stopped), Some(found.orders))
-        }
-        Scope::Symbol { target } => {
-            let found = venue.symbol(target)?;
-            (KillScope::Symbol, found.id, found.killed, None, Some(found.orders))
-        }
-    };
-    Ok(Resolved { scope, target, is_killed, is_stopped, orders: orders.map(u64::from) })
+    fn resolve(&self, venue: &Venue, scope: &Scope) -> Result<Resolved, Problem> {
+        let (mut label, is_firm) = (scope.to_string(), matches!(scope, Scope::Firm { .. }));
+        let (scope, target, is_killed, is_stopped, orders) = match scope {
+            Scope::Venue {} => {
+                let orders = venue.symbols.iter().map(|symbol| symbol.orders).sum();
+                (KillScope::Venue, 0, venue.killed, Some(venue.stopped), Some(orders))
+            }
+            Scope::Firm { target } => {
+                self.require_register()?;
+                let own = venue.blocked_firms.iter().find(|firm| firm.name == *target);
+                let (is_killed, is_stopped) =
+                    own.map_or((false, false), |it| (it.killed, it.stopped));
+                (KillScope::Account, self.firm_id(target)?.0, is_killed, Some(is_stopped), None)
+            }
+            Scope::Member { target } => {
+                let is_killed =
+                    venue.members.iter().any(|each| each.account == target.get() && each.killed);
+                (KillScope::Account, target.get(), is_killed, None, None)
+            }
+            Scope::Session { target } => {
+                let found = venue.session(target)?;
+                (
+                    KillScope::Session,
+                    found.slot,
+                    found.killed,
+                    Some(found.stopped),
+                    Some(found.orders),
+                )
+            }
+            Scope::Symbol { target } => {
+                let id = match target {
+                    Target::Number(id) => SymbolId(*id),
+                    Target::Name(word) => self.symbol_id(word)?,
+                };
+                let found = venue.symbols.iter().find(|symbol| symbol.id == id.0);
+                let found = found.ok_or_else(|| InForce::unknown_symbol(&target.to_string()))?;
+                label = format!("symbol {}", self.in_force().label(id));
+                (KillScope::Symbol, found.id, found.killed, None, Some(found.orders))
+            }
+        };
+        Ok(Resolved {
+            scope,
+            target,
+            is_firm,
+            label,
+            is_killed,
+            is_stopped,
+            orders: orders.map(u64::from),
+        })
+    }
 }
 
 /// Returns whether the action changes a stop or kill switch, and a description of the new state.
-fn describe(
-    action: OperatorAction,
-    scope: &Scope,
-    found: &Resolved,
-) -> Result<(bool, String), Problem> {
+fn describe(action: OperatorAction, found: &Resolved) -> Result<(bool, String), Problem> {
+    let scope = &found.label;
     let is_stopped = found.is_stopped.ok_or_else(|| {
         Problem::invalid(
-            "Order entry is stopped for the venue or a session. For a member or a symbol use a \
-             kill switch, or `gavel venue steer`.",
+            "Order entry is stopped for the venue, a firm or a session. For a member or a symbol \
+             use a kill switch, or `gavel venue steer`.",
         )
     });
     Ok(match action {

@@ -16,6 +16,11 @@ pub(super) fn wait<T>(timeout: Duration, poll: impl FnMut() -> Option<T>) -> Opt
     wait_with(timeout, |_| Duration::from_millis(5), poll)
 }
 
+/// Polls several times a millisecond, for a poll that empties a small ring.
+pub(super) fn wait_eagerly<T>(timeout: Duration, poll: impl FnMut() -> Option<T>) -> Option<T> {
+    wait_with(timeout, |_| Duration::from_micros(300), poll)
+}
+
 /// Polls quickly at first and then ever more slowly, for [`READ_TIMEOUT`] at most.
 pub(super) fn wait_briefly<T>(poll: impl FnMut() -> Option<T>) -> Option<T> {
     wait_closely(READ_TIMEOUT, poll)

@@ -11,6 +11,7 @@ pub(crate) mod open;
 pub(crate) mod orphans;
 pub(crate) mod ports;
 pub(crate) mod roster;
+pub(crate) mod seed_file;
 pub mod stored;
 pub(crate) mod stored_config;
 pub(crate) mod votes;

@@ -75,6 +75,7 @@ kinds! {
     ClockCaughtUp "clock_caught_up" Warning,
     ClockStepped "clock_stepped" Warning,
     SlowReader "slow_reader" Warning,
+    LogonRefused "logon_refused" Warning,
     Reloaded "reloaded" Info,
     ReloadFailed "reload_failed" Warning,
     AdminChange "admin_change" Info,

@@ -1,48 +1,36 @@
 //! The housekeeping thread that verifies client signatures.
 //!
-//! Inputs -> outputs: an authenticator -> answers, until the node stops.
+//! Inputs -> outputs: an authenticator, and the keys in force -> answers and events of refused
+//! logons, until the node stops.
 //! Limits: an idle thread polls every [`IDLE`].
 //! Not here: the credential rules (gavel-pipeline), the signature algorithm (gavel-io).
 
-use gavel_contract::{Agent, Clock, SessionKey, Verifier};
+use crate::admin::keys::{Admitted, KeySender, Refusals};
+use gavel_contract::{Agent, Clock, Verifier};
 use gavel_io::clock::SystemClock;
 use gavel_io::cpu;
-use gavel_pipeline::Authenticator;
+use gavel_pipeline::{Authenticator, AuthenticatorLinks};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::mpsc::{Sender, channel};
+use std::sync::mpsc::channel;
 use std::thread::{self, JoinHandle};
 use std::time::Duration;
 
 /// How long an idle authenticator sleeps. This keeps an idle node cheap, and adds up to a
 /// millisecond to opening a session.
 const IDLE: Duration = Duration::from_millis(1);
-
-/// Longest wait for the gateway to learn of withdrawn keys. A gateway that is blocked longer, for
-/// example by a full disk, reads no orders meanwhile.
-const WITHDRAW_WITHIN: Duration = Duration::from_secs(1);
+/// How long it sleeps while authentication is off. New keys wake it.
+const UNUSED: Duration = Duration::from_secs(1);
 
 /// Handle of the authenticator thread.
-pub(crate) struct Running {
-    thread: JoinHandle<()>,
-    /// Sends new key lists, each with a sender that the thread drops once the list is in force.
-    keys: Sender<(Vec<SessionKey>, Sender<()>)>,
-}
+pub(crate) struct Running(JoinHandle<()>);
 
 impl Running {
-    /// Replaces the keys that may open sessions. Returns once the gateway has been told which
-    /// connections to close, or after [`WITHDRAW_WITHIN`].
-    pub(crate) fn replace_keys(&self, keys: Vec<SessionKey>) {
-        // Errors are ignored: if the thread has exited, no session can be opened anyway.
-        let (pending, done) = channel();
-        let _ = self.keys.send((keys, pending));
-        let _ = done.recv_timeout(WITHDRAW_WITHIN);
-    }
-
     /// Waits for the thread to exit.
     pub(crate) fn join(self) {
+        self.0.thread().unpark();
         // A panic has been printed already, and no acknowledged order depends on this thread.
-        let _ = self.thread.join();
+        let _ = self.0.join();
     }
 }
 
@@ -50,29 +38,39 @@ impl Running {
 ///
 /// # Errors
 /// If the system refuses a thread.
-pub(crate) fn start<V: Verifier + Send + 'static>(
-    mut authenticator: Authenticator<V>,
+pub(crate) fn start(
+    (links, verifier): (AuthenticatorLinks, impl Verifier + Send + 'static),
+    mut admitted: Arc<Admitted>,
     clock: SystemClock,
     housekeeping: Vec<usize>,
     stop: Arc<AtomicBool>,
-) -> std::io::Result<Running> {
+) -> std::io::Result<(Running, KeySender)> {
+    let valid = |admitted: &Admitted| admitted.keys.values().cloned().collect();
     let (keys, newer) = channel();
     let thread = thread::Builder::new().name("gavel-auth".into()).spawn(move || {
         if !housekeeping.is_empty() {
             // Keep running even if the CPU affinity cannot be set.
             let _ = cpu::confine_current(&housekeeping);
         }
-        let mut pending = None;
+        let mut authenticator = Authenticator::new(valid(&admitted), links, verifier);
+        let (mut pending, mut refusals) = (None, Refusals::default());
         while !stop.load(Ordering::Acquire) {
             pending.take_if(|_| !authenticator.is_withdrawing());
-            if let Some((keys, sender)) = newer.try_iter().last() {
-                authenticator.know(keys);
-                pending = Some(sender);
+            if let Some((newest, sender)) = newer.try_iter().last() {
+                (admitted, pending) = (newest, Some(sender));
+                authenticator.know(valid(&admitted));
+                authenticator.require(admitted.is_required);
             }
             if authenticator.duty_cycle(clock.now()) == 0 {
-                thread::park_timeout(IDLE);
+                thread::park_timeout(if admitted.is_required || pending.is_some() {
+                    IDLE
+                } else {
+                    UNUSED
+                });
             }
+            authenticator.refused().iter().for_each(|it| refusals.log(|| admitted.explain(it)));
         }
     })?;
-    Ok(Running { thread, keys })
+    let sender = KeySender { keys, thread: thread.thread().clone() };
+    Ok((Running(thread), sender))
 }

@@ -15,9 +15,11 @@ use super::trace::Trace;
 use super::transport::{self, Transport};
 use super::watch::Watch;
 use super::{authenticator, messages, registration, reload, tile};
-use crate::admin::{self, Agents, Examiner, Listener};
+use crate::admin::keys::KeySender;
+use crate::admin::{self, Agents, Examiner, Found, Listener};
 use crate::disk::fail_stop::FailStop;
 use crate::disk::open;
+use crate::disk::ports::Node;
 use crate::events::event;
 pub use crate::exit::Failure;
 use crate::exit::no_thread;
@@ -25,12 +27,12 @@ use crate::start::ready_file::ReadyFile;
 use crate::start::{Start, preflight, tuning};
 use gavel_book::Book;
 use gavel_config::HotAlloc;
-use gavel_contract::Agent;
+use gavel_contract::{Agent, Clock};
 use gavel_io::credentials::Ed25519;
 use gavel_io::doorbell::Sleeper;
 use gavel_io::tcp::{TcpEgress, TcpIngress};
 use gavel_io::{cpu, hot_alloc, memory};
-use gavel_pipeline::{Assembly, Authenticator, AuthenticatorLinks, NewMachine};
+use gavel_pipeline::{Assembly, Handles, NewMachine};
 use std::net::SocketAddr;
 use std::sync::{Arc, mpsc};
 use std::time::{Duration, Instant};
@@ -80,10 +82,11 @@ pub fn serve(start: &Start) -> Result<(), Failure> {
 /// Starts the threads of a recovered node, serves, and stops them.
 fn run(
     mut life: Life<'_>,
-    Recovered { node, member, watch, readiness }: Recovered<Book, TcpIngress, TcpEgress>,
+    Recovered { mut node, member, watch, readiness }: Recovered<Book, TcpIngress, TcpEgress>,
     ready: &Arc<ReadyFile>,
     (address, listener): (SocketAddr, Option<Listener>),
 ) -> Result<(), Failure> {
+    let found = follow_register(&life, &mut node);
     let Assembly { gateway, sequencer, journal, executor, egress, shadow, mut handles, .. } = node;
     let (start, (replicator, mut member)) = (life.start, member.unzip());
     let trace = start.trace.as_ref().map(|_| Trace::new(&life.clock));
@@ -96,8 +99,7 @@ fn run(
         boxed(probes.egress.attach(egress), trace.as_ref()),
     ];
     agents.extend(replicator.map(|it| boxed(probes.replicator.attach(it), trace.as_ref())));
-    let authenticator = handles.authenticator.take().map(|links| authenticate(&life, links));
-    let authenticator = authenticator.transpose()?;
+    let (authenticator, keys) = authenticate(&life, &mut handles, &found)?;
     // A sleeper lets a tile wait for I/O readiness. Without one, an idle tile polls for work at
     // short intervals.
     let sleeper = (start.topology.tiles.len() == 1).then(|| Sleeper::new(&readiness).ok());
@@ -114,9 +116,10 @@ fn run(
     let examiner = Examiner::new(start, probed, &handles, member.as_ref(), &watch.diagnosis);
     let (shadow, asker) = admin::answering(shadow.paced());
     let control = admin::control(examiner, member.as_ref());
-    let service = admin::start(&control, listener, &mut handles, asker).map_err(no_thread)?;
+    let service =
+        admin::start(&control, listener, &mut handles, (asker, keys), found).map_err(no_thread)?;
     let (admin, handles) = (Some(&*service), &mut handles);
-    let reload = &|| reload::run(start, authenticator.as_ref(), admin);
+    let reload = &|| reload::run(start, &service);
     let serving = Serving {
         address,
         ready,
@@ -133,7 +136,7 @@ fn run(
     handles.stop.set(true);
     wait_for_clients(&life.signals);
     life.end(tiles);
-    authenticator.into_iter().for_each(authenticator::Running::join);
+    authenticator.join();
     if let Some((trace, path)) = trace.zip(start.trace.as_ref()) {
         let failure = |error| Failure::usage(format!("{}: the trace: {error}", path.display()));
         trace.write(path).map_err(failure)?;
@@ -177,13 +180,26 @@ fn boxed(agent: impl Agent + Send + 'static, trace: Option<&Trace>) -> Box<dyn A
 /// Starts the authenticator thread on the housekeeping CPUs.
 fn authenticate(
     Life { start, clock, stop, .. }: &Life<'_>,
-    links: AuthenticatorLinks,
-) -> Result<authenticator::Running, Failure> {
+    handles: &mut Handles,
+    found: &Found,
+) -> Result<(authenticator::Running, KeySender), Failure> {
     let verifier = Ed25519::new()
         .map_err(|error| Failure::usage(format!("randomness for challenges: {error}")))?;
-    let agent = Authenticator::new(start.keys.clone(), links, verifier);
-    let cpus = start.topology.housekeeping.clone();
-    authenticator::start(agent, clock.clone(), cpus, Arc::clone(stop)).map_err(no_thread)
+    let links = handles.authenticator.take().expect("one authenticator is started");
+    let (cpus, admitted) = (start.topology.housekeeping.clone(), Arc::clone(&found.admitted));
+    authenticator::start((links, verifier), admitted, clock.clone(), cpus, Arc::clone(stop))
+        .map_err(no_thread)
+}
+
+/// Makes gateway and sequencer follow the register that recovery has found, before they run.
+fn follow_register(life: &Life<'_>, node: &mut Node<Book, TcpIngress, TcpEgress>) -> Found {
+    let (since, now) = (node.handles.recovered.last.time, life.clock.now().utc);
+    let found = Found::new(life.start, node.executor.machine(), since, now);
+    node.gateway.require_keys(found.admitted.is_required);
+    if found.is_founded() {
+        node.sequencer.end_hours();
+    }
+    found
 }
 
 /// Starts the tiles with their agents, one at a time. Returns once every tile's thread is set up.

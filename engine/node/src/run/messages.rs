@@ -3,7 +3,6 @@
 use crate::events::{self, Kind, event};
 use gavel_pipeline::{Handles, RestartCause, ShadowNews};
 use gavel_types::SymbolId;
-use std::path::Path;
 
 /// Logs a step of a start or a stop: on standard output, as text.
 macro_rules! announce {
@@ -120,15 +119,6 @@ pub(crate) fn shadow(news: &ShadowNews) {
              are sent. Check the disk, then restart at a time of your choice"
         ),
     }
-}
-
-pub(crate) fn keys_reloaded(path: &Path, count: usize) {
-    event!(
-        Reloaded,
-        "{count} keys are read from {}. Connections whose key is gone or may do less are \
-         ended. Other changes, except in [admin] and the cluster key, are read at the next start",
-        path.display()
-    );
 }
 
 pub(crate) fn reloaded_without_keys() {

@@ -6,8 +6,6 @@ use super::credentials::{read_tls, read_tokens};
 use super::origin::{Origin, absolute};
 use gavel_admin::access::{Access, Role, User};
 use gavel_config::{AdminListen, AdminSettings, AdminUser, ConfigError, line_of};
-use gavel_contract::SessionKey;
-use std::collections::BTreeMap;
 use std::sync::Arc;
 
 /// The admin settings and credentials that a reload replaces.
@@ -15,8 +13,6 @@ use std::sync::Arc;
 pub(crate) struct AdminFiles {
     pub(crate) settings: AdminSettings,
     pub(crate) access: Arc<Access>,
-    /// Names of the clients' keys, by id.
-    pub(crate) key_names: BTreeMap<u64, String>,
     /// The configuration that this was read from.
     pub(crate) text: String,
 }
@@ -24,7 +20,6 @@ pub(crate) struct AdminFiles {
 /// Reads the files that `[admin]` names. `file` and `text` are the configuration's.
 pub(crate) fn load(
     settings: &AdminSettings,
-    keys: &[SessionKey],
     (file, text): (&str, &str),
 ) -> Result<AdminFiles, ConfigError> {
     let key = |name: &'static str| Origin {
@@ -42,7 +37,6 @@ pub(crate) fn load(
     Ok(AdminFiles {
         settings: AdminSettings { backup_dir, ..settings.clone() },
         access: Arc::new(Access { users, open_probes: settings.open_probes, tls }),
-        key_names: keys.iter().map(|key| (key.identity.key_id, key.name.clone())).collect(),
         text: text.into(),
     })
 }

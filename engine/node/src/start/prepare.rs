@@ -56,7 +56,7 @@ pub(crate) fn prepare(args: Args, mut notes: Vec<String>) -> Result<Start, Confi
     let cpus = cpu::allowed_cpus();
     let Args { ready_file, quiet, require_tuning, skip_tuning, .. } = args;
     Ok(Start {
-        admin: admin_files::load(&settings.admin, &keys, (&file, &text))?,
+        admin: admin_files::load(&settings.admin, (&file, &text))?,
         redirects: redirects::redirects(&settings, Some(&topology), (&file, &text))?,
         config_file: args.config.map(|_| absolute(Path::new(&file))),
         flags,

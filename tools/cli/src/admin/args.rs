@@ -63,6 +63,9 @@ pub(crate) struct OrderEntryArgs {
     /// Only this session (slot or UUID); by default the whole venue.
     #[arg(long, value_name = "ID")]
     session: Option<String>,
+    /// Only this firm.
+    #[arg(long, value_name = "NAME", conflicts_with = "session")]
+    firm: Option<String>,
     #[command(flatten)]
     pub(super) change: ChangeArgs,
 }
@@ -73,6 +76,9 @@ pub(crate) struct ScopedArgs {
     /// Every order.
     #[arg(long, group = "scope")]
     venue: bool,
+    /// The orders of this firm.
+    #[arg(long, group = "scope", value_name = "NAME")]
+    firm: Option<String>,
     /// The orders of this account.
     #[arg(long, group = "scope", alias = "member", value_name = "ID")]
     account: Option<NonZeroU32>,
@@ -87,7 +93,7 @@ pub(crate) struct ScopedArgs {
 }
 
 #[derive(Debug, clap::Args, serde::Serialize)]
-#[group(requires = "party")]
+#[group(requires = "whose")]
 pub(crate) struct LimitArgs {
     /// Largest quantity of one order.
     #[arg(long, value_name = "QTY")]
@@ -95,7 +101,7 @@ pub(crate) struct LimitArgs {
     /// Largest price times quantity of one order.
     #[arg(long, value_name = "AMOUNT")]
     notional_max: Option<String>,
-    /// Largest position in one symbol (accounts only).
+    /// Largest position in one symbol, counted from the first limit on (not for a session).
     #[arg(long, value_name = "QTY")]
     position_max: Option<u64>,
     /// Furthest price from the last trade.
@@ -117,6 +123,9 @@ pub(crate) struct LimitArgs {
 
 impl OrderEntryArgs {
     pub(super) fn scope(&self) -> Scope {
+        if let Some(target) = self.firm.clone() {
+            return Scope::Firm { target };
+        }
         let target = self.session.clone().map(Target::Name);
         target.map_or(Scope::Venue {}, |target| Scope::Session { target })
     }
@@ -124,6 +133,9 @@ impl OrderEntryArgs {
 
 impl ScopedArgs {
     pub(super) fn scope(&self) -> Scope {
+        if let Some(target) = self.firm.clone() {
+            return Scope::Firm { target };
+        }
         match (self.account, self.session.clone(), self.symbol.clone()) {
             (Some(target), ..) => Scope::Member { target },
             (_, Some(name), _) => Scope::Session { target: Target::Name(name) },

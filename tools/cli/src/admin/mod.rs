@@ -6,14 +6,18 @@
 mod args;
 mod client;
 pub(crate) mod cluster;
+mod firm;
+mod instrument;
 mod market;
 pub(crate) mod node_verbs;
 mod print;
+mod print_register;
 mod screen;
 mod symbol;
 mod top;
 mod trades;
 pub(crate) mod venue;
+mod venue_file;
 
 pub(crate) use args::{Connection, UserArgs};
 
@@ -50,6 +54,13 @@ pub(crate) fn top(connection: &Connection) -> Result<Outcome> {
 /// Prints the answer to `GET /admin/PATH`.
 fn read(connection: &Connection, path: &str, printer: Printer) -> Result<Outcome> {
     call(connection, |node| Ok((node.read(path)?, printer)))
+}
+
+impl args::ReadArgs {
+    /// As [`read`], at the consistency that the flags ask for.
+    fn read(&self, path: &str, printer: Printer) -> Result<Outcome> {
+        read(&self.connection, &format!("{path}?stale={}", self.stale), printer)
+    }
 }
 
 /// Makes a change by `POST /admin/PATH`.

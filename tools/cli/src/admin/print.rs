@@ -11,7 +11,7 @@ use gavel_node::events::printable;
 use serde::Deserialize;
 use serde_json::Value;
 
-type Lines = Result<Vec<String>>;
+pub(super) type Lines = Result<Vec<String>>;
 
 pub(super) fn status(answer: &Value) -> Lines {
     Ok(screen::summary(&Status::deserialize(answer)?)
@@ -39,6 +39,7 @@ pub(super) fn applied(answer: &Value) -> Lines {
     };
     let summary = format!("{prefix}{}", applied.summary);
     let mut lines = with_differences(&summary, &applied.differences.unwrap_or_default());
+    lines.extend(super::print_register::parts(&summary, &applied.changes.unwrap_or_default()));
     if applied.symbol.is_some() {
         lines.extend(symbol(&answer["symbol"])?);
     }
@@ -47,7 +48,7 @@ pub(super) fn applied(answer: &Value) -> Lines {
 
 pub(super) fn symbol(answer: &Value) -> Lines {
     let parts = [
-        (answer, "id phase reference"),
+        (answer, "id phase reference name"),
         (&answer["definition"], "tick price_min price_max lot qty_max qty_scale stp protection"),
         (&answer["bands"], "low high dynamic action"),
     ];
@@ -101,14 +102,21 @@ pub(super) fn book(answer: &Value) -> Lines {
 }
 
 pub(super) fn order(answer: &Value) -> Lines {
-    let fields = "cl_ord_id order_id symbol side status price qty cum_qty leaves_qty index";
+    let fields = "cl_ord_id order_id symbol side status price qty cum_qty leaves_qty index name";
     Ok(table(&fields.to_uppercase(), std::iter::once(cells(answer, fields))))
 }
 
 pub(super) fn symbols(answer: &Value) -> Lines {
-    let fields = "id name phase orders levels killed";
-    let rows = answer["symbols"].as_array().into_iter().flatten();
-    Ok(table(&fields.to_uppercase(), rows.map(|symbol| cells(symbol, fields))))
+    let rows = answer["symbols"].as_array().into_iter().flatten().map(|symbol| {
+        let rules = cells(&symbol["definition"], "tick qty_scale");
+        [
+            cells(symbol, "id name phase orders levels"),
+            rules,
+            cells(symbol, "lot_size calendar state killed"),
+        ]
+        .concat()
+    });
+    Ok(table("ID NAME PHASE ORDERS LEVELS TICK SCALE LOT CALENDAR STATE KILLED", rows))
 }
 
 pub(super) fn limits(answer: &Value) -> Lines {
@@ -149,7 +157,7 @@ pub(super) fn audit(answer: &Value) -> Lines {
     Ok(lines)
 }
 
-fn cells(object: &Value, fields: &str) -> Vec<String> {
+pub(super) fn cells(object: &Value, fields: &str) -> Vec<String> {
     let cell = |field| match &object[field] {
         Value::Null => "-".into(),
         Value::String(text) => text.clone(),

@@ -2,8 +2,11 @@
 
 use super::args::{ChangeArgs, Connection, LimitArgs, OrderEntryArgs, ReadArgs, ScopedArgs};
 use super::client::Node;
+use super::firm::{self, MemberVerb};
+use super::instrument::{self, ListingVerb};
 use super::symbol::{self, SymbolVerb};
 use super::trades::{self, TradeVerb};
+use super::venue_file::{self, FileVerb};
 use super::{Answer, call, post, print, read, send};
 use crate::outcome::Outcome;
 use crate::steer::{self, SteerArgs};
@@ -13,7 +16,14 @@ use serde_json::json;
 
 #[derive(Debug, clap::Subcommand)]
 pub(crate) enum VenueVerb {
-    /// List the symbols with their phases and live orders.
+    #[command(flatten)]
+    File(FileVerb),
+    #[command(flatten)]
+    Listing(ListingVerb),
+    #[command(flatten)]
+    Member(MemberVerb),
+    /// List the symbols with their phases, live orders, ticks and lots.
+    #[command(visible_alias = "instruments")]
     Symbols(Connection),
     #[command(flatten)]
     Symbol(SymbolVerb),
@@ -50,8 +60,11 @@ pub(crate) enum VenueVerb {
     /// Show or change risk limits. Limits that are not named stay; 0 removes one.
     Limits {
         /// An account's number or a session's UUID; without it, all limits are listed.
-        #[arg(value_name = "ACCOUNT|SESSION")]
+        #[arg(value_name = "ACCOUNT|SESSION", group = "whose")]
         party: Option<String>,
+        /// A firm's name, instead.
+        #[arg(long, value_name = "NAME", group = "whose")]
+        firm: Option<String>,
         #[command(flatten)]
         limits: LimitArgs,
         #[command(flatten)]
@@ -84,6 +97,9 @@ pub(crate) enum KillVerb {
 pub(crate) fn run(verb: &VenueVerb) -> Result<Outcome> {
     use VenueVerb as V;
     match verb {
+        V::File(verb) => venue_file::run(verb),
+        V::Listing(verb) => instrument::run(verb),
+        V::Member(verb) => firm::run(verb),
         V::Symbols(connection) => read(connection, "symbols", print::symbols),
         V::Symbol(verb) => symbol::run(verb),
         V::Book { symbol, depth, read: ReadArgs { stale, connection } } => {
@@ -101,8 +117,9 @@ pub(crate) fn run(verb: &VenueVerb) -> Result<Outcome> {
         V::Disconnect { session, change } => {
             post(change, &format!("session/{}/disconnect", encode(session)), json!({}))
         }
+        V::Limits { firm: Some(name), limits, change, .. } => firm::limits(name, limits, change),
         V::Limits { party: None, change, .. } => read(&change.connection, "limits", print::limits),
-        V::Limits { party: Some(party), limits, change } => {
+        V::Limits { party: Some(party), limits, change, .. } => {
             call(&change.connection, |node| party_limits(node, party, limits, change))
         }
         V::StopOrders(args) => post(&args.change, "stop_accepting_orders", json!(args.scope())),

@@ -6,12 +6,13 @@
 use super::{Source, show, words};
 use crate::outcome::Outcome;
 use crate::{ladder, progress};
-use anyhow::{Context, Result, ensure};
+use anyhow::{Result, ensure};
 use gavel_book::{Book, LiveOrder};
 use gavel_config::Settings;
 use gavel_journal::LogPoint;
 use gavel_node::stored::{Replayed, StoredLog};
 use gavel_types::{Index, MdLevel, Price, Qty, Side, SymbolId};
+use gavel_venue::InForce;
 use serde_json::{Value, json};
 
 /// Options of `gavel data state`.
@@ -22,7 +23,7 @@ pub(crate) struct ReplayLogArgs {
     /// The last record to execute [default: the end of the log].
     #[arg(long, value_name = "INDEX", value_parser = gavel_text::typed::<u64>)]
     until: Option<u64>,
-    /// Show this symbol's book: its id, or its name in the configuration.
+    /// Show this symbol's book: its name or id.
     #[arg(long, value_name = "SYMBOL")]
     book: Option<String>,
     /// Price levels of each side.
@@ -36,9 +37,10 @@ pub(crate) struct ReplayLogArgs {
 /// Runs the verb.
 pub(crate) fn run(args: &ReplayLogArgs) -> Result<Outcome> {
     let (log, settings) = args.source.open()?;
-    let symbol = args.book.as_deref().map(|text| symbol(&settings, text)).transpose()?;
     let Replayed { machine, last } =
         progress::during("replaying", || replay(&log, &settings, args.until.map(Index)))?;
+    let named = |word| InForce::of(&machine, &settings.plan.book.symbols).symbol(word);
+    let symbol = args.book.as_deref().map(named).transpose()?;
     let orders = symbol.map(|symbol| orders(machine.machine(), symbol)).transpose()?;
     let orders = orders.unwrap_or_default();
     let [bids, asks] = [Side::Buy, Side::Sell].map(|side| levels(&orders, side, args.levels));
@@ -87,13 +89,6 @@ fn replay(log: &StoredLog, settings: &Settings, until: Option<Index>) -> Result<
     let last = replayed.last.index;
     ensure!(last == until, "the log ends at record {last}, before record {until}");
     Ok(replayed)
-}
-
-/// Looks a symbol up by name first and then by id, because some exchanges' names are numbers.
-fn symbol(settings: &Settings, text: &str) -> Result<SymbolId> {
-    let named = settings.plan.book.symbols.iter().find(|spec| spec.name == text);
-    let id = named.map(|spec| spec.symbol).or_else(|| text.parse().ok().map(SymbolId));
-    id.with_context(|| format!("no [[symbol]] of the configuration is named {text:?}: give its id"))
 }
 
 fn orders(book: &Book, symbol: SymbolId) -> Result<Vec<LiveOrder>> {

@@ -16,6 +16,7 @@ mod members;
 mod monitoring;
 mod network;
 mod reads;
+mod register;
 mod replay;
 mod rule;
 mod saved;

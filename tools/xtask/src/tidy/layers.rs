@@ -65,10 +65,12 @@ const NODE: &[&str] = &[
     "config",
     "io",
     "admin",
+    "venue",
     "tuning",
 ];
 const DIRECTORY_SERVER: &[&str] =
     &["contract", "directory", "pipeline", "config", "io", "admin", "node"];
+const VENUE: &[&str] = &["types", "contract", "book", "session", "text", "config", "admin"];
 const TUNING: &[&str] = &["types", "contract", "text", "config", "io"];
 /// Tools and benches may depend on every crate, including each other.
 const ANYTHING: &[&str] = &["*"];
@@ -95,6 +97,7 @@ const ROOMS: &[Room] = &[
     room("engine/config", Layer::Rim, &["types", "contract", "text"]),
     room("engine/io", Layer::Rim, &["types", "contract", "text"]),
     room("engine/admin", Layer::Rim, &["text"]),
+    room("engine/venue", Layer::Rim, VENUE),
     room("engine/node", Layer::Node, NODE),
     room("engine/directory-server", Layer::Node, DIRECTORY_SERVER),
     room("tuning", Layer::Node, TUNING),

@@ -32,8 +32,7 @@ fn a_new_symbol_keeps_what_a_request_leaves_out_and_survives_a_crash() {
     let (_node, api) = (place.start(), Api::of(&place));
     assert_eq!(api.ok("GET /admin/symbols/77", ""), expected);
     assert_eq!(api.ok("GET /admin/audit", "")["last_seq"], 6);
-    let sessions = api.ok("GET /admin/sessions", "")["sessions"].take();
-    assert_eq!(sessions.as_array().unwrap().len(), 1, "all changes share a session: {sessions}");
+    assert_eq!(api.ok("GET /admin/venue/audit", "")["last"], 6, "the founding and five changes");
 }
 
 #[test]

@@ -308,10 +308,14 @@ impl Node {
         self.terminate();
         let ended = self.wait();
         ended.assert(0, &[]);
-        // Tolerate warnings about the test host's disk, which may be a small tmpfs, and about slow
-        // readers.
+        // Tolerate warnings about the test host's disk, which may be a small tmpfs, about slow
+        // readers, and about refused logons.
         let is_of_disk = |line: &str| line.contains("NOT DURABLE") || line.contains("MiB left");
-        let is_of_client = |line: &str| line.contains("read too slowly");
+        let is_of_client = |line: &str| {
+            ["read too slowly", "is refused: key", "logons refused"]
+                .iter()
+                .any(|it| line.contains(it))
+        };
         let said = ended.stderr.lines().find(|line| !is_of_disk(line) && !is_of_client(line));
         assert_eq!(said, None, "{ended:?}");
     }

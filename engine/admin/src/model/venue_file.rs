@@ -1,0 +1,298 @@
+//! The venue as a document: instruments, calendars, firms, keys and limits. `gavel venue show`
+//! prints it as TOML. What a request leaves out stays as it is.
+
+use super::scalar::Scalar;
+use super::symbol::BandAction;
+
+/// Declares documents whose fields can all be left out.
+macro_rules! entries {
+    ($($(#[$doc:meta])* $name:ident { $($(#[$about:meta])* $field:ident: $type:ty,)+ })+) => {
+        documents! {$(
+            $(#[$doc])*
+            #[derive(Default)]
+            #[serde(deny_unknown_fields)]
+            pub struct $name {$(
+                $(#[$about])*
+                #[serde(skip_serializing_if = "Option::is_none")]
+                pub $field: Option<$type>,
+            )+}
+        )+}
+    };
+}
+
+documents! {
+    /// Instruments, calendars, firms, keys and limits.
+    #[derive(Default)]
+    #[serde(default, deny_unknown_fields)]
+    pub struct VenueFile {
+        /// What holds for the whole venue.
+        #[serde(skip_serializing_if = "Option::is_none")]
+        pub venue: Option<VenueSettings>,
+        /// Calendars, by name.
+        #[serde(skip_serializing_if = "Vec::is_empty")]
+        pub calendar: Vec<Calendar>,
+        /// Instruments, by id or else by name.
+        #[serde(skip_serializing_if = "Vec::is_empty")]
+        pub instrument: Vec<Instrument>,
+        /// Firms, by name.
+        #[serde(skip_serializing_if = "Vec::is_empty")]
+        pub firm: Vec<Firm>,
+        /// Limits of accounts.
+        #[serde(skip_serializing_if = "Vec::is_empty")]
+        pub account: Vec<AccountLimits>,
+        /// Keys, by id, or else by public key or name.
+        #[serde(skip_serializing_if = "Vec::is_empty")]
+        pub key: Vec<Key>,
+    }
+
+    /// Whether an instrument may trade.
+    #[derive(Copy)]
+    #[serde(rename_all = "snake_case")]
+    pub enum Listing {
+        /// It trades by its calendar.
+        Listed,
+        /// It is halted until it is listed again. Its resting orders stay.
+        Suspended,
+        /// It is closed, and has no orders.
+        Delisted,
+    }
+}
+
+entries! {
+    /// What holds for the whole venue.
+    VenueSettings {
+        /// The calendar of new instruments that name none; empty for none.
+        calendar: String,
+        /// Clients must sign with a key. The venue's first key turns this on.
+        requires_keys: bool,
+    }
+
+    /// An instrument. Prices and quantities are decimals in its own units.
+    Instrument {
+        /// SecurityID (tag 48); a new instrument without one gets the next.
+        #[schemars(range(max = u32::MAX))]
+        id: u32,
+        /// At most 32 bytes, and unique.
+        name: Scalar,
+        /// Smallest price step; a new instrument needs it.
+        tick: Scalar,
+        /// Smallest quantity step; at first 1.
+        lot: Scalar,
+        /// Decimals of a quantity; at first those of the lot.
+        qty_scale: u8,
+        /// Lowest price accepted; at first one tick.
+        price_min: Scalar,
+        /// Highest price accepted; at first 1,000,000,000.
+        price_max: Scalar,
+        /// Largest quantity of one order; at first 1,000,000,000, or the most that the book holds.
+        qty_max: Scalar,
+        /// Self-trade prevention for orders that name none: allow (at first), cancel-aggressor,
+        /// cancel-resting, cancel-both or decrement.
+        stp: String,
+        /// How far from the other side's best price a market order trades; 0 for any distance.
+        protection: Scalar,
+        /// The name of its calendar; empty for none.
+        calendar: String,
+        /// Whether it may trade; at first listed.
+        state: Listing,
+        /// Lowest limit price accepted; 0 for none.
+        band_low: Scalar,
+        /// Highest limit price accepted; 0 for none.
+        band_high: Scalar,
+        /// Greatest distance of a trade from the last trade's price; 0 for none.
+        band_dynamic: Scalar,
+        /// What happens when an order breaches a band.
+        band_action: BandAction,
+        /// The change may cancel resting orders. Without this, it is refused if it would.
+        cancel_orders: bool,
+    }
+
+    /// Trading days in a time zone. Times are local, as HH:MM or HH:MM:SS; an empty one is removed.
+    Calendar {
+        /// At most 32 bytes, and unique.
+        name: String,
+        /// A zone of the tz database, or an offset such as +01:00; at first UTC.
+        zone: String,
+        /// The days on which trading days begin, mon to sun; at first mon to fri.
+        weekdays: Vec<String>,
+        /// When orders are first collected.
+        pre_open: Scalar,
+        /// When the opening auction begins.
+        opening_auction: Scalar,
+        /// When continuous trading begins; without it, when the day before ends.
+        begins: Scalar,
+        /// Pauses of continuous trading, each as HH:MM-HH:MM.
+        breaks: Vec<String>,
+        /// When the closing auction begins.
+        closing_auction: Scalar,
+        /// When the day ends; a new calendar needs it.
+        ends: Scalar,
+        /// Dates (YYYY-MM-DD) on which no trading day begins.
+        holidays: Vec<Scalar>,
+        /// Days that end early.
+        half_days: Vec<HalfDay>,
+        /// Removes the calendar, which no instrument may have.
+        removed: bool,
+    }
+
+    /// A trading day that ends early.
+    HalfDay {
+        /// The date on which it begins.
+        date: Scalar,
+        /// When its closing auction begins; by default as long before the end as on other days.
+        closing_auction: Scalar,
+        /// When it ends.
+        ends: Scalar,
+    }
+
+    /// A firm, which owns accounts and keys.
+    Firm {
+        /// At most 32 bytes, and unique.
+        name: String,
+        /// Its new name.
+        rename: String,
+        /// All its accounts (tag 1).
+        accounts: Vec<u32>,
+        /// Accounts that it gains.
+        add_accounts: Vec<u32>,
+        /// Accounts that it loses.
+        remove_accounts: Vec<u32>,
+        /// The account of orders that name none; at first its first account. 0 refuses them.
+        #[schemars(range(max = u32::MAX))]
+        default_account: u32,
+        /// Self-trade prevention between all its accounts; empty to leave it to each instrument.
+        stp: String,
+        /// The firm has left: it has no accounts and no orders, and its keys are revoked.
+        removed: bool,
+        /// Removing it may cancel resting orders. Without this, that is refused if it would.
+        cancel_orders: bool,
+        /// Limits of all its accounts together.
+        limits: LimitChange,
+    }
+
+    /// The limits of one account.
+    AccountLimits {
+        /// The account (tag 1).
+        #[schemars(range(max = u32::MAX))]
+        id: u32,
+        /// Its limits.
+        limits: LimitChange,
+    }
+
+    /// Pre-trade risk limits; 0 removes one. They hold in every instrument, so quantities are the
+    /// whole numbers that orders carry.
+    LimitChange {
+        /// Largest quantity of one order.
+        #[schemars(range(max = u64::MAX))]
+        qty_max: u64,
+        /// Largest price times quantity of one order.
+        notional_max: Scalar,
+        /// Largest position in one instrument.
+        #[schemars(range(max = u64::MAX))]
+        position_max: u64,
+        /// Furthest price from the last trade.
+        collar: Scalar,
+        /// Most live orders.
+        #[schemars(range(max = u32::MAX))]
+        orders_max: u32,
+        /// Orders and replaces a second.
+        #[schemars(range(max = u32::MAX))]
+        rate_per_s: u32,
+        /// Largest burst of orders and replaces; at least 1 if a rate is set.
+        #[schemars(range(max = u32::MAX))]
+        rate_burst: u32,
+        /// The same order again within this time is rejected.
+        #[schemars(range(max = u32::MAX))]
+        duplicate_ms: u32,
+    }
+
+    /// A client's key.
+    Key {
+        /// Its number in the log; a new key without one gets the next.
+        #[schemars(range(max = u64::MAX))]
+        id: u64,
+        /// At most 32 bytes, and unique among the keys that are not revoked.
+        name: String,
+        /// The name of its firm; empty for none.
+        firm: String,
+        /// trade (at first), read or admin.
+        role: String,
+        /// 64 hex digits, as `gaveld --make-key` prints them.
+        public_key: String,
+        /// The only sessions that it may open; empty for any.
+        sessions: Vec<String>,
+        /// The key opens no session, for good.
+        revoked: bool,
+    }
+}
+
+documents! {
+    /// A calendar with what it does next.
+    pub struct CalendarState {
+        /// Its definition.
+        pub calendar: Calendar,
+        /// The instruments that follow it and are not delisted.
+        pub instruments: usize,
+        /// Its next turns, at most 10.
+        pub next: Vec<Turn>,
+        /// The last turn that the log has (RFC 3339, UTC).
+        pub scheduled_until: Option<String>,
+    }
+
+    /// An instant at which a calendar changes the phase of its instruments.
+    pub struct Turn {
+        /// RFC 3339, in UTC.
+        pub time: String,
+        /// The phase from then on.
+        pub phase: String,
+        /// The date of the trading day.
+        pub day: String,
+    }
+
+    /// A firm with its switches.
+    pub struct FirmState {
+        /// Its accounts and limits.
+        pub firm: Firm,
+        /// Its keys that are not revoked.
+        pub keys: usize,
+        /// Its order entry is stopped.
+        pub stopped: bool,
+        /// Its kill switch is active.
+        pub killed: bool,
+    }
+
+    /// The calendars.
+    pub struct Calendars {
+        /// In the order in which they were added.
+        pub calendars: Vec<CalendarState>,
+    }
+
+    /// The firms.
+    pub struct Firms {
+        /// In the order in which they were admitted.
+        pub firms: Vec<FirmState>,
+    }
+
+    /// The clients' keys.
+    pub struct Keys {
+        /// Clients must sign with a key.
+        pub requires_keys: bool,
+        /// Ordered by id, with those that are revoked.
+        pub keys: Vec<Key>,
+    }
+}
+
+/// A change of the venue's instruments, calendars, firms, keys or limits.
+#[derive(Clone, Debug, PartialEq)]
+pub enum VenueChange {
+    /// Bring the venue to what the document says.
+    Apply(VenueFile),
+    /// As `Apply`, for one entry that must be new.
+    Add(VenueFile),
+    /// As `Apply`, for one entry that must exist.
+    Amend(VenueFile),
+    /// Change the instrument with this name or id.
+    Instrument(String, Box<Instrument>),
+    /// Revoke the key with this name or id.
+    Revoke(String),
+}

@@ -1,0 +1,93 @@
+//! The handlers of the routes for instruments, calendars, firms and keys.
+
+use crate::api::Api;
+use crate::call::{Call, Reply, ok};
+use crate::model::{Calendar, Change, Empty, Firm, VenueChange, VenueFile};
+use crate::problem::Problem;
+use crate::reads::consistency;
+
+type Parsed = Result<Change, Problem>;
+
+pub(crate) fn show(api: &Api, call: &Call) -> Result<Reply, Problem> {
+    ok(&api.node.venue_file(consistency(call)?)?)
+}
+
+pub(crate) fn calendars(api: &Api, call: &Call) -> Result<Reply, Problem> {
+    ok(&api.node.calendars(consistency(call)?)?)
+}
+
+pub(crate) fn firms(api: &Api, call: &Call) -> Result<Reply, Problem> {
+    ok(&api.node.firms(consistency(call)?)?)
+}
+
+pub(crate) fn keys(api: &Api, call: &Call) -> Result<Reply, Problem> {
+    ok(&api.node.keys(consistency(call)?)?)
+}
+
+pub(crate) fn audit(api: &Api, call: &Call) -> Result<Reply, Problem> {
+    ok(&api.node.venue_audit(call.query("after")?, consistency(call)?)?)
+}
+
+pub(crate) fn apply(call: &Call) -> Parsed {
+    change(VenueChange::Apply(call.large_json()?))
+}
+
+pub(crate) fn add_instrument(call: &Call) -> Parsed {
+    change(VenueChange::Add(VenueFile { instrument: vec![call.json()?], ..VenueFile::default() }))
+}
+
+pub(crate) fn change_instrument(call: &Call) -> Parsed {
+    change(VenueChange::Instrument(call.parameter.clone(), call.json()?))
+}
+
+pub(crate) fn set_calendar(call: &Call) -> Parsed {
+    let mut calendar: Calendar = call.large_json()?;
+    calendar.name = name_in_path(call, calendar.name)?;
+    change(VenueChange::Apply(VenueFile { calendar: vec![calendar], ..VenueFile::default() }))
+}
+
+pub(crate) fn remove_calendar(call: &Call) -> Parsed {
+    let Empty {} = call.json()?;
+    let (name, removed) = (Some(call.parameter.clone()), Some(true));
+    let calendar = vec![Calendar { name, removed, ..Calendar::default() }];
+    change(VenueChange::Amend(VenueFile { calendar, ..VenueFile::default() }))
+}
+
+pub(crate) fn admit_firm(call: &Call) -> Parsed {
+    change(VenueChange::Add(VenueFile { firm: vec![call.large_json()?], ..VenueFile::default() }))
+}
+
+pub(crate) fn change_firm(call: &Call) -> Parsed {
+    amend_firm(call, call.large_json()?)
+}
+
+pub(crate) fn limit_firm(call: &Call) -> Parsed {
+    amend_firm(call, Firm { limits: Some(call.json()?), ..Firm::default() })
+}
+
+pub(crate) fn add_key(call: &Call) -> Parsed {
+    change(VenueChange::Add(VenueFile { key: vec![call.json()?], ..VenueFile::default() }))
+}
+
+pub(crate) fn revoke_key(call: &Call) -> Parsed {
+    let Empty {} = call.json()?;
+    change(VenueChange::Revoke(call.parameter.clone()))
+}
+
+fn amend_firm(call: &Call, mut firm: Firm) -> Parsed {
+    firm.name = name_in_path(call, firm.name)?;
+    change(VenueChange::Amend(VenueFile { firm: vec![firm], ..VenueFile::default() }))
+}
+
+fn name_in_path(call: &Call, in_body: Option<String>) -> Result<Option<String>, Problem> {
+    match in_body {
+        Some(name) if name != call.parameter => {
+            Err(Problem::invalid("The name in the body is not the one in the path."))
+        }
+        _ => Ok(Some(call.parameter.clone())),
+    }
+}
+
+fn change(change: VenueChange) -> Parsed {
+    Ok(Change::Venue(Box::new(change)))
+}

@@ -1,0 +1,131 @@
+//! The clients' keys that this node accepts, and the events of those that it refuses.
+
+use crate::events::event;
+use gavel_contract::SessionKey;
+use gavel_pipeline::{LogonFault, RefusedLogon};
+use gavel_venue::InForce;
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use std::sync::mpsc::{Sender, channel};
+use std::thread::Thread;
+use std::time::{Duration, Instant};
+
+/// Longest wait for the gateway to learn of withdrawn keys. A gateway that is blocked longer, for
+/// example by a full disk, reads no orders meanwhile.
+const WITHDRAW_WITHIN: Duration = Duration::from_secs(1);
+
+/// Most events of refused logons in [`REFUSALS_WINDOW`].
+const REFUSALS_MAX: u32 = 10;
+const REFUSALS_WINDOW: Duration = Duration::from_secs(10);
+
+/// Who may open a session at this node.
+#[derive(Debug, Default, PartialEq, Eq)]
+pub(crate) struct Admitted {
+    /// Clients must sign with a key.
+    pub(crate) is_required: bool,
+    /// The valid keys, by public key.
+    pub(crate) keys: BTreeMap<[u8; 32], SessionKey>,
+    /// The names of all keys, those that are revoked included, by id and by public key.
+    pub(super) names: BTreeMap<u64, String>,
+    by_public_key: BTreeMap<[u8; 32], u64>,
+}
+
+impl Admitted {
+    pub(super) fn of(venue: &InForce) -> Self {
+        let mut admitted = Self { is_required: venue.requires_keys(), ..Self::default() };
+        venue.keys.values().for_each(|key| admitted.add(&key.key, !key.is_revoked));
+        admitted
+    }
+
+    pub(super) fn of_file(keys: &[SessionKey], is_required: bool) -> Self {
+        let mut admitted = Self { is_required, ..Self::default() };
+        keys.iter().for_each(|key| admitted.add(key, true));
+        admitted
+    }
+
+    fn add(&mut self, key: &SessionKey, is_valid: bool) {
+        self.names.insert(key.identity.key_id, key.name.clone());
+        self.by_public_key.insert(key.public_key, key.identity.key_id);
+        self.keys.extend(is_valid.then(|| (key.public_key, key.clone())));
+    }
+
+    /// Why a logon was refused, with its key.
+    pub(crate) fn explain(
+        &self,
+        RefusedLogon { public_key, session, cause }: &RefusedLogon,
+    ) -> String {
+        let valid = self.keys.get(public_key).map(|key| &key.identity.key_id);
+        let known = valid.or_else(|| self.by_public_key.get(public_key));
+        let digits = || public_key.iter().map(|byte| format!("{byte:02x}")).collect();
+        let key: String = known.map_or_else(digits, |id| format!("{id} ({:?})", self.names[id]));
+        let why = match cause {
+            LogonFault::UnknownKey if known.is_some() => "is revoked",
+            LogonFault::UnknownKey => "is unknown",
+            LogonFault::OtherSession => "may not open that session",
+            LogonFault::BadSignature => "has not signed this connection's challenge",
+        };
+        format!("session {session} is refused: key {key} {why}")
+    }
+}
+
+/// Hands keys to the authenticator's thread, each time with a sender that the thread drops once
+/// they are in force.
+pub(crate) struct KeySender {
+    pub(crate) keys: Sender<(Arc<Admitted>, Sender<()>)>,
+    pub(crate) thread: Thread,
+}
+
+impl KeySender {
+    /// Returns once the gateway has been told which connections to close, or after
+    /// [`WITHDRAW_WITHIN`].
+    pub(super) fn replace(&self, admitted: Arc<Admitted>) {
+        // Errors are ignored: if the thread has exited, no session can be opened anyway.
+        let (pending, done) = channel();
+        let _ = self.keys.send((admitted, pending));
+        self.thread.unpark();
+        let _ = done.recv_timeout(WITHDRAW_WITHIN);
+    }
+}
+
+/// Limits the events of refused logons, which any stranger can cause.
+#[derive(Default)]
+pub(crate) struct Refusals {
+    /// When the current window began, and its refusals.
+    window: Option<(Instant, u32)>,
+}
+
+impl Refusals {
+    pub(crate) fn log(&mut self, why: impl FnOnce() -> String) {
+        if let Some(rest) = self.count(Instant::now()) {
+            event!(LogonRefused, "{}{rest}", why());
+        }
+    }
+
+    /// Counts a refusal. Returns the end of its event, or `None` if it gets none.
+    fn count(&mut self, now: Instant) -> Option<String> {
+        let ended = self.window.take_if(|(began, _)| now - *began >= REFUSALS_WINDOW);
+        let count = &mut self.window.get_or_insert((now, 0)).1;
+        *count = count.saturating_add(1);
+        match (*count, ended.map_or(0, |(_, count)| count.saturating_sub(REFUSALS_MAX))) {
+            (REFUSALS_MAX, _) => {
+                Some("; further refusals are only counted for some seconds".into())
+            }
+            (count, _) if count > REFUSALS_MAX => None,
+            (_, 0) => Some(String::new()),
+            (_, silent) => Some(format!("; {silent} refusals before it had no event")),
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_flood_of_refused_logons_makes_few_events_and_is_counted() {
+        let (mut refusals, now) = (Refusals::default(), Instant::now());
+        assert_eq!((0..1_000).filter_map(|_| refusals.count(now)).count(), 10);
+        let next = refusals.count(now + REFUSALS_WINDOW).unwrap();
+        assert_eq!(next, "; 990 refusals before it had no event");
+    }
+}

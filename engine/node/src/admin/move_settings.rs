@@ -1,0 +1,138 @@
+//! What two clusters must agree on for a symbol to move, and the entry that moves with it.
+//!
+//! Invariants: a symbol whose name and hours come from the configuration is described as builds
+//! without the register describe it, so it can move to them and from them.
+
+use super::commit::refusal;
+use super::keeper::context;
+use super::service::Service;
+use super::tables::snake_case;
+use gavel_admin::model::{Calendar, Consistency, Instrument, Note, SymbolCopy, SymbolMove};
+use gavel_admin::{Caller, Problem, lock};
+use gavel_contract::Clock;
+use gavel_types::SymbolId;
+use gavel_venue::Seed;
+use std::collections::BTreeSet;
+use std::sync::Arc;
+
+/// The setting that carries a symbol's name, calendar and state, as JSON. It is not compared.
+const ENTRY: &str = "instrument";
+/// The start of the name of a setting that has a calendar's definition.
+const CALENDAR: &str = "calendar ";
+
+impl Service {
+    /// The settings of a symbol whose orders were entered with these keys.
+    pub(super) fn settings_of_move(
+        &self,
+        symbol: SymbolId,
+        keys: &BTreeSet<u64>,
+    ) -> impl Iterator<Item = (String, String)> {
+        let venue = self.in_force();
+        let is_named_by_file = Seed::new(&self.start.settings, &[]).has_entry_of(&venue, symbol);
+        let calendar = venue.calendar_of(symbol).and_then(|it| it.name.clone());
+        let mut names: Vec<_> = keys.iter().map(|id| format!("key {id}")).collect();
+        names.push("conventions".into());
+        let entry = (!is_named_by_file || !self.follows_hours(symbol)).then(|| Instrument {
+            name: venue.name(symbol).map(|name| name.to_owned().into()),
+            calendar: Some(calendar.clone().unwrap_or_default()),
+            state: Some(venue.listing(symbol)),
+            ..Instrument::default()
+        });
+        names.extend(if entry.is_some() {
+            calendar.map(|it| format!("{CALENDAR}{it}"))
+        } else {
+            Some("hours".into())
+        });
+        let compared =
+            names.into_iter().map(move |name| (name.clone(), self.setting(symbol, &name)));
+        compared.chain(entry.map(|entry| (ENTRY.into(), serde_json::json!(entry).to_string())))
+    }
+
+    pub(super) fn compare_settings(
+        &self,
+        symbol: SymbolId,
+        copy: &SymbolCopy,
+    ) -> Result<(), Problem> {
+        for (name, there) in copy.settings.iter().filter(|(name, _)| *name != ENTRY) {
+            let here = self.setting(symbol, name);
+            if here != *there {
+                let detail = format!(
+                    "The clusters differ in {name}: {there} at the source, {here} at the target."
+                );
+                return Err(Problem::conflict("settings_differ", detail));
+            }
+        }
+        Ok(())
+    }
+
+    /// Gives an arriving symbol the name, the calendar and the state that it has at its source.
+    pub(super) fn take_entry(
+        &self,
+        asked: &SymbolMove,
+        caller: &Caller,
+        dry_run: bool,
+    ) -> Result<(), Problem> {
+        let Some(text) = asked.copy.as_ref().and_then(|copy| copy.settings.get(ENTRY)) else {
+            return Ok(());
+        };
+        let entry = serde_json::from_str(text)
+            .map_err(|_| Problem::invalid("copy has a damaged entry."))?;
+        let venue = self.read_register(Consistency::Stale)?;
+        let plan = gavel_venue::arrival(
+            &venue,
+            SymbolId(asked.symbol),
+            &entry,
+            context(self.clock.now().utc),
+        )?;
+        if let Some(change) = plan.changes.first().filter(|_| !dry_run) {
+            let note = Note { changes: vec![text.clone()], ..caller.note(change) };
+            let receipt = self.commit(&plan.draft, Some(venue.revision), &note)?;
+            receipt.outcome.map_err(|why| refusal(why, &venue))?;
+        }
+        Ok(())
+    }
+
+    /// True if the symbol has the hours that the configuration gives it.
+    fn follows_hours(&self, symbol: SymbolId) -> bool {
+        let (venue, seed) = (self.in_force(), Seed::new(&self.start.settings, &[]));
+        venue.settings.is_none() || venue.calendar_of(symbol) == seed.calendar_of(symbol)
+    }
+
+    /// Something that the symbol or its clients depend on, as text to compare.
+    fn setting(&self, symbol: SymbolId, name: &str) -> String {
+        let (settings, venue) = (&self.start.settings, self.in_force());
+        let json = |calendar: &Calendar| serde_json::json!(calendar).to_string();
+        let found = match (name, name.strip_prefix(CALENDAR)) {
+            ("conventions", _) => {
+                Some(gavel_config::conventions_set(&settings.plan.book.conventions).join(", "))
+            }
+            ("hours", _) if !self.follows_hours(symbol) => venue.calendar_of(symbol).map(json),
+            ("hours", _) => settings.plan.hours.iter().find(|it| it.symbol == symbol).map(|it| {
+                format!(
+                    "{} s to {} s at UTC{:+} s on days {:07b}",
+                    it.begins_s, it.ends_s, it.utc_offset_s, it.weekdays
+                )
+            }),
+            (_, Some(calendar)) => venue.calendar(calendar).map(json),
+            _ => self.describe_key(name),
+        };
+        found.filter(|text| !text.is_empty()).unwrap_or_else(|| "not set".into())
+    }
+
+    /// The key that a setting `key ID` means, with its firm.
+    fn describe_key(&self, name: &str) -> Option<String> {
+        let (admitted, venue) = (Arc::clone(&lock(&self.examiner.admitted)), self.in_force());
+        if !admitted.is_required {
+            return Some("not asked for".into());
+        }
+        let id: u64 = name.strip_prefix("key ")?.parse().ok()?;
+        let key = admitted.keys.values().find(|it| it.identity.key_id == id)?;
+        let public: String = key.public_key.iter().map(|it| format!("{it:02x}")).collect();
+        let sessions: BTreeSet<_> = key.sessions.iter().map(|it| format!(" {it}")).collect();
+        let mut text =
+            format!("{public} {}{}", snake_case(&key.identity.role), String::from_iter(sessions));
+        let firm = venue.keys.get(&id).and_then(|it| venue.firm_name(it.firm));
+        text.extend(firm.map(|firm| format!(" of firm {firm}")));
+        Some(text)
+    }
+}

@@ -1,0 +1,136 @@
+//! Reads and changes of instruments, calendars, firms and keys.
+//!
+//! Invariants: a change is planned for the committed state, and is planned again if another came
+//! first. When it is answered, this node's names and keys follow it.
+//! Limits: [`ATTEMPTS_MAX`].
+//! Not here: what a request means (gavel-venue).
+
+use super::commit::{old_rules, refusal};
+use super::keeper::context;
+use super::service::Service;
+use gavel_admin::access::Role;
+use gavel_admin::model::{Applied, Consistency, Note, VenueChange};
+use gavel_admin::{Caller, Problem, lock};
+use gavel_contract::Clock;
+use gavel_session::register::ChangeRefusal;
+use gavel_types::{FirmId, SymbolId};
+use gavel_venue::{InForce, Plan};
+use std::sync::Arc;
+use std::sync::atomic::Ordering::Relaxed;
+
+/// Most times that one change is planned.
+const ATTEMPTS_MAX: usize = 5;
+
+impl Service {
+    /// The last copy of the committed state. It never waits; at a standby it may be a moment old.
+    pub(super) fn in_force(&self) -> Arc<InForce> {
+        Arc::clone(&lock(&self.examiner.in_force))
+    }
+
+    /// Keeps a copy of the committed state, unless a newer one is kept.
+    pub(super) fn take_in_force(&self, venue: Arc<InForce>) {
+        if venue.settings.is_some() {
+            self.monitor().readers.is_founded.store(true, Relaxed);
+        }
+        let mut kept = lock(&self.examiner.in_force);
+        if venue.revision >= kept.revision {
+            *kept = venue;
+        }
+    }
+
+    /// A new copy of the committed state.
+    pub(super) fn read_in_force(&self, how: Consistency) -> Result<Arc<InForce>, Problem> {
+        self.catch_up(how)?;
+        let symbols = Arc::clone(&self.configured);
+        let venue = Arc::new(self.ask(move |machine| InForce::of(machine, &symbols))?);
+        self.take_in_force(Arc::clone(&venue));
+        Ok(venue)
+    }
+
+    /// As [`Self::read_in_force`], for what exists only under matching rules with the register.
+    pub(super) fn read_register(&self, how: Consistency) -> Result<Arc<InForce>, Problem> {
+        let venue = self.read_in_force(how)?;
+        if venue.has_register { Ok(venue) } else { Err(old_rules()) }
+    }
+
+    /// The symbol that a word means. Only a name that the last copy lacks waits for the shadow.
+    pub(super) fn symbol_id(&self, word: &str) -> Result<SymbolId, Problem> {
+        self.in_force().symbol(word).or_else(|unknown| match unknown.status {
+            404 => self.read_in_force(Consistency::Stale).map_err(|_| unknown)?.symbol(word),
+            _ => Err(unknown),
+        })
+    }
+
+    /// As [`Self::symbol_id`], for a firm.
+    pub(super) fn firm_id(&self, name: &str) -> Result<FirmId, Problem> {
+        let again =
+            |unknown| self.read_in_force(Consistency::Stale).map_err(|_| unknown)?.firm(name);
+        self.in_force().firm(name).or_else(again)
+    }
+
+    pub(super) fn change_venue(
+        &self,
+        change: &VenueChange,
+        caller: &Caller,
+        dry_run: bool,
+    ) -> Result<Applied, Problem> {
+        self.require_register()?;
+        if self.in_force().settings.is_none() {
+            self.keep(None)?;
+        }
+        let mut attempts = 1..;
+        loop {
+            let venue = self.read_register(Consistency::Linearizable)?;
+            if venue.settings.is_none() {
+                return Err(Problem::conflict(
+                    "busy",
+                    "The venue is not founded yet. See `gavel status`.",
+                ));
+            }
+            let plan = gavel_venue::plan(&venue, change, context(self.clock.now().utc))?;
+            if plan.touches_risk {
+                caller.require(Role::Risk)?;
+            }
+            let summary = summary(&plan, change);
+            let mut applied = Applied::new(!plan.changes.is_empty(), &summary);
+            let outcome = if !applied.changed {
+                Ok(())
+            } else if dry_run {
+                let steps = plan.draft.steps().to_vec();
+                self.ask(move |machine| machine.check_change(&steps))?
+            } else {
+                let note = Note { changes: plan.changes.clone(), ..caller.note(summary) };
+                let receipt = self.commit(&plan.draft, Some(venue.revision), &note)?;
+                (applied.index, applied.cancelled) =
+                    (Some(receipt.stamp.index.0), Some(receipt.cancelled.into()));
+                receipt.outcome
+            };
+            match outcome {
+                Err(ChangeRefusal::Outdated) if attempts.next() < Some(ATTEMPTS_MAX) => continue,
+                Err(why) => return Err(refusal(why, &venue)),
+                Ok(()) => {}
+            }
+            if applied.index.is_some() {
+                // The change is committed whatever comes of this: the keeper goes on by itself.
+                let _ = self.read_in_force(Consistency::Stale).and_then(|_| self.keep(None));
+            }
+            return Ok(Applied { changes: Some(plan.changes), ..applied });
+        }
+    }
+}
+
+fn summary(plan: &Plan, change: &VenueChange) -> String {
+    let mut summary = match &plan.changes[..] {
+        [] => "The venue is as requested.".into(),
+        [only] => only.clone(),
+        all => format!("{} changes.", all.len()),
+    };
+    let is_whole = match change {
+        VenueChange::Apply(file) => file.instrument.len() + file.firm.len() > 0,
+        _ => false,
+    };
+    if is_whole && plan.left_out > 0 {
+        summary += &format!(" Entries that are left out stay as they are: {}.", plan.left_out);
+    }
+    summary
+}

@@ -1,0 +1,139 @@
+//! Reads the audit trail that the log keeps.
+//!
+//! Limits: [`ENTRIES_MAX`] in an answer.
+//! Not here: the node's own trail of attempts, `audit.jsonl` (gavel-admin).
+
+use super::service::Service;
+use super::tables::snake_case;
+use gavel_admin::Problem;
+use gavel_admin::model::{Consistency, Note, VenueAudit, VenueAuditEntry};
+use gavel_session::register::{AuditCause, AuditEntry, Register};
+use gavel_types::{Body, Command, KillScope, Price, SymbolId};
+use gavel_venue::{InForce, instant};
+use std::collections::BTreeMap;
+
+const ENTRIES_MAX: usize = 1_000;
+
+/// The `request` of a note in which a node says where its admin API is.
+const ANNOUNCEMENT: &str = "admin address";
+
+/// The `user` of the changes that a node makes by itself.
+pub(super) fn node_name(node: u8) -> String {
+    if node == 0 { "the node".into() } else { format!("node {node}") }
+}
+
+pub(super) fn announcement(node: u8, url: &str) -> Note {
+    Note {
+        user: node_name(node),
+        request: ANNOUNCEMENT.into(),
+        summary: url.into(),
+        ..Note::default()
+    }
+}
+
+/// The admin URLs that nodes have announced after this entry.
+pub(super) fn admin_urls(register: &Register, after: u64) -> BTreeMap<u8, String> {
+    let announced = |entry: AuditEntry| {
+        let AuditCause::Change(bytes) = entry.cause else { return None };
+        let note: Note = serde_json::from_slice(&bytes).ok()?;
+        let node = note.user.strip_prefix("node ")?.parse().ok()?;
+        (note.request == ANNOUNCEMENT).then_some((node, note.summary))
+    };
+    register.audit(after).filter_map(announced).collect()
+}
+
+impl Service {
+    pub(super) fn read_trail(
+        &self,
+        after: Option<u64>,
+        how: Consistency,
+    ) -> Result<VenueAudit, Problem> {
+        let venue = self.read_register(how)?;
+        let (entries, first, last) = self.ask(move |machine| {
+            let (register, last) = (machine.register(), machine.register().revision());
+            let after = after.unwrap_or(last.saturating_sub(ENTRIES_MAX as u64));
+            let first = register.audit(0).next().map_or(last + 1, |entry| entry.number);
+            (register.audit(after).take(ENTRIES_MAX).collect::<Vec<_>>(), first, last)
+        })?;
+        let entries = entries.into_iter().map(|entry| document(entry, &venue)).collect();
+        Ok(VenueAudit { entries, first, last })
+    }
+}
+
+fn document(AuditEntry { number, stamp, cause }: AuditEntry, venue: &InForce) -> VenueAuditEntry {
+    let note = match cause {
+        AuditCause::Change(bytes) => serde_json::from_slice(&bytes).unwrap_or_else(|_| Note {
+            summary: String::from_utf8_lossy(&bytes).into(),
+            ..Note::default()
+        }),
+        AuditCause::Request { key_id, command } => Note {
+            user: match venue.keys.get(&key_id) {
+                Some(key) => format!("key {key_id} ({})", key.key.name),
+                None => "a client without a key".into(),
+            },
+            request: "order port".into(),
+            summary: format!("Asked for {}.", request(&command, venue)),
+            ..Note::default()
+        },
+    };
+    VenueAuditEntry { number, index: stamp.index.0, time: instant(stamp.time), note }
+}
+
+/// An administrative request of the order port, in words.
+fn request(command: &Command, venue: &InForce) -> String {
+    let price = |price: Price| {
+        if price == Price::NULL { "none".into() } else { price.decimal().to_string() }
+    };
+    match command.parse() {
+        Ok(Body::DefineSymbol(it)) => format!(
+            "a definition of {}: tick {}, prices {} to {}, lot {}, qty_max {}, qty_scale {}, stp {}, protection {}",
+            venue.label(it.symbol),
+            price(it.tick),
+            price(it.price_min),
+            price(it.price_max),
+            it.lot,
+            it.qty_max,
+            it.qty_scale,
+            snake_case(&it.stp),
+            price(it.protection)
+        ),
+        Ok(Body::SetPhase(it)) => format!(
+            "the phase {} of {}, reference {}",
+            snake_case(&it.phase),
+            venue.label(it.symbol),
+            price(it.reference)
+        ),
+        Ok(Body::SetBands(it)) => format!(
+            "bands of {}: low {}, high {}, dynamic {}, action {}",
+            venue.label(it.symbol),
+            price(it.low),
+            price(it.high),
+            price(it.dynamic),
+            snake_case(&it.action)
+        ),
+        Ok(Body::SetRisk(it)) => format!(
+            "limits of {} {}: qty_max {}, notional_max {}, position_max {}, collar {}, orders_max {}, \
+             rate_per_s {}, rate_burst {}, duplicate_ms {}",
+            snake_case(&it.scope),
+            it.target,
+            it.qty_max,
+            gavel_types::Decimal(it.notional_max.into()),
+            it.position_max,
+            price(it.collar),
+            it.orders_max,
+            it.rate_per_s,
+            it.rate_burst,
+            it.duplicate_ms
+        ),
+        Ok(Body::Kill(it)) => {
+            let whose = match it.scope {
+                KillScope::Venue => "the venue".into(),
+                KillScope::Symbol => venue.label(SymbolId(it.target)),
+                scope => format!("{} {}", snake_case(&scope), it.target),
+            };
+            format!("the kill switch of {whose}: {}", snake_case(&it.action))
+        }
+        Ok(other) => format!("{other:?}"),
+        Err(_) => "something that this build cannot read".into(),
+    }
+}

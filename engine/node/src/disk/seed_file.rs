@@ -1,0 +1,34 @@
+//! Keeps what the node last took from its own files into the register: names, hours and keys.
+//!
+//! Invariants: a start does not need the file. Without it, the node's files count as taken.
+
+use crate::events::event;
+use gavel_venue::Seed;
+use std::fs::{self, File};
+use std::io::Write;
+use std::path::Path;
+
+const NAME: &str = "taken.json";
+
+pub(crate) fn read(directory: &Path) -> Option<Seed> {
+    serde_json::from_slice(&fs::read(directory.join(NAME)).ok()?).ok()
+}
+
+/// Stores the seed, unless the stored one is identical.
+pub(crate) fn store(directory: &Path, seed: &Seed) {
+    let (path, bytes) = (directory.join(NAME), serde_json::to_vec(seed).expect("it is only text"));
+    if fs::read(&path).is_ok_and(|kept| kept == bytes) {
+        return;
+    }
+    let half = path.with_extension("half");
+    let written = File::create(&half)
+        .and_then(|mut file| file.write_all(&bytes).and_then(|()| file.sync_data()));
+    if let Err(error) = written.and_then(|()| fs::rename(&half, &path)) {
+        let _ = fs::remove_file(half);
+        event!(
+            HostLimit,
+            "{} cannot be written: {error}. After a restart, check `gavel venue keys`",
+            path.display()
+        );
+    }
+}

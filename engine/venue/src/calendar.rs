@@ -1,0 +1,381 @@
+//! Calendars: from local times in a time zone to the instants that the log holds.
+//!
+//! Inputs -> outputs: a calendar's document and the host's tz database -> its turns.
+//! Invariants: a trading day has the date on which it begins, and lasts at most 24 hours of local
+//! time. A time that a clock change skips means the change itself; one that it repeats means its
+//! first occurrence. So turns never fall.
+//! Limits: [`BREAKS_MAX`], [`DATES_MAX`], [`SCHEDULE_DAYS`].
+
+use gavel_admin::model::{Calendar, HalfDay, Scalar};
+use gavel_config::{Flaw, WEEKDAYS};
+use gavel_contract::TradingHours;
+use gavel_types::{Nanos, TradingDay, TradingPhase, Turn};
+use jiff::civil::{Date, DateTime, date};
+use jiff::tz::{AmbiguousOffset, Offset, TimeZone};
+use jiff::{SignedDuration, Timestamp};
+use std::collections::{BTreeMap, BTreeSet};
+
+/// The days ahead for which a new schedule has turns.
+const SCHEDULE_DAYS: u32 = 100;
+/// The days back for which a new schedule has turns, so that the last trading day is among them.
+const PAST_DAYS: u32 = 14;
+const BREAKS_MAX: usize = 8;
+/// Most holidays, and most half days, of one calendar.
+const DATES_MAX: usize = 1_000;
+pub(crate) const DAY_S: u32 = 86_400;
+const OFFSET_MAX_S: u32 = 14 * 3_600;
+const WORKDAYS: u8 = 0b001_1111;
+const EPOCH: Date = date(1970, 1, 1);
+
+/// The phases of one trading day, each with its start in seconds after the local midnight at which
+/// the day's date begins.
+type Day = Vec<(u32, TradingPhase)>;
+
+/// A valid calendar.
+#[derive(Clone, Debug)]
+pub(crate) struct Rules {
+    /// The calendar in its one spelling, without empty fields.
+    pub(crate) document: Calendar,
+    weekdays: u8,
+    day: Day,
+    holidays: BTreeSet<Date>,
+    half_days: BTreeMap<Date, Day>,
+}
+
+impl Rules {
+    /// Checks everything but the zone, which depends on the host.
+    pub(crate) fn parse(given: &Calendar) -> Result<Self, Flaw> {
+        let (weekdays, day) = (weekdays(given.weekdays.as_deref())?, day(given)?);
+        let (mut holidays, mut half_days, mut halves) =
+            (BTreeSet::new(), BTreeMap::new(), Vec::new());
+        for text in bounded("holidays", &given.holidays, DATES_MAX)? {
+            holidays.insert(parse_date("holidays", text)?);
+        }
+        for half in bounded("half_days", &given.half_days, DATES_MAX)? {
+            let on = parse_date("half_days", &half.date.clone().unwrap_or_default())?;
+            if holidays.contains(&on) || half_days.insert(on, shorten(&day, half)?).is_some() {
+                return Err(Flaw::new(
+                    "half_days",
+                    format!("has {on}, which is named twice"),
+                    "Name a date once",
+                ));
+            }
+            let (closing_auction, ends) = (spelt(&half.closing_auction), spelt(&half.ends));
+            halves.push(HalfDay { date: Some(on.to_string().into()), closing_auction, ends });
+        }
+        halves.sort_by(|a, b| a.date.cmp(&b.date));
+        let pauses = day.windows(2).skip_while(|pair| pair[0].1 != TradingPhase::Continuous);
+        let breaks = pauses.filter(|pair| pair[0].1 == TradingPhase::PreOpen);
+        let document = Calendar {
+            name: given.name.clone(),
+            zone: Some(given.zone.as_deref().map_or("UTC", str::trim).into()),
+            weekdays: Some(weekday_names(weekdays)),
+            pre_open: spelt(&given.pre_open),
+            opening_auction: spelt(&given.opening_auction),
+            begins: spelt(&given.begins),
+            breaks: unless_empty(
+                breaks.map(|it| format!("{}-{}", clock(it[0].0), clock(it[1].0))).collect(),
+            ),
+            closing_auction: spelt(&given.closing_auction),
+            ends: spelt(&given.ends),
+            holidays: unless_empty(holidays.iter().map(|date| date.to_string().into()).collect()),
+            half_days: unless_empty(halves),
+            removed: None,
+        };
+        Ok(Self { document, weekdays, day, holidays, half_days })
+    }
+
+    /// The turns from [`PAST_DAYS`] before `now` to [`SCHEDULE_DAYS`] after it.
+    pub(crate) fn turns(&self, now: Nanos) -> Result<Vec<Turn>, Flaw> {
+        let zone = zone(self.document.zone.as_deref().unwrap_or_default())?;
+        let (today, mut turns) = (u32::from(TradingDay::utc(now).0), Vec::new());
+        for number in today.saturating_sub(PAST_DAYS)..=today + SCHEDULE_DAYS {
+            let date = date_of(number);
+            let is_weekday = self.weekdays >> date.weekday().to_monday_zero_offset() & 1 == 1;
+            if !is_weekday || self.holidays.contains(&date) {
+                continue;
+            }
+            let phases = self.half_days.get(&date).unwrap_or(&self.day).iter().enumerate();
+            let turn = |(nth, &(after_s, phase)): (usize, &(u32, TradingPhase))| {
+                let local = DateTime::from(date) + SignedDuration::from_secs(after_s.into());
+                let at_s = u32::try_from(resolve(&zone, local)?.as_second()).ok()?;
+                Some(Turn {
+                    at_s,
+                    day: TradingDay(number.try_into().ok()?),
+                    phase,
+                    begins_day: nth == 0,
+                })
+            };
+            turns.extend(phases.map(turn).collect::<Option<Vec<_>>>().into_iter().flatten());
+        }
+        Ok(turns)
+    }
+}
+
+/// The calendar that does what these `[[hours]]` do.
+pub(crate) fn of_hours(name: &str, hours: &TradingHours) -> Calendar {
+    let sign = if hours.utc_offset_s < 0 { '-' } else { '+' };
+    Calendar {
+        name: Some(name.into()),
+        zone: Some(format!("{sign}{}", clock(hours.utc_offset_s.unsigned_abs()))),
+        weekdays: Some(weekday_names(hours.weekdays)),
+        begins: Some(clock(hours.begins_s).into()),
+        ends: Some(clock(hours.ends_s).into()),
+        ..Calendar::default()
+    }
+}
+
+/// The date so many days after 1970-01-01.
+pub(crate) fn date_of(number: u32) -> Date {
+    EPOCH.saturating_add(SignedDuration::from_hours(24 * i64::from(number)))
+}
+
+fn resolve(zone: &TimeZone, local: DateTime) -> Option<Timestamp> {
+    let found = zone.to_ambiguous_timestamp(local);
+    let (is_skipped, earlier) =
+        (matches!(found.offset(), AmbiguousOffset::Gap { .. }), found.earlier().ok()?);
+    if is_skipped { zone.following(earlier).next().map(|it| it.timestamp()) } else { Some(earlier) }
+}
+
+fn zone(name: &str) -> Result<TimeZone, Flaw> {
+    let fixed = name.split_at_checked(1).and_then(|(sign, rest)| {
+        let seconds = time_of_day(rest).filter(|seconds| *seconds <= OFFSET_MAX_S)? as i32;
+        let sign = [("+", 1), ("-", -1)].iter().find(|(known, _)| *known == sign)?.1;
+        Offset::from_seconds(sign * seconds).ok()
+    });
+    let found = match fixed {
+        Some(offset) => Some(TimeZone::fixed(offset)),
+        None if name == "UTC" => Some(TimeZone::UTC),
+        None => TimeZone::get(name).ok().filter(|zone| !zone.is_unknown()),
+    };
+    found.ok_or_else(|| {
+        let what = format!("is {name:?}, which the node's tz database does not have");
+        Flaw::new("zone", what, "Write a name such as Europe/Berlin, or an offset such as +01:00; the node's host needs the package tzdata")
+    })
+}
+
+fn weekdays(names: Option<&[String]>) -> Result<u8, Flaw> {
+    let Some(names) = names else { return Ok(WORKDAYS) };
+    let flaw =
+        |what| Flaw::new("weekdays", what, "Choose from mon, tue, wed, thu, fri, sat and sun");
+    let mut bits = 0;
+    for name in names {
+        let nth = WEEKDAYS.iter().position(|known| known.eq_ignore_ascii_case(name.trim()));
+        bits |= 1 << nth.ok_or_else(|| flaw(format!("has {name:?}")))?;
+    }
+    if bits == 0 { Err(flaw("is empty".into())) } else { Ok(bits) }
+}
+
+fn weekday_names(bits: u8) -> Vec<String> {
+    let named = WEEKDAYS.iter().enumerate().filter(|(nth, _)| bits >> nth & 1 == 1);
+    named.map(|(_, name)| (*name).into()).collect()
+}
+
+/// An ordinary day. Each time is the first after the one before it, so a day may pass midnight.
+fn day(given: &Calendar) -> Result<Day, Flaw> {
+    use TradingPhase::{Closed, ClosingAuction, Continuous, OpeningAuction, PreOpen};
+    let ends = time("ends", &given.ends)?;
+    let ends =
+        ends.ok_or_else(|| Flaw::new("ends", "is missing", "Say when the day ends, as HH:MM"))?;
+    let mut times = vec![
+        ("pre_open", time("pre_open", &given.pre_open)?, PreOpen),
+        ("opening_auction", time("opening_auction", &given.opening_auction)?, OpeningAuction),
+        ("begins", time("begins", &given.begins)?.or(Some(ends)), Continuous),
+    ];
+    for text in bounded("breaks", &given.breaks, BREAKS_MAX)? {
+        let both =
+            text.split_once(['-', '–']).and_then(|(a, b)| time_of_day(a).zip(time_of_day(b)));
+        let (from, to) = both.ok_or_else(|| {
+            Flaw::new("breaks", format!("has {text:?}"), "Write a break as HH:MM-HH:MM")
+        })?;
+        times.extend([("breaks", Some(from), PreOpen), ("breaks", Some(to), Continuous)]);
+    }
+    times.push((
+        "closing_auction",
+        time("closing_auction", &given.closing_auction)?,
+        ClosingAuction,
+    ));
+    times.push(("ends", Some(ends), Closed));
+    let mut day = Day::new();
+    for (key, time, phase) in times {
+        let Some(time) = time else { continue };
+        let at = day.last().map_or(time, |(before, _)| next_after(*before, time));
+        if day.first().is_some_and(|(first, _)| at > first + DAY_S) {
+            let what = format!("has {}, which makes the day longer than 24 hours", clock(time));
+            let fix =
+                "Keep the order pre_open, opening_auction, begins, breaks, closing_auction, ends";
+            return Err(Flaw::new(key, what, fix));
+        }
+        day.push((at, phase));
+    }
+    Ok(day)
+}
+
+/// The first moment after `before` that has this time of day.
+fn next_after(before: u32, time: u32) -> u32 {
+    before + (time + DAY_S - 1 - before % DAY_S) % DAY_S + 1
+}
+
+/// An ordinary day, cut off at the end of a half day.
+fn shorten(day: &Day, half: &HalfDay) -> Result<Day, Flaw> {
+    let start_of = |phase| day.iter().find(|(_, it)| *it == phase).map(|(at, _)| *at);
+    let (begins, usual_end) =
+        (start_of(TradingPhase::Continuous).unwrap_or(0), day[day.len() - 1].0);
+    let flaw = || {
+        let what = format!(
+            "has {}, whose times are missing or outside the usual day",
+            half.date.clone().unwrap_or_default()
+        );
+        Flaw::new(
+            "half_days",
+            what,
+            "Give it an end, and a closing auction only between the beginning and that end",
+        )
+    };
+    let ends = next_after(begins, time("half_days", &half.ends)?.ok_or_else(flaw)?);
+    let usual =
+        start_of(TradingPhase::ClosingAuction).map(|at| ends.saturating_sub(usual_end - at));
+    let auction =
+        time("half_days", &half.closing_auction)?.map(|it| next_after(begins, it)).or(usual);
+    if ends > usual_end || auction.is_some_and(|at| at <= begins || at >= ends) {
+        return Err(flaw());
+    }
+    let is_kept = |(at, phase): &(u32, TradingPhase)| {
+        *at < auction.unwrap_or(ends) && *phase != TradingPhase::ClosingAuction
+    };
+    let mut short: Day = day.iter().copied().take_while(is_kept).collect();
+    short.extend(auction.map(|at| (at, TradingPhase::ClosingAuction)));
+    short.push((ends, TradingPhase::Closed));
+    Ok(short)
+}
+
+fn bounded<'a, T>(
+    key: &'static str,
+    list: &'a Option<Vec<T>>,
+    most: usize,
+) -> Result<&'a [T], Flaw> {
+    match list.as_deref().unwrap_or_default() {
+        list if list.len() > most => Err(Flaw::new(
+            key,
+            format!("has {} entries", list.len()),
+            format!("The most is {most}"),
+        )),
+        list => Ok(list),
+    }
+}
+
+fn parse_date(key: &'static str, text: &Scalar) -> Result<Date, Flaw> {
+    let date = text.0.trim().parse().ok().filter(|_| text.0.trim().len() == "YYYY-MM-DD".len());
+    date.ok_or_else(|| Flaw::new(key, format!("has {:?}", text.0), "Write a date as YYYY-MM-DD"))
+}
+
+fn time(key: &'static str, text: &Option<Scalar>) -> Result<Option<u32>, Flaw> {
+    let flaw = |text: &Scalar| {
+        Flaw::new(key, format!("has {:?}", text.0), "Write a time of day as HH:MM or HH:MM:SS")
+    };
+    let given = text.as_ref().filter(|text| !text.0.is_empty());
+    given.map(|text| time_of_day(&text.0).ok_or_else(|| flaw(text))).transpose()
+}
+
+/// Seconds after midnight; 24:00 is midnight.
+fn time_of_day(text: &str) -> Option<u32> {
+    let number = |part: &str| {
+        part.parse::<u32>().ok().filter(|it| *it < 60 && part.len() <= 2 && !part.starts_with('+'))
+    };
+    let parts: Vec<u32> = text.trim().split(':').map(number).collect::<Option<_>>()?;
+    let seconds = match parts[..] {
+        [hours, minutes] => hours * 3_600 + minutes * 60,
+        [hours, minutes, seconds] => hours * 3_600 + minutes * 60 + seconds,
+        _ => return None,
+    };
+    (seconds <= DAY_S).then_some(seconds % DAY_S)
+}
+
+fn clock(seconds: u32) -> String {
+    let minutes = format!("{:02}:{:02}", seconds % DAY_S / 3_600, seconds / 60 % 60);
+    if seconds.is_multiple_of(60) { minutes } else { format!("{minutes}:{:02}", seconds % 60) }
+}
+
+fn spelt(text: &Option<Scalar>) -> Option<Scalar> {
+    time_of_day(&text.as_ref()?.0).map(|seconds| clock(seconds).into())
+}
+
+pub(crate) fn unless_empty<T>(list: Vec<T>) -> Option<Vec<T>> {
+    (!list.is_empty()).then_some(list)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::instant;
+
+    /// The turns of the trading day with this date, as `MM-DDTHH:MM Phase` in UTC.
+    fn turns(calendar: &str, on: &str) -> String {
+        let rules = Rules::parse(&toml::from_str(calendar).unwrap()).unwrap();
+        assert_eq!(Rules::parse(&rules.document).unwrap().document, rules.document);
+        let noon: Timestamp = format!("{on}T12:00:00Z").parse().unwrap();
+        let now = Nanos(noon.as_nanosecond() as u64);
+        let all = rules.turns(now).unwrap();
+        assert!(all.is_sorted_by_key(|turn| turn.at_s));
+        let of_day = all.iter().filter(|turn| turn.day == TradingDay::utc(now));
+        let words = of_day.map(|turn| format!("{} {:?}", &instant(turn.at())[5..16], turn.phase));
+        words.collect::<Vec<_>>().join(", ")
+    }
+
+    const BERLIN: &str = "zone = 'Europe/Berlin'\nopening_auction = '8:50'\nbegins = 09:00:00\n\
+        breaks = ['13:00-13:30']\nclosing_auction = '17:30'\nends = '17:35'\nholidays = [2026-12-25]\n\
+        half_days = [{ date = '2026-12-24', ends = '12:00' }]";
+
+    #[test]
+    fn a_day_follows_daylight_saving_holidays_and_half_days() {
+        assert_eq!(
+            turns(BERLIN, "2026-10-23"),
+            "10-23T06:50 OpeningAuction, 10-23T07:00 Continuous, 10-23T11:00 PreOpen, \
+             10-23T11:30 Continuous, 10-23T15:30 ClosingAuction, 10-23T15:35 Closed"
+        );
+        assert!(turns(BERLIN, "2026-10-26").starts_with("10-26T07:50 OpeningAuction"));
+        assert_eq!(turns(BERLIN, "2026-10-24"), "", "a Saturday");
+        assert_eq!(turns(BERLIN, "2026-12-25"), "");
+        assert_eq!(
+            turns(BERLIN, "2026-12-24"),
+            "12-24T07:50 OpeningAuction, 12-24T08:00 Continuous, 12-24T10:55 ClosingAuction, \
+             12-24T11:00 Closed"
+        );
+    }
+
+    #[test]
+    fn a_day_may_pass_midnight_and_a_change_of_the_clocks() {
+        let night = "zone = 'America/New_York'\nweekdays = ['sat']\nends = '17:00'";
+        assert_eq!(turns(night, "2026-03-07"), "03-07T22:00 Continuous, 03-08T21:00 Closed");
+        let early = "zone = 'Europe/Berlin'\nweekdays = ['sun']\npre_open = '02:30'\nbegins = '03:10'\nends = '04:00'";
+        let skipped = "03-29T01:00 PreOpen, 03-29T01:10 Continuous, 03-29T02:00 Closed";
+        assert_eq!(turns(early, "2026-03-29"), skipped);
+        assert!(turns(early, "2026-10-25").starts_with("10-25T00:30 PreOpen, 10-25T02:10"));
+        assert_eq!(
+            turns("zone = '-05:30'\nbegins = '18:00'\nends = '24:00'", "2026-01-05"),
+            "01-05T23:30 Continuous, 01-06T05:30 Closed"
+        );
+    }
+
+    #[test]
+    fn a_calendar_that_cannot_be_kept_is_refused_by_its_key() {
+        for (text, key) in [
+            ("begins = '09:00'", "ends"),
+            ("ends = '25:00'", "ends"),
+            ("ends = '17:00'\nzone = 'Europe/Atlantis'", "zone"),
+            ("ends = '17:00'\nzone = '../../etc/passwd'", "zone"),
+            ("begins = '09:00'\nopening_auction = '09:30'\nends = '17:00'", "ends"),
+            ("begins = '09:00'\nends = '17:00'\nbreaks = ['13:00-12:00']", "breaks"),
+            ("ends = '17:00'\nholidays = ['2026-02-30']", "holidays"),
+            ("ends = '17:00'\nweekdays = []", "weekdays"),
+            (
+                "begins = '09:00'\nends = '17:00'\nhalf_days = [{date = '2026-12-24', ends = '18:00'}]",
+                "half_days",
+            ),
+        ] {
+            let turns = Rules::parse(&toml::from_str(text).unwrap())
+                .and_then(|it| it.turns(Nanos(1 << 60)));
+            assert_eq!(turns.unwrap_err().key, key, "{text}");
+        }
+    }
+}

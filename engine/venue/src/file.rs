@@ -1,0 +1,197 @@
+//! The venue file as people write it: TOML, or a spreadsheet's table of instruments.
+//!
+//! Inputs -> outputs: a path -> a document with the lines of its entries; a document -> TOML.
+//! Limits: [`FILE_BYTES_MAX`].
+//! Not here: checking the values (the node does, by plan.rs).
+
+use anyhow::{Context, Result, anyhow, bail, ensure};
+use gavel_admin::model::{Instrument, VenueFile};
+use gavel_config::{from_toml, line_of};
+use gavel_text::{Lines, Marks, Row, Table, plain, shown, whole};
+use serde_json::{Map, Value};
+use std::path::Path;
+
+/// Most bytes of a file.
+pub const FILE_BYTES_MAX: usize = 32 << 20;
+
+const MANUAL: &str = "docs/reference/venue-file.md explains every key";
+
+/// The columns of a table whose fields are decimal numbers.
+const DECIMALS: [&str; 9] = [
+    "tick",
+    "lot",
+    "price_min",
+    "price_max",
+    "qty_max",
+    "protection",
+    "band_low",
+    "band_high",
+    "band_dynamic",
+];
+const WHOLES: [&str; 2] = ["id", "qty_scale"];
+const WORDS: [&str; 3] = ["stp", "state", "band_action"];
+const NAMES: [&str; 2] = ["name", "calendar"];
+/// Other titles of columns.
+const ALIASES: [(&str, &str); 5] = [
+    ("symbol", "name"),
+    ("ticker", "name"),
+    ("tick_size", "tick"),
+    ("lot_size", "lot"),
+    ("scale", "qty_scale"),
+];
+
+/// A file that has been read.
+#[derive(Debug)]
+pub struct Read {
+    pub document: VenueFile,
+    name: String,
+    text: String,
+    /// For a table: the file and line of each instrument.
+    rows: Vec<String>,
+}
+
+/// Reads a TOML file, or a table of instruments. A table is recognised by its first line.
+///
+/// # Errors
+/// With file and line, if it cannot be read or has a key or a column that does not exist.
+pub fn read(path: &Path) -> Result<Read> {
+    let source = if path == Path::new("-") { Path::new("/dev/stdin") } else { path };
+    parse(&path.display().to_string(), gavel_text::read_at_most(source, FILE_BYTES_MAX)?)
+}
+
+pub(crate) fn parse(name: &str, text: String) -> Result<Read> {
+    let first = text.lines().map(str::trim).find(|line| !line.is_empty() && !line.starts_with('#'));
+    let is_table = first.is_some_and(|line| {
+        line.to_ascii_lowercase().trim_start_matches('"').starts_with("sep=")
+            || !line.starts_with(['[', '`']) && !line.contains('=')
+    });
+    let (document, rows) = if is_table {
+        let (instrument, rows) =
+            table(Table::new(Lines::new(name.into(), std::io::Cursor::new(text.clone()))?))?;
+        (VenueFile { instrument, ..VenueFile::default() }, rows)
+    } else {
+        (toml::from_str(&text).map_err(|error| from_toml(name, &text, &error, MANUAL))?, Vec::new())
+    };
+    let read = Read { document, name: name.into(), text, rows };
+    let instruments = read
+        .document
+        .instrument
+        .iter()
+        .map(|it| it.cancel_orders)
+        .zip(0..)
+        .map(|(flag, nth)| (flag, "instrument", nth));
+    let firms = read
+        .document
+        .firm
+        .iter()
+        .map(|it| it.cancel_orders)
+        .zip(0..)
+        .map(|(flag, nth)| (flag, "firm", nth));
+    if let Some((_, section, nth)) =
+        instruments.chain(firms).find(|(flag, _, _): &(_, _, usize)| flag.is_some())
+    {
+        let place = read.place(&format!("/{section}/{nth}/cancel_orders"));
+        bail!(
+            "{place}: cancel_orders would hold every time that the file is applied. Use --cancel-orders."
+        );
+    }
+    Ok(read)
+}
+
+impl Read {
+    /// The file and line that a JSON pointer into the document means.
+    #[must_use]
+    pub fn place(&self, pointer: &str) -> String {
+        let parts: Vec<_> = pointer.split('/').skip(1).collect();
+        let (section, nth, key) = match parts[..] {
+            [section, nth, key] => (section, nth.parse().unwrap_or(0), key),
+            [section, key] => (section, 0, key),
+            _ => return self.name.clone(),
+        };
+        if let Some(row) = self.rows.get(nth) {
+            return row.clone();
+        }
+        let is_title = |line: &str| {
+            line.trim().strip_prefix("[[").and_then(|it| it.split(']').next()).map(str::trim)
+                == Some(section)
+        };
+        let title = || {
+            self.text
+                .lines()
+                .zip(1..)
+                .filter(|(line, _)| is_title(line))
+                .nth(nth)
+                .map(|(_, number)| number)
+        };
+        let line = line_of(&self.text, section, nth, key).or_else(title);
+        line.map_or_else(|| self.name.clone(), |line| format!("{}:{line}", self.name))
+    }
+}
+
+/// A document as TOML.
+///
+/// # Errors
+/// If TOML cannot hold one of its numbers.
+pub fn print(document: &VenueFile) -> Result<String> {
+    Ok(toml::to_string(document)?)
+}
+
+/// The instruments of a table, and the place of each. An empty field is left out.
+fn table(mut table: Table) -> Result<(Vec<Instrument>, Vec<String>)> {
+    let columns = table.next_row()?.map_or(Ok(Vec::new()), |row| columns(&row));
+    let columns = columns.map_err(|why| anyhow!("{}: {why:#}.", table.place()))?;
+    let (mut instruments, mut places) = (Vec::new(), Vec::new());
+    while let Some(row) = table.next_row()? {
+        let instrument = instrument(&columns, &row);
+        instruments.push(instrument.map_err(|why| anyhow!("{}: {why:#}.", table.place()))?);
+        places.push(table.place());
+    }
+    Ok((instruments, places))
+}
+
+/// The key of each column; `None` for one without a title, such as a data frame's index.
+fn columns(titles: &Row<'_>) -> Result<Vec<Option<&'static str>>> {
+    let known = || NAMES.iter().chain(&WHOLES).chain(&DECIMALS).chain(&WORDS).copied();
+    let mut columns = Vec::new();
+    for title in (0..titles.len()).filter_map(|at| titles.field(at)) {
+        let word = title.to_lowercase().replace([' ', '-', '\u{A0}'], "_");
+        let word =
+            ALIASES.iter().find(|(alias, _)| *alias == word).map_or(word.as_str(), |it| it.1);
+        let key = known().find(|key| *key == word);
+        ensure!(
+            key.is_some() || title.is_empty(),
+            "there is no column {}. The first row has the titles: {}",
+            shown(title),
+            known().collect::<Vec<_>>().join(", ")
+        );
+        ensure!(key.is_none() || !columns.contains(&key), "the column {word} is there twice");
+        columns.push(key);
+    }
+    Ok(columns)
+}
+
+fn instrument(columns: &[Option<&'static str>], row: &Row<'_>) -> Result<Instrument> {
+    ensure!(row.len() <= columns.len(), "the row has more fields than the first has titles: {row}");
+    let mut fields = Map::new();
+    for (at, key) in columns.iter().enumerate() {
+        let Some((key, text)) = key.zip(row.field(at).filter(|text| !text.is_empty())) else {
+            continue;
+        };
+        fields.insert(key.into(), value(key, text, row.marks()).context(key)?);
+    }
+    Ok(serde_json::from_value(fields.into())?)
+}
+
+fn value(key: &str, text: &str, marks: Marks) -> Result<Value> {
+    Ok(if DECIMALS.contains(&key) {
+        plain(text, marks)?.into()
+    } else if WHOLES.contains(&key) {
+        whole::<u32>(text, marks)?.into()
+    } else if WORDS.contains(&key) {
+        text.to_lowercase().into()
+    } else {
+        let is_error = text.starts_with('#') && (text.ends_with(['!', '?']) || text == "#N/A");
+        ensure!(!is_error, "{} is a spreadsheet's error value", shown(text));
+        text.into()
+    })
+}

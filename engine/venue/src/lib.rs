@@ -1,0 +1,31 @@
+//! The operator's side of the venue: its document, its calendars, and the plan of a change.
+//!
+//! ```text
+//! the machine --> InForce --show--> VenueFile <--> TOML, CSV
+//!                    |                  |
+//!                    +------ plan <-----+--> Draft, and its changes in words
+//! ```
+//!
+//! Inputs -> outputs: the committed state and a request -> the records of one change, or a refusal
+//! that points at the entry.
+//! Invariants: what a request leaves out stays. No plan ends a kill switch or a stop, and none
+//! cancels an order without `cancel_orders`. The plan for what [`show`] gives is empty.
+//! Limits: [`NAME_BYTES_MAX`]; those of the register (gavel-types).
+//! Not here: logging a change (gavel-node), applying it (gavel-session).
+#![forbid(unsafe_code)]
+
+mod calendar;
+pub mod file;
+mod plan;
+mod show;
+mod state;
+#[cfg(test)]
+mod tests;
+mod units;
+
+pub use plan::{
+    COUNTING, Context, NAME_BYTES_MAX, Plan, Seed, SeedPlan, arrival, closed, plan, renewal,
+};
+pub use show::{calendars, firms, keys, show};
+pub use state::{ClientKey, InForce};
+pub use units::{instant, quantity};

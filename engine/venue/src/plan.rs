@@ -1,0 +1,289 @@
+//! Finds the change that brings the venue to what a request says.
+//!
+//! Inputs -> outputs: what is in force, and a request -> a draft, and its changes in words.
+//! Invariants: a plan is made for one revision, and is checked as a whole, so two entries may swap
+//! a name or an account.
+//! Not here: the machine's own check of a draft (gavel-session).
+
+mod calendars;
+mod firms;
+mod instruments;
+mod keys;
+mod seed;
+
+pub use calendars::renewal;
+pub use firms::COUNTING;
+pub use instruments::closed;
+pub use seed::{Seed, SeedPlan};
+
+use crate::state::InForce;
+use gavel_admin::Problem;
+use gavel_admin::model::{Instrument, Key, VenueChange, VenueFile, VenueSettings};
+use gavel_config::Flaw;
+use gavel_session::register::Draft;
+use gavel_types::{CalendarId, Nanos, SymbolId};
+use serde_json::Value;
+
+/// Most bytes of a new name.
+pub const NAME_BYTES_MAX: usize = 32;
+
+/// Most characters of a value in the description of a change.
+const VALUE_CHARS_MAX: usize = 120;
+
+/// What a plan needs of the node.
+#[derive(Clone, Copy, Debug)]
+pub struct Context {
+    /// UTC.
+    pub now: Nanos,
+    /// Says whether 32 bytes are a public key that may be trusted.
+    pub is_key: fn(&[u8; 32]) -> bool,
+}
+
+/// One change of the venue.
+#[derive(Clone, Debug, Default)]
+pub struct Plan {
+    pub draft: Draft,
+    /// Each difference in a sentence; empty if the venue is as requested.
+    pub changes: Vec<String>,
+    /// The change sets limits or bands.
+    pub touches_risk: bool,
+    /// The instruments, calendars, firms and keys that the request does not name.
+    pub left_out: usize,
+}
+
+/// Whether the entries of a request must exist.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Expects {
+    Either,
+    New,
+    Existing,
+}
+
+struct Planner<'a> {
+    before: &'a InForce,
+    /// The state after the steps that are drafted so far.
+    after: InForce,
+    context: Context,
+    expects: Expects,
+    plan: Plan,
+}
+
+/// An entry of a request.
+#[derive(Clone)]
+struct Place {
+    section: &'static str,
+    nth: usize,
+    /// Its name or id; empty if it has neither.
+    label: String,
+}
+
+/// Plans a change of a founded venue.
+///
+/// # Errors
+/// The first thing that is wrong, with a pointer to its entry.
+pub fn plan(venue: &InForce, change: &VenueChange, context: Context) -> Result<Plan, Problem> {
+    let single;
+    let (file, expects) = match change {
+        VenueChange::Apply(file) => (file, Expects::Either),
+        VenueChange::Add(file) => (file, Expects::New),
+        VenueChange::Amend(file) => (file, Expects::Existing),
+        VenueChange::Instrument(word, instrument) => {
+            let id = venue.symbol(word)?.0;
+            if instrument.id.is_some_and(|other| other != id) {
+                return Err(Problem::invalid("The id of an instrument cannot change."));
+            }
+            let instrument = vec![Instrument { id: Some(id), ..(**instrument).clone() }];
+            single = VenueFile { instrument, ..VenueFile::default() };
+            (&single, Expects::Existing)
+        }
+        VenueChange::Revoke(word) => {
+            let key = vec![Key {
+                id: Some(keys::find(venue, word)?),
+                revoked: Some(true),
+                ..Key::default()
+            }];
+            single = VenueFile { key, ..VenueFile::default() };
+            (&single, Expects::Existing)
+        }
+    };
+    let mut planner = Planner::new(venue, context, expects);
+    planner.plan.left_out =
+        venue.symbols.len() + venue.calendars.len() + venue.firms.len() + venue.keys.len();
+    let settings = file.venue.clone().unwrap_or_default();
+    let shifted = planner.calendars(&file.calendar)?;
+    planner.default_calendar(&settings)?;
+    planner.instruments(&file.instrument)?;
+    planner.align(&shifted);
+    planner.remove_calendars(&file.calendar)?;
+    planner.firms(&file.firm)?;
+    planner.accounts(&file.account)?;
+    planner.keys(&file.key)?;
+    let has_first_key = venue.keys.is_empty() && !planner.after.keys.is_empty();
+    planner.require_keys(settings.requires_keys.unwrap_or(venue.requires_keys() || has_first_key));
+    Ok(planner.plan)
+}
+
+/// Plans the entry of a symbol that another cluster is about to move here: its name, its calendar
+/// and its state.
+///
+/// # Errors
+/// If another instrument has the name, or the venue lacks the calendar.
+pub fn arrival(
+    venue: &InForce,
+    symbol: SymbolId,
+    given: &Instrument,
+    context: Context,
+) -> Result<Plan, Problem> {
+    let mut planner = Planner::new(venue, context, Expects::Either);
+    let place = Place::new("instrument", 0, Some(symbol));
+    let entry =
+        planner.overlay_entry(&venue.entry(symbol), given).map_err(|flaw| place.refuse(flaw))?;
+    if entry != venue.entry(symbol) {
+        planner.put_entry(symbol, entry);
+        planner.check_names(&[(symbol, place)])?;
+        planner.say(format!(
+            "Instrument {} arrives from another cluster.",
+            planner.after.label(symbol)
+        ));
+    }
+    Ok(planner.plan)
+}
+
+impl<'a> Planner<'a> {
+    fn new(before: &'a InForce, context: Context, expects: Expects) -> Self {
+        Self { before, after: before.clone(), context, expects, plan: Plan::default() }
+    }
+
+    fn say(&mut self, change: String) {
+        self.plan.changes.push(change);
+    }
+
+    /// Checks that an entry is new, or exists, as the request expects.
+    fn expect(&mut self, place: &Place, exists: bool) -> Result<(), Problem> {
+        let Place { section, label, .. } = place;
+        self.plan.left_out = self.plan.left_out.saturating_sub(exists.into());
+        match (self.expects, exists) {
+            (Expects::New, true) => {
+                Err(Problem::conflict("exists", format!("The {section} {label} exists already.")))
+            }
+            (Expects::Existing, false) => Err(Problem::not_found(format!(
+                "There is no {section} {label}. `gavel venue {section}s` lists them."
+            ))),
+            _ => Ok(()),
+        }
+    }
+
+    fn default_calendar(&mut self, given: &VenueSettings) -> Result<(), Problem> {
+        let Some(name) = &given.calendar else { return Ok(()) };
+        let place = Place::new("venue", 0, None::<&str>);
+        let calendar = self.calendar_id(name).map_err(|flaw| place.refuse(flaw))?;
+        if calendar != self.after.settings.unwrap_or_default().calendar {
+            // A symbol without an entry would follow the new default.
+            for symbol in
+                self.before.symbols.keys().filter(|it| !self.before.entries.contains_key(it))
+            {
+                self.put_entry(*symbol, self.before.entry(*symbol));
+            }
+            self.set_default_calendar(calendar);
+        }
+        Ok(())
+    }
+
+    fn set_default_calendar(&mut self, calendar: CalendarId) {
+        let settings = self.after.settings.get_or_insert_default();
+        settings.calendar = calendar;
+        self.plan.draft.settings(settings);
+        self.say(match self.after.calendar_name(calendar) {
+            "" => "New instruments have no calendar.".into(),
+            name => format!("New instruments follow the calendar {name}."),
+        });
+    }
+
+    fn require_keys(&mut self, is_on: bool) {
+        if is_on == self.after.requires_keys() {
+            return;
+        }
+        let settings = self.after.settings.get_or_insert_default();
+        settings.requires_keys = is_on;
+        self.plan.draft.settings(settings);
+        self.say(if is_on {
+            "Authentication is on: clients without a key are disconnected and refused. Their \
+             resting orders stay."
+                .into()
+        } else {
+            "Authentication is off: every client may trade and administer the venue. Clients with \
+             a key are disconnected, and must return without one."
+                .into()
+        });
+    }
+}
+
+impl Place {
+    fn new(section: &'static str, nth: usize, label: Option<impl ToString>) -> Self {
+        let label = label.map(|it| it.to_string().chars().take(VALUE_CHARS_MAX).collect());
+        Self { section, nth, label: label.unwrap_or_default() }
+    }
+
+    fn refuse(&self, Flaw { key, what, fix }: Flaw) -> Problem {
+        let Self { section, nth, label } = self;
+        let detail = format!("{}: {key} {what}. {fix}.", format!("{section} {label}").trim_end());
+        let problem = match key {
+            "cancel_orders" => Problem::conflict("orders_live", detail),
+            _ => Problem::invalid(detail),
+        };
+        let entry = if *section == "venue" { "/venue".into() } else { format!("/{section}/{nth}") };
+        Problem { pointer: Some(format!("{entry}/{key}").into()), ..problem }
+    }
+
+    fn twice(&self, key: &'static str) -> Problem {
+        self.refuse(Flaw::new(key, "is given twice", format!("Name each {} once", self.section)))
+    }
+}
+
+/// The refusal of a change that would cancel resting orders.
+fn would_cancel(why: &str) -> Flaw {
+    let fix = "Add --cancel-orders to cancel them; their owners are told";
+    Flaw::new("cancel_orders", format!("is not set, and {why}"), fix)
+}
+
+fn check_name(key: &'static str, name: &str) -> Result<(), Flaw> {
+    let is_hidden = |letter: char| {
+        letter.is_control()
+            || letter.is_whitespace() && letter != ' '
+            || matches!(letter, '\u{AD}' | '\u{200B}' | '\u{200E}' | '\u{200F}' | '\u{FEFF}')
+            || matches!(letter, '\u{202A}'..='\u{202E}' | '\u{2060}'..='\u{2069}')
+    };
+    let (what, fix) = if name.is_empty() {
+        ("is missing".into(), "Give it a name".into())
+    } else if name.len() > NAME_BYTES_MAX {
+        (format!("has {} bytes", name.len()), format!("The most is {NAME_BYTES_MAX}"))
+    } else if name.trim() != name || name.contains(is_hidden) {
+        (format!("is {name:?}"), "Remove invisible characters, and spaces at its ends".into())
+    } else {
+        return Ok(());
+    };
+    Err(Flaw { key, what, fix })
+}
+
+/// The fields in which two documents differ, as `key old -> new`; without `old`, all of the new.
+fn differences<T: serde::Serialize>(old: Option<&T>, new: &T) -> String {
+    fn shown(value: &Value) -> String {
+        let text = match value {
+            Value::Null => "none".into(),
+            Value::String(text) => text.clone(),
+            other => other.to_string().replace('"', ""),
+        };
+        match text.char_indices().nth(VALUE_CHARS_MAX) {
+            Some((end, _)) => format!("{}...", &text[..end]),
+            None => text,
+        }
+    }
+    let (is_new, old, new) = (old.is_none(), serde_json::json!(old), serde_json::json!(new));
+    let keys = [&old, &new].into_iter().filter_map(Value::as_object).flat_map(|it| it.keys());
+    let keys: std::collections::BTreeSet<_> = keys.filter(|key| old[key] != new[key]).collect();
+    let parts = keys.into_iter().filter(|key| !is_new || *key != "name").map(|key| match is_new {
+        true => format!("{key} {}", shown(&new[key])),
+        false => format!("{key} {} -> {}", shown(&old[key]), shown(&new[key])),
+    });
+    parts.collect::<Vec<_>>().join(", ")
+}

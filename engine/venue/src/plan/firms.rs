@@ -1,0 +1,269 @@
+//! Plans changes of firms, their accounts, and the limits of both.
+//!
+//! Invariants: an account belongs to one firm at most. A firm that has left keeps its name, and has
+//! no accounts, no orders and no valid keys.
+
+use super::{Place, Planner, check_name, differences, would_cancel};
+use crate::show;
+use crate::state::{ClientKey, FirmInForce};
+use crate::units::parse_price;
+use gavel_admin::Problem;
+use gavel_admin::model::{AccountLimits, Firm, LimitChange};
+use gavel_book::Controls;
+use gavel_config::{Flaw, parse_stp};
+use gavel_types::limits::FIRMS_MAX;
+use gavel_types::{
+    Account, FirmEntry, FirmId, KillScope, Name, OperatorAction, Qty, RiskLimits, StpInstruction,
+};
+use std::collections::{BTreeMap, BTreeSet};
+
+/// What an operator is told who sets a position limit.
+pub const COUNTING: &str =
+    "Positions count from its first limit or kill switch on, at 0: earlier trades are not counted.";
+
+/// Most accounts that the description of a change names.
+const ACCOUNTS_NAMED_MAX: usize = 8;
+
+impl Planner<'_> {
+    pub(super) fn firms(&mut self, given: &[Firm]) -> Result<(), Problem> {
+        let by_name: BTreeMap<_, _> =
+            self.before.firms.iter().map(|(id, it)| (&it.name, *id)).collect();
+        let mut places = BTreeMap::new();
+        for (nth, one) in given.iter().enumerate() {
+            let place = Place::new("firm", nth, one.name.as_ref());
+            let find = |name: &Option<String>| by_name.get(name.as_ref()?).copied();
+            // A file that renames a firm can be applied twice.
+            let known = find(&one.name)
+                .or_else(|| find(&one.rename).filter(|_| self.expects == super::Expects::Either));
+            let returns = known.is_some_and(|id| self.before.firms[&id].has_left)
+                && self.expects == super::Expects::New;
+            self.expect(&place, known.is_some() && !returns)?;
+            let next = FirmId(self.after.firms.last_key_value().map_or(0, |(id, _)| id.0) + 1);
+            let id = known.unwrap_or(next);
+            if places.insert(id, place.clone()).is_some() {
+                return Err(place.twice("name"));
+            }
+            let removed = one.removed.or(returns.then_some(false));
+            self.firm(id, one, removed).map_err(|flaw| place.refuse(flaw))?;
+        }
+        self.check_owners(&places)
+    }
+
+    /// Refuses a name or an account that two firms would have.
+    fn check_owners(&self, named: &BTreeMap<FirmId, Place>) -> Result<(), Problem> {
+        if named.is_empty() {
+            return Ok(());
+        }
+        let is_changed = |(id, new): &(&FirmId, &FirmInForce)| {
+            self.before
+                .firms
+                .get(id)
+                .is_none_or(|old| (&old.name, &old.accounts) != (&new.name, &new.accounts))
+        };
+        let (changed, others): (Vec<_>, Vec<_>) = self.after.firms.iter().partition(is_changed);
+        let (mut names, mut owners) = (BTreeSet::new(), BTreeMap::new());
+        for (id, firm) in others.into_iter().chain(changed) {
+            let is_taken = !names.insert(&firm.name);
+            let mut accounts = firm.accounts.iter();
+            let shared = accounts.find_map(|it| Some((it, owners.insert(*it, &firm.name)?)));
+            let flaw = match shared {
+                _ if is_taken => {
+                    Flaw::new("name", "is that of another firm", "Give every firm its own name")
+                }
+                Some((account, other)) => {
+                    let what = format!("has {account}, which belongs to firm {other}");
+                    Flaw::new("accounts", what, "Give an account to one firm only")
+                }
+                None => continue,
+            };
+            if let Some(place) = named.get(id) {
+                return Err(place.refuse(flaw));
+            }
+        }
+        Ok(())
+    }
+
+    fn firm(&mut self, id: FirmId, given: &Firm, removed: Option<bool>) -> Result<(), Flaw> {
+        if id.0 > FIRMS_MAX {
+            let what = format!("would be one firm more than {FIRMS_MAX}");
+            return Err(Flaw::new(
+                "name",
+                what,
+                "Rename a firm that has left, and admit that again",
+            ));
+        }
+        let old = self.before.firms.get(&id);
+        let new = overlay(old, given, removed)?;
+        let leaves = new.has_left && old.is_some_and(|old| !old.has_left);
+        if leaves && given.cancel_orders != Some(true) && new.orders != Some(0) {
+            let count = new.orders.map_or_else(|| "any that it has".into(), |it| it.to_string());
+            return Err(would_cancel(&format!(
+                "removing the firm ends its resting orders ({count})"
+            )));
+        }
+        if leaves {
+            self.plan.draft.firm_control(id, OperatorAction::MassCancel, RiskLimits::default());
+        }
+        if old.is_none_or(|old| entry(old) != entry(&new)) {
+            self.plan.draft.firm(id, &entry(&new));
+        }
+        let had = old.map_or(&[][..], |old| &old.accounts);
+        if had != new.accounts {
+            self.plan.draft.accounts(id, &new.accounts);
+        }
+        let plain = |it| Firm { accounts: None, limits: None, ..show::firm(it) };
+        let mut parts = vec![differences(old.map(plain).as_ref(), &plain(&new))];
+        parts.extend([listed("gains", &new.accounts, had), listed("loses", had, &new.accounts)]);
+        parts.retain(|part| !part.is_empty());
+        if old.is_none() || !parts.is_empty() {
+            let verb = if old.is_some() { "changes" } else { "is admitted" };
+            let colon = if parts.is_empty() { "" } else { ": " };
+            let orders = if leaves { " Its resting orders are cancelled." } else { "" };
+            self.say(format!("Firm {} {verb}{colon}{}.{orders}", new.name, parts.join(", ")));
+        }
+        let old_limits = old.map(|old| old.controls.limits).unwrap_or_default();
+        if self.describe_limits(&format!("firm {}", new.name), &old_limits, &new.controls.limits) {
+            self.plan.draft.firm_control(id, OperatorAction::SetLimits, new.controls.limits);
+        }
+        self.after.firms.insert(id, new);
+        for key in self.before.valid_keys().take_while(|_| leaves).filter(|key| key.firm == id) {
+            self.put_key(ClientKey { is_revoked: true, ..key.clone() });
+        }
+        Ok(())
+    }
+
+    pub(super) fn accounts(&mut self, given: &[AccountLimits]) -> Result<(), Problem> {
+        let mut seen = BTreeSet::new();
+        for (nth, AccountLimits { id, limits }) in given.iter().enumerate() {
+            let place = Place::new("account", nth, *id);
+            let missing =
+                || place.refuse(Flaw::new("id", "is missing or 0", "Accounts begin at 1"));
+            let id = id.filter(|id| *id != 0).ok_or_else(missing)?;
+            if !seen.insert(id) {
+                return Err(place.twice("id"));
+            }
+            let old = self.before.account_limits.get(&Account(id)).copied().unwrap_or_default();
+            let new = overlay_limits(old, limits.as_ref()).map_err(|flaw| place.refuse(flaw))?;
+            if self.describe_limits(&format!("account {id}"), &old, &new) {
+                self.plan.draft.control((KillScope::Account, id), OperatorAction::SetLimits, new);
+            }
+        }
+        Ok(())
+    }
+
+    /// Says how limits change. Returns false if they do not.
+    fn describe_limits(&mut self, whose: &str, old: &RiskLimits, new: &RiskLimits) -> bool {
+        if old == new {
+            return false;
+        }
+        let fields = differences(Some(&show::limits(old)), &show::limits(new));
+        let is_counted = new.position_max != old.position_max && new.position_max != Qty(0);
+        let counting = if is_counted { format!(" {COUNTING}") } else { String::new() };
+        self.say(format!("The limits of {whose} change: {fields}.{counting}"));
+        self.plan.touches_risk = true;
+        true
+    }
+}
+
+fn entry(firm: &FirmInForce) -> FirmEntry {
+    let FirmInForce { default_account, stp, has_left, .. } = *firm;
+    FirmEntry { default_account, stp, has_left, reserved: [0; 2], name: Name::cut(&firm.name) }
+}
+
+fn overlay(
+    old: Option<&FirmInForce>,
+    given: &Firm,
+    removed: Option<bool>,
+) -> Result<FirmInForce, Flaw> {
+    let mut firm = old.cloned().unwrap_or(FirmInForce {
+        name: String::new(),
+        default_account: Account(0),
+        stp: StpInstruction::Default,
+        has_left: false,
+        accounts: Vec::new(),
+        controls: Controls::default(),
+        orders: Some(0),
+    });
+    let name = given.rename.clone().or_else(|| given.name.clone()).unwrap_or_default();
+    if old.is_none() || name != firm.name {
+        check_name(if given.rename.is_some() { "rename" } else { "name" }, &name)?;
+    }
+    (firm.name, firm.has_left) = (name, removed.unwrap_or(firm.has_left));
+    firm.stp = match given.stp.as_deref() {
+        None => firm.stp,
+        Some("") => StpInstruction::Default,
+        Some(name) => parse_stp(name)?,
+    };
+    firm.controls.limits = overlay_limits(firm.controls.limits, given.limits.as_ref())?;
+    if firm.has_left {
+        if removed.is_none() && given.add_accounts.is_some() {
+            return Err(Flaw::new(
+                "add_accounts",
+                "is given for a firm that has left",
+                "Admit it again first",
+            ));
+        }
+        return Ok(FirmInForce { accounts: Vec::new(), default_account: Account(0), ..firm });
+    }
+    let kept: Vec<_> = firm.accounts.iter().map(|account| account.0).collect();
+    let all =
+        given.accounts.as_ref().unwrap_or(&kept).iter().chain(given.add_accounts.iter().flatten());
+    let lost: BTreeSet<_> = given.remove_accounts.iter().flatten().collect();
+    firm.accounts = all.filter(|it| !lost.contains(it)).map(|it| Account(*it)).collect();
+    let first = firm.accounts.first().copied().unwrap_or(Account(0));
+    let default =
+        if kept.is_empty() || firm.accounts.is_empty() { first } else { firm.default_account };
+    firm.default_account = given.default_account.map_or(default, Account);
+    firm.accounts.sort_unstable();
+    firm.accounts.dedup();
+    if firm.accounts.first() == Some(&Account(0)) {
+        return Err(Flaw::new("accounts", "has 0, which means no account", "Accounts begin at 1"));
+    }
+    if firm.default_account != Account(0)
+        && firm.accounts.binary_search(&firm.default_account).is_err()
+    {
+        let what =
+            format!("is {}, which would not be an account of the firm", firm.default_account);
+        return Err(Flaw::new("default_account", what, "Name one of its accounts, or 0 for none"));
+    }
+    Ok(firm)
+}
+
+fn overlay_limits(old: RiskLimits, given: Option<&LimitChange>) -> Result<RiskLimits, Flaw> {
+    let Some(given) = given else { return Ok(old) };
+    // The order port can set a notional beyond the largest price. It stays if it is repeated.
+    let notional = given
+        .notional_max
+        .clone()
+        .filter(|it| Some(it) != show::limits(&old).notional_max.as_ref());
+    let new = RiskLimits {
+        qty_max: given.qty_max.map_or(old.qty_max, Qty),
+        notional_max: parse_price("notional_max", &notional)?
+            .map_or(old.notional_max, |it| it.0.unsigned_abs()),
+        position_max: given.position_max.map_or(old.position_max, Qty),
+        collar: parse_price("collar", &given.collar)?.unwrap_or(old.collar),
+        orders_max: given.orders_max.unwrap_or(old.orders_max),
+        rate_per_s: given.rate_per_s.unwrap_or(old.rate_per_s),
+        rate_burst: given.rate_burst.unwrap_or(old.rate_burst),
+        duplicate_ms: given.duplicate_ms.unwrap_or(old.duplicate_ms),
+    };
+    if new.rate_per_s > 0 && new.rate_burst == 0 {
+        return Err(Flaw::new(
+            "rate_per_s",
+            "is set without a burst",
+            "Set rate_burst to at least 1",
+        ));
+    }
+    Ok(new)
+}
+
+/// The accounts of `all` that `others` lacks, after a verb; empty if there are none.
+fn listed(verb: &str, all: &[Account], others: &[Account]) -> String {
+    let only: Vec<_> = all.iter().filter(|it| others.binary_search(it).is_err()).collect();
+    let named: Vec<_> = only.iter().take(ACCOUNTS_NAMED_MAX).map(ToString::to_string).collect();
+    match only.len() - named.len() {
+        _ if only.is_empty() => String::new(),
+        0 => format!("{verb} accounts {}", named.join(" ")),
+        rest => format!("{verb} accounts {} and {rest} more", named.join(" ")),
+    }
+}

@@ -1,0 +1,311 @@
+//! Plans the listing, change, suspension and delisting of instruments.
+//!
+//! Invariants: a definition that changes passes the checks of `[[symbol]]`. A value that is not
+//! named keeps its meaning: quantities follow a new scale, and bounds move inwards to a new tick.
+
+use super::calendars::phase_at;
+use super::{Place, Planner, check_name, differences, would_cancel};
+use crate::show::{self, phase_name};
+use crate::state::Entry;
+use crate::units::{digits, parse_price, parse_quantity, quantity};
+use gavel_admin::Problem;
+use gavel_admin::model::{self, Instrument, Listing, Scalar};
+use gavel_book::SymbolSettings;
+use gavel_config::{Flaw, QTY_SCALE_MAX, check_symbol, parse_stp, qty_most};
+use gavel_types::{
+    BandAction, DefineSymbol, InstrumentEntry, KillScope, Name, OperatorAction, Price, Qty,
+    RiskLimits, SetBands, SetPhase, StpInstruction, SymbolId, TradingPhase,
+};
+use std::collections::{BTreeMap, BTreeSet};
+
+/// The highest price of a new instrument that names none.
+const PRICE_MAX: Price = Price(1_000_000_000 * 1_000_000_000);
+/// The largest quantity of a new instrument that names none, in its own units.
+const QTY_MAX: u64 = 1_000_000_000;
+
+impl Planner<'_> {
+    pub(super) fn instruments(&mut self, given: &[Instrument]) -> Result<(), Problem> {
+        let known = self.before.symbols.keys().chain(self.before.entries.keys()).map(|id| id.0);
+        let mut last_id = known.chain(given.iter().filter_map(|it| it.id)).max().unwrap_or(0);
+        let (mut seen, mut renamed) = (BTreeSet::new(), Vec::new());
+        for (nth, one) in given.iter().enumerate() {
+            let name = one.name.as_ref().map(|name| name.0.as_str());
+            let known = one.id.map(SymbolId).or_else(|| self.before.named(name?));
+            let label = name.map(String::from).or_else(|| known.map(|id| self.before.label(id)));
+            let place = Place::new("instrument", nth, label);
+            self.expect(&place, known.is_some_and(|id| self.before.symbols.contains_key(&id)))?;
+            let symbol = known.unwrap_or_else(|| {
+                last_id = last_id.saturating_add(1);
+                SymbolId(last_id)
+            });
+            if !seen.insert(symbol) {
+                return Err(place.twice(if one.id.is_some() { "id" } else { "name" }));
+            }
+            self.instrument(symbol, one).map_err(|flaw| place.refuse(flaw))?;
+            if self.after.name(symbol) != self.before.name(symbol) {
+                renamed.push((symbol, place));
+            }
+        }
+        self.check_names(&renamed)
+    }
+
+    /// Refuses a new name that another instrument has.
+    pub(super) fn check_names(&self, renamed: &[(SymbolId, Place)]) -> Result<(), Problem> {
+        let new: BTreeSet<_> = renamed.iter().map(|(symbol, _)| symbol).collect();
+        let others = self.after.entries.iter().filter(|(symbol, _)| !new.contains(symbol));
+        let mut owners: BTreeMap<_, _> = others.map(|(id, it)| (it.name.as_str(), *id)).collect();
+        for (symbol, place) in renamed {
+            if let Some(other) =
+                self.after.name(*symbol).and_then(|name| owners.insert(name, *symbol))
+            {
+                let what = format!("is that of instrument {other} already");
+                return Err(place.refuse(Flaw::new(
+                    "name",
+                    what,
+                    "Give every instrument its own name",
+                )));
+            }
+        }
+        Ok(())
+    }
+
+    fn instrument(&mut self, symbol: SymbolId, given: &Instrument) -> Result<(), Flaw> {
+        if symbol.0 == u32::MAX {
+            return Err(Flaw::new(
+                "id",
+                "would be 4294967295, which means no symbol",
+                "Give a lower id",
+            ));
+        }
+        let (old, orders) = self.before.symbols.get(&symbol).copied().unzip();
+        let (old_entry, orders) = (self.after.entry(symbol), orders.unwrap_or(0));
+        let entry = self.overlay_entry(&old_entry, given)?;
+        let definition =
+            definition(symbol, old.map(|it| it.definition), given, self.before.orders_max)?;
+        let base = old.unwrap_or_else(|| closed(definition));
+        let new = SymbolSettings { definition, bands: bands(base.bands, given)?, ..base };
+        if old == Some(new) && entry == old_entry {
+            return Ok(());
+        }
+        let is_delisted =
+            entry.listing == Listing::Delisted && old_entry.listing != Listing::Delisted;
+        let cancels = is_delisted || !keeps_orders(&base.definition, &definition);
+        let may_cancel = given.cancel_orders == Some(true);
+        if cancels && orders > 0 && !may_cancel {
+            let why =
+                if is_delisted { "delisting ends" } else { "the new definition does not fit" };
+            return Err(would_cancel(&format!("{why} its resting orders ({orders})")));
+        }
+        if old.is_none() || definition != base.definition {
+            self.plan.draft.define(&definition, may_cancel);
+        }
+        if entry != old_entry || old.is_none() {
+            self.put_entry(symbol, entry.clone());
+        }
+        if new.bands != base.bands {
+            self.plan.draft.bands(&new.bands);
+            self.plan.touches_risk = true;
+        }
+        let phase = self.set_phase(symbol, old.map(|it| (it.phase.phase, &old_entry)), &entry);
+        let (old, new) =
+            (old.map(|it| self.document(&it, &old_entry)), self.document(&new, &entry));
+        let fields = differences(old.as_ref(), &new);
+        let verb = if old.is_some() { "changes" } else { "is added" };
+        let mut change = format!("Instrument {} {verb}: {fields}.", self.after.label(symbol));
+        change.extend(phase.map(|phase| format!(" Its phase is {}.", phase_name(phase))));
+        if old.is_some() {
+            let fate = if cancels && orders > 0 { "are cancelled" } else { "stay" };
+            change += &format!(" Its resting orders ({orders}) {fate}.");
+        }
+        self.say(change);
+        Ok(())
+    }
+
+    pub(super) fn overlay_entry(&self, old: &Entry, given: &Instrument) -> Result<Entry, Flaw> {
+        let name = given.name.clone().map_or_else(|| old.name.clone(), |name| name.0);
+        if name != old.name || given.id.is_none() && name.is_empty() {
+            check_name("name", &name)?;
+        }
+        let calendar =
+            given.calendar.as_ref().map_or(Ok(old.calendar), |it| self.calendar_id(it))?;
+        Ok(Entry { name, calendar, listing: given.state.unwrap_or(old.listing) })
+    }
+
+    /// Drafts the phase that a new entry calls for, and returns it if there is one.
+    fn set_phase(
+        &mut self,
+        symbol: SymbolId,
+        old: Option<(TradingPhase, &Entry)>,
+        new: &Entry,
+    ) -> Option<TradingPhase> {
+        let (draft, was) = (&mut self.plan.draft, old.map(|(_, entry)| entry.listing));
+        let turns = self.after.calendars.get(&new.calendar);
+        let due = turns.map_or(TradingPhase::Continuous, |(_, it)| phase_at(it, self.context.now));
+        match new.listing {
+            Listing::Listed if was != Some(Listing::Listed) => {
+                draft.align(symbol, true);
+                Some(due)
+            }
+            Listing::Listed => {
+                let (phase, _) = old.filter(|(_, entry)| entry.calendar != new.calendar)?;
+                draft.align(symbol, false);
+                Some(if phase == TradingPhase::Halt { phase } else { due })
+            }
+            listing if was == Some(listing) => None,
+            Listing::Suspended => {
+                draft.phase(symbol, TradingPhase::Halt, None);
+                Some(TradingPhase::Halt)
+            }
+            Listing::Delisted => {
+                // Cancel first: closing would uncross an auction.
+                draft.control(
+                    (KillScope::Symbol, symbol.0),
+                    OperatorAction::MassCancel,
+                    RiskLimits::default(),
+                );
+                draft.phase(symbol, TradingPhase::Closed, None);
+                Some(TradingPhase::Closed)
+            }
+        }
+    }
+
+    pub(super) fn put_entry(&mut self, symbol: SymbolId, entry: Entry) {
+        let listing = match entry.listing {
+            Listing::Listed => gavel_types::Listing::Listed,
+            Listing::Suspended => gavel_types::Listing::Suspended,
+            Listing::Delisted => gavel_types::Listing::Delisted,
+        };
+        let (calendar, name) = (entry.calendar, Name::cut(&entry.name));
+        self.plan
+            .draft
+            .instrument(symbol, &InstrumentEntry { calendar, listing, reserved: [0; 3], name });
+        self.after.entries.insert(symbol, entry);
+    }
+
+    fn document(&self, settings: &SymbolSettings, entry: &Entry) -> Instrument {
+        let text = |text: &str| (!text.is_empty()).then(|| text.to_owned());
+        Instrument {
+            name: text(&entry.name).map(Scalar),
+            calendar: text(self.after.calendar_name(entry.calendar)),
+            state: Some(entry.listing),
+            ..show::instrument(settings)
+        }
+    }
+}
+
+/// True if every order that fits the old definition fits the new one.
+fn keeps_orders(old: &DefineSymbol, new: &DefineSymbol) -> bool {
+    (old.tick, old.qty_scale) == (new.tick, new.qty_scale)
+        && old.lot.0.is_multiple_of(new.lot.0)
+        && new.price_min <= old.price_min
+        && new.price_max >= old.price_max
+        && new.qty_max >= old.qty_max
+}
+
+fn definition(
+    symbol: SymbolId,
+    old: Option<DefineSymbol>,
+    given: &Instrument,
+    orders_max: u32,
+) -> Result<DefineSymbol, Flaw> {
+    let tick = parse_price("tick", &given.tick)?.or(old.map(|it| it.tick));
+    let tick = tick.ok_or_else(|| {
+        Flaw::new("tick", "is missing", "A new instrument needs its smallest price step")
+    })?;
+    let (min, max) = old.map_or((tick, PRICE_MAX), |it| (it.price_min, it.price_max));
+    let step = if old.is_some_and(|it| it.tick == tick) { 1 } else { tick.0.max(1) };
+    // A lowest price of one tick stays one tick.
+    let min = if old.is_some_and(|it| it.price_min == it.tick) { tick } else { min };
+    let inwards = Price(min.0.saturating_add(step - 1) / step * step);
+    let (qty_scale, lot, qty_max) = quantities(old.as_ref(), given, orders_max)?;
+    let (stp, protection) =
+        old.map_or((StpInstruction::Allow, Price(0)), |it| (it.stp, it.protection));
+    let new = DefineSymbol {
+        request_id: 0,
+        tick,
+        price_min: parse_price("price_min", &given.price_min)?.unwrap_or(inwards),
+        price_max: parse_price("price_max", &given.price_max)?
+            .unwrap_or(Price(max.0 / step * step)),
+        lot,
+        qty_max,
+        protection: parse_price("protection", &given.protection)?.unwrap_or(protection),
+        symbol,
+        qty_scale,
+        stp: given.stp.as_deref().map_or(Ok(stp), parse_stp)?,
+        reserved: [0; 2],
+    };
+    // The order port accepts definitions that a configuration may not have. They stay valid.
+    if old != Some(DefineSymbol { stp, protection, ..new }) {
+        check_symbol(&new, orders_max, |units| quantity(units, qty_scale))?;
+    }
+    Ok(new)
+}
+
+/// The scale, the lot and the largest quantity.
+fn quantities(
+    old: Option<&DefineSymbol>,
+    given: &Instrument,
+    orders_max: u32,
+) -> Result<(u8, Qty, Qty), Flaw> {
+    let kept = |units: fn(&DefineSymbol) -> Qty| old.map(|it| quantity(units(it).0, it.qty_scale));
+    let lot = given
+        .lot
+        .clone()
+        .map(|it| it.0)
+        .or_else(|| kept(|it| it.lot))
+        .unwrap_or_else(|| "1".into());
+    let decimals = u8::try_from(digits("lot", &lot)?.1.len()).unwrap_or(u8::MAX);
+    let scale = given.qty_scale.or(old.map(|it| it.qty_scale)).unwrap_or(decimals);
+    if scale > QTY_SCALE_MAX {
+        let key = if given.qty_scale.is_some() { "qty_scale" } else { "lot" };
+        return Err(Flaw::new(
+            key,
+            format!("has {scale} decimals"),
+            format!("The most is {QTY_SCALE_MAX}"),
+        ));
+    }
+    let lot = parse_quantity("lot", &lot, scale)?;
+    let qty_max = match (&given.qty_max, old) {
+        (Some(text), _) => parse_quantity("qty_max", &text.0, scale)?,
+        (None, Some(old)) if old.qty_scale == scale => old.qty_max.0,
+        (None, _) => {
+            let (units, of_scale) = old.map_or((QTY_MAX, 0), |it| (it.qty_max.0, it.qty_scale));
+            let scaled =
+                u128::from(units) * 10_u128.pow(scale.into()) / 10_u128.pow(of_scale.into());
+            scaled.min(qty_most(orders_max).into()) as u64 / lot.max(1) * lot
+        }
+    };
+    Ok((scale, Qty(lot), Qty(qty_max)))
+}
+
+fn bands(old: SetBands, given: &Instrument) -> Result<SetBands, Flaw> {
+    let high = parse_price("band_high", &given.band_high)?;
+    let new = SetBands {
+        low: parse_price("band_low", &given.band_low)?.unwrap_or(old.low),
+        high: high.map_or(old.high, |it| if it == Price(0) { Price::NULL } else { it }),
+        dynamic: parse_price("band_dynamic", &given.band_dynamic)?.unwrap_or(old.dynamic),
+        action: given.band_action.map_or(old.action, |action| match action {
+            model::BandAction::Reject => BandAction::Reject,
+            model::BandAction::Halt => BandAction::Halt,
+        }),
+        ..old
+    };
+    if new.high < new.low {
+        let what =
+            format!("({}) would be below band_low ({})", new.high.decimal(), new.low.decimal());
+        return Err(Flaw::new("band_high", what, "Raise it, or write 0 for none"));
+    }
+    Ok(new)
+}
+
+/// The settings of a symbol that has just been defined.
+#[must_use]
+pub fn closed(definition: DefineSymbol) -> SymbolSettings {
+    let (request_id, symbol, reserved) = (0, definition.symbol, [0; 3]);
+    let (zero, none, action) = (Price(0), Price::NULL, BandAction::Reject);
+    let phase =
+        SetPhase { request_id, reference: none, symbol, phase: TradingPhase::Closed, reserved };
+    let bands =
+        SetBands { request_id, low: zero, high: none, dynamic: zero, symbol, action, reserved };
+    SymbolSettings { definition, phase, bands }
+}

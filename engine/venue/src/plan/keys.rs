@@ -1,0 +1,208 @@
+//! Plans the addition, change and revocation of clients' keys.
+//!
+//! Invariants: a revoked key keeps its id and its public key, and no request makes it valid again.
+
+use super::{Place, Planner, check_name, differences};
+use crate::show;
+use crate::state::{ClientKey, InForce, KeyText};
+use gavel_admin::Problem;
+use gavel_admin::model::Key;
+use gavel_config::{Flaw, parse_public_key, parse_role, parse_sessions};
+use gavel_contract::SessionKey;
+use gavel_types::{FirmId, Identity, KeyEntry, KeyRole};
+use std::collections::{BTreeMap, BTreeSet};
+
+const NEW_KEY: &str = "Make a new key with gaveld --make-key, add it, and revoke the old one";
+
+/// The key that a word means: a name, an id, or `id:ID`. A valid key's name comes before a revoked
+/// one's.
+pub(super) fn find(venue: &InForce, word: &str) -> Result<u64, Problem> {
+    let mut keys = venue.valid_keys().chain(venue.keys.values());
+    let named = keys.find(|it| it.key.name == word).map(|it| it.key.identity.key_id);
+    let id: Option<u64> = word.strip_prefix("id:").unwrap_or(word).parse().ok();
+    match (named, id.filter(|id| venue.keys.contains_key(id))) {
+        (Some(named), Some(other)) if named != other => {
+            let detail = format!(
+                "{word:?} is ambiguous: it is the name of key {named} and the id of another. Write \
+                 id:{named} or id:{other}."
+            );
+            Err(Problem::conflict("ambiguous", detail))
+        }
+        (named, id) => named.or(id).ok_or_else(|| {
+            Problem::not_found(format!("There is no key {word:?}. `gavel venue keys` lists them."))
+        }),
+    }
+}
+
+impl Planner<'_> {
+    pub(super) fn keys(&mut self, given: &[Key]) -> Result<(), Problem> {
+        let ids = self.before.keys.iter();
+        let mut by_public: BTreeMap<_, _> = ids.map(|(id, it)| (it.key.public_key, *id)).collect();
+        let by_name: BTreeMap<_, _> =
+            self.before.valid_keys().map(|it| (&it.key.name, it.key.identity.key_id)).collect();
+        let firms: BTreeMap<_, _> =
+            self.after.firms.iter().map(|(id, it)| (it.name.clone(), *id)).collect();
+        let mut last_id = self
+            .before
+            .keys
+            .keys()
+            .copied()
+            .chain(given.iter().filter_map(|it| it.id))
+            .max()
+            .unwrap_or(0);
+        let mut places = BTreeMap::new();
+        for (nth, one) in given.iter().enumerate() {
+            let place =
+                Place::new("key", nth, one.name.clone().or(one.id.map(|id| id.to_string())));
+            let public =
+                one.public_key.as_ref().map(|it| parse_public_key(it.trim(), self.context.is_key));
+            let public = public.transpose().map_err(|flaw| place.refuse(flaw))?;
+            let known = one.id.or_else(|| match public {
+                Some(public) => by_public.get(&public).copied(),
+                None => by_name.get(one.name.as_ref()?).copied(),
+            });
+            let id = known.unwrap_or_else(|| {
+                last_id = last_id.saturating_add(1);
+                last_id
+            });
+            if places.insert(id, place.clone()).is_some() {
+                return Err(place.twice(if one.id.is_some() { "id" } else { "public_key" }));
+            }
+            let key =
+                self.overlay_key(id, (one, public), &firms).map_err(|flaw| place.refuse(flaw))?;
+            self.expect(
+                &Place { label: format!("with the id {id}"), ..place.clone() },
+                self.before.keys.contains_key(&id),
+            )?;
+            let owner = *by_public.entry(key.key.public_key).or_insert(id);
+            if owner != id && !self.before.keys.contains_key(&id) {
+                let what = format!("is that of key {owner} already");
+                return Err(place.refuse(Flaw::new(
+                    "public_key",
+                    what,
+                    "Give every client its own key",
+                )));
+            }
+            self.put_key(key);
+        }
+        self.check_key_names(&places)
+    }
+
+    /// Refuses a new name that another valid key has.
+    fn check_key_names(&self, named: &BTreeMap<u64, Place>) -> Result<(), Problem> {
+        let is_new = |it: &&ClientKey| {
+            self.before
+                .keys
+                .get(&it.key.identity.key_id)
+                .is_none_or(|old| old.key.name != it.key.name)
+        };
+        let (new, others): (Vec<_>, Vec<_>) = self.after.valid_keys().partition(is_new);
+        let mut names: BTreeSet<_> = others.iter().map(|it| &it.key.name).collect();
+        let repeated = new.iter().find(|it| !names.insert(&it.key.name));
+        match repeated.and_then(|it| named.get(&it.key.identity.key_id)) {
+            None => Ok(()),
+            Some(place) => Err(place.refuse(Flaw::new(
+                "name",
+                "is that of another key",
+                "Give every key its own name, also one that replaces another",
+            ))),
+        }
+    }
+
+    fn overlay_key(
+        &self,
+        key_id: u64,
+        (given, public): (&Key, Option<[u8; 32]>),
+        firms: &BTreeMap<String, FirmId>,
+    ) -> Result<ClientKey, Flaw> {
+        if key_id == 0 {
+            return Err(Flaw::new(
+                "id",
+                "is 0",
+                "Ids begin at 1: 0 is reserved for clients without a key",
+            ));
+        }
+        let old = self.after.keys.get(&key_id);
+        let public_key = public.or(old.map(|it| it.key.public_key));
+        let public_key = public_key.ok_or_else(|| {
+            Flaw::new(
+                "public_key",
+                "is missing",
+                "Write the 64 hex digits that gaveld --make-key showed",
+            )
+        })?;
+        let mut new = old.cloned().unwrap_or_else(|| {
+            let identity = Identity { key_id, role: KeyRole::Trade };
+            let key =
+                SessionKey { name: String::new(), identity, public_key, sessions: Vec::new() };
+            ClientKey { key, firm: FirmId::NONE, is_revoked: false }
+        });
+        if public_key != new.key.public_key {
+            let what = format!("is not that of key {key_id}, {:?}", new.key.name);
+            return Err(Flaw::new(
+                "public_key",
+                what,
+                "A new key needs a new id: leave the id out to get one",
+            ));
+        }
+        if new.is_revoked
+            && (given.revoked == Some(false)
+                || self.expects == super::Expects::New && given.revoked.is_none())
+        {
+            return Err(Flaw::new("public_key", "is revoked for good", NEW_KEY));
+        }
+        if old.is_none() || given.name.as_ref().is_some_and(|name| *name != new.key.name) {
+            new.key.name = given.name.clone().unwrap_or_default();
+            check_name("name", &new.key.name)?;
+        }
+        new.key.identity.role =
+            given.role.as_deref().map_or(Ok(new.key.identity.role), parse_role)?;
+        new.key.sessions =
+            given.sessions.as_deref().map_or(Ok(new.key.sessions), parse_sessions)?;
+        new.is_revoked |= given.revoked == Some(true);
+        new.firm = match given.firm.as_deref() {
+            None => new.firm,
+            Some("") => FirmId::NONE,
+            Some(name) => *firms.get(name).ok_or_else(|| {
+                Flaw::new(
+                    "firm",
+                    format!("is {name:?}, which does not exist"),
+                    "Admit it first; `gavel venue firms` lists them",
+                )
+            })?,
+        };
+        if !new.is_revoked && self.after.firms.get(&new.firm).is_some_and(|firm| firm.has_left) {
+            return Err(Flaw::new("firm", "has left the venue", "Admit it again first"));
+        }
+        Ok(new)
+    }
+
+    /// Stores a key and says what changes, unless nothing does.
+    pub(super) fn put_key(&mut self, new: ClientKey) {
+        let ClientKey {
+            key: SessionKey { name, identity, public_key, sessions },
+            firm,
+            is_revoked,
+        } = new.clone();
+        let old = self.after.keys.get(&identity.key_id);
+        if old == Some(&new) {
+            return;
+        }
+        let document = |it: &ClientKey| show::key(it, self.after.firm_name(it.firm));
+        let fields = differences(old.map(document).as_ref(), &document(&new));
+        self.say(match old {
+            Some(old) if is_revoked && !old.is_revoked => format!(
+                "Key {name} is revoked. Its connections end; its resting orders stay, except by \
+                 cancel-on-disconnect."
+            ),
+            Some(_) => format!("Key {name} changes: {fields}."),
+            None => format!("Key {name} is added: {fields}."),
+        });
+        let text = KeyText { name, sessions: sessions.iter().map(ToString::to_string).collect() };
+        let text = serde_json::to_string(&text).expect("it is only text");
+        let entry =
+            KeyEntry { public_key, firm, role: identity.role, is_revoked, reserved: [0; 2] };
+        self.plan.draft.key(identity.key_id, &entry, &text);
+        self.after.keys.insert(identity.key_id, new);
+    }
+}

@@ -1,0 +1,316 @@
+//! Takes a node's own files into the register: `[[symbol]]` names, `[[hours]]` and `sessions.keys`.
+//!
+//! Inputs -> outputs: the files as they are and as the node last took them -> the change between.
+//! Invariants: only a difference between the two is planned, so a file that is merely out of date
+//! undoes nothing. A revoked key returns only if this node's file withdrew it, and an operator has
+//! just put it back.
+
+use super::calendars::phase_at;
+use super::{Context, Expects, Place, Plan, Planner};
+use crate::calendar::of_hours;
+use crate::show;
+use crate::state::{ClientKey, Entry, InForce};
+use gavel_admin::Problem;
+use gavel_admin::model::{Calendar, Key, Listing};
+use gavel_config::Settings;
+use gavel_contract::{SessionKey, SymbolSpec, TradingHours};
+use gavel_types::{FirmId, Name, Nanos, SettingsEntry, SymbolId, TradingPhase};
+use std::collections::{BTreeMap, BTreeSet};
+
+/// The name of the calendar of the `[[hours]]` that name no symbols. That of other hours has the
+/// id of their first symbol appended.
+const HOURS: &str = "hours";
+
+/// What a node's own files say about the venue. The node keeps the last one that it took.
+#[derive(Clone, Debug, Default, PartialEq, serde::Serialize, serde::Deserialize)]
+#[serde(default)]
+pub struct Seed {
+    names: BTreeMap<u32, String>,
+    calendars: BTreeMap<String, Calendar>,
+    /// The calendars of the symbols whose hours are not the default.
+    followed: BTreeMap<u32, String>,
+    /// `None` without `sessions.keys`.
+    keys: Option<BTreeMap<u64, Key>>,
+    /// The keys that this node's file has had, and has withdrawn.
+    withdrawn: BTreeSet<u64>,
+}
+
+/// The change that a node's files call for.
+#[derive(Debug)]
+pub struct SeedPlan {
+    pub plan: Plan,
+    /// What to keep as the last seed, once the change is committed.
+    pub taken: Seed,
+    /// The parts of the files that the register overrules.
+    pub ignored: Vec<String>,
+    /// What will be in force.
+    pub after: InForce,
+}
+
+impl Seed {
+    /// `keys` are those of the file `sessions.keys`.
+    #[must_use]
+    pub fn new(settings: &Settings, keys: &[SessionKey]) -> Self {
+        let mut seed = Self::default();
+        let cut = |name: &str| Name::<64>::cut(name).as_str().to_owned();
+        seed.names =
+            settings.plan.book.symbols.iter().map(|it| (it.symbol.0, cut(&it.name))).collect();
+        let times = |it: &TradingHours| (it.begins_s, it.ends_s, it.utc_offset_s, it.weekdays);
+        let default = settings.default_hours.as_ref();
+        seed.calendars.extend(default.map(|hours| (HOURS.into(), of_hours(HOURS, hours))));
+        let mut names = BTreeMap::new();
+        for hours in settings.plan.hours.iter().filter(|it| Some(times(it)) != default.map(times)) {
+            let name =
+                names.entry(times(hours)).or_insert_with(|| format!("{HOURS}-{}", hours.symbol));
+            seed.calendars.entry(name.clone()).or_insert_with(|| of_hours(name, hours));
+            seed.followed.insert(hours.symbol.0, name.clone());
+        }
+        let document = |key: &SessionKey| (key.identity.key_id, show::key(&unowned(key), None));
+        seed.keys = settings.keys.as_ref().map(|_| keys.iter().map(document).collect());
+        seed
+    }
+
+    /// The calendar that the files give a symbol.
+    #[must_use]
+    pub fn calendar_of(&self, symbol: SymbolId) -> Option<&Calendar> {
+        self.calendars.get(self.followed.get(&symbol.0).map_or(HOURS, String::as_str))
+    }
+
+    /// Whether the venue differs from what the files say: in its symbols, its hours and its keys.
+    #[must_use]
+    pub fn overruled(&self, venue: &InForce, symbols: &[SymbolSpec]) -> [bool; 3] {
+        let is_same = |spec: &SymbolSpec| {
+            let Some(it) = venue.symbol_settings(spec.symbol).map(|it| it.definition) else {
+                return false;
+            };
+            (it.tick, it.price_min, it.price_max, it.protection)
+                == (spec.tick, spec.price_min, spec.price_max, spec.protection)
+                && (it.lot, it.qty_max, it.qty_scale, it.stp)
+                    == (spec.lot, spec.qty_max, spec.qty_scale, spec.stp)
+                && self.has_entry_of(venue, spec.symbol)
+        };
+        let has_symbols = venue.symbols.len() == symbols.len() && symbols.iter().all(is_same);
+        let has_hours =
+            venue.symbols.keys().all(|it| venue.calendar_of(*it) == self.calendar_of(*it));
+        let valid = venue.valid_keys().map(|it| (it.key.identity.key_id, show::key(it, None)));
+        let has_keys = self.keys == venue.requires_keys().then(|| valid.collect());
+        let is_founded = venue.settings.is_some();
+        [!has_symbols, is_founded && !has_hours, is_founded && !has_keys]
+    }
+
+    /// True if a symbol is listed, under the name that the files give it.
+    #[must_use]
+    pub fn has_entry_of(&self, venue: &InForce, symbol: SymbolId) -> bool {
+        let name = self.names.get(&symbol.0).map_or("", String::as_str);
+        venue.name(symbol).unwrap_or_default() == name && venue.listing(symbol) == Listing::Listed
+    }
+
+    /// The last seed of a node that has kept none: its files as they are. If the venue has no keys
+    /// at all, those of the files count as new, so that a venue is not left open by mistake.
+    #[must_use]
+    pub fn presumed(&self, venue: &InForce) -> Self {
+        Self { keys: self.keys.clone().filter(|_| !venue.keys.is_empty()), ..self.clone() }
+    }
+
+    /// Founds the venue, or else plans what has changed since `last`. `keys` are those that this
+    /// seed was made of. `is_fresh` says that an operator has just had the files read. Turns of new
+    /// hours after `since` are made up for.
+    ///
+    /// # Errors
+    /// If the register has no room for the calendars.
+    pub fn plan(
+        &self,
+        (venue, last): (&InForce, &Self),
+        (keys, is_fresh): (&[SessionKey], bool),
+        since: Nanos,
+        context: Context,
+    ) -> Result<SeedPlan, Problem> {
+        let (mut planner, nothing) =
+            (Planner::new(venue, context, Expects::Either), Self::default());
+        let last = if venue.settings.is_some() { last } else { &nothing };
+        if venue.settings.is_none() {
+            planner.plan.draft.settings(planner.after.settings.insert(SettingsEntry::default()));
+            planner.say("The venue is founded.".into());
+        }
+        let mut taken = Self { withdrawn: last.withdrawn.clone(), ..self.clone() };
+        planner.seed_hours(last, self, since)?;
+        let mut ignored = planner.seed_names(last, self);
+        ignored.extend(planner.seed_keys(last, &mut taken, (keys, is_fresh)));
+        planner.after.index_names();
+        Ok(SeedPlan { plan: planner.plan, taken, ignored, after: planner.after })
+    }
+}
+
+fn unowned(key: &SessionKey) -> ClientKey {
+    ClientKey { key: key.clone(), firm: FirmId::NONE, is_revoked: false }
+}
+
+impl Planner<'_> {
+    fn seed_hours(&mut self, last: &Seed, new: &Seed, since: Nanos) -> Result<(), Problem> {
+        for (name, calendar) in &new.calendars {
+            let is_missing =
+                self.before.calendar_named(name).is_none() && last.followed != new.followed;
+            if last.calendars.get(name) != Some(calendar) || is_missing {
+                self.calendar(calendar)
+                    .map_err(|flaw| Place::new("calendar", 0, Some(name)).refuse(flaw))?;
+            }
+        }
+        let name_in = |seed: &Seed, symbol| {
+            seed.calendar_of(symbol).and_then(|it| it.name.clone()).unwrap_or_default()
+        };
+        let named = last.followed.keys().chain(new.followed.keys()).map(|id| SymbolId(*id));
+        for symbol in self.before.symbols.keys().copied().chain(named).collect::<BTreeSet<_>>() {
+            let (had, has, entry) =
+                (name_in(last, symbol), name_in(new, symbol), self.after.entry(symbol));
+            // An instrument that an operator has given another calendar keeps it.
+            let is_own = self.before.calendar_name(entry.calendar) != had
+                && !new.followed.contains_key(&symbol.0);
+            let calendar = self
+                .calendar_id(&has)
+                .ok()
+                .filter(|_| had != has && !is_own)
+                .unwrap_or(entry.calendar);
+            if calendar != entry.calendar {
+                let words = if has.is_empty() {
+                    "no calendar".into()
+                } else {
+                    format!("the calendar {has}")
+                };
+                self.say(format!("Instrument {} follows {words}.", self.after.label(symbol)));
+            }
+            if calendar != entry.calendar
+                || had != has && !self.before.entries.contains_key(&symbol)
+            {
+                self.put_entry(symbol, Entry { calendar, ..entry });
+            }
+            self.make_up(symbol, since);
+        }
+        let default = |seed: &Seed| if seed.calendars.contains_key(HOURS) { HOURS } else { "" };
+        let in_force = self.before.calendar_name(self.before.settings.unwrap_or_default().calendar);
+        if default(last) != default(new) && in_force == default(last) {
+            self.set_default_calendar(self.calendar_id(default(new)).unwrap_or_default());
+        }
+        Ok(())
+    }
+
+    /// If a symbol's hours change, ends and begins the days that the new ones have after `since`.
+    /// Before the venue is founded, the sequencer does that.
+    fn make_up(&mut self, symbol: SymbolId, since: Nanos) {
+        let is_halted = self
+            .before
+            .symbol_settings(symbol)
+            .is_none_or(|it| it.phase.phase == TradingPhase::Halt);
+        let is_same = self.before.calendar_of(symbol) == self.after.calendar_of(symbol);
+        if self.before.settings.is_none()
+            || is_same
+            || is_halted
+            || !self.after.follows_turns(symbol)
+        {
+            return;
+        }
+        let Some((_, turns)) = self.after.calendars.get(&self.after.calendar_id(symbol)) else {
+            return;
+        };
+        let missed =
+            || turns.iter().filter(|turn| since < turn.at() && turn.at() <= self.context.now);
+        if missed().any(|turn| turn.phase == TradingPhase::Closed) {
+            self.plan.draft.phase(symbol, TradingPhase::Closed, None);
+        }
+        if missed().any(|turn| turn.begins_day)
+            && phase_at(turns, self.context.now) != TradingPhase::Closed
+        {
+            self.plan.draft.align(symbol, false);
+        }
+    }
+
+    fn seed_names(&mut self, last: &Seed, new: &Seed) -> Vec<String> {
+        let is_new = |id: &u32| last.names.get(id) != new.names.get(id);
+        let mut ignored = Vec::new();
+        for (id, name) in new.names.iter().filter(|(id, _)| is_new(id)) {
+            let (symbol, entry) = (SymbolId(*id), self.after.entry(SymbolId(*id)));
+            let owner = self
+                .before
+                .named(name)
+                .filter(|it| *it != symbol && !(new.names.contains_key(&it.0) && is_new(&it.0)));
+            if let Some(owner) = owner {
+                ignored.push(format!(
+                    "Symbol {id} keeps its name: instrument {owner} is named {name}."
+                ));
+            } else if entry.name != *name || !self.after.entries.contains_key(&symbol) {
+                self.put_entry(symbol, Entry { name: name.clone(), ..entry });
+                self.say(format!("Instrument {id} is named {name}."));
+            }
+        }
+        ignored
+    }
+
+    fn seed_keys(
+        &mut self,
+        last: &Seed,
+        new: &mut Seed,
+        (keys, is_fresh): (&[SessionKey], bool),
+    ) -> Vec<String> {
+        let had = last.keys.clone().unwrap_or_default();
+        let is_from_file = |key: &ClientKey| {
+            had.get(&key.key.identity.key_id)
+                .is_some_and(|it| it.public_key == show::key(key, None).public_key)
+        };
+        let Some(has) = &new.keys else {
+            // A venue that has firms, or keys of its own, does not depend on the file.
+            if last.keys.is_some()
+                && self.before.firms.is_empty()
+                && self.before.valid_keys().all(is_from_file)
+            {
+                self.require_keys(false);
+            }
+            return Vec::new();
+        };
+        for key in self
+            .before
+            .valid_keys()
+            .filter(|it| is_from_file(it) && !has.contains_key(&it.key.identity.key_id))
+        {
+            new.withdrawn.insert(key.key.identity.key_id);
+            self.put_key(ClientKey { is_revoked: true, ..key.clone() });
+        }
+        let is_changed = |id: &u64| has.contains_key(id) && had.get(id) != has.get(id);
+        let owners: BTreeMap<_, _> =
+            self.after.keys.iter().map(|(id, it)| (it.key.public_key, *id)).collect();
+        let (mut ignored, mut returned) = (Vec::new(), BTreeSet::new());
+        for key in keys.iter().filter(|it| is_changed(&it.identity.key_id)) {
+            let id = key.identity.key_id;
+            let stored = |id: &u64| {
+                self.before
+                    .keys
+                    .get(id)
+                    .filter(|it| !it.is_revoked && has.contains_key(id))
+                    .or(self.after.keys.get(id))
+            };
+            let may_replace = |old: &ClientKey| match old.is_revoked {
+                true => is_fresh && new.withdrawn.contains(&old.key.identity.key_id),
+                false => {
+                    is_from_file(old) && is_changed(&old.key.identity.key_id)
+                        || old.key.identity.key_id == id && old.key.public_key == key.public_key
+                }
+            };
+            let involved = [Some(&id), owners.get(&key.public_key)].into_iter().flatten();
+            if let Some(old) = involved.filter_map(stored).find(|old| !may_replace(old)) {
+                let why =
+                    if old.is_revoked { "is revoked" } else { "has its id or its public key" };
+                ignored.push(format!(
+                    "Key {} of the file is ignored: key {} {why}.",
+                    key.name, old.key.identity.key_id
+                ));
+                continue;
+            }
+            let firm = self.after.keys.get(&id).map_or(FirmId::NONE, |old| old.firm);
+            self.put_key(ClientKey { firm, ..unowned(key) });
+            returned.insert(id);
+        }
+        new.withdrawn.retain(|id| !returned.contains(id));
+        if last.keys.is_none() {
+            self.require_keys(true);
+        }
+        ignored
+    }
+}

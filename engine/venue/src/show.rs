@@ -1,0 +1,176 @@
+//! What is in force, as the documents that a request would have.
+
+use crate::calendar::{date_of, unless_empty};
+use crate::state::{ClientKey, FirmInForce, InForce};
+use crate::units::{instant, price, quantity};
+use gavel_admin::model::{
+    self, AccountLimits, CalendarState, Calendars, Firm, FirmState, Firms, Instrument, Key, Keys,
+    LimitChange, Listing, VenueFile, VenueSettings,
+};
+use gavel_book::SymbolSettings;
+use gavel_config::stp_name;
+use gavel_types::{
+    BandAction, Decimal, KeyRole, Nanos, Price, RiskLimits, StpInstruction, TradingPhase,
+};
+use std::collections::BTreeMap;
+
+/// Most turns that a calendar is listed with.
+const NEXT_TURNS_MAX: usize = 10;
+
+/// The venue as a document. Values that a new entry would have anyway are left out.
+#[must_use]
+pub fn show(venue: &InForce) -> VenueFile {
+    let default = venue.calendar_name(venue.settings.unwrap_or_default().calendar);
+    // A first key turns authentication on, unless the document that adds it says otherwise.
+    let is_implied = venue.requires_keys() != venue.keys.is_empty();
+    let settings = VenueSettings {
+        calendar: text(default),
+        requires_keys: (!is_implied).then_some(venue.requires_keys()),
+    };
+    let of_symbol = |(settings, _): &(SymbolSettings, u32)| {
+        let entry = venue.entry(settings.definition.symbol);
+        let calendar = venue.calendar_name(entry.calendar);
+        Instrument {
+            name: text(&entry.name).map(Into::into),
+            calendar: (!calendar.is_empty() || !default.is_empty()).then(|| calendar.into()),
+            state: Some(entry.listing),
+            ..instrument(settings)
+        }
+    };
+    let limited = venue.account_limits.iter().filter(|(_, it)| **it != RiskLimits::default());
+    VenueFile {
+        venue: (settings != VenueSettings::default()).then_some(settings),
+        calendar: venue.calendars.values().map(|(calendar, _)| calendar.clone()).collect(),
+        instrument: venue.symbols.values().map(of_symbol).collect(),
+        firm: venue.firms.values().map(firm).collect(),
+        account: limited
+            .map(|(id, it)| AccountLimits { id: Some(id.0), limits: Some(limits(it)) })
+            .collect(),
+        key: keys(venue).keys,
+    }
+}
+
+/// The calendars, with their turns after `now`.
+#[must_use]
+pub fn calendars(venue: &InForce, now: Nanos) -> Calendars {
+    let mut counts = BTreeMap::new();
+    for symbol in venue.symbols.keys().filter(|it| venue.listing(**it) != Listing::Delisted) {
+        *counts.entry(venue.calendar_id(*symbol)).or_insert(0) += 1;
+    }
+    let calendars = venue.calendars.iter().map(|(id, (calendar, turns))| {
+        let next = turns.iter().filter(|turn| turn.at() > now).map(|turn| model::Turn {
+            time: instant(turn.at()),
+            phase: phase_name(turn.phase).into(),
+            day: date_of(turn.day.0.into()).to_string(),
+        });
+        CalendarState {
+            calendar: calendar.clone(),
+            instruments: counts.get(id).copied().unwrap_or(0),
+            next: next.take(NEXT_TURNS_MAX).collect(),
+            scheduled_until: turns.last().map(|turn| instant(turn.at())),
+        }
+    });
+    Calendars { calendars: calendars.collect() }
+}
+
+#[must_use]
+pub fn firms(venue: &InForce) -> Firms {
+    let mut counts = BTreeMap::new();
+    venue.valid_keys().for_each(|key| *counts.entry(key.firm).or_insert(0) += 1);
+    let firms = venue.firms.iter().map(|(id, own)| FirmState {
+        firm: firm(own),
+        keys: counts.get(id).copied().unwrap_or(0),
+        stopped: own.controls.is_stopped,
+        killed: own.controls.is_killed,
+    });
+    Firms { firms: firms.collect() }
+}
+
+#[must_use]
+pub fn keys(venue: &InForce) -> Keys {
+    let keys = venue.keys.values().map(|own| key(own, venue.firm_name(own.firm)));
+    Keys { requires_keys: venue.requires_keys(), keys: keys.collect() }
+}
+
+/// A symbol's definition and bands.
+pub(crate) fn instrument(SymbolSettings { definition, bands, .. }: &SymbolSettings) -> Instrument {
+    let if_set = |it: Price| (it != Price(0) && it != Price::NULL).then(|| price(it));
+    let in_units = |units| Some(quantity(units, definition.qty_scale).into());
+    Instrument {
+        id: Some(definition.symbol.0),
+        tick: Some(price(definition.tick)),
+        lot: in_units(definition.lot.0),
+        qty_scale: Some(definition.qty_scale),
+        price_min: Some(price(definition.price_min)),
+        price_max: Some(price(definition.price_max)),
+        qty_max: in_units(definition.qty_max.0),
+        stp: (definition.stp != StpInstruction::Allow).then(|| stp_name(definition.stp).into()),
+        protection: if_set(definition.protection),
+        band_low: if_set(bands.low),
+        band_high: if_set(bands.high),
+        band_dynamic: if_set(bands.dynamic),
+        band_action: (bands.action == BandAction::Halt).then_some(model::BandAction::Halt),
+        ..Instrument::default()
+    }
+}
+
+pub(crate) fn firm(own: &FirmInForce) -> Firm {
+    Firm {
+        name: Some(own.name.clone()),
+        accounts: Some(own.accounts.iter().map(|account| account.0).collect()),
+        default_account: (!own.accounts.is_empty()).then_some(own.default_account.0),
+        stp: text(stp_name(own.stp)),
+        removed: own.has_left.then_some(true),
+        limits: (own.controls.limits != RiskLimits::default())
+            .then(|| limits(&own.controls.limits)),
+        ..Firm::default()
+    }
+}
+
+pub(crate) fn limits(limits: &RiskLimits) -> LimitChange {
+    fn if_set<T: Default + PartialEq>(value: T) -> Option<T> {
+        (value != T::default()).then_some(value)
+    }
+    LimitChange {
+        qty_max: if_set(limits.qty_max.0),
+        notional_max: if_set(limits.notional_max).map(|it| Decimal(it.into()).to_string().into()),
+        position_max: if_set(limits.position_max.0),
+        collar: if_set(limits.collar.0).map(|it| price(Price(it))),
+        orders_max: if_set(limits.orders_max),
+        rate_per_s: if_set(limits.rate_per_s),
+        rate_burst: if_set(limits.rate_burst),
+        duplicate_ms: if_set(limits.duplicate_ms),
+    }
+}
+
+pub(crate) fn key(ClientKey { key, is_revoked, .. }: &ClientKey, firm: Option<&str>) -> Key {
+    let role = match key.identity.role {
+        KeyRole::Trade => "trade",
+        KeyRole::Read => "read",
+        KeyRole::Admin => "admin",
+    };
+    Key {
+        id: Some(key.identity.key_id),
+        name: Some(key.name.clone()),
+        firm: firm.map(String::from),
+        role: Some(role.into()),
+        public_key: Some(key.public_key.iter().map(|byte| format!("{byte:02x}")).collect()),
+        sessions: unless_empty(key.sessions.iter().map(ToString::to_string).collect()),
+        revoked: is_revoked.then_some(true),
+    }
+}
+
+pub(crate) fn phase_name(phase: TradingPhase) -> &'static str {
+    match phase {
+        TradingPhase::PreOpen => "pre_open",
+        TradingPhase::OpeningAuction => "opening_auction",
+        TradingPhase::Continuous => "continuous",
+        TradingPhase::ClosingAuction => "closing_auction",
+        TradingPhase::Halt => "halt",
+        TradingPhase::Closed => "closed",
+    }
+}
+
+fn text(text: &str) -> Option<String> {
+    (!text.is_empty()).then(|| text.into())
+}

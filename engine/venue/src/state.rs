@@ -1,0 +1,306 @@
+//! A copy of what is in force, which other threads may read while the machine goes on.
+
+use gavel_admin::Problem;
+use gavel_admin::model::{Calendar, Listing};
+use gavel_book::{Book, Controls, SymbolSettings};
+use gavel_config::parse_sessions;
+use gavel_contract::{SessionKey, SymbolSpec};
+use gavel_session::Sessioned;
+use gavel_session::moves::MoveState;
+use gavel_session::register::Register;
+use gavel_types::{
+    Account, CalendarId, FirmId, Identity, RiskLimits, SettingsEntry, StpInstruction, SymbolId,
+    Table, Turn,
+};
+use std::collections::{BTreeMap, BTreeSet};
+
+/// Instruments, calendars, firms, keys and limits after one record of the log.
+#[derive(Clone, Debug, Default)]
+pub struct InForce {
+    /// The register's revision.
+    pub revision: u64,
+    /// The matching rules in force have the register.
+    pub has_register: bool,
+    /// `None` until the venue is founded.
+    pub settings: Option<SettingsEntry>,
+    /// The keys by id, with those that are revoked.
+    pub keys: BTreeMap<u64, ClientKey>,
+    pub(crate) orders_max: u32,
+    /// Each defined symbol, with the number of its live orders.
+    pub(crate) symbols: BTreeMap<SymbolId, (SymbolSettings, u32)>,
+    /// An entry may precede its symbol's definition.
+    pub(crate) entries: BTreeMap<SymbolId, Entry>,
+    pub(crate) calendars: BTreeMap<CalendarId, (Calendar, Vec<Turn>)>,
+    pub(crate) firms: BTreeMap<FirmId, FirmInForce>,
+    pub(crate) account_limits: BTreeMap<Account, RiskLimits>,
+    /// The names of the configuration, until the venue is founded.
+    configured: BTreeMap<SymbolId, String>,
+    by_name: BTreeMap<String, SymbolId>,
+    /// The symbols that are moving between clusters, or have left this one.
+    pub(crate) moved: BTreeSet<SymbolId>,
+}
+
+/// What the register adds to a symbol's definition.
+#[derive(Clone, Debug, PartialEq)]
+pub(crate) struct Entry {
+    pub(crate) name: String,
+    pub(crate) calendar: CalendarId,
+    pub(crate) listing: Listing,
+}
+
+#[derive(Clone, Debug)]
+pub(crate) struct FirmInForce {
+    pub(crate) name: String,
+    pub(crate) default_account: Account,
+    pub(crate) stp: StpInstruction,
+    pub(crate) has_left: bool,
+    /// Ascending.
+    pub(crate) accounts: Vec<Account>,
+    pub(crate) controls: Controls,
+    /// Its live orders, if they are counted.
+    pub(crate) orders: Option<u32>,
+}
+
+/// A key of the register.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct ClientKey {
+    pub key: SessionKey,
+    pub firm: FirmId,
+    pub is_revoked: bool,
+}
+
+/// The text that the register keeps with a key, as JSON.
+#[derive(Default, serde::Serialize, serde::Deserialize)]
+#[serde(default)]
+pub(crate) struct KeyText {
+    pub(crate) name: String,
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub(crate) sessions: Vec<String>,
+}
+
+impl InForce {
+    /// Copies the state. Until the venue is founded, symbols have the names of `configured`.
+    #[must_use]
+    pub fn of(machine: &Sessioned<Book>, configured: &[SymbolSpec]) -> Self {
+        let (register, book) = (machine.register(), machine.machine());
+        let summaries = (0..).map_while(|nth| book.symbol_summary(nth));
+        let symbols = summaries
+            .filter_map(|it| Some((it.symbol, (book.symbol_settings(it.symbol)?, it.orders))));
+        let accounts = (0..).map_while(|nth| book.account_controls(nth));
+        let configured = configured.iter().filter(|_| register.settings().is_none());
+        let mut venue = Self {
+            revision: register.revision(),
+            // Until its first AdminStart record, a machine has the build's rules, not the log's.
+            has_register: machine.has_register() && machine.regime().has_limits(),
+            settings: register.settings(),
+            keys: register
+                .ids(Table::Key)
+                .filter_map(|id| Some((id, key(register, id)?)))
+                .collect(),
+            orders_max: machine.regime().limits.orders_max,
+            symbols: symbols.collect(),
+            entries: register.ids(Table::Instrument).filter_map(|id| entry(register, id)).collect(),
+            calendars: register.ids(Table::Calendar).map(|id| calendar(register, id)).collect(),
+            firms: register.ids(Table::Firm).filter_map(|id| firm(machine, id)).collect(),
+            account_limits: accounts.map(|(id, controls)| (id, controls.limits)).collect(),
+            configured: configured.map(|spec| (spec.symbol, spec.name.clone())).collect(),
+            ..Self::default()
+        };
+        let has_moved = |id: &SymbolId| machine.move_state(*id).0 != MoveState::Open;
+        venue.moved = venue.symbols.keys().copied().filter(has_moved).collect();
+        venue.index_names();
+        venue
+    }
+
+    pub(crate) fn index_names(&mut self) {
+        let ids = self.entries.keys().chain(self.configured.keys());
+        self.by_name = ids.filter_map(|id| Some((self.name(*id)?.to_owned(), *id))).collect();
+    }
+
+    /// A symbol's name, if it has one.
+    #[must_use]
+    pub fn name(&self, symbol: SymbolId) -> Option<&str> {
+        let name = self.entries.get(&symbol).map(|entry| &entry.name);
+        name.or_else(|| self.configured.get(&symbol))
+            .map(String::as_str)
+            .filter(|it| !it.is_empty())
+    }
+
+    /// A symbol's name, or else its id.
+    #[must_use]
+    pub fn label(&self, symbol: SymbolId) -> String {
+        self.name(symbol).map_or_else(|| symbol.to_string(), String::from)
+    }
+
+    pub(crate) fn named(&self, name: &str) -> Option<SymbolId> {
+        self.by_name.get(name).copied()
+    }
+
+    /// The symbol that a word means: a name, an id, `name:NAME` or `id:ID`. An id need not be
+    /// defined.
+    ///
+    /// # Errors
+    /// If the word is none of these, or is the name of one symbol and the id of another.
+    pub fn symbol(&self, word: &str) -> Result<SymbolId, Problem> {
+        Self::resolve(word, |name| self.named(name), |id| self.symbols.contains_key(&id))
+    }
+
+    /// As [`Self::symbol`], with the caller's own names and symbols.
+    ///
+    /// # Errors
+    /// As for [`Self::symbol`].
+    pub fn resolve(
+        word: &str,
+        by_name: impl Fn(&str) -> Option<SymbolId>,
+        is_defined: impl Fn(SymbolId) -> bool,
+    ) -> Result<SymbolId, Problem> {
+        let id = |text: &str| text.parse().ok().filter(|id| *id != u32::MAX).map(SymbolId);
+        let is_plain = |id: &SymbolId| id.to_string() == word && is_defined(*id);
+        match (by_name(word), id(word)) {
+            (Some(named), Some(other)) if named != other && is_plain(&other) => {
+                let detail = format!(
+                    "{word:?} is ambiguous: it is the name of symbol {named} and the id of another. \
+                     Write name:{word} or id:{word}."
+                );
+                Err(Problem::conflict("ambiguous", detail))
+            }
+            (named, numbered) => named
+                .or(numbered)
+                .or_else(|| id(word.strip_prefix("id:")?))
+                .or_else(|| by_name(word.strip_prefix("name:")?))
+                .ok_or_else(|| Self::unknown_symbol(word)),
+        }
+    }
+
+    /// The refusal of a word that means no symbol.
+    #[must_use]
+    pub fn unknown_symbol(word: &str) -> Problem {
+        Problem::not_found(format!(
+            "There is no symbol {word:?}. `gavel venue symbols` lists them."
+        ))
+    }
+
+    /// A symbol's settings, if it is defined.
+    #[must_use]
+    pub fn symbol_settings(&self, symbol: SymbolId) -> Option<&SymbolSettings> {
+        self.symbols.get(&symbol).map(|(settings, _)| settings)
+    }
+
+    #[must_use]
+    pub fn listing(&self, symbol: SymbolId) -> Listing {
+        self.entries.get(&symbol).map_or(Listing::Listed, |entry| entry.listing)
+    }
+
+    /// True if a symbol is listed, and trades in this cluster.
+    pub(crate) fn follows_turns(&self, symbol: SymbolId) -> bool {
+        self.listing(symbol) == Listing::Listed && !self.moved.contains(&symbol)
+    }
+
+    /// The calendar that a symbol follows.
+    #[must_use]
+    pub fn calendar_of(&self, symbol: SymbolId) -> Option<&Calendar> {
+        self.calendars.get(&self.calendar_id(symbol)).map(|(calendar, _)| calendar)
+    }
+
+    /// The calendar with this name.
+    #[must_use]
+    pub fn calendar(&self, name: &str) -> Option<&Calendar> {
+        self.calendars.get(&self.calendar_named(name)?).map(|(calendar, _)| calendar)
+    }
+
+    pub(crate) fn calendar_id(&self, symbol: SymbolId) -> CalendarId {
+        let own = self.entries.get(&symbol).map(|entry| entry.calendar);
+        own.unwrap_or(self.settings.unwrap_or_default().calendar)
+    }
+
+    /// A symbol's entry; without one, an entry that would change nothing.
+    pub(crate) fn entry(&self, symbol: SymbolId) -> Entry {
+        let name = self.name(symbol).unwrap_or_default().into();
+        Entry { name, calendar: self.calendar_id(symbol), listing: self.listing(symbol) }
+    }
+
+    /// A calendar's name; empty for none.
+    pub(crate) fn calendar_name(&self, calendar: CalendarId) -> &str {
+        self.calendars.get(&calendar).and_then(|(it, _)| it.name.as_deref()).unwrap_or_default()
+    }
+
+    pub(crate) fn calendar_named(&self, name: &str) -> Option<CalendarId> {
+        let mut calendars = self.calendars.iter();
+        calendars.find(|(_, (it, _))| it.name.as_deref() == Some(name)).map(|(id, _)| *id)
+    }
+
+    #[must_use]
+    pub fn firm_name(&self, firm: FirmId) -> Option<&str> {
+        self.firms.get(&firm).map(|firm| firm.name.as_str())
+    }
+
+    /// The firm with this name.
+    ///
+    /// # Errors
+    /// If there is none.
+    pub fn firm(&self, name: &str) -> Result<FirmId, Problem> {
+        self.firms.iter().find(|(_, firm)| firm.name == name).map(|(id, _)| *id).ok_or_else(|| {
+            Problem::not_found(format!(
+                "There is no firm {name:?}. `gavel venue firms` lists them."
+            ))
+        })
+    }
+
+    /// The keys that are not revoked.
+    pub fn valid_keys(&self) -> impl Iterator<Item = &ClientKey> {
+        self.keys.values().filter(|key| !key.is_revoked)
+    }
+
+    #[must_use]
+    pub fn requires_keys(&self) -> bool {
+        self.settings.is_some_and(|settings| settings.requires_keys)
+    }
+}
+
+fn entry(register: &Register, id: u64) -> Option<(SymbolId, Entry)> {
+    let symbol = SymbolId(id as u32);
+    let stored = register.instrument(symbol)?;
+    let listing = match stored.listing {
+        gavel_types::Listing::Listed => Listing::Listed,
+        gavel_types::Listing::Suspended => Listing::Suspended,
+        gavel_types::Listing::Delisted => Listing::Delisted,
+    };
+    Some((symbol, Entry { name: stored.name.as_str().into(), calendar: stored.calendar, listing }))
+}
+
+fn calendar(register: &Register, id: u64) -> (CalendarId, (Calendar, Vec<Turn>)) {
+    let id = CalendarId(id as u32);
+    // A text that this build cannot read is a calendar whose renewal fails, which is a finding.
+    let calendar = serde_json::from_str(&register.calendar_text(id)).unwrap_or_default();
+    (id, (calendar, register.schedule(id).collect()))
+}
+
+fn firm(machine: &Sessioned<Book>, id: u64) -> Option<(FirmId, FirmInForce)> {
+    let id = FirmId(id as u32);
+    let (stored, (controls, orders)) =
+        (machine.register().firm(id)?, machine.machine().firm_controls(id));
+    let mut accounts: Vec<_> = machine.register().accounts(id).collect();
+    accounts.sort_unstable();
+    let firm = FirmInForce {
+        name: stored.name.as_str().into(),
+        default_account: stored.default_account,
+        stp: stored.stp,
+        has_left: stored.has_left,
+        accounts,
+        controls,
+        orders,
+    };
+    Some((id, firm))
+}
+
+fn key(register: &Register, key_id: u64) -> Option<ClientKey> {
+    let stored = register.key(key_id)?;
+    let text: KeyText = serde_json::from_str(&register.key_text(key_id)).unwrap_or_default();
+    let key = SessionKey {
+        name: text.name,
+        identity: Identity { key_id, role: stored.role },
+        public_key: stored.public_key,
+        sessions: parse_sessions(&text.sessions).ok()?,
+    };
+    Some(ClientKey { key, firm: stored.firm, is_revoked: stored.is_revoked })
+}

@@ -1,0 +1,287 @@
+//! Plans against the real machine: a file is planned, committed, and read back.
+
+use crate::{Context, InForce, Plan, Seed, SeedPlan, file, plan, renewal, show};
+use gavel_admin::Problem;
+use gavel_admin::model::VenueChange;
+use gavel_book::Book;
+use gavel_config::{Settings, parse_keys};
+use gavel_contract::{Discard, Machine, StepResult};
+use gavel_session::Sessioned;
+use gavel_types::{
+    AdminStart, Command, Index, LogRecord, Nanos, Regime, RulesVersion, SeqNo, SessionSlot, Stamp,
+    Term, TradingPhase, VenueLimits,
+};
+
+const HOUR_NS: u64 = 3_600_000_000_000;
+/// Monday, 5 January 2026, 12:00 UTC.
+const NOON: Nanos = Nanos(1_767_614_400_000_000_000);
+const SMALL: &str = "[book]\norders_max = 64\npages_max = 64\nlevels_max = 16\n";
+
+struct Venue {
+    machine: Sessioned<Book>,
+    settings: Settings,
+    last: Seed,
+    now: Nanos,
+}
+
+impl Venue {
+    fn founded(configuration: &str, keys: &str) -> Self {
+        let settings = Settings::parse("node.toml", &format!("{SMALL}{configuration}")).unwrap();
+        let machine = Sessioned::new(&settings.plan.session, Book::new(&settings.plan.book));
+        let sessions_max = settings.plan.session.sessions_max;
+        let limits = VenueLimits { sessions_max, ..settings.plan.book.limits() };
+        let regime = Regime { limits, rules: RulesVersion::CURRENT };
+        let start = AdminStart { incarnation: 1, configuration: 0, idle_expiry_ms: 0, regime };
+        let mut venue = Self { machine, settings, last: Seed::default(), now: NOON };
+        venue.log(Command::admin_start(SessionSlot::NONE, SeqNo(0), &start));
+        venue.reload(keys, false);
+        venue
+    }
+
+    fn log(&mut self, command: Command) {
+        let stamp =
+            Stamp { index: Index(self.machine.applied().0 + 1), term: Term(1), time: self.now };
+        let mut progress = self.machine.apply(&LogRecord { stamp, command }, &mut Discard);
+        while progress == StepResult::Paused {
+            progress = self.machine.resume(&mut Discard);
+        }
+    }
+
+    fn commit(&mut self, plan: &Plan) {
+        plan.draft.commands(1, None, b"").into_iter().for_each(|command| self.log(command));
+        self.machine.register().receipt().unwrap().outcome.unwrap();
+    }
+
+    fn context(&self) -> Context {
+        Context { now: self.now, is_key: |_| true }
+    }
+
+    fn in_force(&self) -> InForce {
+        InForce::of(&self.machine, &self.settings.plan.book.symbols)
+    }
+
+    fn reload(&mut self, keys: &str, is_fresh: bool) -> SeedPlan {
+        let keys = parse_keys("keys.toml", keys, |_| true).unwrap();
+        let seed = Seed::new(&self.settings, &keys);
+        let planned =
+            seed.plan((&self.in_force(), &self.last), (&keys, is_fresh), NOON, self.context());
+        let planned = planned.unwrap();
+        self.commit(&planned.plan);
+        self.last = planned.taken.clone();
+        planned
+    }
+
+    /// Applies a file, and checks that neither it nor what is shown afterwards changes more.
+    fn apply(&mut self, text: &str) -> Result<Vec<String>, String> {
+        let planned = |venue: &Self, text: &str| {
+            let read = file::parse("v.toml", text.into()).map_err(|why| why.to_string())?;
+            let located =
+                |it: Problem| format!("{}: {it}", read.place(it.pointer.as_deref().unwrap()));
+            plan(&venue.in_force(), &VenueChange::Apply(read.document.clone()), venue.context())
+                .map_err(located)
+        };
+        let change = planned(self, text)?;
+        self.commit(&change);
+        for again in [text, &self.shown()] {
+            let again = planned(self, again).unwrap();
+            assert!(
+                again.changes.is_empty() && again.draft.steps().is_empty(),
+                "{:?}",
+                again.changes
+            );
+        }
+        Ok(change.changes)
+    }
+
+    fn shown(&self) -> String {
+        file::print(&show(&self.in_force())).unwrap()
+    }
+
+    fn pass(&mut self, hours: u64) {
+        self.now.0 += hours * HOUR_NS;
+        self.log(Command::tick());
+    }
+
+    fn phase(&self, word: &str) -> TradingPhase {
+        let venue = self.in_force();
+        venue.symbol_settings(venue.symbol(word).unwrap()).unwrap().phase.phase
+    }
+
+    fn valid_keys(&self) -> Vec<String> {
+        self.in_force().valid_keys().map(|it| it.key.name.clone()).collect()
+    }
+}
+
+fn key(id: u8, name: &str) -> String {
+    format!(
+        "[[key]]\nid = {id}\nname = '{name}'\npublic_key = '{}'\n",
+        format!("{id:02x}").repeat(32)
+    )
+}
+
+#[test]
+fn the_example_of_the_manual_applies_and_what_is_shown_founds_an_equal_venue() {
+    let page = include_str!("../../../docs/reference/venue-file.md");
+    let example = page.split("```toml\n").nth(1).unwrap().split("```").next().unwrap();
+    let mut venue = Venue::founded("", "");
+    let changes = venue.apply(example).unwrap();
+    assert!(changes.last().unwrap().starts_with("Authentication is on"), "{changes:?}");
+    assert!(changes.iter().any(|it| it.contains("earlier trades are not counted")));
+    let now = venue.in_force();
+    let bitcoin = now.symbol_settings(now.symbol("BTC-USD").unwrap()).unwrap().definition;
+    assert_eq!((bitcoin.symbol.0, bitcoin.qty_scale, bitcoin.lot.0), (11, 8, 100_000));
+    assert_eq!([venue.phase("BTC-USD"), venue.phase("SAP")], [TradingPhase::Continuous; 2]);
+    venue.pass(6);
+    assert_eq!(venue.phase("SAP"), TradingPhase::Closed);
+    let mut other = Venue::founded("", "");
+    other.apply(&venue.shown()).unwrap();
+    assert_eq!(other.shown(), venue.shown());
+    assert_eq!(venue.apply(""), Ok(vec![]), "what a file leaves out stays");
+}
+
+#[test]
+fn a_change_keeps_the_meaning_of_what_it_does_not_name() {
+    let mut venue = Venue::founded("", "");
+    venue
+        .apply(
+            "[[instrument]]\nname = 'A'\ntick = 0.01\nlot = 0.5\nqty_max = 100\nprice_max = '10.1'",
+        )
+        .unwrap();
+    let change = venue.apply("[[instrument]]\nname = 'A'\ntick = '0.25'\nqty_scale = 3").unwrap();
+    let expected = "Instrument A changes: price_max 10.1 -> 10, price_min 0.01 -> 0.25, qty_scale 1 \
+                    -> 3, tick 0.01 -> 0.25. Its resting orders (0) stay.";
+    assert_eq!(change, [expected]);
+    for (state, phase) in [
+        ("suspended", TradingPhase::Halt),
+        ("delisted", TradingPhase::Closed),
+        ("listed", TradingPhase::Continuous),
+    ] {
+        venue.apply(&format!("[[instrument]]\nname = 'A'\nstate = '{state}'")).unwrap();
+        assert_eq!(venue.phase("A"), phase);
+    }
+    venue
+        .apply("[[instrument]]\nid = 1\nname = 'GVL2'\n[[instrument]]\nid = 2\nname = '1'")
+        .unwrap();
+    let now = venue.in_force();
+    assert_eq!(now.symbol("1").unwrap_err().code, "ambiguous");
+    assert_eq!(["id:1", "name:1", "GVL2"].map(|word| now.symbol(word).unwrap().0), [1, 2, 1]);
+}
+
+#[test]
+fn a_wrong_entry_is_refused_with_its_line() {
+    let mut venue = Venue::founded("", "");
+    let revoked = format!("{}revoked = true\n", key(2, "old"));
+    venue
+        .apply(&format!("[[firm]]\nname = 'a'\naccounts = [1, 2]\n{}{revoked}", key(1, "k")))
+        .unwrap();
+    let long = format!("[[instrument]]\nname = '{}'\ntick = 1", "x".repeat(33));
+    for (text, line, part) in [
+        ("[[instrument]]\nname = 'N'", 1, "tick is missing"),
+        ("[[instrument]]\nname = 'N'\ntik = 1", 3, "unknown field `tik`"),
+        ("[[instrument]]\nname = 'N'\ntick = 3\nprice_max = 10", 4, "multiples of the tick"),
+        ("[[instrument]]\nname = 'N'\ntick = 0", 3, "tick is 0"),
+        ("[[instrument]]\nname = 'N'\ntick = 1\nlot = 0", 1, "lot of 0"),
+        ("[[instrument]]\nname = 'GVL1'\nlot = '0.5'", 3, "Set qty_scale to 1"),
+        ("[[instrument]]\nid = 2\nname = 'GVL1'", 3, "that of instrument 1"),
+        (
+            "[[instrument]]\nname = 'N'\ntick = 1\n[[instrument]]\nname = 'N'\ntick = 1",
+            5,
+            "its own name",
+        ),
+        ("[[instrument]]\nname = \"a\\u001b[2J\"\ntick = 1", 2, "invisible"),
+        ("[[instrument]]\nid = 1\ncalendar = 'none'", 3, "does not exist"),
+        ("[[instrument]]\nid = 1\ncancel_orders = true", 3, "Use --cancel-orders"),
+        (&long, 2, "33 bytes"),
+        ("[[firm]]\nname = 'b'\naccounts = [2]", 3, "belongs to firm a"),
+        ("[[firm]]\nname = 'a'\naccounts = [2]", 1, "default_account is 1"),
+        ("[[firm]]\nname = 'a'\nremoved = true", 1, "--cancel-orders"),
+        ("[[account]]\nid = 7\nlimits = { rate_per_s = 5 }", 1, "rate_burst"),
+        ("[[key]]\nid = 2\nrevoked = false", 1, "revoked for good"),
+        (&key(3, "k"), 3, "that of another key"),
+        (&key(3, "n").replace("id = 3", "id = 1"), 4, "needs a new id"),
+    ] {
+        let error = venue.apply(text).unwrap_err();
+        assert!(error.starts_with(&format!("v.toml:{line}: ")) && error.contains(part), "{error}");
+    }
+    let swapped = "[[firm]]\nname = 'b'\naccounts = [2]\n[[firm]]\nname = 'a'\naccounts = [1]";
+    assert_eq!(venue.apply(swapped).unwrap()[1], "Firm a changes: loses accounts 2.");
+}
+
+#[test]
+fn a_spreadsheets_table_lists_the_same_instruments_as_toml() {
+    let shown = |text: &str| {
+        let mut venue = Venue::founded("", "");
+        venue.apply(text).map(|_| venue.shown())
+    };
+    let expected = shown(
+        "[[instrument]]\nname = 'BTC, spot'\ntick = '0.5'\nlot = '0.00000001'\nprice_max = 1000000\n\
+         [[instrument]]\nname = '0700'\ntick = '0.01'",
+    );
+    for table in [
+        "name,tick,lot,price_max\n\"BTC, spot\",0.5,1E-08,\"1,000,000\"\n0700,0.01,,\n,,,\n",
+        "sep=;\nSymbol;Tick Size;Lot;Price max\n\"BTC, spot\";0,50;0,00000001;1.000.000\n0700;0,01\n",
+        "\tname\ttick\tlot\tprice_max\n0\tBTC, spot\t0.5\t1e-08\t1000000.0\n1\t0700\t0.01\n",
+    ] {
+        assert_eq!(shown(table), Ok(expected.clone().unwrap()), "{table}");
+    }
+    for (table, part) in [
+        ("name,tik\nA,1", "v.toml:1: there is no column \"tik\""),
+        ("name,tick\nA,1\nB,#N/A", "v.toml:3: tick"),
+        ("name,tick\nA,1\nB,", "v.toml:3: instrument B: tick is missing"),
+    ] {
+        let error = shown(table).unwrap_err();
+        assert!(error.contains(part), "{error}");
+    }
+}
+
+#[test]
+fn hours_become_calendars_that_are_renewed_and_changed_by_the_file() {
+    let hours =
+        "[[hours]]\nbegins = '09:00'\nends = '17:30'\n[[hours]]\nsymbols = [3]\nends = '00:00'\n";
+    let mut venue = Venue::founded(hours, "");
+    venue.apply("[[instrument]]\nname = 'NEW'\ntick = 1").unwrap();
+    assert!(renewal(&venue.in_force(), venue.context()).0.changes.is_empty());
+    venue.pass(8);
+    let phases = |venue: &Venue| ["GVL1", "NEW", "GVL3"].map(|name| venue.phase(name));
+    assert_eq!(
+        phases(&venue),
+        [TradingPhase::Closed, TradingPhase::Closed, TradingPhase::Continuous]
+    );
+    // Noon of a Tuesday, after the schedules have run out.
+    venue.pass(16 + 24 * 7 * 30);
+    assert_eq!(phases(&venue), [TradingPhase::Closed; 3]);
+    let (renewed, failure) = renewal(&venue.in_force(), venue.context());
+    assert_eq!((renewed.changes.len(), failure), (2, None));
+    venue.commit(&renewed);
+    assert_eq!(phases(&venue), [TradingPhase::Continuous; 3]);
+    venue.settings = Settings::parse("node.toml", SMALL).unwrap();
+    venue.reload("", true);
+    venue.pass(8);
+    assert_eq!(phases(&venue), [TradingPhase::Continuous; 3], "the file has no hours any more");
+}
+
+#[test]
+fn a_key_file_that_is_out_of_date_undoes_nothing() {
+    let (a, b, c) = (key(1, "a"), key(2, "b"), key(3, "c"));
+    let mut venue = Venue::founded("[sessions]\nkeys = 'keys.toml'\n", &format!("{a}{b}"));
+    assert!(venue.in_force().requires_keys());
+    venue
+        .apply(&format!(
+            "[[key]]\nname = 'a'\nid = 1\nrevoked = true\n{c}{}revoked = true",
+            key(4, "d")
+        ))
+        .unwrap();
+    assert!(venue.reload(&format!("{a}{b}"), true).plan.changes.is_empty());
+    let late = venue.reload(&format!("{a}{b}{}", key(4, "d")), true);
+    assert_eq!(late.ignored, ["Key d of the file is ignored: key 4 is revoked."]);
+    assert_eq!(venue.valid_keys(), ["b", "c"]);
+    venue.reload(&a, true);
+    assert_eq!(venue.valid_keys(), ["c"]);
+    venue.reload(&format!("{a}{b}"), true);
+    assert_eq!(venue.valid_keys(), ["b", "c"], "what this file has withdrawn, it may put back");
+    venue.reload(&key(9, "b").replace("id = 9", "id = 2"), true);
+    assert_eq!(venue.in_force().keys[&2].key.public_key, [9; 32], "a key is replaced under its id");
+    venue.settings.keys = None;
+    venue.reload("", true);
+    assert!(venue.in_force().requires_keys(), "the venue has a key of its own");
+}

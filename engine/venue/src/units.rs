@@ -1,0 +1,84 @@
+//! Quantities in an instrument's own units, prices and instants, as text.
+
+use gavel_admin::model::Scalar;
+use gavel_config::{Flaw, parse_decimal};
+use gavel_text::{Marks, plain};
+use gavel_types::{Nanos, Price};
+
+/// A quantity of `10^-scale` units as a decimal number, without trailing zeros.
+#[must_use]
+pub fn quantity(units: u64, scale: u8) -> String {
+    let digits = format!("{units:0>width$}", width = usize::from(scale) + 1);
+    let (whole, fraction) = digits.split_at(digits.len() - usize::from(scale));
+    match fraction.trim_end_matches('0') {
+        "" => whole.into(),
+        fraction => format!("{whole}.{fraction}"),
+    }
+}
+
+/// An instant as RFC 3339, in UTC.
+#[must_use]
+pub fn instant(at: Nanos) -> String {
+    jiff::Timestamp::from_nanosecond(at.0.into()).expect("64 bits end in 2554").to_string()
+}
+
+/// The digits before and after a quantity's decimal point.
+pub(crate) fn digits(key: &'static str, text: &str) -> Result<(String, String), Flaw> {
+    let fix = "Write a positive decimal number";
+    let plain = plain(text, Marks::Typed)
+        .map_err(|why| Flaw::new(key, format!("cannot be used: {why:#}"), fix))?;
+    if plain.starts_with('-') {
+        return Err(Flaw::new(key, format!("is {text:?}"), fix));
+    }
+    let (whole, fraction) = plain.split_once('.').unwrap_or((&plain, ""));
+    Ok((whole.into(), fraction.into()))
+}
+
+/// Reads a decimal number as a quantity of `10^-scale` units.
+pub(crate) fn parse_quantity(key: &'static str, text: &str, scale: u8) -> Result<u64, Flaw> {
+    let ((whole, fraction), width) = (digits(key, text)?, usize::from(scale));
+    if fraction.len() > width {
+        let what = format!("is {text}, and quantities have {scale} decimals");
+        return Err(Flaw::new(key, what, format!("Set qty_scale to {}", fraction.len())));
+    }
+    format!("{whole}{fraction:0<width$}").parse().map_err(|_| {
+        let what = format!("is {text}, which is too large with {scale} decimals");
+        Flaw::new(key, what, "Lower it, or lower qty_scale")
+    })
+}
+
+/// Reads a price or an amount, if it is given.
+pub(crate) fn parse_price(key: &'static str, text: &Option<Scalar>) -> Result<Option<Price>, Flaw> {
+    let flaw = |why| Flaw::new(key, format!("cannot be used: {why}"), "Write a decimal number");
+    match text.as_ref().map(|text| parse_decimal(&text.0)).transpose().map_err(flaw)? {
+        // This value stands for "no price".
+        Some(Price::NULL) => Err(flaw("it is too large".into())),
+        price => Ok(price),
+    }
+}
+
+pub(crate) fn price(price: Price) -> Scalar {
+    Scalar(price.decimal().to_string())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn quantities_are_exact_in_both_directions() {
+        for (text, units, scale) in [
+            ("0.5", 50_000_000, 8),
+            ("0.00000001", 1, 8),
+            ("100", 100, 0),
+            ("10", 1_000, 2),
+            ("18.446744073709551615", u64::MAX, 18),
+        ] {
+            assert_eq!(parse_quantity("lot", text, scale), Ok(units));
+            assert_eq!(quantity(units, scale), text);
+        }
+        for (text, part) in [("0.001", "2 decimals"), ("-1", "-1"), ("1e30", "too large")] {
+            assert!(parse_quantity("lot", text, 2).unwrap_err().what.contains(part), "{text}");
+        }
+    }
+}

@@ -1,0 +1,165 @@
+//! The verbs of `gavel venue` for firms and clients' keys. The node checks the values.
+
+use super::args::{ChangeArgs, LimitArgs, ReadArgs};
+use super::{call, post, print, print_register, send};
+use crate::outcome::Outcome;
+use anyhow::Result;
+use gavel_admin::Problem;
+use gavel_admin::client::encode;
+use serde_json::{Value, json};
+
+#[derive(Debug, clap::Subcommand)]
+pub(crate) enum MemberVerb {
+    /// List the firms with their accounts, keys and switches, from any node.
+    Firms(ReadArgs),
+    /// Admit, change or remove a firm.
+    #[command(subcommand)]
+    Firm(FirmVerb),
+    /// List the clients' keys, from any node.
+    Keys(ReadArgs),
+    /// Add or revoke a client's key, for the whole cluster.
+    #[command(subcommand)]
+    Key(KeyVerb),
+}
+
+#[derive(Debug, clap::Subcommand)]
+pub(crate) enum FirmVerb {
+    /// Admit a firm.
+    #[command(alias = "add")]
+    Admit {
+        #[command(flatten)]
+        firm: FirmArgs,
+        #[command(flatten)]
+        change: ChangeArgs,
+    },
+    /// Change a firm. Values that are not named stay.
+    Change {
+        #[command(flatten)]
+        firm: FirmArgs,
+        /// Its new name.
+        #[arg(long, value_name = "NAME")]
+        rename: Option<String>,
+        /// Accounts that it gains.
+        #[arg(long, value_name = "ID,...", value_delimiter = ',')]
+        add_accounts: Option<Vec<u32>>,
+        /// Accounts that it loses. Their resting orders stay.
+        #[arg(long, value_name = "ID,...", value_delimiter = ',')]
+        remove_accounts: Option<Vec<u32>>,
+        #[command(flatten)]
+        change: ChangeArgs,
+    },
+    /// Remove a firm: its keys are revoked, and its accounts belong to no firm.
+    Remove {
+        /// Its name.
+        name: String,
+        /// Cancel its resting orders, instead of refusing while it may have any.
+        #[arg(long)]
+        cancel_orders: bool,
+        #[command(flatten)]
+        change: ChangeArgs,
+    },
+}
+
+#[derive(Debug, clap::Args, serde::Serialize)]
+pub(crate) struct FirmArgs {
+    /// Its name, at most 32 bytes.
+    name: String,
+    /// All its accounts.
+    #[arg(long, value_name = "ID,...", value_delimiter = ',')]
+    accounts: Option<Vec<u32>>,
+    /// The account of orders that name none; at first its first. 0 refuses such orders.
+    #[arg(long, value_name = "ID")]
+    default_account: Option<u32>,
+    /// Self-trade prevention between all its accounts; "" leaves it to each instrument.
+    #[arg(long, value_name = "NAME")]
+    stp: Option<String>,
+}
+
+#[derive(Debug, clap::Subcommand)]
+pub(crate) enum KeyVerb {
+    /// Add a key. The venue's first key turns authentication on.
+    Add {
+        #[command(flatten)]
+        key: KeyArgs,
+        #[command(flatten)]
+        change: ChangeArgs,
+    },
+    /// Revoke a key for good. Its connections end; its resting orders stay.
+    Revoke {
+        /// Its name or id.
+        name: String,
+        #[command(flatten)]
+        change: ChangeArgs,
+    },
+}
+
+#[derive(Debug, clap::Args, serde::Serialize)]
+pub(crate) struct KeyArgs {
+    /// Its name, at most 32 bytes.
+    name: String,
+    /// The 64 hex digits that `gaveld --make-key` printed.
+    #[arg(long, value_name = "HEX")]
+    public_key: String,
+    /// The firm for whose accounts it trades.
+    #[arg(long, value_name = "NAME")]
+    firm: Option<String>,
+    /// What it may do; by default trade.
+    #[arg(long, value_parser = ["trade", "read", "admin"])]
+    role: Option<String>,
+    /// The only sessions that it may open.
+    #[arg(long, value_name = "UUID,...", value_delimiter = ',')]
+    sessions: Option<Vec<String>>,
+    /// Its number; by default the next.
+    #[arg(long)]
+    id: Option<u64>,
+}
+
+pub(super) fn run(verb: &MemberVerb) -> Result<Outcome> {
+    let amend = |change, name: &str, body| {
+        send(change, &format!("PATCH /admin/firms/{}", encode(name)), body)
+    };
+    match verb {
+        MemberVerb::Firms(args) => args.read("firms", print_register::firms),
+        MemberVerb::Keys(args) => args.read("keys", print_register::keys),
+        MemberVerb::Firm(FirmVerb::Admit { firm, change }) => post(change, "firms", json!(firm)),
+        MemberVerb::Firm(FirmVerb::Change {
+            firm,
+            rename,
+            add_accounts,
+            remove_accounts,
+            change,
+        }) => {
+            let mut body = json!(firm);
+            body["rename"] = json!(rename);
+            (body["add_accounts"], body["remove_accounts"]) =
+                (json!(add_accounts), json!(remove_accounts));
+            amend(change, &firm.name, body)
+        }
+        MemberVerb::Firm(FirmVerb::Remove { name, cancel_orders, change }) => {
+            amend(change, name, json!({ "removed": true, "cancel_orders": cancel_orders }))
+        }
+        MemberVerb::Key(KeyVerb::Add { key, change }) => post(change, "keys", json!(key)),
+        MemberVerb::Key(KeyVerb::Revoke { name, change }) => {
+            send(change, &format!("DELETE /admin/keys/{}", encode(name)), json!({}))
+        }
+    }
+}
+
+/// Shows the limits of a firm, or changes the named ones.
+pub(super) fn limits(name: &str, named: &LimitArgs, change: &ChangeArgs) -> Result<Outcome> {
+    let body = json!(named);
+    if body.as_object().is_some_and(|limits| !limits.values().all(Value::is_null)) {
+        return send(change, &format!("PATCH /admin/firms/{}/limits", encode(name)), body);
+    }
+    call(&change.connection, |node| {
+        let firms = node.read("firms")?;
+        let found =
+            firms["firms"].as_array().into_iter().flatten().find(|it| it["firm"]["name"] == name);
+        let found =
+            found.ok_or_else(|| Problem::not_found(format!("There is no firm {name:?}.")))?;
+        let limits = found["firm"].get("limits").cloned().unwrap_or(json!({}));
+        Ok((json!({ "member": name, "limits": limits }), |firm| {
+            print::limits(&json!({ "members": [firm] }))
+        }))
+    })
+}

@@ -1,0 +1,214 @@
+//! The verbs of `gavel venue` for instruments and calendars. The node parses and checks the values.
+
+use super::args::{ChangeArgs, ReadArgs};
+use super::{post, print_register, send};
+use crate::outcome::Outcome;
+use anyhow::Result;
+use clap::builder::PossibleValuesParser;
+use gavel_admin::client::encode;
+use serde_json::{Value, json};
+
+#[derive(Debug, clap::Subcommand)]
+pub(crate) enum ListingVerb {
+    /// List, change, suspend, resume or delist an instrument, in its own units.
+    #[command(subcommand)]
+    Instrument(Box<InstrumentVerb>),
+    /// List the calendars with their next turns, from any node.
+    Calendars(ReadArgs),
+    /// Add, change or remove a calendar.
+    #[command(subcommand)]
+    Calendar(Box<CalendarVerb>),
+}
+
+#[derive(Debug, clap::Subcommand)]
+pub(crate) enum InstrumentVerb {
+    /// List a new instrument. It takes its calendar's phase; without a calendar it trades at once.
+    #[command(alias = "list")]
+    Add {
+        /// Its name, at most 32 bytes.
+        name: String,
+        /// Its SecurityID; by default the next.
+        #[arg(long)]
+        id: Option<u32>,
+        /// List it halted, until it is resumed.
+        #[arg(long)]
+        suspended: bool,
+        #[command(flatten)]
+        values: InstrumentArgs,
+        #[command(flatten)]
+        change: ChangeArgs,
+    },
+    /// Change an instrument. Values that are not named stay, and so do resting orders.
+    Change {
+        #[command(flatten)]
+        target: Named,
+        /// Its new name.
+        #[arg(long)]
+        name: Option<String>,
+        #[command(flatten)]
+        values: InstrumentArgs,
+        /// Cancel the resting orders if the change does not fit them, instead of refusing it.
+        #[arg(long)]
+        cancel_orders: bool,
+    },
+    /// Halt an instrument until it is resumed. Its resting orders stay, and can be cancelled.
+    Suspend(Named),
+    /// Let a suspended or delisted instrument trade by its calendar again.
+    Resume(Named),
+    /// Close an instrument for good.
+    Delist {
+        #[command(flatten)]
+        target: Named,
+        /// Cancel its resting orders, instead of refusing while it has any.
+        #[arg(long)]
+        cancel_orders: bool,
+    },
+}
+
+#[derive(Debug, clap::Args)]
+pub(crate) struct Named {
+    /// The instrument's name or id.
+    symbol: String,
+    #[command(flatten)]
+    change: ChangeArgs,
+}
+
+#[derive(Debug, clap::Args, serde::Serialize)]
+#[command(next_help_heading = "Definition")]
+pub(crate) struct InstrumentArgs {
+    /// Smallest price step; a new instrument needs it.
+    #[arg(long, value_name = "PRICE")]
+    tick: Option<String>,
+    /// Smallest quantity step, such as 0.001; at first 1.
+    #[arg(long, value_name = "QTY")]
+    lot: Option<String>,
+    /// Decimals of a quantity; at first those of the lot.
+    #[arg(long, value_name = "N")]
+    qty_scale: Option<u8>,
+    /// Lowest price accepted; at first one tick.
+    #[arg(long, value_name = "PRICE")]
+    price_min: Option<String>,
+    /// Highest price accepted; at first 1000000000.
+    #[arg(long, value_name = "PRICE")]
+    price_max: Option<String>,
+    /// Largest quantity of one order; at first 1000000000, or the most that the book holds.
+    #[arg(long, value_name = "QTY")]
+    qty_max: Option<String>,
+    /// Self-trade prevention for orders that name none; at first allow.
+    #[arg(long, value_name = "NAME")]
+    #[arg(value_parser = PossibleValuesParser::new(gavel_config::STP_NAMES.map(|(name, _)| name)))]
+    stp: Option<String>,
+    /// How far from the other side's best price a market order trades; 0 for any distance.
+    #[arg(long, value_name = "PRICE")]
+    protection: Option<String>,
+    /// Its calendar; "" for none. At first the venue's.
+    #[arg(long, value_name = "NAME")]
+    calendar: Option<String>,
+}
+
+#[derive(Debug, clap::Subcommand)]
+pub(crate) enum CalendarVerb {
+    /// Add a calendar, or change the values that are named. "" removes a time or a list.
+    Set {
+        /// Its name, at most 32 bytes.
+        name: String,
+        #[command(flatten)]
+        values: Box<CalendarArgs>,
+        #[command(flatten)]
+        change: ChangeArgs,
+    },
+    /// Remove a calendar that no instrument follows.
+    Remove {
+        /// Its name.
+        name: String,
+        #[command(flatten)]
+        change: ChangeArgs,
+    },
+}
+
+#[derive(Debug, clap::Args, serde::Serialize)]
+pub(crate) struct CalendarArgs {
+    /// A zone such as Europe/Berlin, or an offset such as +01:00; at first UTC.
+    #[arg(long, allow_hyphen_values = true)]
+    zone: Option<String>,
+    /// The days on which trading days begin; at first mon,tue,wed,thu,fri.
+    #[arg(long, value_name = "DAY,...", value_delimiter = ',')]
+    weekdays: Option<Vec<String>>,
+    /// When orders are first collected.
+    #[arg(long, value_name = "HH:MM")]
+    pre_open: Option<String>,
+    /// When the opening auction begins.
+    #[arg(long, value_name = "HH:MM")]
+    opening_auction: Option<String>,
+    /// When continuous trading begins; without it, when the day before ends.
+    #[arg(long, value_name = "HH:MM")]
+    begins: Option<String>,
+    /// All pauses of continuous trading.
+    #[arg(long, value_name = "HH:MM-HH:MM,...", value_delimiter = ',')]
+    breaks: Option<Vec<String>>,
+    /// When the closing auction begins.
+    #[arg(long, value_name = "HH:MM")]
+    closing_auction: Option<String>,
+    /// When the day ends; a new calendar needs it.
+    #[arg(long, value_name = "HH:MM")]
+    ends: Option<String>,
+    /// All dates on which no trading day begins.
+    #[arg(long, value_name = "YYYY-MM-DD,...", value_delimiter = ',')]
+    holidays: Option<Vec<String>>,
+    /// All days that end early, each with its end.
+    #[arg(long, value_name = "YYYY-MM-DD=HH:MM,...", value_delimiter = ',')]
+    half_days: Option<Vec<String>>,
+}
+
+pub(super) fn run(verb: &ListingVerb) -> Result<Outcome> {
+    match verb {
+        ListingVerb::Instrument(verb) => instrument(verb),
+        ListingVerb::Calendars(args) => args.read("calendars", print_register::calendars),
+        ListingVerb::Calendar(verb) => match &**verb {
+            CalendarVerb::Set { name, values, change } => {
+                send(change, &format!("PATCH /admin/calendars/{}", encode(name)), calendar(values))
+            }
+            CalendarVerb::Remove { name, change } => {
+                send(change, &format!("DELETE /admin/calendars/{}", encode(name)), json!({}))
+            }
+        },
+    }
+}
+
+fn instrument(verb: &InstrumentVerb) -> Result<Outcome> {
+    let (Named { symbol, change }, body) = match verb {
+        InstrumentVerb::Add { name, id, suspended, values, change } => {
+            let mut body = json!(values);
+            (body["name"], body["id"]) = (json!(name), json!(id));
+            body["state"] = json!(suspended.then_some("suspended"));
+            return post(change, "instruments", body);
+        }
+        InstrumentVerb::Change { target, name, values, cancel_orders } => {
+            let mut body = json!(values);
+            (body["name"], body["cancel_orders"]) = (json!(name), json!(cancel_orders));
+            (target, body)
+        }
+        InstrumentVerb::Suspend(target) => (target, json!({ "state": "suspended" })),
+        InstrumentVerb::Resume(target) => (target, json!({ "state": "listed" })),
+        InstrumentVerb::Delist { target, cancel_orders } => {
+            (target, json!({ "state": "delisted", "cancel_orders": cancel_orders }))
+        }
+    };
+    send(change, &format!("PATCH /admin/instruments/{}", encode(symbol)), body)
+}
+
+fn calendar(values: &CalendarArgs) -> Value {
+    let mut body = json!(values);
+    let lists = body
+        .as_object_mut()
+        .into_iter()
+        .flat_map(|it| it.values_mut())
+        .filter_map(Value::as_array_mut);
+    lists.for_each(|list| list.retain(|it| it != ""));
+    for half in body["half_days"].as_array_mut().into_iter().flatten() {
+        let text = half.as_str().unwrap_or_default();
+        let (date, ends) = text.split_once('=').unwrap_or((text, ""));
+        *half = json!({ "date": date, "ends": ends });
+    }
+    body
+}

@@ -1,0 +1,95 @@
+//! The API's answers about calendars, firms, keys and the log's audit trail, as lines of text.
+
+use super::print::{Lines, cells, table};
+use gavel_admin::model::{Calendars, Firms, VenueAudit, VenueFile};
+use gavel_node::events::printable;
+use serde::Deserialize;
+use serde_json::Value;
+
+/// Most turns of a calendar, and most accounts of a firm, that a list shows.
+const SHOWN_MAX: usize = 6;
+
+pub(super) fn venue(answer: &Value) -> Lines {
+    Ok(vec![gavel_venue::file::print(&VenueFile::deserialize(answer)?)?.trim_end().into()])
+}
+
+pub(super) fn calendars(answer: &Value) -> Lines {
+    let mut rows = Vec::new();
+    for one in Calendars::deserialize(answer)?.calendars {
+        let [name, zone] = [one.calendar.name, one.calendar.zone].map(Option::unwrap_or_default);
+        let mut about = [name, zone, one.instruments.to_string()];
+        let turns = one.next.into_iter().take(SHOWN_MAX).map(|it| [it.time, it.phase, it.day]);
+        let mut turns: Vec<_> = turns.collect();
+        turns.resize(turns.len().max(1), ["-"; 3].map(String::from));
+        rows.extend(turns.into_iter().map(|turn| [std::mem::take(&mut about), turn].concat()));
+    }
+    Ok(table("NAME ZONE INSTRUMENTS NEXT PHASE DAY", rows.into_iter()))
+}
+
+pub(super) fn firms(answer: &Value) -> Lines {
+    let rows = Firms::deserialize(answer)?.firms.into_iter().map(|one| {
+        let all = one.firm.accounts.unwrap_or_default();
+        let mut accounts: Vec<_> = all.iter().take(SHOWN_MAX).map(u32::to_string).collect();
+        accounts.extend((all.len() > SHOWN_MAX).then(|| format!("...({})", all.len())));
+        let states = [
+            (one.firm.removed == Some(true), "removed"),
+            (one.killed, "killed"),
+            (one.stopped, "stopped"),
+        ];
+        let states: Vec<_> =
+            states.iter().filter(|(is_so, _)| *is_so).map(|(_, name)| *name).collect();
+        vec![
+            one.firm.name.unwrap_or_default(),
+            if states.is_empty() { "active".into() } else { states.join(",") },
+            one.keys.to_string(),
+            one.firm.stp.unwrap_or("-".into()),
+            one.firm.default_account.filter(|it| *it != 0).map_or("-".into(), |it| it.to_string()),
+            accounts.join(","),
+        ]
+    });
+    Ok(table("NAME STATE KEYS STP DEFAULT ACCOUNTS", rows))
+}
+
+pub(super) fn keys(answer: &Value) -> Lines {
+    let fields = "id name firm role revoked public_key";
+    let rows = answer["keys"].as_array().into_iter().flatten().map(|key| cells(key, fields));
+    let mut lines = table(&fields.to_uppercase(), rows);
+    let is_off = answer["requires_keys"] == false;
+    lines.extend(is_off.then(|| "Authentication is off: clients need no key.".into()));
+    Ok(lines)
+}
+
+pub(super) fn audit(answer: &Value) -> Lines {
+    let audit = VenueAudit::deserialize(answer)?;
+    let rows = audit.entries.iter().map(|entry| {
+        let mut summary = entry.note.summary.clone();
+        summary.extend(entry.note.reason.as_ref().map(|reason| format!(" Reason: {reason}")));
+        let time = entry.time.split(['.', 'Z']).next().unwrap_or_default();
+        vec![
+            entry.number.to_string(),
+            format!("{time}Z"),
+            entry.note.user.clone(),
+            entry.note.request.clone(),
+            summary,
+        ]
+    });
+    let mut rows = table("NUMBER TIME USER REQUEST CHANGE", rows).into_iter();
+    let mut lines = Vec::from_iter(rows.next());
+    for (row, entry) in rows.zip(&audit.entries) {
+        lines.push(row);
+        lines.extend(parts(&entry.note.summary, &entry.note.changes));
+    }
+    lines.extend(
+        (audit.first > 1).then(|| format!("Entries before {} are only in the log.", audit.first)),
+    );
+    Ok(lines)
+}
+
+/// The parts of a change that its summary does not have, indented.
+pub(super) fn parts<'a>(
+    summary: &'a str,
+    changes: &'a [String],
+) -> impl Iterator<Item = String> + 'a {
+    let others = changes.iter().filter(|change| !summary.contains(*change));
+    others.map(|change| format!("  {}", printable(change)))
+}

@@ -1,0 +1,63 @@
+//! The verbs of `gavel venue` that show the venue as a file, apply such a file, and list the log's
+//! audit trail.
+
+use super::args::{ChangeArgs, ReadArgs};
+use super::{call, print, print_register, read};
+use crate::outcome::Outcome;
+use anyhow::Result;
+use gavel_admin::Problem;
+use gavel_venue::file;
+use std::path::PathBuf;
+
+#[derive(Debug, clap::Subcommand)]
+pub(crate) enum FileVerb {
+    /// Print instruments, calendars, firms, keys and limits as a venue file, from any node.
+    Show(ReadArgs),
+    /// Bring the venue to what a file says, all or nothing. What it leaves out stays.
+    Apply {
+        /// A venue file (TOML), or a table of instruments (CSV); - for standard input.
+        file: PathBuf,
+        /// Cancel the resting orders that a change does not fit, instead of refusing it.
+        #[arg(long)]
+        cancel_orders: bool,
+        #[command(flatten)]
+        change: ChangeArgs,
+    },
+    /// List who changed the venue, when and why. It is the same on every node.
+    Audit {
+        /// The entries after this number; by default the newest 1,000.
+        #[arg(long, value_name = "NUMBER")]
+        after: Option<u64>,
+        #[command(flatten)]
+        read: ReadArgs,
+    },
+}
+
+pub(super) fn run(verb: &FileVerb) -> Result<Outcome> {
+    match verb {
+        FileVerb::Show(args) => args.read("venue", print_register::venue),
+        FileVerb::Audit { after, read: ReadArgs { stale, connection } } => {
+            let after = after.map(|after| format!("&after={after}")).unwrap_or_default();
+            read(connection, &format!("venue/audit?stale={stale}{after}"), print_register::audit)
+        }
+        FileVerb::Apply { file, cancel_orders, change } => {
+            let mut read = file::read(file)?;
+            let flag = cancel_orders.then_some(true);
+            read.document.instrument.iter_mut().for_each(|it| it.cancel_orders = flag);
+            read.document.firm.iter_mut().for_each(|it| it.cancel_orders = flag);
+            let body = serde_json::to_value(&read.document)?;
+            call(&change.connection, |node| {
+                let answer = node.change("PATCH /admin/venue", &body, change, None);
+                Ok((answer.map_err(|error| with_line(error, &read))?, print::applied))
+            })
+        }
+    }
+}
+
+/// Puts file and line before a refusal that points at an entry.
+fn with_line(mut error: anyhow::Error, read: &file::Read) -> anyhow::Error {
+    if let Some(Problem { pointer: Some(pointer), detail, .. }) = error.downcast_mut() {
+        *detail = format!("{}: {detail}", read.place(pointer));
+    }
+    error
+}
