@@ -99,7 +99,7 @@ section!(Snapshots {
     write_mib_per_s_max: u32 = 0,
 });
 section!(Reports { store_mib: u32 = 1_024, gather_mib: u32 = 16, pages: usize = 16 });
-section!(Trades { store_mib: u32 = 4_096 });
+section!(Trades { store_mib: u32 = 1_024 });
 section!(Rings {
     gateway_to_sequencer: usize = 8192,
     control_to_sequencer: usize = 64,

@@ -222,7 +222,7 @@ impl Venue {
     /// The names of the halted symbols. A suspended one is halted on purpose, and left out.
     #[must_use]
     pub fn halted(&self) -> Vec<String> {
-        let halted = self.symbols.iter().filter(|symbol| symbol.phase == "halt");
+        let halted = self.symbols.iter().filter(|it| it.phase == "halt" && it.state == "listed");
         halted.map(|symbol| symbol.name.clone().unwrap_or_else(|| symbol.id.to_string())).collect()
     }
 

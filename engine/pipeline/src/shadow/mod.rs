@@ -1,5 +1,5 @@
 //! The shadow: a second machine that follows the log on disk, off the hot path. It writes
-//! snapshots, keeps the stores of reports and trades, and publishes which part of the log is needed.
+//! snapshots, stores reports and trades, and publishes which part of the log is still needed.
 //!
 //! ```text
 //! the log's files --> machine --> reports --> report store --pages--> egress

@@ -42,7 +42,8 @@ impl Mark {
     }
 }
 
-/// A set of symbols and firms that may hold more than was put into it: a Bloom filter with one hash.
+/// A set of symbols and firms that may hold more than was put into it: a Bloom filter with one
+/// hash.
 #[derive(
     Clone, Copy, Debug, Default, PartialEq, Eq, FromBytes, IntoBytes, Immutable, KnownLayout,
 )]

@@ -103,8 +103,8 @@ impl Collector {
         Self { names, ..Self::default() }
     }
 
-    /// Applies a whole record, and passes its reports on to `out`. Call [`Collector::trades`] before
-    /// the next record.
+    /// Applies a whole record, and passes its reports on to `out`. Call [`Collector::trades`]
+    /// before the next record.
     pub fn apply<M: OrderMachine>(
         &mut self,
         machine: &mut Sessioned<M>,

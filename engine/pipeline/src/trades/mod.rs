@@ -2,10 +2,11 @@
 //!
 //! ```text
 //! records -> machine -> Collector -> Trade -> TradeStore -> Trades(n), Trades(n + 1), ...
-//!                                                 \-> StoredTrades (a copy of the index) -> readers
+//!                                                 \-> StoredTrades -> readers
 //! ```
 //!
-//! Inputs -> outputs: committed records -> one [`Trade`] for each trade and each bust, in log order.
+//! Inputs -> outputs: committed records -> one [`Trade`] for each trade and each bust, in log
+//! order.
 //! Invariants: a trade and its [`Cursor`] are a function of the log, so every node has the same.
 //! What a store lacks is a [`Gap`], which its readers are told.
 //! Not here: text formats and sums (gavel-node).

@@ -91,8 +91,8 @@ impl TradeStore {
     /// Writes and syncs every row, before a snapshot of `machine`.
     ///
     /// # Errors
-    /// [`StoreFault`] if a write or a sync failed. After a failed sync the chunks stay in the index:
-    /// their checksums tell a reader if they are not on the disk.
+    /// [`StoreFault`] if a write or a sync failed. After a failed sync the chunks stay in the
+    /// index: their checksums tell a reader if they are not on the disk.
     pub(crate) fn settle<M: OrderMachine>(
         &mut self,
         machine: &Sessioned<M>,

@@ -15,12 +15,15 @@ use gavel_admin::client::{Page, encode};
 use gavel_node::events::printable;
 use serde_json::json;
 use std::io::Write;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 /// The pause between two requests of `--follow`.
 const POLL: Duration = Duration::from_millis(200);
 /// How long `--follow` waits for a node before it asks the next.
 const FOLLOW_TIMEOUT: Duration = Duration::from_secs(5);
+/// How long an export waits for nodes that are behind or without a primary: for its first page, and
+/// for a later one.
+const PATIENCE: [Duration; 2] = [Duration::from_secs(5), Duration::from_secs(120)];
 /// Sums over many days read every trade.
 const EXPORT_TIMEOUT: Duration = Duration::from_secs(600);
 
@@ -202,9 +205,10 @@ impl<'a> Reader<'a> {
         Ok(std::io::stdout().flush()?)
     }
 
-    /// Asks each node in turn. With `--follow` it goes on asking while some node may yet answer.
+    /// Asks each node in turn, and again while some node may yet answer: with `--follow`, forever.
     fn fetch(&mut self, path: &str) -> Result<Page> {
         let (nodes, mut has_told) = (self.args.admin.len().max(1), false);
+        let deadline = Instant::now() + PATIENCE[usize::from(self.pages > 0)];
         loop {
             let mut errors = Vec::new();
             for _ in 0..nodes {
@@ -217,7 +221,8 @@ impl<'a> Reader<'a> {
             let status = |error: &Error| error.downcast_ref::<Problem>().map(|it| it.status);
             // A node that was never reached is more likely misspelt than down.
             let may_pass = |error: &Error| status(error).map_or(self.pages > 0, |it| it == 503);
-            let is_final = self.follows.is_none() || !errors.iter().any(may_pass);
+            let is_late = self.follows.is_none() && Instant::now() >= deadline;
+            let is_final = is_late || !errors.iter().any(may_pass);
             // A node's refusal says more than another node's silence.
             errors.sort_by_key(|error| status(error).unwrap_or(u16::MAX));
             if is_final {

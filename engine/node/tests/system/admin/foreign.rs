@@ -2,9 +2,11 @@
 //!
 //! Each test says SKIPPED if its program is missing. `.ci/run` installs them all.
 
+use super::trades::order_for;
 use super::{HOSTILE, HOSTILE_TOML, eventually, start, url};
 use crate::support::{Client, say};
 use gavel_admin::client::{self, Credentials};
+use gavel_types::Side;
 use std::fs::{self, File};
 use std::path::{Path, PathBuf};
 use std::process::{Child, Command};
@@ -102,10 +104,21 @@ fn schemathesis_holds_the_node_to_its_openapi_document() {
 #[test]
 fn the_status_page_is_live_fits_a_phone_and_shows_names_as_text() {
     let (Some(mut python), Some(chromium)) = (python(), program("chromium")) else { return };
-    let (place, _node, _) = start(&format!(
-        "[[symbol]]\nid = 1\nname = {HOSTILE_TOML}\ntick = '1'\nlot = 1\nprice_min = '1'\n\
-         price_max = '9'\nqty_max = 9"
-    ));
+    let symbol = |id: u32| {
+        let name = if id == 1 { HOSTILE_TOML.into() } else { format!("'S{id}'") };
+        format!(
+            "[[symbol]]\nid = {id}\nname = {name}\ntick = '1'\nlot = 1\nprice_min = '1'\n\
+             price_max = '9'\nqty_max = 9\n"
+        )
+    };
+    let (place, node, api) = start(&(1..=13).map(symbol).collect::<String>());
+    let limits = serde_json::json!({ "orders_max": 4, "position_max": 100 });
+    let firm = serde_json::json!({ "name": "Müller & Söhne", "accounts": [7], "limits": limits });
+    api.ok("POST /admin/firms", &firm.to_string());
+    let mut client = Client::begin(node.address, 1);
+    order_for(&mut client, (1, 7), Side::Sell, 4, 5);
+    order_for(&mut client, (2, 0), Side::Buy, 4, 2);
+    order_for(&mut client, (3, 7), Side::Buy, 2, 1);
     python.arg(Path::new(HERE).join("status_page.py")).arg(chromium);
     succeeds(python.args([&url(&place), HOSTILE]));
 }

@@ -21,6 +21,28 @@ class OtherSite(http.server.BaseHTTPRequestHandler):
         self.wfile.write(form.encode())
 
 
+def check_market(page):
+    shown = SYMBOL.replace("\x1b", "\\u001b")
+    busiest = page.locator("#instruments tr").nth(1).locator("td")
+    expect(busiest).to_have_text([shown, "continuous", "2 × 1", "4 × 3", "4", "2", "1"])
+    page.locator("#instruments button").first.click()
+    expect(page.locator("#book")).to_have_text(f"Book of {shown}")
+    expect(page.locator("#depth td")).to_have_text(["1", "2", "4", "3"])
+    firm = page.locator("#firms td")
+    expect(firm).to_have_text(["Müller & Söhne", "50 %", "2 of 4", f"{shown} -2 of 100"])
+
+    page.click("#instruments-on")
+    expect(page.locator("#instruments")).to_contain_text("11 to 13 of 13")
+    page.fill("#instruments-search", "s13")
+    expect(page.locator("#instruments")).to_contain_text("1 to 1 of 1")
+    page.click("#instruments button")
+    expect(page.locator("#book")).to_have_text("Book of S13")
+    page.fill("#instruments-search", "")
+    assert page.request.post(f"{URL}/admin/symbols/S13/phase", data={"phase": "halt"}).ok
+    expect(page.locator("#findings")).to_contain_text("Trading is halted in S13.")
+    expect(page.locator("#instruments tr").nth(1)).to_contain_text("S13halt")
+
+
 def check_page(page):
     errors, requests = [], []
     page.on("pageerror", lambda error: errors.append(error))
@@ -28,6 +50,7 @@ def check_page(page):
     page.goto(URL)
     expect(page.locator("#lead")).to_have_text("This single node is the primary.")
 
+    check_market(page)
     assert page.request.post(f"{URL}/admin/kill_switch", data={"scope": "symbol", "target": 1}).ok
     expect(page.locator("#findings")).to_contain_text(SYMBOL)
     expect(page.locator("#findings")).to_contain_text("gavel venue kill-switch off")

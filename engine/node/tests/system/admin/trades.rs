@@ -2,7 +2,7 @@
 
 use super::{Api, start};
 use crate::support::{Client, say};
-use gavel_types::{Price, Side};
+use gavel_types::{Account, Price, Side};
 use serde_json::{Value, json};
 
 /// A name that is a formula, with eight decimals.
@@ -10,7 +10,17 @@ const SYMBOL: &str = "[[symbol]]\nid = 1\nname = '=BTC'\ntick = '0.5'\nlot = 1\n
     price_min = '1'\nprice_max = '900'\nqty_max = 1000000000\n";
 
 fn order(client: &mut Client, id: u64, side: Side, price: i64, qty: u64) {
-    client.send(&say::order(id, side, Price(price * 1_000_000_000), qty));
+    order_for(client, (id, 0), side, price, qty);
+}
+
+pub(super) fn order_for(
+    client: &mut Client,
+    (id, account): (u64, u32),
+    side: Side,
+    price: i64,
+    qty: u64,
+) {
+    client.send(&say::order_for(Account(account), id, side, Price(price * 1_000_000_000), qty));
     while client.hear_next().answers() != Some(id) {}
 }
 
@@ -99,6 +109,59 @@ fn a_halt_by_a_band_is_a_finding_an_event_and_a_metric() {
     assert_eq!(api.metric("/metrics", "gavel_symbols_halted"), 1.0);
     assert!(api.ok("GET /admin/status", "")["findings"].to_string().contains("symbols_halted"));
     node.wait_until_said("Trading is halted in =BTC");
-    api.ok("POST /admin/symbols/1/phase", r#"{"phase":"continuous"}"#);
-    assert_eq!(api.metric("/metrics", "gavel_symbols_halted"), 0.0);
+    api.ok("PATCH /admin/instruments/1", r#"{"state":"suspended"}"#);
+    super::eventually("a suspension is no halt to alert on", || {
+        api.metric("/metrics", "gavel_symbols_halted") == 0.0
+    });
+}
+
+#[test]
+fn a_trade_keeps_the_names_firms_and_day_of_its_time() {
+    let (_place, node, api) = start(SYMBOL);
+    // These zones are 26 hours apart, so the second one's date is always the later.
+    let weekdays = ["mon", "tue", "wed", "thu", "fri", "sat", "sun"];
+    let calendars = [("west", "Etc/GMT+12"), ("east", "Etc/GMT-14")].map(
+        |(name, zone)| json!({ "name": name, "zone": zone, "weekdays": weekdays, "ends": "00:00" }),
+    );
+    let venue = json!({
+        "calendar": calendars,
+        "instrument": [{ "id": 1, "name": "OLD", "calendar": "west" }],
+        "firm": [
+            { "name": "A", "accounts": [1, 2], "limits": { "position_max": 400_000_000 } },
+            { "name": "B", "accounts": [3] },
+        ],
+    });
+    api.ok("PATCH /admin/venue", &venue.to_string());
+    let mut client = Client::begin(node.address, 1);
+    order_for(&mut client, (1, 3), Side::Sell, 100, 300_000_000);
+    for (id, account) in [(2, 1), (3, 2), (4, 2)] {
+        order_for(&mut client, (id, account), Side::Buy, 100, 100_000_000);
+    }
+    api.ok("POST /admin/trades/3/bust?reason=x", "");
+    let firm = &api.ok("GET /admin/exposure", "")["firms"][0];
+    assert_eq!(firm["positions"], json!([{ "symbol": "OLD", "net": "2", "max": "4" }]), "{firm}");
+    assert_eq!(firm["used_ratio"], 0.5);
+    let fields = "firm account net bought_value sold_value";
+    assert_eq!(
+        rows(&api, "positions?by=account", fields),
+        ["A 1 1 100 0", "A 2 1 100 0", "B 3 -2 0 200"]
+    );
+    assert_eq!(rows(&api, "positions?by=firm&firm=A", fields), ["A - 2 200 0"]);
+    let first_day = rows(&api, "summary?day=current", "day").remove(0);
+
+    let venue = json!({
+        "instrument": [{ "id": 1, "name": "NEW", "calendar": "east" }],
+        "firm": [{ "name": "B", "rename": "C" }],
+    });
+    api.ok("PATCH /admin/venue", &venue.to_string());
+    refuses(&api, "POST /admin/trades/1/bust?reason=x", "day_ended");
+    order_for(&mut client, (5, 3), Side::Sell, 100, 50_000_000);
+    order_for(&mut client, (6, 0), Side::Buy, 100, 50_000_000);
+    api.ok("POST /admin/trades/4/bust?reason=x", "");
+    refuses(&api, "POST /admin/trades/3/bust?reason=x", "busted_already");
+    let fields = "trade_id symbol qty buy_firm sell_firm state";
+    assert_eq!(rows(&api, "trades?firm=C", fields), ["4 NEW 0.5 - C busted"]);
+    assert_eq!(rows(&api, "trades?firm=A", fields), [""; 0]);
+    let earlier = ["1 OLD 1 A B traded", "2 OLD 1 A B traded", "3 OLD 1 A B busted"];
+    assert_eq!(rows(&api, &format!("trades?symbol=NEW&day={first_day}"), fields), earlier);
 }

@@ -94,6 +94,16 @@ pub(crate) const fn ticks(count: i64) -> Price {
 }
 
 pub(crate) fn order(cl_ord_id: u64, side: Side, price: Price, qty: u64) -> Vec<u8> {
+    order_for(Account(0), cl_ord_id, side, price, qty)
+}
+
+pub(crate) fn order_for(
+    account: Account,
+    cl_ord_id: u64,
+    side: Side,
+    price: Price,
+    qty: u64,
+) -> Vec<u8> {
     let order = NewOrder {
         cl_ord_id: ClOrdId(cl_ord_id),
         price,
@@ -104,7 +114,7 @@ pub(crate) fn order(cl_ord_id: u64, side: Side, price: Price, qty: u64) -> Vec<u
         expire_time: Nanos(0),
         stp_id: 0,
         symbol: SYMBOL,
-        account: Account(0),
+        account,
         side,
         ord_type: OrdType::Limit,
         time_in_force: TimeInForce::Gtc,
