@@ -85,7 +85,7 @@ fn draft(machine: &Sessioned<Book>, trade: &Trade, now: Nanos) -> Result<(Draft,
 }
 
 fn busted_already(id: TrdMatchId) -> Problem {
-    let detail = format!("Trade {id} is busted already. `gavel node audit` says by whom.");
+    let detail = format!("Trade {id} is busted already. `gavel venue audit` says by whom.");
     Problem::conflict("busted_already", detail)
 }
 
