@@ -1,7 +1,8 @@
 //! The audit trail: hash-chained JSON lines in the data directory.
 //!
 //! Invariants: a record is synced before its request is answered; the chain continues across
-//! restarts and files; a line torn by a crash is skipped.
+//! restarts and files; a line torn by a crash is skipped. The last record's number and hash are
+//! kept in a file of their own, so that a cut end stays a break in the chain after a restart.
 //! Limits: at [`FILE_BYTES_MAX`] the file replaces the previous one, so two are kept.
 
 use crate::model::{Audit, AuditRecord};
@@ -16,6 +17,8 @@ use std::time::SystemTime;
 
 /// The size at which the file is rotated: about 60,000 records.
 const FILE_BYTES_MAX: u64 = 32 << 20;
+/// The file with the number and the hash of the last record.
+const HEAD: &str = "audit.head";
 /// Most records in one answer.
 const PAGE_RECORDS_MAX: usize = 1_000;
 
@@ -34,20 +37,36 @@ impl AuditTrail {
     /// Numbers, chains and stores a record.
     pub(crate) fn append(&self, record: &mut AuditRecord) -> io::Result<()> {
         let mut last = lock(&self.last);
-        let stored = || self.records().last().map(|record| (record.seq, record.hash));
-        let (seq, previous) = last.take().or_else(stored).unwrap_or_default();
+        let (seq, previous) = last.take().unwrap_or_else(|| self.stored_last());
         (record.seq, record.previous) = (seq.saturating_add(1), previous);
         record.time_ms = (unix_seconds(SystemTime::now()) * 1e3) as u64;
         record.hash = hash(record);
         *last = Some((record.seq, record.hash.clone()));
-        self.write(&to_json(record))
+        self.write(&to_json(record))?;
+        self.write_head(record)
+    }
+
+    /// The newer of the last record and the head. A crash may leave the head one record behind.
+    fn stored_last(&self) -> (u64, String) {
+        let head = fs::read(self.directory.join(HEAD)).ok();
+        let head: Option<(u64, String)> = head.and_then(|it| serde_json::from_slice(&it).ok());
+        let record = self.records().last().map(|record| (record.seq, record.hash));
+        record.into_iter().chain(head).max_by_key(|(seq, _)| *seq).unwrap_or_default()
+    }
+
+    /// Overwrites the head in place: it is less than a sector, and never gets shorter.
+    fn write_head(&self, record: &AuditRecord) -> io::Result<()> {
+        let mut options = OpenOptions::new();
+        let file = options.write(true).create(true).mode(0o600).open(self.directory.join(HEAD))?;
+        file.write_all_at(&to_json(&(record.seq, &record.hash)), 0)?;
+        file.sync_data()
     }
 
     /// The records after `after`, or the newest. Checks the whole chain.
     pub(crate) fn read(&self, after: Option<u64>) -> Audit {
         let (expected, records) = {
-            let last = lock(&self.last);
-            (last.as_ref().map_or(0, |(seq, _)| *seq), self.records())
+            let mut last = lock(&self.last);
+            (last.get_or_insert_with(|| self.stored_last()).clone(), self.records())
         };
         let (mut page, mut broken_at, mut last_seq) = (VecDeque::new(), None, 0_u64);
         // Only a trail that was rotated may begin in the middle of the chain.
@@ -66,7 +85,9 @@ impl AuditTrail {
                 page.push_back(record);
             }
         }
-        let broken_at = broken_at.or_else(|| (last_seq < expected).then(|| last_seq + 1));
+        let is_rewritten = last_seq == expected.0 && previous.is_some_and(|it| it != expected.1);
+        let cut_at = (last_seq < expected.0).then(|| last_seq + 1);
+        let broken_at = broken_at.or(cut_at).or(is_rewritten.then_some(last_seq));
         Audit { records: page.into(), last_seq, broken_at }
     }
 
@@ -125,6 +146,22 @@ mod tests {
             fs::write(&path, text.replace(line, "")).unwrap();
             assert_eq!(trail.read(None).broken_at, Some(seq));
         }
+    }
+
+    #[test]
+    fn a_cut_end_is_noticed_after_a_restart_and_stays_noticed() {
+        let dir = tempfile::tempdir().unwrap();
+        let trail = AuditTrail::new(dir.path());
+        append(&trail, "ann");
+        let [_, path] = trail.paths();
+        let early = fs::read(&path).unwrap();
+        append(&trail, "bob");
+        fs::write(&path, early).unwrap();
+        assert_eq!(AuditTrail::new(dir.path()).read(None).broken_at, Some(2));
+        append(&AuditTrail::new(dir.path()), "cy");
+        assert_eq!(AuditTrail::new(dir.path()).read(None).broken_at, Some(2));
+        fs::remove_file(&path).unwrap();
+        assert_eq!(AuditTrail::new(dir.path()).read(None).broken_at, Some(1));
     }
 
     #[test]
