@@ -54,6 +54,7 @@ mod matching;
 mod moves;
 mod operator;
 mod order_kinds;
+mod order_terms;
 mod orders;
 mod pages;
 mod phases;
@@ -83,6 +84,7 @@ pub use digest::LiveOrder;
 pub use ended::ENDED_MAX;
 pub use moves::Export;
 pub use operator::{Controls, CountedPosition, Holder, Receipt, SymbolSettings, SymbolSummary};
+pub use order_terms::OrderTerms;
 
 /// The wire template id of OrderStatusRequest, quoted in a BusinessMessageReject.
 pub const ORDER_STATUS_REQUEST_TEMPLATE: u16 = 104;

@@ -1,0 +1,74 @@
+//! The terms of an order that its execution reports do not repeat.
+
+use crate::book::Book;
+use crate::orders::{Extra, flag};
+use gavel_types::{
+    Account, Nanos, NewOrder, OrderId, Price, Qty, ReplaceOrder, TimeInForce, exec_inst,
+};
+
+/// What an order was entered with, as its replaces have changed it.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct OrderTerms {
+    /// StopPx (tag 99), also once the order is triggered; else [`Price::NULL`].
+    pub stop_px: Price,
+    /// DisplayQty (tag 1138); 0 if the whole order is displayed.
+    pub display_qty: Qty,
+    /// ExpireTime (tag 126); 0 if none.
+    pub expire_time: Nanos,
+    /// SMPID (tag 2362); 0 if none.
+    pub stp_id: u64,
+    pub account: Account,
+    pub time_in_force: TimeInForce,
+    pub is_post_only: bool,
+    pub is_all_or_none: bool,
+}
+
+impl OrderTerms {
+    /// The terms that a new order asks for.
+    #[must_use]
+    pub fn of(order: &NewOrder) -> Self {
+        let NewOrder { stop_px, display_qty, expire_time, stp_id, account, .. } = *order;
+        Self {
+            stop_px,
+            display_qty,
+            expire_time,
+            stp_id,
+            account,
+            time_in_force: order.time_in_force,
+            is_post_only: order.exec_inst & (exec_inst::POST_ONLY | exec_inst::POST_ONLY_SLIDE)
+                != 0,
+            is_all_or_none: order.exec_inst & exec_inst::ALL_OR_NONE != 0,
+        }
+    }
+
+    /// Follows a replace that the book has accepted.
+    pub fn replace(&mut self, asked: &ReplaceOrder) {
+        self.time_in_force = asked.time_in_force;
+        if asked.time_in_force != TimeInForce::Gtd {
+            self.expire_time = Nanos(0);
+        }
+        if asked.stop_px != Price(0) && self.stop_px != Price::NULL {
+            self.stop_px = asked.stop_px;
+        }
+    }
+}
+
+impl Book {
+    /// The terms of a live order.
+    #[must_use]
+    pub fn order_terms(&self, id: OrderId) -> Option<OrderTerms> {
+        let slot = self.orders.find(id)?;
+        let order = self.orders.order(slot);
+        let extra = if order.is(flag::EXTRA) { *self.orders.extra(slot) } else { Extra::NONE };
+        Some(OrderTerms {
+            stop_px: extra.stop_px,
+            display_qty: extra.display,
+            expire_time: extra.expire_time,
+            stp_id: extra.smp_id,
+            account: order.account,
+            time_in_force: order.time_in_force,
+            is_post_only: order.is(flag::POST_ONLY | flag::SLIDES),
+            is_all_or_none: order.is(flag::ALL_OR_NONE),
+        })
+    }
+}
