@@ -218,6 +218,21 @@ groups:
           summary: "{{ $labels.instance }} does not use AF_XDP on {{ $labels.interface }}"
           runbook_url: file:///usr/share/doc/gavel/docs/operating/monitoring.md#gavelbypassoff
 
+      - alert: GavelArchiveFailing
+        expr: gavel_archive_failing == 1
+        for: 30s
+        labels: {severity: warning}
+        annotations:
+          summary: "The order archive of {{ $labels.instance }} cannot be written"
+          runbook_url: file:///usr/share/doc/gavel/docs/operating/monitoring.md#gavelarchivefailing
+
+      - alert: GavelArchiveGap
+        expr: gavel_node_problem{code="archive_gap"} == 1
+        labels: {severity: warning}
+        annotations:
+          summary: "The order archive of {{ $labels.instance }} lacks records"
+          runbook_url: file:///usr/share/doc/gavel/docs/operating/monitoring.md#gavelarchivegap
+
       - alert: GavelTuningDrift
         expr: gavel_tuning_knobs_wrong > min_over_time(gavel_tuning_knobs_wrong[7d])
         for: 5m

@@ -389,6 +389,30 @@ tests:
         eval_time: 1m
         exp_samples: [{labels: '{cluster="fires"}', value: 1}]
 
+  - name: GavelArchiveFailing
+    interval: 5s
+    input_series:
+      - series: 'gavel_archive_failing{job="gavel", cluster="fires"}'
+        values: 1+0x120
+      - series: 'gavel_archive_failing{job="gavel", cluster="quiet"}'
+        values: 0+0x11 1
+    promql_expr_test:
+      - expr: count by (cluster) (ALERTS{alertname="GavelArchiveFailing", alertstate="firing"})
+        eval_time: 1m
+        exp_samples: [{labels: '{cluster="fires"}', value: 1}]
+
+  - name: GavelArchiveGap
+    interval: 5s
+    input_series:
+      - series: 'gavel_node_problem{job="gavel", cluster="fires", code="archive_gap"}'
+        values: 1+0x120
+      - series: 'gavel_node_problem{job="gavel", cluster="quiet", code="disk_low"}'
+        values: 1+0x120
+    promql_expr_test:
+      - expr: count by (cluster) (ALERTS{alertname="GavelArchiveGap", alertstate="firing"})
+        eval_time: 1m
+        exp_samples: [{labels: '{cluster="fires"}', value: 1}]
+
   - name: GavelTuningDrift
     interval: 5s
     input_series:

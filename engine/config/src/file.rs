@@ -100,6 +100,13 @@ section!(Snapshots {
 });
 section!(Reports { store_mib: u32 = 1_024, gather_mib: u32 = 16, pages: usize = 16 });
 section!(Trades { store_mib: u32 = 1_024 });
+section!(Archive {
+    dir: String = String::new(),
+    delay_s: u32 = 30,
+    hold_mib: u32 = 4_096,
+    snapshot_records: u64 = 10_000_000,
+    snapshot_hours: u32 = 24,
+});
 section!(Rings {
     gateway_to_sequencer: usize = 8192,
     control_to_sequencer: usize = 64,
@@ -160,6 +167,7 @@ section!(
         snapshots: Snapshots = Snapshots::default(),
         reports: Reports = Reports::default(),
         trades: Trades = Trades::default(),
+        archive: Archive = Archive::default(),
         rings: Rings = Rings::default(),
         book: Book = Book::default(),
         conventions: Conventions = Conventions::default(),

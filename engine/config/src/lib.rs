@@ -10,6 +10,7 @@
 
 mod admin;
 mod appliance;
+mod archive;
 mod changes;
 mod cluster;
 mod decimal;
@@ -30,6 +31,7 @@ mod typography;
 
 pub use admin::{AdminListen, AdminSettings, effective_keys};
 pub use appliance::{Appliance, Core, Hardware, UnfitHost};
+pub use archive::ArchiveSettings;
 pub use changes::{changes, conventions_set};
 pub use cluster::{ClusterSettings, FOUNDING_DISK, PEERS_MAX, PeerSettings};
 pub use decimal::parse_decimal;

@@ -62,6 +62,8 @@ pub struct Settings {
     pub listen: SocketAddr,
     pub transport: crate::TransportSettings,
     pub admin: crate::AdminSettings,
+    /// Where the log is archived, if it is.
+    pub archive: Option<crate::ArchiveSettings>,
     /// Where the node registers, if it does.
     pub directory: Option<crate::DirectorySettings>,
     /// Used only by a directory node.
@@ -194,6 +196,7 @@ impl Check<'_> {
             listen,
             transport: self.transport(raw)?,
             admin: self.admin(raw)?,
+            archive: self.archive(raw)?,
             directory: self.directory(raw)?,
             directory_server: self.directory_server(raw)?,
             durable_mode,

@@ -10,42 +10,25 @@
 //! ```
 //!
 //! Inputs -> outputs: the calls of the file port -> system calls.
-//! Invariants: files are owner-only and close on exec. Appended data is written back in pieces and
-//! dropped from the page cache: one large flush would delay the log's writes, and the data is
-//! rarely read soon.
+//! Invariants: files are owner-only and close on exec. Appended data is written back in pieces.
 //! Limits: [`READERS_MAX`] files open for reading; a file stays open for writing until it is
 //! synced; `bytes_per_s`, if the operator set it.
 //! Not here: the log's segments; locking the data directory (the log's lock covers it).
-//! Source: open(2), sync_file_range(2), posix_fadvise(2), fdatasync(2), rename(2).
+//! Source: open(2), rename(2).
 
 use crate::faults::{self, Step};
 use crate::storage::fault::{fault, refusal};
+use crate::write_back::{WriteBack, drop_pages};
 use gavel_contract::{FileInfo, FileName, FileStore, StoreFault, StoreFaultKind};
 use gavel_types::Index;
 use std::fs::{File, OpenOptions};
-use std::io::{self, Write};
-use std::os::fd::AsRawFd;
+use std::io;
 use std::os::unix::fs::{FileExt, OpenOptionsExt};
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 
 /// Most files that are kept open for reading.
 pub const READERS_MAX: usize = 8;
-/// Write-back starts after this many appended bytes. Kept small, because the log's next flush waits
-/// for them.
-const PIECE_BYTES: u64 = 128 << 10;
-
-/// A file that is being written.
-#[derive(Debug)]
-struct Writing {
-    name: FileName,
-    file: File,
-    bytes: u64,
-    /// Write-back has been started up to this offset.
-    started_bytes: u64,
-    /// Write-back is complete, and the page cache dropped, up to this offset.
-    settled_bytes: u64,
-}
 
 /// The files of a directory.
 #[derive(Debug)]
@@ -54,7 +37,7 @@ pub struct DataFiles {
     bytes_per_s: u64,
     /// The earliest time of the next write under the rate limit.
     not_before: Option<Instant>,
-    writing: Vec<Writing>,
+    writing: Vec<(FileName, WriteBack)>,
     reading: Vec<(FileName, File)>,
 }
 
@@ -72,7 +55,7 @@ impl DataFiles {
     }
 
     fn forget(&mut self, name: FileName) {
-        self.writing.retain(|writing| writing.name != name);
+        self.writing.retain(|(writing, _)| *writing != name);
         self.reading.retain(|(reading, _)| *reading != name);
     }
 
@@ -89,9 +72,9 @@ impl DataFiles {
         self.not_before = Some(from + Duration::from_nanos(nanos as u64));
     }
 
-    fn writer(&mut self, name: FileName) -> Result<&mut Writing, StoreFault> {
-        if let Some(at) = self.writing.iter().position(|writing| writing.name == name) {
-            return Ok(&mut self.writing[at]);
+    fn writer(&mut self, name: FileName) -> Result<&mut WriteBack, StoreFault> {
+        if let Some(at) = self.writing.iter().position(|(writing, _)| *writing == name) {
+            return Ok(&mut self.writing[at].1);
         }
         let path = self.path(name);
         let open = || OpenOptions::new().append(true).open(&path);
@@ -100,18 +83,8 @@ impl DataFiles {
         let look = || file.metadata();
         let known = faults::call(Step::Look, &path, look);
         let bytes = known.map_err(|e| fault("looking at", &path, &e))?.len();
-        self.begin(name, file, bytes);
-        Ok(self.writing.last_mut().expect("one was put there"))
-    }
-
-    fn begin(&mut self, name: FileName, file: File, bytes: u64) {
-        self.writing.push(Writing {
-            name,
-            file,
-            bytes,
-            started_bytes: bytes,
-            settled_bytes: bytes,
-        });
+        self.writing.push((name, WriteBack::new(file, bytes)));
+        Ok(&mut self.writing.last_mut().expect("one was put there").1)
     }
 
     fn reader(&mut self, name: FileName) -> Result<&File, StoreFault> {
@@ -127,47 +100,6 @@ impl DataFiles {
         self.reading.push((name, file));
         Ok(&self.reading[self.reading.len() - 1].1)
     }
-}
-
-impl Writing {
-    /// Starts write-back of the newly appended bytes, and waits for the previous write-back.
-    fn push_out(&mut self) -> io::Result<()> {
-        const START: u32 = libc::SYNC_FILE_RANGE_WRITE;
-        const FINISH: u32 = libc::SYNC_FILE_RANGE_WAIT_BEFORE
-            | libc::SYNC_FILE_RANGE_WRITE
-            | libc::SYNC_FILE_RANGE_WAIT_AFTER;
-        let (settled, started) = (self.settled_bytes, self.started_bytes);
-        self.range(started, self.bytes, START)?;
-        if started > settled {
-            self.range(settled, started, FINISH)?;
-            drop_pages(&self.file, settled, started);
-        }
-        self.settled_bytes = started;
-        self.started_bytes = self.bytes;
-        Ok(())
-    }
-
-    fn range(&self, from: u64, to: u64, how: u32) -> io::Result<()> {
-        let (from, bytes) = (from as libc::off64_t, (to - from) as libc::off64_t);
-        // SAFETY: the descriptor is open for the call; no memory is named.
-        let failed = unsafe { libc::sync_file_range(self.file.as_raw_fd(), from, bytes, how) };
-        match failed {
-            0 => Ok(()),
-            _ => match io::Error::last_os_error() {
-                // Not every file system supports this; the final sync then writes everything.
-                e if matches!(e.raw_os_error(), Some(libc::ESPIPE | libc::ENOSYS)) => Ok(()),
-                e => Err(e),
-            },
-        }
-    }
-}
-
-/// Asks the kernel to drop a range from the page cache. A refusal costs only memory.
-fn drop_pages(file: &File, from: u64, to: u64) {
-    let (from, bytes) = (from as libc::off_t, (to - from) as libc::off_t);
-    let fd = file.as_raw_fd();
-    // SAFETY: the descriptor is open for the call; no memory is named.
-    let _ = unsafe { libc::posix_fadvise(fd, from, bytes, libc::POSIX_FADV_DONTNEED) };
 }
 
 impl FileStore for DataFiles {
@@ -200,7 +132,7 @@ impl FileStore for DataFiles {
         let make = || OpenOptions::new().append(true).create_new(true).mode(0o600).open(&path);
         let file =
             faults::call(Step::Create, &path, make).map_err(|e| fault("making", &path, &e))?;
-        self.begin(name, file, 0);
+        self.writing.push((name, WriteBack::new(file, 0)));
         Ok(())
     }
 
@@ -208,23 +140,15 @@ impl FileStore for DataFiles {
         self.pace(bytes.len());
         let path = self.path(name);
         let writing = self.writer(name)?;
-        let write = || -> io::Result<()> {
-            writing.file.write_all(bytes)?;
-            writing.bytes += bytes.len() as u64;
-            if writing.bytes - writing.started_bytes >= PIECE_BYTES {
-                writing.push_out()?;
-            }
-            Ok(())
-        };
+        let write = || writing.append(bytes);
         faults::call(Step::Write, &path, write).map_err(|e| fault("writing", &path, &e))
     }
 
     fn sync(&mut self, name: FileName) -> Result<(), StoreFault> {
         let path = self.path(name);
         let writing = self.writer(name)?;
-        let synced = faults::call(Step::Sync, &path, || writing.file.sync_data());
-        drop_pages(&writing.file, 0, writing.bytes);
-        self.writing.retain(|writing| writing.name != name);
+        let synced = faults::call(Step::Sync, &path, || writing.sync());
+        self.writing.retain(|(writing, _)| *writing != name);
         synced.map_err(|e| fault("syncing", &path, &e))
     }
 
@@ -270,8 +194,8 @@ impl FileStore for DataFiles {
     }
 }
 
-/// Fills `into`, up to the file's end.
-fn read_at(file: &File, offset_bytes: u64, into: &mut [u8]) -> io::Result<usize> {
+/// Fills `into`, up to the file's end. Returns the number of bytes read.
+pub fn read_at(file: &File, offset_bytes: u64, into: &mut [u8]) -> io::Result<usize> {
     let mut filled = 0;
     while filled < into.len() {
         match file.read_at(&mut into[filled..], offset_bytes + filled as u64) {

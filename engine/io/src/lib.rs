@@ -28,6 +28,7 @@ pub mod peers;
 pub mod signals;
 pub mod storage;
 pub mod transport;
+pub mod write_back;
 pub mod xdp;
 
 pub use transport::tcp;

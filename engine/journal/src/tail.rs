@@ -26,7 +26,8 @@ pub use crate::recovery::window::READ_BYTES;
 use crate::recovery::window::Window;
 use crate::recovery::{Breach, Corruption, LogPoint, Place, Refusal, Step, room, view};
 use alloc::boxed::Box;
-use gavel_contract::LogReader;
+use alloc::vec::Vec;
+use gavel_contract::{LogReader, SegmentInfo, StoreFault};
 use gavel_types::{Index, LogRecord};
 
 /// The sizes of recent blocks, from which the size of the unread log is estimated. The watermarks
@@ -137,6 +138,14 @@ impl<R: LogReader> Tail<R> {
     #[must_use]
     pub const fn point(&self) -> LogPoint {
         self.point
+    }
+
+    /// The log's segments, in ascending order.
+    ///
+    /// # Errors
+    /// [`StoreFault`] if they cannot be listed.
+    pub fn segments(&mut self) -> Result<Vec<SegmentInfo>, StoreFault> {
+        self.window.reader().segments()
     }
 
     /// An estimate of the log's bytes from the current position up to the record `last`.

@@ -32,7 +32,9 @@ mod run;
 mod start;
 pub mod trades;
 
+pub use admin::archived_trades::ArchivedTrades;
 pub use admin::diagnosis;
+pub use admin::trail::document as audit_entry;
 pub use control::{members, verification};
 pub use disk::{alone, backup, stored};
 pub use run::{boot, hosted};

@@ -311,7 +311,7 @@ fn smaller(logged: &VenueLimits, given: &VenueLimits) -> String {
 }
 
 /// One bit for each convention that is switched on. The bit positions must never change.
-fn bits(conventions: &Conventions) -> u64 {
+pub(crate) fn bits(conventions: &Conventions) -> u64 {
     let Conventions {
         refuse_replace_to_filled,
         refuse_replace_that_trades,

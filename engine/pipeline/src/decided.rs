@@ -53,6 +53,11 @@ impl<R: LogReader> DecidedTail<R> {
         self.point
     }
 
+    /// True if reading has stopped where a snapshot from a peer replaces the log.
+    pub(crate) const fn is_over(&self) -> bool {
+        self.is_over
+    }
+
     /// The underlying block reader. A caller that moves it must restore its position.
     pub(crate) fn blocks(&mut self) -> &mut Tail<R> {
         &mut self.tail

@@ -10,6 +10,7 @@
 
 extern crate alloc;
 
+pub mod archive;
 mod assemble;
 mod audit;
 mod authenticator;

@@ -29,4 +29,14 @@ pub enum Mutation {
     ReportsUnflushed,
     /// A fetch of stored reports starts one report too late.
     FetchOffByOne,
+    /// The name of an archive's file is not made durable.
+    ArchiveNameUnsynced,
+    /// The archiver resumes with a whole block, of which a part is archived.
+    ArchiveRepeatsBlock,
+    /// The archiver continues the archive of another history.
+    ArchiveHistoryUnchecked,
+    /// The log is not kept for the archive.
+    ArchiveHoldsNothing,
+    /// A gap's first record is not declared.
+    ArchiveGapShort,
 }

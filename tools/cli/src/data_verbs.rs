@@ -1,6 +1,9 @@
-//! `gavel data`: the verbs that read or write a data directory, without asking a node.
+//! `gavel data`: the verbs that read or write a data directory or an archive, without a node.
 
+use crate::archive::{self, ArchiveVerb};
 use crate::backup::{self, BackupArgs, RestoreArgs};
+use crate::journal::audit::{self, AuditArgs};
+use crate::journal::order_events::{self, OrdersArgs};
 use crate::journal::replay_log::{self, ReplayLogArgs};
 use crate::journal::trace::{self, TraceArgs};
 use crate::journal::{self, JournalVerb};
@@ -16,10 +19,17 @@ pub(crate) enum DataVerb {
     /// Inspect the snapshots of a node, running or not.
     #[command(subcommand)]
     Snapshot(SnapshotVerb),
-    /// Show the life of an order, from a data directory. Exit status 1 if it is not found.
+    /// List, verify and prune an order archive.
+    #[command(subcommand)]
+    Archive(ArchiveVerb),
+    /// Show the life of an order. Exit status 1 if it is not found.
     Trace(TraceArgs),
-    /// Show the state and a book as they were after a record of the log.
+    /// Show the state and a book as they were after a record, or at a time.
     State(ReplayLogArgs),
+    /// Print every event of every order as CSV. Exit status 1 if records of the period are missing.
+    Orders(OrdersArgs),
+    /// Print who changed the venue, when and why. Exit status 1 if records are missing.
+    Audit(AuditArgs),
     /// Back up a node, running or not, and verify the backup.
     Backup(BackupArgs),
     /// Make a data directory from a backup, and verify it by its digest.
@@ -30,6 +40,9 @@ pub(crate) fn run(verb: &DataVerb) -> Result<Outcome> {
     match verb {
         DataVerb::Journal(verb) => journal::run(verb),
         DataVerb::Snapshot(verb) => snapshot::run(verb),
+        DataVerb::Archive(verb) => archive::run(verb),
+        DataVerb::Orders(args) => order_events::run(args),
+        DataVerb::Audit(args) => audit::run(args),
         DataVerb::Trace(args) => trace::run(args),
         DataVerb::State(args) => replay_log::run(args),
         DataVerb::Backup(args) => backup::backup(args),

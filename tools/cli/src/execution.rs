@@ -1,6 +1,7 @@
 //! Describes an execution report in words, for `gavel data trace` and `gavel trade`.
 
 use gavel_client::SequencedBody;
+use gavel_node::trades::Amount;
 use gavel_types::{
     CancelReason, ClOrdId, ExecTrade, OrderId, OrderRejectReason, OrderState, Price, Report,
     ReportBody, Side,
@@ -67,31 +68,34 @@ impl Execution {
             _ => return None,
         })
     }
-}
 
-impl std::fmt::Display for Execution {
-    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        write!(f, "{:<9}", self.kind)?;
-        if let Some(ExecTrade { order, last_qty, last_px, .. }) = &self.trade {
-            let did = if order.side == Side::Buy { "bought" } else { "sold" };
-            write!(f, " {did} {last_qty} @ {}, {} left", last_px.decimal(), order.leaves_qty)?;
-        } else if let Some(order) = &self.order {
-            write!(f, " {}", terms(order))?;
-        }
-        self.reason.iter().try_for_each(|reason| write!(f, ": {reason}"))
+    /// The step in words, with quantities of this scale.
+    pub(crate) fn words(&self, scale: u8) -> String {
+        let what = match (&self.trade, &self.order) {
+            (Some(ExecTrade { order, last_qty, last_px, .. }), _) => {
+                let did = if order.side == Side::Buy { "bought" } else { "sold" };
+                let [last, left] = [*last_qty, order.leaves_qty].map(|it| Amount::new(it.0, scale));
+                format!(" {did} {last} @ {}, {left} left", last_px.decimal())
+            }
+            (None, Some(order)) => format!(" {}", terms(order, scale)),
+            (None, None) => String::new(),
+        };
+        let reason = self.reason.as_ref().map(|reason| format!(": {reason}"));
+        format!("{:<9}{what}{}", self.kind, reason.unwrap_or_default())
     }
 }
 
 /// An order as a trader says it: `buy 10 @ 99.5, 4 filled`.
-pub(crate) fn terms(order: &OrderState) -> String {
+pub(crate) fn terms(order: &OrderState, scale: u8) -> String {
     let price = if order.price == Price::NULL {
         "market".into()
     } else {
         order.price.decimal().to_string()
     };
     let side = if order.side == Side::Buy { "buy" } else { "sell" };
+    let [qty, filled] = [order.qty, order.cum_qty].map(|qty| Amount::new(qty.0, scale));
     match order.cum_qty.0 {
-        0 => format!("{side} {} @ {price}", order.qty),
-        filled => format!("{side} {} @ {price}, {filled} filled", order.qty),
+        0 => format!("{side} {qty} @ {price}"),
+        _ => format!("{side} {qty} @ {price}, {filled} filled"),
     }
 }

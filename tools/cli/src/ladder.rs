@@ -1,5 +1,6 @@
 //! A book drawn as a price ladder: asks above, bids below, prices in the middle.
 
+use gavel_node::trades::Amount;
 use gavel_types::{MdLevel, Price, Side};
 
 /// One line of a ladder.
@@ -9,17 +10,18 @@ pub(crate) struct Rung {
     pub(crate) text: String,
 }
 
-/// The lines for these levels, which come best first.
-pub(crate) fn rungs(bids: &[MdLevel], asks: &[MdLevel]) -> Vec<Rung> {
+/// The lines for these levels, which come best first. `scale` is that of their quantities.
+pub(crate) fn rungs(bids: &[MdLevel], asks: &[MdLevel], scale: u8) -> Vec<Rung> {
     let levels = || bids.iter().chain(asks);
     let decimals = levels().map(|level| level.price.decimal().decimals()).fold(2, usize::max);
     let price = |price: Price| format!("{:.decimals$}", price.decimal());
     let prices = levels().map(|level| price(level.price).len()).fold(6, usize::max);
-    let sizes = levels().map(|level| level.qty.to_string().len()).fold(7, usize::max);
+    let qty = |level: &MdLevel| Amount::new(level.qty.0, scale).to_string();
+    let sizes = levels().map(|level| qty(level).len()).fold(7, usize::max);
     let line =
         |bid: &str, at: &str, ask: &str| format!("{bid:>sizes$}  {at:>prices$}  {ask:sizes$}");
     let rung = |side, level: &MdLevel| {
-        let (qty, at) = (level.qty.to_string(), price(level.price));
+        let (qty, at) = (qty(level), price(level.price));
         let text = if side == Side::Buy { line(&qty, &at, "") } else { line("", &at, &qty) };
         Rung { level: Some((side, level.price)), text }
     };
@@ -37,8 +39,8 @@ pub(crate) fn rungs(bids: &[MdLevel], asks: &[MdLevel]) -> Vec<Rung> {
 }
 
 /// Prints the ladder.
-pub(crate) fn print(bids: &[MdLevel], asks: &[MdLevel]) {
-    rungs(bids, asks).iter().for_each(|rung| println!("{}", rung.text.trim_end()));
+pub(crate) fn print(bids: &[MdLevel], asks: &[MdLevel], scale: u8) {
+    rungs(bids, asks, scale).iter().for_each(|rung| println!("{}", rung.text.trim_end()));
 }
 
 #[cfg(test)]
@@ -49,8 +51,11 @@ mod tests {
     #[test]
     fn prices_fall_from_top_to_bottom_with_their_points_aligned() {
         let level = |milli: i64, qty| MdLevel { price: Price(milli * 1_000_000), qty: Qty(qty) };
-        let drawn =
-            rungs(&[level(99_995, 30), level(99_000, 5)], &[level(100_000, 7), level(101_500, 1)]);
+        let drawn = rungs(
+            &[level(99_995, 30), level(99_000, 5)],
+            &[level(100_000, 7), level(101_500, 1)],
+            0,
+        );
         let drawn: Vec<&str> = drawn.iter().map(|rung| rung.text.trim_end()).collect();
         let expected = [
             "    bid    price  ask",

@@ -10,6 +10,7 @@
 
 mod admin;
 mod aliases;
+mod archive;
 mod args;
 mod backup;
 mod closed_pipe;

@@ -2,5 +2,6 @@
 # Each variable is described in meta/argument_specs.yml.
 gavel_node_config: {}
 gavel_node_topology: shared
+gavel_node_archive_dir: ""
 gavel_node_flags: []
 gavel_node_packages_kept: 3

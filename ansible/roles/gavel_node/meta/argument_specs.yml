@@ -11,6 +11,9 @@ argument_specs:
       gavel_node_topology:
         type: raw
         description: A built-in topology, such as `appliance`, or a mapping with the keys of a topology file.
+      gavel_node_archive_dir:
+        type: str
+        description: The folder of the order archive, as an absolute path. Empty for no archive.
       gavel_node_flags:
         type: list
         elements: str

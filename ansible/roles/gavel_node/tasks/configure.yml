@@ -8,6 +8,15 @@
     mode: "0700"
   when: not gavel_host.running
 
+- name: Create the folder of the order archive
+  ansible.builtin.file:
+    path: "{{ gavel_node_settings.archive.dir }}"
+    state: directory
+    owner: gavel
+    group: gavel
+    mode: "0750"
+  when: gavel_node_settings.archive.dir | default('') != ''
+
 - name: Write the secrets
   ansible.builtin.copy:
     content: "{{ gavel_node_secrets[item] }}"

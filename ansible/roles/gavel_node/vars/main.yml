@@ -24,7 +24,10 @@ gavel_node_managed:
     users:
       - { name: admin, role: admin, token_file: /etc/gavel/admin.token }
       - { name: metrics, role: viewer, token_file: /etc/gavel/metrics.token }
-gavel_node_settings: "{{ gavel_node_config | combine(gavel_node_managed, recursive=true, list_merge='append') }}"
+# Without an archive the section is left out, because older releases do not know it.
+gavel_node_archive: "{{ {'archive': {'dir': gavel_node_archive_dir} } if gavel_node_archive_dir else {} }}"
+gavel_node_settings: >-
+  {{ gavel_node_config | combine(gavel_node_managed, gavel_node_archive, recursive=true, list_merge='append') }}
 gavel_node_is_appliance: "{{ gavel_node_topology is string and gavel_node_topology is match('appliance') }}"
 # A playbook that writes no files starts the node with the configuration that the host has.
 gavel_node_needs_loader: >-

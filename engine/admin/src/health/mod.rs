@@ -7,6 +7,7 @@
 //! A new finding is a rule in the module of its subject and a row in docs/reference/events.md. A
 //! critical finding fails `/healthz` and `/readyz`; [`failures`] lists the other effects on probes.
 
+mod archive;
 mod bypass;
 mod cluster;
 mod directories;
@@ -45,6 +46,7 @@ pub fn assess(status: &mut Status, lag_max_seconds: f64) {
     directories::check(&mut found, &status.replication);
     venue::check(&mut found, status);
     storage::check(&mut found, status);
+    status.archive.iter().for_each(|it| archive::check(&mut found, it, status.time));
     status.findings = found.finish();
     status.healthy = status.findings.iter().all(|finding| finding.severity != Critical);
 }

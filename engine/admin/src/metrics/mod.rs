@@ -3,6 +3,7 @@
 //! Invariants: counters are exported from 0, so that `increase()` sees their first step; no label
 //! takes its values from clients, so the number of series is bounded.
 
+mod archive;
 mod bypass;
 mod compat;
 mod text;
@@ -23,6 +24,7 @@ pub(crate) fn standard(api: &Api, _: &Call) -> Result<Reply, Problem> {
     for section in [node, orders, bypass::write, pipeline, storage, raft, host] {
         section(&mut page, &status);
     }
+    archive::write(&mut page, &status);
     peers(&mut page, &status.replication);
     Ok(page.into_reply())
 }

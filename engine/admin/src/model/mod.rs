@@ -1,5 +1,6 @@
 //! The JSON documents of the API. Their doc comments become the OpenAPI descriptions.
 
+mod archive;
 mod bypass;
 mod change;
 mod directories;
@@ -15,6 +16,7 @@ mod venue;
 mod venue_file;
 mod verification;
 
+pub use archive::*;
 pub use bypass::*;
 pub use change::*;
 pub use directories::*;

@@ -1,8 +1,8 @@
 //! What a node reports about itself.
 
-use super::bypass::Bypass;
 use super::directories::{Directories, PendingLimit, SnapshotTransfer};
 use super::venue::{Scope, Session};
+use super::{Archive, Bypass};
 use crate::histogram::Histogram;
 use std::collections::BTreeMap;
 
@@ -43,6 +43,8 @@ documents! {
         /// The interfaces that `[xdp]` names.
         #[serde(default)]
         pub bypass: Vec<Bypass>,
+        /// The order archive; null if `[archive]` names no folder.
+        pub archive: Option<Archive>,
     }
 
     /// How urgent a finding is.

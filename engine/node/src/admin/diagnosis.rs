@@ -47,6 +47,7 @@ pub(crate) struct Facts {
     pub(crate) damage_found: u64,
     pub(crate) clock_behind: Option<Duration>,
     pub(crate) clock_ahead: Option<Duration>,
+    pub(crate) archive: Option<gavel_admin::model::Archive>,
     /// The findings of a hosted service.
     pub(crate) of_service: Vec<Finding>,
 }
@@ -79,6 +80,11 @@ impl Diagnosis {
 
     pub(crate) fn facts(&self) -> Facts {
         lock(&self.facts).clone()
+    }
+
+    /// Replaces the archive's figures, which change too often to have the node examined each time.
+    pub(crate) fn note_archive(&self, archive: gavel_admin::model::Archive) {
+        lock(&self.facts).archive = Some(archive);
     }
 
     /// Changes the facts, and has the findings that follow from them logged at once.

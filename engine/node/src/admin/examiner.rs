@@ -142,6 +142,7 @@ impl Examiner {
             Finding::new(Severity::Warning, "register_not_kept", summary, action)
         }));
         status.bypass = bypass::figures();
+        status.archive = facts.archive;
         status.stopping = facts.is_stopping;
         status.maintenance = self.is_in_maintenance.load(Relaxed);
         status.host.clock_behind_seconds = facts.clock_behind.map(|by| by.as_secs_f64());

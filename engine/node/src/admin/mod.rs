@@ -11,6 +11,7 @@
 //! Not here: HTTP, access, audit and the formats (gavel-admin).
 
 mod api;
+pub(crate) mod archived_trades;
 mod ask;
 mod audit;
 mod bust;
@@ -46,7 +47,7 @@ mod symbol_changes;
 mod symbol_move;
 mod tables;
 mod trades;
-mod trail;
+pub(crate) mod trail;
 mod venue_changes;
 mod wait;
 

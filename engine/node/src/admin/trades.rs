@@ -129,7 +129,7 @@ pub(super) fn current_days(
     Days::Current(wanted.map(|symbol| (symbol, days.day(machine, symbol, now))).collect())
 }
 
-fn select(
+pub(super) fn select(
     machine: &Sessioned<Book>,
     names: &SymbolNames,
     query: &TradeQuery,

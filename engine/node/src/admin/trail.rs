@@ -60,7 +60,12 @@ impl Service {
     }
 }
 
-fn document(AuditEntry { number, stamp, cause }: AuditEntry, venue: &InForce) -> VenueAuditEntry {
+/// An entry in words, with the names that `venue` has.
+#[must_use]
+pub fn document(
+    AuditEntry { number, stamp, cause }: AuditEntry,
+    venue: &InForce,
+) -> VenueAuditEntry {
     let note = match cause {
         AuditCause::Change(bytes) => serde_json::from_slice(&bytes).unwrap_or_else(|_| Note {
             summary: String::from_utf8_lossy(&bytes).into(),

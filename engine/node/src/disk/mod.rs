@@ -3,6 +3,7 @@
 //! Not here: the formats of the log and of snapshots (gavel-journal, gavel-pipeline).
 
 pub mod alone;
+pub(crate) mod archive_folder;
 pub mod backup;
 pub(crate) mod disk_full;
 pub(crate) mod fail_stop;

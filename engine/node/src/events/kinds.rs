@@ -69,6 +69,8 @@ kinds! {
     SnapshotsStopped "snapshots_stopped" Error,
     ReportsLost "reports_lost" Warning,
     TradesLost "trades_lost" Warning,
+    ArchiveGap "archive_gap" Error,
+    ArchiveIncomplete "archive_incomplete" Warning,
     CleanupFailed "cleanup_failed" Warning,
     DayOrdersLeft "day_orders_left" Warning,
     ClockBehind "clock_behind" Warning,

@@ -6,6 +6,7 @@
 //! Limits: [`STOP_GRACE`] for clients to be told that the node stops.
 //! Not here: agents (gavel-pipeline), ports (gavel-io).
 
+use super::archiving::Archiving;
 use super::banner::{Banner, Times};
 use super::idle::Idler;
 use super::life::{Life, Serving};
@@ -64,6 +65,7 @@ pub fn serve(start: &Start) -> Result<(), Failure> {
     let mut recovered =
         storage.recover((start, &life.clock), (&settings.plan, make), ports, peers)?;
     recovered.readiness.extend(readiness);
+    let archive = Archiving::attach(&mut recovered.node, settings, &storage.directory)?;
     let (handles, locking) = (&recovered.node.handles, Instant::now());
     let locked = memory::lock_all();
     let times = Times { whole: began.elapsed(), opening, locking: locking.elapsed() };
@@ -76,13 +78,14 @@ pub fn serve(start: &Start) -> Result<(), Failure> {
         HotAlloc::Count => hot_alloc::HotMode::Count,
         HotAlloc::Abort => hot_alloc::HotMode::Abort,
     });
-    run(life, recovered, &storage.ready, (address, listener))
+    run(life, recovered, archive, &storage.ready, (address, listener))
 }
 
 /// Starts the threads of a recovered node, serves, and stops them.
 fn run(
     mut life: Life<'_>,
     Recovered { mut node, member, watch, readiness }: Recovered<Book, TcpIngress, TcpEgress>,
+    mut archive: Option<Archiving>,
     ready: &Arc<ReadyFile>,
     (address, listener): (SocketAddr, Option<Listener>),
 ) -> Result<(), Failure> {
@@ -112,6 +115,7 @@ fn run(
     // Later allocations are not on the hot path, and must not count as locked memory.
     let _ = memory::lock_no_more();
     registration::start(start, address, listener.as_ref()).map_err(no_thread)?;
+    archive.iter_mut().for_each(|archive| archive.poll(&watch.diagnosis));
     let probed = (readers, if member.is_some() { Agents::Member } else { Agents::Single });
     let examiner = Examiner::new(start, probed, &handles, member.as_ref(), &watch.diagnosis);
     let (shadow, asker) = admin::answering(shadow.paced());
@@ -128,6 +132,7 @@ fn run(
         member: member.as_mut(),
         admin,
         watch,
+        archive: archive.as_mut(),
         reload,
     };
     life.serve(shadow, serving)?;
@@ -136,6 +141,7 @@ fn run(
     handles.stop.set(true);
     wait_for_clients(&life.signals);
     life.end(tiles);
+    archive.iter_mut().for_each(Archiving::drain);
     authenticator.join();
     if let Some((trace, path)) = trace.zip(start.trace.as_ref()) {
         let failure = |error| Failure::usage(format!("{}: the trace: {error}", path.display()));

@@ -122,6 +122,7 @@ pub fn serve(start: &Start, service: StartService<'_>) -> Result<(), Failure> {
         member: Some(&mut member),
         admin: None,
         watch,
+        archive: None,
         reload: &|| reload(start, &*service),
     };
     life.serve(shadow.paced(), serving)?;

@@ -2,6 +2,7 @@
 //!
 //! Invariants: the ready file exists only while the node serves.
 
+use super::archiving::Archiving;
 use super::background::Priority::{Lowest, Normal};
 use super::signals::{Signal, Signals};
 use super::supervisor::Supervisor;
@@ -43,6 +44,7 @@ pub(super) struct Serving<'a> {
     pub(super) member: Option<&'a mut Member>,
     pub(super) admin: Option<&'a Service>,
     pub(super) watch: Watch,
+    pub(super) archive: Option<&'a mut Archiving>,
     /// Reads the node's reloadable files again.
     pub(super) reload: &'a dyn Fn(),
 }
@@ -71,6 +73,7 @@ impl<'a> Life<'a> {
             background::start(supplier, Normal, clock.clone(), Arc::clone(stop))
                 .map_err(no_thread)?;
         }
+        node.archive.as_mut().map_or(Ok(()), |archive| archive.start(clock))?;
         loop {
             let signal = self.signals.wait(Watch::EVERY);
             match signal {
@@ -82,6 +85,7 @@ impl<'a> Life<'a> {
             // Poll before a stop too, so that a very recent clock step is saved for the next start.
             self.supervisor.poll(node.tiles, node.member.as_ref().map(|member| &*member.control));
             node.watch.poll(node.handles, clock.now(), node.admin);
+            node.archive.iter_mut().for_each(|archive| archive.poll(&node.watch.diagnosis));
             if signal == Some(Signal::Stop) {
                 break;
             }

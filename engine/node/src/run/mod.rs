@@ -3,6 +3,7 @@
 //! boot.rs runs a matching node and hosted.rs a directory node. Both open and recover their log by
 //! recover.rs, and serve and stop by life.rs.
 
+mod archiving;
 mod authenticator;
 mod background;
 mod banner;

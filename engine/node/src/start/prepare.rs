@@ -46,6 +46,9 @@ pub(crate) fn prepare(args: Args, mut notes: Vec<String>) -> Result<Start, Confi
     if let Some(cluster) = &mut settings.cluster {
         cluster.key = absolute(&key("cluster.key").path(&cluster.key, &mut notes)?);
     }
+    if let Some(archive) = &mut settings.archive {
+        archive.dir = absolute(&key("archive.dir").path(&archive.dir, &mut notes)?);
+    }
     let origin = match &args.topology {
         Some(_) => Origin::flag("--topology"),
         None => key("node.topology"),

@@ -67,7 +67,7 @@ impl Selection {
         }
     }
 
-    fn wants(&self, row: &Trade) -> bool {
+    pub(crate) fn wants(&self, row: &Trade) -> bool {
         let is_of_day = match &self.days {
             Days::All => true,
             Days::On(day) => row.day == *day,

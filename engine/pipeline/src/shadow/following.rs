@@ -3,24 +3,22 @@
 use super::desk::Desk;
 use super::kept::{Kept, KeptList};
 use super::scrub::{Damage, Files, Scrubber};
+use super::source::Source;
 use super::start::{Restored, clean_up, restore};
 use super::store::ReportStore;
 use super::{BLOCKS_PER_CYCLE, Context, ShadowNews, Sizes, TruncationLinks};
 use crate::configuration::Given;
-use crate::decided::DecidedTail;
 use crate::snapshot::{self, Header, Written};
 use crate::trades::{Collector, TradeStore};
-use alloc::boxed::Box;
 use alloc::format;
 use alloc::string::{String, ToString};
 use alloc::vec::Vec;
 use gavel_contract::{
-    Codec, FileName, FileStore, LogReader, Machine, Now, OrderMachine, Outbox, SegmentNo,
-    SnapshotPlan, StoreFault,
+    Codec, FileName, FileStore, LogReader, Machine, Now, OrderMachine, Outbox, SnapshotPlan,
+    StoreFault,
 };
-use gavel_journal::recovery::{LogPoint, Refusal};
-use gavel_journal::tail::Tail;
-use gavel_link::{LogPosition, Watermark, Writer};
+use gavel_journal::recovery::LogPoint;
+use gavel_link::{LogPosition, Watermark};
 use gavel_replication::marker_slice;
 use gavel_session::Sessioned;
 use gavel_types::{
@@ -39,65 +37,6 @@ pub(super) struct Origin<R> {
     pub(super) decided: Watermark,
     /// The links for following truncations; set for a cluster member's log.
     pub(super) truncation: Option<TruncationLinks>,
-}
-
-/// The reader that tails the log of a single node or of a cluster member.
-enum Source<R> {
-    Alone(Tail<R>),
-    Member { tail: Box<DecidedTail<R>>, points: Writer<LogPoint>, segment_bytes: u64 },
-}
-
-impl<R: LogReader> Source<R> {
-    fn new(origin: Origin<R>, segment_bytes: u64, point: LogPoint) -> Self {
-        let tail = Tail::new(origin.log, segment_bytes, point);
-        match origin.truncation {
-            None => Self::Alone(tail),
-            Some(TruncationLinks { marks, points }) => {
-                let tail = Box::new(DecidedTail::new(tail, marks, origin.decided));
-                Self::Member { tail, points, segment_bytes }
-            }
-        }
-    }
-
-    fn point(&self) -> LogPoint {
-        match self {
-            Self::Alone(tail) => tail.point(),
-            Self::Member { tail, .. } => tail.point(),
-        }
-    }
-
-    fn blocks(&mut self) -> &mut Tail<R> {
-        match self {
-            Self::Alone(tail) => tail,
-            Self::Member { tail, .. } => tail.blocks(),
-        }
-    }
-
-    /// Tells the supplier that the log can be read from here on.
-    fn announce_point(&mut self) {
-        if let Self::Member { tail, points, .. } = self
-            && points.has_room(1)
-        {
-            points.push(tail.point());
-        }
-    }
-
-    /// Reads the next block if all its records are at or below `limit`. A member's reader ignores
-    /// `limit` and tracks the commit position itself.
-    fn next(&mut self, limit: Index, visit: &mut impl FnMut(&LogRecord)) -> Result<bool, Refusal> {
-        match self {
-            Self::Alone(tail) => tail.next(limit, visit).map(|block| block.is_some()),
-            Self::Member { tail, points, segment_bytes } => {
-                let is_taken = tail.next(visit)?;
-                let point = tail.point();
-                let is_full = point.end.offset_bytes == *segment_bytes;
-                if is_taken && is_full && points.has_room(1) {
-                    points.push(point);
-                }
-                Ok(is_taken)
-            }
-        }
-    }
 }
 
 pub(super) struct Following<M, R> {
@@ -228,7 +167,11 @@ impl<M: OrderMachine, R: LogReader> Following<M, R> {
             let taken = self.tail.next(limit, &mut |record| self.block.push(*record));
             self.apply_block(context);
             match taken {
-                Ok(true) => blocks += 1,
+                Ok(true) => {
+                    blocks += 1;
+                    let archive = context.links.archive.iter_mut();
+                    archive.for_each(|archive| archive.offer(&self.block, self.tail.point()));
+                }
                 Ok(false) => break,
                 Err(refusal) => {
                     let next = match &mut context.auditor {
@@ -384,7 +327,7 @@ impl<M: OrderMachine, R: LogReader> Following<M, R> {
             Some(Damage::Log) => {
                 self.kept.retain(|_| false);
                 self.has_origin = false;
-                raise_floor(context, kept.point.end.segment);
+                context.links.floor.raise(kept.point.end.segment);
             }
             Some(Damage::Snapshot(bad)) => self.kept.retain(|it| it != bad && it != kept.index),
             None => {}
@@ -449,7 +392,7 @@ impl<M: OrderMachine, R: LogReader> Following<M, R> {
             if planted!(context, FloorOfNewest) { self.kept.floor_of_newest() } else { floor };
         if let Some(segment) = floor {
             self.has_origin = false;
-            raise_floor(context, segment);
+            context.links.floor.raise(segment);
         }
         let newest = self.kept.newest();
         if newest > context.links.snapshot.at().index {
@@ -487,7 +430,7 @@ impl<M: OrderMachine, R: LogReader> Following<M, R> {
             self.machine.plant(gavel_session::Mutation::SequencesForgotten);
         }
         if planted!(context, FloorBeforeDurable) {
-            raise_floor(context, kept.point.end.segment);
+            context.links.floor.raise(kept.point.end.segment);
         }
     }
 }
@@ -498,10 +441,4 @@ fn one_further(mut header: Header) -> Header {
     header.point.last.index = header.point.last.index.next();
     header.point.end.index = header.point.end.index.next();
     header
-}
-
-fn raise_floor<F, C>(context: &mut Context<F, C>, segment: SegmentNo) {
-    if segment > context.links.floor.at() {
-        context.links.floor.raise(segment);
-    }
 }

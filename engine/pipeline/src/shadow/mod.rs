@@ -22,16 +22,20 @@
 
 mod auditor;
 mod desk;
+mod floor;
 mod following;
 mod kept;
 mod pace;
 mod scrub;
+mod source;
 mod start;
 pub(crate) mod store;
 #[cfg(test)]
 mod tests;
+mod to_archive;
 
 pub(crate) use auditor::Auditor;
+pub(crate) use to_archive::ArchiverEnds;
 
 use crate::configuration::Given;
 use crate::repair;
@@ -39,6 +43,7 @@ use crate::stored_pages::{Fetch, Fetched};
 use crate::trades::{StoredTrades, SymbolNames};
 use alloc::string::String;
 use desk::Desk;
+use floor::Floor;
 use following::{Following, Origin};
 use gavel_contract::{
     Agent, Clock, Codec, FileStore, LogReader, Now, OrderMachine, Plan, ReportStorePlan, SegmentNo,
@@ -50,6 +55,7 @@ use gavel_replication::Needed;
 use gavel_session::Sessioned;
 use gavel_types::{Index, NodeId, planted};
 use pace::{Backlog, Pace};
+use to_archive::ToArchive;
 
 /// Most blocks of the log applied in one duty cycle.
 pub const BLOCKS_PER_CYCLE: usize = 16;
@@ -188,7 +194,8 @@ struct Context<F, C> {
 /// The shadow's outgoing links.
 #[derive(Debug)]
 struct Outgoing {
-    floor: CounterWriter<SegmentNo>,
+    floor: Floor,
+    archive: Option<ToArchive>,
     shadowed: WatermarkWriter,
     snapshot: WatermarkWriter,
     news: Writer<ShadowNews>,
@@ -292,7 +299,13 @@ where
             context: Context {
                 files,
                 codec,
-                links: Outgoing { floor, shadowed, snapshot: newest, news },
+                links: Outgoing {
+                    floor: Floor::new(floor),
+                    archive: None,
+                    shadowed,
+                    snapshot: newest,
+                    news,
+                },
                 counts: ShadowCounts::default(),
                 auditor: None,
                 needed: None,
@@ -373,6 +386,8 @@ where
         // Read the request count before `limit`, so that `limit` covers everything durable at the
         // time of the request.
         let mut asked = self.asked.read();
+        asked += self.context.links.archive.as_ref().map_or(0, |archive| archive.asked.read());
+        self.context.links.floor.publish();
         if let Some(auditor) = &mut self.context.auditor {
             asked += auditor.snapshots_asked.read();
             auditor.compare(|news| self.context.links.tell(news));

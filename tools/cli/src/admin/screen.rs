@@ -55,7 +55,9 @@ fn verdict(status: &Status) -> Lines {
     lines
 }
 
-fn figures(Status { replication: view, rates, venue, storage, rings, .. }: &Status) -> Lines {
+fn figures(
+    Status { replication: view, rates, venue, storage, rings, archive, .. }: &Status,
+) -> Lines {
     let mut lines = Vec::new();
     let mut add =
         |label: &str, text: String| lines.push(format!("{label:9}{}", printable(&text)).stylize());
@@ -80,6 +82,10 @@ fn figures(Status { replication: view, rates, venue, storage, rings, .. }: &Stat
     let (write, snapshot) =
         (duration(rates.wal_write_us), snapshot.unwrap_or("no snapshot".into()));
     add("Disk", format!("{free} free of {size}, write {write}, {snapshot}"));
+    if let Some(archive) = archive {
+        let (index, lag) = (HumanCount(archive.index), HumanCount(archive.lag_entries));
+        add("Archive", format!("up to record {index}, {lag} to go, {} gaps", archive.gaps));
+    }
     let rings = rings.iter().map(|ring| {
         let reader = ring.name.rsplit('_').next().unwrap_or_default();
         format!("to {reader} {}%", 100 * ring.used_slots / ring.depth_slots.max(1))

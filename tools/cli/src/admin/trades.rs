@@ -7,14 +7,17 @@
 use super::args::{ChangeArgs, UserArgs};
 use super::client::Node;
 use super::{post, refused};
+use crate::archive;
 use crate::outcome::Outcome;
 use crate::pause::pause;
 use anyhow::{Error, Result, anyhow, ensure};
 use gavel_admin::Problem;
 use gavel_admin::client::{Page, encode};
+use gavel_admin::model::{Consistency, Export, RowFormat, TradeQuery};
 use gavel_node::events::printable;
 use serde_json::json;
 use std::io::Write;
+use std::path::PathBuf;
 use std::time::{Duration, Instant};
 
 /// The pause between two requests of `--follow`.
@@ -39,7 +42,7 @@ pub(crate) enum TradeVerb {
         #[arg(long, value_name = "CURSOR")]
         after: Option<String>,
         /// Go on printing trades and busts as they happen, until interrupted.
-        #[arg(long, conflicts_with = "json")]
+        #[arg(long, conflicts_with_all = ["json", "archive"])]
         follow: bool,
         #[command(flatten)]
         export: ExportArgs,
@@ -87,6 +90,9 @@ pub(crate) struct ExportArgs {
     /// goes on. Default: $GAVEL_ADMIN, the node in ./gavel-data or /var/lib/gavel, 127.0.0.1:8080.
     #[arg(long, value_name = "URL|DIR", value_delimiter = ',')]
     admin: Vec<String>,
+    /// Read an order archive's folder, and no node. Without --day: all days.
+    #[arg(long, value_name = "DIR", conflicts_with_all = ["admin", "stale"])]
+    archive: Option<PathBuf>,
     #[command(flatten)]
     user: UserArgs,
     /// Print all rows as one line of JSON.
@@ -96,6 +102,32 @@ pub(crate) struct ExportArgs {
 
 pub(crate) fn run(verb: &TradeVerb) -> Result<Outcome> {
     match verb {
+        TradeVerb::Trades {
+            firm,
+            after,
+            export: export @ ExportArgs { archive: Some(dir), .. },
+            ..
+        } => {
+            let query = TradeQuery { firm: firm.clone(), after: after.clone(), ..export.query() };
+            archive::trades::run(dir, (Export::Trades, query), export.json.then_some("trades"))
+        }
+        TradeVerb::Positions {
+            firm,
+            by,
+            export: export @ ExportArgs { archive: Some(dir), .. },
+        } => {
+            let query =
+                TradeQuery { firm: firm.clone(), is_by_firm: by == "firm", ..export.query() };
+            archive::trades::run(
+                dir,
+                (Export::Positions, query),
+                export.json.then_some("positions"),
+            )
+        }
+        TradeVerb::Summary(export @ ExportArgs { archive: Some(dir), .. }) => {
+            let asked = (Export::Summary, export.query());
+            archive::trades::run(dir, asked, export.json.then_some("summary"))
+        }
         TradeVerb::Trades { firm, after, follow, export } => {
             let always = export.path("trades") + &parameter("firm", firm);
             let mut first =
@@ -128,6 +160,26 @@ fn parameter(name: &str, value: &Option<String>) -> String {
 }
 
 impl ExportArgs {
+    /// The request for all that these arguments select.
+    fn query(&self) -> TradeQuery {
+        let is_csv = !self.json && self.format == "csv";
+        TradeQuery {
+            day: self.day.clone(),
+            symbol: self.symbol.clone(),
+            firm: None,
+            after: None,
+            has_bust_rows: None,
+            is_by_firm: false,
+            is_partial: self.partial,
+            consistency: Consistency::Stale,
+            format: if is_csv { RowFormat::Csv } else { RowFormat::Jsonl },
+            limit: usize::MAX,
+            until: None,
+            at_ns: None,
+            from: None,
+        }
+    }
+
     fn path(&self, route: &str) -> String {
         let Self { partial, stale, .. } = self;
         let format = if self.json { "jsonl" } else { &self.format };

@@ -10,7 +10,8 @@ use super::survey::{Survey, is_behind};
 use super::{CatArgs, words};
 use crate::outcome::Outcome;
 use anyhow::{Result, ensure};
-use gavel_types::{LogRecord, SessionSlot};
+use gavel_node::stored::{Moment, Span, StoredArchive, StoredLog};
+use gavel_types::{Index, LogRecord, SessionSlot};
 use serde_json::Value;
 use std::io::{BufWriter, ErrorKind, StdoutLock, Write};
 
@@ -21,6 +22,9 @@ use std::io::{BufWriter, ErrorKind, StdoutLock, Write};
 pub(super) fn run(args: &CatArgs) -> Result<Outcome> {
     let CatArgs { from, to, session, .. } = args;
     ensure!(from <= to, "--from {from} is greater than --to {to}: the range is empty");
+    if StoredArchive::is_in(&args.which.dir) && StoredLog::open(&args.which.dir).is_err() {
+        return archived(args);
+    }
     let survey = Survey::of(&args.which)?;
     let ways = survey.ways();
     let end = ways[0].end.as_ref();
@@ -59,6 +63,18 @@ pub(super) fn run(args: &CatArgs) -> Result<Outcome> {
         eprintln!("gavel: no record{of} is in the requested range; the log ends with {last}");
     }
     Ok(Outcome::Agrees)
+}
+
+fn archived(args: &CatArgs) -> Result<Outcome> {
+    let [after, until] = [args.from.saturating_sub(1), args.to].map(|at| Moment::Index(Index(at)));
+    let mut printer = Printer::new(args);
+    let read = StoredArchive::open(&args.which.dir)?.read(Span { after, until }, |it| match it {
+        Ok(record) => printer.take(record),
+        Err(header) => {
+            eprintln!("gavel: records {} to {} are a gap", header.gap.first, header.gap.last)
+        }
+    });
+    printer.close().and(read).map(|()| Outcome::Agrees)
 }
 
 /// Prints the records that match the range and the session.

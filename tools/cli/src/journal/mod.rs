@@ -8,12 +8,15 @@
 //! state machine.
 //! Not here: repair; the contents of snapshots.
 
+pub(crate) mod audit;
 mod cat;
 mod diff;
 mod digest;
 mod ls;
 mod member;
+pub(crate) mod order_events;
 mod orphans;
+pub(crate) mod period;
 pub(crate) mod replay_log;
 mod stats;
 mod survey;
@@ -26,7 +29,7 @@ use crate::outcome::Outcome;
 use anyhow::{Context, Result};
 use gavel_config::Settings;
 pub(crate) use gavel_lab::digest::show;
-use gavel_node::stored::{self, StoredLog};
+use gavel_node::stored::{self, History, StoredLog};
 use std::path::{Path, PathBuf};
 pub(crate) use words::time;
 
@@ -35,7 +38,7 @@ pub(crate) use words::time;
 pub(crate) enum JournalVerb {
     /// List the segments: what is in each, and whether it is needed.
     Ls(Which),
-    /// Print records, one a line.
+    /// Print records, one a line; also those of an archive.
     Cat(CatArgs),
     /// Check every block, and print what recovery would do. Exit status 1 if the log is damaged.
     Verify(Which),
@@ -92,10 +95,11 @@ pub(crate) struct DigestArgs {
     pub(crate) json: bool,
 }
 
-/// The directory that `gavel data trace`, `gavel data state` or `gavel data journal orphans` reads.
+/// The folder from which a verb replays the log.
 #[derive(Clone, Debug, clap::Args)]
 pub(crate) struct Source {
-    /// The data directory of a node, running or not [default: ./gavel-data, else /var/lib/gavel].
+    /// The data directory of a node, running or not, or an archive's folder [default: ./gavel-data,
+    /// else /var/lib/gavel].
     dir: Option<PathBuf>,
     /// The node's configuration, if the data directory keeps none.
     #[arg(long, value_name = "FILE")]
@@ -110,6 +114,10 @@ impl Source {
         let usual = ["gavel-data", "/var/lib/gavel"].map(Path::new);
         let dir = self.dir.as_deref().or_else(|| usual.into_iter().find(|dir| dir.is_dir()));
         dir.context("name a data directory: there is neither ./gavel-data nor /var/lib/gavel")
+    }
+
+    fn history(&self) -> Result<History> {
+        History::open(self.dir()?, self.config.as_deref())
     }
 
     fn open(&self) -> Result<(StoredLog, Settings)> {

@@ -1,17 +1,22 @@
 //! `gavel data state`: the state as it was after a record of the log.
 //!
-//! Inputs -> outputs: a data directory, an index, a symbol -> digests, and that symbol's book.
+//! Inputs -> outputs: a data directory or an archive, a moment, a symbol -> digests, and its book.
 //! Limits: records from the oldest snapshot on; the memory of one machine.
 
+use super::period::When;
 use super::{Source, show, words};
 use crate::outcome::Outcome;
 use crate::{ladder, progress};
-use anyhow::{Result, ensure};
+use anyhow::{Context, Result, bail, ensure};
 use gavel_book::{Book, LiveOrder};
-use gavel_config::Settings;
-use gavel_journal::LogPoint;
-use gavel_node::stored::{Replayed, StoredLog};
-use gavel_types::{Index, MdLevel, Price, Qty, Side, SymbolId};
+use gavel_contract::{OrderMachine, Plan, SymbolState};
+use gavel_node::events::printable;
+use gavel_node::stored::{History, Moment, Played, Replayed, Span};
+use gavel_node::trades::Amount;
+use gavel_pipeline::archive::Gap;
+use gavel_pipeline::trades::SymbolNames;
+use gavel_session::Sessioned;
+use gavel_types::{MdLevel, Price, Qty, Side, SymbolId};
 use gavel_venue::InForce;
 use serde_json::{Value, json};
 
@@ -20,10 +25,11 @@ use serde_json::{Value, json};
 pub(crate) struct ReplayLogArgs {
     #[command(flatten)]
     pub(crate) source: Source,
-    /// The last record to execute [default: the end of the log].
-    #[arg(long, value_name = "INDEX", value_parser = gavel_text::typed::<u64>)]
-    until: Option<u64>,
-    /// Show this symbol's book: its name or id.
+    /// The last record to execute: its index, a day in UTC, or a time (RFC 3339) [default: the end
+    /// of the log].
+    #[arg(long, value_name = "WHEN")]
+    until: Option<When>,
+    /// Show this symbol's book: its name at that moment, or its id.
     #[arg(long, value_name = "SYMBOL")]
     book: Option<String>,
     /// Price levels of each side.
@@ -36,23 +42,34 @@ pub(crate) struct ReplayLogArgs {
 
 /// Runs the verb.
 pub(crate) fn run(args: &ReplayLogArgs) -> Result<Outcome> {
-    let (log, settings) = args.source.open()?;
-    let Replayed { machine, last } =
-        progress::during("replaying", || replay(&log, &settings, args.until.map(Index)))?;
-    let named = |word| InForce::of(&machine, &settings.plan.book.symbols).symbol(word);
-    let symbol = args.book.as_deref().map(named).transpose()?;
-    let orders = symbol.map(|symbol| orders(machine.machine(), symbol)).transpose()?;
-    let orders = orders.unwrap_or_default();
+    let (history, until) = (args.source.history()?, args.until.map(|when| when.0.until));
+    let played = progress::during("replaying", || replay(&history, until))?;
+    let (Replayed { machine, last }, names) =
+        (played.end, SymbolNames::new(&played.plan.book.symbols));
+    let symbol =
+        args.book.as_deref().map(|text| symbol(&machine, &played.plan, text)).transpose()?;
+    let orders =
+        symbol.map(|it| orders(machine.machine(), it.definition.symbol)).unwrap_or_default();
+    let scale = symbol.map_or(0, |symbol| symbol.definition.qty_scale);
+    let named =
+        symbol.map(|it| (it.definition.symbol, names.of(&machine, it.definition.symbol), it.phase));
     let [bids, asks] = [Side::Buy, Side::Sell].map(|side| levels(&orders, side, args.levels));
-    let listed = args.orders.then(|| orders.iter().map(order_json));
+    let listed = args.orders.then(|| orders.iter().map(|order| order_json(order, scale)));
     let (time, books, node) =
         (words::time(last.time), show(machine.book_digest()), show(machine.node_digest()));
     if args.source.json {
-        let level = |at: &MdLevel| json!({ "price": words::price(at.price), "qty": at.qty.0 });
+        let level = |MdLevel { price, qty }: &MdLevel| {
+            let (price, in_units) = (words::price(*price), decimal(*qty, scale));
+            json!({ "price": price, "qty": qty.0, "qty_decimal": in_units })
+        };
         let [bids, asks] = [bids, asks].map(|side| side.iter().map(level).collect::<Value>());
         let listed = listed.map(Value::from_iter);
-        let book = symbol
-            .map(|id| json!({ "symbol": id.0, "bids": bids, "asks": asks, "orders": listed }));
+        let book = named.map(|(id, name, phase)| {
+            json!({
+                "symbol": id.0, "name": name.as_str(), "phase": format!("{phase:?}"), "bids": bids,
+                "asks": asks, "orders": listed,
+            })
+        });
         let state = json!({
             "index": last.index.0, "term": last.term.0, "time": time, "book_digest": books,
             "node_digest": node, "book": book,
@@ -62,40 +79,55 @@ pub(crate) fn run(args: &ReplayLogArgs) -> Result<Outcome> {
     }
     println!("after record {}, term {}, {time}", last.index, last.term);
     println!("book digest  {books}\nnode digest  {node}");
-    if let Some(symbol) = symbol {
-        println!("\nsymbol {symbol}, live orders: {}", orders.len());
-        ladder::print(&bids, &asks);
+    if let Some((id, name, phase)) = named {
+        let name = printable(name.as_str());
+        println!("\n{name} (symbol {id}), {phase:?}, live orders: {}", orders.len());
+        ladder::print(&bids, &asks, scale);
     }
-    if args.orders {
-        print_orders(&orders);
-    }
+    listed.into_iter().for_each(print_orders);
     Ok(Outcome::Agrees)
 }
 
-fn replay(log: &StoredLog, settings: &Settings, until: Option<Index>) -> Result<Replayed> {
-    let is_early = |start: &LogPoint| until.is_none_or(|until| start.last.index <= until);
-    let start = log.starts()?.find(is_early).unwrap_or(LogPoint::ORIGIN);
-    let replayed = log.replay(settings, (&start, until), &mut |_, _| ());
-    let Some(until) = until else { return replayed };
-    if replayed.is_err() {
-        let oldest = log.oldest_start()?.last.index;
-        ensure!(
-            oldest <= until,
-            "the oldest state in this directory is that of record {oldest}: for record {until}, \
-             restore an older backup"
+fn replay(history: &History, until: Option<Moment>) -> Result<Played> {
+    let moment = until.unwrap_or(Moment::END);
+    let played = history.replay(Span { after: moment, until: moment }, &mut ())?;
+    let (oldest, last) = (played.start, played.end.last);
+    ensure!(
+        moment.covers(&oldest),
+        "the oldest state in this directory is that of record {} ({}): for an earlier one, read an \
+         archive or restore an older backup",
+        oldest.index,
+        words::time(oldest.time)
+    );
+    if let Some(Gap { first, last, .. }) = played.gaps.first() {
+        bail!(
+            "the archive lacks records {first} to {last}, so the state at that moment is unknown"
         );
     }
-    let replayed = replayed?;
-    let last = replayed.last.index;
-    ensure!(last == until, "the log ends at record {last}, before record {until}");
-    Ok(replayed)
+    match until {
+        Some(Moment::Index(until)) if last.index != until => {
+            bail!("the log ends at record {}, before record {until}", last.index)
+        }
+        Some(_) if !played.is_over => eprintln!("gavel: the log ends before that time"),
+        _ => {}
+    }
+    Ok(played)
 }
 
-fn orders(book: &Book, symbol: SymbolId) -> Result<Vec<LiveOrder>> {
-    ensure!(book.has_symbol(symbol), "there is no symbol {symbol} at that record");
+fn symbol(machine: &Sessioned<Book>, plan: &Plan, word: &str) -> Result<SymbolState> {
+    let id = InForce::of(machine, &plan.book.symbols).symbol(word)?;
+    let state = machine.machine().symbol_state(id);
+    state.with_context(|| format!("there is no symbol {id} at that record"))
+}
+
+fn decimal(qty: Qty, scale: u8) -> String {
+    Amount::new(qty.0, scale).to_string()
+}
+
+fn orders(book: &Book, symbol: SymbolId) -> Vec<LiveOrder> {
     let mut orders = Vec::new();
     book.for_each_live(|order| orders.extend((order.symbol == symbol).then_some(*order)));
-    Ok(orders)
+    orders
 }
 
 /// The displayed quantity at each price, best first.
@@ -111,19 +143,22 @@ fn levels(orders: &[LiveOrder], side: Side, most: usize) -> Vec<MdLevel> {
     resting.chunk_by(|a, b| a.price == b.price).take(most).map(level).collect()
 }
 
-fn order_json(order: &LiveOrder) -> Value {
+fn order_json(order: &LiveOrder, scale: u8) -> Value {
     json!({
         "side": format!("{:?}", order.side), "price": words::price(order.price),
         "leaves_qty": order.leaves_qty.0, "hidden_qty": order.hidden_qty.0,
         "cum_qty": order.cum_qty.0, "stop_px": words::price(order.stop_px),
         "session": order.session.0, "cl_ord_id": order.cl_ord_id.0,
+        "leaves_qty_decimal": decimal(order.leaves_qty, scale),
+        "hidden_qty_decimal": decimal(order.hidden_qty, scale),
     })
 }
 
-fn print_orders(orders: &[LiveOrder]) {
+fn print_orders(orders: impl Iterator<Item = Value>) {
     let names = ["side", "price", "leaves_qty", "hidden_qty", "stop_px", "session", "cl_ord_id"];
     println!("\n{}", names.map(|name| format!("{name:>10}")).join(" "));
-    for order in orders.iter().map(order_json) {
-        println!("{}", names.map(|name| format!("{:>10}", words::plain(&order[name]))).join(" "));
+    for order in orders {
+        let field = |name| order.get(format!("{name}_decimal")).unwrap_or(&order[name]);
+        println!("{}", names.map(|name| format!("{:>10}", words::plain(field(name)))).join(" "));
     }
 }

@@ -1,20 +1,27 @@
 //! `gavel data trace`: the life of an order.
 //!
-//! Inputs -> outputs: an OrderID or a ClOrdID, a data directory -> the order's reports, each with
-//! the record that caused it. Where the log is gone, the stored reports stand in, without records.
+//! Inputs -> outputs: an OrderID or a ClOrdID, a data directory or an archive -> the order's
+//! reports, each with the record that caused it. Where a data directory's log is gone, the stored
+//! reports stand in, without records.
 //! Invariants: the answer says which records were searched.
 //! Limits: [`STEPS_MAX`].
 
+use super::period::Period;
 use super::{Source, words};
 use crate::execution::Execution;
 use crate::outcome::Outcome;
 use crate::progress;
 use anyhow::{Result, anyhow};
-use gavel_contract::{FileName, FileStore};
+use gavel_book::Book;
+use gavel_contract::{FileName, FileStore, ForEach, Machine, OrderMachine, Plan};
 use gavel_io::codec::Zstd;
 use gavel_io::files::DataFiles;
+use gavel_node::events::printable;
+use gavel_node::stored::{History, Moment, Player};
+use gavel_pipeline::trades::SymbolNames;
 use gavel_pipeline::{scan_reports, snapshot};
-use gavel_types::{Index, LogRecord, OrderId, SessionSlot, Stamp};
+use gavel_session::Sessioned;
+use gavel_types::{Index, LogRecord, Name, OrderId, SessionSlot, Stamp};
 use serde_json::{Value, json};
 use std::collections::BTreeSet;
 
@@ -35,6 +42,8 @@ pub(crate) struct TraceArgs {
     /// Only orders of this session, by its number in the log.
     #[arg(long, value_name = "SLOT")]
     session: Option<u32>,
+    #[command(flatten)]
+    period: Period,
 }
 
 struct Step {
@@ -42,10 +51,15 @@ struct Step {
     session: SessionSlot,
     execution: Execution,
     cause: Option<LogRecord>,
+    /// The instrument's name and the scale of its quantities at that time.
+    instrument: Option<(Name<64>, u8)>,
 }
 
 struct Search<'a> {
     args: &'a TraceArgs,
+    /// The stored reports before the log are searched too.
+    has_reports: bool,
+    names: SymbolNames,
     /// A replace changes an order's ClOrdID, so matches are followed by OrderID.
     followed: BTreeSet<OrderId>,
     steps: Vec<Step>,
@@ -56,23 +70,27 @@ struct Search<'a> {
 
 /// Runs the verb.
 pub(crate) fn run(args: &TraceArgs) -> Result<Outcome> {
-    let (log, settings) = args.source.open()?;
-    let (mut search, to) = progress::during("searching", || -> Result<_> {
-        let start = log.oldest_start()?;
-        let from = start.last.index.next();
-        let mut search =
-            Search { args, followed: BTreeSet::new(), steps: vec![], omitted: 0, from };
-        search.stored_reports(start.last.index)?;
-        let end = log.replay(&settings, (&start, None), &mut |record, report| {
-            search.take(report.stamp, report.session, Execution::of_report(report), Some(record));
-        })?;
-        Ok((search, end.last.index))
-    })?;
+    let (history, span) = (args.source.history()?, args.period.span()?);
+    let mut search = Search {
+        args,
+        has_reports: matches!(history, History::Log(..)) && span.after == Moment::BEGINNING,
+        names: SymbolNames::default(),
+        followed: BTreeSet::new(),
+        steps: vec![],
+        omitted: 0,
+        from: Index(u64::MAX),
+    };
+    let played = progress::during("searching", || history.replay(span, &mut search))?;
+    let (to, missing) = (played.end.last.index, args.period.missing(&played));
     search.steps.sort_by_key(|step| (step.session, step.execution.order_id, step.stamp.index));
     let Search { steps, from, omitted, .. } = search;
     if args.source.json {
         let steps: Vec<Value> = steps.iter().map(Step::json).collect();
-        println!("{}", json!({ "from": from.0, "to": to.0, "steps": steps, "omitted": omitted }));
+        let (from, to) = (from.0, to.0);
+        let all = json!({
+            "from": from, "to": to, "steps": steps, "omitted": omitted, "missing": missing,
+        });
+        println!("{all}");
     } else if steps.is_empty() {
         let (tag, hint) = match args.cl_ord_id {
             true => ("ClOrdID", ""),
@@ -87,10 +105,47 @@ pub(crate) fn run(args: &TraceArgs) -> Result<Outcome> {
             println!("{omitted} more steps are not shown: narrow the search with --session");
         }
     }
-    Ok(Outcome::agrees_if(!steps.is_empty()))
+    Ok(Outcome::agrees_if(!steps.is_empty() && missing.is_empty()))
+}
+
+impl Player for Search<'_> {
+    fn begin(&mut self, machine: &Sessioned<Book>, plan: &Plan) -> Result<()> {
+        self.names = SymbolNames::new(&plan.book.symbols);
+        self.from = self.from.min(machine.applied().next());
+        if std::mem::take(&mut self.has_reports) {
+            self.stored_reports(machine.applied())?;
+            self.name_steps(0, machine);
+        }
+        Ok(())
+    }
+
+    fn play(&mut self, record: &LogRecord, machine: &mut Sessioned<Book>) -> Result<()> {
+        let known = self.steps.len();
+        let take = |report: gavel_types::Report| {
+            self.take(report.stamp, report.session, Execution::of_report(&report), Some(record));
+        };
+        machine.apply_whole(record, &mut ForEach(take));
+        self.name_steps(known, machine);
+        Ok(())
+    }
 }
 
 impl Search<'_> {
+    /// Gives the steps from this one on their instrument. An order keeps the scale that it had.
+    fn name_steps(&mut self, first: usize, machine: &Sessioned<Book>) {
+        for at in first..self.steps.len() {
+            let Some(order) = self.steps[at].execution.order else { continue };
+            let is_same = |it: &&Step| {
+                order.order_id != OrderId(0) && it.execution.order_id == order.order_id
+            };
+            let before = self.steps[..at].last().filter(is_same).and_then(|it| it.instrument);
+            let state = machine.machine().symbol_state(order.symbol);
+            let scale = before.map(|(_, scale)| scale).or(state.map(|it| it.definition.qty_scale));
+            self.steps[at].instrument =
+                Some((self.names.of(machine, order.symbol), scale.unwrap_or(0)));
+        }
+    }
+
     /// Searches the reports that were stored up to a snapshot.
     fn stored_reports(&mut self, snapshot: Index) -> Result<()> {
         if snapshot == Index(0) {
@@ -132,19 +187,27 @@ impl Search<'_> {
             return;
         }
         self.followed.extend(Some(execution.order_id).filter(|id| *id != OrderId(0)));
-        self.steps.push(Step { stamp, session, execution, cause: cause.copied() });
+        self.steps.push(Step {
+            stamp,
+            session,
+            execution,
+            cause: cause.copied(),
+            instrument: None,
+        });
     }
 }
 
 fn print_order(steps: &[Step]) {
     let Step { session, execution: first, .. } = &steps[0];
-    let last = steps.iter().rev().find_map(|step| step.execution.order);
-    let state = last.map(|order| format!(", symbol {}: {:?}", order.symbol, order.ord_status));
+    let last = steps.iter().rev().find_map(|step| step.execution.order.zip(step.instrument));
+    let state = last.map(|(order, (name, _))| {
+        format!(", {} (symbol {}): {:?}", printable(name.as_str()), order.symbol, order.ord_status)
+    });
     println!("order {}, session {session}{}", first.order_id, state.unwrap_or_default());
     if first.order.is_some() && !matches!(first.kind, "new" | "rejected") {
         println!("  (it was entered before the records searched, or under another ClOrdID)");
     }
-    for Step { stamp, execution, cause, .. } in steps {
+    for Step { stamp, execution, cause, instrument, .. } in steps {
         let mut notes = format!("ClOrdID {}", execution.cl_ord_id);
         if let Some(trade) = &execution.trade {
             let role = if trade.order.detail == b'Y' { "aggressor" } else { "resting" };
@@ -157,6 +220,7 @@ fn print_order(steps: &[Step]) {
             }
         }
         let (time, index) = (words::time(stamp.time), stamp.index.0);
+        let execution = execution.words(instrument.map_or(0, |(_, scale)| scale));
         println!("  {time}  record {index:<8} {execution}  ({notes})");
     }
 }
@@ -181,6 +245,8 @@ impl Step {
             "index": self.stamp.index.0, "time": words::time(self.stamp.time), "kind": kind,
             "session": self.session.0, "order_id": order_id.0, "cl_ord_id": cl_ord_id.0,
             "order": order, "trade": trade, "reason": reason,
+            "name": self.instrument.as_ref().map(|(name, _)| name.as_str()),
+            "qty_scale": self.instrument.map(|(_, scale)| scale),
             "record": self.cause.as_ref().map(words::fields),
         })
     }

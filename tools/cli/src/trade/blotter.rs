@@ -78,7 +78,7 @@ impl Blotter {
     /// A line for each live order.
     pub(super) fn order_lines(&self) -> impl DoubleEndedIterator<Item = String> {
         let line = |(number, order): (_, &OrderState)| {
-            format!("#{number} {} (symbol {})", terms(order), order.symbol)
+            format!("#{number} {} (symbol {})", terms(order, 0), order.symbol)
         };
         self.orders.iter().map(line)
     }
@@ -216,7 +216,7 @@ impl Blotter {
             *self.positions.entry(trade.order.symbol).or_default() +=
                 sign * i128::from(trade.last_qty.0);
         }
-        let text = format!("#{number} {execution}");
+        let text = format!("#{number} {}", execution.words(0));
         match kind {
             "new" => (Tone::Plain, format!("{text} (OrderID {order_id})")),
             "trade" => (Tone::Fill, text),

@@ -203,7 +203,7 @@ fn run_line(desk: &mut Desk<'_>, line: &str) -> Result<Option<Command>> {
     desk.send(command)?;
     desk.settle()?;
     match (command, desk.blotter.book.clone()) {
-        (Command::Book, Ok([bids, asks])) => ladder::print(&bids, &asks),
+        (Command::Book, Ok([bids, asks])) => ladder::print(&bids, &asks, 0),
         (Command::Book, Err(why)) => desk.blotter.note(Tone::Refusal, why),
         (Command::Orders, _) => desk.blotter.order_lines().for_each(|line| println!("{line}")),
         (Command::Help, _) => println!("{HELP}"),

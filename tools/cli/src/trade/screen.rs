@@ -213,7 +213,7 @@ fn book_lines(blotter: &Blotter, depth: usize) -> Vec<Line> {
         };
         if side == Side::Buy { line.green() } else { line.red() }
     };
-    let mut lines: Vec<Line> = ladder::rungs(bids, asks).into_iter().map(line).collect();
+    let mut lines: Vec<Line> = ladder::rungs(bids, asks, 0).into_iter().map(line).collect();
     lines.splice(1..1, vec![String::new().stylize(); depth - asks.len()]);
     lines
 }

@@ -25,7 +25,8 @@ fn an_order_is_traced_and_its_book_replayed_also_once_the_log_is_gone() {
     let until = |step: usize| {
         format!("replay-log data --book ACME --until {}", life["steps"][step]["index"])
     };
-    let level = |price, qty| json!([{ "price": price, "qty": qty }]);
+    let level =
+        |price, qty: u64| json!([{ "price": price, "qty": qty, "qty_decimal": qty.to_string() }]);
     let books = [level("99", 10), level("99.25", 12), level("99.25", 7), json!([])];
     for (step, bids) in books.iter().enumerate() {
         assert_eq!(venue.json(0, &until(step))["book"]["bids"], *bids);

@@ -2,6 +2,7 @@
 #![allow(clippy::unwrap_used, reason = "a test says what it expects by failing")]
 
 mod admin;
+mod archive;
 mod backup;
 mod cases;
 mod cluster;

@@ -6,12 +6,16 @@
 //! slow reader, which then fails and can try again.
 //! Not here: damaged logs block by block (`gavel data journal verify`).
 
+mod archive;
+mod history;
+pub mod order_events;
 mod records;
 
 pub use super::orphans::read as read_orphans;
 use super::{kind, stored_config, votes};
 use crate::start::origin::Origin;
 use anyhow::{Context, Result, anyhow, bail, ensure};
+pub use archive::{Expected, Pruned, StoredArchive, Verified, head_text};
 use gavel_book::Book;
 use gavel_config::Settings;
 use gavel_contract::{ForEach, LogReader, Machine, OrderMachine, Plan, SegmentInfo};
@@ -24,6 +28,7 @@ use gavel_journal::{LogPoint, Recovered};
 use gavel_pipeline::{Given, Vouched, snapshot};
 use gavel_session::Sessioned;
 use gavel_types::{Index, LogRecord, Report, Stamp};
+pub use history::{History, Moment, Played, Player, Span};
 pub use records::read_records;
 use std::path::{Path, PathBuf};
 
@@ -159,6 +164,27 @@ impl StoredLog {
         self.replay_into(Directory::default(), &plan, (from, None), &mut |_, _| ()).map(of)
     }
 
+    /// A machine with the state of the snapshot of this record; the empty state for record 0.
+    fn restore<M: OrderMachine>(
+        &self,
+        empty: M,
+        plan: &Plan,
+        index: Index,
+    ) -> Result<Sessioned<M>> {
+        let mut machine = Sessioned::new(&plan.session, empty);
+        if index > Index(0) {
+            let (mut files, mut codec) = (DataFiles::new(&self.directory, 0), Zstd::new()?);
+            let (given, clock) = (Given::of(plan), SystemClock::new());
+            let read =
+                snapshot::restore(&mut files, &mut codec, index, &given, &mut machine, &clock);
+            if let Err(why) = read {
+                let hint = if why.is_damage() { "" } else { OTHER_CONFIGURATION };
+                bail!("{}: the snapshot of record {index}: {why} {hint}", self.directory.display());
+            }
+        }
+        Ok(machine)
+    }
+
     fn replay_into<M: OrderMachine>(
         &self,
         empty: M,
@@ -168,17 +194,7 @@ impl StoredLog {
     ) -> Result<Replayed<M>> {
         let name = self.directory.display();
         let (given, mut last) = (Given::of(plan), from.last);
-        let mut machine = Sessioned::new(&plan.session, empty);
-        if last.index > Index(0) {
-            let (mut files, mut codec) = (DataFiles::new(&self.directory, 0), Zstd::new()?);
-            let (index, clock) = (last.index, SystemClock::new());
-            let read =
-                snapshot::restore(&mut files, &mut codec, index, &given, &mut machine, &clock);
-            if let Err(why) = read {
-                let hint = if why.is_damage() { "" } else { OTHER_CONFIGURATION };
-                bail!("{name}: the snapshot of record {index}: {why} {hint}");
-            }
-        }
+        let mut machine = self.restore(empty, plan, last.index)?;
         let mut differs = None;
         let read = self.read(from, &mut |record| {
             if differs.is_some() || until == Some(last.index) {

@@ -1,0 +1,35 @@
+//! `[archive]`: the folder that keeps the log for good.
+
+use crate::ConfigError;
+use crate::file::File;
+use crate::settings::Check;
+use std::path::PathBuf;
+
+/// The checked section. default.toml explains the keys.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct ArchiveSettings {
+    pub dir: PathBuf,
+    pub delay_s: u32,
+    pub hold_mib: u32,
+    pub snapshot_records: u64,
+    pub snapshot_hours: u32,
+}
+
+impl Check<'_> {
+    /// None if no folder is named.
+    pub(crate) fn archive(
+        &self,
+        File { archive: raw, .. }: &File,
+    ) -> Result<Option<ArchiveSettings>, ConfigError> {
+        let key = |key| ("archive", key);
+        let (records, hours) = (raw.snapshot_records, raw.snapshot_hours);
+        let settings = ArchiveSettings {
+            dir: raw.dir.clone().into(),
+            delay_s: self.range(key("delay_s"), raw.delay_s, (1, 3_600))?,
+            hold_mib: self.range(key("hold_mib"), raw.hold_mib, (0, 1 << 24))?,
+            snapshot_records: self.range(key("snapshot_records"), records, (1_000, 1 << 40))?,
+            snapshot_hours: self.range(key("snapshot_hours"), hours, (1, 8_784))?,
+        };
+        Ok((!raw.dir.is_empty()).then_some(settings))
+    }
+}

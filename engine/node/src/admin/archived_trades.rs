@@ -1,0 +1,194 @@
+//! Trades, positions and summaries from an order archive, as a node would answer them.
+//!
+//! A replay collects the trades into a spool file. Only then is it known which of them are busted,
+//! and what the names in the request mean.
+//!
+//! Limits: the memory of one machine, of the busts, and of the sums.
+
+use super::trades::select;
+use crate::disk::stored::{History, Moment, Played, Player, Span};
+use crate::trades::selection::Selection;
+use crate::trades::totals::{Page, Position, Summary};
+use crate::trades::{Rows, TRADE_COLUMNS, parse_date};
+use anyhow::{Context, Result, anyhow, ensure};
+use gavel_admin::model::{Export, TradeQuery};
+use gavel_book::Book;
+use gavel_contract::{Discard, OrderMachine, Plan};
+use gavel_pipeline::trades::{Collector, Cursor, SymbolNames, Trade};
+use gavel_session::Sessioned;
+use gavel_types::{Index, LogRecord, Nanos, TradingDay, TrdMatchId};
+use std::collections::BTreeMap;
+use std::fs::File;
+use std::io::{BufReader, BufWriter, Read, Seek, Write};
+use zerocopy::{IntoBytes, TryFromBytes};
+
+const HOUR_NS: u64 = 3_600_000_000_000;
+/// Rows are handed out once their text is this long.
+const TEXT_BYTES: usize = 64 << 10;
+
+/// The trades of a replay.
+pub struct ArchivedTrades {
+    spool: BufReader<File>,
+    count: u64,
+    /// Each busted trade; the trade itself once it has been read.
+    busts: BTreeMap<TrdMatchId, Option<Trade>>,
+    selection: Selection,
+    query: TradeQuery,
+    /// The records that may hold wanted trades, and that the archive lacks.
+    pub missing: Vec<String>,
+}
+
+struct Spooler {
+    collector: Collector,
+    spool: BufWriter<File>,
+    count: u64,
+    busts: BTreeMap<TrdMatchId, Option<Trade>>,
+    day: Option<TradingDay>,
+    /// The hour of the last record, and whether every instrument had left the day by then.
+    hour: u64,
+    is_done: bool,
+}
+
+impl Player for Spooler {
+    fn begin(&mut self, _: &Sessioned<Book>, plan: &Plan) -> Result<()> {
+        self.collector = Collector::new(SymbolNames::new(&plan.book.symbols));
+        Ok(())
+    }
+
+    fn play(&mut self, record: &LogRecord, machine: &mut Sessioned<Book>) -> Result<()> {
+        let (now, mut written) = (record.stamp.time, Ok(()));
+        self.collector.apply(machine, record, &mut Discard);
+        self.collector.trades(machine, |trade| {
+            if written.is_ok() && self.day.is_none_or(|day| day == trade.day) {
+                self.busts.extend(trade.is_bust.then_some((trade.id, None)));
+                self.count += 1;
+                written = self.spool.write_all(trade.as_bytes());
+            }
+        });
+        if let Some(day) = self.day
+            && std::mem::replace(&mut self.hour, now.0 / HOUR_NS) != now.0 / HOUR_NS
+        {
+            let mut symbols = (0..).map_while(|nth| machine.machine().nth_symbol(nth));
+            // An instrument that is listed later may be in a zone where the day still lasts.
+            self.is_done = TradingDay::utc(now).0 > day.0.saturating_add(1)
+                && symbols.all(|symbol| self.collector.day(machine, symbol, now) > day);
+        }
+        written.context("cannot write a temporary file: name a folder with room in TMPDIR")
+    }
+
+    fn is_done(&self) -> bool {
+        self.is_done
+    }
+}
+
+impl ArchivedTrades {
+    /// Replays the part of a history that the query needs. `spool` is an empty temporary file.
+    ///
+    /// # Errors
+    /// If the history cannot be read, or the query names something that it does not have.
+    pub fn collect(history: &History, mut query: TradeQuery, spool: File) -> Result<Self> {
+        let text = query.day.get_or_insert_with(|| "all".into());
+        let day = parse_date(text);
+        ensure!(
+            day.is_some() || text == "all",
+            "an archive has no day {text:?}: write YYYY-MM-DD or all"
+        );
+        let cursor = query.after.as_ref().and_then(|text| text.parse::<Cursor>().ok());
+        // A trading day begins at most a day before its date does in UTC.
+        let eve =
+            |day: TradingDay| (u64::from(day.0.saturating_sub(1)) * 24 * HOUR_NS).saturating_sub(1);
+        let after = match (day, cursor) {
+            (Some(day), _) => Moment::Time(Nanos(eve(day))),
+            (None, Some(cursor)) => Moment::Index(Index(cursor.index.0.saturating_sub(1))),
+            (None, None) => Moment::BEGINNING,
+        };
+        let (collector, spool, busts) =
+            (Collector::default(), BufWriter::new(spool), BTreeMap::new());
+        let mut spooler =
+            Spooler { collector, spool, count: 0, busts, day, hour: 0, is_done: false };
+        let played = history.replay(Span { after, until: Moment::END }, &mut spooler)?;
+        let (names, end) = (SymbolNames::new(&played.plan.book.symbols), &played.end);
+        let selection = select(&end.machine, &names, &query, end.last.time)
+            .map_err(|problem| anyhow!("{}", problem.detail))?;
+        let mut spool = spooler.spool.into_inner()?;
+        spool.rewind()?;
+        let missing = missing(&played, after, day, selection.has_calendars);
+        let Spooler { count, busts, .. } = spooler;
+        Ok(Self { spool: BufReader::new(spool), count, busts, selection, query, missing })
+    }
+
+    /// The position up to which trades were read.
+    #[must_use]
+    pub fn cursor(&self) -> Cursor {
+        Cursor::end_of(self.selection.until)
+    }
+
+    /// Hands out the export's text in pieces of whole lines.
+    ///
+    /// # Errors
+    /// If the spool cannot be read, or a sum is too large.
+    pub fn write(mut self, export: Export, mut take: impl FnMut(&str)) -> Result<()> {
+        let too_large = "a sum has more digits than 128 bits hold: add up the trades instead";
+        let (TradeQuery { format, is_by_firm, .. }, firm) =
+            (self.query.clone(), self.selection.firm);
+        match export {
+            Export::Trades => {
+                let mut rows = Rows::new(format, TRADE_COLUMNS);
+                self.scan(|trade, is_busted| {
+                    rows.trade(trade, is_busted);
+                    if rows.text.len() >= TEXT_BYTES {
+                        take(&std::mem::take(&mut rows.text));
+                    }
+                    Ok(())
+                })?;
+                take(&rows.text);
+            }
+            Export::Positions => {
+                let mut page = Page::<Position>::new(0, usize::MAX);
+                self.sum(|trade| page.add(trade, firm, is_by_firm).context(too_large))?;
+                take(&page.text(format).context(too_large)?);
+            }
+            Export::Summary => {
+                let mut page = Page::<Summary>::new(0, usize::MAX);
+                self.sum(|trade| page.add(trade).context(too_large))?;
+                take(&page.text(format));
+            }
+        }
+        Ok(())
+    }
+
+    fn sum(&mut self, mut add: impl FnMut(&Trade) -> Result<()>) -> Result<()> {
+        self.scan(|trade, is_busted| if is_busted { Ok(()) } else { add(trade) })
+    }
+
+    /// Visits each wanted row, and whether it is busted.
+    fn scan(&mut self, mut visit: impl FnMut(&Trade, bool) -> Result<()>) -> Result<()> {
+        let mut bytes = [0; size_of::<Trade>()];
+        for _ in 0..self.count {
+            self.spool.read_exact(&mut bytes)?;
+            let row =
+                Trade::try_read_from_bytes(&bytes).ok().context("a temporary file is damaged")?;
+            // Only the trade itself has its aggressor, and the names of its time.
+            let busted = self.busts.get_mut(&row.id).map(|trade| *trade.get_or_insert(row));
+            if self.selection.wants(&row) {
+                let shown = Trade { index: row.index, nth: row.nth, ..busted.unwrap_or(row) };
+                visit(&shown, row.is_bust || busted.is_some() && !self.selection.has_bust_rows)?;
+            }
+        }
+        Ok(())
+    }
+}
+
+fn missing(
+    played: &Played,
+    after: Moment,
+    day: Option<TradingDay>,
+    has_calendars: bool,
+) -> Vec<String> {
+    let start = played.start;
+    let is_before_day = !has_calendars && day.is_some_and(|day| TradingDay::utc(start.time) < day);
+    // Whoever asks for all that is kept expects that the oldest trades are not.
+    let lacks_start = after != Moment::BEGINNING && !after.covers(&start) && !is_before_day;
+    let gaps = played.gaps.iter().map(|gap| format!("records {} to {}", gap.first, gap.last));
+    lacks_start.then(|| format!("records up to {}", start.index)).into_iter().chain(gaps).collect()
+}

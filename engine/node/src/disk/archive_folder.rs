@@ -1,0 +1,262 @@
+//! The folder of an order archive, and the node's memo of it.
+//!
+//! ```text
+//! FOLDER/000000012/000000012345.gva    file 12,345; a thousand files share a subfolder
+//! FOLDER/draft-DISK-NONCE              a file that a node is still writing
+//! FOLDER/pruned                        the number of the first file that is kept
+//! DATA/archive.head                    the memo
+//! ```
+//!
+//! Invariants: a file is never replaced or written to once it has its name. Nothing stays open
+//! between two files, so a folder may be mounted again.
+//! Not here: what the files hold (gavel-pipeline).
+
+use gavel_contract::{StoreFault, StoreFaultKind};
+use gavel_io::files::read_at;
+use gavel_io::write_back::WriteBack;
+use gavel_pipeline::archive::{ArchiveFiles, ArchiveFolder, ChainHash, Hash};
+use rustix::fs::{CWD, RenameFlags, renameat_with};
+use sha2::Digest;
+use std::fs::{self, DirBuilder, File};
+use std::io::{self, ErrorKind, Write};
+use std::os::unix::fs::{DirBuilderExt, OpenOptionsExt};
+use std::path::{Path, PathBuf};
+use std::time::SystemTime;
+
+/// The memo's name in the data directory.
+pub(crate) const MEMO: &str = "archive.head";
+pub(super) const FILES_PER_SUBFOLDER: u64 = 1_000;
+const EXTENSION: &str = ".gva";
+
+/// SHA-256, so that `sha256sum` can check a file.
+#[derive(Default)]
+pub(crate) struct Sha256(sha2::Sha256);
+
+impl ChainHash for Sha256 {
+    fn put(&mut self, bytes: &[u8]) {
+        self.0.update(bytes);
+    }
+
+    fn finish(self) -> Hash {
+        self.0.finalize().into()
+    }
+}
+
+/// A hash in lower-case hex digits.
+pub(crate) fn hex(hash: &Hash) -> String {
+    hash.iter().map(|byte| format!("{byte:02x}")).collect()
+}
+
+fn fault(doing: &str, path: &Path) -> impl FnOnce(io::Error) -> StoreFault {
+    move |error| {
+        let is_missing = error.kind() == ErrorKind::NotFound;
+        let kind = if is_missing { StoreFaultKind::Missing } else { StoreFaultKind::Io };
+        StoreFault { kind, facts: format!("{doing} {}: {error}", path.display()) }
+    }
+}
+
+/// An archive's folder, for reading.
+#[derive(Clone, Debug)]
+pub(crate) struct Folder(pub(crate) PathBuf);
+
+impl Folder {
+    pub(super) fn subfolder(&self, number: u64) -> PathBuf {
+        self.0.join(format!("{:09}", number / FILES_PER_SUBFOLDER))
+    }
+
+    pub(super) fn path(&self, number: u64) -> PathBuf {
+        self.subfolder(number).join(format!("{number:012}{EXTENSION}"))
+    }
+
+    /// The numbers of the subfolders, ascending.
+    pub(super) fn subfolders(&self) -> Result<Vec<u64>, StoreFault> {
+        numbers(&self.0, 9, "")
+    }
+
+    /// The numbers of a subfolder's files, ascending.
+    pub(super) fn files(&self, subfolder: u64) -> Result<Vec<u64>, StoreFault> {
+        let mut found = numbers(&self.subfolder(subfolder * FILES_PER_SUBFOLDER), 12, EXTENSION)?;
+        found.retain(|number| number / FILES_PER_SUBFOLDER == subfolder);
+        Ok(found)
+    }
+}
+
+/// The numbers in the names that have so many digits and this end; none if there is no directory.
+fn numbers(directory: &Path, digits: usize, end: &str) -> Result<Vec<u64>, StoreFault> {
+    let entries = match fs::read_dir(directory) {
+        Err(error) if error.kind() == ErrorKind::NotFound => return Ok(Vec::new()),
+        entries => entries.map_err(fault("listing", directory))?,
+    };
+    let mut found = Vec::new();
+    for entry in entries {
+        let name = entry.map_err(fault("listing", directory))?.file_name();
+        let stem = name.to_str().and_then(|name| name.strip_suffix(end));
+        found.extend(stem.filter(|it| it.len() == digits).and_then(|it| it.parse::<u64>().ok()));
+    }
+    found.sort_unstable();
+    Ok(found)
+}
+
+impl ArchiveFiles for Folder {
+    type Hash = Sha256;
+
+    fn newest(&mut self) -> Result<u64, StoreFault> {
+        for subfolder in self.subfolders()?.into_iter().rev() {
+            if let Some(newest) = self.files(subfolder)?.pop() {
+                return Ok(newest);
+            }
+        }
+        Ok(0)
+    }
+
+    fn read(&mut self, number: u64, at: u64, into: &mut [u8]) -> Result<usize, StoreFault> {
+        let path = self.path(number);
+        File::open(&path).and_then(|file| read_at(&file, at, into)).map_err(fault("reading", &path))
+    }
+}
+
+/// An archive's folder, as one node writes to it.
+#[derive(Debug)]
+pub(crate) struct OwnFolder {
+    folder: Folder,
+    memo: PathBuf,
+    /// The beginning of the names of this data directory's drafts.
+    prefix: String,
+    draft: Option<(PathBuf, WriteBack)>,
+    /// Drafts of earlier processes have been removed.
+    is_swept: bool,
+}
+
+impl OwnFolder {
+    /// Touches nothing yet.
+    pub(crate) fn new(folder: &Path, data: &Path, disk: u64) -> Self {
+        let (folder, prefix) = (Folder(folder.into()), format!("draft-{disk:016x}-"));
+        Self { folder, memo: data.join(MEMO), prefix, draft: None, is_swept: false }
+    }
+
+    /// Makes the folder if it is missing, and removes this node's old drafts.
+    fn sweep(&self) -> io::Result<()> {
+        let root = &self.folder.0;
+        if !root.is_dir() {
+            DirBuilder::new().recursive(true).mode(0o750).create(root)?;
+            root.parent().map_or(Ok(()), sync)?;
+        }
+        let entries = fs::read_dir(root)?.flatten();
+        for entry in entries.filter(|it| it.file_name().to_string_lossy().starts_with(&self.prefix))
+        {
+            // A draft that stays only takes space.
+            let _ = fs::remove_file(entry.path());
+        }
+        Ok(())
+    }
+}
+
+impl ArchiveFiles for OwnFolder {
+    type Hash = Sha256;
+
+    fn newest(&mut self) -> Result<u64, StoreFault> {
+        self.folder.newest()
+    }
+
+    fn read(&mut self, number: u64, at: u64, into: &mut [u8]) -> Result<usize, StoreFault> {
+        self.folder.read(number, at, into)
+    }
+}
+
+impl ArchiveFolder for OwnFolder {
+    fn begin(&mut self) -> Result<(), StoreFault> {
+        let root = &self.folder.0;
+        if self.draft.take().is_some() || !self.is_swept {
+            self.sweep().map_err(fault("making", root))?;
+        }
+        // A copy of this data directory has the same prefix, so the name must be new.
+        let nonce = SystemTime::UNIX_EPOCH.elapsed().unwrap_or_default().as_nanos();
+        let path = root.join(format!("{}{nonce:x}", self.prefix));
+        let file = File::options().write(true).create_new(true).mode(0o440).open(&path);
+        self.is_swept = file.is_ok();
+        self.draft = Some((path, WriteBack::new(file.map_err(fault("writing to", root))?, 0)));
+        Ok(())
+    }
+
+    fn append(&mut self, bytes: &[u8]) -> Result<(), StoreFault> {
+        let (_, file) = self.draft.as_mut().expect("a draft was begun");
+        file.append(bytes).map_err(fault("writing to", &self.folder.0))
+    }
+
+    fn publish(&mut self, number: u64) -> Result<bool, StoreFault> {
+        let (draft, mut file) = self.draft.take().expect("a draft was begun");
+        let (subfolder, path) = (self.folder.subfolder(number), self.folder.path(number));
+        let named = file.sync().and_then(|()| {
+            drop(file);
+            DirBuilder::new().recursive(true).mode(0o750).create(subfolder)?;
+            name_once(&draft, &path)
+        });
+        // After a rename there is no draft.
+        let _ = fs::remove_file(draft);
+        match named {
+            Err(error) if error.kind() == ErrorKind::AlreadyExists => Ok(false),
+            named => named.map(|()| true).map_err(fault("writing", &path)),
+        }
+    }
+
+    fn settle(&mut self, number: u64) -> Result<(), StoreFault> {
+        let root = &self.folder.0;
+        let synced = sync(&self.folder.subfolder(number)).and_then(|()| sync(root));
+        synced.map_err(fault("syncing", root))
+    }
+
+    fn load_memo(&mut self) -> Result<Option<Vec<u8>>, StoreFault> {
+        match fs::read(&self.memo) {
+            Err(error) if error.kind() == ErrorKind::NotFound => Ok(None),
+            read => read.map(Some).map_err(fault("reading", &self.memo)),
+        }
+    }
+
+    fn store_memo(&mut self, bytes: &[u8]) -> Result<(), StoreFault> {
+        replace(&self.memo, bytes).map_err(fault("writing", &self.memo))
+    }
+}
+
+/// Gives a draft a name that no file has. NFS cannot rename on that condition, but it can link.
+fn name_once(draft: &Path, path: &Path) -> io::Result<()> {
+    match renameat_with(CWD, draft, CWD, path, RenameFlags::NOREPLACE).map_err(io::Error::from) {
+        Err(error) if error.kind() != ErrorKind::AlreadyExists => fs::hard_link(draft, path),
+        renamed => renamed,
+    }
+}
+
+fn sync(directory: &Path) -> io::Result<()> {
+    File::open(directory)?.sync_all()
+}
+
+/// Replaces a small file as a whole, durably.
+pub(super) fn replace(path: &Path, bytes: &[u8]) -> io::Result<()> {
+    let half = path.with_extension("half");
+    let mut file = File::create(&half)?;
+    file.write_all(bytes)?;
+    file.sync_data()?;
+    fs::rename(half, path)?;
+    path.parent().map_or(Ok(()), sync)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn of_two_nodes_that_publish_one_number_the_first_keeps_it_and_no_draft_stays() {
+        let dir = tempfile::tempdir().unwrap();
+        let root = dir.path().join("new/archive");
+        let mut nodes = [1, 2].map(|disk| OwnFolder::new(&root, dir.path(), disk));
+        assert_eq!(nodes[0].newest(), Ok(0));
+        for (node, byte) in nodes.iter_mut().zip([b'a', b'b']) {
+            for _ in ["an abandoned draft", "the next"] {
+                node.begin().and_then(|()| node.append(&[byte])).unwrap();
+            }
+        }
+        assert_eq!(nodes.each_mut().map(|node| node.publish(1_000)), [Ok(true), Ok(false)]);
+        let mut bytes = [0; 2];
+        assert_eq!((nodes[1].read(1_000, 0, &mut bytes), bytes[0]), (Ok(1), b'a'));
+        assert_eq!((nodes[1].newest(), fs::read_dir(&root).unwrap().count()), (Ok(1_000), 1));
+    }
+}

@@ -1,0 +1,206 @@
+//! An order archive, read without a node. Nodes may go on writing to it.
+//!
+//! Invariants: a replay checks the hash of every file that it uses, and their links.
+//! Limits: a moment is found by bisection, so its cost does not depend on the archive's age.
+
+mod prune;
+mod verify;
+
+pub use prune::Pruned;
+pub use verify::{Expected, Verified};
+
+use super::Replayed;
+use super::history::{Moment, Played, Player, Run, Span};
+use crate::disk::archive_folder::{Folder, hex};
+use anyhow::{Context, Result, ensure};
+use gavel_book::Book;
+use gavel_config::Settings;
+use gavel_contract::Plan;
+use gavel_io::codec::Zstd;
+use gavel_pipeline::Given;
+use gavel_pipeline::archive::{ArchiveFiles, FileKind, Head, Header, Reader};
+use gavel_session::Sessioned;
+use gavel_types::{Index, LogRecord};
+use std::ops::{ControlFlow, RangeInclusive};
+use std::path::Path;
+
+/// The files of an archive when it was opened.
+#[derive(Debug)]
+pub struct StoredArchive {
+    folder: Folder,
+    /// The numbers of the files that should be there.
+    files: RangeInclusive<u64>,
+}
+
+type Files = Reader<Folder, Zstd>;
+
+/// A file's number and hash, as `gavel status` shows them and `--head` takes them.
+#[must_use]
+pub fn head_text(head: &Head) -> String {
+    format!("{}:{}", head.header.number, hex(&head.hash))
+}
+
+impl StoredArchive {
+    /// True if the folder holds a file of an archive.
+    #[must_use]
+    pub fn is_in(folder: &Path) -> bool {
+        Folder(folder.into()).newest().is_ok_and(|newest| newest > 0)
+    }
+
+    /// # Errors
+    /// If the folder cannot be read, or holds no archive.
+    pub fn open(path: &Path) -> Result<Self> {
+        let mut folder = Folder(path.into());
+        let (newest, name) = (folder.newest()?, path.display());
+        ensure!(newest > 0, "{name} holds no archive: name the folder of a node's archive.dir");
+        let first = prune::first_kept(&folder)?;
+        ensure!(first <= newest, "{name} lacks its files from number {first} on: restore them");
+        Ok(Self { folder, files: first..=newest })
+    }
+
+    /// Visits the header and the stated hash of each file that reaches into a span.
+    ///
+    /// # Errors
+    /// If a file is missing or damaged, or `visit` fails.
+    pub fn list(&self, span: Span, mut visit: impl FnMut(&Head) -> Result<()>) -> Result<()> {
+        let files = &mut self.reader()?;
+        let first = match span.after {
+            Moment::BEGINNING => *self.files.start(),
+            after => self.first_beyond(files, |header| after.covers(&header.last))?,
+        };
+        for number in first..=*self.files.end() {
+            let head = self.head(files, number)?;
+            visit(&head)?;
+            if !span.until.covers(&head.header.last) {
+                break;
+            }
+        }
+        Ok(())
+    }
+
+    /// Visits the records of a span, and the header of each gap in it.
+    ///
+    /// # Errors
+    /// If a file is missing or damaged.
+    pub fn read(
+        &self,
+        span: Span,
+        mut visit: impl FnMut(Result<&LogRecord, &Header>),
+    ) -> Result<()> {
+        let files = &mut self.reader()?;
+        self.list(span, |head| {
+            if head.header.kind == FileKind::Records {
+                let each = |record: &LogRecord| {
+                    if span.has(&record.stamp) {
+                        visit(Ok(record));
+                    }
+                    ControlFlow::Continue(())
+                };
+                let _ = files.records(head, each).with_context(|| self.hint())?;
+            } else if head.header.kind.is_gap() {
+                visit(Err(&head.header));
+            }
+            Ok(())
+        })
+    }
+
+    pub(super) fn replay(&self, span: Span, player: &mut impl Player) -> Result<Played> {
+        let files = &mut self.reader()?;
+        let start = self.snapshot_for(files, span.after)?;
+        let (plan, state) = self.restore(files, &start)?;
+        let mut run = Run::new(span, player, plan, state);
+        self.go_on(files, &mut run)?;
+        run.finish()
+    }
+
+    /// Continues a replay to the end of its span.
+    fn go_on<P: Player>(&self, files: &mut Files, run: &mut Run<'_, P>) -> Result<()> {
+        let mut before = None;
+        for number in self.first_after(files, run.played.end.last.index)?..=*self.files.end() {
+            if run.played.is_over {
+                break;
+            }
+            let head = self.head(files, number)?;
+            let linked = before.replace(head).map_or(Ok(()), |before| head.check_follows(&before));
+            linked.with_context(|| self.hint())?;
+            self.play(files, &head, run)?;
+        }
+        Ok(())
+    }
+
+    /// Gives one file to a replay.
+    fn play<P: Player>(&self, files: &mut Files, head: &Head, run: &mut Run<'_, P>) -> Result<()> {
+        let Header { kind, gap, last, after, number, .. } = head.header;
+        let reached = run.played.end.last.index;
+        ensure!(after <= reached, "{}: file {number} skips records", self.hint());
+        if kind.is_gap() {
+            run.played.gaps.push(gap);
+            match run.span.until.covers(&last) {
+                true => run.leap(self.restore(files, head)?.1),
+                false => run.played.is_over = true,
+            }
+        } else if kind == FileKind::Records {
+            let mut taken = Ok(());
+            let read = files.records(head, |record| {
+                if record.stamp.index > reached {
+                    taken = run.take(record);
+                }
+                let goes_on = taken.is_ok() && !run.played.is_over;
+                if goes_on { ControlFlow::Continue(()) } else { ControlFlow::Break(()) }
+            });
+            let _ = read.with_context(|| self.hint())?;
+            taken?;
+        }
+        Ok(())
+    }
+
+    /// The state in a file that holds a snapshot, in a machine with room for all later records.
+    fn restore(&self, files: &mut Files, head: &Head) -> Result<(Plan, Replayed)> {
+        let limits = self.head(files, *self.files.end())?.header.venue_limits();
+        let founding = files.founding(head).with_context(|| self.hint())?;
+        let plan = founding.plan(limits, Settings::embedded().plan);
+        let mut machine = Sessioned::new(&plan.session, Book::new(&plan.book));
+        files.restore(head, &Given::of(&plan), &mut machine).with_context(|| self.hint())?;
+        Ok((plan, Replayed { machine, last: head.header.snapshot }))
+    }
+
+    /// The file of the newest snapshot up to a moment; the oldest one if there is none so early.
+    fn snapshot_for(&self, files: &mut Files, moment: Moment) -> Result<Head> {
+        let first = *self.files.start();
+        // After pruning, the first files may name a snapshot that is gone.
+        let oldest = self.first_beyond(files, |header| header.snapshot_file < first)?;
+        let later = self.first_beyond(files, |header| moment.covers(&header.snapshot))?;
+        let naming = self.head(files, oldest.max(later - 1))?;
+        self.head(files, naming.header.snapshot_file)
+    }
+
+    /// The first file with a record after this one.
+    fn first_after(&self, files: &mut Files, index: Index) -> Result<u64> {
+        self.first_beyond(files, |header| header.last.index <= index)
+    }
+
+    /// The first file of which `is_early` is false; the number after the last if there is none.
+    fn first_beyond(&self, files: &mut Files, is_early: impl Fn(&Header) -> bool) -> Result<u64> {
+        let (mut low, mut high) = (*self.files.start(), *self.files.end() + 1);
+        while low < high {
+            let middle = low.midpoint(high);
+            match is_early(&self.head(files, middle)?.header) {
+                true => low = middle + 1,
+                false => high = middle,
+            }
+        }
+        Ok(low)
+    }
+
+    fn head(&self, files: &mut Files, number: u64) -> Result<Head> {
+        files.head(number).with_context(|| self.hint())
+    }
+
+    fn reader(&self) -> Result<Files> {
+        Ok(Reader { files: self.folder.clone(), codec: Zstd::new()? })
+    }
+
+    fn hint(&self) -> String {
+        format!("{} is damaged (see `gavel data archive verify`)", self.folder.0.display())
+    }
+}

@@ -1,0 +1,175 @@
+//! Checks a whole archive: every file, every link, and its end against a head from outside.
+//!
+//! Limits: [`LISTED_MAX`] problems and gaps are listed; all are counted.
+
+use super::{Files, StoredArchive, head_text};
+use crate::disk::archive_folder::{MEMO, hex};
+use crate::disk::stored::Span;
+use crate::disk::stored::history::Run;
+use anyhow::{Context, Result, ensure};
+use gavel_pipeline::archive::{FileKind, HASH_BYTES, Head, Header, Memo};
+use gavel_types::Index;
+use std::path::Path;
+
+const LISTED_MAX: usize = 1_000;
+
+/// A file that the archive must have: its number, and its hash in hex digits.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Expected(u64, String);
+
+impl std::str::FromStr for Expected {
+    type Err = &'static str;
+
+    fn from_str(text: &str) -> Result<Self, Self::Err> {
+        let is_hash =
+            |it: &str| it.len() == 2 * HASH_BYTES && it.bytes().all(|b| b.is_ascii_hexdigit());
+        let parts = text.trim().split_once(':').filter(|(_, hash)| is_hash(hash));
+        let head = parts.and_then(|(number, hash)| Some(Self(number.parse().ok()?, hash.into())));
+        head.ok_or("write NUMBER:HASH, as `gavel status --json` shows it in archive.head")
+    }
+}
+
+impl Expected {
+    /// The newest file that the node of this data directory has seen.
+    ///
+    /// # Errors
+    /// If the directory has no intact memo.
+    pub fn of_node(data: &Path) -> Result<Self> {
+        let path = data.join(MEMO);
+        let name = path.display();
+        let bytes = std::fs::read(&path).with_context(|| {
+            format!("cannot read {name}; name the data directory of a node with an archive")
+        })?;
+        let memo = Memo::parse(&bytes).with_context(|| format!("{name} is damaged"))?;
+        Ok(Self(memo.number, hex(&memo.hash)))
+    }
+}
+
+/// What a check has found.
+#[derive(Clone, Debug, Default)]
+pub struct Verified {
+    /// The intact files, their bytes and their records.
+    pub files: u64,
+    pub bytes: u64,
+    pub records: u64,
+    /// The files before this one were pruned.
+    pub first_file: u64,
+    /// The last record before the first file.
+    pub after: Index,
+    /// The newest file whose header is intact.
+    pub head: Option<Head>,
+    /// The headers of the gaps' files.
+    pub gaps: Vec<Header>,
+    pub gap_count: u64,
+    pub problems: Vec<String>,
+    pub problem_count: u64,
+}
+
+impl Verified {
+    fn add(&mut self, problem: String) {
+        self.problem_count += 1;
+        if self.problems.len() < LISTED_MAX {
+            self.problems.push(problem);
+        }
+    }
+
+    fn count(&mut self, header: &Header) {
+        (self.files, self.bytes) = (self.files + 1, self.bytes + header.file_bytes());
+        if header.kind == FileKind::Records {
+            self.records += header.last.index.0 - header.after.0;
+        }
+        if header.kind.is_gap() {
+            self.gap_count += 1;
+            self.gaps.extend(Some(*header).filter(|_| self.gap_count <= LISTED_MAX as u64));
+        }
+    }
+
+    fn add_missing(&mut self, first: u64, next: u64) {
+        match next.saturating_sub(first) {
+            0 => {}
+            1 => self.add(format!("file {first} of the archive is missing")),
+            _ => self.add(format!("files {first} to {} of the archive are missing", next - 1)),
+        }
+    }
+}
+
+impl StoredArchive {
+    /// Reads and checks every file.
+    ///
+    /// # Errors
+    /// If the folder cannot be listed. Damage is no error, but a problem in the result.
+    pub fn verify(&self, expected: &[Expected]) -> Result<Verified> {
+        let (files, mut next) = (&mut self.reader()?, *self.files.start());
+        let mut found = Verified { first_file: next, ..Verified::default() };
+        for subfolder in self.folder.subfolders()? {
+            for number in self.folder.files(subfolder)? {
+                if self.files.contains(&number) {
+                    found.add_missing(next, number);
+                    check(files, number, &mut found);
+                    next = number + 1;
+                }
+            }
+        }
+        let newest = *self.files.end();
+        for Expected(number, hash) in expected {
+            let stated = files.head(*number).ok().map(|head| head_text(&head));
+            if *number > newest {
+                found.add(format!("the end is cut: files {} to {number} are missing", newest + 1));
+            } else if *number < found.first_file {
+                found.add(format!("the given head, file {number}, was pruned: give a newer one"));
+            } else if stated.is_some_and(|it| !it.eq_ignore_ascii_case(&format!("{number}:{hash}")))
+            {
+                found.add(format!("file {number} is not the given head: the chain was rewritten"));
+            }
+        }
+        Ok(found)
+    }
+
+    /// Replays the whole archive, and compares the state with each snapshot. Returns how many were
+    /// compared.
+    ///
+    /// # Errors
+    /// If a file is damaged, or a snapshot differs.
+    pub fn prove(&self) -> Result<u64> {
+        let (files, player) = (&mut self.reader()?, &mut ());
+        let start = self.snapshot_for(files, Span::ALL.after)?;
+        let (plan, state) = self.restore(files, &start)?;
+        let (mut run, mut compared) = (Run::new(Span::ALL, player, plan, state), 0);
+        // A snapshot's file may lie behind later records, so the snapshots are found first.
+        let mut stops = Vec::new();
+        self.list(Span::ALL, |head| {
+            let is_stop = head.header.kind == FileKind::Snapshot && *head != start;
+            stops.extend(is_stop.then_some(*head));
+            Ok(())
+        })?;
+        for stop in stops.iter().map(Some).chain([None]) {
+            let index = stop.map_or(Index(u64::MAX), |stop| stop.header.snapshot.index);
+            run.span.until = super::Moment::Index(index);
+            run.played.is_over = run.played.end.last.index >= index;
+            self.go_on(files, &mut run)?;
+            let Some(stop) = stop else { break };
+            let stored = self.restore(files, stop)?.1.machine.node_digest();
+            let number = stop.header.number;
+            let is_same = stored == run.played.end.machine.node_digest();
+            ensure!(is_same, "the records do not lead to the snapshot in file {number}");
+            compared += 1;
+        }
+        Ok(compared)
+    }
+}
+
+fn check(files: &mut Files, number: u64, found: &mut Verified) {
+    let head = match files.head(number) {
+        Ok(head) => head,
+        Err(bad) => return found.add(bad.to_string()),
+    };
+    if number == found.first_file {
+        found.after = head.header.after;
+    }
+    let before = found.head.replace(head).filter(|before| before.header.number + 1 == number);
+    let linked = before.map_or(Ok(()), |before| head.check_follows(&before));
+    match files.check(&head).and(linked) {
+        Ok(()) => found.count(&head.header),
+        Err(bad) => found.add(bad.to_string()),
+    }
+}

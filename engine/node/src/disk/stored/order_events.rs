@@ -1,0 +1,104 @@
+//! Exports every event of every order as CSV, with the fields of MiFID's RTS 24 that Gavel has.
+//!
+//! ```text
+//! replay --reports--> Tracker --batches of Event--> a second thread: text --> the output
+//! ```
+//!
+//! Invariants: a row depends only on the log up to its record, not on where the replay began.
+//! Limits: memory for the live orders, [`LABELS_MAX`] labels, and [`BATCHES`] batches of events.
+//! Source: Commission Delegated Regulation (EU) 2017/580, Annex, table 2.
+
+mod line;
+mod text;
+mod tracker;
+
+use super::{History, Played, Span};
+use anyhow::{Context, Result, anyhow};
+use gavel_book::OrderTerms;
+use gavel_types::{Index, Nanos, OrderState, Price, Qty, StpInstruction, TradingPhase, TrdMatchId};
+use std::io::Write;
+use std::sync::mpsc;
+use tracker::Tracker;
+
+/// The events of a full batch.
+const BATCH_EVENTS: usize = 1_024;
+/// The most batches that wait for the second thread.
+const BATCHES: usize = 16;
+/// The most labels that are remembered; then all are forgotten.
+const LABELS_MAX: usize = 1 << 18;
+
+/// One row.
+#[derive(Clone, Copy, Debug)]
+struct Event {
+    time: Nanos,
+    index: Index,
+    /// The position among the events of its record, from 1.
+    nth: u32,
+    code: [u8; 4],
+    reason: Reason,
+    /// The labels of who sent the order, and of its instrument.
+    party: u32,
+    instrument: u32,
+    phase: Option<TradingPhase>,
+    qty_scale: u8,
+    order: OrderState,
+    /// None for a refused request that names no live order, and for one to cancel or replace.
+    terms: Option<OrderTerms>,
+    detail: Detail,
+}
+
+/// The code of a reason, by its enumeration.
+#[derive(Clone, Copy, Debug)]
+enum Reason {
+    None,
+    Cancel(u8),
+    Reject(u8),
+    CancelReject(u8),
+    Business(u8),
+}
+
+/// The fields that only one kind of event has.
+#[derive(Clone, Copy, Debug)]
+enum Detail {
+    None,
+    Entry {
+        min_qty: Qty,
+        stp: StpInstruction,
+    },
+    /// `is_aggressor` is None in an auction.
+    Fill {
+        id: TrdMatchId,
+        price: Price,
+        qty: Qty,
+        is_aggressor: Option<bool>,
+    },
+}
+
+/// Events, and the labels that they are the first to use. A label is some finished columns.
+#[derive(Debug, Default)]
+struct Batch {
+    labels: Vec<Vec<u8>>,
+    events: Vec<Event>,
+    /// After this batch, labels are numbered from 0 again.
+    forgets_labels: bool,
+}
+
+/// Writes a header and the events of a span. Returns the number of events, too.
+///
+/// # Errors
+/// If the history cannot be read, or the output cannot be written.
+pub fn export(history: &History, span: Span, out: impl Write + Send) -> Result<(Played, u64)> {
+    let ((full_in, full), (empty_in, empty)) = (mpsc::sync_channel(BATCHES), mpsc::channel());
+    std::thread::scope(|scope| {
+        let write = move || text::write(&full, &empty_in, out);
+        let writer = std::thread::Builder::new().spawn_scoped(scope, write)?;
+        let mut tracker = Tracker::new(full_in, empty);
+        let played = history.replay(span, &mut tracker);
+        let sent = tracker.finish();
+        // The writer's error is the cause of the tracker's.
+        let written =
+            writer.join().map_err(|_| anyhow!("the thread that writes rows has failed"))?;
+        let events = written.context("cannot write the events")?;
+        Ok((sent.and(played)?, events))
+    })
+}

@@ -1,0 +1,182 @@
+//! The columns of the export of order events (docs/operating/archive.md).
+
+use super::line::{Line, Second};
+use super::{Batch, Detail, Event, Reason};
+use gavel_book::OrderTerms;
+use gavel_config::STP_NAMES;
+use gavel_types::{
+    BusinessRejectReason, CancelReason, CancelRejectReason, OrderRejectReason, Price, Qty, Side,
+    TimeInForce, TradingPhase,
+};
+use std::fmt::Debug;
+use std::io::{self, Write};
+use std::sync::mpsc::{Receiver, Sender};
+
+const HEADER: &str = "time,record,nth,event,reason,firm,account,key,session,symbol,symbol_id,phase,\
+    order_id,cl_ord_id,side,order_type,validity,expire_time,price,stop_price,qty,leaves_qty,\
+    cum_qty,display_qty,passive_only,all_or_none,stp_id,min_qty,stp,trade_id,trade_price,\
+    trade_qty,liquidity\n";
+/// The commas of the columns from `order_type` to `stp_id`.
+const NO_TERMS: &[u8; 12] = b",,,,,,,,,,,,";
+/// Rows are written once they fill this much.
+const WRITE_BYTES: usize = 256 << 10;
+/// More than the longest row: two names whose every byte is a quote, and 31 numbers or words.
+const ROW_BYTES_MAX: usize = 2_048;
+
+/// Writes the header, and the batches until their sender is gone. Returns the number of events.
+pub(super) fn write(
+    full: &Receiver<Batch>,
+    empty: &Sender<Batch>,
+    mut out: impl Write,
+) -> io::Result<u64> {
+    let (mut columns, mut events) = (Columns::new(), 0);
+    let mut line = Line { bytes: &mut vec![0; WRITE_BYTES + ROW_BYTES_MAX], end: 0 };
+    line.raw(HEADER.as_bytes());
+    for mut batch in full {
+        columns.labels.append(&mut batch.labels);
+        for event in &batch.events {
+            columns.row(&mut line, event);
+            if line.end >= WRITE_BYTES {
+                out.write_all(&line.bytes[..std::mem::take(&mut line.end)])?;
+            }
+        }
+        if batch.forgets_labels {
+            columns.labels.clear();
+        }
+        events += batch.events.len() as u64;
+        batch.events.clear();
+        // The tracker takes no batch back once it has ended.
+        let _ = empty.send(batch);
+    }
+    out.write_all(&line.bytes[..line.end])?;
+    out.flush().map(|()| events)
+}
+
+/// Each code's name and a comma, by code.
+struct Words(Vec<String>);
+
+impl Words {
+    fn new<T: Debug>(from_code: impl Fn(u8) -> Option<T>) -> Self {
+        let word = |code| from_code(code).map_or(format!("{code},"), |it| format!("{it:?},"));
+        Self((0..=u8::MAX).map(word).collect())
+    }
+
+    fn of(&self, code: u8) -> &[u8] {
+        self.0[usize::from(code)].as_bytes()
+    }
+}
+
+struct Columns {
+    labels: Vec<Vec<u8>>,
+    cancels: Words,
+    rejects: Words,
+    cancel_rejects: Words,
+    business: Words,
+    phases: Words,
+    now: Second,
+    expiry: Second,
+}
+
+impl Columns {
+    fn new() -> Self {
+        Self {
+            labels: Vec::new(),
+            cancels: Words::new(CancelReason::from_code),
+            rejects: Words::new(OrderRejectReason::from_code),
+            cancel_rejects: Words::new(CancelRejectReason::from_code),
+            business: Words::new(BusinessRejectReason::from_code),
+            phases: Words::new(TradingPhase::from_code),
+            now: Second::default(),
+            expiry: Second::default(),
+        }
+    }
+
+    fn row(&mut self, line: &mut Line<'_>, event: &Event) {
+        line.time(event.time, &mut self.now);
+        line.number(event.index.0);
+        line.number(event.nth.into());
+        line.code(&event.code);
+        match event.reason {
+            Reason::None => line.raw(b","),
+            Reason::Cancel(code) => line.raw(self.cancels.of(code)),
+            Reason::Reject(code) => line.raw(self.rejects.of(code)),
+            Reason::CancelReject(code) => line.raw(self.cancel_rejects.of(code)),
+            Reason::Business(code) => line.raw(self.business.of(code)),
+        }
+        line.raw(&self.labels[event.party as usize]);
+        line.raw(&self.labels[event.instrument as usize]);
+        line.raw(event.phase.map_or(b",", |phase| self.phases.of(phase.code())));
+        line.optional(event.order.order_id.0);
+        line.number(event.order.cl_ord_id.0);
+        line.code(if event.order.side == Side::Buy { b"BUYI" } else { b"SELL" });
+        match &event.terms {
+            Some(terms) => self.terms(line, event, terms),
+            None => line.raw(NO_TERMS),
+        }
+        detail(line, event);
+    }
+
+    fn terms(
+        &mut self,
+        line: &mut Line<'_>,
+        Event { order, qty_scale, .. }: &Event,
+        terms: &OrderTerms,
+    ) {
+        line.code(match (order.price == Price::NULL, terms.stop_px == Price::NULL) {
+            (false, true) => b"LMTO",
+            (true, true) => b"MRKT",
+            (true, false) => b"STOP",
+            (false, false) => b"STLM",
+        });
+        line.code(match terms.time_in_force {
+            TimeInForce::Day => b"DAVY",
+            TimeInForce::Gtc => b"GTCV",
+            TimeInForce::Ioc => b"IOCV",
+            TimeInForce::Fok => b"FOKV",
+            TimeInForce::Gtd => b"GTSV",
+        });
+        match terms.time_in_force {
+            TimeInForce::Gtd => line.time(terms.expire_time, &mut self.expiry),
+            _ => line.raw(b","),
+        }
+        line.price(order.price);
+        line.price(terms.stop_px);
+        for qty in [order.qty, order.leaves_qty, order.cum_qty] {
+            line.qty(qty, *qty_scale);
+        }
+        optional_qty(line, terms.display_qty, *qty_scale);
+        for is_set in [terms.is_post_only, terms.is_all_or_none] {
+            if is_set { line.raw(b"true,") } else { line.raw(b"false,") }
+        }
+        line.optional(terms.stp_id);
+    }
+}
+
+fn optional_qty(line: &mut Line<'_>, qty: Qty, scale: u8) {
+    if qty == Qty(0) { line.raw(b",") } else { line.qty(qty, scale) }
+}
+
+/// The columns from `min_qty` on, and the line's end.
+fn detail(line: &mut Line<'_>, event: &Event) {
+    match event.detail {
+        Detail::None => line.raw(b",,,,,\n"),
+        Detail::Entry { min_qty, stp } => {
+            optional_qty(line, min_qty, event.qty_scale);
+            if let Some((name, _)) = STP_NAMES.iter().find(|(_, it)| *it == stp) {
+                line.raw(name.as_bytes());
+            }
+            line.raw(b",,,,\n");
+        }
+        Detail::Fill { id, price, qty, is_aggressor } => {
+            line.raw(b",,");
+            line.number(id.0);
+            line.price(price);
+            line.qty(qty, event.qty_scale);
+            match is_aggressor {
+                Some(true) => line.raw(b"AGRE\n"),
+                Some(false) => line.raw(b"PASV\n"),
+                None => line.raw(b"\n"),
+            }
+        }
+    }
+}

@@ -1,0 +1,283 @@
+//! Turns reports into events. A report does not repeat its order's account and terms, so they are
+//! kept for each live order.
+
+use super::{BATCH_EVENTS, Batch, Detail, Event, LABELS_MAX, Reason};
+use crate::disk::stored::Player;
+use crate::trades::csv_name;
+use anyhow::{Result, anyhow};
+use gavel_book::{Book, OrderTerms};
+use gavel_contract::{Machine, OrderMachine, Plan};
+use gavel_pipeline::trades::SymbolNames;
+use gavel_session::Sessioned;
+use gavel_types::{
+    Account, Body, CancelReason, CancelReject, CommandKind, LogRecord, NewOrder, OrdStatus,
+    OrderId, OrderState, Price, Qty, Report, ReportBody, SessionSlot, Side, SymbolId, TrdMatchId,
+};
+use rustc_hash::FxHashMap;
+use std::sync::mpsc::{Receiver, SyncSender};
+
+type State = Sessioned<Book>;
+
+pub(super) struct Tracker {
+    /// The terms of each live order, and the scale of its quantities.
+    live: FxHashMap<OrderId, (OrderTerms, u8)>,
+    /// Labels by the session's digest, its key and the account.
+    parties: FxHashMap<(u64, u64, Account), u32>,
+    instruments: FxHashMap<SymbolId, u32>,
+    names: SymbolNames,
+    /// The register's revision that the labels are of.
+    revision: u64,
+    /// The newest trade that had an aggressor.
+    aggressed: Option<TrdMatchId>,
+    reports: Vec<Report>,
+    batch: Batch,
+    full: SyncSender<Batch>,
+    empty: Receiver<Batch>,
+}
+
+/// What a report says of an order.
+struct Step {
+    code: &'static [u8; 4],
+    order: OrderState,
+    reason: Reason,
+    detail: Detail,
+}
+
+impl Player for Tracker {
+    fn begin(&mut self, machine: &State, plan: &Plan) -> Result<()> {
+        self.names = SymbolNames::new(&plan.book.symbols);
+        self.read_book(machine.machine());
+        self.send(true)
+    }
+
+    fn play(&mut self, record: &LogRecord, machine: &mut State) -> Result<()> {
+        let mut reports = std::mem::take(&mut self.reports);
+        machine.apply_whole(record, &mut reports);
+        let revision = machine.register().revision();
+        if std::mem::replace(&mut self.revision, revision) != revision {
+            self.send(true)?;
+        }
+        let mut nth = 0;
+        for report in reports.drain(..) {
+            let Some(step) = self.step(record, &report) else { continue };
+            nth += 1;
+            self.add((record, nth), report.session, &step, machine);
+            let has_many = self.parties.len() + self.instruments.len() >= LABELS_MAX;
+            if has_many || self.batch.events.len() >= BATCH_EVENTS {
+                self.send(has_many)?;
+            }
+        }
+        self.reports = reports;
+        // A symbol that moves brings its orders, or takes them away, without a report.
+        if record.command.kind == CommandKind::Move.code()
+            && matches!(record.command.parse(), Ok(Body::Move(it)) if !it.step.is_row())
+        {
+            self.read_book(machine.machine());
+            self.send(true)?;
+        }
+        Ok(())
+    }
+}
+
+impl Tracker {
+    pub(super) fn new(full: SyncSender<Batch>, empty: Receiver<Batch>) -> Self {
+        Self {
+            live: FxHashMap::default(),
+            parties: FxHashMap::default(),
+            instruments: FxHashMap::default(),
+            names: SymbolNames::default(),
+            revision: 0,
+            aggressed: None,
+            reports: Vec::new(),
+            batch: Batch::default(),
+            full,
+            empty,
+        }
+    }
+
+    pub(super) fn finish(mut self) -> Result<()> {
+        self.send(true)
+    }
+
+    fn read_book(&mut self, book: &Book) {
+        self.live.clear();
+        book.audit(0..u32::MAX, |order| {
+            let scale = book.symbol_state(order.symbol).map_or(0, |it| it.definition.qty_scale);
+            self.live.extend(book.order_terms(order.id).map(|terms| (order.id, (terms, scale))));
+        });
+    }
+
+    fn send(&mut self, forgets_labels: bool) -> Result<()> {
+        if forgets_labels {
+            (self.parties, self.instruments) = Default::default();
+        }
+        let next = self.empty.try_recv().unwrap_or_default();
+        let batch = Batch { forgets_labels, ..std::mem::replace(&mut self.batch, next) };
+        self.full.send(batch).map_err(|_| anyhow!("the output has ended"))
+    }
+
+    fn step(&mut self, record: &LogRecord, report: &Report) -> Option<Step> {
+        let step = |code, order| Step { code, order, reason: Reason::None, detail: Detail::None };
+        let is_own = record.command.session == report.session;
+        Some(match report.parse().ok()? {
+            ReportBody::New(body) => step(b"NEWO", body.order),
+            ReportBody::Triggered(body) => step(b"TRIG", body.order),
+            ReportBody::Replaced(body) => step(b"REME", body.order),
+            ReportBody::Restated(body) => step(b"REMA", body.order),
+            ReportBody::Trade(body) => {
+                let (id, is_aggressor) = (body.trd_match_id, body.order.detail == b'Y');
+                if is_aggressor {
+                    self.aggressed = Some(id);
+                }
+                let is_aggressor = (self.aggressed == Some(id)).then_some(is_aggressor);
+                let code =
+                    if body.order.ord_status == OrdStatus::Filled { b"FILL" } else { b"PARF" };
+                let (price, qty) = (body.last_px, body.last_qty);
+                Step {
+                    detail: Detail::Fill { id, price, qty, is_aggressor },
+                    ..step(code, body.order)
+                }
+            }
+            ReportBody::Canceled(body) => {
+                let code = cancel_code(body.order.detail, is_own);
+                Step { reason: Reason::Cancel(body.order.detail), ..step(code, body.order) }
+            }
+            ReportBody::Rejected(body) => {
+                Step { reason: Reason::Reject(body.order.detail), ..step(b"REMO", body.order) }
+            }
+            ReportBody::BusinessReject(body) => {
+                let Ok(Body::NewOrder(order)) = record.command.parse() else { return None };
+                Step { reason: Reason::Business(body.reason.code()), ..step(b"REMO", asked(order)) }
+            }
+            ReportBody::CancelReject(body) => {
+                let code = if body.response_to == b'1' { b"CARJ" } else { b"RERJ" };
+                let reason = Reason::CancelReject(body.reason.code());
+                Step { reason, ..step(code, named(record, body)?) }
+            }
+            _ => return None,
+        })
+    }
+
+    fn add(
+        &mut self,
+        (record, nth): (&LogRecord, u32),
+        slot: SessionSlot,
+        step: &Step,
+        machine: &State,
+    ) {
+        let Step { code, order, reason, mut detail } = *step;
+        let (book, session) = (machine.machine(), &machine.sessions()[slot.0 as usize]);
+        let state = book.symbol_state(order.symbol);
+        let has_ended = order.leaves_qty == Qty(0);
+        let known = match (code, record.command.parse()) {
+            (b"NEWO" | b"REMO", Ok(Body::NewOrder(new))) => {
+                detail = Detail::Entry { min_qty: new.min_qty, stp: new.stp };
+                let account =
+                    if new.account == Account(0) { session.default_account } else { new.account };
+                let scale = state.map_or(0, |state| state.definition.qty_scale);
+                let known = (OrderTerms { account, ..OrderTerms::of(new) }, scale);
+                self.live.extend((!has_ended).then_some((order.order_id, known)));
+                Some(known)
+            }
+            (b"REME", Ok(Body::Replace(asked))) => {
+                self.live.get_mut(&order.order_id).map(|known| {
+                    known.0.replace(asked);
+                    *known
+                })
+            }
+            (b"CARJ" | b"RERJ", _) => None,
+            _ if has_ended => self.live.remove(&order.order_id),
+            _ => self.live.get(&order.order_id).copied(),
+        };
+        let account = known.map_or(Account(0), |(terms, _)| terms.account);
+        let (party, instrument) = self.labels(machine, slot, account, order.symbol);
+        self.batch.events.push(Event {
+            time: record.stamp.time,
+            index: record.stamp.index,
+            nth,
+            code: *code,
+            reason,
+            party,
+            instrument,
+            phase: state.map(|state| state.phase),
+            qty_scale: known.map_or(0, |(_, scale)| scale),
+            order,
+            terms: known.map(|(terms, _)| terms),
+            detail,
+        });
+    }
+
+    /// The labels `firm,account,key,session,` and `symbol,symbol_id,`.
+    fn labels(
+        &mut self,
+        machine: &State,
+        slot: SessionSlot,
+        account: Account,
+        symbol: SymbolId,
+    ) -> (u32, u32) {
+        let session = &machine.sessions()[slot.0 as usize];
+        let next = (self.parties.len() + self.instruments.len()) as u32;
+        let party =
+            *self.parties.entry((session.key, session.key_id, account)).or_insert_with(|| {
+                // An administrator's key has no firm, and may name any firm's account.
+                let firms = [session.firm, machine.machine().firm_of(account)];
+                let firm = firms.into_iter().find_map(|firm| machine.register().firm(firm));
+                let firm = firm.as_ref().map_or("", |firm| firm.name.as_str());
+                let shown = |id: u64| if id == 0 { String::new() } else { id.to_string() };
+                let (account, key) = (shown(account.0.into()), shown(session.key_id));
+                let label = format!("{},{account},{key},{},", csv_name(firm), session.uuid);
+                self.batch.labels.push(label.into_bytes());
+                next
+            });
+        let next = (self.parties.len() + self.instruments.len()) as u32;
+        let instrument = *self.instruments.entry(symbol).or_insert_with(|| {
+            let name = self.names.of(machine, symbol);
+            self.batch.labels.push(format!("{},{symbol},", csv_name(name.as_str())).into_bytes());
+            next
+        });
+        (party, instrument)
+    }
+}
+
+/// The event of a cancel: by the member, at the end of the order's validity, or by the venue.
+fn cancel_code(reason: u8, is_own_request: bool) -> &'static [u8; 4] {
+    use CancelReason as Why;
+    match Why::from_code(reason) {
+        Some(Why::Requested | Why::ReplacedToFilled | Why::MassAction) if is_own_request => b"CAME",
+        Some(Why::Expired | Why::ImmediateOrCancel | Why::FillOrKill) => b"EXPI",
+        _ => b"CAMO",
+    }
+}
+
+/// An order that was refused before it reached the book.
+fn asked(order: &NewOrder) -> OrderState {
+    let NewOrder { cl_ord_id, price, qty, symbol, side, .. } = *order;
+    OrderState { cl_ord_id, price, qty, ..blank(symbol, side) }
+}
+
+/// The order that a refused request names.
+fn named(record: &LogRecord, reject: &CancelReject) -> Option<OrderState> {
+    let order = match record.command.parse().ok()? {
+        Body::Cancel(it) => blank(it.symbol, it.side),
+        Body::Replace(it) => blank(it.symbol, it.side),
+        Body::Reduce(it) => blank(it.symbol, it.side),
+        _ => return None,
+    };
+    Some(OrderState { order_id: reject.order_id, cl_ord_id: reject.orig_cl_ord_id, ..order })
+}
+
+fn blank(symbol: SymbolId, side: Side) -> OrderState {
+    OrderState {
+        order_id: OrderId(0),
+        cl_ord_id: Default::default(),
+        price: Price::NULL,
+        qty: Qty(0),
+        leaves_qty: Qty(0),
+        cum_qty: Qty(0),
+        symbol,
+        side,
+        ord_status: OrdStatus::Rejected,
+        detail: 0,
+        reserved: 0,
+    }
+}

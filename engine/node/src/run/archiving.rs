@@ -1,0 +1,197 @@
+//! Runs a node's archiver, and watches it from the main thread.
+//!
+//! Invariants: only the archiver's own thread touches the folder, so one that hangs stalls nothing
+//! else. That thread is never joined.
+//! Limits: [`DRAIN_TIME`] at a stop.
+
+use super::background::{self, Priority};
+use crate::admin::diagnosis::Diagnosis;
+use crate::disk::archive_folder::{MEMO, OwnFolder};
+use crate::disk::ports::Node;
+use crate::disk::stored::head_text;
+use crate::events::event;
+use crate::exit::{Failure, no_thread};
+use gavel_admin::model::{Archive, ArchiveGap};
+use gavel_config::{ArchiveSettings, Settings};
+use gavel_contract::{Egress, Ingress, OrderMachine};
+use gavel_io::clock::SystemClock;
+use gavel_io::codec::Zstd;
+use gavel_io::files::DataFiles;
+use gavel_io::storage::{LogDirectory, TailingReader};
+use gavel_link::Watermark;
+use gavel_pipeline::archive::{
+    ArchiveHandles, ArchivePlan, ArchivePorts, ArchiveStatus, Archiver, Author, FILE_RECORDS_MAX,
+    Trouble,
+};
+use gavel_types::NodeId;
+use std::path::PathBuf;
+use std::sync::Arc;
+use std::time::{Duration, Instant, SystemTime};
+
+/// How long a stopping node waits for its last records to be archived.
+const DRAIN_TIME: Duration = Duration::from_secs(10);
+/// The pause after a failure.
+const RETRY: Duration = Duration::from_secs(1);
+/// An archive counts as stalled if a record has waited for twice the delay, and this much more.
+const STALL_MARGIN: Duration = Duration::from_secs(10);
+/// Records on their way from the shadow (8 MiB).
+const FEED_SLOTS: usize = 1 << 16;
+
+/// A node's archive, as its main thread knows it.
+pub(crate) struct Archiving {
+    /// The agent, until its thread is started.
+    archiver: Option<Archiver<TailingReader, DataFiles, Zstd, OwnFolder>>,
+    handles: ArchiveHandles,
+    status: ArchiveStatus,
+    commit: Watermark,
+    /// When the archive last grew, or lacked nothing.
+    level_at: Instant,
+    /// When this process began: older gaps have had their event.
+    began: SystemTime,
+    settings: ArchiveSettings,
+    memo: PathBuf,
+}
+
+impl Archiving {
+    /// Adds an archiver to a node that has not run yet, if its settings name a folder.
+    pub(super) fn attach<M: OrderMachine, I: Ingress, E: Egress>(
+        node: &mut Node<M, I, E>,
+        all: &Settings,
+        directory: &LogDirectory,
+    ) -> Result<Option<Self>, Failure> {
+        let Some(settings) = all.archive.clone() else { return Ok(None) };
+        let plan = ArchivePlan {
+            delay_ns: u64::from(settings.delay_s) * 1_000_000_000,
+            retry_ns: RETRY.as_nanos() as u64,
+            hold_bytes: u64::from(settings.hold_mib) << 20,
+            snapshot_records: settings.snapshot_records,
+            snapshot_ns: u64::from(settings.snapshot_hours) * 3_600_000_000_000,
+            file_records: FILE_RECORDS_MAX,
+            feed_slots: FEED_SLOTS,
+        };
+        let author = Author {
+            disk: directory.node_id(),
+            cluster: all.cluster.as_ref().map_or(0, |cluster| digest(cluster.name.as_bytes())),
+            node: all.cluster.as_ref().map_or(NodeId(0), |cluster| cluster.plan.node),
+            folder: digest(PathBuf::from_iter(&settings.dir).as_os_str().as_encoded_bytes()),
+        };
+        let ports = ArchivePorts {
+            log: directory.tailing_reader().map_err(Failure::directory)?,
+            files: DataFiles::new(&all.data_dir, 0),
+            codec: Zstd::new().map_err(Failure::usage)?,
+            folder: OwnFolder::new(&settings.dir, &all.data_dir, author.disk),
+        };
+        let (archiver, handles) = Archiver::new(node, (&all.plan, plan), author, ports);
+        Ok(Some(Self {
+            archiver: Some(archiver),
+            handles,
+            status: ArchiveStatus::default(),
+            commit: node.handles.commit.clone(),
+            level_at: Instant::now(),
+            began: SystemTime::now(),
+            settings,
+            memo: all.data_dir.join(MEMO),
+        }))
+    }
+
+    /// Starts the archiver's thread, which runs until the process ends.
+    pub(super) fn start(&mut self, clock: &SystemClock) -> Result<(), Failure> {
+        let Some(archiver) = self.archiver.take() else { return Ok(()) };
+        background::start(archiver, Priority::Lowest, clock.clone(), Arc::default())
+            .map_err(no_thread)
+    }
+
+    /// Passes the archiver's news on to the diagnosis and to the event log.
+    pub(super) fn poll(&mut self, diagnosis: &Diagnosis) {
+        self.take_news();
+        let mut shown = self.shown();
+        if shown.lag_entries == 0 {
+            self.level_at = Instant::now();
+        }
+        let patience = 2 * Duration::from_secs(self.settings.delay_s.into()) + STALL_MARGIN;
+        shown.stalled = self.level_at.elapsed() > patience;
+        diagnosis.note_archive(shown);
+    }
+
+    /// Has the last records archived. Call it once the log has stopped growing.
+    pub(super) fn drain(&mut self) {
+        self.handles.drain.set(true);
+        let (began, mut troubled_at) = (Instant::now(), None);
+        // A failing archiver gets two more attempts.
+        let has_time = |since: Option<Instant>| since.is_none_or(|at| at.elapsed() < 2 * RETRY);
+        while !self.status.is_drained && began.elapsed() < DRAIN_TIME && has_time(troubled_at) {
+            std::thread::park_timeout(Duration::from_millis(2));
+            self.take_news();
+            troubled_at = self.status.trouble.as_ref().and(troubled_at.or(Some(Instant::now())));
+        }
+        let Archive { index, lag_entries, error, .. } = self.shown();
+        if lag_entries > 0 {
+            let why = error.unwrap_or_else(|| "The folder is too slow.".into());
+            event!(
+                ArchiveIncomplete,
+                "the archive lacks the records after {index}; the next start adds them, so keep \
+                 the data directory. {why}"
+            );
+        }
+    }
+
+    fn take_news(&mut self) {
+        while let Some(status) = self.handles.status.pop() {
+            let (before, now) = (self.status.head, status.head);
+            if let Some(head) = now.filter(|_| now != before) {
+                self.level_at = Instant::now();
+                let (gap, gaps) = (head.header.gap, before.map_or(0, |it| it.header.gaps));
+                let recorded = SystemTime::UNIX_EPOCH + Duration::from_nanos(gap.recorded.0);
+                if head.header.gaps > gaps && recorded >= self.began {
+                    let (first, last, folder) = (gap.first, gap.last, self.settings.dir.display());
+                    event!(ArchiveGap, "the archive in {folder} lacks records {first} to {last}");
+                }
+            }
+            self.status = status;
+        }
+    }
+
+    fn shown(&self) -> Archive {
+        let header = self.status.head.map(|head| head.header);
+        let index = header.map_or(0, |header| header.last.index.0);
+        let gap = header.filter(|header| header.gaps > 0).map(|header| header.gap);
+        Archive {
+            dir: self.settings.dir.display().to_string(),
+            index,
+            lag_entries: self.commit.read().index.0.saturating_sub(index),
+            head: self.status.head.as_ref().map(head_text),
+            error: self.status.trouble.as_ref().map(|trouble| self.explain(trouble)),
+            stalled: false,
+            gaps: header.map_or(0, |header| header.gaps),
+            last_gap: gap.map(|gap| ArchiveGap {
+                first: gap.first.0,
+                last: gap.last.0,
+                recorded: gap.recorded.0 as f64 / 1e9,
+            }),
+        }
+    }
+
+    /// The cause and its cure.
+    fn explain(&self, trouble: &Trouble) -> String {
+        match trouble {
+            Trouble::Fault(what) => {
+                format!("It failed in {what}. Check the folder's mount, space and owner.")
+            }
+            Trouble::Foreign(what) => format!(
+                "The folder holds the archive of another venue or history: {what}. Move that \
+                 archive away, or name another folder in archive.dir."
+            ),
+            Trouble::Cut(what) => format!(
+                "The folder is not as this node left it: {what}. Mount it, or restore its files; \
+                 to go on with what it holds, remove {}.",
+                self.memo.display()
+            ),
+            Trouble::Lost(what) => format!("A gap is about to be recorded: {what}."),
+        }
+    }
+}
+
+fn digest(bytes: &[u8]) -> u64 {
+    let hash = blake3::hash(bytes);
+    hash.as_bytes().first_chunk().map_or(1, |word| u64::from_le_bytes(*word)).max(1)
+}

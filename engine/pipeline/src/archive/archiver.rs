@@ -1,0 +1,293 @@
+//! The agent that keeps the archive level with the log.
+//!
+//! ```text
+//! read the head --> find a point of the log at or before it --> pass over what is archived,
+//!      ^                 | none                                  comparing it with the head
+//!      |                 v                                              |
+//!      |            a gap file                                          v
+//!      +------- another node wrote first <------- gather records, write files
+//! ```
+//!
+//! Invariants: the log is released only up to a durable memo of a head that belongs to this log.
+//! After any failure the same step is tried again, so the archive heals without a restart.
+//! Limits: [`BLOCKS_PER_CYCLE`] blocks or one file in a duty cycle.
+
+mod resume;
+
+use super::source::{Dry, Source};
+use super::writer::{Pending, Writer};
+use super::{
+    ArchiveFolder, ArchiveHandles, ArchivePlan, ArchivePorts, ArchiveStatus, Author,
+    FILE_RECORDS_MAX, FileKind, Head, Reader, Trouble,
+};
+use crate::assemble::{Assembly, PortTypes};
+use crate::shadow::{ArchiverEnds, BLOCKS_PER_CYCLE};
+use crate::snapshot;
+use alloc::format;
+use alloc::vec::Vec;
+use gavel_contract::{Agent, Codec, FileStore, LogReader, Now, Plan, SegmentNo};
+use gavel_journal::LogPoint;
+use gavel_link::{CounterWriter, Flag, Watermark, flag, ring};
+use gavel_types::{Index, LogRecord, Nanos, Stamp, planted};
+use resume::Search;
+
+/// The depth of the ring of statuses. A status that finds no room is sent later.
+const STATUS_SLOTS: usize = 16;
+/// A snapshot that was asked for, and did not come, is asked for again after this many pauses.
+const ASK_PAUSES: u64 = 60;
+
+/// Copies the committed log into an archive. It blocks and allocates: not for a hot tile.
+pub struct Archiver<R, F, C, A> {
+    plan: ArchivePlan,
+    segment_bytes: u64,
+    source: Source<R>,
+    files: F,
+    writer: Writer<A, C>,
+    /// The archive's head; None until it is read from the folder.
+    head: Option<Head>,
+    /// The source's point is at or before the first record that is neither archived nor pending.
+    is_placed: bool,
+    search: Search,
+    /// The newest point that is known to be at or before the head's last record.
+    cursor: Option<LogPoint>,
+    block: Vec<LogRecord>,
+    pending: Pending,
+    /// When the first pending record arrived.
+    pending_since: Nanos,
+    retry_at: Nanos,
+    ask_at: Nanos,
+    /// The node's newest snapshot when one was last looked for in vain.
+    snapshot_seen: Option<Index>,
+    status: ArchiveStatus,
+    reported: ArchiveStatus,
+    links: Links,
+}
+
+struct Links {
+    /// To the shadow: the first segment that the archive needs.
+    needed: CounterWriter<SegmentNo>,
+    /// To the shadow: requests for a snapshot.
+    asks: CounterWriter,
+    /// The node's newest snapshot.
+    snapshot: Watermark,
+    drain: Flag,
+    status: gavel_link::Writer<ArchiveStatus>,
+}
+
+impl<R: LogReader, F: FileStore, C: Codec, A: ArchiveFolder> Archiver<R, F, C, A> {
+    /// Makes the archiver of a node whose shadow has not run yet. No port is called.
+    ///
+    /// # Panics
+    /// If the plan's files are too large.
+    pub fn new<M, P: PortTypes>(
+        node: &mut Assembly<M, P>,
+        (node_plan, plan): (&Plan, ArchivePlan),
+        author: Author,
+        ArchivePorts { log, files, codec, folder }: ArchivePorts<R, F, C, A>,
+    ) -> (Self, ArchiveHandles) {
+        assert!(plan.file_records <= FILE_RECORDS_MAX, "a reader has room for a file");
+        let segment_bytes = node_plan.journal.segment_bytes;
+        let ArchiverEnds { fed, needed, asks } =
+            node.shadow.feed_archive(plan.feed_slots, plan.hold_bytes / segment_bytes);
+        let ((status_in, status), (drain_in, drain)) = (ring(STATUS_SLOTS), flag());
+        let snapshot = node.handles.snapshot.clone();
+        let archiver = Self {
+            plan,
+            segment_bytes,
+            source: Source::new(log, segment_bytes, fed),
+            files,
+            writer: Writer::new(node_plan, author, Reader { files: folder, codec }),
+            head: None,
+            is_placed: false,
+            search: Search::default(),
+            cursor: None,
+            block: Vec::new(),
+            pending: Pending::default(),
+            pending_since: Nanos(0),
+            retry_at: Nanos(0),
+            ask_at: Nanos(0),
+            snapshot_seen: None,
+            status: ArchiveStatus::default(),
+            reported: ArchiveStatus::default(),
+            links: Links { needed, asks, snapshot, drain, status: status_in },
+        };
+        (archiver, ArchiveHandles { status, drain: drain_in })
+    }
+
+    /// Plants a bug, to test the simulator's checkers.
+    #[cfg(feature = "mutate")]
+    pub fn plant(&mut self, mutation: crate::Mutation) {
+        self.writer.mutation = Some(mutation);
+    }
+
+    fn step(&mut self, now: Now) -> Result<usize, Trouble> {
+        let Some(head) = self.head.filter(|_| self.is_placed) else {
+            return self.resume(now).map(|()| 1);
+        };
+        let is_draining = self.links.drain.is_set();
+        let (blocks, dry) = self.gather(&head, now.mono, is_draining)?;
+        let reached = self.source.point().last.index;
+        if reached >= head.header.last.index && self.status.head != Some(head) {
+            self.confirm(&head)?;
+        }
+        // A snapshot ends the delay, so that an operator can have the records archived at once.
+        let snapshot = self.links.snapshot.read().index;
+        let is_due = self.pending.count >= self.plan.file_records
+            || now.mono.since(self.pending_since) >= self.plan.delay_ns
+            || (head.header.last.index < snapshot && snapshot <= reached)
+            || (is_draining && blocks == 0)
+            || dry.is_some();
+        if self.pending.count > 0 && is_due {
+            let added = self.writer.add_records(&head, &mut self.pending, now.utc)?;
+            self.go_on(added, self.source.point())?;
+            return Ok(1);
+        }
+        if let Some(dry) = dry {
+            return Err(self.run_dry(dry));
+        }
+        if self.status.head == Some(head) && self.add_snapshot(&head, now)? {
+            return Ok(1);
+        }
+        // While records wait for a folder that has failed, only their file shows that it works.
+        if self.pending.count == 0 && blocks == 0 {
+            (self.status.trouble, self.status.is_drained) = (None, is_draining);
+        }
+        Ok(blocks)
+    }
+
+    /// Takes the next blocks. Returns how many, and why the log ends there, if it does.
+    fn gather(
+        &mut self,
+        head: &Head,
+        now: Nanos,
+        is_urgent: bool,
+    ) -> Result<(usize, Option<Dry>), Trouble> {
+        let (last, mut blocks) = (head.header.last, 0);
+        while blocks < BLOCKS_PER_CYCLE && self.pending.count < self.plan.file_records {
+            match self.source.next(now, is_urgent, &mut self.block) {
+                Ok(true) => blocks += 1,
+                Ok(false) => break,
+                Err(dry) => return Ok((blocks, Some(dry))),
+            }
+            let archived = self.block.partition_point(|record| record.stamp.index <= last.index);
+            if let Some(record) = self.block[..archived].last() {
+                self.compare(record.stamp, last)?;
+            }
+            let skipped = if planted!(self.writer, ArchiveRepeatsBlock) { 0 } else { archived };
+            if self.pending.count == 0 {
+                self.pending_since = now;
+            }
+            if archived == self.block.len() && self.pending.count == 0 {
+                self.cursor = Some(self.source.point());
+                continue;
+            }
+            for record in &self.block[skipped..] {
+                self.pending.push(record, &mut self.writer.archive.codec);
+            }
+        }
+        Ok((blocks, None))
+    }
+
+    /// Checks that a record of this log can be the archive's last one, or can precede it.
+    fn compare(&mut self, own: Stamp, last: Stamp) -> Result<(), Trouble> {
+        let precedes = own.index < last.index && own.term <= last.term && own.time <= last.time;
+        if own == last || precedes || planted!(self.writer, ArchiveHistoryUnchecked) {
+            return Ok(());
+        }
+        self.forget_head();
+        let (own, last) = (own.index, last.index);
+        Err(Trouble::Foreign(format!(
+            "this node's record {own} does not lead to its record {last}"
+        )))
+    }
+
+    /// Goes on behind a file that was just written, with the log from `point` on. Without a file,
+    /// another node was first.
+    fn go_on(&mut self, added: Option<Head>, point: LogPoint) -> Result<(), Trouble> {
+        let Some(head) = added else {
+            self.forget_head();
+            return Ok(());
+        };
+        (self.head, self.cursor, self.search) = (Some(head), Some(point), Search::default());
+        self.pending.clear();
+        self.confirm(&head)
+    }
+
+    /// Notes a head that belongs to this log, and releases the log before it.
+    fn confirm(&mut self, head: &Head) -> Result<(), Trouble> {
+        let point = self.cursor.expect("a source is placed with a cursor");
+        self.writer.remember(head, point)?;
+        if point.end.segment > self.links.needed.at() {
+            self.links.needed.raise(point.end.segment);
+        }
+        if planted!(self.writer, ArchiveHoldsNothing) {
+            self.links.needed.raise(SegmentNo(u64::MAX));
+        }
+        (self.status.head, self.status.trouble) = (Some(*head), None);
+        Ok(())
+    }
+
+    fn forget_head(&mut self) {
+        (self.head, self.is_placed) = (None, false);
+        self.pending.clear();
+    }
+
+    /// Archives one of the node's snapshots if one is due, or asks for one. True if it wrote.
+    fn add_snapshot(&mut self, head: &Head, now: Now) -> Result<bool, Trouble> {
+        let (last, plan) = (head.header.last, self.plan);
+        let is_stale = |of: &Stamp| {
+            last.index.0.saturating_sub(of.index.0) >= plan.snapshot_records
+                || last.time.since(of.time) >= plan.snapshot_ns
+        };
+        let newest = self.links.snapshot.read().index;
+        if !is_stale(&head.header.snapshot) || newest > last.index {
+            return Ok(false);
+        }
+        if self.snapshot_seen.replace(newest) != Some(newest)
+            && let Ok(header) = snapshot::header(&mut self.files, newest)
+            && !is_stale(&header.stamp())
+        {
+            let of = (FileKind::Snapshot, header.stamp());
+            // After a failure the next snapshot is taken: this one may be the cause.
+            let added = self.writer.add_snapshot(head, of, &mut self.files, now.utc)?;
+            match added {
+                Some(head) => self.head = Some(head),
+                None => self.forget_head(),
+            }
+            return Ok(true);
+        }
+        self.files.uncache(gavel_contract::FileName::Snapshot(newest));
+        self.ask_for_snapshot(now.mono);
+        Ok(false)
+    }
+
+    fn ask_for_snapshot(&mut self, now: Nanos) {
+        if now >= self.ask_at {
+            (self.ask_at, self.snapshot_seen) =
+                (Nanos(now.0 + ASK_PAUSES * self.plan.retry_ns), None);
+            self.links.asks.add(1);
+        }
+    }
+}
+
+impl<R: LogReader, F: FileStore, C: Codec, A: ArchiveFolder> Agent for Archiver<R, F, C, A> {
+    fn name(&self) -> &'static str {
+        "archiver"
+    }
+
+    fn duty_cycle(&mut self, now: Now) -> usize {
+        let mut work = 0;
+        if now.mono >= self.retry_at {
+            work = self.step(now).unwrap_or_else(|trouble| {
+                self.status.trouble = Some(trouble);
+                self.retry_at = Nanos(now.mono.0 + self.plan.retry_ns);
+                1
+            });
+        }
+        if self.status != self.reported && self.links.status.has_room(1) {
+            self.reported = self.status.clone();
+            self.links.status.push(self.status.clone());
+        }
+        work
+    }
+}

@@ -1,0 +1,144 @@
+//! Finds where the log continues the archive, or records a gap.
+//!
+//! Invariants: a gap is recorded only after every point that could avoid it has failed, and only
+//! in an archive that is known to be of this history.
+
+use super::super::source::Dry;
+use super::super::{ArchiveFolder, Author, FileKind, Head, Header, Trouble};
+use super::Archiver;
+use crate::snapshot;
+use alloc::format;
+use alloc::vec::Vec;
+use gavel_contract::{Codec, FileName, FileStore, LogReader, Now};
+use gavel_journal::LogPoint;
+use gavel_types::{Index, Nanos, Stamp};
+
+/// How often reading is tried from one point.
+const TRIES: usize = 2;
+/// Terms of one history differ by less. A restored log goes on with a term that is a time in µs.
+const TERMS_APART: u64 = 1 << 20;
+
+/// The progress of the search for the record after a head.
+#[derive(Clone, Copy, Debug, Default)]
+pub(super) struct Search {
+    /// The number of that head's file.
+    head: u64,
+    /// How often reading has failed.
+    failures: usize,
+    /// When the record was first found to be gone.
+    lost_since: Option<Nanos>,
+}
+
+impl<R: LogReader, F: FileStore, C: Codec, A: ArchiveFolder> Archiver<R, F, C, A> {
+    /// Reads the head, and places the source.
+    pub(super) fn resume(&mut self, now: Now) -> Result<(), Trouble> {
+        let (head, noted) = self.writer.open()?;
+        if self.search.head != head.header.number {
+            self.search = Search { head: head.header.number, ..Search::default() };
+        }
+        let (last, first) = (head.header.last, self.source.first_segment()?);
+        let segment_bytes = self.segment_bytes;
+        let is_there = |point: &LogPoint| point.next_segment(segment_bytes) >= first;
+        let mut snapshots = self.snapshots()?;
+        snapshots.retain(|header| is_there(&header.point));
+        let known = self.cursor.into_iter().chain(snapshots.iter().map(|header| header.point));
+        let points = known.chain(noted).chain([LogPoint::ORIGIN]).filter(is_there);
+        let mut points = points.filter(|point| point.last.index <= last.index);
+        let Some(point) = points.nth(self.search.failures / TRIES) else {
+            return self.bridge(&head, &snapshots, now);
+        };
+        self.compare(point.last, last)?;
+        let added = match head.header.number {
+            0 => self.writer.add_snapshot(
+                &head,
+                (FileKind::Snapshot, last),
+                &mut self.files,
+                now.utc,
+            )?,
+            _ => Some(head),
+        };
+        self.source.seek(point);
+        (self.head, self.cursor, self.is_placed) = (added, Some(point), added.is_some());
+        Ok(())
+    }
+
+    /// Gives up the present point of the log.
+    pub(super) fn run_dry(&mut self, dry: Dry) -> Trouble {
+        self.forget_head();
+        Trouble::Lost(match dry {
+            Dry::Reseeded => {
+                self.search.failures = usize::MAX;
+                "a snapshot from another node has replaced this node's log".into()
+            }
+            Dry::Unreadable(refusal) => {
+                self.search.failures = self.search.failures.saturating_add(1);
+                format!("the log cannot be read: {refusal}")
+            }
+        })
+    }
+
+    /// Records a gap up to the node's oldest usable snapshot.
+    fn bridge(
+        &mut self,
+        head: &Head,
+        snapshots: &[snapshot::Header],
+        now: Now,
+    ) -> Result<(), Trouble> {
+        let Header { number, last, node, .. } = head.header;
+        let lost = Trouble::Lost(format!("this node's log lacks record {}", last.index.next()));
+        let mut later = snapshots.iter().rev().filter(|header| header.index() > last.index);
+        let Some(newest) = later.clone().next_back() else {
+            self.ask_for_snapshot(now.mono);
+            return Err(lost);
+        };
+        if number > 0 && !is_of_history(&head.header, &self.writer.author, newest.stamp()) {
+            let what = "another node has written it, and this node's log does not reach its end";
+            return Err(Trouble::Foreign(what.into()));
+        }
+        // A member that shares the folder may still have the records.
+        let since = *self.search.lost_since.get_or_insert(now.mono);
+        let is_shared = number > 0 && node != self.writer.author.node.0;
+        if is_shared && now.mono.since(since) < 2 * self.plan.delay_ns {
+            return Err(lost);
+        }
+        let (files, codec) = (&mut self.files, &mut self.writer.archive.codec);
+        let is_intact = |header: &&snapshot::Header| {
+            let checked = snapshot::check(files, codec, header.index());
+            files.uncache(FileName::Snapshot(header.index()));
+            checked.is_ok()
+        };
+        let Some(header) = later.find(is_intact) else {
+            self.ask_for_snapshot(now.mono);
+            return Err(lost);
+        };
+        let kind = match (number, header.begins_log || self.search.failures == usize::MAX) {
+            (_, true) => FileKind::GapReseeded,
+            (0, false) => FileKind::GapLate,
+            (_, false) => FileKind::GapOverrun,
+        };
+        let added =
+            self.writer.add_snapshot(head, (kind, header.stamp()), &mut self.files, now.utc)?;
+        self.source.seek(header.point);
+        self.is_placed = true;
+        self.go_on(added, header.point)
+    }
+
+    /// The headers of the node's snapshots, newest first.
+    fn snapshots(&mut self) -> Result<Vec<snapshot::Header>, Trouble> {
+        let indexes = snapshot::list(&mut self.files)?;
+        let header = |index: Index| {
+            let header = snapshot::header(&mut self.files, index);
+            self.files.uncache(FileName::Snapshot(index));
+            header.ok()
+        };
+        Ok(indexes.into_iter().filter_map(header).collect())
+    }
+}
+
+/// True if the record `later` continues an archive, although the records between are gone: the
+/// head was written from this data directory, or by this cluster since it was last restored.
+fn is_of_history(head: &Header, author: &Author, later: Stamp) -> bool {
+    let is_near = later.term.0.wrapping_sub(head.last.term.0) < TERMS_APART;
+    let is_of_cluster = author.cluster != 0 && author.cluster == head.cluster && is_near;
+    later.time >= head.last.time && (author.disk == head.disk || is_of_cluster)
+}

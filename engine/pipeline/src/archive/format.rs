@@ -1,0 +1,166 @@
+//! The layout of an archive's files (docs/internals/archive-format.md).
+//!
+//! ```text
+//! records          | header | chunk | chunk | ...               | hash |
+//! snapshot, gap    | header | chunk of the founding | snapshot  | hash |
+//! ```
+
+use alloc::vec::Vec;
+use gavel_contract::Codec;
+use gavel_types::{Index, LogRecord, Nanos, Stamp, VenueLimits};
+use zerocopy::{FromBytes, FromZeros, Immutable, IntoBytes, KnownLayout, TryFromBytes};
+
+pub const HASH_BYTES: usize = 32;
+/// The hash of all of a file's bytes before it.
+pub type Hash = [u8; HASH_BYTES];
+
+const MAGIC: [u8; 8] = *b"GVLARCH\n";
+const VERSION: u32 = 1;
+pub(super) const HEADER_BYTES: usize = size_of::<Header>();
+const _: () = assert!(HEADER_BYTES == 224);
+/// The records of every chunk but a file's last.
+pub(super) const CHUNK_RECORDS: usize = (1 << 20) / size_of::<LogRecord>();
+/// The most that one chunk may expand to; a founding of a million instruments fits.
+const CHUNK_BYTES_MAX: usize = 1 << 28;
+
+/// What a file holds.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, FromZeros, IntoBytes, Immutable, KnownLayout)]
+#[repr(u8)]
+pub enum FileKind {
+    /// The founding, and the state after a record that is archived; no state before record 1.
+    Snapshot = 0,
+    /// The next records.
+    Records = 1,
+    /// A gap, and the state after it: the archive was switched on after the log was reused.
+    GapLate = 2,
+    /// The same: the log was reused, or was damaged, before the records were archived.
+    GapOverrun = 3,
+    /// The same: the node went on from a snapshot that replaced its log.
+    GapReseeded = 4,
+}
+
+impl FileKind {
+    #[must_use]
+    pub const fn is_gap(self) -> bool {
+        !matches!(self, Self::Snapshot | Self::Records)
+    }
+}
+
+/// Records that an archive lacks.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, FromBytes, IntoBytes, Immutable, KnownLayout)]
+#[repr(C)]
+pub struct Gap {
+    pub first: Index,
+    pub last: Index,
+    /// When the gap was recorded (UTC).
+    pub recorded: Nanos,
+}
+
+/// The beginning of a file. It also sums up the archive as far as this file.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, FromZeros, IntoBytes, Immutable, KnownLayout)]
+#[repr(C)]
+pub struct Header {
+    magic: [u8; 8],
+    version: u32,
+    pub kind: FileKind,
+    /// The id of the codec that compressed the chunks.
+    pub codec: u8,
+    /// The writer's id in its cluster.
+    pub node: u8,
+    reserved: u8,
+    /// The file's number; the first is 1.
+    pub number: u64,
+    /// The hash of the file before; zero in the first.
+    pub previous: Hash,
+    /// The bytes between the header and the hash.
+    pub body_bytes: u64,
+    /// The digest of the founding instruments and conventions.
+    pub venue: u64,
+    /// The writer's cluster and data directory.
+    pub cluster: u64,
+    pub disk: u64,
+    /// When the file was written (UTC).
+    pub written: Nanos,
+    /// The last record that the files before this one reach.
+    pub after: Index,
+    /// The last record that the archive reaches with this file.
+    pub last: Stamp,
+    /// The newest file that holds a snapshot, and that snapshot's last record.
+    pub snapshot_file: u64,
+    pub snapshot: Stamp,
+    /// The number of gaps so far, and the newest.
+    pub gaps: u64,
+    pub gap: Gap,
+    /// The highest limits of any writer so far, in the order of [`VenueLimits::named`].
+    pub limits: [u32; 7],
+    /// CRC32C of the header's other bytes.
+    crc: u32,
+}
+
+impl Header {
+    /// The header that stands for an empty archive.
+    pub(super) fn empty() -> Self {
+        Self { magic: MAGIC, version: VERSION, ..Self::new_zeroed() }
+    }
+
+    /// Limits under which every record so far can be replayed.
+    #[must_use]
+    pub const fn venue_limits(&self) -> VenueLimits {
+        VenueLimits::of(self.limits)
+    }
+
+    /// The length of the whole file.
+    #[must_use]
+    pub const fn file_bytes(&self) -> u64 {
+        self.body_bytes.saturating_add((HEADER_BYTES + HASH_BYTES) as u64)
+    }
+
+    pub(super) fn sealed(self) -> Self {
+        Self { crc: crc32c::crc32c(&self.as_bytes()[..HEADER_BYTES - size_of::<u32>()]), ..self }
+    }
+
+    pub(super) fn parse(bytes: &[u8]) -> Result<Self, &'static str> {
+        if !bytes.starts_with(&MAGIC) {
+            return Err("it does not begin as a file of an archive does");
+        }
+        if bytes.get(MAGIC.len()..).is_some_and(|rest| !rest.starts_with(VERSION.as_bytes())) {
+            return Err("it is damaged, or has the format of a newer build");
+        }
+        let header = Self::try_read_from_bytes(bytes).ok();
+        header.filter(|header| *header == header.sealed()).ok_or("its header is damaged")
+    }
+}
+
+/// A file's header and hash: all that the next file depends on.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Head {
+    pub header: Header,
+    pub hash: Hash,
+}
+
+impl Head {
+    /// The head of an archive without files.
+    pub(super) fn empty() -> Self {
+        Self { header: Header::empty(), hash: Hash::default() }
+    }
+}
+
+/// Compresses `raw`, and appends it to `body` behind its raw and its packed length.
+pub(super) fn put_chunk(codec: &mut impl Codec, raw: &[u8], body: &mut Vec<u8>) {
+    let mut packed = Vec::new();
+    codec.pack(raw, &mut packed);
+    body.extend_from_slice([raw.len() as u32, packed.len() as u32].as_bytes());
+    body.extend_from_slice(&packed);
+}
+
+/// Expands the chunk at the front of `body` into `raw`, and returns what follows it.
+pub(super) fn take_chunk<'a>(
+    codec: &mut impl Codec,
+    body: &'a [u8],
+    raw: &mut Vec<u8>,
+) -> Option<&'a [u8]> {
+    let ([raw_bytes, packed_bytes], rest) = <[u32; 2]>::read_from_prefix(body).ok()?;
+    let (packed, rest) = rest.split_at_checked(packed_bytes as usize)?;
+    let raw_bytes = Some(raw_bytes as usize).filter(|bytes| *bytes <= CHUNK_BYTES_MAX)?;
+    codec.unpack(packed, raw_bytes, raw).ok().map(|()| rest)
+}

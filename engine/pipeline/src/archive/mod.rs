@@ -1,0 +1,176 @@
+//! The order archive: the committed log as a chain of files that never change.
+//!
+//! ```text
+//! shadow --records--> archiver --> | 1 snapshot | 2 records | 3 records | 4 gap | 5 records | ...
+//!   ^      the log on disk --^  |
+//!   +--- first segment needed --+--> the memo, in the data directory
+//! ```
+//!
+//! Terms: the *head* is the newest file; the *memo* is the node's own note of the head, and of
+//! where its log continues; a *gap* is a range of records that the archive lacks.
+//! Inputs -> outputs: committed records and the node's snapshots -> files, an [`ArchiveStatus`].
+//! Invariants: a file appears whole, under the next free number, and never replaces another, so
+//! several nodes may share a folder. Each file names the hash of the one before. Records follow
+//! each other without a repeat, and only a gap file skips any.
+//! Limits: those of the [`ArchivePlan`]; one file of records in memory.
+//! Not here: paths and system calls, replay and export (gavel-node).
+
+mod archiver;
+mod format;
+mod founding;
+mod memo;
+mod read;
+mod source;
+mod writer;
+
+pub use archiver::Archiver;
+pub use format::{FileKind, Gap, HASH_BYTES, Hash, Head, Header};
+pub use founding::Founding;
+pub use memo::Memo;
+pub use read::{BadFile, Reader};
+pub(crate) use source::Fed;
+
+use alloc::string::String;
+use alloc::vec::Vec;
+use gavel_contract::StoreFault;
+use gavel_link::FlagWriter;
+use gavel_types::NodeId;
+
+/// A file is full with the block that reaches this many records: 32 MiB before compression.
+pub const FILE_RECORDS_MAX: u64 = 1 << 18;
+
+/// When files are written, and how long the log waits for them.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct ArchivePlan {
+    /// The longest time for which records gather before their file is written.
+    pub delay_ns: u64,
+    /// The pause after a failure.
+    pub retry_ns: u64,
+    /// The most log that is kept for the archive alone.
+    pub hold_bytes: u64,
+    /// A snapshot is archived after this many records, or this much of the log's time.
+    pub snapshot_records: u64,
+    pub snapshot_ns: u64,
+    /// The records of a full file; at most [`FILE_RECORDS_MAX`].
+    pub file_records: u64,
+    /// The depth of the ring from the shadow; a power of two.
+    pub feed_slots: usize,
+}
+
+/// The node that writes, and where to.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Author {
+    /// Identifies the data directory.
+    pub disk: u64,
+    /// A digest of the cluster's name; 0 for a single node.
+    pub cluster: u64,
+    /// The node's id in its cluster; 0 for a single node.
+    pub node: NodeId,
+    /// A digest of the folder's path.
+    pub folder: u64,
+}
+
+/// The hash that chains the files.
+pub trait ChainHash: Default {
+    fn put(&mut self, bytes: &[u8]);
+
+    fn finish(self) -> Hash;
+}
+
+/// Reads the files of an archive. Calls may block.
+pub trait ArchiveFiles {
+    type Hash: ChainHash;
+
+    /// The highest number of a file; 0 if there is none.
+    ///
+    /// # Errors
+    /// [`StoreFault`] if the files cannot be listed.
+    fn newest(&mut self) -> Result<u64, StoreFault>;
+
+    /// Reads from the file that has this number now. The count is short only at the file's end.
+    ///
+    /// # Errors
+    /// [`StoreFault`]; its kind says whether the file is missing.
+    fn read(
+        &mut self,
+        number: u64,
+        offset_bytes: u64,
+        into: &mut [u8],
+    ) -> Result<usize, StoreFault>;
+}
+
+/// Adds files to an archive, and keeps the memo. Every call may block, and may fail with a
+/// [`StoreFault`].
+pub trait ArchiveFolder: ArchiveFiles {
+    /// Begins a draft, which no reader sees. An unfinished draft is dropped.
+    fn begin(&mut self) -> Result<(), StoreFault>;
+
+    fn append(&mut self, bytes: &[u8]) -> Result<(), StoreFault>;
+
+    /// Makes the draft's content durable, and then gives it this number. False if another file has
+    /// the number; that file stays as it is.
+    fn publish(&mut self, number: u64) -> Result<bool, StoreFault>;
+
+    /// Makes a file's name durable.
+    fn settle(&mut self, number: u64) -> Result<(), StoreFault>;
+
+    /// The memo's bytes, if there is one.
+    fn load_memo(&mut self) -> Result<Option<Vec<u8>>, StoreFault>;
+
+    /// Replaces the memo as a whole, durably.
+    fn store_memo(&mut self, bytes: &[u8]) -> Result<(), StoreFault>;
+}
+
+/// The ports of an archiver.
+#[derive(Debug)]
+pub struct ArchivePorts<R, F, C, A> {
+    /// Reads the log while it is written.
+    pub log: R,
+    /// Reads the node's snapshots.
+    pub files: F,
+    pub codec: C,
+    pub folder: A,
+}
+
+/// Why the archive does not grow.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Trouble {
+    /// The folder, the memo or a snapshot cannot be read or written.
+    Fault(String),
+    /// The folder holds the archive of another venue, or of another history of this one.
+    Foreign(String),
+    /// The folder lacks what this node has written to it.
+    Cut(String),
+    /// The log cannot supply the next record. Unless that passes, a gap follows.
+    Lost(String),
+}
+
+impl From<StoreFault> for Trouble {
+    fn from(fault: StoreFault) -> Self {
+        Self::Fault(fault.facts)
+    }
+}
+
+impl From<BadFile> for Trouble {
+    fn from(bad: BadFile) -> Self {
+        Self::Fault(alloc::format!("{bad}"))
+    }
+}
+
+/// What an archiver reports whenever it changes.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct ArchiveStatus {
+    /// The newest file that is known to continue this node's log.
+    pub head: Option<Head>,
+    pub trouble: Option<Trouble>,
+    /// After a request to drain: every committed record is in the archive.
+    pub is_drained: bool,
+}
+
+/// The links with which the process watches an archiver.
+#[derive(Debug)]
+pub struct ArchiveHandles {
+    pub status: gavel_link::Reader<ArchiveStatus>,
+    /// Set it once the log has stopped growing: the remaining records are written at once.
+    pub drain: FlagWriter,
+}

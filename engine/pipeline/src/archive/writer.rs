@@ -1,0 +1,225 @@
+//! Adds files to the end of an archive.
+//!
+//! Invariants: a file is published only behind the head that it names, and counts only once its
+//! name is durable. Nothing is added to the archive of another venue, or to one that was cut.
+//! Not here: which records come next, and when (archiver.rs).
+
+use super::format::{CHUNK_RECORDS, put_chunk};
+use super::{
+    ArchiveFolder, Author, ChainHash, FileKind, Founding, Gap, Head, Header, Memo, Reader, Trouble,
+};
+use crate::configuration::Given;
+use crate::snapshot::{self, CHUNK_BYTES};
+use alloc::vec::Vec;
+use alloc::{format, vec};
+use gavel_contract::{Codec, FileName, FileStore, Plan};
+use gavel_journal::LogPoint;
+use gavel_types::{Index, LogRecord, Nanos, Stamp, VenueLimits, planted};
+use zerocopy::IntoBytes;
+
+/// The records of the next file.
+#[derive(Debug, Default)]
+pub(super) struct Pending {
+    /// The full chunks.
+    body: Vec<u8>,
+    /// The records after them.
+    open: Vec<LogRecord>,
+    pub(super) count: u64,
+    last: Stamp,
+}
+
+impl Pending {
+    pub(super) fn push(&mut self, record: &LogRecord, codec: &mut impl Codec) {
+        self.open.push(*record);
+        (self.count, self.last) = (self.count + 1, record.stamp);
+        if self.open.len() == CHUNK_RECORDS {
+            self.pack(codec);
+        }
+    }
+
+    pub(super) fn clear(&mut self) {
+        self.body.clear();
+        self.open.clear();
+        self.count = 0;
+    }
+
+    fn pack(&mut self, codec: &mut impl Codec) {
+        if !self.open.is_empty() {
+            put_chunk(codec, self.open.as_bytes(), &mut self.body);
+            self.open.clear();
+        }
+    }
+}
+
+/// The new head; None if the archive no longer ends where the file was to go.
+type Published = Result<Option<Head>, Trouble>;
+
+pub(super) struct Writer<A, C> {
+    pub(super) archive: Reader<A, C>,
+    pub(super) author: Author,
+    founding: Founding,
+    venue: u64,
+    limits: VenueLimits,
+    #[cfg(feature = "mutate")]
+    pub(super) mutation: Option<crate::Mutation>,
+}
+
+impl<A: ArchiveFolder, C: Codec> Writer<A, C> {
+    pub(super) fn new(plan: &Plan, author: Author, archive: Reader<A, C>) -> Self {
+        let given = Given::of(plan);
+        Self {
+            archive,
+            author,
+            founding: Founding::of(plan),
+            venue: given.instruments(),
+            limits: given.limits(),
+            #[cfg(feature = "mutate")]
+            mutation: None,
+        }
+    }
+
+    /// The archive's head, and the point at which the memo says that the log continues.
+    pub(super) fn open(&mut self) -> Result<(Head, Option<LogPoint>), Trouble> {
+        let damaged = || Trouble::Cut("the node's note of the archive's head is damaged".into());
+        let memo = self.archive.files.load_memo()?;
+        let memo = memo.map(|bytes| Memo::parse(&bytes).ok_or_else(damaged)).transpose()?;
+        let newest = self.archive.files.newest()?;
+        let head = if newest == 0 { Head::empty() } else { self.archive.head(newest)? };
+        if newest > 0 && head.header.venue != self.venue {
+            return Err(Trouble::Foreign("its instruments or conventions differ".into()));
+        }
+        if let Some(Memo { number, hash, .. }) = memo.filter(|it| it.folder == self.author.folder) {
+            if number > newest {
+                let what = format!("it has {newest} files, and this node has seen {number}");
+                return Err(Trouble::Cut(what));
+            }
+            // The file may have been pruned while other nodes went on.
+            if self.archive.head(number).is_ok_and(|found| found.hash != hash) {
+                return Err(Trouble::Cut(format!("file {number} is not the one that was written")));
+            }
+        }
+        if newest > 0 {
+            self.archive.files.settle(newest)?;
+        }
+        Ok((head, memo.map(|memo| memo.point)))
+    }
+
+    /// Notes that the archive reaches `head`, and that the log is needed from `point` on.
+    pub(super) fn remember(&mut self, head: &Head, point: LogPoint) -> Result<(), Trouble> {
+        let (number, folder) = (head.header.number, self.author.folder);
+        let memo = Memo { number, hash: head.hash, folder, point };
+        Ok(self.archive.files.store_memo(&memo.bytes())?)
+    }
+
+    pub(super) fn add_records(
+        &mut self,
+        to: &Head,
+        records: &mut Pending,
+        utc: Nanos,
+    ) -> Published {
+        records.pack(&mut self.archive.codec);
+        let mut header = self.next(to, FileKind::Records, utc);
+        (header.last, header.body_bytes) = (records.last, records.body.len() as u64);
+        self.add(to, header, |put| put(&records.body))
+    }
+
+    /// Adds the founding and a copy of the node's snapshot after the record `of`, as a file of this
+    /// kind. Before record 1 there is no snapshot to copy.
+    pub(super) fn add_snapshot(
+        &mut self,
+        to: &Head,
+        (kind, of): (FileKind, Stamp),
+        files: &mut impl FileStore,
+        utc: Nanos,
+    ) -> Published {
+        let mut header = self.next(to, kind, utc);
+        (header.snapshot_file, header.snapshot) = (header.number, of);
+        if of.index == Index(0) {
+            // The next snapshot is due by the age of this one.
+            header.snapshot.time = utc;
+        }
+        if kind.is_gap() {
+            assert!(of.index > header.after, "a gap has a record");
+            let first = Index(header.after.0 + 1 + u64::from(planted!(self, ArchiveGapShort)));
+            header.gap = Gap { first, last: of.index, recorded: utc };
+            (header.last, header.gaps) = (of, header.gaps + 1);
+        }
+        let (name, mut founding) = (FileName::Snapshot(of.index), Vec::new());
+        put_chunk(&mut self.archive.codec, &self.founding.bytes(), &mut founding);
+        let unusable = |why| Trouble::Fault(format!("the snapshot of record {}: {why}", of.index));
+        let state_bytes = match of.index {
+            Index(0) => Ok(0),
+            index => snapshot::check(files, &mut self.archive.codec, index).map(|it| it.file_bytes),
+        };
+        let added = state_bytes.map_err(unusable).and_then(|state_bytes| {
+            header.body_bytes = founding.len() as u64 + state_bytes;
+            self.add(to, header, |put| {
+                put(&founding).and_then(|()| copy(files, name, state_bytes, put))
+            })
+        });
+        files.uncache(name);
+        added
+    }
+
+    fn next(&self, to: &Head, kind: FileKind, written: Nanos) -> Header {
+        let (mut header, author) = (to.header, self.author);
+        (header.number, header.previous) = (to.header.number + 1, to.hash);
+        (header.kind, header.codec, header.written) = (kind, self.archive.codec.id(), written);
+        (header.node, header.cluster, header.disk) = (author.node.0, author.cluster, author.disk);
+        (header.venue, header.after) = (self.venue, to.header.last.index);
+        for (limit, (_, own)) in header.limits.iter_mut().zip(self.limits.named()) {
+            *limit = own.max(*limit);
+        }
+        header
+    }
+
+    fn add(
+        &mut self,
+        to: &Head,
+        header: Header,
+        body: impl FnOnce(&mut Put<'_>) -> Result<(), Trouble>,
+    ) -> Published {
+        // The folder may have been unmounted, cut or pruned since the head was read.
+        if to.header.number > 0 && self.archive.head(to.header.number).ok() != Some(*to) {
+            return Ok(None);
+        }
+        let (folder, header, mut hash) =
+            (&mut self.archive.files, header.sealed(), A::Hash::default());
+        folder.begin()?;
+        let mut put = |bytes: &[u8]| {
+            hash.put(bytes);
+            folder.append(bytes).map_err(Trouble::from)
+        };
+        put(header.as_bytes())?;
+        body(&mut put)?;
+        let hash = hash.finish();
+        folder.append(&hash)?;
+        if !folder.publish(header.number)? {
+            return Ok(None);
+        }
+        if !planted!(self, ArchiveNameUnsynced) {
+            self.archive.files.settle(header.number)?;
+        }
+        Ok(Some(Head { header, hash }))
+    }
+}
+
+/// Appends bytes to the file that is being written.
+type Put<'a> = dyn FnMut(&[u8]) -> Result<(), Trouble> + 'a;
+
+fn copy(
+    files: &mut impl FileStore,
+    name: FileName,
+    bytes: u64,
+    put: &mut Put<'_>,
+) -> Result<(), Trouble> {
+    let mut piece = vec![0; bytes.min(CHUNK_BYTES as u64) as usize];
+    for at in (0..bytes).step_by(CHUNK_BYTES) {
+        let piece = &mut piece[..(bytes - at).min(CHUNK_BYTES as u64) as usize];
+        if files.read(name, at, piece)? < piece.len() {
+            return Err(Trouble::Fault("a snapshot was replaced while it was copied".into()));
+        }
+        put(piece)?;
+    }
+    Ok(())
+}

@@ -1,0 +1,73 @@
+//! The shadow's reader of the log.
+
+use super::TruncationLinks;
+use super::following::Origin;
+use crate::decided::DecidedTail;
+use alloc::boxed::Box;
+use gavel_contract::LogReader;
+use gavel_journal::{LogPoint, Refusal, Tail};
+use gavel_link::Writer;
+use gavel_types::{Index, LogRecord};
+
+/// The reader that tails the log of a single node or of a cluster member.
+pub(super) enum Source<R> {
+    Alone(Tail<R>),
+    Member { tail: Box<DecidedTail<R>>, points: Writer<LogPoint>, segment_bytes: u64 },
+}
+
+impl<R: LogReader> Source<R> {
+    pub(super) fn new(origin: Origin<R>, segment_bytes: u64, point: LogPoint) -> Self {
+        let tail = Tail::new(origin.log, segment_bytes, point);
+        match origin.truncation {
+            None => Self::Alone(tail),
+            Some(TruncationLinks { marks, points }) => {
+                let tail = Box::new(DecidedTail::new(tail, marks, origin.decided));
+                Self::Member { tail, points, segment_bytes }
+            }
+        }
+    }
+
+    pub(super) fn point(&self) -> LogPoint {
+        match self {
+            Self::Alone(tail) => tail.point(),
+            Self::Member { tail, .. } => tail.point(),
+        }
+    }
+
+    pub(super) fn blocks(&mut self) -> &mut Tail<R> {
+        match self {
+            Self::Alone(tail) => tail,
+            Self::Member { tail, .. } => tail.blocks(),
+        }
+    }
+
+    /// Tells the supplier that the log can be read from here on.
+    pub(super) fn announce_point(&mut self) {
+        if let Self::Member { tail, points, .. } = self
+            && points.has_room(1)
+        {
+            points.push(tail.point());
+        }
+    }
+
+    /// Reads the next block if all its records are at or below `limit`. A member's reader ignores
+    /// `limit` and tracks the commit position itself.
+    pub(super) fn next(
+        &mut self,
+        limit: Index,
+        visit: &mut impl FnMut(&LogRecord),
+    ) -> Result<bool, Refusal> {
+        match self {
+            Self::Alone(tail) => tail.next(limit, visit).map(|block| block.is_some()),
+            Self::Member { tail, points, segment_bytes } => {
+                let is_taken = tail.next(visit)?;
+                let point = tail.point();
+                let is_full = point.end.offset_bytes == *segment_bytes;
+                if is_taken && is_full && points.has_room(1) {
+                    points.push(point);
+                }
+                Ok(is_taken)
+            }
+        }
+    }
+}

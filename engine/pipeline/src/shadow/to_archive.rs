@@ -1,0 +1,54 @@
+//! The shadow's links with an archiver. The shadow never waits for it.
+
+use super::{Shadow, State};
+use crate::archive::Fed;
+use gavel_contract::SegmentNo;
+use gavel_journal::LogPoint;
+use gavel_link::{Counter, CounterWriter, Writer, counter, ring};
+use gavel_types::LogRecord;
+
+/// The shadow's ends of the links.
+#[derive(Debug)]
+pub(super) struct ToArchive {
+    records: Writer<LogRecord>,
+    blocks: Writer<(usize, LogPoint)>,
+    /// How often the archiver has asked for a snapshot.
+    pub(super) asked: Counter,
+}
+
+/// The archiver's ends of the links.
+pub(crate) struct ArchiverEnds {
+    pub(crate) fed: Fed,
+    pub(crate) needed: CounterWriter<SegmentNo>,
+    pub(crate) asks: CounterWriter,
+}
+
+impl ToArchive {
+    /// Passes on a block that ends at `point`, if there is room for it.
+    pub(super) fn offer(&mut self, block: &[LogRecord], point: LogPoint) {
+        if !block.is_empty() && self.blocks.has_room(1) && self.records.free() >= block.len() {
+            block.iter().for_each(|record| self.records.push(*record));
+            self.blocks.push((block.len(), point));
+        }
+    }
+}
+
+impl<M, R, F, C> Shadow<M, R, F, C> {
+    /// From now on the shadow offers its records to an archiver, and keeps up to `segments_max`
+    /// segments of the log for it.
+    pub(crate) fn feed_archive(&mut self, slots: usize, segments_max: u64) -> ArchiverEnds {
+        let State::Fresh(origin) = &self.state else { panic!("an archiver is added before a run") };
+        let marks = origin.truncation.as_ref().map(|links| links.marks.clone());
+        let ((records_in, records), (blocks_in, blocks)) = (ring(slots), ring(slots / 4));
+        let ((needed_in, needed), (asks, asked)) = (counter(), counter());
+        let links = &mut self.context.links;
+        links.floor.hold = Some((needed, segments_max));
+        links.archive = Some(ToArchive { records: records_in, blocks: blocks_in, asked });
+        let (durable, commit) = (self.durable.clone(), self.commit.clone());
+        ArchiverEnds {
+            fed: Fed { records, blocks, durable, commit, marks },
+            needed: needed_in,
+            asks,
+        }
+    }
+}

@@ -1,0 +1,86 @@
+//! `gavel data archive`: lists, verifies and prunes an order archive, without a node.
+//!
+//! Not here: the verbs that replay an archive as they replay a data directory (journal/).
+
+mod ls;
+pub(crate) mod trades;
+mod verify;
+
+use crate::journal::period::{Period, When};
+use crate::journal::time;
+use crate::outcome::Outcome;
+use anyhow::Result;
+use gavel_node::stored::StoredArchive;
+use indicatif::HumanBytes;
+use serde_json::json;
+use std::path::PathBuf;
+
+#[derive(Debug, clap::Subcommand)]
+pub(crate) enum ArchiveVerb {
+    /// List what an archive holds: records by day, snapshots and gaps.
+    Ls {
+        #[command(flatten)]
+        which: Which,
+        #[command(flatten)]
+        period: Period,
+        /// One line for each file, with its hash.
+        #[arg(long)]
+        files: bool,
+    },
+    /// Check every file and the chain. Exit status 1 if the archive is damaged, cut or has a gap.
+    Verify(verify::VerifyArgs),
+    /// Remove the files that are not needed to read the archive from a moment on.
+    Prune {
+        #[command(flatten)]
+        which: Which,
+        /// The first record to keep: its index, a day in UTC, or a time (RFC 3339).
+        #[arg(long, value_name = "WHEN")]
+        before: When,
+        /// Only say what would be removed.
+        #[arg(long)]
+        dry_run: bool,
+    },
+}
+
+#[derive(Debug, clap::Args)]
+pub(crate) struct Which {
+    /// The archive's folder.
+    dir: PathBuf,
+    /// Print one line of JSON.
+    #[arg(long)]
+    json: bool,
+}
+
+pub(crate) fn run(verb: &ArchiveVerb) -> Result<Outcome> {
+    match verb {
+        ArchiveVerb::Ls { which, period, files } => ls::run(which, period.span()?, *files),
+        ArchiveVerb::Verify(args) => verify::run(args),
+        ArchiveVerb::Prune { which, before, dry_run } => prune(which, *before, *dry_run),
+    }
+}
+
+fn prune(which: &Which, before: When, is_dry: bool) -> Result<Outcome> {
+    let pruned = StoredArchive::open(&which.dir)?.prune(before.0.after, is_dry)?;
+    let (files, bytes, after) = (pruned.files, pruned.bytes, pruned.start.index.0);
+    if which.json {
+        println!(
+            "{}",
+            json!({ "files": files, "bytes": bytes, "after": after, "dry_run": is_dry })
+        );
+    } else {
+        let did = if is_dry { "would remove" } else { "removed" };
+        let (bytes, time) = (HumanBytes(bytes), time(pruned.start.time));
+        println!("{did} {files} files, {bytes}; every record after {after} ({time}) stays");
+    }
+    Ok(Outcome::Agrees)
+}
+
+/// Why a gap's records are missing.
+fn cause(kind: gavel_pipeline::archive::FileKind) -> &'static str {
+    use gavel_pipeline::archive::FileKind::{GapLate, GapReseeded};
+    match kind {
+        GapLate => "the archive was switched on after the log was reused",
+        GapReseeded => "the node went on from a snapshot that replaced its log",
+        _ => "the log was reused or damaged before it was archived",
+    }
+}

@@ -1,0 +1,41 @@
+//! `gavel venue trades`, `positions` and `summary` with `--archive`.
+
+use crate::outcome::Outcome;
+use crate::progress;
+use anyhow::{Context, Result, ensure};
+use gavel_admin::model::{Export, TradeQuery};
+use gavel_node::ArchivedTrades;
+use gavel_node::stored::{History, StoredArchive};
+use serde_json::json;
+use std::path::Path;
+
+/// Prints an export as a node's would be printed. `field` names its rows in `--json`.
+pub(crate) fn run(
+    folder: &Path,
+    (export, query): (Export, TradeQuery),
+    field: Option<&str>,
+) -> Result<Outcome> {
+    let (history, is_partial) = (History::Archive(StoredArchive::open(folder)?), query.is_partial);
+    let spool = tempfile::tempfile().context("cannot make a temporary file: set TMPDIR")?;
+    let trades = progress::during("replaying", || ArchivedTrades::collect(&history, query, spool))?;
+    let (missing, cursor) = (trades.missing.clone(), trades.cursor().to_string());
+    if !missing.is_empty() {
+        let lacks = format!("the archive lacks {}", missing.join(", "));
+        ensure!(is_partial, "{lacks}. Read another member's, or accept that with --partial");
+        eprintln!("gavel: {lacks}. Their trades are left out.");
+    }
+    let Some(field) = field else {
+        trades.write(export, |text| print!("{text}"))?;
+        return Ok(Outcome::Agrees);
+    };
+    let mut separator = "";
+    print!("{{\"{field}\":[");
+    let written = trades.write(export, |text| {
+        text.lines().for_each(|row| print!("{}{row}", std::mem::replace(&mut separator, ",")));
+    });
+    match &written {
+        Ok(()) => println!("],\"cursor\":{},\"missing\":{}}}", json!(cursor), json!(missing)),
+        Err(error) => println!("],\"error\":{}}}", json!(format!("{error:#}"))),
+    }
+    Ok(Outcome::agrees_if(written.is_ok()))
+}

@@ -1,0 +1,101 @@
+//! `gavel data audit`: the log's audit trail, also the entries that a node's state has dropped.
+//!
+//! Invariants: entries are printed once, in order.
+
+use super::Source;
+use super::period::Period;
+use crate::outcome::Outcome;
+use anyhow::Result;
+use gavel_admin::model::VenueAuditEntry;
+use gavel_book::Book;
+use gavel_contract::{Discard, Machine, Plan, SymbolSpec};
+use gavel_node::events::printable;
+use gavel_node::stored::{Player, Span};
+use gavel_session::Sessioned;
+use gavel_types::LogRecord;
+use gavel_types::limits::{AUDIT_BYTES_MAX, NOTE_BYTES_MAX};
+use gavel_venue::InForce;
+use serde_json::json;
+
+/// Reading the state's trail takes time in its length. So it is read only after this many entries,
+/// which it is sure to keep.
+const BATCH_ENTRIES: u64 = (AUDIT_BYTES_MAX / NOTE_BYTES_MAX / 2) as u64;
+
+/// Options of `gavel data audit`.
+#[derive(Clone, Debug, clap::Args)]
+pub(crate) struct AuditArgs {
+    #[command(flatten)]
+    source: Source,
+    #[command(flatten)]
+    period: Period,
+}
+
+struct Trail {
+    span: Span,
+    /// The last entry that was looked at.
+    seen: u64,
+    /// The instruments with which the venue began, for their names.
+    configured: Vec<SymbolSpec>,
+    /// With `--json`: the entries so far.
+    kept: Option<Vec<VenueAuditEntry>>,
+}
+
+pub(crate) fn run(AuditArgs { source, period }: &AuditArgs) -> Result<Outcome> {
+    let span = period.span()?;
+    let mut trail =
+        Trail { span, seen: 0, configured: Vec::new(), kept: source.json.then(Vec::new) };
+    let played = source.history()?.replay(span, &mut trail)?;
+    trail.read(&played.end.machine);
+    let missing = period.missing(&played);
+    if let Some(entries) = trail.kept {
+        println!(
+            "{}",
+            json!({ "entries": entries, "to": played.end.last.index.0, "missing": missing })
+        );
+    }
+    Ok(Outcome::agrees_if(missing.is_empty()))
+}
+
+impl Player for Trail {
+    /// A snapshot holds the newest entries, even those of a gap before it.
+    fn begin(&mut self, machine: &Sessioned<Book>, plan: &Plan) -> Result<()> {
+        self.configured.clone_from(&plan.book.symbols);
+        self.read(machine);
+        Ok(())
+    }
+
+    fn play(&mut self, record: &LogRecord, machine: &mut Sessioned<Book>) -> Result<()> {
+        machine.apply_whole(record, &mut Discard);
+        if machine.register().revision() >= self.seen + BATCH_ENTRIES {
+            self.read(machine);
+        }
+        Ok(())
+    }
+
+    fn before_gap(&mut self, machine: &Sessioned<Book>) {
+        self.read(machine);
+    }
+}
+
+impl Trail {
+    fn read(&mut self, machine: &Sessioned<Book>) {
+        let (register, mut venue) = (machine.register(), None);
+        for entry in register.audit(self.seen).filter(|entry| self.span.has(&entry.stamp)) {
+            let venue = venue.get_or_insert_with(|| InForce::of(machine, &self.configured));
+            let entry = gavel_node::audit_entry(entry, venue);
+            match &mut self.kept {
+                Some(kept) => kept.push(entry),
+                None => print(&entry),
+            }
+        }
+        self.seen = register.revision();
+    }
+}
+
+fn print(VenueAuditEntry { number, index, time, note }: &VenueAuditEntry) {
+    let reason = note.reason.as_ref().map(|reason| format!(" ({reason})")).unwrap_or_default();
+    let line =
+        format!("{number:>6}  {time}  record {index:<8} {}: {}{reason}", note.user, note.summary);
+    println!("{}", printable(&line));
+    note.changes.iter().for_each(|change| println!("        {}", printable(change)));
+}

@@ -1,0 +1,59 @@
+//! `gavel data orders`: every event of every order, as CSV.
+
+use super::Source;
+use super::period::Period;
+use crate::outcome::Outcome;
+use anyhow::{Context, Result, ensure};
+use gavel_node::stored::order_events::export;
+use serde_json::json;
+use std::fs::File;
+use std::os::fd::AsFd;
+use std::path::PathBuf;
+use std::time::Instant;
+
+/// Options of `gavel data orders`.
+#[derive(Clone, Debug, clap::Args)]
+pub(crate) struct OrdersArgs {
+    #[command(flatten)]
+    source: Source,
+    #[command(flatten)]
+    period: Period,
+    /// Write the rows to this new file, and print a summary.
+    #[arg(long, value_name = "FILE")]
+    out: Option<PathBuf>,
+}
+
+pub(crate) fn run(OrdersArgs { source, period, out }: &OrdersArgs) -> Result<Outcome> {
+    ensure!(!source.json || out.is_some(), "--json prints a summary: add --out FILE for the rows");
+    let (history, span, began) = (source.history()?, period.span()?, Instant::now());
+    let file = match out {
+        Some(path) => {
+            File::create_new(path).with_context(|| format!("cannot make {}", path.display()))?
+        }
+        // Standard output itself would search every piece for a line's end.
+        None => std::io::stdout().as_fd().try_clone_to_owned()?.into(),
+    };
+    let (played, events) = match export(&history, span, file) {
+        Err(error) if is_closed_pipe(&error) => return Ok(Outcome::Agrees),
+        exported => exported.inspect_err(|_| {
+            // Half an export could pass for a whole one.
+            let _ = out.as_ref().map(std::fs::remove_file);
+        })?,
+    };
+    let (missing, last) = (period.missing(&played), played.end.last.index.0);
+    if source.json {
+        let elapsed = began.elapsed().as_secs_f64();
+        println!(
+            "{}",
+            json!({ "events": events, "to": last, "missing": missing, "elapsed_s": elapsed })
+        );
+    } else if let Some(path) = out {
+        println!("wrote {events} events, up to record {last}, to {}", path.display());
+    }
+    Ok(Outcome::agrees_if(missing.is_empty()))
+}
+
+fn is_closed_pipe(error: &anyhow::Error) -> bool {
+    let cause = error.downcast_ref::<std::io::Error>();
+    cause.is_some_and(|cause| cause.kind() == std::io::ErrorKind::BrokenPipe)
+}

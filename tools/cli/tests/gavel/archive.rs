@@ -1,0 +1,168 @@
+//! The order archive of a real node, and the verbs that read it.
+
+use crate::gavel;
+use crate::venue::{CONFIG, Venue, fill_a_segment, trade, trade_with, wait};
+use gavel_lab::Signal;
+use serde_json::{Value, json};
+use std::fs;
+use std::path::PathBuf;
+
+fn venue(archive: &str) -> Venue {
+    let venue = Venue::new();
+    let folder = venue.path("archive");
+    let config = CONFIG.replace("'ACME'", "'ACME'\nqty_scale = 2");
+    let config = format!("{config}[archive]\ndir = {folder:?}\n{archive}");
+    fs::write(venue.path("venue.toml"), config).unwrap();
+    venue
+}
+
+fn file(venue: &Venue, number: u64) -> PathBuf {
+    venue.path(&format!("archive/000000000/{number:012}.gva"))
+}
+
+fn text(venue: &Venue, line: &str) -> String {
+    String::from_utf8(gavel(&venue.path(""), &line.split(' ').collect::<Vec<_>>()).stdout).unwrap()
+}
+
+/// Some columns of each row of a CSV file without quotes.
+fn columns(csv: &str, names: &str) -> Vec<String> {
+    let mut rows = csv.lines().map(|line| line.split(',').collect::<Vec<_>>());
+    let header = rows.next().unwrap();
+    let at = |name| header.iter().position(|it| *it == name).unwrap();
+    let picked = rows.map(|row| {
+        assert_eq!(row.len(), header.len(), "{row:?}");
+        names.split(',').map(|name| row[at(name)]).collect::<Vec<_>>().join(",")
+    });
+    picked.collect()
+}
+
+fn archive_of(venue: &Venue, data: &str) -> Value {
+    venue.attempt(&format!("status --admin {data}")).1["archive"].clone()
+}
+
+fn wait_for_error(venue: &Venue, data: &str, part: &str) {
+    wait(part, || archive_of(venue, data)["error"].as_str().is_some_and(|it| it.contains(part)));
+}
+
+#[test]
+fn an_archive_survives_a_crash_answers_alone_and_shows_every_kind_of_damage() {
+    let venue = venue("");
+    let mut node = venue.node("data");
+    let script = b"buy 10 @ 99 gtc\nreplace 1 12 @ 99.25\nsell 5 @ 99\ncancel 1\nbuy 1 @ 9.1\n";
+    assert_eq!(trade_with(node.addr(), &[], script).0, 1);
+    venue.snapshot("data", || node.signal(Signal::USR1).unwrap());
+    wait("a snapshot ends the delay", || archive_of(&venue, "data")["index"].as_u64() > Some(0));
+    // One trade is busted, so that the archive's rows have both states.
+    let first = venue.json(0, "venue trades --admin data")["trades"][0].clone();
+    let id = first["trade_id"].as_str().unwrap();
+    venue.json(0, &format!("venue bust {id} --reason mistake --admin data"));
+    trade(node.addr(), "buy 2 @ 50\nsell 2 @ 50");
+    let day = format!("trades --format jsonl --day {}", first["day"].as_str().unwrap());
+    let exports = ["trades", "trades --after 0 --json", &day, "positions", "summary --symbol ACME"];
+    let rows = |from: &str| {
+        let export = |words| text(&venue, &format!("venue {words} {from}"));
+        exports.map(|words| export(words).split("],\"cursor").next().unwrap().to_owned())
+    };
+    let trades = rows("--admin data");
+    assert_eq!(columns(&trades[0], "price,state"), ["99.25,busted", "50,traded"]);
+    trade(node.addr(), "sell 3 @ 100 gtc");
+    node.kill().and_then(|()| node.restart()).and_then(|()| node.wait_ready()).unwrap();
+    node.stop().unwrap();
+
+    let (log, checked) =
+        (venue.json(0, "data state data"), "data archive verify archive --data data");
+    let verified = venue.json(0, &format!("{checked} --replay"));
+    assert_eq!((&verified["records"], &verified["files"]), (&log["index"], &json!(3)));
+    assert_eq!(venue.json(0, "data state archive"), log);
+    assert_eq!(text(&venue, "data journal cat archive"), text(&venue, "data journal cat data"));
+    assert_eq!(rows("--archive archive"), trades);
+    let trail = venue.json(0, "data audit archive")["entries"].clone();
+    assert!(trail.as_array().unwrap().iter().any(|entry| entry["reason"] == "mistake"), "{trail}");
+    let life = venue.json(0, "data trace --cl-ord-id 1 archive");
+    let traded = life["steps"][2]["time"].as_str().unwrap();
+    let book = &venue.json(0, &format!("data state archive --book ACME --until {traded}"))["book"];
+    assert_eq!(book["bids"], json!([{ "price": "99.25", "qty": 7, "qty_decimal": "0.07" }]));
+
+    let events = text(&venue, "data orders archive");
+    let expected = [
+        "NEWO,,ACME,BUYI,GTCV,99,0.1,0.1,,,",
+        "REME,,ACME,BUYI,GTCV,99.25,0.12,0.12,,,",
+        "NEWO,,ACME,SELL,DAVY,99,0.05,0.05,,,",
+        "FILL,,ACME,SELL,DAVY,99,0.05,0,99.25,0.05,AGRE",
+        "PARF,,ACME,BUYI,GTCV,99.25,0.12,0.07,99.25,0.05,PASV",
+        "CAME,Requested,ACME,BUYI,GTCV,99.25,0.12,0,,,",
+        "REMO,InvalidPriceIncrement,ACME,BUYI,DAVY,9.1,0.01,0,,,",
+    ];
+    let names =
+        "event,reason,symbol,side,validity,price,qty,leaves_qty,trade_price,trade_qty,liquidity";
+    assert_eq!(columns(&events, names)[..7], expected);
+    let later = text(&venue, &format!("data orders archive --from {traded}"));
+    assert!(later.lines().skip(1).eq(events.lines().skip(3)), "{later}");
+
+    let saved = [2, 3].map(|number| fs::read(file(&venue, number)).unwrap());
+    let mut edited = saved[0].clone();
+    edited[250] ^= 1;
+    for (files, said) in [
+        ([Some(&edited[..]), Some(&saved[1][..])], "does not match its hash"),
+        ([Some(&saved[1][..]), Some(&saved[0][..])], "was written as file 3"),
+        ([Some(&saved[0][..]), Some(&saved[1][..300])], "shorter"),
+        ([None, Some(&saved[1][..])], "file 2 of the archive is missing"),
+        ([Some(&saved[0][..]), None], "the end is cut"),
+    ] {
+        for (number, bytes) in (2..).zip(files) {
+            let _ = fs::remove_file(file(&venue, number));
+            bytes.inspect(|bytes| fs::write(file(&venue, number), bytes).unwrap());
+        }
+        let found = venue.json(1, checked);
+        assert!(found["problems"][0].as_str().unwrap().contains(said), "{found}");
+        assert_eq!(venue.attempt("data state archive").0, if said.contains("cut") { 0 } else { 2 });
+    }
+    node.restart().and_then(|()| node.wait_ready()).unwrap();
+    wait_for_error(&venue, "data", "not as this node left it");
+    let _other = venue.node("other");
+    wait_for_error(&venue, "other", "another venue or history");
+    assert!(!file(&venue, 3).exists());
+}
+
+#[test]
+fn an_outage_beyond_the_bound_is_a_gap_that_every_reader_names() {
+    let venue = venue("delay_s = 1\nhold_mib = 1\n");
+    let mut node = venue.node("data");
+    trade(node.addr(), "buy 10 @ 99 gtc");
+    venue.snapshot("data", || node.signal(Signal::USR1).unwrap());
+    wait("the order is archived", || archive_of(&venue, "data")["index"].as_u64() > Some(0));
+    fs::rename(venue.path("archive"), venue.path("unmounted")).unwrap();
+    wait("the log is reused", || {
+        fill_a_segment(node.addr());
+        venue.snapshot("data", || node.signal(Signal::USR1).unwrap());
+        !venue.path("data/wal-0000000000000001.seg").exists()
+    });
+    wait_for_error(&venue, "data", "Mount it");
+    let codes = || venue.attempt("status --admin data").1["findings"].to_string();
+    assert!(codes().contains("archive_failing"));
+    fs::rename(venue.path("unmounted"), venue.path("archive")).unwrap();
+    wait("the gap is a finding", || codes().contains("archive_gap"));
+    trade(node.addr(), "sell 4 @ 99");
+    node.stop().unwrap();
+
+    let gap = venue.json(1, "data archive verify archive --replay")["gaps"][0].clone();
+    venue.json(0, "data archive verify archive --accept-gaps");
+    assert!(text(&venue, "data archive ls archive").contains("A GAP"));
+    assert_eq!(venue.json(0, "data state archive"), venue.json(0, "data state data"));
+    venue.refuses(2, &format!("data state archive --until {}", gap["first"]), "lacks");
+    venue.refuses(2, "venue trades --archive archive", "--partial");
+    venue.json(1, "data orders archive --out all.csv");
+    let events = fs::read_to_string(venue.path("all.csv")).unwrap();
+    assert_eq!(columns(&events, "event,validity,leaves_qty").last().unwrap(), "PARF,GTCV,0.06");
+
+    let next = gap["last"].as_u64().unwrap() + 1;
+    let prune = format!("data archive prune archive --before {next}");
+    assert_eq!(
+        venue.json(0, &format!("{prune} --dry-run"))["files"],
+        venue.json(0, &prune)["files"]
+    );
+    assert!(!file(&venue, 2).exists());
+    venue.json(0, "data archive verify archive --data data --replay --accept-gaps");
+    venue.json(0, &format!("data orders archive --from {next} --out rest.csv"));
+    venue.json(1, "data orders archive --from 1 --out early.csv");
+}
