@@ -40,6 +40,10 @@ const ALIASES: [(&str, &str); 5] = [
     ("scale", "qty_scale"),
 ];
 
+/// The titles of columns that are for people, and are not read.
+const REMARKS: [&str; 7] =
+    ["remark", "remarks", "note", "notes", "comment", "comments", "description"];
+
 /// A file that has been read.
 #[derive(Debug)]
 pub struct Read {
@@ -60,14 +64,17 @@ pub fn read(path: &Path) -> Result<Read> {
 }
 
 pub(crate) fn parse(name: &str, text: String) -> Result<Read> {
+    ensure!(!text.trim().is_empty(), "{name} is empty. Check the command that wrote it.");
     let first = text.lines().map(str::trim).find(|line| !line.is_empty() && !line.starts_with('#'));
     let is_table = first.is_some_and(|line| {
         line.to_ascii_lowercase().trim_start_matches('"').starts_with("sep=")
             || !line.starts_with(['[', '`']) && !line.contains('=')
     });
     let (document, rows) = if is_table {
-        let (instrument, rows) =
-            table(Table::new(Lines::new(name.into(), std::io::Cursor::new(text.clone()))?))?;
+        let (instrument, rows) = table(Table::new(Lines::new(
+            name.into(),
+            std::io::Cursor::new(with_first_fields(&text)),
+        )?))?;
         (VenueFile { instrument, ..VenueFile::default() }, rows)
     } else {
         (toml::from_str(&text).map_err(|error| from_toml(name, &text, &error, MANUAL))?, Vec::new())
@@ -136,6 +143,12 @@ pub fn print(document: &VenueFile) -> Result<String> {
     Ok(toml::to_string(document)?)
 }
 
+/// Quotes an empty first field before a tab: lines are trimmed, which would shift their fields.
+fn with_first_fields(text: &str) -> String {
+    let quoted = |line: &str| format!("{}{line}", if line.starts_with('\t') { "\"\"" } else { "" });
+    text.split_inclusive(['\n', '\r']).map(quoted).collect()
+}
+
 /// The instruments of a table, and the place of each. An empty field is left out.
 fn table(mut table: Table) -> Result<(Vec<Instrument>, Vec<String>)> {
     let columns = table.next_row()?.map_or(Ok(Vec::new()), |row| columns(&row));
@@ -149,7 +162,7 @@ fn table(mut table: Table) -> Result<(Vec<Instrument>, Vec<String>)> {
     Ok((instruments, places))
 }
 
-/// The key of each column; `None` for one without a title, such as a data frame's index.
+/// The key of each column; `None` for remarks, and for an untitled one such as a data frame's index.
 fn columns(titles: &Row<'_>) -> Result<Vec<Option<&'static str>>> {
     let known = || NAMES.iter().chain(&WHOLES).chain(&DECIMALS).chain(&WORDS).copied();
     let mut columns = Vec::new();
@@ -159,7 +172,7 @@ fn columns(titles: &Row<'_>) -> Result<Vec<Option<&'static str>>> {
             ALIASES.iter().find(|(alias, _)| *alias == word).map_or(word.as_str(), |it| it.1);
         let key = known().find(|key| *key == word);
         ensure!(
-            key.is_some() || title.is_empty(),
+            key.is_some() || title.is_empty() || REMARKS.contains(&word),
             "there is no column {}. The first row has the titles: {}",
             shown(title),
             known().collect::<Vec<_>>().join(", ")

@@ -33,7 +33,8 @@ pub fn show(venue: &InForce) -> VenueFile {
         Instrument {
             name: text(&entry.name).map(Into::into),
             calendar: (!calendar.is_empty() || !default.is_empty()).then(|| calendar.into()),
-            state: Some(entry.listing),
+            // A file that was saved earlier must not end a suspension.
+            state: (entry.listing != Listing::Listed).then_some(entry.listing),
             ..instrument(settings)
         }
     };

@@ -136,7 +136,8 @@ fn the_example_of_the_manual_applies_and_what_is_shown_founds_an_equal_venue() {
     let mut other = Venue::founded("", "");
     other.apply(&venue.shown()).unwrap();
     assert_eq!(other.shown(), venue.shown());
-    assert_eq!(venue.apply(""), Ok(vec![]), "what a file leaves out stays");
+    assert_eq!(venue.apply("[venue]"), Ok(vec![]), "what a file leaves out stays");
+    assert!(venue.apply("\n").unwrap_err().contains("is empty"));
 }
 
 #[test]
@@ -151,13 +152,14 @@ fn a_change_keeps_the_meaning_of_what_it_does_not_name() {
     let expected = "Instrument A changes: price_max 10.1 -> 10, price_min 0.01 -> 0.25, qty_scale 1 \
                     -> 3, tick 0.01 -> 0.25. Its resting orders (0) stay.";
     assert_eq!(change, [expected]);
+    let saved = venue.shown();
     for (state, phase) in [
         ("suspended", TradingPhase::Halt),
         ("delisted", TradingPhase::Closed),
         ("listed", TradingPhase::Continuous),
     ] {
         venue.apply(&format!("[[instrument]]\nname = 'A'\nstate = '{state}'")).unwrap();
-        assert_eq!(venue.phase("A"), phase);
+        assert_eq!((venue.apply(&saved), venue.phase("A")), (Ok(vec![]), phase));
     }
     venue
         .apply("[[instrument]]\nid = 1\nname = 'GVL2'\n[[instrument]]\nid = 2\nname = '1'")
@@ -218,7 +220,7 @@ fn a_spreadsheets_table_lists_the_same_instruments_as_toml() {
          [[instrument]]\nname = '0700'\ntick = '0.01'",
     );
     for table in [
-        "name,tick,lot,price_max\n\"BTC, spot\",0.5,1E-08,\"1,000,000\"\n0700,0.01,,\n,,,\n",
+        "name,tick,lot,price_max,Notes\n\"BTC, spot\",0.5,1E-08,\"1,000,000\",new\n0700,0.01,,\n,,,\n",
         "sep=;\nSymbol;Tick Size;Lot;Price max\n\"BTC, spot\";0,50;0,00000001;1.000.000\n0700;0,01\n",
         "\tname\ttick\tlot\tprice_max\n0\tBTC, spot\t0.5\t1e-08\t1000000.0\n1\t0700\t0.01\n",
     ] {

@@ -329,8 +329,7 @@ documents! {
         pub events_dropped: u64,
     }
 
-    /// Time spent in one stage, from sampled requests. Mean and percentiles cover the last 10 to
-    /// 20 seconds and are 0 without requests.
+    /// Time in one stage. Mean and percentiles cover the samples of the last 10 to 20 s, or are 0.
     #[derive(Default)]
     pub struct StageLatency {
         /// total, gateway, sequencer, match, submit, journal, commit, release or egress.

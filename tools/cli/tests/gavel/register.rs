@@ -57,6 +57,7 @@ fn an_instrument_is_one_thing_however_it_was_listed() {
     trade(node.addr(), "buy 5 @ 10 gtc\n");
     venue.refuses(1, "venue instrument change ACME --tick 1 --admin data", "--cancel-orders");
     run(0, "instrument suspend ACME");
+    assert_eq!(venue.json(0, "status --admin data")["venue"]["halted"], json!([]), "no fault");
     venue.refuses(1, "venue phase ACME continuous --admin data", "suspended");
     assert_eq!(run(0, "instrument resume ACME")["cancelled"], 0);
     assert_eq!(run(0, "instrument delist ACME --cancel-orders --dry-run")["changed"], true);

@@ -1,8 +1,8 @@
 //! A cluster of real processes moves to newer matching rules while a client trades.
 
 use crate::members::{operate, refused, while_trading};
-use crate::place;
 use crate::rule::{cluster, leader, status, wait};
+use crate::{gavel_json, place};
 
 const OLD: &str = "matching_rules_max = 1\n";
 
@@ -15,6 +15,12 @@ fn new_matching_rules_begin_by_command_once_every_member_has_them() {
     let install = |at, build: &str| {
         let path = data(at).with_extension("toml");
         let text = std::fs::read_to_string(&path).unwrap();
+        // Each build has its own default.
+        let symbols_max = if build == OLD { "symbols_max = 1024" } else { "symbols_max = 16384" };
+        assert!(text.contains("symbols_max"));
+        let lines =
+            text.lines().map(|it| if it.starts_with("symbols_max") { symbols_max } else { it });
+        let text: String = lines.flat_map(|line| [line, "\n"]).collect();
         std::fs::write(path, text.replace(OLD, "") + build).unwrap();
     };
     let addrs = nodes.addrs();
@@ -26,6 +32,7 @@ fn new_matching_rules_begin_by_command_once_every_member_has_them() {
     }
     let follows =
         |at| wait("it follows", &mut || status(&data(at)).filter(|it| it.leader.is_some()));
+    let show = || gavel_json(dir, &["venue", "audit", "--admin", "nodes/node-2"]);
     while_trading(addrs.clone(), || {
         crate::rule::trade(addrs.clone(), 1, 1);
         for (at, addr) in addrs.iter().enumerate() {
@@ -38,11 +45,24 @@ fn new_matching_rules_begin_by_command_once_every_member_has_them() {
             nodes.restart(*addr).unwrap();
             assert_eq!(follows(at).matching_rules, 1, "a new build changes no rule by itself");
         }
-        assert_eq!(operate(dir, "upgrade nodes")["matching_rules"], 3);
+        operate(dir, "verify nodes --wait 5");
+        assert_eq!(show().1["code"], "old_rules");
+        // Until the upgrade, a member can be rolled back.
+        for build in [OLD, ""] {
+            nodes.kill(addrs[0]).unwrap();
+            install(0, build);
+            nodes.restart(addrs[0]).unwrap();
+            follows(0);
+        }
+        operate(dir, "verify nodes --wait 5");
+        assert_eq!(operate(dir, "upgrade nodes")["matching_rules"], 4);
         operate(dir, "verify nodes --wait 5");
     });
-    assert_eq!([0, 1, 2].map(|at| follows(at).matching_rules), [3; 3]);
+    assert_eq!([0, 1, 2].map(|at| follows(at).matching_rules), [4; 3]);
     assert_eq!(operate(dir, "upgrade nodes")["changed"], false);
+    wait("the venue is founded", &mut || {
+        (show().1["entries"][0]["changes"][0] == "The venue is founded.").then_some(())
+    });
     nodes.kill(addrs[0]).unwrap();
     install(0, OLD);
     nodes.restart(addrs[0]).unwrap();
