@@ -125,7 +125,9 @@ impl ReadyFile {
     pub(crate) fn publish(&self, address: SocketAddr) -> Result<(), ConfigError> {
         let mut place = self.0.lock().unwrap_or_else(std::sync::PoisonError::into_inner);
         let Some(Place { path, half, file }) = place.as_mut() else { return Ok(()) };
-        let written = writeln!(file, "{address}").and_then(|()| std::fs::rename(half, &*path));
+        // One write: a part of an address, left by a kill, would make the next start refuse.
+        let line = format!("{address}\n");
+        let written = file.write_all(line.as_bytes()).and_then(|()| std::fs::rename(half, &*path));
         written.map_err(|error| {
             let what = format!("cannot be written: {error}");
             refuse(path, &what, "Make room, or name another")
