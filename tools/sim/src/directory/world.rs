@@ -11,6 +11,7 @@ use crate::shared::fault_schedule::FaultSchedule;
 use crate::shared::outcome::Setup;
 use crate::shared::reduction::Reduction;
 use crate::shared::timeline::Happened;
+use crate::venue::archive::Archives;
 use crate::venue::world::{START_UTC_NS, Setting, cluster_plan};
 use gavel_contract::{Now, ReplicatedLog};
 use gavel_directory::Mutation;
@@ -61,7 +62,9 @@ impl World {
         let (cluster, wires) =
             (cluster_plan(&crate::venue::PROFILES[0], 0), Net::new(random.word()));
         let orders_max = plan.book.orders_max;
-        let setting = Setting { plan, cluster, wires, checkers, planted: None, orders_max };
+        let archives = Archives::new(setup.seed, plan.journal.segment_bytes);
+        let setting =
+            Setting { archives, plan, cluster, wires, checkers, planted: None, orders_max };
         let host = |id| Host::new(id, &setting, mutation, random.split());
         let hosts: Vec<_> = (1..=NODES as u8).map(host).collect();
         let roles = &roles[..Reduction::of(setup.reduction.clients, roles.len())];

@@ -1,5 +1,6 @@
 //! The bugs that can be planted in a venue's members, and the profile that finds each.
 
+use gavel_pipeline::Mutation as InPipeline;
 use gavel_replication::Mutation;
 
 /// A bug that can be planted in a venue.
@@ -16,6 +17,7 @@ pub struct Bug {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Planted {
     Replicator(Mutation),
+    Archiver(InPipeline),
     /// The disk reports log writes as durable, and loses them in a crash.
     LyingDisk,
     /// A write of the vote file is reported as durable, but only the next write makes it so.
@@ -46,6 +48,10 @@ const fn bug(name: &'static str, profile: &'static str, mutation: Mutation) -> B
 
 const fn host_bug(name: &'static str, profile: &'static str, planted: Planted) -> Bug {
     Bug { name, profile, planted }
+}
+
+const fn archive_bug(name: &'static str, profile: &'static str, mutation: InPipeline) -> Bug {
+    host_bug(name, profile, Planted::Archiver(mutation))
 }
 
 pub const BUGS: &[Bug] = &[
@@ -89,6 +95,11 @@ pub const BUGS: &[Bug] = &[
     bug("own-lease-waited", "venue-quorum", Mutation::OwnLeaseWaited),
     bug("lease-unchecked", "venue-quorum", Mutation::LeaseUnchecked),
     bug("apply-before-commit", "venue-quorum", Mutation::AppliesBeforeCommit),
+    archive_bug("archive-name-unsynced", "venue-quorum", InPipeline::ArchiveNameUnsynced),
+    archive_bug("archive-repeats-block", "venue-quorum", InPipeline::ArchiveRepeatsBlock),
+    archive_bug("archive-history-unchecked", "venue-restore", InPipeline::ArchiveHistoryUnchecked),
+    archive_bug("archive-holds-nothing", "venue-held", InPipeline::ArchiveHoldsNothing),
+    archive_bug("archive-gap-short", "venue-quorum", InPipeline::ArchiveGapShort),
     host_bug("cluster-lying-disk", "venue-disks", Planted::LyingDisk),
     host_bug("vote-not-synced", "venue-disks", Planted::VoteNotSynced),
     host_bug("vote-forgotten", "venue-disks", Planted::VoteForgotten),

@@ -6,6 +6,7 @@
 //! | agreement | all members commit the same records |
 //! | copies | a released record is on as many disks as the rule asks; `local` keeps its bound |
 //! | archive | a released record is in the final log or in an archive |
+//! | order-archive | see archive/check.rs |
 //! | members | a change follows a roster that a majority stored; a new voter has the log |
 //! | sessions | no session is answered while only one node has its Negotiate record |
 //! | versions | the version of the matching rules never falls |
@@ -269,10 +270,12 @@ impl World {
             && !self.can_upgrade()
             && !self.can_raise_limit()
             && self.is_whole()
+            && self.are_archives_at(last)
     }
 
     /// The final checks, for a cluster at rest.
     pub(super) fn judge(&mut self) -> Verdict {
+        self.judge_archives(&self.history.committed)?;
         let oracle = self.history.oracle.take();
         let mut oracle = oracle.unwrap_or_else(|| Oracle::new(&self.setting.plan));
         let (log, mut checkers) = (&self.history.committed, self.setting.checkers.borrow_mut());

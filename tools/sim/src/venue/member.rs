@@ -4,6 +4,7 @@
 //! Invariants: as in production, recovery is the only way to a state.
 //! Not here: scheduling (world.rs), the invariants (check.rs).
 
+use super::archive::{Archiving, HostArchive};
 use super::bugs::Planted;
 use super::ports::{Archive, Crashable, LeasedEgress, Vote, VoteFile, Votes, term};
 use super::world::{MS, Setting};
@@ -32,10 +33,11 @@ use std::collections::VecDeque;
 use std::rc::Rc;
 
 /// The number of a member's agents, including the thread that stores the roster.
-pub(super) const AGENTS: usize = 9;
+pub(super) const AGENTS: usize = 10;
 /// The replicator's index among the agents.
 pub(super) const REPLICATOR: usize = 3;
 const SUPPLIER: usize = 7;
+const ARCHIVER: usize = 9;
 /// How long a slow host takes to store one part of a snapshot.
 const SLOW_PART_NS: u64 = 4_000 * MS;
 
@@ -57,6 +59,7 @@ pub(super) struct Process {
     pub(super) node: Node,
     pub(super) replicator: Replicator<Crashable<Wire>, Votes, Archive>,
     supplier: Supplier<MemoryReader, SimFiles, Plain>,
+    pub(super) archiving: Archiving,
     pub(super) control: ControlEnds,
     roster: RosterEnds,
     must_restart: gavel_pipeline::RestartRequest,
@@ -92,6 +95,8 @@ pub(super) struct Member {
     /// The roster on its disk.
     pub(super) roster: Roster,
     pub(super) archived: Rc<RefCell<Vec<LogRecord>>>,
+    /// Its order archive.
+    pub(super) archive: HostArchive,
     pub(super) process: Option<Process>,
     /// The newest record that was ever durable here.
     pub(super) durable: LogId,
@@ -139,6 +144,7 @@ impl Member {
             peers: NodeSet::EMPTY,
             roster: Roster::default(),
             archived: Rc::default(),
+            archive: HostArchive::default(),
             process: None,
             durable: LogId::default(),
             is_damaged: false,
@@ -166,6 +172,7 @@ impl Member {
         assert!(self.process.is_none(), "a disk is changed while the host is down");
         self.disk = MemoryDisk::new(setting.plan.journal.segment_bytes);
         self.disk_id.0 += 100;
+        self.archive.lose_disk();
         self.must_keep = Index(0);
         self.peers = peers.or(NodeSet::one(self.id));
         self.roster = self.peers.iter().map(|node| roster_entry(node.0)).collect();
@@ -193,6 +200,7 @@ impl Member {
             (image.disk.least(), image.roster, image.incarnation);
         self.votes = Rc::new(VoteFile { stored: image.vote.clone(), ..Default::default() }.into());
         self.is_damaged = true;
+        self.archive.lose_disk();
     }
 
     /// Fills an empty disk with a backup's log and snapshots, but not its vote file.
@@ -247,6 +255,7 @@ impl Member {
             replicator.plant(mutation);
         }
         self.process = Some(Process {
+            archiving: self.attach_archiver(&mut node, setting, &crash),
             node,
             replicator,
             supplier: parts.supplier,
@@ -335,6 +344,7 @@ impl Member {
         }
         setting.wires.set_life(self.id.0.into(), false);
         self.net.crash();
+        self.crash_archive();
         self.disk = self.disk.crash(self.random.word());
         let mut votes = self.votes.borrow_mut();
         votes.is_stalled = false;
@@ -356,6 +366,7 @@ impl Member {
             4 => node.executor.duty_cycle(now),
             5 => node.egress.duty_cycle(now),
             6 => node.shadow.duty_cycle(now),
+            ARCHIVER => self.archive_turn(now, setting),
             SUPPLIER => {
                 let (work, time) = (process.supplier.duty_cycle(now), setting.wires.now.get());
                 let is_part = |name: &FileName| matches!(name, FileName::SnapshotPart(_));
@@ -392,7 +403,7 @@ impl Member {
         let stages = status.roster.entries().map(|it| (it.node.0, it.role, it.stage));
         format!(
             "node {}: {:?} of term {}, {} committed of {}..{}, {} applied, {}, unsure {}, barred \
-             ({}), {:?}",
+             ({}), {:?}, {}",
             self.id,
             raft.role(),
             raft.term(),
@@ -403,7 +414,8 @@ impl Member {
             raft.config(),
             status.is_unsure,
             raft.hard_state().barred,
-            stages.collect::<Vec<_>>()
+            stages.collect::<Vec<_>>(),
+            self.archive.describe()
         )
     }
 }

@@ -6,6 +6,7 @@
 //! Not here: the consensus core alone (script/), a single node (node/).
 //! Source: SAFETY 4 to 8, 11, 15, 17 to 21, 25.
 
+pub(crate) mod archive;
 mod bugs;
 mod cascades;
 mod check;

@@ -5,6 +5,7 @@
 //! Limits: [`STORM_NS`], [`COMMANDS`], [`FAULTS`], [`CALM_NS`].
 //! Not here: faults (fault_schedule.rs), the operator (operator.rs), the invariants (check.rs).
 
+use super::archive::Archives;
 use super::bugs::Planted;
 use super::check::History;
 use super::fault_schedule::{Class, Timed};
@@ -58,6 +59,7 @@ pub(crate) const START_UTC_NS: u64 = 1_700_000_000_000_000_000;
 pub(crate) struct Setting {
     pub(crate) plan: Plan,
     pub(crate) cluster: ClusterPlan,
+    pub(crate) archives: Archives,
     pub(crate) wires: Rc<Wires>,
     pub(crate) checkers: Shared,
     pub(crate) planted: Option<Planted>,
@@ -153,7 +155,8 @@ impl World {
         let retain_bytes = [0, 2, 64][random.index(3)] * plan.journal.segment_bytes;
         let (cluster, wires) = (cluster_plan(profile, retain_bytes), Wires::new(random.word()));
         let began = wires.now.get();
-        let setting = Setting { plan, cluster, wires, checkers, planted, orders_max };
+        let archives = Archives::new(seed, plan.journal.segment_bytes);
+        let setting = Setting { plan, cluster, archives, wires, checkers, planted, orders_max };
         let voters = Reduction::of(reduction.nodes, profile.voters);
         let founders = NodeSet::from_word((2 << voters) - 1);
         let hosts = if profile.has(Class::Members) { HOSTS } else { voters };
@@ -279,6 +282,7 @@ impl World {
             let (_, timed) = self.agenda.swap_remove(at);
             self.happen(timed)?;
         }
+        self.disturb_archives();
         let mut worked = false;
         for at in 0..self.members.len() {
             worked |= self.member_turn(at)?;

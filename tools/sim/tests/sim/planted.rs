@@ -17,6 +17,8 @@ fn find(bug: Bug, first: u64) -> &'static str {
 /// The first seed that finds a bug, if it is late. A stale entry only makes the search longer.
 const FIRST_SEEDS: &[(&str, u64)] = &[
     ("apply-before-commit", 2),
+    ("archive-gap-short", 8),
+    ("archive-holds-nothing", 29),
     ("compacts-own-revision", 3),
     ("executor-trusted", 2),
     ("file-sync-retried", 3),
@@ -95,6 +97,17 @@ fn bugs_of_the_replicator_and_the_core_are_found() {
         bound-not-enforced orphan-applied starts-inherited core-vote-twice";
     for name in names.split_whitespace() {
         find_from_known_seed(Bug::named(name).unwrap());
+    }
+}
+
+#[test]
+fn bugs_of_the_archiver_are_found() {
+    for name in
+        ["name-unsynced", "repeats-block", "history-unchecked", "holds-nothing", "gap-short"]
+    {
+        let bug = Bug::named(&format!("archive-{name}")).unwrap();
+        let checker = find_from_known_seed(bug);
+        assert!(["order-archive", "liveness"].contains(&checker), "{name}: {checker}");
     }
 }
 
