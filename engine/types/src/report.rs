@@ -111,11 +111,13 @@ macro_rules! body {
 
 mod connection;
 mod notice;
+mod typed;
 pub use connection::{
     ConnectionClosed, EstablishmentAccepted, EstablishmentRefused, FlowFinished,
     NegotiationAccepted, NegotiationRefused,
 };
 pub use notice::{ExecBust, InstrumentNotice, InstrumentsEnd};
+pub use typed::ReportBody;
 
 body! {
     /// Client sequence numbers that were never received, and never will be accepted.
@@ -339,133 +341,6 @@ body! {
         /// Must be zero.
         reserved: [u8; 6],
     }
-}
-
-/// A report's body, typed.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum ReportBody<'a> {
-    /// Answer to Negotiate.
-    NegotiationAccepted(&'a NegotiationAccepted),
-    /// Answer to Negotiate.
-    NegotiationRefused(&'a NegotiationRefused),
-    /// Answer to Establish.
-    EstablishmentAccepted(&'a EstablishmentAccepted),
-    /// Answer to Establish.
-    EstablishmentRefused(&'a EstablishmentRefused),
-    /// The connection ends.
-    ConnectionClosed(&'a ConnectionClosed),
-    /// NotApplied.
-    NotApplied(&'a NotAppliedRange),
-    /// BusinessMessageReject.
-    BusinessReject(&'a BusinessReject),
-    /// ExecutionReport New.
-    New(&'a ExecNew),
-    /// ExecutionReport Trade.
-    Trade(&'a ExecTrade),
-    /// ExecutionReport Canceled.
-    Canceled(&'a ExecCanceled),
-    /// ExecutionReport Replaced.
-    Replaced(&'a ExecReplaced),
-    /// ExecutionReport Rejected.
-    Rejected(&'a ExecRejected),
-    /// OrderCancelReject.
-    CancelReject(&'a CancelReject),
-    /// MarketDataSnapshotFullRefresh, one part.
-    MarketData(&'a MarketDataPart),
-    /// FinishedReceiving.
-    FlowFinished(&'a FlowFinished),
-    /// OrderMassActionReport.
-    MassAction(&'a MassActionReport),
-    /// ExecutionReport, ExecType Order Status.
-    Status(&'a ExecStatus),
-    /// ExecutionReport Triggered.
-    Triggered(&'a ExecTriggered),
-    /// ExecutionReport Restated.
-    Restated(&'a ExecRestated),
-    /// SteeringReport.
-    Steering(&'a SteeringReport),
-    /// SecurityDefinition.
-    Instrument(&'a InstrumentNotice),
-    /// SecurityListEnd.
-    InstrumentsEnd(&'a InstrumentsEnd),
-    /// ExecutionReport Trade Cancel.
-    Bust(&'a ExecBust),
-}
-
-macro_rules! constructors {
-    ($($(#[$doc:meta])* $fn_name:ident($kind:ident, $body:ty)),+ $(,)?) => {
-        impl Report {
-            $($(#[$doc])*
-            #[must_use]
-            #[inline]
-            pub fn $fn_name(stamp: Stamp, session: SessionSlot, body: &$body) -> Self {
-                Self::from_parts(ReportKind::$kind, stamp, session, body.as_bytes())
-            })+
-
-            /// The body, typed.
-            ///
-            /// # Errors
-            /// [`BadReport`] if the kind is unknown or a field is outside its enumeration: a bug.
-            #[inline]
-            pub fn parse(&self) -> Result<ReportBody<'_>, BadReport> {
-                let bad = BadReport { kind: self.kind };
-                match ReportKind::from_code(self.kind).ok_or(bad)? {
-                    $(ReportKind::$kind => <$body>::try_ref_from_prefix(&self.body)
-                        .map(|(body, _)| ReportBody::$kind(body))
-                        .map_err(|_| bad),)+
-                }
-            }
-        }
-    };
-}
-
-constructors! {
-    /// Answer to Negotiate.
-    negotiation_accepted(NegotiationAccepted, NegotiationAccepted),
-    /// Answer to Negotiate.
-    negotiation_refused(NegotiationRefused, NegotiationRefused),
-    /// Answer to Establish.
-    establishment_accepted(EstablishmentAccepted, EstablishmentAccepted),
-    /// Answer to Establish.
-    establishment_refused(EstablishmentRefused, EstablishmentRefused),
-    /// The connection ends.
-    connection_closed(ConnectionClosed, ConnectionClosed),
-    /// NotApplied.
-    not_applied(NotApplied, NotAppliedRange),
-    /// BusinessMessageReject.
-    business_reject(BusinessReject, BusinessReject),
-    /// ExecutionReport New.
-    exec_new(New, ExecNew),
-    /// ExecutionReport Trade.
-    exec_trade(Trade, ExecTrade),
-    /// ExecutionReport Canceled.
-    exec_canceled(Canceled, ExecCanceled),
-    /// ExecutionReport Replaced.
-    exec_replaced(Replaced, ExecReplaced),
-    /// ExecutionReport Rejected.
-    exec_rejected(Rejected, ExecRejected),
-    /// OrderCancelReject.
-    cancel_reject(CancelReject, CancelReject),
-    /// MarketDataSnapshotFullRefresh, one part; set `part` and `parts` after.
-    market_data(MarketData, MarketDataPart),
-    /// FinishedReceiving.
-    flow_finished(FlowFinished, FlowFinished),
-    /// OrderMassActionReport.
-    mass_action(MassAction, MassActionReport),
-    /// ExecutionReport, ExecType Order Status.
-    exec_status(Status, ExecStatus),
-    /// ExecutionReport Triggered.
-    exec_triggered(Triggered, ExecTriggered),
-    /// ExecutionReport Restated.
-    exec_restated(Restated, ExecRestated),
-    /// SteeringReport.
-    steering(Steering, SteeringReport),
-    /// SecurityDefinition.
-    instrument(Instrument, InstrumentNotice),
-    /// SecurityListEnd.
-    instruments_end(InstrumentsEnd, InstrumentsEnd),
-    /// ExecutionReport Trade Cancel.
-    exec_bust(Bust, ExecBust),
 }
 
 impl Report {

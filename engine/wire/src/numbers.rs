@@ -67,7 +67,9 @@ macro_rules! numbered {
             fn number(self, numbers: Numbers) -> u8 {
                 match numbers {
                     Numbers::Early => self.code(),
-                    Numbers::Standard | Numbers::WithNotices => match self { $(Self::$variant => $standard),+ },
+                    Numbers::Standard | Numbers::WithNotices => {
+                        match self { $(Self::$variant => $standard),+ }
+                    }
                 }
             }
 

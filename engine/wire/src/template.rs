@@ -7,6 +7,9 @@
 //! Not here: meaning; `client` and `server` convert these to and from the types of gavel-types.
 //! Source: `schema/gavel.xml`, which explains every field.
 
+#[macro_use]
+mod macros;
+
 use crate::layout::{Field, GroupLayout, TemplateLayout};
 use crate::numbers::PARTIAL_DECLINE;
 use gavel_types::Price;
@@ -43,57 +46,6 @@ impl Parts for U32 {}
 impl Parts for U64 {}
 impl Parts for I64 {}
 impl<const N: usize> Parts for [u8; N] {}
-
-macro_rules! block {
-    ($(#[$doc:meta])* $name:ident($bytes:literal) { $($field:ident: $ty:ty),* $(,)? }) => {
-        $(#[$doc])*
-        #[derive(
-            Clone, Copy, Debug, PartialEq, Eq,
-            FromBytes, IntoBytes, Immutable, KnownLayout, Unaligned,
-        )]
-        #[repr(C)]
-        pub(crate) struct $name { $(pub(crate) $field: $ty),* }
-
-        impl Parts for $name {
-            const FIELDS: &'static [Field] = &[$(Field {
-                name: stringify!($field),
-                offset_bytes: core::mem::offset_of!($name, $field),
-                bytes: size_of::<$ty>(),
-                inner: <$ty as Parts>::FIELDS,
-            }),*];
-        }
-
-        const _: () = assert!(size_of::<$name>() == $bytes);
-    };
-}
-
-macro_rules! templates {
-    ($($(#[$doc:meta])* $id:literal
-        $name:ident($bytes:literal $(, $first:literal before version $grown_in:literal)?)
-        $fields:tt $([$($group:literal: $entry:ty),+])?;)+) => {
-        $(block! { $(#[$doc])* $name($bytes) $fields }
-        impl Template for $name {
-            const ID: u16 = $id;
-            const FIRST_BYTES: usize = [$($first,)? $bytes][0];
-            const GROWN_IN: u16 = [$($grown_in,)? 0][0];
-        })+
-
-        /// Every template, in ascending order of its number.
-        pub const TEMPLATES: &[TemplateLayout] = &[$(TemplateLayout {
-            name: stringify!($name),
-            id: $id,
-            block_bytes: $bytes,
-            first_bytes: <$name as Template>::FIRST_BYTES,
-            grown_in: <$name as Template>::GROWN_IN,
-            fields: <$name as Parts>::FIELDS,
-            groups: &[$($(GroupLayout {
-                name: $group,
-                entry_bytes: size_of::<$entry>(),
-                fields: <$entry as Parts>::FIELDS,
-            }),+)?],
-        }),+];
-    };
-}
 
 block! {
     /// A client's proof of identity. All zero if none is offered.

@@ -9,8 +9,11 @@ mod samples;
 
 use gavel_types::{AckRule, Index, Term};
 use gavel_wire::client::encode_ack_rule_request;
+use gavel_wire::frame::split_server;
 use gavel_wire::numbers::Numbers;
-use gavel_wire::server::{RETOLD_GROWTH_MAX, ServerMessage, Stamps, restamp, retell};
+use gavel_wire::server::{
+    RETOLD_GROWTH_MAX, ServerMessage, Stamps, decode_notice, restamp, retell,
+};
 use std::collections::BTreeSet;
 use std::path::PathBuf;
 
@@ -30,6 +33,7 @@ fn frames_are_the_golden_bytes() {
         samples::client_frames().into_iter().chain(samples::server_frames()).collect();
     let request = |out: &mut [u8]| encode_ack_rule_request(AckRule::Quorum, out);
     frames.push(("025_AckRuleRequest", samples::framed(64, request)));
+    frames.extend(samples::notices::all().into_iter().map(|(name, _, frame)| (name, frame)));
     let write = std::env::var("GAVEL_GOLDEN").is_ok_and(|value| value == "write");
     for (name, bytes) in &frames {
         let path = folder().join(format!("{name}.hex"));
@@ -145,6 +149,20 @@ fn converted_frames_equal_the_golden_bytes_of_the_other_version() {
         }
     }
     assert!(compared >= 25, "every message of version 1 was compared: {compared}");
+}
+
+#[test]
+fn a_notice_decodes_and_older_clients_get_a_stand_in_with_its_number() {
+    for (name, body, frame) in samples::notices::all() {
+        assert_eq!(decode_notice(&split_server(&frame).unwrap().unwrap()), Ok(body), "{name}");
+        assert_eq!(retold(&frame, Numbers::WithNotices), frame, "{name}");
+        for numbers in [Numbers::Early, Numbers::Standard] {
+            let stand_in = retold(&frame, numbers);
+            let head = split_server(&stand_in).unwrap().unwrap();
+            assert_eq!((head.template, head.version), (119, numbers.version()), "{name}");
+            assert_eq!(samples::decode_server(&stand_in), samples::decode_server(&frame), "{name}");
+        }
+    }
 }
 
 /// A stored report is restamped before it is resent, but version 0 and 1 clients know only Local.

@@ -9,6 +9,7 @@
 //! other nodes while one is silent (client/elsewhere.rs).
 
 mod elsewhere;
+mod notices;
 
 use crate::config::{Checkpoint, ClientConfig};
 use crate::event::{ClientError, Counters, DisconnectReason, Event, SubmitError};
@@ -119,22 +120,6 @@ impl Client {
     /// If the client is already connected: call this before the first [`Client::poll`].
     pub fn require_ack(&mut self, rule: AckRule) {
         self.session.require_ack(rule);
-    }
-
-    /// Speaks version 3 of the schema: the session gets busts, instruments on request, and the
-    /// exact reason when an operator ends its connection. They are no [`Event`]s: call
-    /// [`Client::take_notice`] after each poll until it returns `None`.
-    ///
-    /// # Panics
-    /// If the client is already connected: call this before the first [`Client::poll`].
-    pub fn read_notices(&mut self) {
-        self.session.read_notices();
-    }
-
-    /// The oldest notice that has arrived and was not taken. The queue allocates as it grows, and
-    /// [`Client::checkpoint`] counts its notices as delivered.
-    pub fn take_notice(&mut self) -> Option<crate::Notice> {
-        self.session.take_notice()
     }
 
     /// True while the session is established on a connection.

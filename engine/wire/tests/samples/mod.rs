@@ -1,6 +1,8 @@
 //! A sample message for every template, their frames, and helpers to re-encode decoded messages.
 #![allow(dead_code, reason = "each test file uses its part")]
 
+pub(crate) mod notices;
+
 use gavel_types::*;
 use gavel_wire::client::{self, ClientMessage, Credentials, Establish, LastReport, Negotiate};
 use gavel_wire::frame::{MAX_CLIENT_FRAME_BYTES, PREAMBLE_BYTES, split, split_server};
@@ -513,6 +515,8 @@ pub(crate) fn client_frame(message: &ClientMessage, transact_time: Nanos) -> Opt
 /// One message of a client for every template, with the name of its golden file.
 pub(crate) fn client_messages() -> Vec<(&'static str, ClientMessage)> {
     use client::Application as A;
+    let instruments =
+        InstrumentQuery { request_id: 320, symbol: Some(SymbolId(48)), subscribes: Some(true) };
     let application = ClientMessage::Application;
     let terminate = ClientMessage::Terminate { uuid: UUID, code: TerminationCode::Finished };
     vec![
@@ -528,6 +532,7 @@ pub(crate) fn client_messages() -> Vec<(&'static str, ClientMessage)> {
         ("100_NewOrderSingle_stop", application(A::NewOrder(stop_limit_order()))),
         ("100_NewOrderSingle_budget", application(A::NewOrder(budget_order()))),
         ("101_OrderCancelRequest", application(A::Cancel(cancel()))),
+        ("107_SecurityListRequest", application(A::MarketData(instruments.logged()))),
         ("102_OrderCancelReplaceRequest", application(A::Replace(replace()))),
         ("102_OrderCancelReplaceRequest_stop", application(A::Replace(replace_of_stop()))),
         ("103_OrderMassActionRequest", application(A::MassAction(mass_action()))),

@@ -748,3 +748,25 @@ fn an_answer_to_another_request_is_a_protocol_error_that_says_so() {
         }
     }
 }
+
+#[test]
+fn notices_wait_for_the_program_and_the_end_of_a_list_answers_its_request() {
+    let mut client = ClientSide::new(&config());
+    client.initiator.read_notices();
+    client.connect();
+    for answer in [negotiated(), ack(1, 1)] {
+        client.sent();
+        client.receive(&answer).unwrap();
+    }
+    client.submit(&gavel_client::Instruments::all(7).message());
+    client.submit(&order(1));
+    client.sent();
+    client.events();
+    let end = gavel_types::InstrumentsEnd { request_id: 7, count: 0 };
+    let frames = [sequenced(1, 1, Report::instruments_end(stamp(1), SLOT, &end)), new(2, 1)];
+    client.receive(&frames.concat()).unwrap();
+    assert_eq!((numbers(&client.events()), client.initiator.in_flight()), (vec![2], 0));
+    let notice = client.initiator.take_notice().unwrap();
+    assert_eq!((notice.number.0, notice.body), (1, server::NoticeBody::InstrumentsEnd(end)));
+    assert_eq!(client.initiator.take_notice(), None);
+}

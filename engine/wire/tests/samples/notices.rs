@@ -1,0 +1,60 @@
+//! A sample of each notice.
+
+use super::{ENVELOPE, framed, numbered, stamp};
+use gavel_types::*;
+use gavel_wire::server::{self, MAX_SERVER_FRAME_BYTES, NoticeBody};
+
+/// The notices of schema version 3, with their frames.
+pub(crate) fn all() -> Vec<(&'static str, NoticeBody, Vec<u8>)> {
+    let instrument = InstrumentNotice {
+        tick: Price(5_000_000),
+        price_min: Price(10_000_000),
+        price_max: Price(9_000_000_000_000),
+        lot: Qty(100),
+        qty_max: Qty(1_140_000),
+        protection: Price(250_000_000),
+        symbol: SymbolId(49),
+        qty_scale: 8,
+        stp: StpInstruction::CancelResting,
+        phase: TradingPhase::Halt,
+        listing: Listing::Suspended,
+        name: Name::cut("BTC-€"),
+    };
+    let end = InstrumentsEnd { request_id: 320, count: 393 };
+    let bust = ExecBust {
+        order_id: OrderId(4_294_967_333),
+        cl_ord_id: ClOrdId(1_100_001),
+        exec_id: ExecId(17_000),
+        exec_ref_id: ExecId(19),
+        trd_match_id: TrdMatchId(880),
+        last_px: Price(101_250_000_000),
+        last_qty: Qty(32),
+        symbol: SymbolId(48),
+        account: Account(4_711),
+        side: Side::Sell,
+        reserved: [0; 7],
+    };
+    let (stamp, slot) = (stamp(), SessionSlot(3));
+    let frame = |report| {
+        framed(MAX_SERVER_FRAME_BYTES, |out| {
+            server::encode_report(&numbered(report), &ENVELOPE, out)
+        })
+    };
+    vec![
+        (
+            "125_SecurityDefinition",
+            NoticeBody::Instrument(instrument),
+            frame(Report::instrument(stamp, slot, &instrument)),
+        ),
+        (
+            "126_SecurityListEnd",
+            NoticeBody::InstrumentsEnd(end),
+            frame(Report::instruments_end(stamp, slot, &end)),
+        ),
+        (
+            "127_ExecutionReportTradeCancel",
+            NoticeBody::Bust(bust),
+            frame(Report::exec_bust(stamp, slot, &bust)),
+        ),
+    ]
+}
