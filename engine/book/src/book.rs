@@ -31,8 +31,8 @@ use gavel_contract::{
 };
 use gavel_types::limits::BURST;
 use gavel_types::{
-    Account, Body, CancelReason, ExecId, FirmId, LogRecord, Nanos, Regime, RulesVersion,
-    SessionSlot, Stamp, SteeringResult, SymbolId, TrdMatchId, VenueLimits,
+    Account, Body, CancelReason, ExecId, FirmId, LogRecord, Nanos, Regime, ReplaceOrder,
+    RulesVersion, SessionSlot, Stamp, SteeringResult, SymbolId, TrdMatchId, VenueLimits,
 };
 use zerocopy::IntoBytes;
 
@@ -452,6 +452,11 @@ impl OrderMachine for Book {
 
     fn take_exec_id(&mut self) -> ExecId {
         self.counters.exec()
+    }
+
+    fn account_of(&self, session: SessionSlot, replace: &ReplaceOrder) -> Option<Account> {
+        let slot = self.named(session, replace.order_id, replace.orig_cl_ord_id)?;
+        Some(self.orders.order(slot).account)
     }
 
     fn has_controls(&self, session: SessionSlot) -> bool {

@@ -1,4 +1,4 @@
-//! Positions of accounts and firms: the net traded quantity, and the open quantity of their live orders.
+//! Positions of accounts and firms: the net traded quantity, and that of their live orders.
 //!
 //! Inputs -> outputs: trades and changes of live orders -> whether an order fits a position limit.
 //! Invariants: a position's open quantities equal those of the account's live orders in the symbol.

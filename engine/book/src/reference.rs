@@ -45,8 +45,8 @@ use gavel_contract::{
 };
 use gavel_types::{
     Account, Body, CancelReason, Command, CommandKind, ExecId, FirmId, Index, LogRecord, Nanos,
-    Price, Qty, Regime, Report, ReportKind, RulesVersion, SessionSlot, Side, Stamp, SteeringResult,
-    StpInstruction, SymbolId, Term, TimeInForce, TrdMatchId, VenueLimits,
+    Price, Qty, Regime, ReplaceOrder, Report, ReportKind, RulesVersion, SessionSlot, Side, Stamp,
+    SteeringResult, StpInstruction, SymbolId, Term, TimeInForce, TrdMatchId, VenueLimits,
 };
 use order::Order;
 use past::Memory;
@@ -416,6 +416,11 @@ impl OrderMachine for ReferenceBook {
 
     fn take_exec_id(&mut self) -> ExecId {
         self.exec_id()
+    }
+
+    fn account_of(&self, session: SessionSlot, replace: &ReplaceOrder) -> Option<Account> {
+        self.named(session, replace.order_id, replace.orig_cl_ord_id)
+            .map(|at| self.live[at].account)
     }
 
     fn has_controls(&self, session: SessionSlot) -> bool {

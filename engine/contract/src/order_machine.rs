@@ -6,8 +6,8 @@ use crate::{
 };
 use alloc::vec::Vec;
 use gavel_types::{
-    Account, CancelReason, ExecId, FirmId, Nanos, Regime, SessionSlot, Stamp, SteeringResult,
-    SymbolId, TrdMatchId,
+    Account, CancelReason, ExecId, FirmId, Nanos, Regime, ReplaceOrder, SessionSlot, Stamp,
+    SteeringResult, SymbolId, TrdMatchId,
 };
 
 /// A machine that keeps the orders of client sessions.
@@ -88,6 +88,12 @@ pub trait OrderMachine: Machine {
     /// The number of live orders of all sessions.
     fn all_live_orders(&self) -> u32 {
         0
+    }
+
+    /// The account of the live order that a replace names.
+    fn account_of(&self, session: SessionSlot, replace: &ReplaceOrder) -> Option<Account> {
+        let _ = (session, replace);
+        None
     }
 
     /// The firm that owns an account, or [`FirmId::NONE`].

@@ -266,7 +266,7 @@ pub struct Plan {
     pub snapshot: SnapshotPlan,
     /// The report store.
     pub reports: ReportStorePlan,
-    /// The size limit of the trade store on disk; the oldest trades are deleted first. 0 disables it.
+    /// The size limit of the trade store; the oldest trades are deleted first. 0 disables it.
     pub trades_bytes_max: u64,
     /// Depths of the rings.
     pub ring: RingPlan,

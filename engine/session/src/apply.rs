@@ -360,11 +360,16 @@ impl<M: OrderMachine> Sessioned<M> {
             self.refuse(record, &why, out);
             return StepResult::Done;
         }
-        if self.register.has_firms
-            && let Body::NewOrder(order) = body
-            && !self.is_for_own_account(record, order)
-        {
-            return self.enter_for_other(record, order, out);
+        if self.register.has_firms {
+            match body {
+                Body::NewOrder(order) if !self.is_for_own_account(record, order) => {
+                    return self.enter_for_other(record, order, out);
+                }
+                Body::Replace(replace) if self.names_stray(record, replace) => {
+                    return self.refuse_account(record, out);
+                }
+                _ => {}
+            }
         }
         self.pass_on(record, out)
     }

@@ -78,8 +78,8 @@ impl<M: OrderMachine> Sessioned<M> {
     ) -> StepResult {
         let NegotiateSession { uuid, conn, timestamp, .. } = *ask;
         // The admin API's own session has no connection and no key.
-        let role =
-            self.role_of(ask.key_id, ask.role).or((conn == ConnId::NONE).then_some(ask.role));
+        let is_own = conn == ConnId::NONE && ask.key_id == 0;
+        let role = self.role_of(ask.key_id, ask.role).or(is_own.then_some(ask.role));
         let ask = &NegotiateSession { role: role.unwrap_or(ask.role), ..*ask };
         let refusal = match self.find(&uuid) {
             _ if role.is_none() => NegotiationRejectCode::Credentials,

@@ -153,6 +153,8 @@ pub struct Session {
     pub is_subscribed: bool,
     /// The session has expired, and only its limits or its kill switch are kept.
     pub is_dormant: bool,
+    /// False only if all its live orders are for accounts that it may trade for now.
+    pub may_have_strays: bool,
 }
 
 impl Session {
@@ -177,6 +179,7 @@ impl Session {
         reads_notices: false,
         is_subscribed: false,
         is_dormant: false,
+        may_have_strays: false,
     };
 
     fn new(uuid: SessionUuid) -> Self {

@@ -59,11 +59,12 @@ struct SavedSession {
     role: u8,
     is_finished: u8,
     cod_type: u8,
-    /// This field and the next two are 0 before version 4 of the rules.
+    /// This field and the next three are 0 before version 4 of the rules.
     reads_notices: u8,
     is_subscribed: u8,
     is_dormant: u8,
-    reserved: [u8; 2],
+    may_have_strays: u8,
+    reserved: u8,
 }
 
 #[derive(Clone, Copy, FromBytes, IntoBytes, Immutable, KnownLayout)]
@@ -135,7 +136,8 @@ impl SavedSession {
             reads_notices: session.reads_notices.into(),
             is_subscribed: session.is_subscribed.into(),
             is_dormant: session.is_dormant.into(),
-            reserved: [0; 2],
+            may_have_strays: session.may_have_strays.into(),
+            reserved: 0,
         }
     }
 
@@ -143,9 +145,9 @@ impl SavedSession {
         let uuid = SessionUuid(self.uuid);
         need(self.is_finished <= 1, "a session's finished flag is neither 0 nor 1")?;
         need(self.cod_type <= COD_TYPE_MAX, "a cancel-on-disconnect type is unknown")?;
-        need(self.reserved == [0; 2], "a session has reserved bytes set")?;
-        let are_flags =
-            self.is_subscribed <= self.reads_notices && self.reads_notices | self.is_dormant <= 1;
+        need(self.reserved == 0, "a session has reserved bytes set")?;
+        let are_flags = self.is_subscribed <= self.reads_notices
+            && self.reads_notices | self.is_dormant | self.may_have_strays <= 1;
         need(are_flags, "a session's flags of notices or dormancy are invalid")?;
         need(self.expected_seq > 0 && self.next_number > 0, "a session's sequence number is 0")?;
         let session = Session {
@@ -164,6 +166,7 @@ impl SavedSession {
             reads_notices: self.reads_notices == 1,
             is_subscribed: self.is_subscribed == 1,
             is_dormant: self.is_dormant == 1,
+            may_have_strays: self.may_have_strays == 1,
             ..Session::FREE
         };
         let is_free = !session.is_negotiated();

@@ -8,9 +8,11 @@ use super::check::allows;
 use crate::apply::Right;
 use crate::{Session, Sessioned};
 use gavel_contract::{OrderMachine, Outbox, StepResult};
+use gavel_types::limits::FIRMS_MAX;
 use gavel_types::{
     Account, Body, BusinessRejectReason, Command, FirmId, InstrumentQuery, KeyRole, Listing,
-    LogRecord, NewOrder, RejectedMessage, Report, SteeringReport, SteeringResult, planted,
+    LogRecord, NewOrder, RejectedMessage, ReplaceOrder, Report, SessionSlot, SteeringReport,
+    SteeringResult, Table, planted,
 };
 use gavel_wire::client::refusal;
 
@@ -45,15 +47,28 @@ impl<M: OrderMachine> Sessioned<M> {
         session.key_id == key_id || is_of_firm && role.may_trade()
     }
 
-    /// Gives each session the firm and the role that its key has now.
+    /// Gives each session the firm and the role that its key has now, and notes possible strays.
     pub(super) fn review_sessions(&mut self) {
+        let mut regrouped = [false; FIRMS_MAX as usize + 1];
+        for step in
+            self.register.staged.steps.iter().filter(|it| it.table == Table::Accounts.code())
+        {
+            // Sessions without a firm trade for the accounts that no firm has.
+            regrouped[0] = true;
+            regrouped.get_mut(step.id as usize).into_iter().for_each(|it| *it = true);
+        }
         for at in 0..self.sessions.len() {
-            let Session { key_id, role, .. } = self.sessions[at];
+            let Session { key_id, role, firm, may_have_strays, .. } = self.sessions[at];
             if self.sessions[at].is_negotiated() {
                 self.join_firm(at);
                 if !planted!(self, RevokedKeyTrades) {
                     self.sessions[at].role = self.role_of(key_id, role).unwrap_or(KeyRole::Read);
                 }
+                let session = &mut self.sessions[at];
+                let is_changed = (firm, role) != (session.firm, session.role)
+                    || regrouped.get(firm.0 as usize) == Some(&true);
+                session.may_have_strays = (may_have_strays || is_changed)
+                    && self.machine.live_orders(SessionSlot(at as u32)) > 0;
             }
         }
     }
@@ -86,6 +101,28 @@ impl<M: OrderMachine> Sessioned<M> {
             let command = Command::new_order(slot, client_seq, &NewOrder { account, ..*order });
             return self.pass_on(&LogRecord { command, ..*record }, out);
         }
+        self.refuse_account(record, out)
+    }
+
+    /// True if a replace names a *stray*: an order whose account or key has changed hands since.
+    #[inline(always)]
+    pub(crate) fn names_stray(&self, record: &LogRecord, replace: &ReplaceOrder) -> bool {
+        let slot = record.command.session;
+        let session = &self.sessions[slot.0 as usize];
+        session.may_have_strays
+            && !(session.firm == FirmId::NONE && session.may(Right::Steer))
+            && self
+                .machine
+                .account_of(slot, replace)
+                .is_some_and(|it| self.machine.firm_of(it) != session.firm)
+    }
+
+    #[cold]
+    pub(crate) fn refuse_account(
+        &mut self,
+        record: &LogRecord,
+        out: &mut impl Outbox,
+    ) -> StepResult {
         let why = refusal(&record.command, BusinessRejectReason::NotAuthorized);
         self.refuse(record, &RejectedMessage { ref_tag: TAG_ACCOUNT, ..why }, out);
         StepResult::Done

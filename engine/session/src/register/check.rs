@@ -86,6 +86,12 @@ impl<M: OrderMachine> Sessioned<M> {
         if table == Table::Bust && is_put && former().next().is_some() {
             return Err(ChangeRefusal::Busted(TrdMatchId(row.id)));
         }
+        if let Some(BustEntry { symbol, .. }) =
+            row.read().filter(|_| table == Table::Bust && is_put && row.part == 0)
+            && self.move_state(symbol).0 != MoveState::Open
+        {
+            return Err(ChangeRefusal::Moving(symbol));
+        }
         tally.rows += i64::from(is_put) - former().count() as i64;
         if rows.len() as i64 + tally.rows > rows.capacity as i64 {
             return Err(ChangeRefusal::RegisterFull);

@@ -139,20 +139,25 @@ impl<M: OrderMachine> Sessioned<M> {
         }
     }
 
-    /// The session that is told of a bust: the one that traded. If that has ended or reads no
-    /// notices, the firm's first connected one that does, or else its first.
+    /// The session that is told of a bust: the one that traded. If that has ended, has lost its
+    /// key or reads no notices, the firm's first connected one that does, or else its first.
     fn reader_of(&self, side: &BustSide) -> Option<SessionSlot> {
         let reads = |it: &Session| it.reads_notices && !(it.is_finished && it.conn.is_none());
         let is_of_firm = |it: &Session| side.firm != FirmId::NONE && it.firm == side.firm;
+        let has_key = |it: &Session| self.role_of(it.key_id, it.role).is_some();
         let own = self.slot(&side.session).filter(|slot| {
             let session = &self.sessions[slot.0 as usize];
-            reads(session) && (session.key_id == side.key_id || is_of_firm(session))
+            has_key(session)
+                && reads(session)
+                && (session.key_id == side.key_id || is_of_firm(session))
         });
         let others = (0..)
             .map(SessionSlot)
             .zip(&self.sessions)
             .filter(|(_, it)| reads(it) && is_of_firm(it));
-        own.or_else(|| others.min_by_key(|(_, it)| it.conn.is_none()).map(|(slot, _)| slot))
+        own.or_else(|| {
+            others.min_by_key(|(_, it)| (!has_key(it), it.conn.is_none())).map(|(slot, _)| slot)
+        })
     }
 
     pub(super) fn push(&mut self, report: Report, out: &mut impl Outbox) {

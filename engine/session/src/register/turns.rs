@@ -153,6 +153,13 @@ impl<M: OrderMachine> Sessioned<M> {
         self.machine.apply(&LogRecord { stamp, command }, &mut numbering)
     }
 
+    /// If a record of this time fires turns: the time up to which they are applied before it.
+    #[must_use]
+    #[inline]
+    pub fn turned_before(&self, now: Nanos) -> Option<Nanos> {
+        (self.turns.due <= now).then_some(self.turns.done)
+    }
+
     /// The phase that a symbol's calendar has at this time; without a calendar, Continuous.
     #[must_use]
     pub fn phase_by_calendar(&self, symbol: SymbolId, now: Nanos) -> TradingPhase {

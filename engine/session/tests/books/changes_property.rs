@@ -127,7 +127,9 @@ fn run(seed: u64) {
 }
 
 proptest! {
-    #![proptest_config(ProptestConfig::with_cases(std::env::var("PROPTEST_CASES").map_or(48, |it| it.parse().unwrap())))]
+    #![proptest_config(ProptestConfig::with_cases(
+        std::env::var("PROPTEST_CASES").map_or(48, |it| it.parse().unwrap())
+    ))]
     #[test]
     fn both_books_agree_under_random_changes(seed: u64) {
         run(seed);

@@ -158,3 +158,49 @@ fn a_bust_is_told_to_both_sides_once_and_corrects_only_positions_that_counted_it
     assert_eq!(venue.change(|draft| bust(draft, 2)), Err(ChangeRefusal::Busted(TrdMatchId(2))));
     assert_eq!(net(&venue), 0);
 }
+
+#[test]
+fn an_order_whose_account_has_changed_hands_cannot_be_replaced() {
+    let mut venue = with_firms();
+    venue.enter(1, order(1, Buy, 5, 10));
+    venue.enter(1, order(2, Buy, 5, 11));
+    venue.must(|draft| draft.accounts(FIRST, &[Account(10)]));
+    venue.restart();
+    for (name, is_refused) in [(1, false), (2, true)] {
+        let (orig_cl_ord_id, cl_ord_id) = (ClOrdId(name), ClOrdId(name + 10));
+        let NewOrder { price, qty, symbol, side, time_in_force, .. } = order(0, Buy, 6, 0);
+        let (order_id, stop_px, exec_inst, reserved) = (OrderId(0), Price(0), 0, 0);
+        let replace = ReplaceOrder {
+            cl_ord_id,
+            orig_cl_ord_id,
+            order_id,
+            price,
+            qty,
+            symbol,
+            side,
+            time_in_force,
+            exec_inst,
+            reserved,
+            stop_px,
+        };
+        venue.heard();
+        venue.send(1, Application::Replace(replace));
+        assert_eq!(venue.heard() == ["1: NotAuthorized 1"], is_refused);
+    }
+}
+
+#[test]
+fn a_bust_passes_over_a_revoked_keys_session_and_waits_for_a_move() {
+    let mut venue = with_firms();
+    assert!(venue.reconnect(1, 1, true));
+    venue.must(|draft| {
+        draft.key(1, &KeyEntry { is_revoked: true, ..key(1) }, "").key(3, &key(1), "")
+    });
+    venue.connect(3, 3, 0);
+    assert!(venue.reconnect(3, 3, true));
+    venue.heard();
+    venue.must(|draft| bust(draft, 1));
+    assert_eq!(venue.heard(), ["3: bust of 1 Buy"]);
+    venue.step(MoveStep::Freeze, 1).unwrap();
+    assert_eq!(venue.change(|draft| bust(draft, 2)), Err(ChangeRefusal::Moving(SYMBOL)));
+}

@@ -11,8 +11,8 @@ use gavel_contract::{
 };
 use gavel_types::{
     Account, Body, CancelReason, Command, Event, ExecId, FirmId, LogRecord, Nanos, NewOrder,
-    OrderId, Price, Qty, Regime, Report, ReportBody, SessionSlot, Side, Stamp, SteeringResult,
-    SymbolId, TrdMatchId,
+    OrderId, Price, Qty, Regime, ReplaceOrder, Report, ReportBody, SessionSlot, Side, Stamp,
+    SteeringResult, SymbolId, TrdMatchId,
 };
 use std::cell::Cell;
 
@@ -246,6 +246,10 @@ impl OrderMachine for SimBook {
 
     fn take_exec_id(&mut self) -> ExecId {
         self.book.take_exec_id()
+    }
+
+    fn account_of(&self, session: SessionSlot, replace: &ReplaceOrder) -> Option<Account> {
+        self.book.account_of(session, replace)
     }
 
     fn has_controls(&self, session: SessionSlot) -> bool {
