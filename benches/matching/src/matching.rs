@@ -4,12 +4,14 @@
 //! Invariants: operations are converted to records before timing starts, and output is read outside
 //! the timed part. The caller compares the results of the runs.
 //! Limits: one symbol, one session.
-//! Not here: sessions, report numbers, wire, journal; the limits that CI enforces.
+//! Not here: sessions and firms (session.rs), wire, journal; the limits that CI enforces.
 
 mod records;
+mod session;
 mod sinks;
 mod steps;
 
+pub use session::run_in_session;
 pub use sinks::{Count, Ring, Sink};
 pub use steps::{Prepared, Step};
 
@@ -192,8 +194,8 @@ fn thread_cpu_ns() -> u64 {
     time.tv_sec as u64 * 1_000_000_000 + time.tv_nsec as u64
 }
 
-struct Running<S> {
-    machine: Book,
+struct Running<S, M = Book> {
+    machine: M,
     maker: Maker,
     how: How,
     sink: S,
@@ -229,6 +231,13 @@ impl<S: Sink> Running<S> {
         running
     }
 
+    fn ended(self, cpu_ns: u64) -> Result<Run> {
+        let live = self.machine.live_orders(SESSION);
+        self.ended_with(live, cpu_ns)
+    }
+}
+
+impl<S: Sink, M: Machine> Running<S, M> {
     /// Applies the steps, and returns the thread CPU time (ns).
     fn whole(&mut self, steps: &[Step]) -> u64 {
         let mut cpu_ns = 0;
@@ -289,9 +298,8 @@ impl<S: Sink> Running<S> {
         }
     }
 
-    fn ended(mut self, cpu_ns: u64) -> Result<Run> {
-        let (tally, reports) = (self.sink.tally(), self.sink.reports());
-        let live = u64::from(self.machine.live_orders(SESSION));
+    fn ended_with(mut self, live: u32, cpu_ns: u64) -> Result<Run> {
+        let (tally, reports, live) = (self.sink.tally(), self.sink.reports(), live.into());
         let mut answer = sinks::Best::default();
         let query = self.maker.best_query();
         self.machine.apply_whole(&query, &mut answer);

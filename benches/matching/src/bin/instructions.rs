@@ -14,9 +14,11 @@ use std::fs;
 use std::process::{Command, ExitCode};
 
 const BASELINE: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/instructions.json");
-const CASES: [&str; 4] = ["w1", "w2", "w2 --checks", "sparse"];
+const CASES: [&str; 6] = ["w1", "w2", "w2 --checks", "sparse", "w2 --session", "w2 --firms"];
 const OPERATIONS: usize = 100_000;
 const GROWTH_MAX: f64 = 1.01;
+/// The most that an operation takes with firms, as a multiple of one without.
+const FIRMS_COST_MAX: f64 = 1.03;
 
 /// Fails if matching takes over 1 % more instructions than its baseline, or makes a system call.
 #[derive(Debug, Parser)]
@@ -30,11 +32,17 @@ struct Args {
     workload: Option<Shape>,
     #[arg(long, hide = true)]
     checks: bool,
+    /// Through the session layer.
+    #[arg(long, hide = true)]
+    session: bool,
+    /// Through the session layer, in a venue with firms.
+    #[arg(long, hide = true)]
+    firms: bool,
 }
 
 fn main() -> ExitCode {
     let args = Args::parse();
-    match args.workload.map_or_else(|| compare(args.accept), |shape| run(shape, args.checks)) {
+    match args.workload.map_or_else(|| compare(args.accept), |shape| run(shape, &args)) {
         Ok(is_good) => ExitCode::from(u8::from(!is_good)),
         Err(error) => {
             eprintln!("instructions: {error:#}");
@@ -43,11 +51,15 @@ fn main() -> ExitCode {
     }
 }
 
-fn run(shape: Shape, checks: bool) -> Result<bool> {
+fn run(shape: Shape, &Args { checks, session, firms, .. }: &Args) -> Result<bool> {
     let prepared = Prepared::new(&generate(shape, shape.seed(), OPERATIONS))?;
     let plan = matching::plan(&prepared, prepared.orders_max(), checks);
     let how = How { by_handle: false, expecting: Expecting::Always, ahead: 32, checks };
-    matching::run_untimed(&prepared, &plan, how, Ring::new(4_096))?;
+    let run = match session || firms {
+        true => matching::run_in_session(&prepared, &plan, (how, firms), Ring::new(4_096))?,
+        false => matching::run_untimed(&prepared, &plan, how, Ring::new(4_096))?,
+    };
+    ensure!(run.ending == prepared.ending, "the workload ended with {}", run.ending);
     print!("{}", prepared.steps.len());
     Ok(true)
 }
@@ -67,6 +79,11 @@ fn compare(accepts: bool) -> Result<bool> {
         found[case] = ((each * 10.0).round() / 10.0).into();
         is_good &= passes;
     }
+    let of = |case: &str| found[case].as_f64().context("a case is missing");
+    let cost = of("w2 --firms")? / of("w2 --session")?;
+    let passes = cost <= FIRMS_COST_MAX || !is_comparable;
+    println!("firms take {cost:.3} times as many{}", if passes { "" } else { ": FAILED" });
+    is_good &= passes;
     if accepts {
         fs::write(BASELINE, format!("{found:#}\n"))?;
     } else if !is_comparable {

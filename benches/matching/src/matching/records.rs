@@ -18,6 +18,8 @@ pub(super) struct Maker {
     /// Each order has an account that only buys or only sells, and records are far enough apart to
     /// pass the duplicate check.
     checks: bool,
+    /// The number of the session's last message.
+    sent: u64,
 }
 
 /// The time between two records when checks are on: longer than [`DUPLICATE_MS`].
@@ -29,7 +31,7 @@ const PLENTY: u32 = 1 << 30;
 
 impl Maker {
     pub(super) fn new(by_handle: bool, checks: bool) -> Self {
-        Self { index: 0, by_handle, checks }
+        Self { index: 0, by_handle, checks, sent: 0 }
     }
 
     /// The records that set every risk limit, for the session and for each account up to `uid_max`.
@@ -166,8 +168,12 @@ impl Maker {
         )
     }
 
-    fn stamped(&mut self, command: Command) -> LogRecord {
+    pub(super) fn stamped(&mut self, mut command: Command) -> LogRecord {
         self.index += 1;
+        if command.session == SESSION {
+            self.sent += 1;
+            command.client_seq = SeqNo(self.sent);
+        }
         let time = Nanos(if self.checks { self.index * APART_NS } else { self.index });
         let stamp = Stamp { index: Index(self.index), term: Term(1), time };
         LogRecord { stamp, command }
