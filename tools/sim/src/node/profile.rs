@@ -56,6 +56,7 @@ const LIVELY: Habits = Habits {
     finishes_one_in: 800,
     cod_window_ms: 1_000,
     is_forgotten: false,
+    reads_notices: false,
 };
 
 const ALL_FAULTS: &[(Fault, u32)] = &[
@@ -202,6 +203,7 @@ pub const PROFILES: &[Profile] = &[
             finishes_one_in: 100,
             cod_window_ms: 10_000,
             is_forgotten: true,
+            reads_notices: false,
         },
         is_tight: false,
         is_lossy: false,

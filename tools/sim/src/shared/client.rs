@@ -6,7 +6,9 @@
 //! Limits: [`IN_FLIGHT_MAX`], [`READ_BYTES`].
 //! Not here: the session rules (gavel-client), the choice of orders (flow.rs).
 
-use crate::shared::check::{Asked, CLIENTS_MAX, Checkers, Delivery, Shared, Verdict, Violation};
+use crate::shared::check::{
+    Arrival, Asked, CLIENTS_MAX, Checkers, Delivery, Shared, Verdict, Violation,
+};
 use crate::shared::flow::Flow;
 use crate::shared::habits::Habits;
 use crate::shared::mutation::Mutation;
@@ -56,6 +58,8 @@ pub struct SimClient {
     saved: Option<Checkpoint>,
     /// Checks the reports that the SDK delivers.
     delivery: Delivery,
+    /// What the SDK has delivered during the current read.
+    arrived: Vec<Arrival>,
     flow: Flow,
     dial_at: Nanos,
     act_at: Nanos,
@@ -109,7 +113,7 @@ impl SimClient {
         Self {
             client,
             limits,
-            session: Some(Initiator::new(&config)),
+            session: Some(limits.habits.initiator(&config)),
             config,
             socket: None,
             input: Vec::new(),
@@ -118,6 +122,7 @@ impl SimClient {
             life: 1,
             saved: None,
             delivery: Delivery::new(limits.history_may_be_lost),
+            arrived: Vec::new(),
             flow: Flow::default(),
             dial_at: Nanos(0),
             act_at: Nanos(0),
@@ -235,6 +240,8 @@ impl SimClient {
                     verdict = self.on_event(&event, turn.checkers);
                 }
             });
+            let notices = core::iter::from_fn(|| session.take_notice()).map(|it| it.number.0);
+            verdict = verdict.and(self.delivery.on_read(self.arrived.drain(..), notices));
             let Ok(read) = outcome else { break outcome };
             input.drain(..read);
             self.seen -= read;
@@ -280,13 +287,15 @@ impl SimClient {
                 {
                     self.unanswered.retain(|message| Asked::of(message) != asked);
                 }
-                return self.delivery.on_report(report.number.0);
+                self.arrived.push(Arrival::Report(report.number.0));
+                return Ok(());
             }
             Event::HistoryLost { from, until } => {
                 let checkers = &mut *checkers.borrow_mut();
                 checkers.sights.see("HistoryLost");
                 checkers.ledger.session(client).skip(until.0);
-                return self.delivery.on_lost(from.0, until.0);
+                self.arrived.push(Arrival::Lost(from.0, until.0));
+                return Ok(());
             }
             Event::RolledBack { surviving, .. } if checkers.borrow().ledger.may_roll_back => {
                 checkers.borrow_mut().ledger.session(client).roll_back(surviving.number.0);
@@ -327,6 +336,9 @@ impl SimClient {
             }
             let message = match self.unanswered.get(n as usize) {
                 Some(message) if (n as usize) < again => *message,
+                _ if self.limits.habits.reads_notices && turn.random.one_in(100) => {
+                    self.flow.instruments(turn.random)
+                }
                 _ => self.flow.message(turn.random),
             };
             let sent = altered(&message, self.mutation, turn.random);
@@ -443,7 +455,7 @@ impl SimClient {
         (self.saved, self.flow) = (None, Flow::default());
         self.delivery = Delivery::new(self.limits.history_may_be_lost);
         self.unanswered.clear();
-        self.session = Some(Initiator::new(&self.config));
+        self.session = Some(self.limits.habits.initiator(&self.config));
         self.life += 1;
         turn.checkers.borrow_mut().sights.see("another session");
         note(turn.checkers, self.client, "is another session");
@@ -485,7 +497,7 @@ impl SimClient {
         self.life += 1;
         self.delivery.on_life(self.saved.map_or(0, |saved| saved.last.number.0));
         let config = ClientConfig { resume: self.saved, ..self.config.clone() };
-        let mut session = Initiator::new(&config);
+        let mut session = self.limits.habits.initiator(&config);
         if self.is_finishing {
             session.finish();
         }

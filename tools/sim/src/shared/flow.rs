@@ -56,6 +56,13 @@ impl Flow {
         }
     }
 
+    /// A request for instruments, which mostly subscribes to their changes.
+    pub fn instruments(&mut self, random: &mut Random) -> Application {
+        self.next_name += 1;
+        let all = gavel_client::Instruments::all(self.next_name);
+        if random.one_in(4) { all.unsubscribe() } else { all.subscribe() }.message()
+    }
+
     fn limit(&mut self, name: u64, time_in_force: TimeInForce, random: &mut Random) -> Application {
         let (symbol, side) = (symbol(random), side(random));
         if time_in_force == TimeInForce::Gtc {

@@ -4,6 +4,7 @@
 //! Not here: carrying them out (client.rs), the choice of orders (flow.rs).
 
 use gavel_client::ClientConfig;
+use gavel_client::initiator::Initiator;
 use gavel_types::Random;
 
 /// The habits of a world's clients.
@@ -19,6 +20,8 @@ pub struct Habits {
     pub cod_window_ms: u64,
     /// True if idle sessions expire. A client without a checkpoint then begins a new session.
     pub is_forgotten: bool,
+    /// True if clients read notices, and ask for instruments.
+    pub reads_notices: bool,
 }
 
 impl Habits {
@@ -29,7 +32,18 @@ impl Habits {
         finishes_one_in: 0,
         cod_window_ms: 0,
         is_forgotten: false,
+        reads_notices: false,
     };
+
+    /// The session layer of a client process with these habits.
+    #[must_use]
+    pub fn initiator(&self, config: &ClientConfig) -> Initiator {
+        let mut initiator = Initiator::new(config);
+        if self.reads_notices {
+            initiator.read_notices();
+        }
+        initiator
+    }
 
     /// Draws a new session's cancel-on-disconnect settings.
     pub fn draw(&self, config: &mut ClientConfig, random: &mut Random) {

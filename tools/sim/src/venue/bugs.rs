@@ -18,6 +18,8 @@ pub struct Bug {
 pub(crate) enum Planted {
     Replicator(Mutation),
     Archiver(InPipeline),
+    /// In the session layer of every executor.
+    Session(gavel_session::Mutation),
     /// The disk reports log writes as durable, and loses them in a crash.
     LyingDisk,
     /// A write of the vote file is reported as durable, but only the next write makes it so.
@@ -52,6 +54,10 @@ const fn host_bug(name: &'static str, profile: &'static str, planted: Planted) -
 
 const fn archive_bug(name: &'static str, profile: &'static str, mutation: InPipeline) -> Bug {
     host_bug(name, profile, Planted::Archiver(mutation))
+}
+
+const fn market_bug(name: &'static str, mutation: gavel_session::Mutation) -> Bug {
+    host_bug(name, "venue-operators", Planted::Session(mutation))
 }
 
 pub const BUGS: &[Bug] = &[
@@ -100,6 +106,14 @@ pub const BUGS: &[Bug] = &[
     archive_bug("archive-history-unchecked", "venue-restore", InPipeline::ArchiveHistoryUnchecked),
     archive_bug("archive-holds-nothing", "venue-held", InPipeline::ArchiveHoldsNothing),
     archive_bug("archive-gap-short", "venue-quorum", InPipeline::ArchiveGapShort),
+    market_bug("revision-ignored", gavel_session::Mutation::RevisionIgnored),
+    market_bug("change-unchecked", gavel_session::Mutation::ChangeUnchecked),
+    market_bug("revoked-key-trades", gavel_session::Mutation::RevokedKeyTrades),
+    market_bug("foreign-account-taken", gavel_session::Mutation::ForeignAccountTaken),
+    market_bug("missed-day-goes-on", gavel_session::Mutation::MissedDayGoesOn),
+    market_bug("calendar-ends-halt", gavel_session::Mutation::CalendarEndsHalt),
+    market_bug("bust-tells-buyer-only", gavel_session::Mutation::BustTellsBuyerOnly),
+    market_bug("bust-keeps-positions", gavel_session::Mutation::BustKeepsPositions),
     host_bug("cluster-lying-disk", "venue-disks", Planted::LyingDisk),
     host_bug("vote-not-synced", "venue-disks", Planted::VoteNotSynced),
     host_bug("vote-forgotten", "venue-disks", Planted::VoteForgotten),

@@ -14,6 +14,7 @@
 //! | disks | no intact disk is mistaken for an old copy |
 //! | kept | a restart keeps the term and the committed records that were durable |
 //! | time | no record is stamped far in the future |
+//! | register | a change applies once and is audited; no order passes that the register forbids |
 //! | oracle | every member's state equals the reference machine's on the committed log |
 //!
 //! Inputs -> outputs: a member after its replicator's turn, the venue at rest -> verdicts.
@@ -38,7 +39,7 @@ const AHEAD_NS_MAX: u64 = 10_000 * MS;
 /// What the cluster has decided and released.
 #[derive(Default)]
 pub(super) struct History {
-    committed: Vec<LogRecord>,
+    pub(super) committed: Vec<LogRecord>,
     /// The generation of the newest history.
     generation: ClusterGeneration,
     /// The newest committed rule.
@@ -267,6 +268,7 @@ impl World {
                 .all(|it| (it.applied(), it.replicator.raft().commit()) == (last, last))
             && self.clients.iter().all(|(client, _)| is_answered(client))
             && self.replicas().all(|it| it.reads.is_empty())
+            && self.clerk.as_ref().is_none_or(super::changes::Clerk::is_idle)
             && !self.can_upgrade()
             && !self.can_raise_limit()
             && self.is_whole()
@@ -276,6 +278,7 @@ impl World {
     /// The final checks, for a cluster at rest.
     pub(super) fn judge(&mut self) -> Verdict {
         self.judge_archives(&self.history.committed)?;
+        self.clerk.as_ref().map_or(Ok(()), super::changes::Clerk::judge)?;
         let oracle = self.history.oracle.take();
         let mut oracle = oracle.unwrap_or_else(|| Oracle::new(&self.setting.plan));
         let (log, mut checkers) = (&self.history.committed, self.setting.checkers.borrow_mut());

@@ -56,6 +56,8 @@ pub(super) enum Class {
     Freeze,
     /// The clocks that measure leases jump. This is beyond the fault model.
     ClockJump,
+    /// No fault: an operator changes the market, and clients read notices.
+    Operators,
 }
 
 /// A scheduled event. The numbers are indexes into the list of members.

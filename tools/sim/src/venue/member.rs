@@ -219,6 +219,9 @@ impl Member {
         let cluster = self.cluster_plan(setting);
         let crash = CrashPoint::default();
         let mut node = self.assemble(setting, &cluster, now, &crash)?;
+        if let Some(Planted::Session(mutation)) = setting.planted {
+            node.executor.plant(mutation);
+        }
         let mut parts = node.member.take().expect("the node was assembled as a member");
         let vote = self.votes.borrow().stored.clone();
         self.former.into_iter().for_each(|former| parts.found.comes_from(former));

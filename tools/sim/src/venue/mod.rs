@@ -9,6 +9,7 @@
 pub(crate) mod archive;
 mod bugs;
 mod cascades;
+mod changes;
 mod check;
 mod clocks;
 mod damage;

@@ -143,6 +143,26 @@ pub const PROFILES: &[Profile] = &[
         rule: CopyRule::QUORUM,
         faults: &[Class::Single, Class::Correlated, Class::ClockJump],
     },
+    Profile {
+        name: "venue-operators",
+        about: "as venue-quorum, while instruments, firms and keys change and trades are busted",
+        voters: 3,
+        rule: CopyRule::QUORUM,
+        faults: &[
+            Class::Single,
+            Class::Correlated,
+            Class::ClientLoss,
+            Class::DiskLoss,
+            Class::Operators,
+        ],
+    },
+    Profile {
+        name: "venue-operators-local",
+        about: "the same with the rule local, and no disk lost",
+        voters: 3,
+        rule: CopyRule::LOCAL,
+        faults: &[Class::Single, Class::Correlated, Class::Operators],
+    },
 ];
 
 impl Profile {

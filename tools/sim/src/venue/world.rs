@@ -76,6 +76,8 @@ pub(super) struct World {
     pub(super) clients: Vec<(SimClient, usize)>,
     pub(super) history: History,
     pub(super) operator: Operator,
+    /// The operator of the market, in profiles that have one.
+    pub(super) clerk: Option<super::changes::Clerk>,
     pub(super) schedule: FaultSchedule,
     /// Scheduled events, with their times (ns).
     pub(super) agenda: Vec<(u64, Timed)>,
@@ -170,12 +172,16 @@ impl World {
             member
         };
         let members = (1..=hosts as u8).map(member).collect();
-        let limits = client_limits(node.habits, may_roll_back);
+        let limits = client_limits(
+            Habits { reads_notices: has(Class::Operators), ..node.habits },
+            may_roll_back,
+        );
         let client = |client| (SimClient::new(client, limits, &mut random, None), 0);
         Self {
             clients: (0..Reduction::of(reduction.clients, CLIENTS)).map(client).collect(),
             history: History::default(),
             operator: Operator::new(founders),
+            clerk: None,
             schedule: FaultSchedule::new(seed, &reduction),
             agenda: vec![(began + (random.below(2_000 * MS) >> random.below(2)), Timed::Fault)],
             faults_end: 0,
@@ -283,7 +289,7 @@ impl World {
             self.happen(timed)?;
         }
         self.disturb_archives();
-        let mut worked = false;
+        let mut worked = self.clerk_turn()?;
         for at in 0..self.members.len() {
             worked |= self.member_turn(at)?;
         }

@@ -48,5 +48,7 @@ profiles! {
     anew: ["begin_anew", "RolledBack"],
     stopped: ["flagged one-lease"],
     stopped_local: ["flagged one-lease", "RolledBack"],
-    clocks: ["flagged one-lease"]
+    clocks: ["flagged one-lease"],
+    operators: ["change applied", "change Outdated", "a bust is told", "an instrument is told"],
+    operators_local: ["change applied", "met local"]
 }

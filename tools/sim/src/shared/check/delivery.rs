@@ -13,6 +13,13 @@ use super::{Verdict, Violation};
 
 const CHECKER: &str = "delivery";
 
+/// A report's number, or the reports from the first number to before the second as lost.
+#[derive(Clone, Copy, Debug)]
+pub enum Arrival {
+    Report(u64),
+    Lost(u64, u64),
+}
+
 /// The delivery checker of one session.
 #[derive(Clone, Copy, Debug)]
 pub struct Delivery {
@@ -34,8 +41,27 @@ impl Delivery {
         self.next = last + 1;
     }
 
+    /// Checks one read. Its notices are taken afterwards, and fill the gaps between its events.
+    pub fn on_read(
+        &mut self,
+        events: impl Iterator<Item = Arrival>,
+        notices: impl Iterator<Item = u64>,
+    ) -> Verdict {
+        let mut notices = notices.peekable();
+        for event in events {
+            while let Some(number) = notices.next_if_eq(&self.next) {
+                self.on_report(number)?;
+            }
+            match event {
+                Arrival::Report(number) => self.on_report(number)?,
+                Arrival::Lost(from, until) => self.on_lost(from, until)?,
+            }
+        }
+        notices.try_for_each(|number| self.on_report(number))
+    }
+
     /// A report was delivered.
-    pub fn on_report(&mut self, number: u64) -> Verdict {
+    fn on_report(&mut self, number: u64) -> Verdict {
         let expected = self.next;
         if number != expected {
             return fail(format!("report {number} is delivered where {expected} should follow"));
@@ -46,7 +72,7 @@ impl Delivery {
     }
 
     /// The SDK declared the reports `from..until` lost.
-    pub fn on_lost(&mut self, from: u64, until: u64) -> Verdict {
+    fn on_lost(&mut self, from: u64, until: u64) -> Verdict {
         if !self.may_lose {
             return fail(format!("reports {from} to before {until} are lost for good"));
         }

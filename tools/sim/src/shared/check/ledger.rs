@@ -10,13 +10,13 @@
 //! Not here: the reports that the log produces (oracle.rs).
 //! Source: SAFETY 8 and 20; reports are a function of the log.
 
-use super::once::{Says, answer_of};
+use super::once::{Asked, AskedFor, Says, answer_of};
 use super::{Once, Oracle, Sights, Verdict, Violation};
 use crate::shared::timeline::{Happened, Timeline};
 use gavel_types::{AckRule, Index, Term};
 use gavel_wire::frame::split_server;
 use gavel_wire::server::{
-    self, Envelope, MAX_SERVER_FRAME_BYTES, SequencedBody, ServerMessage, reenvelope,
+    self, Envelope, MAX_SERVER_FRAME_BYTES, NoticeBody, SequencedBody, ServerMessage, reenvelope,
 };
 use xxhash_rust::xxh3::xxh3_64;
 
@@ -97,8 +97,14 @@ impl Ledger {
         let (number, index) = (report.number.0, report.stamp.index);
         let hash = xxh3_64(bare);
         timeline.note(Happened::Received { client, number, hash });
-        let told =
-            SeenReport { hash, index, term: report.stamp.term, says: answer_of(&report.body) };
+        let says = match server::decode_notice(&split) {
+            Ok(NoticeBody::InstrumentsEnd(end)) => {
+                Says::Answered(Asked { kind: AskedFor::MarketData, name: end.request_id })
+            }
+            Ok(_) => Says::Nothing,
+            Err(_) => answer_of(&report.body),
+        };
+        let told = SeenReport { hash, index, term: report.stamp.term, says };
         self.session(client).write(client, number, told)
     }
 

@@ -28,7 +28,7 @@ mod snapshots;
 
 pub use absence::Absence;
 pub use conserve::Conserve;
-pub use delivery::Delivery;
+pub use delivery::{Arrival, Delivery};
 pub use durable::Durable;
 pub use ledger::Ledger;
 pub use once::{Asked, AskedFor, Once, Says, answer_of};

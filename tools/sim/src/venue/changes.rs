@@ -1,0 +1,401 @@
+//! A simulated operator of the market: lists and changes instruments, admits firms, revokes keys,
+//! sets controls and busts trades, through whatever faults the profile has.
+//!
+//! It follows the committed log with a machine of its own, drafts each change against that, and
+//! feeds the records to the primary as the admin API does. It also trades for the firms, in
+//! sessions without a connection, because simulated clients have no keys.
+//! Invariants: see [`Clerk::judge`], and `judge_order` for each accepted order.
+
+use super::fault_schedule::Class;
+use super::world::{MS, START_UTC_NS, World};
+use crate::shared::check::{Verdict, Violation};
+use crate::shared::flow::{Flow, SYMBOLS};
+use gavel_book::Book;
+use gavel_client::Application;
+use gavel_contract::{Machine, OrderMachine, Outbox, Plan};
+use gavel_session::Sessioned;
+use gavel_session::register::{AuditCause, Draft};
+use gavel_types::{
+    Account, BandAction, Body, BustEntry, BustSide, CalendarId, Command, ConnId, DefineSymbol,
+    ExecTrade, FirmEntry, FirmId, InstrumentEntry, KeyEntry, KeyRole, KillScope, Listing,
+    LogRecord, Name, Nanos, NegotiateSession, NewOrder, OperatorAction, Price, Qty, Random, Report,
+    ReportBody, RiskLimits, SeqNo, SessionSlot, SessionUuid, SetBands, SettingsEntry, Side,
+    StpInstruction, SymbolId, Table, TradingDay, TradingPhase, Turn,
+};
+use std::collections::{BTreeSet, VecDeque};
+
+/// Firm n has key n. The first owns account 1, the second account 2; account 3 changes hands.
+const FIRMS: u32 = 2;
+/// The length of a trading day (s).
+const DAY_S: u32 = 20;
+/// Longest time between two acts.
+const ACT_NS: u64 = 500 * MS;
+/// The newest fills that may be busted.
+const FILLS_KEPT: usize = 40;
+
+pub(super) struct Clerk {
+    machine: Sessioned<Book>,
+    fills: VecDeque<(ExecTrade, BustSide)>,
+    /// Records that wait for room in the primary's ring.
+    queue: VecDeque<Command>,
+    acts_at: u64,
+    requests: u64,
+    /// The requests whose Commit the committed log has applied.
+    applied: BTreeSet<u64>,
+    flows: [Flow; FIRMS as usize],
+    random: Random,
+}
+
+/// Keeps the reports of one record, and the account of each fill.
+#[derive(Default)]
+struct Heard(Vec<(Report, Account)>);
+
+impl Outbox for Heard {
+    fn free(&self) -> usize {
+        usize::MAX
+    }
+
+    fn push(&mut self, report: Report) {
+        self.fill(report, Account(0));
+    }
+
+    fn fill(&mut self, report: Report, account: Account) {
+        self.0.push((report, account));
+    }
+}
+
+fn uuid(firm: u32) -> SessionUuid {
+    SessionUuid([0xF0 + firm as u8; 16])
+}
+
+fn fail(what: String) -> Verdict {
+    Err(Violation::new("register", what))
+}
+
+impl World {
+    /// Lets the operator follow the log, and send the primary its next records.
+    pub(super) fn clerk_turn(&mut self) -> Result<bool, Violation> {
+        if !self.profile.has(Class::Operators) {
+            return Ok(false);
+        }
+        let (time, primary) = (self.time(), self.primary().map(|(at, _)| at));
+        let new = || Clerk::new(&self.setting.plan, self.random.split());
+        let clerk = self.clerk.get_or_insert_with(new);
+        for record in &self.history.committed[clerk.machine.applied().0 as usize..] {
+            clerk.follow(record, &mut self.setting.checkers.borrow_mut().sights)?;
+        }
+        let Some(process) = primary.and_then(|at| self.members[at].process.as_mut()) else {
+            return Ok(false);
+        };
+        let is_founded = clerk.machine.regime().has_limits() && clerk.machine.has_register();
+        if self.is_storm && is_founded && clerk.queue.is_empty() && time >= clerk.acts_at {
+            clerk.acts_at = time + clerk.random.below(ACT_NS);
+            clerk.act();
+        }
+        // Few records a turn, so that faults fall into the middle of a change.
+        let ring = &mut process.node.handles.control;
+        let command = clerk.queue.pop_front_if(|_| ring.has_room(1));
+        Ok(command.map(|command| ring.push(command)).is_some())
+    }
+}
+
+impl Clerk {
+    fn new(plan: &Plan, random: Random) -> Self {
+        Self {
+            machine: Sessioned::new(&plan.session, Book::new(&plan.book)),
+            fills: VecDeque::new(),
+            queue: VecDeque::new(),
+            acts_at: 0,
+            requests: 0,
+            applied: BTreeSet::new(),
+            flows: Default::default(),
+            random,
+        }
+    }
+
+    pub(super) fn is_idle(&self) -> bool {
+        self.queue.is_empty()
+    }
+
+    fn follow(&mut self, record: &LogRecord, sights: &mut crate::shared::check::Sights) -> Verdict {
+        let mut heard = Heard::default();
+        self.machine.apply_whole(record, &mut heard);
+        if let Some(receipt) =
+            self.machine.register().receipt().filter(|it| it.stamp == record.stamp)
+        {
+            let outcome =
+                receipt.outcome.map_or_else(|why| format!("{why:?}"), |()| "applied".into());
+            sights.see(&format!("change {}", outcome.split(['(', ' ']).next().unwrap_or_default()));
+            if receipt.outcome.is_ok() && !self.applied.insert(receipt.request_id) {
+                return fail(format!("change {} is applied twice", receipt.request_id));
+            }
+        }
+        for (report, account) in heard.0 {
+            match report.parse() {
+                Ok(ReportBody::Trade(fill)) => self.remember(fill, report.session, account),
+                Ok(ReportBody::New(_)) => self.judge_order(record)?,
+                Ok(ReportBody::Bust(_)) => sights.see("a bust is told"),
+                Ok(ReportBody::Instrument(_)) => sights.see("an instrument is told"),
+                _ => {}
+            }
+        }
+        Ok(())
+    }
+
+    fn remember(&mut self, fill: &ExecTrade, slot: SessionSlot, account: Account) {
+        let session = &self.machine.sessions()[slot.0 as usize];
+        let (order_id, cl_ord_id, exec_id) =
+            (fill.order.order_id, fill.order.cl_ord_id, fill.exec_id);
+        let (key_id, firm) = (session.key_id, self.machine.machine().firm_of(account));
+        self.fills.push_back((
+            *fill,
+            BustSide { session: session.uuid, key_id, order_id, cl_ord_id, exec_id, account, firm },
+        ));
+        if self.fills.len() > FILLS_KEPT + 1 {
+            self.fills.drain(..2);
+        }
+    }
+
+    /// Checks an accepted order against the register's entries, which admission does not read.
+    fn judge_order(&self, record: &LogRecord) -> Verdict {
+        let Ok(Body::NewOrder(order)) = record.command.parse() else { return Ok(()) };
+        let (register, index) = (self.machine.register(), record.stamp.index);
+        if register.listing(order.symbol) != Listing::Listed {
+            return fail(format!(
+                "record {index} is accepted for an instrument that is not listed"
+            ));
+        }
+        let Some(key) =
+            register.key(self.machine.sessions()[record.command.session.0 as usize].key_id)
+        else {
+            return Ok(());
+        };
+        let is_own = order.account == Account(0)
+            || register.accounts(key.firm).any(|it| it == order.account);
+        let (controls, _) = self.machine.machine().firm_controls(key.firm);
+        match is_own && !key.is_revoked && !controls.is_killed && !controls.is_stopped {
+            true => Ok(()),
+            false => fail(format!("record {index} is accepted from {key:?} under {controls:?}")),
+        }
+    }
+
+    /// The final check: the audit trail has each applied change once, and no other.
+    pub(super) fn judge(&self) -> Verdict {
+        let noted = self.machine.register().audit(0).filter_map(|entry| match entry.cause {
+            AuditCause::Change(note) => String::from_utf8(note).ok()?.trim().parse::<u64>().ok(),
+            AuditCause::Request { .. } => None,
+        });
+        let mut noted: Vec<u64> = noted.collect();
+        noted.sort_unstable();
+        match noted.iter().eq(&self.applied) {
+            true => Ok(()),
+            false => fail(format!("the audit trail has {noted:?}, the log {:?}", self.applied)),
+        }
+    }
+
+    fn act(&mut self) {
+        let mut draft = Draft::default();
+        if self.machine.register().settings().is_none() {
+            found(&mut draft);
+        } else if self.random.one_in(2) {
+            return self.trade();
+        } else {
+            (0..self.random.between(1, 3)).for_each(|_| self.step(&mut draft));
+        }
+        // A revision that lags stands for a second operator who came first.
+        let revision =
+            self.machine.register().revision().saturating_sub(self.random.one_in(10).into());
+        self.requests += 1;
+        let note = format!("{:100}", self.requests);
+        self.queue.extend(draft.commands(
+            self.requests,
+            Some(revision).filter(|_| !self.random.one_in(4)),
+            note.as_bytes(),
+        ));
+    }
+
+    /// Sends orders in a firm's session, for its own accounts and for others.
+    fn trade(&mut self) {
+        let firm = self.random.between(1, FIRMS.into()) as u32;
+        let Some(slot) = self.machine.slot(&uuid(firm)) else {
+            let (uuid, conn, role) = (uuid(firm), ConnId::NONE, KeyRole::Trade);
+            let asked = NegotiateSession {
+                uuid,
+                conn,
+                timestamp: Nanos(0),
+                key_id: firm.into(),
+                role,
+                reserved: [0; 7],
+            };
+            return self.queue.push_back(Command::negotiate(SessionSlot::NONE, SeqNo(0), &asked));
+        };
+        let next = self.machine.sessions()[slot.0 as usize].expected_seq.0;
+        for seq in next..next + self.random.between(1, 8) {
+            let message = match self.flows[firm as usize - 1].message(&mut self.random) {
+                Application::NewOrder(order) => Application::NewOrder(NewOrder {
+                    account: Account(self.random.below(4) as u32),
+                    ..order
+                }),
+                other => other,
+            };
+            self.queue.push_back(message.command(slot, SeqNo(seq)));
+        }
+    }
+
+    fn one_of<T: Copy>(&mut self, all: &[T]) -> T {
+        all[self.random.index(all.len())]
+    }
+
+    fn step(&mut self, draft: &mut Draft) {
+        use OperatorAction::{Release, SetLimits, Start};
+        let (symbol, firm) = (
+            SymbolId(self.random.between(1, SYMBOLS.into()) as u32),
+            FirmId(self.random.between(1, FIRMS.into()) as u32),
+        );
+        let (any, old) =
+            (self.one_of(OperatorAction::ALL), self.machine.machine().symbol_state(symbol));
+        let (action, old) = (
+            self.one_of(&[any, Release, Start, SetLimits]),
+            old.expect("it is planned").definition,
+        );
+        let limits = RiskLimits {
+            position_max: Qty(self.random.below(400)),
+            orders_max: self.random.below(60) as u32,
+            ..RiskLimits::default()
+        };
+        match self.random.below(14) {
+            0 | 1 => _ = draft.firm_control(firm, action, limits),
+            2 => _ = draft.control((KillScope::Account, firm.0), action, limits),
+            3 => {
+                let other = FIRMS + 1 - firm.0;
+                draft
+                    .accounts(firm, &[Account(firm.0), Account(3)])
+                    .accounts(FirmId(other), &[Account(other)]);
+                draft.firm(firm, &firm_entry(firm, self.one_of(StpInstruction::ALL)));
+            }
+            4 => _ = draft.key(firm.0.into(), &key_entry(firm, self.random.one_in(3)), ""),
+            5 => {
+                let (tick, symbol) =
+                    (Price(self.one_of(&[5, 10])), self.one_of(&[symbol, SymbolId(SYMBOLS + 1)]));
+                draft
+                    .define(&DefineSymbol { tick, symbol, ..old }, self.random.one_in(2))
+                    .align(symbol, false);
+            }
+            6 => {
+                let (low, high, dynamic, action) = (
+                    Price(0),
+                    Price(self.one_of(&[10_140, 20_000, 20_000])),
+                    Price(0),
+                    BandAction::Halt,
+                );
+                draft.bands(&SetBands {
+                    request_id: 0,
+                    low,
+                    high,
+                    dynamic,
+                    symbol,
+                    action,
+                    reserved: [0; 3],
+                });
+            }
+            7 if self.random.one_in(2) => {
+                _ = draft.instrument(symbol, &instrument(symbol, Listing::Suspended)).phase(
+                    symbol,
+                    TradingPhase::Halt,
+                    None,
+                )
+            }
+            7 => {
+                draft.control((KillScope::Symbol, symbol.0), OperatorAction::MassCancel, limits);
+                draft.instrument(symbol, &instrument(symbol, Listing::Delisted)).phase(
+                    symbol,
+                    TradingPhase::Closed,
+                    None,
+                );
+            }
+            8..=10 => self.bust(draft),
+            _ => {
+                _ = draft
+                    .instrument(symbol, &instrument(symbol, Listing::Listed))
+                    .align(symbol, true)
+            }
+        }
+    }
+
+    fn bust(&mut self, draft: &mut Draft) {
+        let at = 2 * self.random.index((self.fills.len() / 2).max(1));
+        let Some(((fill, first), (_, second))) = self.fills.get(at).zip(self.fills.get(at + 1))
+        else {
+            return;
+        };
+        let sides =
+            if fill.order.side == Side::Buy { [*first, *second] } else { [*second, *first] };
+        let (price, qty, symbol) = (fill.last_px, fill.last_qty, fill.order.symbol);
+        let entry =
+            BustEntry { time: Nanos(0), price, qty, symbol, day: TradingDay(0), reserved: [0; 2] };
+        // Entries of trades that can no longer be chosen go, as those of earlier days do.
+        let oldest = self.fills[0].0.trd_match_id.0;
+        for stale in
+            self.machine.register().ids(Table::Bust).filter(|id| *id + (FILLS_KEPT as u64) < oldest)
+        {
+            draft.remove(Table::Bust, stale);
+        }
+        draft.bust(fill.trd_match_id, &entry, &sides);
+    }
+}
+
+/// Two calendars, named instruments and two firms. The first calendar has auctions and a break; the
+/// second's days follow each other without a pause.
+fn found(draft: &mut Draft) {
+    use TradingPhase::{Closed, ClosingAuction, Continuous, OpeningAuction, PreOpen};
+    let with_auctions = [
+        (0, OpeningAuction),
+        (1, Continuous),
+        (9, PreOpen),
+        (10, Continuous),
+        (18, ClosingAuction),
+        (19, Closed),
+    ];
+    for (id, day) in [(1, &with_auctions[..]), (2, &[(0, Continuous), (DAY_S, Closed)][..])] {
+        let first_s = (START_UTC_NS / (1_000 * MS)) as u32;
+        let turn = |nth: u16, (at, phase): (u32, TradingPhase)| Turn {
+            at_s: first_s + DAY_S * u32::from(nth) + at,
+            day: TradingDay(nth),
+            phase,
+            begins_day: at == 0,
+        };
+        let turns: Vec<Turn> =
+            (0..8).flat_map(|nth| day.iter().map(move |it| turn(nth, *it))).collect();
+        draft.schedule(CalendarId(id), &turns);
+    }
+    for symbol in (1..=SYMBOLS).map(SymbolId) {
+        draft.instrument(symbol, &instrument(symbol, Listing::Listed)).align(symbol, false);
+    }
+    for firm in (1..=FIRMS).map(FirmId) {
+        draft
+            .firm(firm, &firm_entry(firm, StpInstruction::Default))
+            .accounts(firm, &[Account(firm.0)]);
+        draft.key(firm.0.into(), &key_entry(firm, false), "");
+    }
+    draft.settings(&SettingsEntry::default());
+}
+
+fn instrument(symbol: SymbolId, listing: Listing) -> InstrumentEntry {
+    let (calendar, name) = (CalendarId(symbol.0 % 3), Name::cut(&format!("SYM{symbol}")));
+    InstrumentEntry { calendar, listing, reserved: [0; 3], name }
+}
+
+fn firm_entry(firm: FirmId, stp: StpInstruction) -> FirmEntry {
+    let (default_account, name) = (Account(firm.0), Name::cut(&format!("firm {firm}")));
+    FirmEntry { default_account, stp, has_left: false, reserved: [0; 2], name }
+}
+
+fn key_entry(firm: FirmId, is_revoked: bool) -> KeyEntry {
+    KeyEntry {
+        public_key: [firm.0 as u8; 32],
+        firm,
+        role: KeyRole::Trade,
+        is_revoked,
+        reserved: [0; 2],
+    }
+}
