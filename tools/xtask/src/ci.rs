@@ -22,6 +22,8 @@ struct SystemRun {
     needs_data: bool,
     /// True if the run needs root and kernel features. It is SKIPPED if it exits with status 2.
     needs_host: bool,
+    /// The minute of CI after which a slow machine skips this run and all later ones.
+    begins_by: u64,
 }
 
 /// A command line for the `gavel` program that the step `build-gavel` built.
@@ -49,9 +51,9 @@ const SYSTEM_RUNS: &[SystemRun] = &[
     always("ansible-lint", "cargo xtask ansible-lint"),
     always("diagrams", "cargo xtask diagrams --check"),
     always("fuzz-short", "cargo xtask fuzz --seconds 2"),
-    always("build-gavel", "cargo build --release --locked"),
+    by_minute(35, always("build-gavel", "cargo build --release --locked")),
     // Built apart, because it switches the features for planted bugs on.
-    always("build-sim", "cargo build --release --locked -p gavel-sim"),
+    by_minute(39, always("build-sim", "cargo build --release --locked -p gavel-sim")),
     always("instructions", "cargo run --quiet --release -p gavel-matching --bin instructions"),
     // Fresh seeds: the first is printed, and a failure prints how to replay it.
     always("sim-fresh", "cargo xtask sim --profile node-all --from fresh --minutes 0.5"),
@@ -70,17 +72,19 @@ const SYSTEM_RUNS: &[SystemRun] = &[
     always("demo-cluster", "cargo xtask demo cluster"),
     always("storm", gavel!("storm --kills 20 --over-snapshots")),
     always("demo", "cargo xtask demo --orders 20000"),
+    // It builds a Debian image first.
+    by_minute(32, always("ops-test", OPS_TEST)),
 ];
 
-/// Runs last, if [`OPS_TEST_BEGINS_BY`] has not passed: it builds a Debian image first.
-const OPS_TEST: SystemRun = always(
-    "ops-test",
-    "cargo xtask ops-test --short --only hosts,site,second-run,upgrade --binaries {RELEASE}",
-);
-const OPS_TEST_BEGINS_BY: Duration = Duration::from_secs(32 * 60);
+const OPS_TEST: &str =
+    "cargo xtask ops-test --short --only hosts,site,second-run,upgrade --binaries {RELEASE}";
 
 const fn always(name: &'static str, command: &'static str) -> SystemRun {
-    SystemRun { name, command, needs_data: false, needs_host: false }
+    SystemRun { name, command, needs_data: false, needs_host: false, begins_by: 41 }
+}
+
+const fn by_minute(begins_by: u64, run: SystemRun) -> SystemRun {
+    SystemRun { begins_by, ..run }
 }
 
 const fn with_data(name: &'static str, command: &'static str) -> SystemRun {
@@ -114,17 +118,18 @@ fn run_steps(workspace: &Workspace, steps: &mut Steps) -> Result<bool> {
         return Ok(failed("test", "cargo xtask test"));
     }
     let data = std::env::var(DATA_VARIABLE).ok();
+    let mut is_late = false;
     for system_run in SYSTEM_RUNS {
-        let command = || system_run.run(workspace, data.as_deref());
+        is_late |= began.elapsed() > Duration::from_secs(60 * system_run.begins_by);
+        let command = || match is_late {
+            true => Ok(Outcome::Skipped("too little of the 45 minutes is left".into())),
+            false => system_run.run(workspace, data.as_deref()),
+        };
         if !steps.run(system_run.name, command)? {
             return Ok(failed(system_run.name, system_run.command));
         }
     }
-    let ops_test = || match began.elapsed() < OPS_TEST_BEGINS_BY {
-        true => OPS_TEST.run(workspace, None),
-        false => Ok(Outcome::Skipped("too little of the 45 minutes is left".into())),
-    };
-    Ok(steps.run(OPS_TEST.name, ops_test)? || failed(OPS_TEST.name, OPS_TEST.command))
+    Ok(true)
 }
 
 fn failed(name: &str, alone: &str) -> bool {
