@@ -98,6 +98,9 @@ impl Call {
 }
 
 fn wrong_json(error: serde_json::Error) -> Problem {
+    if error.to_string().starts_with(crate::model::INEXACT) {
+        return Problem::invalid(format!("In the JSON body, {error}."));
+    }
     Problem::malformed(format!("The JSON body is wrong: {error}. See /openapi.json."))
 }
 
@@ -116,16 +119,23 @@ fn count_values(text: &[u8]) -> usize {
 }
 
 /// Converts whole floats below 2^53 to integers, because JSON Schema counts 5.0 as an integer.
-/// Nested numbers stay as they are.
-fn with_integers(mut object: Map<String, Value>) -> Value {
-    let is_whole =
-        |number: &f64| number.fract() == 0.0 && (0.0..(1_u64 << 53) as f64).contains(number);
-    for value in object.values_mut().filter(|value| value.is_f64()) {
-        if let Some(number) = value.as_f64().filter(is_whole) {
-            *value = (number as u64).into();
+fn with_integers(object: Map<String, Value>) -> Value {
+    fn convert(value: &mut Value) {
+        let is_whole =
+            |number: &f64| number.fract() == 0.0 && (0.0..(1_u64 << 53) as f64).contains(number);
+        match value {
+            Value::Object(object) => object.values_mut().for_each(convert),
+            Value::Array(values) => values.iter_mut().for_each(convert),
+            _ => {
+                if let Some(number) = value.as_f64().filter(|it| value.is_f64() && is_whole(it)) {
+                    *value = (number as u64).into();
+                }
+            }
         }
     }
-    object.into()
+    let mut value = object.into();
+    convert(&mut value);
+    value
 }
 
 #[derive(Clone, Debug)]

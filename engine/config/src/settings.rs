@@ -399,14 +399,9 @@ impl Check<'_> {
 
     fn book(&self, raw: &File, sessions_max: u32) -> Result<BookPlan, ConfigError> {
         let mut symbols = Vec::with_capacity(raw.symbol.len());
-        let mut names = std::collections::BTreeSet::new();
         for (nth, one) in raw.symbol.iter().enumerate() {
             let refuse = |Flaw { key, what, fix }| self.refuse("symbol", nth, key, what, &fix);
             symbols.push(symbol(one, raw.book.orders_max).map_err(refuse)?);
-            if !one.name.is_empty() && !names.insert(&one.name) {
-                let what = format!("{:?} is given twice", one.name);
-                return Err(refuse(Flaw::new("name", what, "Give every symbol its own name")));
-            }
         }
         symbols.sort_by_key(|spec| spec.symbol);
         if let Some(pair) = symbols.windows(2).find(|pair| pair[0].symbol == pair[1].symbol) {
@@ -594,14 +589,6 @@ mod tests {
             assert_eq!((symbol.qty_scale, symbol.stp), (0, StpInstruction::Allow));
             assert_eq!(symbol.protection, Price(0));
         }
-    }
-
-    #[test]
-    fn two_symbols_with_one_name_are_refused() {
-        let rest = "name='A'\ntick='1'\nlot=1\nprice_min='1'\nprice_max='9'\nqty_max=5";
-        let text = format!("[[symbol]]\nid=1\n{rest}\n[[symbol]]\nid=2\n{rest}");
-        let error = Settings::parse("my.toml", &text).unwrap_err().to_string();
-        assert!(error.starts_with("my.toml:11: symbol.name \"A\" is given twice"), "{error}");
     }
 
     #[test]

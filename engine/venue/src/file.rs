@@ -162,7 +162,7 @@ fn table(mut table: Table) -> Result<(Vec<Instrument>, Vec<String>)> {
     Ok((instruments, places))
 }
 
-/// The key of each column; `None` for remarks, and for an untitled one such as a data frame's index.
+/// The key of each column; `None` for remarks, and for one without a title, such as a row's index.
 fn columns(titles: &Row<'_>) -> Result<Vec<Option<&'static str>>> {
     let known = || NAMES.iter().chain(&WHOLES).chain(&DECIMALS).chain(&WORDS).copied();
     let mut columns = Vec::new();

@@ -14,6 +14,7 @@
 //! Not here: logging a change (gavel-node), applying it (gavel-session).
 #![forbid(unsafe_code)]
 
+mod amount;
 mod calendar;
 pub mod file;
 mod plan;
@@ -23,9 +24,10 @@ mod state;
 mod tests;
 mod units;
 
+pub use amount::Amount;
 pub use plan::{
     COUNTING, Context, NAME_BYTES_MAX, Plan, Seed, SeedPlan, arrival, closed, plan, renewal,
 };
 pub use show::{calendars, firms, keys, show};
 pub use state::{ClientKey, InForce};
-pub use units::{instant, quantity};
+pub use units::{instant, parse_quantity, quantity};

@@ -16,12 +16,13 @@ pub use firms::COUNTING;
 pub use instruments::closed;
 pub use seed::{Seed, SeedPlan};
 
+use crate::state::ClientKey;
 use crate::state::InForce;
 use gavel_admin::Problem;
 use gavel_admin::model::{Instrument, Key, VenueChange, VenueFile, VenueSettings};
 use gavel_config::Flaw;
 use gavel_session::register::Draft;
-use gavel_types::{CalendarId, Nanos, SymbolId};
+use gavel_types::{CalendarId, KeyRole, Nanos, SymbolId};
 use serde_json::Value;
 
 /// Most bytes of a new name.
@@ -45,8 +46,10 @@ pub struct Plan {
     pub draft: Draft,
     /// Each difference in a sentence; empty if the venue is as requested.
     pub changes: Vec<String>,
-    /// The change sets limits or bands.
+    /// The change sets limits or bands, or takes a key or an account from a firm that has controls.
     pub touches_risk: bool,
+    /// The change lets somebody administer the venue through the order port.
+    pub grants_admin: bool,
     /// The instruments, calendars, firms and keys that the request does not name.
     pub left_out: usize,
 }
@@ -120,6 +123,7 @@ pub fn plan(venue: &InForce, change: &VenueChange, context: Context) -> Result<P
     planner.keys(&file.key)?;
     let has_first_key = venue.keys.is_empty() && !planner.after.keys.is_empty();
     planner.require_keys(settings.requires_keys.unwrap_or(venue.requires_keys() || has_first_key));
+    planner.note_rights();
     Ok(planner.plan)
 }
 
@@ -152,6 +156,25 @@ pub fn arrival(
 impl<'a> Planner<'a> {
     fn new(before: &'a InForce, context: Context, expects: Expects) -> Self {
         Self { before, after: before.clone(), context, expects, plan: Plan::default() }
+    }
+
+    /// Notes the changes by which an operator could evade the controls of another role.
+    fn note_rights(&mut self) {
+        let (before, after) = (self.before, &self.after);
+        let is_controlled =
+            |firm| before.firms.get(&firm).is_some_and(|it| it.controls != Default::default());
+        let is_admin = |it: &ClientKey| it.key.identity.role == KeyRole::Admin;
+        for key in after.valid_keys() {
+            let old = before.keys.get(&key.key.identity.key_id);
+            self.plan.grants_admin |= is_admin(key) && !old.is_some_and(is_admin);
+            self.plan.touches_risk |=
+                old.is_some_and(|old| old.firm != key.firm && is_controlled(old.firm));
+        }
+        self.plan.grants_admin |= before.requires_keys() && !after.requires_keys();
+        for (id, old) in before.firms.iter().filter(|(id, _)| is_controlled(**id)) {
+            let kept = &after.firms[id].accounts;
+            self.plan.touches_risk |= old.accounts.iter().any(|it| kept.binary_search(it).is_err());
+        }
     }
 
     fn say(&mut self, change: String) {

@@ -234,6 +234,13 @@ impl InForce {
         self.firms.get(&firm).map(|firm| firm.name.as_str())
     }
 
+    /// A firm's accounts, limits and self-trade prevention, as text to compare.
+    #[must_use]
+    pub fn firm_terms(&self, name: &str) -> Option<String> {
+        let firm = self.firms.values().find(|firm| firm.name == name)?;
+        serde_json::to_string(&crate::show::firm(firm)).ok()
+    }
+
     /// The firm with this name.
     ///
     /// # Errors

@@ -287,3 +287,43 @@ fn a_key_file_that_is_out_of_date_undoes_nothing() {
     venue.reload("", true);
     assert!(venue.in_force().requires_keys(), "the venue has a key of its own");
 }
+
+#[test]
+fn a_change_that_could_evade_a_control_needs_the_role_that_set_it() {
+    let mut venue = Venue::founded("", "");
+    let firms = "[[firm]]\nname = 'a'\naccounts = [1, 2]\nlimits = { orders_max = 1 }\n[[firm]]\nname = 'b'\naccounts = [3, 4]\n";
+    venue.apply(&format!("{firms}{}firm = 'a'", key(1, "k"))).unwrap();
+    for (text, needs) in [
+        ("[[firm]]\nname = 'a'\nremove_accounts = [2]", (true, false)),
+        ("[[firm]]\nname = 'b'\nremove_accounts = [4]", (false, false)),
+        ("[[key]]\nid = 1\nfirm = 'b'", (true, false)),
+        ("[[key]]\nid = 1\nrole = 'admin'", (false, true)),
+        ("[venue]\nrequires_keys = false", (false, true)),
+    ] {
+        let change = VenueChange::Apply(file::parse("v.toml", text.into()).unwrap().document);
+        let planned = plan(&venue.in_force(), &change, venue.context()).unwrap();
+        assert_eq!((planned.touches_risk, planned.grants_admin), needs, "{text}");
+    }
+}
+
+#[test]
+fn a_new_end_of_day_holds_if_it_passes_before_the_commit_and_an_earlier_day_is_named() {
+    let mut venue = Venue::founded("", "");
+    let calendar = "[[calendar]]\nname = 'c'\n";
+    let instrument = "[[instrument]]\nname = 'A'\ntick = 1\ncalendar = 'c'";
+    venue.apply(&format!("{calendar}begins = '09:00'\nends = '17:00'\n{instrument}")).unwrap();
+    let soon = file::parse("v.toml", format!("{calendar}ends = '12:00:01'")).unwrap().document;
+    let planned = plan(&venue.in_force(), &VenueChange::Apply(soon), venue.context()).unwrap();
+    venue.now.0 += 2_000_000_000;
+    venue.commit(&planned);
+    assert_eq!(venue.phase("A"), TradingPhase::Closed);
+    let changes = venue.apply(&format!("{calendar}begins = '13:00'\nends = '17:00'")).unwrap();
+    assert!(changes[0].contains("goes back to 2026-01-02"), "{changes:?}");
+}
+
+#[test]
+fn a_configuration_that_repeats_a_name_founds_a_venue() {
+    let rest = "name='A'\ntick='1'\nlot=1\nprice_min='1'\nprice_max='9'\nqty_max=5";
+    let venue = Venue::founded(&format!("[[symbol]]\nid=1\n{rest}\n[[symbol]]\nid=2\n{rest}"), "");
+    assert_eq!(["A", "A#2"].map(|name| venue.in_force().symbol(name).unwrap().0), [1, 2]);
+}

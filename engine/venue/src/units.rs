@@ -8,12 +8,7 @@ use gavel_types::{Nanos, Price};
 /// A quantity of `10^-scale` units as a decimal number, without trailing zeros.
 #[must_use]
 pub fn quantity(units: u64, scale: u8) -> String {
-    let digits = format!("{units:0>width$}", width = usize::from(scale) + 1);
-    let (whole, fraction) = digits.split_at(digits.len() - usize::from(scale));
-    match fraction.trim_end_matches('0') {
-        "" => whole.into(),
-        fraction => format!("{whole}.{fraction}"),
-    }
+    crate::Amount::new(units, scale).to_string()
 }
 
 /// An instant as RFC 3339, in UTC.
@@ -35,7 +30,10 @@ pub(crate) fn digits(key: &'static str, text: &str) -> Result<(String, String), 
 }
 
 /// Reads a decimal number as a quantity of `10^-scale` units.
-pub(crate) fn parse_quantity(key: &'static str, text: &str, scale: u8) -> Result<u64, Flaw> {
+///
+/// # Errors
+/// If it is no such quantity; the flaw names `key`.
+pub fn parse_quantity(key: &'static str, text: &str, scale: u8) -> Result<u64, Flaw> {
     let ((whole, fraction), width) = (digits(key, text)?, usize::from(scale));
     if fraction.len() > width {
         let what = format!("is {text}, and quantities have {scale} decimals");

@@ -4,6 +4,7 @@ mod archive;
 mod bypass;
 mod change;
 mod directories;
+mod finding;
 mod market;
 mod note;
 mod query;

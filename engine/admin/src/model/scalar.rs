@@ -6,6 +6,8 @@ use std::fmt;
 
 /// The significant digits that a floating-point number is sure to keep.
 const EXACT_DIGITS: usize = 15;
+/// The error for a number with more digits than that.
+pub(crate) const INEXACT: &str = "the number has too many digits to be exact: put it in quotes";
 
 /// The text of a string, of a number, or of a date or time of TOML. It is written as a string.
 #[derive(Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord, serde::Serialize)]
@@ -63,7 +65,7 @@ impl<'de> Visitor<'de> for AsText {
     fn visit_f64<E: de::Error>(self, number: f64) -> Result<String, E> {
         let text = number.to_string();
         if text.replace('.', "").trim_matches(['0', '-']).len() > EXACT_DIGITS {
-            return Err(E::custom("the number has too many digits to be exact: put it in quotes"));
+            return Err(E::custom(INEXACT));
         }
         Ok(text)
     }

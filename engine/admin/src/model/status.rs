@@ -450,25 +450,6 @@ documents! {
     }
 }
 
-impl Finding {
-    /// A finding that concerns no particular member.
-    pub fn new(severity: Severity, code: &str, summary: impl Into<String>, action: &str) -> Self {
-        Self {
-            code: code.into(),
-            severity,
-            summary: summary.into(),
-            action: action.into(),
-            node: None,
-        }
-    }
-}
-
-impl std::fmt::Display for Finding {
-    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        write!(f, "{} {}", self.summary, self.action)
-    }
-}
-
 impl Replication {
     /// The member with this id.
     #[must_use]
@@ -487,16 +468,5 @@ impl Replication {
     #[must_use]
     pub fn has_leader(&self) -> bool {
         self.cluster.is_none() || self.leader.is_some()
-    }
-}
-
-impl Severity {
-    /// The severity's name in JSON and in labels.
-    #[must_use]
-    pub fn name(self) -> &'static str {
-        match self {
-            Self::Critical => "critical",
-            Self::Warning => "warning",
-        }
     }
 }

@@ -16,7 +16,7 @@ use gavel_book::Book;
 use gavel_contract::{Discard, OrderMachine, Plan};
 use gavel_pipeline::trades::{Collector, Cursor, SymbolNames, Trade};
 use gavel_session::Sessioned;
-use gavel_types::{Index, LogRecord, Nanos, TradingDay, TrdMatchId};
+use gavel_types::{Index, LogRecord, Nanos, Stamp, TradingDay, TrdMatchId};
 use std::collections::BTreeMap;
 use std::fs::File;
 use std::io::{BufReader, BufWriter, Read, Seek, Write};
@@ -36,6 +36,8 @@ pub struct ArchivedTrades {
     query: TradeQuery,
     /// The records that may hold wanted trades, and that the archive lacks.
     pub missing: Vec<String>,
+    /// The archive's last record, if later ones may hold wanted trades.
+    pub ends_at: Option<Stamp>,
 }
 
 struct Spooler {
@@ -113,8 +115,13 @@ impl ArchivedTrades {
         let mut spool = spooler.spool.into_inner()?;
         spool.rewind()?;
         let missing = missing(&played, after, day, selection.has_calendars);
-        let Spooler { count, busts, .. } = spooler;
-        Ok(Self { spool: BufReader::new(spool), count, busts, selection, query, missing })
+        let Spooler { count, busts, mut collector, .. } = spooler;
+        let mut symbols = (0..).map_while(|nth| end.machine.machine().nth_symbol(nth));
+        let is_over = day.is_some_and(|day| {
+            symbols.all(|it| collector.day(&end.machine, it, end.last.time) > day)
+        });
+        let ends_at = (!is_over).then_some(end.last);
+        Ok(Self { spool: BufReader::new(spool), count, busts, selection, query, missing, ends_at })
     }
 
     /// The position up to which trades were read.

@@ -9,8 +9,9 @@ use super::service::Service;
 use super::tables::snake_case;
 use gavel_admin::model::{Calendar, Consistency, Instrument, Note, SymbolCopy, SymbolMove};
 use gavel_admin::{Caller, Problem, lock};
+use gavel_book::Holder;
 use gavel_contract::Clock;
-use gavel_types::SymbolId;
+use gavel_types::{FirmId, SymbolId};
 use gavel_venue::Seed;
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -19,6 +20,8 @@ use std::sync::Arc;
 const ENTRY: &str = "instrument";
 /// The start of the name of a setting that has a calendar's definition.
 const CALENDAR: &str = "calendar ";
+/// The same for a firm.
+const FIRM: &str = "firm ";
 
 impl Service {
     /// The settings of a symbol whose orders were entered with these keys.
@@ -32,6 +35,8 @@ impl Service {
         let calendar = venue.calendar_of(symbol).and_then(|it| it.name.clone());
         let mut names: Vec<_> = keys.iter().map(|id| format!("key {id}")).collect();
         names.push("conventions".into());
+        let firms = keys.iter().filter_map(|id| venue.firm_name(venue.keys.get(id)?.firm));
+        names.extend(firms.map(|name| format!("{FIRM}{name}")).collect::<BTreeSet<_>>());
         let entry = (!is_named_by_file || !self.follows_hours(symbol)).then(|| Instrument {
             name: venue.name(symbol).map(|name| name.to_owned().into()),
             calendar: Some(calendar.clone().unwrap_or_default()),
@@ -46,6 +51,31 @@ impl Service {
         let compared =
             names.into_iter().map(move |name| (name.clone(), self.setting(symbol, &name)));
         compared.chain(entry.map(|entry| (ENTRY.into(), serde_json::json!(entry).to_string())))
+    }
+
+    /// Refuses a move that would let a firm's position limit begin again at 0.
+    pub(super) fn check_firm_positions(&self, symbol: SymbolId) -> Result<(), Problem> {
+        if self.in_force().firm_name(FirmId(1)).is_none() {
+            return Ok(());
+        }
+        let limited = self.ask(move |machine| {
+            let book = machine.machine();
+            let mut held = book.counted_positions().filter(|it| it.symbol == symbol && it.net != 0);
+            held.find_map(|position| match position.holder {
+                Holder::Firm(firm) if book.firm_controls(firm).0.limits.position_max.0 > 0 => {
+                    machine.register().firm(firm)
+                }
+                _ => None,
+            })
+        })?;
+        limited.map_or(Ok(()), |firm| {
+            let detail = format!(
+                "Firm {} has a position limit and a position in the symbol, which would not move. \
+                 Remove the limit for the move, or limit its accounts instead.",
+                firm.name.as_str()
+            );
+            Err(Problem::conflict("firm_position", detail))
+        })
     }
 
     pub(super) fn compare_settings(
@@ -114,7 +144,9 @@ impl Service {
                 )
             }),
             (_, Some(calendar)) => venue.calendar(calendar).map(json),
-            _ => self.describe_key(name),
+            _ => name
+                .strip_prefix(FIRM)
+                .map_or_else(|| self.describe_key(name), |it| venue.firm_terms(it)),
         };
         found.filter(|text| !text.is_empty()).unwrap_or_else(|| "not set".into())
     }

@@ -91,6 +91,9 @@ impl Service {
             if plan.touches_risk {
                 caller.require(Role::Risk)?;
             }
+            if plan.grants_admin {
+                caller.require(Role::Admin)?;
+            }
             let summary = summary(&plan, change);
             let mut applied = Applied::new(!plan.changes.is_empty(), &summary);
             let outcome = if !applied.changed {

@@ -134,6 +134,7 @@ impl Service {
     }
 
     fn export_all(&self, (symbol, number): (SymbolId, u32)) -> Result<Pages, Problem> {
+        self.check_firm_positions(symbol)?;
         let own = self.query(Query::Export(symbol, number), Consistency::Stale)?.number;
         let mut rows = Vec::new();
         let outcome = loop {

@@ -5,11 +5,10 @@
 //! exact, or an error.
 //! Not here: the store (gavel-pipeline); requests and their refusals (`admin`).
 
-mod amount;
 mod rows;
 pub(crate) mod selection;
 pub(crate) mod totals;
 
-pub use amount::Amount;
 pub use gavel_admin::model::RowFormat;
+pub use gavel_venue::Amount;
 pub use rows::{Cell, Rows, TRADE_COLUMNS, csv_name, date, parse_date};

@@ -65,6 +65,9 @@ pub struct Collector {
     /// so the record's trades have the old one.
     scales_before: BTreeMap<SymbolId, u8>,
     days: BTreeMap<CalendarId, KnownDay>,
+    /// If the record fires turns: each calendar's trading day before it. The auction that a turn
+    /// ends belongs to that day, even if the next one has begun.
+    days_before: BTreeMap<CalendarId, TradingDay>,
 }
 
 /// An outbox that notes the fills that pass through it.
@@ -114,6 +117,12 @@ impl Collector {
         self.fills.clear();
         self.fills.shrink_to(FILLS_KEPT);
         self.scales_before.clear();
+        self.days_before.clear();
+        if let Some(before) = machine.turned_before(record.stamp.time) {
+            let calendars = machine.register().ids(Table::Schedule).map(|id| CalendarId(id as u32));
+            let day = |id| Some((id, machine.register().turn_at(id, before)?.day));
+            self.days_before.extend(calendars.filter_map(day));
+        }
         (self.stamp, self.busts_before) = (Some(record.stamp), None);
         let kinds = [CommandKind::Venue, CommandKind::DefineSymbol].map(CommandKind::code);
         if kinds.contains(&record.command.kind) {
@@ -184,7 +193,10 @@ impl Collector {
             }
         });
         let (time, symbol) = (stamp.time, order.symbol);
-        let day = self.day(machine, symbol, time);
+        let is_uncross = order.detail != b'Y' && !self.days_before.is_empty();
+        let before = is_uncross
+            .then(|| self.days_before.get(&machine.register().calendar_of(symbol)).copied());
+        let day = before.flatten().unwrap_or_else(|| self.day(machine, symbol, time));
         let entry = BustEntry { time, price, qty, symbol, day, reserved: [0; 2] };
         let aggressor = if order.detail == b'Y' { order.side.code() } else { 0 };
         Trade { aggressor, ..self.named(machine, stamp, trd_match_id, entry, sides) }

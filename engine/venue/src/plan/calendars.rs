@@ -1,7 +1,7 @@
 //! Plans changes of calendars, and the renewal of their schedules.
 
 use super::{Context, Expects, Place, Plan, Planner, check_name, differences};
-use crate::calendar::{DAY_S, Rules};
+use crate::calendar::{DAY_S, Rules, date_of};
 use crate::show::phase_name;
 use crate::state::InForce;
 use crate::units::instant;
@@ -14,6 +14,8 @@ use std::collections::BTreeSet;
 
 /// A schedule is renewed once it lacks a turn within so many days.
 const RENEW_DAYS: u32 = 90;
+/// The longest time from a plan to its commit.
+const COMMIT_NS_MAX: u64 = 60_000_000_000;
 
 /// Extends the schedules that run short, and corrects those that the tz database has outdated.
 /// Also returns why a calendar cannot be renewed, if one cannot.
@@ -86,10 +88,21 @@ impl Planner<'_> {
         }
         let turns = rules.turns(now)?;
         let phase = phase_at(&turns, now);
-        let is_shifted = old.is_some_and(|(_, old)| phase_at(old, now) != phase);
+        // The machine skips a new turn that falls between this plan and its commit.
+        let phases = [phase, phase_at(&turns, Nanos(now.0 + COMMIT_NS_MAX))];
+        let is_shifted = old.is_some_and(|(_, old)| phases != [phase_at(old, now); 2]);
         let verb = if old.is_some() { "changes" } else { "is added" };
         let fields = differences(old.map(|(it, _)| it), &rules.document);
-        self.say(format!("Calendar {name} {verb}: {fields}. Its phase is {}.", phase_name(phase)));
+        let day = |turns: &[Turn]| turns.iter().rfind(|turn| turn.at() <= now).map(|turn| turn.day);
+        let earlier = day(&turns).filter(|new| old.is_some_and(|(_, old)| Some(*new) < day(old)));
+        let back = earlier.map(|it| {
+            format!(
+                " Its trading day goes back to {}: new trades have that date.",
+                date_of(it.0.into())
+            )
+        });
+        let (phase, back) = (phase_name(phase), back.unwrap_or_default());
+        self.say(format!("Calendar {name} {verb}: {fields}. Its phase is {phase}.{back}"));
         let text = serde_json::to_string(&rules.document).expect("a calendar is only text");
         self.plan.draft.calendar(id, &text);
         self.after.calendars.insert(id, (rules.document, Vec::new()));

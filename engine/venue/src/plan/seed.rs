@@ -53,8 +53,17 @@ impl Seed {
     pub fn new(settings: &Settings, keys: &[SessionKey]) -> Self {
         let mut seed = Self::default();
         let cut = |name: &str| Name::<64>::cut(name).as_str().to_owned();
-        seed.names =
-            settings.plan.book.symbols.iter().map(|it| (it.symbol.0, cut(&it.name))).collect();
+        let mut given = BTreeSet::new();
+        for SymbolSpec { symbol, name, .. } in &settings.plan.book.symbols {
+            // A configuration may repeat a name; the register may not.
+            let is_first = name.is_empty() || given.insert(cut(name));
+            let name = if is_first {
+                cut(name)
+            } else {
+                format!("{}#{symbol}", Name::<32>::cut(name).as_str())
+            };
+            seed.names.insert(symbol.0, name);
+        }
         let times = |it: &TradingHours| (it.begins_s, it.ends_s, it.utc_offset_s, it.weekdays);
         let default = settings.default_hours.as_ref();
         seed.calendars.extend(default.map(|hours| (HOURS.into(), of_hours(HOURS, hours))));

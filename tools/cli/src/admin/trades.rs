@@ -135,7 +135,9 @@ pub(crate) fn run(verb: &TradeVerb) -> Result<Outcome> {
             let mut then = None;
             if *follow {
                 first += "&bust_rows=true";
-                then = Some(always + &parameter("day", &export.day));
+                // The current day may end while its last trades are still to be fetched.
+                let day = export.day.clone().filter(|day| day != "current");
+                then = Some(always + &parameter("day", &day));
             }
             Reader::new(export, "trades", then).print(first)
         }

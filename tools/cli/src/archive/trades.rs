@@ -24,6 +24,12 @@ pub(crate) fn run(
         ensure!(is_partial, "{lacks}. Read another member's, or accept that with --partial");
         eprintln!("gavel: {lacks}. Their trades are left out.");
     }
+    if let Some(last) = trades.ends_at {
+        let (index, time) = (last.index, gavel_venue::instant(last.time));
+        eprintln!(
+            "gavel: the archive ends with record {index} ({time}). Later trades are left out."
+        );
+    }
     let Some(field) = field else {
         trades.write(export, |text| print!("{text}"))?;
         return Ok(Outcome::Agrees);

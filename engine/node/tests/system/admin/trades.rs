@@ -165,3 +165,27 @@ fn a_trade_keeps_the_names_firms_and_day_of_its_time() {
     let earlier = ["1 OLD 1 A B traded", "2 OLD 1 A B traded", "3 OLD 1 A B busted"];
     assert_eq!(rows(&api, &format!("trades?symbol=NEW&day={first_day}"), fields), earlier);
 }
+
+#[test]
+fn a_closing_auction_belongs_to_its_day_although_the_next_begins_with_its_end() {
+    let (_place, node, api) = start(SYMBOL);
+    let mut client = Client::begin(node.address, 1);
+    let soon = std::time::UNIX_EPOCH.elapsed().unwrap().as_secs() + 4;
+    let ends = format!("{}:{}:{}", soon / 3_600 % 24, soon / 60 % 60, soon % 60);
+    let weekdays = ["mon", "tue", "wed", "thu", "fri", "sat", "sun"];
+    let calendar = json!([{ "name": "c", "weekdays": weekdays, "ends": ends }]);
+    let venue = json!({ "calendar": calendar, "instrument": [{ "id": 1, "calendar": "c" }] });
+    api.ok("PATCH /admin/venue", &venue.to_string());
+    for (id, side) in [(1, Side::Buy), (2, Side::Sell), (3, Side::Buy), (4, Side::Sell)] {
+        if id == 3 {
+            api.ok("POST /admin/symbols/1/phase", r#"{"phase":"closing_auction"}"#);
+        }
+        order(&mut client, id, side, 100, 1);
+    }
+    if std::time::UNIX_EPOCH.elapsed().unwrap().as_secs() >= soon {
+        return println!("SKIPPED: the machine was too slow to trade before the day's end");
+    }
+    let days = || rows(&api, "trades?day=all", "day");
+    super::eventually("the auction ends", || days().len() == 2);
+    assert_eq!(days()[0], days()[1]);
+}
