@@ -18,6 +18,7 @@ mod cluster;
 mod data_verbs;
 mod directory;
 mod execution;
+mod instruments;
 mod journal;
 mod lab;
 mod ladder;

@@ -3,10 +3,11 @@
 use super::args::{ChangeArgs, LimitArgs, ReadArgs};
 use super::{call, post, print, print_register, send};
 use crate::outcome::Outcome;
-use anyhow::Result;
+use anyhow::{Result, bail};
 use gavel_admin::Problem;
 use gavel_admin::client::encode;
 use serde_json::{Value, json};
+use std::path::Path;
 
 #[derive(Debug, clap::Subcommand)]
 pub(crate) enum MemberVerb {
@@ -97,8 +98,8 @@ pub(crate) enum KeyVerb {
 pub(crate) struct KeyArgs {
     /// Its name, at most 32 bytes.
     name: String,
-    /// The 64 hex digits that `gaveld --make-key` printed.
-    #[arg(long, value_name = "HEX")]
+    /// The 64 hex digits that `gaveld --make-key` printed, or a file with all that it printed.
+    #[arg(long, value_name = "HEX|FILE", value_parser = public_key)]
     public_key: String,
     /// The firm for whose accounts it trades.
     #[arg(long, value_name = "NAME")]
@@ -112,6 +113,21 @@ pub(crate) struct KeyArgs {
     /// Its number; by default the next.
     #[arg(long)]
     id: Option<u64>,
+}
+
+/// The public key in a file, or else the argument itself. A secret's file is never sent.
+fn public_key(argument: &str) -> Result<String> {
+    if !Path::new(argument).is_file() {
+        return Ok(argument.into());
+    }
+    let text = gavel_text::read(argument.as_ref())?;
+    let lines = text.lines().filter(|line| line.trim_start().starts_with("public_key"));
+    match lines.filter_map(|line| line.split(['"', '\'']).nth(1)).collect::<Vec<_>>()[..] {
+        [key] => Ok(key.into()),
+        _ => bail!(
+            "the file must have one line `public_key = ...`; the secret stays with the client"
+        ),
+    }
 }
 
 pub(super) fn run(verb: &MemberVerb) -> Result<Outcome> {

@@ -33,11 +33,13 @@ fn payload(step: &VenueCommand) -> Option<Value> {
         }
         (Put, Some(Table::Instrument), _) => {
             let entry: InstrumentEntry = step.read()?;
-            json!({ "name": entry.name.as_str(), "listing": name(&entry.listing), "calendar": entry.calendar.0 })
+            let (listing, calendar) = (name(&entry.listing), entry.calendar.0);
+            json!({ "name": entry.name.as_str(), "listing": listing, "calendar": calendar })
         }
         (Put, Some(Table::Firm), _) => {
             let entry: FirmEntry = step.read()?;
-            json!({ "name": entry.name.as_str(), "default_account": entry.default_account.0, "stp": name(&entry.stp) })
+            let (account, stp) = (entry.default_account.0, name(&entry.stp));
+            json!({ "name": entry.name.as_str(), "default_account": account, "stp": stp })
         }
         (Put, Some(Table::Key), 0) => {
             let entry: KeyEntry = step.read()?;

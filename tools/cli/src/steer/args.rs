@@ -2,14 +2,16 @@
 //!
 //! Names of values are those of the configuration where it has them.
 
-use clap::builder::{ArgGroup, PossibleValuesParser, TypedValueParser};
+use super::define::DefineArgs;
+use crate::instruments::Listed;
+use anyhow::Result;
+use clap::builder::ArgGroup;
 use clap::{Args, Subcommand, ValueEnum};
-use gavel_client::{Application, Bands, KillParty, RiskLimits, RiskParty, Steer, SymbolRules};
-use gavel_config::{STP_NAMES, parse_decimal};
+use gavel_client::{Application, Bands, KillParty, RiskLimits, RiskParty, Steer};
+use gavel_config::parse_decimal;
 use gavel_text::typed;
 use gavel_types::{
-    Account, BandAction, KillAction, Price, Qty, SessionSlot, StpInstruction, SymbolId,
-    TradingPhase,
+    Account, BandAction, KillAction, Price, Qty, SessionSlot, SymbolId, TradingPhase,
 };
 use std::path::PathBuf;
 
@@ -17,7 +19,7 @@ use std::path::PathBuf;
 #[derive(Clone, Debug, Args)]
 #[command(after_help = AFTER_HELP)]
 pub(crate) struct SteerArgs {
-    /// The node's order address.
+    /// The order address of any node, or of several with commas between them.
     #[arg(long, global = true, value_name = "HOST:PORT", default_value = "127.0.0.1:9010")]
     pub connect: String,
     /// Key file with the role admin (from gaveld --make-key); needed if the node has sessions.keys.
@@ -38,6 +40,12 @@ pub(crate) struct SteerArgs {
     pub request: Request,
 }
 
+impl SteerArgs {
+    pub(super) fn timeout(&self) -> std::time::Duration {
+        std::time::Duration::from_millis(self.timeout_ms.into())
+    }
+}
+
 const AFTER_HELP: &str = "\
 Sends one request in a session of its own, and prints the answer. Exit status: 0 it was done, 1 the \
 node refused it (and says why), 2 there was no answer.
@@ -55,7 +63,7 @@ each request takes the place of the one before.
 /// One request.
 #[derive(Clone, Debug, Subcommand)]
 pub(crate) enum Request {
-    /// Add a symbol (it is closed at first), or change one.
+    /// Add a symbol (it is closed at first), or change the values that are named.
     DefineSymbol(DefineArgs),
     /// Move a symbol to a phase.
     Phase(PhaseArgs),
@@ -68,50 +76,18 @@ pub(crate) enum Request {
     /// `gavel venue limits` changes only the limits that it names.
     ///
     /// An account's limits apply only to orders that name it (tag 1). An order without an account
-    /// has Account 0, and only its session's limits apply.
+    /// goes to its firm's default account; without a firm, only its session's limits apply.
     Risk(RiskArgs),
     /// Turn a kill switch on or off.
     Kill(KillArgs),
 }
 
-/// SecurityDefinitionRequest.
-#[derive(Clone, Debug, Args)]
-pub(crate) struct DefineArgs {
-    /// The symbol's number.
-    #[arg(long, value_name = "ID", value_parser = symbol)]
-    symbol: SymbolId,
-    /// Smallest price step.
-    #[arg(long, value_name = "PRICE", value_parser = parse_decimal)]
-    tick: Price,
-    /// Lowest price accepted; one tick if left out.
-    #[arg(long, value_name = "PRICE", value_parser = parse_decimal)]
-    price_min: Option<Price>,
-    /// Highest price accepted.
-    #[arg(long, value_name = "PRICE", value_parser = parse_decimal)]
-    price_max: Price,
-    /// Smallest quantity step.
-    #[arg(long, value_name = "QTY", default_value_t = 1, value_parser = typed::<u64>)]
-    lot: u64,
-    /// Largest quantity of one order.
-    #[arg(long, value_name = "QTY", default_value_t = 1_000_000_000, value_parser = typed::<u64>)]
-    qty_max: u64,
-    /// A quantity of 1 is 10^-SCALE units of the instrument.
-    #[arg(long, value_name = "SCALE", default_value_t = 0)]
-    qty_scale: u8,
-    /// Self-trade prevention for orders that do not specify any.
-    #[arg(long, value_name = "NAME", default_value = "allow", value_parser = stp_parser())]
-    stp: StpInstruction,
-    /// How far from the other side's best price a market order trades; 0 for any distance.
-    #[arg(long, value_name = "PRICE", default_value = "0", value_parser = parse_decimal)]
-    protection: Price,
-}
-
 /// SecurityStatusRequest.
 #[derive(Clone, Debug, Args)]
 pub(crate) struct PhaseArgs {
-    /// The symbol's number.
-    #[arg(long, value_name = "ID", value_parser = symbol)]
-    symbol: SymbolId,
+    /// The symbol's name or number.
+    #[arg(long, value_name = "SYMBOL")]
+    symbol: String,
     /// The phase.
     phase: Phase,
     /// Reference price; unchanged if left out.
@@ -123,9 +99,9 @@ pub(crate) struct PhaseArgs {
 #[derive(Clone, Debug, Args)]
 #[command(group = ArgGroup::new("band").args(["low", "high", "dynamic"]).multiple(true))]
 pub(crate) struct BandsArgs {
-    /// The symbol's number.
-    #[arg(long, value_name = "ID", value_parser = symbol)]
-    symbol: SymbolId,
+    /// The symbol's name or number.
+    #[arg(long, value_name = "SYMBOL")]
+    symbol: String,
     /// Lowest limit price accepted.
     #[arg(long, value_name = "PRICE", value_parser = parse_decimal)]
     low: Option<Price>,
@@ -200,8 +176,8 @@ struct KillWhose {
     #[arg(long, value_name = "SLOT")]
     session: Option<u32>,
     /// For a symbol.
-    #[arg(long, value_name = "ID", value_parser = symbol)]
-    symbol: Option<SymbolId>,
+    #[arg(long, value_name = "SYMBOL")]
+    symbol: Option<String>,
 }
 
 /// PartyActionRequest.
@@ -250,18 +226,6 @@ enum Switch {
     Reinstate,
 }
 
-fn symbol(text: &str) -> Result<SymbolId, String> {
-    let number = text.parse().ok().filter(|number| *number != u32::MAX);
-    number.map(SymbolId).ok_or_else(|| "write the symbol's numeric id".into())
-}
-
-fn stp_parser() -> impl TypedValueParser<Value = StpInstruction> {
-    PossibleValuesParser::new(STP_NAMES.map(|(name, _)| name)).map(|chosen| {
-        let found = STP_NAMES.iter().find(|(name, _)| *name == chosen);
-        found.expect("clap accepts the names that it was given").1
-    })
-}
-
 impl Request {
     /// True if the request sets an account's limits or kill switch.
     #[must_use]
@@ -288,13 +252,40 @@ impl Request {
         }
     }
 
-    /// The request as a wire message.
-    #[must_use]
-    pub(crate) fn message(&self, request_id: u64) -> Application {
-        let steer = Steer(request_id);
+    /// The symbol that the request names, as it was typed.
+    pub(crate) fn symbol(&self) -> Option<&str> {
         match self {
-            Self::DefineSymbol(args) => steer.define_symbol(args.symbol, &args.rules()),
-            Self::Phase(args) => steer.phase(args.symbol, args.phase.into(), args.reference),
+            Self::DefineSymbol(DefineArgs { symbol, .. })
+            | Self::Phase(PhaseArgs { symbol, .. })
+            | Self::Bands(BandsArgs { symbol, .. }) => Some(symbol),
+            Self::Kill(args) => args.whose.symbol.as_deref(),
+            Self::Risk(_) => None,
+        }
+    }
+
+    /// What the request is about, in words.
+    pub(crate) fn subject(&self, listed: &Listed) -> Result<String> {
+        let (account, session) = match self {
+            Self::Risk(args) => (args.whose.account, args.whose.session),
+            Self::Kill(args) => (args.whose.account, args.whose.session),
+            _ => (None, None),
+        };
+        Ok(match (self.symbol(), account, session) {
+            (Some(word), ..) => listed.label(listed.resolve(word)?),
+            (_, Some(account), _) => format!("account {account}"),
+            (.., Some(slot)) => format!("session {slot}"),
+            (None, None, None) => "the venue".into(),
+        })
+    }
+
+    /// The request as a wire message.
+    pub(crate) fn message(&self, request_id: u64, listed: &Listed) -> Result<Application> {
+        let (steer, symbol) =
+            (Steer(request_id), self.symbol().map(|word| listed.resolve(word)).transpose()?);
+        let id = symbol.unwrap_or_default();
+        Ok(match self {
+            Self::DefineSymbol(args) => steer.define_symbol(id, &args.rules(listed.find(id))?),
+            Self::Phase(args) => steer.phase(id, args.phase.into(), args.reference),
             Self::Bands(args) => {
                 let bands = Bands {
                     low: args.low.unwrap_or(Bands::NONE.low),
@@ -305,7 +296,7 @@ impl Request {
                         AtBand::Halt => BandAction::Halt,
                     },
                 };
-                steer.bands(args.symbol, &bands)
+                steer.bands(id, &bands)
             }
             Self::Risk(args) => steer.risk(args.whose.party(), &args.limits()),
             Self::Kill(args) => {
@@ -314,9 +305,9 @@ impl Request {
                     Switch::HaltTrading => KillAction::HaltTrading,
                     Switch::Reinstate => KillAction::Reinstate,
                 };
-                steer.kill(args.whose.party(), action)
+                steer.kill(args.whose.party(symbol), action)
             }
-        }
+        })
     }
 
     /// Its name on the command line.
@@ -328,21 +319,6 @@ impl Request {
             Self::Bands(_) => "bands",
             Self::Risk(_) => "risk",
             Self::Kill(_) => "kill",
-        }
-    }
-}
-
-impl DefineArgs {
-    fn rules(&self) -> SymbolRules {
-        SymbolRules {
-            tick: self.tick,
-            price_min: self.price_min.unwrap_or(self.tick),
-            price_max: self.price_max,
-            lot: Qty(self.lot),
-            qty_max: Qty(self.qty_max),
-            qty_scale: self.qty_scale,
-            protection: self.protection,
-            stp: self.stp,
         }
     }
 }
@@ -372,8 +348,8 @@ impl RiskArgs {
 }
 
 impl KillWhose {
-    fn party(&self) -> KillParty {
-        match (self.account, self.session, self.symbol) {
+    fn party(&self, symbol: Option<SymbolId>) -> KillParty {
+        match (self.account, self.session, symbol) {
             (Some(account), ..) => KillParty::Account(Account(account)),
             (_, Some(slot), _) => KillParty::Session(SessionSlot(slot)),
             (.., Some(symbol)) => KillParty::Symbol(symbol),
@@ -402,6 +378,8 @@ impl From<Phase> for TradingPhase {
 mod tests {
     use super::*;
     use clap::{CommandFactory, Parser};
+    use gavel_client::SymbolRules;
+    use gavel_types::StpInstruction;
 
     #[derive(Debug, Parser)]
     struct Line {
@@ -412,7 +390,8 @@ mod tests {
     fn parsed(line: &str) -> Result<Application, String> {
         let words = std::iter::once("steer").chain(line.split(' '));
         let line = Line::try_parse_from(words).map_err(|error| error.to_string())?;
-        Ok(line.steer.request.message(line.steer.request_id))
+        let listed = Listed(Some(vec![crate::instruments::tests::coin(3, "BTC")]));
+        line.steer.request.message(line.steer.request_id, &listed).map_err(|why| why.to_string())
     }
 
     #[test]
@@ -484,6 +463,21 @@ mod tests {
         ] {
             assert_eq!(parsed(line).as_ref(), Ok(&expected), "{line}");
         }
+    }
+
+    #[test]
+    fn a_change_of_the_tick_keeps_the_other_values() {
+        let Ok(Application::DefineSymbol(new)) = parsed("define-symbol --symbol BTC --tick 1")
+        else {
+            panic!()
+        };
+        assert_eq!(
+            (new.symbol, new.tick, new.price_max),
+            (SymbolId(3), Price(1_000_000_000), Price(500))
+        );
+        assert_eq!((new.lot, new.qty_max, new.qty_scale), (Qty(100), Qty(9_000), 8));
+        assert_eq!((new.stp, new.protection), (StpInstruction::CancelResting, Price(20)));
+        assert!(parsed("define-symbol --symbol 7 --tick 1").unwrap_err().contains("--price-max"));
     }
 
     #[test]

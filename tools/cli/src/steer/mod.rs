@@ -7,14 +7,16 @@
 //! Not here: interpreting a request (the node), sequences of requests.
 
 mod args;
+mod define;
 
 pub(crate) use args::SteerArgs;
 
+use crate::instruments::Listed;
 use crate::outcome::{self, Broken, Outcome};
 use crate::session;
 use anyhow::{Context, Result, bail, ensure};
-use gavel_client::{Application, Client, ClientConfig, Event, Sequenced, SequencedBody};
-use gavel_types::SteeringResult;
+use gavel_client::{Application, Client, ClientConfig, Event, Follow, Sequenced, SequencedBody};
+use gavel_types::{MarketDataQuery, MdReqId, SteeringResult};
 use serde::Serialize;
 use std::time::Duration;
 
@@ -23,14 +25,16 @@ use std::time::Duration;
 const FINISH_TIMEOUT: Duration = Duration::from_millis(500);
 
 /// The note that an account's limits do not cover orders without an account.
-const ACCOUNT_NOTE: &str = "note: this applies to orders that name the account. Orders without one (Account 0) are \
-     subject to their session's limits only: --session";
+const ACCOUNT_NOTE: &str = "note: this applies to orders that name the account. Orders without one go to their \
+     firm's default account; without a firm, only their session's limits apply: --session";
 
 /// The node's answer.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 pub(crate) struct Answer {
     /// The kind of request.
     pub request: &'static str,
+    /// What it was about: a symbol, an account, a session or the venue.
+    pub subject: String,
     /// The request's id.
     pub request_id: u64,
     /// Whether the request was applied.
@@ -54,16 +58,16 @@ pub(crate) struct Answer {
 
 impl std::fmt::Display for Answer {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        let Self { request, request_id, index, .. } = self;
+        let Self { request, subject, index, .. } = self;
         if self.done {
-            write!(f, "{request} {request_id}: done, in record {index}")?;
+            write!(f, "{request} {subject}: done, in record {index}")?;
             return match self.total_affected {
                 0 => Ok(()),
                 1 => write!(f, "; 1 order ended by it"),
                 orders => write!(f, "; {orders} orders ended by it"),
             };
         }
-        write!(f, "{request} {request_id}: refused ({}), in record {index}", self.result)?;
+        write!(f, "{request} {subject}: refused ({}), in record {index}", self.result)?;
         if self.tag != 0 {
             write!(f, ", tag {}", self.tag)?;
         }
@@ -74,11 +78,13 @@ impl std::fmt::Display for Answer {
 /// A hint for a refusal.
 fn explained(result: &str) -> &'static str {
     match result {
-        "UnknownSymbol" => ": add it with define-symbol first",
+        "UnknownSymbol" => ": it is delisted, or not there yet: add it with define-symbol first",
         "UnknownSession" => ": gavel data journal cat shows sessions by their numbers",
-        "ValueIncorrect" => ": a value is outside its range, or contradicts another one",
+        "ValueIncorrect" => {
+            ": a value is outside its range or contradicts another, or the symbol is suspended"
+        }
         "OrdersLive" => {
-            ": tick, lot, scale and bounds change only while the symbol has no live order"
+            ": its live orders would not fit. Cancel them first, or only widen lot and bounds"
         }
         "NoRoom" => ": raise book.symbols_max or book.accounts_max",
         "NotAuthorized" => ": the node wants a key with the role admin (--key)",
@@ -109,14 +115,13 @@ pub(crate) fn run(args: &SteerArgs) -> Result<Outcome> {
 }
 
 fn ask(args: &SteerArgs) -> Result<Answer> {
-    let message = args.request.message(args.request_id);
     let mut client = connect(args)?;
-    let answer = exchange(&mut client, args, &message)?;
+    let answer = exchange(&mut client, args);
     client.finish();
     // The answer is valid even if the node never sees the end of the session.
     let _ = client.poll_until(FINISH_TIMEOUT, &mut |_| {}, Client::is_finished);
     client.close();
-    Ok(answer)
+    answer
 }
 
 fn connect(args: &SteerArgs) -> Result<Client> {
@@ -128,21 +133,55 @@ fn connect(args: &SteerArgs) -> Result<Client> {
         answer_timeout_ms: args.timeout_ms,
         ..ClientConfig::new(addrs[0], session::new_operator_uuid())
     };
-    Client::connect(ClientConfig { addrs, ..config }).context("cannot create a client")
+    let client = Client::connect_following(ClientConfig { addrs, ..config }, Follow::Any);
+    let mut client = client.context("cannot create a client")?;
+    client.read_notices();
+    let polled = client.poll_until(args.timeout(), &mut |_| {}, Client::is_established);
+    let ready = polled.map_err(outcome::judge).with_context(|| no_session(args))?;
+    ensure!(ready, "{}", no_session(args));
+    Ok(client)
 }
 
-fn exchange(client: &mut Client, args: &SteerArgs, message: &Application) -> Result<Answer> {
-    let timeout = Duration::from_millis(u64::from(args.timeout_ms));
+/// The venue's instruments, if the request names one. A node that cannot list them is not sent a
+/// definition that would reset values of a symbol that it has.
+fn instruments(client: &mut Client, args: &SteerArgs) -> Result<Listed> {
+    let Some(word) = args.request.symbol() else { return Ok(Listed::default()) };
+    let listed = Listed::ask(client, args.timeout(), &mut |_| {})?;
+    if listed.0.is_none()
+        && matches!(&args.request, args::Request::DefineSymbol(it) if !it.names_all())
+    {
+        let (symbol, mut is_known) = (listed.resolve(word)?, false);
+        let query = MarketDataQuery { md_req_id: MdReqId(1), symbol, depth: 1, reserved: [0; 3] };
+        client.submit(&Application::MarketData(query))?;
+        let mut on_event = |event: Event<'_>| {
+            if let Event::Report(report) = event {
+                is_known |= matches!(report.body, SequencedBody::MarketData(_));
+            }
+        };
+        let polled = client.poll_until(args.timeout(), &mut on_event, |it| it.in_flight() == 0);
+        ensure!(
+            polled.map_err(outcome::judge)?,
+            "no answer within {} ms; nothing was changed",
+            args.timeout_ms
+        );
+        ensure!(
+            !is_known,
+            "symbol {symbol} exists, and this node cannot tell its values: name every value, or use `gavel venue define`"
+        );
+    }
+    Ok(listed)
+}
+
+fn exchange(client: &mut Client, args: &SteerArgs) -> Result<Answer> {
+    let (timeout, listed) = (args.timeout(), instruments(client, args)?);
+    let subject = args.request.subject(&listed)?;
     let (mut answer, mut rolled_back) = (None, false);
     let mut on_event = |event: Event<'_>| match event {
-        Event::Report(report) => answer = answer_of(args, &report).or(answer.take()),
+        Event::Report(report) => answer = answer_of(args, &subject, &report).or(answer.take()),
         Event::RolledBack { .. } => rolled_back = true,
         _ => {}
     };
-    let polled = client.poll_until(timeout, &mut on_event, Client::is_established);
-    let ready = polled.map_err(outcome::judge).with_context(|| no_session(args))?;
-    ensure!(ready, "{}", no_session(args));
-    client.submit(message)?;
+    client.submit(&args.request.message(args.request_id, &listed)?)?;
     let polled = client.poll_until(timeout, &mut on_event, |client| client.in_flight() == 0);
     let answered = polled.map_err(outcome::judge)?;
     if rolled_back {
@@ -167,7 +206,7 @@ fn no_session(args: &SteerArgs) -> String {
     )
 }
 
-fn answer_of(args: &SteerArgs, report: &Sequenced<'_>) -> Option<Answer> {
+fn answer_of(args: &SteerArgs, subject: &str, report: &Sequenced<'_>) -> Option<Answer> {
     let (done, result, tag, total_affected) = match &report.body {
         SequencedBody::Steering(body) => {
             let done = body.result == SteeringResult::Done;
@@ -180,6 +219,7 @@ fn answer_of(args: &SteerArgs, report: &Sequenced<'_>) -> Option<Answer> {
     };
     Some(Answer {
         request: args.request.name(),
+        subject: subject.into(),
         request_id: args.request_id,
         done,
         result,

@@ -6,8 +6,9 @@
 
 use super::command::{Command, Terms};
 use crate::execution::{Execution, terms};
+use crate::instruments::Listed;
 use anyhow::{Context, Result, ensure};
-use gavel_client::{Application, Event, MassCancel, Order, Sequenced, SequencedBody};
+use gavel_client::{Application, Event, MassCancel, NoticeBody, Order, Sequenced, SequencedBody};
 use gavel_types::{
     Account, CancelOrder, ClOrdId, MassActionResponse, MdLevel, Nanos, OrderId, OrderState, Price,
     Qty, ReplaceOrder, Side, SymbolId, TimeInForce,
@@ -16,6 +17,8 @@ use std::collections::BTreeMap;
 
 /// ClOrdIDs of cancels and replaces lie above this, so that orders count 1, 2, 3.
 const REQUESTS_FROM: u64 = 1_000_000_000;
+/// FIX tag of Account.
+const TAG_ACCOUNT: u32 = 1;
 /// The MDReqID of every book query, which distinguishes their rejects from those of orders.
 pub(super) const BOOK_REQUEST: u64 = u64::MAX - 1;
 
@@ -36,6 +39,8 @@ pub(super) struct Notice {
 
 pub(super) struct Blotter {
     pub(super) symbol: SymbolId,
+    /// The instruments as they were when the session began.
+    pub(super) listed: Listed,
     account: Account,
     /// Bids and asks, or why there are none.
     pub(super) book: Result<[Vec<MdLevel>; 2], String>,
@@ -54,9 +59,10 @@ pub(super) struct Blotter {
 }
 
 impl Blotter {
-    pub(super) fn new(symbol: SymbolId, account: Account) -> Self {
+    pub(super) fn new(account: Account) -> Self {
         Self {
-            symbol,
+            symbol: SymbolId(0),
+            listed: Listed::default(),
             account,
             book: Err("waiting for the book".into()),
             orders: BTreeMap::new(),
@@ -78,7 +84,7 @@ impl Blotter {
     /// A line for each live order.
     pub(super) fn order_lines(&self) -> impl DoubleEndedIterator<Item = String> {
         let line = |(number, order): (_, &OrderState)| {
-            format!("#{number} {} (symbol {})", terms(order, 0), order.symbol)
+            format!("#{number} {} (symbol {})", terms(order, 0), self.listed.label(order.symbol))
         };
         self.orders.iter().map(line)
     }
@@ -165,6 +171,16 @@ impl Blotter {
         }
     }
 
+    /// Takes a busted fill out of the position.
+    pub(super) fn on_notice(&mut self, notice: &gavel_client::Notice) {
+        let NoticeBody::Bust(bust) = notice.body else { return };
+        let (sign, side) = if bust.side == Side::Buy { (1, "purchase") } else { (-1, "sale") };
+        *self.positions.entry(bust.symbol).or_default() -= sign * i128::from(bust.last_qty.0);
+        let (trade, qty, price) = (bust.trd_match_id, bust.last_qty, bust.last_px.decimal());
+        let text = format!("trade {trade} is busted: the {side} of {qty} @ {price} is void");
+        self.notices.push(Notice { time: Some(notice.stamp.time), tone: Tone::Fill, text });
+    }
+
     fn on_report(&mut self, report: &Sequenced<'_>) {
         let (tone, text) = match &report.body {
             SequencedBody::MarketData(book) if book.symbol == self.symbol => {
@@ -175,6 +191,10 @@ impl Blotter {
                 self.book = Err(format!("no book: {:?}", reject.reason));
                 return;
             }
+            SequencedBody::BusinessReject(reject) if reject.ref_tag == TAG_ACCOUNT => (
+                Tone::Refusal,
+                format!("refused: {:?}: this key may not trade for the account", reject.reason),
+            ),
             SequencedBody::BusinessReject(reject) => {
                 (Tone::Refusal, format!("refused: {:?}", reject.reason))
             }

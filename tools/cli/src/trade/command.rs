@@ -1,5 +1,6 @@
 //! Parses the commands that a trader types.
 
+use super::blotter::Blotter;
 use anyhow::{Context, Result, anyhow, bail, ensure};
 use gavel_config::parse_decimal;
 use gavel_types::{Price, Qty, Side, SymbolId, TimeInForce};
@@ -12,7 +13,8 @@ buy 10 @ 99.50 [day|gtc|ioc|fok] [post]   a limit order; sell likewise
 sell 10 @ market                          a market order
 replace 1 20 @ 99.60 [day|gtc]            order #1 gets this total and price
 cancel 1, cancel all                      one order, or all of this session
-symbol 3                                  trade another symbol, by its id
+buy 0.5 units @ 97000                     a quantity in the instrument's own units
+symbol BTC-USD                            trade another symbol, by name or id
 book, orders, help, quit";
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -38,19 +40,27 @@ pub(super) struct Terms {
 }
 
 /// Parses one line. Returns None for an empty line or a comment.
-pub(super) fn parse(line: &str) -> Result<Option<Command>> {
+pub(super) fn parse(line: &str, blotter: &Blotter) -> Result<Option<Command>> {
     ensure!(line.len() <= LINE_BYTES_MAX, "a line has at most {LINE_BYTES_MAX} bytes");
+    if let Some((verb, word)) = line.trim().split_once(char::is_whitespace)
+        && verb.eq_ignore_ascii_case("symbol")
+    {
+        return Ok(Some(Command::Symbol(blotter.listed.resolve(word.trim())?)));
+    }
+    let terms = |words, symbol| terms(words, blotter.listed.find(symbol).map(|it| it.qty_scale));
     let line = line.to_lowercase().replace('@', " ");
     let words: Vec<&str> = line.split_whitespace().filter(|word| *word != "at").collect();
     Ok(Some(match words[..] {
         [] => return Ok(None),
         [first, ..] if first.starts_with('#') => return Ok(None),
-        ["buy" | "b", ref rest @ ..] => Command::New(Side::Buy, terms(rest)?),
-        ["sell" | "s", ref rest @ ..] => Command::New(Side::Sell, terms(rest)?),
-        ["replace" | "r", order, ref rest @ ..] => Command::Replace(number(order)?, terms(rest)?),
+        ["buy" | "b", ref rest @ ..] => Command::New(Side::Buy, terms(rest, blotter.symbol)?),
+        ["sell" | "s", ref rest @ ..] => Command::New(Side::Sell, terms(rest, blotter.symbol)?),
+        ["replace" | "r", order, ref rest @ ..] => {
+            let symbol = blotter.orders.get(&number(order)?).map_or(blotter.symbol, |it| it.symbol);
+            Command::Replace(number(order)?, terms(rest, symbol)?)
+        }
         ["cancel" | "c", "all"] => Command::CancelAll,
         ["cancel" | "c", order] => Command::Cancel(number(order)?),
-        ["symbol", id] => Command::Symbol(symbol(id)?),
         ["book"] => Command::Book,
         ["orders"] => Command::Orders,
         ["help" | "?"] => Command::Help,
@@ -59,25 +69,31 @@ pub(super) fn parse(line: &str) -> Result<Option<Command>> {
     }))
 }
 
-pub(super) fn symbol(word: &str) -> Result<SymbolId> {
-    let id = word.parse().ok().map(SymbolId);
-    id.with_context(|| format!("{word:?} is no symbol id: sessions name symbols by number"))
-}
-
 fn number(word: &str) -> Result<u64> {
     let number = word.trim_start_matches('#').parse().ok();
     number.with_context(|| format!("{word:?} is no order number, such as 1 or #1"))
 }
 
 /// Parses quantity, price and options. A missing price or an ambiguous comma is an error.
-fn terms(words: &[&str]) -> Result<Terms> {
-    let [qty, price, options @ ..] = words else {
-        bail!("give a quantity and a price: 10 @ 99.50, or 10 @ market");
+fn terms(words: &[&str], scale: Option<u8>) -> Result<Terms> {
+    let (qty, price, options) = match words {
+        [qty, "unit" | "units", price, options @ ..] => {
+            let scale =
+                scale.context("the node has not told this symbol's scale: write digits only")?;
+            let units = gavel_venue::parse_quantity("the quantity", qty, scale);
+            (Qty(units.map_err(|flaw| anyhow!("the quantity {}", flaw.what))?), price, options)
+        }
+        [qty, price, options @ ..] => {
+            let hint = || {
+                format!(
+                    "{qty:?} is no quantity: write digits only, from 1 to {}, or add the word units",
+                    u64::MAX
+                )
+            };
+            (qty.parse().ok().filter(|qty| *qty > 0).map(Qty).with_context(hint)?, price, options)
+        }
+        _ => bail!("give a quantity and a price: 10 @ 99.50, or 10 @ market"),
     };
-    let whole = qty.parse().ok().filter(|qty| *qty > 0).map(Qty);
-    let qty = whole.with_context(|| {
-        format!("{qty:?} is no quantity: write digits only, from 1 to {}", u64::MAX)
-    })?;
     let price = match *price {
         "market" | "mkt" => None,
         _ => Some(parse_decimal(price).map_err(|why| anyhow!("no price: {why}"))?),
@@ -103,6 +119,20 @@ fn terms(words: &[&str]) -> Result<Terms> {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::instruments::{Listed, tests::coin};
+
+    fn parse(line: &str) -> Result<Option<Command>> {
+        let mut blotter = Blotter::new(gavel_types::Account(0));
+        (blotter.symbol, blotter.listed) = (SymbolId(3), Listed(Some(vec![coin(3, "Bit Coin")])));
+        super::parse(line, &blotter)
+    }
+
+    #[test]
+    fn a_symbol_has_a_name_and_its_own_units() {
+        assert_eq!(parse("Symbol Bit Coin").unwrap(), Some(Command::Symbol(SymbolId(3))));
+        assert_eq!(parse("buy 0.5 units @ 9").unwrap(), parse("buy 50000000 @ 9").unwrap());
+        assert!(parse("buy 0.5 @ 9").is_err() && parse("buy 0.000000001 units @ 9").is_err());
+    }
 
     #[test]
     fn an_order_may_be_typed_in_several_ways() {

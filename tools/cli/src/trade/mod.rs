@@ -9,6 +9,7 @@ mod blotter;
 mod command;
 mod screen;
 
+use crate::instruments::Listed;
 use crate::outcome::{self, Broken, Outcome};
 use crate::{ladder, session};
 use anyhow::{Context, Result, ensure};
@@ -17,7 +18,7 @@ use command::{Command, HELP};
 use gavel_client::{Application, Client, ClientConfig, Event, Follow};
 use gavel_text::Lines;
 use gavel_types::limits::MD_DEPTH_MAX;
-use gavel_types::{Account, MarketDataQuery, MdReqId, SessionUuid, SymbolId};
+use gavel_types::{Account, MarketDataQuery, MdReqId, SessionUuid};
 use std::io::{self, IsTerminal};
 use std::path::PathBuf;
 use std::sync::mpsc::{self, Receiver, RecvTimeoutError};
@@ -40,9 +41,9 @@ pub(crate) struct TradeArgs {
     /// The node, or a cluster's nodes with commas between them.
     #[arg(long, value_name = "HOST:PORT", default_value = "127.0.0.1:9010")]
     connect: String,
-    /// The symbol to begin with.
-    #[arg(long, value_name = "ID", default_value = "1", value_parser = command::symbol)]
-    symbol: SymbolId,
+    /// The symbol to begin with, by name or id.
+    #[arg(long, value_name = "SYMBOL", default_value = "id:1")]
+    symbol: String,
     /// The client's key, as gaveld --make-key wrote it; needed where the node has sessions.keys.
     #[arg(long, value_name = "FILE")]
     key: Option<PathBuf>,
@@ -101,7 +102,8 @@ impl<'a> Desk<'a> {
             ..ClientConfig::new(addrs[0], uuid)
         };
         let mut client = Client::connect_following(ClientConfig { addrs, ..config }, Follow::Any)?;
-        let mut blotter = Blotter::new(args.symbol, Account(args.account));
+        client.read_notices();
+        let mut blotter = Blotter::new(Account(args.account));
         let mut why = String::from("no answer");
         let mut on_event = |event: Event<'_>| match event {
             Event::Disconnected(reason) => why = reason.to_string(),
@@ -113,6 +115,8 @@ impl<'a> Desk<'a> {
             "no session with {}: {why}. --connect names a running node's orders.listen",
             args.connect
         );
+        blotter.listed = Listed::ask(&mut client, ANSWER_WITHIN, &mut |it| blotter.on_event(&it))?;
+        blotter.symbol = blotter.listed.resolve(&args.symbol)?;
         let mut desk = Self { args, uuid, client, blotter };
         desk.ask_for_book()?;
         desk.settle()?;
@@ -143,6 +147,7 @@ impl<'a> Desk<'a> {
         let is_idle = |client: &Client| client.is_established() && client.in_flight() == 0;
         let polled =
             self.client.poll_until(within, &mut |event| self.blotter.on_event(&event), is_idle);
+        std::iter::from_fn(|| self.client.take_notice()).for_each(|it| self.blotter.on_notice(&it));
         ensure!(!self.blotter.is_rolled_back, Broken::RolledBack);
         polled.map_err(outcome::judge)
     }
@@ -199,7 +204,7 @@ fn run_script(desk: &mut Desk<'_>) -> Result<Outcome> {
 }
 
 fn run_line(desk: &mut Desk<'_>, line: &str) -> Result<Option<Command>> {
-    let Some(command) = command::parse(line)? else { return Ok(None) };
+    let Some(command) = command::parse(line, &desk.blotter)? else { return Ok(None) };
     desk.send(command)?;
     desk.settle()?;
     match (command, desk.blotter.book.clone()) {

@@ -107,7 +107,7 @@ impl Screen {
 
     fn enter(&mut self, desk: &mut Desk<'_>) -> Result<()> {
         let line = std::mem::take(&mut self.input);
-        let command = command::parse(&line);
+        let command = command::parse(&line, &desk.blotter);
         self.history.extend(Some(line).filter(|line| !line.is_empty()));
         self.history.drain(..self.history.len().saturating_sub(KEPT_MAX));
         (self.recalled, self.scrolled) = (0, 0);
@@ -140,7 +140,7 @@ impl Screen {
         let blotter = &desk.blotter;
         let position = blotter.positions.get(&blotter.symbol).unwrap_or(&0);
         frame.width = width / 2;
-        let title = format!("Symbol {}, position {position}", blotter.symbol);
+        let title = format!("Symbol {}, position {position}", blotter.listed.label(blotter.symbol));
         frame.panel(&title, market, book_lines(blotter, market.saturating_sub(2) / 2))?;
         (frame.column, frame.width, frame.row) = (width / 2, width - width / 2, 1);
         let title = format!("Live orders: {}", blotter.orders.len());

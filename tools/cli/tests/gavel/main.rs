@@ -15,6 +15,7 @@ mod journal;
 mod limits;
 mod members;
 mod monitoring;
+mod month;
 mod network;
 mod reads;
 mod register;

@@ -51,7 +51,7 @@ fn a_request_is_applied_or_refused_and_is_logged() {
     let args = [&["steer", "--connect", &node.addr][..], &unknown[..]].concat();
     let output = gavel(dir.path(), &args);
     let text = String::from_utf8(output.stdout).unwrap();
-    assert!(text.contains("phase 7: refused (UnknownSymbol)"), "{text}");
+    assert!(text.contains("phase 99: refused (UnknownSymbol)"), "{text}");
     assert!(text.contains("define-symbol first"), "it says what to do: {text}");
 
     drop(node);
@@ -59,6 +59,33 @@ fn a_request_is_applied_or_refused_and_is_logged() {
     let output = gavel(dir.path(), &[&["journal", "cat", "log"][..], &range[..]].concat());
     let line = String::from_utf8(output.stdout).unwrap();
     assert!(line.contains("kill") && line.contains("action=HaltTrading"), "{line}");
+}
+
+#[test]
+fn a_standby_leads_to_the_primary_and_a_new_tick_keeps_the_scale() {
+    let dir = place();
+    let cluster = crate::rule::cluster(dir.path(), "quorum");
+    let primary = crate::rule::leader(&cluster);
+    let standby = cluster.addrs().into_iter().find(|addr| *addr != primary).unwrap().to_string();
+    let steer = |line: &str| {
+        let line = format!("steer --connect {standby} define-symbol --symbol 7 {line}");
+        let (status, said) = gavel_json(dir.path(), &line.split(' ').collect::<Vec<_>>());
+        assert_eq!((status, &said["subject"]), (0, &"7".into()), "{said}");
+    };
+    steer("--tick 0.5 --price-max 100000 --qty-scale 8 --lot 1000");
+    steer("--tick 0.1");
+    let line = format!("trade --connect {standby} --symbol 7");
+    let mut trade = std::process::Command::new(crate::rule::binary());
+    trade.args(line.split(' ')).stdin(
+        std::fs::File::open({
+            let script = dir.path().join("script");
+            std::fs::write(&script, "buy 0.5 units @ 9.1\n").unwrap();
+            script
+        })
+        .unwrap(),
+    );
+    let said = String::from_utf8(trade.output().unwrap().stdout).unwrap();
+    assert!(said.contains("50000000 @ 9.1") && said.contains("ExchangeClosed"), "{said}");
 }
 
 #[test]

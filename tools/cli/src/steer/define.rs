@@ -1,0 +1,81 @@
+//! The arguments of `gavel venue steer define-symbol`. The wire's request has every value, so those
+//! that are left out are taken from the symbol as it is.
+
+use anyhow::{Context, Result};
+use clap::Args;
+use clap::builder::{PossibleValuesParser, TypedValueParser};
+use gavel_client::SymbolRules;
+use gavel_config::{STP_NAMES, parse_decimal};
+use gavel_text::typed;
+use gavel_types::{InstrumentNotice, Price, Qty, StpInstruction};
+
+/// SecurityDefinitionRequest.
+#[derive(Clone, Debug, Args)]
+pub(crate) struct DefineArgs {
+    /// The symbol's name or number.
+    #[arg(long, value_name = "SYMBOL")]
+    pub(super) symbol: String,
+    /// Smallest price step; a new symbol needs it.
+    #[arg(long, value_name = "PRICE", value_parser = parse_decimal)]
+    tick: Option<Price>,
+    /// Lowest price accepted; at first one tick.
+    #[arg(long, value_name = "PRICE", value_parser = parse_decimal)]
+    price_min: Option<Price>,
+    /// Highest price accepted; a new symbol needs it.
+    #[arg(long, value_name = "PRICE", value_parser = parse_decimal)]
+    price_max: Option<Price>,
+    /// Smallest quantity step; at first 1.
+    #[arg(long, value_name = "QTY", value_parser = typed::<u64>)]
+    lot: Option<u64>,
+    /// Largest quantity of one order; at first 1,000,000,000.
+    #[arg(long, value_name = "QTY", value_parser = typed::<u64>)]
+    qty_max: Option<u64>,
+    /// A quantity of 1 is 10^-SCALE units of the instrument; at first 0.
+    #[arg(long, value_name = "SCALE")]
+    qty_scale: Option<u8>,
+    /// Self-trade prevention for orders that do not specify any; at first allow.
+    #[arg(long, value_name = "NAME", value_parser = stp_parser())]
+    stp: Option<StpInstruction>,
+    /// How far from the other side's best price a market order trades; at first 0, any distance.
+    #[arg(long, value_name = "PRICE", value_parser = parse_decimal)]
+    protection: Option<Price>,
+}
+
+fn stp_parser() -> impl TypedValueParser<Value = StpInstruction> {
+    PossibleValuesParser::new(STP_NAMES.map(|(name, _)| name)).map(|chosen| {
+        let found = STP_NAMES.iter().find(|(name, _)| *name == chosen);
+        found.expect("clap accepts the names that it was given").1
+    })
+}
+
+impl DefineArgs {
+    /// True if no value would be taken from the symbol as it is.
+    pub(super) fn names_all(&self) -> bool {
+        let prices = [self.tick, self.price_min, self.price_max, self.protection];
+        !prices.contains(&None)
+            && self.lot.and(self.qty_max).and(self.qty_scale).and(self.stp).is_some()
+    }
+
+    /// The named values, laid over `old`, or over the defaults of a new symbol.
+    pub(super) fn rules(&self, old: Option<&InstrumentNotice>) -> Result<SymbolRules> {
+        let needed = "a new symbol needs --tick and --price-max";
+        let tick = self.tick.or(old.map(|it| it.tick)).context(needed)?;
+        // A lowest price of one tick stays at one tick.
+        let price_min =
+            old.map(|it| it.price_min).filter(|it| Some(*it) != old.map(|old| old.tick));
+        Ok(SymbolRules {
+            tick,
+            price_min: self.price_min.or(price_min).unwrap_or(tick),
+            price_max: self.price_max.or(old.map(|it| it.price_max)).context(needed)?,
+            lot: self.lot.map(Qty).or(old.map(|it| it.lot)).unwrap_or(Qty(1)),
+            qty_max: self
+                .qty_max
+                .map(Qty)
+                .or(old.map(|it| it.qty_max))
+                .unwrap_or(Qty(1_000_000_000)),
+            qty_scale: self.qty_scale.or(old.map(|it| it.qty_scale)).unwrap_or(0),
+            protection: self.protection.or(old.map(|it| it.protection)).unwrap_or(Price(0)),
+            stp: self.stp.or(old.map(|it| it.stp)).unwrap_or(StpInstruction::Allow),
+        })
+    }
+}
