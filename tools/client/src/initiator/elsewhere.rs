@@ -21,6 +21,8 @@ pub(crate) struct Inquiry {
     asked: SeqNo,
     last: LastReport,
     said_at: Nanos,
+    /// The challenge of the probe connection.
+    nonce: [u8; 32],
 }
 
 /// The meaning of a node's answer to an [`Inquiry`].
@@ -53,7 +55,7 @@ impl Initiator {
     pub(crate) fn inquire(&self, now: Now, nonce: &[u8; 32], out: &mut [u8]) -> (Inquiry, usize) {
         let asked = self.opening_seq();
         let bytes = encode_opening(self.terms(), &self.establishment(now, asked, nonce), out);
-        (Inquiry { asked, last: self.inflow.last(), said_at: now.utc }, bytes)
+        (Inquiry { asked, last: self.inflow.last(), said_at: now.utc, nonce: *nonce }, bytes)
     }
 
     /// Interprets a probed node's answer.
@@ -99,7 +101,7 @@ impl Initiator {
     pub(crate) fn go_over(&mut self, now: Now, inquiry: &Inquiry) {
         assert!(self.is_current(inquiry), "what was asked for is what is missing");
         self.begin_connection(now);
-        self.opened_at = inquiry.said_at;
+        (self.opened_at, self.nonce) = (inquiry.said_at, inquiry.nonce);
         // This node was sent no Negotiate, so an Unnegotiated reject from it is not fatal.
         if let Standing::Unknown { negotiate, .. } = &mut self.standing {
             *negotiate = false;

@@ -169,3 +169,16 @@ fn a_new_session_leaves_a_stopped_node_and_negotiates_with_the_leader() {
     hear(&mut session, &refusal);
     assert!(matches!(session.state, State::Negotiating { .. }));
 }
+
+#[test]
+fn a_negotiate_on_an_adopted_connection_signs_that_connections_challenge() {
+    let config = ClientConfig::new("127.0.0.1:1".parse().unwrap(), UUID);
+    let config = ClientConfig { key: Some(crate::Key::from_seed(&[7; 32])), ..config };
+    let [mut direct, mut adopting] = [(); 2].map(|()| Initiator::new(&config));
+    direct.on_connected(NOW);
+    hear(&mut direct, &bytes(|out| server::challenge(&[9; 32], out)));
+    let (inquiry, _) = adopting.inquire(NOW, &[9; 32], &mut [0; MAX_CLIENT_FRAME_BYTES]);
+    adopting.go_over(NOW, &inquiry);
+    adopting.negotiate(NOW);
+    assert_eq!(adopting.transmit(), direct.transmit());
+}
