@@ -1,9 +1,9 @@
 //! Calendars: from local times in a time zone to the instants that the log holds.
 //!
 //! Inputs -> outputs: a calendar's document and the host's tz database -> its turns.
-//! Invariants: a trading day has the date on which it begins, and lasts at most 24 hours of local
-//! time. A time that a clock change skips means the change itself; one that it repeats means its
-//! first occurrence. So turns never fall.
+//! Invariants: a trading day has the date on which it begins or ends, and lasts at most 24 hours of
+//! local time. A time that a clock change skips means the change itself; one that it repeats means
+//! its first occurrence. So turns never fall.
 //! Limits: [`BREAKS_MAX`], [`DATES_MAX`], [`SCHEDULE_DAYS`].
 
 use gavel_admin::model::{Calendar, HalfDay, Scalar};
@@ -69,6 +69,7 @@ impl Rules {
         let document = Calendar {
             name: given.name.clone(),
             zone: Some(given.zone.as_deref().map_or("UTC", str::trim).into()),
+            dated_by_end: given.dated_by_end.filter(|it| *it),
             weekdays: Some(weekday_names(weekdays)),
             pre_open: spelt(&given.pre_open),
             opening_auction: spelt(&given.opening_auction),
@@ -89,6 +90,9 @@ impl Rules {
     pub(crate) fn turns(&self, now: Nanos) -> Result<Vec<Turn>, Flaw> {
         let zone = zone(self.document.zone.as_deref().unwrap_or_default())?;
         let (today, mut turns) = (u32::from(TradingDay::utc(now).0), Vec::new());
+        // A day that ends at midnight ends on the date before.
+        let midnights = (self.day[self.day.len() - 1].0 - 1) / DAY_S;
+        let early_s = i64::from(self.document.dated_by_end.map_or(0, |_| midnights * DAY_S));
         for number in today.saturating_sub(PAST_DAYS)..=today + SCHEDULE_DAYS {
             let date = date_of(number);
             let is_weekday = self.weekdays >> date.weekday().to_monday_zero_offset() & 1 == 1;
@@ -97,7 +101,8 @@ impl Rules {
             }
             let phases = self.half_days.get(&date).unwrap_or(&self.day).iter().enumerate();
             let turn = |(nth, &(after_s, phase)): (usize, &(u32, TradingPhase))| {
-                let local = DateTime::from(date) + SignedDuration::from_secs(after_s.into());
+                let local =
+                    DateTime::from(date) + SignedDuration::from_secs(i64::from(after_s) - early_s);
                 let at_s = u32::try_from(resolve(&zone, local)?.as_second()).ok()?;
                 Some(Turn {
                     at_s,
@@ -355,6 +360,16 @@ mod tests {
             turns("zone = '-05:30'\nbegins = '18:00'\nends = '24:00'", "2026-01-05"),
             "01-05T23:30 Continuous, 01-06T05:30 Closed"
         );
+    }
+
+    #[test]
+    fn a_day_may_have_the_date_of_its_end() {
+        let futures =
+            "dated_by_end = true\nbegins = '17:00'\nends = '16:00'\nholidays = [2026-01-19]";
+        assert_eq!(turns(futures, "2026-01-12"), "01-11T17:00 Continuous, 01-12T16:00 Closed");
+        assert_eq!([turns(futures, "2026-01-19"), turns(futures, "2026-01-17")], ["", ""]);
+        let whole = "dated_by_end = true\nends = '00:00'";
+        assert_eq!(turns(whole, "2026-01-12"), "01-12T00:00 Continuous, 01-13T00:00 Closed");
     }
 
     #[test]

@@ -234,6 +234,18 @@ impl InForce {
         self.firms.get(&firm).map(|firm| firm.name.as_str())
     }
 
+    /// A warning for an account that is probably mistyped, or is blocked with its firm.
+    #[must_use]
+    pub fn remark_on(&self, account: Account) -> Option<String> {
+        match self.firms.values().find(|firm| firm.accounts.binary_search(&account).is_ok()) {
+            None => (!self.firms.is_empty()).then(|| " No firm has that account.".into()),
+            Some(firm) => firm
+                .controls
+                .is_killed
+                .then(|| format!(" The kill switch of its firm, {}, is active.", firm.name)),
+        }
+    }
+
     /// A firm's accounts, limits and self-trade prevention, as text to compare.
     #[must_use]
     pub fn firm_terms(&self, name: &str) -> Option<String> {

@@ -3,9 +3,10 @@
 //! Not here: the admin API's list, which has calendars and bands too.
 
 use crate::outcome;
-use anyhow::{Result, bail, ensure};
+use anyhow::{Result, anyhow, ensure};
 use gavel_client::{Client, Event, Instruments, NoticeBody, Sequenced, SequencedBody};
-use gavel_types::{InstrumentNotice, Listing, SymbolId};
+use gavel_types::{InstrumentNotice, SymbolId};
+use gavel_venue::InForce;
 use std::time::Duration;
 
 /// The SecurityReqID of the request, which distinguishes its reject from those of orders.
@@ -58,48 +59,39 @@ impl Listed {
 
     /// A symbol's id, with its name if it has one.
     pub(crate) fn label(&self, symbol: SymbolId) -> String {
-        match self.find(symbol).map(|it| it.name.as_str()).filter(|name| !name.is_empty()) {
-            Some(name) => format!("{symbol} ({})", gavel_node::events::printable(name)),
-            None => symbol.to_string(),
-        }
+        self.name(symbol).map_or_else(|| symbol.to_string(), |name| format!("{symbol} ({name})"))
     }
 
-    /// The symbol that a name, an id or `id:ID` means. An id need not be listed.
+    /// A symbol's name, fit for a terminal.
+    pub(crate) fn name(&self, symbol: SymbolId) -> Option<String> {
+        let name = self.find(symbol).map(|it| it.name.as_str()).filter(|name| !name.is_empty());
+        name.map(|name| gavel_node::events::printable(name).to_string())
+    }
+
+    /// The symbol that a word means, as in the admin API. An id need not be listed.
     pub(crate) fn resolve(&self, word: &str) -> Result<SymbolId> {
-        let id = |text: &str| text.parse().ok().filter(|id| *id != u32::MAX).map(SymbolId);
-        if let Some(id) = word.strip_prefix("id:").and_then(id) {
-            return Ok(id);
-        }
-        let named: Vec<_> = self
-            .0
-            .iter()
-            .flatten()
-            .filter(|it| !word.is_empty() && it.name.as_str() == word)
-            .collect();
-        // A delisted instrument's name may have passed to another.
-        let is_any_listed = named.iter().any(|it| it.listing != Listing::Delisted);
-        let named =
-            named.into_iter().filter(|it| it.listing != Listing::Delisted || !is_any_listed);
-        let mut meant: Vec<_> = named.map(|it| it.symbol).collect();
-        meant
-            .extend(id(word).filter(|id| {
-                !meant.contains(id) && (meant.is_empty() || self.find(*id).is_some())
-            }));
-        match (&meant[..], &self.0) {
-            ([one], _) => Ok(*one),
-            ([one, other, ..], _) => bail!("{word:?} is ambiguous: write id:{one} or id:{other}"),
-            ([], Some(_)) => bail!("no instrument is named {word:?}"),
-            ([], None) => bail!(
-                "{word:?} is no symbol id, and this node names no instruments to clients: run `gavel cluster upgrade`"
-            ),
-        }
+        let named = |name: &str| {
+            self.0
+                .iter()
+                .flatten()
+                .find(|it| !name.is_empty() && it.name.as_str() == name)
+                .map(|it| it.symbol)
+        };
+        let hint = match self.0 {
+            Some(_) => "",
+            None => {
+                " This node names no instruments to clients: write the id, or run `gavel cluster upgrade`."
+            }
+        };
+        InForce::resolve(word, named, |id| self.find(id).is_some())
+            .map_err(|why| anyhow!("{}{hint}", why.detail))
     }
 }
 
 #[cfg(test)]
 pub(crate) mod tests {
     use super::*;
-    use gavel_types::{Name, Price, Qty, StpInstruction, TradingPhase};
+    use gavel_types::{Listing, Name, Price, Qty, StpInstruction, TradingPhase};
 
     /// A coin with eight decimals.
     pub(crate) fn coin(id: u32, name: &str) -> InstrumentNotice {
@@ -121,13 +113,11 @@ pub(crate) mod tests {
 
     #[test]
     fn a_word_means_one_symbol_or_is_refused() {
-        let gone = InstrumentNotice { listing: Listing::Delisted, ..coin(2, "BTC") };
-        let listed =
-            Listed(Some(vec![coin(1, "700"), coin(5, "1"), gone, coin(3, "BTC"), coin(4, "4")]));
+        let listed = Listed(Some(vec![coin(1, "700"), coin(5, "1"), coin(3, "BTC"), coin(4, "4")]));
         for (word, id) in [("700", 1), ("5", 5), ("id:1", 1), ("BTC", 3), ("4", 4), ("99", 99)] {
             assert_eq!(listed.resolve(word).unwrap(), SymbolId(id), "{word}");
         }
-        assert!(listed.resolve("1").unwrap_err().to_string().contains("id:5 or id:1"));
+        assert!(listed.resolve("1").unwrap_err().to_string().contains("name:1 or id:1"));
         assert!(listed.resolve("ETH").is_err() && Listed(None).resolve("BTC").is_err());
     }
 }

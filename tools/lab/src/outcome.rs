@@ -44,9 +44,9 @@ fn in_the_way(reason: &DisconnectReason) -> Option<&'static str> {
             Some("the node has no room for another session (sessions.sessions_max)")
         }
         DisconnectReason::NegotiationRejected(NegotiationRejectCode::Credentials)
-        | DisconnectReason::EstablishmentRejected(EstablishmentRejectCode::Credentials) => {
-            Some("the node requires an authorised key: give --key one that its sessions.keys lists")
-        }
+        | DisconnectReason::EstablishmentRejected(EstablishmentRejectCode::Credentials) => Some(
+            "the node requires an authorised key: give --key one that `gavel venue keys` lists",
+        ),
         DisconnectReason::EstablishmentRejected(EstablishmentRejectCode::KeepaliveInterval) => {
             Some(
                 "the node refuses this keep-alive interval (sessions.keepalive_min_ms, \

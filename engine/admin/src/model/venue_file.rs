@@ -113,7 +113,9 @@ entries! {
         name: String,
         /// A zone of the tz database, or an offset such as +01:00; at first UTC.
         zone: String,
-        /// The days on which trading days begin, mon to sun; at first mon to fri.
+        /// Whether a trading day has the date on which it ends, not the one on which it begins.
+        dated_by_end: bool,
+        /// The weekdays of the trading days' dates, mon to sun; at first mon to fri.
         weekdays: Vec<String>,
         /// When orders are first collected.
         pre_open: Scalar,
@@ -127,7 +129,7 @@ entries! {
         closing_auction: Scalar,
         /// When the day ends; a new calendar needs it.
         ends: Scalar,
-        /// Dates (YYYY-MM-DD) on which no trading day begins.
+        /// Dates (YYYY-MM-DD) that have no trading day.
         holidays: Vec<Scalar>,
         /// Days that end early.
         half_days: Vec<HalfDay>,
@@ -152,10 +154,13 @@ entries! {
         /// Its new name.
         rename: String,
         /// All its accounts (tag 1).
+        #[schemars(inner(range(max = u32::MAX)))]
         accounts: Vec<u32>,
         /// Accounts that it gains.
+        #[schemars(inner(range(max = u32::MAX)))]
         add_accounts: Vec<u32>,
         /// Accounts that it loses.
+        #[schemars(inner(range(max = u32::MAX)))]
         remove_accounts: Vec<u32>,
         /// The account of orders that name none; at first its first account. 0 refuses them.
         #[schemars(range(max = u32::MAX))]

@@ -96,9 +96,9 @@ impl ArchivedTrades {
             "an archive has no day {text:?}: write YYYY-MM-DD or all"
         );
         let cursor = query.after.as_ref().and_then(|text| text.parse::<Cursor>().ok());
-        // A trading day begins at most a day before its date does in UTC.
+        // A trading day begins less than two days before its date does in UTC.
         let eve =
-            |day: TradingDay| (u64::from(day.0.saturating_sub(1)) * 24 * HOUR_NS).saturating_sub(1);
+            |day: TradingDay| (u64::from(day.0.saturating_sub(2)) * 24 * HOUR_NS).saturating_sub(1);
         let after = match (day, cursor) {
             (Some(day), _) => Moment::Time(Nanos(eve(day))),
             (None, Some(cursor)) => Moment::Index(Index(cursor.index.0.saturating_sub(1))),

@@ -67,6 +67,7 @@ impl Service {
         let changed = changed || (cancels && cancelled != Some(0));
         let cancelled = cancelled.filter(|_| cancels);
         summary.extend(cancelled.map(|count| format!(" Orders cancelled: {count}.")));
+        summary.extend(self.remark_on(scope));
         Ok(Applied { index, cancelled, ..Applied::new(changed, summary) })
     }
 
@@ -95,6 +96,7 @@ impl Service {
         if limits.position_max != Qty(0) {
             applied.summary += &format!(" {COUNTING}");
         }
+        applied.summary.extend(self.remark_on(&scope));
         if !dry_run && (changed || limits != RiskLimits::default()) {
             let changes = vec![serde_json::json!(tables::limits(&limits)).to_string()];
             let note = Note { changes, ..caller.note(&applied.summary) };
@@ -203,6 +205,11 @@ impl Service {
             )),
             other => Err(Problem::invalid(format!("The engine refused it: {other:?}."))),
         }
+    }
+
+    fn remark_on(&self, scope: &Scope) -> Option<String> {
+        let Scope::Member { target } = scope else { return None };
+        self.in_force().remark_on(gavel_types::Account(target.get()))
     }
 
     fn resolve(&self, venue: &Venue, scope: &Scope) -> Result<Resolved, Problem> {

@@ -175,7 +175,9 @@ impl Archiving {
     fn explain(&self, trouble: &Trouble) -> String {
         match trouble {
             Trouble::Fault(what) => {
-                format!("It failed in {what}. Check the folder's mount, space and owner.")
+                format!(
+                    "It failed in {what}. Check the folder's mount, space and owner; restore a damaged file from a copy."
+                )
             }
             Trouble::Foreign(what) => format!(
                 "The folder holds the archive of another venue or history: {what}. Move that \

@@ -81,8 +81,8 @@ impl Trade {
     }
 }
 
-/// A position in the sequence of all trades and busts. Its text is `INDEX_NTH`, or `INDEX` for the
-/// end of a record.
+/// A position in the sequence of all trades and busts. Its text is `INDEX_NTH`, `INDEX_end` for
+/// the end of a record, or `0`. No other plain number is one, so a trade's id cannot pass for it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Cursor {
     pub index: Index,
@@ -103,7 +103,7 @@ impl Cursor {
 impl fmt::Display for Cursor {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self.nth {
-            u32::MAX => write!(f, "{}", self.index),
+            u32::MAX => write!(f, "{}_end", self.index),
             nth => write!(f, "{}_{nth}", self.index),
         }
     }
@@ -113,9 +113,9 @@ impl core::str::FromStr for Cursor {
     type Err = core::num::ParseIntError;
 
     fn from_str(text: &str) -> Result<Self, Self::Err> {
-        match text.split_once('_') {
-            Some((index, nth)) => Ok(Self { index: Index(index.parse()?), nth: nth.parse()? }),
-            None => Ok(Self::end_of(Index(text.parse()?))),
+        match text.split_once('_').unwrap_or((text, if text == "0" { "end" } else { "" })) {
+            (index, "end") => Ok(Self::end_of(Index(index.parse()?))),
+            (index, nth) => Ok(Self { index: Index(index.parse()?), nth: nth.parse()? }),
         }
     }
 }

@@ -184,6 +184,7 @@ fn overlay(old: Calendar, given: &Calendar) -> Calendar {
     Calendar {
         name: given.name,
         zone: given.zone.or(old.zone),
+        dated_by_end: given.dated_by_end.or(old.dated_by_end),
         weekdays: given.weekdays.or(old.weekdays),
         pre_open: given.pre_open.or(old.pre_open),
         opening_auction: given.opening_auction.or(old.opening_auction),

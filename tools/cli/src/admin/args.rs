@@ -7,8 +7,8 @@ use std::path::PathBuf;
 #[derive(Debug, clap::Args)]
 #[command(next_help_heading = "Connection and output")]
 pub(crate) struct Connection {
-    /// The node's admin URL or data directory. Default: $GAVEL_ADMIN, the node in ./gavel-data or
-    /// /var/lib/gavel, 127.0.0.1:8080.
+    /// The node's admin URL or data directory; of several, with commas, the primary is asked.
+    /// Default: $GAVEL_ADMIN, the node in ./gavel-data or /var/lib/gavel, 127.0.0.1:8080.
     #[arg(long, value_name = "URL|DIR")]
     pub(super) admin: Option<String>,
     #[command(flatten)]

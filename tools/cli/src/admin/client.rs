@@ -26,8 +26,24 @@ impl UserArgs {
 }
 
 impl Node {
+    /// Of several nodes, with commas between them: the primary, or else the first that answers.
     pub(super) fn find(args: &Connection) -> Result<Self> {
-        Self::at(args.admin.clone(), &args.user)
+        let place = args.admin.clone().or_else(|| std::env::var("GAVEL_ADMIN").ok());
+        let is_list = |text: &&String| text.contains(',') && !Path::new(text).is_dir();
+        let Some(list) = place.as_ref().filter(is_list) else { return Self::at(place, &args.user) };
+        let (mut standby, mut failure) = (None, anyhow!("{list:?} names no node"));
+        for place in list.split(',').map(str::trim).filter(|place| !place.is_empty()) {
+            let probed = Self::at(Some(place.into()), &args.user).and_then(|node| {
+                let answer = node.client.send("GET /primary", &[], "");
+                Ok((answer.map_err(|error| node.silent(&error))?.status, node))
+            });
+            match probed {
+                Ok((200, node)) => return Ok(node),
+                Ok((_, node)) => standby = standby.or(Some(node)),
+                Err(error) => failure = error,
+            }
+        }
+        standby.ok_or(failure)
     }
 
     /// The node at an admin URL or a data directory; without either, the default one.

@@ -161,6 +161,20 @@ pub(super) fn run(verb: &MemberVerb) -> Result<Outcome> {
     }
 }
 
+/// Lists the limits of accounts, sessions and firms.
+pub(super) fn all_limits(change: &ChangeArgs) -> Result<Outcome> {
+    call(&change.connection, |node| {
+        let mut all = node.read("limits")?;
+        // A node without the register has no firms, and refuses to list them.
+        let firms = node.read("firms?stale=true").unwrap_or_default();
+        let firms = firms["firms"].as_array().into_iter().flatten().map(|it| &it["firm"]);
+        let limited = firms.filter(|it| it["limits"].is_object());
+        all["firms"] =
+            limited.map(|it| json!({ "name": it["name"], "limits": it["limits"] })).collect();
+        Ok((all, print::limits))
+    })
+}
+
 /// Shows the limits of a firm, or changes the named ones.
 pub(super) fn limits(name: &str, named: &LimitArgs, change: &ChangeArgs) -> Result<Outcome> {
     let body = json!(named);

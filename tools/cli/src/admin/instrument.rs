@@ -131,7 +131,10 @@ pub(crate) struct CalendarArgs {
     /// A zone such as Europe/Berlin, or an offset such as +01:00; at first UTC.
     #[arg(long, allow_hyphen_values = true)]
     zone: Option<String>,
-    /// The days on which trading days begin; at first mon,tue,wed,thu,fri.
+    /// Give a day that passes midnight the date on which it ends.
+    #[arg(long, value_name = "BOOL", num_args = 0..=1, default_missing_value = "true")]
+    dated_by_end: Option<bool>,
+    /// The weekdays of the trading days' dates; at first mon,tue,wed,thu,fri.
     #[arg(long, value_name = "DAY,...", value_delimiter = ',')]
     weekdays: Option<Vec<String>>,
     /// When orders are first collected.

@@ -122,8 +122,11 @@ pub(super) fn symbols(answer: &Value) -> Lines {
 pub(super) fn limits(answer: &Value) -> Lines {
     let fields =
         "qty_max notional_max position_max collar orders_max rate_per_s rate_burst duplicate_ms";
-    let rows = answer["members"].as_array().into_iter().flatten().map(|member| {
-        let row = [cells(member, "member"), cells(&member["limits"], fields)].concat();
+    let list = |field: &str| answer[field].as_array().into_iter().flatten();
+    let members = list("members").map(|it| (cells(it, "member"), it));
+    let firms = list("firms").map(|it| (vec![format!("firm {}", cells(it, "name")[0])], it));
+    let rows = members.chain(firms).map(|(name, member)| {
+        let row = [name, cells(&member["limits"], fields)].concat();
         row.into_iter().map(|cell| if cell == "0" { "-".into() } else { cell }).collect()
     });
     Ok(table(&format!("MEMBER {}", fields.to_uppercase()), rows))

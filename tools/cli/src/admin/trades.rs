@@ -182,6 +182,16 @@ impl ExportArgs {
         }
     }
 
+    /// The nodes of `--admin`, or else of $GAVEL_ADMIN.
+    fn places(&self) -> Vec<String> {
+        match std::env::var("GAVEL_ADMIN") {
+            Ok(list) if self.admin.is_empty() => {
+                list.split(',').map(|it| it.trim().into()).collect()
+            }
+            _ => self.admin.clone(),
+        }
+    }
+
     fn path(&self, route: &str) -> String {
         let Self { partial, stale, .. } = self;
         let format = if self.json { "jsonl" } else { &self.format };
@@ -261,7 +271,7 @@ impl<'a> Reader<'a> {
 
     /// Asks each node in turn, and again while some node may yet answer: with `--follow`, forever.
     fn fetch(&mut self, path: &str) -> Result<Page> {
-        let (nodes, mut has_told) = (self.args.admin.len().max(1), false);
+        let (nodes, mut has_told) = (self.args.places().len().max(1), false);
         let deadline = Instant::now() + PATIENCE[usize::from(self.pages > 0)];
         loop {
             let mut errors = Vec::new();
@@ -291,7 +301,7 @@ impl<'a> Reader<'a> {
 
     /// A data directory is looked up each time, because a restarted node may have another port.
     fn ask(&self, path: &str) -> Result<Page> {
-        let mut node = Node::at(self.args.admin.get(self.nth).cloned(), &self.args.user)?;
+        let mut node = Node::at(self.args.places().get(self.nth).cloned(), &self.args.user)?;
         node.client.timeout = if self.follows.is_some() { FOLLOW_TIMEOUT } else { EXPORT_TIMEOUT };
         node.client.page(path).map_err(|error| match error.downcast::<Problem>() {
             Ok(problem) => anyhow!(*problem),

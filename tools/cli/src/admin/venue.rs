@@ -118,7 +118,7 @@ pub(crate) fn run(verb: &VenueVerb) -> Result<Outcome> {
             post(change, &format!("session/{}/disconnect", encode(session)), json!({}))
         }
         V::Limits { firm: Some(name), limits, change, .. } => firm::limits(name, limits, change),
-        V::Limits { party: None, change, .. } => read(&change.connection, "limits", print::limits),
+        V::Limits { party: None, change, .. } => firm::all_limits(change),
         V::Limits { party: Some(party), limits, change, .. } => {
             call(&change.connection, |node| party_limits(node, party, limits, change))
         }

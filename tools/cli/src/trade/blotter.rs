@@ -84,7 +84,13 @@ impl Blotter {
     /// A line for each live order.
     pub(super) fn order_lines(&self) -> impl DoubleEndedIterator<Item = String> {
         let line = |(number, order): (_, &OrderState)| {
-            format!("#{number} {} (symbol {})", terms(order, 0), self.listed.label(order.symbol))
+            let name = self.listed.name(order.symbol).map(|name| format!(" {name}"));
+            format!(
+                "#{number} {} (symbol {}){}",
+                terms(order, 0),
+                order.symbol,
+                name.unwrap_or_default()
+            )
         };
         self.orders.iter().map(line)
     }

@@ -15,6 +15,7 @@ fn the_first_month_goes_through_with_a_failover_after_every_step() {
     let venue = Venue::new();
     let mut cluster = venue.cluster(Path::new(GAVEL));
     let nodes: Vec<String> = cluster.addrs().iter().map(ToString::to_string).collect();
+    let admins: Vec<String> = cluster.nodes().map(|(id, ..)| format!("nodes/node-{id}")).collect();
     let steps: Vec<&str> = PAGE.lines().filter_map(|line| line.strip_prefix("    ")).collect();
     assert!(steps.len() > 20, "the page has its commands");
     for step in steps {
@@ -27,7 +28,7 @@ fn the_first_month_goes_through_with_a_failover_after_every_step() {
         let mut shell = Command::new("sh");
         shell.args(["-c", &format!("{PRELUDE}\n{step}")]).current_dir(venue.path(""));
         shell.env("GAVEL", GAVEL).env("NODES", nodes.join(","));
-        let ended = shell.env("GAVEL_ADMIN", cluster.data(primary).unwrap()).output().unwrap();
+        let ended = shell.env("GAVEL_ADMIN", admins.join(",")).output().unwrap();
         let said = String::from_utf8([ended.stdout, ended.stderr].concat()).unwrap();
         let remark = step.split_once(" # ").and_then(|(_, remark)| remark.split_once(": "));
         let (verb, part) = remark.unwrap_or(("prints", ""));

@@ -14,7 +14,10 @@ fn orders_are_entered_replaced_filled_and_cancelled_across_two_runs() {
 
     let (status, said) =
         trade_with(node.addr(), &resume, b"orders\nbuy 1 @ 2\ncancel 1\nr 2 6 101\n");
-    assert!(said.starts_with("#1 buy 20 @ 100, 4 filled (symbol 1)\n#2 sell 5 @ 101"), "{said}");
+    assert!(
+        said.starts_with("#1 buy 20 @ 100, 4 filled (symbol 1) ACME\n#2 sell 5 @ 101"),
+        "{said}"
+    );
     assert!(said.contains("#3 new") && said.contains("#1 canceled"), "{said}");
     assert!(status == 2 && said.contains("line 4: #2 is from an earlier run"), "{said}");
     let (status, said) = trade_with(node.addr(), &resume, b"cancel all\nbook\n");

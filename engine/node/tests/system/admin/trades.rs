@@ -83,7 +83,8 @@ fn trades_are_exported_summed_and_busted_and_a_node_says_what_it_lacks() {
     assert_eq!(rows(&api, "trades?day=2001-01-01", fields), [""; 0]);
     refuses(&api, "GET /admin/trades?frim=a", "malformed_request");
     refuses(&api, "GET /admin/trades?firm=a", "not_found");
-    refuses(&api, "GET /admin/trades?after=999999", "cursor_ahead");
+    refuses(&api, "GET /admin/trades?after=999999_0", "cursor_ahead");
+    refuses(&api, "GET /admin/trades?after=2", "invalid_value");
 
     api.operation("POST /admin/snapshot");
     node.kill();
