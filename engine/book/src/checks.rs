@@ -5,9 +5,9 @@
 
 use crate::book::Book;
 use crate::orders::{Order, Slot, flag};
-use crate::risk::{AccountIndex, Likeness, Wish};
+use crate::risk::{Likeness, Wish};
 use gavel_types::{
-    Account, CancelRejectReason, FirmId, NewOrder, OrderRejectReason, Price, Qty, ReplaceOrder,
+    Account, CancelRejectReason, NewOrder, OrderRejectReason, Price, Qty, ReplaceOrder,
     RulesVersion,
 };
 
@@ -19,8 +19,7 @@ impl Book {
         order: &Order,
         asked: &NewOrder,
     ) -> Result<u8, OrderRejectReason> {
-        let wish = self.wish(order, asked.stop_px, Qty(0), true);
-        let is_tracked = self.check_wish(order, &wish)?;
+        let is_tracked = self.check_order(order, (asked.stop_px, Qty(0), true))?;
         Ok(if is_tracked { flag::RISK_TRACKED } else { 0 })
     }
 
@@ -37,45 +36,57 @@ impl Book {
         } else {
             Price::NULL
         };
-        let wish = self.wish(new, stop_px, self.orders.open(slot), false);
-        self.check_wish(new, &wish).map(|_| ()).map_err(of_replace)
+        self.check_order(new, (stop_px, self.orders.open(slot), false))
+            .map(|_| ())
+            .map_err(of_replace)
     }
 
-    /// Runs the risk checks; on success, returns whether the order's account is tracked.
+    /// Runs the risk checks; on success, returns whether the order's account or firm is tracked.
+    #[inline(always)]
+    fn check_order(
+        &mut self,
+        order: &Order,
+        (stop_px, replaced, is_new): (Price, Qty, bool),
+    ) -> Result<bool, OrderRejectReason> {
+        if self.risk.firms.tracks_any {
+            return self.check_with_firms(order, stop_px, replaced, is_new);
+        }
+        self.check_wish(order, &self.wish(order, stop_px, replaced, is_new))
+    }
+
+    /// The risk checks for an order without a tracked firm.
     #[inline(always)]
     fn check_wish(&mut self, order: &Order, wish: &Wish) -> Result<bool, OrderRejectReason> {
         let Order { account, book, .. } = *order;
         let of = if account == Account(0) { None } else { self.risk.account(account) };
         let position = of.and_then(|of| self.position_of(of, book, Slot::NIL));
-        if self.risk.firms.tracks_any
-            && let Some(firm) = self.risk.firms.tracked(account)
-        {
-            return self.check_for_firm(*order, *wish, firm).map(|()| true);
-        }
         self.risk.check(wish, of, position)?;
         Ok(of.is_some())
     }
 
-    /// Runs the risk checks for an order of a tracked firm. The arguments are copies, so that other
-    /// orders can keep theirs in registers.
+    /// The risk checks where some firm is tracked. They are a function of their own, so that other
+    /// venues' orders keep their values in registers.
     #[cold]
     #[inline(never)]
-    fn check_for_firm(
+    fn check_with_firms(
         &mut self,
-        order: Order,
-        wish: Wish,
-        firm: FirmId,
-    ) -> Result<(), OrderRejectReason> {
-        let parties = [self.risk.account(order.account), Some(AccountIndex::of_firm(firm))];
-        let positions = parties.map(|of| self.position_of(of?, order.book, Slot::NIL));
-        if self.is_blocked(&order) {
+        order: &Order,
+        stop_px: Price,
+        replaced: Qty,
+        is_new: bool,
+    ) -> Result<bool, OrderRejectReason> {
+        let wish = self.wish(order, stop_px, replaced, is_new);
+        let [account, Some(firm)] = self.risk.parties_of(order.account) else {
+            return self.check_wish(order, &wish);
+        };
+        let positions =
+            [account, Some(firm)].map(|of| self.position_of(of?, order.book, Slot::NIL));
+        if self.is_blocked(order) {
             return Err(OrderRejectReason::Killed);
         }
-        self.risk.check_with_firm(
-            &wish,
-            (parties[0], positions[0]),
-            (AccountIndex::of_firm(firm), positions[1]),
-        )
+        self.risk
+            .check_with_firm(&wish, (account, positions[0]), (firm, positions[1]))
+            .map(|()| true)
     }
 
     /// True if a stop or a kill switch covers the order.

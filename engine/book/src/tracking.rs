@@ -74,36 +74,37 @@ impl Book {
     }
 
     /// Adds `by` to the live orders of an order's tracked parties, and updates their open quantity.
+    #[inline]
     pub(crate) fn count_live(&mut self, slot: Slot, by: i32, (from, to): (Qty, Qty)) {
-        let Order { account, book, side, .. } = *self.orders.order(slot);
-        if let Some(account) = self.risk.account(account) {
-            let live = &mut self.risk.accounts[account.index()].1.live;
-            *live = live.wrapping_add_signed(by);
-            self.risk.positions.opened(account, book, side, from, to);
-        }
         if self.risk.firms.tracks_any {
-            self.count_for_firm(slot, by, (from, to));
+            return self.count_with_firm(slot, by, (from, to));
         }
+        let Order { account, book, side, .. } = *self.orders.order(slot);
+        let account = self.risk.account(account).expect("without firms, its account is tracked");
+        let live = &mut self.risk.accounts[account.index()].1.live;
+        *live = live.wrapping_add_signed(by);
+        self.risk.positions.opened(account, book, side, from, to);
     }
 
     /// Updates the positions of an order's tracked parties when its open quantity changes.
     pub(crate) fn opened(&mut self, slot: Slot, from: Qty, to: Qty) {
-        let order = self.orders.order(slot);
-        if let Some(account) = self.risk.account(order.account) {
-            self.risk.positions.opened(account, order.book, order.side, from, to);
-        }
         if self.risk.firms.tracks_any {
-            self.count_for_firm(slot, 0, (from, to));
+            return self.count_with_firm(slot, 0, (from, to));
         }
+        let order = self.orders.order(slot);
+        let account =
+            self.risk.account(order.account).expect("without firms, its account is tracked");
+        self.risk.positions.opened(account, order.book, order.side, from, to);
     }
 
     #[cold]
-    fn count_for_firm(&mut self, slot: Slot, by: i32, (from, to): (Qty, Qty)) {
+    #[inline(never)]
+    fn count_with_firm(&mut self, slot: Slot, by: i32, (from, to): (Qty, Qty)) {
         let Order { account, book, side, .. } = *self.orders.order(slot);
-        if let Some(firm) = self.risk.firms.tracked(account).map(AccountIndex::of_firm) {
-            let live = &mut self.risk.party_mut(firm).live;
+        for of in self.risk.parties_of(account).into_iter().flatten() {
+            let live = &mut self.risk.party_mut(of).live;
             *live = live.wrapping_add_signed(by);
-            self.risk.positions.opened(firm, book, side, from, to);
+            self.risk.positions.opened(of, book, side, from, to);
         }
     }
 
@@ -161,9 +162,18 @@ impl Book {
     }
 
     /// Starts to count the positions of an account and its firm, as far as they are tracked.
+    #[inline]
     pub(crate) fn count_position(&mut self, account: Account, book: BookIndex, aggressor: Slot) {
-        let [account, firm] = self.risk.parties_of(account);
-        account.and_then(|of| self.position_of(of, book, aggressor));
+        self.risk.account(account).and_then(|of| self.position_of(of, book, aggressor));
+        if self.risk.firms.tracks_any {
+            self.count_firm_position(account, book, aggressor);
+        }
+    }
+
+    #[cold]
+    #[inline(never)]
+    fn count_firm_position(&mut self, account: Account, book: BookIndex, aggressor: Slot) {
+        let [_, firm] = self.risk.parties_of(account);
         firm.and_then(|of| self.position_of(of, book, aggressor));
     }
 
@@ -178,11 +188,22 @@ impl Book {
 
     /// Adds a trade to the positions of an order's tracked parties. The order's own quantity is
     /// already updated.
+    #[inline]
     pub(crate) fn count_trade(&mut self, slot: Slot, qty: Qty) {
+        if self.risk.firms.tracks_any {
+            return self.count_trade_with_firm(slot, qty);
+        }
         let Order { account, book, side, .. } = *self.orders.order(slot);
-        let [account, firm] = self.risk.parties_of(account);
-        account.inspect(|of| self.risk.positions.traded(*of, book, side, qty));
-        firm.inspect(|of| self.risk.positions.traded(*of, book, side, qty));
+        self.risk.account(account).inspect(|of| self.risk.positions.traded(*of, book, side, qty));
+    }
+
+    #[cold]
+    #[inline(never)]
+    fn count_trade_with_firm(&mut self, slot: Slot, qty: Qty) {
+        let Order { account, book, side, .. } = *self.orders.order(slot);
+        for of in self.risk.parties_of(account).into_iter().flatten() {
+            self.risk.positions.traded(of, book, side, qty);
+        }
     }
 
     /// Takes a busted fill out of the positions that were counted when it traded.
