@@ -113,8 +113,13 @@ impl InForce {
     }
 
     pub(crate) fn index_names(&mut self) {
-        let ids = self.entries.keys().chain(self.configured.keys());
-        self.by_name = ids.filter_map(|id| Some((self.name(*id)?.to_owned(), *id))).collect();
+        let ids: BTreeSet<_> = self.entries.keys().chain(self.configured.keys()).collect();
+        let mut found = BTreeMap::new();
+        for (name, id) in ids.into_iter().filter_map(|id| Some((self.name(*id)?, *id))) {
+            // A name that the configuration repeats means no symbol.
+            found.entry(name.to_owned()).and_modify(|it| *it = None).or_insert(Some(id));
+        }
+        self.by_name = found.into_iter().filter_map(|(name, id)| Some((name, id?))).collect();
     }
 
     /// A symbol's name, if it has one.

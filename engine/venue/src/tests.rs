@@ -325,5 +325,6 @@ fn a_new_end_of_day_holds_if_it_passes_before_the_commit_and_an_earlier_day_is_n
 fn a_configuration_that_repeats_a_name_founds_a_venue() {
     let rest = "name='A'\ntick='1'\nlot=1\nprice_min='1'\nprice_max='9'\nqty_max=5";
     let venue = Venue::founded(&format!("[[symbol]]\nid=1\n{rest}\n[[symbol]]\nid=2\n{rest}"), "");
-    assert_eq!(["A", "A#2"].map(|name| venue.in_force().symbol(name).unwrap().0), [1, 2]);
+    assert_eq!(["A#1", "A#2"].map(|name| venue.in_force().symbol(name).unwrap().0), [1, 2]);
+    assert!(venue.in_force().symbol("A").is_err());
 }

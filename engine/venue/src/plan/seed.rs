@@ -53,16 +53,18 @@ impl Seed {
     pub fn new(settings: &Settings, keys: &[SessionKey]) -> Self {
         let mut seed = Self::default();
         let cut = |name: &str| Name::<64>::cut(name).as_str().to_owned();
-        let mut given = BTreeSet::new();
+        let mut counts = BTreeMap::new();
+        settings
+            .plan
+            .book
+            .symbols
+            .iter()
+            .for_each(|it| *counts.entry(cut(&it.name)).or_insert(0) += 1);
         for SymbolSpec { symbol, name, .. } in &settings.plan.book.symbols {
             // A configuration may repeat a name; the register may not.
-            let is_first = name.is_empty() || given.insert(cut(name));
-            let name = if is_first {
-                cut(name)
-            } else {
-                format!("{}#{symbol}", Name::<32>::cut(name).as_str())
-            };
-            seed.names.insert(symbol.0, name);
+            let is_own = name.is_empty() || counts[&cut(name)] == 1;
+            let numbered = || format!("{}#{symbol}", Name::<32>::cut(name).as_str());
+            seed.names.insert(symbol.0, if is_own { cut(name) } else { numbered() });
         }
         let times = |it: &TradingHours| (it.begins_s, it.ends_s, it.utc_offset_s, it.weekdays);
         let default = settings.default_hours.as_ref();
