@@ -129,6 +129,10 @@ impl Service {
 
     fn require_writable(&self) -> Result<(), Problem> {
         self.require_primary()?;
+        if self.has_register() {
+            // Every build that follows these matching rules reads operators' commands.
+            return Ok(());
+        }
         let sample = self.monitor().readers.replicator.last.counts;
         let Some(node) = sample.and_then(|sample| sample.status.old_build) else { return Ok(()) };
         let detail = format!(
