@@ -44,6 +44,25 @@ fn wait_for_error(venue: &Venue, data: &str, part: &str) {
     wait(part, || archive_of(venue, data)["error"].as_str().is_some_and(|it| it.contains(part)));
 }
 
+/// Checks the export of order events, whole and from the time of the first trade.
+fn check_events(venue: &Venue, traded: &str) {
+    let events = text(venue, "data orders archive");
+    let expected = [
+        "NEWO,,ACME,BUYI,GTCV,99,0.1,0.1,,,",
+        "REME,,ACME,BUYI,GTCV,99.25,0.12,0.12,,,",
+        "NEWO,,ACME,SELL,DAVY,99,0.05,0.05,,,",
+        "FILL,,ACME,SELL,DAVY,99,0.05,0,99.25,0.05,AGRE",
+        "PARF,,ACME,BUYI,GTCV,99.25,0.12,0.07,99.25,0.05,PASV",
+        "CAME,Requested,ACME,BUYI,GTCV,99.25,0.12,0,,,",
+        "REMO,InvalidPriceIncrement,ACME,BUYI,DAVY,9.1,0.01,0,,,",
+    ];
+    let names =
+        "event,reason,symbol,side,validity,price,qty,leaves_qty,trade_price,trade_qty,liquidity";
+    assert_eq!(columns(&events, names)[..7], expected);
+    let later = text(venue, &format!("data orders archive --from {traded}"));
+    assert!(later.lines().skip(1).eq(events.lines().skip(3)), "{later}");
+}
+
 #[test]
 fn an_archive_survives_a_crash_answers_alone_and_shows_every_kind_of_damage() {
     let venue = venue("");
@@ -83,21 +102,7 @@ fn an_archive_survives_a_crash_answers_alone_and_shows_every_kind_of_damage() {
     let book = &venue.json(0, &format!("data state archive --book ACME --until {traded}"))["book"];
     assert_eq!(book["bids"], json!([{ "price": "99.25", "qty": 7, "qty_decimal": "0.07" }]));
 
-    let events = text(&venue, "data orders archive");
-    let expected = [
-        "NEWO,,ACME,BUYI,GTCV,99,0.1,0.1,,,",
-        "REME,,ACME,BUYI,GTCV,99.25,0.12,0.12,,,",
-        "NEWO,,ACME,SELL,DAVY,99,0.05,0.05,,,",
-        "FILL,,ACME,SELL,DAVY,99,0.05,0,99.25,0.05,AGRE",
-        "PARF,,ACME,BUYI,GTCV,99.25,0.12,0.07,99.25,0.05,PASV",
-        "CAME,Requested,ACME,BUYI,GTCV,99.25,0.12,0,,,",
-        "REMO,InvalidPriceIncrement,ACME,BUYI,DAVY,9.1,0.01,0,,,",
-    ];
-    let names =
-        "event,reason,symbol,side,validity,price,qty,leaves_qty,trade_price,trade_qty,liquidity";
-    assert_eq!(columns(&events, names)[..7], expected);
-    let later = text(&venue, &format!("data orders archive --from {traded}"));
-    assert!(later.lines().skip(1).eq(events.lines().skip(3)), "{later}");
+    check_events(&venue, traded);
 
     let saved = [2, 3].map(|number| fs::read(file(&venue, number)).unwrap());
     let mut edited = saved[0].clone();

@@ -281,23 +281,7 @@ impl Clerk {
                     .define(&DefineSymbol { tick, symbol, ..old }, self.random.one_in(2))
                     .align(symbol, false);
             }
-            6 => {
-                let (low, high, dynamic, action) = (
-                    Price(0),
-                    Price(self.one_of(&[10_140, 20_000, 20_000])),
-                    Price(0),
-                    BandAction::Halt,
-                );
-                draft.bands(&SetBands {
-                    request_id: 0,
-                    low,
-                    high,
-                    dynamic,
-                    symbol,
-                    action,
-                    reserved: [0; 3],
-                });
-            }
+            6 => self.bands(draft, symbol),
             7 if self.random.one_in(2) => {
                 _ = draft.instrument(symbol, &instrument(symbol, Listing::Suspended)).phase(
                     symbol,
@@ -320,6 +304,20 @@ impl Clerk {
                     .align(symbol, true)
             }
         }
+    }
+
+    fn bands(&mut self, draft: &mut Draft, symbol: SymbolId) {
+        let (low, high, dynamic, action) =
+            (Price(0), Price(self.one_of(&[10_140, 20_000, 20_000])), Price(0), BandAction::Halt);
+        draft.bands(&SetBands {
+            request_id: 0,
+            low,
+            high,
+            dynamic,
+            symbol,
+            action,
+            reserved: [0; 3],
+        });
     }
 
     fn bust(&mut self, draft: &mut Draft) {
