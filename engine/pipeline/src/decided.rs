@@ -130,6 +130,9 @@ impl<R: LogReader> DecidedTail<R> {
             return Err(Refusal::Broken { place: behind.end, breach: Breach::Truncated });
         }
         if self.is_over {
+            // The buffered records were never committed here, and the snapshot may contradict them.
+            self.records.clear();
+            self.points.clear();
             return Ok(false);
         }
         // While the log may lack acknowledged records (it is unsure), keep no resume points.

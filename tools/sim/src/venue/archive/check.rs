@@ -91,8 +91,9 @@ impl World {
         let mut copies = vec![0_u32; log.len()];
         for record in &records {
             let index = record.stamp.index;
-            if log.get(index.0 as usize - 1) != Some(record) {
-                return Err(violation(format!("its record {index} is not the committed one")));
+            let committed = log.get(index.0 as usize - 1);
+            if committed != Some(record) {
+                return Err(violation(format!("it has {record:?}, and the log {committed:?}")));
             }
             copies[index.0 as usize - 1] += 1;
         }
