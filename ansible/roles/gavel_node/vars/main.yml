@@ -25,7 +25,7 @@ gavel_node_managed:
       - { name: admin, role: admin, token_file: /etc/gavel/admin.token }
       - { name: metrics, role: viewer, token_file: /etc/gavel/metrics.token }
 # Without an archive the section is left out, because older releases do not know it.
-gavel_node_archive: "{{ {'archive': {'dir': gavel_node_archive_dir} } if gavel_node_archive_dir else {} }}"
+gavel_node_archive: "{{ {'archive': {'dir': gavel_node_archive_dir}} if gavel_node_archive_dir else {} }}"
 gavel_node_settings: >-
   {{ gavel_node_config | combine(gavel_node_managed, gavel_node_archive, recursive=true, list_merge='append') }}
 gavel_node_is_appliance: "{{ gavel_node_topology is string and gavel_node_topology is match('appliance') }}"
