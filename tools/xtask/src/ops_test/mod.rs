@@ -68,6 +68,7 @@ const SCENARIOS: &[Scenario] = &[
     ("monitoring", false, services::monitoring),
     ("tuning", false, services::tuning),
     ("appliance", false, services::appliance),
+    ("venue", false, services::venue),
     ("support-bundle", false, services::support_bundle),
     ("load", false, services::load),
     ("members", false, lifecycle::members),

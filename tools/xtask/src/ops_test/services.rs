@@ -67,6 +67,21 @@ pub(super) fn appliance(lab: &Lab) -> Result<()> {
     Ok(())
 }
 
+/// Lists an instrument: a dry run and the first run find the change, and the second run none.
+pub(super) fn venue(lab: &Lab) -> Result<()> {
+    let file = lab.inventory.join("instruments.csv");
+    fs::write(&file, "name,tick,lot\nBTC-USD,0.5,0.001\n")?;
+    for (flag, is_new) in [(" --check", true), ("", true), ("", false)] {
+        let printed =
+            lab.play(&format!("venue.yml -e gavel_cluster_venue_file={}{flag}", file.display()))?;
+        ensure!(
+            printed.contains("BTC-USD is added") == is_new,
+            "venue.yml{flag} printed {printed}"
+        );
+    }
+    Ok(())
+}
+
 pub(super) fn support_bundle(lab: &Lab) -> Result<()> {
     lab.play("support-bundle.yml")?;
     let mut tar = Command::new("sh");
