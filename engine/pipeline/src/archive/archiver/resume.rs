@@ -138,7 +138,9 @@ impl<R: LogReader, F: FileStore, C: Codec, A: ArchiveFolder> Archiver<R, F, C, A
 /// True if the record `later` continues an archive, although the records between are gone: the
 /// head was written from this data directory, or by this cluster since it was last restored.
 fn is_of_history(head: &Header, author: &Author, later: Stamp) -> bool {
-    let is_near = later.term.0.wrapping_sub(head.last.term.0) < TERMS_APART;
+    // An archive without a record has no term, and fits every history.
+    let is_near =
+        head.last.index == Index(0) || later.term.0.wrapping_sub(head.last.term.0) < TERMS_APART;
     let is_of_cluster = author.cluster != 0 && author.cluster == head.cluster && is_near;
     later.time >= head.last.time && (author.disk == head.disk || is_of_cluster)
 }
