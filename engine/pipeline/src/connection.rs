@@ -140,6 +140,8 @@ pub enum FromEgress {
         client_next_seq: SeqNo,
         /// If the client has finished sending, the sequence number after its last message.
         ended_at: Option<SeqNo>,
+        /// Both the rules in force and the client's schema version have memos.
+        takes_memos: bool,
     },
     /// The machine did not bind the session.
     EstablishRefused { conn: ConnId },

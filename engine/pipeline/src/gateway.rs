@@ -85,6 +85,8 @@ struct Conn {
     numbers: Numbers,
     /// The schema version in the client's Negotiate or Establish.
     version: u16,
+    /// False under older rules, where a member of an earlier build could not read a memo.
+    takes_memos: bool,
     /// The connection is in the ready queue.
     is_queued: bool,
     /// The challenge has not been requested from the authenticator yet.
@@ -234,6 +236,7 @@ impl<P: Ingress> Gateway<P> {
             held_used: 0,
             numbers: Numbers::default(),
             version: 0,
+            takes_memos: false,
             is_queued: false,
             is_unchallenged: self.limits.needs_credentials,
             claim: None,

@@ -67,6 +67,7 @@ pub use sequencer::{
     COMMANDS_PER_CYCLE, MemberLinks, MemberTail, NextRecord, RestartCause, RestartRequest,
     Sequencer, SequencerLinks, StepGuard, TailLimits,
 };
+pub use shadow::store::read::{ReportsFrom, StoredReports};
 pub use shadow::store::scan::scan_reports;
 pub use shadow::{
     BLOCKS_PER_CYCLE, FETCHES_PER_CYCLE, NEWS_MAX, NewMachine, Shadow, ShadowCounts, ShadowLinks,

@@ -8,8 +8,8 @@ use gavel_contract::{
 };
 use gavel_types::limits::BURST;
 use gavel_types::{
-    Body, BusinessRejectReason, Command, Index, InstrumentQuery, LogRecord, Nanos, RejectedMessage,
-    Report, SeqNo, SessionSlot, SessionUuid, Stamp, TermRun,
+    Body, BusinessRejectReason, Command, Index, InstrumentQuery, LogRecord, Memo, Nanos,
+    RejectedMessage, Report, SeqNo, SessionSlot, SessionUuid, Stamp, TermRun,
 };
 use gavel_wire::client::{business_reject, refusal};
 
@@ -136,6 +136,7 @@ impl Right {
             | Body::Move(_)
             | Body::Venue(_)
             | Body::Fragment(_)
+            | Body::Memo(_)
             | Body::Tick
             | Body::Skip(_)
             | Body::Rejected(_) => None,
@@ -228,6 +229,7 @@ impl<M: OrderMachine> Sessioned<M> {
             Body::Tick => self.tick(stamp, out),
             Body::Skip(skip) => self.skip(stamp, slot, skip.until, out),
             Body::Rejected(rejected) => self.rejected(record, rejected, out),
+            Body::Memo(memo) => self.memo(record, memo, out),
             Body::Move(step) => self.move_step(record, step, out),
             Body::Venue(step) => self.venue_step(record, step, out),
             Body::SetPhase(hours) if slot == SessionSlot::NONE => {
@@ -316,6 +318,17 @@ impl<M: OrderMachine> Sessioned<M> {
     ) -> StepResult {
         if self.take_seq(record, out) {
             self.refuse(record, why, out);
+        }
+        StepResult::Done
+    }
+
+    /// Returns a memo to its session as a report, whatever the session's role.
+    #[cold]
+    #[inline(never)]
+    fn memo(&mut self, record: &LogRecord, memo: &Memo, out: &mut impl Outbox) -> StepResult {
+        if self.take_seq(record, out) {
+            let report = Report::memo(record.stamp, record.command.session, memo);
+            Numbering { out, sessions: &mut self.sessions }.push(report);
         }
         StepResult::Done
     }

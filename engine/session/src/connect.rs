@@ -79,7 +79,7 @@ impl<M: OrderMachine> Sessioned<M> {
         let NegotiateSession { uuid, conn, timestamp, .. } = *ask;
         // The admin API's own session has no connection and no key.
         let is_own = conn == ConnId::NONE && ask.key_id == 0;
-        let role = self.role_of(ask.key_id, ask.role).or(is_own.then_some(ask.role));
+        let role = self.role_of(&ask.uuid, ask.key_id, ask.role).or(is_own.then_some(ask.role));
         let ask = &NegotiateSession { role: role.unwrap_or(ask.role), ..*ask };
         let refusal = match self.find(&uuid) {
             _ if role.is_none() => NegotiationRejectCode::Credentials,
@@ -141,7 +141,7 @@ impl<M: OrderMachine> Sessioned<M> {
         ask: &EstablishSession,
         out: &mut impl Outbox,
     ) -> StepResult {
-        let role = self.role_of(ask.key_id, ask.role);
+        let role = self.role_of(&ask.uuid, ask.key_id, ask.role);
         let ask = &EstablishSession { role: role.unwrap_or(ask.role), ..*ask };
         let is_admitted = role.ok_or((EstablishmentRejectCode::Credentials, None));
         match is_admitted.and_then(|_| self.may_establish(ask)) {
@@ -233,7 +233,8 @@ impl<M: OrderMachine> Sessioned<M> {
                 client_next_seq: ask.next_seq,
                 keepalive_ms: ask.keepalive_ms,
                 finished: u8::from(session.is_finished),
-                reserved: [0; 3],
+                takes_memos: reads_notices.into(),
+                reserved: [0; 2],
             },
         ));
         if session.is_finished {

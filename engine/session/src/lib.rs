@@ -27,6 +27,7 @@
 //!
 //! A session with risk limits or a kill switch is not evicted, and expires into a *dormant* one:
 //! it keeps its slot and those controls, and a Negotiate with its id begins it anew.
+//! A FIX session of the register is neither evicted nor expires.
 //!
 //! These timers run on log time and fire on Tick records only. A new leader restarts them, because
 //! clients could not reconnect during the outage (SAFETY 21). The inner machine's time advances on

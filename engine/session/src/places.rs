@@ -80,6 +80,13 @@ impl<M: OrderMachine> Sessioned<M> {
         true
     }
 
+    /// True if the session must not end: it has live orders, or its reports hold the sequence
+    /// numbers of a FIX session of the register.
+    pub(super) fn is_needed(&self, slot: SessionSlot) -> bool {
+        self.machine.live_orders(slot) > 0
+            || self.register.fix_session(&self.sessions[slot.0 as usize].uuid).is_some()
+    }
+
     /// True if the session keeps its slot for the sake of its limits or its kill switch.
     pub(super) fn is_held(&self, slot: SessionSlot) -> bool {
         self.has_register() && self.machine.has_controls(slot)
@@ -97,10 +104,7 @@ impl<M: OrderMachine> Sessioned<M> {
         slots.zip(&self.sessions).filter(move |(slot, session)| {
             let is_away = session.is_negotiated() && session.conn.is_none();
             let is_on_its_way = session.is_awaited && now.since(session.away_since) < AWAITED_NS;
-            is_away
-                && !is_on_its_way
-                && self.machine.live_orders(*slot) == 0
-                && !self.is_held(*slot)
+            is_away && !is_on_its_way && !self.is_needed(*slot) && !self.is_held(*slot)
         })
     }
 

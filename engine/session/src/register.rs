@@ -1,4 +1,4 @@
-//! The venue's register: names, calendars, firms, keys and busts, as part of the replicated state.
+//! The venue's register: names, calendars, firms, keys, FIX sessions and busts, as replicated state.
 //!
 //! ```text
 //! Draft --records--> Begin, steps (staged), Commit --check all--> apply all --> audit entry
@@ -35,8 +35,9 @@ use audit::Trail;
 use commit::Staged;
 use gavel_types::limits::{AUDIT_BYTES_MAX, CHANGE_STEPS_MAX, NOTE_BYTES_MAX, REGISTER_ROWS_MAX};
 use gavel_types::{
-    Account, BustEntry, BustSide, CalendarId, FirmEntry, FirmId, InstrumentEntry, KeyEntry,
-    Listing, Nanos, SettingsEntry, SymbolId, Table, TradingDay, TrdMatchId, Turn, VenueCommand,
+    Account, BustEntry, BustSide, CalendarId, FirmEntry, FirmId, FixEntry, InstrumentEntry,
+    KeyEntry, Listing, Nanos, SessionUuid, SettingsEntry, SymbolId, Table, TradingDay, TrdMatchId,
+    Turn, VenueCommand,
 };
 use rows::Rows;
 use zerocopy::{FromBytes, TryFromBytes};
@@ -154,6 +155,18 @@ impl Register {
     #[must_use]
     pub fn key_text(&self, key_id: u64) -> String {
         text(self.rows.entry(Table::Key, key_id).skip(1))
+    }
+
+    /// The entry of the FIX session that this session carries.
+    #[must_use]
+    pub fn fix_session(&self, session: &SessionUuid) -> Option<FixEntry> {
+        self.first(Table::Fix, session.fix_id()?)
+    }
+
+    /// The text that was stored with a FIX session.
+    #[must_use]
+    pub fn fix_text(&self, fix_id: u64) -> String {
+        text(self.rows.entry(Table::Fix, fix_id).skip(1))
     }
 
     /// A busted trade, with its buyer and its seller.

@@ -135,7 +135,7 @@ impl<M: OrderMachine> Sessioned<M> {
     }
 
     fn expire(&mut self, slot: SessionSlot, now: Nanos) {
-        if self.machine.live_orders(slot) > 0 {
+        if self.is_needed(slot) {
             let expire_at = self.expiry(slot, now);
             self.change(slot, |session| session.expire_at = expire_at);
         } else if self.is_held(slot) {

@@ -29,7 +29,7 @@ mod session;
 pub use command::{
     AdminStart, BadCommand, Body, CancelOrder, Command, CommandKind, DefineSymbol,
     DisconnectSession, EstablishSession, FinishSending, InstrumentQuery, Kill, MarketDataQuery,
-    MassAction, MoveCommand, MoveStep, NegotiateSession, NewOrder, Opening, OperatorAction,
+    MassAction, Memo, MoveCommand, MoveStep, NegotiateSession, NewOrder, Opening, OperatorAction,
     OperatorCommand, OrderStatusQuery, ReduceOrder, RejectedMessage, ReplaceOrder, RiskLimits,
     SetAck, SetBands, SetPhase, SetRisk, SkipSequence, VenueCommand, VenueStep, routing,
 };
@@ -54,7 +54,7 @@ pub use reason::{
 pub use record::{LogRecord, Stamp};
 pub use regime::{NamedLimit, Regime, RulesVersion, VenueLimits};
 pub use register::{
-    BustEntry, BustSide, FirmEntry, InstrumentEntry, KeyEntry, Listing, Name, ROW_BYTES,
+    BustEntry, BustSide, FirmEntry, FixEntry, InstrumentEntry, KeyEntry, Listing, Name, ROW_BYTES,
     SettingsEntry, Table, Turn,
 };
 pub use report::{

@@ -65,5 +65,9 @@ pub const COMMAND_BODY_BYTES: usize = 88;
 /// Bytes of a report's body.
 pub const REPORT_BODY_BYTES: usize = 88;
 
+/// Bytes of a memo.
+pub const MEMO_BYTES: usize = 88;
+
+const _: () = assert!(MEMO_BYTES <= REPORT_BODY_BYTES);
 // A whole market data answer is written in one step.
 const _: () = assert!(MD_PARTS_MAX < BURST);

@@ -151,6 +151,19 @@ impl SessionUuid {
     pub fn says_operator(&self) -> bool {
         self.0[..8] == Self::OPERATOR
     }
+
+    /// The id of the session that carries a FIX session: `GAVELFIX`, then `fix_id` big endian.
+    #[must_use]
+    pub const fn of_fix(fix_id: u64) -> Self {
+        Self((u128::from_be_bytes(*b"GAVELFIX\0\0\0\0\0\0\0\0") | fix_id as u128).to_be_bytes())
+    }
+
+    /// The inverse of [`Self::of_fix`]; `None` for the id of any other session.
+    #[must_use]
+    pub fn fix_id(&self) -> Option<u64> {
+        let fix_id = u128::from_be_bytes(self.0) as u64;
+        (Self::of_fix(fix_id) == *self).then_some(fix_id)
+    }
 }
 
 impl core::fmt::Display for SessionUuid {

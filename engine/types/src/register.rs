@@ -1,4 +1,4 @@
-//! The entries of the venue's register: instruments, calendars, firms, keys and busts.
+//! The entries of the venue's register: instruments, calendars, firms, keys, FIX sessions, busts.
 //!
 //! An entry has a table and an id, and is one or more rows of [`ROW_BYTES`]. The layouts here are
 //! the rows that the rules read; they are part of the log's and the snapshots' formats.
@@ -34,6 +34,8 @@ code! {
         Key = 7,
         /// By TrdMatchID: a [`BustEntry`], then a [`BustSide`] for the buyer and the seller.
         Bust = 8,
+        /// By [`SessionUuid::fix_id`]: a [`FixEntry`], then text that no rule reads.
+        Fix = 9,
     }
 }
 
@@ -134,6 +136,21 @@ row! {
         firm: FirmId,
         role: KeyRole,
         is_revoked: bool,
+        /// The key is a FIX gateway's: it opens the sessions of [`Table::Fix`]. In any other
+        /// session it may only read.
+        is_gateway: bool,
+        /// Must be zero.
+        reserved: u8,
+    }
+}
+row! {
+    /// The rights of a FIX session. They take the place of those of the gateway's key.
+    FixEntry {
+        firm: FirmId,
+        /// Never Admin.
+        role: KeyRole,
+        /// The session cannot be established, and may not trade.
+        is_disabled: bool,
         /// Must be zero.
         reserved: [u8; 2],
     }

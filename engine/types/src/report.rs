@@ -61,6 +61,8 @@ code! {
         InstrumentsEnd = 29,
         /// ExecutionReport, ExecType Trade Cancel.
         Bust = 30,
+        /// MemoReport.
+        Memo = 31,
     }
 }
 

@@ -9,8 +9,8 @@
     appends to a block is to be skipped by blockLength, and what an older one does not have is null
     (sinceVersion says which). Version 1 has more kinds of orders and reports, and steering; version
     2 has Redirect and NewLeaderEvent, by which a cluster's clients find the node that leads.
-    Version 3 has instruments, busts and two more codes of Terminate. The node writes 3 in the
-    headers of those messages, and 2 in all others.
+    Version 3 has instruments, busts, memos and two more codes of Terminate. The node writes 3 in
+    the headers of those messages, and 2 in all others.
 
     Codes are FIXP's and FIX's; those that neither has are numbered from 100 on. Versions 0 and 1
     number some codes in another way. The version in the header of Negotiate and Establish says
@@ -71,6 +71,19 @@
             <type name="w5" primitiveType="uint64"/>
             <type name="w6" primitiveType="uint64"/>
             <type name="w7" primitiveType="uint64"/>
+        </composite>
+        <composite name="Bytes88" sinceVersion="3" description="88 bytes, as eleven numbers">
+            <type name="w0" primitiveType="uint64"/>
+            <type name="w1" primitiveType="uint64"/>
+            <type name="w2" primitiveType="uint64"/>
+            <type name="w3" primitiveType="uint64"/>
+            <type name="w4" primitiveType="uint64"/>
+            <type name="w5" primitiveType="uint64"/>
+            <type name="w6" primitiveType="uint64"/>
+            <type name="w7" primitiveType="uint64"/>
+            <type name="w8" primitiveType="uint64"/>
+            <type name="w9" primitiveType="uint64"/>
+            <type name="w10" primitiveType="uint64"/>
         </composite>
         <type name="SeqNum" primitiveType="uint64" description="sequence number, from 1"/>
         <type name="Term" primitiveType="uint64" description="leader's term, from 1"/>
@@ -709,6 +722,11 @@
         <field name="SubscriptionRequestType" id="263" type="SubscriptionRequestType" offset="13"
                description="a subscription is to all instruments, and outlasts the connection"/>
     </sbe:message>
+    <sbe:message name="Memo" id="108" blockLength="88" sinceVersion="3"
+            description="keeps bytes in the log; answered by MemoReport">
+        <field name="MemoData" id="20080" type="Bytes88" offset="0"
+               description="the client's own; the node does not read them"/>
+    </sbe:message>
 
     <!-- Application, from the server. -->
     <sbe:message name="ExecutionReportNew" id="110" blockLength="113" semanticType="8">
@@ -1208,6 +1226,26 @@
         <field name="Side" id="54" type="Side" offset="114"/>
         <field name="ExecType" id="150" type="ExecType" offset="115"
                description="TradeCancel"/>
+    </sbe:message>
+    <sbe:message name="MemoReport" id="128" blockLength="138" sinceVersion="3"
+            description="a Memo of this session is in the log">
+        <field name="MsgSeqNum" id="34" type="SeqNum" offset="0"
+               description="number in the session's server flow"/>
+        <field name="LogIndex" id="20001" type="Index" offset="8"
+               description="record that it answers"/>
+        <field name="LogTerm" id="20002" type="Term" offset="16"
+               description="term of that record"/>
+        <field name="TransactTime" id="60" type="UTCNanos" offset="24"
+               description="time of that record"/>
+        <field name="SenderTerm" id="20003" type="Term" offset="32"
+               description="envelope: term in which the sender leads"/>
+        <field name="CommitIndex" id="20004" type="Index" offset="40"
+               description="envelope: the sender's commit index"/>
+        <field name="AckRule" id="20005" type="AckRule" offset="48"
+               description="envelope: rule under which it was released"/>
+        <field name="PossResend" id="97" type="Flag" offset="49"
+               description="envelope: it was sent before"/>
+        <field name="MemoData" id="20080" type="Bytes88" offset="50"/>
     </sbe:message>
 
     <!-- Steering, from clients: the venue itself, its symbols, phases and limits. Each takes the

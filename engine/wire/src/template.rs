@@ -287,6 +287,9 @@ templates! {
         security_list_request_type: u8,
         subscription_request_type: u8,
     };
+    108 Memo(88) {
+        memo_data: [u8; 88],
+    };
     110 ExecutionReportNew(113) {
         common: Common,
         order: OrderBlock,
@@ -404,6 +407,10 @@ templates! {
         account: U32,
         side: u8,
         exec_type: u8,
+    };
+    128 MemoReport(138) {
+        common: Common,
+        memo_data: [u8; 88],
     };
     130 SecurityDefinitionRequest(62) {
         security_req_id: U64,

@@ -134,7 +134,7 @@ fn only_a_newer_client_may_send_extra_bytes() {
         grouped[3] += 1;
         for odd in [equal, grouped] {
             match (decode_client(&odd), message) {
-                (Ok(refused), ClientMessage::Application(_)) => {
+                (Ok(refused), ClientMessage::Application(_) | ClientMessage::Memo(_)) => {
                     assert_eq!(reason_of(refused), BusinessRejectReason::Other, "{name}");
                 }
                 (outcome, _) => {
@@ -154,7 +154,7 @@ fn a_block_that_is_too_short_is_refused_whatever_the_version() {
             for version in [SCHEMA_VERSION, NEWER] {
                 let outcome = decode_client(&resized(&frame, block_bytes, version));
                 match message {
-                    ClientMessage::Application(_) => {
+                    ClientMessage::Application(_) | ClientMessage::Memo(_) => {
                         let missing = BusinessRejectReason::ConditionallyRequiredFieldMissing;
                         assert_eq!(reason_of(outcome.unwrap()), missing, "{name}");
                     }
@@ -176,7 +176,7 @@ fn a_block_of_version_0_has_the_length_of_version_0() {
         for block_bytes in 0..layout.block_bytes + 3 {
             let outcome =
                 decode_client(&resized(&samples::early_client_frame(&frame, 0), block_bytes, 0));
-            let is_application = matches!(message, ClientMessage::Application(_));
+            let is_application = template >= 100;
             let short = match block_bytes.cmp(&layout.first_bytes) {
                 std::cmp::Ordering::Less => Some(Missing),
                 std::cmp::Ordering::Equal => None,
@@ -466,7 +466,7 @@ fn unknown_and_server_templates_from_a_client_are_refused() {
                 assert_eq!(outcome, Err(DecodeFault::Size { template }));
             }
             (0..100, outcome) => assert_eq!(outcome, Err(DecodeFault::Template { template })),
-            (100..=107 | 130..=134, outcome) => {
+            (100..=108 | 130..=134, outcome) => {
                 assert_eq!(reason_of(outcome.unwrap()), BusinessRejectReason::Other);
             }
             (_, outcome) => {

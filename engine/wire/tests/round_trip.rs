@@ -601,7 +601,7 @@ proptest! {
             client_next_seq: SeqNo(1),
             keepalive_ms,
             finished: 0,
-            reserved: [0; 3],
+            takes_memos: 0, reserved: [0; 2],
         };
         let run = |&(term, index): &(u64, u64)| TermRun {
             term: Term(term),

@@ -13,6 +13,7 @@
 //! | OrderStatusRequest | ExecutionReportStatus |
 //! | MarketDataRequest | MarketDataSnapshotFullRefresh |
 //! | SecurityListRequest | SecurityListEnd |
+//! | Memo | MemoReport |
 //! | whatever steers the venue | SteeringReport |
 //! | any | BusinessMessageReject, which names its number; NotApplied, which names a range |
 //!
@@ -25,7 +26,7 @@
 
 use gavel_types::{CancelReason, ClOrdId, ExecReplaced, OrderId, SeqNo};
 use gavel_wire::client::Application;
-use gavel_wire::server::SequencedBody;
+use gavel_wire::server::{NoticeBody, SequencedBody};
 
 /// Kind of a message.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -44,6 +45,7 @@ pub(crate) enum RequestKind {
     /// A reduce request that names the order by OrderID.
     ReduceOfId(OrderId),
     Steering,
+    Memo,
 }
 
 /// The kind and id of a message, which its answer must match.
@@ -56,6 +58,7 @@ pub(crate) struct Request {
 
 impl Request {
     pub(crate) const NONE: Self = Self { kind: RequestKind::NewOrder, name: 0 };
+    pub(crate) const MEMO: Self = Self { kind: RequestKind::Memo, name: 0 };
 
     pub(crate) fn of(message: &Application) -> Self {
         let (kind, name) = match message {
@@ -184,9 +187,14 @@ pub(crate) fn answer_of(body: &SequencedBody<'_>) -> Option<Answer> {
 }
 
 /// What a notice answers. A SecurityListRequest is pending as a request for market data.
-pub(crate) fn answer_in(notice: &gavel_wire::server::NoticeBody) -> Option<Answer> {
-    let gavel_wire::server::NoticeBody::InstrumentsEnd(end) = notice else { return None };
-    Some(Answer::To(Request { kind: RequestKind::MarketData, name: end.request_id }))
+pub(crate) fn answer_in(notice: &NoticeBody) -> Option<Answer> {
+    Some(Answer::To(match notice {
+        NoticeBody::InstrumentsEnd(end) => {
+            Request { kind: RequestKind::MarketData, name: end.request_id }
+        }
+        NoticeBody::Memo(_) => Request::MEMO,
+        _ => return None,
+    }))
 }
 
 fn change(exec: &ExecReplaced) -> Answer {

@@ -10,6 +10,7 @@
 
 mod elsewhere;
 mod notices;
+mod shared;
 
 use crate::config::{Checkpoint, ClientConfig};
 use crate::event::{ClientError, Counters, DisconnectReason, Event, SubmitError};

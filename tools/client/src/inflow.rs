@@ -121,6 +121,26 @@ impl Inflow {
         self.last = last;
     }
 
+    /// The number of the next report to deliver.
+    pub(crate) fn next(&self) -> ReportNo {
+        self.next
+    }
+
+    /// Delivers no report below `next`.
+    pub(crate) fn skip_to(&mut self, next: ReportNo) {
+        self.next = next;
+    }
+
+    /// Delivers the reports from `from` on again. False while reports are missing.
+    pub(crate) fn replay_from(&mut self, from: ReportNo) -> bool {
+        let may = self.missing() == 0 && self.open.is_none();
+        if may {
+            self.answers_from = self.answers_from.max(self.next);
+            self.next = from.clamp(ReportNo(1), self.next);
+        }
+        may
+    }
+
     /// The newest term seen.
     pub(crate) fn term(&self) -> Term {
         self.term

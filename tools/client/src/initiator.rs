@@ -26,10 +26,12 @@ mod elsewhere;
 mod finish;
 mod flow;
 mod handshake;
+mod shared;
+mod submit;
 
 use crate::acknowledged::History;
 use crate::config::{Checkpoint, ClientConfig};
-use crate::event::{Counters, DisconnectReason, Event, SubmitError};
+use crate::event::{Counters, DisconnectReason, Event};
 use crate::inflow::Inflow;
 use crate::pending::Pending;
 pub use cluster::Cluster;
@@ -39,8 +41,7 @@ use finish::Finish;
 use gavel_types::{Nanos, NegotiationRejectCode, SeqNo, TerminationCode};
 use gavel_wire::acceptor::SILENCE_INTERVALS;
 use gavel_wire::client::{
-    Application, LastReport, RetransmitRequest, encode_retransmit_request, encode_sequence,
-    encode_terminate,
+    LastReport, RetransmitRequest, encode_retransmit_request, encode_sequence, encode_terminate,
 };
 use gavel_wire::frame::{MAX_CLIENT_FRAME_BYTES, split_server};
 use gavel_wire::server::{self, ServerMessage};
@@ -113,6 +114,8 @@ pub struct Initiator {
     finish: Finish,
     nonce: [u8; 32],
     ack_rule: Option<gavel_types::AckRule>,
+    /// Other processes may use the session between two connections of this one.
+    is_shared: bool,
     /// The notices that the application has not taken; `None` unless it reads notices.
     notices: Option<std::collections::VecDeque<crate::Notice>>,
     history: History,
@@ -153,6 +156,7 @@ impl Initiator {
             finish: Finish::No,
             nonce: [0; 32],
             ack_rule: None,
+            is_shared: false,
             notices: None,
             history: History::new(config.acknowledged_max),
             surviving: LastReport::default(),
@@ -222,30 +226,6 @@ impl Initiator {
             _ => self.pending.next_seq(),
         };
         Checkpoint { next_seq, last: self.inflow.last() }
-    }
-
-    /// Queues a message and returns its sequence number.
-    ///
-    /// # Errors
-    /// [`SubmitError`]: the message was not queued.
-    pub fn submit(&mut self, message: &Application, utc: Nanos) -> Result<SeqNo, SubmitError> {
-        match self.standing {
-            Standing::Known => {}
-            Standing::Unknown { .. } => return Err(SubmitError::NotEstablished),
-            _ => return Err(SubmitError::Halted),
-        }
-        if matches!(self.state, State::Closing { .. }) {
-            return Err(SubmitError::Halted);
-        }
-        if self.finish != Finish::No {
-            return Err(SubmitError::Finished);
-        }
-        if self.pending.is_full() {
-            return Err(SubmitError::Full);
-        }
-        let seq = self.pending.push(message, utc).ok_or(SubmitError::NotAMessage)?;
-        self.counters.submitted += 1;
-        Ok(seq)
     }
 
     /// The application accepts that the engine lacks what was delivered: the session goes back to

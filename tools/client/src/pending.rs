@@ -8,8 +8,8 @@
 //! Not here: which report is an answer (answer.rs), when to send.
 
 use crate::answer::{Answer, Request};
-use gavel_types::{Nanos, SeqNo};
-use gavel_wire::client::{Application, encode_application};
+use gavel_types::{Memo, Nanos, SeqNo};
+use gavel_wire::client::{Application, encode_application, encode_memo};
 
 /// Room for the longest application message (bytes): NewOrderSingle with its headers takes 99.
 pub(crate) const SLOT_BYTES: usize = 120;
@@ -91,6 +91,17 @@ impl Pending {
         let seq = self.next_seq();
         self.len += 1;
         Some(seq)
+    }
+
+    /// As [`Pending::push`], for a memo.
+    pub(crate) fn push_memo(&mut self, memo: &Memo) -> SeqNo {
+        assert!(!self.is_full(), "the window is checked before a memo enters");
+        let (at, seq) = (self.place(self.len), self.next_seq());
+        let slot = &mut self.slots[at];
+        slot.len_bytes = encode_memo(memo, &mut slot.bytes) as u8;
+        slot.request = Request::MEMO;
+        self.len += 1;
+        seq
     }
 
     /// The oldest message that was not sent yet on this connection.

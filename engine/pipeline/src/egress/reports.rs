@@ -150,6 +150,7 @@ impl<P: Port> Egress<P> {
             keepalive_ms: body.keepalive_ms,
             client_next_seq: body.client_next_seq,
             ended_at: (body.finished == 1).then_some(body.expected_seq),
+            takes_memos: body.takes_memos == 1,
         });
     }
 

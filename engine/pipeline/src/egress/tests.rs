@@ -140,7 +140,8 @@ impl Bench {
             client_next_seq: SeqNo(1),
             keepalive_ms: 1_000_000,
             finished: 0,
-            reserved: [0; 3],
+            takes_memos: 0,
+            reserved: [0; 2],
         };
         let stamp = self.stamp();
         let slot = SessionSlot(session as u32);

@@ -32,9 +32,11 @@ impl<P: Ingress> Gateway<P> {
                     keepalive_ms,
                     client_next_seq,
                     ended_at,
+                    takes_memos,
                 } => {
-                    if let Some(Conn { acceptor, .. }) = self.conn(id) {
-                        acceptor.on_established(slot, keepalive_ms, client_next_seq, ended_at);
+                    if let Some(conn) = self.conn(id) {
+                        conn.takes_memos = takes_memos;
+                        conn.acceptor.on_established(slot, keepalive_ms, client_next_seq, ended_at);
                     }
                     self.queue(id);
                 }

@@ -5,6 +5,7 @@
 use super::{Conn, Gateway};
 use crate::connection::ToEgress;
 use gavel_contract::Ingress;
+use gavel_types::BusinessRejectReason;
 use gavel_wire::client::{self, ClientMessage};
 use gavel_wire::frame::Frame;
 use gavel_wire::numbers::Numbers;
@@ -25,6 +26,9 @@ impl<P: Ingress> Gateway<P> {
             // input, and the message is longer than two headers.
             conn.numbers = numbers;
             self.links.requests.push(ToEgress::Reads { conn: conn.acceptor.conn(), numbers });
+        }
+        if matches!(message, ClientMessage::Memo(_)) && !conn.takes_memos {
+            return Some(client::refuse_memo(BusinessRejectReason::UnsupportedMessageType));
         }
         Some(match numbers {
             Numbers::Standard | Numbers::WithNotices => client::check_form(message),

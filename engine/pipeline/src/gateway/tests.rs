@@ -37,7 +37,7 @@ impl Bench {
         self.gateway.duty_cycle(Now { mono: Nanos(1), utc: Nanos(1) });
     }
 
-    /// A client with an established session, in this slot.
+    /// A client with an established session, in this slot. That of slot 0 may send memos.
     fn client(&mut self, slot: u32) -> ConnId {
         let conn = self.net.connect(slot);
         self.net.negotiate(conn, slot.into());
@@ -53,6 +53,7 @@ impl Bench {
             keepalive_ms: 60_000,
             client_next_seq: SeqNo(1),
             ended_at: None,
+            takes_memos: slot == 0,
         });
         self.turn();
         conn
@@ -89,4 +90,18 @@ fn a_client_that_floods_the_node_leaves_room_for_others() {
             assert!(ahead < 500, "the flood goes first");
         }
     }
+}
+
+#[test]
+fn a_memo_is_logged_as_refused_unless_the_rules_and_the_client_have_memos() {
+    let (mut bench, memo) = (Bench::new(), gavel_types::Memo { bytes: [7; 88] });
+    let logged = [0, 1].map(|slot| {
+        let conn = bench.client(slot);
+        bench.net.say(conn, |out| client::encode_memo(&memo, out));
+        bench.turn();
+        bench.commands.pop().expect("a memo takes its number")
+    });
+    assert_eq!(logged[0], Command::memo(SessionSlot(0), SeqNo(1), &memo));
+    let Ok(gavel_types::Body::Rejected(why)) = logged[1].parse() else { panic!("{logged:?}") };
+    assert_eq!((why.ref_template, why.reason), (108, BusinessRejectReason::UnsupportedMessageType));
 }

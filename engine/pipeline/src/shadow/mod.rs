@@ -53,8 +53,9 @@ use gavel_journal::LogPoint;
 use gavel_link::{Counter, CounterWriter, LogPosition, Reader, Watermark, WatermarkWriter, Writer};
 use gavel_replication::Needed;
 use gavel_session::Sessioned;
-use gavel_types::{Index, NodeId, planted};
+use gavel_types::{Index, NodeId, SessionSlot, planted};
 use pace::{Backlog, Pace};
+use store::read::{ReportsFrom, StoredReports};
 use to_archive::ToArchive;
 
 /// Most blocks of the log applied in one duty cycle.
@@ -360,6 +361,13 @@ where
     pub fn trades(&self) -> Option<&StoredTrades> {
         let State::Following(following) = &self.state else { return None };
         following.trades.as_ref().map(|store| store.stored())
+    }
+
+    /// Some of a session's stored reports, up to the last record of [`Shadow::machine`]. They may
+    /// begin before `from`, or after it if older ones are lost. `None` if there are no more.
+    pub fn reports(&mut self, slot: SessionSlot, from: ReportsFrom) -> Option<StoredReports> {
+        let State::Following(following) = &mut self.state else { return None };
+        following.store.read((slot, from), &mut self.context.files, &mut self.context.codec)
     }
 
     /// Plants a bug, to test the simulator's checkers.

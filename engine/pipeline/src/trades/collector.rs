@@ -12,8 +12,8 @@ use gavel_contract::{Machine, OrderMachine, Outbox, SymbolSpec};
 use gavel_session::Sessioned;
 use gavel_types::{
     Account, Body, BustEntry, BustSide, CalendarId, CommandKind, Event, ExecTrade, LogRecord, Name,
-    Nanos, Report, ReportBody, SessionSlot, Side, Stamp, SymbolId, Table, TradingDay, TrdMatchId,
-    VenueStep,
+    Nanos, Qty, Report, ReportBody, SessionSlot, Side, Stamp, SymbolId, Table, TradingDay,
+    TrdMatchId, VenueStep,
 };
 
 /// The fills for which memory is kept between records. An auction may have many more.
@@ -199,7 +199,10 @@ impl Collector {
         let day = before.flatten().unwrap_or_else(|| self.day(machine, symbol, time));
         let entry = BustEntry { time, price, qty, symbol, day, reserved: [0; 2] };
         let aggressor = if order.detail == b'Y' { order.side.code() } else { 0 };
-        Trade { aggressor, ..self.named(machine, stamp, trd_match_id, entry, sides) }
+        let (cum_qty, leaves_qty) =
+            (fills.map(|it| it.body.order.cum_qty), fills.map(|it| it.body.order.leaves_qty));
+        let named = self.named(machine, stamp, trd_match_id, entry, sides);
+        Trade { aggressor, cum_qty, leaves_qty, ..named }
     }
 
     /// Adds the names and the scale in force to the facts of a trade.
@@ -222,6 +225,8 @@ impl Collector {
             price,
             qty,
             sides,
+            cum_qty: [Qty(0); 2],
+            leaves_qty: [Qty(0); 2],
             symbol,
             nth: 0,
             day,

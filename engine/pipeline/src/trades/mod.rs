@@ -43,6 +43,9 @@ pub struct Trade {
     pub qty: Qty,
     /// The buyer, then the seller.
     pub sides: [BustSide; 2],
+    /// The buyer's and the seller's order after the trade; zero in a bust.
+    pub cum_qty: [Qty; 2],
+    pub leaves_qty: [Qty; 2],
     pub symbol: SymbolId,
     /// The position among the trades and busts of its record, from 0.
     pub nth: u32,
@@ -60,7 +63,7 @@ pub struct Trade {
     pub firm_names: [Name<64>; 2],
 }
 
-const _: () = assert!(size_of::<Trade>() == 360);
+const _: () = assert!(size_of::<Trade>() == 392);
 
 impl Trade {
     #[must_use]

@@ -3,6 +3,7 @@
 //! Inputs -> outputs: a session's key and its request -> the request goes on, or a refusal.
 //! Invariants: a key of a firm trades only for that firm's accounts. A revoked key trades no more
 //! from the record that revokes it, whenever its connection ends.
+//! A FIX session has the rights of its entry, never those of the gateway's key.
 
 use super::check::allows;
 use crate::apply::Right;
@@ -11,8 +12,8 @@ use gavel_contract::{OrderMachine, Outbox, StepResult};
 use gavel_types::limits::FIRMS_MAX;
 use gavel_types::{
     Account, Body, BusinessRejectReason, Command, FirmId, InstrumentQuery, KeyRole, Listing,
-    LogRecord, NewOrder, RejectedMessage, ReplaceOrder, Report, SessionSlot, SteeringReport,
-    SteeringResult, Table, planted,
+    LogRecord, NewOrder, RejectedMessage, ReplaceOrder, Report, SessionSlot, SessionUuid,
+    SteeringReport, SteeringResult, Table, planted,
 };
 use gavel_wire::client::refusal;
 
@@ -20,18 +21,41 @@ use gavel_wire::client::refusal;
 const TAG_ACCOUNT: u32 = 1;
 
 impl<M: OrderMachine> Sessioned<M> {
-    /// The role of a key that the authenticator has verified with `role`; `None` if it is revoked,
-    /// or the register requires keys and does not have this one.
-    pub(crate) fn role_of(&self, key_id: u64, role: KeyRole) -> Option<KeyRole> {
-        match self.register.key(key_id) {
+    /// The role that a key, which the authenticator has verified with `role`, has in a session.
+    /// `None` if the key is revoked, is unknown although keys are required, or may not open that
+    /// kind of session.
+    pub(crate) fn role_of(
+        &self,
+        session: &SessionUuid,
+        key_id: u64,
+        role: KeyRole,
+    ) -> Option<KeyRole> {
+        let key = self.register.key(key_id);
+        let role = match key {
             Some(key) => (!key.is_revoked).then_some(key.role),
             None => (!self.register.settings().is_some_and(|it| it.requires_keys)).then_some(role),
+        }?;
+        let is_gateway = key.is_some_and(|key| key.is_gateway);
+        match self.register.fix_session(session) {
+            Some(entry) => {
+                ((is_gateway || key_id == 0) && !entry.is_disabled).then_some(entry.role)
+            }
+            None if key_id != 0 && self.is_fix(session) => None,
+            None => Some(if is_gateway { KeyRole::Read } else { role }),
         }
     }
 
-    /// Derives the firm and the default account of the session in this slot from its key.
+    /// True if the id is that of a FIX session, in the register or not.
+    pub(super) fn is_fix(&self, session: &SessionUuid) -> bool {
+        session.fix_id().is_some() && self.has_register()
+    }
+
+    /// Derives the firm and the default account of the session in this slot from its FIX entry, or
+    /// else from its key.
     pub(crate) fn join_firm(&mut self, slot: usize) {
-        let firm = self.firm_of_key(self.sessions[slot].key_id);
+        let Session { uuid, key_id, .. } = self.sessions[slot];
+        let entry = self.register.fix_session(&uuid);
+        let firm = entry.map_or_else(|| self.firm_of_key(key_id), |entry| entry.firm);
         let account = self.register.firm(firm).map_or(Account(0), |it| it.default_account);
         (self.sessions[slot].firm, self.sessions[slot].default_account) = (firm, account);
     }
@@ -40,11 +64,12 @@ impl<M: OrderMachine> Sessioned<M> {
         self.register.key(key_id).map_or(FirmId::NONE, |key| key.firm)
     }
 
-    /// True if a key may establish a session: its own, or with the right to trade, its firm's. So
-    /// a firm keeps its orders when it replaces a key.
+    /// True if a key that has a role in a session may establish it: its own, or with the right to
+    /// trade, its firm's. So a firm keeps its orders when it replaces a key. A FIX session passes
+    /// between all gateways.
     pub(crate) fn may_take(&self, session: &Session, key_id: u64, role: KeyRole) -> bool {
         let is_of_firm = session.firm != FirmId::NONE && session.firm == self.firm_of_key(key_id);
-        session.key_id == key_id || is_of_firm && role.may_trade()
+        session.key_id == key_id || is_of_firm && role.may_trade() || self.is_fix(&session.uuid)
     }
 
     /// Gives each session the firm and the role that its key has now, and notes possible strays.
@@ -58,11 +83,12 @@ impl<M: OrderMachine> Sessioned<M> {
             regrouped.get_mut(step.id as usize).into_iter().for_each(|it| *it = true);
         }
         for at in 0..self.sessions.len() {
-            let Session { key_id, role, firm, may_have_strays, .. } = self.sessions[at];
+            let Session { uuid, key_id, role, firm, may_have_strays, .. } = self.sessions[at];
             if self.sessions[at].is_negotiated() {
                 self.join_firm(at);
                 if !planted!(self, RevokedKeyTrades) {
-                    self.sessions[at].role = self.role_of(key_id, role).unwrap_or(KeyRole::Read);
+                    self.sessions[at].role =
+                        self.role_of(&uuid, key_id, role).unwrap_or(KeyRole::Read);
                 }
                 let session = &mut self.sessions[at];
                 let is_changed = (firm, role) != (session.firm, session.role)

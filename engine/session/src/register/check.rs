@@ -9,8 +9,9 @@ use crate::moves::MoveState;
 use gavel_contract::{Additions, Amendment, OrderMachine};
 use gavel_types::limits::{CALENDARS_MAX, CHANGE_STEPS_MAX, FIRMS_MAX};
 use gavel_types::{
-    BustEntry, BustSide, FirmEntry, FirmId, InstrumentEntry, KeyEntry, Listing, SettingsEntry,
-    SteeringResult, SymbolId, Table, TradingPhase, TrdMatchId, VenueCommand, VenueStep,
+    BustEntry, BustSide, FirmEntry, FirmId, FixEntry, InstrumentEntry, KeyEntry, Listing,
+    SettingsEntry, SteeringResult, SymbolId, Table, TradingPhase, TrdMatchId, VenueCommand,
+    VenueStep,
 };
 
 /// Why a change was refused. Nothing of it was applied.
@@ -201,7 +202,10 @@ pub(super) fn is_valid(row: &VenueCommand) -> bool {
         (Table::Key, 0) => {
             row.id != 0 && row.read::<KeyEntry>().is_some_and(|it| it.firm.0 <= FIRMS_MAX)
         }
-        (Table::Key, _) => true,
+        (Table::Fix, 0) => {
+            row.read::<FixEntry>().is_some_and(|it| it.firm.0 <= FIRMS_MAX && !it.role.may_steer())
+        }
+        (Table::Key | Table::Fix, _) => true,
         (Table::Bust, 0) => row.read::<BustEntry>().is_some(),
         (Table::Bust, 1 | 2) => row.read::<BustSide>().is_some(),
         (Table::Settings | Table::Instrument | Table::Firm | Table::Bust, _) => false,

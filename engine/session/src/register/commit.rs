@@ -186,7 +186,9 @@ impl<M: OrderMachine> Sessioned<M> {
         let changes =
             |table: Table| self.register.staged.steps.iter().any(|it| it.table == table.code());
         let (of_keys, of_turns) = (
-            [Table::Key, Table::Firm, Table::Accounts, Table::Settings].into_iter().any(changes),
+            [Table::Key, Table::Fix, Table::Firm, Table::Accounts, Table::Settings]
+                .into_iter()
+                .any(changes),
             changes(Table::Schedule),
         );
         self.register.has_firms = self.register.rows.table(Table::Firm).len() > 0;

@@ -7,7 +7,7 @@
 use alloc::vec::Vec;
 use gavel_types::limits::NOTE_BYTES_MAX;
 use gavel_types::{
-    Account, BustEntry, BustSide, CalendarId, Command, DefineSymbol, FirmEntry, FirmId,
+    Account, BustEntry, BustSide, CalendarId, Command, DefineSymbol, FirmEntry, FirmId, FixEntry,
     InstrumentEntry, KeyEntry, KillScope, OperatorAction, OperatorCommand, Price, ROW_BYTES,
     RiskLimits, SetBands, SetPhase, SettingsEntry, SymbolId, Table, TradingPhase, TrdMatchId, Turn,
     VenueCommand, VenueStep,
@@ -77,6 +77,11 @@ impl Draft {
     /// Stores a key, and text about it that no rule reads.
     pub fn key(&mut self, key_id: u64, entry: &KeyEntry, text: &str) -> &mut Self {
         self.put(Table::Key, key_id, &[entry.as_bytes(), text.as_bytes()])
+    }
+
+    /// Stores a FIX session, and text about it that no rule reads.
+    pub fn fix_session(&mut self, fix_id: u64, entry: &FixEntry, text: &str) -> &mut Self {
+        self.put(Table::Fix, fix_id, &[entry.as_bytes(), text.as_bytes()])
     }
 
     /// Busts a trade. `sides` are the buyer and the seller. It is refused while the register has

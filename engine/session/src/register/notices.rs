@@ -140,21 +140,21 @@ impl<M: OrderMachine> Sessioned<M> {
     }
 
     /// The session that is told of a bust: the one that traded. If that has ended, has lost its
-    /// key or reads no notices, the firm's first connected one that does, or else its first.
+    /// key or reads no notices, the firm's first connected one that does, or else its first. A
+    /// FIX session is told of its own busts only.
     fn reader_of(&self, side: &BustSide) -> Option<SessionSlot> {
         let reads = |it: &Session| it.reads_notices && !(it.is_finished && it.conn.is_none());
         let is_of_firm = |it: &Session| side.firm != FirmId::NONE && it.firm == side.firm;
-        let has_key = |it: &Session| self.role_of(it.key_id, it.role).is_some();
+        let has_key = |it: &Session| self.role_of(&it.uuid, it.key_id, it.role).is_some();
         let own = self.slot(&side.session).filter(|slot| {
             let session = &self.sessions[slot.0 as usize];
-            has_key(session)
-                && reads(session)
-                && (session.key_id == side.key_id || is_of_firm(session))
+            let is_same = session.key_id == side.key_id || is_of_firm(session);
+            reads(session) && (has_key(session) && is_same || self.is_fix(&session.uuid))
         });
         let others = (0..)
             .map(SessionSlot)
             .zip(&self.sessions)
-            .filter(|(_, it)| reads(it) && is_of_firm(it));
+            .filter(|(_, it)| reads(it) && is_of_firm(it) && !self.is_fix(&it.uuid));
         own.or_else(|| {
             others.min_by_key(|(_, it)| (!has_key(it), it.conn.is_none())).map(|(slot, _)| slot)
         })

@@ -7,6 +7,7 @@ mod changes;
 mod changes_property;
 mod cluster;
 mod firms;
+mod fix;
 mod moves;
 mod moves_property;
 mod venue;

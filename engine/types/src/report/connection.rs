@@ -55,8 +55,10 @@ body! {
         keepalive_ms: u32,
         /// 1 if the client has finished sending: it may only fetch reports.
         finished: u8,
+        /// 1 if both the rules in force and the client's schema version have memos.
+        takes_memos: u8,
         /// Must be zero.
-        reserved: [u8; 3],
+        reserved: [u8; 2],
     }
 }
 body! {

@@ -1,6 +1,7 @@
 //! Between a report's bytes and its typed body: a constructor for each kind, and the parser.
 
 use super::*;
+use crate::Memo;
 
 /// A report's body, typed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -51,6 +52,8 @@ pub enum ReportBody<'a> {
     InstrumentsEnd(&'a InstrumentsEnd),
     /// ExecutionReport Trade Cancel.
     Bust(&'a ExecBust),
+    /// MemoReport.
+    Memo(&'a Memo),
 }
 
 macro_rules! constructors {
@@ -127,4 +130,6 @@ constructors! {
     instruments_end(InstrumentsEnd, InstrumentsEnd),
     /// ExecutionReport Trade Cancel.
     exec_bust(Bust, ExecBust),
+    /// MemoReport.
+    memo(Memo, Memo),
 }

@@ -200,8 +200,14 @@ impl Planner<'_> {
         });
         let text = KeyText { name, sessions: sessions.iter().map(ToString::to_string).collect() };
         let text = serde_json::to_string(&text).expect("it is only text");
-        let entry =
-            KeyEntry { public_key, firm, role: identity.role, is_revoked, reserved: [0; 2] };
+        let entry = KeyEntry {
+            public_key,
+            firm,
+            role: identity.role,
+            is_revoked,
+            is_gateway: false,
+            reserved: 0,
+        };
         self.plan.draft.key(identity.key_id, &entry, &text);
         self.after.keys.insert(identity.key_id, new);
     }

@@ -23,11 +23,10 @@ use gavel_types::{
 /// [`DecodeFault`] for an invalid session message: close the connection. An invalid application
 /// message decodes to [`Application::Refused`] instead.
 pub fn decode(frame: &Frame<'_>) -> Result<ClientMessage, DecodeFault> {
-    if frame.template >= APPLICATION_FIRST {
-        return Ok(ClientMessage::Application(application(frame)));
-    }
     let template = frame.template;
     match template {
+        wire::Memo::ID => Ok(super::memo::decode(frame)),
+        APPLICATION_FIRST.. => Ok(ClientMessage::Application(application(frame))),
         wire::Negotiate::ID => negotiate(frame),
         wire::Establish::ID => establish(frame),
         wire::Sequence::ID => {

@@ -15,6 +15,7 @@ mod decode;
 mod encode;
 mod form;
 mod instruments;
+mod memo;
 mod steering;
 
 pub use ack_rule::{decode_ack_rule_request, encode_ack_rule_request};
@@ -27,6 +28,7 @@ pub use encode::{
     encode_terminate, encode_unsequenced_heartbeat,
 };
 pub use form::check_form;
+pub use memo::{encode_memo, refuse_memo};
 pub use steering::{
     encode_define_symbol, encode_kill, encode_set_bands, encode_set_phase, encode_set_risk,
 };
@@ -34,7 +36,7 @@ pub use steering::{
 use crate::template::{self as wire, Template};
 use gavel_types::{
     BusinessReject, BusinessRejectReason, CancelOrder, Command, CommandKind, DefineSymbol,
-    FlowType, Index, Kill, MarketDataQuery, MassAction, Nanos, NewOrder, OrderStatusQuery,
+    FlowType, Index, Kill, MarketDataQuery, MassAction, Memo, Nanos, NewOrder, OrderStatusQuery,
     ReduceOrder, RejectedMessage, ReplaceOrder, ReportNo, SeqNo, SessionSlot, SessionUuid,
     SetBands, SetPhase, SetRisk, Term, TerminationCode,
 };
@@ -62,6 +64,8 @@ pub enum ClientMessage {
     },
     /// A message that takes a client sequence number.
     Application(Application),
+    /// Bytes to keep in the log. It takes a client sequence number too.
+    Memo(Memo),
 }
 
 /// A client's proof of identity: a challenge signed with Ed25519. All zero if none is offered.
@@ -195,6 +199,7 @@ pub const fn template_of(kind: CommandKind) -> Option<u16> {
         CommandKind::OrderStatus => wire::OrderStatusRequest::ID,
         CommandKind::MarketData => wire::MarketDataRequest::ID,
         CommandKind::Reduce => wire::OrderReduceRequest::ID,
+        CommandKind::Memo => wire::Memo::ID,
         CommandKind::DefineSymbol => wire::SecurityDefinitionRequest::ID,
         CommandKind::SetPhase => wire::SecurityStatusRequest::ID,
         CommandKind::SetBands => wire::PriceBandsRequest::ID,

@@ -82,6 +82,7 @@ pub fn encode_report(parts: &[Report], envelope: &Envelope, out: &mut [u8]) -> u
             notice::encode(common, &NoticeBody::InstrumentsEnd(*body), out)
         }
         ReportBody::Bust(body) => notice::encode(common, &NoticeBody::Bust(*body), out),
+        ReportBody::Memo(body) => notice::encode(common, &NoticeBody::Memo(*body), out),
         ReportBody::NegotiationAccepted(_)
         | ReportBody::NegotiationRefused(_)
         | ReportBody::EstablishmentAccepted(_)

@@ -12,8 +12,8 @@ use crate::numbers::{Numbered, Numbers};
 use crate::template::{self as wire, Common, Template};
 use gavel_types::{
     Account, BusinessReject, BusinessRejectReason, ClOrdId, ExecBust, ExecId, InstrumentNotice,
-    InstrumentsEnd, Listing, Name, OrderId, Price, Qty, SeqNo, Side, StpInstruction, SymbolId,
-    TradingPhase, TrdMatchId,
+    InstrumentsEnd, Listing, Memo, Name, OrderId, Price, Qty, SeqNo, Side, StpInstruction,
+    SymbolId, TradingPhase, TrdMatchId,
 };
 
 /// ExecType (FIX tag 150) of a bust.
@@ -29,13 +29,15 @@ pub enum NoticeBody {
     InstrumentsEnd(InstrumentsEnd),
     /// ExecutionReport Trade Cancel.
     Bust(ExecBust),
+    /// MemoReport: a memo of this session, which is in the log.
+    Memo(Memo),
 }
 
 /// True if the template is a notice's.
 #[must_use]
 #[inline]
 pub fn is_notice(template: u16) -> bool {
-    (wire::SecurityDefinition::ID..=wire::ExecutionReportTradeCancel::ID).contains(&template)
+    (wire::SecurityDefinition::ID..=wire::MemoReport::ID).contains(&template)
 }
 
 /// Decodes a notice's body. [`super::decode`] gives its number and stamps, with its stand-in.
@@ -51,6 +53,10 @@ pub fn decode_notice(frame: &Frame<'_>) -> Result<NoticeBody, DecodeFault> {
             Ok(NoticeBody::InstrumentsEnd(InstrumentsEnd { request_id, count }))
         }
         wire::ExecutionReportTradeCancel::ID => bust(frame).map(NoticeBody::Bust),
+        wire::MemoReport::ID => {
+            let block: &wire::MemoReport = view(frame)?;
+            Ok(NoticeBody::Memo(Memo { bytes: block.memo_data }))
+        }
         template => Err(DecodeFault::Template { template }),
     }
 }
@@ -141,6 +147,7 @@ pub(super) fn encode(common: Common, body: &NoticeBody, out: &mut [u8]) -> usize
             let (security_req_id, tot_no_related_sym) = (it.request_id.into(), it.count.into());
             put_newest(&wire::SecurityListEnd { common, security_req_id, tot_no_related_sym }, out)
         }
+        NoticeBody::Memo(it) => put_newest(&wire::MemoReport { common, memo_data: it.bytes }, out),
         NoticeBody::Bust(it) => {
             let block = wire::ExecutionReportTradeCancel {
                 common,

@@ -498,6 +498,7 @@ pub(crate) fn client_frame(message: &ClientMessage, transact_time: Nanos) -> Opt
         ClientMessage::Negotiate(message) => client::encode_negotiate(message, out),
         ClientMessage::Establish(message) => client::encode_establish(message, out),
         ClientMessage::Sequence { next_seq } => client::encode_sequence(*next_seq, out),
+        ClientMessage::Memo(memo) => client::encode_memo(memo, out),
         ClientMessage::UnsequencedHeartbeat => client::encode_unsequenced_heartbeat(out),
         ClientMessage::RetransmitRequest(request) => {
             client::encode_retransmit_request(request, out)
@@ -539,6 +540,7 @@ pub(crate) fn client_messages() -> Vec<(&'static str, ClientMessage)> {
         ("104_OrderStatusRequest", application(A::OrderStatus(order_status()))),
         ("105_MarketDataRequest", application(A::MarketData(market_data_query()))),
         ("106_OrderReduceRequest", application(A::Reduce(reduce()))),
+        ("108_Memo", ClientMessage::Memo(notices::memo())),
         ("130_SecurityDefinitionRequest", application(A::DefineSymbol(define_symbol()))),
         ("131_SecurityStatusRequest", application(A::SetPhase(set_phase()))),
         ("132_PriceBandsRequest", application(A::SetBands(set_bands()))),
@@ -565,7 +567,8 @@ pub(crate) fn session_frames() -> Vec<(&'static str, Vec<u8>)> {
         client_next_seq: SeqNo(5),
         keepalive_ms: 30_000,
         finished: 0,
-        reserved: [0; 3],
+        takes_memos: 0,
+        reserved: [0; 2],
     };
     let code = NegotiationRejectCode::DuplicateId;
     let refused = NegotiationRefused { uuid: UUID, conn, timestamp, code, reserved: [0; 7] };
@@ -736,7 +739,8 @@ pub(crate) fn server_frame(message: &ServerMessage<'_>) -> Vec<u8> {
                 client_next_seq: SeqNo(0),
                 keepalive_ms: ack.keepalive_ms,
                 finished: 0,
-                reserved: [0; 3],
+                takes_memos: 0,
+                reserved: [0; 2],
             };
             server::establishment_ack(&body, &ack.runs.iter().collect::<Vec<_>>(), out)
         }

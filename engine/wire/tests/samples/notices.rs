@@ -4,6 +4,10 @@ use super::{ENVELOPE, framed, numbered, stamp};
 use gavel_types::*;
 use gavel_wire::server::{self, MAX_SERVER_FRAME_BYTES, NoticeBody};
 
+pub(crate) fn memo() -> Memo {
+    Memo { bytes: core::array::from_fn(|at| at as u8 + 1) }
+}
+
 /// The notices of schema version 3, with their frames.
 pub(crate) fn all() -> Vec<(&'static str, NoticeBody, Vec<u8>)> {
     let instrument = InstrumentNotice {
@@ -56,5 +60,6 @@ pub(crate) fn all() -> Vec<(&'static str, NoticeBody, Vec<u8>)> {
             NoticeBody::Bust(bust),
             frame(Report::exec_bust(stamp, slot, &bust)),
         ),
+        ("128_MemoReport", NoticeBody::Memo(memo()), frame(Report::memo(stamp, slot, &memo()))),
     ]
 }

@@ -28,7 +28,9 @@ fn payload(step: &VenueCommand) -> Option<Value> {
         (Bands, ..) => steered(&Body::SetBands(&step.read()?)).1,
         (Phase, ..) => steered(&Body::SetPhase(&step.read()?)).1,
         (Control | FirmControl, ..) => operator(&step.read()?),
-        (Note, ..) | (Put, Some(Table::Calendar), _) | (Put, Some(Table::Key), 1..) => {
+        (Note, ..)
+        | (Put, Some(Table::Calendar), _)
+        | (Put, Some(Table::Key | Table::Fix), 1..) => {
             json!({ "text": String::from_utf8_lossy(used(step)) })
         }
         (Put, Some(Table::Instrument), _) => {
@@ -44,6 +46,11 @@ fn payload(step: &VenueCommand) -> Option<Value> {
         (Put, Some(Table::Key), 0) => {
             let entry: KeyEntry = step.read()?;
             json!({ "firm": entry.firm.0, "role": name(&entry.role), "revoked": entry.is_revoked })
+        }
+        (Put, Some(Table::Fix), 0) => {
+            let entry: gavel_types::FixEntry = step.read()?;
+            let (firm, role) = (entry.firm.0, name(&entry.role));
+            json!({ "firm": firm, "role": role, "disabled": entry.is_disabled })
         }
         _ if used(step).is_empty() => json!({}),
         _ => return None,

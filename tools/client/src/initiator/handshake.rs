@@ -196,6 +196,9 @@ impl Initiator {
     ) -> Result<(), Close> {
         // Establish itself skips the numbers below `asked` that the engine has not seen.
         let expected = ack.expected_seq.max(asked);
+        if self.is_shared {
+            self.take_over(expected, ack.next_number);
+        }
         if !self.inflow.on_established(ack.next_number) {
             return Err(Close::Protocol("the engine has fewer reports than were delivered"));
         }

@@ -211,7 +211,8 @@ fn lead(
                 client_next_seq: asked.next_seq,
                 keepalive_ms: asked.keepalive_ms,
                 finished: 0,
-                reserved: [0; 3],
+                takes_memos: 0,
+                reserved: [0; 2],
             };
             let run = TermRun { term: Term(term), first_index: Index(next) };
             say(conn, |out| server::establishment_ack(&body, &[run], out));

@@ -8,3 +8,4 @@ mod engine;
 mod lossy;
 mod rules;
 mod scripted;
+mod shared;

@@ -59,7 +59,8 @@ pub(crate) fn ack_of(next_number: u64, expected_seq: u64, runs: &[(u64, u64)]) -
         client_next_seq: SeqNo(1),
         keepalive_ms: 5_000,
         finished: 0,
-        reserved: [0; 3],
+        takes_memos: 1,
+        reserved: [0; 2],
     };
     bytes(|out| server::establishment_ack(&body, &term_runs(runs), out))
 }
@@ -144,7 +145,7 @@ fn sequence(next: u64) -> Vec<u8> {
     bytes(|out| server::sequence(ReportNo(next), out))
 }
 
-fn retransmission(from: u64, count: u64) -> Vec<u8> {
+pub(crate) fn retransmission(from: u64, count: u64) -> Vec<u8> {
     bytes(|out| server::retransmission(UUID, UTC, ReportNo(from), count, out))
 }
 
@@ -177,7 +178,7 @@ pub(crate) fn reestablish(client: &mut ClientSide) -> (SeqNo, LastReport) {
     (message.next_seq, message.last)
 }
 
-fn requests(sent: &[ClientMessage]) -> Vec<(u64, u64)> {
+pub(crate) fn requests(sent: &[ClientMessage]) -> Vec<(u64, u64)> {
     let request = |message: &ClientMessage| match message {
         ClientMessage::RetransmitRequest(request) => Some((request.from.0, request.count)),
         _ => None,

@@ -394,6 +394,7 @@ fn key_entry(firm: FirmId, is_revoked: bool) -> KeyEntry {
         firm,
         role: KeyRole::Trade,
         is_revoked,
-        reserved: [0; 2],
+        is_gateway: false,
+        reserved: 0,
     }
 }

@@ -18,6 +18,7 @@
 
 mod chunk;
 mod open;
+pub(crate) mod read;
 pub(crate) mod scan;
 mod serve;
 #[cfg(test)]
@@ -51,6 +52,7 @@ struct ChunkAt {
     file: u64,
     offset_bytes: u64,
     first: ReportNo,
+    last_index: Index,
     count: u32,
     raw_bytes: u32,
     packed_bytes: u32,
@@ -64,6 +66,7 @@ impl ChunkAt {
             file,
             offset_bytes,
             first: chunk.first,
+            last_index: chunk.last_index,
             count: chunk.count,
             raw_bytes: chunk.raw_bytes,
             packed_bytes: chunk.packed_bytes,

@@ -51,9 +51,10 @@ impl ReportStore {
         } else {
             let at = history.chunks.partition_point(|chunk| chunk.end() <= fetch.from);
             let chunk = history.chunks[at];
-            if let Err(why) = self.read(&chunk, page, files, codec) {
+            if let Err(why) = self.unpack(&chunk, &mut page.bytes, files, codec) {
                 return self.lose_up_to(slot, at, why);
             }
+            page.first = chunk.first;
         }
         let resent = fetch.flow == Flow::Resend;
         let encoding = Encoding { stamps: fetch.stamps, resent, numbers: fetch.numbers };
@@ -63,10 +64,10 @@ impl ReportStore {
         Found::Filled
     }
 
-    fn read(
+    pub(super) fn unpack(
         &mut self,
         chunk: &ChunkAt,
-        page: &mut Page,
+        frames: &mut Vec<u8>,
         files: &mut impl FileStore,
         codec: &mut impl Codec,
     ) -> Result<(), String> {
@@ -84,15 +85,14 @@ impl ReportStore {
             return Err(format!("{}: packed by codec {}", place(), chunk.codec));
         }
         codec
-            .unpack(&self.packed, chunk.raw_bytes as usize, &mut page.bytes)
+            .unpack(&self.packed, chunk.raw_bytes as usize, frames)
             .map_err(|bad| format!("{}: {bad}", place()))?;
-        assert!(page.bytes.len() <= PAGE_BYTES, "a chunk fits in a page");
-        page.first = chunk.first;
+        assert!(frames.len() <= PAGE_BYTES, "a chunk fits in a page");
         Ok(())
     }
 
     /// Drops an unreadable chunk and all older ones, because a history must not have a gap.
-    fn lose_up_to(&mut self, slot: usize, chunk: usize, why: String) -> Found {
+    pub(super) fn lose_up_to(&mut self, slot: usize, chunk: usize, why: String) -> Found {
         let history = &mut self.histories[slot];
         let lost = history.chunks.len().min(chunk + 1);
         history.chunks.drain(..lost);

@@ -118,6 +118,24 @@ impl Bench {
 const STAMPS: Stamps = Stamps { sender_term: Term(3), commit: Index(1_000_000), held: None };
 
 #[test]
+fn a_reader_finds_a_report_by_its_number_or_by_its_record() {
+    use super::read::ReportsFrom::{After, Number};
+    let mut bench = Bench::new(PLAN, 2);
+    (0..3_000).for_each(|n| bench.tell(n % 2));
+    let mut read = |from| bench.store.read((SessionSlot(1), from), &mut bench.files, &mut Plain);
+    assert_eq!((read(Number(ReportNo(1_501))), read(After(Index(3_000)))), (None, None));
+    for number in 1..=1_500 {
+        let found = read(Number(ReportNo(number))).unwrap();
+        assert!((found.first.0..found.end.0).contains(&number));
+        assert!(read(After(Index(2 * number - 1))) == Some(found), "report {number}");
+    }
+    let first = read(Number(ReportNo(1))).unwrap();
+    let length = |frames: &[Vec<u8>]| frames.iter().map(Vec::len).sum::<usize>();
+    assert!(first.end.0 < 1_500, "it is a chunk on the disk");
+    assert_eq!(first.frames.len(), length(&bench.said[1][..first.end.0 as usize - 1]));
+}
+
+#[test]
 fn every_report_can_be_fetched_from_disk_or_from_the_buffer() {
     let mut bench = Bench::new(PLAN, 3);
     for n in 0..3_000 {

@@ -31,7 +31,8 @@ fn ack(term: u64, timestamp: Nanos) -> Vec<u8> {
         client_next_seq: SeqNo(1),
         keepalive_ms: 5_000,
         finished: 0,
-        reserved: [0; 3],
+        takes_memos: 0,
+        reserved: [0; 2],
     };
     let run = TermRun { term: Term(term), first_index: Index(1) };
     bytes(|out| server::establishment_ack(&body, &[run], out))

@@ -292,7 +292,8 @@ mod tests {
             client_next_seq: SeqNo(1),
             keepalive_ms: 1_000,
             finished: 0,
-            reserved: [0; 3],
+            takes_memos: 0,
+            reserved: [0; 2],
         };
         let command = Command::establish(SessionSlot::NONE, SeqNo(0), &ask);
         let accepted = Report::establishment_accepted(stamp(0), SLOT, &body);

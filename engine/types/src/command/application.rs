@@ -1,0 +1,168 @@
+//! The bodies of clients' orders, queries and memos.
+
+use crate::limits::{COMMAND_BODY_BYTES, MEMO_BYTES};
+use crate::{
+    Account, ClOrdId, MassActionScope, MassActionType, MdReqId, Nanos, OrdType, OrderId, Price,
+    Qty, Side, StpInstruction, SymbolId, TimeInForce,
+};
+use zerocopy::{Immutable, IntoBytes, KnownLayout, TryFromBytes};
+
+body! {
+    /// NewOrderSingle (D).
+    NewOrder {
+        /// ClOrdID (FIX tag 11).
+        cl_ord_id: ClOrdId,
+        /// Price (FIX tag 44); [`Price::NULL`] for a market order.
+        price: Price,
+        /// OrderQty (FIX tag 38).
+        qty: Qty,
+        /// MinQty (FIX tag 110); 0 if none.
+        min_qty: Qty,
+        /// DisplayQty (FIX tag 1138); 0 if the whole order is displayed.
+        display_qty: Qty,
+        /// StopPx (FIX tag 99); [`Price::NULL`] if none.
+        stop_px: Price,
+        /// ExpireTime (FIX tag 126); 0 if none.
+        expire_time: Nanos,
+        /// SelfMatchPreventionID (FIX tag 2362); 0 if none.
+        stp_id: u64,
+        /// SecurityID (FIX tag 48).
+        symbol: SymbolId,
+        /// Account (FIX tag 1).
+        account: Account,
+        /// Side (FIX tag 54).
+        side: Side,
+        /// OrdType (FIX tag 40).
+        ord_type: OrdType,
+        /// TimeInForce (FIX tag 59).
+        time_in_force: TimeInForce,
+        /// SelfMatchPreventionInstruction (FIX tag 2964).
+        stp: StpInstruction,
+        /// ExecInst (FIX tag 18): a set of [`crate::exec_inst`] bits, 0 if none.
+        exec_inst: u8,
+        /// Must be zero.
+        reserved: [u8; 3],
+        /// CashOrderQty (FIX tag 152) of a fill-or-kill market order: the most that a buy may cost,
+        /// the least that a sale must bring, in units of 10^-9 of the quote currency; 0 if none.
+        budget: u64,
+    }
+}
+body! {
+    /// OrderCancelRequest (F). Names the order by OrderID if not 0, else by OrigClOrdID.
+    CancelOrder {
+        /// ClOrdID (FIX tag 11): the id of this request.
+        cl_ord_id: ClOrdId,
+        /// OrigClOrdID (FIX tag 41).
+        orig_cl_ord_id: ClOrdId,
+        /// OrderID (FIX tag 37); 0 if the order is named by `orig_cl_ord_id`.
+        order_id: OrderId,
+        /// SecurityID (FIX tag 48).
+        symbol: SymbolId,
+        /// Side (FIX tag 54).
+        side: Side,
+        /// Must be zero.
+        reserved: [u8; 3],
+    }
+}
+body! {
+    /// OrderCancelReplaceRequest (G). As in FIX, `qty` is the total, including the filled quantity.
+    ReplaceOrder {
+        /// ClOrdID (FIX tag 11): the order's new id.
+        cl_ord_id: ClOrdId,
+        /// OrigClOrdID (FIX tag 41).
+        orig_cl_ord_id: ClOrdId,
+        /// OrderID (FIX tag 37); 0 if the order is named by `orig_cl_ord_id`.
+        order_id: OrderId,
+        /// Price (FIX tag 44).
+        price: Price,
+        /// OrderQty (FIX tag 38).
+        qty: Qty,
+        /// SecurityID (FIX tag 48).
+        symbol: SymbolId,
+        /// Side (FIX tag 54).
+        side: Side,
+        /// TimeInForce (FIX tag 59).
+        time_in_force: TimeInForce,
+        /// ExecInst (FIX tag 18): [`crate::exec_inst::REQUEUE`] or 0.
+        exec_inst: u8,
+        /// Must be zero.
+        reserved: u8,
+        /// StopPx (FIX tag 99): the new stop price of an untriggered stop order; 0 keeps the old
+        /// one.
+        stop_px: Price,
+    }
+}
+body! {
+    /// OrderReduceRequest: lowers an order's open quantity and keeps its time priority. Names the
+    /// order by OrderID if not 0, else by OrigClOrdID.
+    ReduceOrder {
+        /// ClOrdID (FIX tag 11): the id of this request.
+        cl_ord_id: ClOrdId,
+        /// OrigClOrdID (FIX tag 41).
+        orig_cl_ord_id: ClOrdId,
+        /// OrderID (FIX tag 37); 0 if the order is named by `orig_cl_ord_id`.
+        order_id: OrderId,
+        /// The quantity to remove; at most the open quantity is removed.
+        by: Qty,
+        /// SecurityID (FIX tag 48).
+        symbol: SymbolId,
+        /// Side (FIX tag 54).
+        side: Side,
+        /// Must be zero.
+        reserved: [u8; 3],
+    }
+}
+body! {
+    /// MarketDataRequest (V): the top of one book at this point of the log.
+    MarketDataQuery {
+        /// MDReqID (FIX tag 262).
+        md_req_id: MdReqId,
+        /// SecurityID (FIX tag 48).
+        symbol: SymbolId,
+        /// MarketDepth (FIX tag 264): levels per side, 1 to 64.
+        depth: u8,
+        /// Zero, except in an [`InstrumentQuery`].
+        reserved: [u8; 3],
+    }
+}
+body! {
+    /// OrderMassActionRequest (CA): cancels the session's live orders that match its fields.
+    MassAction {
+        /// ClOrdID (FIX tag 11): the id of this request.
+        cl_ord_id: ClOrdId,
+        /// SecurityID (FIX tag 48); used only if the scope is one symbol.
+        symbol: SymbolId,
+        /// Account (FIX tag 1); 0 for every account.
+        account: Account,
+        /// MassActionType (FIX tag 1373).
+        action: MassActionType,
+        /// MassActionScope (FIX tag 1374).
+        scope: MassActionScope,
+        /// Side (FIX tag 54): a [`Side`] code; 0 for both sides.
+        side: u8,
+        /// Must be zero.
+        reserved: [u8; 5],
+    }
+}
+body! {
+    /// OrderStatusRequest (H). Names the order by OrderID if not 0, else by ClOrdID.
+    OrderStatusQuery {
+        /// ClOrdID (FIX tag 11).
+        cl_ord_id: ClOrdId,
+        /// OrderID (FIX tag 37); 0 if the order is named by `cl_ord_id`.
+        order_id: OrderId,
+        /// SecurityID (FIX tag 48).
+        symbol: SymbolId,
+        /// Side (FIX tag 54).
+        side: Side,
+        /// Must be zero.
+        reserved: [u8; 3],
+    }
+}
+body! {
+    /// Bytes that a client keeps in the log. No rule reads them: they come back as a report of
+    /// the session, in order with its other reports.
+    Memo {
+        bytes: [u8; MEMO_BYTES],
+    }
+}
