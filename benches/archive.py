@@ -7,6 +7,7 @@ A private node fills the archive under gavel-load. The archive gets no snapshot 
 that `gavel data state` replays every record. The rows go to a file, about 300 bytes a record.
 Exit status 1 if the export takes more than twice the replay.
 """
+
 import argparse
 import json
 import os
@@ -62,6 +63,7 @@ def measure(args, folder, *words):
     began = time.monotonic()
     line = [args.bin / "gavel", "data", *words, "archive", "--json"]
     verb = subprocess.Popen(line, cwd=folder, stdout=subprocess.PIPE)
+    assert verb.stdout
     answer = verb.stdout.read()
     _, status, usage = os.wait4(verb.pid, 0)
     if status != 0:
@@ -88,13 +90,24 @@ def main():
         replay_s, export_s = (statistics.median(each[nth][0] for each in rounds) for nth in (0, 1))
         csv_bytes = (folder / "orders.csv").stat().st_size
         _, tenth_mib, _ = measure(args, folder, *export, "--to", str(state["index"] // 10))
-        print(json.dumps({
-            "records": state["index"], "events": exported["events"], "csv_bytes": csv_bytes,
-            "archive_bytes": sum(file.stat().st_size for file in folder.glob("archive/*/*")),
-            "replay_s": round(replay_s, 3), "export_s": round(export_s, 3),
-            "ratio": round(export_s / replay_s, 2),
-            "replay_mib": replay_mib, "export_mib": export_mib, "export_of_a_tenth_mib": tenth_mib,
-        }))
+        print(
+            json.dumps(
+                {
+                    "records": state["index"],
+                    "events": exported["events"],
+                    "csv_bytes": csv_bytes,
+                    "archive_bytes": sum(
+                        file.stat().st_size for file in folder.glob("archive/*/*")
+                    ),
+                    "replay_s": round(replay_s, 3),
+                    "export_s": round(export_s, 3),
+                    "ratio": round(export_s / replay_s, 2),
+                    "replay_mib": replay_mib,
+                    "export_mib": export_mib,
+                    "export_of_a_tenth_mib": tenth_mib,
+                }
+            )
+        )
     return int(export_s > 2 * replay_s)
 
 

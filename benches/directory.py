@@ -61,7 +61,7 @@ def start_etcd(folder, spawn):
     for it in held:
         it.close()
     members, nodes = ",".join(f"n{n}={urls[n]}" for n in range(3)), {}
-    for n, (peers, clients) in enumerate(zip(urls, urls[3:])):
+    for n, (peers, clients) in enumerate(zip(urls, urls[3:], strict=False)):
         flags = [f"--name=n{n}", f"--data-dir={folder}/{n}", f"--initial-cluster={members}"]
         flags += [f"--{it}-peer-urls={peers}" for it in ("listen", "initial-advertise")]
         flags += [f"--{it}-client-urls={clients}" for it in ("listen", "advertise")]
@@ -75,8 +75,8 @@ def cluster(start):
     with contextlib.ExitStack() as stack:
 
         def spawn(command):
-            quiet = {"stdout": subprocess.DEVNULL, "stderr": subprocess.DEVNULL}
-            process = stack.enter_context(subprocess.Popen(command, **quiet))
+            quiet = subprocess.DEVNULL
+            process = stack.enter_context(subprocess.Popen(command, stdout=quiet, stderr=quiet))
             stack.callback(process.kill if start is start_etcd else process.terminate)
             return process.pid
 
@@ -90,7 +90,7 @@ def run(line, endpoints, meanwhile=lambda: None):
     command = [GAVEL, "directory", *line.split(), "--json", "--endpoints", ",".join(endpoints)]
     with subprocess.Popen(command, stdout=subprocess.PIPE) as process:
         meanwhile()
-        return json.load(process.stdout)
+        return json.loads(process.communicate()[0])
 
 
 def settle(pids):
@@ -116,7 +116,7 @@ def rates():
         sides = [("etcd", etcd, "--etcd"), ("gavel grpc", gavel, "--etcd"), ("binary", gavel, "")]
         shapes = ["--clients 64", "--clients 256", "--clients 64 --connections 64"]
         for load in ["batch"] + [f"{op} {shape}" for op in ("get", "put") for shape in shapes]:
-            runs = {}
+            runs: dict[str, list[dict[str, float]]] = {}
             for name, nodes, flag in (sides[2:] if load == "batch" else sides) * ROUNDS:
                 settle([*etcd.values(), *gavel.values()])
                 result = run(f"bench {load} {flag} --seconds 1", [leader_of(nodes)])

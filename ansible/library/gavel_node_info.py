@@ -103,7 +103,7 @@ def bind_error(address):
         try:
             probe.bind((host.strip("[]"), int(port)))
         except OSError as error:
-            return errno.errorcode[error.errno]
+            return errno.errorcode.get(error.errno or 0, str(error))
     return ""
 
 

@@ -49,7 +49,7 @@ def _pack(field, value):
     if len(value) != 8 * len(members):
         raise ValueError(f"{field.name} takes {8 * len(members)} bytes")
     words = struct.unpack(f"<{len(members)}Q", value)
-    return {member.name: word for member, word in zip(members, words)}
+    return {member.name: word for member, word in zip(members, words, strict=True)}
 
 
 def _unpack(field, value):

@@ -71,7 +71,7 @@ class Connection:
         print(json.dumps({"message": name, **printable(fields)}), flush=True)
         if "MsgSeqNum" in fields:
             need(fields["MsgSeqNum"] == self.next_number, f"number {self.next_number}", fields)
-            self.next_number += 1
+            self.next_number = fields["MsgSeqNum"] + 1
         return name, fields
 
     def expect(self, expected):

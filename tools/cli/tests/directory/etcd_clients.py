@@ -30,7 +30,7 @@ def b64(text):
 
 
 def post(path, body, **headers):
-    connection = http.client.HTTPConnection(HOST, PORT)
+    connection = http.client.HTTPConnection(HOST, int(PORT))
     text = body if isinstance(body, bytes) else json.dumps(body)
     connection.request("POST", f"/v3/{path}", text, headers)
     return connection.getresponse()
