@@ -52,6 +52,7 @@ const SYSTEM_RUNS: &[SystemRun] = &[
     always("diagrams", "cargo xtask diagrams --check"),
     always("fuzz-short", "cargo xtask fuzz --seconds 2"),
     by_minute(35, always("build-gavel", "cargo build --release --locked")),
+    always("python", "cargo xtask python --binaries {RELEASE}"),
     // Built apart, because it switches the features for planted bugs on.
     by_minute(39, always("build-sim", "cargo build --release --locked -p gavel-sim")),
     always("instructions", "cargo run --quiet --release -p gavel-matching --bin instructions"),

@@ -2,7 +2,7 @@
 
 use crate::steps::Steps;
 use crate::workspace::Workspace;
-use crate::{check, ci, doctor, fuzz, hosts, ops_test, package, spec, test, tidy};
+use crate::{check, ci, doctor, fuzz, hosts, ops_test, package, python, spec, test, tidy};
 use clap::builder::RangedU64ValueParser;
 use clap::{Args, CommandFactory, Parser, Subcommand};
 use std::process::ExitCode;
@@ -26,7 +26,7 @@ enum Command {
     ///
     /// Fails only if something is missing that building or testing requires.
     Doctor(DoctorArgs),
-    /// Everything that reads the code without running it: format, clippy, tidy, dependencies.
+    /// What reads the code without running it: format, clippy, tidy, ruff, mypy, dependencies.
     Check,
     /// The house rules that clippy does not know.
     ///
@@ -44,6 +44,8 @@ enum Command {
     /// where nextest is missing) and the doc tests. Recorded data is found through GAVEL_DATA;
     /// without it the tests that want data say SKIPPED.
     Test(TestArgs),
+    /// The Python client: its wheel, and its tests against real nodes.
+    Python(python::PythonArgs),
     /// The long form of the fuzz tests, on stable Rust.
     ///
     /// Every test whose name begins with fuzz_ is one target; plain `cargo xtask test` runs each of
@@ -145,6 +147,7 @@ fn run(command: Command) -> anyhow::Result<bool> {
         Command::Tidy => tidy::run(&workspace),
         Command::Spec => spec::run(&workspace),
         Command::Test(args) => test::run(&workspace, &args),
+        Command::Python(args) => python::test(&workspace, &args),
         Command::Fuzz(args) => fuzz::run(&workspace, &args),
         Command::OpsTest(args) => {
             Steps::default().run("ops-test", || ops_test::run(&workspace, &args))

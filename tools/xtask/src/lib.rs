@@ -19,6 +19,7 @@ mod fuzz;
 mod hosts;
 mod ops_test;
 mod package;
+mod python;
 mod source;
 mod spec;
 mod steps;

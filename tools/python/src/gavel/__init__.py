@@ -1,0 +1,72 @@
+"""A client of the Gavel matching engine.
+
+    with gavel.Client("127.0.0.1:9010") as client:
+        gvl1 = client.instrument("GVL1")
+        print(client.request(gvl1.order(gavel.Side.BUY, 10, "99.5")))
+
+`gavel.messages` has every message and code of the protocol.
+"""
+
+from gavel import messages
+from gavel.address import Address
+from gavel.aio import AsyncClient
+from gavel.blocking import Client
+from gavel.config import Checkpoint, Options
+from gavel.errors import (
+    AnswerLostError,
+    GavelError,
+    RejectedError,
+    RolledBackError,
+    SessionError,
+    UnreadError,
+    WaitTimeoutError,
+)
+from gavel.events import Disconnected, Established, Event, HistoryLost, Request, RolledBack
+from gavel.key import Key
+from gavel.messages import (
+    AckRule,
+    CancelOnDisconnectType,
+    ExecutionReportTrade,
+    Report,
+    Side,
+    SMPInstruction,
+    TimeInForce,
+)
+from gavel.orders import Instrument, cancel, cancel_all, list_instruments, reduce, replace, status
+
+__all__ = [
+    "AckRule",
+    "Address",
+    "AnswerLostError",
+    "AsyncClient",
+    "CancelOnDisconnectType",
+    "Checkpoint",
+    "Client",
+    "Disconnected",
+    "Established",
+    "Event",
+    "ExecutionReportTrade",
+    "GavelError",
+    "HistoryLost",
+    "Instrument",
+    "Key",
+    "Options",
+    "RejectedError",
+    "Report",
+    "Request",
+    "RolledBack",
+    "RolledBackError",
+    "SMPInstruction",
+    "SessionError",
+    "Side",
+    "TimeInForce",
+    "UnreadError",
+    "WaitTimeoutError",
+    "cancel",
+    "cancel_all",
+    "list_instruments",
+    "messages",
+    "reduce",
+    "replace",
+    "status",
+]

@@ -1,0 +1,104 @@
+"""The asyncio client."""
+
+import asyncio
+from collections.abc import AsyncIterator
+
+from gavel.address import Addresses
+from gavel.codec import Application
+from gavel.config import Options
+from gavel.desk import (
+    CLOSE_S,
+    NAMES_PAUSE_S,
+    NAMES_TRIES,
+    NO_ANSWER,
+    NO_ROOM,
+    NOT_FINISHED,
+    Desk,
+    in_time,
+)
+from gavel.errors import WaitTimeoutError
+from gavel.events import Event, Request
+from gavel.messages import Report
+from gavel.orders import Instrument, list_instruments
+
+
+class AsyncClient(Desk):
+    """`Client` for asyncio. It runs in the loop that first awaits it, and has no thread."""
+
+    def __init__(self, addresses: Addresses, options: Options | None = None) -> None:
+        super().__init__(addresses, options)
+        # Tasks queue here for room, so that they keep their order and an answer wakes only one.
+        self._turn = asyncio.Lock()
+
+    async def __aenter__(self) -> "AsyncClient":
+        try:
+            await self.connect()
+        except BaseException:
+            await self.close(0)
+            raise
+        return self
+
+    async def __aexit__(self, kind: type[BaseException] | None, *_: object) -> None:
+        await self.close(0 if kind else CLOSE_S)
+
+    async def connect(self) -> None:
+        """Waits until the session is established. Any other call connects too."""
+        await self._driver.until(self._poll_established, None)
+
+    async def submit(self, message: Application, timeout: float | None = None) -> Request:
+        """Sends a message without waiting for its answer. Waits while too many are in flight."""
+        clock = asyncio.get_running_loop().time
+        began = clock()
+        try:
+            await asyncio.wait_for(self._turn.acquire(), timeout if self._turn.locked() else None)
+        except asyncio.TimeoutError:
+            raise WaitTimeoutError(NO_ROOM) from None
+        try:
+            left = None if timeout is None else timeout - (clock() - began)
+            request = await self._driver.until(lambda: self._poll_submit(message), left)
+        finally:
+            self._turn.release()
+        return in_time(request, NO_ROOM)
+
+    async def answer(self, request: Request, timeout: float | None = None) -> Report:
+        """Waits for the answer to a request. Raises `RejectedError` if that is a reject."""
+        answer = await self._driver.until(lambda: self._poll_answer(request), timeout, request)
+        return in_time(answer, NO_ANSWER, request)
+
+    async def request(self, message: Application, timeout: float | None = None) -> Report:
+        """Submits a message and waits for its answer; `timeout` holds for each of the two."""
+        return await self.answer(await self.submit(message, timeout), timeout)
+
+    async def events(self, timeout: float | None = None) -> AsyncIterator[Event]:
+        """Every event once, in order, answers included. Ends when none comes for `timeout`."""
+        until = self._driver.until
+        while not isinstance(event := await until(self._poll_event, timeout), bool | None):
+            yield event
+
+    async def instruments(self, timeout: float | None = None) -> list[Instrument]:
+        """Asks the venue for all its instruments."""
+        for _ in range(NAMES_TRIES):
+            await self.request(list_instruments(), timeout)
+            if not self._is_nameless():
+                break
+            await self._driver.until(lambda: None, NAMES_PAUSE_S)
+        return self._listed()
+
+    async def instrument(self, name: str | int, timeout: float | None = None) -> Instrument:
+        """An instrument by name or id. Asks the venue unless its last list had the instrument."""
+        if name not in self._instruments:
+            await self.instruments(timeout)
+        return self._known(name)
+
+    async def finish(self, timeout: float | None = None) -> None:
+        """Ends the session for good, and waits for the reports that were made before the end."""
+        in_time(await self._driver.until(self._poll_finished, timeout), NOT_FINISHED)
+
+    async def close(self, timeout: float = CLOSE_S) -> None:
+        """Waits for outstanding answers, then disconnects. `unanswered` has those that lack one."""
+        try:
+            if self.unanswered:
+                await self._driver.until(self._poll_drained, timeout)
+        finally:
+            self._begin_close()
+        await self._driver.ended()

@@ -1,0 +1,84 @@
+"""The blocking client."""
+
+from collections.abc import Iterator
+
+from gavel.codec import Application
+from gavel.desk import (
+    CLOSE_S,
+    NAMES_PAUSE_S,
+    NAMES_TRIES,
+    NO_ANSWER,
+    NO_ROOM,
+    NOT_FINISHED,
+    Desk,
+    in_time,
+)
+from gavel.events import Event, Request
+from gavel.messages import Report
+from gavel.orders import Instrument, list_instruments
+
+
+class Client(Desk):
+    """One session with a venue. Any thread may call it; a thread of its own keeps it connected.
+
+    A `timeout` is in seconds. Without one, a call waits until it is done or the client stops.
+    """
+
+    def __enter__(self) -> "Client":
+        try:
+            self.connect()
+        except BaseException:
+            self.close(0)
+            raise
+        return self
+
+    def __exit__(self, kind: type[BaseException] | None, *_: object) -> None:
+        self.close(0 if kind else CLOSE_S)
+
+    def connect(self) -> None:
+        """Waits until the session is established. Any other call connects too."""
+        self._driver.wait(self._poll_established, None)
+
+    def submit(self, message: Application, timeout: float | None = None) -> Request:
+        """Sends a message without waiting for its answer. Waits while too many are in flight."""
+        return in_time(self._driver.wait(lambda: self._poll_submit(message), timeout), NO_ROOM)
+
+    def answer(self, request: Request, timeout: float | None = None) -> Report:
+        """Waits for the answer to a request. Raises `RejectedError` if that is a reject."""
+        answer = self._driver.wait(lambda: self._poll_answer(request), timeout)
+        return in_time(answer, NO_ANSWER, request)
+
+    def request(self, message: Application, timeout: float | None = None) -> Report:
+        """Submits a message and waits for its answer; `timeout` holds for each of the two."""
+        return self.answer(self.submit(message, timeout), timeout)
+
+    def events(self, timeout: float | None = None) -> Iterator[Event]:
+        """Every event once, in order, answers included. Ends when none comes for `timeout`."""
+        while not isinstance(event := self._driver.wait(self._poll_event, timeout), bool | None):
+            yield event
+
+    def instruments(self, timeout: float | None = None) -> list[Instrument]:
+        """Asks the venue for all its instruments."""
+        for _ in range(NAMES_TRIES):
+            self.request(list_instruments(), timeout)
+            if not self._is_nameless():
+                break
+            self._driver.wait(lambda: None, NAMES_PAUSE_S)
+        return self._listed()
+
+    def instrument(self, name: str | int, timeout: float | None = None) -> Instrument:
+        """An instrument by name or id. Asks the venue unless its last list had the instrument."""
+        if name not in self._instruments:
+            self.instruments(timeout)
+        return self._known(name)
+
+    def finish(self, timeout: float | None = None) -> None:
+        """Ends the session for good, and waits for the reports that were made before the end."""
+        in_time(self._driver.wait(self._poll_finished, timeout), NOT_FINISHED)
+
+    def close(self, timeout: float = CLOSE_S) -> None:
+        """Waits for outstanding answers, then disconnects. `unanswered` has those that lack one."""
+        if self.unanswered:
+            self._driver.wait(self._poll_drained, timeout)
+        self._begin_close()
+        self._driver.join()

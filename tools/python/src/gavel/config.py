@@ -1,0 +1,95 @@
+"""A client's options, and the checkpoint from which it resumes after a restart."""
+
+import struct
+import uuid
+from dataclasses import dataclass, field
+from typing import NamedTuple
+
+from gavel.key import Key
+from gavel.messages import AckRule, CancelOnDisconnectType, Report
+
+_CHECKPOINT = struct.Struct("<4Q")
+
+
+class Mark(NamedTuple):
+    """A report's place in the log and in its session. All 0 stands before the first report."""
+
+    term: int = 0
+    log_index: int = 0
+    number: int = 0
+
+    @classmethod
+    def of(cls, report: Report) -> "Mark":
+        return cls(report.log_term, report.log_index, report.msg_seq_num)
+
+
+@dataclass(frozen=True)
+class Checkpoint:
+    """A session's position. Its bytes are those of the Rust SDK's checkpoint."""
+
+    next_seq: int = 1  # the number of the next message
+    last: Mark = field(default_factory=Mark)  # the last report that the application has taken
+
+    def to_bytes(self) -> bytes:
+        return _CHECKPOINT.pack(self.next_seq, *self.last)
+
+    @classmethod
+    def from_bytes(cls, raw: bytes) -> "Checkpoint":
+        if len(raw) != _CHECKPOINT.size:
+            raise ValueError(f"a checkpoint has {_CHECKPOINT.size} bytes, not {len(raw)}")
+        next_seq, *last = _CHECKPOINT.unpack(raw)
+        if not next_seq or any(last) != all(last):
+            raise ValueError("these bytes are not a checkpoint")
+        return cls(next_seq, Mark(*last))
+
+
+@dataclass(frozen=True, kw_only=True)
+class Options:
+    """What a client may choose. Times are in seconds."""
+
+    # The session's id; a new one by default. No two clients may use one at a time.
+    session: uuid.UUID | None = None
+    # Where an earlier process stopped in that session. Without it, all its reports come again.
+    resume: Checkpoint | None = None
+    # The key to sign on with, in a venue that has keys.
+    key: Key | None = None
+    # The rule that this session's reports wait for, where the cluster's own is weaker.
+    ack: AckRule | None = None
+    # When the venue cancels the session's live orders, and how long it waits before it does.
+    cancel_on_disconnect: CancelOnDisconnectType = CancelOnDisconnectType.DO_NOT_CANCEL
+    cancel_window_s: float = 0
+    # False keeps the client from following a node to an address that it was not given.
+    follow: bool = True
+    # Neither side is silent for longer than this.
+    keepalive_s: float = 5
+    # How long a node may take to answer a session message.
+    answer_timeout_s: float = 10
+    # How long the client tries to get its first connection, and each later one.
+    connect_timeout_s: float = 10
+    give_up_after_s: float = 60
+    # The most requests that wait for their answers; `submit` waits for room.
+    in_flight_max: int = 1_024
+    # The newest reports that are kept, so that a rollback can name what it has lost.
+    history_max: int = 65_536
+    # The most events that the application may leave unread.
+    unread_max: int = 1_048_576
+
+    def __post_init__(self) -> None:
+        times = ("keepalive_s", "answer_timeout_s", "connect_timeout_s", "give_up_after_s")
+        for name in (*times, "in_flight_max", "history_max", "unread_max"):
+            if not getattr(self, name) > 0:
+                raise ValueError(f"{name} must be above 0")
+        if not (0.001 <= self.keepalive_s <= 86_400 and 0 <= self.cancel_window_s <= 86_400):
+            raise ValueError("keepalive_s and cancel_window_s are seconds, up to a day")
+        for name, kind in [
+            ("session", uuid.UUID),
+            ("resume", Checkpoint),
+            ("key", Key),
+            ("ack", AckRule),
+            ("cancel_on_disconnect", CancelOnDisconnectType),
+        ]:
+            value = getattr(self, name)
+            if value is not None and not isinstance(value, kind):
+                raise TypeError(f"{name} must be a {kind.__name__}, not a {type(value).__name__}")
+        if self.resume and not self.session:
+            raise ValueError("resume needs the session that the checkpoint was taken from")

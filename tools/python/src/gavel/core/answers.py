@@ -1,0 +1,82 @@
+"""Which report answers which request.
+
+A node applies a session's messages in order, and answers each with exactly one report of a kind
+that is never unsolicited. So the next answer belongs to the oldest request, and must name it.
+"""
+
+import dataclasses
+
+from gavel import messages as m
+from gavel.events import Request
+
+_ASKED_FOR = (m.ExecRestatementReason.REQUESTED, m.ExecRestatementReason.REPLACED_TO_FILLED)
+_CHANGES = (m.OrderCancelRequest, m.OrderCancelReplaceRequest, m.OrderReduceRequest)
+_UNSOLICITED = (
+    m.ExecutionReportTrade,
+    m.ExecutionReportTriggered,
+    m.ExecutionReportRestated,
+    m.ExecutionReportTradeCancel,
+    m.SecurityDefinition,
+    m.NotApplied,
+)
+
+
+def is_answer(report: m.Report) -> bool:
+    if isinstance(report, m.ExecutionReportCanceled):
+        return report.exec_restatement_reason in _ASKED_FOR
+    return not isinstance(report, _UNSOLICITED)
+
+
+def fits(report: m.Report, request: Request) -> bool:
+    """True if an answer names this request."""
+    asked = request.message
+    match report:
+        case m.ExecutionReportNew() | m.ExecutionReportRejected():
+            return isinstance(asked, m.NewOrderSingle) and asked.cl_ord_id == report.cl_ord_id
+        case m.ExecutionReportReplaced() | m.ExecutionReportStatus():
+            return _names_order(report, asked)
+        case m.ExecutionReportCanceled() | m.OrderCancelReject():
+            return isinstance(asked, _CHANGES) and asked.cl_ord_id == report.cl_ord_id
+        case m.OrderMassActionReport(cl_ord_id=name):
+            return isinstance(asked, m.OrderMassActionRequest) and asked.cl_ord_id == name
+        case m.MarketDataSnapshotFullRefresh(md_req_id=name):
+            return isinstance(asked, m.MarketDataRequest) and asked.md_req_id == name
+        case m.SecurityListEnd(security_req_id=name):
+            return isinstance(asked, m.SecurityListRequest) and asked.security_req_id == name
+        case m.SteeringReport(request_id=name):
+            # Every administrative request has its id as its first field.
+            return bool(getattr(asked, dataclasses.fields(asked)[0].name) == name)
+        case m.BusinessMessageReject(ref_seq_num=seq):
+            return seq == request.seq
+    return False
+
+
+def _names_order(
+    report: m.ExecutionReportReplaced | m.ExecutionReportStatus, asked: object
+) -> bool:
+    match report, asked:
+        case m.ExecutionReportReplaced(), m.OrderCancelReplaceRequest(cl_ord_id=name):
+            return name == report.cl_ord_id
+        case m.ExecutionReportReplaced(), m.OrderReduceRequest(order_id=id_, orig_cl_ord_id=name):
+            return id_ == report.order_id if id_ else name == report.cl_ord_id
+        case m.ExecutionReportStatus(), m.OrderStatusRequest(order_id=id_, cl_ord_id=name):
+            return id_ == report.order_id if id_ else name == report.cl_ord_id
+    return False
+
+
+def refusal(answer: m.Report) -> object | None:
+    """The code by which an answer rejects its request; None if the request was done."""
+    match answer:
+        case m.ExecutionReportRejected():
+            return answer.ord_rej_reason
+        case m.OrderCancelReject():
+            return answer.cxl_rej_reason
+        case m.BusinessMessageReject():
+            return answer.business_reject_reason
+        case m.ExecutionReportStatus(ord_status=m.OrdStatus.REJECTED):
+            return answer.ord_rej_reason
+        case m.OrderMassActionReport(mass_action_response=m.MassActionResponse.REJECTED):
+            return answer.mass_action_reject_reason
+        case m.SteeringReport() if answer.steering_result is not m.SteeringResult.DONE:
+            return answer.steering_result
+    return None

@@ -1,0 +1,44 @@
+"""Why a connection ends, and what follows from that."""
+
+from enum import Enum, auto
+
+from gavel.address import Address
+from gavel.messages import TerminationCode
+
+
+class Next(Enum):
+    """What the client does after a connection has ended."""
+
+    OTHERS = auto()  # tries the nodes in turn
+    AVOID = auto()  # likewise, but leaves this silent node out for a while
+    LEADER = auto()  # goes to the node that was named
+    SAME = auto()  # tries this node again after a pause
+    HALT = auto()  # waits for the application to confirm a rollback
+    STOP = auto()  # gives up, because connecting again cannot help
+
+
+class Ending(Exception):  # noqa: N818 - most connections end without an error
+    """Raised within the core to end the connection. `farewell` is the Terminate to send."""
+
+    def __init__(
+        self,
+        reason: str,
+        then: Next = Next.OTHERS,
+        farewell: TerminationCode | None = None,
+        leader: Address | None = None,
+    ) -> None:
+        super().__init__(reason)
+        self.reason = reason
+        self.then = then
+        self.farewell = farewell
+        self.leader = leader
+
+
+def broken(rule: str) -> Ending:
+    """The node has broken a rule that exactly-once delivery depends on."""
+    return Ending(f"the node broke the protocol: {rule}", Next.STOP, TerminationCode.INVALID_STATE)
+
+
+def silent(reason: str) -> Ending:
+    """The node has not sent what it owes in time."""
+    return Ending(reason, Next.AVOID, TerminationCode.KEEPALIVE_TIMEOUT)

@@ -1,0 +1,56 @@
+"""The newest reports, kept to name what a rollback has lost."""
+
+from collections import deque
+
+from gavel.config import Mark
+from gavel.events import Request, RolledBack
+from gavel.messages import EstablishmentReject, Report
+
+
+def is_in_log(mark: Mark, reject: EstablishmentReject) -> bool:
+    """True if the log that `reject` describes has the record that made a report."""
+    terms = [run.run_term for run in reject.term_runs if run.first_index <= mark.log_index]
+    return mark.log_index <= reject.log_index and terms[-1:] in ([], [mark.term])
+
+
+def _survives(mark: Mark, reject: EstablishmentReject) -> bool:
+    return not mark.number or (mark.number < reject.next_seq_no and is_in_log(mark, reject))
+
+
+class History:
+    """Reports in the order of the log, so that those of a rollback are the last ones."""
+
+    def __init__(self, before: Mark, reports_max: int) -> None:
+        self._reports: deque[tuple[Report, Request | None]] = deque()
+        self._reports_max = reports_max
+        # The report before the oldest one that is kept.
+        self._before = before
+        # The number of the newest report that never came, because the venue had lost it.
+        self._missed = 0
+
+    def add(self, report: Report, answered: Request | None) -> None:
+        self._reports.append((report, answered))
+        if len(self._reports) > self._reports_max:
+            self._before = Mark.of(self._reports.popleft()[0])
+
+    def miss(self, newest: int) -> None:
+        self._missed = newest
+
+    def roll_back(self, reject: EstablishmentReject, unanswered: tuple[Request, ...]) -> RolledBack:
+        """Removes and names what the log that `reject` describes does not have."""
+        lost: deque[tuple[Report, Request | None]] = deque()
+        while self._reports and not _survives(Mark.of(self._reports[-1][0]), reject):
+            lost.appendleft(self._reports.pop())
+        surviving = Mark.of(self._reports[-1][0]) if self._reports else self._before
+        is_complete = self._missed <= surviving.number
+        if not _survives(surviving, reject):
+            surviving = self._before = Mark()
+            is_complete = False
+        self._missed = min(self._missed, surviving.number)
+        return RolledBack(
+            requests=tuple(request for _, request in lost if request),
+            reports=tuple(report for report, _ in lost),
+            unanswered=unanswered,
+            surviving=surviving,
+            is_complete=is_complete,
+        )

@@ -1,0 +1,52 @@
+"""What a client raises."""
+
+from gavel.events import Request, RolledBack
+from gavel.messages import Report
+
+
+class GavelError(Exception):
+    """The base of all errors here."""
+
+
+class SessionError(GavelError):
+    """The client has stopped for good: it was refused, gave up, or was closed."""
+
+
+class RejectedError(GavelError):
+    """The venue has rejected a request. `reason` is the code in `report` that says why."""
+
+    def __init__(self, text: str, report: Report, reason: object) -> None:
+        super().__init__(text)
+        self.report = report
+        self.reason = reason
+
+
+class WaitTimeoutError(GavelError, TimeoutError):
+    """A call's timeout has passed. If `request` is set, the client goes on sending it."""
+
+    def __init__(self, text: str, request: Request | None = None) -> None:
+        super().__init__(text)
+        self.request = request
+
+
+class AnswerLostError(GavelError):
+    """The venue has handled `request`, and does not have its answer any more."""
+
+    def __init__(self, request: Request) -> None:
+        super().__init__(f"the answer to request {request.seq} is lost: ask for the order's status")
+        self.request = request
+
+
+class RolledBackError(GavelError):
+    """The client is halted by `rollback`, until `confirm_rollback` is called."""
+
+    def __init__(self, rollback: RolledBack) -> None:
+        super().__init__(
+            f"the venue has lost {len(rollback.reports)} reports, and {len(rollback.requests)} "
+            "requests that it had answered: look at `rollback`, then call confirm_rollback()"
+        )
+        self.rollback = rollback
+
+
+class UnreadError(GavelError):
+    """The application has left too many events unread. The call works once it has read some."""

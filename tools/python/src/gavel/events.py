@@ -1,0 +1,66 @@
+"""What a client tells its application: the session's reports, and the events of this module."""
+
+from dataclasses import dataclass, field
+
+from gavel.address import Address
+from gavel.codec import Application
+from gavel.config import Mark
+from gavel.messages import IntakeStatus, Report
+
+
+@dataclass(eq=False, slots=True)
+class Request:
+    """A message that was submitted. The client sends it until the venue has applied it, once."""
+
+    message: Application
+    # Its number in the session. A rollback gives the unanswered requests new ones.
+    seq: int
+    frame: bytes = field(repr=False)
+    # The report that answered it, once that has come.
+    answer: Report | None = None
+    # True if the venue has handled it and does not have the answer any more.
+    is_answer_lost: bool = False
+
+
+@dataclass(frozen=True)
+class Established:
+    """The session is established, for the first time or again."""
+
+    address: Address
+    resent: int  # requests that the node had not handled, and that are sent again
+    missing: int  # reports that the client has missed; they come before any newer one
+
+
+@dataclass(frozen=True)
+class Disconnected:
+    """The session's connection is gone. The client connects again unless that cannot help."""
+
+    address: Address
+    reason: str
+
+
+@dataclass(frozen=True)
+class HistoryLost:
+    """The venue does not have these reports any more. Ask for the state of the orders."""
+
+    first: int
+    count: int
+
+
+@dataclass(frozen=True)
+class RolledBack:
+    """The venue has lost what it had reported. The client halts until `confirm_rollback`."""
+
+    # The requests that were answered and are lost, oldest first. They are not sent again.
+    requests: tuple[Request, ...]
+    # The reports that are void, oldest first: those answers, and fills of older orders too.
+    reports: tuple[Report, ...]
+    # The requests that have no answer yet. They are sent again after the confirmation.
+    unanswered: tuple[Request, ...]
+    # The last report that holds.
+    surviving: Mark
+    # False if more may be lost than is named: the loss reaches beyond the reports that were kept.
+    is_complete: bool
+
+
+Event = Report | Established | Disconnected | HistoryLost | RolledBack | IntakeStatus

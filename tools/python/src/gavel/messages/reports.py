@@ -1,0 +1,323 @@
+"""The numbered messages that a node sends.
+
+generate.py writes this file from the schema. Do not edit it.
+"""
+
+from dataclasses import dataclass
+
+from gavel.codec import (
+    U8,
+    U16,
+    U32,
+    U64,
+    Block,
+    Flag,
+    Message,
+    OptionalPrice,
+    OptionalU64,
+    Price,
+    Text32,
+    YesNo,
+)
+from gavel.messages.codes import (
+    AckRule,
+    BusinessRejectReason,
+    CxlRejReason,
+    CxlRejResponseTo,
+    ExecRestatementReason,
+    ExecType,
+    MassActionRejectReason,
+    MassActionResponse,
+    MassActionScope,
+    MassActionType,
+    OrdRejReason,
+    OrdStatus,
+    SecurityStatus,
+    Side,
+    SideOrBoth,
+    SMPInstruction,
+    StatusRejReason,
+    SteeringResult,
+    TradingPhase,
+)
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Report(Message):
+    """What every report begins with."""
+
+    msg_seq_num: U64  # number in the session's server flow
+    log_index: U64  # record that it answers
+    log_term: U64  # term of that record
+    transact_time: U64  # time of that record
+    sender_term: U64  # envelope: term in which the sender leads
+    commit_index: U64  # envelope: the sender's commit index
+    ack_rule: AckRule  # envelope: rule under which it was released
+    poss_resend: Flag  # envelope: it was sent before
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class NotApplied(Report):
+    """Skipped client sequence numbers, which cannot be used again."""
+
+    TEMPLATE = 18
+    from_seq_no: U64  # first number
+    count: U64  # how many numbers
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class ExecutionReportNew(Report):
+    TEMPLATE = 110
+    order_id: U64  # the engine's name for the order
+    cl_ord_id: U64
+    exec_id: U64
+    price: OptionalPrice = None  # null in a Market or Stop order
+    order_qty: U64
+    leaves_qty: U64
+    cum_qty: U64
+    security_id: U32
+    side: Side
+    ord_status: OrdStatus
+    exec_type: ExecType
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class ExecutionReportTrade(Report):
+    TEMPLATE = 111
+    order_id: U64  # the engine's name for the order
+    cl_ord_id: U64
+    exec_id: U64
+    price: OptionalPrice = None  # null in a Market or Stop order
+    order_qty: U64
+    leaves_qty: U64
+    cum_qty: U64
+    security_id: U32
+    side: Side
+    ord_status: OrdStatus
+    exec_type: ExecType
+    last_px: Price
+    last_qty: U64
+    trd_match_id: U64  # one match; both sides' reports carry it
+    aggressor_indicator: YesNo
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class ExecutionReportCanceled(Report):
+    TEMPLATE = 112
+    order_id: U64  # the engine's name for the order
+    cl_ord_id: U64  # the request's, or the order's own if the cancel is unsolicited
+    exec_id: U64
+    price: OptionalPrice = None  # null in a Market or Stop order
+    order_qty: U64
+    leaves_qty: U64
+    cum_qty: U64
+    security_id: U32
+    side: Side
+    ord_status: OrdStatus
+    exec_type: ExecType
+    orig_cl_ord_id: U64  # the order's
+    exec_restatement_reason: ExecRestatementReason
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class ExecutionReportReplaced(Report):
+    TEMPLATE = 113
+    order_id: U64  # the engine's name for the order
+    cl_ord_id: U64  # the order's new ClOrdID
+    exec_id: U64
+    price: OptionalPrice = None  # null in a Market or Stop order
+    order_qty: U64
+    leaves_qty: U64
+    cum_qty: U64
+    security_id: U32
+    side: Side
+    ord_status: OrdStatus
+    exec_type: ExecType
+    orig_cl_ord_id: U64  # the order's previous ClOrdID
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class ExecutionReportRejected(Report):
+    TEMPLATE = 114
+    order_id: OptionalU64 = None  # null: a rejected order has no id
+    cl_ord_id: U64
+    exec_id: U64
+    price: OptionalPrice = None  # null in a Market or Stop order
+    order_qty: U64
+    leaves_qty: U64
+    cum_qty: U64
+    security_id: U32
+    side: Side
+    ord_status: OrdStatus
+    exec_type: ExecType
+    ord_rej_reason: OrdRejReason
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class OrderCancelReject(Report):
+    TEMPLATE = 117
+    cl_ord_id: U64
+    orig_cl_ord_id: OptionalU64 = None
+    order_id: OptionalU64 = None
+    cxl_rej_reason: CxlRejReason
+    ord_status: OrdStatus
+    cxl_rej_response_to: CxlRejResponseTo
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class OrderMassActionReport(Report):
+    """Follows the ExecutionReportCanceled of each order."""
+
+    TEMPLATE = 118
+    cl_ord_id: U64  # the request's
+    mass_action_report_id: U64
+    security_id: U32  # 0 if the scope is all orders
+    account: U32  # 0: every account
+    total_affected_orders: U32
+    mass_action_type: MassActionType
+    mass_action_scope: MassActionScope
+    mass_action_response: MassActionResponse
+    mass_action_reject_reason: MassActionRejectReason
+    side: SideOrBoth
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class BusinessMessageReject(Report):
+    TEMPLATE = 119
+    ref_seq_num: U64  # number of the message in the client's flow
+    business_reject_ref_id: U64  # ClOrdID or MDReqID of the message; 0 if it has none
+    ref_tag_id: U32  # field that is wrong; 0 if none in particular
+    ref_msg_type: U16  # template id of the message
+    business_reject_reason: BusinessRejectReason
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Level(Block):
+    """An entry of a repeating group."""
+
+    md_entry_px: Price
+    md_entry_size: U64
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class MarketDataSnapshotFullRefresh(Report):
+    """Best first; empty levels are left out."""
+
+    TEMPLATE = 120
+    md_req_id: U64
+    security_id: U32
+    bids: tuple[Level, ...] = ()
+    asks: tuple[Level, ...] = ()
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class ExecutionReportStatus(Report):
+    """Answers OrderStatusRequest; nothing was executed."""
+
+    TEMPLATE = 121
+    order_id: OptionalU64 = None  # the engine's name for the order
+    cl_ord_id: OptionalU64 = None
+    exec_id: OptionalU64 = None  # null: it is no execution
+    price: OptionalPrice = None  # null in a Market or Stop order
+    order_qty: U64
+    leaves_qty: U64
+    cum_qty: U64
+    security_id: U32
+    side: Side
+    ord_status: OrdStatus  # Rejected if the order is unknown
+    exec_type: ExecType
+    ord_rej_reason: StatusRejReason
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class ExecutionReportTriggered(Report):
+    """The stop price was reached: a Market or Limit order now."""
+
+    TEMPLATE = 122
+    order_id: U64  # the engine's name for the order
+    cl_ord_id: U64
+    exec_id: U64
+    price: OptionalPrice = None  # null in a Market or Stop order
+    order_qty: U64
+    leaves_qty: U64
+    cum_qty: U64
+    security_id: U32
+    side: Side
+    ord_status: OrdStatus
+    exec_type: ExecType
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class ExecutionReportRestated(Report):
+    """Self-trade prevention reduced the order's quantity."""
+
+    TEMPLATE = 123
+    order_id: U64  # the engine's name for the order
+    cl_ord_id: U64
+    exec_id: U64
+    price: OptionalPrice = None  # null in a Market or Stop order
+    order_qty: U64
+    leaves_qty: U64
+    cum_qty: U64
+    security_id: U32
+    side: Side
+    ord_status: OrdStatus
+    exec_type: ExecType
+    exec_restatement_reason: ExecRestatementReason  # PartialDecline
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class SteeringReport(Report):
+    """Answers each administrative request."""
+
+    TEMPLATE = 124
+    request_id: U64  # the request's
+    total_affected_orders: U64  # orders that the request cancelled
+    ref_msg_type: U16  # template id of the request
+    steering_result: SteeringResult
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class SecurityDefinition(Report):
+    """An instrument as it is now: on request, and to subscribers at each change."""
+
+    TEMPLATE = 125
+    security_id: U32
+    symbol: Text32  # the instrument's name in UTF-8, padded with zeros
+    tick_increment: Price
+    start_tick_price_range: Price
+    end_tick_price_range: Price
+    round_lot: U64
+    max_trade_vol: U64
+    market_protection: Price
+    qty_scale: U8
+    smp_instruction: SMPInstruction
+    security_trading_status: TradingPhase
+    security_status: SecurityStatus
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class SecurityListEnd(Report):
+    """Ends the answer to SecurityListRequest."""
+
+    TEMPLATE = 126
+    security_req_id: U64
+    tot_no_related_sym: U64  # instruments in the answer; 0 if the one asked for is unknown
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class ExecutionReportTradeCancel(Report):
+    """An operator has busted a fill; the order and its CumQty are unchanged."""
+
+    TEMPLATE = 127
+    order_id: U64
+    cl_ord_id: U64  # at the time of the fill
+    exec_id: U64
+    exec_ref_id: U64  # ExecID of the fill
+    trd_match_id: U64  # the trade's id
+    last_px: Price
+    last_qty: U64
+    security_id: U32
+    account: U32
+    side: Side
+    exec_type: ExecType  # TradeCancel

@@ -1,0 +1,211 @@
+"""The application messages that a client sends.
+
+generate.py writes this file from the schema. Do not edit it.
+"""
+
+from dataclasses import dataclass
+
+from gavel.codec import (
+    U8,
+    U32,
+    U64,
+    Amount,
+    Application,
+    OptionalAmount,
+    OptionalPrice,
+    OptionalU64,
+    Price,
+)
+from gavel.messages.codes import (
+    BandAction,
+    KillAction,
+    KillScope,
+    MassActionScope,
+    MassActionType,
+    OrdType,
+    RiskScope,
+    SecurityListRequestType,
+    Side,
+    SideOrBoth,
+    SMPInstruction,
+    SubscriptionRequestType,
+    TimeInForce,
+    TradingPhase,
+)
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class NewOrderSingle(Application):
+    TEMPLATE = 100
+    cl_ord_id: U64  # not 0; unique among the session's live orders
+    security_id: U32
+    side: Side
+    ord_type: OrdType
+    time_in_force: TimeInForce
+    exec_inst: U8  # bit set: 1 post-only; 2 post-only with a sliding price; 4 all or none
+    price: OptionalPrice = None  # null in a Market or Stop order
+    order_qty: U64
+    stop_px: OptionalPrice = None  # of Stop and StopLimit orders, else null
+    min_qty: OptionalU64 = None  # trades at least so much at once, or not at all
+    display_qty: OptionalU64 = None  # null: all of it is displayed
+    expire_time: OptionalU64 = None  # of Gtd orders, else null
+    # owner for self-trade prevention; null: the account, else the session
+    smp_id: OptionalU64 = None
+    account: U32  # venue-wide account number; 0: none, so no account limits apply
+    smp_instruction: SMPInstruction
+    transact_time: OptionalU64 = None  # the client's note; the engine does not read it
+    # of a Market order that fills or is killed: the most that a buy may cost, the least that a sale
+    # must bring
+    cash_order_qty: OptionalAmount = None
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class OrderCancelRequest(Application):
+    TEMPLATE = 101
+    cl_ord_id: U64  # name of this request, not 0
+    orig_cl_ord_id: OptionalU64 = None  # the order, if OrderID is null
+    order_id: OptionalU64 = None  # the order, if not null
+    security_id: U32
+    side: Side
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class OrderCancelReplaceRequest(Application):
+    TEMPLATE = 102
+    cl_ord_id: U64  # the order's new ClOrdID, not 0
+    orig_cl_ord_id: OptionalU64 = None  # the order, if OrderID is null
+    order_id: OptionalU64 = None  # the order, if not null
+    price: OptionalPrice = None  # null for an untriggered Stop
+    order_qty: U64  # total quantity, including the filled quantity
+    security_id: U32
+    side: Side
+    time_in_force: TimeInForce
+    exec_inst: U8  # bit set: 8 goes to the end of its queue in any case
+    stop_px: OptionalPrice = None  # for an untriggered stop order; null: unchanged
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class OrderMassActionRequest(Application):
+    """Cancels the session's live orders that match."""
+
+    TEMPLATE = 103
+    cl_ord_id: U64  # name of this request, not 0
+    mass_action_type: MassActionType
+    mass_action_scope: MassActionScope
+    security_id: U32  # 0 if the scope is all orders
+    account: U32  # 0: every account
+    side: SideOrBoth
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class OrderStatusRequest(Application):
+    TEMPLATE = 104
+    cl_ord_id: OptionalU64 = None  # the order, if OrderID is null
+    order_id: OptionalU64 = None  # the order, if not null
+    security_id: U32
+    side: Side
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class MarketDataRequest(Application):
+    """One snapshot."""
+
+    TEMPLATE = 105
+    md_req_id: U64  # not 0
+    security_id: U32
+    market_depth: U8  # levels a side, 1 to 64
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class OrderReduceRequest(Application):
+    """Reduces an order's open quantity, keeping its priority."""
+
+    TEMPLATE = 106
+    cl_ord_id: U64  # name of this request, not 0
+    orig_cl_ord_id: OptionalU64 = None  # the order, if OrderID is null
+    order_id: OptionalU64 = None  # the order, if not null
+    reduce_qty: U64  # the reduction; LeavesQty or more cancels the order
+    security_id: U32
+    side: Side
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class SecurityListRequest(Application):
+    """Answered by a SecurityDefinition for each instrument, then SecurityListEnd."""
+
+    TEMPLATE = 107
+    security_req_id: U64  # name of this request, not 0
+    security_id: U32  # 0 if the request is for all
+    security_list_request_type: SecurityListRequestType
+    # a subscription is to all instruments, and outlasts the connection
+    subscription_request_type: SubscriptionRequestType
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class SecurityDefinitionRequest(Application):
+    """Adds an instrument (Closed at first), or changes one."""
+
+    TEMPLATE = 130
+    security_req_id: U64  # name of this request, not 0
+    security_id: U32
+    tick_increment: Price  # smallest price step
+    start_tick_price_range: Price  # lowest price accepted
+    end_tick_price_range: Price  # highest price accepted
+    round_lot: U64  # smallest step
+    max_trade_vol: U64  # largest quantity of one order
+    market_protection: Price  # how far from the best price a market order trades; 0: any distance
+    qty_scale: U8  # a quantity of 1 is 10^-scale units of the instrument; at most 18
+    smp_instruction: SMPInstruction  # what an order's Default means here; not Default
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class SecurityStatusRequest(Application):
+    """Moves an instrument to a phase."""
+
+    TEMPLATE = 131
+    security_status_req_id: U64  # name of this request, not 0
+    security_id: U32
+    security_trading_status: TradingPhase
+    trading_reference_price: OptionalPrice = None  # null leaves it as it is
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class PriceBandsRequest(Application):
+    """An instrument's bands from here on."""
+
+    TEMPLATE = 132
+    price_bands_req_id: U64  # name of this request, not 0
+    security_id: U32
+    low_limit_price: Price  # no limit price below; 0 for none
+    high_limit_price: OptionalPrice = None  # no limit price above; null for none
+    dynamic_band: Price  # no trade further from the last one; 0 for any distance
+    band_action: BandAction
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class PartyRiskLimitsRequest(Application):
+    """Replaces the party's risk limits; 0: no limit."""
+
+    TEMPLATE = 133
+    risk_limit_request_id: U64  # name of this request, not 0
+    risk_scope: RiskScope
+    risk_target: U32  # the account, or the session's slot
+    order_qty_max: U64  # largest quantity of one order
+    notional_max: Amount  # largest price times quantity of one order
+    position_max: U64  # largest position, counting live orders as filled; accounts only
+    price_collar: Price  # furthest price from the last trade
+    open_orders_max: U32  # most live orders
+    order_rate: U32  # orders and replaces a second
+    order_burst: U32  # orders and replaces at once; at least 1 if there is a rate
+    duplicate_window: U32  # ms within which the same order again is refused
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class PartyActionRequest(Application):
+    """A kill switch."""
+
+    TEMPLATE = 134
+    party_action_request_id: U64  # name of this request, not 0
+    kill_scope: KillScope
+    party_action_type: KillAction
+    kill_target: U32  # the account, the session's slot or the instrument; 0 for the venue

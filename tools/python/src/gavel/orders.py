@@ -1,0 +1,218 @@
+"""Makes the messages that a trader sends, with defaults in the fields that they do not use.
+
+Which fields go together is for the venue to check. It names the reason in its reject.
+"""
+
+import itertools
+import time
+from dataclasses import dataclass
+from datetime import datetime, timedelta, timezone
+from decimal import Decimal
+from typing import Protocol
+
+from gavel import messages as m
+from gavel.codec import as_decimal, to_decimal, to_mantissa
+
+Number = Decimal | int | str
+
+# The bits of ExecInst.
+POST_ONLY, POST_ONLY_SLIDE, ALL_OR_NONE, REQUEUE = 1, 2, 4, 8
+
+_EPOCH = datetime(1970, 1, 1, tzinfo=timezone.utc)
+# Counting from the time in microseconds keeps the ids above those of an earlier process.
+_ids = itertools.count(time.time_ns() // 1_000)
+
+
+def next_id() -> int:
+    """An id for an order or a request that this process has not given before."""
+    return next(_ids)
+
+
+class Order(Protocol):
+    """What names an order: the message that entered or last replaced it, or a report about it."""
+
+    @property
+    def cl_ord_id(self) -> int: ...
+    @property
+    def security_id(self) -> int: ...
+    @property
+    def side(self) -> m.Side: ...
+
+
+@dataclass(frozen=True)
+class Instrument:
+    """Something to trade. `Client.instrument` gives one by name; an id is enough to send orders.
+
+    Quantities are whole numbers of the instrument's smallest unit, as they are on the wire.
+    """
+
+    id: int
+    definition: m.SecurityDefinition | None = None
+
+    @property
+    def name(self) -> str:
+        return (self.definition and self.definition.symbol) or str(self.id)
+
+    def qty(self, units: Number) -> int:
+        """A quantity in the instrument's own unit, such as "0.25", as messages count it."""
+        return to_mantissa(units, self._scale())
+
+    def units(self, qty: int) -> Decimal:
+        """A quantity from a report, in the instrument's own unit."""
+        return to_decimal(qty, self._scale())
+
+    def _scale(self) -> int:
+        if self.definition is None:
+            raise ValueError(f"the unit of instrument {self.id} is unknown: use Client.instrument")
+        return self.definition.qty_scale
+
+    def order(
+        self,
+        side: m.Side,
+        qty: int,
+        price: Number | None = None,
+        *,
+        stop_px: Number | None = None,
+        time_in_force: m.TimeInForce | None = None,
+        expire_time: datetime | int | None = None,
+        display_qty: int | None = None,
+        min_qty: int | None = None,
+        cash_order_qty: Number | None = None,
+        post_only: bool = False,
+        post_only_slide: bool = False,
+        all_or_none: bool = False,
+        account: int = 0,
+        self_trade: m.SMPInstruction = m.SMPInstruction.DEFAULT,
+        smp_id: int | None = None,
+        cl_ord_id: int | None = None,
+    ) -> m.NewOrderSingle:
+        """A limit order; without `price` a market order; with `stop_px` a stop order of either."""
+        if stop_px is None:
+            ord_type = m.OrdType.MARKET if price is None else m.OrdType.LIMIT
+        else:
+            ord_type = m.OrdType.STOP if price is None else m.OrdType.STOP_LIMIT
+        usual = m.TimeInForce.DAY if expire_time is None else m.TimeInForce.GTD
+        bits = {POST_ONLY: post_only, POST_ONLY_SLIDE: post_only_slide, ALL_OR_NONE: all_or_none}
+        return m.NewOrderSingle(
+            cl_ord_id=_id(cl_ord_id),
+            security_id=self.id,
+            side=side,
+            ord_type=ord_type,
+            time_in_force=time_in_force or usual,
+            exec_inst=sum(bit for bit, is_set in bits.items() if is_set),
+            price=_decimal(price),
+            order_qty=qty,
+            stop_px=_decimal(stop_px),
+            min_qty=min_qty,
+            display_qty=display_qty,
+            expire_time=_nanos(expire_time),
+            smp_id=smp_id,
+            account=account,
+            smp_instruction=self_trade,
+            cash_order_qty=_decimal(cash_order_qty),
+        )
+
+    def book(self, depth: int = 10) -> m.MarketDataRequest:
+        """A request for the best `depth` levels of each side, 64 at most."""
+        return m.MarketDataRequest(md_req_id=next_id(), security_id=self.id, market_depth=depth)
+
+
+def cancel(order: Order, *, cl_ord_id: int | None = None) -> m.OrderCancelRequest:
+    """Cancels an order."""
+    return m.OrderCancelRequest(
+        cl_ord_id=_id(cl_ord_id),
+        orig_cl_ord_id=order.cl_ord_id,
+        security_id=order.security_id,
+        side=order.side,
+    )
+
+
+def reduce(order: Order, by: int, *, cl_ord_id: int | None = None) -> m.OrderReduceRequest:
+    """Takes `by` from an order's open quantity. The order keeps its ClOrdID and its place."""
+    return m.OrderReduceRequest(
+        cl_ord_id=_id(cl_ord_id),
+        orig_cl_ord_id=order.cl_ord_id,
+        reduce_qty=by,
+        security_id=order.security_id,
+        side=order.side,
+    )
+
+
+def replace(
+    order: m.NewOrderSingle | m.OrderCancelReplaceRequest,
+    *,
+    qty: int | None = None,
+    price: Number | None = None,
+    stop_px: Number | None = None,
+    time_in_force: m.TimeInForce | None = None,
+    requeue: bool = False,
+    cl_ord_id: int | None = None,
+) -> m.OrderCancelReplaceRequest:
+    """Changes an order; what is not named is as in `order`. `qty` includes what has filled.
+
+    Once the venue has accepted the result, that names the order.
+    """
+    return m.OrderCancelReplaceRequest(
+        cl_ord_id=_id(cl_ord_id),
+        orig_cl_ord_id=order.cl_ord_id,
+        price=order.price if price is None else as_decimal(price),
+        order_qty=order.order_qty if qty is None else qty,
+        security_id=order.security_id,
+        side=order.side,
+        time_in_force=time_in_force or order.time_in_force,
+        exec_inst=REQUEUE if requeue else 0,
+        stop_px=_decimal(stop_px),
+    )
+
+
+def status(order: Order) -> m.OrderStatusRequest:
+    """Asks how an order stands, or how it ended."""
+    return m.OrderStatusRequest(
+        cl_ord_id=order.cl_ord_id, security_id=order.security_id, side=order.side
+    )
+
+
+def cancel_all(
+    instrument: Instrument | None = None,
+    *,
+    side: m.Side | None = None,
+    account: int = 0,
+    cl_ord_id: int | None = None,
+) -> m.OrderMassActionRequest:
+    """Cancels the session's live orders: all, or those of an instrument, a side or an account."""
+    return m.OrderMassActionRequest(
+        cl_ord_id=_id(cl_ord_id),
+        mass_action_type=m.MassActionType.CANCEL_ORDERS,
+        mass_action_scope=m.MassActionScope["SECURITY" if instrument else "ALL_ORDERS"],
+        security_id=instrument.id if instrument else 0,
+        account=account,
+        side=m.SideOrBoth[side.name if side else "BOTH"],
+    )
+
+
+def list_instruments(*, subscribe: bool = False) -> m.SecurityListRequest:
+    """Asks for every instrument's SecurityDefinition; with `subscribe`, for their changes too."""
+    return m.SecurityListRequest(
+        security_req_id=next_id(),
+        security_id=0,
+        security_list_request_type=m.SecurityListRequestType.ALL_SECURITIES,
+        subscription_request_type=m.SubscriptionRequestType[
+            "SUBSCRIBE" if subscribe else "SNAPSHOT"
+        ],
+    )
+
+
+def _id(given: int | None) -> int:
+    return next_id() if given is None else given
+
+
+def _decimal(value: Number | None) -> Decimal | None:
+    return None if value is None else as_decimal(value)
+
+
+def _nanos(moment: datetime | int | None) -> int | None:
+    if not isinstance(moment, datetime):
+        return moment
+    if moment.utcoffset() is None:
+        raise ValueError(f"expire_time {moment} has no time zone: give it one")
+    return (moment - _EPOCH) // timedelta(microseconds=1) * 1_000
