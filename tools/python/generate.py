@@ -34,6 +34,7 @@ SPECIAL = {
     "IPAddress": ("IpAddress", 16),
     "Bytes32": ("Bytes32", 32),
     "Bytes64": ("Bytes64", 64),
+    "Bytes88": ("Bytes88", 88),
     "Flag": ("Flag", 1),
     "YesNo": ("YesNo", 1),
 }

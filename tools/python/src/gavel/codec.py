@@ -163,6 +163,7 @@ Uuid = Annotated[uuid.UUID, Kind("16s", lambda raw: uuid.UUID(bytes=raw), lambda
 IpAddress = Annotated[str, _ADDRESS]
 Bytes32 = Annotated[bytes, Kind("32s", None, functools.partial(_padded, 32))]
 Bytes64 = Annotated[bytes, Kind("64s", None, functools.partial(_padded, 64))]
+Bytes88 = Annotated[bytes, Kind("88s", None, functools.partial(_padded, 88))]
 Text32 = Annotated[str, _TEXT]
 Flag = Annotated[bool, Kind("B", bool, bool)]
 YesNo = Annotated[bool, Kind("c", lambda raw: raw == b"Y", lambda yes: b"Y" if yes else b"N")]

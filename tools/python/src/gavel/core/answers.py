@@ -46,6 +46,8 @@ def fits(report: m.Report, request: Request) -> bool:
         case m.SteeringReport(request_id=name):
             # Every administrative request has its id as its first field.
             return bool(getattr(asked, dataclasses.fields(asked)[0].name) == name)
+        case m.MemoReport(memo_data=memo):
+            return isinstance(asked, m.Memo) and memo == asked.memo_data.ljust(len(memo), b"\0")
         case m.BusinessMessageReject(ref_seq_num=seq):
             return seq == request.seq
     return False

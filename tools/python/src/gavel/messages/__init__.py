@@ -54,6 +54,7 @@ from gavel.messages.reports import (
     ExecutionReportTriggered,
     Level,
     MarketDataSnapshotFullRefresh,
+    MemoReport,
     NotApplied,
     OrderCancelReject,
     OrderMassActionReport,
@@ -64,6 +65,7 @@ from gavel.messages.reports import (
 )
 from gavel.messages.requests import (
     MarketDataRequest,
+    Memo,
     NewOrderSingle,
     OrderCancelReplaceRequest,
     OrderCancelRequest,
@@ -141,6 +143,8 @@ __all__ = [
     "MassActionResponse",
     "MassActionScope",
     "MassActionType",
+    "Memo",
+    "MemoReport",
     "Negotiate",
     "NegotiationReject",
     "NegotiationRejectCode",

@@ -11,6 +11,7 @@ from gavel.codec import (
     U32,
     U64,
     Block,
+    Bytes88,
     Flag,
     Message,
     OptionalPrice,
@@ -321,3 +322,11 @@ class ExecutionReportTradeCancel(Report):
     account: U32
     side: Side
     exec_type: ExecType  # TradeCancel
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class MemoReport(Report):
+    """A Memo of this session is in the log."""
+
+    TEMPLATE = 128
+    memo_data: Bytes88

@@ -11,6 +11,7 @@ from gavel.codec import (
     U64,
     Amount,
     Application,
+    Bytes88,
     OptionalAmount,
     OptionalPrice,
     OptionalU64,
@@ -139,6 +140,14 @@ class SecurityListRequest(Application):
     security_list_request_type: SecurityListRequestType
     # a subscription is to all instruments, and outlasts the connection
     subscription_request_type: SubscriptionRequestType
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Memo(Application):
+    """Keeps bytes in the log; answered by MemoReport."""
+
+    TEMPLATE = 108
+    memo_data: Bytes88  # the client's own; the node does not read them
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
