@@ -148,6 +148,14 @@ def test_a_later_process_goes_on_after_the_last_event_that_was_taken(address: st
         answers = [one.request(gvl1.order(BUY, 1, price)) for price in (1, 2)]
         assert next(e for e in one.events() if isinstance(e, gavel.Report)) == answers[0]
         saved = one.checkpoint().to_bytes()
+    with gavel.Client(address) as other:
+
+        def are_cancelled() -> bool:
+            book = other.request(gvl1.book(64))
+            assert isinstance(book, m.MarketDataSnapshotFullRefresh)
+            return all(bid.md_entry_px > 2 for bid in book.bids)
+
+        venues.eventually(are_cancelled, "the cancels")
     for resume, first in [(gavel.Checkpoint.from_bytes(saved), 2), (None, 1)]:
         with gavel.Client(address, gavel.Options(session=session, resume=resume)) as later:
             answer = later.request(gvl1.book())
