@@ -67,3 +67,6 @@
       ansible.builtin.import_role:
         name: gavel_node
         tasks_from: configure
+
+- name: Update the FIX gateways
+  ansible.builtin.import_playbook: plays/gateways.yml

@@ -35,6 +35,10 @@
   tasks:
     - name: Stop and disable the service
       ansible.builtin.systemd_service:
-        name: gavel
+        name: "{{ item }}"
         state: stopped
         enabled: false
+      loop: "{{ ['gavel'] + (['gavel-fix'] if gavel_fix_enabled | default(false) | bool else []) }}"
+
+- name: Update the FIX gateways
+  ansible.builtin.import_playbook: plays/gateways.yml

@@ -47,3 +47,6 @@
     - name: Wait until it has caught up
       ansible.builtin.import_role:
         name: gavel_cluster
+
+- name: Update the FIX gateways
+  ansible.builtin.import_playbook: plays/gateways.yml

@@ -5,6 +5,8 @@ import json
 import re
 from collections.abc import Mapping
 
+FEED_PORTS = {"rerequest": 9032, "glimpse": 9033, "wide_rerequest": 9036, "wide_glimpse": 9037}
+
 
 def endpoint(address, port):
     return f"[{address}]:{port}" if ":" in address else f"{address}:{port}"
@@ -17,6 +19,8 @@ def members(hosts, hostvars, ports):
         own = hostvars[host]
         address = str(own.get("gavel_address", own.get("ansible_host", host)))
         admin_ip = own.get("gavel_admin_address", address)
+        orders_ip = own.get("gavel_orders_address", address)
+        feed_ip = own.get("gavel_feed_address", orders_ip)
         node = str(own.get("gavel_node_id"))
         found.append(
             {
@@ -25,9 +29,12 @@ def members(hosts, hostvars, ports):
                 "id": int(node) if node.isdecimal() else None,
                 "role": own.get("gavel_role", "voter"),
                 "address": endpoint(address, ports["replication"]),
-                "orders": endpoint(own.get("gavel_orders_address", address), ports["orders"]),
+                "orders": endpoint(orders_ip, ports["orders"]),
                 "admin": endpoint(admin_ip, ports["admin"]),
                 "admin_ip": admin_ip,
+                "fix_ip": own.get("gavel_fix_address", orders_ip),
+                "feed_ip": feed_ip,
+                "feed_ip_b": own.get("gavel_feed_address_b", feed_ip),
             }
         )
     return found
@@ -38,6 +45,14 @@ def peers(all_members, host):
     listed = [each for each in all_members if each["role"] == "voter" or each["host"] == host]
     listed.sort(key=lambda member: member["id"])
     return [{key: member[key] for key in ["id", "address", "orders"]} for member in listed]
+
+
+def feed_addresses(feed, member):
+    """The keys of `[feed]` that differ between hosts; nothing if the feed is off."""
+    if not feed.get("enabled"):
+        return {}
+    servers = {key: endpoint(member["feed_ip"], port) for key, port in FEED_PORTS.items()}
+    return {"feed": {"interface": member["feed_ip"], "interface_b": member["feed_ip_b"]} | servers}
 
 
 def directory_nodes(hosts, hostvars, client_port, peer_port):
@@ -137,5 +152,5 @@ def outdated(wanted, present, owner, mode):
 class FilterModule:
     def filters(self):
         functions = [endpoint, members, peers, to_toml, clean, with_old_key, outdated]
-        functions += [directory_nodes, directory_logins, directory_wanted]
+        functions += [directory_nodes, directory_logins, directory_wanted, feed_addresses]
         return {f"gavel_{function.__name__}": function for function in functions}

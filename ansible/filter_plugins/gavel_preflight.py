@@ -12,6 +12,7 @@ SYSTEM_FREE_MIB_MIN = 512
 # The controller is often a laptop, so this comparison finds only gross errors.
 CONTROLLER_SKEW_S_MAX = 5
 SHARED_SECRETS = ["cluster.key", "admin.token", "metrics.token", "ca.crt", "probe.key", "keys.toml"]
+FIX_SECRETS = ["gateway.key", "gateway.pub", "gateway.token"]
 
 
 def is_host_address(endpoint):
@@ -38,14 +39,24 @@ def inventory_problems(members):
         yield "Fewer than three nodes would vote, so any restart would stop trading. Add a node."
 
 
-def secret_problems(folder, hosts):
-    names = SHARED_SECRETS + [f"hosts/{host}.{kind}" for host in hosts for kind in ["crt", "key"]]
+def feed_problems(feed):
+    if feed.get("enabled") and not feed.get("networks"):
+        yield (
+            "The feed would give snapshots and lost messages to no subscriber. List the members' "
+            "networks in gavel_node_config.feed.networks."
+        )
+
+
+def secret_problems(folder, hosts, has_fix=False):
+    own = [f"{host}.{kind}" for host in hosts for kind in ["crt", "key"]]
+    names = SHARED_SECRETS + [f"hosts/{name}" for name in own]
+    names += [f"fix/{name}" for name in FIX_SECRETS + own if has_fix]
     paths = {name: Path(folder, name).expanduser() for name in names}
     missing = [name for name, path in paths.items() if not (path.is_file() and path.stat().st_size)]
     if missing:
         yield (
             f"{folder} lacks {', '.join(missing)}. Restore it from your copy, or run secrets.yml "
-            "for a new cluster or host."
+            "for a new cluster, host or FIX gateway."
         )
 
 
@@ -142,4 +153,5 @@ class FilterModule:
     def filters(self):
         checks = [inventory_problems, secret_problems, package_problems, resource_problems]
         checks += [identity_problems, membership_problems, key_problems, version_problems]
+        checks += [feed_problems]
         return {f"gavel_{check.__name__}": check for check in checks}

@@ -40,23 +40,33 @@ def package(module):
     }
 
 
-def service(module):
-    shown = module.run_command(["systemctl", "show", "gavel", "--property=MainPID,ActiveState"])[1]
+def process(module, name):
+    """Whether a unit runs, and, if it has a process, with which program and settings."""
+    shown = module.run_command(["systemctl", "show", name, "--property=MainPID,ActiveState"])[1]
     unit = dict(line.split("=", 1) for line in shown.splitlines())
     try:
         program = os.readlink(f"/proc/{unit['MainPID']}/exe")
         environment = Path(f"/proc/{unit['MainPID']}/environ").read_text().split("\0")
     except (FileNotFoundError, ProcessLookupError):
-        return {"running": False, "status": {}}
+        return {"running": False}
     variables = dict(entry.split("=", 1) for entry in environment if "=" in entry)
-    ask = ["gavel", "cluster", "status", module.params["data_dir"], "--json"]
-    answer = json.loads(module.run_command(ask)[1] or "{}")
     return {
         "running": unit["ActiveState"] == "active",
         "program_replaced": program.endswith(" (deleted)"),
         "settings_digest": variables.get("GAVEL_SETTINGS_DIGEST", ""),
-        "status": answer.get("nodes", [{}])[0],
     }
+
+
+def service(module):
+    node = process(module, "gavel")
+    ask = ["gavel", "cluster", "status", module.params["data_dir"], "--json"]
+    answer = module.run_command(ask)[1] if "settings_digest" in node else ""
+    return node | {"status": json.loads(answer or "{}").get("nodes", [{}])[0]}
+
+
+def gateway(module):
+    is_enabled = os.path.islink("/etc/systemd/system/multi-user.target.wants/gavel-fix.service")
+    return process(module, "gavel-fix") | {"enabled": is_enabled}
 
 
 def configured():
@@ -131,6 +141,7 @@ def main():
         behind_s=params["sent_at"] - time.time(),
         **package(module),
         **service(module),
+        gateway=gateway(module),
         configured=configured(),
         files=files(),
         loader_enabled=os.path.islink("/etc/systemd/system/gavel.service.wants/gavel-xdp.service"),

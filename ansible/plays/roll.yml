@@ -23,3 +23,6 @@
         and (gavel_node_written is changed or gavel_node_digest != gavel_host.settings_digest
              or gavel_node_needs_loader != gavel_host.loader_enabled)
         or gavel_tuning_cpus | default({}) is changed
+
+- name: Update the FIX gateways
+  ansible.builtin.import_playbook: gateways.yml

@@ -52,6 +52,23 @@ class Filters(unittest.TestCase):
         ]:
             self.expect(preflight.inventory_problems(members(**third)), phrase)
 
+    def test_the_feed_gets_each_host_s_addresses_and_needs_networks(self):
+        third = members(gavel_orders_address="198.51.100.3", gavel_feed_address_b="203.0.113.3")[2]
+        self.assertEqual(config.feed_addresses({"enabled": False}, third), {})
+        feed = config.feed_addresses({"enabled": True}, third)["feed"]
+        self.assertEqual(
+            (feed["glimpse"], feed["interface_b"]), ("198.51.100.3:9033", "203.0.113.3")
+        )
+        self.expect(preflight.feed_problems({"enabled": True}), "feed.networks")
+        self.expect(preflight.feed_problems({"enabled": True, "networks": ["192.0.2.0/24"]}), "")
+
+    def test_the_gateway_s_secrets_are_needed_only_with_it(self):
+        with tempfile.TemporaryDirectory() as folder:
+            for name in preflight.SHARED_SECRETS:
+                Path(folder, name).write_text("secret")
+            self.expect(preflight.secret_problems(folder, []), "")
+            self.expect(preflight.secret_problems(folder, [], True), "lacks fix/gateway.key")
+
     def test_disks_and_clocks(self):
         fit = {"data_free_mib": 10, "system_free_mib": {}, "chrony_offset_ms": 0}
         slow_connection = {"behind_s": -60, "time": time.time() - 60}

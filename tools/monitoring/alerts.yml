@@ -341,3 +341,108 @@ groups:
         annotations:
           summary: "A node of the directory {{ $labels.cluster }} is far behind"
           runbook_url: file:///usr/share/doc/gavel/docs/operating/monitoring.md#gaveldirectorylagging
+
+  - name: gavel-feed
+    rules:
+      - alert: GavelFeedNoSession
+        expr: gavel_feed_session == 0 and on (job, instance) gavel_primary == 1
+        for: 30s
+        labels: {severity: critical}
+        annotations:
+          summary: "The primary of {{ $labels.cluster }} publishes nothing on the channel {{ $labels.channel }}"
+          runbook_url: file:///usr/share/doc/gavel/docs/operating/monitoring.md#gavelfeednosession
+
+      - alert: GavelFeedLineFailing
+        expr: increase(gavel_feed_send_errors_total[1m]) > 0
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} cannot send on line {{ $labels.line }} of the channel {{ $labels.channel }}"
+          runbook_url: file:///usr/share/doc/gavel/docs/operating/monitoring.md#gavelfeedlinefailing
+
+      - alert: GavelFeedRecoveryRefused
+        expr: sum by (job, cluster, instance, channel, outcome) (rate(gavel_feed_requests_total{outcome=~"too_old|limited|refused"}[1m])) > 1
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} does not answer re-requests: {{ $labels.outcome }}"
+          runbook_url: file:///usr/share/doc/gavel/docs/operating/monitoring.md#gavelfeedrecoveryrefused
+
+      - alert: GavelFeedSnapshotsFailing
+        expr: sum by (job, cluster, instance, channel, outcome) (increase(gavel_feed_snapshots_total{outcome!="sent"}[5m])) > 10
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "Subscribers get no snapshots from {{ $labels.instance }}: {{ $labels.outcome }}"
+          runbook_url: file:///usr/share/doc/gavel/docs/operating/monitoring.md#gavelfeedsnapshotsfailing
+
+  - name: gavel-fix
+    rules:
+      - alert: GavelFixDown
+        expr: up{job="gavel-fix"} == 0
+        for: 30s
+        labels: {severity: warning}
+        annotations:
+          summary: "The FIX gateway of {{ $labels.instance }} does not answer"
+          runbook_url: file:///usr/share/doc/gavel/docs/operating/monitoring.md#gavelfixdown
+
+      - alert: GavelFixUnavailable
+        expr: max by (job, cluster) (up{job="gavel-fix"}) == 0
+        for: 10s
+        labels: {severity: critical}
+        annotations:
+          summary: "No FIX gateway of {{ $labels.cluster }} answers"
+          runbook_url: file:///usr/share/doc/gavel/docs/operating/monitoring.md#gavelfixunavailable
+
+      - alert: GavelFixCutOff
+        expr: gavel_fix_node_reachable == 0 or gavel_fix_sessions_without_primary > 0
+        for: 30s
+        labels: {severity: critical}
+        annotations:
+          summary: "The FIX gateway of {{ $labels.instance }} does not reach the venue"
+          runbook_url: file:///usr/share/doc/gavel/docs/operating/monitoring.md#gavelfixcutoff
+
+      - alert: GavelFixLogonsRefused
+        expr: sum by (job, cluster, instance, reason) (increase(gavel_fix_logons_refused_total[5m])) > 5
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "The FIX gateway of {{ $labels.instance }} keeps refusing logons: {{ $labels.reason }}"
+          runbook_url: file:///usr/share/doc/gavel/docs/operating/monitoring.md#gavelfixlogonsrefused
+
+      - alert: GavelFixConnectionsNearlyUsed
+        expr: gavel_fix_connections / gavel_fix_connections_max > 0.8
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "The FIX gateway of {{ $labels.instance }} uses over 80 % of its connections"
+          runbook_url: file:///usr/share/doc/gavel/docs/operating/monitoring.md#gavelfixconnectionsnearlyused
+
+      - alert: GavelFixHistoryLost
+        expr: increase(gavel_fix_history_lost_total[1h]) > 0
+        labels: {severity: critical}
+        annotations:
+          summary: "A FIX session at {{ $labels.instance }} needed reports that the venue does not have any more"
+          runbook_url: file:///usr/share/doc/gavel/docs/operating/monitoring.md#gavelfixhistorylost
+
+      - alert: GavelFixDropCopyStalled
+        expr: gavel_fix_drop_copy_stalled > 0
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "A drop copy at {{ $labels.instance }} is not being fed"
+          runbook_url: file:///usr/share/doc/gavel/docs/operating/monitoring.md#gavelfixdropcopystalled
+
+      - alert: GavelFixMessageLogFailing
+        expr: increase(gavel_fix_log_errors_total[5m]) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "The FIX gateway of {{ $labels.instance }} cannot write its message log"
+          runbook_url: file:///usr/share/doc/gavel/docs/operating/monitoring.md#gavelfixmessagelogfailing
+
+      - alert: GavelFixCertificateExpiring
+        expr: (gavel_fix_certificate_expiry_timestamp_seconds > 0) - time() < 14 * 86400
+        labels: {severity: warning}
+        annotations:
+          summary: "The certificate of the FIX gateway of {{ $labels.instance }} expires within 14 days"
+          runbook_url: file:///usr/share/doc/gavel/docs/operating/monitoring.md#gavelfixcertificateexpiring

@@ -592,3 +592,167 @@ tests:
       - expr: count by (cluster) (ALERTS{alertname="GavelDirectoryLagging", alertstate="firing"})
         eval_time: 5m
         exp_samples: [{labels: '{cluster="fires"}', value: 1}]
+
+  - name: GavelFeedNoSession
+    interval: 5s
+    input_series:
+      - series: 'gavel_feed_session{job="gavel", cluster="fires", instance="1", channel="itch"}'
+        values: 0+0x120
+      - series: 'gavel_feed_session{job="gavel", cluster="quiet", instance="2", channel="itch"}'
+        values: 0+0x120
+      - series: 'gavel_primary{job="gavel", cluster="fires", instance="1"}'
+        values: 1+0x120
+      - series: 'gavel_primary{job="gavel", cluster="quiet", instance="2"}'
+        values: 0+0x120
+    promql_expr_test:
+      - expr: count by (cluster) (ALERTS{alertname="GavelFeedNoSession", alertstate="firing"})
+        eval_time: 5m
+        exp_samples: [{labels: '{cluster="fires"}', value: 1}]
+
+  - name: GavelFeedLineFailing
+    interval: 5s
+    input_series:
+      - series: 'gavel_feed_send_errors_total{job="gavel", cluster="fires", instance="1", line="a"}'
+        values: 0+1x120
+      - series: 'gavel_feed_send_errors_total{job="gavel", cluster="quiet", instance="2", line="a"}'
+        values: 5+0x120
+    promql_expr_test:
+      - expr: count by (cluster) (ALERTS{alertname="GavelFeedLineFailing", alertstate="firing"})
+        eval_time: 5m
+        exp_samples: [{labels: '{cluster="fires"}', value: 1}]
+
+  - name: GavelFeedRecoveryRefused
+    interval: 5s
+    input_series:
+      - series: 'gavel_feed_requests_total{job="gavel", cluster="fires", instance="1", outcome="limited"}'
+        values: 0+6x120
+      - series: 'gavel_feed_requests_total{job="gavel", cluster="quiet", instance="2", outcome="limited"}'
+        values: 0+4x120
+    promql_expr_test:
+      - expr: count by (cluster) (ALERTS{alertname="GavelFeedRecoveryRefused", alertstate="firing"})
+        eval_time: 5m
+        exp_samples: [{labels: '{cluster="fires"}', value: 1}]
+
+  - name: GavelFeedSnapshotsFailing
+    interval: 5s
+    input_series:
+      - series: 'gavel_feed_snapshots_total{job="gavel", cluster="fires", instance="1", outcome="failed"}'
+        values: 0+1x120
+      - series: 'gavel_feed_snapshots_total{job="gavel", cluster="quiet", instance="2", outcome="failed"}'
+        values: 3+0x120
+    promql_expr_test:
+      - expr: count by (cluster) (ALERTS{alertname="GavelFeedSnapshotsFailing", alertstate="firing"})
+        eval_time: 5m
+        exp_samples: [{labels: '{cluster="fires"}', value: 1}]
+
+  - name: GavelFixDown
+    interval: 5s
+    input_series:
+      - series: 'up{job="gavel-fix", cluster="fires", instance="1"}'
+        values: 0+0x120
+      - series: 'up{job="gavel-fix", cluster="quiet", instance="2"}'
+        values: 1+0x120
+    promql_expr_test:
+      - expr: count by (cluster) (ALERTS{alertname="GavelFixDown", alertstate="firing"})
+        eval_time: 5m
+        exp_samples: [{labels: '{cluster="fires"}', value: 1}]
+
+  - name: GavelFixUnavailable
+    interval: 5s
+    input_series:
+      - series: 'up{job="gavel-fix", cluster="fires", instance="1"}'
+        values: 0+0x120
+      - series: 'up{job="gavel-fix", cluster="quiet", instance="2"}'
+        values: 1+0x120
+    promql_expr_test:
+      - expr: count by (cluster) (ALERTS{alertname="GavelFixUnavailable", alertstate="firing"})
+        eval_time: 5m
+        exp_samples: [{labels: '{cluster="fires"}', value: 1}]
+
+  - name: GavelFixCutOff
+    interval: 5s
+    input_series:
+      - series: 'gavel_fix_sessions_without_primary{job="gavel-fix", cluster="fires", instance="1"}'
+        values: 1+0x120
+      - series: 'gavel_fix_sessions_without_primary{job="gavel-fix", cluster="quiet", instance="2"}'
+        values: 1+0x3 0+0x120
+    promql_expr_test:
+      - expr: count by (cluster) (ALERTS{alertname="GavelFixCutOff", alertstate="firing"})
+        eval_time: 5m
+        exp_samples: [{labels: '{cluster="fires"}', value: 1}]
+
+  - name: GavelFixLogonsRefused
+    interval: 5s
+    input_series:
+      - series: 'gavel_fix_logons_refused_total{job="gavel-fix", cluster="fires", instance="1", reason="password"}'
+        values: 0+1x120
+      - series: 'gavel_fix_logons_refused_total{job="gavel-fix", cluster="quiet", instance="2", reason="password"}'
+        values: 4+0x120
+    promql_expr_test:
+      - expr: count by (cluster) (ALERTS{alertname="GavelFixLogonsRefused", alertstate="firing"})
+        eval_time: 5m
+        exp_samples: [{labels: '{cluster="fires"}', value: 1}]
+
+  - name: GavelFixConnectionsNearlyUsed
+    interval: 5s
+    input_series:
+      - series: 'gavel_fix_connections{job="gavel-fix", cluster="fires", instance="1"}'
+        values: 81+0x120
+      - series: 'gavel_fix_connections{job="gavel-fix", cluster="quiet", instance="2"}'
+        values: 80+0x120
+      - series: 'gavel_fix_connections_max{job="gavel-fix", cluster="fires", instance="1"}'
+        values: 100+0x120
+      - series: 'gavel_fix_connections_max{job="gavel-fix", cluster="quiet", instance="2"}'
+        values: 100+0x120
+    promql_expr_test:
+      - expr: count by (cluster) (ALERTS{alertname="GavelFixConnectionsNearlyUsed", alertstate="firing"})
+        eval_time: 5m
+        exp_samples: [{labels: '{cluster="fires"}', value: 1}]
+
+  - name: GavelFixHistoryLost
+    interval: 5s
+    input_series:
+      - series: 'gavel_fix_history_lost_total{job="gavel-fix", cluster="fires", instance="1"}'
+        values: 0 1+0x120
+      - series: 'gavel_fix_history_lost_total{job="gavel-fix", cluster="quiet", instance="2"}'
+        values: 1+0x120
+    promql_expr_test:
+      - expr: count by (cluster) (ALERTS{alertname="GavelFixHistoryLost", alertstate="firing"})
+        eval_time: 5m
+        exp_samples: [{labels: '{cluster="fires"}', value: 1}]
+
+  - name: GavelFixDropCopyStalled
+    interval: 5s
+    input_series:
+      - series: 'gavel_fix_drop_copy_stalled{job="gavel-fix", cluster="fires", instance="1"}'
+        values: 1+0x120
+      - series: 'gavel_fix_drop_copy_stalled{job="gavel-fix", cluster="quiet", instance="2"}'
+        values: 1+0x5 0+0x120
+    promql_expr_test:
+      - expr: count by (cluster) (ALERTS{alertname="GavelFixDropCopyStalled", alertstate="firing"})
+        eval_time: 5m
+        exp_samples: [{labels: '{cluster="fires"}', value: 1}]
+
+  - name: GavelFixMessageLogFailing
+    interval: 5s
+    input_series:
+      - series: 'gavel_fix_log_errors_total{job="gavel-fix", cluster="fires", instance="1"}'
+        values: 0+1x120
+      - series: 'gavel_fix_log_errors_total{job="gavel-fix", cluster="quiet", instance="2"}'
+        values: 1+0x120
+    promql_expr_test:
+      - expr: count by (cluster) (ALERTS{alertname="GavelFixMessageLogFailing", alertstate="firing"})
+        eval_time: 5m
+        exp_samples: [{labels: '{cluster="fires"}', value: 1}]
+
+  - name: GavelFixCertificateExpiring
+    interval: 5s
+    input_series:
+      - series: 'gavel_fix_certificate_expiry_timestamp_seconds{job="gavel-fix", cluster="fires", instance="1"}'
+        values: 1209600+0x120
+      - series: 'gavel_fix_certificate_expiry_timestamp_seconds{job="gavel-fix", cluster="quiet", instance="2"}'
+        values: 1300000+0x120
+    promql_expr_test:
+      - expr: count by (cluster) (ALERTS{alertname="GavelFixCertificateExpiring", alertstate="firing"})
+        eval_time: 5m
+        exp_samples: [{labels: '{cluster="fires"}', value: 1}]

@@ -16,7 +16,9 @@ all:
     gavel_cluster_name: three-nodes
     # gavel_package: /srv/gavel/gavel_VERSION_amd64.deb
     # gavel_time_sync_sources: [server ntp.example.com iburst]
+    # gavel_fix_enabled: true
     gavel_node_config:
+      # feed: { enabled: true, networks: [192.0.2.0/24] }
       cluster: { ack: quorum }
       symbol:
         - { id: 1, name: TEST, tick: "0.01", lot: 1, price_min: "0.01", price_max: "100000", qty_max: 1000000 }

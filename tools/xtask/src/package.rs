@@ -21,6 +21,8 @@ const FILES: &[(&str, &str)] = &[
     ("tools/package/gavel-xdp.service", "lib/systemd/system/gavel-xdp.service"),
     ("tools/package/gavel-directory.service", "lib/systemd/system/gavel-directory.service"),
     ("tools/package/gavel-directory.toml", "etc/gavel/gavel-directory.toml"),
+    ("tools/package/gavel-fix.service", "lib/systemd/system/gavel-fix.service"),
+    ("tools/package/fix.toml", "etc/gavel/fix.toml"),
     ("tools/package/gavel.toml", "etc/gavel/gavel.toml"),
     ("tools/package/sysusers.conf", "usr/lib/sysusers.d/gavel.conf"),
     ("tools/package/tmpfiles.conf", "usr/lib/tmpfiles.d/gavel.conf"),
@@ -244,13 +246,15 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_unit_has_an_exposure_of_at_most_2_0() {
+    fn the_units_of_node_and_gateway_have_an_exposure_of_at_most_2_0() {
         if !on_path("systemd-analyze") {
             return eprintln!("SKIPPED: systemd-analyze is not installed");
         }
-        let mut analyze = Workspace::find().unwrap().tool("systemd-analyze");
-        analyze.args(["security", "--offline=true", "--threshold=20", FILES[0].0]);
-        assert!(output(&mut analyze).unwrap().contains("Overall exposure level"));
+        for unit in ["tools/package/gavel.service", "tools/package/gavel-fix.service"] {
+            let mut analyze = Workspace::find().unwrap().tool("systemd-analyze");
+            analyze.args(["security", "--offline=true", "--threshold=20", unit]);
+            assert!(output(&mut analyze).unwrap().contains("Overall exposure level"));
+        }
     }
 
     #[test]

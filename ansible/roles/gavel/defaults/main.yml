@@ -3,6 +3,10 @@
 gavel_orders_port: 9010
 gavel_replication_port: 9020
 gavel_admin_port: 8080
+gavel_fix_enabled: false
+gavel_fix_port: 9880
+gavel_fix_metrics_port: 9881
+gavel_fix_key_id: 9880
 gavel_package: ""
 gavel_data_dir: /var/lib/gavel
 gavel_secrets_dir: "{{ inventory_dir }}/secrets"

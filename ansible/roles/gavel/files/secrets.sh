@@ -1,10 +1,11 @@
 # Creates the missing secrets of a cluster and prints their names. Existing files are kept.
-# Arguments: the folder, then each host's name and admin address.
+# Arguments: the folder; `fix` if there are FIX gateways; each host's name, admin and FIX address.
 set -eu
 umask 077
 mkdir -p "$1/hosts"
 cd "$1"
-shift
+gateways=$2
+shift 2
 
 missing() { [ ! -s "$1" ] && echo "$1"; }
 certificate() { openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes "$@"; }
@@ -31,11 +32,27 @@ if missing ca.crt; then
         -addext keyUsage=critical,keyCertSign
 fi
 
-while [ $# -gt 0 ]; do
-    if missing "hosts/$1.crt" || missing "hosts/$1.key"; then
-        certificate -days 825 -subj "/CN=$2" -keyout "hosts/$1.key" -out "hosts/$1.crt" \
+# Arguments: the folder, a host's name, and the address that its certificate is for.
+issue() {
+    if missing "$1/$2.crt" || missing "$1/$2.key"; then
+        certificate -days 825 -subj "/CN=$3" -keyout "$1/$2.key" -out "$1/$2.crt" \
             -CA ca.crt -CAkey ca.key -addext basicConstraints=critical,CA:FALSE \
-            -addext extendedKeyUsage=serverAuth -addext "subjectAltName=IP:$2,DNS:$1"
+            -addext extendedKeyUsage=serverAuth -addext "subjectAltName=IP:$3,DNS:$2"
     fi
-    shift 2
+}
+
+if [ "$gateways" = fix ]; then
+    mkdir -p fix
+    if missing fix/gateway.token; then openssl rand -hex 32 >fix/gateway.token; fi
+    if missing fix/gateway.key || missing fix/gateway.pub; then
+        pair=$(openssl genpkey -algorithm ed25519)
+        echo "$pair" | raw_key >fix/gateway.key
+        echo "$pair" | raw_key -pubout >fix/gateway.pub
+    fi
+fi
+
+while [ $# -gt 0 ]; do
+    issue hosts "$1" "$2"
+    if [ "$gateways" = fix ]; then issue fix "$1" "$3"; fi
+    shift 3
 done

@@ -33,6 +33,27 @@ argument_specs:
       gavel_admin_port:
         type: int
         description: The HTTPS port of the admin API, the same on all nodes.
+      gavel_feed_address:
+        type: str
+        description: The IPv4 address for the feed's line A and its servers; gavel_orders_address if unset.
+      gavel_feed_address_b:
+        type: str
+        description: The IPv4 address for the feed's line B; gavel_feed_address if unset.
+      gavel_fix_enabled:
+        type: bool
+        description: Whether every node's host runs a FIX gateway.
+      gavel_fix_address:
+        type: str
+        description: The IP address for FIX sessions; gavel_orders_address if unset.
+      gavel_fix_port:
+        type: int
+        description: The port for FIX sessions, the same on all hosts.
+      gavel_fix_metrics_port:
+        type: int
+        description: The HTTP port of the gateway's metrics, on gavel_admin_address.
+      gavel_fix_key_id:
+        type: int
+        description: The id of the gateways' key. No entry of keys.toml may have it.
       gavel_package:
         type: str
         description: The absolute path of the .deb on the controller.

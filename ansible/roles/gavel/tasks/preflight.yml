@@ -6,7 +6,8 @@
   vars:
     gavel_problems: >-
       {{ gavel_members | gavel_inventory_problems | list
-         + (gavel_secrets_dir | gavel_secret_problems(ansible_play_hosts) | list
+         + (gavel_secrets_dir | gavel_secret_problems(ansible_play_hosts, gavel_fix_enabled | bool) | list
+            + gavel_feed | gavel_feed_problems | list
             if 'files' in gavel_steps else [])
          + (gavel_package | gavel_package_problems | list if 'package' in gavel_steps else [])
          + (['This playbook needs all nodes. Run it without --limit.']

@@ -7,8 +7,9 @@
 - name: Create the secrets that are missing
   ansible.builtin.command:
     argv: >-
-      {{ ['sh', role_path ~ '/files/secrets.sh', gavel_secrets_dir]
-         + groups.gavel | zip(gavel_listed | map(attribute='admin_ip')) | flatten }}
+      {{ ['sh', role_path ~ '/files/secrets.sh', gavel_secrets_dir, 'fix' if gavel_fix_enabled | bool else '-']
+         + groups.gavel | zip(gavel_listed | map(attribute='admin_ip'), gavel_listed | map(attribute='fix_ip'))
+           | flatten }}
   delegate_to: localhost
   register: gavel_created
   changed_when: gavel_created.stdout != ''

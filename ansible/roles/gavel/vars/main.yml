@@ -9,6 +9,7 @@ gavel_self: "{{ [inventory_hostname] | gavel_members(hostvars, gavel_ports) | fi
 gavel_others: "{{ gavel_listed | rejectattr('host', 'eq', gavel_target) }}"
 gavel_members: "{{ gavel_others if 'removal' in gavel_steps else gavel_listed }}"
 gavel_voters: "{{ gavel_members | selectattr('role', 'eq', 'voter') }}"
+gavel_feed: "{{ gavel_node_config.feed | default({}) }}"
 # The version to install; empty where a playbook installs nothing.
 gavel_version: >-
   {{ gavel_rollback_to if 'rollback' in gavel_steps

@@ -26,8 +26,20 @@ gavel_node_managed:
       - { name: metrics, role: viewer, token_file: /etc/gavel/metrics.token }
 # Without an archive the section is left out, because older releases do not know it.
 gavel_node_archive: "{{ {'archive': {'dir': gavel_node_archive_dir}} if gavel_node_archive_dir else {} }}"
+gavel_node_gateway_user:
+  admin:
+    users:
+      - { name: fix-gateway, role: gateway, token_file: /etc/gavel/gateway.token }
+gavel_node_gateway_key: |
+  [[key]]
+  id = {{ gavel_fix_key_id }}
+  name = "fix-gateway"
+  role = "gateway"
+  public_key = "{{ lookup('file', gavel_secrets_dir ~ '/fix/gateway.pub') | gavel_clean | trim }}"
 gavel_node_settings: >-
-  {{ gavel_node_config | combine(gavel_node_managed, gavel_node_archive, recursive=true, list_merge='append') }}
+  {{ gavel_feed | gavel_feed_addresses(gavel_self)
+     | combine(gavel_node_config, gavel_node_managed, gavel_node_archive,
+               gavel_node_gateway_user if gavel_fix_enabled | bool else {}, recursive=true, list_merge='append') }}
 gavel_node_is_appliance: "{{ gavel_node_topology is string and gavel_node_topology is match('appliance') }}"
 # A playbook that writes no files starts the node with the configuration that the host has.
 gavel_node_needs_loader: >-
@@ -54,8 +66,13 @@ gavel_node_secret_sources:
   /etc/gavel/ca.crt: "{{ gavel_secrets_dir }}/ca.crt"
   /etc/gavel/probe.key: "{{ gavel_secrets_dir }}/probe.key"
   /etc/gavel/keys.toml: "{{ gavel_secrets_dir }}/keys.toml"
-gavel_node_secrets: >-
+gavel_node_shared_secrets: >-
   {{ dict(gavel_node_secret_sources | zip(query('file', *gavel_node_secret_sources.values()) | map('gavel_clean'))) }}
+gavel_node_gateway_secrets:
+  /etc/gavel/gateway.token: "{{ lookup('file', gavel_secrets_dir ~ '/fix/gateway.token') | gavel_clean }}"
+  /etc/gavel/keys.toml: "{{ gavel_node_shared_secrets['/etc/gavel/keys.toml'] ~ gavel_node_gateway_key }}"
+gavel_node_secrets: >-
+  {{ gavel_node_shared_secrets | combine(gavel_node_gateway_secrets if gavel_fix_enabled | bool else {}) }}
 gavel_node_secrets_read_at_start:
   - /etc/gavel/admin.token
   - /etc/gavel/metrics.token
@@ -69,6 +86,7 @@ gavel_node_files:
 # Everything that needs a restart. The process carries this digest in its environment, so a run that
 # was interrupted between writing the files and the restart is completed by the next one.
 gavel_node_digest: >-
-  {{ [gavel_node_settings, gavel_node_topology, gavel_node_flags,
+  {{ ([gavel_node_settings, gavel_node_topology, gavel_node_flags,
       gavel_node_secrets_read_at_start | map('extract', gavel_node_secrets)]
+     + ([gavel_node_secrets['/etc/gavel/gateway.token']] if gavel_fix_enabled | bool else []))
      | to_json(sort_keys=true) | hash('sha256') }}

@@ -15,9 +15,11 @@ save() {
 
 save package.txt dpkg-query --show gavel
 save gavel.toml cat /etc/gavel/gavel.toml
+save fix.toml cat /etc/gavel/fix.toml
 save unit.txt systemctl cat gavel
 save service.txt systemctl status gavel
-save journal.txt journalctl -u gavel -u gavel-xdp --since "$since" --output short-iso-precise
+save journal.txt journalctl -u gavel -u gavel-xdp -u gavel-fix --since "$since" \
+    --output short-iso-precise
 save kernel.txt journalctl --dmesg --since "$since"
 save cluster.json gavel cluster status "$data" --json
 save status.json gavel status --json --admin "$data" \

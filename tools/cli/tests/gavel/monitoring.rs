@@ -59,8 +59,9 @@ fn a_real_node_exports_every_metric_of_the_rules_and_the_dashboard() {
     stream.read_to_string(&mut page).unwrap();
     let text = [RULES, DASHBOARD].concat();
     let words = text.split(|c: char| !c.is_ascii_alphanumeric() && c != '_');
-    // The directory's tests look for its metrics.
-    let words = words.filter(|word| !word.starts_with("gavel_directory_"));
+    // The tests of the directory, the feed and the FIX gateway look for their metrics.
+    let others = ["gavel_directory_", "gavel_feed_", "gavel_fix_"];
+    let words = words.filter(|word| !others.iter().any(|prefix| word.starts_with(prefix)));
     for name in words.filter(|word| word.starts_with("gavel_") || word.starts_with("process_")) {
         // A single node declares the metrics of peers, backups and certificates without samples.
         let forms = [format!("# TYPE {name} "), format!("\n{name}{{")];

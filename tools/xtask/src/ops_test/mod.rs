@@ -68,6 +68,7 @@ const SCENARIOS: &[Scenario] = &[
     ("monitoring", false, services::monitoring),
     ("tuning", false, services::tuning),
     ("appliance", false, services::appliance),
+    ("feed-and-fix", false, services::feed_and_fix),
     ("venue", false, services::venue),
     ("support-bundle", false, services::support_bundle),
     ("load", false, services::load),

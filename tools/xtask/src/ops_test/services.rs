@@ -12,11 +12,24 @@ const MONITORING_HOST: u8 = 3;
 const APPLIANCE: &str = "      xdp: { orders: eth0, peers: eth0, required: true }
       orders: { receive: io_uring }
     gavel_node_topology: appliance-trial-4\n";
+/// Lines appended to the inventory, as for [`APPLIANCE`].
+const FEED_AND_FIX: &str = "      feed: { enabled: true, networks: [192.0.2.0/24] }
+    gavel_fix_enabled: true\n";
 /// A test host inherits this machine's hard limit on locked memory, which the unit cannot raise.
 /// A drop-in lets the node lock its AF_XDP frames all the same.
 const MAY_LOCK: &str =
     "[Service]\nCapabilityBoundingSet=CAP_IPC_LOCK\nAmbientCapabilities=CAP_IPC_LOCK";
 const MAY_LOCK_PATH: &str = "/etc/systemd/system/gavel.service.d/lock.conf";
+
+/// Python that makes a TLS connection to a host's gateway, and logs in at its GLIMPSE server.
+const LOG_ON: &str = r#"
+import socket, ssl
+tls = ssl.create_default_context(cafile="/etc/gavel/ca.crt")
+tls.wrap_socket(socket.create_connection(("HOST", 9880), 10), server_hostname="HOST")
+glimpse = socket.create_connection(("HOST", 9033), 10)
+glimpse.sendall(b"\0\x2fL" + b"1".rjust(46))
+assert glimpse.makefile("rb").read(3)[2:] in (b"A", b"H")
+"#;
 
 pub(super) fn monitoring(lab: &Lab) -> Result<()> {
     ensure!(changes(&lab.play("time-sync.yml")?)? == 0, "site.yml did not set up chrony");
@@ -64,6 +77,32 @@ pub(super) fn appliance(lab: &Lab) -> Result<()> {
     fs::write(&path, before)?;
     lab.play_under_load("site.yml")?;
     ensure!(lab.on_nodes(units)? == ["inactive disabled"; 3], "the loader was left running");
+    Ok(())
+}
+
+/// Gives a cluster that trades the feed and FIX gateways, restarts it, and takes them away.
+pub(super) fn feed_and_fix(lab: &Lab) -> Result<()> {
+    let path = lab.inventory.join("hosts.yml");
+    let before = fs::read_to_string(&path)?;
+    fs::write(&path, format!("{before}{FEED_AND_FIX}"))?;
+    super::refusals::expect(lab, "configure.yml", &["fix/gateway.key", "secrets.yml"])?;
+    lab.play("secrets.yml")?;
+    lab.play_under_load("configure.yml")?;
+    let units = "systemctl show --property=ActiveState,UnitFileState --value gavel-fix | xargs";
+    ensure!(lab.on_nodes(units)? == ["active enabled"; 3], "a gateway does not run");
+    let process_ids = || lab.on_nodes("systemctl show --property=MainPID --value gavel-fix");
+    let first = process_ids()?;
+    ensure!(changes(&lab.play("configure.yml")?)? == 0, "the second run reports changes");
+    lab.play("restart.yml")?;
+    let is_restarted = process_ids()?.iter().zip(&first).all(|(now, then)| now != then);
+    ensure!(is_restarted, "restart.yml has left a gateway out");
+    for host in NODES {
+        let script = LOG_ON.replace("HOST", &address(host).to_string());
+        lab.hosts.ssh(MONITORING_HOST, &format!("python3 -c '{script}'"))?;
+    }
+    fs::write(&path, before)?;
+    lab.play_under_load("configure.yml")?;
+    ensure!(lab.on_nodes(units)? == ["inactive disabled"; 3], "a gateway was left running");
     Ok(())
 }
 
