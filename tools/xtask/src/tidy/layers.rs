@@ -98,6 +98,7 @@ const ROOMS: &[Room] = &[
     room("engine/io", Layer::Rim, &["types", "contract", "text"]),
     room("engine/admin", Layer::Rim, &["text"]),
     room("engine/venue", Layer::Rim, VENUE),
+    room("engine/fix", Layer::Rim, &["types", "wire"]),
     room("engine/node", Layer::Node, NODE),
     room("engine/directory-server", Layer::Node, DIRECTORY_SERVER),
     room("tuning", Layer::Node, TUNING),

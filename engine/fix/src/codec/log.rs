@@ -1,0 +1,42 @@
+//! Messages as lines of a log.
+
+use super::{Message, SOH, Split, split};
+
+/// Passwords, and the data fields in which some versions carry them.
+const SECRET_TAGS: [i32; 6] = [91, 96, 554, 925, 1402, 1404];
+
+/// Calls `line` for each message in `bytes`, with `|` for SOH, passwords masked, and other bytes
+/// than printable ASCII escaped.
+///
+/// A garbled message may hold a password under any tag, so only its length is given.
+pub fn for_log(mut bytes: &[u8], mut line: impl FnMut(&str)) {
+    let (mut fields, mut text) = (Vec::with_capacity(64), String::with_capacity(512));
+    while !bytes.is_empty() {
+        let (length, is_whole) = match split(bytes) {
+            Split::Whole(length) => (length, true),
+            Split::Garbled(length) => (length, false),
+            Split::More | Split::TooLong => (bytes.len(), false),
+        };
+        let (head, rest) = bytes.split_at(length);
+        bytes = rest;
+        let Some(message) = is_whole.then(|| Message::read(head, &mut fields)).flatten() else {
+            line(&format!("({length} garbled bytes)"));
+            continue;
+        };
+        text.clear();
+        for field in message.fields {
+            if SECRET_TAGS.contains(&field.tag) {
+                text.push_str(&format!("{}=***|", field.tag));
+                continue;
+            }
+            for byte in message.raw(field) {
+                match *byte {
+                    SOH => text.push('|'),
+                    b' '..=b'~' if !matches!(byte, b'|' | b'\\') => text.push(char::from(*byte)),
+                    _ => text.push_str(&format!("\\x{byte:02x}")),
+                }
+            }
+        }
+        line(&text);
+    }
+}

@@ -1,0 +1,108 @@
+//! The fields of one message.
+
+use super::{MESSAGE_BYTES_MAX, SOH, dictionary, integer};
+
+/// A field's tag, and where it lies in its message.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Field {
+    /// Negative and zero tags are kept, so that a Reject can name them.
+    pub(crate) tag: i32,
+    start: u16,
+    value: u16,
+    end: u16,
+}
+
+const _: () = assert!(MESSAGE_BYTES_MAX <= u16::MAX as usize);
+
+/// A message whose first three fields are BeginString, BodyLength and MsgType.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Message<'a> {
+    pub(crate) bytes: &'a [u8],
+    pub(crate) fields: &'a [Field],
+}
+
+impl<'a> Message<'a> {
+    /// Reads the bytes of a [`Split::Whole`](super::Split::Whole), with `fields` as its memory.
+    /// `None` if the message is garbled.
+    pub(crate) fn read(bytes: &'a [u8], fields: &'a mut Vec<Field>) -> Option<Self> {
+        fields.clear();
+        let mut start = 0;
+        while start < bytes.len() {
+            let value = start + bytes[start..].iter().position(|byte| *byte == b'=')? + 1;
+            let tag = match &bytes[start..value - 1] {
+                [b'-', digits @ ..] => -i32::try_from(integer(digits)?).ok()?,
+                digits => integer(digits)?.try_into().ok()?,
+            };
+            let stated = fields.last().filter(|it| dictionary::length_tag(tag) == Some(it.tag));
+            let end = match stated {
+                Some(field) => {
+                    let length = integer(&bytes[field.value.into()..field.end.into()])?;
+                    value.checked_add(length.try_into().ok()?)?
+                }
+                None => value + bytes[value..].iter().position(|byte| *byte == SOH)?,
+            };
+            if bytes.get(end) != Some(&SOH) {
+                return None;
+            }
+            fields.push(Field { tag, start: start as u16, value: value as u16, end: end as u16 });
+            start = end + 1;
+        }
+        let is_framed = matches!(fields[..], [_, _, kind, .., sum]
+            if kind.tag == 35 && kind.value < kind.end && sum.tag == 10);
+        is_framed.then_some(Self { bytes, fields })
+    }
+
+    pub(crate) fn value(&self, field: &Field) -> &'a [u8] {
+        &self.bytes[field.value.into()..field.end.into()]
+    }
+
+    /// The whole field, with its tag and its SOH.
+    pub(crate) fn raw(&self, field: &Field) -> &'a [u8] {
+        &self.bytes[field.start.into()..=field.end.into()]
+    }
+
+    pub(crate) fn begin_string(&self) -> &'a [u8] {
+        self.value(&self.fields[0])
+    }
+
+    /// MsgType (35).
+    pub(crate) fn kind(&self) -> &'a [u8] {
+        self.value(&self.fields[2])
+    }
+
+    /// The value of the first field with this tag, unless it is empty.
+    pub(crate) fn get(&self, tag: i32) -> Option<&'a [u8]> {
+        let field = self.fields.iter().find(|field| field.tag == tag)?;
+        Some(self.value(field)).filter(|value| !value.is_empty())
+    }
+
+    pub(crate) fn integer(&self, tag: i32) -> Option<u64> {
+        integer(self.get(tag)?)
+    }
+
+    /// The first character of a field.
+    pub(crate) fn code(&self, tag: i32) -> Option<u8> {
+        self.get(tag).map(|value| value[0])
+    }
+
+    pub(crate) fn is_yes(&self, tag: i32) -> bool {
+        self.get(tag) == Some(b"Y")
+    }
+
+    /// Appends the header fields that route an answer back to the message's originator.
+    pub(crate) fn put_return_route(&self, out: &mut Vec<u8>) {
+        use super::Put;
+        const PAIRS: [(i32, i32); 5] = [(50, 57), (142, 143), (115, 128), (116, 129), (144, 145)];
+        let mut written = [false; 2 * PAIRS.len()];
+        for field in self.fields.iter().filter(|field| field.value < field.end) {
+            let Some(pair) = PAIRS.iter().position(|it| field.tag == it.0 || field.tag == it.1)
+            else {
+                continue;
+            };
+            let (one, other) = PAIRS[pair];
+            if !std::mem::replace(&mut written[2 * pair + usize::from(field.tag == one)], true) {
+                out.text((one + other - field.tag) as u32, self.value(field));
+            }
+        }
+    }
+}

@@ -1,0 +1,64 @@
+//! Bytes <-> FIX messages: framing, fields, values, and the check against the dictionary.
+//!
+//! Invariants: every step of the reader consumes a byte or asks for more, and none looks further
+//! than [`MESSAGE_BYTES_MAX`].
+//! Not here: sequence numbers, and what a message means.
+
+mod dictionary;
+mod frame;
+mod log;
+mod message;
+mod validate;
+mod value;
+mod write;
+
+pub(crate) use dictionary::{is_header, is_trailer};
+pub(crate) use frame::{Split, split};
+pub use log::for_log;
+pub(crate) use message::{Field, Message};
+pub(crate) use validate::{Fault, Reason, validate};
+pub(crate) use value::{BadDecimal, decimal, integer, timestamp};
+pub(crate) use write::{Put, put_frame};
+
+/// The longest message that a firm may send.
+pub const MESSAGE_BYTES_MAX: usize = 8_192;
+
+/// The byte that ends a field.
+pub(crate) const SOH: u8 = 1;
+
+/// The decimals of a price.
+pub(crate) const PRICE_SCALE: u8 = 9;
+
+/// A version of FIX.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
+pub enum Version {
+    Fix42,
+    Fix44,
+    /// FIXT.1.1 with the application messages of FIX 5.0 SP2.
+    Fixt11,
+}
+
+impl Version {
+    pub const ALL: [Self; 3] = [Self::Fix42, Self::Fix44, Self::Fixt11];
+
+    /// BeginString (8).
+    #[must_use]
+    pub const fn begin_string(self) -> &'static str {
+        match self {
+            Self::Fix42 => "FIX.4.2",
+            Self::Fix44 => "FIX.4.4",
+            Self::Fixt11 => "FIXT.1.1",
+        }
+    }
+
+    /// The version with this BeginString.
+    #[must_use]
+    pub fn of(begin_string: &[u8]) -> Option<Self> {
+        Self::ALL.into_iter().find(|it| it.begin_string().as_bytes() == begin_string)
+    }
+}
+
+/// True for the MsgType of a session message.
+pub(crate) fn is_session_message(kind: &[u8]) -> bool {
+    matches!(kind, [b'0'..=b'5' | b'A'])
+}

@@ -1,0 +1,123 @@
+//! Writes fields and whole messages, without allocating.
+
+use super::frame::checksum;
+use super::value::date;
+use super::{PRICE_SCALE, SOH, Version};
+use crate::SECOND_NS;
+use gavel_types::{Nanos, Price, Qty};
+
+/// Appends fields to a buffer.
+pub(crate) trait Put {
+    /// Appends a value that has no SOH. An empty value is left out, since FIX forbids it.
+    fn text(&mut self, tag: u32, value: &[u8]) -> &mut Self;
+    fn number(&mut self, tag: u32, value: u64) -> &mut Self;
+    /// Appends `units` of 10^-`scale`, without trailing zeros.
+    fn decimal(&mut self, tag: u32, is_negative: bool, units: u64, scale: u8) -> &mut Self;
+    /// Appends a UTCTimestamp with milliseconds.
+    fn time(&mut self, tag: u32, time: Nanos) -> &mut Self;
+
+    fn code(&mut self, tag: u32, value: u8) -> &mut Self {
+        self.text(tag, &[value])
+    }
+
+    fn flag(&mut self, tag: u32, is_yes: bool) -> &mut Self {
+        self.code(tag, if is_yes { b'Y' } else { b'N' })
+    }
+
+    /// Appends any text, with spaces for its control characters.
+    fn words(&mut self, tag: u32, value: &str) -> &mut Self {
+        if value.contains(char::is_control) {
+            return self.text(tag, value.replace(char::is_control, " ").as_bytes());
+        }
+        self.text(tag, value.as_bytes())
+    }
+
+    fn price(&mut self, tag: u32, price: Price) -> &mut Self {
+        self.decimal(tag, price.0 < 0, price.0.unsigned_abs(), PRICE_SCALE)
+    }
+
+    fn qty(&mut self, tag: u32, qty: Qty, scale: u8) -> &mut Self {
+        self.decimal(tag, false, qty.0, scale)
+    }
+}
+
+impl Put for Vec<u8> {
+    fn text(&mut self, tag: u32, value: &[u8]) -> &mut Self {
+        if !value.is_empty() {
+            put_tag(self, tag);
+            self.extend_from_slice(value);
+            self.push(SOH);
+        }
+        self
+    }
+
+    fn number(&mut self, tag: u32, value: u64) -> &mut Self {
+        put_tag(self, tag);
+        put_digits(self, value, 1);
+        self.push(SOH);
+        self
+    }
+
+    fn decimal(&mut self, tag: u32, is_negative: bool, units: u64, scale: u8) -> &mut Self {
+        put_tag(self, tag);
+        if is_negative {
+            self.push(b'-');
+        }
+        // An instrument has at most 18 decimals. The bound is for a memo that says otherwise.
+        let one = 10_u64.pow(scale.min(19).into());
+        put_digits(self, units / one, 1);
+        if !units.is_multiple_of(one) {
+            self.push(b'.');
+            put_digits(self, units % one, scale.into());
+            while self.last() == Some(&b'0') {
+                self.pop();
+            }
+        }
+        self.push(SOH);
+        self
+    }
+
+    fn time(&mut self, tag: u32, time: Nanos) -> &mut Self {
+        let seconds = time.0 / SECOND_NS;
+        let (year, month, day) = date(seconds / 86_400);
+        put_tag(self, tag);
+        for (value, width, after) in [
+            (year * 10_000 + month * 100 + day, 8, b'-'),
+            (seconds / 3_600 % 24, 2, b':'),
+            (seconds / 60 % 60, 2, b':'),
+            (seconds % 60, 2, b'.'),
+            (time.0 / 1_000_000 % 1_000, 3, SOH),
+        ] {
+            put_digits(self, value, width);
+            self.push(after);
+        }
+        self
+    }
+}
+
+fn put_tag(out: &mut Vec<u8>, tag: u32) {
+    put_digits(out, tag.into(), 1);
+    out.push(b'=');
+}
+
+/// Appends at least `width` digits.
+fn put_digits(out: &mut Vec<u8>, mut value: u64, width: usize) {
+    let start = out.len();
+    while value > 0 || out.len() - start < width {
+        out.push(b'0' + (value % 10) as u8);
+        value /= 10;
+    }
+    out[start..].reverse();
+}
+
+/// Appends a message: BeginString, BodyLength, the fields in `parts`, and CheckSum.
+pub(crate) fn put_frame(version: Version, parts: &[&[u8]], out: &mut Vec<u8>) {
+    let start = out.len();
+    let length: usize = parts.iter().map(|part| part.len()).sum();
+    out.text(8, version.begin_string().as_bytes()).number(9, length as u64);
+    parts.iter().for_each(|part| out.extend_from_slice(part));
+    let sum = checksum(&out[start..]);
+    put_tag(out, 10);
+    put_digits(out, sum.into(), 3);
+    out.push(SOH);
+}

@@ -1,0 +1,48 @@
+//! Reads another session's reports for a drop copy.
+
+use crate::fold::record::{self, Parts};
+use crate::fold::{Execution, Orders, Reader, orders_in};
+use crate::{Instruments, Report};
+use gavel_types::Stamp;
+
+/// Follows the orders of one session, FIX or binary, from any of its reports on.
+///
+/// An order that was entered before that report has its number as ClOrdID, unless a checkpoint
+/// names it first. Its AvgPx is that of the fills that were read, and its reports say so.
+/// Give it memos only if they are a FIX session's: those of other sessions are a client's own.
+#[derive(Debug, Default)]
+pub struct Copier {
+    reader: Reader,
+    checkpoint: Parts,
+    has_checkpoint: bool,
+    orders: Orders,
+}
+
+impl Copier {
+    /// Takes the session's next report; returns what a drop copy may send for it.
+    pub fn read(
+        &mut self,
+        stamp: Stamp,
+        report: &Report,
+        instruments: &Instruments,
+    ) -> Option<Execution<'_>> {
+        match report {
+            Report::Memo(memo) if !record::is_checkpoint(memo) => _ = self.reader.on_memo(memo),
+            Report::Memo(_) if self.has_checkpoint => {}
+            Report::Memo(memo) => {
+                orders_in(self.checkpoint.push(memo)?)
+                    .into_iter()
+                    .for_each(|it| self.orders.adopt(it));
+                (self.checkpoint, self.has_checkpoint) = (Parts::default(), true);
+            }
+            _ => {
+                let orders = &mut self.orders;
+                let execution = self.reader.on_report(report, |request| {
+                    orders.apply(stamp.time, report, request.map(|(_, asked)| asked), instruments)
+                });
+                return execution.filter(|_| !matches!(report, Report::Status(_)));
+            }
+        }
+        None
+    }
+}

@@ -1,0 +1,75 @@
+//! A fold's numbers and live orders as bytes, from which another gateway can begin.
+//!
+//! A checkpoint describes the fold after one report, and enters the log some reports later. Sent
+//! messages and ended orders are not in it: a gateway gets those by beginning at an earlier one.
+
+use super::record::{Item, item_of};
+use super::{Fold, Order, Store};
+use crate::Config;
+use gavel_types::{Nanos, Qty, planted};
+
+/// The first byte of a checkpoint. One with another format is passed over.
+const FORMAT: u8 = 1;
+
+struct Head {
+    format: u8,
+    /// The number of the first report that the checkpoint does not cover.
+    next_report: u64,
+    next_in: u64,
+    next_out: u64,
+    reports: u64,
+    delivered: u64,
+    began: Nanos,
+    cursor: [u8; 16],
+    orders: u64,
+}
+item_of!(Head: format next_report next_in next_out reports delivered began cursor orders);
+
+pub(super) fn write(fold: &Fold, next_report: u64) -> Vec<u8> {
+    let (live, mut out) = (fold.orders.live(), Vec::new());
+    let head = Head {
+        format: FORMAT,
+        next_report,
+        next_in: fold.next_in,
+        next_out: fold.store.next(),
+        reports: fold.store.reports,
+        delivered: fold.store.delivered,
+        began: fold.began,
+        cursor: fold.cursor,
+        orders: live.len() as u64,
+    };
+    head.write(&mut out);
+    live.iter().for_each(|order| order.write(&mut out));
+    out
+}
+
+fn parse(mut bytes: &[u8]) -> Option<(Head, Vec<Order>)> {
+    let head =
+        Head::read(&mut bytes).filter(|it| it.format == FORMAT && it.delivered <= it.reports)?;
+    let orders = (0..head.orders).map(|_| Order::read(&mut bytes)).collect::<Option<_>>()?;
+    Some((head, orders))
+}
+
+/// The fold in a checkpoint, and the number of the report that it takes next.
+pub(super) fn read(config: &Config, bytes: &[u8]) -> Option<(Fold, u64)> {
+    let (head, orders) = parse(bytes)?;
+    let mut fold = Fold {
+        next_in: head.next_in,
+        began: head.began,
+        cursor: head.cursor,
+        store: Store::at(head.next_out, head.reports, head.delivered),
+        ..Fold::new()
+    };
+    for mut order in orders {
+        if planted!(*config, AvgPxForgotten) {
+            (order.traded_value, order.traded_qty) = (0, Qty(0));
+        }
+        fold.orders.adopt(order);
+    }
+    Some((fold, head.next_report))
+}
+
+/// The live orders of a checkpoint.
+pub(crate) fn orders_in(bytes: &[u8]) -> Vec<Order> {
+    parse(bytes).map(|(_, orders)| orders).unwrap_or_default()
+}

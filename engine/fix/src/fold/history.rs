@@ -1,0 +1,209 @@
+//! Brings a fold up to date: from its last report, or from a checkpoint in the node's history.
+//!
+//! A gateway without a fold reads the newest reports, and four times as many whenever that was not
+//! enough. It is enough when they hold a checkpoint, and after it all that may be asked for again.
+//!
+//! Inputs -> outputs: the binary session's reports -> a [`Fold`], and where to read from.
+//! Limits: [`HELD_MAX`].
+
+use super::record::{self, Parts};
+use super::{Fold, Reader, checkpoint};
+use crate::{Config, Instruments, Report, SECOND_NS};
+use gavel_types::{ReportNo, Stamp, planted};
+use std::collections::VecDeque;
+
+/// The most reports that may lie between the one that a checkpoint describes and the checkpoint.
+const HELD_MAX: usize = 1 << 18;
+
+/// A checkpoint is renewed after this time, or this many records of the whole venue, because the
+/// node drops the oldest reports of all sessions together.
+const CHECKPOINT_NS: u64 = 600 * SECOND_NS;
+const CHECKPOINT_RECORDS: u64 = 1 << 20;
+
+/// The least number of reports between two checkpoints, for each live order. An order takes about
+/// one memo of a checkpoint, so this bounds their share of the log.
+const REPORTS_PER_ORDER: u64 = 8;
+
+/// The search for a checkpoint.
+#[derive(Debug, Default)]
+struct Search {
+    parts: Parts,
+    /// The reports from number `from` on, without the memos of checkpoints.
+    held: VecDeque<(u64, Stamp, Report)>,
+    from: u64,
+}
+
+#[derive(Debug)]
+pub(crate) struct History {
+    pub(crate) fold: Fold,
+    reader: Reader,
+    /// `Some` while the fold is not exact.
+    search: Option<Search>,
+    /// The number of the report that the fold takes next; 0 before the first connection.
+    next: u64,
+    /// The number of the first report that was made after the last Establish.
+    end: u64,
+    /// The number of the first report of this pass; `None` once reading further back is over.
+    first: Option<u64>,
+    pub(crate) replay: Option<ReportNo>,
+    /// The last checkpoint's report, or the first report seen.
+    checkpoint: Option<(u64, Stamp)>,
+    /// The number of reports that the node no longer had.
+    lost: u64,
+}
+
+impl History {
+    pub(crate) fn new() -> Self {
+        Self {
+            fold: Fold::new(),
+            reader: Reader::default(),
+            search: None,
+            next: 0,
+            end: u64::MAX,
+            first: None,
+            replay: None,
+            checkpoint: None,
+            lost: 0,
+        }
+    }
+
+    /// True if the fold has every report that was made before the last Establish.
+    pub(crate) fn is_current(&self) -> bool {
+        self.next >= self.end
+    }
+
+    pub(crate) fn expects(&self, number: ReportNo) -> bool {
+        self.next == number.0
+    }
+
+    /// A number above every one that the venue has used, for a fold that is not exact. Each
+    /// message since a reset follows from a report of its own.
+    pub(crate) fn safe_next_out(&self) -> u64 {
+        self.next.max(self.fold.store.next().saturating_add(self.lost))
+    }
+
+    /// Returns false if the node has fewer reports than were folded, and begins anew.
+    pub(crate) fn on_established(&mut self, config: &Config, end: ReportNo) -> bool {
+        let is_same = self.next <= end.0;
+        self.end = end.0;
+        if self.next == 0 || !is_same {
+            self.read_last(config.checkpoint_reports.div_ceil(4));
+        }
+        self.replay = (self.next < self.end).then_some(ReportNo(self.next));
+        self.widen(config);
+        is_same
+    }
+
+    /// Discards the fold, and begins this many reports before the end.
+    fn read_last(&mut self, count: u64) {
+        let first = self.end.saturating_sub(count).max(1);
+        let replay = Some(ReportNo(first));
+        *self = Self { next: first, end: self.end, first: Some(first), replay, ..Self::new() };
+        if first > 1 {
+            self.begin_search();
+        }
+    }
+
+    fn begin_search(&mut self) {
+        (self.fold.is_exact, self.fold.next_in) = (false, 0);
+        self.reader = Reader::default();
+        self.search = Some(Search { from: self.next, ..Search::default() });
+    }
+
+    /// Returns true if reports that the fold needs are among those below `until`.
+    pub(crate) fn on_lost(&mut self, until: ReportNo) -> bool {
+        if self.next == 0 || until.0 <= self.next {
+            return false;
+        }
+        self.lost += until.0 - self.next;
+        (self.next, self.first) = (until.0, None);
+        self.begin_search();
+        true
+    }
+
+    /// Folds the report that [`Self::expects`]. Messages from number `unsent` on are to be kept.
+    pub(crate) fn on_report(
+        &mut self,
+        config: &Config,
+        stamp: Stamp,
+        report: &Report,
+        instruments: &Instruments,
+        unsent: u64,
+    ) {
+        let number = self.next;
+        self.next += 1;
+        self.checkpoint.get_or_insert((number, stamp));
+        match report {
+            Report::Memo(memo) if record::is_checkpoint(memo) => {
+                if record::is_last(memo) {
+                    self.checkpoint = Some((number, stamp));
+                }
+                self.search_in(config, memo, instruments);
+            }
+            _ => {
+                self.apply(config, stamp, report, instruments);
+                if let Some(search) = &mut self.search {
+                    search.held.push_back((number, stamp, *report));
+                    if search.held.len() > HELD_MAX {
+                        search.from = search.held.pop_front().map_or(0, |it| it.0 + 1);
+                    }
+                }
+            }
+        }
+        if self.fold.is_exact && self.is_current() && self.search.take().is_some() {
+            // Other gateways need a checkpoint after a restart that followed a loss.
+            self.checkpoint = Some((0, Stamp::default()));
+        }
+        self.fold.store.trim(config.resend_bytes, unsent);
+        self.widen(config);
+    }
+
+    fn apply(&mut self, config: &Config, stamp: Stamp, report: &Report, known: &Instruments) {
+        let Self { fold, reader, .. } = self;
+        match report {
+            Report::Memo(memo) => {
+                reader.on_memo(memo).into_iter().for_each(|it| fold.on_record(config, stamp, it));
+            }
+            _ => reader.on_report(report, |it| fold.on_report(config, stamp, report, it, known)),
+        }
+    }
+
+    /// If this memo completes a checkpoint whose later reports are held, continues from there.
+    fn search_in(&mut self, config: &Config, memo: &crate::report::Memo, known: &Instruments) {
+        let Some(search) = &mut self.search else { return };
+        let found = search.parts.push(memo).and_then(|bytes| checkpoint::read(config, bytes));
+        let Some((fold, next)) = found.filter(|(_, next)| *next >= search.from) else { return };
+        let held = std::mem::take(&mut search.held);
+        let before = std::mem::replace(&mut self.fold, fold);
+        (self.reader, self.search) = (Reader::default(), None);
+        for (_, stamp, report) in held.iter().filter(|(number, ..)| *number >= next) {
+            self.apply(config, *stamp, report, known);
+        }
+        if before.is_exact {
+            // A restart after a loss has given the same numbers, and all messages since.
+            self.fold.store = before.store;
+        }
+    }
+
+    /// At the end of a pass, reads further back if the fold lacks something.
+    fn widen(&mut self, config: &Config) {
+        let Some(first) = self.first.filter(|_| self.is_current()) else { return };
+        let has_messages = self.fold.store.is_complete() || planted!(*config, SearchStopsEarly);
+        if first == 1 || self.fold.is_exact && has_messages {
+            self.first = None;
+        } else {
+            self.read_last((self.end - first).saturating_mul(4));
+        }
+    }
+
+    /// The bytes of a checkpoint, if one is due after the report with this stamp.
+    pub(crate) fn due_checkpoint(&self, config: &Config, stamp: Stamp) -> Option<Vec<u8>> {
+        let (number, last) = self.checkpoint?;
+        let size = REPORTS_PER_ORDER * self.fold.orders.live_count() as u64;
+        let is_due = self.next - number > config.checkpoint_reports.max(size)
+            || stamp.time.since(last.time) > CHECKPOINT_NS
+            || stamp.index.0.saturating_sub(last.index.0) > CHECKPOINT_RECORDS.max(size * 8);
+        let is_possible = self.fold.is_exact && self.reader.is_idle();
+        (is_due && is_possible).then(|| checkpoint::write(&self.fold, self.next))
+    }
+}

@@ -1,0 +1,250 @@
+//! The state of a FIX session as a function of its binary session's reports.
+//!
+//! Inputs -> outputs: reports and memos in their order -> the firm's next number, the orders, and
+//! the numbered messages for the firm.
+//! Invariants: how many numbers a report takes depends only on the log. A request counts as
+//! received with its answer, so a memo whose order did not reach the log is asked for again.
+//! Not here: connections and timers. What a session decides reaches the fold through the log.
+
+mod answers;
+mod checkpoint;
+mod execution;
+mod history;
+mod orders;
+pub(crate) mod reasons;
+pub(crate) mod record;
+mod store;
+
+pub(crate) use checkpoint::orders_in;
+pub use execution::Execution;
+pub(crate) use history::History;
+pub(crate) use orders::{Order, Orders, number_of};
+pub(crate) use store::{Class, Store, Stored};
+
+use crate::codec::{Put, is_session_message};
+use crate::{Config, Instruments, Report};
+use answers::Answer;
+use execution::Event;
+use gavel_types::{ExecId, Nanos, OrderId, Stamp, planted};
+use record::{Asked, Entry, Item, Outgoing, Parts, Record, Restart};
+
+const LOST_TEXT: &str = "The venue has lost part of the history of this session. Check your orders \
+    by status requests, and your fills against the drop copy.";
+
+/// Joins memos into records, and holds a request's record until its answer comes.
+#[derive(Debug, Default)]
+pub(crate) struct Reader {
+    parts: Parts,
+    /// The record of the unanswered request; empty if there is none.
+    request: Vec<u8>,
+}
+
+impl Reader {
+    /// Returns the record that this memo completes. Any memo ends the wait for an answer: the
+    /// request's order would have come first.
+    pub(crate) fn on_memo(&mut self, memo: &crate::report::Memo) -> Option<Record<'_>> {
+        self.request.clear();
+        let bytes = self.parts.push(memo)?;
+        let record = Record::read(&mut &bytes[..])?;
+        if matches!(record.entry, Entry::Request(_)) {
+            self.request.extend_from_slice(bytes);
+        }
+        Some(record)
+    }
+
+    /// Calls `apply` with the request that a report answers, and the firm's number after it.
+    pub(crate) fn on_report<T>(
+        &mut self,
+        report: &Report,
+        apply: impl FnOnce(Option<(u64, &Asked<'_>)>) -> T,
+    ) -> T {
+        if !report.is_answer() {
+            return apply(None);
+        }
+        let result = match Record::read(&mut &self.request[..]) {
+            Some(Record { next_in, entry: Entry::Request(asked) }) => {
+                apply(Some((next_in, &asked)))
+            }
+            _ => apply(None),
+        };
+        self.request.clear();
+        result
+    }
+
+    /// True if no record is partly read, and no request waits for its answer.
+    fn is_idle(&self) -> bool {
+        !self.parts.is_open && self.request.is_empty()
+    }
+}
+
+#[derive(Debug)]
+pub(crate) struct Fold {
+    /// The firm's next number; 0 if the history that had it is lost.
+    pub(crate) next_in: u64,
+    /// When the numbers were last reset or set (UTC); 0 before the first Logon.
+    pub(crate) began: Nanos,
+    /// A drop copy's place in its source.
+    pub(crate) cursor: [u8; 16],
+    pub(crate) orders: Orders,
+    pub(crate) store: Store,
+    /// False if reports are missing, so that the venue's numbers are not known.
+    pub(crate) is_exact: bool,
+    /// The number of the last answer to a Logon, until a session takes it.
+    pub(crate) greeting: Option<u64>,
+    /// The reports that the firm may lack, and that a restart after a loss did not carry over.
+    pub(crate) stranded: Vec<Stored>,
+    body: Vec<u8>,
+}
+
+impl Fold {
+    /// The state of a session before its first report.
+    fn new() -> Self {
+        Self {
+            next_in: 1,
+            began: Nanos(0),
+            cursor: [0; 16],
+            orders: Orders::default(),
+            store: Store::new(),
+            is_exact: true,
+            greeting: None,
+            stranded: Vec::new(),
+            body: Vec::new(),
+        }
+    }
+
+    fn on_record(&mut self, config: &Config, stamp: Stamp, record: Record<'_>) {
+        match record.entry {
+            Entry::Claim(_) => return,
+            Entry::Request(_) if !planted!(*config, MemoCountsAsOrder) => return,
+            Entry::Heard | Entry::Request(_) => {}
+            Entry::Delivered(count) if self.is_exact => {
+                self.store.delivered = count.clamp(self.store.delivered, self.store.reports);
+            }
+            Entry::Delivered(_) => {}
+            Entry::Send(message) => self.store.push(stamp.time, class_of(&message), message),
+            Entry::Greeting(restart, message, tells_of_loss) => {
+                self.greet(config, stamp.time, restart, message);
+                if tells_of_loss {
+                    self.body.clear();
+                    let body = put_news(LOST_TEXT, &mut self.body);
+                    let news = Outgoing { kind: b"B", route: b"", body };
+                    self.store.push(stamp.time, Class::Report, news);
+                }
+            }
+            Entry::Copy(cursor, message) => {
+                self.cursor = cursor;
+                if let Some(message) = message {
+                    self.store.push(stamp.time, Class::Report, message);
+                }
+            }
+            Entry::Refused(asked, code, text) => {
+                self.answer(config, stamp, &asked, |answer, order| {
+                    answer.refuse(code, text, order)
+                });
+            }
+            Entry::Status(asked, order) => self.status(config, stamp, &asked, order),
+        }
+        self.next_in = record.next_in;
+    }
+
+    fn greet(&mut self, config: &Config, time: Nanos, restart: Option<Restart>, it: Outgoing<'_>) {
+        let mut owed = (Vec::new(), 0);
+        if let Some(restart) = restart {
+            if self.began.0 == 0 || !planted!(*config, ResetForgotten) {
+                self.began = restart.at;
+            }
+            owed = restart.next_out.map_or(owed, |next| self.store.restart(next));
+            if restart.is_after_loss {
+                self.stranded = std::mem::take(&mut owed).0;
+                (self.store.reports, self.store.delivered, self.is_exact) = (0, 0, true);
+            }
+        }
+        self.greeting = Some(self.store.next());
+        self.store.push(time, Class::Session, it);
+        if !planted!(*config, ResetDropsReports) {
+            self.store.carry(time, owed);
+        }
+    }
+
+    fn on_report(
+        &mut self,
+        config: &Config,
+        stamp: Stamp,
+        report: &Report,
+        request: Option<(u64, &Asked<'_>)>,
+        instruments: &Instruments,
+    ) {
+        if let Some((next_in, _)) = request.filter(|_| !planted!(*config, OrderNotCounted)) {
+            self.next_in = next_in;
+        }
+        let asked = request.map(|(_, asked)| asked);
+        if let Some(execution) = self.orders.apply(stamp.time, report, asked, instruments) {
+            let order = execution.order;
+            self.body.clear();
+            execution.write(config.version, &order.name, &mut self.body);
+            self.body.extend_from_slice(&order.extra);
+            let route = asked.map_or(&order.route[..], |asked| asked.route);
+            let is_status = matches!(execution.event, Event::Status);
+            let class = if is_status { Class::Answer } else { Class::Report };
+            self.store.push(stamp.time, class, Outgoing { kind: b"8", route, body: &self.body });
+            return;
+        }
+        let Some(asked) = asked else { return };
+        self.answer(config, stamp, asked, |answer, order| match report {
+            Report::CancelReject(reject) => answer.cancel_reject(reject),
+            Report::MassAction(report) => answer.mass_action(report),
+            Report::BusinessReject(reject) => {
+                let (code, text) = reasons::business_rejected(reject);
+                answer.refuse(code, text.as_bytes(), order)
+            }
+            _ => unreachable!("every other answer is an execution"),
+        });
+    }
+
+    /// Numbers the answer that `write` makes. It is given the order that the request names.
+    fn answer(
+        &mut self,
+        config: &Config,
+        stamp: Stamp,
+        asked: &Asked<'_>,
+        write: impl FnOnce(Answer<'_>, Option<&Order>) -> &'static [u8],
+    ) {
+        let order = self.orders.by_name(number_of(asked.orig_cl_ord_id));
+        self.body.clear();
+        let kind =
+            write(Answer { version: config.version, stamp, asked, out: &mut self.body }, order);
+        let class = if matches!(asked.kind, b"H" | b"AF") { Class::Answer } else { Class::Report };
+        self.store.push(stamp.time, class, Outgoing { kind, route: asked.route, body: &self.body });
+    }
+
+    fn status(&mut self, config: &Config, stamp: Stamp, asked: &Asked<'_>, id: OrderId) {
+        let Some(order) = self.orders.by_id(id) else {
+            // The order ended before the checkpoint from which this gateway began.
+            let nothing = Outgoing { kind: b"0", route: b"", body: b"" };
+            return self.store.push(stamp.time, Class::Session, nothing);
+        };
+        let (event, exec_id, time) = (Event::Status, ExecId(0), stamp.time);
+        let execution = Execution::new(order, event, exec_id, time);
+        let name = if asked.cl_ord_id.is_empty() { &order.name } else { asked.cl_ord_id };
+        self.body.clear();
+        execution.write(config.version, name, &mut self.body);
+        self.body.extend_from_slice(&order.extra);
+        self.body.extend_from_slice(asked.extra);
+        let message = Outgoing { kind: b"8", route: asked.route, body: &self.body };
+        self.store.push(time, Class::Answer, message);
+    }
+}
+
+fn class_of(message: &Outgoing<'_>) -> Class {
+    match message.kind {
+        b"8" | b"9" | b"r" | b"BZ" | b"B" => Class::Report,
+        // A Reject is the only answer that its message gets, so it is sent again.
+        kind if is_session_message(kind) && kind != b"3" => Class::Session,
+        _ => Class::Answer,
+    }
+}
+
+/// Appends the body of a News message.
+pub(crate) fn put_news<'a>(text: &str, body: &'a mut Vec<u8>) -> &'a [u8] {
+    body.words(148, text).number(33, 1).words(58, text)
+}

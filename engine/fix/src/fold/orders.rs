@@ -1,0 +1,294 @@
+//! A session's orders, with what the node's reports lack: texts, terms and the value traded.
+//!
+//! Inputs -> outputs: a report, and the request that it answers -> an [`Execution`].
+//! Limits: every live order; [`RETIRED_MAX`] ClOrdIDs that are no longer those of a live order.
+
+use super::execution::{Event, Execution};
+use super::record::{Asked, Item, Terms, item_as, item_of};
+use crate::codec::{Put, integer};
+use crate::{Instruments, Report};
+use gavel_types::{
+    ClOrdId, ExecBust, ExecId, Nanos, OrdStatus, OrderId, OrderState, Price, Qty, Side, SymbolId,
+    TimeInForce,
+};
+use std::collections::{HashMap, VecDeque};
+use xxhash_rust::xxh3::xxh3_64;
+
+/// How many former ClOrdIDs are remembered: of orders that ended, were replaced or were cancelled.
+const RETIRED_MAX: usize = 65_536;
+
+/// The number under which the node knows a ClOrdID. Plain digits stand for themselves, and any
+/// other text for its hash. So a request can name an order that is not acknowledged yet.
+pub(crate) fn number_of(text: &[u8]) -> ClOrdId {
+    const HASHED: u64 = 1 << 63;
+    let plain = integer(text).filter(|number| text[0] != b'0' && *number < HASHED);
+    ClOrdId(plain.unwrap_or_else(|| (xxh3_64(text) | HASHED).min(u64::MAX - 1)))
+}
+
+#[derive(Clone, Debug)]
+pub(crate) struct Order {
+    /// The order in the node's last report.
+    pub(crate) state: OrderState,
+    /// ClOrdID (11).
+    pub(crate) name: Box<[u8]>,
+    /// As in [`Asked`].
+    pub(crate) route: Box<[u8]>,
+    pub(crate) echo: Box<[u8]>,
+    pub(crate) extra: Box<[u8]>,
+    pub(crate) scale: u8,
+    pub(crate) terms: Terms,
+    pub(crate) is_triggered: bool,
+    /// The sums of price times quantity, and of quantity, over the fills that were seen.
+    pub(crate) traded_value: i128,
+    pub(crate) traded_qty: Qty,
+}
+
+item_of!(Order: state name route echo extra scale terms is_triggered traded_value traded_qty);
+item_of!(OrderState: order_id cl_ord_id price qty leaves_qty cum_qty symbol side ord_status detail
+    reserved);
+item_as! {
+    Box<[u8]> as &[u8]: |it| &it[..], Some(it.into());
+    ClOrdId as u64: |it| it.0, Some(ClOrdId(it));
+    SymbolId as u64: |it| u64::from(it.0), it.try_into().ok().map(SymbolId);
+    Side as u8: |it| it.code(), Side::from_code(it);
+    OrdStatus as u8: |it| it.code(), OrdStatus::from_code(it);
+}
+
+impl Item<'_> for i128 {
+    fn write(&self, out: &mut Vec<u8>) {
+        (*self as u64).write(out);
+        ((*self >> 64) as u64).write(out);
+    }
+
+    fn read(from: &mut &[u8]) -> Option<Self> {
+        Some(Self::from(u64::read(from)?) | (Self::from(u64::read(from)?) << 64))
+    }
+}
+
+impl Order {
+    /// An order as it was asked for or, if that is unknown, as the node describes it.
+    fn new(state: OrderState, asked: Option<&Asked<'_>>, instruments: &Instruments) -> Self {
+        let Some(asked) = asked else {
+            let (instrument, mut echo) = (instruments.by_id(state.symbol), Vec::new());
+            match instrument {
+                Some(instrument) => echo.words(55, &instrument.name),
+                None => echo.number(55, state.symbol.0.into()),
+            };
+            let scale = instrument.map_or(0, |it| it.notice.qty_scale);
+            let name = state.cl_ord_id.to_string();
+            let asked =
+                Asked { cl_ord_id: name.as_bytes(), echo: &echo, scale, ..Asked::default() };
+            return Self::new(state, Some(&asked), instruments);
+        };
+        Self {
+            state,
+            name: asked.cl_ord_id.into(),
+            route: asked.route.into(),
+            echo: asked.echo.into(),
+            extra: asked.extra.into(),
+            scale: asked.scale,
+            terms: asked.terms,
+            is_triggered: false,
+            traded_value: 0,
+            traded_qty: Qty(0),
+        }
+    }
+
+    pub(crate) fn is_live(&self) -> bool {
+        is_live(&self.state)
+    }
+
+    /// AvgPx (6), rounded to the nearest billionth.
+    pub(crate) fn avg_px(&self) -> Price {
+        let qty = i128::from(self.traded_qty.0);
+        Price(self.traded_value.saturating_add(qty / 2).checked_div(qty).unwrap_or(0) as i64)
+    }
+
+    fn replace(&mut self, asked: &Asked<'_>) {
+        self.terms.time_in_force = asked.terms.time_in_force;
+        if asked.terms.time_in_force != TimeInForce::Gtd.code() {
+            self.terms.expire_time = Nanos(0);
+        }
+        if asked.terms.stop_px.0 != 0 {
+            self.terms.stop_px = asked.terms.stop_px;
+        }
+        if !asked.extra.is_empty() {
+            self.extra = asked.extra.into();
+        }
+    }
+}
+
+fn is_live(state: &OrderState) -> bool {
+    matches!(state.ord_status, OrdStatus::New | OrdStatus::PartiallyFilled)
+}
+
+#[derive(Debug, Default)]
+pub(crate) struct Orders {
+    by_id: HashMap<OrderId, Order>,
+    by_name: HashMap<ClOrdId, OrderId>,
+    /// Former ClOrdIDs, oldest first. An order that has ended is forgotten with the first of its.
+    retired: VecDeque<(ClOrdId, OrderId)>,
+    live: usize,
+    /// The order of the last execution, if it is not kept.
+    passing: Option<Order>,
+    /// OrigClOrdID (41) of the last execution.
+    former_name: Box<[u8]>,
+}
+
+impl Orders {
+    pub(crate) fn live_count(&self) -> usize {
+        self.live
+    }
+
+    /// The live orders, by OrderID.
+    pub(crate) fn live(&self) -> Vec<&Order> {
+        let mut live: Vec<_> = self.by_id.values().filter(|order| order.is_live()).collect();
+        live.sort_unstable_by_key(|order| order.state.order_id);
+        live
+    }
+
+    pub(crate) fn by_id(&self, id: OrderId) -> Option<&Order> {
+        self.by_id.get(&id)
+    }
+
+    /// The order that has or had this ClOrdID.
+    pub(crate) fn by_name(&self, name: ClOrdId) -> Option<&Order> {
+        self.by_id(*self.by_name.get(&name)?)
+    }
+
+    /// Adds a live order, unless it is known.
+    pub(crate) fn adopt(&mut self, order: Order) {
+        let OrderState { order_id, cl_ord_id, .. } = order.state;
+        if let std::collections::hash_map::Entry::Vacant(place) = self.by_id.entry(order_id) {
+            place.insert(order);
+            self.by_name.insert(cl_ord_id, order_id);
+            self.live += 1;
+        }
+    }
+
+    /// Applies a report. `None` if FIX has no ExecutionReport for it.
+    pub(crate) fn apply(
+        &mut self,
+        time: Nanos,
+        report: &Report,
+        asked: Option<&Asked<'_>>,
+        instruments: &Instruments,
+    ) -> Option<Execution<'_>> {
+        let (state, exec_id, event) = match *report {
+            Report::New(exec) => (exec.order, exec.exec_id, Event::New),
+            Report::Trade(exec) => (exec.order, exec.exec_id, Event::Trade(exec)),
+            Report::Canceled(exec) => (exec.order, exec.exec_id, Event::Canceled),
+            Report::Replaced(exec) => (exec.order, exec.exec_id, Event::Replaced),
+            Report::Triggered(exec) => (exec.order, exec.exec_id, Event::Triggered),
+            Report::Restated(exec) => (exec.order, exec.exec_id, Event::Restated),
+            Report::Rejected(exec) => (exec.order, exec.exec_id, Event::Rejected),
+            Report::Status(exec) => (exec.order, ExecId(0), Event::Status),
+            Report::Bust(bust) => (busted(&bust), bust.exec_id, Event::Bust(bust)),
+            _ => return None,
+        };
+        self.former_name = Box::default();
+        let order = match event {
+            Event::Bust(_) if self.by_id.contains_key(&state.order_id) => {
+                &self.by_id[&state.order_id]
+            }
+            Event::Bust(_) | Event::Rejected | Event::Status => {
+                &*self.passing.insert(Order::new(state, asked, instruments))
+            }
+            _ => {
+                self.change(state, report, asked, instruments);
+                self.by_id.get(&state.order_id)?
+            }
+        };
+        let orig_cl_ord_id = &self.former_name;
+        Some(Execution { orig_cl_ord_id, ..Execution::new(order, event, exec_id, time) })
+    }
+
+    fn change(
+        &mut self,
+        state: OrderState,
+        report: &Report,
+        asked: Option<&Asked<'_>>,
+        instruments: &Instruments,
+    ) {
+        self.forget_oldest();
+        let id = state.order_id;
+        if !self.by_id.get(&id).is_some_and(Order::is_live) {
+            // The order is new, or it was entered before the history that this gateway has.
+            self.by_id.remove(&id);
+            let (asked, cl_ord_id) = match report {
+                Report::New(_) => (asked, state.cl_ord_id),
+                Report::Replaced(exec) => (None, exec.orig_cl_ord_id),
+                _ => (None, state.cl_ord_id),
+            };
+            self.adopt(Order::new(OrderState { cl_ord_id, ..state }, asked, instruments));
+        }
+        let order = self.by_id.get_mut(&id).expect("the order is live or was just added");
+        let before = std::mem::replace(&mut order.state, state).cl_ord_id;
+        let mut new_name = None;
+        match report {
+            Report::Trade(exec) => {
+                let value = i128::from(exec.last_px.0) * i128::from(exec.last_qty.0);
+                order.traded_value = order.traded_value.saturating_add(value);
+                order.traded_qty.0 = order.traded_qty.0.saturating_add(exec.last_qty.0);
+            }
+            Report::Triggered(_) => order.is_triggered = true,
+            Report::Replaced(_) => {
+                asked.iter().for_each(|asked| order.replace(asked));
+                new_name = Some(state.cl_ord_id);
+            }
+            Report::Canceled(exec) if report.is_answer() => new_name = Some(exec.request_cl_ord_id),
+            _ => {}
+        }
+        if let Some(name) = new_name {
+            let text =
+                asked.map_or_else(|| name.to_string().into_bytes(), |it| it.cl_ord_id.into());
+            self.former_name = std::mem::replace(&mut order.name, text.into());
+            // The node lets a cancel have the ClOrdID of another live order, which keeps it.
+            if self.live_under(name).is_none() {
+                self.by_name.insert(name, id);
+            }
+            if !is_live(&state) {
+                self.retired.push_back((name, id));
+            }
+        }
+        if new_name.is_some() || !is_live(&state) {
+            self.retired.push_back((before, id));
+        }
+        self.live -= usize::from(!is_live(&state));
+    }
+
+    /// The live order whose current ClOrdID this is.
+    pub(crate) fn live_under(&self, name: ClOrdId) -> Option<&Order> {
+        self.by_name(name).filter(|order| order.is_live() && order.state.cl_ord_id == name)
+    }
+
+    fn forget_oldest(&mut self) {
+        while self.retired.len() > RETIRED_MAX
+            && let Some((name, id)) = self.retired.pop_front()
+        {
+            if self.by_name.get(&name) == Some(&id) && self.live_under(name).is_none() {
+                self.by_name.remove(&name);
+            }
+            if self.by_id.get(&id).is_some_and(|order| !order.is_live()) {
+                self.by_id.remove(&id);
+            }
+        }
+    }
+}
+
+/// An order of which only a busted fill is known.
+fn busted(bust: &ExecBust) -> OrderState {
+    OrderState {
+        order_id: bust.order_id,
+        cl_ord_id: bust.cl_ord_id,
+        price: Price::NULL,
+        qty: bust.last_qty,
+        leaves_qty: Qty(0),
+        cum_qty: bust.last_qty,
+        symbol: bust.symbol,
+        side: bust.side,
+        ord_status: OrdStatus::Filled,
+        detail: 0,
+        reserved: 0,
+    }
+}

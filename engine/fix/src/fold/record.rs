@@ -1,0 +1,287 @@
+//! What a session writes into the log, and how it is cut into memos.
+//!
+//! A memo's first byte has its flags, and the other 87 are the next bytes of a record. Integers are
+//! LEB128, and a text follows its length. This format is stored: add kinds, and change none.
+
+use crate::report::Memo;
+use gavel_types::{Nanos, OrderId, Price, Qty};
+
+const FIRST: u8 = 1;
+const LAST: u8 = 2;
+const CHECKPOINT: u8 = 4;
+
+/// The bytes of a record that one memo holds.
+const PART_BYTES: usize = size_of::<Memo>() - 1;
+
+/// Cuts a record or a checkpoint into memos.
+pub(crate) fn memos(bytes: &[u8], is_checkpoint: bool) -> impl Iterator<Item = Memo> {
+    let count = bytes.len().div_ceil(PART_BYTES);
+    bytes.chunks(PART_BYTES).enumerate().map(move |(nth, part)| {
+        let mut memo: Memo = [0; _];
+        let flag = |flag, is_set: bool| if is_set { flag } else { 0 };
+        memo[0] = flag(FIRST, nth == 0) | flag(LAST, nth + 1 == count);
+        memo[0] |= flag(CHECKPOINT, is_checkpoint);
+        memo[1..=part.len()].copy_from_slice(part);
+        memo
+    })
+}
+
+pub(crate) fn is_checkpoint(memo: &Memo) -> bool {
+    memo[0] & CHECKPOINT != 0
+}
+
+pub(crate) fn is_last(memo: &Memo) -> bool {
+    memo[0] & LAST != 0
+}
+
+/// Joins memos. A record whose first or last memo is missing is dropped.
+#[derive(Debug, Default)]
+pub(crate) struct Parts {
+    bytes: Vec<u8>,
+    pub(crate) is_open: bool,
+}
+
+impl Parts {
+    /// Returns the bytes that this memo completes, with their padding.
+    pub(crate) fn push(&mut self, memo: &Memo) -> Option<&[u8]> {
+        if memo[0] & FIRST != 0 {
+            self.bytes.clear();
+        } else if !self.is_open {
+            return None;
+        }
+        self.bytes.extend_from_slice(&memo[1..]);
+        self.is_open = !is_last(memo);
+        is_last(memo).then_some(&self.bytes)
+    }
+}
+
+/// A value that records and checkpoints can hold.
+pub(crate) trait Item<'a>: Sized {
+    fn write(&self, out: &mut Vec<u8>);
+    fn read(from: &mut &'a [u8]) -> Option<Self>;
+}
+
+impl Item<'_> for u64 {
+    fn write(&self, out: &mut Vec<u8>) {
+        let mut rest = *self;
+        while rest >= 0x80 {
+            out.push(rest as u8 | 0x80);
+            rest >>= 7;
+        }
+        out.push(rest as u8);
+    }
+
+    fn read(from: &mut &[u8]) -> Option<Self> {
+        let mut value = 0;
+        for shift in (0..64).step_by(7) {
+            let byte = u8::read(from)?;
+            value |= u64::from(byte & 0x7f) << shift;
+            if byte < 0x80 {
+                return Some(value);
+            }
+        }
+        None
+    }
+}
+
+impl Item<'_> for u8 {
+    fn write(&self, out: &mut Vec<u8>) {
+        out.push(*self);
+    }
+
+    fn read(from: &mut &[u8]) -> Option<Self> {
+        from.split_off_first().copied()
+    }
+}
+
+impl<'a> Item<'a> for &'a [u8] {
+    fn write(&self, out: &mut Vec<u8>) {
+        (self.len() as u64).write(out);
+        out.extend_from_slice(self);
+    }
+
+    fn read(from: &mut &'a [u8]) -> Option<Self> {
+        let length = usize::try_from(u64::read(from)?).ok()?;
+        from.split_off(..length)
+    }
+}
+
+impl<'a, T: Item<'a>> Item<'a> for Option<T> {
+    fn write(&self, out: &mut Vec<u8>) {
+        self.is_some().write(out);
+        self.iter().for_each(|value| value.write(out));
+    }
+
+    fn read(from: &mut &'a [u8]) -> Option<Self> {
+        if bool::read(from)? { T::read(from).map(Some) } else { Some(None) }
+    }
+}
+
+/// Stores a type as another one.
+macro_rules! item_as {
+    ($($type:ty as $stored:ty: |$this:ident| $to:expr, $back:expr;)+) => {$(
+        impl<'a> Item<'a> for $type {
+            fn write(&self, out: &mut Vec<u8>) {
+                let $this = self;
+                <$stored as Item<'_>>::write(&$to, out);
+            }
+
+            fn read(from: &mut &'a [u8]) -> Option<Self> {
+                let $this = <$stored as Item<'a>>::read(from)?;
+                $back
+            }
+        }
+    )+};
+}
+pub(super) use item_as;
+
+/// Stores a struct field by field.
+macro_rules! item_of {
+    ($type:ty: $($field:ident)+) => {
+        impl<'a> Item<'a> for $type {
+            fn write(&self, out: &mut Vec<u8>) {
+                $(self.$field.write(out);)+
+            }
+
+            fn read(from: &mut &'a [u8]) -> Option<Self> {
+                Some(Self { $($field: Item::read(from)?),+ })
+            }
+        }
+    };
+}
+pub(super) use item_of;
+
+item_as! {
+    bool as u8: |it| u8::from(*it), Some(it != 0);
+    Nanos as u64: |it| it.0, Some(Nanos(it));
+    Qty as u64: |it| it.0, Some(Qty(it));
+    OrderId as u64: |it| it.0, Some(OrderId(it));
+    Price as u64: |it| it.0.cast_unsigned(), Some(Price(it.cast_signed()));
+    [u8; 16] as &[u8]: |it| &it[..], it.try_into().ok();
+}
+
+/// One decision of a session.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) struct Record<'a> {
+    /// The firm's next number once this record is in the log; for a request, once its answer is.
+    pub(crate) next_in: u64,
+    pub(crate) entry: Entry<'a>,
+}
+item_of!(Record<'a>: next_in entry);
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Entry<'a> {
+    /// A gateway begins to write. The random number tells its memos from those of any other.
+    Claim(u64),
+    /// A message of the firm that needs no answer.
+    Heard,
+    /// The firm has received this many reports.
+    Delivered(u64),
+    Send(Outgoing<'a>),
+    /// The answer to a Logon. A restart of the numbers is part of it, so no fill comes between.
+    /// If the flag is set, a News message follows that says that history is lost.
+    Greeting(Option<Restart>, Outgoing<'a>, bool),
+    /// A drop copy's cursor, and the ExecutionReport that moved it, if any.
+    Copy([u8; 16], Option<Outgoing<'a>>),
+    /// A request that follows as the next message of the binary session.
+    Request(Asked<'a>),
+    /// A request that the gateway refuses: the reject code and the text.
+    Refused(Asked<'a>, u8, &'a [u8]),
+    /// A request for the status of this order, which the fold knows.
+    Status(Asked<'a>, OrderId),
+}
+
+macro_rules! entries {
+    ($($code:literal $variant:ident $(($($part:ident),+))?;)+) => {
+        impl<'a> Item<'a> for Entry<'a> {
+            fn write(&self, out: &mut Vec<u8>) {
+                match self {$(
+                    Self::$variant $(($($part),+))? => {
+                        out.push($code);
+                        $($($part.write(out);)+)?
+                    }
+                )+}
+            }
+
+            fn read(from: &mut &'a [u8]) -> Option<Self> {
+                match u8::read(from)? {
+                    $($code => {
+                        $($(let $part = Item::read(from)?;)+)?
+                        Some(Self::$variant $(($($part),+))?)
+                    })+
+                    _ => None,
+                }
+            }
+        }
+    };
+}
+
+entries! {
+    1 Claim(nonce);
+    2 Heard;
+    3 Delivered(count);
+    4 Send(message);
+    5 Greeting(restart, message, tells_of_loss);
+    6 Copy(cursor, message);
+    7 Request(asked);
+    8 Refused(asked, code, text);
+    9 Status(asked, order);
+}
+
+/// The route of a message that the firm may have had under another number.
+pub(crate) const POSS_RESEND: &[u8] = b"97=Y\x01";
+
+/// A message for the firm, without its standard header.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) struct Outgoing<'a> {
+    /// MsgType (35).
+    pub(crate) kind: &'a [u8],
+    /// Further fields of the header.
+    pub(crate) route: &'a [u8],
+    pub(crate) body: &'a [u8],
+}
+item_of!(Outgoing<'a>: kind route body);
+
+/// A new run of the venue's numbers.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) struct Restart {
+    /// Schedules and operators' numbers up to this time are done with (UTC).
+    pub(crate) at: Nanos,
+    /// The number of the Logon; `None` if only the firm's numbers change.
+    pub(crate) next_out: Option<u64>,
+    /// The writer had lost the session's history, so the count of reports begins anew.
+    pub(crate) is_after_loss: bool,
+}
+item_of!(Restart: at next_out is_after_loss);
+
+/// What the answer to a request needs, and the node's report lacks.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub(crate) struct Asked<'a> {
+    /// MsgType (35) of the request.
+    pub(crate) kind: &'a [u8],
+    pub(crate) cl_ord_id: &'a [u8],
+    pub(crate) orig_cl_ord_id: &'a [u8],
+    /// Header fields of the answer.
+    pub(crate) route: &'a [u8],
+    /// Fields of the answer that are valid in every version.
+    pub(crate) echo: &'a [u8],
+    /// Fields of the answer that only the session's own version has.
+    pub(crate) extra: &'a [u8],
+    /// Side (54) as the firm sent it.
+    pub(crate) side: u8,
+    pub(crate) qty: Qty,
+    /// The instrument's decimals of a quantity.
+    pub(crate) scale: u8,
+    pub(crate) terms: Terms,
+}
+item_of!(Asked<'a>: kind cl_ord_id orig_cl_ord_id route echo extra side qty scale terms);
+
+/// The terms of an order that the node's reports leave out. Each is 0 if absent or unknown.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub(crate) struct Terms {
+    pub(crate) ord_type: u8,
+    pub(crate) time_in_force: u8,
+    pub(crate) stop_px: Price,
+    pub(crate) expire_time: Nanos,
+}
+item_of!(Terms: ord_type time_in_force stop_px expire_time);

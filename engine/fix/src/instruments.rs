@@ -1,0 +1,78 @@
+//! The venue's instruments, by name and by id.
+
+use crate::codec::{Message, integer};
+use gavel_types::{InstrumentNotice, SymbolId};
+use std::collections::{BTreeMap, HashMap};
+
+/// The instruments that a gateway knows. All its sessions share them.
+#[derive(Debug, Default)]
+pub struct Instruments {
+    by_id: BTreeMap<SymbolId, Instrument>,
+    by_name: HashMap<Box<[u8]>, SymbolId>,
+}
+
+#[derive(Debug)]
+pub(crate) struct Instrument {
+    pub(crate) notice: InstrumentNotice,
+    /// Symbol (55): the name, or the id of an instrument without one.
+    pub(crate) name: String,
+}
+
+impl Instrument {
+    pub(crate) fn new(notice: InstrumentNotice) -> Self {
+        let name = match notice.name.as_str() {
+            "" => notice.symbol.to_string(),
+            name => name.replace(char::is_control, " "),
+        };
+        Self { notice, name }
+    }
+}
+
+impl Instruments {
+    /// Adds an instrument, or replaces the one with its id.
+    pub fn insert(&mut self, notice: InstrumentNotice) {
+        let instrument = Instrument::new(notice);
+        if let Some(old) = self.by_id.get(&notice.symbol)
+            && self.by_name.get(old.name.as_bytes()) == Some(&notice.symbol)
+        {
+            self.by_name.remove(old.name.as_bytes());
+        }
+        if !notice.name.as_str().is_empty() {
+            self.by_name.insert(instrument.name.as_bytes().into(), notice.symbol);
+        }
+        self.by_id.insert(notice.symbol, instrument);
+    }
+
+    pub(crate) fn by_id(&self, symbol: SymbolId) -> Option<&Instrument> {
+        self.by_id.get(&symbol)
+    }
+
+    /// The instrument whose id has these digits.
+    fn by_digits(&self, digits: &[u8]) -> Option<&Instrument> {
+        self.by_id(SymbolId(integer(digits)?.try_into().ok()?))
+    }
+
+    /// The instrument with this Symbol (55).
+    fn by_name(&self, name: &[u8]) -> Option<&Instrument> {
+        match self.by_name.get(name) {
+            Some(symbol) => self.by_id(*symbol),
+            None => self.by_digits(name).filter(|it| it.name.as_bytes() == name),
+        }
+    }
+
+    /// The instrument of a message: by Symbol (55), or else by SecurityID (48) of the exchange.
+    pub(crate) fn named_by(&self, message: &Message<'_>) -> Option<&Instrument> {
+        match message.get(55).filter(|name| *name != b"[N/A]") {
+            Some(name) => self.by_name(name),
+            None if message.get(22).is_none_or(|source| source == b"8") => {
+                self.by_digits(message.get(48)?)
+            }
+            None => None,
+        }
+    }
+
+    /// All instruments, by id.
+    pub(crate) fn all(&self) -> impl Iterator<Item = &Instrument> {
+        self.by_id.values()
+    }
+}

@@ -1,0 +1,50 @@
+//! FIX tag=value sessions (4.2, 4.4, and FIXT.1.1 with 5.0 SP2) on top of Gavel's binary sessions.
+//!
+//! ```text
+//! firm --bytes--> session --memos, orders--> node's log
+//! firm <--bytes-- store <--fold-- memos, reports <--+
+//! ```
+//!
+//! A session writes what it decides into the log as memos. Every message to the firm, with its
+//! number, follows from the reports of one binary session, so any gateway can take over.
+//!
+//! Inputs -> outputs: a firm's bytes, a node's reports and the time -> bytes and [`Request`]s.
+//! Invariants: a message is sent only after the report that it follows from. An order's MsgSeqNum
+//! counts as received exactly when the order is in the log. No input panics.
+//! Limits: docs/reference/limits.md.
+//! Not here: sockets, TLS, clocks, passwords, files (the gateway's process has them).
+//! Source: the FIX Session Protocol and the application messages of each version.
+#![forbid(unsafe_code)]
+
+mod codec;
+mod config;
+mod copier;
+mod fold;
+mod instruments;
+mod logon;
+mod report;
+mod session;
+#[cfg(test)]
+mod tests;
+
+pub use codec::{MESSAGE_BYTES_MAX, Version, for_log};
+#[cfg(feature = "mutate")]
+pub use config::Mutation;
+pub use config::{Config, Numbers, Service};
+pub use copier::Copier;
+pub use fold::Execution;
+pub use instruments::Instruments;
+pub use logon::{BadLogon, Logon};
+pub use report::{Report, Request};
+pub use session::{Close, Session, Status};
+
+use gavel_types::Nanos;
+
+/// Monotone time for timeouts, and UTC for the times in messages.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Now {
+    pub mono: Nanos,
+    pub utc: Nanos,
+}
+
+const SECOND_NS: u64 = 1_000_000_000;

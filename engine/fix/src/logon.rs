@@ -1,0 +1,146 @@
+//! The first message of a connection, which says whose session it is.
+
+use crate::codec::{Message, Put, Split, Version, put_frame, split, timestamp, validate};
+use crate::{Now, SECOND_NS};
+
+/// How far a message's SendingTime may be from the gateway's clock.
+pub(crate) const CLOCK_ERROR_MAX_NS: u64 = 120 * SECOND_NS;
+
+/// The highest sequence number that a firm may use or an operator may set.
+pub(crate) const NUMBER_MAX: u64 = 1 << 62;
+
+const COMP_ID_BYTES_MAX: usize = 64;
+
+/// A valid Logon. Its password has not been checked.
+#[derive(Clone, PartialEq, Eq)]
+pub struct Logon {
+    pub version: Version,
+    /// The firm's SenderCompID.
+    pub sender: String,
+    /// The firm's TargetCompID.
+    pub target: String,
+    /// Username (553).
+    pub username: Option<Vec<u8>>,
+    /// Password (554), or else RawData (96).
+    pub password: Option<Vec<u8>>,
+    /// The length of the message.
+    pub bytes: usize,
+    pub(crate) number: u64,
+    pub(crate) heartbeat_s: u64,
+    pub(crate) resets: bool,
+    /// NextExpectedMsgSeqNum (789).
+    pub(crate) expects: Option<u64>,
+    /// Why no session can take this Logon, for a firm that is admitted.
+    pub(crate) objection: Option<&'static str>,
+    pub(crate) route: Vec<u8>,
+}
+
+/// Leaves the password out.
+impl std::fmt::Debug for Logon {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        write!(f, "Logon {} of {} to {}", self.number, self.sender, self.target)
+    }
+}
+
+/// Why a connection's first message opens no session.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
+pub enum BadLogon {
+    #[error("the first bytes are not a FIX message with the right BodyLength and CheckSum")]
+    Garbled,
+    #[error("the first message is longer than {} bytes", crate::MESSAGE_BYTES_MAX)]
+    TooLong,
+    #[error("BeginString is not FIX.4.2, FIX.4.4 or FIXT.1.1")]
+    Version,
+    #[error("the first message is not a Logon")]
+    NotLogon,
+    #[error("tag {tag} of the Logon: {what}")]
+    Field { tag: i32, what: &'static str },
+}
+
+impl Logon {
+    /// Reads the start of a connection; `None` until the message is complete.
+    ///
+    /// # Errors
+    /// [`BadLogon`]: close the connection without an answer.
+    pub fn read(bytes: &[u8], now: Now) -> Result<Option<Self>, BadLogon> {
+        let length = match split(bytes) {
+            Split::More => return Ok(None),
+            Split::Whole(length) => length,
+            Split::Garbled(_) => return Err(BadLogon::Garbled),
+            Split::TooLong => return Err(BadLogon::TooLong),
+        };
+        let mut fields = Vec::new();
+        let message = Message::read(&bytes[..length], &mut fields).ok_or(BadLogon::Garbled)?;
+        Self::of(&message, now).map(Some)
+    }
+
+    pub(crate) fn of(message: &Message<'_>, now: Now) -> Result<Self, BadLogon> {
+        let version = Version::of(message.begin_string()).ok_or(BadLogon::Version)?;
+        if message.kind() != b"A" {
+            return Err(BadLogon::NotLogon);
+        }
+        let bad = |tag, what| BadLogon::Field { tag, what };
+        validate(version, message).map_err(|it| bad(it.tag.unwrap_or(35), it.reason.text()))?;
+        if !is_on_time(message, now) {
+            return Err(bad(52, "more than two minutes from the gateway's clock (UTC)"));
+        }
+        let comp_id = |tag| {
+            let text = message.get(tag).filter(|text| text.len() <= COMP_ID_BYTES_MAX);
+            let text = text.filter(|text| text.iter().all(|byte| matches!(byte, b' '..=b'~')));
+            let text = text.ok_or(bad(tag, "not 1 to 64 characters of printable ASCII"))?;
+            Ok(String::from_utf8_lossy(text).into_owned())
+        };
+        let number = message.integer(34).filter(|number| (1..=NUMBER_MAX).contains(number));
+        let mut route = Vec::new();
+        message.put_return_route(&mut route);
+        Ok(Self {
+            version,
+            sender: comp_id(49)?,
+            target: comp_id(56)?,
+            username: message.get(553).map(Vec::from),
+            password: message.get(554).or(message.get(96)).map(Vec::from),
+            bytes: message.bytes.len(),
+            number: number.ok_or(bad(34, "out of range"))?,
+            heartbeat_s: message.integer(108).unwrap_or(0),
+            resets: message.is_yes(141),
+            expects: message.integer(789),
+            objection: objection(version, message),
+            route,
+        })
+    }
+
+    /// The Logout for a firm that is not admitted, which takes no number of its session.
+    ///
+    /// It is empty unless the Logon asks for a reset. Engines count such a Logout, and would then
+    /// take the venue's next message for too low.
+    #[must_use]
+    pub fn refusal(&self, text: &str, now: Now) -> Vec<u8> {
+        let (mut fields, mut out) = (Vec::new(), Vec::new());
+        if self.resets {
+            fields.code(35, b'5').number(34, 1).words(49, &self.target).time(52, now.utc);
+            fields.words(56, &self.sender).extend_from_slice(&self.route);
+            put_frame(self.version, &[fields.words(58, text)], &mut out);
+        }
+        out
+    }
+}
+
+fn objection(version: Version, message: &Message<'_>) -> Option<&'static str> {
+    if message.integer(98) != Some(0) {
+        Some("EncryptMethod (98) must be 0")
+    } else if !matches!(message.integer(108), Some(1..=3_600)) {
+        Some("HeartBtInt (108) must be 1 to 3600")
+    } else if version == Version::Fixt11 && message.get(1137) != Some(b"9") {
+        Some("DefaultApplVerID (1137) must be 9")
+    } else if message.is_yes(141) && message.integer(34) != Some(1) {
+        Some("MsgSeqNum (34) must be 1 with ResetSeqNumFlag (141)")
+    } else {
+        None
+    }
+}
+
+/// False if the message has a valid SendingTime that is too far from now.
+pub(crate) fn is_on_time(message: &Message<'_>, now: Now) -> bool {
+    let sent = message.get(52).and_then(timestamp);
+    sent.is_none_or(|sent| sent.0.abs_diff(now.utc.0) <= CLOCK_ERROR_MAX_NS)
+}

@@ -1,0 +1,94 @@
+//! What passes between a session and its binary session at the node.
+
+use gavel_types::{
+    BusinessReject, CancelReason, CancelReject, ExecBust, ExecCanceled, ExecNew, ExecRejected,
+    ExecReplaced, ExecRestated, ExecStatus, ExecTrade, ExecTriggered, MassActionReport, ReportBody,
+};
+use gavel_wire::client::Application;
+use gavel_wire::server::{NoticeBody, SequencedBody};
+
+/// The bytes of one memo.
+pub(crate) type Memo = [u8; gavel_types::limits::MEMO_BYTES];
+
+/// A message for the node. Each is answered by exactly one report.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Request {
+    Memo(Memo),
+    Application(Application),
+}
+
+/// A numbered report or notice of the node.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Report {
+    Memo(Memo),
+    New(ExecNew),
+    Trade(ExecTrade),
+    Canceled(ExecCanceled),
+    Replaced(ExecReplaced),
+    Rejected(ExecRejected),
+    Triggered(ExecTriggered),
+    Restated(ExecRestated),
+    Status(ExecStatus),
+    Bust(ExecBust),
+    CancelReject(CancelReject),
+    MassAction(MassActionReport),
+    BusinessReject(BusinessReject),
+    /// A report that means nothing to a FIX session.
+    Other,
+}
+
+impl Report {
+    /// True if this is the one answer to a [`Request::Application`].
+    pub(crate) fn is_answer(&self) -> bool {
+        match self {
+            Self::New(_)
+            | Self::Replaced(_)
+            | Self::Rejected(_)
+            | Self::Status(_)
+            | Self::CancelReject(_)
+            | Self::MassAction(_) => true,
+            // A reject that names no message stands in for a notice.
+            Self::BusinessReject(reject) => reject.ref_seq.0 != 0,
+            Self::Canceled(exec) => matches!(
+                CancelReason::from_code(exec.order.detail),
+                Some(CancelReason::Requested | CancelReason::ReplacedToFilled)
+            ),
+            _ => false,
+        }
+    }
+}
+
+macro_rules! convert {
+    ($body:expr, $from:ident: $($kind:ident)+) => {
+        match $body {
+            $($from::$kind(body) => Report::$kind(*body),)+
+            _ => Report::Other,
+        }
+    };
+}
+
+impl From<&SequencedBody<'_>> for Report {
+    fn from(body: &SequencedBody<'_>) -> Self {
+        convert!(body, SequencedBody: New Trade Canceled Replaced Rejected Triggered Restated Status
+            CancelReject MassAction BusinessReject)
+    }
+}
+
+impl From<&NoticeBody> for Report {
+    fn from(body: &NoticeBody) -> Self {
+        match body {
+            NoticeBody::Memo(memo) => Self::Memo(memo.bytes),
+            _ => convert!(body, NoticeBody: Bust),
+        }
+    }
+}
+
+impl From<ReportBody<'_>> for Report {
+    fn from(body: ReportBody<'_>) -> Self {
+        if let ReportBody::Memo(memo) = body {
+            return Self::Memo(memo.bytes);
+        }
+        convert!(body, ReportBody: New Trade Canceled Replaced Rejected Triggered Restated Status
+            Bust CancelReject MassAction BusinessReject)
+    }
+}

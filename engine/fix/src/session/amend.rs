@@ -1,0 +1,160 @@
+//! Cancels, replaces and mass cancels.
+
+use super::entry::{Draft, Outcome, Refusal};
+use crate::codec::{Put, SOH};
+use crate::fold::{Order, number_of};
+use gavel_types::{
+    Account, CancelOrder, ClOrdId, MassAction, MassActionScope, MassActionType, OrdType, OrderId,
+    OrderRejectReason, Price, ReplaceOrder, Side, SymbolId, TimeInForce,
+};
+use gavel_wire::client::Application;
+
+impl<'a> Draft<'a> {
+    /// The order that a request names: by the ClOrdID in field `tag`, or else by OrderID (37).
+    pub(super) fn target(&self, tag: i32) -> Result<(ClOrdId, OrderId), Refusal> {
+        let id = self.message.integer(37).filter(|id| (1..u64::MAX).contains(id));
+        match (self.message.get(tag), id) {
+            (None | Some(b"NONE"), Some(id)) => Ok((ClOrdId(0), OrderId(id))),
+            (Some(name), _) => Ok((number_of(name), OrderId(0))),
+            (None, None) => Err(Refusal::of(OrderRejectReason::UnknownOrder, "Unknown order")),
+        }
+    }
+
+    pub(super) fn order(&self, (name, id): (ClOrdId, OrderId)) -> Option<&'a Order> {
+        if id.0 == 0 { self.orders.by_name(name) } else { self.orders.by_id(id) }
+    }
+
+    fn names_symbol(&self) -> bool {
+        self.message.get(55).or(self.message.get(48)).is_some()
+    }
+
+    /// The instrument of a request about an order, which need not name one.
+    fn symbol_of(&mut self, order: Option<&Order>) -> Result<SymbolId, Refusal> {
+        let echoed = self.echo.len();
+        let named = self.names_symbol().then(|| self.symbol());
+        self.echo.truncate(echoed);
+        match (named, order) {
+            (Some(Ok(symbol)), _) => Ok(symbol),
+            (None, Some(order)) => {
+                self.scale = order.scale;
+                Ok(order.state.symbol)
+            }
+            // An order's reports keep the name that its instrument had when it was entered.
+            (Some(Err(_)), Some(order)) if self.has_symbol_of(order) => {
+                self.scale = order.scale;
+                Ok(order.state.symbol)
+            }
+            (Some(Err(refusal)), _) => Err(refusal),
+            (None, None) => Err(Refusal::of(OrderRejectReason::UnknownOrder, "Unknown order")),
+        }
+    }
+
+    fn has_symbol_of(&self, order: &Order) -> bool {
+        fields(&order.echo).any(|field| {
+            field.strip_prefix(b"55=").is_some_and(|name| Some(name) == self.message.get(55))
+        })
+    }
+
+    pub(super) fn cancel(&mut self) -> Result<Outcome, Refusal> {
+        let target @ (orig_cl_ord_id, order_id) = self.target(41)?;
+        if !self.names_symbol() && !self.is_settled {
+            return Ok(Outcome::Wait);
+        }
+        Ok(Outcome::Submit(Application::Cancel(CancelOrder {
+            cl_ord_id: self.cl_ord_id(),
+            orig_cl_ord_id,
+            order_id,
+            symbol: self.symbol_of(self.order(target))?,
+            side: self.side()?,
+            reserved: [0; 3],
+        })))
+    }
+
+    pub(super) fn replace(&mut self) -> Result<Outcome, Refusal> {
+        let target @ (orig_cl_ord_id, order_id) = self.target(41)?;
+        let order = self.order(target);
+        let live = order.filter(|order| order.is_live());
+        if live.is_none() && !self.is_settled {
+            return Ok(Outcome::Wait);
+        }
+        let symbol = self.symbol_of(order)?;
+        let qty = self.qty_of(38)?.ok_or_else(|| Refusal::missing("OrderQty (38)"))?;
+        let (ord_type, time_in_force) = self.read_terms()?;
+        self.echo.text(1, self.message.get(1).unwrap_or_default());
+        self.options()?;
+        // The node keeps a StopPx of 0. It refuses any other once the order has been triggered.
+        let mut stop_px = self.terms.stop_px;
+        if let Some(order) = live.filter(|order| order.terms.ord_type != 0) {
+            self.check_unchanged(order, ord_type, time_in_force)?;
+            stop_px = if stop_px == order.terms.stop_px { Price(0) } else { stop_px };
+        }
+        self.echo.clear();
+        Ok(Outcome::Submit(Application::Replace(ReplaceOrder {
+            cl_ord_id: self.cl_ord_id(),
+            orig_cl_ord_id,
+            order_id,
+            price: self.limit(ord_type)?,
+            qty,
+            symbol,
+            side: self.side()?,
+            time_in_force,
+            exec_inst: 0,
+            reserved: 0,
+            stop_px,
+        })))
+    }
+
+    /// Refuses a replace that asks for a change that the book cannot make.
+    fn check_unchanged(
+        &self,
+        order: &Order,
+        kind: OrdType,
+        time: TimeInForce,
+    ) -> Result<(), Refusal> {
+        let refuse = |tag: &str| Err(Refusal::unsupported(format!("Tag {tag} cannot be replaced")));
+        if kind.code() != order.terms.ord_type && !(order.is_triggered && kind == OrdType::Limit) {
+            return refuse("40");
+        }
+        let expire_time = self.terms.expire_time;
+        if time == TimeInForce::Gtd && expire_time.0 != 0 && expire_time != order.terms.expire_time
+        {
+            return refuse("126");
+        }
+        match fields(self.echo).find(|field| !fields(&order.echo).any(|own| own == *field)) {
+            Some(field) => refuse(String::from_utf8_lossy(field).split('=').next().unwrap_or("")),
+            None => Ok(()),
+        }
+    }
+
+    /// OrderMassCancelRequest, and OrderMassActionRequest.
+    pub(super) fn mass_cancel(&mut self) -> Result<Outcome, Refusal> {
+        let message = self.message;
+        for tag in [530, 1373, 1374] {
+            self.echo.text(tag as u32, message.get(tag).unwrap_or_default());
+        }
+        let (scope, symbol) = match message.get(530).or(message.get(1374)) {
+            _ if message.get(1373).is_some_and(|action| action != b"3") => {
+                return Err(Refusal::unsupported("MassActionType (1373) must be 3"));
+            }
+            Some(b"1") => (MassActionScope::Security, self.symbol()?),
+            Some(b"7") => (MassActionScope::AllOrders, SymbolId(0)),
+            _ => return Err(Refusal::unsupported("The scope must be 1 or 7")),
+        };
+        let side = message.get(54).map(|_| self.side()).transpose()?;
+        self.echo.text(54, message.get(54).unwrap_or_default());
+        Ok(Outcome::Submit(Application::MassAction(MassAction {
+            cl_ord_id: self.cl_ord_id(),
+            symbol,
+            account: message.get(1).map_or(Ok(Account(0)), |text| self.account_of(text))?,
+            action: MassActionType::CancelOrders,
+            scope,
+            side: side.map_or(0, Side::code),
+            reserved: [0; 5],
+        })))
+    }
+}
+
+/// The fields of an echo, without their SOH.
+pub(super) fn fields(echo: &[u8]) -> impl Iterator<Item = &[u8]> {
+    echo.split(|byte| *byte == SOH).filter(|field| !field.is_empty())
+}

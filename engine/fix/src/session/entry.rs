@@ -1,0 +1,362 @@
+//! Turns a firm's request into a record and a message for the node; here, a NewOrderSingle.
+//!
+//! Invariants: no field that changes how an order trades is ignored, and no number is rounded.
+//! Limits: [`TEXT_BYTES_MAX`], [`ECHO_BYTES_MAX`].
+
+use super::peer::{Buffers, Step, Turn};
+use crate::codec::{
+    BadDecimal, Message, PRICE_SCALE, Put, Reason, Version, decimal, integer, timestamp,
+};
+use crate::fold::reasons::{OTHER, STALE, UNKNOWN_ACCOUNT};
+use crate::fold::record::{Asked, Entry, Terms};
+use crate::fold::{Orders, number_of};
+use crate::logon::CLOCK_ERROR_MAX_NS;
+use crate::{Config, Instruments};
+use gavel_types::{
+    Account, ClOrdId, Nanos, NewOrder, OrdType, OrderId, OrderRejectReason, Price, Qty, Side,
+    StpInstruction, SymbolId, TimeInForce, exec_inst, planted,
+};
+use gavel_wire::client::{Application, ClientMessage, check_form};
+use xxhash_rust::xxh3::xxh3_64;
+
+/// The longest ClOrdID and Account.
+const TEXT_BYTES_MAX: usize = 64;
+
+/// The most bytes of parties, routing and other fields that an order's reports repeat.
+const ECHO_BYTES_MAX: usize = 1_024;
+
+/// What is to be done with a request.
+pub(super) enum Outcome {
+    Submit(Application),
+    /// The fold knows the order, and answers with its status.
+    Status(OrderId),
+    /// As `Status`, for each of these orders.
+    MassStatus(Vec<OrderId>),
+    Wait,
+}
+
+/// An OrdRejReason, and a text.
+pub(super) struct Refusal(pub(super) u8, pub(super) String);
+
+impl Refusal {
+    pub(super) fn of(reason: OrderRejectReason, text: impl Into<String>) -> Self {
+        Self(reason.code(), text.into())
+    }
+
+    pub(super) fn unsupported(text: impl Into<String>) -> Self {
+        Self::of(OrderRejectReason::UnsupportedOrderCharacteristic, text)
+    }
+
+    pub(super) fn missing(field: &str) -> Self {
+        Self(OTHER, format!("{field} is missing"))
+    }
+}
+
+/// A request that is being read. Its answer is to repeat what has been read.
+pub(super) struct Draft<'a> {
+    pub(super) message: &'a Message<'a>,
+    pub(super) config: &'a Config,
+    pub(super) orders: &'a Orders,
+    pub(super) instruments: &'a Instruments,
+    /// True if `orders` has the outcome of every earlier request.
+    pub(super) is_settled: bool,
+    pub(super) echo: &'a mut Vec<u8>,
+    pub(super) qty: Qty,
+    pub(super) scale: u8,
+    pub(super) terms: Terms,
+}
+
+impl Turn<'_> {
+    /// Deals with a valid message about orders.
+    pub(super) fn on_request(&mut self, message: &Message<'_>, known: &Instruments) -> Step {
+        let kind = message.kind();
+        let lacks_symbol = message.get(55).or(message.get(48)).is_none();
+        let lacks_order = message.get(41).or(message.get(37)).is_none();
+        if kind == b"D" && lacks_symbol || matches!(kind, b"F" | b"G") && lacks_order {
+            self.reject(message, Reason::Missing.at(if kind == b"D" { 55 } else { 41 }));
+            return Step::Done;
+        }
+        let mut buffers = std::mem::take(self.buffers);
+        let Buffers { route, echo, extra, .. } = &mut buffers;
+        [&mut *route, &mut *echo, &mut *extra].into_iter().for_each(Vec::clear);
+        message.put_return_route(route);
+        put_extra(self.config.version, message, extra);
+        let mut draft = Draft {
+            message,
+            config: self.config,
+            orders: &self.history.fold.orders,
+            instruments: known,
+            is_settled: self.link.is_idle(),
+            echo,
+            qty: Qty(0),
+            scale: 0,
+            terms: Terms::default(),
+        };
+        let outcome = draft.read().and_then(|outcome| {
+            self.check_size_and_age(message, route.len() + extra.len())?;
+            Ok(outcome)
+        });
+        let Draft { qty, scale, terms, .. } = draft;
+        let [cl_ord_id, orig_cl_ord_id] = [11, 41].map(|tag| message.get(tag).unwrap_or_default());
+        let side = message.code(54).unwrap_or(b'7');
+        let asked =
+            Asked { kind, cl_ord_id, orig_cl_ord_id, route, echo, extra, side, qty, scale, terms };
+        let step = self.carry_out(asked, outcome);
+        *self.buffers = buffers;
+        step
+    }
+
+    fn check_size_and_age(&self, message: &Message<'_>, echo_bytes: usize) -> Result<(), Refusal> {
+        if [1, 11].iter().any(|tag| message.get(*tag).is_some_and(|it| it.len() > TEXT_BYTES_MAX)) {
+            let text = format!("ClOrdID and Account may have {TEXT_BYTES_MAX} bytes");
+            return Err(Refusal(OTHER, text));
+        }
+        if echo_bytes > ECHO_BYTES_MAX {
+            let text = format!("Parties and routing fields may have {ECHO_BYTES_MAX} bytes");
+            return Err(Refusal(OTHER, text));
+        }
+        // An engine that has missed a reset resends the orders of the day before.
+        let first_sent = message.get(122).filter(|_| message.is_yes(43)).and_then(timestamp);
+        if first_sent.is_some_and(|time| self.peer.began.since(time) > CLOCK_ERROR_MAX_NS) {
+            return Err(Refusal(STALE, "First sent before the numbers were reset".into()));
+        }
+        Ok(())
+    }
+
+    fn carry_out(&mut self, asked: Asked<'_>, outcome: Result<Outcome, Refusal>) -> Step {
+        match outcome {
+            Ok(Outcome::Wait) => return Step::Wait,
+            Ok(Outcome::Submit(application)) => {
+                self.note(Entry::Request(asked));
+                self.link.push_application(application);
+            }
+            Ok(Outcome::Status(order)) => {
+                let extra = if asked.kind == b"H" { asked.extra } else { b"" };
+                self.note(Entry::Status(Asked { echo: b"", extra, ..asked }, order));
+            }
+            Ok(Outcome::MassStatus(orders)) => self.mass_status(asked, &orders),
+            Err(Refusal(code, text)) => self.note(Entry::Refused(asked, code, text.as_bytes())),
+        }
+        Step::Done
+    }
+}
+
+/// Appends the fields that answers repeat, and that not every version has.
+fn put_extra(version: Version, message: &Message<'_>, out: &mut Vec<u8>) {
+    let is_repeated = |tag| match (message.kind(), version) {
+        (b"H" | b"AF", _) => matches!(tag, 584 | 790),
+        (_, Version::Fix42) => matches!(tag, 47 | 76 | 109),
+        _ => matches!(tag, 447 | 448 | 452 | 453 | 523 | 526 | 528 | 802 | 803 | 2376),
+    };
+    let fields = message.fields.iter().filter(|field| is_repeated(field.tag));
+    fields.for_each(|field| out.extend_from_slice(message.raw(field)));
+}
+
+impl Draft<'_> {
+    fn read(&mut self) -> Result<Outcome, Refusal> {
+        let kind = self.message.kind();
+        let may_repeat = matches!(kind, b"D" | b"F" | b"G") && self.message.is_yes(97);
+        if may_repeat && !planted!(*self.config, PossResendEntered) {
+            if !self.is_settled {
+                return Ok(Outcome::Wait);
+            }
+            if let Some(order) = self.orders.by_name(self.cl_ord_id()) {
+                // A request that is too large or too old is rejected, with the order's symbol.
+                self.echo.extend_from_slice(&order.echo);
+                return Ok(Outcome::Status(order.state.order_id));
+            }
+        }
+        match kind {
+            b"D" => self.new_order(),
+            b"F" => self.cancel(),
+            b"G" => self.replace(),
+            b"H" => self.status(),
+            b"AF" => self.mass_status(),
+            _ => self.mass_cancel(),
+        }
+    }
+
+    fn new_order(&mut self) -> Result<Outcome, Refusal> {
+        let account = self.account();
+        let symbol = self.symbol()?;
+        self.qty = self.qty_of(38)?.ok_or_else(|| Refusal::missing("OrderQty (38)"))?;
+        let (ord_type, time_in_force) = self.read_terms()?;
+        let stop_px = Some(self.terms.stop_px).filter(|price| price.0 != 0);
+        if stop_px.is_none() && matches!(ord_type, OrdType::Stop | OrdType::StopLimit) {
+            return Err(Refusal::missing("StopPx (99)"));
+        }
+        let (exec_inst, min_qty, display_qty, budget) = self.options()?;
+        let order = NewOrder {
+            cl_ord_id: self.cl_ord_id(),
+            price: self.limit(ord_type)?,
+            qty: self.qty,
+            min_qty,
+            display_qty,
+            stop_px: stop_px.unwrap_or(Price::NULL),
+            expire_time: self.terms.expire_time,
+            stp_id: self.message.get(2362).map_or(0, |text| number_of(text).0),
+            symbol,
+            account: account?,
+            side: self.side()?,
+            ord_type,
+            time_in_force,
+            stp: match self.message.integer(2964) {
+                None => StpInstruction::Default,
+                Some(1) => StpInstruction::CancelAggressor,
+                Some(2) => StpInstruction::CancelResting,
+                Some(3) => StpInstruction::CancelBoth,
+                Some(100) => StpInstruction::Decrement,
+                Some(_) => StpInstruction::Allow,
+            },
+            exec_inst,
+            reserved: [0; 3],
+            budget,
+        };
+        match check_form(ClientMessage::Application(Application::NewOrder(order))) {
+            ClientMessage::Application(Application::Refused(refused)) => {
+                Err(Refusal::unsupported(match refused.ref_tag {
+                    126 if time_in_force == TimeInForce::Gtd => {
+                        "ExpireTime (126) is missing".into()
+                    }
+                    1138 => "This kind of order cannot be an iceberg".into(),
+                    tag => format!("Tag {tag} does not go with this kind of order"),
+                }))
+            }
+            _ => Ok(Outcome::Submit(Application::NewOrder(order))),
+        }
+    }
+
+    pub(super) fn cl_ord_id(&self) -> ClOrdId {
+        number_of(self.message.get(11).unwrap_or_default())
+    }
+
+    /// Reads and repeats Account (1).
+    pub(super) fn account(&mut self) -> Result<Account, Refusal> {
+        let Some(text) = self.message.get(1) else { return Ok(Account(0)) };
+        self.echo.text(1, text);
+        self.account_of(text)
+    }
+
+    pub(super) fn account_of(&self, text: &[u8]) -> Result<Account, Refusal> {
+        let named = str::from_utf8(text).ok().and_then(|text| self.config.accounts.get(text));
+        let digits = || u32::try_from(integer(text)?).ok().filter(|number| *number < u32::MAX);
+        // A made-up number has the highest bit, and lacks the next.
+        let made_up =
+            || self.config.takes_any_account.then(|| (xxh3_64(text) as u32 >> 2) | 1 << 31);
+        let account = named.copied().or_else(|| digits().or_else(made_up).map(Account));
+        account.ok_or_else(|| Refusal(UNKNOWN_ACCOUNT, "Unknown account".into()))
+    }
+
+    /// Reads and repeats the instrument: Symbol (55), or else SecurityID (48).
+    pub(super) fn symbol(&mut self) -> Result<SymbolId, Refusal> {
+        let name = self.message.get(55).filter(|name| *name != b"[N/A]");
+        let Some(instrument) = self.instruments.named_by(self.message) else {
+            self.echo.text(55, name.unwrap_or(b"[N/A]"));
+            return Err(Refusal::of(OrderRejectReason::UnknownSymbol, "Unknown symbol"));
+        };
+        self.echo.text(55, instrument.name.as_bytes());
+        if name.is_none() {
+            self.echo.number(48, instrument.notice.symbol.0.into()).code(22, b'8');
+        }
+        self.scale = instrument.notice.qty_scale;
+        Ok(instrument.notice.symbol)
+    }
+
+    pub(super) fn side(&self) -> Result<Side, Refusal> {
+        let side = self.message.code(54).and_then(Side::from_code);
+        side.ok_or_else(|| Refusal::unsupported("Side (54) must be 1 or 2"))
+    }
+
+    /// Reads OrdType, TimeInForce, StopPx and ExpireTime.
+    pub(super) fn read_terms(&mut self) -> Result<(OrdType, TimeInForce), Refusal> {
+        let ord_type = self.message.code(40).and_then(OrdType::from_code);
+        let ord_type =
+            ord_type.ok_or_else(|| Refusal::unsupported("OrdType (40) must be 1 to 4"))?;
+        let time = TimeInForce::from_code(self.message.code(59).unwrap_or(b'0'));
+        let time =
+            time.ok_or_else(|| Refusal::unsupported("TimeInForce (59) must be 0, 1, 3, 4 or 6"))?;
+        if self.message.get(432).is_some() && self.message.get(126).is_none() {
+            return Err(Refusal::unsupported("Give ExpireTime (126), not ExpireDate (432)"));
+        }
+        let expire_time = self.message.get(126).and_then(timestamp);
+        self.terms = Terms {
+            ord_type: ord_type.code(),
+            time_in_force: time.code(),
+            stop_px: self.price_of(99)?.unwrap_or(Price(0)),
+            expire_time: Nanos(expire_time.map_or(0, |it| it.0.clamp(1, i64::MAX as u64))),
+        };
+        Ok((ord_type, time))
+    }
+
+    /// Price (44). Some engines send 0 in an order that has none.
+    pub(super) fn limit(&self, ord_type: OrdType) -> Result<Price, Refusal> {
+        match (ord_type, self.price_of(44)?) {
+            (OrdType::Limit | OrdType::StopLimit, price) => {
+                price.ok_or_else(|| Refusal::missing("Price (44)"))
+            }
+            (_, None | Some(Price(0))) => Ok(Price::NULL),
+            _ => Err(Refusal::unsupported("Tag 44 does not go with this kind of order")),
+        }
+    }
+
+    /// Reads and repeats ExecInst, MinQty, MaxFloor or DisplayQty, and CashOrderQty.
+    pub(super) fn options(&mut self) -> Result<(u8, Qty, Qty, u64), Refusal> {
+        let (bits, text): (u8, &[u8]) = match self.message.get(18) {
+            None => (0, b""),
+            Some(b"6") => (exec_inst::POST_ONLY, b"6"),
+            Some(b"6 P" | b"P 6") => (exec_inst::POST_ONLY_SLIDE, b"6 P"),
+            Some(b"G") => (exec_inst::ALL_OR_NONE, b"G"),
+            Some(_) => return Err(Refusal::unsupported("ExecInst (18) must be 6, G or \"6 P\"")),
+        };
+        self.echo.text(18, text);
+        let min_qty = self.qty_of(110)?.unwrap_or_default();
+        let display_qty = match (self.qty_of(111)?, self.qty_of(1138)?) {
+            (Some(one), Some(other)) if one != other => {
+                return Err(Refusal::unsupported("MaxFloor (111) and DisplayQty (1138) differ"));
+            }
+            // In FIX this hides the whole order.
+            (Some(Qty(0)), _) | (_, Some(Qty(0))) => {
+                return Err(Refusal::unsupported("An order must display some of its quantity"));
+            }
+            (one, other) => one.or(other).unwrap_or_default(),
+        };
+        let budget = self.units(152, PRICE_SCALE, 0..u64::MAX.into())?.unwrap_or(0) as u64;
+        for (tag, units, scale) in [
+            (110, min_qty.0, self.scale),
+            (111, display_qty.0, self.scale),
+            (152, budget, PRICE_SCALE),
+        ] {
+            if units != 0 {
+                self.echo.decimal(tag, false, units, scale);
+            }
+        }
+        Ok((bits, min_qty, display_qty, budget))
+    }
+
+    pub(super) fn qty_of(&self, tag: i32) -> Result<Option<Qty>, Refusal> {
+        Ok(self.units(tag, self.scale, 0..u64::MAX.into())?.map(|units| Qty(units as u64)))
+    }
+
+    fn price_of(&self, tag: i32) -> Result<Option<Price>, Refusal> {
+        let range = (i64::MIN + 1).into()..Price::NULL.0.into();
+        Ok(self.units(tag, PRICE_SCALE, range)?.map(|units| Price(units as i64)))
+    }
+
+    fn units(
+        &self,
+        tag: i32,
+        scale: u8,
+        range: std::ops::Range<i128>,
+    ) -> Result<Option<i128>, Refusal> {
+        let Some(text) = self.message.get(tag) else { return Ok(None) };
+        let text = match decimal(text, scale) {
+            Ok(units) if range.contains(&units) => return Ok(Some(units)),
+            Err(BadDecimal::TooFine) => format!("Tag {tag} may have {scale} decimals"),
+            _ => format!("Tag {tag} is out of range"),
+        };
+        Err(match tag {
+            44 | 99 => Refusal::of(OrderRejectReason::InvalidPriceIncrement, text),
+            _ => Refusal::of(OrderRejectReason::IncorrectQuantity, text),
+        })
+    }
+}

@@ -1,0 +1,107 @@
+//! The answer to a Logon: resets, numbers set by an operator, and gaps on either side.
+
+use super::Close;
+use super::peer::{Gap, Turn};
+use crate::Logon;
+use crate::codec::{Put, Version};
+use crate::fold::record::{Entry, Outgoing, POSS_RESEND, Restart};
+use crate::fold::{Class, Stored};
+use crate::logon::NUMBER_MAX;
+
+impl Turn<'_> {
+    /// Answers a Logon. The fold has all that the log has.
+    pub(super) fn greet(&mut self, logon: &Logon) {
+        let (next_in, restart) = self.numbers_for(logon);
+        let next_out = restart.and_then(|it| it.next_out).unwrap_or(self.history.fold.store.next());
+        let objection = match logon.expects {
+            _ if logon.objection.is_some() => logon.objection.map(str::to_owned),
+            _ if logon.number < next_in => Some(too_low(next_in, logon.number)),
+            Some(expected) if expected > next_out => Some(format!(
+                "NextExpectedMsgSeqNum too high, sending {next_out} but received {expected}"
+            )),
+            _ => None,
+        };
+        let mut body = Vec::new();
+        if let Some(text) = objection {
+            self.peer.next_in = next_in;
+            let message = Outgoing { kind: b"5", route: b"", body: body.words(58, &text) };
+            self.note_greeting(restart, message);
+            let is_too_low = logon.objection.is_none() && logon.number < next_in;
+            self.begin_leaving(if is_too_low { Close::TooLow } else { Close::LogonRefused });
+            self.peer.leaving.iter_mut().for_each(|leaving| leaving.awaits_reply = false);
+            return;
+        }
+        let peer = &mut *self.peer;
+        peer.next_in = next_in + u64::from(logon.number == next_in);
+        peer.began = restart.map_or(peer.began, |it| it.at);
+        peer.was_reset_by_logon = logon.resets || self.config.resets_on_logon;
+        peer.gap = Gap::default();
+        peer.outflow.await_greeting(logon.expects.filter(|number| (1..next_out).contains(number)));
+        body.number(98, 0).number(108, logon.heartbeat_s);
+        if logon.resets {
+            body.flag(141, true);
+        }
+        if logon.expects.is_some() && logon.version != Version::Fix42 {
+            body.number(789, peer.next_in);
+        }
+        if logon.version == Version::Fixt11 {
+            body.code(1137, b'9');
+        }
+        self.note_greeting(restart, Outgoing { kind: b"A", route: b"", body: &body });
+        if logon.number > next_in {
+            // A firm that uses NextExpectedMsgSeqNum resends without being asked.
+            let is_told = logon.expects.is_some() && logon.version != Version::Fix42;
+            self.hold(logon.number, b"", !is_told);
+        }
+    }
+
+    fn note_greeting(&mut self, restart: Option<Restart>, message: Outgoing<'_>) {
+        let fold = &self.history.fold;
+        let tells_of_loss = !fold.is_exact || fold.store.lacks_undelivered();
+        self.counts.history_lost += u64::from(tells_of_loss);
+        self.note(Entry::Greeting(restart, message, tells_of_loss));
+    }
+
+    /// The number that the Logon should have, and the restart that it causes.
+    fn numbers_for(&self, logon: &Logon) -> (u64, Option<Restart>) {
+        let fold = &self.history.fold;
+        let numbers = self.numbers.filter(|it| it.at > fold.began.max(self.reset_time));
+        let at = self.now.utc.max(self.reset_time).max(fold.began);
+        let at = numbers.map_or(at, |numbers| numbers.at.max(at));
+        let restart = |next_out| Some(Restart { at, next_out, is_after_loss: !fold.is_exact });
+        let valid = |number: Option<u64>| number.map(|number| number.clamp(1, NUMBER_MAX));
+        match numbers {
+            _ if logon.resets && logon.objection.is_none() => (1, restart(Some(1))),
+            _ if self.config.resets_on_logon => (1, restart(Some(1))),
+            _ if !fold.is_exact => {
+                // Asking for older messages could double an order, so the firm's number is taken.
+                let known = Some(fold.next_in).filter(|it| (1..=logon.number).contains(it));
+                let next_out = self.history.safe_next_out().max(valid(logon.expects).unwrap_or(0));
+                (known.unwrap_or(logon.number), restart(Some(next_out)))
+            }
+            Some(numbers) => {
+                // What the operator has left open is as the schedule has it.
+                let first = Some(1).filter(|_| self.reset_time > fold.began && fold.began.0 > 0);
+                let next_in = valid(numbers.next_in).or(first).unwrap_or(fold.next_in);
+                (next_in, restart(valid(numbers.next_out).or(first)))
+            }
+            None if fold.began.0 == 0 => (fold.next_in, restart(None)),
+            None if self.reset_time > fold.began => (1, restart(Some(1))),
+            None => (fold.next_in, None),
+        }
+    }
+
+    /// The answer to the Logon has this number. `stranded` is as in the fold.
+    pub(super) fn on_greeted(&mut self, number: u64, stranded: &[Stored]) {
+        self.peer.outflow.begin(number);
+        for stored in stranded.iter().filter(|stored| stored.class == Class::Report) {
+            let message = stored.message();
+            let route = [POSS_RESEND, message.route].concat();
+            self.note(Entry::Send(Outgoing { route: &route, ..message }));
+        }
+    }
+}
+
+pub(super) fn too_low(expected: u64, received: u64) -> String {
+    format!("MsgSeqNum too low, expecting {expected} but received {received}")
+}

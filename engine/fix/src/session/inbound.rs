@@ -1,0 +1,319 @@
+//! The session layer's rules for the firm's messages: order, duplicates, gaps and rejects.
+//!
+//! Limits: [`EARLY_BYTES_MAX`], [`GARBLED_MAX`].
+
+use super::Close;
+use super::greeting::too_low;
+use super::peer::{Step, Turn};
+use crate::codec::{
+    Field, MESSAGE_BYTES_MAX, Message, Put, Reason, Split, is_header, is_trailer, split, timestamp,
+    validate,
+};
+use crate::fold::number_of;
+use crate::fold::record::{Entry, Outgoing, POSS_RESEND};
+use crate::logon::{NUMBER_MAX, is_on_time};
+use crate::{Instruments, Logon, Service};
+use gavel_types::planted;
+
+/// The memory for messages behind a gap. Further ones are dropped, and come again with the resend.
+const EARLY_BYTES_MAX: usize = 1 << 20;
+
+/// The memory that a message behind a gap takes besides its bytes.
+const EARLY_OVERHEAD_BYTES: usize = 64;
+
+/// The most garbled stretches in a row.
+const GARBLED_MAX: u32 = 100;
+
+/// The most ClOrdIDs that the echo service remembers.
+const ECHOED_MAX: usize = 65_536;
+
+impl Turn<'_> {
+    /// Reads messages while the log has room for them; returns the number of bytes consumed.
+    pub(super) fn read(
+        &mut self,
+        bytes: &[u8],
+        fields: &mut Vec<Field>,
+        known: &Instruments,
+    ) -> usize {
+        let mut read = 0;
+        while self.peer.closed().is_none() {
+            if !self.link.has_room() || self.take_early(fields, known) == Step::Wait {
+                // The firm is not silent while its bytes wait here.
+                if read < bytes.len() {
+                    self.peer.heard = self.now.mono;
+                }
+                break;
+            }
+            let rest = &bytes[read..];
+            let (length, message) = match split(rest) {
+                Split::More => break,
+                Split::Whole(length) => (length, Message::read(&rest[..length], fields)),
+                Split::Garbled(length) => (length, None),
+                Split::TooLong => {
+                    let text = format!("A message is longer than {MESSAGE_BYTES_MAX} bytes");
+                    self.leave(Close::Protocol, &text);
+                    return bytes.len();
+                }
+            };
+            match message {
+                Some(message) if self.receive(&message, known) == Step::Wait => break,
+                Some(_) => self.counts.received += 1,
+                None => self.on_garbled(),
+            }
+            read += length;
+        }
+        read
+    }
+
+    /// A garbled message is ignored. Its number is asked for when the next message shows the gap.
+    fn on_garbled(&mut self) {
+        self.counts.garbled += 1;
+        self.peer.garbled = self.peer.garbled.saturating_add(1);
+        if self.peer.garbled > GARBLED_MAX {
+            self.leave(Close::Protocol, "Too many garbled messages");
+        }
+    }
+
+    /// Deals with the messages whose gap has closed.
+    fn take_early(&mut self, fields: &mut Vec<Field>, known: &Instruments) -> Step {
+        while let Some(first) = self.peer.gap.early.first_entry()
+            && *first.key() <= self.peer.next_in
+            && self.peer.leaving.is_none()
+        {
+            let (number, bytes) = first.remove_entry();
+            let step = match Message::read(&bytes, fields) {
+                _ if number < self.peer.next_in => Step::Done,
+                _ if !self.link.has_room() => Step::Wait,
+                Some(message) => self.in_turn(&message, known),
+                None => {
+                    self.peer.next_in += 1;
+                    self.note(Entry::Heard);
+                    Step::Done
+                }
+            };
+            if step == Step::Wait {
+                self.peer.gap.early.insert(number, bytes);
+                return step;
+            }
+            self.peer.gap.bytes -= bytes.len() + EARLY_OVERHEAD_BYTES;
+        }
+        Step::Done
+    }
+
+    fn receive(&mut self, message: &Message<'_>, known: &Instruments) -> Step {
+        (self.peer.heard, self.peer.is_tested, self.peer.garbled) = (self.now.mono, false, 0);
+        let Some(number) = message.integer(34).filter(|number| *number <= NUMBER_MAX) else {
+            self.leave(Close::Protocol, "MsgSeqNum (34) is missing or out of range");
+            return Step::Done;
+        };
+        let kind = message.kind();
+        if self.peer.leaving.is_some() && !matches!(kind, b"5" | b"2") {
+            // The message keeps its number, and is asked for at the next Logon.
+            return Step::Done;
+        }
+        if self.peer.leaving.is_none() && !self.is_of_this_session(message, number) {
+            return Step::Done;
+        }
+        match kind {
+            b"5" => self.on_logout(number),
+            b"2" => self.on_resend_request(message, number),
+            b"A" if message.is_yes(141) => return self.on_reset_logon(message),
+            b"4" if !message.is_yes(123) => self.on_sequence_reset(message),
+            _ if number < self.peer.next_in => self.on_too_low(message, number),
+            _ if number > self.peer.next_in => self.hold(number, message.bytes, true),
+            _ => {
+                self.mark_delivered();
+                return self.in_turn(message, known);
+            }
+        }
+        Step::Done
+    }
+
+    /// Takes the message's number if it is the expected one; true if it was.
+    fn consume(&mut self, number: u64) -> bool {
+        let is_in_turn = number == self.peer.next_in;
+        self.peer.next_in += u64::from(is_in_turn);
+        is_in_turn
+    }
+
+    /// Checks version, CompIDs and clock, and logs the firm out if one is wrong.
+    fn is_of_this_session(&mut self, message: &Message<'_>, number: u64) -> bool {
+        let differs = |tag, own: &str| message.get(tag).is_some_and(|it| it != own.as_bytes());
+        let reason = if message.begin_string() != self.config.version.begin_string().as_bytes() {
+            None
+        } else if differs(49, &self.config.sender) || differs(56, &self.config.target) {
+            Some(Reason::CompId)
+        } else if !is_on_time(message, self.now) {
+            Some(Reason::SendingTime)
+        } else {
+            return true;
+        };
+        self.consume(number);
+        reason.into_iter().for_each(|reason| self.reject(message, reason.into()));
+        self.leave(Close::Protocol, reason.map_or("Incorrect BeginString", Reason::text));
+        false
+    }
+
+    /// A Logout is answered whatever its number. A gap before it is asked for at the next Logon.
+    fn on_logout(&mut self, number: u64) {
+        let is_in_turn = self.consume(number);
+        self.mark_farewell();
+        match &mut self.peer.leaving {
+            Some(leaving) => {
+                leaving.awaits_reply = false;
+                if is_in_turn {
+                    self.note(Entry::Heard);
+                }
+            }
+            None => self.leave(Close::Logout, ""),
+        }
+    }
+
+    /// A ResendRequest is served whatever its number. Otherwise two sides that both have a gap
+    /// would wait for each other.
+    fn on_resend_request(&mut self, message: &Message<'_>, number: u64) {
+        let is_ahead = number > self.peer.next_in;
+        if number < self.peer.next_in && message.is_yes(43) {
+            return;
+        }
+        let is_in_turn = self.consume(number);
+        let range = validate(self.config.version, message).and_then(|()| {
+            match (message.integer(7).unwrap_or(0), message.integer(16).unwrap_or(0)) {
+                (0, _) => Err(Reason::Value.at(7)),
+                (from, 0) => Ok(from..u64::MAX),
+                (from, to) if to < from => Err(Reason::Value.at(16)),
+                (from, to) => Ok(from..to.saturating_add(1)),
+            }
+        });
+        match range {
+            Ok(_) if is_ahead && planted!(*self.config, ResendWaitsForGap) => {}
+            Ok(range) => self.resend(range),
+            Err(fault) => self.reject(message, fault),
+        }
+        if is_in_turn {
+            self.note(Entry::Heard);
+        } else if is_ahead && self.peer.leaving.is_none() {
+            self.hold(number, b"", true);
+        }
+    }
+
+    /// A Logon in the middle of a connection resets both directions.
+    fn on_reset_logon(&mut self, message: &Message<'_>) -> Step {
+        if !self.link.is_idle() {
+            return Step::Wait;
+        }
+        match Logon::of(message, self.now) {
+            Ok(Logon { objection: Some(text), .. }) => self.leave(Close::Protocol, text),
+            Ok(logon) => {
+                self.peer.heartbeat_ns = logon.heartbeat_s * crate::SECOND_NS;
+                self.greet(&Logon { expects: logon.expects.map(|_| 1), ..logon });
+            }
+            Err(bad) => self.leave(Close::Protocol, &bad.to_string()),
+        }
+        Step::Done
+    }
+
+    /// A SequenceReset that is no gap fill: its own number is ignored.
+    fn on_sequence_reset(&mut self, message: &Message<'_>) {
+        match validate(self.config.version, message) {
+            Ok(()) => self.move_to(message),
+            Err(fault) => self.reject(message, fault),
+        }
+    }
+
+    /// Expects NewSeqNo next, unless that would lower the number.
+    fn move_to(&mut self, message: &Message<'_>) {
+        match message.integer(36).filter(|next| (self.peer.next_in..=NUMBER_MAX).contains(next)) {
+            Some(next) => {
+                self.peer.next_in = next;
+                self.note(Entry::Heard);
+            }
+            None => self.reject(message, Reason::Value.into()),
+        }
+    }
+
+    fn on_too_low(&mut self, message: &Message<'_>, number: u64) {
+        let time = |tag| message.get(tag).and_then(timestamp);
+        if !message.is_yes(43) {
+            self.leave(Close::TooLow, &too_low(self.peer.next_in, number));
+        } else if message.kind() == b"4" {
+        } else if time(122).is_none() {
+            self.reject(message, Reason::Missing.at(122));
+        } else if time(122) > time(52) {
+            self.reject(message, Reason::SendingTime.into());
+            self.leave(Close::Protocol, Reason::SendingTime.text());
+        }
+    }
+
+    /// Keeps a message that is ahead of its turn, and opens the gap before it.
+    pub(super) fn hold(&mut self, number: u64, bytes: &[u8], asks: bool) {
+        let (next_in, gap) = (self.peer.next_in, &mut self.peer.gap);
+        let (is_new, cost) = (gap.until < next_in, bytes.len() + EARLY_OVERHEAD_BYTES);
+        gap.until = gap.until.max(number);
+        if gap.bytes + cost <= EARLY_BYTES_MAX && !gap.early.contains_key(&number) {
+            gap.bytes += cost;
+            gap.early.insert(number, bytes.into());
+        }
+        if is_new {
+            (gap.progress, gap.requests) = ((self.now.mono, next_in), 0);
+            if asks {
+                self.ask_for_resend();
+            }
+        }
+    }
+
+    /// Deals with the message that has the expected number. Each path writes a record, so that the
+    /// log has the number.
+    fn in_turn(&mut self, message: &Message<'_>, known: &Instruments) -> Step {
+        self.peer.next_in += 1;
+        if let Err(fault) = validate(self.config.version, message) {
+            self.reject(message, fault);
+            return Step::Done;
+        }
+        match (message.kind(), self.config.service) {
+            // Rejecting a reject could go on for ever.
+            (b"0" | b"3" | b"j", _) => self.note(Entry::Heard),
+            (b"1", _) => {
+                self.send(b"0", None, |body| _ = body.text(112, message.get(112).unwrap_or(b"")));
+            }
+            (b"4", _) => self.move_to(message),
+            (b"A", _) => self.leave(Close::Protocol, "The session is logged on already"),
+            (b"D" | b"d", Service::Echo) => self.echo(message),
+            (_, Service::Orders) => {
+                let step = self.on_application(message, known);
+                self.peer.next_in -= u64::from(step == Step::Wait);
+                return step;
+            }
+            _ => self.reject_type(message),
+        }
+        Step::Done
+    }
+
+    fn on_application(&mut self, message: &Message<'_>, known: &Instruments) -> Step {
+        match message.kind() {
+            b"D" | b"F" | b"G" | b"H" | b"q" | b"CA" | b"AF" => {
+                return self.on_request(message, known);
+            }
+            b"c" => self.on_definition_request(message, known),
+            b"e" => self.on_status_request(message, known),
+            b"x" => self.on_list_request(message, known),
+            _ => self.reject_type(message),
+        }
+        Step::Done
+    }
+
+    fn echo(&mut self, message: &Message<'_>) {
+        if self.peer.echoed.len() == ECHOED_MAX {
+            self.peer.echoed.clear();
+        }
+        let is_new = message.get(11).is_none_or(|name| self.peer.echoed.insert(number_of(name).0));
+        if !is_new && message.is_yes(97) {
+            return self.note(Entry::Heard);
+        }
+        let is_body = |field: &&Field| !is_header(field.tag) && !is_trailer(field.tag);
+        let fields = message.fields.iter().filter(is_body);
+        let body: Vec<u8> = fields.flat_map(|field| message.raw(field)).copied().collect();
+        let route = if message.is_yes(97) { POSS_RESEND } else { b"" };
+        self.note(Entry::Send(Outgoing { kind: message.kind(), route, body: &body }));
+    }
+}

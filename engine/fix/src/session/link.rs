@@ -1,0 +1,90 @@
+//! The requests that a session has made and the log has not confirmed.
+//!
+//! The log takes a session's requests in order, and answers each with one report. After a failover
+//! of the primary, the reports that were missed confirm the first ones, and the rest is submitted
+//! again. A memo that is not the next one here is another gateway's.
+
+use crate::fold::record::{self, Item, Record};
+use crate::{Report, Request};
+use gavel_wire::client::Application;
+use std::collections::VecDeque;
+
+/// With this many unconfirmed requests, a session takes no further message of the firm.
+const UNCONFIRMED_MAX: usize = 2_048;
+
+/// Whose request a report answers.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Author {
+    /// The report answers no request.
+    Nobody,
+    This,
+    Another,
+    /// The node has refused a memo of this gateway.
+    Refused,
+}
+
+#[derive(Debug, Default)]
+pub(super) struct Link {
+    queue: VecDeque<Request>,
+    /// How many of them were submitted on the current connection to the node.
+    submitted: usize,
+    pub(super) is_up: bool,
+    bytes: Vec<u8>,
+}
+
+impl Link {
+    /// True if the fold has seen everything that this gateway has decided.
+    pub(super) fn is_idle(&self) -> bool {
+        self.queue.is_empty()
+    }
+
+    pub(super) fn has_room(&self) -> bool {
+        self.queue.len() < UNCONFIRMED_MAX
+    }
+
+    pub(super) fn push_record(&mut self, record: &Record<'_>) {
+        self.bytes.clear();
+        record.write(&mut self.bytes);
+        self.queue.extend(record::memos(&self.bytes, false).map(Request::Memo));
+    }
+
+    pub(super) fn push_checkpoint(&mut self, bytes: &[u8]) {
+        self.queue.extend(record::memos(bytes, true).map(Request::Memo));
+    }
+
+    pub(super) fn push_application(&mut self, message: Application) {
+        self.queue.push_back(Request::Application(message));
+    }
+
+    pub(super) fn next_request(&mut self) -> Option<Request> {
+        let request = *self.queue.get(self.submitted)?;
+        self.submitted += 1;
+        Some(request)
+    }
+
+    /// Takes the request that this report answers from the queue, if it is this gateway's.
+    pub(super) fn confirm(&mut self, report: &Report) -> Author {
+        match (report, self.queue.front()) {
+            (Report::Memo(memo), Some(Request::Memo(own))) if memo == own => {}
+            (Report::Memo(_), _) => return Author::Another,
+            _ if !report.is_answer() => return Author::Nobody,
+            (_, Some(Request::Application(_))) => {}
+            (Report::BusinessReject(_), Some(Request::Memo(_))) if self.submitted > 0 => {
+                return Author::Refused;
+            }
+            _ => return Author::Another,
+        }
+        self.queue.pop_front();
+        self.submitted = self.submitted.saturating_sub(1);
+        Author::This
+    }
+
+    pub(super) fn set_up(&mut self, is_up: bool) {
+        (self.is_up, self.submitted) = (is_up, 0);
+    }
+
+    pub(super) fn clear(&mut self) {
+        self.queue.clear();
+        self.submitted = 0;
+    }
+}

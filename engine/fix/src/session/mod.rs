@@ -1,0 +1,383 @@
+//! One FIX session at one gateway: its fold, its requests to the node, and the firm's connection.
+//!
+//! ```text
+//! connect --> waiting --fold is current--> logged on --Logout--> leaving --> closed --> disconnect
+//! ```
+//!
+//! Inputs -> outputs: see the methods of [`Session`].
+//! Invariants: a session writes only after it has folded all that the log has, and stops for good
+//! when it finds another gateway's memo.
+//! Limits: [`PRIMARY_WAIT_NS`], [`DRAIN_NS`].
+
+mod amend;
+mod entry;
+mod greeting;
+mod inbound;
+mod link;
+mod peer;
+mod queries;
+mod securities;
+mod status;
+mod transmit;
+
+pub use status::{Close, Status};
+
+use crate::codec::Field;
+use crate::fold::History;
+use crate::fold::record::{Entry, Outgoing, POSS_RESEND, Record, is_checkpoint, is_last};
+use crate::{Config, Execution, Instruments, Logon, Now, Numbers, Report, Request, SECOND_NS};
+use gavel_types::{InstrumentNotice, Nanos, ReportNo, Stamp, planted};
+use link::{Author, Link};
+use peer::{Buffers, Peer, Turn};
+
+/// A connection is closed after this long without a report that it waits for, so that the firm
+/// tries another gateway.
+const PRIMARY_WAIT_NS: u64 = 5 * SECOND_NS;
+
+/// How long a session tries to get its last requests into the log after a disconnect.
+const DRAIN_NS: u64 = 2 * SECOND_NS;
+
+/// With this many messages waiting for the firm, a drop copy takes no more.
+const COPIES_UNSENT_MAX: u64 = 4_096;
+
+#[derive(Debug)]
+enum Connection {
+    None,
+    /// The Logon is answered when the fold is current.
+    Waiting(Box<Logon>, u64),
+    Open(Box<Peer>),
+    Closed(Close),
+}
+
+/// One FIX session.
+#[derive(Debug)]
+pub struct Session {
+    config: Config,
+    history: History,
+    link: Link,
+    connection: Connection,
+    reset_time: Nanos,
+    numbers: Option<Numbers>,
+    is_visiting: bool,
+    /// The queue is given up, and is dropped with the connection to the node.
+    is_abandoned: bool,
+    /// A checkpoint is in the queue.
+    is_checkpointing: bool,
+    /// Since when the session waits for the node without getting a report (monotone).
+    waiting_since: Option<Nanos>,
+    counts: Status,
+    buffers: Buffers,
+    fields: Vec<Field>,
+}
+
+impl Session {
+    #[must_use]
+    pub fn new(config: Config) -> Self {
+        Self {
+            config,
+            history: History::new(),
+            link: Link::default(),
+            connection: Connection::None,
+            reset_time: Nanos(0),
+            numbers: None,
+            is_visiting: false,
+            is_abandoned: false,
+            is_checkpointing: false,
+            waiting_since: None,
+            counts: Status::default(),
+            buffers: Buffers::default(),
+            fields: Vec::new(),
+        }
+    }
+
+    /// Changes the settings. The version and the CompIDs must stay the same.
+    pub fn configure(&mut self, config: Config) {
+        self.config = config;
+    }
+
+    /// Names the latest scheduled reset that is not in the future (UTC). If the session has not
+    /// been reset since, the firm is logged out, and its next Logon begins at number 1.
+    pub fn set_reset_time(&mut self, time: Nanos) {
+        self.reset_time = time;
+    }
+
+    /// Names the numbers that an operator has set. The log remembers whether they were applied.
+    pub fn set_numbers(&mut self, numbers: Numbers) {
+        self.numbers = Some(numbers);
+    }
+
+    /// True from [`Self::connect`] to [`Self::disconnect`].
+    #[must_use]
+    pub fn is_connected(&self) -> bool {
+        !matches!(self.connection, Connection::None)
+    }
+
+    /// Takes the Logon of a firm that is admitted. `nonce` must be random.
+    ///
+    /// # Panics
+    /// If the session is connected.
+    pub fn connect(&mut self, now: Now, logon: Logon, nonce: u64) {
+        assert!(!self.is_connected(), "a session has one connection");
+        self.counts.received += 1;
+        self.connection = Connection::Waiting(Box::new(logon), nonce);
+        self.waiting_since = None;
+        self.begin(now);
+    }
+
+    /// Without a connection: catches up with the log, and renews the checkpoint if that is due.
+    pub fn visit(&mut self, now: Now) {
+        self.is_visiting = !self.is_connected();
+        self.begin(now);
+    }
+
+    /// Answers a waiting Logon, or begins a visit, once the fold has all that the log has.
+    fn begin(&mut self, now: Now) {
+        if !self.is_current() || !self.link.is_idle() {
+            return;
+        }
+        let is_visiting = std::mem::take(&mut self.is_visiting);
+        let claim = |nonce| Record { next_in: 0, entry: Entry::Claim(nonce) };
+        if let Connection::Waiting(logon, nonce) = &self.connection {
+            let logon = logon.clone();
+            self.link.push_record(&claim(*nonce));
+            let peer = Peer::new(now, &self.history.fold, &logon);
+            self.connection = Connection::Open(Box::new(peer));
+            (self.history.fold.greeting, self.history.fold.stranded) = (None, Vec::new());
+            self.turn(now).into_iter().for_each(|mut turn| turn.greet(&logon));
+        } else if is_visiting {
+            self.link.push_record(&claim(now.utc.0 ^ now.mono.0.rotate_left(32)));
+        }
+    }
+
+    fn is_current(&self) -> bool {
+        self.link.is_up && self.history.is_current() && !self.is_abandoned
+    }
+
+    fn peer(&self) -> Option<&Peer> {
+        if let Connection::Open(peer) = &self.connection { Some(peer) } else { None }
+    }
+
+    fn turn(&mut self, now: Now) -> Option<Turn<'_>> {
+        let Self { config, history, link, counts, buffers, reset_time, numbers, .. } = self;
+        let Connection::Open(peer) = &mut self.connection else { return None };
+        let (reset_time, numbers) = (*reset_time, *numbers);
+        Some(Turn { now, config, history, link, peer, counts, buffers, reset_time, numbers })
+    }
+
+    /// Reads the firm's messages; returns how many bytes were consumed. Offer the rest again, with
+    /// more bytes or after reports have come.
+    pub fn on_bytes(&mut self, now: Now, bytes: &[u8], instruments: &Instruments) -> usize {
+        let mut fields = std::mem::take(&mut self.fields);
+        let read = self.turn(now).map_or(0, |mut turn| turn.read(bytes, &mut fields, instruments));
+        self.fields = fields;
+        read
+    }
+
+    /// Appends whole messages for the firm while `out` is shorter than `limit`.
+    pub fn transmit(&mut self, now: Now, out: &mut Vec<u8>, limit: usize) {
+        self.turn(now).into_iter().for_each(|mut turn| turn.transmit(out, limit));
+    }
+
+    /// Checks every timeout. Call it about ten times a second.
+    pub fn on_timer(&mut self, now: Now) {
+        let is_waiting = self.wants_link() && !(self.is_current() && self.link.is_idle());
+        self.waiting_since = is_waiting.then(|| self.waiting_since.unwrap_or(now.mono));
+        let patience_ns = if self.is_connected() { PRIMARY_WAIT_NS } else { DRAIN_NS };
+        if self.waiting_since.is_some_and(|since| now.mono.since(since) > patience_ns) {
+            self.close(Close::NoPrimary);
+            self.abandon();
+        }
+        self.turn(now).into_iter().for_each(|mut turn| turn.on_timer());
+    }
+
+    /// Logs the firm out.
+    pub fn logout(&mut self, now: Now, text: &str) {
+        match self.turn(now) {
+            Some(mut turn) => turn.leave(Close::LoggedOut, text),
+            None => self.close(Close::LoggedOut),
+        }
+    }
+
+    /// Why the connection is to be closed, once all that was transmitted is written.
+    #[must_use]
+    pub fn closed(&self) -> Option<Close> {
+        match &self.connection {
+            Connection::Closed(close) => Some(*close),
+            Connection::Open(peer) => peer.closed(),
+            Connection::None | Connection::Waiting(..) => None,
+        }
+    }
+
+    /// The firm's connection is gone.
+    pub fn disconnect(&mut self, now: Now) {
+        self.connection = Connection::None;
+        self.waiting_since = Some(now.mono);
+    }
+
+    fn close(&mut self, close: Close) {
+        if self.is_connected() {
+            self.connection = Connection::Closed(self.closed().unwrap_or(close));
+        }
+    }
+
+    /// Gives up the unconfirmed requests. Those that were submitted may still be answered, so the
+    /// connection to the node must end first.
+    fn abandon(&mut self) {
+        (self.is_abandoned, self.is_visiting) = (self.link.is_up, false);
+        (self.is_checkpointing, self.waiting_since) = (false, None);
+        self.link.clear();
+    }
+
+    /// True while the session needs its binary session. When this turns false, end that one.
+    #[must_use]
+    pub fn wants_link(&self) -> bool {
+        let is_open = matches!(self.connection, Connection::Waiting(..) | Connection::Open(_));
+        !self.is_abandoned && (is_open || self.is_visiting || !self.link.is_idle())
+    }
+
+    /// The binary session is established, and `next_number` is the number of its next report.
+    pub fn on_established(&mut self, now: Now, next_number: ReportNo) {
+        self.link.set_up(true);
+        if !self.history.on_established(&self.config, next_number) {
+            self.on_discontinuity(Close::HistoryLost);
+        }
+        self.begin(now);
+    }
+
+    /// The binary session's connection is gone.
+    pub fn on_link_lost(&mut self, _now: Now) {
+        self.link.set_up(false);
+        self.is_abandoned = false;
+    }
+
+    /// The number from which the node is to deliver reports again, if that is needed.
+    pub fn take_replay(&mut self) -> Option<ReportNo> {
+        self.history.replay.take()
+    }
+
+    /// The node no longer has the reports below `until`.
+    pub fn on_history_lost(&mut self, now: Now, until: ReportNo) {
+        if self.history.on_lost(until) {
+            self.on_discontinuity(Close::HistoryLost);
+            self.begin(now);
+        }
+    }
+
+    /// What this gateway had decided no longer follows from the log. A Logon may wait on.
+    fn on_discontinuity(&mut self, close: Close) {
+        if self.peer().is_some() {
+            self.close(close);
+        }
+        if self.is_current() && !self.link.is_idle() {
+            self.abandon();
+        }
+        self.link.clear();
+        self.is_checkpointing = false;
+    }
+
+    /// Takes a report of the binary session. One that is not the next in order is ignored.
+    pub fn on_report(
+        &mut self,
+        now: Now,
+        number: ReportNo,
+        stamp: Stamp,
+        report: &Report,
+        instruments: &Instruments,
+    ) {
+        if !self.history.expects(number) {
+            return;
+        }
+        self.waiting_since = None;
+        let author = self.link.confirm(report);
+        match author {
+            Author::Another if !planted!(self.config, TakeoverIgnored) => {
+                self.on_discontinuity(Close::TakenOver);
+            }
+            Author::Refused => {
+                self.close(Close::NotUpgraded);
+                self.abandon();
+            }
+            _ => {}
+        }
+        let unsent = self.peer().map_or(u64::MAX, |peer| peer.outflow.oldest_unsent());
+        self.history.on_report(&self.config, stamp, report, instruments, unsent);
+        if author == Author::This {
+            self.on_confirmed(now, stamp, report);
+            if self.peer().is_some_and(|peer| !peer.gap.early.is_empty()) {
+                // Messages from behind a gap may have waited for the log.
+                self.on_bytes(now, &[], instruments);
+            }
+        }
+        if self.peer().is_some_and(|peer| peer.outflow.is_overtaken(&self.history.fold.store)) {
+            self.close(Close::SlowReader);
+        }
+        self.begin(now);
+    }
+
+    fn on_confirmed(&mut self, now: Now, stamp: Stamp, report: &Report) {
+        if let Some(number) = self.history.fold.greeting.take() {
+            let stranded = std::mem::take(&mut self.history.fold.stranded);
+            self.turn(now).into_iter().for_each(|mut turn| turn.on_greeted(number, &stranded));
+        }
+        if matches!(report, Report::Memo(memo) if is_checkpoint(memo) && is_last(memo)) {
+            self.is_checkpointing = false;
+        } else if !self.is_checkpointing
+            && let Some(bytes) = self.history.due_checkpoint(&self.config, stamp)
+        {
+            self.link.push_checkpoint(&bytes);
+            self.is_checkpointing = true;
+        }
+    }
+
+    /// The next message for the node.
+    pub fn next_request(&mut self) -> Option<Request> {
+        self.is_current().then(|| self.link.next_request())?
+    }
+
+    /// An instrument has changed: tells the firm, if it has subscribed.
+    pub fn on_instrument(&mut self, now: Now, notice: &InstrumentNotice) {
+        self.turn(now).into_iter().for_each(|mut turn| turn.on_instrument(notice));
+    }
+
+    /// The cursor of a drop copy's last [`Self::copy`]; `None` while it can take no more.
+    #[must_use]
+    pub fn copy_cursor(&self) -> Option<[u8; 16]> {
+        let Status { is_logged_on, unsent, .. } = self.status();
+        let has_room = is_logged_on && unsent < COPIES_UNSENT_MAX && self.link.has_room();
+        self.peer().filter(|_| has_room).map(|peer| peer.cursor)
+    }
+
+    /// Sends a copy of an execution, if there is one, and moves the cursor in the same record.
+    pub fn copy(&mut self, now: Now, cursor: [u8; 16], execution: Option<&Execution<'_>>) {
+        let Some(mut turn) = self.turn(now) else { return };
+        let mut body = std::mem::take(&mut turn.buffers.body);
+        body.clear();
+        execution.iter().for_each(|it| it.write(turn.config.version, &it.order.name, &mut body));
+        let route = |it: &Execution<'_>| if it.poss_resend { POSS_RESEND } else { b"" };
+        let message = execution.map(|it| Outgoing { kind: b"8", route: route(it), body: &body });
+        turn.note(Entry::Copy(cursor, message));
+        (turn.peer.cursor, turn.buffers.body) = (cursor, body);
+    }
+
+    /// Sends a News message.
+    pub fn tell(&mut self, now: Now, text: &str) {
+        self.turn(now).into_iter().for_each(|mut turn| turn.tell(text));
+    }
+
+    #[must_use]
+    pub fn status(&self) -> Status {
+        let (fold, peer) = (&self.history.fold, self.peer());
+        let next_out = fold.store.next();
+        Status {
+            is_logged_on: peer.is_some_and(|peer| peer.is_logged_on()),
+            was_reset_by_logon: peer.is_some_and(|peer| peer.was_reset_by_logon),
+            next_in: fold.next_in,
+            next_out,
+            live_orders: fold.orders.live_count() as u64,
+            unsent: peer
+                .filter(|peer| peer.outflow.has_begun())
+                .map_or(0, |peer| next_out.saturating_sub(peer.outflow.oldest_unsent())),
+            ..self.counts
+        }
+    }
+}

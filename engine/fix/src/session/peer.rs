@@ -1,0 +1,249 @@
+//! The state of one connection of a firm, its timers, and the messages that every part sends.
+
+use super::link::Link;
+use super::securities::Subscriptions;
+use super::transmit::Outflow;
+use super::{Close, Status};
+use crate::codec::{Fault, Message, Put, Version};
+use crate::fold::record::{Entry, Outgoing, Record};
+use crate::fold::{Fold, History, put_news};
+use crate::{Config, Logon, Now, Numbers, SECOND_NS};
+use gavel_types::Nanos;
+use std::collections::{BTreeMap, HashSet};
+
+/// After a Logout, a connection is closed when nothing was sent for the first time, and at the
+/// latest after the second.
+const LOGOUT_IDLE_NS: u64 = 2 * SECOND_NS;
+const LOGOUT_NS: u64 = 10 * SECOND_NS;
+
+/// How often the same messages are asked for, one heartbeat interval apart.
+const RESEND_REQUESTS_MAX: u32 = 3;
+
+#[derive(Debug)]
+pub(super) struct Peer {
+    /// The firm's next number, counting the records that the log has not confirmed.
+    pub(super) next_in: u64,
+    pub(super) heartbeat_ns: u64,
+    /// When the firm last sent a message, and was last sent one or had one made (monotone).
+    pub(super) heard: Nanos,
+    pub(super) spoke: Nanos,
+    /// A TestRequest is unanswered.
+    pub(super) is_tested: bool,
+    /// Garbled stretches since the last message.
+    pub(super) garbled: u32,
+    /// The header fields of the messages that have no route of their own.
+    pub(super) route: Vec<u8>,
+    pub(super) gap: Gap,
+    pub(super) outflow: Outflow,
+    pub(super) leaving: Option<Leaving>,
+    pub(super) was_reset_by_logon: bool,
+    /// When the numbers were last reset or set (UTC), and the drop copy's cursor. Like `next_in`,
+    /// both may be ahead of the fold.
+    pub(super) began: Nanos,
+    pub(super) cursor: [u8; 16],
+    pub(super) subscriptions: Subscriptions,
+    /// The ClOrdIDs that [`Service::Echo`](crate::Service::Echo) has sent back.
+    pub(super) echoed: HashSet<u64>,
+    ended: Option<Close>,
+}
+
+/// The firm's messages that have come ahead of their turn.
+#[derive(Debug, Default)]
+pub(super) struct Gap {
+    /// By number. An empty one was acted on when it came, and only takes its number.
+    pub(super) early: BTreeMap<u64, Box<[u8]>>,
+    pub(super) bytes: usize,
+    /// The highest number seen. The gap is open while the expected number is not above it.
+    pub(super) until: u64,
+    /// When the gap was last asked for or last shrank (monotone), and the number expected then.
+    pub(super) progress: (Nanos, u64),
+    pub(super) requests: u32,
+}
+
+/// A Logout has been made.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Leaving {
+    pub(super) close: Close,
+    since: Nanos,
+    pub(super) awaits_reply: bool,
+}
+
+impl Peer {
+    pub(super) fn new(now: Now, fold: &Fold, logon: &Logon) -> Self {
+        Self {
+            next_in: fold.next_in,
+            heartbeat_ns: logon.heartbeat_s.saturating_mul(SECOND_NS),
+            heard: now.mono,
+            spoke: now.mono,
+            is_tested: false,
+            garbled: 0,
+            route: logon.route.clone(),
+            gap: Gap::default(),
+            outflow: Outflow::default(),
+            leaving: None,
+            was_reset_by_logon: false,
+            began: fold.began,
+            cursor: fold.cursor,
+            subscriptions: Subscriptions::default(),
+            echoed: HashSet::new(),
+            ended: None,
+        }
+    }
+
+    pub(super) fn is_logged_on(&self) -> bool {
+        self.outflow.has_begun() && self.leaving.is_none() && self.ended.is_none()
+    }
+
+    pub(super) fn closed(&self) -> Option<Close> {
+        let has_left = |leaving: &Leaving| !leaving.awaits_reply && self.outflow.has_said_logout;
+        self.ended.or(self.leaving.filter(has_left).map(|leaving| leaving.close))
+    }
+}
+
+/// Memory that is used again for each message.
+#[derive(Debug, Default)]
+pub(super) struct Buffers {
+    pub(super) body: Vec<u8>,
+    pub(super) route: Vec<u8>,
+    pub(super) echo: Vec<u8>,
+    pub(super) extra: Vec<u8>,
+}
+
+/// One call of a session that has an open connection.
+pub(super) struct Turn<'a> {
+    pub(super) now: Now,
+    pub(super) config: &'a Config,
+    pub(super) history: &'a History,
+    pub(super) link: &'a mut Link,
+    pub(super) peer: &'a mut Peer,
+    pub(super) counts: &'a mut Status,
+    pub(super) buffers: &'a mut Buffers,
+    pub(super) reset_time: Nanos,
+    pub(super) numbers: Option<Numbers>,
+}
+
+/// Whether a message was dealt with.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Step {
+    Done,
+    /// Nothing was done: the message depends on requests that the log has not confirmed.
+    Wait,
+}
+
+impl Turn<'_> {
+    /// Writes a record into the log.
+    pub(super) fn note(&mut self, entry: Entry<'_>) {
+        self.link.push_record(&Record { next_in: self.peer.next_in, entry });
+    }
+
+    /// Sends the message whose body `write` appends, as an answer to `to` if that is given.
+    pub(super) fn send(
+        &mut self,
+        kind: &[u8],
+        to: Option<&Message<'_>>,
+        write: impl FnOnce(&mut Vec<u8>),
+    ) {
+        let Buffers { body, route, .. } = &mut *self.buffers;
+        body.clear();
+        route.clear();
+        to.iter().for_each(|message| message.put_return_route(route));
+        write(body);
+        let entry = Entry::Send(Outgoing { kind, route, body });
+        self.link.push_record(&Record { next_in: self.peer.next_in, entry });
+        self.peer.spoke = self.now.mono;
+    }
+
+    /// Sends a session-level Reject.
+    pub(super) fn reject(&mut self, message: &Message<'_>, fault: Fault) {
+        // FIX 4.2 has the reasons up to 11.
+        let has_code = self.config.version != Version::Fix42 || fault.reason as u64 <= 11;
+        self.counts.rejected += 1;
+        self.send(b"3", Some(message), |body| {
+            body.number(45, message.integer(34).unwrap_or(0));
+            if let Some(tag) = fault.tag {
+                body.words(371, &tag.to_string());
+            }
+            body.text(372, message.kind());
+            if has_code {
+                body.number(373, fault.reason as u64);
+            }
+            body.words(58, fault.reason.text());
+        });
+    }
+
+    /// Sends a BusinessMessageReject for a message that this session does not take.
+    pub(super) fn reject_type(&mut self, message: &Message<'_>) {
+        self.counts.rejected += 1;
+        self.send(b"j", Some(message), |body| {
+            body.number(45, message.integer(34).unwrap_or(0)).text(372, message.kind());
+            body.text(379, message.get(11).filter(|_| message.kind() != b"8").unwrap_or_default());
+            body.number(380, 3).words(58, "Unsupported Message Type");
+        });
+    }
+
+    /// Sends a News message.
+    pub(super) fn tell(&mut self, text: &str) {
+        self.send(b"B", None, |body| _ = put_news(text, body));
+    }
+
+    /// Sends a Logout, unless one was sent, and waits for the firm's.
+    pub(super) fn leave(&mut self, close: Close, text: &str) {
+        if self.peer.leaving.is_none() {
+            self.send(b"5", None, |body| _ = body.words(58, text));
+            self.begin_leaving(close);
+        }
+    }
+
+    pub(super) fn begin_leaving(&mut self, close: Close) {
+        let awaits_reply = !matches!(close, Close::Logout | Close::LogonRefused);
+        self.peer.leaving = Some(Leaving { close, since: self.now.mono, awaits_reply });
+    }
+
+    /// Asks for all messages from the expected number on.
+    pub(super) fn ask_for_resend(&mut self) {
+        let from = self.peer.next_in;
+        self.peer.gap.progress = (self.now.mono, from);
+        self.peer.gap.requests += 1;
+        self.send(b"2", None, |body| _ = body.number(7, from).number(16, 0));
+    }
+
+    pub(super) fn on_timer(&mut self) {
+        let (now, peer) = (self.now.mono, &mut *self.peer);
+        if let Some(Leaving { close, since, .. }) = peer.leaving {
+            let is_idle = peer.outflow.has_said_logout && now.since(peer.spoke) > LOGOUT_IDLE_NS;
+            if is_idle || now.since(since) > LOGOUT_NS {
+                peer.ended = Some(close);
+            }
+            return;
+        }
+        // A fifth of the interval is allowed for transmission.
+        let (silence, patience) = (now.since(peer.heard), peer.heartbeat_ns / 5 * 6);
+        if silence >= 2 * patience {
+            peer.ended = Some(Close::Silent);
+        } else if self.reset_time > peer.began {
+            self.leave(Close::Schedule, "End of the session: the next Logon begins at number 1");
+        } else if silence >= patience && !peer.is_tested {
+            peer.is_tested = true;
+            self.send(b"1", None, |body| _ = body.text(112, b"TEST"));
+        } else if now.since(peer.spoke) >= peer.heartbeat_ns && !peer.is_tested {
+            self.send(b"0", None, |_| {});
+        } else if peer.next_in <= peer.gap.until {
+            self.watch_gap();
+        }
+    }
+
+    /// Asks again for a gap that does not shrink: the firm's own gap fill may have covered the
+    /// request before it was read.
+    fn watch_gap(&mut self) {
+        let Peer { gap, next_in, heartbeat_ns, .. } = &mut *self.peer;
+        if gap.progress.1 != *next_in {
+            (gap.progress, gap.requests) = ((self.now.mono, *next_in), 0);
+        } else if self.now.mono.since(gap.progress.0) < *heartbeat_ns {
+        } else if gap.requests < RESEND_REQUESTS_MAX {
+            self.ask_for_resend();
+        } else {
+            let text = format!("Message {next_in} was asked for and did not come");
+            self.leave(Close::Protocol, &text);
+        }
+    }
+}

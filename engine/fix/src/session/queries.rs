@@ -1,0 +1,85 @@
+//! Requests for the status of one order, or of many.
+
+use super::amend::fields;
+use super::entry::{Draft, Outcome, Refusal};
+use super::peer::Turn;
+use crate::codec::Put;
+use crate::fold::Order;
+use crate::fold::record::{Asked, Entry};
+use gavel_types::{OrderId, OrderRejectReason, OrderStatusQuery};
+use gavel_wire::client::Application;
+
+impl Draft<'_> {
+    /// OrderStatusRequest. The node is asked only about an order that the fold does not know.
+    pub(super) fn status(&mut self) -> Result<Outcome, Refusal> {
+        if !self.is_settled {
+            return Ok(Outcome::Wait);
+        }
+        let symbol = self.symbol();
+        let target @ (cl_ord_id, order_id) = self.target(11)?;
+        if let Some(order) = self.order(target) {
+            return Ok(Outcome::Status(order.state.order_id));
+        }
+        let unknown = |_| Refusal::of(OrderRejectReason::UnknownOrder, "Unknown order");
+        let (symbol, side) = (symbol.map_err(unknown)?, self.side()?);
+        let query = OrderStatusQuery { cl_ord_id, order_id, symbol, side, reserved: [0; 3] };
+        Ok(Outcome::Submit(Application::OrderStatus(query)))
+    }
+
+    /// OrderMassStatusRequest: the live orders that match.
+    pub(super) fn mass_status(&mut self) -> Result<Outcome, Refusal> {
+        if !self.is_settled {
+            return Ok(Outcome::Wait);
+        }
+        let message = self.message;
+        let symbol = match (message.get(585), self.symbol()) {
+            (Some(b"1"), symbol) => Some(symbol?),
+            (Some(b"7"), _) => None,
+            _ => return Err(Refusal::unsupported("MassStatusReqType (585) must be 1 or 7")),
+        };
+        let has_account = |order: &Order, account| {
+            fields(&order.echo).any(|field| field.strip_prefix(b"1=") == Some(account))
+        };
+        let matching = self.orders.live().into_iter().filter(|order| {
+            symbol.is_none_or(|symbol| symbol == order.state.symbol)
+                && message.code(54).is_none_or(|side| side == order.state.side.code())
+                && message.get(1).is_none_or(|account| has_account(order, account))
+        });
+        Ok(Outcome::MassStatus(matching.map(|order| order.state.order_id).collect()))
+    }
+}
+
+impl Turn<'_> {
+    /// Answers with a report for each order, or with one that says that there is none.
+    pub(super) fn mass_status(&mut self, asked: Asked<'_>, orders: &[OrderId]) {
+        let extra = |is_last| {
+            let mut extra = asked.extra.to_vec();
+            extra.number(911, orders.len() as u64).flag(912, is_last);
+            extra
+        };
+        let (more, last) = (extra(false), extra(true));
+        let Some((last_order, others)) = orders.split_last() else {
+            let code = OrderRejectReason::UnknownOrder.code();
+            return self.note(Entry::Refused(
+                Asked { extra: &last, ..asked },
+                code,
+                b"No live order",
+            ));
+        };
+        let asked = Asked { echo: b"", ..asked };
+        self.in_parts(|turn| {
+            for order in others {
+                turn.note(Entry::Status(Asked { extra: &more, ..asked }, *order));
+            }
+        });
+        self.note(Entry::Status(Asked { extra: &last, ..asked }, *last_order));
+    }
+
+    /// Writes records of an answer that do not yet count its request as received. A request whose
+    /// answer was cut short by a failover is thus asked for again.
+    pub(super) fn in_parts(&mut self, write: impl FnOnce(&mut Self)) {
+        self.peer.next_in -= 1;
+        write(self);
+        self.peer.next_in += 1;
+    }
+}

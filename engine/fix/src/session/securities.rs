@@ -1,0 +1,194 @@
+//! Answers about instruments: definitions, lists and trading status, and news of their changes.
+
+use super::peer::Turn;
+use crate::Instruments;
+use crate::codec::{Message, Put, Version};
+use crate::fold::record::Entry;
+use crate::instruments::Instrument;
+use gavel_types::{InstrumentNotice, Listing, SymbolId, TradingPhase};
+use std::collections::HashMap;
+
+/// The most instruments in one SecurityList.
+const LIST_LENGTH_MAX: usize = 50;
+
+/// The longest request id that a subscription keeps.
+const REQUEST_ID_BYTES_MAX: usize = 64;
+
+/// What the firm has subscribed to on this connection.
+#[derive(Debug, Default)]
+pub(super) struct Subscriptions {
+    /// SecurityStatusReqID, and the phase and listing that were last sent.
+    status: HashMap<SymbolId, (Box<[u8]>, TradingPhase, Listing)>,
+    /// SecurityReqID, and the one instrument that was asked for.
+    list: Option<(Box<[u8]>, Option<SymbolId>)>,
+    /// The number of definitions and lists sent.
+    answers: u64,
+}
+
+impl Turn<'_> {
+    /// SecurityDefinitionRequest: one instrument, or with type 3 and no symbol, all.
+    pub(super) fn on_definition_request(&mut self, message: &Message<'_>, known: &Instruments) {
+        let version = self.config.version;
+        let is_list = matches!(message.code(321), Some(b'3' | b'8')) && message.get(55).is_none();
+        let found: Vec<_> = match is_list {
+            true => known.all().collect(),
+            false => known.named_by(message).into_iter().collect(),
+        };
+        let id = message.get(320).unwrap_or_default();
+        let response = if is_list && version != Version::Fix44 { 4 } else { 1 };
+        let define = |turn: &mut Self, instrument: Option<&Instrument>| {
+            let response_id = turn.response_id();
+            turn.send(b"d", Some(message), |body| {
+                body.text(320, id).words(322, &response_id);
+                body.number(323, instrument.map_or(6, |_| response));
+                if version == Version::Fix42 {
+                    body.number(393, found.len() as u64);
+                }
+                match instrument {
+                    Some(instrument) => put_name(instrument, body).words(58, &rules(instrument)),
+                    None => body.text(55, message.get(55).unwrap_or_default()),
+                };
+            });
+        };
+        let (last, others) = found.split_last().map_or((None, &[][..]), |it| (Some(*it.0), it.1));
+        self.in_parts(|turn| others.iter().for_each(|it| define(turn, Some(it))));
+        define(self, last);
+    }
+
+    /// SecurityResponseID (322), which differs for each answer.
+    fn response_id(&mut self) -> String {
+        self.peer.subscriptions.answers += 1;
+        format!("{}-{}", self.now.utc.0 / 1_000, self.peer.subscriptions.answers)
+    }
+
+    /// SecurityListRequest: all instruments, or one.
+    pub(super) fn on_list_request(&mut self, message: &Message<'_>, known: &Instruments) {
+        let id = message.get(320).unwrap_or_default();
+        let (found, symbol): (Vec<_>, _) = match (message.code(559), known.named_by(message)) {
+            _ if message.code(263) == Some(b'2') => {
+                self.peer.subscriptions.list = None;
+                return self.note(Entry::Heard);
+            }
+            _ if id.len() > REQUEST_ID_BYTES_MAX => return self.list(Some(message), id, Err(1)),
+            (Some(b'4'), _) => (known.all().collect(), None),
+            (Some(b'0'), Some(one)) => (vec![one], Some(one.notice.symbol)),
+            (Some(b'0'), None) => return self.list(Some(message), id, Err(2)),
+            _ => return self.list(Some(message), id, Err(1)),
+        };
+        if message.code(263) == Some(b'1') {
+            self.peer.subscriptions.list = Some((id.into(), symbol));
+        }
+        let mut parts = found.chunks(LIST_LENGTH_MAX);
+        let Some(last) = parts.next_back() else { return self.list(Some(message), id, Err(2)) };
+        self.in_parts(|turn| {
+            parts.for_each(|part| turn.list(Some(message), id, Ok((part, found.len(), false))));
+        });
+        self.list(Some(message), id, Ok((last, found.len(), true)));
+    }
+
+    /// Sends a SecurityList: some instruments, their total and whether they are the last; or else
+    /// a SecurityRequestResult (560).
+    fn list(
+        &mut self,
+        to: Option<&Message<'_>>,
+        id: &[u8],
+        content: Result<(&[&Instrument], usize, bool), u64>,
+    ) {
+        let (version, response_id) = (self.config.version, self.response_id());
+        self.send(b"y", to, |body| {
+            body.text(320, id).words(322, &response_id).number(560, content.err().unwrap_or(0));
+            let Ok((part, total, is_last)) = content else { return };
+            body.number(393, total as u64).flag(893, is_last).number(146, part.len() as u64);
+            for instrument in part {
+                let InstrumentNotice { tick, lot, qty_max, qty_scale, listing, .. } =
+                    instrument.notice;
+                put_name(instrument, body);
+                if version == Version::Fixt11 {
+                    let status = match listing {
+                        Listing::Listed => 1,
+                        Listing::Suspended => 9,
+                        Listing::Delisted => 5,
+                    };
+                    body.number(965, status).price(969, tick).qty(562, lot, qty_scale);
+                    body.qty(1140, qty_max, qty_scale).qty(561, lot, qty_scale);
+                } else {
+                    body.qty(561, lot, qty_scale).qty(562, lot, qty_scale);
+                    body.words(58, &rules(instrument));
+                }
+            }
+        });
+    }
+
+    /// SecurityStatusRequest.
+    pub(super) fn on_status_request(&mut self, message: &Message<'_>, known: &Instruments) {
+        let id = message.get(324).unwrap_or_default();
+        let Some(instrument) = known.named_by(message) else {
+            return self.send(b"f", Some(message), |body| {
+                body.text(324, id).text(55, message.get(55).unwrap_or(b"[N/A]")).number(326, 20);
+            });
+        };
+        let InstrumentNotice { symbol, phase, listing, .. } = instrument.notice;
+        let subscriptions = &mut self.peer.subscriptions.status;
+        match message.code(263) {
+            Some(b'1') if id.len() > REQUEST_ID_BYTES_MAX => {
+                return self.reject(message, crate::codec::Reason::Value.at(324));
+            }
+            Some(b'1') => _ = subscriptions.insert(symbol, (id.into(), phase, listing)),
+            Some(b'2') => {
+                subscriptions.remove(&symbol);
+                return self.note(Entry::Heard);
+            }
+            _ => {}
+        }
+        self.security_status(Some(message), id, instrument);
+    }
+
+    fn security_status(&mut self, to: Option<&Message<'_>>, id: &[u8], instrument: &Instrument) {
+        // FIX 4.2 has no status for a call phase but Price Indication.
+        let (status, old_status, text) = match (instrument.notice.listing, instrument.notice.phase)
+        {
+            (Listing::Delisted, _) => (19, 19, "Delisted"),
+            (Listing::Suspended, _) => (2, 2, "Suspended"),
+            (_, TradingPhase::Halt) => (2, 2, "Halt"),
+            (_, TradingPhase::Continuous) => (17, 17, "Continuous"),
+            (_, TradingPhase::Closed) => (18, 18, "Closed"),
+            (_, TradingPhase::PreOpen) => (21, 5, "PreOpen"),
+            (_, TradingPhase::OpeningAuction) => (22, 5, "OpeningAuction"),
+            (_, TradingPhase::ClosingAuction) => (5, 5, "ClosingAuction"),
+        };
+        let (is_old, time) = (self.config.version == Version::Fix42, self.now.utc);
+        self.send(b"f", to, |body| {
+            put_name(instrument, body.text(324, id)).flag(325, to.is_none());
+            body.number(326, if is_old { old_status } else { status }).time(60, time);
+            body.words(58, if is_old { "" } else { text });
+        });
+    }
+
+    pub(super) fn on_instrument(&mut self, notice: &InstrumentNotice) {
+        let Subscriptions { status, list, .. } = &mut self.peer.subscriptions;
+        let list = list.clone().filter(|(_, only)| only.is_none_or(|it| it == notice.symbol));
+        let status = status.get_mut(&notice.symbol).and_then(|(id, phase, listing)| {
+            let has_changed = (*phase, *listing) != (notice.phase, notice.listing);
+            (*phase, *listing) = (notice.phase, notice.listing);
+            has_changed.then(|| id.clone())
+        });
+        if let Some((id, _)) = list {
+            self.list(None, &id, Ok((&[&Instrument::new(*notice)], 1, true)));
+        }
+        if let Some(id) = status {
+            self.security_status(None, &id, &Instrument::new(*notice));
+        }
+    }
+}
+
+fn put_name<'a>(instrument: &Instrument, body: &'a mut Vec<u8>) -> &'a mut Vec<u8> {
+    body.words(55, &instrument.name).number(48, instrument.notice.symbol.0.into()).code(22, b'8')
+}
+
+/// The tick and the lot as text, for the messages that have no field for them.
+fn rules(instrument: &Instrument) -> String {
+    let (notice, mut lot) = (&instrument.notice, Vec::new());
+    lot.qty(0, notice.lot, notice.qty_scale);
+    let lot = String::from_utf8_lossy(&lot[2..lot.len() - 1]);
+    format!("tick {} lot {lot}", notice.tick.decimal())
+}

@@ -1,0 +1,216 @@
+//! Sends the fold's messages, serves resends, and notes which reports the firm has.
+//!
+//! Invariants: a resend is read from the store as the firm takes it, and covers only what was sent
+//! before. So a gap fill never overtakes a message, and a large request takes no memory.
+//! Limits: [`RESENDS_MAX`].
+
+use super::Close;
+use super::peer::Turn;
+use crate::SECOND_NS;
+use crate::codec::{Put, put_frame};
+use crate::fold::record::{Entry, Outgoing};
+use crate::fold::{Class, Store, Stored};
+use gavel_types::{Nanos, planted};
+use std::collections::VecDeque;
+use std::ops::Range;
+
+/// The most ResendRequests that may wait to be served.
+const RESENDS_MAX: usize = 16;
+
+/// A message's SendingTime is the time of its log record, so that every gateway names the same
+/// OrigSendingTime. If that is further than this from the gateway's clock, it is the clock's.
+const STAMP_ERROR_MAX_NS: u64 = 10 * SECOND_NS;
+
+/// FIX acknowledges nothing. A message counts as received when the firm is still there this long
+/// after it was sent, and has not asked for it again.
+const SETTLED_NS: u64 = 10 * SECOND_NS;
+
+#[derive(Debug, Default)]
+pub(super) struct Outflow {
+    /// The numbers of the answer to the Logon, and of the next message to send for the first time.
+    /// Both are 0 until that answer is in the log.
+    greeting: u64,
+    next: u64,
+    resends: VecDeque<Range<u64>>,
+    pub(super) has_said_logout: bool,
+    /// The firm has asked for a resend that it may not have read before its Logout.
+    is_in_doubt: bool,
+    /// A time (monotone), and the number of reports that were sent by then.
+    settling: Option<(Nanos, u64)>,
+    /// The highest count of received reports that this connection has written into the log.
+    delivered: u64,
+}
+
+impl Outflow {
+    /// Sends nothing until the next Logon is answered, and then resends from `resend_from` on.
+    pub(super) fn await_greeting(&mut self, resend_from: Option<u64>) {
+        *self = Self::default();
+        self.resends.extend(resend_from.map(|from| from..u64::MAX));
+    }
+
+    pub(super) fn begin(&mut self, greeting: u64) {
+        (self.greeting, self.next) = (greeting, greeting);
+    }
+
+    pub(super) fn has_begun(&self) -> bool {
+        self.next != 0
+    }
+
+    /// The lowest number that is still to be sent, for the first time or again.
+    pub(super) fn oldest_unsent(&self) -> u64 {
+        self.resends.iter().map(|range| range.start).fold(self.next, u64::min)
+    }
+
+    /// True if the store has dropped a message that was never sent.
+    pub(super) fn is_overtaken(&self, store: &Store) -> bool {
+        self.has_begun() && self.next < store.first() && !self.has_said_logout
+    }
+}
+
+impl<'a> Turn<'a> {
+    pub(super) fn resend(&mut self, range: Range<u64>) {
+        let outflow = &mut self.peer.outflow;
+        outflow.settling = None;
+        outflow.is_in_doubt |= outflow.has_said_logout;
+        if outflow.resends.len() < RESENDS_MAX {
+            outflow.resends.push_back(range);
+        } else {
+            outflow.resends.clear();
+            outflow.is_in_doubt = true;
+            self.leave(Close::Protocol, "Too many ResendRequests at one time");
+        }
+    }
+
+    fn store(&self) -> &'a Store {
+        &self.history.fold.store
+    }
+
+    pub(super) fn transmit(&mut self, out: &mut Vec<u8>, limit: usize) {
+        while out.len() < limit && self.peer.outflow.has_begun() && self.peer.closed().is_none() {
+            let outflow = &mut self.peer.outflow;
+            let is_greeted = outflow.next > outflow.greeting;
+            if let Some(range) = is_greeted.then(|| outflow.resends.pop_front()).flatten() {
+                self.resend_first(range, out);
+                continue;
+            }
+            let number = outflow.next;
+            let stored = self.store().get(number).filter(|_| !self.peer.outflow.has_said_logout);
+            let Some(stored) = stored else { return };
+            if stored.class == Class::Lost {
+                self.peer.outflow.next = self.fill_gap(number..self.store().next(), false, out);
+                continue;
+            }
+            self.peer.outflow.next += 1;
+            self.put(number, stored, false, out);
+            self.peer.outflow.has_said_logout = stored.message().kind == b"5";
+        }
+    }
+
+    /// Sends the first message of a range, or one gap fill, and puts the rest back.
+    fn resend_first(&mut self, range: Range<u64>, out: &mut Vec<u8>) {
+        let is_planted = planted!(*self.config, GapFillOvertakes);
+        let end =
+            range.end.min(if is_planted { self.store().next() } else { self.peer.outflow.next });
+        if range.start >= end {
+            return;
+        }
+        self.counts.resent += 1;
+        let next = match self.store().get(range.start) {
+            Some(stored) if matches!(stored.class, Class::Answer | Class::Report) => {
+                self.put(range.start, stored, true, out);
+                range.start + 1
+            }
+            _ => self.fill_gap(range.start..end, true, out),
+        };
+        if next < end {
+            self.peer.outflow.resends.push_front(next..end);
+        }
+    }
+
+    /// Sends a gap fill for the start of a range, and returns the number after it. The firm is told
+    /// if it stands for more than session messages.
+    fn fill_gap(&mut self, range: Range<u64>, is_resend: bool, out: &mut Vec<u8>) -> u64 {
+        let store = self.store();
+        let mut next = range.start.max(store.first()).min(range.end);
+        let mut lost_until = Some(next).filter(|next| *next > range.start && store.lacks_older());
+        while next < range.end
+            && let Some(Stored { class, .. }) = store.get(next)
+            && (*class == Class::Lost || *class == Class::Session && is_resend)
+        {
+            next += 1;
+            lost_until = if *class == Class::Lost { Some(next) } else { lost_until };
+        }
+        let mut body = Vec::new();
+        let message =
+            Outgoing { kind: b"4", route: b"", body: body.flag(123, true).number(36, next) };
+        self.put_message((range.start, self.now.utc), (is_resend, false), message, out);
+        if let Some(until) = lost_until.filter(|_| self.peer.leaving.is_none()) {
+            let (first, last) = (range.start, until - 1);
+            self.counts.history_lost += 1;
+            self.tell(&format!("Messages {first} to {last} are no longer available"));
+        }
+        next
+    }
+
+    fn put(&mut self, number: u64, stored: &Stored, is_resend: bool, out: &mut Vec<u8>) {
+        let flags = (is_resend, stored.is_repeat);
+        self.put_message((number, stored.time), flags, stored.message(), out);
+    }
+
+    fn put_message(
+        &mut self,
+        (number, time): (u64, Nanos),
+        (poss_dup, poss_resend): (bool, bool),
+        message: Outgoing<'_>,
+        out: &mut Vec<u8>,
+    ) {
+        let (now, head) = (self.now.utc, &mut self.buffers.route);
+        let error_ns = if poss_dup { time.since(now) } else { time.0.abs_diff(now.0) };
+        let time = if error_ns > STAMP_ERROR_MAX_NS { now } else { time };
+        head.clear();
+        head.text(35, message.kind).number(34, number).text(49, self.config.target.as_bytes());
+        head.time(52, if poss_dup { time.max(now) } else { time });
+        head.text(56, self.config.sender.as_bytes());
+        if poss_dup {
+            head.flag(43, true).time(122, time);
+        }
+        if poss_resend {
+            head.flag(97, true);
+        }
+        let route = if message.route.is_empty() { &self.peer.route } else { message.route };
+        put_frame(self.config.version, &[head, route, message.body], out);
+        self.peer.spoke = self.now.mono;
+        self.counts.sent += 1;
+    }
+
+    /// The firm has sent a message: what was sent long enough before counts as received.
+    pub(super) fn mark_delivered(&mut self) {
+        let (now, outflow) = (self.now.mono, &mut self.peer.outflow);
+        if outflow.settling.is_some_and(|(since, _)| now.since(since) < SETTLED_NS) {
+            return;
+        }
+        let is_greeted = outflow.next > outflow.greeting;
+        let sent = self.history.fold.store.reports_before(outflow.oldest_unsent());
+        let sent = sent.filter(|_| is_greeted).map(|count| (now, count));
+        if let Some((_, count)) = std::mem::replace(&mut outflow.settling, sent) {
+            self.note_delivered(count);
+        }
+    }
+
+    /// The firm has sent Logout after it was logged on: all that was sent counts as received.
+    pub(super) fn mark_farewell(&mut self) {
+        let outflow = &self.peer.outflow;
+        let was_logged_on = outflow.next > outflow.greeting + u64::from(outflow.has_said_logout);
+        if was_logged_on && !outflow.is_in_doubt {
+            let sent = self.store().reports_before(outflow.oldest_unsent());
+            sent.into_iter().for_each(|count| self.note_delivered(count));
+        }
+    }
+
+    fn note_delivered(&mut self, count: u64) {
+        if count > self.peer.outflow.delivered.max(self.store().delivered) {
+            self.peer.outflow.delivered = count;
+            self.note(Entry::Delivered(count));
+        }
+    }
+}

@@ -1,0 +1,88 @@
+//! Instruments, session messages and the drop copy.
+
+use super::Rig;
+use crate::{Close, Config, Copier, Service, Version};
+use gavel_types::{InstrumentNotice, Listing, Name, Side, SymbolId, TradingPhase};
+
+pub(super) fn instruments_are_described(rig: &mut Rig) {
+    let amzn = rig.node.notice(SymbolId(1), "AMZN");
+    rig.send("c|320=A|321=3").expect("35=d|320=A|55=AMZN|48=1|58=tick 0.01 lot 1");
+    rig.expect("35=d|55=BTC|58=tick 0.01 lot 0.001");
+    rig.send("c|320=B|321=0|55=MSFT").expect("35=d|323=6");
+    rig.send("e|324=C|55=MSFT|263=0").expect("35=f|324=C|326=20");
+    rig.send("e|324=D|55=AMZN|263=1").expect("35=f|324=D|55=AMZN|325=N|326=17");
+    rig.session.on_instrument(rig.now(), &amzn);
+    rig.expect_nothing();
+    for (&phase, &listing) in TradingPhase::ALL.iter().zip(Listing::ALL.iter().cycle()) {
+        for listing in [listing, Listing::Listed] {
+            rig.session.on_instrument(rig.now(), &InstrumentNotice { phase, listing, ..amzn });
+        }
+        rig.expect("35=f|324=D|325=Y");
+        rig.received.clear();
+    }
+    rig.send("e|324=D|55=AMZN|263=2");
+    rig.session.on_instrument(rig.now(), &amzn);
+    rig.expect_nothing();
+    if rig.config.version == Version::Fix42 {
+        return;
+    }
+    for id in 3..=60 {
+        let notice = InstrumentNotice { symbol: SymbolId(id), name: Name::cut(""), ..amzn };
+        rig.node.instruments.insert(notice);
+    }
+    rig.send("x|320=E|559=4|263=1").expect("35=y|320=E|560=0|393=60|893=N|146=50|55=AMZN|561=1");
+    rig.expect("35=y|893=Y|146=10|55=51");
+    rig.session.on_instrument(rig.now(), &InstrumentNotice { listing: Listing::Delisted, ..amzn });
+    rig.expect("35=y|320=E|146=1|55=AMZN");
+    rig.send("x|320=F|559=0|55=51").expect("35=y|146=1|48=51");
+    rig.send("x|320=G|559=0|55=1").expect("35=y|560=2|146=");
+    rig.send("x|320=H|559=1").expect("35=y|560=1");
+}
+
+pub(super) fn session_messages_are_valid(rig: &mut Rig) {
+    rig.send("V|262=1").expect("35=j|372=V|380=3");
+    rig.send("j|372=B|380=3").expect_nothing();
+    rig.send("1|112=A|112=B").expect("35=3|371=112");
+    rig.session.tell(rig.now(), "one\ntwo");
+    rig.expect("35=B|148=one two");
+    rig.pass(36_000);
+    rig.expect("35=0");
+    rig.expect("35=1|112=TEST");
+    rig.send("2|7=5|16=0").expect("35=4|34=5|36=7");
+    rig.session.logout(rig.now(), "Maintenance");
+    rig.expect("35=5|58=Maintenance");
+    assert_eq!(rig.send("5").closed, Some(Close::LoggedOut));
+    rig.number = 1;
+    rig.logon("|141=Y|789=1").expect("35=A|34=1|141=Y");
+    rig.expect_nothing();
+}
+
+#[test]
+fn a_drop_copy_has_each_fill_once_with_its_exec_id_across_a_takeover() {
+    let mut trader = Rig::logged_on(Version::Fix44);
+    trader.order("D|11=ord-1|1=7|453=1|448=ME|55=AMZN|54=1|38=5|40=2|44=10").expect("150=0");
+    trader.node.other(Side::Sell, 2, 1_000);
+    let id = trader.expect("150=F").get("17").unwrap().to_owned();
+    let config =
+        Config { service: Service::DropCopy, ..Config::new(Version::Fix42, "RISK", "GAVEL") };
+    let mut rig = Rig::logged_on_with(config);
+    assert_eq!(rig.session.copy_cursor(), Some([0; 16]));
+    for (nth, reports) in [(1, &trader.node.reports), (2, &trader.node.other_reports)] {
+        let mut copier = Copier::default();
+        for (stamp, report) in reports {
+            let execution = copier.read(*stamp, report, &trader.node.instruments);
+            if let Some(mut fill) = execution.filter(|it| it.is_fill_or_bust()) {
+                (fill.account, fill.poss_resend) = (Some("9"), nth == 2);
+                rig.session.copy(rig.now(), [nth; 16], Some(&fill));
+            }
+        }
+    }
+    rig.run();
+    rig.kill_gateway();
+    rig.logon("").expect("35=A|34=4");
+    assert_eq!(rig.session.copy_cursor(), Some([2; 16]));
+    rig.send("2|7=2|16=3").expect(&format!("34=2|43=Y|97=|17={id}|11=ord-1|1=7|150=1|6=10|453="));
+    rig.expect("34=3|97=Y|11=1|1=9|55=AMZN|54=2|150=2|32=2");
+    rig.order("D|11=A|55=AMZN|54=1|38=5|40=2|44=10").expect("35=j|372=D|379=A|380=3");
+    assert_eq!(rig.node.entered(), 0);
+}
