@@ -11,7 +11,7 @@ use crate::model::{
 use crate::model::{
     Calendar, Calendars, Firm, Firms, Instrument, Key, Keys, LimitChange, VenueAudit, VenueFile,
 };
-use crate::model::{Export, Exposure, Market};
+use crate::model::{Export, Exposure, Feed, Market};
 use crate::problem::Problem;
 use crate::route::{BOOK, CSV, ORDER, Route, SESSIONS, SYMBOL, change, operation, probe, read};
 use crate::{exports, metrics, openapi, reads, venue_routes};
@@ -96,6 +96,12 @@ pub(crate) static ROUTES: &[Route] = &[
         .slow(),
     read::<Firms>("GET /admin/firms", "The firms", venue_routes::firms).stale().slow(),
     read::<Keys>("GET /admin/keys", "The clients' keys", venue_routes::keys).stale().slow(),
+    read::<Feed>("GET /admin/feed", "The market data feed", |api, _| {
+        ok(&api.node.health().feed.unwrap_or_default())
+    }),
+    change("POST /admin/feed/session", "End the feed's session, and begin the next", |call| {
+        bare(call, Change::FeedSession)
+    }),
     read::<reads::Snapshots>("GET /admin/snapshots", "The snapshots", reads::snapshots),
     read::<Operation>("GET /admin/ops/{id}", "A long operation", |api, call| {
         ok(&api.changes.operation(&call.parameter)?)

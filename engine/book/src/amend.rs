@@ -110,7 +110,7 @@ impl Book {
             }
             Amendment::Firm(firm, stp) if is_firm(firm) => self.risk.firms.set_stp(firm, stp),
             Amendment::FirmControl(command) if !is_refused() => {
-                return self.control_firm(&command, emit);
+                return self.control_firm(&command);
             }
             Amendment::Control(command) => return self.operate(&command, emit),
             Amendment::Unwind(fill) => self.unwind(&fill),
@@ -144,11 +144,7 @@ impl Book {
         }
     }
 
-    fn control_firm(
-        &mut self,
-        command: &OperatorCommand,
-        emit: &mut Emit<'_, impl Outbox>,
-    ) -> Step {
+    fn control_firm(&mut self, command: &OperatorCommand) -> Step {
         let (firm, now) = (FirmId(command.target), self.now);
         match command.action {
             OperatorAction::Stop => self.track_firm(firm).is_stopped = true,
@@ -166,7 +162,7 @@ impl Book {
             OperatorAction::MassCancel => {}
         }
         if !matches!(command.action, OperatorAction::Kill | OperatorAction::MassCancel) {
-            return self.finish(emit);
+            return Step::Done;
         }
         self.recount();
         self.continue_with(Task::MassCancel(self.whole_firm(firm)))

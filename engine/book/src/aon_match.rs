@@ -164,7 +164,7 @@ impl Book {
         self.remove_filled(row.slot);
         match row.retry {
             Some(retry) => self.continue_with(Task::AonRetry(retry)),
-            None => self.finish_symbol(row.terms.book, emit),
+            None => self.finish_symbol(row.terms.book),
         }
     }
 }

@@ -99,7 +99,7 @@ impl Book {
             let others = self.crossed(book, side.opposite());
             return self.continue_with(Task::AonRetry(others));
         }
-        self.finish_symbol(book, emit)
+        self.finish_symbol(book)
     }
 
     /// True if the resting order's limit price allows a trade at `ticks`.

@@ -5,7 +5,7 @@
 //! Invariants: nothing is allocated; the price depends on the book, the reference and the last
 //! trade alone.
 //! Limits: a walk over the levels between the lowest ask and the highest bid.
-//! Not here: when an auction ends (phases.rs), publishing its indicative price (market_events.rs).
+//! Not here: when an auction ends (phases.rs), publishing its indicative price (gavel-session).
 //! Source: RULES.md, *Phases*; the order of criteria is that of most venues (volume, imbalance,
 //! reference).
 

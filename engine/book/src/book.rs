@@ -26,13 +26,14 @@ use crate::symbol::{BookIndex, Places, SymbolBook};
 use crate::timers::Timers;
 use alloc::vec::Vec;
 use gavel_contract::{
-    Additions, Amendment, AuditedOrder, BadState, BookPlan, Conventions, Machine, MoveRefusal,
-    MoveRow, OrderMachine, Outbox, StateSink, StateSource, StepResult, SymbolState,
+    Additions, Amendment, AuditedOrder, BadState, BookPlan, Conventions, Indicative, Machine,
+    MoveRefusal, MoveRow, OrderMachine, Outbox, StateSink, StateSource, StepResult, SymbolState,
 };
 use gavel_types::limits::BURST;
 use gavel_types::{
-    Account, Body, CancelReason, ExecId, FirmId, LogRecord, Nanos, Regime, ReplaceOrder,
-    RulesVersion, SessionSlot, Stamp, SteeringResult, SymbolId, TrdMatchId, VenueLimits,
+    Account, Body, CancelReason, Event, ExecId, FirmId, LogRecord, Nanos, OrderId, Regime,
+    ReplaceOrder, RulesVersion, SessionSlot, Stamp, SteeringResult, SymbolId, TrdMatchId,
+    VenueLimits,
 };
 use zerocopy::IntoBytes;
 
@@ -55,8 +56,6 @@ pub(crate) enum Task {
     Handover(Handover),
     /// A symbol's stop orders are checked and triggered.
     Elect(BookIndex),
-    /// Best prices that changed are published.
-    PublishMarket,
 }
 
 /// The result of one step of a task. The task itself is stored in the book, because it is large and
@@ -99,8 +98,6 @@ pub struct Book {
     pub(crate) entries: u64,
     /// Time of the last record.
     pub(crate) now: Nanos,
-    /// Books whose best prices may have changed in this record; kept only if events are on.
-    pub(crate) touched: Vec<BookIndex>,
     pub(crate) prefetch_from: PrefetchThresholds,
     /// False in tests that send every record through the general path.
     pub(crate) has_fast_path: bool,
@@ -142,10 +139,9 @@ impl Book {
             counters: Counters::default(),
             entries: 0,
             now: Nanos(0),
-            touched: Vec::with_capacity(symbols_max as usize),
             prefetch_from: PrefetchThresholds::MEASURED,
             has_fast_path: true,
-            task: Task::PublishMarket,
+            task: Task::Begin,
             paused: None,
             held: None,
         };
@@ -168,19 +164,13 @@ impl Book {
         Step::Paused
     }
 
-    /// Ends the record, after publishing market data events if the outbox keeps them.
-    #[inline]
-    pub(crate) fn finish<O: Outbox>(&mut self, _emit: &Emit<'_, O>) -> Step {
-        if O::KEEPS_EVENTS { self.continue_with(Task::PublishMarket) } else { Step::Done }
-    }
-
     /// Ends a command on a symbol, after checking the symbol's stop orders for triggers.
     #[inline]
-    pub(crate) fn finish_symbol<O: Outbox>(&mut self, book: BookIndex, emit: &Emit<'_, O>) -> Step {
+    pub(crate) fn finish_symbol(&mut self, book: BookIndex) -> Step {
         if self.books[book.index()].has_stops() {
             self.continue_with(Task::Elect(book))
         } else {
-            self.finish(emit)
+            Step::Done
         }
     }
 
@@ -224,7 +214,6 @@ impl Book {
             Task::Leaving(leaving) => self.leave(leaving, emit),
             Task::Handover(handover) => self.hand_over(handover, emit),
             Task::Elect(book) => self.elect(book, emit),
-            Task::PublishMarket => self.publish_market(emit),
         }
     }
 
@@ -238,7 +227,7 @@ impl Book {
         }
         match self.held.take() {
             Some(record) => self.command(&record, emit),
-            None => self.finish(emit),
+            None => Step::Done,
         }
     }
 
@@ -256,12 +245,12 @@ impl Book {
             Body::Replace(asked) => self.replace(session, asked, emit),
             Body::MarketData(asked) => {
                 self.market_data(command, asked, emit);
-                self.finish(emit)
+                Step::Done
             }
             Body::MassAction(asked) => self.mass_action(session, asked, emit),
             Body::OrderStatus(asked) => {
                 self.order_status(command, asked, emit);
-                self.finish(emit)
+                Step::Done
             }
             Body::DefineSymbol(asked) => self.define_symbol(session, asked, emit),
             Body::SetPhase(asked) => {
@@ -275,7 +264,7 @@ impl Book {
                 self.recount();
                 step
             }
-            _ => self.finish(emit),
+            _ => Step::Done,
         }
     }
 
@@ -356,7 +345,6 @@ impl Machine for Book {
             + self.ended.memory_bytes()
             + self.timers.memory_bytes()
             + self.risk.memory_bytes()
-            + self.touched.capacity() * size_of::<BookIndex>()
     }
 }
 
@@ -439,6 +427,18 @@ impl OrderMachine for Book {
     fn symbol_state(&self, symbol: SymbolId) -> Option<SymbolState> {
         let settings = self.symbol_settings(symbol)?;
         Some(SymbolState { definition: settings.definition, phase: settings.phase.phase })
+    }
+
+    fn made_for(&self) -> VenueLimits {
+        self.made_for
+    }
+
+    fn next_resting(&self, symbol: SymbolId, after: OrderId) -> Option<Event> {
+        self.resting_after(self.book_of(symbol)?, after)
+    }
+
+    fn indicative(&self, symbol: SymbolId) -> Option<Indicative> {
+        self.indicative_of(self.book_of(symbol)?)
     }
 
     #[inline]

@@ -56,11 +56,11 @@ impl Book {
     ) -> Step {
         let target = target!(asked, b'1');
         let Some(slot) = self.target(session, &target, emit) else {
-            return self.finish(emit);
+            return Step::Done;
         };
         let book = self.orders.order(slot).book;
         self.cancel_resting(slot, CancelReason::Requested, asked.cl_ord_id, emit);
-        self.finish_symbol(book, emit)
+        self.finish_symbol(book)
     }
 
     pub(crate) fn reduce(
@@ -71,7 +71,7 @@ impl Book {
     ) -> Step {
         let target = target!(asked, b'2');
         let Some(slot) = self.target(session, &target, emit) else {
-            return self.finish(emit);
+            return Step::Done;
         };
         let order = *self.orders.order(slot);
         let is_lots = self.books[order.book.index()].rules.is_lots(asked.by);
@@ -86,7 +86,7 @@ impl Book {
                 return self.retry_one_aon(slot);
             }
         }
-        self.finish_symbol(order.book, emit)
+        self.finish_symbol(order.book)
     }
 
     /// Reduces a live order by `by`, hidden quantity first. The order keeps its queue position.
@@ -94,7 +94,7 @@ impl Book {
         let from_hidden = self.orders.hidden(slot).min(by);
         if from_hidden > Qty(0) {
             self.hide_less(slot, from_hidden);
-            self.touch(self.orders.order(slot).book, emit);
+            self.publish_order(slot, EventKind::Reduce, Qty(0), emit);
         }
         let displayed = Qty(by.0 - from_hidden.0);
         if displayed > Qty(0) {

@@ -79,11 +79,11 @@ impl Book {
         }
         if order.is(flag::WAITS) {
             self.rest_and_publish(slot, emit);
-            return self.finish_symbol(book, emit);
+            return self.finish_symbol(book);
         }
         self.display(slot);
         self.rest_and_publish(slot, emit);
-        self.finish_symbol(book, emit)
+        self.finish_symbol(book)
     }
 
     /// Ends a rejected order's record. A price outside the static band may halt trading.
@@ -94,12 +94,12 @@ impl Book {
         emit: &mut Emit<'_, impl Outbox>,
     ) -> Step {
         let Some(book) = self.book_of(asked.symbol) else {
-            return self.finish(emit);
+            return Step::Done;
         };
         if reason == OrderRejectReason::PriceExceedsBand {
             self.halt_if_asked(book, emit);
         }
-        self.finish_symbol(book, emit)
+        self.finish_symbol(book)
     }
 
     /// Halts continuous trading after a static band breach, if the band's action is Halt.

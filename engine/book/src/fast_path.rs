@@ -190,7 +190,7 @@ impl Book {
         let before = self.levels.push(level, slot, leaves);
         self.orders.link(slot, level, before);
         self.publish_order(slot, EventKind::Add, leaves, emit);
-        self.finish(emit)
+        Step::Done
     }
 
     /// Unlinks an order that added `leaves` to its level's quantity; its own links stay stale.
@@ -327,7 +327,7 @@ impl Book {
             self.uncount_live(slot);
         }
         self.orders.release(slot);
-        Some(self.finish_symbol(place, emit))
+        Some(self.finish_symbol(place))
     }
 
     /// The fast path of a replace that requeues the order. Returns `None`, with nothing changed, if
@@ -456,7 +456,7 @@ impl Book {
             }
             None => self.remove_live(incoming.slot),
         }
-        self.finish(emit)
+        Step::Done
     }
 
     #[inline(always)]

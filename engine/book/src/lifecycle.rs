@@ -240,7 +240,7 @@ impl Book {
 
     /// An order's market data event, without its symbol.
     #[inline]
-    fn event_of(&self, slot: Slot, kind: EventKind, qty: Qty) -> Event {
+    pub(crate) fn event_of(&self, slot: Slot, kind: EventKind, qty: Qty) -> Event {
         let order = self.orders.order(slot);
         Event {
             order_id: self.orders.id(slot),
@@ -248,6 +248,7 @@ impl Book {
             qty,
             kind: kind.code(),
             side: order.side.code(),
+            flags: u8::from(order.is(flag::ALL_OR_NONE)),
             ..Event::default()
         }
     }
@@ -260,28 +261,16 @@ impl Book {
         }
     }
 
-    /// Publishes an event of a symbol, whose best prices may have changed.
+    /// Publishes an event of a symbol.
     #[inline]
     pub(crate) fn publish_event<O: Outbox>(
-        &mut self,
+        &self,
         book: BookIndex,
         emit: &mut Emit<'_, O>,
         event: Event,
     ) {
-        if !O::KEEPS_EVENTS {
-            return;
-        }
-        emit.event(Event { symbol: self.books[book.index()].rules.symbol, ..event });
-        self.touch(book, emit);
-    }
-
-    /// Marks the symbol's published best prices or auction state as possibly stale.
-    #[inline]
-    pub(crate) fn touch<O: Outbox>(&mut self, place: BookIndex, _emit: &Emit<'_, O>) {
-        let book = &mut self.books[place.index()];
-        if O::KEEPS_EVENTS && !book.is_touched {
-            book.is_touched = true;
-            self.touched.push(place);
+        if O::KEEPS_EVENTS {
+            emit.event(Event { symbol: self.books[book.index()].rules.symbol, ..event });
         }
     }
 
@@ -295,14 +284,5 @@ impl Book {
             && bid != Slot::NIL
             && ask != Slot::NIL
             && price(bid) >= price(ask)
-    }
-
-    /// The best price of a side and its displayed quantity; (0, 0) if the side is empty.
-    pub(crate) fn best(&self, place: BookIndex, side: Side) -> (Price, Qty) {
-        let book = &self.books[place.index()];
-        book.side(side).first().map_or((Price(0), Qty(0)), |id| {
-            let level = self.levels.level(id);
-            (book.rules.price(level.ticks), level.qty)
-        })
     }
 }

@@ -1,72 +1,35 @@
-//! Market data events at the end of a record: best prices and the indicative auction price.
+//! What the feed asks of a book between records: its resting orders, and its auction's price.
 //!
-//! Inputs -> outputs: symbols that a record touched -> events, for what has changed.
-//! Invariants: nothing is made for an outbox that keeps no events; a pause changes no event.
-//! Limits: three events a symbol.
+//! Invariants: nothing changes, and nothing is allocated.
 //! Not here: events of orders and trades (lifecycle.rs, matching.rs), made where they happen.
 
-use crate::book::{Book, Step, Task};
-use crate::reports::Emit;
-use crate::symbol::BookIndex;
-use gavel_contract::Outbox;
-use gavel_types::{Event, EventKind, Price, Qty, Side, TradingPhase};
+use crate::book::Book;
+use crate::moves::Custody;
+use crate::orders::Slot;
+use crate::symbol::{ASKS, BIDS, BookIndex};
+use gavel_contract::Indicative;
+use gavel_types::{Event, EventKind, OrderId, Qty, Side};
 
 impl Book {
-    /// Publishes the changes in the symbols that this record touched.
-    pub(crate) fn publish_market<O: Outbox>(&mut self, emit: &mut Emit<'_, O>) -> Step {
-        if !O::KEEPS_EVENTS {
-            return Step::Done;
-        }
-        while let Some(&book) = self.touched.last() {
-            if !emit.has_room(1) {
-                return self.pause(Task::PublishMarket);
-            }
-            // A symbol's events use the outbox space of one report.
-            emit.spend(1);
-            self.touched.pop();
-            self.books[book.index()].is_touched = false;
-            self.publish_best(book, emit);
-            self.publish_indicative(book, emit);
-        }
-        Step::Done
-    }
-
-    fn publish_best(&mut self, place: BookIndex, emit: &mut Emit<'_, impl Outbox>) {
-        for (at, side) in [Side::Buy, Side::Sell].into_iter().enumerate() {
-            let best = self.best(place, side);
-            let kind = match side {
-                Side::Buy => EventKind::BestBid,
-                Side::Sell => EventKind::BestAsk,
-            };
-            let book = &mut self.books[place.index()];
-            if core::mem::replace(&mut book.published[at], best) != best {
-                let symbol = book.rules.symbol;
-                let (kind, side, (price, qty)) = (kind.code(), side.code(), best);
-                emit.event(Event { price, qty, symbol, kind, side, ..Event::default() });
-            }
-        }
-    }
-
-    /// Publishes the indicative auction price, volume and imbalance, if they changed.
-    fn publish_indicative(&mut self, place: BookIndex, emit: &mut Emit<'_, impl Outbox>) {
-        let now = self.indicative(place);
-        let book = &mut self.books[place.index()];
-        if core::mem::replace(&mut book.indicative, now) != now {
-            let (kind, symbol, (price, qty, other)) =
-                (EventKind::Indicative.code(), book.rules.symbol, now);
-            emit.event(Event { price, qty, other, symbol, kind, ..Event::default() });
-        }
-    }
-
-    /// The indicative price, volume and imbalance during an auction phase; otherwise zeros.
-    pub(crate) fn indicative(&self, place: BookIndex) -> (Price, Qty, u64) {
+    /// Implements [`gavel_contract::OrderMachine::next_resting`].
+    pub(crate) fn resting_after(&self, place: BookIndex, after: OrderId) -> Option<Event> {
         let book = &self.books[place.index()];
-        let is_auction =
-            matches!(book.phase, TradingPhase::OpeningAuction | TradingPhase::ClosingAuction);
-        let auction = if is_auction { self.auction(place) } else { None };
-        auction.map_or((Price(0), Qty(0), 0), |auction| {
-            let price = book.rules.price(auction.ticks);
-            (price, Qty(auction.volume()), auction.imbalance())
+        let (next, side) = match self.orders.find(after) {
+            Some(slot) => (self.following(slot), self.orders.order(slot).side),
+            None => (self.first_in(place, BIDS), Side::Buy),
+        };
+        let slot =
+            if next == Slot::NIL && side == Side::Buy { self.first_in(place, ASKS) } else { next };
+        (slot != Slot::NIL && book.custody != Custody::Staged).then(|| Event {
+            symbol: book.rules.symbol,
+            ..self.event_of(slot, EventKind::Add, self.orders.order(slot).leaves)
         })
+    }
+
+    /// Implements [`gavel_contract::OrderMachine::indicative`].
+    pub(crate) fn indicative_of(&self, place: BookIndex) -> Option<Indicative> {
+        let auction = self.auction(place)?;
+        let price = self.books[place.index()].rules.price(auction.ticks);
+        Some(Indicative { price, demand: Qty(auction.demand), supply: Qty(auction.supply) })
     }
 }

@@ -61,7 +61,7 @@ impl Book {
         if asked.scope == MassActionScope::Security && self.book_of(asked.symbol).is_none() {
             let (why, report_id) = (MassActionRejectReason::UnknownSecurity, self.counters.mass());
             emit.mass_action(report_id, session, asked, 0, why);
-            return self.finish(emit);
+            return Step::Done;
         }
         let whole = self.whole_session(session, CancelReason::MassAction);
         self.continue_with(Task::MassCancel(MassCancel { asked: Asked::Request(*asked), ..whole }))
@@ -105,7 +105,7 @@ impl Book {
                 continue;
             }
             if mass.next == Slot::NIL && matches!(mass.asked, Asked::Session) {
-                return self.finish(emit);
+                return Step::Done;
             }
             if looked_at == LOOKED_AT_MAX || !emit.has_room(1) {
                 return self.pause(Task::MassCancel(mass));
@@ -113,7 +113,7 @@ impl Book {
             if mass.next == Slot::NIL {
                 answer(&mass, &mut self.counters, emit);
                 self.count_cancelled(emit.stamp(), mass.affected);
-                return self.finish(emit);
+                return Step::Done;
             }
             self.end_if_meant(&mut mass, emit);
             looked_at += 1;

@@ -95,7 +95,7 @@ impl Book {
         loop {
             if self.orders.order(slot).leaves == Qty(0) {
                 self.remove_filled(slot);
-                return self.finish_symbol(book, emit);
+                return self.finish_symbol(book);
             }
             let Some(maker) = self.meet(&mut sweep) else { break };
             if !emit.has_room(2) {
@@ -104,12 +104,12 @@ impl Book {
             let ticks = self.levels.level(self.orders.node(maker).level).ticks;
             if !sweep.terms.is_within_dynamic(ticks) {
                 self.leave_band(slot, book, emit);
-                return self.finish_symbol(book, emit);
+                return self.finish_symbol(book);
             }
             let behind = self.behind(book, maker);
             if self.prevents(&sweep.terms, maker) {
                 if self.prevent(&sweep, maker, emit) {
-                    return self.finish_symbol(book, emit);
+                    return self.finish_symbol(book);
                 }
             } else {
                 let leaves = |slot| self.orders.order(slot).leaves;
@@ -358,7 +358,7 @@ impl Book {
     pub(crate) fn end_rest(&mut self, slot: Slot, emit: &mut Emit<'_, impl Outbox>) -> Step {
         let order = *self.orders.order(slot);
         self.cancel_aggressor(slot, CancelReason::ImmediateOrCancel, order.cl_ord_id, emit);
-        self.finish_symbol(order.book, emit)
+        self.finish_symbol(order.book)
     }
 
     /// Rests an order's remainder in continuous trading, then retries all-or-none orders.
@@ -368,7 +368,7 @@ impl Book {
         self.rest_and_publish(slot, emit);
         let book = self.orders.order(slot).book;
         if self.books[book.index()].all_or_none == 0 {
-            return self.finish_symbol(book, emit);
+            return self.finish_symbol(book);
         }
         self.retry_aon_after_rest(slot)
     }

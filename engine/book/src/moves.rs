@@ -143,7 +143,7 @@ impl Book {
                 }
                 Stage::History(_) => {
                     self.move_to(book, TradingPhase::Closed, emit);
-                    return self.finish(emit);
+                    return Step::Done;
                 }
             };
         }

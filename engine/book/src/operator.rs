@@ -103,7 +103,7 @@ impl Book {
             let mass = self.killed(&kill, Steered { session, command, request_id });
             return self.continue_with(Task::MassCancel(mass));
         }
-        self.finish(emit)
+        Step::Done
     }
 
     /// Completes the receipt if the mass cancel of this record was an operator's.

@@ -66,16 +66,16 @@ impl Book {
         let steered = Steered { session, command, request_id };
         let Some(place) = self.book_of(asked.symbol) else {
             emit.steered(steered, SteeringResult::UnknownSymbol, 0);
-            return self.finish(emit);
+            return Step::Done;
         };
         // The trading schedule opens only closed symbols; it never lifts a halt.
         let phase = self.books[place.index()].phase;
         if is_by_hours && asked.phase != TradingPhase::Closed && phase != TradingPhase::Closed {
-            return self.finish_symbol(place, emit);
+            return self.finish_symbol(place);
         }
         if asked.reference < Price(1) {
             emit.steered(steered, SteeringResult::ValueIncorrect, 0);
-            return self.finish_symbol(place, emit);
+            return self.finish_symbol(place);
         }
         let book = &mut self.books[place.index()];
         let turns = emit.rules >= RulesVersion::TRADING_DAYS;
@@ -138,7 +138,7 @@ impl Book {
                     if leaving.begins && self.books[book.index()].all_or_none > 0 {
                         return self.retry_all_aon(book);
                     }
-                    return self.finish_symbol(book, emit);
+                    return self.finish_symbol(book);
                 }
             };
         }

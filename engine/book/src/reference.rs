@@ -44,9 +44,10 @@ use gavel_contract::{
     StateSink, StateSource, StepResult, SymbolState,
 };
 use gavel_types::{
-    Account, Body, CancelReason, Command, CommandKind, ExecId, FirmId, Index, LogRecord, Nanos,
-    Price, Qty, Regime, ReplaceOrder, Report, ReportKind, RulesVersion, SessionSlot, Side, Stamp,
-    SteeringResult, StpInstruction, SymbolId, Term, TimeInForce, TrdMatchId, VenueLimits,
+    Account, Body, CancelReason, Command, CommandKind, Event, EventKind, ExecId, FirmId, Index,
+    LogRecord, Nanos, OrderId, Price, Qty, Regime, ReplaceOrder, Report, ReportKind, RulesVersion,
+    SessionSlot, Side, Stamp, SteeringResult, StpInstruction, SymbolId, Term, TimeInForce,
+    TrdMatchId, VenueLimits, exec_inst,
 };
 use order::Order;
 use past::Memory;
@@ -163,6 +164,21 @@ impl ReferenceBook {
                 });
             }
         }
+    }
+
+    /// The Add event of each resting order of a symbol: bids, then asks, each in priority.
+    pub fn displayed(&self, symbol: SymbolId) -> impl Iterator<Item = Event> {
+        let places = Side::ALL.iter().flat_map(move |side| self.resting(symbol, *side));
+        places.map(|at| &self.live[at]).map(move |order| Event {
+            order_id: order.id,
+            price: order.resting_price(),
+            qty: Qty(order.displayed),
+            symbol,
+            kind: EventKind::Add.code(),
+            side: order.side.code(),
+            flags: u8::from(order.exec_inst & exec_inst::ALL_OR_NONE != 0),
+            ..Event::default()
+        })
     }
 
     /// Indices in `live` of a side's resting orders, in price-time priority.
@@ -404,6 +420,15 @@ impl OrderMachine for ReferenceBook {
     fn symbol_state(&self, symbol: SymbolId) -> Option<SymbolState> {
         let known = self.symbols.get(&symbol)?;
         Some(SymbolState { definition: known.terms.definition(symbol), phase: known.phase })
+    }
+
+    fn made_for(&self) -> VenueLimits {
+        self.made_for
+    }
+
+    fn next_resting(&self, symbol: SymbolId, after: OrderId) -> Option<Event> {
+        let mut rest = self.displayed(symbol).skip_while(|it| after.0 != 0 && it.order_id != after);
+        rest.nth(usize::from(after.0 != 0))
     }
 
     fn take_halted(&mut self) -> Option<SymbolId> {

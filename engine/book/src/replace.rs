@@ -41,7 +41,7 @@ impl Book {
     ) -> Step {
         let target = target!(asked, b'2');
         let Some(slot) = self.target(session, &target, emit) else {
-            return self.finish(emit);
+            return Step::Done;
         };
         let place = self.orders.order(slot).book;
         match self.may_replace(slot, asked) {
@@ -50,16 +50,16 @@ impl Book {
                 if reason == CancelRejectReason::PriceExceedsBand {
                     self.halt_if_asked(place, emit);
                 }
-                self.finish_symbol(place, emit)
+                self.finish_symbol(place)
             }
             Ok(Effect::Ends) => {
                 let why = CancelReason::ReplacedToFilled;
                 self.cancel_resting(slot, why, asked.cl_ord_id, emit);
-                self.finish_symbol(place, emit)
+                self.finish_symbol(place)
             }
             Ok(Effect::Stays) => {
                 self.stay(slot, asked, emit);
-                self.finish_symbol(place, emit)
+                self.finish_symbol(place)
             }
             Ok(Effect::Moves) => self.go_again(slot, asked, emit),
         }

@@ -28,7 +28,7 @@ impl Book {
         let (command, request_id) = (CommandKind::DefineSymbol, asked.request_id);
         let result = self.define(asked).err().unwrap_or(SteeringResult::Done);
         emit.steered(Steered { session, command, request_id }, result, 0);
-        self.after_steering(asked.symbol, emit)
+        self.after_steering(asked.symbol)
     }
 
     fn define(&mut self, asked: &DefineSymbol) -> Result<(), SteeringResult> {
@@ -55,7 +55,7 @@ impl Book {
     }
 
     pub(crate) fn define_planned(&mut self, spec: &SymbolSpec) {
-        let rules = Rules::new(&Rules::definition(spec), self.orders.capacity());
+        let rules = Rules::new(&spec.definition(), self.orders.capacity());
         let rules = rules.expect("a planned symbol does not contradict itself");
         self.add_symbol(rules, TradingPhase::Continuous);
     }
@@ -83,14 +83,14 @@ impl Book {
             }
         };
         emit.steered(Steered { session, command, request_id }, result, 0);
-        self.after_steering(asked.symbol, emit)
+        self.after_steering(asked.symbol)
     }
 
     /// Ends the record, after checking the symbol's stop orders for triggers if it exists.
-    fn after_steering(&mut self, symbol: SymbolId, emit: &Emit<'_, impl Outbox>) -> Step {
+    fn after_steering(&mut self, symbol: SymbolId) -> Step {
         match self.book_of(symbol) {
-            Some(book) => self.finish_symbol(book, emit),
-            None => self.finish(emit),
+            Some(book) => self.finish_symbol(book),
+            None => Step::Done,
         }
     }
 
@@ -104,7 +104,7 @@ impl Book {
         let result = self.limit(asked).err().unwrap_or(SteeringResult::Done);
         self.recount();
         emit.steered(Steered { session, command, request_id }, result, 0);
-        self.finish(emit)
+        Step::Done
     }
 
     pub(crate) fn limit(&mut self, asked: &SetRisk) -> Result<(), SteeringResult> {
@@ -140,14 +140,14 @@ impl Book {
         let steered = Steered { session, command, request_id };
         if let Err(result) = self.switch(asked) {
             emit.steered(steered, result, 0);
-            return self.finish(emit);
+            return Step::Done;
         }
         self.recount();
         if asked.action == KillAction::Suspend {
             return self.continue_with(Task::MassCancel(self.killed(asked, steered)));
         }
         emit.steered(steered, SteeringResult::Done, 0);
-        self.finish(emit)
+        Step::Done
     }
 
     pub(crate) fn switch(&mut self, asked: &Kill) -> Result<(), SteeringResult> {

@@ -14,7 +14,7 @@ use gavel_types::{CancelReason, Price, TimeInForce};
 
 impl Book {
     /// Triggers the symbol's next stop order, if one is due.
-    pub(crate) fn elect<O: Outbox>(&mut self, book: BookIndex, emit: &mut Emit<'_, O>) -> Step {
+    pub(crate) fn elect(&mut self, book: BookIndex, emit: &mut Emit<'_, impl Outbox>) -> Step {
         while let Some(slot) = self.elected(book) {
             if !emit.has_room(2) {
                 return self.pause(Task::Elect(book));
@@ -29,7 +29,7 @@ impl Book {
                 None => return self.aggress(slot, emit),
             }
         }
-        if O::KEEPS_EVENTS { self.finish(emit) } else { Step::Done }
+        Step::Done
     }
 
     /// The first stop order whose stop price the last trade has reached.

@@ -10,7 +10,6 @@ use crate::moves::Custody;
 use crate::pages::Pages;
 use alloc::vec;
 use alloc::vec::Vec;
-use gavel_contract::SymbolSpec;
 use gavel_types::{
     BandAction, DefineSymbol, Price, Qty, Side, StpInstruction, SymbolId, TradingPhase,
 };
@@ -89,23 +88,6 @@ impl Rules {
     /// True if the total quantity of `orders_max` orders always fits in a Qty.
     pub(crate) fn goes_with(&self, orders_max: u32) -> bool {
         self.qty_max.checked_mul(u64::from(orders_max)).is_some()
-    }
-
-    /// The DefineSymbol command that is equivalent to a symbol of the plan.
-    pub(crate) fn definition(spec: &SymbolSpec) -> DefineSymbol {
-        DefineSymbol {
-            request_id: 0,
-            tick: spec.tick,
-            price_min: spec.price_min,
-            price_max: spec.price_max,
-            lot: spec.lot,
-            qty_max: spec.qty_max,
-            protection: spec.protection,
-            symbol: spec.symbol,
-            qty_scale: spec.qty_scale,
-            stp: spec.stp,
-            reserved: [0; 2],
-        }
     }
 
     /// True if both definitions allow the same prices and quantities.
@@ -257,12 +239,6 @@ pub(crate) struct SymbolBook {
     /// The number of live orders.
     pub(crate) live: u32,
     pub(crate) ladders: [Ladder; 4],
-    /// The best bid and ask that were published last.
-    pub(crate) published: [(Price, Qty); 2],
-    /// The indicative auction price, volume and imbalance that were published last.
-    pub(crate) indicative: (Price, Qty, u64),
-    /// True if the best prices may have changed in this record.
-    pub(crate) is_touched: bool,
 }
 
 /// Identifies a ladder across all symbols.
@@ -314,9 +290,6 @@ impl SymbolBook {
                 ladder(First::Low, BUY_STOPS),
                 ladder(First::High, SELL_STOPS),
             ],
-            published: [(Price(0), Qty(0)); 2],
-            indicative: (Price(0), Qty(0), 0),
-            is_touched: false,
         }
     }
 

@@ -47,7 +47,6 @@ impl Book {
         self.verify_owners();
         self.verify_accounts();
         self.verify_free(levels);
-        assert!(self.touched.is_empty(), "every event was published");
     }
 
     /// Checks a symbol's counts of all-or-none orders and icebergs against its orders.

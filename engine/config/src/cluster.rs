@@ -66,7 +66,8 @@ impl ClusterSettings {
     }
 
     /// Where clients are sent while this node does not lead. Host names are looked up later.
-    pub(crate) fn member_addresses(&self) -> Vec<MemberAddress> {
+    #[must_use]
+    pub fn member_addresses(&self) -> Vec<MemberAddress> {
         let address =
             |peer: &PeerSettings| Some(MemberAddress { node: peer.id, orders: peer.orders.ip()? });
         self.peers.iter().filter_map(address).collect()

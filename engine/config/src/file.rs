@@ -107,6 +107,25 @@ section!(Archive {
     snapshot_records: u64 = 10_000_000,
     snapshot_hours: u32 = 24,
 });
+section!(Feed {
+    enabled: bool = false,
+    zone: String = "UTC".into(),
+    interface: String = "127.0.0.1".into(),
+    interface_b: String = String::new(),
+    ttl: u32 = 1,
+    a: Vec<String> = vec!["239.195.0.1:9030".into()],
+    b: Vec<String> = vec!["239.195.0.2:9031".into()],
+    rerequest: String = "127.0.0.1:9032".into(),
+    glimpse: String = "127.0.0.1:9033".into(),
+    wide_a: Vec<String> = vec!["239.195.0.3:9034".into()],
+    wide_b: Vec<String> = vec!["239.195.0.4:9035".into()],
+    wide_rerequest: String = "127.0.0.1:9036".into(),
+    wide_glimpse: String = "127.0.0.1:9037".into(),
+    networks: Vec<String> = vec!["127.0.0.0/8".into()],
+    history_messages: usize = 1_048_576,
+    requests_per_s: u32 = 10_000,
+    connections_per_client: usize = 128,
+});
 section!(Rings {
     gateway_to_sequencer: usize = 8192,
     control_to_sequencer: usize = 64,
@@ -168,6 +187,7 @@ section!(
         reports: Reports = Reports::default(),
         trades: Trades = Trades::default(),
         archive: Archive = Archive::default(),
+        feed: Feed = Feed::default(),
         rings: Rings = Rings::default(),
         book: Book = Book::default(),
         conventions: Conventions = Conventions::default(),
@@ -278,7 +298,8 @@ mod tests {
         let keys: usize =
             table.values().filter_map(toml::Value::as_table).map(toml::Table::len).sum();
         let fields = format!("{:#?}", File { symbol: Vec::new(), ..File::default() });
-        let written = fields.lines().filter(|line| line.starts_with("        ")).count();
+        let is_key = |line: &&str| line.starts_with("        ") && line.contains(": ");
+        let written = fields.lines().filter(is_key).count();
         assert_eq!(keys, written, "default.toml and file.rs name the same keys");
     }
 }

@@ -64,6 +64,8 @@ pub struct Settings {
     pub admin: crate::AdminSettings,
     /// Where the log is archived, if it is.
     pub archive: Option<crate::ArchiveSettings>,
+    /// Where the public feed goes, if there is one.
+    pub feed: Option<crate::FeedSettings>,
     /// Where the node registers, if it does.
     pub directory: Option<crate::DirectorySettings>,
     /// Used only by a directory node.
@@ -197,6 +199,7 @@ impl Check<'_> {
             transport: self.transport(raw)?,
             admin: self.admin(raw)?,
             archive: self.archive(raw)?,
+            feed: self.feed(raw)?,
             directory: self.directory(raw)?,
             directory_server: self.directory_server(raw)?,
             durable_mode,
@@ -223,6 +226,7 @@ impl Check<'_> {
                     raw.trades.store_mib,
                     (0, 1 << 20),
                 )?),
+            feed: self.feed_plan(raw)?,
             ring: self.rings(raw, &session)?,
             session,
             ack: AckRule::Local,

@@ -12,6 +12,9 @@ pub const AGENTS: [&str; 5] = ["gateway", "sequencer", "journal", "executor", "e
 /// The agent that only a cluster's member has. A topology need not place it.
 pub(crate) const REPLICATOR: &str = "replicator";
 
+/// The agents that only some nodes have, each with the agent that it follows unless a tile names it.
+const OPTIONAL: [(&str, &str); 2] = [(REPLICATOR, "sequencer"), ("feed", "egress")];
+
 /// Most CPUs that an affinity mask can name.
 const CPUS_MAX: usize = 1_024;
 
@@ -107,14 +110,17 @@ enum RawCpu {
 }
 
 impl Topology {
-    /// A tile's agents in a cluster: the replicator follows the sequencer unless a tile names it.
+    /// A tile's agents in a cluster with a feed: the replicator follows the sequencer, and the feed
+    /// follows egress, unless a tile names them.
     #[must_use]
     pub fn agents_of(&self, tile: &Tile) -> Vec<&'static str> {
         let mut agents = tile.agents.clone();
-        if self.tiles.iter().all(|tile| !tile.agents.contains(&REPLICATOR))
-            && let Some(at) = agents.iter().position(|agent| *agent == "sequencer")
-        {
-            agents.insert(at + 1, REPLICATOR);
+        for (optional, after) in OPTIONAL {
+            if self.tiles.iter().all(|tile| !tile.agents.contains(&optional))
+                && let Some(at) = agents.iter().position(|agent| *agent == after)
+            {
+                agents.insert(at + 1, optional);
+            }
         }
         agents
     }
@@ -235,12 +241,13 @@ impl Check<'_> {
         }
         let mut agents = Vec::new();
         for asked in raw.agents.get_ref() {
-            let Some(agent) = AGENTS.into_iter().chain([REPLICATOR]).find(|it| it == asked) else {
+            let mut known = AGENTS.into_iter().chain(OPTIONAL.map(|(agent, _)| agent));
+            let Some(agent) = known.find(|it| it == asked) else {
                 let what = format!("tile {name:?} names the unknown agent {asked:?}");
                 return Err(self.refuse(
                     at,
                     what,
-                    format!("Agents are: {}, {REPLICATOR}", AGENTS.join(", ")),
+                    format!("Agents are: {}, {REPLICATOR}, feed", AGENTS.join(", ")),
                 ));
             };
             let other = before.iter().find(|tile| tile.agents.contains(&agent));
@@ -343,7 +350,7 @@ mod tests {
     }
 
     #[test]
-    fn the_replicator_follows_the_sequencer_unless_it_is_placed() {
+    fn replicator_and_feed_follow_their_agents_unless_they_are_placed() {
         let tile = |agents: &[&'static str]| Tile {
             name: String::new(),
             agents: agents.to_vec(),
@@ -353,7 +360,8 @@ mod tests {
         let tiles = vec![tile(&AGENTS)];
         let mut topology = Topology { tiles, ..Topology::parse("s", &shared(), &host(1)).unwrap() };
         assert_eq!(topology.agents_of(&tile(&AGENTS))[1..3], ["sequencer", REPLICATOR]);
-        topology.tiles.push(tile(&[REPLICATOR]));
+        assert_eq!(topology.agents_of(&tile(&AGENTS))[5..], ["egress", "feed"]);
+        topology.tiles.push(tile(&[REPLICATOR, "feed"]));
         assert_eq!(topology.agents_of(&tile(&AGENTS)), AGENTS);
     }
 

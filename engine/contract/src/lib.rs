@@ -41,19 +41,19 @@ pub use files::{Codec, FileInfo, FileName, FileStore};
 pub use gavel_types::AckRule;
 pub use machine::{AuditedOrder, BadState, Machine, StateSink, StateSource, StepResult};
 pub use moves::{MoveRefusal, MoveRow};
-pub use order_machine::{OrderMachine, WithoutOrders};
-pub use outbox::{Discard, EVENTS_PER_REPORT, ForEach, Outbox, Slots};
+pub use order_machine::{Indicative, OrderMachine, WithoutOrders};
+pub use outbox::{Discard, EVENTS_PER_REPORT, ForEach, ForEachMessage, Outbox, Slots};
 pub use peers::{
     DATAGRAM_BYTES_MAX, Lane, LeaseClocks, PEER_FRAME_BYTES_MAX, PeerEvent, Peers, TailArchive,
     VoteStore,
 };
 pub use plan::{
-    BookPlan, Conventions, JournalPlan, MemoryLine, Plan, ReportStorePlan, RetransmitPlan,
-    RingPlan, SessionPlan, SnapshotPlan, SymbolSpec, TradingHours,
+    BookPlan, Conventions, FeedPlan, JournalPlan, MemoryLine, Plan, ReportStorePlan,
+    RetransmitPlan, RingPlan, SessionPlan, SnapshotPlan, SymbolSpec, TradingHours,
 };
 pub use replicated::{Leadership, ReplicatedLog};
 pub use storage::{
     BufferId, LogDone, LogReader, LogStore, LogWrite, SegmentInfo, SegmentNo, StoreFault,
     StoreFaultKind,
 };
-pub use transport::{Deadline, Egress, Ingress, IngressEvent, Received, Sent};
+pub use transport::{Deadline, Egress, Ingress, IngressEvent, Lines, Received, Sent};

@@ -6,9 +6,19 @@ use crate::{
 };
 use alloc::vec::Vec;
 use gavel_types::{
-    Account, CancelReason, ExecId, FirmId, Nanos, Regime, ReplaceOrder, SessionSlot, Stamp,
-    SteeringResult, SymbolId, TrdMatchId,
+    Account, CancelReason, Event, ExecId, FirmId, Nanos, OrderId, Price, Qty, Regime, ReplaceOrder,
+    SessionSlot, Stamp, SteeringResult, SymbolId, TrdMatchId, VenueLimits,
 };
+
+/// What an auction would do now.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Indicative {
+    pub price: Price,
+    /// The quantity that is bid at or above the price.
+    pub demand: Qty,
+    /// The quantity that is offered at or below the price.
+    pub supply: Qty,
+}
 
 /// A machine that keeps the orders of client sessions.
 pub trait OrderMachine: Machine {
@@ -110,6 +120,26 @@ pub trait OrderMachine: Machine {
 
     /// A symbol's definition and phase, if it is defined.
     fn symbol_state(&self, symbol: SymbolId) -> Option<SymbolState> {
+        let _ = symbol;
+        None
+    }
+
+    /// The limits for which memory was allocated. The low 32 bits of an OrderID are below
+    /// `orders_max`, and differ between live orders.
+    fn made_for(&self) -> VenueLimits {
+        VenueLimits::default()
+    }
+
+    /// The Add event of the symbol's resting order that follows the order `after`, or of its first
+    /// if that is 0. Bids come before asks, each in priority. A symbol that is still arriving from
+    /// another cluster has none.
+    fn next_resting(&self, symbol: SymbolId, after: OrderId) -> Option<Event> {
+        let _ = (symbol, after);
+        None
+    }
+
+    /// What an uncross of the symbol would do now; `None` if nothing would trade.
+    fn indicative(&self, symbol: SymbolId) -> Option<Indicative> {
         let _ = symbol;
         None
     }

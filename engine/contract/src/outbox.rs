@@ -1,7 +1,7 @@
 //! Where a machine puts its reports, and outboxes for callers that have no ring.
 
 use alloc::vec::Vec;
-use gavel_types::{Account, Event, Report};
+use gavel_types::{Account, Event, FeedMessage, Report};
 
 /// Where a machine puts its reports.
 pub trait Outbox {
@@ -31,6 +31,15 @@ pub trait Outbox {
     fn event(&mut self, event: &Event) {
         let _ = event;
     }
+
+    /// Whether this outbox keeps the feed's messages. If not, they are numbered but not encoded.
+    const KEEPS_MESSAGES: bool = false;
+
+    /// Appends a message of the feed. One call of a machine makes at most
+    /// [`gavel_types::limits::FEED_BURST`].
+    fn message(&mut self, message: &FeedMessage) {
+        let _ = message;
+    }
 }
 
 /// The most events that a machine may produce per free slot of an [`Outbox`].
@@ -57,6 +66,23 @@ impl<F: FnMut(Report)> Outbox for ForEach<F> {
 
     fn push(&mut self, report: Report) {
         (self.0)(report);
+    }
+}
+
+/// Passes every message of the feed to a function, and drops the reports; never full.
+pub struct ForEachMessage<F>(pub F);
+
+impl<F: FnMut(&FeedMessage)> Outbox for ForEachMessage<F> {
+    const KEEPS_MESSAGES: bool = true;
+
+    fn free(&self) -> usize {
+        usize::MAX
+    }
+
+    fn push(&mut self, _: Report) {}
+
+    fn message(&mut self, message: &FeedMessage) {
+        (self.0)(message);
     }
 }
 

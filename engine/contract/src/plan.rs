@@ -4,7 +4,7 @@ use crate::MemberAddress;
 use alloc::string::String;
 use alloc::vec::Vec;
 use gavel_types::limits::{OPERATORS_MAX, SPARE_CONNECTIONS};
-use gavel_types::{AckRule, Price, Qty, StpInstruction, SymbolId, VenueLimits};
+use gavel_types::{AckRule, DefineSymbol, Price, Qty, StpInstruction, SymbolId, VenueLimits};
 
 /// One instrument.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -29,6 +29,26 @@ pub struct SymbolSpec {
     pub stp: StpInstruction,
     /// How far from the opposite best price a market order may trade; 0 for no limit.
     pub protection: Price,
+}
+
+impl SymbolSpec {
+    /// The DefineSymbol command that is equivalent to this instrument.
+    #[must_use]
+    pub fn definition(&self) -> DefineSymbol {
+        DefineSymbol {
+            request_id: 0,
+            tick: self.tick,
+            price_min: self.price_min,
+            price_max: self.price_max,
+            lot: self.lot,
+            qty_max: self.qty_max,
+            protection: self.protection,
+            symbol: self.symbol,
+            qty_scale: self.qty_scale,
+            stp: self.stp,
+            reserved: [0; 2],
+        }
+    }
 }
 
 /// Matching behaviours that differ between venues. All false is Gavel's default behaviour.
@@ -229,6 +249,15 @@ pub struct ReportStorePlan {
     pub pages: usize,
 }
 
+/// The memory of the public feed.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct FeedPlan {
+    /// The newest messages of each channel that are kept for re-requests; a power of two.
+    pub history_messages: usize,
+    /// The depth of the ring in which messages wait for their records' commit; a power of two.
+    pub ring_slots: usize,
+}
+
 /// Depths of the rings (slots, powers of two).
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct RingPlan {
@@ -268,6 +297,8 @@ pub struct Plan {
     pub reports: ReportStorePlan,
     /// The size limit of the trade store; the oldest trades are deleted first. 0 disables it.
     pub trades_bytes_max: u64,
+    /// `None` if this node publishes no feed.
+    pub feed: Option<FeedPlan>,
     /// Depths of the rings.
     pub ring: RingPlan,
     /// When an order counts as acknowledged.

@@ -1,11 +1,11 @@
-//! The clients' transport port, in two halves: one agent reads, another writes.
+//! The clients' transport port, in two halves: one agent reads, another writes. And the feed's.
 //!
 //! A connection belongs to the reading half. It is released in two steps, so that no byte can reach
 //! the wrong client: the reading agent tells the writing agent that the connection has ended, and
 //! releases it only after the writing agent confirms that it will not send again.
 
 use crate::Now;
-use gavel_types::{ConnId, Nanos};
+use gavel_types::{ConnId, FeedChannel, Nanos};
 
 /// What happened at the reading half.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -70,4 +70,15 @@ pub trait Egress {
 
     /// Sends FIN after the bytes already sent. No more bytes will follow.
     fn finish(&mut self, conn: ConnId);
+}
+
+/// The port on which the feed's datagrams leave. An *outlet* is one destination of a channel: a
+/// multicast group, or a subscriber's address.
+pub trait Lines {
+    /// The number of a channel's outlets, which never changes.
+    fn outlets(&self, channel: FeedChannel) -> usize;
+
+    /// Hands a datagram to the wire. Never blocks. False if the outlet has no room now; a datagram
+    /// that fails for another reason counts as lost on the way.
+    fn send(&mut self, channel: FeedChannel, outlet: usize, packet: &[u8]) -> bool;
 }

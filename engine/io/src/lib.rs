@@ -21,6 +21,7 @@ pub mod files;
 pub mod gauges;
 pub mod hot_alloc;
 mod huge;
+pub mod lines;
 mod mapping;
 pub mod memory;
 pub mod memory_holder;

@@ -1,7 +1,7 @@
 //! Links between agents: a **ring** carries data forward (one writer, one reader,
 //! bounded), a **watermark** carries progress (one writer, monotone, any readers). A **counter**
 //! carries a rising number, a **flag** one bit, a **lease** the time until which a primary may
-//! answer clients.
+//! answer clients, a **recent** table the newest entries of a stream for any readers.
 //!
 //! Inputs -> outputs: values in, the same values out, in order; positions in, the newest out.
 //! Invariants: one writer per link, by type (writers are not Clone); a watermark never falls within
@@ -16,11 +16,13 @@ extern crate alloc;
 
 mod counter;
 mod lease;
+mod recent;
 mod ring;
 mod watermark;
 
 pub use counter::{Counter, CounterWriter, Flag, FlagWriter, counter, flag};
 pub use gavel_types::LogPosition;
 pub use lease::{Lease, LeaseWriter, lease};
+pub use recent::{Recent, RecentWriter, recent};
 pub use ring::{Reader, Writer, ring, touched_ring};
 pub use watermark::{Watermark, WatermarkWriter, watermark};

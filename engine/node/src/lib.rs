@@ -8,6 +8,7 @@
 //! | `run`     | the life cycle: open, recover, serve, stop; threads and signals           |
 //! | `admin`   | status, findings and operators' changes, for the API and the socket       |
 //! | `trades`  | trades, positions and summaries as CSV and JSON lines                     |
+//! | `feed`    | the feed's sockets, and its re-request and GLIMPSE servers                |
 //! | `cluster` | a member's replicator and peer network                                    |
 //! | `disk`    | the files of a data directory; backups; read-only access for tools        |
 //! | `control` | the control socket's messages, and its client                             |
@@ -28,6 +29,7 @@ pub mod control;
 mod disk;
 pub mod events;
 pub mod exit;
+mod feed;
 mod run;
 mod start;
 pub mod trades;

@@ -18,6 +18,7 @@ pub use parts::{Assembly, Handles, MemberPorts, PortTypes, Ports, StartMode};
 
 use crate::egress::{Egress, EgressStart};
 use crate::executor::Executor;
+use crate::feed::FeedLinks;
 use crate::gateway::Gateway;
 use crate::openings::admin_start;
 use crate::restart::{Loaded, MemberLog, Restart, StartRefusal, Vouched, load, take_received};
@@ -29,15 +30,17 @@ use alloc::boxed::Box;
 use alloc::vec;
 use alloc::vec::Vec;
 use gavel_contract::{
-    Clock, Egress as EgressPort, ForEach, LogReader, LogStore, Machine, MemoryLine, OrderMachine,
+    Clock, Egress as EgressPort, LogReader, LogStore, Machine, MemoryLine, OrderMachine, Outbox,
     Plan,
 };
 use gavel_journal::recovery::Recovered;
 use gavel_journal::{Journal, JournalStart};
-use gavel_link::{LogPosition, Watermark, WatermarkWriter, watermark};
+use gavel_link::{LogPosition, Watermark, WatermarkWriter, Writer, watermark};
 use gavel_replication::first_term;
 use gavel_session::Sessioned;
-use gavel_types::{CalendarId, Index, Nanos, Report, SessionSlot, Stamp, SymbolId, Term, TermRun};
+use gavel_types::{
+    CalendarId, FeedMessage, Index, Nanos, Report, SessionSlot, Stamp, SymbolId, Term, TermRun,
+};
 use member::{MemberHooks, MemberStart};
 
 /// The only term of a single node. A cluster's terms are higher, which tells the two kinds of log
@@ -77,13 +80,18 @@ pub fn assemble<M: OrderMachine, P: PortTypes>(
             (wires, Role::Member(Box::new(start)))
         }
     };
+    let authority =
+        (wires.outside.commit.clone(), wires.egress.speaker.as_ref().map(|it| it.lease.clone()));
+    let feed = plan.feed.map(|feed| FeedLinks::new(&feed, &loaded.machine.feed(), authority));
+    let (mut feed, to_feed) = feed.unzip();
     let mut egress = Egress::new(plan, wires.egress, egress, role.egress_start());
     for (slot, session) in (0..).map(SessionSlot).zip(loaded.machine.sessions()) {
         egress.go_on(slot, session.next_number, loaded.machine.applied());
     }
     loaded.restart.times.memory.0 += clock.now().mono.since(began);
 
-    let replay = Replay { plan, log, clock, incarnation, loaded: &mut loaded, egress: &mut egress };
+    let out = Regenerated { egress: &mut egress, feed: feed.as_mut() };
+    let replay = Replay { plan, log, clock, incarnation, loaded: &mut loaded, out };
     let Replayed { recovered, start, applied, sequencer, marks, member } = match role {
         Role::Single => replay.single(wires.sequencer)?,
         Role::FormerMember(vote, marks) => replay.former_member(wires.sequencer, vote, marks)?,
@@ -93,14 +101,20 @@ pub fn assemble<M: OrderMachine, P: PortTypes>(
     let Loaded { machine, restart, .. } = loaded;
     let day_orders = day_orders(plan, &machine, clock.now().utc);
     let gateway = Gateway::new(&plan.session, wires.gateway, ingress);
-    let memory = memory(plan, &machine, wires.bytes, &egress, gateway.memory_bytes(), &store);
+    let ring_bytes = wires.bytes + to_feed.as_ref().map_or(0, Writer::memory_bytes);
+    let mut memory = memory(plan, &machine, ring_bytes, &egress, gateway.memory_bytes(), &store);
+    let history =
+        |it: &FeedLinks| MemoryLine { what: "the feed's history", bytes: it.memory_bytes() };
+    memory.extend(feed.as_ref().map(history));
     let mut journal = Journal::new(&plan.journal, store, start, wires.journal);
     marks.into_iter().for_each(|marks| journal.tell_marks(marks));
     let ((applied_in, applied), (records, reports, ticks)) = (watermark(applied), wires.executor);
-    let executor = Executor::new(machine, records, reports, applied_in, ticks);
+    let mut executor = Executor::new(machine, records, reports, applied_in, ticks);
+    to_feed.into_iter().for_each(|ring| executor.publish_to(ring));
     let shadow_ports = ShadowPorts { log: tailing, files, codec };
     let shadow = Shadow::new(plan, restart.snapshot, new_machine, shadow_ports, wires.shadow);
     let handles = handles(wires.outside, applied, (restart, recovered), day_orders, memory);
+    let handles = Handles { feed, ..handles };
     let mut node =
         Assembly { gateway, sequencer, journal, executor, egress, shadow, handles, member: None };
     match member {
@@ -131,15 +145,36 @@ impl<P: PortTypes> Role<'_, P> {
     }
 }
 
-/// Applies the log after the snapshot, and puts the regenerated reports into egress's
-/// retransmission windows.
+/// Puts what a replay makes again into egress's retransmission windows and the feed's history.
+struct Regenerated<'a, E> {
+    egress: &'a mut Egress<E>,
+    feed: Option<&'a mut FeedLinks>,
+}
+
+impl<E: EgressPort> Outbox for Regenerated<'_, E> {
+    const KEEPS_MESSAGES: bool = true;
+
+    fn free(&self) -> usize {
+        usize::MAX
+    }
+
+    fn push(&mut self, report: Report) {
+        self.egress.restore(&report);
+    }
+
+    fn message(&mut self, message: &FeedMessage) {
+        self.feed.iter_mut().for_each(|feed| feed.restore(message));
+    }
+}
+
+/// Applies the log after the snapshot.
 struct Replay<'a, M, E, L, C> {
     plan: &'a Plan,
     log: &'a mut L,
     clock: &'a C,
     incarnation: u64,
     loaded: &'a mut Loaded<M>,
-    egress: &'a mut Egress<E>,
+    out: Regenerated<'a, E>,
 }
 
 /// Where the log continues after a replay.
@@ -155,9 +190,8 @@ struct Replayed<P: PortTypes> {
 }
 
 impl<M: OrderMachine, E: EgressPort, L: LogReader, C: Clock> Replay<'_, M, E, L, C> {
-    fn single<P: PortTypes>(self, links: SequencerLinks) -> Result<Replayed<P>, StartRefusal> {
-        let restore = &mut ForEach(|report: Report| self.egress.restore(&report));
-        let recovered = self.loaded.replay(self.plan, self.log, restore, self.clock)?;
+    fn single<P: PortTypes>(mut self, links: SequencerLinks) -> Result<Replayed<P>, StartRefusal> {
+        let recovered = self.loaded.replay(self.plan, self.log, &mut self.out, self.clock)?;
         if recovered.last.term > SINGLE_NODE_TERM {
             return Err(StartRefusal::Member);
         }
@@ -178,7 +212,7 @@ impl<M: OrderMachine, E: EgressPort, L: LogReader, C: Clock> Replay<'_, M, E, L,
             true => applied.term,
             false => first_term(vote.term, self.clock.now().utc),
         };
-        self.egress.lead_alone(TermRun { term, first_index: applied.index.next() });
+        self.out.egress.lead_alone(TermRun { term, first_index: applied.index.next() });
         self.leading(links, recovered, Stamp { term, ..applied }, Some(marks))
     }
 
@@ -188,10 +222,9 @@ impl<M: OrderMachine, E: EgressPort, L: LogReader, C: Clock> Replay<'_, M, E, L,
         vote: (Option<Vouched>, bool),
         newest_max: usize,
     ) -> Result<MemberLog, StartRefusal> {
-        let Self { plan, log, clock, loaded, egress, .. } = self;
-        let restore = &mut ForEach(|report: Report| egress.restore(&report));
-        let log = loaded.replay_member(plan, *log, vote, newest_max, restore, *clock)?;
-        egress.restore_runs(loaded.machine.term_runs());
+        let Self { plan, log, clock, loaded, out, .. } = self;
+        let log = loaded.replay_member(plan, *log, vote, newest_max, out, *clock)?;
+        out.egress.restore_runs(loaded.machine.term_runs());
         Ok(log)
     }
 
@@ -272,5 +305,6 @@ fn handles(
         day_orders,
         memory,
         authenticator: Some(authenticator),
+        feed: None,
     }
 }

@@ -16,7 +16,8 @@ use alloc::string::String;
 use gavel_contract::{AuditedOrder, OrderMachine};
 use gavel_link::{Writer, touched_ring};
 use gavel_replication::{SliceDone, SliceSums, VerifyEnds};
-use gavel_session::Sessioned;
+use gavel_session::{FeedStatus, Sessioned};
+use gavel_types::FeedSession;
 use gavel_types::Index;
 
 /// Order slots, and session slots, of one slice: 64 KiB of orders.
@@ -92,6 +93,10 @@ impl SliceDigest {
             let words =
                 [session.key, session.expected_seq.0, session.next_number.0, session.cod_at.0];
             digest.sessions = words.into_iter().fold(digest.sessions, mix);
+        }
+        if slice == 0 && machine.feed().session != FeedSession::NONE {
+            let FeedStatus { session, next: [itch, wide], .. } = machine.feed();
+            digest.sessions = [session.0, itch, wide].into_iter().fold(digest.sessions, mix);
         }
         digest.is_last = slots.end >= used.max(machine.sessions().len() as u32);
         digest

@@ -1,7 +1,7 @@
 //! The executor: records in, reports out.
 //!
-//! Inputs -> outputs: `sequencer_to_executor` -> `executor_to_egress`, and to the sequencer the
-//! time at which it wants a Tick; raises `applied`.
+//! Inputs -> outputs: `sequencer_to_executor` -> `executor_to_egress`, `executor_to_feed`, and to
+//! the sequencer the time at which it wants a Tick; raises `applied`.
 //! Invariants: takes no record unless the reports of one step fit; a record that pauses is finished
 //! before the next enters.
 //! Limits: [`RECORDS_PER_CYCLE`] a duty cycle; the machine prefetches for [`RECORDS_PREFETCHED`]
@@ -13,8 +13,8 @@ use gavel_contract::{Agent, Machine, Now, OrderMachine, Outbox, StepResult};
 use gavel_link::{LogPosition, Reader, WatermarkWriter, Writer};
 use gavel_replication::marker_slice;
 use gavel_session::{NEVER, Sessioned};
-use gavel_types::limits::BURST;
-use gavel_types::{LogRecord, Nanos, Report};
+use gavel_types::limits::{BURST, FEED_BURST};
+use gavel_types::{FeedMessage, LogRecord, Nanos, Report};
 
 /// Most records applied in one duty cycle, so that the tile's other agents get their turn.
 pub const RECORDS_PER_CYCLE: usize = 256;
@@ -32,7 +32,7 @@ const ROOM: usize = 1 + BURST;
 pub struct Executor<M> {
     machine: Sessioned<M>,
     records: Reader<LogRecord>,
-    reports: ReportRing,
+    reports: OutRings,
     applied: WatermarkWriter,
     ticks: Writer<Nanos>,
     /// The Tick time last sent to the sequencer.
@@ -47,10 +47,25 @@ pub struct Executor<M> {
     marker: Option<u32>,
 }
 
+/// The ring to egress, and the ring to the feed if this node has one.
 #[derive(Debug)]
-struct ReportRing(Writer<Report>);
+struct OutRings(Writer<Report>, Option<Writer<FeedMessage>>);
 
-impl Outbox for ReportRing {
+impl OutRings {
+    #[inline]
+    fn fit_a_step(&self) -> bool {
+        self.0.has_room(ROOM) && self.1.as_ref().is_none_or(|feed| feed.has_room(FEED_BURST))
+    }
+}
+
+impl Outbox for OutRings {
+    const KEEPS_MESSAGES: bool = true;
+
+    #[inline]
+    fn message(&mut self, message: &FeedMessage) {
+        self.1.iter_mut().for_each(|feed| feed.push(*message));
+    }
+
     #[inline]
     fn free(&self) -> usize {
         self.0.free()
@@ -73,7 +88,7 @@ impl<M: OrderMachine> Executor<M> {
         ticks: Writer<Nanos>,
     ) -> Self {
         assert!(reports.depth() >= 2 * ROOM, "the report ring holds more than one step");
-        let reports = ReportRing(reports);
+        let reports = OutRings(reports, None);
         Self {
             machine,
             records,
@@ -87,6 +102,11 @@ impl<M: OrderMachine> Executor<M> {
             repair: None,
             marker: None,
         }
+    }
+
+    /// Hands the feed's messages to this ring.
+    pub(crate) fn publish_to(&mut self, feed: Writer<FeedMessage>) {
+        self.reports.1 = Some(feed);
     }
 
     /// Applies the next record in place in the ring. First prefetches for the waiting records, if
@@ -156,7 +176,7 @@ impl<M: OrderMachine> Agent for Executor<M> {
             return 0;
         }
         let mut steps = 0;
-        while steps < RECORDS_PER_CYCLE && self.reports.0.has_room(ROOM) {
+        while steps < RECORDS_PER_CYCLE && self.reports.fit_a_step() {
             let progress = if self.paused {
                 self.machine.resume(&mut self.reports)
             } else if let Some(progress) = self.apply_next() {

@@ -22,6 +22,7 @@ mod counts;
 mod decided;
 mod egress;
 mod executor;
+mod feed;
 mod gateway;
 #[cfg(feature = "mutate")]
 mod mutation;
@@ -55,6 +56,7 @@ pub use egress::{
     SpeakerLinks,
 };
 pub use executor::{Executor, RECORDS_PER_CYCLE};
+pub use feed::{Feed, FeedHead, FeedHistory, FeedLinks, Rerequest};
 pub use gateway::{
     AuthenticatorRings, EVENTS_PER_CYCLE, Gateway, GatewayLinks, HELD_BYTES, READ_BYTES_MAX,
     TURNS_PER_CYCLE,

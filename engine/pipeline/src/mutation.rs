@@ -39,4 +39,6 @@ pub enum Mutation {
     ArchiveHoldsNothing,
     /// A gap's first record is not declared.
     ArchiveGapShort,
+    /// The feed sends whatever the executor made, committed or not.
+    FeedAheadOfCommit,
 }

@@ -16,39 +16,17 @@ use gavel_wire::client::{business_reject, refusal};
 impl<M: OrderMachine> Machine for Sessioned<M> {
     fn apply(&mut self, record: &LogRecord, out: &mut impl Outbox) -> StepResult {
         assert!(self.pause.is_none(), "a paused record is finished before the next enters");
-        assert!(record.stamp.index == self.applied.next(), "records are applied in log order");
-        self.note_term(record.stamp);
-        let progress = if record.stamp.time < self.turns.due {
-            self.dispatch(record, out)
-        } else {
-            self.turn_then(record, out)
-        };
-        self.finish(record.stamp, progress, out)
+        if M::HAS_VENUE && self.feed.is_on {
+            return self.step_published(Some(record), out);
+        }
+        self.apply_unpublished(record, out)
     }
 
     fn resume(&mut self, out: &mut impl Outbox) -> StepResult {
-        let pause = self.pause.take().expect("only a paused record is resumed");
-        let is_inside = match pause {
-            Pause::Machine(_) | Pause::Ending(_) | Pause::Cancelling(_) => true,
-            Pause::Waiting(_) | Pause::Sweep(_) | Pause::Telling(_) => false,
-            Pause::Turning { is_inside, .. } => is_inside,
-        };
-        if is_inside {
-            let mut numbering = Numbering { out, sessions: &mut self.sessions };
-            if self.machine.resume(&mut numbering) == StepResult::Paused {
-                self.pause = Some(pause);
-                return StepResult::Paused;
-            }
+        if M::HAS_VENUE && self.feed.is_on {
+            return self.step_published(None, out);
         }
-        let (stamp, progress) = match pause {
-            Pause::Machine(stamp) | Pause::Telling(stamp) => (stamp, StepResult::Done),
-            Pause::Cancelling(stamp) | Pause::Sweep(stamp) => (stamp, self.tick(stamp, out)),
-            Pause::Ending(record) | Pause::Waiting(record) => {
-                (record.stamp, self.handle_with_room(&record, &parse(&record.command), out))
-            }
-            Pause::Turning { record, .. } => (record.stamp, self.turn_then(&record, out)),
-        };
-        self.finish(stamp, progress, out)
+        self.resume_unpublished(out)
     }
 
     /// # Panics
@@ -63,18 +41,24 @@ impl<M: OrderMachine> Machine for Sessioned<M> {
     }
 
     fn due(&self) -> Nanos {
-        self.deadlines.due().min(self.machine.due()).min(self.turns.due)
+        self.deadlines.due().min(self.machine.due()).min(self.turns.due).min(self.feed.due())
     }
 
     fn save(&self, out: &mut impl StateSink) {
         assert!(self.pause.is_none(), "a paused record is finished before the state is saved");
         self.save_sessions(out);
         self.machine.save(out);
+        if self.has_feed() {
+            self.feed.save(out);
+        }
     }
 
     fn restore(&mut self, from: &mut impl StateSource) -> Result<(), BadState> {
         self.restore_sessions(from)?;
         self.machine.restore(from)?;
+        if self.has_feed() {
+            self.feed.restore(from)?;
+        }
         self.check_machine()
     }
 
@@ -90,6 +74,7 @@ impl<M: OrderMachine> Machine for Sessioned<M> {
             + self.deadlines.memory_bytes()
             + self.moves.memory_bytes()
             + self.register.memory_bytes()
+            + self.feed.memory_bytes()
             + self.term_runs.capacity() * size_of::<TermRun>()
     }
 }
@@ -135,6 +120,7 @@ impl Right {
             | Body::Operator(_)
             | Body::Move(_)
             | Body::Venue(_)
+            | Body::Feed(_)
             | Body::Fragment(_)
             | Body::Memo(_)
             | Body::Tick
@@ -145,6 +131,51 @@ impl Right {
 }
 
 impl<M: OrderMachine> Sessioned<M> {
+    /// Applies a record, apart from what the feed publishes of it.
+    #[inline(always)]
+    pub(crate) fn apply_unpublished(
+        &mut self,
+        record: &LogRecord,
+        out: &mut impl Outbox,
+    ) -> StepResult {
+        assert!(record.stamp.index == self.applied.next(), "records are applied in log order");
+        self.note_term(record.stamp);
+        let progress = if record.stamp.time < self.turns.due {
+            self.dispatch(record, out)
+        } else {
+            self.turn_then(record, out)
+        };
+        self.finish(record.stamp, progress, out)
+    }
+
+    /// Continues what [`Self::apply_unpublished`] has paused.
+    pub(crate) fn resume_unpublished(&mut self, out: &mut impl Outbox) -> StepResult {
+        let pause = self.pause.take().expect("only a paused record is resumed");
+        let is_inside = match pause {
+            Pause::Machine(_) | Pause::Ending(_) | Pause::Cancelling(_) => true,
+            Pause::Waiting(_) | Pause::Sweep(_) | Pause::Telling(_) => false,
+            Pause::Turning { is_inside, .. } => is_inside,
+            Pause::Publishing => false,
+        };
+        if is_inside {
+            let mut numbering = Numbering { out, sessions: &mut self.sessions };
+            if self.machine.resume(&mut numbering) == StepResult::Paused {
+                self.pause = Some(pause);
+                return StepResult::Paused;
+            }
+        }
+        let (stamp, progress) = match pause {
+            Pause::Machine(stamp) | Pause::Telling(stamp) => (stamp, StepResult::Done),
+            Pause::Cancelling(stamp) | Pause::Sweep(stamp) => (stamp, self.tick(stamp, out)),
+            Pause::Ending(record) | Pause::Waiting(record) => {
+                (record.stamp, self.handle_with_room(&record, &parse(&record.command), out))
+            }
+            Pause::Turning { record, .. } => (record.stamp, self.turn_then(&record, out)),
+            Pause::Publishing => unreachable!("only the feed pauses so, and it resumes itself"),
+        };
+        self.finish(stamp, progress, out)
+    }
+
     /// Applies a record once no calendar has a turn due.
     #[inline(always)]
     pub(super) fn dispatch(&mut self, record: &LogRecord, out: &mut impl Outbox) -> StepResult {
@@ -232,6 +263,7 @@ impl<M: OrderMachine> Sessioned<M> {
             Body::Memo(memo) => self.memo(record, memo, out),
             Body::Move(step) => self.move_step(record, step, out),
             Body::Venue(step) => self.venue_step(record, step, out),
+            Body::Feed(command) => self.ask_feed(stamp, command),
             Body::SetPhase(hours) if slot == SessionSlot::NONE => {
                 if self.register.settings().is_some() || self.moves.defer(hours) {
                     return StepResult::Done;

@@ -50,6 +50,7 @@ extern crate alloc;
 
 mod apply;
 mod connect;
+mod feed;
 pub mod moves;
 mod numbering;
 mod places;
@@ -59,6 +60,7 @@ mod state;
 mod tests;
 mod timers;
 
+pub use feed::FeedStatus;
 pub use timers::TICK_NS;
 
 use alloc::vec::Vec;
@@ -111,6 +113,12 @@ pub enum Mutation {
     BustTellsBuyerOnly,
     /// A busted trade stays in the positions that risk counts.
     BustKeepsPositions,
+    /// The feed displays all-or-none orders.
+    FeedShowsAllOrNone,
+    /// The feed does not delete a replaced order that trades.
+    FeedKeepsReplaced,
+    /// The feed's session goes on after a restore, and reuses its numbers.
+    FeedOutlivesHistory,
 }
 
 /// The replicated state of one session.
@@ -233,6 +241,8 @@ pub struct Sessioned<M> {
     register: Register,
     turns: Turns,
     notices: Notices,
+    feed: feed::Publisher,
+    staging: feed::Staging,
     term_runs: Vec<TermRun>,
     applied: Index,
     pause: Option<Pause>,
@@ -246,6 +256,8 @@ impl<M: OrderMachine> Sessioned<M> {
     pub fn new(plan: &SessionPlan, machine: M) -> Self {
         let places = plan.places() as usize;
         Self {
+            feed: feed::Publisher::new(&machine.made_for()),
+            staging: feed::Staging::new(M::HAS_VENUE),
             machine,
             sessions: Vec::with_capacity(places),
             by_uuid: Vec::with_capacity(places),
@@ -354,7 +366,7 @@ impl<M: OrderMachine> Sessioned<M> {
     /// Plants a bug in the session rules.
     #[cfg(feature = "mutate")]
     pub fn plant(&mut self, mutation: Mutation) {
-        self.mutation = Some(mutation);
+        (self.mutation, self.feed.mutation) = (Some(mutation), Some(mutation));
         if mutation == Mutation::SequencesForgotten {
             self.sessions.iter_mut().for_each(|session| session.expected_seq = SeqNo(1));
         }

@@ -99,6 +99,7 @@ impl<M: OrderMachine> Sessioned<M> {
         } else {
             let ends = [MoveStep::Open, MoveStep::Thaw, MoveStep::Release].contains(&command.step);
             self.notices.changed = ends.then_some(command.symbol);
+            crate::feed::tell(out, gavel_types::EventKind::Change, command.symbol, 0);
             return StepResult::Done;
         };
         self.pause = Some(match progress {

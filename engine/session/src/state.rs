@@ -1,7 +1,7 @@
 //! The snapshot format of the session state.
 //!
 //! ```text
-//! | head | sessions, by slot | term runs | regime, disconnect times | ack | inner machine |
+//! | head | sessions, by slot | term runs | regime, disconnect times | ack | inner machine | feed |
 //! ```
 //!
 //! All little endian. Version 1, the first release's format and digest, has no regime (limits and
@@ -12,7 +12,7 @@
 //! Inputs -> outputs: state -> bytes -> the same state.
 //! Invariants: all state that affects later reports is saved or derived (the index by id, the free
 //! slots, the deadline queue). Inconsistent bytes are refused where detectable, and never panic.
-//! The node digest covers every saved byte.
+//! The node digest covers every saved byte but the feed's (feed/state.rs).
 //! Limits: those of the Plan that the state is restored under.
 //! Not here: files, checksums.
 

@@ -35,6 +35,8 @@ pub(super) enum Pause {
     Turning { record: LogRecord, is_inside: bool },
     /// The record is applied, and subscribers are being told what it changed.
     Telling(Stamp),
+    /// The record is applied, and the feed is publishing what it has left to tell.
+    Publishing,
 }
 
 /// Every session's deadline, ascending. A sorted vector is enough: most inserts are at the end, and

@@ -62,6 +62,8 @@ code! {
         Move = 38,
         /// A step of a change of the venue.
         Venue = 39,
+        /// A change of the feed's session.
+        Feed = 40,
         /// The next bytes of a stream of commands of any length: the directory's log.
         Fragment = 48,
     }
@@ -110,6 +112,7 @@ macro_rules! body {
 }
 
 mod application;
+mod feed;
 mod opening;
 mod operator;
 mod session;
@@ -120,6 +123,7 @@ pub use application::{
     CancelOrder, MarketDataQuery, MassAction, Memo, NewOrder, OrderStatusQuery, ReduceOrder,
     ReplaceOrder,
 };
+pub use feed::FeedCommand;
 pub use opening::Opening;
 pub use operator::{OperatorAction, OperatorCommand, RiskLimits};
 pub use session::{
@@ -183,6 +187,8 @@ pub enum Body<'a> {
     Move(&'a MoveCommand),
     /// A step of a change of the venue.
     Venue(&'a VenueCommand),
+    /// A change of the feed's session.
+    Feed(&'a FeedCommand),
     /// Part of a byte stream; [`Command::len`] bytes of it count.
     Fragment(&'a [u8; COMMAND_BODY_BYTES]),
 }
@@ -274,6 +280,12 @@ impl Command {
         Self::from_parts(CommandKind::Venue, SessionSlot::NONE, SeqNo(0), body.as_bytes())
     }
 
+    /// A change of the feed's session.
+    #[must_use]
+    pub fn feed(body: &FeedCommand) -> Self {
+        Self::from_parts(CommandKind::Feed, SessionSlot::NONE, SeqNo(0), body.as_bytes())
+    }
+
     /// A command that carries the next bytes of a byte stream.
     ///
     /// # Panics
@@ -339,6 +351,7 @@ impl Command {
             CommandKind::Operator => view!(Operator, OperatorCommand),
             CommandKind::Move => view!(Move, MoveCommand),
             CommandKind::Venue => view!(Venue, VenueCommand),
+            CommandKind::Feed => view!(Feed, FeedCommand),
             CommandKind::Fragment => Ok(Body::Fragment(&self.body)),
         }
     }

@@ -1,4 +1,4 @@
-//! Public market data, order by order: events of 64 bytes, made together with the reports.
+//! What the feed is made from: events of 64 bytes, order by order, made together with the reports.
 //!
 //! Applying a symbol's events in order to an empty book gives its displayed book. Add inserts an
 //! order; Execute, Reduce, Delete and Replace take from it. An order with no displayed quantity is
@@ -12,12 +12,13 @@ code! {
     /// What happened.
     EventKind {
         /// An order was added to the book with `qty` displayed: in front of the order `other`, or
-        /// at the end of the queue if that is 0.
+        /// at the end of the queue if that is 0. `flags` is 1 for an all-or-none order.
         Add = b'A',
         /// A resting order traded `qty` of its displayed quantity at `price`; `other` is the match
-        /// id.
+        /// id, and `flags` as in a Trade.
         Execute = b'E',
-        /// A resting order's displayed quantity fell by `qty`; it keeps its time priority.
+        /// A resting order's displayed quantity fell by `qty`, which is 0 if only its hidden
+        /// quantity fell. It keeps its time priority.
         Reduce = b'X',
         /// A resting order was removed; `qty` is what it displayed.
         Delete = b'D',
@@ -29,13 +30,10 @@ code! {
         Trade = b'P',
         /// The symbol's phase: `flags` is a TradingPhase code.
         Phase = b'H',
-        /// The best bid is `qty` at `price`, 0 at 0 if there is none.
-        BestBid = b'B',
-        /// The best ask is `qty` at `price`, 0 at 0 if there is none.
-        BestAsk = b'S',
-        /// An auction would trade `qty` at `price` now, 0 at 0 if nothing; `other` is the
-        /// imbalance.
-        Indicative = b'I',
+        /// The trade `other` was busted.
+        Bust = b'B',
+        /// The symbol's definition, name or listing may have changed.
+        Change = b'R',
     }
 }
 

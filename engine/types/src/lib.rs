@@ -13,6 +13,7 @@
 mod command;
 mod decimal;
 mod event;
+mod feed;
 pub mod limits;
 mod number;
 mod order;
@@ -26,6 +27,7 @@ mod register;
 mod report;
 mod session;
 
+pub use command::FeedCommand;
 pub use command::{
     AdminStart, BadCommand, Body, CancelOrder, Command, CommandKind, DefineSymbol,
     DisconnectSession, EstablishSession, FinishSending, InstrumentQuery, Kill, MarketDataQuery,
@@ -35,6 +37,10 @@ pub use command::{
 };
 pub use decimal::Decimal;
 pub use event::{Event, EventKind};
+pub use feed::{
+    CrossType, FEED_MESSAGE_BYTES_MAX, FeedChannel, FeedMessage, FeedSession, ITCH_NAME_BYTES,
+    ITCH_PRICE_MAX, ITCH_PRICE_UNIT, ImbalanceSide, SystemEventCode, TradingState,
+};
 pub use number::{
     Account, CalendarId, ClOrdId, ConnId, ExecId, FirmId, Index, MdReqId, Nanos, NodeId, OrderId,
     Price, Qty, ReportNo, SeqNo, SessionSlot, SessionUuid, SymbolId, Term, TradingDay, TrdMatchId,

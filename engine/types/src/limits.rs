@@ -71,3 +71,6 @@ pub const MEMO_BYTES: usize = 88;
 const _: () = assert!(MEMO_BYTES <= REPORT_BODY_BYTES);
 // A whole market data answer is written in one step.
 const _: () = assert!(MD_PARTS_MAX < BURST);
+
+/// Most messages of the feed that one call of a machine makes.
+pub const FEED_BURST: usize = 2_048;

@@ -142,7 +142,7 @@ fn resolve(zone: &TimeZone, local: DateTime) -> Option<Timestamp> {
     if is_skipped { zone.following(earlier).next().map(|it| it.timestamp()) } else { Some(earlier) }
 }
 
-fn zone(name: &str) -> Result<TimeZone, Flaw> {
+pub(crate) fn zone(name: &str) -> Result<TimeZone, Flaw> {
     let fixed = name.split_at_checked(1).and_then(|(sign, rest)| {
         let seconds = time_of_day(rest).filter(|seconds| *seconds <= OFFSET_MAX_S)? as i32;
         let sign = [("+", 1), ("-", -1)].iter().find(|(known, _)| *known == sign)?.1;

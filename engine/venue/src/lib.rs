@@ -16,6 +16,7 @@
 
 mod amount;
 mod calendar;
+mod feed_day;
 pub mod file;
 mod plan;
 mod show;
@@ -25,6 +26,7 @@ mod tests;
 mod units;
 
 pub use amount::Amount;
+pub use feed_day::feed_day;
 pub use plan::{
     COUNTING, Context, NAME_BYTES_MAX, Plan, Seed, SeedPlan, arrival, closed, plan, renewal,
 };

@@ -38,6 +38,8 @@ pub struct Context {
     pub now: Nanos,
     /// Says whether 32 bytes are a public key that may be trusted.
     pub is_key: fn(&[u8; 32]) -> bool,
+    /// The node publishes a feed.
+    pub has_feed: bool,
 }
 
 /// One change of the venue.

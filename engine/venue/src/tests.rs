@@ -53,7 +53,7 @@ impl Venue {
     }
 
     fn context(&self) -> Context {
-        Context { now: self.now, is_key: |_| true }
+        Context { now: self.now, is_key: |_| true, has_feed: false }
     }
 
     fn in_force(&self) -> InForce {

@@ -362,6 +362,32 @@
             <validValue name="OrdersLive">4</validValue>
             <validValue name="NoRoom">5</validValue>
         </enum>
+        <enum name="SystemEventCode" encodingType="char" sinceVersion="3">
+            <validValue name="StartOfMessages">O</validValue>
+            <validValue name="StartOfSystemHours">S</validValue>
+            <validValue name="StartOfMarketHours">Q</validValue>
+            <validValue name="EndOfMarketHours">M</validValue>
+            <validValue name="EndOfSystemHours">E</validValue>
+            <validValue name="EndOfMessages">C</validValue>
+        </enum>
+        <enum name="TradingState" encodingType="uint8" sinceVersion="3">
+            <validValue name="Halted">2</validValue>
+            <validValue name="Trading">17</validValue>
+            <validValue name="Closed">18</validValue>
+            <validValue name="Call">21</validValue>
+            <validValue name="Delisted">100</validValue>
+        </enum>
+        <enum name="CrossType" encodingType="char" sinceVersion="3">
+            <validValue name="Opening">O</validValue>
+            <validValue name="Closing">C</validValue>
+            <validValue name="Halt">H</validValue>
+        </enum>
+        <enum name="ImbalanceSide" encodingType="char" sinceVersion="3">
+            <validValue name="Buy">B</validValue>
+            <validValue name="Sell">S</validValue>
+            <validValue name="Balanced">N</validValue>
+            <validValue name="NoCross">O</validValue>
+        </enum>
         <enum name="SecurityListRequestType" encodingType="uint8" sinceVersion="3">
             <validValue name="Symbol">0</validValue>
             <validValue name="AllSecurities">4</validValue>
@@ -1326,5 +1352,117 @@
         <field name="PartyActionType" id="2329" type="KillAction" offset="9"/>
         <field name="KillTarget" id="20058" type="Target" offset="10"
                description="the account, the session's slot or the instrument; 0 for the venue"/>
+    </sbe:message>
+
+    <!-- The feed's wide channel. Each message of a MoldUDP64 packet, or of a snapshot, is
+         messageHeader and the root block, without SOFH. They mean what the ITCH 5.0 messages
+         mean that their descriptions name. SecurityID is 0 where no instrument is meant. -->
+    <sbe:message name="FeedSystemEvent" id="200" blockLength="13" sinceVersion="3"
+            description="a step of the session; ITCH S">
+        <field name="TransactTime" id="60" type="UTCNanos" offset="0"/>
+        <field name="SecurityID" id="48" type="SecurityID" offset="8"/>
+        <field name="SystemEventCode" id="20100" type="SystemEventCode" offset="12"/>
+    </sbe:message>
+    <sbe:message name="FeedInstrument" id="201" blockLength="61" sinceVersion="3"
+            description="names an instrument; ITCH R">
+        <field name="TransactTime" id="60" type="UTCNanos" offset="0"/>
+        <field name="SecurityID" id="48" type="SecurityID" offset="8"/>
+        <field name="TickIncrement" id="1208" type="Price" offset="12"/>
+        <field name="RoundLot" id="561" type="Qty" offset="20"/>
+        <field name="QtyScale" id="20042" type="Scale" offset="28"/>
+        <field name="Symbol" id="55" type="Bytes32" offset="29"/>
+    </sbe:message>
+    <sbe:message name="FeedTradingAction" id="202" blockLength="13" sinceVersion="3"
+            description="the state of an instrument; ITCH H">
+        <field name="TransactTime" id="60" type="UTCNanos" offset="0"/>
+        <field name="SecurityID" id="48" type="SecurityID" offset="8"/>
+        <field name="TradingState" id="20101" type="TradingState" offset="12"/>
+    </sbe:message>
+    <sbe:message name="FeedOrderAdded" id="203" blockLength="37" sinceVersion="3"
+            description="an order rests; ITCH A">
+        <field name="TransactTime" id="60" type="UTCNanos" offset="0"/>
+        <field name="SecurityID" id="48" type="SecurityID" offset="8"/>
+        <field name="OrderRef" id="20102" type="ID" offset="12"/>
+        <field name="Side" id="54" type="Side" offset="20"/>
+        <field name="MDEntrySize" id="271" type="Qty" offset="21"/>
+        <field name="MDEntryPx" id="270" type="Price" offset="29"/>
+    </sbe:message>
+    <sbe:message name="FeedOrderExecuted" id="204" blockLength="36" sinceVersion="3"
+            description="an order traded at its price; ITCH E">
+        <field name="TransactTime" id="60" type="UTCNanos" offset="0"/>
+        <field name="SecurityID" id="48" type="SecurityID" offset="8"/>
+        <field name="OrderRef" id="20102" type="ID" offset="12"/>
+        <field name="LastQty" id="32" type="Qty" offset="20"/>
+        <field name="TrdMatchID" id="880" type="ID" offset="28"/>
+    </sbe:message>
+    <sbe:message name="FeedOrderCrossed" id="205" blockLength="44" sinceVersion="3"
+            description="an order traded in an auction; ITCH C">
+        <field name="TransactTime" id="60" type="UTCNanos" offset="0"/>
+        <field name="SecurityID" id="48" type="SecurityID" offset="8"/>
+        <field name="OrderRef" id="20102" type="ID" offset="12"/>
+        <field name="LastQty" id="32" type="Qty" offset="20"/>
+        <field name="TrdMatchID" id="880" type="ID" offset="28"/>
+        <field name="LastPx" id="31" type="Price" offset="36"/>
+    </sbe:message>
+    <sbe:message name="FeedOrderReduced" id="206" blockLength="28" sinceVersion="3"
+            description="an order displays less; ITCH X">
+        <field name="TransactTime" id="60" type="UTCNanos" offset="0"/>
+        <field name="SecurityID" id="48" type="SecurityID" offset="8"/>
+        <field name="OrderRef" id="20102" type="ID" offset="12"/>
+        <field name="ReducedQty" id="20103" type="Qty" offset="20"/>
+    </sbe:message>
+    <sbe:message name="FeedOrderDeleted" id="207" blockLength="20" sinceVersion="3"
+            description="an order left the book; ITCH D">
+        <field name="TransactTime" id="60" type="UTCNanos" offset="0"/>
+        <field name="SecurityID" id="48" type="SecurityID" offset="8"/>
+        <field name="OrderRef" id="20102" type="ID" offset="12"/>
+    </sbe:message>
+    <sbe:message name="FeedOrderReplaced" id="208" blockLength="44" sinceVersion="3"
+            description="an order lost its place; ITCH U">
+        <field name="TransactTime" id="60" type="UTCNanos" offset="0"/>
+        <field name="SecurityID" id="48" type="SecurityID" offset="8"/>
+        <field name="OrderRef" id="20102" type="ID" offset="12"/>
+        <field name="NewOrderRef" id="20104" type="ID" offset="20"/>
+        <field name="MDEntrySize" id="271" type="Qty" offset="28"/>
+        <field name="MDEntryPx" id="270" type="Price" offset="36"/>
+    </sbe:message>
+    <sbe:message name="FeedHiddenTrade" id="209" blockLength="36" sinceVersion="3"
+            description="a hidden order traded; ITCH P">
+        <field name="TransactTime" id="60" type="UTCNanos" offset="0"/>
+        <field name="SecurityID" id="48" type="SecurityID" offset="8"/>
+        <field name="LastQty" id="32" type="Qty" offset="12"/>
+        <field name="LastPx" id="31" type="Price" offset="20"/>
+        <field name="TrdMatchID" id="880" type="ID" offset="28"/>
+    </sbe:message>
+    <sbe:message name="FeedCross" id="210" blockLength="37" sinceVersion="3"
+            description="the result of an auction; ITCH Q">
+        <field name="TransactTime" id="60" type="UTCNanos" offset="0"/>
+        <field name="SecurityID" id="48" type="SecurityID" offset="8"/>
+        <field name="LastQty" id="32" type="Qty" offset="12"/>
+        <field name="LastPx" id="31" type="Price" offset="20"/>
+        <field name="TrdMatchID" id="880" type="ID" offset="28"/>
+        <field name="CrossType" id="20105" type="CrossType" offset="36"/>
+    </sbe:message>
+    <sbe:message name="FeedTradeBroken" id="211" blockLength="20" sinceVersion="3"
+            description="a trade was busted; ITCH B">
+        <field name="TransactTime" id="60" type="UTCNanos" offset="0"/>
+        <field name="SecurityID" id="48" type="SecurityID" offset="8"/>
+        <field name="TrdMatchID" id="880" type="ID" offset="12"/>
+    </sbe:message>
+    <sbe:message name="FeedImbalance" id="212" blockLength="38" sinceVersion="3"
+            description="what an auction would do now; ITCH I">
+        <field name="TransactTime" id="60" type="UTCNanos" offset="0"/>
+        <field name="SecurityID" id="48" type="SecurityID" offset="8"/>
+        <field name="PairedQty" id="20106" type="Qty" offset="12"/>
+        <field name="ImbalanceQty" id="20107" type="Qty" offset="20"/>
+        <field name="ImbalanceSide" id="20108" type="ImbalanceSide" offset="28"/>
+        <field name="IndicativePx" id="20109" type="Price" offset="29"/>
+        <field name="CrossType" id="20105" type="CrossType" offset="37"/>
+    </sbe:message>
+    <sbe:message name="FeedSnapshotEnd" id="213" blockLength="20" sinceVersion="3"
+            description="where to join the feed; GLIMPSE G">
+        <field name="TransactTime" id="60" type="UTCNanos" offset="0"/>
+        <field name="SecurityID" id="48" type="SecurityID" offset="8"/>
+        <field name="NextSeqNo" id="20018" type="SeqNum" offset="12"/>
     </sbe:message>
 </sbe:messageSchema>

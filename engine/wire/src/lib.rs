@@ -17,6 +17,7 @@
 pub mod acceptor;
 pub mod client;
 pub mod credentials;
+pub mod feed;
 pub mod frame;
 pub mod layout;
 pub mod numbers;

@@ -9,6 +9,7 @@
 
 #[macro_use]
 mod macros;
+pub(crate) mod feed;
 
 use crate::layout::{Field, GroupLayout, TemplateLayout};
 use crate::numbers::PARTIAL_DECLINE;

@@ -1,6 +1,8 @@
 //! Fuzzes bytes and message orders: nothing panics, and whatever decodes re-encodes identically.
 #![allow(clippy::unwrap_used, reason = "a test says what it expects by failing")]
 
+#[path = "fuzz/feed.rs"]
+mod feed;
 mod samples;
 
 use bolero::{TypeGenerator, check};

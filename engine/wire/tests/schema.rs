@@ -4,7 +4,7 @@
 
 use gavel_types::*;
 use gavel_wire::frame::{SCHEMA_ID, SCHEMA_VERSION};
-use gavel_wire::layout::{Field, TEMPLATES};
+use gavel_wire::layout::{FEED_TEMPLATES, Field, TEMPLATES};
 use gavel_wire::numbers::{Numbered, Numbers};
 use roxmltree::{Document, Node, ParsingOptions};
 use std::collections::BTreeMap;
@@ -95,8 +95,8 @@ fn fields_match(doc: &Document<'_>, node: Node<'_, '_>, fields: &[Field], block_
 fn every_template_has_the_layout_of_its_struct() {
     let doc = schema();
     let messages: Vec<_> = elements(doc.root_element(), "message").collect();
-    assert_eq!(messages.len(), TEMPLATES.len());
-    for (node, layout) in messages.into_iter().zip(TEMPLATES) {
+    assert_eq!(messages.len(), TEMPLATES.len() + FEED_TEMPLATES.len());
+    for (node, layout) in messages.into_iter().zip(TEMPLATES.iter().chain(FEED_TEMPLATES)) {
         assert_eq!(node.attribute("name"), Some(layout.name));
         assert_eq!(number::<u16>(node, "id"), layout.id);
         fields_match(&doc, node, layout.fields, layout.block_bytes);
@@ -226,6 +226,10 @@ fn every_enumeration_has_the_values_of_ours() {
         "KillScope" = KillScope,
         "KillAction" = KillAction,
         "SteeringResult" = SteeringResult,
+        "SystemEventCode" = SystemEventCode,
+        "TradingState" = TradingState,
+        "CrossType" = CrossType,
+        "ImbalanceSide" = ImbalanceSide,
     }
     .into();
     // Enumerations whose wire values differ from their values in gavel-types.

@@ -13,7 +13,7 @@
 //! or the client is told which are lost; an answered message is never resent, even if the engine
 //! has lost it: the client is told exactly which messages were lost.
 //! Limits: all in [`ClientConfig`]; nothing is allocated after [`Client::connect`].
-//! Not here: threads (the application polls), what orders mean, market data feeds.
+//! Not here: threads (the application polls), what orders mean. Market data is in [`feed`].
 //! Source: FIXP 1.1 (idempotent client flow, recoverable server flow); SAFETY 8, 17-20.
 //!
 //! # Example
@@ -47,6 +47,7 @@ mod answer;
 mod client;
 mod config;
 mod event;
+pub mod feed;
 mod inflow;
 pub mod initiator;
 mod key;

@@ -13,6 +13,7 @@
 
 mod crash;
 mod fault;
+mod feed;
 mod moves;
 mod report;
 mod steady;
@@ -53,6 +54,8 @@ pub enum DrillVerb {
     Storm(storm::StormArgs),
     /// Move a symbol between two loaded clusters, and compare with a book that never moved.
     Move(moves::MoveDrillArgs),
+    /// Lose packets, a line and primaries, and compare every subscriber of the feed with the log.
+    Feed(feed::FeedArgs),
     /// Read the book of one node, for `drill storm`.
     #[command(hide = true)]
     Reader { data: PathBuf },
@@ -141,6 +144,7 @@ pub fn run(verb: &DrillVerb) -> Result<Outcome> {
         DrillVerb::Storm(args) => return storm::run(args),
         DrillVerb::Reader { data } => return storm::readers::serve(data),
         DrillVerb::Move(args) => return moves::run(args),
+        DrillVerb::Feed(args) => return feed::run(args),
         DrillVerb::Watch(args) => return watch::run(args),
     };
     if args.kill == Kill::Partition {

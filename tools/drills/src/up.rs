@@ -1,5 +1,7 @@
 //! `gavel cluster up`: a cluster on loopback, until Ctrl-C. A node that is killed is restarted.
 
+pub(crate) mod feed;
+
 use crate::outcome::Outcome;
 use crate::pause::{pause, stop_flag};
 use anyhow::{Context, Result};
@@ -28,6 +30,9 @@ pub struct UpArgs {
     /// The nodes' configuration file, without a [cluster] section.
     #[arg(long, value_name = "FILE")]
     pub config: Option<PathBuf>,
+    /// Also publish the market data feed, on loopback.
+    #[arg(long)]
+    pub feed: bool,
     /// Once all nodes run, write a line for each to this file.
     #[arg(long, value_name = "FILE")]
     pub ready_file: Option<PathBuf>,
@@ -45,6 +50,8 @@ pub fn run(args: &UpArgs) -> Result<Outcome> {
         let _ = std::fs::remove_file(path);
     }
     let UpArgs { nodes, ack, dir, config, .. } = args.clone();
+    let with_feed = args.feed.then(|| feed::configuration(config.as_deref())).transpose()?;
+    let config = with_feed.as_ref().map(|file| file.path().into()).or(config);
     let mut cluster = PrivateCluster::start(&ClusterSetup { nodes, ack, dir, config })?;
     for (id, orders, process) in cluster.nodes() {
         let admin = admin_url(&cluster, orders)?;
@@ -53,7 +60,13 @@ pub fn run(args: &UpArgs) -> Result<Outcome> {
     let first = cluster.addrs()[0];
     println!("{nodes} nodes run; one of them leads, and the others follow it. Ctrl-C stops them.");
     println!("Next, from another terminal:");
-    println!("  gavel trade --connect {first}");
+    if feed::await_session(&cluster)? {
+        let admin = admin_url(&cluster, first)?;
+        println!("  gavel trade --connect {first} --admin {admin}");
+        println!("  gavel feed read --admin {admin}");
+    } else {
+        println!("  gavel trade --connect {first}");
+    }
     println!("  gavel cluster status {}", cluster.dir().display());
     println!("Kill one of the processes (kill -9), and the others go on.");
     if let Some(path) = &args.ready_file {
@@ -81,7 +94,8 @@ fn publish(path: &Path, cluster: &PrivateCluster) -> Result<()> {
     for (id, orders, process) in cluster.nodes() {
         let url = admin_url(cluster, orders)?;
         let admin = url.rsplit('/').next().unwrap_or_default();
-        let _ = writeln!(lines, "id={id} order={orders} admin={admin} pid={process}");
+        let feed = feed::ready_words(cluster, id);
+        let _ = writeln!(lines, "id={id} order={orders} admin={admin} pid={process}{feed}");
     }
     write_ready_file(path, &lines)
 }

@@ -6,19 +6,28 @@
 //! Limits: [`NODES`] nodes.
 //! Not here: one process (node.rs), network namespaces (hosts.rs).
 
+mod files;
+
+pub use files::make_key;
+pub(crate) use files::{addresses, section};
+use files::{config_of, localize};
+
 use crate::Signal;
+use crate::feed::Localizer;
 use crate::hosts::{Hosts, Net};
 use crate::node::{PrivateNode, Setup, own_binary, scratch_dir};
-use anyhow::{Context, Result, bail, ensure};
-use gavel_config::Settings;
+use anyhow::{Context, Result, anyhow, ensure};
+use gavel_admin::URL_FILE;
+use gavel_admin::client::{Client, Credentials};
+use gavel_client::feed::FeedConfig;
+use gavel_config::{FeedSettings, Settings};
 use gavel_contract::ClusterTiming;
 use gavel_node::control::{Answer, Request, Status, ask};
-use std::fmt::Write;
-use std::fs::{self, OpenOptions};
-use std::io::Write as _;
-use std::net::{SocketAddr, TcpListener, UdpSocket};
+use gavel_types::FeedChannel;
+use std::fs;
+use std::net::{Ipv4Addr, SocketAddr};
 use std::ops::RangeInclusive;
-use std::os::unix::fs::OpenOptionsExt;
+use std::os::fd::AsFd;
 use std::os::unix::process::ExitStatusExt;
 use std::path::{Path, PathBuf};
 
@@ -44,6 +53,7 @@ struct Member {
     /// None for a node without a `[cluster]` section.
     peers: Option<SocketAddr>,
     node: PrivateNode,
+    feed: Option<FeedSettings>,
 }
 
 /// Nodes that run, or were killed and can be started again.
@@ -80,24 +90,27 @@ impl PrivateCluster {
         if setup.nodes != 1 {
             return Self::start_with(binary, setup, hosts, keys);
         }
-        let (data, config) = (setup.dir.clone(), setup.config.clone());
-        let (mut single, mut addr) = (Setup { data, config, ..Setup::default() }, None);
+        let addr = hosts.as_ref().map(|hosts| hosts.addresses()[0].1);
+        let (mut config, mut feed, mut scratch) = (setup.config.clone(), None, None);
+        let base = config.as_deref().map(gavel_text::read).transpose()?.unwrap_or_default();
+        if Settings::parse("", &base).is_ok_and(|settings| settings.feed.is_some()) {
+            let own = scratch.insert(scratch_dir()?).path().join("node.toml");
+            let host = addr.map_or(Ipv4Addr::LOCALHOST.into(), |addr| addr.ip());
+            let text = Localizer::default().localize(&base, host, &own)?;
+            feed = Settings::parse(&own.display().to_string(), &text)?.feed;
+            fs::write(config.insert(own), text).context("writing the node's configuration")?;
+        }
+        let mut single = Setup { data: setup.dir.clone(), config, ..Setup::default() };
         if let Some(hosts) = &mut hosts {
             let config =
-                setup.config.as_deref().context("a node on a host needs a configuration")?;
+                single.config.as_deref().context("a node on a host needs a configuration")?;
             single.prefix = hosts.prepare_node(1, binary, config)?;
-            addr = Some(hosts.addresses()[0].1);
         }
         let mut node = PrivateNode::spawn_as(binary.to_owned(), &single, addr)?;
         node.wait_ready()?;
         let (dir, timing) = (node.data().to_owned(), ClusterTiming::default());
-        Ok(Self {
-            members: vec![Member { id: 1, peers: None, node }],
-            hosts,
-            timing,
-            dir,
-            _scratch: None,
-        })
+        let members = vec![Member { id: 1, peers: None, node, feed }];
+        Ok(Self { members, hosts, timing, dir, _scratch: scratch })
     }
 
     /// Starts a cluster, each node on one of `hosts` if there are any. `keys` are further lines of
@@ -140,9 +153,10 @@ impl PrivateCluster {
         let timing = ClusterTiming::default();
         let members = Vec::new();
         let mut cluster = Self { members, hosts, timing, dir: dir.clone(), _scratch: scratch };
-        for (place, (peers, orders)) in addresses.iter().enumerate() {
-            let id = place as u8 + 1;
-            let config = dir.join(format!("node-{id}.toml"));
+        for (id, ((peers, orders), base)) in
+            (1..).zip(addresses.iter().zip(localize(&base, &dir, &addresses)?))
+        {
+            let config = config_of(&dir, id);
             let text = format!("{base}\n{}{keys}", section(id, &setup.ack, &key, &addresses));
             let settings = Settings::parse(&config.display().to_string(), &text)?;
             cluster.timing = settings.cluster.context("it has a [cluster] section")?.plan.timing;
@@ -154,7 +168,7 @@ impl PrivateCluster {
             let setup =
                 Setup { data, config: Some(config), reuses_log: true, prefix, ..Setup::default() };
             let node = PrivateNode::spawn_as(binary.to_owned(), &setup, Some(*orders))?;
-            cluster.members.push(Member { id, peers: Some(*peers), node });
+            cluster.members.push(Member { id, peers: Some(*peers), node, feed: settings.feed });
         }
         for member in &mut cluster.members {
             member.node.wait_ready().with_context(|| format!("node {}", member.id))?;
@@ -196,6 +210,31 @@ impl PrivateCluster {
     #[must_use]
     pub fn status(&self, addr: SocketAddr) -> Option<Status> {
         status_of(self.data(addr)?)
+    }
+
+    /// Where a channel of the feed is, with each node's servers; `None` without a feed.
+    #[must_use]
+    pub fn feed(&self, channel: FeedChannel) -> Option<FeedConfig> {
+        let nodes: Vec<_> = self.members.iter().filter_map(|it| it.feed.as_ref()).collect();
+        crate::feed::of_nodes(&nodes, channel)
+    }
+
+    /// Calls `work` with a client of a node's admin API, inside that node's network namespace.
+    pub fn with_admin<T: Send>(
+        &self,
+        addr: SocketAddr,
+        work: impl FnOnce(&Client) -> Result<T> + Send,
+    ) -> Result<T> {
+        let url = fs::read_to_string(self.data(addr).context("no such node")?.join(URL_FILE))?;
+        let process = self.process(addr).context("the node does not run")?;
+        let call = || {
+            if !addr.ip().is_loopback() {
+                let namespace = fs::File::open(format!("/proc/{process}/ns/net"))?;
+                rustix::thread::move_into_link_name_space(namespace.as_fd(), None)?;
+            }
+            work(&Client::new(&url, &Credentials::default()).map_err(|error| anyhow!(error))?)
+        };
+        std::thread::scope(|scope| scope.spawn(call).join()).ok().context("the call ended early")?
     }
 
     /// The order addresses, in the order of the nodes' ids.
@@ -317,103 +356,5 @@ pub fn status_of(data: &Path) -> Option<Status> {
     match ask(data, Request::Status) {
         Ok(Answer::Status(status)) => Some(status),
         _ => None,
-    }
-}
-
-/// Writes a new cluster key to a file that only its owner can read.
-///
-/// # Errors
-/// If the file is there already, or cannot be written.
-pub fn make_key(path: &Path) -> Result<()> {
-    let mut bytes = [0; 32];
-    std::io::Read::read_exact(&mut fs::File::open("/dev/urandom")?, &mut bytes)
-        .context("cannot read random bytes from the system")?;
-    let mut options = OpenOptions::new();
-    let file = options.write(true).create_new(true).mode(0o600).open(path);
-    let mut file = file.with_context(|| format!("{} cannot be made", path.display()))?;
-    let digits = crate::session::hex(&bytes);
-    writeln!(
-        file,
-        "# Key of a Gavel cluster: the same file on every node, and nowhere else.\n{digits}"
-    )
-    .and_then(|()| file.sync_all())
-    .with_context(|| format!("{} cannot be written", path.display()))
-}
-
-/// The peer and order addresses of the nodes in `dir`: those of the last run, or else free ports.
-pub(crate) fn addresses(dir: &Path, nodes: u8) -> Result<Vec<(SocketAddr, SocketAddr)>> {
-    let path = dir.join("addresses");
-    if let Ok(text) = fs::read_to_string(&path) {
-        let parse = |line: &str| {
-            let (peers, orders) = line.split_once(' ')?;
-            Some((peers.parse().ok()?, orders.parse().ok()?))
-        };
-        let known: Option<Vec<_>> = text.lines().map(parse).collect();
-        let known = known.with_context(|| format!("{} holds no addresses", path.display()))?;
-        if known.len() != usize::from(nodes) {
-            bail!(
-                "{1} holds a cluster of {0} nodes: start it with --nodes {0}, or name another \
-                 directory",
-                known.len(),
-                dir.display()
-            );
-        }
-        return Ok(known);
-    }
-    // The sockets stay bound until all ports are chosen, so that none is chosen twice.
-    let mut held = Vec::new();
-    let mut chosen = Vec::new();
-    for _ in 0..nodes {
-        let (peers, orders) =
-            (TcpListener::bind("127.0.0.1:0")?, TcpListener::bind("127.0.0.1:0")?);
-        let at = peers.local_addr()?;
-        let datagrams = UdpSocket::bind(at)?;
-        chosen.push((at, orders.local_addr()?));
-        held.push((peers, orders, datagrams));
-    }
-    let text: String = chosen.iter().map(|(peers, orders)| format!("{peers} {orders}\n")).collect();
-    fs::write(&path, text).with_context(|| format!("writing {}", path.display()))?;
-    Ok(chosen)
-}
-
-/// The `[cluster]` section of one node.
-pub(crate) fn section(
-    id: u8,
-    ack: &str,
-    key: &Path,
-    addresses: &[(SocketAddr, SocketAddr)],
-) -> String {
-    let mut text = format!(
-        "[cluster]\nname = \"private\"\nnode = {id}\nkey = {:?}\nack = {ack:?}\npeers = [\n",
-        key.display().to_string()
-    );
-    for (place, (peers, orders)) in addresses.iter().enumerate() {
-        let _ = writeln!(
-            text,
-            "    {{ id = {}, address = \"{peers}\", orders = \"{orders}\" }},",
-            place + 1
-        );
-    }
-    text + "]\n"
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn a_cluster_in_one_folder_keeps_its_addresses_and_its_size() {
-        let dir = tempfile::tempdir().unwrap();
-        let first = addresses(dir.path(), 3).unwrap();
-        let mut ports: Vec<_> = first.iter().flat_map(|(a, b)| [a.port(), b.port()]).collect();
-        ports.sort_unstable();
-        ports.dedup();
-        assert_eq!(ports.len(), 6);
-        assert_eq!(addresses(dir.path(), 3).unwrap(), first);
-        assert!(addresses(dir.path(), 5).unwrap_err().to_string().contains("cluster of 3 nodes"));
-        let settings = section(2, "held", &dir.path().join("a.key"), &first);
-        let settings = gavel_config::Settings::parse("node-2.toml", &settings).unwrap();
-        let cluster = settings.cluster.unwrap();
-        assert_eq!(cluster.own().address.ip().zip(cluster.own().orders.ip()), Some(first[1]));
     }
 }

@@ -200,13 +200,8 @@ impl Hosts {
     /// # Errors
     /// If the system refuses.
     pub fn drop_incoming(&self, host: u8, matching: Option<&str>) -> Result<()> {
-        let mut rules = "add table faults; add chain faults in { type filter hook input \
-                         priority 0; }; flush table faults"
-            .to_owned();
-        rules.extend(matching.map(|it| format!("; add rule faults in iifname peers {it} drop")));
-        let status = self.command(host).args(["nft", &rules]).status()?;
-        ensure!(status.success(), "this user may not make packet filters here: install nftables");
-        Ok(())
+        let rules = Vec::from_iter(matching.map(|it| format!("iifname peers {it}")));
+        drop_incoming(self.command(host).arg("nft"), &rules)
     }
 
     /// Blocks these links of a host in both directions.
@@ -243,6 +238,28 @@ impl Drop for Hosts {
             let _ = keeper.wait();
         }
     }
+}
+
+/// Makes the clients' namespace drop the packets that match one of these nftables expressions, and
+/// no others.
+///
+/// # Errors
+/// If the system refuses.
+pub fn drop_at_clients(matching: &[String]) -> Result<()> {
+    ensure!(std::env::var_os(INSIDE).is_some(), "packets are dropped in a namespace only");
+    drop_incoming(&mut Command::new("nft"), matching)
+}
+
+fn drop_incoming(nft: &mut Command, matching: &[String]) -> Result<()> {
+    let mut rules =
+        "add table faults; add chain faults in { type filter hook input priority 0; }; \
+                     flush table faults"
+            .to_owned();
+    rules.extend(matching.iter().map(|it| format!("; add rule faults in {it} drop")));
+    let status = nft.arg(&rules).status();
+    let cure = "this user may not make packet filters here: install nftables";
+    ensure!(status.is_ok_and(|status| status.success()), cure);
+    Ok(())
 }
 
 /// Sets the state of a host's bridge ports. A disabled port drops packets silently. This uses

@@ -11,6 +11,7 @@ pub mod cluster;
 pub mod digest;
 pub mod directory;
 pub mod disk;
+pub mod feed;
 pub mod hosts;
 pub mod load;
 pub mod node;

@@ -6,7 +6,7 @@
 #![forbid(unsafe_code)]
 
 use gavel_book::{Book, ENDED_MAX};
-use gavel_contract::{Machine, Outbox};
+use gavel_contract::{Machine, OrderMachine, Outbox};
 use gavel_matching::figures::median;
 use gavel_matching::matching::{Prepared, log_of, plan};
 use gavel_matching::workload::{Op, OpKind, OpSide, Workload};
@@ -34,8 +34,8 @@ enum Case {
     FillOrKill,
     /// A query of this many levels a side.
     Depth(u8),
-    /// An order and its cancel in a call phase in which all levels cross. Each of the two computes
-    /// the indicative price.
+    /// An order and its cancel in a call phase in which all levels cross. After each of the two the
+    /// indicative price is computed, as for the feed.
     Auction,
     /// A cancel of an unknown order, which searches the session's full history.
     UnknownCancel,
@@ -110,7 +110,12 @@ impl Bench {
 
     fn apply(&mut self) {
         let mut last = LastKind(0);
-        self.records.iter().for_each(|record| self.book.apply_whole(record, &mut last));
+        for record in &self.records {
+            self.book.apply_whole(record, &mut last);
+            if self.answer == ReportKind::Canceled {
+                black_box(self.book.indicative(SYMBOL));
+            }
+        }
         assert_eq!(last.0, self.answer.code(), "the book answers as the case expects");
     }
 }

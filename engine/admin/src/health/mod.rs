@@ -11,6 +11,7 @@ mod archive;
 mod bypass;
 mod cluster;
 mod directories;
+mod feed;
 mod findings;
 mod network;
 mod process;
@@ -47,6 +48,8 @@ pub fn assess(status: &mut Status, lag_max_seconds: f64) {
     venue::check(&mut found, status);
     storage::check(&mut found, status);
     status.archive.iter().for_each(|it| archive::check(&mut found, it, status.time));
+    let sent_feed = status.feed.iter().filter(|_| status.replication.primary);
+    sent_feed.for_each(|it| feed::check(&mut found, it));
     status.findings = found.finish();
     status.healthy = status.findings.iter().all(|finding| finding.severity != Critical);
 }

@@ -6,6 +6,7 @@
 mod archive;
 mod bypass;
 mod compat;
+mod feed;
 mod text;
 
 pub(crate) use compat::compat;
@@ -25,6 +26,7 @@ pub(crate) fn standard(api: &Api, _: &Call) -> Result<Reply, Problem> {
         section(&mut page, &status);
     }
     archive::write(&mut page, &status);
+    feed::write(&mut page, &status);
     peers(&mut page, &status.replication);
     Ok(page.into_reply())
 }

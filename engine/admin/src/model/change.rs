@@ -55,6 +55,8 @@ pub enum Change {
     Verify(Verify),
     /// Take a step of a symbol's move.
     Move(SymbolMove),
+    /// End the feed's session, and begin the next.
+    FeedSession,
     /// Write a snapshot.
     Snapshot,
     /// Write a backup.

@@ -2,7 +2,7 @@
 
 use super::directories::{Directories, PendingLimit, SnapshotTransfer};
 use super::venue::{Scope, Session};
-use super::{Archive, Bypass};
+use super::{Archive, Bypass, Feed};
 use crate::histogram::Histogram;
 use std::collections::BTreeMap;
 
@@ -45,6 +45,8 @@ documents! {
         pub bypass: Vec<Bypass>,
         /// The order archive; null if `[archive]` names no folder.
         pub archive: Option<Archive>,
+        /// The market data feed; null if it is off.
+        pub feed: Option<Feed>,
     }
 
     /// How urgent a finding is.

@@ -276,8 +276,7 @@ impl Pair {
         });
         live.sort_by_key(|(symbol, side, price, _)| (*symbol, *side, *price));
         assert_eq!(self.shadow.orders(), live, "{record:?}");
-        self.shadow.check_best();
-        self.shadow.check_indicative(&collected);
+        self.shadow.check_indicative(&self.fast, &collected);
     }
 
     /// Saves both books, and continues with restored copies.

@@ -1,5 +1,6 @@
 //! The displayed book, rebuilt from market data events alone.
 
+use gavel_contract::OrderMachine;
 use gavel_types::{
     Event, EventKind, OrdStatus, OrderRejectReason, Price, Qty, Report, ReportBody, Side, SymbolId,
     TradingPhase, TrdMatchId,
@@ -10,10 +11,7 @@ use std::collections::BTreeMap;
 #[derive(Default)]
 pub(crate) struct Shadow {
     queues: BTreeMap<(SymbolId, u8, Price), Vec<(u64, u64)>>,
-    best: BTreeMap<(SymbolId, u8), (Price, Qty)>,
     phases: BTreeMap<SymbolId, TradingPhase>,
-    /// The published auction price, volume and imbalance of each symbol.
-    indicative: BTreeMap<SymbolId, (Price, Qty, u64)>,
     last_match: u64,
 }
 
@@ -42,9 +40,6 @@ impl Shadow {
             EventKind::Execute | EventKind::Reduce | EventKind::Delete | EventKind::Replace => {
                 self.less(id, event, kind);
             }
-            EventKind::BestBid | EventKind::BestAsk => {
-                self.best.insert((event.symbol, event.side), (event.price, event.qty));
-            }
             EventKind::Trade => {
                 let TrdMatchId(last) = TrdMatchId(event.other);
                 assert!(last > self.last_match, "matches are told in order");
@@ -54,9 +49,7 @@ impl Shadow {
                 let phase = TradingPhase::from_code(event.flags).expect("a phase has a code");
                 self.phases.insert(event.symbol, phase);
             }
-            EventKind::Indicative => {
-                self.indicative.insert(event.symbol, (event.price, event.qty, event.other));
-            }
+            EventKind::Bust | EventKind::Change => panic!("a book makes no {kind:?}"),
         }
     }
 
@@ -90,23 +83,6 @@ impl Shadow {
         orders
     }
 
-    /// Checks that the published best prices agree with the published orders.
-    pub(crate) fn check_best(&self) {
-        let mut best: BTreeMap<(SymbolId, u8), (Price, Qty)> = BTreeMap::new();
-        for ((symbol, side, price), queue) in &self.queues {
-            let level = (*price, Qty(queue.iter().map(|(_, qty)| qty).sum()));
-            // Prices ascend: the last bid is the best, and the first ask.
-            if *side == Side::Buy.code() {
-                best.insert((*symbol, *side), level);
-            } else {
-                best.entry((*symbol, *side)).or_insert(level);
-            }
-        }
-        let told = self.best.iter().filter(|(_, level)| **level != (Price(0), Qty(0)));
-        let told: BTreeMap<_, _> = told.map(|(key, level)| (*key, *level)).collect();
-        assert_eq!(told, best, "the best prices were told");
-    }
-
     /// Checks that an acceptance or rejection fits the last published phase.
     pub(crate) fn check_phase(&self, report: &Report) {
         let order = match report.parse() {
@@ -123,16 +99,14 @@ impl Shadow {
         }
     }
 
-    /// Checks the published auction values against `orders`. Any price tied on volume and imbalance
-    /// passes here; the comparison of reports covers the tie-break.
-    pub(crate) fn check_indicative(&self, orders: &[Collected]) {
-        for (symbol, phase) in &self.phases {
+    /// Checks a book's indicative auction values against `orders`. Any price tied on volume and
+    /// imbalance passes here; the comparison of reports covers the tie-break.
+    pub(crate) fn check_indicative(&self, book: &impl OrderMachine, orders: &[Collected]) {
+        for (symbol, _) in self.phases.iter().filter(|(_, phase)| phase.is_collecting()) {
             let none = (Price(0), Qty(0), 0);
-            let (price, qty, imbalance) = self.indicative.get(symbol).copied().unwrap_or(none);
-            if !matches!(phase, TradingPhase::OpeningAuction | TradingPhase::ClosingAuction) {
-                assert_eq!((price, qty, imbalance), none, "no auction of {symbol:?} collects");
-                continue;
-            }
+            let (price, qty, imbalance) = book.indicative(*symbol).map_or(none, |it| {
+                (it.price, it.demand.min(it.supply), it.demand.0.abs_diff(it.supply.0))
+            });
             let orders = || orders.iter().filter(|order| order.symbol == *symbol);
             let at = |price: Price| {
                 let of = |side, reaches: &dyn Fn(Price) -> bool| -> u64 {

@@ -21,7 +21,7 @@ use crate::reports::Counters;
 use crate::symbol::{Bands, BookIndex, Places, Rules, SymbolBook};
 use gavel_contract::{BadState, StateSource};
 use gavel_types::{
-    BandAction, DefineSymbol, Nanos, Price, Qty, SessionSlot, Side, StpInstruction, SymbolId,
+    BandAction, DefineSymbol, Nanos, Price, Qty, SessionSlot, StpInstruction, SymbolId,
     TradingPhase,
 };
 use zerocopy::{FromZeros, IntoBytes};
@@ -66,11 +66,6 @@ pub(crate) fn restore(book: &mut Book, from: &mut impl StateSource) -> Result<()
     book.counters = Counters { exec: head.exec, trd_match: head.trd_match, mass: head.mass };
     book.entries = head2.entries;
     book.now = Nanos(head2.now);
-    for place in book.book_indices() {
-        let shown = [Side::Buy, Side::Sell].map(|side| book.best(place, side));
-        book.books[place.index()].published = shown;
-        book.books[place.index()].indicative = book.indicative(place);
-    }
     Ok(())
 }
 

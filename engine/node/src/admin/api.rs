@@ -146,6 +146,7 @@ impl Node for Service {
             | Change::Upgrade
             | Change::Verify(_) => return self.cluster.begin(change, dry_run),
             Change::Move(step) => self.move_symbol(step, caller, dry_run),
+            Change::FeedSession => self.next_feed_session(dry_run),
             Change::Snapshot => self.take_snapshot(dry_run),
             Change::Backup => self.back_up(dry_run),
             Change::Reload => {

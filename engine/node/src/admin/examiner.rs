@@ -42,6 +42,8 @@ pub(crate) struct Examiner {
     commit: Watermark,
     shadowed: Watermark,
     pub(super) diagnosis: Arc<Diagnosis>,
+    /// Set if this node publishes a feed.
+    pub(crate) feed: Option<Arc<crate::feed::Figures>>,
 }
 
 impl Examiner {
@@ -69,6 +71,7 @@ impl Examiner {
             commit,
             shadowed,
             diagnosis,
+            feed: None,
         }
     }
 
@@ -143,6 +146,7 @@ impl Examiner {
         }));
         status.bypass = bypass::figures();
         status.archive = facts.archive;
+        status.feed = self.feed_figures();
         status.stopping = facts.is_stopping;
         status.maintenance = self.is_in_maintenance.load(Relaxed);
         status.host.clock_behind_seconds = facts.clock_behind.map(|by| by.as_secs_f64());

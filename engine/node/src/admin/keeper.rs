@@ -3,6 +3,7 @@
 //! ```text
 //! the node's files --what has changed--> the log (at the primary): founding, names, hours, keys
 //! the tz database  --new turns---------> the log (at the primary)
+//! [feed], the date --sessions----------> the log (at the primary)
 //! the log          --keys, names-------> the authenticator, the admin API (at every node)
 //! ```
 //!
@@ -80,7 +81,7 @@ struct Keeper {
 }
 
 pub(super) fn context(now: Nanos) -> Context {
-    Context { now, is_key: is_public_key }
+    Context { now, is_key: is_public_key, has_feed: false }
 }
 
 impl Found {
@@ -136,12 +137,14 @@ pub(super) fn start(
         wait_briefly(|| keeper.service.has_register().then_some(()));
         let outcome = keeper.keep(true);
         keeper.report(&outcome);
+        wait_briefly(|| keeper.service.keep_feed().then_some(()));
     }
     let thread = std::thread::Builder::new().name("gavel-keeper".into());
     thread
         .spawn(move || {
             loop {
-                keeper.round(requests.recv_timeout(EVERY).ok())
+                keeper.round(requests.recv_timeout(EVERY).ok());
+                keeper.service.keep_feed();
             }
         })
         .map(drop)

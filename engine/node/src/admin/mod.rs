@@ -24,6 +24,7 @@ mod directories;
 mod episodes;
 mod examiner;
 mod export;
+mod feed;
 mod host;
 mod keeper;
 pub(crate) mod keys;

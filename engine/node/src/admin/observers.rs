@@ -206,6 +206,7 @@ pub(crate) struct ExecutorSample {
     pub(super) change: Option<ChangeReceipt>,
     pub(super) has_register: bool,
     pub(super) revision: u64,
+    pub(super) feed: gavel_session::FeedStatus,
     pub(super) next_thaw: Option<(Nanos, MoveCommand)>,
     pub(super) ring: Occupancy,
 }
@@ -251,6 +252,7 @@ impl Observer<Executor<Book>> for ExecutorObserver {
             // log's.
             has_register: machine.has_register() && machine.regime().has_limits(),
             revision: machine.register().revision(),
+            feed: machine.feed(),
             next_thaw: machine.next_thaw(),
             ring: executor.occupancy(),
         }

@@ -87,7 +87,9 @@ impl Service {
                     "The venue is not founded yet. See `gavel status`.",
                 ));
             }
-            let plan = gavel_venue::plan(&venue, change, context(self.clock.now().utc))?;
+            let has_feed = self.start.settings.feed.is_some();
+            let context = gavel_venue::Context { has_feed, ..context(self.clock.now().utc) };
+            let plan = gavel_venue::plan(&venue, change, context)?;
             if plan.touches_risk {
                 caller.require(Role::Risk)?;
             }

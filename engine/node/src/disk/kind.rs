@@ -18,6 +18,7 @@ pub(crate) fn hosted_plan(settings: &Settings) -> Plan {
     let mut plan = settings.plan.clone();
     plan.book.symbols.clear();
     plan.hours.clear();
+    plan.feed = None;
     plan.reports.bytes_max = 0;
     plan.session.connections_max = 1;
     plan

@@ -24,6 +24,7 @@ use crate::disk::ports::Node;
 use crate::events::event;
 pub use crate::exit::Failure;
 use crate::exit::no_thread;
+use crate::feed;
 use crate::start::ready_file::ReadyFile;
 use crate::start::{Start, preflight, tuning};
 use gavel_book::Book;
@@ -59,6 +60,8 @@ pub fn serve(start: &Start) -> Result<(), Failure> {
         transport::open(start, &life.clock)?;
     names.iter().for_each(|name| banner.add("transport", name));
     let (address, listener) = (ingress.local_address(), admin::listen(start)?);
+    let feed = settings.feed.as_ref().map(feed::Sockets::open).transpose()?;
+    feed.iter().for_each(|feed| banner.add("feed", &feed.describe()));
     let (opening, plan) = (began.elapsed(), settings.plan.book.clone());
     let make: NewMachine<Book> = Box::new(move || Book::new(&plan));
     let ports = (store, ingress, egress);
@@ -78,7 +81,7 @@ pub fn serve(start: &Start) -> Result<(), Failure> {
         HotAlloc::Count => hot_alloc::HotMode::Count,
         HotAlloc::Abort => hot_alloc::HotMode::Abort,
     });
-    run(life, recovered, archive, &storage.ready, (address, listener))
+    run(life, recovered, archive, &storage.ready, (address, listener, feed))
 }
 
 /// Starts the threads of a recovered node, serves, and stops them.
@@ -87,7 +90,7 @@ fn run(
     Recovered { mut node, member, watch, readiness }: Recovered<Book, TcpIngress, TcpEgress>,
     mut archive: Option<Archiving>,
     ready: &Arc<ReadyFile>,
-    (address, listener): (SocketAddr, Option<Listener>),
+    (address, listener, feed): (SocketAddr, Option<Listener>, Option<feed::Sockets>),
 ) -> Result<(), Failure> {
     let found = follow_register(&life, &mut node);
     let Assembly { gateway, sequencer, journal, executor, egress, shadow, mut handles, .. } = node;
@@ -102,6 +105,9 @@ fn run(
         boxed(probes.egress.attach(egress), trace.as_ref()),
     ];
     agents.extend(replicator.map(|it| boxed(probes.replicator.attach(it), trace.as_ref())));
+    let feed = feed.zip(handles.feed.take()).map(|(sockets, links)| sockets.attach(links, address));
+    let (feed, servers) = feed.unzip();
+    agents.extend(feed.map(|it| boxed(it, trace.as_ref())));
     let (authenticator, keys) = authenticate(&life, &mut handles, &found)?;
     // A sleeper lets a tile wait for I/O readiness. Without one, an idle tile polls for work at
     // short intervals.
@@ -117,11 +123,13 @@ fn run(
     registration::start(start, address, listener.as_ref()).map_err(no_thread)?;
     archive.iter_mut().for_each(|archive| archive.poll(&watch.diagnosis));
     let probed = (readers, if member.is_some() { Agents::Member } else { Agents::Single });
-    let examiner = Examiner::new(start, probed, &handles, member.as_ref(), &watch.diagnosis);
+    let mut examiner = Examiner::new(start, probed, &handles, member.as_ref(), &watch.diagnosis);
+    examiner.feed = servers.as_ref().map(|it| Arc::clone(&it.figures));
     let (shadow, asker) = admin::answering(shadow.paced());
     let control = admin::control(examiner, member.as_ref());
     let service =
         admin::start(&control, listener, &mut handles, (asker, keys), found).map_err(no_thread)?;
+    servers.map_or(Ok(()), |servers| serve_feed(servers, &service))?;
     let (admin, handles) = (Some(&*service), &mut handles);
     let reload = &|| reload::run(start, &service);
     let serving = Serving {
@@ -143,12 +151,20 @@ fn run(
     life.end(tiles);
     archive.iter_mut().for_each(Archiving::drain);
     authenticator.join();
-    if let Some((trace, path)) = trace.zip(start.trace.as_ref()) {
-        let failure = |error| Failure::usage(format!("{}: the trace: {error}", path.display()));
-        trace.write(path).map_err(failure)?;
-    }
+    trace.zip(start.trace.as_deref()).map_or(Ok(()), write_trace)?;
     messages::stopped(handles, hot_alloc::counted());
     Ok(())
+}
+
+fn write_trace((trace, path): (Trace, &std::path::Path)) -> Result<(), Failure> {
+    let failure = |error| Failure::usage(format!("{}: the trace: {error}", path.display()));
+    trace.write(path).map_err(failure)
+}
+
+/// Starts the feed's recovery servers, which take their snapshots from the shadow.
+fn serve_feed(servers: feed::Servers, service: &Arc<admin::Service>) -> Result<(), Failure> {
+    let service = Arc::clone(service);
+    servers.start(move |channel| service.feed_snapshot(channel)).map_err(no_thread)
 }
 
 /// Confines the calling thread to the topology's CPUs before it allocates the tiles' memory. Linux
@@ -218,7 +234,7 @@ fn start_tiles(
     for tile in &start.topology.tiles {
         let mut mine = Vec::new();
         for name in start.topology.agents_of(tile) {
-            // A single node has no replicator.
+            // A node may have no replicator, and no feed.
             mine.extend(agents.extract_if(.., |agent| agent.name() == name));
         }
         if mine.is_empty() {

@@ -49,6 +49,11 @@ pub(crate) fn prepare(args: Args, mut notes: Vec<String>) -> Result<Start, Confi
     if let Some(archive) = &mut settings.archive {
         archive.dir = absolute(&key("archive.dir").path(&archive.dir, &mut notes)?);
     }
+    if let Some(Err(flaw)) =
+        settings.feed.as_ref().map(|it| gavel_venue::feed_day(&it.zone, gavel_types::Nanos(0)))
+    {
+        return Err(key("feed.zone").refuse(&flaw.what, &flaw.fix));
+    }
     let origin = match &args.topology {
         Some(_) => Origin::flag("--topology"),
         None => key("node.topology"),

@@ -57,6 +57,7 @@ pub(crate) fn plan() -> Plan {
         snapshot: SnapshotPlan { every_records: 100, keep: 2, retry_ms: 100, scrub_bytes_per_s: 0 },
         reports: ReportStorePlan { bytes_max: 1 << 20, gather_bytes_max: 1 << 20, pages: 4 },
         trades_bytes_max: 1 << 20,
+        feed: None,
         ring: RingPlan {
             gateway_to_sequencer: 256,
             control_to_sequencer: 8,

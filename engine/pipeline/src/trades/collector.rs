@@ -11,9 +11,9 @@ use alloc::vec::Vec;
 use gavel_contract::{Machine, OrderMachine, Outbox, SymbolSpec};
 use gavel_session::Sessioned;
 use gavel_types::{
-    Account, Body, BustEntry, BustSide, CalendarId, CommandKind, Event, ExecTrade, LogRecord, Name,
-    Nanos, Qty, Report, ReportBody, SessionSlot, Side, Stamp, SymbolId, Table, TradingDay,
-    TrdMatchId, VenueStep,
+    Account, Body, BustEntry, BustSide, CalendarId, CommandKind, ExecTrade, LogRecord, Name, Nanos,
+    Qty, Report, ReportBody, SessionSlot, Side, Stamp, SymbolId, Table, TradingDay, TrdMatchId,
+    VenueStep,
 };
 
 /// The fills for which memory is kept between records. An auction may have many more.
@@ -77,8 +77,6 @@ struct Tap<'a, O> {
 }
 
 impl<O: Outbox> Outbox for Tap<'_, O> {
-    const KEEPS_EVENTS: bool = O::KEEPS_EVENTS;
-
     fn free(&self) -> usize {
         self.out.free()
     }
@@ -93,10 +91,6 @@ impl<O: Outbox> Outbox for Tap<'_, O> {
         };
         self.fills.push(Fill { body: *body, session: report.session, account });
         self.out.fill(report, account);
-    }
-
-    fn event(&mut self, event: &Event) {
-        self.out.event(event);
     }
 }
 

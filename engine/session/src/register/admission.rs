@@ -7,12 +7,12 @@
 
 use super::check::allows;
 use crate::apply::Right;
-use crate::{Session, Sessioned};
+use crate::{Session, Sessioned, feed};
 use gavel_contract::{OrderMachine, Outbox, StepResult};
 use gavel_types::limits::FIRMS_MAX;
 use gavel_types::{
-    Account, Body, BusinessRejectReason, Command, FirmId, InstrumentQuery, KeyRole, Listing,
-    LogRecord, NewOrder, RejectedMessage, ReplaceOrder, Report, SessionSlot, SessionUuid,
+    Account, Body, BusinessRejectReason, Command, EventKind, FirmId, InstrumentQuery, KeyRole,
+    Listing, LogRecord, NewOrder, RejectedMessage, ReplaceOrder, Report, SessionSlot, SessionUuid,
     SteeringReport, SteeringResult, Table, planted,
 };
 use gavel_wire::client::refusal;
@@ -191,7 +191,10 @@ impl<M: OrderMachine> Sessioned<M> {
                 return Some(StepResult::Done);
             }
             Body::SetPhase(asked) => self.notices.changed = Some(asked.symbol),
-            Body::DefineSymbol(asked) => self.notices.changed = Some(asked.symbol),
+            Body::DefineSymbol(asked) => {
+                self.notices.changed = Some(asked.symbol);
+                feed::tell(out, EventKind::Change, asked.symbol, 0);
+            }
             _ => {}
         }
         None

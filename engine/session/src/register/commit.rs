@@ -7,14 +7,14 @@
 use super::accounts_in;
 use super::check::{ChangeRefusal, allows, amendment_of, symbol_of};
 use super::draft::ANY_REVISION;
-use crate::Sessioned;
 use crate::numbering::Numbering;
 use crate::timers::Pause;
+use crate::{Sessioned, feed};
 use alloc::vec::Vec;
 use gavel_contract::{Additions, Amendment, Discard, OrderMachine, Outbox, StepResult};
 use gavel_types::limits::BURST;
 use gavel_types::{
-    CancelReason, DefineSymbol, FirmEntry, FirmId, KillScope, LogRecord, OperatorAction,
+    CancelReason, DefineSymbol, EventKind, FirmEntry, FirmId, KillScope, LogRecord, OperatorAction,
     OperatorCommand, RiskLimits, SessionSlot, Stamp, StpInstruction, SymbolId, Table, TrdMatchId,
     VenueCommand, VenueStep, planted,
 };
@@ -213,6 +213,7 @@ impl<M: OrderMachine> Sessioned<M> {
                 .or((step.table == Table::Instrument.code()).then_some(SymbolId(step.id as u32)))
         });
         if applying.changed.is_some() && applying.changed != symbol {
+            applying.changed.into_iter().for_each(|it| feed::tell(out, EventKind::Change, it, 0));
             self.notices.changed = applying.changed.take();
             return StepResult::Done;
         }

@@ -7,11 +7,11 @@
 
 use crate::numbering::Numbering;
 use crate::timers::Pause;
-use crate::{Session, Sessioned};
+use crate::{Session, Sessioned, feed};
 use gavel_contract::{Amendment, BustedFill, OrderMachine, Outbox, StepResult};
 use gavel_types::{
-    BustSide, ExecBust, FirmId, InstrumentNotice, InstrumentQuery, InstrumentsEnd, Listing,
-    LogRecord, Name, Report, SessionSlot, Side, Stamp, SymbolId, TrdMatchId, planted,
+    BustSide, EventKind, ExecBust, FirmId, InstrumentNotice, InstrumentQuery, InstrumentsEnd,
+    Listing, LogRecord, Name, Report, SessionSlot, Side, Stamp, SymbolId, TrdMatchId, planted,
 };
 
 /// The notices of the current record that are not made yet.
@@ -113,6 +113,7 @@ impl<M: OrderMachine> Sessioned<M> {
     /// Applies a Bust step: corrects the positions, and reports to both sides.
     pub(super) fn bust(&mut self, stamp: Stamp, trade: TrdMatchId, out: &mut impl Outbox) {
         let Some((entry, sides)) = self.register.bust(trade) else { return };
+        feed::tell(out, EventKind::Bust, entry.symbol, trade.0);
         let told = if planted!(self, BustTellsBuyerOnly) { 1 } else { 2 };
         for (nth, (side, of)) in [Side::Buy, Side::Sell].into_iter().zip(sides).enumerate() {
             let (symbol, qty, account) = (entry.symbol, entry.qty, of.account);

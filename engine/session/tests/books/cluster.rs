@@ -103,14 +103,33 @@ pub(crate) fn zeroed<T: TryFromBytes>() -> T {
     T::try_read_from_prefix(&Command::new_zeroed().body).ok().unwrap().0
 }
 
-fn run(machine: &mut impl Machine, record: &LogRecord) -> Vec<Report> {
-    let mut out = Slots { reports: Vec::new(), free: limits::BURST + 1 };
+/// Collects reports until its slots are used up, and the feed's messages.
+struct Heard<'a>(Slots, &'a mut Vec<FeedMessage>);
+
+impl Outbox for Heard<'_> {
+    const KEEPS_MESSAGES: bool = true;
+
+    fn free(&self) -> usize {
+        self.0.free
+    }
+
+    fn push(&mut self, report: Report) {
+        self.0.push(report);
+    }
+
+    fn message(&mut self, message: &FeedMessage) {
+        self.1.push(*message);
+    }
+}
+
+fn run(machine: &mut impl Machine, record: &LogRecord, feed: &mut Vec<FeedMessage>) -> Vec<Report> {
+    let mut out = Heard(Slots { reports: Vec::new(), free: limits::BURST + 1 }, feed);
     let mut progress = machine.apply(record, &mut out);
     while progress == StepResult::Paused {
-        out.free = limits::BURST + 1;
+        out.0.free = limits::BURST + 1;
         progress = machine.resume(&mut out);
     }
-    out.reports
+    out.0.reports
 }
 
 struct Snapshot(Vec<u8>, usize);
@@ -144,20 +163,34 @@ pub(crate) struct Cluster {
     pub(crate) now: Nanos,
     /// The sequenced reports, each with its client.
     pub(crate) reports: Vec<(u8, Report)>,
+    pub(crate) term: Term,
+    pub(crate) feed: Vec<FeedMessage>,
 }
 
 impl Cluster {
     pub(crate) fn new(plan: BookPlan) -> Self {
         let fast = Sessioned::new(&SESSIONS, Book::new(&plan));
         let naive = Some(Sessioned::new(&SESSIONS, ReferenceBook::new(&plan)));
-        Self { plan, fast, naive, now: Nanos(1), reports: Vec::new() }
+        Self {
+            plan,
+            fast,
+            naive,
+            now: Nanos(1),
+            reports: Vec::new(),
+            term: Term(1),
+            feed: Vec::new(),
+        }
     }
 
     pub(crate) fn apply(&mut self, command: Command) {
-        let stamp = Stamp { index: self.fast.applied().next(), term: Term(1), time: self.now };
-        let reports = run(&mut self.fast, &LogRecord { stamp, command });
+        let stamp = Stamp { index: self.fast.applied().next(), term: self.term, time: self.now };
+        let reports = run(&mut self.fast, &LogRecord { stamp, command }, &mut self.feed);
         if let Some(naive) = &mut self.naive {
-            assert_eq!(reports, run(naive, &LogRecord { stamp, command }), "{command:?}");
+            assert_eq!(
+                reports,
+                run(naive, &LogRecord { stamp, command }, &mut Vec::new()),
+                "{command:?}"
+            );
         }
         let client = |it: Report| (self.fast.sessions()[it.session.0 as usize].uuid.0[0], it);
         self.reports.extend(reports.into_iter().filter(Report::is_sequenced).map(client));

@@ -6,6 +6,7 @@ mod calendars;
 mod changes;
 mod changes_property;
 mod cluster;
+mod feed;
 mod firms;
 mod fix;
 mod moves;

@@ -13,8 +13,9 @@ use gavel_admin::model::{self, Instrument, Listing, Scalar};
 use gavel_book::SymbolSettings;
 use gavel_config::{Flaw, QTY_SCALE_MAX, check_symbol, parse_stp, qty_most};
 use gavel_types::{
-    BandAction, DefineSymbol, InstrumentEntry, KillScope, Name, OperatorAction, Price, Qty,
-    RiskLimits, SetBands, SetPhase, StpInstruction, SymbolId, TradingPhase,
+    BandAction, DefineSymbol, FeedChannel, ITCH_PRICE_MAX, InstrumentEntry, KillScope, Name,
+    OperatorAction, Price, Qty, RiskLimits, SetBands, SetPhase, StpInstruction, SymbolId,
+    TradingPhase,
 };
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -80,8 +81,11 @@ impl Planner<'_> {
         let (old, orders) = self.before.symbols.get(&symbol).copied().unzip();
         let (old_entry, orders) = (self.after.entry(symbol), orders.unwrap_or(0));
         let entry = self.overlay_entry(&old_entry, given)?;
-        let definition =
+        let mut definition =
             definition(symbol, old.map(|it| it.definition), given, self.before.orders_max)?;
+        if self.context.has_feed && old.is_none() && given.price_max.is_none() {
+            definition = within_itch(&definition, &entry.name).unwrap_or(definition);
+        }
         let base = old.unwrap_or_else(|| closed(definition));
         let new = SymbolSettings { definition, bands: bands(base.bands, given)?, ..base };
         if old == Some(new) && entry == old_entry {
@@ -107,12 +111,16 @@ impl Planner<'_> {
             self.plan.touches_risk = true;
         }
         let phase = self.set_phase(symbol, old.map(|it| (it.phase.phase, &old_entry)), &entry);
+        let was_on = old.map(|it| FeedChannel::of(&it.definition, &old_entry.name));
         let (old, new) =
             (old.map(|it| self.document(&it, &old_entry)), self.document(&new, &entry));
         let fields = differences(old.as_ref(), &new);
         let verb = if old.is_some() { "changes" } else { "is added" };
         let mut change = format!("Instrument {} {verb}: {fields}.", self.after.label(symbol));
         change.extend(phase.map(|phase| format!(" Its phase is {}.", phase_name(phase))));
+        if was_on != Some(FeedChannel::of(&definition, &entry.name)) {
+            change += &channel_words(&definition, &entry.name);
+        }
         if old.is_some() {
             let fate = if cancels && orders > 0 { "are cancelled" } else { "stay" };
             change += &format!(" Its resting orders ({orders}) {fate}.");
@@ -190,6 +198,21 @@ impl Planner<'_> {
             state: Some(entry.listing),
             ..show::instrument(settings)
         }
+    }
+}
+
+/// The definition with ITCH's highest price, if nothing else keeps it off that channel.
+fn within_itch(wide: &DefineSymbol, name: &str) -> Option<DefineSymbol> {
+    let price_max = Price(ITCH_PRICE_MAX.0 / wide.tick.0 * wide.tick.0);
+    let narrow = DefineSymbol { price_max, ..*wide };
+    (price_max >= wide.price_min && FeedChannel::obstacle(&narrow, name).is_none())
+        .then_some(narrow)
+}
+
+fn channel_words(definition: &DefineSymbol, name: &str) -> String {
+    match FeedChannel::obstacle(definition, name) {
+        None => " Its market data is on the channel itch.".into(),
+        Some(why) => format!(" Its market data is on the channel wide: {why}."),
     }
 }
 

@@ -216,6 +216,7 @@ pub const fn template_of(kind: CommandKind) -> Option<u16> {
         | CommandKind::Operator
         | CommandKind::Move
         | CommandKind::Venue
+        | CommandKind::Feed
         | CommandKind::Fragment
         | CommandKind::SetAck => return None,
     })

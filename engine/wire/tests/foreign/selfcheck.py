@@ -63,8 +63,10 @@ def main():
         print(f"{'FAILED' if faults else 'ok':6} {path.stem}")
         for fault in faults:
             print(f"       {fault}")
-    if templates != set(codec.SCHEMA.messages):
-        print(f"templates without a golden frame: {set(codec.SCHEMA.messages) - templates}")
+    # The feed's messages have no SOFH frame.
+    framed = {key for key, it in codec.SCHEMA.messages.items() if not it.name.startswith("Feed")}
+    if templates != framed:
+        print(f"templates without a golden frame: {framed - templates}")
         failures += 1
     print(f"{len(paths)} frames, {failures} failures")
     return 1 if failures or not paths else 0

@@ -228,6 +228,7 @@ pub(super) fn steered(body: &Body<'_>) -> (&'static str, Value) {
         Body::Move(b) => ("move", symbol_move(b)),
         Body::Venue(b) => ("venue", super::venue_words::step(b)),
         Body::Memo(b) => ("memo", json!({ "hex": crate::session::hex(&b.bytes) })),
+        Body::Feed(b) => ("feed", json!({ "day": b.day, "midnight": b.midnight.0 })),
         Body::Fragment(b) => ("fragment", json!({ "hex": crate::session::hex(&b[..]) })),
         Body::Kill(b) => (
             "kill",

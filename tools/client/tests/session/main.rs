@@ -5,7 +5,14 @@
 mod client_side;
 mod cluster;
 mod engine;
+mod feed;
+#[path = "../../../../engine/book/examples/argue/flow.rs"]
+mod flow;
 mod lossy;
+#[path = "../../../../engine/book/examples/argue/orders.rs"]
+mod orders;
 mod rules;
 mod scripted;
 mod shared;
+#[path = "../../../../engine/book/examples/argue/steering.rs"]
+mod steering;

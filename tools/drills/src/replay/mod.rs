@@ -8,12 +8,16 @@
 //! Limits: at most `pipeline` messages in flight.
 //! Not here: checking reports (judge.rs), parsing lines (script.rs), encodings (gavel-text).
 
+mod args;
+mod itch;
 mod judge;
 mod refusal;
 mod script;
 mod trades;
 mod venue;
 
+pub use args::ReplayArgs;
+pub use itch::Recorded;
 pub use judge::Tally;
 pub use trades::Exported;
 
@@ -22,11 +26,12 @@ use crate::outcome::{self, Broken, Outcome};
 use crate::progress;
 use crate::session;
 use anyhow::{Context, Result, bail, ensure};
+use gavel_admin::client::{Client as Admin, Credentials};
 use gavel_client::{Application, Client, ClientConfig, Event};
+use gavel_lab::feed;
 use gavel_lab::hosts::Network;
 use gavel_text::Source;
-use gavel_types::SymbolId;
-use gavel_types::limits::MD_DEPTH_MAX;
+use gavel_types::{FeedChannel, SymbolId};
 use indicatif::ProgressBar;
 use judge::Judge;
 use script::{BookFile, Contents, Line, Script};
@@ -41,68 +46,6 @@ const TIMEOUT: Duration = Duration::from_secs(120);
 
 /// Lines between two updates of the progress bar.
 const BAR_EVERY: u64 = 4_096;
-
-/// Arguments of `gavel lab replay`.
-#[derive(Clone, Debug, clap::Args)]
-pub struct ReplayArgs {
-    /// The order script: a file or a pipe, plain or compressed with gzip or zstd; - for standard
-    /// input.
-    pub script: PathBuf,
-    /// The exchange's book after each event (file or pipe); needed for scripts with B lines.
-    #[arg(long, value_name = "BOOK", requires = "levels")]
-    pub book: Option<PathBuf>,
-    /// Price levels per side to compare (1 to 64).
-    #[arg(long, requires = "book",
-          value_parser = clap::value_parser!(u8).range(1..=MD_DEPTH_MAX as i64))]
-    pub levels: Option<u8>,
-    /// Address of a running node with an empty book; by default a private node is started.
-    #[arg(long, value_name = "HOST:PORT")]
-    pub connect: Option<String>,
-    /// Key file with the role trade (from gaveld --make-key); needed if the node has sessions.keys.
-    #[arg(long, value_name = "FILE", requires = "connect")]
-    pub key: Option<PathBuf>,
-    /// Maximum number of messages in flight.
-    #[arg(long, default_value_t = 256, value_parser = clap::value_parser!(u32).range(1..=1 << 20))]
-    pub pipeline: u32,
-    /// Nodes of the private cluster.
-    #[arg(long, default_value_t = 1)]
-    pub nodes: u8,
-    /// Acknowledgement rule: local, held or quorum. By default local for one node, quorum for a
-    /// cluster.
-    #[arg(long, value_name = "RULE", value_parser = ["local", "held", "quorum"])]
-    pub ack: Option<String>,
-    /// Kill (SIGKILL) and restart the private node at this percentage of the script; may be
-    /// repeated. In a cluster the primary is killed and stays down.
-    #[arg(long, value_name = "PERCENT", conflicts_with = "connect", value_delimiter = ',',
-          value_parser = clap::value_parser!(u8).range(0..=100))]
-    pub kill_at: Vec<u8>,
-    /// Write the day's trades to this file, as `gavel venue trades` prints them, and check that
-    /// every running node gives the same.
-    #[arg(long, value_name = "FILE")]
-    pub trades_out: Option<PathBuf>,
-    /// With --connect: the admin URL of the node to ask for the trades.
-    #[arg(long, value_name = "URL", requires_all = ["connect", "trades_out"])]
-    pub admin: Option<String>,
-    /// Print one line of JSON.
-    #[arg(long)]
-    pub json: bool,
-    /// The instrument (SecurityID) to send the script's orders to.
-    #[arg(long, default_value_t = 1)]
-    pub symbol: u32,
-    /// A new data directory for the private node; by default a temporary one.
-    #[arg(long, value_name = "DIR", conflicts_with = "connect")]
-    pub data: Option<PathBuf>,
-    /// Configuration file for the private node. Symbols, conventions and limits apply; keys,
-    /// throttles and trading hours are ignored.
-    #[arg(long, value_name = "FILE", conflicts_with = "connect")]
-    pub config: Option<PathBuf>,
-    /// The network between the private nodes and the client.
-    #[arg(long, value_enum, default_value = "loopback", conflicts_with = "connect")]
-    pub network: Network,
-    /// The private nodes' topology, such as appliance-trial-8 (node.topology).
-    #[arg(long, value_name = "NAME|FILE", conflicts_with = "connect")]
-    pub topology: Option<String>,
-}
 
 /// The result of a replay.
 #[derive(Clone, Debug, PartialEq, Serialize)]
@@ -142,6 +85,9 @@ pub struct ReplayReport {
     /// With `--trades-out`.
     #[serde(flatten)]
     pub exported: Option<Exported>,
+    /// With `--itch-out`.
+    #[serde(flatten)]
+    pub recorded: Option<Recorded>,
 }
 
 /// Runs the verb.
@@ -179,6 +125,9 @@ fn print_table(report: &ReplayReport) {
         let verdict = if trades_same { "the same" } else { "NOT the same" };
         println!("trades    {trades} written, {verdict} from {trades_nodes} nodes");
     }
+    if let Some(Recorded { itch_messages, itch_rerequests }) = report.recorded {
+        println!("feed      {itch_messages} messages written, {itch_rerequests} re-requests");
+    }
     println!("digest    {}", report.digest);
 }
 
@@ -189,10 +138,13 @@ fn print_table(report: &ReplayReport) {
 pub fn replay(args: &ReplayArgs) -> Result<(ReplayReport, Tally)> {
     let day = Day::open(args)?;
     ensure!(
-        args.trades_out.is_none() || args.connect.is_none() || args.admin.is_some(),
-        "--trades-out with --connect needs the node's admin API: add --admin URL"
+        args.trades_out.is_none() && args.itch_out.is_none()
+            || args.connect.is_none()
+            || args.admin.is_some(),
+        "--trades-out or --itch-out with --connect needs the node's admin API: add --admin URL"
     );
     let trades_out = args.trades_out.as_deref().map(trades::create).transpose()?;
+    let itch_out = args.itch_out.as_deref().map(itch::create).transpose()?;
     let mut run = Run::new(args, day)?;
     run.establish()?;
     if let Some(node) = &args.connect {
@@ -203,14 +155,30 @@ pub fn replay(args: &ReplayArgs) -> Result<(ReplayReport, Tally)> {
             args.symbol
         );
     }
+    let recorder = itch_out.map(|file| run.subscribe(file)).transpose()?;
     run.drive()?;
-    let nodes = run.nodes.take();
+    let (nodes, primary) = (run.nodes.take(), run.client.address());
     let (mut report, tally) = run.report();
+    if let Some(recorder) = recorder {
+        report.recorded = Some(match &nodes {
+            Some(nodes) => {
+                let primary = primary.context("the client is connected")?;
+                nodes.with_admin(primary, |admin| recorder.finish(admin, true))?
+            }
+            None => recorder.finish(&admin(args)?, false)?,
+        });
+    }
     if let Some(file) = trades_out {
         let urls = nodes.as_ref().map_or(Ok(Vec::from_iter(args.admin.clone())), trades::urls)?;
         report.exported = Some(trades::export(&urls, args.symbol, file)?);
     }
     Ok((report, tally))
+}
+
+/// A client of the admin API that `--admin` names.
+fn admin(args: &ReplayArgs) -> Result<Admin> {
+    let url = args.admin.as_deref().unwrap_or_default();
+    Admin::new(url, &Credentials::default()).map_err(|error| anyhow::anyhow!("--admin: {error}"))
 }
 
 /// The recorded day; it is validated before a node is started.
@@ -295,10 +263,11 @@ struct Outages {
 
 impl<'a> Run<'a> {
     fn new(args: &'a ReplayArgs, day: Day) -> Result<Self> {
-        let is_needed =
-            args.config.is_some() || args.topology.is_some() || args.network != Network::Loopback;
-        let config = || venue::configuration(args.config.as_deref(), args.topology.as_deref());
-        let config = is_needed.then(config).transpose()?;
+        let is_needed = args.config.is_some()
+            || args.topology.is_some()
+            || args.itch_out.is_some()
+            || args.network != Network::Loopback;
+        let config = is_needed.then(|| venue::configuration(args)).transpose()?;
         let nodes = match &args.connect {
             Some(_) => None,
             None => Some(start_nodes(args, config.as_ref().map(|file| file.path().to_owned()))?),
@@ -340,6 +309,14 @@ impl<'a> Run<'a> {
             ..ClientConfig::new(first, session::new_uuid())
         };
         Client::connect(config).context("cannot create a client")
+    }
+
+    fn subscribe(&mut self, file: std::fs::File) -> Result<itch::Recorder> {
+        let config = match &self.nodes {
+            Some(nodes) => nodes.feed(FeedChannel::Itch).context("the nodes have no feed")?,
+            None => feed::reported(&[feed::ask(&admin(self.args)?)?], FeedChannel::Itch)?,
+        };
+        itch::Recorder::start(config, file)
     }
 
     fn establish(&mut self) -> Result<()> {
@@ -481,6 +458,7 @@ impl<'a> Run<'a> {
             resent: self.outages.resent,
             outage_ms_max: self.outages.longest.as_secs_f64() * 1e3,
             exported: None,
+            recorded: None,
         };
         self.client.close();
         (report, tally)

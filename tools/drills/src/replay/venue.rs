@@ -9,9 +9,8 @@ use crate::outcome;
 use anyhow::{Context, Result, ensure};
 use gavel_client::{Application, Client, Event, SequencedBody};
 use gavel_config::Settings;
-use gavel_types::{MarketDataQuery, MdReqId, SymbolId};
+use gavel_types::{FeedChannel, MarketDataQuery, MdReqId, SymbolId};
 use std::io::Write;
-use std::path::Path;
 use std::time::Duration;
 use tempfile::NamedTempFile;
 
@@ -30,23 +29,39 @@ const SECTIONS: &[&str] = &[
 ];
 
 /// Writes the private node's configuration to a temporary file: that at `path`, or the defaults,
-/// with `topology` in place of its own.
+/// with the topology and the feed that the flags ask for.
 ///
 /// # Errors
 /// If the file at `path` is invalid, with the line number.
-pub(super) fn configuration(path: Option<&Path>, topology: Option<&str>) -> Result<NamedTempFile> {
+pub(super) fn configuration(args: &super::ReplayArgs) -> Result<NamedTempFile> {
     let mut text = String::new();
-    if let Some(path) = path {
+    if let Some(path) = &args.config {
         text = gavel_text::read(path)?;
         Settings::parse(&path.display().to_string(), &text)?;
     }
-    let text = for_a_replay(&text, topology)?;
+    let mut venue = for_a_replay(&text, args.topology.as_deref())?;
+    if args.itch_out.is_some() {
+        super::itch::configure(&mut venue)?;
+    }
+    let text = toml::to_string(&venue)?;
+    ensure_on_itch(args, &Settings::parse("--config", &text)?)?;
     let mut file = NamedTempFile::new().context("no temporary file can be made (TMPDIR)")?;
     file.write_all(text.as_bytes()).context("the private node's configuration")?;
     Ok(file)
 }
 
-fn for_a_replay(text: &str, topology: Option<&str>) -> Result<String> {
+/// Refuses `--itch-out` for a symbol whose messages would not be in the file.
+fn ensure_on_itch(args: &super::ReplayArgs, settings: &Settings) -> Result<()> {
+    let specs = settings.plan.book.symbols.iter();
+    for spec in specs.filter(|spec| spec.symbol.0 == args.symbol && args.itch_out.is_some()) {
+        if let Some(why) = FeedChannel::obstacle(&spec.definition(), &spec.name) {
+            anyhow::bail!("--itch-out: ITCH cannot hold symbol {}: {why}", spec.symbol);
+        }
+    }
+    Ok(())
+}
+
+fn for_a_replay(text: &str, topology: Option<&str>) -> Result<toml::Table> {
     let mut venue: toml::Table = text.parse()?;
     // `sessions_max` is kept, because the retransmission memory is divided by it.
     let sessions_max = venue.get("sessions").and_then(|sessions| sessions.get("sessions_max"));
@@ -61,7 +76,7 @@ fn for_a_replay(text: &str, topology: Option<&str>) -> Result<String> {
         let node = node.as_table_mut().context("[node] is a table")?;
         node.insert("topology".to_owned(), topology.into());
     }
-    Ok(toml::to_string(&venue)?)
+    Ok(venue)
 }
 
 /// True if the symbol's book shows no orders.
@@ -100,7 +115,8 @@ mod tests {
             [book]\norders_max = 77\n[[symbol]]\nid = 5\nname = 'A'\ntick = '0.5'\nlot = 2\n\
             price_min = '1'\nprice_max = '9'\nqty_max = 8\nstp = 'cancel-both'\n";
         let venue = Settings::parse("venue.toml", text).unwrap();
-        let replay = Settings::parse("replay.toml", &for_a_replay(text, None).unwrap()).unwrap();
+        let replay =
+            Settings::parse("replay.toml", &for_a_replay(text, None).unwrap().to_string()).unwrap();
         assert_eq!(replay.plan.book, venue.plan.book);
         assert_eq!((replay.keys, replay.plan.session.throttle_per_s), (None, 0));
         assert_eq!(replay.plan.session.sessions_max, 9);

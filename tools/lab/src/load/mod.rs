@@ -31,7 +31,7 @@ use gavel_client::{Client, Event};
 use gavel_contract::Plan;
 use gavel_types::Random;
 use gavel_types::limits::MD_DEPTH_MAX;
-use gavel_types::{Price, Qty, SessionUuid, Side, SymbolId};
+use gavel_types::{Nanos, Price, Qty, SessionUuid, Side, SymbolId};
 use ledger::{Book, Ledger, Sent};
 use market::Market;
 use report_digest::ReportDigest;
@@ -72,6 +72,8 @@ pub struct Fleet {
     pub may_roll_back: bool,
     /// If set, the sessions send queries for this symbol instead of orders.
     pub only_queries: Option<SymbolId>,
+    /// If set, each answer is added to it, with the time of its record in the log.
+    pub stamped: Option<Vec<(Nanos, Answer)>>,
 }
 
 /// What the sessions of a [`Fleet`] send.
@@ -132,6 +134,7 @@ impl Fleet {
             resent: 0,
             may_roll_back: false,
             only_queries: None,
+            stamped: None,
         })
     }
 
@@ -215,6 +218,13 @@ impl Fleet {
         Ok((symbols.len() as u64, different))
     }
 
+    /// The bids and asks of a symbol that the sessions' live orders add up to.
+    #[must_use]
+    pub fn levels(&self, symbol: SymbolId) -> [Vec<(Price, Qty)>; 2] {
+        let Book { bids, asks, .. } = self.added_up(symbol);
+        [bids, asks]
+    }
+
     /// The book that the sessions' live orders add up to.
     fn added_up(&self, symbol: SymbolId) -> Book {
         let mut sides = [BTreeMap::<Price, u64>::new(), BTreeMap::new()];
@@ -282,7 +292,11 @@ impl Sessions for Fleet {
                     Event::Report(report) => {
                         if let Some(sent) = ledger.on_report(&report) {
                             let (due, submitted) = (sent.intended, sent.submitted);
-                            answered(Answer { due, submitted, answered: Instant::now() });
+                            let answer = Answer { due, submitted, answered: Instant::now() };
+                            self.stamped
+                                .iter_mut()
+                                .for_each(|it| it.push((report.stamp.time, answer)));
+                            answered(answer);
                         }
                     }
                     Event::HistoryLost { from, until } => ledger.on_lost(from, until),

@@ -307,6 +307,7 @@ impl Profile {
                 gather_bytes_max: (64 << 10) << random.below(4),
                 pages: random.between(1, 8) as usize,
             },
+            feed: None,
             trades_bytes_max: if self.is_lossy { 64 << 10 } else { 64 << 20 },
             ring,
             ack: AckRule::Local,

@@ -6,13 +6,13 @@
 use crate::shared::mutation::Mutation;
 use gavel_book::Book;
 use gavel_contract::{
-    Additions, Amendment, AuditedOrder, BadState, Machine, OrderMachine, Outbox, StateSink,
-    StateSource, StepResult, SymbolState,
+    Additions, Amendment, AuditedOrder, BadState, Indicative, Machine, OrderMachine, Outbox,
+    StateSink, StateSource, StepResult, SymbolState,
 };
 use gavel_types::{
     Account, Body, CancelReason, Command, Event, ExecId, FirmId, LogRecord, Nanos, NewOrder,
     OrderId, Price, Qty, Regime, ReplaceOrder, Report, ReportBody, SessionSlot, Side, Stamp,
-    SteeringResult, SymbolId, TrdMatchId,
+    SteeringResult, SymbolId, TrdMatchId, VenueLimits,
 };
 use std::cell::Cell;
 
@@ -238,6 +238,18 @@ impl OrderMachine for SimBook {
 
     fn symbol_state(&self, symbol: SymbolId) -> Option<SymbolState> {
         self.book.symbol_state(symbol)
+    }
+
+    fn made_for(&self) -> VenueLimits {
+        self.book.made_for()
+    }
+
+    fn next_resting(&self, symbol: SymbolId, after: OrderId) -> Option<Event> {
+        self.book.next_resting(symbol, after)
+    }
+
+    fn indicative(&self, symbol: SymbolId) -> Option<Indicative> {
+        self.book.indicative(symbol)
     }
 
     fn take_halted(&mut self) -> Option<SymbolId> {

@@ -275,6 +275,36 @@ class SteeringResult(Code):
     NO_ROOM = 5
 
 
+class SystemEventCode(Code):
+    START_OF_MESSAGES = "O"
+    START_OF_SYSTEM_HOURS = "S"
+    START_OF_MARKET_HOURS = "Q"
+    END_OF_MARKET_HOURS = "M"
+    END_OF_SYSTEM_HOURS = "E"
+    END_OF_MESSAGES = "C"
+
+
+class TradingState(Code):
+    HALTED = 2
+    TRADING = 17
+    CLOSED = 18
+    CALL = 21
+    DELISTED = 100
+
+
+class CrossType(Code):
+    OPENING = "O"
+    CLOSING = "C"
+    HALT = "H"
+
+
+class ImbalanceSide(Code):
+    BUY = "B"
+    SELL = "S"
+    BALANCED = "N"
+    NO_CROSS = "O"
+
+
 class SecurityListRequestType(Code):
     SYMBOL = 0
     ALL_SECURITIES = 4

@@ -1,0 +1,100 @@
+//! The feed's sessions, which the primary logs, and its figures and snapshots.
+//!
+//! Invariants: the primary's `[feed]` decides whether there is a session. A command names the
+//! session that it ends, so one that is logged twice does nothing the second time.
+
+use super::commit::{not_committed, old_rules};
+use super::examiner::Examiner;
+use super::service::Service;
+use super::wait::{CHANGE_TIMEOUT, wait};
+use crate::feed::Snapshot;
+use gavel_admin::model::{Applied, Feed};
+use gavel_admin::{Problem, lock};
+use gavel_contract::Clock;
+use gavel_session::FeedStatus;
+use gavel_types::{Command, FeedChannel, FeedCommand, FeedSession, Nanos};
+
+/// A session of the next day stays, although this node's clock says so much less (ns).
+const CLOCK_LAG_NS: u64 = 60_000_000_000;
+
+impl Examiner {
+    pub(super) fn feed_figures(&self) -> Option<Feed> {
+        let (figures, settings) = (self.feed.as_ref()?, &self.start.settings);
+        let sample = self.monitor().readers.executor.last.counts;
+        let members = settings.cluster.iter().flat_map(|cluster| cluster.member_addresses());
+        let mut orders: Vec<_> = members.map(|member| member.orders.to_string()).collect();
+        orders.extend(settings.cluster.is_none().then(|| figures.orders.to_string()));
+        Some(Feed {
+            enabled: true,
+            orders,
+            obstacle: (!sample.has_register).then(|| old_rules().detail),
+            channels: figures.channels(&sample.feed),
+        })
+    }
+}
+
+impl Service {
+    /// Where the executor's feed stood at the last sample.
+    fn feed_status(&self) -> FeedStatus {
+        self.monitor().readers.executor.last.counts.feed
+    }
+
+    /// The day and midnight that `[feed]` calls for at an instant; zeros for no session.
+    fn feed_day(&self, at: Nanos) -> Option<(u32, Nanos)> {
+        let feed = self.start.settings.feed.as_ref();
+        feed.map_or(Some((0, Nanos(0))), |feed| gavel_venue::feed_day(&feed.zone, at).ok())
+    }
+
+    /// At the primary: logs a change of the session if one is due. True if none is.
+    pub(super) fn keep_feed(&self) -> bool {
+        let (FeedStatus { session, midnight, .. }, now) =
+            (self.feed_status(), self.clock.now().utc);
+        let mut days = [now, Nanos(now.0 + CLOCK_LAG_NS)].into_iter().map(|at| self.feed_day(at));
+        if days.any(|day| day == Some((session.day(), midnight))) {
+            return true;
+        }
+        // Instruments get their names when the venue is founded, and a session should know them.
+        let may_begin = self.in_force().settings.is_some()
+            || self.examiner.diagnosis.facts().venue_error.is_some();
+        if may_begin && self.is_primary() && self.has_register() {
+            self.log_feed_session(session);
+        }
+        false
+    }
+
+    /// Ends this session and begins today's, unless the log takes no record now.
+    fn log_feed_session(&self, ends: FeedSession) {
+        let Some((day, midnight)) = self.feed_day(self.clock.now().utc) else { return };
+        let mut ring = lock(&self.commands);
+        if ring.has_room(1) {
+            ring.push(Command::feed(&FeedCommand { ends, midnight, day, reserved: [0; 4] }));
+        }
+    }
+
+    /// Ends the feed's session, and waits until the next one is committed.
+    pub(super) fn next_feed_session(&self, dry_run: bool) -> Result<Applied, Problem> {
+        let off = || Problem::conflict("not_configured", "The feed is off. Set feed.enabled.");
+        let figures = self.examiner.feed.as_ref().ok_or_else(off)?;
+        self.require_register()?;
+        if dry_run {
+            return Ok(Applied::new(true, "The feed's session ends, and the next one begins."));
+        }
+        let ends = self.feed_status().session;
+        self.log_feed_session(ends);
+        let is_next =
+            |session: &FeedSession| *session != ends && *session == self.feed_status().session;
+        let next =
+            wait(CHANGE_TIMEOUT, || figures.session().filter(is_next)).ok_or_else(not_committed)?;
+        let [itch, wide] = FeedChannel::BOTH.map(|it| crate::feed::name_of(next, it));
+        Ok(Applied::new(
+            true,
+            format!("The feed's session is {itch}; on the wide channel, {wide}."),
+        ))
+    }
+
+    /// A channel's snapshot of the committed state; `None` without a session, or if the shadow is
+    /// behind.
+    pub(crate) fn feed_snapshot(&self, channel: FeedChannel) -> Option<Snapshot> {
+        self.ask(move |machine| Snapshot::of(machine, channel)).ok().flatten()
+    }
+}

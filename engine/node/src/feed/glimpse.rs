@@ -1,0 +1,213 @@
+//! The GLIMPSE server of one channel: a snapshot over SoupBinTCP for each login.
+//!
+//! Invariants: one thread serves all clients in turns, and never waits for one of them.
+//! Limits: [`CONNECTIONS_MAX`], `feed.connections_per_client`, [`LIFE_MAX`], SoupBinTCP's timeout.
+
+use super::Channel;
+use super::snapshot::{Snapshot, Snapshots};
+use gavel_config::FeedSettings;
+use gavel_wire::feed::mold::SessionName;
+use gavel_wire::feed::soup::{self, Packet};
+use mio::net::{TcpListener, TcpStream};
+use mio::{Events, Interest, Poll, Token, Waker};
+use std::io::{ErrorKind, Read, Write};
+use std::net::{IpAddr, SocketAddr};
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+
+pub(super) const OUTCOMES: [&str; 3] = ["sent", "refused", "failed"];
+
+/// Most connections of all clients together.
+const CONNECTIONS_MAX: usize = 1_024;
+/// The longest life of a connection, so that a slow reader does not keep a snapshot for good.
+const LIFE_MAX: Duration = Duration::from_secs(120);
+/// The bytes that one client is sent before the next has its turn.
+const TURN_BYTES: usize = 32 << 10;
+/// The longest sleep while clients wait for a snapshot, and while they are only connected.
+const WAIT: Duration = Duration::from_millis(10);
+const REST: Duration = Duration::from_millis(250);
+
+enum Stage {
+    Login,
+    /// The client has asked at this time for this session.
+    Waiting(Instant, SessionName),
+    /// So many bytes of the snapshot are sent.
+    Sending(Arc<Snapshot>, usize),
+    /// The client has everything. It may take its time to log out: a close could overtake the
+    /// messages in its library's queue.
+    Sent,
+}
+
+struct Connection {
+    stream: TcpStream,
+    client: IpAddr,
+    stage: Stage,
+    unread: Vec<u8>,
+    opened: Instant,
+    /// When the client last sent or took bytes, and when it was last sent some.
+    heard: Instant,
+    said: Instant,
+}
+
+struct Server {
+    listener: TcpListener,
+    poll: Poll,
+    channel: Arc<Channel>,
+    settings: FeedSettings,
+    snapshots: Snapshots,
+    connections: Vec<Connection>,
+}
+
+/// Starts the server's threads.
+pub(super) fn start(
+    listener: std::net::TcpListener,
+    channel: Arc<Channel>,
+    settings: &FeedSettings,
+    make: impl Fn() -> Option<Snapshot> + Send + 'static,
+) -> std::io::Result<()> {
+    listener.set_nonblocking(true)?;
+    rustix::net::listen(&listener, CONNECTIONS_MAX as i32)?;
+    let (mut listener, poll) = (TcpListener::from_std(listener), Poll::new()?);
+    poll.registry().register(&mut listener, Token(0), Interest::READABLE)?;
+    let waker = Waker::new(poll.registry(), Token(0))?;
+    // A wake-up that fails is made up for by the next timeout.
+    let snapshots = Snapshots::start(make, move || drop(waker.wake()))?;
+    let (settings, connections) = (settings.clone(), Vec::new());
+    let mut server = Server { listener, poll, channel, settings, snapshots, connections };
+    super::spawn("gavel-glimpse", move || server.run())
+}
+
+impl Server {
+    fn run(&mut self) {
+        let mut events = Events::with_capacity(64);
+        loop {
+            while let Ok((stream, from)) = self.listener.accept() {
+                self.admit(stream, from);
+            }
+            let mut rest = REST;
+            self.connections.retain_mut(|connection| {
+                let turn = connection.turn(&self.channel, &mut self.snapshots);
+                // A time slice ends only at a scheduler tick, and a tile may be waiting for this CPU.
+                std::thread::yield_now();
+                turn.map(|wait| rest = rest.min(wait))
+                    .map_err(|it| self.channel.snapshots.count(it))
+                    .is_ok()
+            });
+            if self.connections.is_empty() {
+                self.snapshots.forget();
+            }
+            // An interrupted wait only makes the next round earlier.
+            let _ = self.poll.poll(&mut events, Some(rest));
+        }
+    }
+
+    fn admit(&mut self, mut stream: TcpStream, from: SocketAddr) {
+        let (client, now) = (from.ip(), Instant::now());
+        let own = self.connections.iter().filter(|it| it.client == client).count();
+        let is_welcome = matches!(client, IpAddr::V4(client) if self.settings.serves(client))
+            && own < self.settings.connections_per_client
+            && self.connections.len() < CONNECTIONS_MAX;
+        let interest = Interest::READABLE | Interest::WRITABLE;
+        if !is_welcome || self.poll.registry().register(&mut stream, Token(0), interest).is_err() {
+            say(&mut stream, Packet::Rejected(soup::NOT_AUTHORIZED));
+            return self.channel.snapshots.count("refused");
+        }
+        let (stage, unread) = (Stage::Login, Vec::new());
+        let connection =
+            Connection { stream, client, stage, unread, opened: now, heard: now, said: now };
+        self.connections.push(connection);
+    }
+}
+
+/// Sends a packet of a few bytes; false if only a part of it has left.
+fn say(stream: &mut TcpStream, packet: Packet<'_>) -> bool {
+    let mut bytes = Vec::new();
+    packet.write(|part| bytes.extend_from_slice(part));
+    stream.write(&bytes).ok().is_none_or(|written| written == bytes.len())
+}
+
+impl Connection {
+    /// Serves the client for a moment. Returns how soon it needs its next turn without an event,
+    /// or the outcome with which the connection ends.
+    fn turn(
+        &mut self,
+        channel: &Channel,
+        snapshots: &mut Snapshots,
+    ) -> Result<Duration, &'static str> {
+        let ending = if matches!(self.stage, Stage::Sent) { "sent" } else { "failed" };
+        let has_more = self.read().ok_or(ending)?;
+        let since = if matches!(self.stage, Stage::Login) { self.opened } else { self.heard };
+        if since.elapsed().as_secs() >= soup::TIMEOUT_S || self.opened.elapsed() > LIFE_MAX {
+            matches!(self.stage, Stage::Sent).then(|| say(&mut self.stream, Packet::EndOfSession));
+            return Err(ending);
+        }
+        if let Stage::Waiting(login, asked) = self.stage {
+            let made = match channel.session() {
+                Some(_) => snapshots.for_login(login, &channel.history.head()),
+                None => Some(None),
+            };
+            let is_asked = |it: &Arc<Snapshot>| {
+                [soup::ANY_SESSION, it.session.name(channel.channel)].contains(&asked)
+            };
+            match made.map(|made| made.filter(is_asked)) {
+                Some(Some(snapshot)) => self.stage = Stage::Sending(snapshot, 0),
+                Some(None) => {
+                    say(&mut self.stream, Packet::Rejected(soup::NO_SUCH_SESSION));
+                    return Err("refused");
+                }
+                None => self.heard = Instant::now(),
+            }
+        }
+        let wait = self.write().ok_or(ending)?;
+        Ok(if has_more { WAIT.min(wait) } else { wait })
+    }
+
+    /// Reads some of the client's packets. Returns whether more may wait; `None` ends the connection.
+    fn read(&mut self) -> Option<bool> {
+        let mut buffer = [0; soup::PACKET_BYTES_MAX];
+        let bytes = match self.stream.read(&mut buffer) {
+            Err(error) if error.kind() == ErrorKind::WouldBlock => return Some(false),
+            // A client may close its own half after the login, and still read.
+            Ok(0) if matches!(self.stage, Stage::Waiting(..) | Stage::Sending(..)) => {
+                return Some(false);
+            }
+            read => read.ok().filter(|bytes| *bytes > 0)?,
+        };
+        self.unread.extend_from_slice(&buffer[..bytes]);
+        self.heard = Instant::now();
+        while let Some((packet, bytes)) = soup::split(&self.unread).ok()? {
+            match (packet, &self.stage) {
+                (Packet::Login { session, .. }, Stage::Login) => {
+                    self.stage = Stage::Waiting(self.heard, session)
+                }
+                (Packet::ClientHeartbeat | Packet::Debug(_), _) => {}
+                _ => return None,
+            }
+            self.unread.drain(..bytes);
+        }
+        Some(true)
+    }
+
+    /// Sends the next part of the snapshot, or a heartbeat. Returns the time to the next turn.
+    fn write(&mut self) -> Option<Duration> {
+        let now = Instant::now();
+        let Stage::Sending(snapshot, sent) = &mut self.stage else {
+            let is_due = !matches!(self.stage, Stage::Login)
+                && (now - self.said + REST).as_secs() >= soup::HEARTBEAT_S;
+            if is_due {
+                say(&mut self.stream, Packet::ServerHeartbeat).then(|| self.said = now)?;
+            }
+            return Some(if matches!(self.stage, Stage::Waiting(..)) { WAIT } else { REST });
+        };
+        let rest = &snapshot.bytes[*sent..];
+        match self.stream.write(&rest[..rest.len().min(TURN_BYTES)]) {
+            Err(error) if error.kind() == ErrorKind::WouldBlock => return Some(REST),
+            written => *sent += written.ok()?,
+        }
+        (self.heard, self.said) = (now, now);
+        if *sent == snapshot.bytes.len() {
+            self.stage = Stage::Sent;
+        }
+        Some(Duration::ZERO)
+    }
+}

@@ -1,0 +1,220 @@
+//! The feed's sockets, and its recovery servers, which run on housekeeping threads of every node.
+//!
+//! ```text
+//! feed agent --> history --> rerequest.rs <--UDP--> subscribers
+//! the shadow --> snapshots --> glimpse.rs <--TCP-->
+//! ```
+//!
+//! Invariants: the servers answer only `feed.networks`, and no hot thread waits for them.
+//! Not here: the messages (gavel-session), the lines' packets (gavel-pipeline), sessions (admin).
+
+mod glimpse;
+mod rerequest;
+mod snapshot;
+
+pub(crate) use snapshot::Snapshot;
+
+use crate::exit::Failure;
+use gavel_admin::model;
+use gavel_config::FeedSettings;
+use gavel_io::cpu;
+use gavel_io::lines::{OutletCounts, UdpLines};
+use gavel_pipeline::{Feed, FeedHistory, FeedLinks};
+use gavel_session::FeedStatus;
+use gavel_types::{FeedChannel, FeedSession};
+use std::collections::BTreeMap;
+use std::net::{SocketAddr, TcpListener, UdpSocket};
+use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
+
+/// The sockets of a node's feed, which are opened before recovery so that a mistake shows at once.
+pub(crate) struct Sockets {
+    settings: FeedSettings,
+    lines: UdpLines,
+    /// By channel: each outlet's description, and its counts.
+    outlets: [Vec<(model::FeedOutlet, Arc<OutletCounts>)>; 2],
+    servers: Vec<(UdpSocket, TcpListener)>,
+}
+
+/// Counts of outcomes, by name.
+struct Tally<const N: usize>([(&'static str, AtomicU64); N]);
+
+impl<const N: usize> Tally<N> {
+    fn new(outcomes: [&'static str; N]) -> Self {
+        Self(outcomes.map(|outcome| (outcome, AtomicU64::new(0))))
+    }
+
+    fn count(&self, outcome: &str) {
+        let found = self.0.iter().find(|(name, _)| *name == outcome);
+        found.expect("every outcome is listed").1.fetch_add(1, Relaxed);
+    }
+
+    fn read(&self) -> BTreeMap<String, u64> {
+        self.0.iter().map(|(name, count)| ((*name).to_owned(), count.load(Relaxed))).collect()
+    }
+}
+
+/// What the threads of one channel share.
+struct Channel {
+    channel: FeedChannel,
+    history: FeedHistory,
+    outlets: Vec<(model::FeedOutlet, Arc<OutletCounts>)>,
+    /// The addresses of the re-request server and of the GLIMPSE server.
+    servers: [String; 2],
+    requests: Tally<6>,
+    snapshots: Tally<3>,
+}
+
+/// What the admin API shows of the feed.
+pub(crate) struct Figures {
+    /// The node's order address.
+    pub(crate) orders: SocketAddr,
+    channels: Vec<Arc<Channel>>,
+}
+
+/// The servers, before their threads run.
+pub(crate) struct Servers {
+    settings: FeedSettings,
+    sockets: Vec<(UdpSocket, TcpListener)>,
+    pub(crate) figures: Arc<Figures>,
+}
+
+/// A session's name on a channel.
+pub(crate) fn name_of(session: FeedSession, channel: FeedChannel) -> String {
+    String::from_utf8_lossy(&session.name(channel)).into_owned()
+}
+
+impl Sockets {
+    pub(crate) fn open(settings: &FeedSettings) -> Result<Self, Failure> {
+        let (mut lines, mut servers) = (UdpLines::default(), Vec::new());
+        let mut outlets = [Vec::new(), Vec::new()];
+        for (channel, addresses) in FeedChannel::BOTH.into_iter().zip(&settings.channels) {
+            for (at, (line, key)) in
+                [("a", "interface"), ("b", "interface_b")].into_iter().enumerate()
+            {
+                let interface = settings.interfaces[at];
+                for to in &addresses.lines[at] {
+                    let counts = lines.add(channel, (interface, *to), settings.ttl);
+                    let counts = counts.map_err(|error| refusal(key, &interface, &error))?;
+                    let [line, to, interface] =
+                        [line.into(), to.to_string(), interface.to_string()];
+                    let outlet = model::FeedOutlet { line, to, interface, ..Default::default() };
+                    outlets[channel as usize].push((outlet, counts));
+                }
+            }
+            let prefix = if channel == FeedChannel::Wide { "wide_" } else { "" };
+            let refuse = |key, address, error| refusal(&format!("{prefix}{key}"), &address, &error);
+            let (udp, tcp) = (addresses.rerequest, addresses.glimpse);
+            servers.push((
+                UdpSocket::bind(udp).map_err(|error| refuse("rerequest", udp, error))?,
+                TcpListener::bind(tcp).map_err(|error| refuse("glimpse", tcp, error))?,
+            ));
+        }
+        Ok(Self { settings: settings.clone(), lines, outlets, servers })
+    }
+
+    /// Where the ITCH channel is, for the banner.
+    pub(crate) fn describe(&self) -> String {
+        let lines: Vec<_> = self.outlets[0].iter().map(|(outlet, _)| outlet.to.as_str()).collect();
+        let [rerequest, glimpse] = addresses_of(&self.servers[0]);
+        format!("ITCH to {}; re-requests on {rerequest}, GLIMPSE on {glimpse}", lines.join(" and "))
+    }
+
+    /// Makes the agent and the servers of a recovered node.
+    pub(crate) fn attach(self, links: FeedLinks, orders: SocketAddr) -> (Feed<UdpLines>, Servers) {
+        let Self { settings, lines, outlets, servers: sockets } = self;
+        let parts = FeedChannel::BOTH.into_iter().zip(links.histories()).zip(outlets);
+        let channel = |((channel, history), outlets): ((FeedChannel, _), _)| {
+            let servers = addresses_of(&sockets[channel as usize]);
+            let (requests, snapshots) =
+                (Tally::new(rerequest::OUTCOMES), Tally::new(glimpse::OUTCOMES));
+            Arc::new(Channel { channel, history, outlets, servers, requests, snapshots })
+        };
+        let figures = Arc::new(Figures { orders, channels: parts.map(channel).collect() });
+        (Feed::new(links, lines), Servers { settings, sockets, figures })
+    }
+}
+
+fn addresses_of((udp, tcp): &(UdpSocket, TcpListener)) -> [String; 2] {
+    [udp.local_addr(), tcp.local_addr()].map(|it| it.map(|it| it.to_string()).unwrap_or_default())
+}
+
+fn refusal(key: &str, address: &dyn std::fmt::Display, error: &std::io::Error) -> Failure {
+    let cure = match error.kind() {
+        std::io::ErrorKind::AddrNotAvailable => "Name an address that `ip address` shows",
+        _ => "Choose another port, or stop the program that has it",
+    };
+    Failure::usage(format!("feed.{key}: {address} cannot be used: {error}. {cure}"))
+}
+
+impl Servers {
+    /// Starts the threads, on the caller's CPUs. `snapshot` may block.
+    pub(crate) fn start(
+        self,
+        snapshot: impl Fn(FeedChannel) -> Option<Snapshot> + Clone + Send + 'static,
+    ) -> std::io::Result<()> {
+        for (channel, (udp, tcp)) in self.figures.channels.iter().zip(self.sockets) {
+            let (own, settings) = (Arc::clone(channel), self.settings.clone());
+            spawn("gavel-rerequest", move || rerequest::serve(&udp, &own, &settings))?;
+            let (snapshot, name) = (snapshot.clone(), channel.channel);
+            glimpse::start(tcp, Arc::clone(channel), &self.settings, move || snapshot(name))?;
+        }
+        Ok(())
+    }
+}
+
+/// Starts a thread that gets a contended CPU only after the node's other threads.
+fn spawn(name: &str, work: impl FnOnce() + Send + 'static) -> std::io::Result<()> {
+    let thread = std::thread::Builder::new().name(name.into()).spawn(move || {
+        // If the priority cannot be lowered, other threads are only slower.
+        let _ = cpu::step_back();
+        cpu::shorten_slice();
+        work();
+    });
+    thread.map(drop)
+}
+
+impl Channel {
+    /// The session whose committed messages this node has, unless that has ended.
+    fn session(&self) -> Option<FeedSession> {
+        let head = self.history.head();
+        Some(head.session).filter(|it| *it != FeedSession::NONE && !head.is_ended)
+    }
+}
+
+impl Figures {
+    pub(crate) fn session(&self) -> Option<FeedSession> {
+        self.channels[0].session()
+    }
+
+    /// Each channel's figures. `made` is where the executor stands.
+    pub(crate) fn channels(&self, made: &FeedStatus) -> Vec<model::FeedChannel> {
+        let outlet = |(outlet, counts): &(model::FeedOutlet, Arc<OutletCounts>)| {
+            let error = Some(counts.last_error.load(Relaxed)).filter(|number| *number != 0);
+            model::FeedOutlet {
+                packets: counts.packets.load(Relaxed),
+                errors: counts.errors.load(Relaxed),
+                error: error.map(|number| std::io::Error::from_raw_os_error(number).to_string()),
+                ..outlet.clone()
+            }
+        };
+        let figures = |it: &Arc<Channel>| {
+            let (head, [rerequest, glimpse]) = (it.history.head(), it.servers.clone());
+            let next_made =
+                if made.session == head.session { made.next[it.channel as usize] } else { 0 };
+            model::FeedChannel {
+                channel: it.channel.name().into(),
+                session: it.session().map(|session| name_of(session, it.channel)),
+                first: head.first,
+                next: head.next,
+                next_made: next_made.max(head.next),
+                outlets: it.outlets.iter().map(outlet).collect(),
+                rerequest,
+                glimpse,
+                requests: it.requests.read(),
+                snapshots: it.snapshots.read(),
+            }
+        };
+        self.channels.iter().map(figures).collect()
+    }
+}

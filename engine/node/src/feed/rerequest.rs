@@ -1,0 +1,104 @@
+//! The MoldUDP64 re-request server of one channel.
+//!
+//! Invariants: a request gets one packet at most, and none if its source is outside `feed.networks`:
+//! a forged source could otherwise turn the server against a third party.
+//! Limits: `feed.requests_per_s` for each client address, with a burst of [`BURST`]'s worth.
+
+use super::Channel;
+use gavel_config::FeedSettings;
+use gavel_pipeline::Rerequest;
+use gavel_wire::feed::mold::{HEADER_BYTES, PacketWriter};
+use std::collections::HashMap;
+use std::net::{Ipv4Addr, SocketAddr, UdpSocket};
+use std::time::{Duration, Instant};
+
+pub(super) const OUTCOMES: [&str; 6] =
+    ["answered", "too_old", "unknown", "malformed", "limited", "refused"];
+
+/// The time whose requests a client may send at once.
+const BURST: Duration = Duration::from_millis(100);
+/// Most clients whose allowance is tracked at one time. Further ones wait until others are idle.
+const CLIENTS_MAX: usize = 65_536;
+
+/// The rate of each client's requests.
+struct Allowances {
+    interval: Duration,
+    /// By client: the time up to which its allowance is spent.
+    spent: HashMap<Ipv4Addr, Instant>,
+    swept: Instant,
+}
+
+impl Allowances {
+    fn new(per_s: u32, now: Instant) -> Self {
+        Self { interval: Duration::from_secs(1) / per_s, spent: HashMap::new(), swept: now }
+    }
+
+    /// Takes one request from the client's allowance; false if nothing is left.
+    fn take(&mut self, client: Ipv4Addr, now: Instant) -> bool {
+        if now > self.swept + 10 * BURST {
+            self.spent.retain(|_, until| *until > now);
+            self.swept = now;
+        }
+        if self.spent.len() >= CLIENTS_MAX && !self.spent.contains_key(&client) {
+            return false;
+        }
+        let until = self.spent.entry(client).or_insert(now);
+        let is_allowed = *until < now + BURST;
+        if is_allowed {
+            *until = now.max(*until) + self.interval;
+        }
+        is_allowed
+    }
+}
+
+/// Answers requests until the process ends.
+pub(super) fn serve(socket: &UdpSocket, channel: &Channel, settings: &FeedSettings) {
+    let mut allowances = Allowances::new(settings.requests_per_s, Instant::now());
+    // One byte more than a request, so that a longer datagram is not taken for one.
+    let (mut request, mut packet) = ([0; HEADER_BYTES + 1], PacketWriter::default());
+    loop {
+        let Ok((len, SocketAddr::V4(from))) = socket.recv_from(&mut request) else { continue };
+        let outcome = if !settings.serves(*from.ip()) {
+            "refused"
+        } else if !allowances.take(*from.ip(), Instant::now()) {
+            "limited"
+        } else {
+            match channel.history.answer(&request[..len], &mut packet) {
+                Rerequest::Answered => "answered",
+                Rerequest::TooOld => "too_old",
+                Rerequest::Unknown => "unknown",
+                Rerequest::Malformed => "malformed",
+            }
+        };
+        channel.requests.count(outcome);
+        if matches!(outcome, "answered" | "too_old") {
+            // An answer that finds no room is lost like any other: waiting would hold up all clients.
+            let _ = rustix::net::sendto(
+                socket,
+                packet.finish(),
+                rustix::net::SendFlags::DONTWAIT,
+                &from,
+            );
+        }
+        // A time slice ends only at a scheduler tick, and a tile may be waiting for this CPU.
+        std::thread::yield_now();
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn one_client_that_floods_uses_up_only_its_own_allowance() {
+        let (now, [greedy, other]) =
+            (Instant::now(), [1, 2].map(|host| Ipv4Addr::new(10, 0, 0, host)));
+        let mut allowances = Allowances::new(1_000, now);
+        let mut taken = |client, ms| {
+            (0..500).filter(|_| allowances.take(client, now + Duration::from_millis(ms))).count()
+        };
+        assert_eq!([taken(greedy, 0), taken(other, 0), taken(greedy, 7)], [100, 100, 7]);
+        assert_eq!(taken(greedy, 5_000), 100);
+        assert_eq!(allowances.spent.len(), 1, "an idle client is forgotten");
+    }
+}

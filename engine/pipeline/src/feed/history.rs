@@ -1,0 +1,171 @@
+//! The feed's newest committed messages, from which packets are filled: the feed's own, and the
+//! answers to re-requests on other threads.
+//!
+//! Invariants: a reader never holds back the writer. A session's messages stay readable after its
+//! end, until newer ones overwrite them.
+//! Limits: the Plan's number of messages for each channel.
+
+use gavel_link::{Recent, RecentWriter, recent};
+use gavel_types::{FeedChannel, FeedMessage, FeedSession};
+use gavel_wire::feed::mold::{Header, NUMBER_END, PacketWriter, SessionName};
+use gavel_wire::feed::{itch, wide};
+use xxhash_rust::xxh3::xxh3_64;
+
+/// The words of one message, by channel. With its tag, an ITCH message takes one cache line.
+const WORDS: [usize; 2] =
+    [itch::MESSAGE_BYTES_MAX.div_ceil(8), wide::MESSAGE_BYTES_MAX.div_ceil(8)];
+/// A tag is a message's number, then its length, then bits of its session's key.
+const LENGTH_SHIFT: u32 = NUMBER_END.ilog2();
+const LENGTH_BITS: u64 = 0x7F << LENGTH_SHIFT;
+const KEY_BITS: u64 = u64::MAX << (LENGTH_SHIFT + 7);
+
+/// A channel's session, and which of its messages this node has.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct FeedHead {
+    /// [`FeedSession::NONE`] before the first session.
+    pub session: FeedSession,
+    /// The oldest message that is kept.
+    pub first: u64,
+    /// The number of the next message.
+    pub next: u64,
+    /// The session has ended.
+    pub is_ended: bool,
+}
+
+/// What became of a re-request.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Rerequest {
+    /// The packet holds the first message that was asked for, and those after it that fit.
+    Answered,
+    /// The first message is not kept. The packet is empty, and has the oldest number that is.
+    TooOld,
+    /// This node has no such session, or has not reached the message. There is no packet.
+    Unknown,
+    /// The datagram is no request. There is no packet.
+    Malformed,
+}
+
+/// Reads one channel's history. Clone it freely.
+#[derive(Clone, Debug)]
+pub struct FeedHistory {
+    channel: FeedChannel,
+    messages: Recent,
+    head: Recent,
+}
+
+impl FeedHistory {
+    /// Where the channel stands.
+    #[must_use]
+    pub fn head(&self) -> FeedHead {
+        let mut words = [[0; 8]; 4];
+        while self.head.read(0, &mut words).is_none() {
+            core::hint::spin_loop();
+        }
+        let [session, first, next, is_ended] = words.map(u64::from_le_bytes);
+        FeedHead { session: FeedSession(session), first, next, is_ended: is_ended != 0 }
+    }
+
+    /// Answers a MoldUDP64 request into `packet`.
+    pub fn answer(&self, request: &[u8], packet: &mut PacketWriter) -> Rerequest {
+        let Some(asked) = Header::read(request).filter(|asked| asked.count > 0) else {
+            return Rerequest::Malformed;
+        };
+        self.fill(asked.session, asked.first..asked.first + u64::from(asked.count), packet);
+        if packet.header().count > 0 {
+            return Rerequest::Answered;
+        }
+        let head = self.head();
+        if asked.session != head.session.name(self.channel) || asked.first >= head.first {
+            return Rerequest::Unknown;
+        }
+        packet.begin(asked.session, head.first);
+        Rerequest::TooOld
+    }
+
+    /// Fills a packet with as many of these messages as are kept and fit.
+    pub(super) fn fill(
+        &self,
+        session: SessionName,
+        numbers: core::ops::Range<u64>,
+        packet: &mut PacketWriter,
+    ) {
+        let (key, mut words) = (xxh3_64(&session), [[0; 8]; WORDS[1]]);
+        packet.begin(session, numbers.start);
+        for number in numbers {
+            let tag = self.messages.read(key.wrapping_add(number), &mut words);
+            let Some(tag) = tag.filter(|tag| tag & !LENGTH_BITS == key & KEY_BITS | number) else {
+                return;
+            };
+            if !packet.push(&words.as_flattened()[..((tag & LENGTH_BITS) >> LENGTH_SHIFT) as usize])
+            {
+                return;
+            }
+        }
+    }
+}
+
+/// Writes one channel's history.
+#[derive(Debug)]
+pub(crate) struct Recorder {
+    pub(super) history: FeedHistory,
+    messages: RecentWriter,
+    head_cell: RecentWriter,
+    pub(super) head: FeedHead,
+    pub(super) name: SessionName,
+    /// A hash of the session's name: where its messages begin in the table.
+    key: u64,
+    /// How often the head was published.
+    heads: u64,
+}
+
+impl Recorder {
+    /// An empty history of a session whose next message has this number.
+    pub(crate) fn new(channel: FeedChannel, slots: usize, session: FeedSession, next: u64) -> Self {
+        let (messages, head_cell) = (recent(slots, WORDS[channel as usize]), recent(1, 4));
+        let (head, kept) = (head_cell.reader().clone(), messages.reader().clone());
+        let history = FeedHistory { channel, messages: kept, head };
+        let (head, name) = (FeedHead::default(), SessionName::default());
+        let mut recorder = Self { history, messages, head_cell, head, name, key: 0, heads: 0 };
+        recorder.go_on(session, next);
+        recorder.publish_head();
+        recorder
+    }
+
+    fn go_on(&mut self, session: FeedSession, next: u64) {
+        self.head = FeedHead { session, first: next, next, is_ended: false };
+        self.name = session.name(self.history.channel);
+        self.key = xxh3_64(&self.name);
+    }
+
+    /// Keeps a committed message. The numbers jump only where the executor was repaired.
+    #[inline]
+    pub(crate) fn record(&mut self, message: &FeedMessage) {
+        let FeedMessage { session, number, len, .. } = *message;
+        if (session, number) != (self.head.session, self.head.next) {
+            self.go_on(session, number);
+        }
+        if len == 0 {
+            self.head.is_ended = true;
+            return;
+        }
+        let mut words = [[0; 8]; WORDS[1]];
+        words.as_flattened_mut()[..message.buffer.len()].copy_from_slice(&message.buffer);
+        let tag = self.key & KEY_BITS | u64::from(len) << LENGTH_SHIFT | number;
+        let words = words.into_iter().map(u64::from_le_bytes);
+        self.messages.put(self.key.wrapping_add(number), tag, words);
+        self.head.next += 1;
+    }
+
+    /// Lets readers see how far the history reaches.
+    pub(crate) fn publish_head(&mut self) {
+        let slots = self.history.messages.slots() as u64;
+        self.head.first = self.head.first.max(self.head.next.saturating_sub(slots));
+        let FeedHead { session, first, next, is_ended } = self.head;
+        self.heads += 1;
+        self.head_cell.put(0, self.heads, [session.0, first, next, is_ended.into()].into_iter());
+    }
+
+    pub(crate) fn memory_bytes(&self) -> usize {
+        self.history.messages.memory_bytes()
+    }
+}

@@ -1,0 +1,242 @@
+//! The feed agent: takes the executor's messages once their records are committed, keeps them for
+//! re-requests on every node, and at the primary sends them as MoldUDP64.
+//!
+//! Inputs -> outputs: `executor_to_feed`, `commit`, the lease -> the history, packets.
+//! Invariants: no message leaves, or can be asked for, before its record is committed, whatever the
+//! acknowledgement rule. No outlet and no reader holds back the executor.
+//! Limits: [`MESSAGES_PER_CYCLE`], [`PACKETS_PER_CYCLE`]; nothing is allocated after the start.
+//! Not here: the messages and their numbers (gavel-session), sockets.
+
+mod history;
+#[cfg(test)]
+mod tests;
+
+pub use history::{FeedHead, FeedHistory, Rerequest};
+
+use alloc::vec::Vec;
+use gavel_contract::{Agent, FeedPlan, Lines, Now};
+use gavel_link::{Lease, Reader, Watermark, Writer, touched_ring};
+use gavel_session::FeedStatus;
+use gavel_types::limits::FEED_BURST;
+use gavel_types::{FeedChannel, FeedMessage, FeedSession, Nanos, planted};
+use gavel_wire::feed::mold::{END_OF_SESSION, Header, PacketWriter};
+use history::Recorder;
+
+/// Most messages taken in one duty cycle.
+const MESSAGES_PER_CYCLE: usize = 512;
+/// Most packets filled for one channel in one duty cycle: more than those messages need.
+const PACKETS_PER_CYCLE: usize = 32;
+/// The messages that a new primary sends again, since the old one may have died before it sent them.
+const REPEATED_MESSAGES: u64 = 2_048;
+/// The first heartbeat follows the last packet after this long (ns), so that the loss of that packet
+/// shows soon. The interval then doubles, up to [`HEARTBEAT_NS_MAX`].
+const HEARTBEAT_NS_MIN: u64 = 25_000_000;
+const HEARTBEAT_NS_MAX: u64 = 900_000_000;
+/// How often the end of a session is sent.
+const END_REPEATS: usize = 3;
+/// How long the next session waits for an outlet that has no room for the rest of the last (ns).
+const SESSION_WAIT_NS: u64 = 20_000_000;
+
+/// The agent's links, and the histories that recovery has filled.
+#[derive(Debug)]
+pub struct FeedLinks {
+    messages: Reader<FeedMessage>,
+    commit: Watermark,
+    /// `None` on a single node, which always sends.
+    lease: Option<Lease>,
+    recorders: [Recorder; 2],
+}
+
+impl FeedLinks {
+    /// The links of a node whose machine stands at `status`, and the executor's end of the ring.
+    pub(crate) fn new(
+        plan: &FeedPlan,
+        status: &FeedStatus,
+        (commit, lease): (Watermark, Option<Lease>),
+    ) -> (Self, Writer<FeedMessage>) {
+        assert!(plan.ring_slots >= 2 * FEED_BURST, "the feed's ring holds more than one step");
+        let (writer, messages) = touched_ring(plan.ring_slots, FeedMessage::EMPTY);
+        let recorders = FeedChannel::BOTH.map(|channel| {
+            let next = status.next[channel as usize];
+            Recorder::new(channel, plan.history_messages, status.session, next)
+        });
+        (Self { messages, commit, lease, recorders }, writer)
+    }
+
+    /// Keeps a message that recovery has made again.
+    pub(crate) fn restore(&mut self, message: &FeedMessage) {
+        self.recorders[message.channel as usize].record(message);
+    }
+
+    pub(crate) fn memory_bytes(&self) -> usize {
+        self.recorders.iter().map(Recorder::memory_bytes).sum()
+    }
+
+    /// The history of each channel.
+    #[must_use]
+    pub fn histories(&self) -> [FeedHistory; 2] {
+        self.recorders.each_ref().map(|recorder| recorder.history.clone())
+    }
+}
+
+/// What one channel has sent.
+#[derive(Debug)]
+struct Sender {
+    channel: FeedChannel,
+    /// The session that `cursors` are about.
+    session: FeedSession,
+    /// By outlet: the number of the next message to send.
+    cursors: Vec<u64>,
+    /// When the next heartbeat is due, and the interval after it (ns).
+    heartbeat: (Nanos, u64),
+    is_end_sent: bool,
+}
+
+/// Publishes the feed.
+#[derive(Debug)]
+pub struct Feed<L> {
+    links: FeedLinks,
+    lines: L,
+    senders: [Sender; 2],
+    packet: PacketWriter,
+    /// Since when a new session waits for the rest of the last to be sent.
+    waits_since: Option<Nanos>,
+    #[cfg(feature = "mutate")]
+    mutation: Option<crate::Mutation>,
+}
+
+impl<L: Lines> Feed<L> {
+    #[must_use]
+    pub fn new(mut links: FeedLinks, lines: L) -> Self {
+        links.recorders.iter_mut().for_each(Recorder::publish_head);
+        let senders = FeedChannel::BOTH.map(|channel| {
+            let FeedHead { session, next, .. } = links.recorders[channel as usize].head;
+            let cursors =
+                alloc::vec![next.saturating_sub(REPEATED_MESSAGES); lines.outlets(channel)];
+            let heartbeat = (Nanos(0), HEARTBEAT_NS_MIN);
+            Sender { channel, session, cursors, heartbeat, is_end_sent: false }
+        });
+        Self {
+            links,
+            lines,
+            senders,
+            packet: PacketWriter::default(),
+            waits_since: None,
+            #[cfg(feature = "mutate")]
+            mutation: None,
+        }
+    }
+
+    /// Plants a bug, to test the simulator's checkers.
+    #[cfg(feature = "mutate")]
+    pub fn plant(&mut self, mutation: crate::Mutation) {
+        self.mutation = Some(mutation);
+    }
+
+    /// Moves committed messages into the histories, and returns how many.
+    fn take(&mut self, now: Nanos, is_leading: bool) -> usize {
+        let (commit, mut taken) = (self.links.commit.read().index, 0);
+        let is_ungated = planted!(self, FeedAheadOfCommit);
+        let FeedLinks { messages, recorders, .. } = &mut self.links;
+        while taken < MESSAGES_PER_CYCLE
+            && let Some(message) = messages.peek().filter(|it| it.index <= commit || is_ungated)
+        {
+            let (at, recorder) =
+                (message.channel as usize, &mut recorders[message.channel as usize]);
+            if message.session != recorder.head.session {
+                let owes_end =
+                    is_leading && recorder.head.is_ended && !self.senders[at].is_end_sent;
+                if owes_end && now.since(*self.waits_since.get_or_insert(now)) < SESSION_WAIT_NS {
+                    break;
+                }
+                self.waits_since = None;
+            }
+            recorder.record(message);
+            messages.pop();
+            taken += 1;
+        }
+        if taken > 0 {
+            recorders.iter_mut().for_each(Recorder::publish_head);
+        }
+        taken
+    }
+}
+
+impl Sender {
+    /// Moves the cursors into the present session, and past what will not be sent any more.
+    fn follow(&mut self, head: &FeedHead, is_leading: bool) {
+        if self.session != head.session {
+            (self.session, self.is_end_sent) = (head.session, false);
+            self.cursors.fill(0);
+        }
+        let repeated = if is_leading { 0 } else { head.next.saturating_sub(REPEATED_MESSAGES) };
+        self.cursors.iter_mut().for_each(|cursor| *cursor = head.first.max(repeated).max(*cursor));
+    }
+
+    /// Sends what the outlets lack, and returns the number of packets that one of them took.
+    fn send(
+        &mut self,
+        from: &Recorder,
+        packet: &mut PacketWriter,
+        lines: &mut impl Lines,
+    ) -> usize {
+        // Each round serves the outlets that lag most, apart from those that have no room.
+        let (next, mut full, mut packets) = (from.head.next, 0_u64, 0);
+        for _ in 0..PACKETS_PER_CYCLE {
+            let open = self.cursors.iter().enumerate().filter(|(at, _)| full & 1 << at == 0);
+            let Some(first) = open.map(|(_, it)| *it).min().filter(|it| *it < next) else { break };
+            from.history.fill(from.name, first..next, packet);
+            // A message that another session has overwritten is skipped.
+            let (end, mut is_taken) = (packet.header().end().max(first + 1), false);
+            for (at, cursor) in self.cursors.iter_mut().enumerate() {
+                if *cursor == first && full & 1 << at == 0 {
+                    match lines.send(self.channel, at, packet.finish()) {
+                        true => (*cursor, is_taken) = (end, true),
+                        false => full |= 1 << at,
+                    }
+                }
+            }
+            packets += usize::from(is_taken);
+        }
+        packets
+    }
+
+    /// Sends a heartbeat when one is due, or the end of the session once all its messages are sent.
+    fn signal(&mut self, from: &Recorder, now: Nanos, lines: &mut impl Lines) {
+        let ends = from.head.is_ended && self.cursors.iter().all(|it| *it == from.head.next);
+        if self.is_end_sent || !ends && now < self.heartbeat.0 {
+            return;
+        }
+        let (count, repeats) = if ends { (END_OF_SESSION, END_REPEATS) } else { (0, 1) };
+        for (at, first) in self.cursors.iter().copied().enumerate() {
+            let header = Header { session: from.name, first, count }.bytes();
+            (0..repeats).for_each(|_| _ = lines.send(self.channel, at, &header));
+        }
+        let interval_ns = (2 * self.heartbeat.1).min(HEARTBEAT_NS_MAX);
+        (self.heartbeat, self.is_end_sent) = ((Nanos(now.0 + interval_ns), interval_ns), ends);
+    }
+}
+
+impl<L: Lines> Agent for Feed<L> {
+    fn name(&self) -> &'static str {
+        "feed"
+    }
+
+    fn duty_cycle(&mut self, now: Now) -> usize {
+        let is_leading = self.links.lease.as_ref().is_none_or(|lease| lease.until() > now.mono);
+        let mut work = self.take(now.mono, is_leading);
+        for (sender, recorder) in self.senders.iter_mut().zip(&self.links.recorders) {
+            sender.follow(&recorder.head, is_leading);
+            if !is_leading || sender.session == FeedSession::NONE {
+                continue;
+            }
+            let packets = sender.send(recorder, &mut self.packet, &mut self.lines);
+            if packets > 0 {
+                sender.heartbeat = (Nanos(now.mono.0 + HEARTBEAT_NS_MIN), HEARTBEAT_NS_MIN);
+            }
+            sender.signal(recorder, now.mono, &mut self.lines);
+            work += packets;
+        }
+        work
+    }
+}

@@ -1,0 +1,174 @@
+//! The public feed as a function of the log: its sessions, numbers and order references are part of
+//! the machine's state, so every node makes the same messages, also after a snapshot or a repair.
+//!
+//! ```text
+//! record --> the machine --> staged reports --> the caller's outbox
+//!                       \--> staged events ---> publisher.rs --> numbered messages
+//!            then tasks.rs: sessions, instruments, imbalances -/
+//! ```
+//!
+//! Inputs -> outputs: Feed records, the book's events -> [`FeedMessage`]s.
+//! Invariants: without a session a record costs one comparison. With one, the messages of a record
+//! do not depend on where it pauses.
+//! Limits: [`FEED_BURST`] messages a call.
+//! Not here: waiting for the commit, and sending (gavel-pipeline).
+
+mod publisher;
+mod snapshot;
+mod state;
+mod tasks;
+
+pub(crate) use publisher::Publisher;
+
+use crate::Sessioned;
+use crate::timers::Pause;
+use alloc::vec::Vec;
+use gavel_contract::{EVENTS_PER_REPORT, OrderMachine, Outbox, StepResult};
+use gavel_types::limits::{BURST, FEED_BURST};
+use gavel_types::{
+    Account, Event, EventKind, FeedCommand, FeedMessage, FeedSession, Index, LogRecord, Nanos,
+    Report, ReportKind, Stamp, SymbolId,
+};
+use publisher::Sink;
+
+/// The most reports, and with them events, of one call of the machine.
+const STAGED_REPORTS: usize = 2 * BURST;
+const STAGED_EVENTS: usize = STAGED_REPORTS * EVENTS_PER_REPORT;
+
+// An event makes two messages at most, and the session layer adds a few events of its own.
+const _: () = assert!(2 * (STAGED_EVENTS + BURST) + tasks::MESSAGES_PER_CALL <= FEED_BURST);
+
+/// Where the feed stands.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct FeedStatus {
+    pub session: FeedSession,
+    /// The instant (UTC) from which ITCH's times count.
+    pub midnight: Nanos,
+    /// The number of each channel's next message.
+    pub next: [u64; 2],
+}
+
+/// The one outbox that keeps events, so that the book is compiled with them only once.
+#[derive(Debug, Default)]
+pub(crate) struct Staging {
+    /// Each report, with its account if it is a fill.
+    reports: Vec<(Report, Account)>,
+    events: Vec<Event>,
+    /// The reports that the caller's outbox takes.
+    room: usize,
+}
+
+impl Staging {
+    pub(crate) fn new(has_venue: bool) -> Self {
+        let reports = Vec::with_capacity(usize::from(has_venue) * STAGED_REPORTS);
+        let events = Vec::with_capacity(usize::from(has_venue) * (STAGED_EVENTS + BURST));
+        Self { reports, events, room: 0 }
+    }
+}
+
+impl Outbox for Staging {
+    const KEEPS_EVENTS: bool = true;
+
+    #[inline]
+    fn free(&self) -> usize {
+        let for_events = STAGED_EVENTS.saturating_sub(self.events.len()) / EVENTS_PER_REPORT;
+        (self.room - self.reports.len()).min(for_events)
+    }
+
+    #[inline]
+    fn push(&mut self, report: Report) {
+        self.fill(report, Account(0));
+    }
+
+    #[inline]
+    fn fill(&mut self, report: Report, account: Account) {
+        self.reports.push((report, account));
+    }
+
+    #[inline]
+    fn event(&mut self, event: &Event) {
+        self.events.push(*event);
+    }
+}
+
+/// Tells the feed of something that only the session layer knows.
+pub(crate) fn tell<O: Outbox>(out: &mut O, kind: EventKind, symbol: SymbolId, other: u64) {
+    if O::KEEPS_EVENTS {
+        out.event(&Event { symbol, kind: kind.code(), other, ..Event::default() });
+    }
+}
+
+impl<M: OrderMachine> Sessioned<M> {
+    /// Where the feed stands after [`Sessioned::applied`].
+    #[must_use]
+    pub fn feed(&self) -> FeedStatus {
+        self.feed.status
+    }
+
+    /// True if the machine and the rules in force can have a feed.
+    pub(crate) fn has_feed(&self) -> bool {
+        M::HAS_VENUE && self.has_register()
+    }
+
+    /// Takes a Feed record. The pause lets the next call do its work, with the feed on.
+    #[cold]
+    pub(crate) fn ask_feed(&mut self, stamp: Stamp, command: &FeedCommand) -> StepResult {
+        if !self.has_feed() || command.ends != self.feed.status.session {
+            return StepResult::Done;
+        }
+        self.feed.ask(*command, stamp);
+        self.pause = Some(Pause::Telling(stamp));
+        StepResult::Paused
+    }
+
+    /// Applies `record`, or resumes the paused one, while the feed is on.
+    #[inline(never)]
+    pub(crate) fn step_published<O: Outbox>(
+        &mut self,
+        record: Option<&LogRecord>,
+        out: &mut O,
+    ) -> StepResult {
+        let is_applied = self.pause.take_if(|it| matches!(it, Pause::Publishing)).is_some();
+        let progress = if is_applied { StepResult::Done } else { self.stage(record, out.free()) };
+        for (report, account) in &self.staging.reports {
+            match report.kind == ReportKind::Trade.code() {
+                true => out.fill(*report, *account),
+                false => out.push(*report),
+            }
+        }
+        self.staging.reports.clear();
+        let mut keep = |message: &FeedMessage| out.message(message);
+        self.publish(progress, &mut Sink(O::KEEPS_MESSAGES.then_some(&mut keep)))
+    }
+
+    /// Runs the machine into the staging outbox.
+    fn stage(&mut self, record: Option<&LogRecord>, room: usize) -> StepResult {
+        let mut staging = core::mem::take(&mut self.staging);
+        staging.room = room.min(STAGED_REPORTS);
+        let progress = match record {
+            Some(record) => {
+                self.feed.on_record(record.stamp);
+                self.apply_unpublished(record, &mut staging)
+            }
+            None => self.resume_unpublished(&mut staging),
+        };
+        self.staging = staging;
+        progress
+    }
+
+    /// Publishes the staged events and, once the machine is done, what the record has left to do.
+    fn publish(&mut self, progress: StepResult, sink: &mut Sink<'_>) -> StepResult {
+        self.staging.events.iter().for_each(|event| self.feed.on_event(event, sink));
+        self.staging.events.clear();
+        if progress == StepResult::Paused {
+            return progress;
+        }
+        self.feed.flush_replaced(sink);
+        let (index, progress) = (self.feed.stamp.index, self.run_tasks(sink));
+        (self.applied, self.pause) = match progress {
+            StepResult::Done => (index, None),
+            StepResult::Paused => (Index(index.0 - 1), Some(Pause::Publishing)),
+        };
+        progress
+    }
+}

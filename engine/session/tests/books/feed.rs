@@ -1,0 +1,214 @@
+//! What the feed tells of each kind of order, of auctions, instruments, moves and sessions.
+
+use crate::cluster::{ADMIN, Cluster, OTHER, SYMBOL, limit, phase, plan, zeroed};
+use crate::venue::{bust, entry};
+use gavel_contract::{BookPlan, Machine};
+use gavel_types::Side::{Buy, Sell};
+use gavel_types::*;
+use gavel_wire::client::Application;
+use gavel_wire::feed::{Body, decode};
+
+const UNIT: i64 = ITCH_PRICE_UNIT.0;
+
+fn on_itch(symbols: &[SymbolId]) -> BookPlan {
+    let mut plan = plan(symbols);
+    for spec in &mut plan.symbols {
+        (spec.tick, spec.price_min, spec.price_max) = (Price(UNIT), Price(UNIT), Price(999 * UNIT));
+    }
+    plan
+}
+
+fn order(name: u64, side: Side, qty: u64, price: i64) -> NewOrder {
+    NewOrder { qty: Qty(qty), ..limit(name, side, price * UNIT) }
+}
+
+/// A message as ITCH's letter and its numbers; one of the wide channel begins with `w`.
+fn words(sent: &FeedMessage) -> String {
+    let wide = if sent.channel == FeedChannel::Wide { "w" } else { "" };
+    let Some(message) = decode(sent.channel, sent.bytes()) else { return format!("{wide}end") };
+    let (at, px) = (message.instrument, |price: Price| price.0 / UNIT);
+    let text = match message.body {
+        Body::System(code) => format!("S{}", char::from(code.code())),
+        Body::Instrument { name, lot, .. } => format!("R{at} {} {lot}", name.as_str()),
+        Body::State(state) => format!("H{at} {state:?}"),
+        Body::Added { order, side, qty, price } => {
+            format!("A{} {side:?} {qty}@{}", order.0, px(price))
+        }
+        Body::Executed { order, qty, trade } => format!("E{} {qty} #{trade}", order.0),
+        Body::Crossed { order, qty, trade, .. } => format!("C{} {qty} #{trade}", order.0),
+        Body::Reduced { order, qty } => format!("X{} {qty}", order.0),
+        Body::Deleted { order } => format!("D{}", order.0),
+        Body::Replaced { order, new, qty, price } => {
+            format!("U{}>{} {qty}@{}", order.0, new.0, px(price))
+        }
+        Body::Hidden { qty, price, trade } => format!("P {qty}@{} #{trade}", px(price)),
+        Body::Cross { qty, price, cross, .. } => format!("Q {qty}@{} {cross:?}", px(price)),
+        Body::Broken { trade } => format!("B #{trade}"),
+        Body::Imbalance { paired, surplus, side, price, .. } => {
+            format!("I {paired}@{} {side:?} {surplus}", px(price))
+        }
+        Body::SnapshotEnd { next } => format!("G{next}"),
+    };
+    format!("{wide}{text}")
+}
+
+impl Cluster {
+    fn publishing(symbols: &[SymbolId]) -> Self {
+        let mut venue = Self::new(on_itch(symbols));
+        venue.change_session(270_104);
+        venue.told();
+        venue
+    }
+
+    fn change_session(&mut self, day: u32) {
+        self.apply(Command::feed(&FeedCommand { ends: self.fast.feed().session, day, ..zeroed() }));
+    }
+
+    /// The feed's messages since the last call.
+    fn told(&mut self) -> String {
+        std::mem::take(&mut self.feed).iter().map(words).collect::<Vec<_>>().join(", ")
+    }
+
+    fn tells(&mut self, order: NewOrder) -> String {
+        self.enter(1, order);
+        self.told()
+    }
+
+    fn replace(&mut self, old: u64, order: NewOrder) -> String {
+        let NewOrder { cl_ord_id, price, qty, symbol, side, time_in_force, .. } = order;
+        let (orig_cl_ord_id, order_id, stop_px) = (ClOrdId(old), OrderId(0), Price(0));
+        let (exec_inst, reserved) = (0, 0);
+        self.send(
+            1,
+            Application::Replace(ReplaceOrder {
+                cl_ord_id,
+                orig_cl_ord_id,
+                order_id,
+                price,
+                qty,
+                symbol,
+                side,
+                time_in_force,
+                exec_inst,
+                reserved,
+                stop_px,
+            }),
+        );
+        self.told()
+    }
+
+    fn turn_to(&mut self, to: TradingPhase) -> String {
+        self.send(ADMIN, Application::SetPhase(phase(to)));
+        self.told()
+    }
+}
+
+#[test]
+fn a_replace_is_told_by_what_it_does_to_the_queue() {
+    let mut venue = Cluster::publishing(&[SYMBOL]);
+    assert_eq!(venue.tells(order(1, Buy, 10, 5)), "A6 Buy 10@5");
+    assert_eq!(venue.tells(order(2, Sell, 3, 7)), "A7 Sell 3@7");
+    assert_eq!(venue.replace(1, order(3, Buy, 8, 5)), "X6 2");
+    assert_eq!(venue.replace(3, order(4, Buy, 8, 6)), "U6>9 8@6");
+    assert_eq!(venue.replace(4, order(5, Buy, 8, 7)), "D9, E7 3 #1, A12 Buy 5@7");
+    assert_eq!(venue.tells(order(6, Sell, 5, 1)), "E12 5 #2");
+}
+
+#[test]
+fn reserves_waiting_stops_and_all_or_none_orders_are_not_told() {
+    let mut venue = Cluster::publishing(&[SYMBOL]);
+    let stop =
+        NewOrder { ord_type: OrdType::StopLimit, stop_px: Price(7 * UNIT), ..order(1, Buy, 9, 4) };
+    assert_eq!(venue.tells(stop), "");
+    assert_eq!(
+        venue.tells(NewOrder { display_qty: Qty(2), ..order(2, Sell, 90, 7) }),
+        "A6 Sell 2@7"
+    );
+    assert_eq!(venue.replace(2, order(3, Sell, 50, 7)), "");
+    assert_eq!(venue.tells(order(4, Buy, 3, 7)), "E6 2 #1, A8 Sell 2@7, E8 1 #2, A10 Buy 9@4");
+    assert_eq!(
+        venue.tells(NewOrder { exec_inst: exec_inst::ALL_OR_NONE, ..order(5, Buy, 20, 5) }),
+        ""
+    );
+    assert_eq!(venue.tells(order(6, Sell, 20, 5)), "P 20@5 #3");
+}
+
+#[test]
+fn an_auction_tells_its_imbalance_and_one_cross_and_a_bust_names_its_pair() {
+    let mut venue = Cluster::publishing(&[SYMBOL]);
+    assert_eq!(venue.turn_to(TradingPhase::Halt), "H1 Halted");
+    assert_eq!(venue.turn_to(TradingPhase::OpeningAuction), "H1 Call, I 0@0 NoCross 0");
+    assert_eq!(venue.tells(NewOrder { display_qty: Qty(2), ..order(1, Buy, 12, 5) }), "A9 Buy 2@5");
+    assert_eq!(venue.tells(order(2, Sell, 10, 5)), "A10 Sell 10@5, I 10@5 Buy 2");
+    venue.restart();
+    let uncross = "C9 2 #1, A13 Buy 2@5, C10 10 #1, Q 10@5 Halt, H1 Trading";
+    assert_eq!(venue.turn_to(TradingPhase::Continuous), uncross);
+    venue.must(|draft| bust(draft, 1));
+    assert_eq!(venue.told(), "B #1");
+}
+
+#[test]
+fn a_busy_auction_tells_its_last_imbalance_at_a_tick() {
+    let mut venue = Cluster::publishing(&[SYMBOL]);
+    venue.turn_to(TradingPhase::ClosingAuction);
+    venue.enter(1, order(1, Sell, 1_000, 5));
+    (2..402).for_each(|name| _ = venue.enter(1, order(name, Buy, 1, 5)));
+    assert_eq!(venue.told().matches("I ").count(), 255);
+    venue.restart();
+    venue.now = venue.fast.due();
+    venue.apply(Command::tick());
+    assert_eq!(
+        (venue.told().as_str(), venue.fast.due()),
+        ("I 400@5 Sell 600", gavel_session::NEVER)
+    );
+}
+
+#[test]
+fn an_instrument_takes_its_orders_to_its_new_name_and_channel() {
+    let mut venue = Cluster::publishing(&[SYMBOL]);
+    venue.tells(order(1, Buy, 10, 5));
+    venue.must(|draft| draft.instrument(SYMBOL, &entry("ACME", 0, Listing::Listed)));
+    assert_eq!(venue.told(), "D6, H1 Delisted, R65535 ACME 1, H65535 Trading, A11 Buy 10@5");
+    let wider = DefineSymbol { qty_max: Qty(1 << 32), ..venue.definition(SYMBOL) };
+    venue.must(|draft| draft.define(&wider, false));
+    assert_eq!(venue.told(), "D11, H65535 Delisted, wR1 ACME 1, wH1 Trading, wA6 Buy 10@5");
+    assert_eq!(venue.tells(order(2, Sell, 1 << 32, 5)), "wE6 10 #1, wA8 Sell 4294967286@5");
+    let listed = DefineSymbol { symbol: OTHER, qty_max: Qty(9), ..wider };
+    venue.send(ADMIN, Application::DefineSymbol(listed));
+    venue.send(ADMIN, Application::DefineSymbol(DefineSymbol { lot: Qty(3), ..listed }));
+    venue.must(|draft| draft.instrument(OTHER, &entry("", 0, Listing::Delisted)));
+    assert_eq!(venue.told(), "R2 #2 1, H2 Closed, R2 #2 3, H2 Delisted");
+}
+
+#[test]
+fn a_moved_symbol_leaves_one_feed_and_is_shown_on_the_other_once_it_opens() {
+    let (mut source, mut target) = (Cluster::publishing(&[SYMBOL]), Cluster::publishing(&[OTHER]));
+    source.tells(order(1, Buy, 10, 5));
+    source.step(MoveStep::Freeze, 1).unwrap();
+    target.steps(&source.export(|_| {}).unwrap()).unwrap();
+    assert_eq!(target.told(), "R1 #1 1, H1 Delisted");
+    source.step(MoveStep::Release, 1).unwrap();
+    assert_eq!(source.told(), "D6, H1 Closed, H1 Delisted");
+    target.step(MoveStep::Open, 1).unwrap();
+    assert_eq!(target.told(), "A8 Buy 10@5, H1 Trading");
+}
+
+#[test]
+fn a_session_ends_in_order_but_one_of_an_abandoned_history_gets_no_more_numbers() {
+    let mut venue = Cluster::publishing(&[SYMBOL]);
+    let (first, end) = (venue.fast.feed().session, "SM, SE, SC, wSM, wSE, wSC, end, wend");
+    let start = "SO, wSO, R1 #1 1, H1 Trading, SS, SQ, wSS, wSQ, A6 Buy 10@5";
+    venue.tells(order(1, Buy, 10, 5));
+    venue.change_session(270_105);
+    assert_eq!(venue.told(), format!("{end}, {start}"));
+    venue.apply(Command::feed(&FeedCommand { ends: first, day: 270_106, ..zeroed() }));
+    venue.term = Term(900);
+    venue.apply(Command::tick());
+    assert_eq!(venue.told(), "", "neither a repeated command nor elections change the session");
+    let before = venue.fast.feed().session;
+    venue.term = Term(1_800_000_000_000_000);
+    venue.apply(Command::tick());
+    assert!(venue.told() == start && venue.fast.feed().session != before);
+    venue.change_session(0);
+    assert_eq!((venue.told(), venue.tells(order(2, Buy, 1, 1))), (end.into(), String::new()));
+}

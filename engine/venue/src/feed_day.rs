@@ -1,0 +1,42 @@
+//! The day of the feed's session: a date in a time zone, and the instant that its times count from.
+
+use crate::calendar::zone;
+use gavel_config::Flaw;
+use gavel_types::Nanos;
+use jiff::Timestamp;
+
+const HALF_DAY_NS: i128 = 12 * 3_600_000_000_000;
+
+/// The date at `now` in a zone, as the decimal number YYMMDD, and its midnight. Midnight is taken
+/// as twelve hours before noon, so that trading hours read as on the wall after the clocks change.
+///
+/// # Errors
+/// If the host does not know the zone.
+pub fn feed_day(zone_name: &str, now: Nanos) -> Result<(u32, Nanos), Flaw> {
+    let zone = zone(zone_name)?;
+    let now = Timestamp::from_nanosecond(now.0.into()).expect("64 bits end in 2554");
+    let date = zone.to_datetime(now).date();
+    let noon = zone.to_timestamp(date.at(12, 0, 0, 0)).expect("the day has a noon");
+    let day = date.year() as u32 % 100 * 10_000 + date.month() as u32 * 100 + date.day() as u32;
+    Ok((day, Nanos((noon.as_nanosecond() - HALF_DAY_NS).max(0) as u64)))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn at(text: &str) -> Nanos {
+        Nanos(text.parse::<Timestamp>().unwrap().as_nanosecond() as u64)
+    }
+
+    #[test]
+    fn the_opening_is_at_half_past_nine_also_on_the_day_that_the_clocks_change() {
+        for (opening, day) in [("2027-03-12T14:30:00Z", 270_312), ("2027-03-14T13:30:00Z", 270_314)]
+        {
+            let (found, midnight) = feed_day("America/New_York", at(opening)).unwrap();
+            assert_eq!((found, at(opening).0 - midnight.0), (day, 34_200_000_000_000));
+        }
+        assert_eq!(feed_day("+09:00", at("2027-12-31T15:00:00Z")).unwrap().0, 280_101);
+        assert!(feed_day("New York", Nanos(0)).is_err());
+    }
+}

@@ -1,0 +1,93 @@
+//! The public feed's formats: its messages as ITCH 5.0 or as SBE, in MoldUDP64 or SoupBinTCP.
+//!
+//! Inputs -> outputs: a [`Message`] <-> its bytes on either channel.
+//! Invariants: no bytes panic a decoder; no value is rounded.
+//! Not here: which messages a record causes (gavel-session), books (gavel-client).
+
+pub mod itch;
+pub mod mold;
+pub mod soup;
+pub mod wide;
+
+use gavel_types::{
+    CrossType, FEED_MESSAGE_BYTES_MAX, FeedChannel, ImbalanceSide, Name, Price, Qty, Side,
+    SystemEventCode, TradingState, TrdMatchId,
+};
+
+/// A buffer for the longest message.
+pub type Buffer = [u8; FEED_MESSAGE_BYTES_MAX];
+
+/// The public name of a displayed order: the number of the message that added it.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
+pub struct OrderRef(pub u64);
+
+/// A message of either channel.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Message {
+    /// Nanoseconds: in ITCH since the session's midnight, on the wide channel since 1970 (UTC).
+    pub time_ns: u64,
+    /// In ITCH the stock locate, on the wide channel the SecurityID; 0 for none.
+    pub instrument: u32,
+    pub body: Body,
+}
+
+/// What a message says. The letters are ITCH's message types.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Body {
+    /// S: a step of the session.
+    System(SystemEventCode),
+    /// R: names an instrument. ITCH has no tick, which reads as 0.0001.
+    Instrument { name: Name<32>, lot: Qty, tick: Price, qty_scale: u8 },
+    /// H: an instrument's state.
+    State(TradingState),
+    /// A: an order rests, at the end of its queue.
+    Added { order: OrderRef, side: Side, qty: Qty, price: Price },
+    /// E: a displayed order traded at its own price. It is gone when nothing is left of it.
+    Executed { order: OrderRef, qty: Qty, trade: TrdMatchId },
+    /// C: a displayed order traded in an auction. The volume counts with the [`Body::Cross`].
+    Crossed { order: OrderRef, qty: Qty, trade: TrdMatchId, price: Price },
+    /// X: an order displays `qty` less, and keeps its place.
+    Reduced { order: OrderRef, qty: Qty },
+    /// D: an order left the book.
+    Deleted { order: OrderRef },
+    /// U: an order left its queue, and rests again as `new`.
+    Replaced { order: OrderRef, new: OrderRef, qty: Qty, price: Price },
+    /// P: an order that is not displayed traded.
+    Hidden { qty: Qty, price: Price, trade: TrdMatchId },
+    /// Q: an auction's whole volume and its price.
+    Cross { qty: Qty, price: Price, trade: TrdMatchId, cross: CrossType },
+    /// B: a trade was busted.
+    Broken { trade: TrdMatchId },
+    /// I: what an auction would do now.
+    Imbalance { paired: Qty, surplus: Qty, side: ImbalanceSide, price: Price, cross: CrossType },
+    /// G: ends a snapshot. The feed goes on with the message `next`.
+    SnapshotEnd { next: u64 },
+}
+
+/// Decodes a message of a channel; `None` if Gavel's feed has no such message.
+#[must_use]
+pub fn decode(channel: FeedChannel, bytes: &[u8]) -> Option<Message> {
+    match channel {
+        FeedChannel::Itch => itch::decode(bytes),
+        FeedChannel::Wide => wide::decode(bytes),
+    }
+}
+
+/// Reads a number that is written in ASCII, with spaces on either side. Only spaces read as 0.
+fn ascii_number(text: &[u8]) -> Option<u64> {
+    text.trim_ascii().iter().try_fold(0_u64, |number, byte| {
+        number.checked_mul(10)?.checked_add(char::from(*byte).to_digit(10)?.into())
+    })
+}
+
+/// A number in 20 ASCII characters, padded on the left.
+fn number_in_ascii(mut number: u64, padding: u8) -> [u8; 20] {
+    let mut text = [padding; 20];
+    for digit in text.iter_mut().rev() {
+        (*digit, number) = (b'0' + (number % 10) as u8, number / 10);
+        if number == 0 {
+            break;
+        }
+    }
+    text
+}

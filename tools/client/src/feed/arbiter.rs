@@ -1,0 +1,307 @@
+//! Puts the packets of one session in order, whichever line or server they come from, and decides
+//! what to ask for again. It has no sockets and no clock.
+//!
+//! Invariants: each message is delivered once, in order. Packets are compared by their messages'
+//! numbers, because lines, nodes and answers cut them differently. A gap is not asked for again
+//! before its pause has passed.
+//! Limits: [`HELD_BYTES_MAX`]; [`REQUESTS_MAX`] requests are open at a time.
+
+use gavel_types::Nanos;
+use gavel_wire::feed::mold::{self, Blocks, END_OF_SESSION, Header, SessionName};
+use std::collections::BTreeMap;
+
+/// Most bytes of packets that wait behind a gap. Later ones are dropped, and asked for again.
+pub const HELD_BYTES_MAX: usize = 64 << 20;
+/// Most gaps that are asked for at one time.
+const REQUESTS_MAX: usize = 16;
+/// The messages that one request asks for: about what fits in an answer.
+const REQUEST_MESSAGES: u64 = 32;
+/// How long the other line may take to fill a gap (ns).
+const OTHER_LINE_NS: u64 = 2_000_000;
+/// The pause before a request is repeated at the next server (ns). It doubles, [`DOUBLINGS`] times.
+const RETRY_NS: u64 = 10_000_000;
+const DOUBLINGS: u32 = 5;
+/// A gap that is asked for this often in vain cannot be mended. That takes about three seconds.
+const TRIES_MAX: u32 = 14;
+
+/// Where a packet came from.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Source {
+    Line,
+    /// The re-request server with this place in the list.
+    Server(usize),
+}
+
+/// What a datagram was.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Heard {
+    /// A heartbeat, the end, or a packet with a message that was not delivered yet.
+    Taken,
+    /// All its messages were delivered before.
+    Duplicate,
+    /// A packet of another session.
+    Foreign,
+    Malformed,
+}
+
+/// Missing messages, up to `end`.
+#[derive(Clone, Copy, Debug)]
+struct Gap {
+    end: u64,
+    due: Nanos,
+    tries: u32,
+}
+
+/// The receiver of one session of one channel.
+#[derive(Debug)]
+pub struct Arbiter {
+    session: SessionName,
+    /// The number of the next message to deliver, and the number after the last that exists.
+    next: u64,
+    high: u64,
+    /// The session ends before this number.
+    end: Option<u64>,
+    /// The messages of the packets behind a gap, by their first number.
+    held: BTreeMap<u64, Vec<u8>>,
+    held_bytes: usize,
+    gaps: BTreeMap<u64, Gap>,
+    servers: usize,
+    /// The server that answered last.
+    server: usize,
+    /// The set of servers that have said that they do not keep the message `next`.
+    too_old: u64,
+}
+
+impl Arbiter {
+    /// A receiver that goes on with the message `next`, and has 1 to 64 re-request servers.
+    #[must_use]
+    pub fn new(session: SessionName, next: u64, servers: usize) -> Self {
+        assert!((1..=64).contains(&servers), "a set of servers is one word");
+        let (held, gaps) = Default::default();
+        let (high, end) = (next, None);
+        Self { session, next, high, end, held, held_bytes: 0, gaps, servers, server: 0, too_old: 0 }
+    }
+
+    #[must_use]
+    pub fn session(&self) -> SessionName {
+        self.session
+    }
+
+    /// The number of the next message to deliver.
+    #[must_use]
+    pub fn next(&self) -> u64 {
+        self.next
+    }
+
+    /// True once the session has ended, and all its messages are delivered.
+    #[must_use]
+    pub fn is_ended(&self) -> bool {
+        self.end.is_some_and(|end| self.next >= end)
+    }
+
+    /// True if the next message cannot be had: only a snapshot helps.
+    #[must_use]
+    pub fn is_lost(&self) -> bool {
+        self.too_old.count_ones() as usize == self.servers
+            || self.gaps.values().next().is_some_and(|gap| gap.tries > TRIES_MAX)
+    }
+
+    /// Takes a datagram, and delivers the messages that are in turn with their numbers.
+    pub fn on_packet(
+        &mut self,
+        (packet, source): (&[u8], Source),
+        now: Nanos,
+        deliver: &mut dyn FnMut(u64, &[u8]),
+    ) -> Heard {
+        let Some((header, blocks)) = mold::split(packet) else { return Heard::Malformed };
+        let (first, end) = (header.first, header.end());
+        match source {
+            _ if header.session != self.session => return Heard::Foreign,
+            Source::Server(at) if first == end => {
+                self.too_old |= u64::from(first > self.next) << at
+            }
+            Source::Server(at) => self.server = at,
+            Source::Line if header.count == END_OF_SESSION => self.end = Some(first),
+            Source::Line => {}
+        }
+        let is_dropped = first > self.next && self.held_bytes >= HELD_BYTES_MAX;
+        let missing_end = if is_dropped { end } else { first };
+        if missing_end > self.high {
+            let gap = Gap { end: missing_end, due: Nanos(now.0 + OTHER_LINE_NS), tries: 0 };
+            self.gaps.insert(self.high, gap);
+        }
+        self.high = self.high.max(end);
+        if first == end || is_dropped {
+            return Heard::Taken;
+        }
+        if end <= self.next {
+            return Heard::Duplicate;
+        }
+        self.close_gaps(first, end, (source != Source::Line).then_some(now));
+        if first > self.next {
+            let held = self.held.entry(first).or_default();
+            self.held_bytes += blocks.0.len().saturating_sub(held.len());
+            held.extend_from_slice(blocks.0.get(held.len()..).unwrap_or_default());
+            return Heard::Taken;
+        }
+        self.deliver(first, blocks, deliver);
+        while let Some(entry) = self.held.first_entry().filter(|it| *it.key() <= self.next) {
+            let (first, blocks) = entry.remove_entry();
+            self.held_bytes -= blocks.len();
+            self.deliver(first, Blocks(&blocks), deliver);
+        }
+        Heard::Taken
+    }
+
+    fn deliver(&mut self, first: u64, blocks: Blocks<'_>, deliver: &mut dyn FnMut(u64, &[u8])) {
+        for message in blocks.skip((self.next - first) as usize) {
+            deliver(self.next, message);
+            (self.next, self.too_old) = (self.next + 1, 0);
+        }
+    }
+
+    /// Takes these messages out of the gaps. If they are an answer, which came at `answered`, the
+    /// rest of its request is due at once.
+    fn close_gaps(&mut self, first: u64, end: u64, answered: Option<Nanos>) {
+        while let Some((&from, &gap)) = self.gaps.range(..end).next_back()
+            && gap.end > first
+        {
+            self.gaps.remove(&from);
+            if from < first {
+                self.gaps.insert(from, Gap { end: first, ..gap });
+            }
+            if gap.end > end {
+                self.gaps.insert(end, answered.map_or(gap, |due| Gap { due, tries: 0, ..gap }));
+            }
+        }
+    }
+
+    /// Passes each request that is due to `send`, with the place of its server. Returns when the
+    /// next one will be due.
+    pub fn request(&mut self, now: Nanos, mut send: impl FnMut(usize, Header)) -> Option<Nanos> {
+        let (mut from, mut next_due) = (0, None::<Nanos>);
+        for _ in 0..REQUESTS_MAX {
+            let Some((&first, &(mut gap))) = self.gaps.range(from..).next() else { break };
+            if gap.due <= now {
+                let end = gap.end.min(first + REQUEST_MESSAGES);
+                if end < gap.end {
+                    self.gaps.insert(end, gap);
+                }
+                let asked = Header { session: self.session, first, count: (end - first) as u16 };
+                send((self.server + gap.tries as usize) % self.servers, asked);
+                let due = Nanos(now.0 + (RETRY_NS << gap.tries.min(DOUBLINGS)));
+                gap = Gap { end, due, tries: gap.tries + 1 };
+                self.gaps.insert(first, gap);
+            }
+            (from, next_due) = (gap.end, Some(next_due.map_or(gap.due, |it| it.min(gap.due))));
+        }
+        next_due
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use gavel_types::Random;
+    use gavel_wire::feed::mold::PacketWriter;
+
+    const SESSION: SessionName = *b"2701040010";
+    const MS: u64 = 1_000_000;
+
+    fn packet(session: SessionName, numbers: core::ops::Range<u64>) -> Vec<u8> {
+        let mut packet = PacketWriter::default();
+        packet.begin(session, numbers.start);
+        numbers.for_each(|number| assert!(packet.push(&number.to_le_bytes())));
+        packet.finish().to_vec()
+    }
+
+    fn hear(arbiter: &mut Arbiter, packet: &[u8], source: Source, ms: u64) -> (Heard, Vec<u64>) {
+        let mut numbers = Vec::new();
+        let heard = arbiter.on_packet((packet, source), Nanos(ms * MS), &mut |number, bytes| {
+            assert_eq!(bytes, number.to_le_bytes());
+            numbers.push(number);
+        });
+        (heard, numbers)
+    }
+
+    fn asked(arbiter: &mut Arbiter, ms: u64) -> Vec<(usize, u64, u16)> {
+        let mut asked = Vec::new();
+        arbiter.request(Nanos(ms * MS), |server, it| asked.push((server, it.first, it.count)));
+        asked
+    }
+
+    #[test]
+    fn a_heartbeat_reveals_a_lost_last_packet_which_is_asked_for_once() {
+        let mut arbiter = Arbiter::new(SESSION, 1, 2);
+        hear(&mut arbiter, &packet(SESSION, 4..4), Source::Line, 0);
+        assert_eq!(asked(&mut arbiter, 1), [], "the other line may still have it");
+        assert_eq!(asked(&mut arbiter, 2), [(0, 1, 3)]);
+        hear(&mut arbiter, &packet(SESSION, 4..6), Source::Line, 3);
+        assert_eq!(asked(&mut arbiter, 11), []);
+        assert_eq!(asked(&mut arbiter, 12), [(1, 1, 3)]);
+        let answer = hear(&mut arbiter, &packet(SESSION, 1..4), Source::Server(1), 13);
+        assert_eq!(answer, (Heard::Taken, vec![1, 2, 3, 4, 5]));
+        let late = hear(&mut arbiter, &packet(SESSION, 2..5), Source::Line, 14);
+        assert_eq!((late, asked(&mut arbiter, 999)), ((Heard::Duplicate, vec![]), vec![]));
+    }
+
+    #[test]
+    fn another_sessions_packets_and_garbage_change_nothing() {
+        let mut arbiter = Arbiter::new(SESSION, 1, 1);
+        assert_eq!(
+            hear(&mut arbiter, &packet(*b"2701040012", 1..9), Source::Line, 0).0,
+            Heard::Foreign
+        );
+        assert_eq!(
+            hear(&mut arbiter, &packet(SESSION, 1..9)[..33], Source::Line, 0).0,
+            Heard::Malformed
+        );
+        assert_eq!((arbiter.next(), asked(&mut arbiter, 9)), (1, vec![]));
+    }
+
+    #[test]
+    fn a_gap_is_lost_once_no_server_keeps_it_or_none_answers() {
+        let mut arbiter = Arbiter::new(SESSION, 1, 2);
+        hear(&mut arbiter, &packet(SESSION, 5..5), Source::Server(0), 0);
+        assert!(!arbiter.is_lost());
+        hear(&mut arbiter, &packet(SESSION, 3..3), Source::Server(1), 0);
+        assert!(arbiter.is_lost());
+        let mut arbiter = Arbiter::new(SESSION, 1, 2);
+        hear(&mut arbiter, &packet(SESSION, 2..3), Source::Line, 0);
+        let lost_ms =
+            (0..9_000).find(|ms| !asked(&mut arbiter, *ms).is_empty() && arbiter.is_lost());
+        assert_eq!(lost_ms, Some(3_192));
+    }
+
+    #[test]
+    fn any_loss_order_and_cut_of_packets_delivers_every_message_once() {
+        for seed in 0..200 {
+            let (mut random, mut arbiter) = (Random::new(seed), Arbiter::new(SESSION, 1, 3));
+            let (mut flying, mut sent, mut delivered) = (Vec::new(), [1_u64; 2], Vec::new());
+            for ms in 0..3_000 {
+                for first in &mut sent {
+                    let end = (*first + random.below(60)).min(2_001);
+                    flying.push((std::mem::replace(first, end)..end, Source::Line));
+                }
+                for (server, first, count) in asked(&mut arbiter, ms) {
+                    flying.push((
+                        first..first + random.between(1, count.into()),
+                        Source::Server(server),
+                    ));
+                }
+                while flying.len() > random.index(6) {
+                    let (numbers, source) = flying.swap_remove(random.index(flying.len()));
+                    if !random.one_in(5) {
+                        delivered
+                            .extend(hear(&mut arbiter, &packet(SESSION, numbers), source, ms).1);
+                    }
+                }
+                if arbiter.next() == 2_001 {
+                    break;
+                }
+            }
+            assert!(delivered.into_iter().eq(1..=2_000), "seed {seed}");
+            assert!(arbiter.gaps.is_empty() && arbiter.held_bytes == 0, "seed {seed}");
+        }
+    }
+}

@@ -1,0 +1,125 @@
+//! A subscriber of the public feed: it joins, takes each message once from whichever line has it
+//! first, asks for what both have lost, falls back to a snapshot, and keeps the books.
+//!
+//! ```text
+//! lines A and B --+
+//! re-requests ----+--> Arbiter --> messages in order --> Books --> FeedEvent
+//! GLIMPSE: the session's name, and snapshots ----------/
+//! ```
+//!
+//! Invariants: only the session that GLIMPSE names is read, and only from the configured groups.
+//! Limits: [`HELD_BYTES_MAX`] behind a gap. Unlike the order client, a subscriber allocates.
+//! Source: docs/clients/market-data.md.
+//!
+//! # Example
+//!
+//! ```no_run
+//! use gavel_client::feed::{FeedConfig, FeedEvent, Subscriber};
+//! use std::time::Duration;
+//!
+//! # fn main() -> Result<(), Box<dyn std::error::Error>> {
+//! let mut subscriber = Subscriber::join(FeedConfig::new(
+//!     vec!["239.195.0.1:9030".parse()?, "239.195.0.2:9031".parse()?],
+//!     vec!["127.0.0.1:9032".parse()?],
+//!     vec!["127.0.0.1:9033".parse()?],
+//! ))?;
+//! loop {
+//!     subscriber.poll(Duration::from_secs(1), &mut |event, books| {
+//!         if let FeedEvent::Message { trade: Some(trade), .. } = event {
+//!             println!("{} {} @ {}", books[trade.instrument].name(), trade.qty, trade.price);
+//!         }
+//!     })?;
+//! }
+//! # }
+//! ```
+
+mod arbiter;
+mod books;
+mod glimpse;
+mod subscriber;
+
+pub use arbiter::{Arbiter, HELD_BYTES_MAX, Heard, Source};
+pub use books::{Books, Contradiction, Instrument, Level, Order, Trade};
+pub use gavel_wire::feed::mold::SessionName;
+pub use gavel_wire::feed::{Body, Message, OrderRef, decode};
+pub use subscriber::Subscriber;
+
+use gavel_types::FeedChannel;
+use std::net::{Ipv4Addr, SocketAddr, SocketAddrV4};
+
+/// Where one channel of a venue's feed is.
+#[derive(Clone, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct FeedConfig {
+    pub channel: FeedChannel,
+    /// The lines: multicast groups, or this host's own addresses if the venue sends to a list.
+    pub lines: Vec<SocketAddrV4>,
+    /// This host's address on each line's network; the last one serves all further lines. If there
+    /// is none, the address from which the first GLIMPSE server is reached.
+    pub interfaces: Vec<Ipv4Addr>,
+    /// The re-request server of each node.
+    pub rerequest: Vec<SocketAddr>,
+    /// The GLIMPSE server of each node.
+    pub glimpse: Vec<SocketAddr>,
+    /// Deliver every message of a session from its first, or fail: no snapshot is taken.
+    pub is_whole: bool,
+}
+
+impl FeedConfig {
+    /// The ITCH channel at these addresses, joined by a snapshot.
+    #[must_use]
+    pub fn new(
+        lines: Vec<SocketAddrV4>,
+        rerequest: Vec<SocketAddr>,
+        glimpse: Vec<SocketAddr>,
+    ) -> Self {
+        let (channel, interfaces) = (FeedChannel::Itch, Vec::new());
+        Self { channel, lines, interfaces, rerequest, glimpse, is_whole: false }
+    }
+}
+
+/// What a subscriber tells its application. The books that come with it are up to date.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum FeedEvent<'a> {
+    /// The books were emptied. A snapshot follows, or else the session from its first message.
+    Joined { session: SessionName, by_snapshot: bool },
+    /// A message, once and in order. A snapshot's messages have no number; its last one is
+    /// [`Body::SnapshotEnd`].
+    Message { number: Option<u64>, bytes: &'a [u8], message: Message, trade: Option<Trade> },
+    /// The session has ended. The subscriber goes on to the next one.
+    Ended,
+}
+
+/// What a subscriber has met.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct FeedCounts {
+    /// Packets of its session from the lines, and those of them that brought nothing new.
+    pub packets: u64,
+    pub duplicates: u64,
+    /// Packets of other sessions, and datagrams that are no packets. Both are dropped.
+    pub foreign: u64,
+    pub malformed: u64,
+    pub rerequests: u64,
+    pub snapshots: u64,
+}
+
+/// Why a subscriber cannot go on.
+#[derive(Debug, thiserror::Error)]
+#[non_exhaustive]
+pub enum FeedError {
+    #[error(
+        "a subscriber needs a line, a re-request server and a GLIMPSE server, and at most 64 of each"
+    )]
+    Addresses,
+    #[error("the line {line} cannot be joined on the interface {interface}: {error}")]
+    Line { line: SocketAddrV4, interface: Ipv4Addr, error: std::io::Error },
+    /// Only with [`FeedConfig::is_whole`].
+    #[error("no re-request server has given message {0}: none keeps it, or none answers this host")]
+    Lost(u64),
+    #[error("the feed contradicts itself: {0}")]
+    Contradiction(#[from] Contradiction),
+    #[error("the subscriber's sockets: {0}")]
+    Io(#[from] std::io::Error),
+}

@@ -1,0 +1,350 @@
+//! The subscriber's sockets, and when it asks GLIMPSE for the session or for a snapshot.
+
+use super::glimpse::{Glimpse, Progress};
+use super::{Arbiter, Books, FeedConfig, FeedCounts, FeedError, FeedEvent, Heard, Source};
+use gavel_types::{FeedChannel, Nanos};
+use gavel_wire::feed::decode;
+use gavel_wire::feed::mold::{Blocks, SessionName};
+use mio::net::UdpSocket;
+use mio::{Events, Interest, Poll, Token};
+use socket2::{Domain, Socket, Type};
+use std::io::ErrorKind;
+use std::net::{IpAddr, Ipv4Addr, SocketAddr, SocketAddrV4};
+use std::time::{Duration, Instant};
+
+/// The receive buffer that each socket asks for. Linux grants at most `net.core.rmem_max`.
+const RECEIVE_BYTES: usize = 32 << 20;
+/// Most datagrams that are read from each socket between two looks at the gaps.
+const PACKETS_PER_TURN: usize = 256;
+/// A session that is silent for this long is in doubt: two heartbeats are missing.
+const SILENCE: Duration = Duration::from_millis(2_500);
+/// The pause before the next GLIMPSE server is asked, and the longest sleep.
+const PAUSE: Duration = Duration::from_millis(100);
+/// The pause after GLIMPSE has answered, since each answer costs the venue a snapshot.
+const PAUSE_AFTER_ANSWER: Duration = Duration::from_millis(500);
+
+/// What GLIMPSE is to be asked for.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Need {
+    /// The session's name. If it is a new one, it is read from its first message.
+    Session,
+    Snapshot,
+}
+
+type Handler<'a> = &'a mut dyn FnMut(FeedEvent<'_>, &Books);
+
+/// A subscriber of one channel.
+#[derive(Debug)]
+pub struct Subscriber {
+    config: FeedConfig,
+    poll: Poll,
+    events: Events,
+    /// The lines' sockets, and last the one for re-requests.
+    sockets: Vec<UdpSocket>,
+    buffer: Box<[u8]>,
+    arbiter: Option<Arbiter>,
+    books: Books,
+    need: Option<Need>,
+    glimpse: Option<Glimpse>,
+    /// The GLIMPSE server in turn, and when it may be asked.
+    turn: (usize, Instant),
+    obstacle: Option<String>,
+    /// When its own session was last heard on a line, and whether another one was since.
+    heard: (Instant, bool),
+    counts: FeedCounts,
+    began: Instant,
+}
+
+impl Subscriber {
+    /// Joins the lines. The session is found while [`Subscriber::poll`] is called.
+    ///
+    /// # Errors
+    /// If an address is missing, or a line cannot be joined.
+    pub fn join(config: FeedConfig) -> Result<Self, FeedError> {
+        let counts = [config.lines.len(), config.rerequest.len(), config.glimpse.len()];
+        if !counts.iter().all(|count| (1..=64).contains(count)) {
+            return Err(FeedError::Addresses);
+        }
+        let mut sockets = Vec::new();
+        for (at, line) in config.lines.iter().copied().enumerate() {
+            let given = config.interfaces.get(at).or(config.interfaces.last()).copied();
+            let interface = given.unwrap_or_else(|| address_towards(config.glimpse[0]));
+            sockets.push(open(line, interface).map_err(|error| FeedError::Line {
+                line,
+                interface,
+                error,
+            })?);
+        }
+        let is_local = config.rerequest.iter().all(|server| server.ip().is_loopback());
+        let own = if is_local { Ipv4Addr::LOCALHOST } else { Ipv4Addr::UNSPECIFIED };
+        sockets.push(open(SocketAddrV4::new(own, 0), own)?);
+        let (poll, now) = (Poll::new()?, Instant::now());
+        for socket in &mut sockets {
+            poll.registry().register(socket, Token(0), Interest::READABLE)?;
+        }
+        Ok(Self {
+            need: Some(if config.is_whole { Need::Session } else { Need::Snapshot }),
+            config,
+            poll,
+            events: Events::with_capacity(8),
+            sockets,
+            buffer: vec![0; 1 << 16].into(),
+            arbiter: None,
+            books: Books::default(),
+            glimpse: None,
+            turn: (0, now),
+            obstacle: None,
+            heard: (now, false),
+            counts: FeedCounts::default(),
+            began: now,
+        })
+    }
+
+    #[must_use]
+    pub fn books(&self) -> &Books {
+        &self.books
+    }
+
+    /// The session and the number of its next message; `None` while the books are not current.
+    #[must_use]
+    pub fn position(&self) -> Option<(SessionName, u64)> {
+        self.arbiter.as_ref().map(|arbiter| (arbiter.session(), arbiter.next()))
+    }
+
+    #[must_use]
+    pub fn counts(&self) -> FeedCounts {
+        self.counts
+    }
+
+    /// What keeps the books from being current, in words; `None` if nothing is known to.
+    #[must_use]
+    pub fn obstacle(&self) -> Option<&str> {
+        match self.heard {
+            _ if self.obstacle.is_some() || self.arbiter.is_none() => self.obstacle.as_deref(),
+            (at, _) if at.elapsed() < SILENCE => None,
+            (_, true) => Some("the lines carry another session than GLIMPSE names"),
+            (_, false) => Some("the lines are silent"),
+        }
+    }
+
+    /// Delivers what has arrived. If nothing has, waits for it, at most for `timeout`.
+    ///
+    /// # Errors
+    /// [`FeedError`]: join again.
+    pub fn poll(&mut self, timeout: Duration, on_event: Handler<'_>) -> Result<(), FeedError> {
+        let began = Instant::now();
+        loop {
+            let is_busy = self.read_sockets(on_event)? | self.ask_glimpse(on_event)?;
+            let next_request = self.mend(on_event)?;
+            let left = timeout.saturating_sub(began.elapsed());
+            if is_busy || left.is_zero() {
+                return Ok(());
+            }
+            let wait = left.min(next_request.unwrap_or(PAUSE)).min(PAUSE);
+            match self.poll.poll(&mut self.events, Some(wait)) {
+                Err(error) if error.kind() != ErrorKind::Interrupted => return Err(error.into()),
+                _ => {}
+            }
+        }
+    }
+
+    fn now(&self) -> Nanos {
+        Nanos(self.began.elapsed().as_nanos() as u64)
+    }
+
+    /// Reads the sockets in turns, so that each line can fill the other's gaps. True if any had
+    /// something.
+    fn read_sockets(&mut self, on_event: Handler<'_>) -> Result<bool, FeedError> {
+        let (now, mut rounds) = (self.now(), 0);
+        while rounds < PACKETS_PER_TURN {
+            let mut is_any = false;
+            for at in 0..self.sockets.len() {
+                let (len, from) = match self.sockets[at].recv_from(&mut self.buffer) {
+                    Err(error) if error.kind() == ErrorKind::WouldBlock => continue,
+                    received => received?,
+                };
+                is_any = true;
+                let server = || self.config.rerequest.iter().position(|server| *server == from);
+                let source = if at < self.config.lines.len() {
+                    Some(Source::Line)
+                } else {
+                    server().map(Source::Server)
+                };
+                match source {
+                    Some(source) => self.on_packet(len, source, now, on_event)?,
+                    None => self.counts.foreign += 1,
+                }
+            }
+            if !is_any {
+                break;
+            }
+            rounds += 1;
+        }
+        Ok(rounds > 0)
+    }
+
+    fn on_packet(
+        &mut self,
+        len: usize,
+        source: Source,
+        now: Nanos,
+        on_event: Handler<'_>,
+    ) -> Result<(), FeedError> {
+        let Self { arbiter: Some(arbiter), books, counts, config, .. } = self else {
+            return Ok(());
+        };
+        let mut outcome = Ok(());
+        let heard = arbiter.on_packet((&self.buffer[..len], source), now, &mut |number, bytes| {
+            if outcome.is_ok() {
+                outcome = deliver(books, config.channel, (Some(number), bytes), on_event);
+            }
+        });
+        match heard {
+            Heard::Taken | Heard::Duplicate if source == Source::Line => {
+                counts.packets += 1;
+                counts.duplicates += u64::from(heard == Heard::Duplicate);
+                self.heard = (self.began + Duration::from_nanos(now.0), false);
+            }
+            Heard::Taken | Heard::Duplicate => {}
+            Heard::Foreign => (counts.foreign, self.heard.1) = (counts.foreign + 1, true),
+            Heard::Malformed => counts.malformed += 1,
+        }
+        outcome
+    }
+
+    /// Asks for gaps, and decides whether GLIMPSE is needed. Returns the time to the next request.
+    fn mend(&mut self, on_event: Handler<'_>) -> Result<Option<Duration>, FeedError> {
+        let now = self.now();
+        let Some(arbiter) = &mut self.arbiter else { return Ok(None) };
+        if arbiter.is_lost() {
+            if self.config.is_whole {
+                return Err(FeedError::Lost(arbiter.next()));
+            }
+            (self.arbiter, self.need) = (None, Some(Need::Snapshot));
+            return Ok(None);
+        }
+        let is_replaced = self.heard.1 && self.heard.0.elapsed() >= SILENCE;
+        if self.need.is_none() && (arbiter.is_ended() || is_replaced) {
+            self.need = Some(Need::Session);
+            if arbiter.is_ended() {
+                on_event(FeedEvent::Ended, &self.books);
+            }
+        }
+        let socket = &self.sockets[self.config.lines.len()];
+        let due = arbiter.request(now, |server, request| {
+            self.counts.rerequests += 1;
+            // A request that cannot be sent is repeated like one that is lost.
+            let _ = socket.send_to(&request.bytes(), self.config.rerequest[server]);
+        });
+        Ok(due.map(|due| Duration::from_nanos(due.since(now))))
+    }
+
+    /// Advances the connection to GLIMPSE, if one is needed. True if it has brought something.
+    fn ask_glimpse(&mut self, on_event: Handler<'_>) -> Result<bool, FeedError> {
+        let Some(need) = self.need.filter(|_| Instant::now() >= self.turn.1) else {
+            return Ok(false);
+        };
+        let server = self.config.glimpse[self.turn.0];
+        let connect = || {
+            Glimpse::connect(server, self.config.channel, self.poll.registry())
+                .map_err(|it| it.to_string())
+        };
+        let glimpse = self.glimpse.take().map_or_else(connect, Ok);
+        let outcome = match glimpse.and_then(|mut glimpse| Ok((glimpse.advance()?, glimpse))) {
+            Ok((_, Glimpse { session: Some(session), .. })) if need == Need::Session => {
+                self.on_session(session, on_event)?
+            }
+            Ok((Progress::Done { next }, Glimpse { session: Some(session), messages, .. })) => {
+                Ok(self.on_snapshot((session, next), &messages, on_event)?)
+            }
+            Ok((progress, glimpse)) => {
+                self.glimpse = Some(glimpse);
+                return Ok(matches!(progress, Progress::Busy));
+            }
+            Err(why) => Err(why),
+        };
+        self.obstacle = outcome.err().map(|why| format!("the GLIMPSE server {server}: {why}"));
+        self.need = self.need.filter(|_| self.obstacle.is_some());
+        let pause = if self.need.is_some() { PAUSE } else { PAUSE_AFTER_ANSWER };
+        self.turn = ((self.turn.0 + 1) % self.config.glimpse.len(), Instant::now() + pause);
+        Ok(self.need.is_none())
+    }
+
+    /// Goes on to the session that GLIMPSE names. The inner error asks for another attempt.
+    fn on_session(
+        &mut self,
+        session: SessionName,
+        on_event: Handler<'_>,
+    ) -> Result<Result<(), String>, FeedError> {
+        match &self.arbiter {
+            Some(own) if own.session() == session && own.is_ended() => {
+                return Ok(Err("its session has ended".into()));
+            }
+            Some(own) if own.session() == session => self.heard.1 = false,
+            Some(own) if self.config.is_whole && !own.is_ended() => {
+                return Err(FeedError::Lost(own.next()));
+            }
+            _ => self.begin(session, None, on_event),
+        }
+        Ok(Ok(()))
+    }
+
+    fn on_snapshot(
+        &mut self,
+        (session, next): (SessionName, u64),
+        messages: &[u8],
+        on_event: Handler<'_>,
+    ) -> Result<(), FeedError> {
+        self.counts.snapshots += 1;
+        self.begin(session, Some(next), on_event);
+        let (books, channel) = (&mut self.books, self.config.channel);
+        Blocks(messages).try_for_each(|bytes| deliver(books, channel, (None, bytes), on_event))
+    }
+
+    /// Empties the books for a session that is read after a snapshot, or from its first message.
+    fn begin(&mut self, session: SessionName, after_snapshot: Option<u64>, on_event: Handler<'_>) {
+        let (next, servers) = (after_snapshot.unwrap_or(1), self.config.rerequest.len());
+        (self.arbiter, self.books) = (Some(Arbiter::new(session, next, servers)), Books::default());
+        self.heard = (Instant::now(), false);
+        on_event(FeedEvent::Joined { session, by_snapshot: after_snapshot.is_some() }, &self.books);
+    }
+}
+
+/// Applies a message and hands it on. One of a type that this build does not know is skipped.
+fn deliver(
+    books: &mut Books,
+    channel: FeedChannel,
+    (number, bytes): (Option<u64>, &[u8]),
+    on_event: Handler<'_>,
+) -> Result<(), FeedError> {
+    if let Some(message) = decode(channel, bytes) {
+        let trade = books.apply(&message)?;
+        on_event(FeedEvent::Message { number, bytes, message, trade }, books);
+    }
+    Ok(())
+}
+
+/// Opens a socket that receives only what is sent to `line`. Bound to all addresses, it would also
+/// get every other group on its port that any program of the host has joined.
+fn open(line: SocketAddrV4, interface: Ipv4Addr) -> std::io::Result<UdpSocket> {
+    let socket = Socket::new(Domain::IPV4, Type::DGRAM, None)?;
+    socket.set_reuse_address(line.ip().is_multicast())?;
+    socket.set_recv_buffer_size(RECEIVE_BYTES)?;
+    socket.set_nonblocking(true)?;
+    socket.bind(&line.into())?;
+    if line.ip().is_multicast() {
+        socket.set_multicast_all_v4(false)?;
+        socket.join_multicast_v4(line.ip(), &interface)?;
+    }
+    Ok(UdpSocket::from_std(socket.into()))
+}
+
+/// This host's address on the route to a server. Nothing is sent.
+fn address_towards(server: SocketAddr) -> Ipv4Addr {
+    let socket = std::net::UdpSocket::bind((Ipv4Addr::UNSPECIFIED, 0));
+    match socket.and_then(|it| it.connect(server).and_then(|()| it.local_addr())).map(|it| it.ip())
+    {
+        Ok(IpAddr::V4(address)) => address,
+        _ => Ipv4Addr::UNSPECIFIED,
+    }
+}

@@ -1,0 +1,119 @@
+//! `--itch-out`: a subscriber that writes the ITCH channel to a file, as an outsider gets it.
+//!
+//! Invariants: each message of the session is written once, in order, or the replay fails.
+
+use anyhow::{Context, Result, anyhow, ensure};
+use gavel_admin::client::Client;
+use gavel_client::feed::{FeedConfig, FeedCounts, FeedEvent, Subscriber};
+use gavel_lab::feed;
+use std::fs::File;
+use std::io::{BufWriter, Write};
+use std::path::Path;
+use std::sync::mpsc::{Receiver, Sender, TryRecvError, channel};
+use std::thread::JoinHandle;
+use std::time::{Duration, Instant, SystemTime};
+
+/// The longest wait for the session, and for each of its last messages.
+const TIMEOUT: Duration = Duration::from_secs(60);
+const POLL: Duration = Duration::from_millis(20);
+
+/// What the subscriber has written.
+#[derive(Clone, Copy, Debug, PartialEq, serde::Serialize)]
+pub struct Recorded {
+    /// Messages written.
+    pub itch_messages: u64,
+    /// Requests for messages that both lines had lost.
+    pub itch_rerequests: u64,
+}
+
+/// The subscriber's thread.
+pub(super) struct Recorder {
+    /// Takes the number before which to stop, unless the session ends first.
+    end: Sender<u64>,
+    thread: JoinHandle<Result<Recorded>>,
+}
+
+/// Opens the file before the replay, so that a wrong path costs no time.
+pub(super) fn create(path: &Path) -> Result<File> {
+    File::create(path).with_context(|| format!("--itch-out: cannot write {}", path.display()))
+}
+
+/// Sets `[feed]` for a replay. In its time zone it is between ten and eleven now: readers of ITCH
+/// look at New York's trading hours, and the session must not end at a midnight.
+pub(super) fn configure(configuration: &mut toml::Table) -> Result<()> {
+    let hour = SystemTime::UNIX_EPOCH.elapsed()?.as_secs() / 3_600 % 24;
+    let offset = (10 + 11 + 24 - hour as i64) % 24 - 11;
+    let section = feed::enable(configuration)?;
+    section.insert("zone".into(), format!("{offset:+03}:00").into());
+    section.insert("requests_per_s".into(), 1_000_000.into());
+    Ok(())
+}
+
+impl Recorder {
+    /// Subscribes, and returns once the session is known.
+    pub(super) fn start(mut config: FeedConfig, file: File) -> Result<Self> {
+        config.is_whole = true;
+        let (mut subscriber, began) = (Subscriber::join(config)?, Instant::now());
+        while subscriber.position().is_none() {
+            // The poll that finds the session delivers no message yet.
+            subscriber.poll(POLL, &mut |_, _| {})?;
+            let why = subscriber.obstacle().unwrap_or("GLIMPSE does not answer");
+            ensure!(began.elapsed() < TIMEOUT, "--itch-out: no session of the feed: {why}");
+        }
+        let (end, ends) = channel();
+        let thread =
+            std::thread::spawn(move || record(&mut subscriber, &ends, BufWriter::new(file)));
+        Ok(Self { end, thread })
+    }
+
+    /// Waits for the messages that the primary has made so far. A private venue's session is ended
+    /// first, so that the file is that of a whole day.
+    pub(super) fn finish(self, primary: &Client, is_private: bool) -> Result<Recorded> {
+        let mut end = u64::MAX;
+        if is_private {
+            let answer = primary.send("POST /admin/feed/session", &[], "{}");
+            answer.map_err(|error| anyhow!(error))?.json().context("--itch-out")?;
+        } else {
+            end = feed::ask(primary)?.channels.first().context("the feed is off")?.next_made;
+        }
+        // A thread that has failed says why when it is joined.
+        let _ = self.end.send(end);
+        self.thread.join().ok().context("the subscriber ended early")?.context("--itch-out")
+    }
+}
+
+fn record(
+    subscriber: &mut Subscriber,
+    ends: &Receiver<u64>,
+    mut file: BufWriter<File>,
+) -> Result<Recorded> {
+    let (mut itch_messages, mut written, mut is_ended) = (0, Ok(()), false);
+    let (mut end, mut heard) = (None, Instant::now());
+    while !is_ended && end.is_none_or(|end| itch_messages + 1 < end) {
+        subscriber.poll(POLL, &mut |event, _| match event {
+            FeedEvent::Message { bytes, .. } if written.is_ok() && !is_ended => {
+                (itch_messages, heard) = (itch_messages + 1, Instant::now());
+                written = feed::write_message(&mut file, bytes);
+            }
+            FeedEvent::Ended => is_ended = true,
+            _ => {}
+        })?;
+        std::mem::replace(&mut written, Ok(()))?;
+        match ends.try_recv() {
+            Ok(number) => (end, heard) = (Some(number), Instant::now()),
+            Err(TryRecvError::Disconnected) => ensure!(end.is_some(), "the replay has failed"),
+            Err(TryRecvError::Empty) => {}
+        }
+        ensure!(
+            end.is_none() || heard.elapsed() < TIMEOUT,
+            "message {} does not come",
+            itch_messages + 1
+        );
+    }
+    file.flush()?;
+    // The session may end a moment before its end is asked for here, but not during the day.
+    let is_asked = end.is_some() || ends.recv_timeout(Duration::from_secs(10)).is_ok();
+    ensure!(is_asked, "the feed's session has ended during the replay");
+    let FeedCounts { rerequests: itch_rerequests, .. } = subscriber.counts();
+    Ok(Recorded { itch_messages, itch_rerequests })
+}

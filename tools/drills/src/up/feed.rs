@@ -1,0 +1,59 @@
+//! The feed of `gavel cluster up --feed`.
+
+use crate::pause::pause;
+use anyhow::{Result, ensure};
+use gavel_config::Settings;
+use gavel_lab::cluster::PrivateCluster;
+use gavel_lab::feed;
+use gavel_types::FeedChannel;
+use std::path::Path;
+use std::time::{Duration, Instant};
+use tempfile::NamedTempFile;
+
+/// The longest wait for an election, the founding of the venue, and the feed's first session.
+const SESSION_WITHIN: Duration = Duration::from_secs(60);
+
+/// A temporary copy of a configuration, or of the defaults, with the feed on.
+pub(crate) fn configuration(path: Option<&Path>) -> Result<NamedTempFile> {
+    let text = path.map(gavel_text::read).transpose()?.unwrap_or_default();
+    // Validate the file before changing it, so that errors have the user's own line numbers.
+    Settings::parse(&path.unwrap_or(Path::new("")).display().to_string(), &text)?;
+    let (mut table, file) = (text.parse()?, NamedTempFile::new()?);
+    feed::enable(&mut table)?;
+    std::fs::write(&file, table.to_string())?;
+    Ok(file)
+}
+
+/// Waits until every node has the feed's session. False if the nodes have no feed.
+pub(crate) fn await_session(cluster: &PrivateCluster) -> Result<bool> {
+    let began = Instant::now();
+    let has_session = |addr| {
+        let feed = cluster.with_admin(addr, feed::ask)?;
+        anyhow::Ok(feed.channels.iter().all(|channel| channel.session.is_some()))
+    };
+    for addr in cluster.feed(FeedChannel::Itch).map(|_| cluster.addrs()).unwrap_or_default() {
+        while !has_session(addr)? {
+            let late = "the feed has no session: see `gavel status`";
+            ensure!(began.elapsed() < SESSION_WITHIN, late);
+            pause(Duration::from_millis(10));
+        }
+    }
+    Ok(cluster.feed(FeedChannel::Itch).is_some())
+}
+
+/// The feed's words in a node's line of the ready file, each after a space.
+pub(super) fn ready_words(cluster: &PrivateCluster, id: u8) -> String {
+    let mut words = String::new();
+    for (channel, lines, prefix) in
+        [(FeedChannel::Itch, "feed", ""), (FeedChannel::Wide, "wide", "wide_")]
+    {
+        let Some(config) = cluster.feed(channel) else { continue };
+        let lines =
+            ["", "_b"].iter().zip(&config.lines).map(|(line, to)| format!(" {lines}{line}={to}"));
+        words.extend(lines);
+        let [rerequest, glimpse] =
+            [&config.rerequest, &config.glimpse].map(|all| all[usize::from(id) - 1]);
+        words += &format!(" {prefix}rerequest={rerequest} {prefix}glimpse={glimpse}");
+    }
+    words
+}

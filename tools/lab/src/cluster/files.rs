@@ -1,0 +1,126 @@
+//! The files of a private cluster's folder: its key, its addresses, and each node's configuration.
+
+use crate::feed::Localizer;
+use anyhow::{Context, Result, bail};
+use std::fmt::Write;
+use std::fs::{self, OpenOptions};
+use std::io::Write as _;
+use std::net::{SocketAddr, TcpListener, UdpSocket};
+use std::os::unix::fs::OpenOptionsExt;
+use std::path::{Path, PathBuf};
+
+pub(super) fn config_of(dir: &Path, id: u8) -> PathBuf {
+    dir.join(format!("node-{id}.toml"))
+}
+
+/// The configuration `base` for each node, with its own addresses for the feed.
+pub(super) fn localize(
+    base: &str,
+    dir: &Path,
+    nodes: &[(SocketAddr, SocketAddr)],
+) -> Result<Vec<String>> {
+    let taken = nodes.iter().flat_map(|(peers, orders)| [peers.port(), orders.port()]);
+    let mut localizer = Localizer::besides(taken.collect());
+    let own = |(id, (_, orders)): (u8, &(_, SocketAddr))| {
+        localizer.localize(base, orders.ip(), &config_of(dir, id))
+    };
+    (1..).zip(nodes).map(own).collect()
+}
+
+/// Writes a new cluster key to a file that only its owner can read.
+///
+/// # Errors
+/// If the file is there already, or cannot be written.
+pub fn make_key(path: &Path) -> Result<()> {
+    let mut bytes = [0; 32];
+    std::io::Read::read_exact(&mut fs::File::open("/dev/urandom")?, &mut bytes)
+        .context("cannot read random bytes from the system")?;
+    let mut options = OpenOptions::new();
+    let file = options.write(true).create_new(true).mode(0o600).open(path);
+    let mut file = file.with_context(|| format!("{} cannot be made", path.display()))?;
+    let digits = crate::session::hex(&bytes);
+    writeln!(
+        file,
+        "# Key of a Gavel cluster: the same file on every node, and nowhere else.\n{digits}"
+    )
+    .and_then(|()| file.sync_all())
+    .with_context(|| format!("{} cannot be written", path.display()))
+}
+
+/// The peer and order addresses of the nodes in `dir`: those of the last run, or else free ports.
+pub(crate) fn addresses(dir: &Path, nodes: u8) -> Result<Vec<(SocketAddr, SocketAddr)>> {
+    let path = dir.join("addresses");
+    if let Ok(text) = fs::read_to_string(&path) {
+        let parse = |line: &str| {
+            let (peers, orders) = line.split_once(' ')?;
+            Some((peers.parse().ok()?, orders.parse().ok()?))
+        };
+        let known: Option<Vec<_>> = text.lines().map(parse).collect();
+        let known = known.with_context(|| format!("{} holds no addresses", path.display()))?;
+        if known.len() != usize::from(nodes) {
+            bail!(
+                "{1} holds a cluster of {0} nodes: start it with --nodes {0}, or name another \
+                 directory",
+                known.len(),
+                dir.display()
+            );
+        }
+        return Ok(known);
+    }
+    // The sockets stay bound until all ports are chosen, so that none is chosen twice.
+    let mut held = Vec::new();
+    let mut chosen = Vec::new();
+    for _ in 0..nodes {
+        let (peers, orders) =
+            (TcpListener::bind("127.0.0.1:0")?, TcpListener::bind("127.0.0.1:0")?);
+        let at = peers.local_addr()?;
+        let datagrams = UdpSocket::bind(at)?;
+        chosen.push((at, orders.local_addr()?));
+        held.push((peers, orders, datagrams));
+    }
+    let text: String = chosen.iter().map(|(peers, orders)| format!("{peers} {orders}\n")).collect();
+    fs::write(&path, text).with_context(|| format!("writing {}", path.display()))?;
+    Ok(chosen)
+}
+
+/// The `[cluster]` section of one node.
+pub(crate) fn section(
+    id: u8,
+    ack: &str,
+    key: &Path,
+    addresses: &[(SocketAddr, SocketAddr)],
+) -> String {
+    let mut text = format!(
+        "[cluster]\nname = \"private\"\nnode = {id}\nkey = {:?}\nack = {ack:?}\npeers = [\n",
+        key.display().to_string()
+    );
+    for (place, (peers, orders)) in addresses.iter().enumerate() {
+        let _ = writeln!(
+            text,
+            "    {{ id = {}, address = \"{peers}\", orders = \"{orders}\" }},",
+            place + 1
+        );
+    }
+    text + "]\n"
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_cluster_in_one_folder_keeps_its_addresses_and_its_size() {
+        let dir = tempfile::tempdir().unwrap();
+        let first = addresses(dir.path(), 3).unwrap();
+        let mut ports: Vec<_> = first.iter().flat_map(|(a, b)| [a.port(), b.port()]).collect();
+        ports.sort_unstable();
+        ports.dedup();
+        assert_eq!(ports.len(), 6);
+        assert_eq!(addresses(dir.path(), 3).unwrap(), first);
+        assert!(addresses(dir.path(), 5).unwrap_err().to_string().contains("cluster of 3 nodes"));
+        let settings = section(2, "held", &dir.path().join("a.key"), &first);
+        let settings = gavel_config::Settings::parse("node-2.toml", &settings).unwrap();
+        let cluster = settings.cluster.unwrap();
+        assert_eq!(cluster.own().address.ip().zip(cluster.own().orders.ip()), Some(first[1]));
+    }
+}

@@ -1,0 +1,197 @@
+//! The feed for tools: where to subscribe, a private node's own addresses, and ITCH files.
+
+use crate::session::resolve;
+use anyhow::{Context, Result, anyhow, ensure};
+use gavel_admin::client::Client;
+use gavel_admin::model;
+use gavel_client::feed::FeedConfig;
+use gavel_config::FeedSettings;
+use gavel_types::FeedChannel;
+use std::io::Write;
+use std::net::{IpAddr, Ipv4Addr, SocketAddrV4, TcpListener, UdpSocket};
+use std::path::Path;
+use toml::{Table, Value};
+
+/// The keys of the lines, and the group of each in a private cluster.
+const LINES: [(&str, u8); 4] = [("a", 1), ("b", 2), ("wide_a", 3), ("wide_b", 4)];
+const SERVERS: [&str; 4] = ["rerequest", "glimpse", "wide_rerequest", "wide_glimpse"];
+
+/// A feed's addresses as flags.
+#[derive(Clone, Debug, Default, clap::Args)]
+#[command(next_help_heading = "The feed, without the admin API")]
+pub struct FeedArgs {
+    /// The lines, with commas between them.
+    #[arg(long, value_name = "GROUP:PORT", value_delimiter = ',', requires_all = ["rerequest", "glimpse"])]
+    feed: Vec<SocketAddrV4>,
+    /// The nodes' re-request servers, with commas between them.
+    #[arg(long, value_name = "HOST:PORT", requires = "feed")]
+    rerequest: Option<String>,
+    /// The nodes' GLIMPSE servers, with commas between them.
+    #[arg(long, value_name = "HOST:PORT", requires = "feed")]
+    glimpse: Option<String>,
+    /// This host's address on the lines' networks; by default the one that reaches GLIMPSE.
+    #[arg(long, value_name = "IP", value_delimiter = ',')]
+    interface: Vec<Ipv4Addr>,
+}
+
+impl FeedArgs {
+    /// The addresses of a channel: those of the flags, or else those that `nodes` report.
+    pub fn config(
+        &self,
+        channel: FeedChannel,
+        nodes: impl FnOnce() -> Result<Vec<model::Feed>>,
+    ) -> Result<FeedConfig> {
+        let mut config = match self.rerequest.as_ref().zip(self.glimpse.as_ref()) {
+            Some((udp, tcp)) => FeedConfig::new(self.feed.clone(), resolve(udp)?, resolve(tcp)?),
+            None => reported(&nodes()?, channel)?,
+        };
+        (config.channel, config.interfaces) = (channel, self.interface.clone());
+        Ok(config)
+    }
+
+    #[must_use]
+    pub fn is_given(&self) -> bool {
+        !self.feed.is_empty()
+    }
+}
+
+/// Parses the name of a channel.
+pub fn parse_channel(name: &str) -> Result<FeedChannel, &'static str> {
+    FeedChannel::BOTH.into_iter().find(|it| it.name() == name).ok_or("choose itch or wide")
+}
+
+/// What a node's admin API says of its feed.
+pub fn ask(client: &Client) -> Result<model::Feed> {
+    let response = client.send("GET /admin/feed", &[], "").map_err(|error| anyhow!(error))?;
+    Ok(serde_json::from_value(response.json()?)?)
+}
+
+/// A channel as these nodes report it. Of a list of subscribers, only this host's are lines.
+pub fn reported(nodes: &[model::Feed], channel: FeedChannel) -> Result<FeedConfig> {
+    let channels = || nodes.iter().filter_map(|node| node.channels.get(channel as usize));
+    let first = channels().next().context("the node has no feed: set feed.enabled")?;
+    let mut lines: Vec<SocketAddrV4> =
+        first.outlets.iter().map(|it| it.to.parse()).collect::<Result<_, _>>()?;
+    lines.retain(|to| to.ip().is_multicast() || UdpSocket::bind((*to.ip(), 0)).is_ok());
+    ensure!(!lines.is_empty(), "no line of the channel {} leads to this host", channel.name());
+    let rerequest = channels().map(|it| it.rerequest.parse()).collect::<Result<_, _>>()?;
+    let glimpse = channels().map(|it| it.glimpse.parse()).collect::<Result<_, _>>()?;
+    let mut config = FeedConfig::new(lines, rerequest, glimpse);
+    config.channel = channel;
+    Ok(config)
+}
+
+/// A channel of private nodes with these settings.
+pub(crate) fn of_nodes(nodes: &[&FeedSettings], channel: FeedChannel) -> Option<FeedConfig> {
+    let channels = || nodes.iter().map(|node| &node.channels[channel as usize]);
+    let lines = channels().next()?.lines.concat();
+    let rerequest = channels().map(|it| it.rerequest.into()).collect();
+    let mut config =
+        FeedConfig::new(lines, rerequest, channels().map(|it| it.glimpse.into()).collect());
+    config.channel = channel;
+    Some(config)
+}
+
+/// Turns the feed on in a configuration, and returns its section.
+pub fn enable(configuration: &mut Table) -> Result<&mut Table> {
+    let section = configuration.entry("feed").or_insert(Table::new().into());
+    let section = section.as_table_mut().context("[feed] is a table")?;
+    section.insert("enabled".into(), true.into());
+    Ok(section)
+}
+
+/// Gives the nodes of a private cluster their addresses for the feed.
+#[derive(Default)]
+pub(crate) struct Localizer {
+    /// The lines that the first node got.
+    lines: Table,
+    /// Ports that are chosen for something else, and not bound yet.
+    taken: Vec<u16>,
+    /// The sockets stay bound until all ports are chosen, so that none is chosen twice.
+    held: Vec<(TcpListener, UdpSocket)>,
+}
+
+impl Localizer {
+    pub(crate) fn besides(taken: Vec<u16>) -> Self {
+        Self { taken, ..Self::default() }
+    }
+
+    /// The configuration `base` for a node at `host`. If it has the feed on, the feed stays on that
+    /// host's network, on ports of its own: those of the file `earlier`, or else free ones.
+    pub(crate) fn localize(&mut self, base: &str, host: IpAddr, earlier: &Path) -> Result<String> {
+        // A mistake is reported when the node's settings are checked, with its line.
+        let mut table: Table = base.parse().unwrap_or_default();
+        if table.get("feed").and_then(|feed| feed.get("enabled")) != Some(&true.into()) {
+            return Ok(base.into());
+        }
+        let earlier: Table =
+            gavel_text::read(earlier).ok().and_then(|it| it.parse().ok()).unwrap_or_default();
+        let kept = |key: &str| {
+            earlier.get("feed").filter(|it| it.get("interface").is_some())?.get(key).cloned()
+        };
+        let feed = enable(&mut table)?;
+        for (key, group) in LINES {
+            if !self.lines.contains_key(key) {
+                let free = Value::from(vec![format!("239.195.0.{group}:{}", self.free_port()?)]);
+                self.lines.insert(key.into(), feed.get(key).cloned().or(kept(key)).unwrap_or(free));
+            }
+        }
+        feed.extend(self.lines.clone());
+        for key in SERVERS {
+            let free = format!("{host}:{}", self.free_port()?);
+            feed.insert(key.into(), kept(key).unwrap_or(free.into()));
+        }
+        feed.remove("interface_b");
+        feed.insert("interface".into(), host.to_string().into());
+        feed.insert(
+            "networks".into(),
+            vec![format!("{host}/{}", if host.is_loopback() { 8 } else { 24 })].into(),
+        );
+        Ok(table.to_string())
+    }
+
+    /// A port that is free for TCP and for UDP.
+    fn free_port(&mut self) -> Result<u16> {
+        loop {
+            let listener = TcpListener::bind("127.0.0.1:0")?;
+            let address = listener.local_addr()?;
+            if !self.taken.contains(&address.port())
+                && let Ok(socket) = UdpSocket::bind(address)
+            {
+                self.held.push((listener, socket));
+                return Ok(address.port());
+            }
+        }
+    }
+}
+
+/// Appends a message to a file in Nasdaq's form: its length in two bytes, big endian, and itself.
+pub fn write_message(file: &mut impl Write, message: &[u8]) -> std::io::Result<()> {
+    file.write_all(&(message.len() as u16).to_be_bytes())?;
+    file.write_all(message)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use gavel_config::Settings;
+
+    #[test]
+    fn private_nodes_share_their_lines_and_keep_their_own_ports() {
+        let (dir, host) = (tempfile::tempdir().unwrap(), Ipv4Addr::LOCALHOST.into());
+        let base = "[feed]\nenabled = true\nzone = '+01:00'\ninterface = '10.0.0.1'\n";
+        let run = || {
+            let mut localizer = Localizer::default();
+            ["1", "2"].map(|node| {
+                let text = localizer.localize(base, host, &dir.path().join(node)).unwrap();
+                std::fs::write(dir.path().join(node), &text).unwrap();
+                Settings::parse(node, &text).unwrap().feed.unwrap()
+            })
+        };
+        let [first, second] = run();
+        assert_eq!((first.zone.as_str(), first.interfaces), ("+01:00", [Ipv4Addr::LOCALHOST; 2]));
+        assert_eq!(first.channels[1].lines, second.channels[1].lines);
+        assert_ne!(first.channels[0].glimpse, second.channels[0].glimpse);
+        assert_eq!(run(), [first, second]);
+    }
+}
