@@ -6,6 +6,7 @@ use crate::admin::venue::VenueVerb;
 use crate::cluster::ClusterVerb;
 use crate::data_verbs::DataVerb;
 use crate::directory::DirectoryVerb;
+use crate::feed::FeedVerb;
 use crate::lab::LabVerb;
 use crate::manual::{CompletionsArgs, ManArgs};
 use crate::trade::TradeArgs;
@@ -32,6 +33,9 @@ pub(crate) enum Verb {
     /// Instruments, firms, trades, sessions, limits and kill switches.
     #[command(subcommand)]
     Venue(VenueVerb),
+    /// The market data feed: its state, its messages in words, ITCH files.
+    #[command(subcommand)]
+    Feed(FeedVerb),
     /// Members, leadership and upgrades; a local cluster to try.
     #[command(subcommand)]
     Cluster(ClusterVerb),

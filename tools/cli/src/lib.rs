@@ -18,6 +18,7 @@ mod cluster;
 mod data_verbs;
 mod directory;
 mod execution;
+mod feed;
 mod instruments;
 mod journal;
 mod lab;
@@ -65,6 +66,7 @@ pub fn run(args: impl IntoIterator<Item = OsString>) -> ExitCode {
         Verb::Top(connection) => admin::top(connection),
         Verb::Trade(args) => trade::run(args),
         Verb::Venue(verb) => admin::venue::run(verb),
+        Verb::Feed(verb) => feed::run(verb),
         Verb::Cluster(verb) => cluster::run(verb),
         Verb::Node(verb) => admin::node_verbs::run(verb),
         Verb::Data(verb) => data_verbs::run(verb),

@@ -28,12 +28,13 @@ impl UserArgs {
 impl Node {
     /// Of several nodes, with commas between them: the primary, or else the first that answers.
     pub(super) fn find(args: &Connection) -> Result<Self> {
-        let place = args.admin.clone().or_else(|| std::env::var("GAVEL_ADMIN").ok());
-        let is_list = |text: &&String| text.contains(',') && !Path::new(text).is_dir();
-        let Some(list) = place.as_ref().filter(is_list) else { return Self::at(place, &args.user) };
-        let (mut standby, mut failure) = (None, anyhow!("{list:?} names no node"));
-        for place in list.split(',').map(str::trim).filter(|place| !place.is_empty()) {
-            let probed = Self::at(Some(place.into()), &args.user).and_then(|node| {
+        let places = Self::places(args.admin.clone());
+        if let [place] = &places[..] {
+            return Self::at(place.clone(), &args.user);
+        }
+        let (mut standby, mut failure) = (None, anyhow!("--admin names no node"));
+        for place in places {
+            let probed = Self::at(place, &args.user).and_then(|node| {
                 let answer = node.client.send("GET /primary", &[], "");
                 Ok((answer.map_err(|error| node.silent(&error))?.status, node))
             });
@@ -44,6 +45,17 @@ impl Node {
             }
         }
         standby.ok_or(failure)
+    }
+
+    /// The places that `--admin` or `$GAVEL_ADMIN` lists. `None` stands for the default one.
+    pub(super) fn places(admin: Option<String>) -> Vec<Option<String>> {
+        match admin.or_else(|| std::env::var("GAVEL_ADMIN").ok()) {
+            Some(list) if list.contains(',') && !Path::new(&list).is_dir() => {
+                let places = list.split(',').map(str::trim).filter(|place| !place.is_empty());
+                places.map(|place| Some(place.into())).collect()
+            }
+            place => vec![place],
+        }
     }
 
     /// The node at an admin URL or a data directory; without either, the default one.

@@ -6,6 +6,7 @@
 mod args;
 mod client;
 pub(crate) mod cluster;
+pub(crate) mod feed;
 mod firm;
 mod instrument;
 mod market;
@@ -19,11 +20,10 @@ mod trades;
 pub(crate) mod venue;
 mod venue_file;
 
-pub(crate) use args::{Connection, UserArgs};
+pub(crate) use args::{ChangeArgs, Connection, UserArgs};
 
 use crate::outcome::Outcome;
 use anyhow::Result;
-use args::ChangeArgs;
 use client::Node;
 use gavel_admin::Problem;
 use gavel_node::events::printable;

@@ -56,7 +56,7 @@ fn verdict(status: &Status) -> Lines {
 }
 
 fn figures(
-    Status { replication: view, rates, venue, storage, rings, archive, .. }: &Status,
+    Status { replication: view, rates, venue, storage, rings, archive, feed, .. }: &Status,
 ) -> Lines {
     let mut lines = Vec::new();
     let mut add =
@@ -85,6 +85,13 @@ fn figures(
     if let Some(archive) = archive {
         let (index, lag) = (HumanCount(archive.index), HumanCount(archive.lag_entries));
         add("Archive", format!("up to record {index}, {lag} to go, {} gaps", archive.gaps));
+    }
+    if let Some(feed) = feed {
+        let channels = feed.channels.iter().map(|it| match &it.session {
+            Some(session) => format!("{} {session} at {}", it.channel, HumanCount(it.next)),
+            None => format!("{} without a session", it.channel),
+        });
+        add("Feed", channels.collect::<Vec<_>>().join(", "));
     }
     let rings = rings.iter().map(|ring| {
         let reader = ring.name.rsplit('_').next().unwrap_or_default();

@@ -8,6 +8,8 @@ use std::time::SystemTime;
 
 const SECOND_NS: u64 = 1_000_000_000;
 const DAY_NS: u64 = 86_400 * SECOND_NS;
+/// No time zone is further ahead of UTC.
+const ZONE_AHEAD_NS: u64 = 15 * 3_600 * SECOND_NS;
 
 /// A record, an instant or a day in UTC: from just before it to its end.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -56,7 +58,7 @@ fn day(text: &str) -> Result<When, &'static str> {
 /// The part of the log that a verb reads.
 #[derive(Clone, Debug, clap::Args)]
 pub(crate) struct Period {
-    /// Only this day in UTC (YYYY-MM-DD).
+    /// Only this day (YYYY-MM-DD): in UTC, but for the feed in its time zone.
     #[arg(long, value_parser = day, conflicts_with_all = ["from", "to"])]
     day: Option<When>,
     /// The first record: its index, a day in UTC, or a time (RFC 3339).
@@ -80,8 +82,30 @@ impl Period {
         Ok(Span { after, until })
     }
 
+    pub(crate) fn is_given(&self) -> bool {
+        self.day.or(self.from).or(self.to).is_some()
+    }
+
+    /// The span for the feed. With `--day` it covers that date in every time zone, and comes with
+    /// the date as sessions name it (YYMMDD).
+    pub(crate) fn of_sessions(&self) -> Result<(Span, Option<u32>)> {
+        let Some(When(Span { until: Moment::Time(last), .. })) = self.day else {
+            return Ok((self.span()?, None));
+        };
+        let after = Moment::Time(Nanos(last.0.saturating_sub(DAY_NS + ZONE_AHEAD_NS)));
+        let until = Moment::Time(Nanos(last.0.saturating_add(DAY_NS)));
+        Ok((Span { after, until }, Some(words::time(last)[2..10].replace('-', "").parse()?)))
+    }
+
     /// What a replay of this period has lacked, in words. Says it on standard error, too.
     pub(crate) fn missing(&self, played: &Played) -> Vec<String> {
+        let missing = self.lacks(played);
+        missing.iter().for_each(|what| eprintln!("gavel: INCOMPLETE: the folder lacks the {what}"));
+        missing
+    }
+
+    /// The same, left to the caller to say.
+    pub(crate) fn lacks(&self, played: &Played) -> Vec<String> {
         let (start, last) = (played.start, played.end.last);
         let gaps = played.gaps.iter().map(|gap| format!("records {} to {}", gap.first, gap.last));
         let early = format!("records up to {} ({})", start.index, words::time(start.time));
@@ -94,9 +118,7 @@ impl Period {
             let (index, time) = (last.index, words::time(last.time));
             eprintln!("gavel: the folder ends with record {index} ({time}), within the period");
         }
-        let missing: Vec<String> = lacks_start.then_some(early).into_iter().chain(gaps).collect();
-        missing.iter().for_each(|what| eprintln!("gavel: INCOMPLETE: the folder lacks the {what}"));
-        missing
+        lacks_start.then_some(early).into_iter().chain(gaps).collect()
     }
 }
 

@@ -11,7 +11,7 @@ use anyhow::{Context, Result, ensure};
 use gavel_client::{Application, Event, MassCancel, NoticeBody, Order, Sequenced, SequencedBody};
 use gavel_types::{
     Account, CancelOrder, ClOrdId, MassActionResponse, MdLevel, Nanos, OrderId, OrderState, Price,
-    Qty, ReplaceOrder, Side, SymbolId, TimeInForce,
+    Qty, ReplaceOrder, Side, SymbolId, TimeInForce, TrdMatchId,
 };
 use std::collections::BTreeMap;
 
@@ -51,6 +51,8 @@ pub(super) struct Blotter {
     times_in_force: BTreeMap<ClOrdId, TimeInForce>,
     /// The net position in each symbol.
     pub(super) positions: BTreeMap<SymbolId, i128>,
+    /// The session's newest trade.
+    pub(super) last_trade: Option<TrdMatchId>,
     last_order: u64,
     last_request: u64,
     pub(super) notices: Vec<Notice>,
@@ -69,6 +71,7 @@ impl Blotter {
             numbers: BTreeMap::new(),
             times_in_force: BTreeMap::new(),
             positions: BTreeMap::new(),
+            last_trade: None,
             last_order: 0,
             last_request: REQUESTS_FROM,
             notices: Vec::new(),
@@ -238,6 +241,7 @@ impl Blotter {
             None => {}
         }
         if let Some(trade) = &execution.trade {
+            self.last_trade = Some(trade.trd_match_id);
             let sign = if trade.order.side == Side::Buy { 1 } else { -1 };
             *self.positions.entry(trade.order.symbol).or_default() +=
                 sign * i128::from(trade.last_qty.0);

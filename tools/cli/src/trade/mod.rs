@@ -2,11 +2,13 @@
 //!
 //! Inputs -> outputs: typed commands -> orders in one session; its reports, and the book.
 //! Invariants: an order typed while the session is down is refused, not queued.
-//! Limits: [`ANSWER_WITHIN`]. The book is polled, and each request is a record of the log.
+//! Limits: [`ANSWER_WITHIN`]. Without a feed the book is polled, and each request is a record of
+//! the log.
 //! Not here: stops, icebergs and other order types of the client library.
 
 mod blotter;
 mod command;
+mod market;
 mod screen;
 
 use crate::instruments::Listed;
@@ -16,9 +18,11 @@ use anyhow::{Context, Result, ensure};
 use blotter::{BOOK_REQUEST, Blotter, Tone};
 use command::{Command, HELP};
 use gavel_client::{Application, Client, ClientConfig, Event, Follow};
+use gavel_lab::feed::{FeedArgs, parse_channel};
 use gavel_text::Lines;
 use gavel_types::limits::MD_DEPTH_MAX;
-use gavel_types::{Account, MarketDataQuery, MdReqId, SessionUuid};
+use gavel_types::{Account, FeedChannel, MarketDataQuery, MdReqId, SessionUuid};
+use market::Market;
 use std::io::{self, IsTerminal};
 use std::path::PathBuf;
 use std::sync::mpsc::{self, Receiver, RecvTimeoutError};
@@ -60,10 +64,19 @@ pub(crate) struct TradeArgs {
     #[arg(long, value_name = "N", default_value_t = 10,
           value_parser = clap::value_parser!(u8).range(1..=MD_DEPTH_MAX as i64))]
     levels: u8,
-    /// How often the screen asks for the book; each request is a record of the node's log.
+    /// How often a screen without a feed asks for the book; each request is a record of the log.
     #[arg(long, value_name = "MS", default_value_t = 500,
           value_parser = clap::value_parser!(u64).range(50..))]
     refresh_ms: u64,
+    /// The admin URLs or data directories of nodes that say where their feed is. By default the
+    /// feed of the node that `gavel status` finds is used, if it is this venue's.
+    #[arg(long, value_name = "URL|DIR", conflicts_with = "feed")]
+    admin: Option<String>,
+    #[command(flatten)]
+    addresses: FeedArgs,
+    /// The channel that these addresses are of: itch or wide.
+    #[arg(long, default_value = "itch", value_parser = parse_channel, requires = "feed")]
+    channel: FeedChannel,
 }
 
 fn uuid(text: &str) -> Result<SessionUuid, &'static str> {
@@ -78,14 +91,17 @@ struct Desk<'a> {
     uuid: SessionUuid,
     client: Client,
     blotter: Blotter,
+    market: Market,
+    /// A script asks for the book after each command, to know that it has all of its fills.
+    is_script: bool,
 }
 
 /// Runs the verb.
 pub(crate) fn run(args: &TradeArgs) -> Result<Outcome> {
     let mut desk = Desk::connect(args)?;
-    let ended = match io::stdin().is_terminal() && io::stdout().is_terminal() {
-        true => screen::run(&mut desk).map(|()| Outcome::Agrees),
-        false => run_script(&mut desk),
+    let ended = match desk.is_script {
+        false => screen::run(&mut desk).map(|()| Outcome::Agrees),
+        true => run_script(&mut desk),
     };
     desk.leave();
     ended
@@ -94,6 +110,9 @@ pub(crate) fn run(args: &TradeArgs) -> Result<Outcome> {
 impl<'a> Desk<'a> {
     fn connect(args: &'a TradeArgs) -> Result<Self> {
         let addrs = session::resolve(&args.connect)?;
+        let (mut market, mut blotter) =
+            (Market::join(args, &addrs)?, Blotter::new(Account(args.account)));
+        market.await_books(&mut blotter, args.admin.is_some() || args.addresses.is_given())?;
         let uuid = args.session.unwrap_or_else(session::new_uuid);
         let config = ClientConfig {
             key: args.key.as_deref().map(session::read_key).transpose()?,
@@ -103,7 +122,6 @@ impl<'a> Desk<'a> {
         };
         let mut client = Client::connect_following(ClientConfig { addrs, ..config }, Follow::Any)?;
         client.read_notices();
-        let mut blotter = Blotter::new(Account(args.account));
         let mut why = String::from("no answer");
         let mut on_event = |event: Event<'_>| match event {
             Event::Disconnected(reason) => why = reason.to_string(),
@@ -117,19 +135,29 @@ impl<'a> Desk<'a> {
         );
         blotter.listed = Listed::ask(&mut client, ANSWER_WITHIN, &mut |it| blotter.on_event(&it))?;
         blotter.symbol = blotter.listed.resolve(&args.symbol)?;
-        let mut desk = Self { args, uuid, client, blotter };
+        let is_script = !(io::stdin().is_terminal() && io::stdout().is_terminal());
+        let mut desk = Self { args, uuid, client, blotter, market, is_script };
         desk.ask_for_book()?;
         desk.settle()?;
         Ok(desk)
     }
 
+    /// Takes the screen's book from the feed, or else asks the node for it.
     fn ask_for_book(&mut self) -> Result<()> {
+        if self.take_book_of_feed() {
+            return Ok(());
+        }
         let (md_req_id, symbol) = (MdReqId(BOOK_REQUEST), self.blotter.symbol);
         let query =
             MarketDataQuery { md_req_id, symbol, depth: self.args.levels, reserved: [0; 3] };
         self.client.submit(&Application::MarketData(query))?;
         self.client.flush();
         Ok(())
+    }
+
+    fn take_book_of_feed(&mut self) -> bool {
+        let book = self.market.book(&self.blotter, self.args.levels.into());
+        book.filter(|_| !self.is_script).map(|book| self.blotter.book = Ok(book)).is_some()
     }
 
     /// Sends a command, then a request for the book, whose answer follows all of its fills.
@@ -148,6 +176,7 @@ impl<'a> Desk<'a> {
         let polled =
             self.client.poll_until(within, &mut |event| self.blotter.on_event(&event), is_idle);
         std::iter::from_fn(|| self.client.take_notice()).for_each(|it| self.blotter.on_notice(&it));
+        self.market.poll(&mut self.blotter, Duration::ZERO)?;
         ensure!(!self.blotter.is_rolled_back, Broken::RolledBack);
         polled.map_err(outcome::judge)
     }
@@ -186,6 +215,7 @@ impl<'a> Desk<'a> {
 fn run_script(desk: &mut Desk<'_>) -> Result<Outcome> {
     // The history of a resumed session is not this script's output.
     desk.blotter.notices.clear();
+    desk.blotter.last_trade = None;
     let (lines, mut is_refused) = (read_lines(), false);
     loop {
         desk.settle()?;
@@ -207,6 +237,9 @@ fn run_line(desk: &mut Desk<'_>, line: &str) -> Result<Option<Command>> {
     let Some(command) = command::parse(line, &desk.blotter)? else { return Ok(None) };
     desk.send(command)?;
     desk.settle()?;
+    if let Some(trade) = desk.blotter.last_trade.take() {
+        desk.market.await_trade(&mut desk.blotter, trade)?;
+    }
     match (command, desk.blotter.book.clone()) {
         (Command::Book, Ok([bids, asks])) => ladder::print(&bids, &asks, 0),
         (Command::Book, Err(why)) => desk.blotter.note(Tone::Refusal, why),

@@ -64,8 +64,10 @@ impl Screen {
                 desk.ask_for_book()?;
                 refreshed = Instant::now();
             }
-            let state = Some((desk.client.counters().delivered, desk.client.is_established()));
+            let heard = (desk.client.counters().delivered, desk.market.changes);
+            let state = Some((heard, desk.client.is_established()));
             if state != drawn || !desk.blotter.notices.is_empty() {
+                desk.take_book_of_feed();
                 self.notices.append(&mut desk.blotter.notices);
                 self.notices.drain(..self.notices.len().saturating_sub(KEPT_MAX));
                 self.draw(desk)?;

@@ -9,6 +9,7 @@ mod cluster;
 mod disks;
 mod drill;
 mod fail_over;
+mod feed;
 mod history;
 mod join;
 mod journal;

@@ -6,9 +6,9 @@ use std::io::{ErrorKind, Read, Write};
 use std::net::TcpStream;
 use std::process::Command;
 
-const RULES: &str = include_str!("../../../monitoring/alerts.yml");
+pub(crate) const RULES: &str = include_str!("../../../monitoring/alerts.yml");
 const RULE_TESTS: &str = include_str!("../../../monitoring/alerts_test.yml");
-const DASHBOARD: &str = include_str!("../../../monitoring/dashboard.json");
+pub(crate) const DASHBOARD: &str = include_str!("../../../monitoring/dashboard.json");
 const RUNBOOK: &str = include_str!("../../../../docs/operating/monitoring.md");
 
 #[test]

@@ -1,0 +1,61 @@
+//! The feed, as the admin API reports it.
+
+use super::args::{ChangeArgs, Connection, UserArgs};
+use super::client::Node;
+use super::print::{Lines, table};
+use crate::outcome::Outcome;
+use anyhow::{Result, anyhow};
+use gavel_admin::model::Feed;
+use gavel_node::events::printable;
+use serde::Deserialize;
+use serde_json::{Value, json};
+
+pub(crate) fn show(connection: &Connection) -> Result<Outcome> {
+    super::read(connection, "feed", lines)
+}
+
+pub(crate) fn next_session(change: &ChangeArgs) -> Result<Outcome> {
+    super::post(change, "feed/session", json!({}))
+}
+
+/// The feed of each node of `--admin` that answers.
+pub(crate) fn of_nodes(connection: &Connection) -> Result<Vec<Feed>> {
+    at(connection.admin.clone(), &connection.user)
+}
+
+/// The same for a place as `--admin` takes it.
+pub(crate) fn at(admin: Option<String>, user: &UserArgs) -> Result<Vec<Feed>> {
+    let (mut feeds, mut failure) = (Vec::new(), anyhow!("--admin names no node"));
+    for place in Node::places(admin) {
+        match Node::at(place, user).and_then(|node| Ok(Feed::deserialize(node.read("feed")?)?)) {
+            Ok(feed) => feeds.push(feed),
+            Err(error) => failure = error,
+        }
+    }
+    if feeds.is_empty() { Err(failure) } else { Ok(feeds) }
+}
+
+fn lines(answer: &Value) -> Lines {
+    let feed = Feed::deserialize(answer)?;
+    if !feed.enabled {
+        return Ok(vec!["The feed is off at this node: set feed.enabled.".into()]);
+    }
+    let channels = feed.channels.iter().map(|it| {
+        let session = it.session.clone().unwrap_or("-".into());
+        let (first, next) = (it.first.to_string(), it.next.to_string());
+        vec![it.channel.clone(), session, first, next, it.rerequest.clone(), it.glimpse.clone()]
+    });
+    let outlets = feed.channels.iter().flat_map(|channel| {
+        channel.outlets.iter().map(|it| {
+            let names = [&channel.channel, &it.line, &it.to, &it.interface].map(Clone::clone);
+            let errors = it.error.as_ref().map_or(String::new(), |why| format!(" (now: {why})"));
+            [names.to_vec(), vec![it.packets.to_string(), format!("{}{errors}", it.errors)]]
+                .concat()
+        })
+    });
+    let mut lines = table("CHANNEL SESSION OLDEST NEXT REREQUEST GLIMPSE", channels);
+    lines.push(String::new());
+    lines.extend(table("CHANNEL LINE TO INTERFACE PACKETS ERRORS", outlets));
+    lines.extend(feed.obstacle.as_deref().map(printable));
+    Ok(lines)
+}

@@ -1,0 +1,153 @@
+//! Where `gavel feed read` puts messages: on standard output in words, or into files.
+
+use super::{ReadArgs, words};
+use crate::outcome::Outcome;
+use anyhow::{Context, Result, ensure};
+use gavel_client::feed::{Body, Books, Contradiction, SessionName, decode};
+use gavel_lab::feed::write_message;
+use gavel_types::FeedChannel;
+use serde_json::json;
+use std::fmt::Write as _;
+use std::fs::File;
+use std::io::{BufWriter, Write};
+use std::path::{Path, PathBuf};
+
+/// Words are printed when so many bytes of them wait.
+const PRINT_BYTES: usize = 32 << 10;
+
+pub(super) struct Output<'a> {
+    args: &'a ReadArgs,
+    books: Books,
+    text: String,
+    /// Each file's name and its number of messages. Only the last one is open.
+    files: Vec<(PathBuf, u64)>,
+    file: Option<BufWriter<File>>,
+    /// Messages printed or written.
+    count: u64,
+    has_symbol: bool,
+    /// What is missing or wrong, in words.
+    pub(super) flaws: Vec<String>,
+}
+
+fn create(path: &Path) -> Result<BufWriter<File>> {
+    let file = File::create_new(path).with_context(|| format!("cannot make {}", path.display()))?;
+    Ok(BufWriter::new(file))
+}
+
+impl<'a> Output<'a> {
+    pub(super) fn new(args: &'a ReadArgs) -> Result<Self> {
+        Ok(Self {
+            args,
+            books: Books::default(),
+            text: String::new(),
+            files: args.out.iter().map(|path| (path.clone(), 0)).collect(),
+            file: args.out.as_deref().map(create).transpose()?,
+            count: 0,
+            has_symbol: args.symbol.is_none(),
+            flaws: Vec::new(),
+        })
+    }
+
+    pub(super) fn is_full(&self) -> bool {
+        self.args.count == Some(self.count)
+    }
+
+    /// Starts with empty books, and with another file if the last one has messages.
+    pub(super) fn begin(&mut self, session: SessionName, by_snapshot: bool) -> Result<()> {
+        if self.is_full() {
+            return Ok(());
+        }
+        self.flush()?;
+        self.books = Books::default();
+        let how = if by_snapshot { "a snapshot" } else { "its first message" };
+        eprintln!("Session {}, from {how}.", session.escape_ascii());
+        if self.files.last().is_some_and(|(_, count)| *count > 0) {
+            let mut name = self.files[0].0.clone().into_os_string();
+            name.push(format!(".{}", self.files.len() + 1));
+            self.file = Some(create(name.as_ref())?);
+            self.files.push((name.into(), 0));
+        }
+        Ok(())
+    }
+
+    /// Takes a message. That of a snapshot has no number.
+    pub(super) fn message(&mut self, number: Option<u64>, bytes: &[u8]) -> Result<()> {
+        if self.is_full() {
+            return Ok(());
+        }
+        let channel = self.args.channel;
+        let message = decode(channel, bytes).with_context(|| {
+            let other = FeedChannel::BOTH.into_iter().find(|it| decode(*it, bytes).is_some());
+            let cure = other.map(|it| format!(": add --channel {}", it.name()));
+            format!(
+                "Gavel's {} channel has no such message{}",
+                channel.name(),
+                cure.unwrap_or_default()
+            )
+        })?;
+        let trade = self.books.apply(&message)?;
+        let instrument = self.books.instrument(message.instrument);
+        if let Some((wanted, instrument)) = self.args.symbol.as_ref().zip(instrument) {
+            if !instrument.name().eq_ignore_ascii_case(wanted) {
+                return Ok(());
+            }
+            self.has_symbol = true;
+        }
+        match self.file.as_mut().zip(self.files.last_mut()) {
+            // Files of ITCH have no such message.
+            Some(_) if matches!(message.body, Body::SnapshotEnd { .. }) => return Ok(()),
+            Some((file, (path, count))) => {
+                write_message(file, bytes)
+                    .with_context(|| format!("cannot write {}", path.display()))?;
+                *count += 1;
+            }
+            None => {
+                let number = number.map_or("-".into(), |number| number.to_string());
+                let line = words::line(channel, &message, instrument, trade);
+                writeln!(self.text, "{number:>10} {line}")?;
+            }
+        }
+        self.count += 1;
+        if self.text.len() >= PRINT_BYTES { self.flush() } else { Ok(()) }
+    }
+
+    pub(super) fn flush(&mut self) -> Result<()> {
+        print!("{}", std::mem::take(&mut self.text));
+        let Some((file, (path, _))) = self.file.as_mut().zip(self.files.last()) else {
+            return Ok(());
+        };
+        file.flush().with_context(|| format!("cannot write {}", path.display()))
+    }
+
+    /// Completes the output after `read`, and says what was written.
+    pub(super) fn finish(mut self, read: Result<()>, is_json: bool) -> Result<Outcome> {
+        let flushed = self.flush();
+        if let Some((path, 0)) = self.files.last() {
+            std::fs::remove_file(path)?;
+            self.files.pop();
+        }
+        match read.and(flushed) {
+            Err(error) if error.is::<Contradiction>() => self.flaws.push(format!("{error:#}")),
+            other => other?,
+        }
+        let symbol = self.args.symbol.as_deref().unwrap_or_default();
+        ensure!(
+            self.has_symbol || self.is_full(),
+            "the {} channel has no instrument {symbol:?}: see `gavel venue instrument show`",
+            self.args.channel.name()
+        );
+        self.flaws.iter().for_each(|flaw| eprintln!("gavel: INCOMPLETE: {flaw}"));
+        if is_json {
+            let files = self
+                .files
+                .iter()
+                .map(|(path, count)| json!({ "path": path.to_string_lossy(), "messages": count }));
+            println!("{}", json!({ "files": files.collect::<Vec<_>>(), "missing": self.flaws }));
+        } else {
+            self.files
+                .iter()
+                .for_each(|(path, count)| println!("wrote {count} messages to {}", path.display()));
+        }
+        Ok(Outcome::agrees_if(self.flaws.is_empty()))
+    }
+}

@@ -1,0 +1,169 @@
+//! Where `gavel feed read` gets messages: from the lines, from a replay of the log, from a file.
+
+use super::ReadArgs;
+use super::output::Output;
+use crate::admin;
+use anyhow::{Context, Result, bail, ensure};
+use gavel_book::Book;
+use gavel_client::feed::{FeedError, FeedEvent, Subscriber};
+use gavel_contract::{ForEachMessage, Machine, Plan};
+use gavel_node::stored::{History, Player};
+use gavel_session::Sessioned;
+use gavel_types::{FEED_MESSAGE_BYTES_MAX, FeedChannel, FeedMessage, FeedSession, LogRecord};
+use signal_hook::consts::{SIGINT, SIGTERM};
+use std::fs::File;
+use std::io::{BufRead, BufReader, Read};
+use std::path::Path;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::time::{Duration, Instant};
+
+/// The longest wait for a session at the start. Later the reader waits for ever.
+const JOIN_WITHIN: Duration = Duration::from_secs(10);
+const POLL: Duration = Duration::from_millis(100);
+
+/// Subscribes until a signal, the count, or with `--from-start` the session's end.
+pub(super) fn live(args: &ReadArgs, output: &mut Output<'_>) -> Result<()> {
+    let mut config =
+        args.addresses.config(args.channel, || admin::feed::of_nodes(&args.connection))?;
+    config.is_whole = args.from_start;
+    let stop = Arc::new(AtomicBool::new(false));
+    for signal in [SIGINT, SIGTERM] {
+        signal_hook::flag::register(signal, Arc::clone(&stop))?;
+    }
+    let (mut subscriber, began) = (Subscriber::join(config)?, Instant::now());
+    let (mut is_joined, mut is_ended, mut said, mut taken) = (false, false, None, Ok(()));
+    while !(stop.load(Ordering::Relaxed) || output.is_full() || is_ended && args.from_start) {
+        let polled = subscriber.poll(POLL, &mut |event, _| match event {
+            _ if taken.is_err() || is_ended && args.from_start => {}
+            FeedEvent::Joined { session, by_snapshot } => {
+                if is_joined && (by_snapshot || !is_ended) {
+                    output.flaws.push("messages were lost, and the books were built again".into());
+                }
+                (is_joined, is_ended, taken) = (true, false, output.begin(session, by_snapshot));
+            }
+            FeedEvent::Message { number, bytes, .. } => taken = output.message(number, bytes),
+            FeedEvent::Ended => is_ended = true,
+            _ => {}
+        });
+        std::mem::replace(&mut taken, Ok(())).and_then(|()| output.flush())?;
+        match polled {
+            Err(error @ (FeedError::Lost(_) | FeedError::Contradiction(_))) => {
+                output.flaws.push(format!("{error}. An archive has every message"));
+                break;
+            }
+            other => other?,
+        }
+        let obstacle = subscriber.obstacle().map(String::from);
+        let why = obstacle.as_deref().unwrap_or("GLIMPSE does not answer");
+        ensure!(is_joined || began.elapsed() < JOIN_WITHIN, "no session of the feed: {why}");
+        if is_joined && !is_ended && obstacle.is_some() != said.is_some() {
+            eprintln!("gavel: {}", obstacle.as_deref().unwrap_or("the feed is heard again"));
+            said = obstacle;
+        }
+    }
+    Ok(())
+}
+
+/// Replays an archive or a data directory, which makes the messages again.
+pub(super) fn history(folder: &Path, args: &ReadArgs, output: &mut Output<'_>) -> Result<()> {
+    let (span, day) = args.period.of_sessions()?;
+    let mut player = Replay { output, channel: args.channel, day, session: None, is_past: false };
+    let played = History::open(folder, None)?.replay(span, &mut player)?;
+    let is_any = player.session.is_some();
+    output.flush()?;
+    // The span of a day reaches into its neighbours, which need not be there.
+    let gaps = played.gaps.iter().map(|gap| format!("records {} to {}", gap.first, gap.last));
+    let missing = if day.is_some() { gaps.collect() } else { args.period.lacks(&played) };
+    output.flaws.extend(missing.iter().map(|what| format!("the folder lacks the {what}")));
+    ensure!(is_any, "the feed had no session then: it is on with feed.enabled");
+    Ok(())
+}
+
+struct Replay<'a, 'b> {
+    output: &'a mut Output<'b>,
+    channel: FeedChannel,
+    /// Only the sessions of this day (YYMMDD).
+    day: Option<u32>,
+    /// The session that the output has begun.
+    session: Option<FeedSession>,
+    /// A session of a later day has begun.
+    is_past: bool,
+}
+
+impl Replay<'_, '_> {
+    fn wants(&self, session: FeedSession) -> bool {
+        session != FeedSession::NONE && self.day.is_none_or(|day| day == session.day())
+    }
+
+    fn take(&mut self, message: &FeedMessage) -> Result<()> {
+        let FeedMessage { session, number, channel, .. } = *message;
+        self.is_past |= self.day.is_some_and(|day| day < session.day());
+        if channel != self.channel || !self.wants(session) || message.bytes().is_empty() {
+            return Ok(());
+        }
+        if self.session.replace(session) != Some(session) {
+            self.output.begin(session.name(channel), false)?;
+        }
+        self.output.message(Some(number), message.bytes())
+    }
+}
+
+impl Player for Replay<'_, '_> {
+    fn begin(&mut self, machine: &Sessioned<Book>, _: &Plan) -> Result<()> {
+        let session = machine.feed().session;
+        if !self.wants(session) {
+            return Ok(());
+        }
+        self.session = Some(session);
+        let mut taken = self.output.begin(session.name(self.channel), true);
+        machine.feed_snapshot(self.channel, &mut |bytes| {
+            if taken.is_ok() {
+                taken = self.output.message(None, bytes);
+            }
+        });
+        taken
+    }
+
+    fn play(&mut self, record: &LogRecord, machine: &mut Sessioned<Book>) -> Result<()> {
+        let mut taken = Ok(());
+        let take = |message: &FeedMessage| {
+            if taken.is_ok() {
+                taken = self.take(message);
+            }
+        };
+        machine.apply_whole(record, &mut ForEachMessage(take));
+        taken
+    }
+
+    fn is_done(&self) -> bool {
+        self.is_past || self.output.is_full()
+    }
+}
+
+/// Reads a file in Nasdaq's form. The numbers are the messages' places in the file.
+pub(super) fn file(path: &Path, channel: FeedChannel, output: &mut Output<'_>) -> Result<()> {
+    let name = path.display();
+    let mut file = BufReader::new(File::open(path).with_context(|| format!("cannot read {name}"))?);
+    let (mut length, mut buffer) = ([0; 2], [0; FEED_MESSAGE_BYTES_MAX]);
+    ensure!(!file.fill_buf()?.is_empty(), "{name} is empty");
+    for number in 1.. {
+        if output.is_full() || file.fill_buf()?.is_empty() {
+            break;
+        }
+        let is_cut = file.read_exact(&mut length).is_err();
+        let bytes = match buffer.get_mut(..u16::from_be_bytes(length).into()) {
+            Some(bytes) => bytes,
+            None if length == [0x1f, 0x8b] => bail!("{name} is compressed: unpack it with gunzip"),
+            None => {
+                bail!("{name}, message {number}: this is no file of the {} channel", channel.name())
+            }
+        };
+        if is_cut || file.read_exact(bytes).is_err() {
+            output.flaws.push(format!("{name} ends within message {number}"));
+            break;
+        }
+        output.message(Some(number), bytes).with_context(|| format!("{name}, message {number}"))?;
+    }
+    Ok(())
+}

@@ -1,0 +1,100 @@
+//! A message of the feed in words, after its letter in ITCH.
+
+use crate::journal;
+use gavel_client::feed::{Body, Instrument, Message, Trade};
+use gavel_node::events::printable;
+use gavel_node::trades::Amount;
+use gavel_types::{
+    CrossType, FeedChannel, ImbalanceSide, Nanos, Price, Qty, Side, SystemEventCode, TradingState,
+};
+
+/// The time, the instrument and the message. ITCH's time of day is that of `feed.zone`.
+pub(super) fn line(
+    channel: FeedChannel,
+    message: &Message,
+    instrument: Option<&Instrument>,
+    trade: Option<Trade>,
+) -> String {
+    let time = journal::time(Nanos(message.time_ns));
+    let time = if channel == FeedChannel::Itch { &time[11..29] } else { &time };
+    let (name, scale) = instrument.map_or(("", 0), |it| (it.name(), it.qty_scale));
+    format!("{time} {:<8} {}", printable(name), body(message, scale, trade))
+}
+
+fn body(message: &Message, scale: u8, trade: Option<Trade>) -> String {
+    let amount = |qty: Qty| Amount::new(qty.0, scale);
+    let at = |qty, price: Price| format!("{} @ {}", amount(qty), price.decimal());
+    match message.body {
+        Body::System(step) => format!("S {}", system(step)),
+        Body::Instrument { lot, .. } => {
+            format!("R is instrument {}, lot {}", message.instrument, amount(lot))
+        }
+        Body::State(now) => format!("H {}", state(now)),
+        Body::Added { order, side, qty, price } => {
+            let side = if side == Side::Buy { "buy" } else { "sell" };
+            format!("A order {} rests: {side} {}", order.0, at(qty, price))
+        }
+        Body::Executed { order, qty, trade: id } => {
+            let (price, taker) = trade.map_or((Price(0), None), |it| (it.price, it.aggressor));
+            let did = if taker == Some(Side::Sell) { "buys" } else { "sells" };
+            format!("E order {} {did} {} (trade {id})", order.0, at(qty, price))
+        }
+        Body::Crossed { order, qty, trade, price } => {
+            format!("C order {} trades {} in the auction (trade {trade})", order.0, at(qty, price))
+        }
+        Body::Reduced { order, qty } => {
+            format!("X order {} is reduced by {}", order.0, amount(qty))
+        }
+        Body::Deleted { order } => format!("D order {} leaves", order.0),
+        Body::Replaced { order, new, qty, price } => {
+            format!("U order {} becomes order {}: {}", order.0, new.0, at(qty, price))
+        }
+        Body::Hidden { qty, price, trade } => {
+            format!("P a hidden order trades {} (trade {trade})", at(qty, price))
+        }
+        Body::Cross { qty, price, cross, .. } => {
+            format!("Q the {} trades {}", auction(cross), at(qty, price))
+        }
+        Body::Broken { trade } => format!("B trade {trade} is busted"),
+        Body::Imbalance { paired, surplus, side, price, cross } => {
+            let (would, left) = (format!("would trade {}", at(paired, price)), amount(surplus));
+            let outcome = match side {
+                ImbalanceSide::Buy => format!("{would}, and leave {left} to buy"),
+                ImbalanceSide::Sell => format!("{would}, and leave {left} to sell"),
+                ImbalanceSide::Balanced => would,
+                ImbalanceSide::NoCross => "would trade nothing".into(),
+            };
+            format!("I the {} {outcome}", auction(cross))
+        }
+        Body::SnapshotEnd { next } => format!("G end of the snapshot: message {next} is next"),
+    }
+}
+
+fn system(step: SystemEventCode) -> &'static str {
+    match step {
+        SystemEventCode::StartOfMessages => "start of messages",
+        SystemEventCode::StartOfSystemHours => "start of system hours",
+        SystemEventCode::StartOfMarketHours => "start of market hours",
+        SystemEventCode::EndOfMarketHours => "end of market hours",
+        SystemEventCode::EndOfSystemHours => "end of system hours",
+        SystemEventCode::EndOfMessages => "end of messages",
+    }
+}
+
+fn state(state: TradingState) -> &'static str {
+    match state {
+        TradingState::Halted => "is halted",
+        TradingState::Trading => "is trading",
+        TradingState::Closed => "is closed",
+        TradingState::Call => "collects orders for an auction",
+        TradingState::Delisted => "is delisted",
+    }
+}
+
+fn auction(cross: CrossType) -> &'static str {
+    match cross {
+        CrossType::Opening => "opening auction",
+        CrossType::Closing => "closing auction",
+        CrossType::Halt => "reopening auction",
+    }
+}

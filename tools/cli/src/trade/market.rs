@@ -1,0 +1,160 @@
+//! The market as the public feed tells it: the book, and everybody's trades.
+
+use super::TradeArgs;
+use super::blotter::{Blotter, Tone};
+use crate::admin::{self, UserArgs};
+use anyhow::{Result, ensure};
+use gavel_client::feed::{Body, Books, FeedEvent, Instrument, Subscriber};
+use gavel_lab::feed::reported;
+use gavel_types::{FeedChannel, MdLevel, Side, SymbolId, TrdMatchId};
+use std::net::SocketAddr;
+use std::time::{Duration, Instant};
+
+/// The longest wait for the snapshots at the start, and of a script for its own trade.
+const WAIT: Duration = Duration::from_secs(2);
+const POLL: Duration = Duration::from_millis(2);
+
+/// A subscriber for each channel whose addresses are known; none without a feed.
+#[derive(Default)]
+pub(super) struct Market {
+    channels: Vec<(FeedChannel, Subscriber)>,
+    /// The highest trade that the feed has told.
+    last_trade: u64,
+    /// Rises with every message, so that the screen knows when to draw.
+    pub(super) changes: u64,
+}
+
+impl Market {
+    /// Joins the feed of the flags, or that of the node which the admin verbs would find, if that
+    /// node is one of `venue`.
+    pub(super) fn join(args: &TradeArgs, venue: &[SocketAddr]) -> Result<Self> {
+        let nodes = || admin::feed::at(args.admin.clone(), &UserArgs::default());
+        let configs = if args.addresses.is_given() {
+            vec![args.addresses.config(args.channel, nodes)?]
+        } else if args.admin.is_some() {
+            let nodes = nodes()?;
+            let of = |channel| args.addresses.config(channel, || Ok(nodes.clone()));
+            FeedChannel::BOTH.into_iter().map(of).collect::<Result<_>>()?
+        } else {
+            let is_ours = |orders: &String| orders.parse().is_ok_and(|it| is_among(it, venue));
+            let is_local = venue.iter().any(|it| it.ip().is_loopback());
+            let is_asked = is_local || std::env::var_os("GAVEL_ADMIN").is_some();
+            let mut nodes = is_asked.then(nodes).and_then(Result::ok).unwrap_or_default();
+            nodes.retain(|node| node.orders.iter().any(is_ours));
+            FeedChannel::BOTH.into_iter().filter_map(|it| reported(&nodes, it).ok()).collect()
+        };
+        let join = |config: gavel_client::feed::FeedConfig| {
+            Ok((config.channel, Subscriber::join(config)?))
+        };
+        Ok(Self {
+            channels: configs.into_iter().map(join).collect::<Result<_>>()?,
+            ..Self::default()
+        })
+    }
+
+    /// Waits for the snapshots. A feed that was asked for by flags must come.
+    pub(super) fn await_books(&mut self, blotter: &mut Blotter, is_required: bool) -> Result<()> {
+        let is_current = |it: &Self| it.channels.iter().all(|(_, it)| it.position().is_some());
+        let within = if is_required { super::CONNECT_WITHIN } else { WAIT };
+        self.poll_until(blotter, within, is_current)?;
+        let obstacle = self.channels.iter().find_map(|(_, it)| it.obstacle());
+        let why = obstacle.unwrap_or("GLIMPSE does not answer");
+        ensure!(is_current(self) || !is_required, "no session of the feed: {why}");
+        Ok(())
+    }
+
+    /// Waits until the feed has told a trade, or for [`WAIT`].
+    pub(super) fn await_trade(&mut self, blotter: &mut Blotter, trade: TrdMatchId) -> Result<()> {
+        self.poll_until(blotter, WAIT, |it| it.channels.is_empty() || it.last_trade >= trade.0)
+    }
+
+    fn poll_until(
+        &mut self,
+        blotter: &mut Blotter,
+        within: Duration,
+        is_done: impl Fn(&Self) -> bool,
+    ) -> Result<()> {
+        let began = Instant::now();
+        while !is_done(self) && began.elapsed() < within {
+            self.poll(blotter, POLL)?;
+        }
+        Ok(())
+    }
+
+    /// Reads what has arrived, and notes the trades and busts in the blotter's symbol.
+    pub(super) fn poll(&mut self, blotter: &mut Blotter, timeout: Duration) -> Result<()> {
+        let (symbol, name) = (blotter.symbol, name_in_itch(blotter));
+        for (channel, subscriber) in &mut self.channels {
+            subscriber.poll(timeout, &mut |event, books| {
+                self.changes += 1;
+                let FeedEvent::Message { message, trade, .. } = event else { return };
+                if let Body::Executed { trade, .. }
+                | Body::Crossed { trade, .. }
+                | Body::Hidden { trade, .. } = message.body
+                {
+                    self.last_trade = self.last_trade.max(trade.0);
+                }
+                let is_shown = || {
+                    books.instrument(message.instrument).is_some_and(|it| {
+                        is_symbol(*channel, (message.instrument, it), (symbol, &name))
+                    })
+                };
+                let text = match (trade, message.body) {
+                    (Some(it), Body::Cross { .. }) => {
+                        format!("the auction trades {} @ {}", it.qty, it.price.decimal())
+                    }
+                    (Some(it), _) => {
+                        format!("trade {}: {} @ {}", it.id, it.qty, it.price.decimal())
+                    }
+                    (_, Body::Broken { trade }) => format!("trade {trade} is busted"),
+                    _ => return,
+                };
+                if is_shown() {
+                    blotter.note(Tone::Plain, format!("market: {text}"));
+                }
+            })?;
+        }
+        Ok(())
+    }
+
+    /// The best levels of the blotter's symbol; `None` unless the feed has it and is heard.
+    pub(super) fn book(&self, blotter: &Blotter, depth: usize) -> Option<[Vec<MdLevel>; 2]> {
+        let name = name_in_itch(blotter);
+        let is_heard = |it: &Subscriber| it.position().is_some() && it.obstacle().is_none();
+        let mut heard = self.channels.iter().filter(|(_, it)| is_heard(it));
+        let instrument =
+            heard.find_map(|(channel, it)| find(*channel, it.books(), (blotter.symbol, &name)))?;
+        Some([Side::Buy, Side::Sell].map(|side| {
+            let levels = instrument.levels(side).take(depth);
+            levels.map(|(price, level)| MdLevel { price, qty: level.qty }).collect()
+        }))
+    }
+}
+
+/// True if a node that listens at `orders` is one of `venue`.
+fn is_among(orders: SocketAddr, venue: &[SocketAddr]) -> bool {
+    venue
+        .iter()
+        .any(|it| *it == orders || orders.ip().is_unspecified() && it.port() == orders.port())
+}
+
+fn name_in_itch(blotter: &Blotter) -> String {
+    blotter.listed.name(blotter.symbol).unwrap_or_else(|| format!("#{}", blotter.symbol))
+}
+
+/// ITCH knows an instrument by its name, the wide channel by its SecurityID.
+fn is_symbol(
+    channel: FeedChannel,
+    (key, instrument): (u32, &Instrument),
+    (symbol, name): (SymbolId, &str),
+) -> bool {
+    if channel == FeedChannel::Itch { instrument.name() == name } else { key == symbol.0 }
+}
+
+fn find<'a>(
+    channel: FeedChannel,
+    books: &'a Books,
+    wanted: (SymbolId, &str),
+) -> Option<&'a Instrument> {
+    books.listed().find(|it| is_symbol(channel, *it, wanted)).map(|(_, instrument)| instrument)
+}

@@ -1,0 +1,168 @@
+//! The market data feed of real nodes, as its verbs show it.
+
+use crate::gavel;
+use crate::venue::{CONFIG, GAVEL, Venue, trade, trade_with, wait};
+use gavel_client::feed::{FeedConfig, Subscriber};
+use gavel_lab::cluster::PrivateCluster;
+use gavel_types::FeedChannel;
+use std::net::{SocketAddr, UdpSocket};
+use std::time::Duration;
+
+const NODES: &str = "--admin nodes/node-1,nodes/node-2,nodes/node-3";
+const COIN: &str = "[[symbol]]\nid = 2\nname = 'BTC-PERPETUAL'\ntick = '0.00001'\nlot = 1\n\
+    price_min = '1'\nprice_max = '900000'\nqty_max = 1000000\nqty_scale = 3\n";
+
+fn venue_with_a_feed(more: &str) -> Venue {
+    let venue = Venue::new();
+    let feed = format!("[feed]\nenabled = true\nhistory_messages = 4096\n{more}");
+    std::fs::write(venue.path("venue.toml"), format!("{CONFIG}{COIN}{feed}")).unwrap();
+    venue
+}
+
+fn cluster(venue: &Venue) -> PrivateCluster {
+    let cluster = venue.cluster(GAVEL.as_ref());
+    wait("the feed has a session", || session(venue).is_some());
+    cluster
+}
+
+fn session(venue: &Venue) -> Option<String> {
+    let (_, shown) = venue.attempt(&format!("feed show {NODES}"));
+    shown["channels"][0]["session"].as_str().map(String::from)
+}
+
+/// The status of `gavel feed read`, and its lines without numbers and times, or its complaint.
+fn read(venue: &Venue, flags: &str) -> (i32, Vec<String>) {
+    let line = format!("feed read {flags}");
+    let ended = gavel(&venue.path(""), &line.split(' ').collect::<Vec<_>>());
+    let words = |line: &str| line.split_whitespace().skip(2).collect::<Vec<_>>().join(" ");
+    let lines = match ended.status.success() {
+        true => String::from_utf8(ended.stdout).unwrap().lines().map(words).collect(),
+        false => vec![String::from_utf8(ended.stderr).unwrap()],
+    };
+    (ended.status.code().unwrap(), lines)
+}
+
+#[test]
+fn the_lines_a_log_and_a_file_tell_the_same_through_a_failover() {
+    let venue = venue_with_a_feed("");
+    let mut cluster = cluster(&venue);
+    let (addrs, name) = (cluster.addrs(), session(&venue));
+    trade(addrs[0], "buy 10 @ 99.5\nsell 4 @ 99 ioc\nreplace 1 20 @ 100\n");
+    let leads = |node: &usize| {
+        venue.json(0, &format!("feed show --admin nodes/node-{}", node + 1))["channels"][0]["outlets"]
+            [0]["packets"]
+            != 0
+    };
+    let primary = (0..3).rfind(leads).unwrap();
+    cluster.kill(addrs[primary]).unwrap();
+    trade(addrs[(primary + 1) % 3], "sell 3 @ 101\n");
+    assert_eq!(session(&venue), name);
+    let expected = [
+        "S start of messages",
+        "ACME R is instrument 1, lot 1",
+        "ACME H is trading",
+        "S start of system hours",
+        "S start of market hours",
+        "ACME A order 6 rests: buy 10 @ 99.5",
+        "ACME E order 6 buys 4 @ 99.5 (trade 1)",
+        "ACME U order 6 becomes order 8: 16 @ 100",
+        "ACME A order 9 rests: sell 3 @ 101",
+    ];
+    let told = (0, expected.map(String::from).to_vec());
+    assert_eq!(read(&venue, &format!("{NODES} --from-start --count 9")), told);
+    let survivor = format!("nodes/node-{}", (primary + 1) % 3 + 1);
+    venue.json(0, &format!("feed read {survivor} --out day.itch"));
+    assert_eq!([read(&venue, &survivor), read(&venue, "day.itch")], [told.clone(), told]);
+    let (_, late) = read(&venue, &format!("{NODES} --count 8"));
+    assert_eq!(
+        late[5..],
+        [
+            "ACME A order 8 rests: buy 16 @ 100",
+            expected[8],
+            "G end of the snapshot: message 10 is next"
+        ]
+    );
+
+    venue.json(0, &format!("feed next-session {NODES}"));
+    wait("another session", || session(&venue).is_some_and(|it| Some(it) != name));
+    wait("the log has both", || read(&venue, &survivor).1.len() == 12 + 7);
+    let files = venue.json(0, &format!("feed read {survivor} --out both.itch"))["files"].clone();
+    assert_eq!((&files[0]["messages"], &files[1]["path"]), (&12.into(), &"both.itch.2".into()));
+    venue.refuses(2, &format!("feed read {survivor} --out both.itch"), "cannot make both.itch");
+    venue.refuses(
+        2,
+        &format!("feed read {survivor} --day 2001-01-01 --out old.itch"),
+        "no session",
+    );
+    assert!(!venue.path("old.itch").exists());
+    let whole = std::fs::read(venue.path("day.itch")).unwrap();
+    std::fs::write(venue.path("cut.itch"), &whole[..whole.len() - 1]).unwrap();
+    let (status, said) = read(&venue, "cut.itch");
+    assert!(status == 1 && said[0].contains("ends within message 9"), "{said:?}");
+}
+
+#[test]
+fn an_instrument_that_itch_cannot_hold_is_on_the_wide_channel_and_a_trader_sees_its_trades() {
+    let venue = venue_with_a_feed("");
+    let cluster = cluster(&venue);
+    let admin = venue.path("nodes/node-1");
+    let flags = ["--symbol", "BTC-PERPETUAL", "--admin", admin.to_str().unwrap()];
+    let script = b"sell 1500 @ 250000.00001\nbuy 250 @ market\n";
+    let (status, said) = trade_with(cluster.addrs()[0], &flags, script);
+    assert!(status == 0 && said.contains("market: trade 1: 250 @ 250000.00001\n"), "{said}");
+    let (_, lines) = read(&venue, &format!("{NODES} --channel wide --from-start --count 7"));
+    assert_eq!(lines[6], "BTC-PERPETUAL E order 6 sells 0.25 @ 250000.00001 (trade 1)");
+    let (status, said) = read(&venue, "nodes/node-1 --symbol BTC-PERPETUAL");
+    assert!(status == 2 && said[0].contains("the itch channel has no instrument"), "{said:?}");
+
+    let page = cluster.with_admin(cluster.addrs()[0], |client| {
+        Ok(client.send("GET /metrics", &[], "").unwrap().body)
+    });
+    let (page, rules) =
+        (page.unwrap(), [crate::monitoring::RULES, crate::monitoring::DASHBOARD].concat());
+    let words = rules.split(|c: char| !c.is_ascii_alphanumeric() && c != '_');
+    for name in words.filter(|word| word.starts_with("gavel_feed_")) {
+        assert!(page.contains(&format!("\n{name}{{")), "{name} is not in {page}");
+    }
+}
+
+/// What a subscriber says after it has tried for a while.
+fn obstacle(config: FeedConfig) -> String {
+    let mut subscriber = Subscriber::join(config).unwrap();
+    wait("the subscriber knows its obstacle", || {
+        subscriber.poll(Duration::from_millis(50), &mut |event, _| panic!("{event:?}")).unwrap();
+        subscriber.obstacle().is_some()
+    });
+    subscriber.obstacle().unwrap().into()
+}
+
+#[test]
+fn a_host_outside_the_feeds_networks_gets_no_answer() {
+    let venue = venue_with_a_feed("");
+    let mut cluster = cluster(&venue);
+    let (config, name) = (cluster.feed(FeedChannel::Itch).unwrap(), session(&venue).unwrap());
+    let mut mixed = config.clone();
+    mixed.channel = FeedChannel::Wide;
+    assert!(obstacle(mixed).contains("not of the channel wide"));
+
+    let file = venue.path("nodes/node-1.toml");
+    std::fs::write(
+        &file,
+        std::fs::read_to_string(&file).unwrap().replace("127.0.0.1/8", "127.0.0.2/32"),
+    )
+    .unwrap();
+    let first = cluster.addrs()[0];
+    cluster.kill(first).and_then(|()| cluster.restart(first)).unwrap();
+    let request = [name.as_bytes(), &1_u64.to_be_bytes(), &1_u16.to_be_bytes()].concat();
+    let is_answered = |from: &str, server: SocketAddr| {
+        let socket = UdpSocket::bind((from, 0)).unwrap();
+        socket.set_read_timeout(Some(Duration::from_millis(200))).unwrap();
+        socket.send_to(&request, server).unwrap();
+        socket.recv(&mut [0; 1_500]).is_ok()
+    };
+    wait("a listed host is answered", || is_answered("127.0.0.2", config.rerequest[0]));
+    assert!(!is_answered("127.0.0.1", config.rerequest[0]));
+    let alone =
+        FeedConfig::new(config.lines.clone(), config.rerequest, config.glimpse[..1].to_vec());
+    assert!(obstacle(alone).contains("feed.networks"));
+}
