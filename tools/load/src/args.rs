@@ -85,6 +85,13 @@ pub(crate) struct Scenario {
     /// Seed of the schedule and the flow.
     #[arg(long, default_value_t = 1)]
     pub(crate) seed: u64,
+    /// Also subscribe to the market data feed, and time each order's public message. Private nodes
+    /// get a feed; that of a running venue is found with --admin.
+    #[arg(long)]
+    pub(crate) feed: bool,
+    /// Every second, so many more subscribers ask at once for a snapshot and 1,000 lost messages.
+    #[arg(long, value_name = "N", value_parser = up_to(crate::recovery::RECOVERING_MAX), requires = "feed")]
+    pub(crate) recovering: Option<u64>,
     /// The thresholds of validity.
     #[arg(long, value_enum, default_value = "shared")]
     pub(crate) host: HostClass,

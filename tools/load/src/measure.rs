@@ -99,6 +99,7 @@ fn measure(scenario: &Scenario, schedule: &Schedule, faults: &Faults) -> Result<
             steal_percent: usage[1].steal_percent_since(usage[0]),
             response: percentiles(&times.response),
             floor: observed.floor,
+            feed: observed.feed,
         },
         scenario: words,
         command: std::env::args_os().map(|word| word.to_string_lossy().into()).collect(),
@@ -153,6 +154,8 @@ fn describe(scenario: &Scenario, schedule: &Schedule, faults: &Faults) -> String
     ];
     parts.extend(target.connect.is_none().then(|| format!("over {}", name_of(&scenario.network))));
     parts.extend(target.allow_other_orders.then(|| "BESIDE OTHER ORDERS".into()));
+    parts.extend(scenario.feed.then(|| "a subscriber of the feed".into()));
+    parts.extend(scenario.recovering.map(|n| format!("{n} subscribers recovering each second")));
     parts.extend(scenario.symbols.map(|symbols| format!("{symbols} symbols")));
     let files = scenario.binary.iter().chain(&scenario.config).chain(&scenario.data);
     parts.extend(files.map(|path| path.display().to_string()));

@@ -8,6 +8,7 @@
 use crate::args::{Faults, Scenario};
 use crate::deployed::Deployed;
 use crate::drive::{Recording, drive};
+use crate::feed::{FeedTimes, Listeners};
 use crate::floor::{self, Floor};
 use crate::interrupt;
 use crate::metrics::Counters;
@@ -16,6 +17,7 @@ use crate::usage::Usage;
 use crate::validity::Check;
 use crate::venue::Venue;
 use anyhow::{Context, Result, ensure};
+use gavel_client::feed::FeedConfig;
 use gavel_contract::Plan;
 use gavel_lab::load::{Access, Fleet, Sessions, Shape, Transcript};
 use rustix::process::Pid;
@@ -34,6 +36,7 @@ pub(crate) struct Observed {
     pub(crate) began: SystemTime,
     pub(crate) recording: Recording,
     pub(crate) floor: Option<Floor>,
+    pub(crate) feed: Option<FeedTimes>,
     /// True if a deployed venue's admin API says that the primary's log is in memory.
     pub(crate) log_in_memory: bool,
     pub(crate) counters: Option<Counters>,
@@ -85,9 +88,11 @@ impl Run<'_> {
         let floor = floor::measure(self.scenario, self.schedule, None);
         let venue = Venue::start(self.scenario, self.faults.wrong_fills)?;
         let plan = &venue.settings.plan;
+        let listeners = self.listeners(|| Ok(venue.feed()))?;
         let mut fleet = self.fleet(plan, &Access { addrs: venue.addrs(), ..Access::default() })?;
         let (process, counters) = (|addr| venue.process(addr), |addr| venue.counters(addr).ok());
-        let mut observed = Observed { floor, ..self.trade(&mut fleet, plan, process, counters)? };
+        let mut observed =
+            Observed { floor, ..self.trade((&mut fleet, listeners), plan, process, counters)? };
         if fleet.waiting() == 0 {
             let (name, faults) = self.replay(&fleet.close(), plan);
             observed.judge(&name, faults);
@@ -97,10 +102,12 @@ impl Run<'_> {
 
     fn on_deployed(&self, venue: Deployed) -> Result<Observed> {
         let floor = floor::measure(self.scenario, self.schedule, Some(venue.primary));
+        let listeners = self.listeners(|| venue.feed())?;
         let mut fleet = self.fleet(&venue.plan, &venue.access)?;
         fleet.may_roll_back = true;
         let (mut observed, is_answered, is_clean) = interrupt::defer(|| {
-            let traded = self.trade(&mut fleet, &venue.plan, |_| None, |_| venue.counters());
+            let traded =
+                self.trade((&mut fleet, listeners), &venue.plan, |_| None, |_| venue.counters());
             let is_answered = fleet.waiting() == 0;
             let is_clean = clean_up(&mut fleet, &venue.access);
             Ok((Observed { floor, ..traded? }, is_answered, is_clean))
@@ -123,6 +130,14 @@ impl Run<'_> {
         Ok(observed)
     }
 
+    fn listeners(
+        &self,
+        channels: impl FnOnce() -> Result<Vec<FeedConfig>>,
+    ) -> Result<Option<Listeners>> {
+        let join = || Listeners::join(channels()?, self.scenario.recovering.unwrap_or(0));
+        self.scenario.feed.then(join).transpose()
+    }
+
     /// Establishes the sessions.
     fn fleet(&self, plan: &Plan, access: &Access) -> Result<Fleet> {
         let Scenario { seed, zipf, mix, sessions, .. } = *self.scenario;
@@ -137,13 +152,21 @@ impl Run<'_> {
     /// Sends the warm-up and the schedule, and compares the venue's books with the reports.
     fn trade(
         &self,
-        fleet: &mut Fleet,
+        (fleet, mut listeners): (&mut Fleet, Option<Listeners>),
         plan: &Plan,
         process: impl Fn(SocketAddr) -> Option<Pid>,
         counters: impl Fn(SocketAddr) -> Option<Counters>,
     ) -> Result<Observed> {
         let host = self.scenario.host;
-        drive(fleet, &self.warmup, host, (&Faults::default(), None))?;
+        let mut send = |fleet: &mut Fleet, schedule: &Schedule, faults| {
+            let Some(listeners) = &mut listeners else {
+                return drive(fleet, schedule, host, faults);
+            };
+            fleet.stamped = Some(Vec::with_capacity(schedule.due_ns.len()));
+            listeners.during(schedule.due_ns.len(), || drive(fleet, schedule, host, faults))
+        };
+        let no_faults = Faults::default();
+        send(fleet, &self.warmup, (&no_faults, None))?;
         ensure!(fleet.waiting() == 0, "the node did not answer the warm-up");
         ensure!(
             fleet.counts().refused == 0,
@@ -155,7 +178,9 @@ impl Run<'_> {
         let (before, began) = (counters(primary), SystemTime::now());
         let (pid, reconnections) = (process(primary), fleet.reconnections());
         let used = Usage::of(pid);
-        let recording = drive(fleet, self.schedule, host, (self.faults, pid))?;
+        let recording = send(fleet, self.schedule, (self.faults, pid))?;
+        let feed = listeners.zip(fleet.stamped.take());
+        let feed = feed.map(|(it, answers)| it.times(&answers, host.thresholds().beyond_min));
         let usage = [used, Usage::of(pid)];
         let reconnections = fleet.reconnections() - reconnections;
         let before = before.filter(|_| reconnections == 0 && fleet.waiting() == 0);
@@ -169,6 +194,7 @@ impl Run<'_> {
             began,
             recording,
             floor: None,
+            feed,
             log_in_memory: false,
             counters,
             usage,

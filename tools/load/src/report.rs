@@ -82,6 +82,17 @@ fn findings(results: &Results) -> Vec<String> {
             .map(|(p50, floor)| format!(" The run's p50 is {:.2} times the floor's.", p50 / floor));
         lines.push(format!("The floor is {}.{}", floor.what, ratio.unwrap_or_default()));
     }
+    if let Some(feed) = &results.summary.feed {
+        let ([low, median, high], share) = (feed.owner_lead_us, feed.owner_first_percent);
+        lines.push(format!(
+            "Of {} published messages, {share:.1} % were answered first. The sender's lead over the \
+             feed: {median:.0} us (p1 {low:.0}, p99 {high:.0}).",
+            feed.published
+        ));
+        lines.extend(
+            (feed.recoveries > 0).then(|| format!("{} subscribers recovered.", feed.recoveries)),
+        );
+    }
     if results.reconnections > 0 {
         lines.push(format!("Sessions had to connect again {} times.", results.reconnections));
     }
@@ -125,6 +136,8 @@ fn latencies(results: &Results) -> Table {
     let mut table = Table::new(&[&[""], &Percentiles::NAMES[..]].concat());
     let rows = [results.summary.response, results.service, results.slip, results.jitter];
     CURVES.iter().zip(rows).for_each(|(name, row)| table.row(name, row.all().map(time)));
+    let feed = results.summary.feed.iter();
+    feed.for_each(|feed| table.row("public message", feed.times.all().map(time)));
     results.summary.floor.iter().for_each(|floor| table.row(FLOOR, floor.times.all().map(time)));
     table
 }

@@ -2,6 +2,7 @@
 
 use crate::args::Scenario;
 use crate::drive::{Recording, Sample};
+use crate::feed::FeedTimes;
 use crate::floor::Floor;
 use crate::stalls::{Recurrence, Stall};
 use crate::validity::Check;
@@ -80,6 +81,8 @@ pub(crate) struct Summary {
     pub(crate) response: Percentiles,
     /// The least latency that the host allowed just before the run; null if it was not measured.
     pub(crate) floor: Option<Floor>,
+    /// The public messages; null without --feed.
+    pub(crate) feed: Option<FeedTimes>,
 }
 
 /// A percentile is null where the run has too few samples for it.

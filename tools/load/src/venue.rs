@@ -3,15 +3,15 @@
 use crate::args::Scenario;
 use crate::interrupt::Cleanup;
 use crate::metrics::Counters;
-use anyhow::{Context, Result, anyhow};
-use gavel_admin::client::{Client, Credentials};
+use anyhow::{Context, Result};
+use gavel_client::feed::FeedConfig;
 use gavel_config::Settings;
 use gavel_lab::cluster::{ClusterSetup, PrivateCluster};
 use gavel_lab::node::own_binary;
+use gavel_types::FeedChannel;
 use rustix::process::Pid;
 use std::fs;
 use std::net::SocketAddr;
-use std::os::fd::AsFd;
 use toml::{Table, Value};
 
 /// Sessions per MiB of retransmission memory. A node refuses to start with less memory than that.
@@ -63,19 +63,12 @@ impl Venue {
 
     /// Fails for a node that was killed, or whose admin API is off or asks for credentials.
     pub(crate) fn counters(&self, addr: SocketAddr) -> Result<Counters> {
-        let data = self.nodes.data(addr).context("no such node")?;
-        let url = fs::read_to_string(data.join(gavel_admin::URL_FILE))?;
-        let process = self.process(addr).context("the node does not run")?;
-        let scrape = || {
-            if !addr.ip().is_loopback() {
-                let namespace = fs::File::open(format!("/proc/{process}/ns/net"))?;
-                rustix::thread::move_into_link_name_space(namespace.as_fd(), None)?;
-            }
-            let client = Client::new(&url, &Credentials::default());
-            Counters::scrape(&client.map_err(|error| anyhow!(error))?)
-        };
-        let counters = std::thread::scope(|scope| scope.spawn(scrape).join());
-        counters.ok().context("the scrape ended early")?
+        self.nodes.with_admin(addr, Counters::scrape)
+    }
+
+    /// Both channels of the feed; none if it is off.
+    pub(crate) fn feed(&self) -> Vec<FeedConfig> {
+        FeedChannel::BOTH.into_iter().filter_map(|channel| self.nodes.feed(channel)).collect()
     }
 }
 
@@ -89,6 +82,9 @@ pub(crate) fn configuration(scenario: &Scenario) -> Result<Table> {
         table = text.parse()?;
         // `[xdp]` names the interfaces of a real host; here --network chooses them.
         table.remove("xdp");
+    }
+    if scenario.feed {
+        gavel_lab::feed::enable(&mut table)?;
     }
     let limits = Settings::parse("--config", &table.to_string())?.plan;
     let pool_mib = (limits.retransmit.pool_bytes >> 20) as u32;

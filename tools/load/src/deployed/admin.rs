@@ -7,7 +7,7 @@ use crate::args::Target;
 use crate::metrics::Counters;
 use anyhow::{Context, Result, anyhow, ensure};
 use gavel_admin::client::{Client, Response};
-use gavel_admin::model::{Sessions, Symbol, SymbolSettings};
+use gavel_admin::model::{Feed, Sessions, Symbol, SymbolSettings};
 use gavel_lab::load::{CENTRE, LOTS_MAX, REACH_STEPS};
 use gavel_lab::session;
 use gavel_types::{Price, Qty, SessionUuid, SymbolId};
@@ -67,6 +67,11 @@ impl Admin {
             return Ok(None);
         }
         Ok(Some(serde_json::from_value(json(&response)?)?))
+    }
+
+    /// The feed of each node that answers.
+    pub(super) fn feeds(&self) -> Vec<Feed> {
+        self.0.iter().filter_map(|(_, client)| gavel_lab::feed::ask(client).ok()).collect()
     }
 
     /// The counters of the node that is the primary now.

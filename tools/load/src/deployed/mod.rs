@@ -15,11 +15,12 @@ use crate::metrics::Counters;
 use crate::venue::configuration;
 use admin::Admin;
 use anyhow::{Context, Result, bail, ensure};
+use gavel_client::feed::FeedConfig;
 use gavel_config::Settings;
 use gavel_contract::{Plan, SymbolSpec};
 use gavel_lab::load::Access;
 use gavel_lab::session;
-use gavel_types::{Price, Qty, StpInstruction, SymbolId};
+use gavel_types::{FeedChannel, Price, Qty, StpInstruction, SymbolId};
 use scout::Scout;
 use std::collections::BTreeSet;
 use std::net::SocketAddr;
@@ -75,6 +76,14 @@ impl Deployed {
     pub(crate) fn is_log_in_memory(&self) -> bool {
         let counters = self.admin.as_ref().and_then(|admin| admin.counters().ok());
         counters.and_then(|counters| counters.value("disk_in_memory")) == Some(1.0)
+    }
+
+    /// The feed's channels that reach this host.
+    pub(crate) fn feed(&self) -> Result<Vec<FeedConfig>> {
+        let nodes = self.admin.as_ref().context("--feed with --connect needs --admin")?.feeds();
+        let [itch, wide] =
+            FeedChannel::BOTH.map(|channel| gavel_lab::feed::reported(&nodes, channel));
+        Ok([itch.context("--feed")?].into_iter().chain(wide).collect())
     }
 
     /// The primary's counters; None without `--admin`.
