@@ -25,6 +25,8 @@ pub enum Role {
     Clearing,
     /// As Clearing, and uses kill switches, mass cancels, limits, disconnects and busts.
     Risk,
+    /// As Clearing, and reads the password hashes of FIX sessions.
+    Gateway,
     /// Everything.
     Admin,
 }
@@ -33,7 +35,8 @@ impl Role {
     /// The role with this name in the configuration.
     #[must_use]
     pub fn parse(name: &str) -> Option<Self> {
-        let all = [Self::Viewer, Self::Operator, Self::Clearing, Self::Risk, Self::Admin];
+        let all =
+            [Self::Viewer, Self::Operator, Self::Clearing, Self::Risk, Self::Gateway, Self::Admin];
         all.into_iter().find(|role| role.name() == name)
     }
 
@@ -43,6 +46,7 @@ impl Role {
             Self::Operator => "operator",
             Self::Clearing => "clearing",
             Self::Risk => "risk",
+            Self::Gateway => "gateway",
             Self::Admin => "admin",
         }
     }
@@ -68,7 +72,7 @@ impl User {
     pub(crate) fn require(&self, needed: Role) -> Result<(), Problem> {
         let is_included = matches!(
             (self.role, needed),
-            (Role::Admin, _) | (_, Role::Viewer) | (Role::Risk, Role::Clearing)
+            (Role::Admin, _) | (_, Role::Viewer) | (Role::Risk | Role::Gateway, Role::Clearing)
         );
         if self.role == needed || is_included {
             return Ok(());

@@ -10,7 +10,7 @@
 use crate::access::Role;
 use crate::audit::AuditTrail;
 use crate::call::Call;
-use crate::model::{Applied, AuditRecord, Change, Operation, OperationState};
+use crate::model::{Applied, AuditRecord, Change, Operation, OperationState, PASSWORD_HASH_PREFIX};
 use crate::node::{Caller, Progress};
 use crate::primitives::lock;
 use crate::problem::Problem;
@@ -240,16 +240,29 @@ fn audit_record(call: &Call) -> Result<AuditRecord, Problem> {
         source: call.source.clone(),
         request: cut(&call.request),
         request_hash: call.hash(),
-        body: cut(&String::from_utf8_lossy(&call.body)),
+        body: cut(&without_hashes(&String::from_utf8_lossy(&call.body))),
         reason,
         ..AuditRecord::default()
     })
+}
+
+/// A JSON body with its password hashes cut off, since viewers read the audit trail.
+fn without_hashes(body: &str) -> String {
+    let mut parts = body.split(PASSWORD_HASH_PREFIX);
+    let first = parts.next().unwrap_or_default().to_owned();
+    parts.fold(first, |text, part| text + "(hash)" + part.find('"').map_or("", |end| &part[end..]))
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
     use crate::LocalRequest;
+
+    #[test]
+    fn the_audit_trail_has_no_password_hash() {
+        let body = r#"[{"a":"pbkdf2-sha256$1$ab$cd"},{"a":"pbkdf2-sha256$1$ef"#;
+        assert_eq!(without_hashes(body), r#"[{"a":"(hash)"},{"a":"(hash)"#);
+    }
 
     #[test]
     fn a_stalled_disk_delays_the_audit_record_and_not_the_control_sockets_answer() {

@@ -49,7 +49,7 @@ pub(crate) const MARKET: &[Parameter] = &[SEARCH, OFFSET, ROWS, DEPTH_OF];
 pub(crate) const EXPOSURE: &[Parameter] = &[SEARCH, OFFSET, ROWS];
 
 /// Refuses a parameter that is not among `known`, and a value that it does not take.
-fn check(call: &Call, known: &[Parameter]) -> Result<(), Problem> {
+pub(crate) fn check(call: &Call, known: &[Parameter]) -> Result<(), Problem> {
     for (name, value) in &call.query {
         let Some((_, values, _)) = known.iter().find(|(known, ..)| known == name) else {
             let names = known.iter().map(|(name, ..)| *name).collect::<Vec<_>>().join(", ");

@@ -18,6 +18,7 @@ mod call;
 mod changes;
 pub mod client;
 mod exports;
+mod fix_routes;
 pub mod health;
 pub mod histogram;
 mod idempotency;

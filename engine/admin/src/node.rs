@@ -7,6 +7,7 @@ use crate::model::{
 };
 use crate::model::{Calendars, Firms, Keys, VenueAudit, VenueFile};
 use crate::model::{Export, ExportPage, Exposure, ListQuery, Market, TradeQuery};
+use crate::model::{FillsFrom, FixFills, FixSessions, FixTable, ReportPage, ReportsFrom};
 use crate::problem::Problem;
 use std::sync::Arc;
 
@@ -140,6 +141,30 @@ pub trait Node: Send + Sync {
     /// # Errors
     /// If the consistency cannot be had in time.
     fn keys(&self, how: Consistency) -> Result<Keys, Problem>;
+
+    /// The FIX sessions.
+    ///
+    /// # Errors
+    /// If the consistency cannot be had in time.
+    fn fix_sessions(&self, how: Consistency) -> Result<FixSessions, Problem>;
+
+    /// The FIX sessions with their secrets, unless the register's revision is the `known` one.
+    ///
+    /// # Errors
+    /// If the consistency cannot be had in time, or the venue is not founded yet.
+    fn fix_table(&self, known: Option<u64>, how: Consistency) -> Result<FixTable, Problem>;
+
+    /// A page of the fills and busts that the drop copy with this name gets.
+    ///
+    /// # Errors
+    /// If there is no such drop copy, or the node lacks trades.
+    fn fix_fills(&self, name: &str, from: &FillsFrom) -> Result<FixFills, Problem>;
+
+    /// A page of the stored reports of a session, by its UUID.
+    ///
+    /// # Errors
+    /// If the shadow does not answer.
+    fn reports(&self, session: &str, from: ReportsFrom) -> Result<ReportPage, Problem>;
 
     /// The log's audit trail after an entry, or else its newest entries.
     ///

@@ -1,6 +1,6 @@
 //! The table of routes, from which the router and the OpenAPI document are made.
 
-use crate::access::Role::{Clearing, Operator, Risk};
+use crate::access::Role::{Clearing, Gateway, Operator, Risk};
 use crate::call::{Call, ok};
 use crate::health::ProbeKind;
 use crate::model::{
@@ -12,9 +12,10 @@ use crate::model::{
     Calendar, Calendars, Firm, Firms, Instrument, Key, Keys, LimitChange, VenueAudit, VenueFile,
 };
 use crate::model::{Export, Exposure, Feed, Market};
+use crate::model::{FixFills, FixNumbers, FixSession, FixSessions, FixTable, ReportPage};
 use crate::problem::Problem;
 use crate::route::{BOOK, CSV, ORDER, Route, SESSIONS, SYMBOL, change, operation, probe, read};
-use crate::{exports, metrics, openapi, reads, venue_routes};
+use crate::{exports, fix_routes, metrics, openapi, reads, venue_routes};
 use schemars::JsonSchema;
 
 /// Most bytes of the venue's document.
@@ -102,6 +103,26 @@ pub(crate) static ROUTES: &[Route] = &[
     change("POST /admin/feed/session", "End the feed's session, and begin the next", |call| {
         bare(call, Change::FeedSession)
     }),
+    read::<FixSessions>("GET /admin/fix/sessions", "The FIX sessions", fix_routes::sessions)
+        .stale()
+        .slow(),
+    read::<FixTable>("GET /admin/fix/table", "The FIX sessions, for a gateway", fix_routes::table)
+        .query(fix_routes::TABLE)
+        .stale()
+        .slow()
+        .role(Gateway),
+    read::<FixFills>(
+        "GET /admin/fix/sessions/{name}/fills",
+        "A drop copy's fills",
+        fix_routes::fills,
+    )
+    .query(fix_routes::FILLS)
+    .slow()
+    .role(Clearing),
+    read::<ReportPage>("GET /admin/session/{id}/reports", "Stored reports", fix_routes::reports)
+        .query(fix_routes::REPORTS)
+        .slow()
+        .role(Clearing),
     read::<reads::Snapshots>("GET /admin/snapshots", "The snapshots", reads::snapshots),
     read::<Operation>("GET /admin/ops/{id}", "A long operation", |api, call| {
         ok(&api.changes.operation(&call.parameter)?)
@@ -199,6 +220,19 @@ pub(crate) static ROUTES: &[Route] = &[
     .role(Risk),
     change("POST /admin/keys", "Add a client's key", venue_routes::add_key).needs::<Key>(),
     change("DELETE /admin/keys/{key}", "Revoke a client's key", venue_routes::revoke_key),
+    change("POST /admin/fix/sessions", "Add a FIX session", fix_routes::add)
+        .needs::<FixSession>()
+        .large(),
+    change("PATCH /admin/fix/sessions/{name}", "Change a FIX session", fix_routes::amend)
+        .takes::<FixSession>()
+        .large(),
+    change("DELETE /admin/fix/sessions/{name}", "Remove a FIX session", fix_routes::remove),
+    change(
+        "POST /admin/fix/sessions/{name}/numbers",
+        "Set a FIX session's sequence numbers",
+        fix_routes::set_numbers,
+    )
+    .needs::<FixNumbers>(),
     change("POST /admin/ack_rule", "Change the acknowledgement rule", |call| {
         call.json().map(Change::SetAckRule)
     })

@@ -1,5 +1,6 @@
 //! The handlers of the routes for instruments, calendars, firms and keys.
 
+use crate::access::Role;
 use crate::api::Api;
 use crate::call::{Call, Reply, ok};
 use crate::model::{Calendar, Change, Empty, Firm, VenueChange, VenueFile};
@@ -9,7 +10,11 @@ use crate::reads::consistency;
 type Parsed = Result<Change, Problem>;
 
 pub(crate) fn show(api: &Api, call: &Call) -> Result<Reply, Problem> {
-    ok(&api.node.venue_file(consistency(call)?)?)
+    let mut file = api.node.venue_file(consistency(call)?)?;
+    if call.user().require(Role::Operator).is_err() {
+        file.fix_session.iter_mut().for_each(|session| session.password_hash = None);
+    }
+    ok(&file)
 }
 
 pub(crate) fn calendars(api: &Api, call: &Call) -> Result<Reply, Problem> {
@@ -79,7 +84,10 @@ fn amend_firm(call: &Call, mut firm: Firm) -> Parsed {
     change(VenueChange::Amend(VenueFile { firm: vec![firm], ..VenueFile::default() }))
 }
 
-fn name_in_path(call: &Call, in_body: Option<String>) -> Result<Option<String>, Problem> {
+pub(crate) fn name_in_path(
+    call: &Call,
+    in_body: Option<String>,
+) -> Result<Option<String>, Problem> {
     match in_body {
         Some(name) if name != call.parameter => {
             Err(Problem::invalid("The name in the body is not the one in the path."))
@@ -88,6 +96,6 @@ fn name_in_path(call: &Call, in_body: Option<String>) -> Result<Option<String>, 
     }
 }
 
-fn change(change: VenueChange) -> Parsed {
+pub(crate) fn change(change: VenueChange) -> Parsed {
     Ok(Change::Venue(Box::new(change)))
 }

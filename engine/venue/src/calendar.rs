@@ -135,7 +135,7 @@ pub(crate) fn date_of(number: u32) -> Date {
     EPOCH.saturating_add(SignedDuration::from_hours(24 * i64::from(number)))
 }
 
-fn resolve(zone: &TimeZone, local: DateTime) -> Option<Timestamp> {
+pub(crate) fn resolve(zone: &TimeZone, local: DateTime) -> Option<Timestamp> {
     let found = zone.to_ambiguous_timestamp(local);
     let (is_skipped, earlier) =
         (matches!(found.offset(), AmbiguousOffset::Gap { .. }), found.earlier().ok()?);
@@ -159,7 +159,7 @@ pub(crate) fn zone(name: &str) -> Result<TimeZone, Flaw> {
     })
 }
 
-fn weekdays(names: Option<&[String]>) -> Result<u8, Flaw> {
+pub(crate) fn weekdays(names: Option<&[String]>) -> Result<u8, Flaw> {
     let Some(names) = names else { return Ok(WORKDAYS) };
     let flaw =
         |what| Flaw::new("weekdays", what, "Choose from mon, tue, wed, thu, fri, sat and sun");
@@ -171,7 +171,7 @@ fn weekdays(names: Option<&[String]>) -> Result<u8, Flaw> {
     if bits == 0 { Err(flaw("is empty".into())) } else { Ok(bits) }
 }
 
-fn weekday_names(bits: u8) -> Vec<String> {
+pub(crate) fn weekday_names(bits: u8) -> Vec<String> {
     let named = WEEKDAYS.iter().enumerate().filter(|(nth, _)| bits >> nth & 1 == 1);
     named.map(|(_, name)| (*name).into()).collect()
 }
@@ -283,7 +283,7 @@ fn time(key: &'static str, text: &Option<Scalar>) -> Result<Option<u32>, Flaw> {
 }
 
 /// Seconds after midnight; 24:00 is midnight.
-fn time_of_day(text: &str) -> Option<u32> {
+pub(crate) fn time_of_day(text: &str) -> Option<u32> {
     let number = |part: &str| {
         part.parse::<u32>().ok().filter(|it| *it < 60 && part.len() <= 2 && !part.starts_with('+'))
     };
@@ -296,7 +296,7 @@ fn time_of_day(text: &str) -> Option<u32> {
     (seconds <= DAY_S).then_some(seconds % DAY_S)
 }
 
-fn clock(seconds: u32) -> String {
+pub(crate) fn clock(seconds: u32) -> String {
     let minutes = format!("{:02}:{:02}", seconds % DAY_S / 3_600, seconds / 60 % 60);
     if seconds.is_multiple_of(60) { minutes } else { format!("{minutes}:{:02}", seconds % 60) }
 }

@@ -18,6 +18,7 @@ mod amount;
 mod calendar;
 mod feed_day;
 pub mod file;
+pub mod fix;
 mod plan;
 mod show;
 mod state;
@@ -31,5 +32,5 @@ pub use plan::{
     COUNTING, Context, NAME_BYTES_MAX, Plan, Seed, SeedPlan, arrival, closed, plan, renewal,
 };
 pub use show::{calendars, firms, keys, show};
-pub use state::{ClientKey, InForce};
+pub use state::{ClientKey, FixInForce, InForce};
 pub use units::{instant, parse_quantity, quantity};

@@ -7,6 +7,7 @@
 
 mod calendars;
 mod firms;
+mod fix;
 mod instruments;
 mod keys;
 mod seed;
@@ -50,7 +51,8 @@ pub struct Plan {
     pub changes: Vec<String>,
     /// The change sets limits or bands, or takes a key or an account from a firm that has controls.
     pub touches_risk: bool,
-    /// The change lets somebody administer the venue through the order port.
+    /// The change lets somebody administer the venue through the order port, or act for every
+    /// FIX session.
     pub grants_admin: bool,
     /// The instruments, calendars, firms and keys that the request does not name.
     pub left_out: usize,
@@ -101,6 +103,11 @@ pub fn plan(venue: &InForce, change: &VenueChange, context: Context) -> Result<P
             single = VenueFile { instrument, ..VenueFile::default() };
             (&single, Expects::Existing)
         }
+        VenueChange::FixNumbers(name, numbers) => {
+            let mut planner = Planner::new(venue, context, Expects::Existing);
+            planner.set_fix_numbers(name, *numbers)?;
+            return Ok(planner.plan);
+        }
         VenueChange::Revoke(word) => {
             let key = vec![Key {
                 id: Some(keys::find(venue, word)?),
@@ -112,8 +119,11 @@ pub fn plan(venue: &InForce, change: &VenueChange, context: Context) -> Result<P
         }
     };
     let mut planner = Planner::new(venue, context, expects);
-    planner.plan.left_out =
-        venue.symbols.len() + venue.calendars.len() + venue.firms.len() + venue.keys.len();
+    planner.plan.left_out = venue.symbols.len()
+        + venue.calendars.len()
+        + venue.firms.len()
+        + venue.keys.len()
+        + venue.fix.len();
     let settings = file.venue.clone().unwrap_or_default();
     let shifted = planner.calendars(&file.calendar)?;
     planner.default_calendar(&settings)?;
@@ -123,6 +133,7 @@ pub fn plan(venue: &InForce, change: &VenueChange, context: Context) -> Result<P
     planner.firms(&file.firm)?;
     planner.accounts(&file.account)?;
     planner.keys(&file.key)?;
+    planner.fix_sessions(&file.fix_session)?;
     let has_first_key = venue.keys.is_empty() && !planner.after.keys.is_empty();
     planner.require_keys(settings.requires_keys.unwrap_or(venue.requires_keys() || has_first_key));
     planner.note_rights();
@@ -166,9 +177,11 @@ impl<'a> Planner<'a> {
         let is_controlled =
             |firm| before.firms.get(&firm).is_some_and(|it| it.controls != Default::default());
         let is_admin = |it: &ClientKey| it.key.identity.role == KeyRole::Admin;
+        let is_gateway = |it: &ClientKey| it.is_gateway;
         for key in after.valid_keys() {
             let old = before.keys.get(&key.key.identity.key_id);
             self.plan.grants_admin |= is_admin(key) && !old.is_some_and(is_admin);
+            self.plan.grants_admin |= is_gateway(key) && !old.is_some_and(is_gateway);
             self.plan.touches_risk |=
                 old.is_some_and(|old| old.firm != key.firm && is_controlled(old.firm));
         }
@@ -191,9 +204,11 @@ impl<'a> Planner<'a> {
             (Expects::New, true) => {
                 Err(Problem::conflict("exists", format!("The {section} {label} exists already.")))
             }
-            (Expects::Existing, false) => Err(Problem::not_found(format!(
-                "There is no {section} {label}. `gavel venue {section}s` lists them."
-            ))),
+            (Expects::Existing, false) => {
+                let list = format!("venue {section}s").replace("venue fix_", "fix ");
+                let detail = format!("There is no {section} {label}. `gavel {list}` lists them.");
+                Err(Problem::not_found(detail))
+            }
             _ => Ok(()),
         }
     }

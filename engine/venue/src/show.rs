@@ -39,6 +39,8 @@ pub fn show(venue: &InForce) -> VenueFile {
         }
     };
     let limited = venue.account_limits.iter().filter(|(_, it)| **it != RiskLimits::default());
+    let mut fix_session: Vec<_> = venue.fix.values().map(|it| venue.fix_definition(it)).collect();
+    fix_session.sort_by(|a, b| a.name.cmp(&b.name));
     VenueFile {
         venue: (settings != VenueSettings::default()).then_some(settings),
         calendar: venue.calendars.values().map(|(calendar, _)| calendar.clone()).collect(),
@@ -48,6 +50,7 @@ pub fn show(venue: &InForce) -> VenueFile {
             .map(|(id, it)| AccountLimits { id: Some(id.0), limits: Some(limits(it)) })
             .collect(),
         key: keys(venue).keys,
+        fix_session,
     }
 }
 
@@ -144,8 +147,12 @@ pub(crate) fn limits(limits: &RiskLimits) -> LimitChange {
     }
 }
 
-pub(crate) fn key(ClientKey { key, is_revoked, .. }: &ClientKey, firm: Option<&str>) -> Key {
+pub(crate) fn key(
+    ClientKey { key, is_revoked, is_gateway, .. }: &ClientKey,
+    firm: Option<&str>,
+) -> Key {
     let role = match key.identity.role {
+        _ if *is_gateway => "gateway",
         KeyRole::Trade => "trade",
         KeyRole::Read => "read",
         KeyRole::Admin => "admin",

@@ -1,16 +1,16 @@
 //! A copy of what is in force, which other threads may read while the machine goes on.
 
 use gavel_admin::Problem;
-use gavel_admin::model::{Calendar, Listing};
+use gavel_admin::model::{Calendar, FixSession, FixTerms, Listing};
 use gavel_book::{Book, Controls, SymbolSettings};
 use gavel_config::parse_sessions;
-use gavel_contract::{SessionKey, SymbolSpec};
+use gavel_contract::{OrderMachine, SessionKey, SymbolSpec};
 use gavel_session::Sessioned;
 use gavel_session::moves::MoveState;
 use gavel_session::register::Register;
 use gavel_types::{
-    Account, CalendarId, FirmId, Identity, RiskLimits, SettingsEntry, StpInstruction, SymbolId,
-    Table, Turn,
+    Account, CalendarId, FirmId, Identity, RiskLimits, SessionUuid, SettingsEntry, StpInstruction,
+    SymbolId, Table, Turn,
 };
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -25,6 +25,8 @@ pub struct InForce {
     pub settings: Option<SettingsEntry>,
     /// The keys by id, with those that are revoked.
     pub keys: BTreeMap<u64, ClientKey>,
+    /// The FIX sessions by id.
+    pub fix: BTreeMap<u64, FixInForce>,
     pub(crate) orders_max: u32,
     /// Each defined symbol, with the number of its live orders.
     pub(crate) symbols: BTreeMap<SymbolId, (SymbolSettings, u32)>,
@@ -67,6 +69,17 @@ pub struct ClientKey {
     pub key: SessionKey,
     pub firm: FirmId,
     pub is_revoked: bool,
+    pub is_gateway: bool,
+}
+
+/// A FIX session of the register.
+#[derive(Clone, Debug, PartialEq)]
+pub struct FixInForce {
+    /// The register keeps them as JSON, without the firm's name.
+    pub terms: FixTerms,
+    pub firm: FirmId,
+    pub(crate) is_connected: bool,
+    pub(crate) orders: u32,
 }
 
 /// The text that the register keeps with a key, as JSON.
@@ -97,6 +110,7 @@ impl InForce {
                 .ids(Table::Key)
                 .filter_map(|id| Some((id, key(register, id)?)))
                 .collect(),
+            fix: register.ids(Table::Fix).filter_map(|id| fix_session(machine, id)).collect(),
             orders_max: machine.regime().limits.orders_max,
             symbols: symbols.collect(),
             entries: register.ids(Table::Instrument).filter_map(|id| entry(register, id)).collect(),
@@ -270,6 +284,27 @@ impl InForce {
         })
     }
 
+    /// The FIX session with this name, and its id.
+    ///
+    /// # Errors
+    /// If there is none.
+    pub fn fix_session(&self, name: &str) -> Result<(u64, &FixInForce), Problem> {
+        let found =
+            self.fix.iter().find(|(_, it)| it.terms.definition.name.as_deref() == Some(name));
+        found.map(|(id, session)| (*id, session)).ok_or_else(|| {
+            Problem::not_found(format!(
+                "There is no FIX session {name:?}. `gavel fix sessions` lists them."
+            ))
+        })
+    }
+
+    /// A FIX session's definition, with the name that its firm has now.
+    #[must_use]
+    pub fn fix_definition(&self, session: &FixInForce) -> FixSession {
+        let firm = self.firm_name(session.firm).map(String::from);
+        FixSession { firm, ..session.terms.definition.clone() }
+    }
+
     /// The keys that are not revoked.
     pub fn valid_keys(&self) -> impl Iterator<Item = &ClientKey> {
         self.keys.values().filter(|key| !key.is_revoked)
@@ -326,5 +361,22 @@ fn key(register: &Register, key_id: u64) -> Option<ClientKey> {
         public_key: stored.public_key,
         sessions: parse_sessions(&text.sessions).ok()?,
     };
-    Some(ClientKey { key, firm: stored.firm, is_revoked: stored.is_revoked })
+    Some(ClientKey {
+        key,
+        firm: stored.firm,
+        is_revoked: stored.is_revoked,
+        is_gateway: stored.is_gateway,
+    })
+}
+
+fn fix_session(machine: &Sessioned<Book>, id: u64) -> Option<(u64, FixInForce)> {
+    let (register, uuid) = (machine.register(), SessionUuid::of_fix(id));
+    let slot = machine.slot(&uuid);
+    let session = FixInForce {
+        terms: serde_json::from_str(&register.fix_text(id)).ok()?,
+        firm: register.fix_session(&uuid)?.firm,
+        is_connected: slot.is_some_and(|it| machine.sessions()[it.0 as usize].conn.is_some()),
+        orders: slot.map_or(0, |it| machine.machine().live_orders(it)),
+    };
+    Some((id, session))
 }

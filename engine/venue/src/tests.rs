@@ -328,3 +328,57 @@ fn a_configuration_that_repeats_a_name_founds_a_venue() {
     assert_eq!(["A#1", "A#2"].map(|name| venue.in_force().symbol(name).unwrap().0), [1, 2]);
     assert!(venue.in_force().symbol("A").is_err());
 }
+
+const ACME: &str = "[[firm]]\nname = 'acme'\naccounts = [7]\n[[fix_session]]\nfirm = 'acme'\n";
+
+#[test]
+fn a_fix_session_is_added_changed_and_disabled_with_its_firm_and_no_change_shows_a_hash() {
+    let mut venue = Venue::founded("", "");
+    let hash = || crate::fix::PasswordHash::new(b"secret").unwrap();
+    let more = "reset = 17:00:00\nreset_days = ['SUN']\naccounts = { HOUSE = 7 }";
+    let file = format!("{ACME}sender_comp_id = 'A1'\npassword_hash = '{}'\n{more}", hash());
+    assert_eq!(
+        venue.apply(&file).unwrap()[1],
+        "FIX session A1 is added: accounts {HOUSE:7}, firm acme, password_hash set, reset 17:00, \
+         reset_days [sun], sender_comp_id A1, target_comp_id GAVEL, version FIX.4.4."
+    );
+    let file = format!("[[fix_session]]\nname = 'A1'\npassword_hash = '{}'\nreset = ''", hash());
+    assert_eq!(
+        venue.apply(&file).unwrap(),
+        ["FIX session A1 changes: password_hash set -> replaced, reset 17:00 -> none, reset_days \
+          [sun] -> none."]
+    );
+    let leave = "[[firm]]\nname = 'acme'\nremoved = true\ncancel_orders = true";
+    let change = VenueChange::Apply(toml::from_str(leave).unwrap());
+    let left = plan(&venue.in_force(), &change, venue.context()).unwrap();
+    assert_eq!(left.changes[1], "FIX session A1 changes: disabled none -> true.");
+    venue.commit(&left);
+    let enable = venue.apply("[[fix_session]]\nname = 'A1'\ndisabled = false").unwrap_err();
+    assert!(enable.contains("firm has left"), "{enable}");
+    let removed = venue.apply("[[fix_session]]\nname = 'A1'\nremoved = true").unwrap();
+    assert_eq!(removed, ["FIX session A1 is removed."]);
+}
+
+#[test]
+fn a_wrong_fix_session_is_refused_with_its_line() {
+    let mut venue = Venue::founded("", "");
+    venue.apply(&format!("{ACME}name = 'A1'\ncertificate = 'acme'")).unwrap();
+    for (name, line, said) in [
+        ("A1", "version = 'FIX.4.2'", "version cannot change"),
+        ("A1", "drop_copy = 'fills'", "drop_copy cannot change"),
+        ("A1", "firm = ''", "firm cannot change"),
+        ("A1", "password_hash = 'secret'", "password_hash is no hash"),
+        ("A1", "accounts = { X = 8 }", "no account of acme"),
+        ("A1", "reset = '5pm'", "as HH:MM"),
+        ("A1", "reset_zone = 'Mars'\nreset = '17:00'", "tz database"),
+        ("A2", "sender_comp_id = 'A1'\ncertificate = 'c'", "that of another session"),
+        ("A2", "sender_comp_id = 'Ä'", "printable ASCII"),
+        ("A2", "version = '4.4'", "FIX.4.4, FIX.4.2, FIXT.1.1"),
+    ] {
+        let error = venue.apply(&format!("[[fix_session]]\nname = '{name}'\n{line}")).unwrap_err();
+        assert!(error.starts_with("v.toml:3") && error.contains(said), "{error}");
+        assert!(!error.contains("secret"), "{error}");
+    }
+    let open = venue.apply("[[fix_session]]\nname = 'A2'").unwrap_err();
+    assert!(open.contains("a password or a certificate"), "{open}");
+}

@@ -3,6 +3,7 @@
 
 use super::scalar::Scalar;
 use super::symbol::BandAction;
+use std::collections::BTreeMap;
 
 /// Declares documents whose fields can all be left out.
 macro_rules! entries {
@@ -43,6 +44,9 @@ documents! {
         /// Keys, by id, or else by public key or name.
         #[serde(skip_serializing_if = "Vec::is_empty")]
         pub key: Vec<Key>,
+        /// FIX sessions, by name.
+        #[serde(skip_serializing_if = "Vec::is_empty")]
+        pub fix_session: Vec<FixSession>,
     }
 
     /// Whether an instrument may trade.
@@ -220,7 +224,7 @@ entries! {
         name: String,
         /// The name of its firm; empty for none.
         firm: String,
-        /// trade (at first), read or admin.
+        /// trade (at first), read, admin, or gateway for a FIX gateway.
         role: String,
         /// 64 hex digits, as `gaveld --make-key` prints them.
         public_key: String,
@@ -228,6 +232,44 @@ entries! {
         sessions: Vec<String>,
         /// The key opens no session, for good.
         revoked: bool,
+    }
+
+    /// A FIX session. An empty text removes a value. Firm, version and comp ids never change, and
+    /// an order session never becomes a drop copy.
+    FixSession {
+        /// At most 32 bytes, and unique; by default the SenderCompID.
+        name: String,
+        /// The name of its firm. Without one it has the accounts that no firm has.
+        firm: String,
+        /// SenderCompID (tag 49) of the firm's messages; by default the name.
+        sender_comp_id: String,
+        /// TargetCompID (tag 56) of the firm's messages; by default GAVEL.
+        target_comp_id: String,
+        /// FIX.4.4 (by default), FIX.4.2 or FIXT.1.1.
+        version: String,
+        /// What `gavel fix hash-password` prints. Viewers are not shown it.
+        password_hash: String,
+        /// The common name of its client certificate.
+        certificate: String,
+        /// When its sequence numbers begin at 1 again: a time of day as HH:MM, or logon.
+        reset: Scalar,
+        /// The time zone of that time; by default UTC.
+        reset_zone: String,
+        /// The weekdays of that time, mon to sun; by default all.
+        reset_days: Vec<String>,
+        /// The accounts that Account (tag 1) may name by a text.
+        accounts: BTreeMap<String, u32>,
+        /// When its orders are cancelled: never (by default), disconnect, logout or both.
+        cancel_on_disconnect: String,
+        /// How long it has to log on again before that (ms); by default 2,000.
+        #[schemars(range(max = u32::MAX))]
+        cancel_after_ms: u32,
+        /// Makes it a drop copy of its firm: fills (with busts), or all execution reports.
+        drop_copy: String,
+        /// It is logged out, and cannot log on. Its resting orders stay.
+        disabled: bool,
+        /// Removes the session, which may have no resting orders.
+        removed: bool,
     }
 }
 
@@ -300,4 +342,6 @@ pub enum VenueChange {
     Instrument(String, Box<Instrument>),
     /// Revoke the key with this name or id.
     Revoke(String),
+    /// Set the sequence numbers of the FIX session with this name.
+    FixNumbers(String, super::FixNumbers),
 }

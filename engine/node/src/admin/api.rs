@@ -11,6 +11,7 @@ use gavel_admin::model::{
 };
 use gavel_admin::model::{Calendars, Firms, Keys, VenueAudit, VenueFile};
 use gavel_admin::model::{Export, ExportPage, Exposure, ListQuery, Market, TradeQuery};
+use gavel_admin::model::{FillsFrom, FixFills, FixSessions, FixTable, ReportPage, ReportsFrom};
 use gavel_admin::{Caller, Node, Problem, Progress};
 use gavel_contract::Clock;
 use gavel_pipeline::Handles;
@@ -97,6 +98,22 @@ impl Node for Service {
 
     fn keys(&self, how: Consistency) -> Result<Keys, Problem> {
         Ok(gavel_venue::keys(&*self.read_register(how)?))
+    }
+
+    fn fix_sessions(&self, how: Consistency) -> Result<FixSessions, Problem> {
+        self.read_fix_sessions(how)
+    }
+
+    fn fix_table(&self, known: Option<u64>, how: Consistency) -> Result<FixTable, Problem> {
+        self.read_fix_table(known, how)
+    }
+
+    fn fix_fills(&self, name: &str, from: &FillsFrom) -> Result<FixFills, Problem> {
+        self.read_fills(name, from)
+    }
+
+    fn reports(&self, session: &str, from: ReportsFrom) -> Result<ReportPage, Problem> {
+        self.read_reports(session, from)
     }
 
     fn venue_audit(&self, after: Option<u64>, how: Consistency) -> Result<VenueAudit, Problem> {

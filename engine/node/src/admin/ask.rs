@@ -10,16 +10,37 @@ use super::wait::CHANGE_TIMEOUT;
 use gavel_admin::Problem;
 use gavel_book::Book;
 use gavel_contract::{Agent, Codec, FileStore, LogReader, Now};
-use gavel_pipeline::Shadow;
 use gavel_pipeline::trades::StoredTrades;
+use gavel_pipeline::{ReportsFrom, Shadow, StoredReports};
 use gavel_session::Sessioned;
-use gavel_types::Index;
+use gavel_types::{Index, SessionSlot};
 use std::sync::mpsc::{Receiver, RecvTimeoutError, Sender, channel};
 use std::sync::{Arc, OnceLock};
 use std::thread::{self, Thread};
 use std::time::{Duration, Instant};
 
-type Read = Box<dyn FnOnce(&Sessioned<Book>, Option<&StoredTrades>) + Send>;
+/// The shadow's machine and stores, all after the same record.
+pub(super) trait Committed {
+    fn machine(&self) -> &Sessioned<Book>;
+    fn trades(&self) -> Option<&StoredTrades>;
+    fn reports(&mut self, slot: SessionSlot, from: ReportsFrom) -> Option<StoredReports>;
+}
+
+impl<R: LogReader, F: FileStore, C: Codec> Committed for Shadow<Book, R, F, C> {
+    fn machine(&self) -> &Sessioned<Book> {
+        Shadow::machine(self).expect("only a shadow that runs answers")
+    }
+
+    fn trades(&self) -> Option<&StoredTrades> {
+        Shadow::trades(self)
+    }
+
+    fn reports(&mut self, slot: SessionSlot, from: ReportsFrom) -> Option<StoredReports> {
+        Shadow::reports(self, slot, from)
+    }
+}
+
+type Read = Box<dyn FnOnce(&mut dyn Committed) + Send>;
 
 struct Question {
     /// The record that the shadow must have applied.
@@ -61,9 +82,9 @@ impl<R: LogReader, F: FileStore, C: Codec> Agent for Answering<R, F, C> {
         self.waiting.retain(|it| !self.shadow.is_stopped() && Instant::now() < it.deadline);
         self.shadow.hurry(!self.waiting.is_empty());
         let work = self.shadow.duty_cycle(now);
-        let Some(machine) = self.shadow.machine() else { return work };
-        let due = self.waiting.extract_if(.., |it| it.index <= machine.applied());
-        work + due.map(|question| (question.read)(machine, self.shadow.trades())).count()
+        let Some(applied) = self.shadow.machine().map(Sessioned::applied) else { return work };
+        let due = self.waiting.extract_if(.., |it| it.index <= applied);
+        work + due.map(|question| (question.read)(&mut self.shadow)).count()
     }
 }
 
@@ -91,11 +112,20 @@ impl Service {
         timeout: Duration,
         read: impl FnOnce(&Sessioned<Book>, Option<&StoredTrades>) -> T + Send + 'static,
     ) -> Result<T, Problem> {
+        self.ask_stores(timeout, |state| read(state.machine(), state.trades()))
+    }
+
+    /// As [`Service::ask_within`], with the stored reports too.
+    pub(super) fn ask_stores<T: Send + 'static>(
+        &self,
+        timeout: Duration,
+        read: impl FnOnce(&mut dyn Committed) -> T + Send + 'static,
+    ) -> Result<T, Problem> {
         let (answer, answered) = channel();
         let question = Question {
             index: self.commit.read().index,
             deadline: Instant::now() + timeout,
-            read: Box::new(move |machine, trades| _ = answer.send(read(machine, trades))),
+            read: Box::new(move |state| _ = answer.send(read(state))),
         };
         // If the shadow's thread has ended, the question is dropped, which ends the wait below.
         let _ = self.asker.questions.send(question);

@@ -25,6 +25,7 @@ mod episodes;
 mod examiner;
 mod export;
 mod feed;
+mod fix;
 mod host;
 mod keeper;
 pub(crate) mod keys;

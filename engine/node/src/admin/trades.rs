@@ -85,7 +85,7 @@ pub(super) fn lacks(missing: &[Missing], cure: &str) -> Problem {
     Problem::conflict("trades_missing", format!("This node lacks {}. {cure}", named(missing)))
 }
 
-fn named(missing: &[Missing]) -> String {
+pub(super) fn named(missing: &[Missing]) -> String {
     let mut all: Vec<_> = missing.iter().take(GAPS_NAMED_MAX).map(Missing::to_string).collect();
     if let rest @ 1.. = missing.len() - all.len() {
         all.push(format!("and {rest} more ranges"));

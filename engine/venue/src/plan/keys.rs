@@ -34,6 +34,15 @@ pub(super) fn find(venue: &InForce, word: &str) -> Result<u64, Problem> {
     }
 }
 
+/// The role with this name, and whether it is a gateway's.
+fn role(name: &str) -> Result<(KeyRole, bool), Flaw> {
+    let fix = "Choose trade, read, admin or gateway".into();
+    match name {
+        "gateway" => Ok((KeyRole::Read, true)),
+        _ => parse_role(name).map(|role| (role, false)).map_err(|flaw| Flaw { fix, ..flaw }),
+    }
+}
+
 impl Planner<'_> {
     pub(super) fn keys(&mut self, given: &[Key]) -> Result<(), Problem> {
         let ids = self.before.keys.iter();
@@ -135,7 +144,7 @@ impl Planner<'_> {
             let identity = Identity { key_id, role: KeyRole::Trade };
             let key =
                 SessionKey { name: String::new(), identity, public_key, sessions: Vec::new() };
-            ClientKey { key, firm: FirmId::NONE, is_revoked: false }
+            ClientKey { key, firm: FirmId::NONE, is_revoked: false, is_gateway: false }
         });
         if public_key != new.key.public_key {
             let what = format!("is not that of key {key_id}, {:?}", new.key.name);
@@ -155,8 +164,9 @@ impl Planner<'_> {
             new.key.name = given.name.clone().unwrap_or_default();
             check_name("name", &new.key.name)?;
         }
-        new.key.identity.role =
-            given.role.as_deref().map_or(Ok(new.key.identity.role), parse_role)?;
+        if let Some(name) = &given.role {
+            (new.key.identity.role, new.is_gateway) = role(name)?;
+        }
         new.key.sessions =
             given.sessions.as_deref().map_or(Ok(new.key.sessions), parse_sessions)?;
         new.is_revoked |= given.revoked == Some(true);
@@ -171,10 +181,19 @@ impl Planner<'_> {
                 )
             })?,
         };
-        if !new.is_revoked && self.after.firms.get(&new.firm).is_some_and(|firm| firm.has_left) {
+        self.check_firm_of(&new)?;
+        Ok(new)
+    }
+
+    fn check_firm_of(&self, key: &ClientKey) -> Result<(), Flaw> {
+        if key.is_gateway && key.firm != FirmId::NONE {
+            let fix = "Leave it out: each FIX session has its own firm";
+            return Err(Flaw::new("firm", "is given for a gateway's key", fix));
+        }
+        if !key.is_revoked && self.after.firms.get(&key.firm).is_some_and(|firm| firm.has_left) {
             return Err(Flaw::new("firm", "has left the venue", "Admit it again first"));
         }
-        Ok(new)
+        Ok(())
     }
 
     /// Stores a key and says what changes, unless nothing does.
@@ -183,6 +202,7 @@ impl Planner<'_> {
             key: SessionKey { name, identity, public_key, sessions },
             firm,
             is_revoked,
+            is_gateway,
         } = new.clone();
         let old = self.after.keys.get(&identity.key_id);
         if old == Some(&new) {
@@ -200,14 +220,8 @@ impl Planner<'_> {
         });
         let text = KeyText { name, sessions: sessions.iter().map(ToString::to_string).collect() };
         let text = serde_json::to_string(&text).expect("it is only text");
-        let entry = KeyEntry {
-            public_key,
-            firm,
-            role: identity.role,
-            is_revoked,
-            is_gateway: false,
-            reserved: 0,
-        };
+        let entry =
+            KeyEntry { public_key, firm, role: identity.role, is_revoked, is_gateway, reserved: 0 };
         self.plan.draft.key(identity.key_id, &entry, &text);
         self.after.keys.insert(identity.key_id, new);
     }

@@ -153,7 +153,7 @@ impl Seed {
 }
 
 fn unowned(key: &SessionKey) -> ClientKey {
-    ClientKey { key: key.clone(), firm: FirmId::NONE, is_revoked: false }
+    ClientKey { key: key.clone(), firm: FirmId::NONE, is_revoked: false, is_gateway: false }
 }
 
 impl Planner<'_> {

@@ -105,7 +105,7 @@ pub(crate) struct KeyArgs {
     #[arg(long, value_name = "NAME")]
     firm: Option<String>,
     /// What it may do; by default trade.
-    #[arg(long, value_parser = ["trade", "read", "admin"])]
+    #[arg(long, value_parser = ["trade", "read", "admin", "gateway"])]
     role: Option<String>,
     /// The only sessions that it may open.
     #[arg(long, value_name = "UUID,...", value_delimiter = ',')]

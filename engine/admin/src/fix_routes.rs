@@ -1,0 +1,69 @@
+//! The handlers of the routes for FIX sessions and their gateways.
+
+use crate::api::Api;
+use crate::call::{Call, Reply, ok};
+use crate::exports::check;
+use crate::model::{Change, Empty, FillsFrom, FixSession, ReportsFrom, VenueChange, VenueFile};
+use crate::problem::Problem;
+use crate::reads::consistency;
+use crate::route::{Parameter, Values};
+use crate::venue_routes::{change, name_in_path};
+
+const ANY: Values = Values::Between(0, u64::MAX);
+
+pub(crate) const TABLE: &[Parameter] = &[("known", ANY, "The revision that the caller has")];
+pub(crate) const FILLS: &[Parameter] = &[
+    ("after", Values::Text, "Only rows after this cursor"),
+    ("partial", Values::Flag, "Answer even if this node lacks trades"),
+    ("day", Values::OneOf(&["current", "kept"]), "Without `after`: the day whose cursor is wanted"),
+];
+pub(crate) const REPORTS: &[Parameter] = &[
+    ("from", ANY, "The number of the first report that is wanted"),
+    ("after", ANY, "Instead: the record after which reports are wanted"),
+];
+
+pub(crate) fn sessions(api: &Api, call: &Call) -> Result<Reply, Problem> {
+    ok(&api.node.fix_sessions(consistency(call)?)?)
+}
+
+pub(crate) fn table(api: &Api, call: &Call) -> Result<Reply, Problem> {
+    ok(&api.node.fix_table(call.query("known")?, consistency(call)?)?)
+}
+
+pub(crate) fn fills(api: &Api, call: &Call) -> Result<Reply, Problem> {
+    check(call, FILLS)?;
+    let from = match call.query("after")? {
+        Some(after) => FillsFrom::After(after, call.query("partial")? == Some(true)),
+        None => FillsFrom::Day(call.query::<String>("day")?.as_deref() == Some("kept")),
+    };
+    ok(&api.node.fix_fills(&call.parameter, &from)?)
+}
+
+pub(crate) fn reports(api: &Api, call: &Call) -> Result<Reply, Problem> {
+    check(call, REPORTS)?;
+    let from = ReportsFrom::Number(call.query("from")?.unwrap_or(1));
+    ok(&api.node.reports(&call.parameter, call.query("after")?.map_or(from, ReportsFrom::After))?)
+}
+
+pub(crate) fn add(call: &Call) -> Result<Change, Problem> {
+    let fix_session = vec![call.large_json()?];
+    change(VenueChange::Add(VenueFile { fix_session, ..VenueFile::default() }))
+}
+
+pub(crate) fn amend(call: &Call) -> Result<Change, Problem> {
+    amend_with(call, call.large_json()?)
+}
+
+pub(crate) fn remove(call: &Call) -> Result<Change, Problem> {
+    let Empty {} = call.json()?;
+    amend_with(call, FixSession { removed: Some(true), ..FixSession::default() })
+}
+
+pub(crate) fn set_numbers(call: &Call) -> Result<Change, Problem> {
+    change(VenueChange::FixNumbers(call.parameter.clone(), call.json()?))
+}
+
+fn amend_with(call: &Call, mut session: FixSession) -> Result<Change, Problem> {
+    session.name = name_in_path(call, session.name)?;
+    change(VenueChange::Amend(VenueFile { fix_session: vec![session], ..VenueFile::default() }))
+}

@@ -1,0 +1,143 @@
+//! FIX sessions as operators see them, and what a FIX gateway reads from a node.
+
+use super::FixSession;
+
+/// The beginning of every password hash.
+pub const PASSWORD_HASH_PREFIX: &str = "pbkdf2-sha256$";
+
+documents! {
+    /// The sequence numbers with which a FIX session goes on at its next Logon.
+    #[derive(Copy, Default)]
+    #[serde(deny_unknown_fields)]
+    pub struct FixNumbers {
+        /// The MsgSeqNum of the firm's next message.
+        #[schemars(range(min = 1, max = i32::MAX))]
+        pub next_in: Option<u64>,
+        /// The MsgSeqNum of the gateway's next message.
+        #[schemars(range(min = 1, max = i32::MAX))]
+        pub next_out: Option<u64>,
+    }
+
+    /// A FIX session with what operators have asked of it.
+    pub struct FixTerms {
+        /// Its definition.
+        pub definition: FixSession,
+        /// When its schedule of resets was set (Unix ns). Earlier resets do not count.
+        pub reset_since_ns: u64,
+        /// The numbers that an operator set last, and when (Unix ns).
+        pub numbers: Option<(FixNumbers, u64)>,
+    }
+
+    /// A FIX session of the register, or one that an open gateway has taken.
+    pub struct FixSessionState {
+        /// Its definition, without the password hash; none at an open gateway.
+        pub definition: Option<FixSession>,
+        /// The UUID of the session that carries it.
+        pub session: String,
+        /// A gateway has it.
+        pub connected: bool,
+        /// Since when no gateway has had it (s); none if it never logged on.
+        pub away_s: Option<u64>,
+        /// Its resting orders.
+        pub live_orders: u32,
+        /// The number of the next report of the session that carries it.
+        pub next_report: u64,
+    }
+
+    /// The FIX sessions.
+    pub struct FixSessions {
+        /// Ordered by name.
+        pub sessions: Vec<FixSessionState>,
+    }
+
+    /// What a FIX gateway needs of the register.
+    pub struct FixTable {
+        /// The register's revision.
+        pub revision: u64,
+        /// Each session after the id in its UUID; none if the caller has this revision.
+        pub sessions: Option<Vec<(u64, FixTerms)>>,
+    }
+
+    /// One side of a trade or of a bust. Prices are in units of 10^-9.
+    pub struct FixFill {
+        /// The record that made the trade or the bust.
+        pub index: u64,
+        /// The row's place among the trades and busts of that record.
+        pub nth: u32,
+        /// It is a bust of the fill.
+        pub bust: bool,
+        /// When the trade happened (Unix ns).
+        pub time_ns: u64,
+        /// TrdMatchID (tag 880).
+        pub trade_id: u64,
+        /// The UUID of the order's session, as bytes.
+        pub session: [u8; 16],
+        /// OrderID (tag 37).
+        pub order_id: u64,
+        /// ClOrdID (tag 11) in that session.
+        pub cl_ord_id: u64,
+        /// ExecID (tag 17) of the fill.
+        pub exec_id: u64,
+        /// Account (tag 1).
+        pub account: u32,
+        /// SecurityID (tag 48).
+        pub symbol: u32,
+        /// It is the buyer's side.
+        pub buy: bool,
+        /// The order was the aggressor.
+        pub aggressor: bool,
+        /// LastPx (tag 31).
+        pub price: i64,
+        /// LastQty (tag 32).
+        pub qty: u64,
+        /// CumQty (tag 14) after the fill.
+        pub cum_qty: u64,
+        /// LeavesQty (tag 151) after the fill.
+        pub leaves_qty: u64,
+    }
+
+    /// A page of the fills and busts of a drop copy's firm.
+    #[derive(Default)]
+    pub struct FixFills {
+        /// In the order of the log.
+        pub fills: Vec<FixFill>,
+        /// The `after` of the next page.
+        pub cursor: String,
+        /// Every fill up to and including this record is in this page or before it.
+        pub whole_until: u64,
+        /// The node has no more for now.
+        pub finished: bool,
+        /// The trades that the node lacks, in words.
+        pub missing: Option<String>,
+        /// In the answer to `day`: when that day began (Unix ns).
+        pub day_begins_ns: u64,
+        /// The UUID and the next report number of each session of the firm.
+        pub sessions: Vec<([u8; 16], u64)>,
+    }
+
+    /// Consecutive reports of a session, as the order port sends them.
+    #[derive(Default)]
+    pub struct ReportPage {
+        /// Whole frames, in Base64; empty if there are no more.
+        pub frames: String,
+    }
+}
+
+/// Where a page of a drop copy's fills begins.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum FillsFrom {
+    /// After this cursor; with `true`, even if the node lacks trades.
+    After(String, bool),
+    /// The page is empty, and its cursor precedes the current trading day. In a venue without a
+    /// calendar that is the day in UTC; with `true`, all that the node keeps.
+    Day(bool),
+}
+
+/// Where a page of a session's reports begins at the latest, unless the node has lost that report.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum ReportsFrom {
+    /// At the report with this number.
+    Number(u64),
+    /// At the first report after this record.
+    After(u64),
+}

@@ -1,0 +1,246 @@
+//! What operators and FIX gateways read of FIX sessions, at any node: their definitions, a drop
+//! copy's fills, and stored reports.
+//!
+//! Invariants: every answer holds committed records only.
+//! Limits: [`PAGE_TRADES_MAX`], [`PAGE_CHUNKS_MAX`], [`PAGE_BYTES_MAX`], [`SHADOW_WAIT`].
+//! Not here: FIX itself. The node reads neither its messages nor its memos.
+
+use super::commit::old_rules;
+use super::service::Service;
+use super::trades::{lacks, named};
+use crate::trades::selection::{Days, Selection};
+use base64::Engine;
+use gavel_admin::Problem;
+use gavel_admin::model::{
+    Consistency, FillsFrom, FixFill, FixFills, FixSession, FixSessionState, FixSessions, FixTable,
+    FixTerms, ReportPage, ReportsFrom,
+};
+use gavel_book::Book;
+use gavel_contract::{Clock, OrderMachine};
+use gavel_pipeline::trades::{Cursor, Filter, StoredTrades, Trade};
+use gavel_session::Sessioned;
+use gavel_types::{
+    CalendarId, FirmId, Index, Nanos, ReportNo, SessionUuid, Side, Table, TradingDay,
+};
+use gavel_venue::InForce;
+use std::collections::BTreeSet;
+use std::ops::ControlFlow::{Break, Continue};
+use std::sync::Arc;
+use std::time::Duration;
+
+/// Most trades of a page of fills, and most chunks that are read for it.
+const PAGE_TRADES_MAX: usize = 2_048;
+const PAGE_CHUNKS_MAX: usize = 256;
+/// A page of reports ends with the chunk that passes this size.
+const PAGE_BYTES_MAX: usize = 256 << 10;
+/// Longest wait for the shadow. A gateway then asks another node.
+const SHADOW_WAIT: Duration = Duration::from_secs(1);
+const DAY_NS: u64 = 86_400_000_000_000;
+
+impl Service {
+    pub(super) fn read_fix_sessions(&self, how: Consistency) -> Result<FixSessions, Problem> {
+        self.catch_up(how)?;
+        let (symbols, now) = (Arc::clone(&self.configured), self.clock.now().utc);
+        self.ask(move |machine| {
+            let venue = InForce::of(machine, &symbols);
+            let known = machine.sessions().iter().filter_map(|it| it.uuid.fix_id());
+            let ids: BTreeSet<_> = known.chain(venue.fix.keys().copied()).collect();
+            let mut sessions: Vec<_> =
+                ids.into_iter().map(|id| state(machine, &venue, id, now)).collect();
+            sessions.sort_by_cached_key(|it| it.definition.as_ref().map(|it| it.name.clone()));
+            venue.has_register.then_some(FixSessions { sessions }).ok_or_else(old_rules)
+        })?
+    }
+
+    pub(super) fn read_fix_table(
+        &self,
+        known: Option<u64>,
+        how: Consistency,
+    ) -> Result<FixTable, Problem> {
+        let mut venue = self.in_force();
+        if how != Consistency::Stale {
+            self.catch_up(how)?;
+            let now = self.ask_within(SHADOW_WAIT, |machine, _| machine.register().revision())?;
+            if now != venue.revision {
+                venue = self.read_in_force(Consistency::Stale)?;
+            }
+        }
+        if venue.settings.is_none() {
+            self.read_register(Consistency::Linearizable)?;
+            return Err(Problem::conflict("busy", "The venue is not founded yet."));
+        }
+        let sessions = (known != Some(venue.revision)).then(|| {
+            let sessions = venue.fix.iter().map(|(id, it)| {
+                (*id, FixTerms { definition: venue.fix_definition(it), ..it.terms.clone() })
+            });
+            sessions.collect()
+        });
+        Ok(FixTable { revision: venue.revision, sessions })
+    }
+
+    pub(super) fn read_fills(&self, name: &str, from: &FillsFrom) -> Result<FixFills, Problem> {
+        let (firm, now) = (self.in_force().fix_session(name)?.1.firm, self.clock.now().utc);
+        let wants_day = matches!(from, FillsFrom::Day(_));
+        let (until, sessions, day, stored) =
+            self.ask_within(SHADOW_WAIT, move |machine, stored| {
+                let of_firm = machine.sessions().iter().filter(|it| {
+                    let is_copy = || {
+                        machine
+                            .register()
+                            .fix_session(&it.uuid)
+                            .is_some_and(|entry| !entry.role.may_trade())
+                    };
+                    it.is_negotiated() && it.firm == firm && !is_copy()
+                });
+                let sessions: Vec<_> = of_firm.map(|it| (it.uuid.0, it.next_number.0)).collect();
+                let day = wants_day.then(|| current_day(machine, now)).flatten();
+                (machine.applied(), sessions, day, stored.cloned())
+            })?;
+        let mut store = self.trade_store(stored)?;
+        let (after, is_partial) = match from {
+            FillsFrom::After(after, is_partial) => (parse_cursor(after, until)?, *is_partial),
+            FillsFrom::Day(wants_kept) => {
+                let utc = (TradingDay::utc(now), Nanos(now.0 - now.0 % DAY_NS));
+                let day = day.or((!wants_kept).then_some(utc));
+                let cursor = before_day(&store.stored, day.map(|it| it.0), until).to_string();
+                let day_begins_ns = day.map_or(0, |it| it.1.0);
+                return Ok(FixFills { cursor, day_begins_ns, ..FixFills::default() });
+            }
+        };
+        let (days, symbol, has_bust_rows, has_calendars) = (Days::All, None, true, false);
+        let selection = Selection {
+            days,
+            symbol,
+            firm: Some(firm),
+            after,
+            until,
+            has_bust_rows,
+            has_calendars,
+        };
+        let (mut fills, mut room) = (Vec::new(), PAGE_TRADES_MAX);
+        let scanned = selection.scan(&mut store, PAGE_CHUNKS_MAX, |trade, is_bust| {
+            fills.extend(fills_of(trade, firm, is_bust));
+            room -= 1;
+            if room == 0 { Break(()) } else { Continue(()) }
+        });
+        let mut missing = scanned.missing;
+        missing.retain(|it| it.gap.from < scanned.cursor);
+        if !missing.is_empty() && !is_partial {
+            return Err(lacks(&missing, "Ask another node."));
+        }
+        Ok(FixFills {
+            fills,
+            cursor: scanned.cursor.to_string(),
+            whole_until: scanned.cursor.index.0.saturating_sub((!scanned.is_finished).into()),
+            finished: scanned.is_finished,
+            missing: (!missing.is_empty()).then(|| named(&missing)),
+            day_begins_ns: 0,
+            sessions,
+        })
+    }
+
+    pub(super) fn read_reports(&self, id: &str, from: ReportsFrom) -> Result<ReportPage, Problem> {
+        let uuid = u128::from_str_radix(&id.replace('-', ""), 16)
+            .map_err(|_| Problem::not_found(format!("{id:?} is no UUID of a session.")))?;
+        let mut from = match from {
+            ReportsFrom::Number(number) => gavel_pipeline::ReportsFrom::Number(ReportNo(number)),
+            ReportsFrom::After(index) => gavel_pipeline::ReportsFrom::After(Index(index)),
+        };
+        let frames = self.ask_stores(SHADOW_WAIT, move |state| {
+            let (slot, mut frames) =
+                (state.machine().slot(&SessionUuid(uuid.to_be_bytes())), vec![]);
+            while frames.len() < PAGE_BYTES_MAX
+                && let Some(chunk) = slot.and_then(|slot| state.reports(slot, from))
+            {
+                frames.extend(chunk.frames);
+                from = gavel_pipeline::ReportsFrom::Number(chunk.end);
+            }
+            frames
+        })?;
+        Ok(ReportPage { frames: base64::prelude::BASE64_STANDARD.encode(frames) })
+    }
+}
+
+fn state(machine: &Sessioned<Book>, venue: &InForce, id: u64, now: Nanos) -> FixSessionState {
+    let uuid = SessionUuid::of_fix(id);
+    let slot = machine.slot(&uuid);
+    let session = slot.map(|slot| &machine.sessions()[slot.0 as usize]);
+    let away = session.filter(|it| it.conn.is_none());
+    let definition = venue.fix.get(&id).map(|it| venue.fix_definition(it));
+    FixSessionState {
+        definition: definition.map(|it| FixSession { password_hash: None, ..it }),
+        session: uuid.to_string(),
+        connected: session.is_some() && away.is_none(),
+        away_s: away.map(|it| now.0.saturating_sub(it.away_since.0) / 1_000_000_000),
+        live_orders: slot.map_or(0, |slot| machine.machine().live_orders(slot)),
+        next_report: session.map_or(1, |it| it.next_number.0),
+    }
+}
+
+/// The earliest of the instruments' current trading days, and when it began. `None` in a venue
+/// without a calendar.
+fn current_day(machine: &Sessioned<Book>, now: Nanos) -> Option<(TradingDay, Nanos)> {
+    let register = machine.register();
+    register.ids(Table::Calendar).next()?;
+    let symbols = (0..).map_while(|nth| machine.machine().nth_symbol(nth));
+    let calendars: BTreeSet<CalendarId> = symbols.map(|it| register.calendar_of(it)).collect();
+    let days = calendars.into_iter().map(|calendar| {
+        let past = register.schedule(calendar).take_while(|turn| turn.at() <= now);
+        let first = past.filter(|turn| turn.begins_day).last();
+        first.map_or((TradingDay::utc(now), Nanos(now.0 - now.0 % DAY_NS)), |it| (it.day, it.at()))
+    });
+    days.reduce(|a, b| (a.0.min(b.0), a.1.min(b.1)))
+}
+
+/// A cursor before every trade of `day` or later, those that the store lacks included. Without a
+/// day, the cursor before the oldest trade that is kept.
+fn before_day(stored: &StoredTrades, day: Option<TradingDay>, until: Index) -> Cursor {
+    let days = day.unwrap_or(TradingDay(0))..=TradingDay(u16::MAX);
+    let mut pieces = stored.pieces(Cursor::START).peekable();
+    let mut before = pieces.peek().map_or(Cursor::START, |piece| piece.extent().from);
+    for piece in pieces.take_while(|piece| !piece.may_have(&days, &Filter::default())) {
+        before = piece.extent().to;
+    }
+    let gaps = stored.gaps(Cursor::START);
+    let lacking = gaps.iter().find(|gap| day.is_some_and(|day| gap.days[1] >= day));
+    let last_lost = gaps.first().filter(|gap| gap.from == Cursor::START).map(|gap| gap.to);
+    let before = before.max(last_lost.unwrap_or(Cursor::START));
+    lacking.map_or(before, |gap| gap.from.min(before)).min(Cursor::end_of(until))
+}
+
+fn parse_cursor(text: &str, until: Index) -> Result<Cursor, Problem> {
+    let after: Cursor =
+        text.parse().map_err(|_| Problem::invalid(format!("{text:?} is no cursor.")))?;
+    if after.index > until {
+        let detail = format!("Record {} is beyond this node's last, {until}.", after.index);
+        return Err(Problem::conflict("cursor_ahead", detail));
+    }
+    Ok(after)
+}
+
+/// The firm's sides of a trade, in the order of their ExecIDs.
+fn fills_of(trade: &Trade, firm: FirmId, bust: bool) -> impl Iterator<Item = FixFill> {
+    let first = usize::from(trade.sides[1].exec_id.0 < trade.sides[0].exec_id.0);
+    [first, 1 - first].into_iter().filter(move |at| trade.sides[*at].firm == firm).map(move |at| {
+        let side = &trade.sides[at];
+        FixFill {
+            index: trade.index.0,
+            nth: trade.nth,
+            bust,
+            time_ns: trade.time.0,
+            trade_id: trade.id.0,
+            session: side.session.0,
+            order_id: side.order_id.0,
+            cl_ord_id: side.cl_ord_id.0,
+            exec_id: side.exec_id.0,
+            account: side.account.0,
+            symbol: trade.symbol.0,
+            buy: at == 0,
+            aggressor: trade.aggressor() == Some([Side::Buy, Side::Sell][at]),
+            price: trade.price.0,
+            qty: trade.qty.0,
+            cum_qty: trade.cum_qty[at].0,
+            leaves_qty: trade.leaves_qty[at].0,
+        }
+    })
+}

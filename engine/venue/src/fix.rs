@@ -1,0 +1,168 @@
+//! What the definition of a FIX session means: its id, its password and its resets.
+//!
+//! Invariants: a session's id follows from all that must not change, so a firm never finds another
+//! firm's reports in its session.
+//! Limits: [`FIX_SESSIONS_MAX`], [`ACCOUNT_NAMES_MAX`].
+//! Source: RFC 8018 (PBKDF2).
+
+use crate::calendar::{date_of, resolve, time_of_day, weekdays, zone};
+use gavel_admin::model::{FixSession, FixTerms, PASSWORD_HASH_PREFIX};
+use gavel_types::{FirmId, Nanos, TradingDay};
+use jiff::SignedDuration;
+use jiff::civil::DateTime;
+use ring::rand::{SecureRandom, SystemRandom};
+use ring::{digest, pbkdf2};
+use std::num::NonZeroU32;
+use std::ops::RangeInclusive;
+
+/// Most FIX sessions in the register.
+pub const FIX_SESSIONS_MAX: usize = 8_192;
+/// Most accounts to which one session gives names.
+pub const ACCOUNT_NAMES_MAX: usize = 10_000;
+
+/// The TargetCompID of a session that names none, and of an open gateway.
+pub const DEFAULT_TARGET: &str = "GAVEL";
+/// The BeginStrings; the first is that of a session that names none.
+pub const VERSIONS: [&str; 3] = ["FIX.4.4", "FIX.4.2", "FIXT.1.1"];
+/// The values of `cancel_on_disconnect`, in the order of CancelOnDisconnectType.
+pub const CANCEL_TYPES: [&str; 4] = ["never", "disconnect", "logout", "both"];
+/// The `cancel_after_ms` of a session that names none. It outlasts a failover of the primary.
+pub const DEFAULT_CANCEL_AFTER_MS: u32 = 2_000;
+/// The `reset` of a session that begins at 1 on every connection.
+pub const RESET_AT_LOGON: &str = "logon";
+
+/// The iterations of a new hash. They are few, because all sessions of a dead host log on at once.
+const ITERATIONS: NonZeroU32 = NonZeroU32::new(10_000).expect("it is not 0");
+const ITERATIONS_ALLOWED: RangeInclusive<u32> = 1_000..=1_000_000;
+
+/// BeginString, and SenderCompID and TargetCompID of the firm's messages.
+pub type CompIds<'a> = [&'a str; 3];
+
+/// The names under which a session of the register logs on.
+#[must_use]
+pub fn comp_ids(session: &FixSession) -> CompIds<'_> {
+    [&session.version, &session.sender_comp_id, &session.target_comp_id]
+        .map(|it| it.as_deref().unwrap_or_default())
+}
+
+/// The id of a session's entry in the register, and the second half of its UUID.
+#[must_use]
+pub fn fix_id(names: CompIds<'_>, firm: FirmId, is_drop_copy: bool) -> u64 {
+    let text = format!("{}\x01{}\x01{is_drop_copy}", names.join("\x01"), firm.0);
+    let digest = digest::digest(&digest::SHA256, text.as_bytes());
+    u64::from_be_bytes(*digest.as_ref().first_chunk().expect("a digest has 32 bytes"))
+}
+
+/// A salted hash of a password. Its text is `pbkdf2-sha256$ITERATIONS$SALT$HASH`, in hex digits.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct PasswordHash {
+    iterations: NonZeroU32,
+    salt: u128,
+    hash: [u128; 2],
+}
+
+impl PasswordHash {
+    /// Hashes a password with a new salt; `None` if the system gives no randomness.
+    #[must_use]
+    pub fn new(password: &[u8]) -> Option<Self> {
+        let (mut salt, mut hash) = ([0; 16], [[0; 16]; 2]);
+        SystemRandom::new().fill(&mut salt).ok()?;
+        let algorithm = pbkdf2::PBKDF2_HMAC_SHA256;
+        pbkdf2::derive(algorithm, ITERATIONS, &salt, password, hash.as_flattened_mut());
+        let (salt, hash) = (u128::from_be_bytes(salt), hash.map(u128::from_be_bytes));
+        Some(Self { iterations: ITERATIONS, salt, hash })
+    }
+
+    /// Reads the text of a hash.
+    #[must_use]
+    pub fn parse(text: &str) -> Option<Self> {
+        let (iterations, rest) = text.strip_prefix(PASSWORD_HASH_PREFIX)?.split_once('$')?;
+        let (salt, hash) = rest.split_once('$')?;
+        let (head, tail) = hash.split_at_checked(32)?;
+        let hex = |text: &str| u128::from_str_radix(text, 16).ok().filter(|_| text.len() == 32);
+        let iterations = iterations.parse().ok().filter(|it| ITERATIONS_ALLOWED.contains(it))?;
+        let hash = [hex(head)?, hex(tail)?];
+        Some(Self { iterations: NonZeroU32::new(iterations)?, salt: hex(salt)?, hash })
+    }
+
+    /// True for the password that was hashed. The time that it takes says nothing about the hash.
+    #[must_use]
+    pub fn admits(&self, password: &[u8]) -> bool {
+        let (salt, hash) = (self.salt.to_be_bytes(), self.hash.map(u128::to_be_bytes));
+        let algorithm = pbkdf2::PBKDF2_HMAC_SHA256;
+        pbkdf2::verify(algorithm, self.iterations, &salt, password, hash.as_flattened()).is_ok()
+    }
+}
+
+impl std::fmt::Display for PasswordHash {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        let Self { iterations, salt, hash: [head, tail] } = self;
+        write!(f, "{PASSWORD_HASH_PREFIX}{iterations}${salt:032x}${head:032x}{tail:032x}")
+    }
+}
+
+/// A session's scheduled resets from eight days before `now` to eight days after it, ascending.
+///
+/// # Errors
+/// If this host's tz database lacks the session's zone.
+pub fn resets(terms: &FixTerms, now: Nanos) -> Result<Vec<Nanos>, String> {
+    let FixSession { reset, reset_zone, reset_days, .. } = &terms.definition;
+    let Some(after_s) = reset.as_ref().and_then(|it| time_of_day(&it.0)) else {
+        return Ok(Vec::new());
+    };
+    let name = reset_zone.as_deref().unwrap_or("UTC");
+    let zone = zone(name).map_err(|_| format!("this host's tz database lacks the zone {name}"))?;
+    let days = reset_days.as_deref().and_then(|it| weekdays(Some(it)).ok()).unwrap_or(u8::MAX);
+    let today = u32::from(TradingDay::utc(now).0);
+    let dates = (today.saturating_sub(8)..=today + 8).map(date_of);
+    let instants =
+        dates.filter(|it| days >> it.weekday().to_monday_zero_offset() & 1 == 1).map(|it| {
+            let local = DateTime::from(it) + SignedDuration::from_secs(after_s.into());
+            u64::try_from(resolve(&zone, local)?.as_nanosecond()).ok().map(Nanos)
+        });
+    Ok(instants.flatten().filter(|at| at.0 > terms.reset_since_ns).collect())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::instant;
+
+    #[test]
+    fn a_hash_admits_its_password_only() {
+        let text = PasswordHash::new(b"secret").unwrap().to_string();
+        assert_ne!(text, PasswordHash::new(b"secret").unwrap().to_string(), "it is salted");
+        let hash = PasswordHash::parse(&text).unwrap();
+        assert_eq!(
+            [&b"secret"[..], b"Secret", b""].map(|it| hash.admits(it)),
+            [true, false, false]
+        );
+        for wrong in ["secret", &text[..text.len() - 1], &text.replace("$10000$", "$9999999$")] {
+            assert_eq!(PasswordHash::parse(wrong), None, "{wrong}");
+        }
+    }
+
+    /// Sessions would lose their sequence numbers if a later build derived another id.
+    #[test]
+    fn the_id_of_a_session_never_changes() {
+        assert_eq!(fix_id(["FIX.4.4", "ACME", "GAVEL"], FirmId(1), false), 0x71bf_2085_f149_864e);
+    }
+
+    #[test]
+    fn a_weekly_reset_follows_the_local_clock_and_begins_when_it_is_set() {
+        let definition = FixSession {
+            reset: Some(String::from("17:00").into()),
+            reset_zone: Some("America/New_York".into()),
+            reset_days: Some(vec!["sun".into()]),
+            ..FixSession::default()
+        };
+        // Wednesday, 4 March 2026. The clocks change on the Sunday after it.
+        let now = Nanos(1_772_625_600_000_000_000);
+        let times = |reset_since_ns| {
+            let terms = FixTerms { definition: definition.clone(), reset_since_ns, numbers: None };
+            resets(&terms, now).unwrap().into_iter().map(instant).collect::<Vec<_>>()
+        };
+        assert_eq!(times(0), ["2026-03-01T22:00:00Z", "2026-03-08T21:00:00Z"]);
+        assert_eq!(times(now.0), ["2026-03-08T21:00:00Z"]);
+    }
+}
