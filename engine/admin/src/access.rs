@@ -158,7 +158,8 @@ fn header<'a>(headers: &'a HeaderMap, name: &str) -> Option<&'a str> {
 }
 
 /// True if `HOST[:PORT]` names this machine without the help of DNS.
-pub(crate) fn is_loopback(authority: &str) -> bool {
+#[must_use]
+pub fn is_loopback(authority: &str) -> bool {
     authority.parse::<Authority>().is_ok_and(|authority| {
         let host = authority.host().trim_matches(['[', ']']);
         host.eq_ignore_ascii_case("localhost")

@@ -6,6 +6,10 @@ use gavel_contract::SessionKey;
 use gavel_types::{Identity, KeyRole, SessionUuid};
 use serde::Deserialize;
 
+/// Among the sessions of a key from the file, this stands for the role `gateway`. The key opens no
+/// other session until the register has it.
+pub const ALL_FIX_SESSIONS: SessionUuid = SessionUuid::of_fix(0);
+
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields)]
 struct File {
@@ -96,22 +100,26 @@ fn one(
         return Err(refuse("name", "is empty".into(), "Name it after its client"));
     }
     let refuse = |Flaw { key, what, fix }| refuse(key, what, &fix);
-    let identity = Identity { key_id: entry.id, role: parse_role(&entry.role).map_err(refuse)? };
+    let (role, is_gateway) = parse_role(&entry.role).map_err(refuse)?;
+    let identity = Identity { key_id: entry.id, role };
     let public_key = parse_public_key(&entry.public_key, is_key).map_err(refuse)?;
-    let sessions = parse_sessions(&entry.sessions).map_err(refuse)?;
+    let mut sessions = parse_sessions(&entry.sessions).map_err(refuse)?;
+    sessions.extend(is_gateway.then_some(ALL_FIX_SESSIONS));
     Ok(SessionKey { name: entry.name.clone(), identity, public_key, sessions })
 }
 
-/// The role of a key with this name.
+/// The role of a key with this name, and whether the key is a FIX gateway's.
 ///
 /// # Errors
 /// If there is none.
-pub fn parse_role(name: &str) -> Result<KeyRole, Flaw> {
+pub fn parse_role(name: &str) -> Result<(KeyRole, bool), Flaw> {
     match name {
-        "trade" => Ok(KeyRole::Trade),
-        "read" => Ok(KeyRole::Read),
-        "admin" => Ok(KeyRole::Admin),
-        other => Err(Flaw::new("role", format!("is {other:?}"), "Choose trade, read or admin")),
+        "trade" => Ok((KeyRole::Trade, false)),
+        "read" | "gateway" => Ok((KeyRole::Read, name == "gateway")),
+        "admin" => Ok((KeyRole::Admin, false)),
+        other => {
+            Err(Flaw::new("role", format!("is {other:?}"), "Choose trade, read, admin or gateway"))
+        }
     }
 }
 
@@ -212,7 +220,7 @@ mod tests {
             (entry(1, " ", 'a', ""), Some(3), "is empty"),
             (entry(1, "a", '0', ""), Some(4), "not an Ed25519 public key"),
             (entry(1, "a", 'g', ""), Some(4), "not an Ed25519 public key"),
-            (entry(1, "a", 'a', "role = 'root'"), Some(5), "trade, read or admin"),
+            (entry(1, "a", 'a', "role = 'root'"), Some(5), "trade, read, admin or gateway"),
             (entry(1, "a", 'a', "sessions = ['xyz']"), Some(5), "not a session id"),
             (entry(1, "a", 'a', "secret = 'x'"), Some(5), "unknown field `secret`"),
         ];

@@ -42,7 +42,9 @@ pub use error::{ConfigError, from_toml, line_of};
 pub use feed::{ChannelSettings, FeedSettings};
 pub use file::{AdminUser, DirectoryRole};
 pub use hours::WEEKDAYS;
-pub use keys::{key_entry, parse_keys, parse_public_key, parse_role, parse_sessions};
+pub use keys::{
+    ALL_FIX_SESSIONS, key_entry, parse_keys, parse_public_key, parse_role, parse_sessions,
+};
 pub use path::{NoPath, expand};
 pub use settings::{DurableMode, HotAlloc, Settings};
 pub use symbol::{Flaw, QTY_SCALE_MAX, STP_NAMES, check_symbol, parse_stp, qty_most, stp_name};

@@ -382,3 +382,19 @@ fn a_wrong_fix_session_is_refused_with_its_line() {
     let open = venue.apply("[[fix_session]]\nname = 'A2'").unwrap_err();
     assert!(open.contains("a password or a certificate"), "{open}");
 }
+
+#[test]
+fn a_gateways_key_comes_from_the_key_file_or_from_an_admin_and_has_no_firm() {
+    let entry = |id: u8| {
+        let digits = format!("{id:02x}").repeat(32);
+        format!("[[key]]\nid = {id}\nname = 'g{id}'\nrole = 'gateway'\npublic_key = '{digits}'\n")
+    };
+    let mut venue = Venue::founded("[sessions]\nkeys = 'keys.toml'", &entry(1));
+    let key = &venue.in_force().keys[&1];
+    assert!(key.is_gateway && key.key.sessions.is_empty(), "{key:?}");
+    assert_eq!(venue.reload(&entry(1), true).plan.changes, [""; 0]);
+    let change = VenueChange::Apply(toml::from_str(&entry(2)).unwrap());
+    assert!(plan(&venue.in_force(), &change, venue.context()).unwrap().grants_admin);
+    let error = venue.apply(&format!("[[firm]]\nname = 'a'\n{}firm = 'a'", entry(2))).unwrap_err();
+    assert!(error.contains("firm is given for a gateway's key"), "{error}");
+}

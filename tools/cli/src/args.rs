@@ -1,6 +1,7 @@
 //! The top of `gavel`'s tree of verbs. A new verb goes into the enum of its noun.
 
 use crate::admin::Connection;
+use crate::admin::fix::FixVerb;
 use crate::admin::node_verbs::NodeVerb;
 use crate::admin::venue::VenueVerb;
 use crate::cluster::ClusterVerb;
@@ -36,6 +37,9 @@ pub(crate) enum Verb {
     /// The market data feed: its state, its messages in words, ITCH files.
     #[command(subcommand)]
     Feed(FeedVerb),
+    /// The FIX gateway and its sessions.
+    #[command(subcommand)]
+    Fix(FixVerb),
     /// Members, leadership and upgrades; a local cluster to try.
     #[command(subcommand)]
     Cluster(ClusterVerb),

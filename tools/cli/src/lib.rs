@@ -67,6 +67,7 @@ pub fn run(args: impl IntoIterator<Item = OsString>) -> ExitCode {
         Verb::Trade(args) => trade::run(args),
         Verb::Venue(verb) => admin::venue::run(verb),
         Verb::Feed(verb) => feed::run(verb),
+        Verb::Fix(verb) => admin::fix::run(verb),
         Verb::Cluster(verb) => cluster::run(verb),
         Verb::Node(verb) => admin::node_verbs::run(verb),
         Verb::Data(verb) => data_verbs::run(verb),

@@ -1,12 +1,14 @@
 //! `gavel cluster up`: a cluster on loopback, until Ctrl-C. A node that is killed is restarted.
 
 pub(crate) mod feed;
+mod fix;
 
 use crate::outcome::Outcome;
 use crate::pause::{pause, stop_flag};
 use anyhow::{Context, Result};
 use gavel_contract::{BadCopyRule, CopyRule};
 use gavel_lab::cluster::{ClusterSetup, NODES, PrivateCluster};
+use gavel_lab::gateways::PrivateGateways;
 use std::fmt::Write;
 use std::path::{Path, PathBuf};
 use std::sync::atomic::Ordering;
@@ -36,6 +38,12 @@ pub struct UpArgs {
     /// Once all nodes run, write a line for each to this file.
     #[arg(long, value_name = "FILE")]
     pub ready_file: Option<PathBuf>,
+    /// Also run a FIX gateway beside each node, on loopback. Any SenderCompID may log on.
+    #[arg(long)]
+    pub fix: bool,
+    /// As --fix, with this configuration for the gateways. Their addresses are chosen for them.
+    #[arg(long, value_name = "FILE")]
+    pub fix_config: Option<PathBuf>,
 }
 
 /// Parses an acknowledgement rule, and returns its canonical spelling.
@@ -52,11 +60,14 @@ pub fn run(args: &UpArgs) -> Result<Outcome> {
     let UpArgs { nodes, ack, dir, config, .. } = args.clone();
     let with_feed = args.feed.then(|| feed::configuration(config.as_deref())).transpose()?;
     let config = with_feed.as_ref().map(|file| file.path().into()).or(config);
+    let with_room = fix::with_room(args, config.as_deref())?;
+    let config = with_room.as_ref().map(|file| file.path().into()).or(config);
     let mut cluster = PrivateCluster::start(&ClusterSetup { nodes, ack, dir, config })?;
     for (id, orders, process) in cluster.nodes() {
         let admin = admin_url(&cluster, orders)?;
         println!("node {id}  orders on {orders}  status page {admin}  process {process}");
     }
+    let mut gateways = fix::start(args, &cluster)?;
     let first = cluster.addrs()[0];
     println!("{nodes} nodes run; one of them leads, and the others follow it. Ctrl-C stops them.");
     println!("Next, from another terminal:");
@@ -70,14 +81,15 @@ pub fn run(args: &UpArgs) -> Result<Outcome> {
     println!("  gavel cluster status {}", cluster.dir().display());
     println!("Kill one of the processes (kill -9), and the others go on.");
     if let Some(path) = &args.ready_file {
-        publish(path, &cluster)?;
+        publish(path, &cluster, &gateways)?;
     }
     while !is_over.load(Ordering::Acquire) {
         pause(Duration::from_millis(20));
-        if let Some(what) = cluster.bring_back()? {
+        let brought_back = cluster.bring_back()?;
+        if let Some(what) = brought_back.map_or_else(|| gateways.bring_back(), |it| Ok(Some(it)))? {
             println!("{what}");
             if let Some(path) = &args.ready_file {
-                publish(path, &cluster)?;
+                publish(path, &cluster, &gateways)?;
             }
         }
     }
@@ -85,17 +97,19 @@ pub fn run(args: &UpArgs) -> Result<Outcome> {
     if let Some(path) = &args.ready_file {
         let _ = std::fs::remove_file(path);
     }
+    gateways.stop()?;
     cluster.stop()?;
     Ok(Outcome::Agrees)
 }
 
-fn publish(path: &Path, cluster: &PrivateCluster) -> Result<()> {
+fn publish(path: &Path, cluster: &PrivateCluster, gateways: &PrivateGateways) -> Result<()> {
     let mut lines = String::new();
     for (id, orders, process) in cluster.nodes() {
         let url = admin_url(cluster, orders)?;
         let admin = url.rsplit('/').next().unwrap_or_default();
         let feed = feed::ready_words(cluster, id);
-        let _ = writeln!(lines, "id={id} order={orders} admin={admin} pid={process}{feed}");
+        let fix = fix::ready_words(gateways, orders);
+        let _ = writeln!(lines, "id={id} order={orders} admin={admin} pid={process}{feed}{fix}");
     }
     write_ready_file(path, &lines)
 }

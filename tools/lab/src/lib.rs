@@ -12,6 +12,7 @@ pub mod digest;
 pub mod directory;
 pub mod disk;
 pub mod feed;
+pub mod gateways;
 pub mod hosts;
 pub mod load;
 pub mod node;

@@ -34,15 +34,6 @@ pub(super) fn find(venue: &InForce, word: &str) -> Result<u64, Problem> {
     }
 }
 
-/// The role with this name, and whether it is a gateway's.
-fn role(name: &str) -> Result<(KeyRole, bool), Flaw> {
-    let fix = "Choose trade, read, admin or gateway".into();
-    match name {
-        "gateway" => Ok((KeyRole::Read, true)),
-        _ => parse_role(name).map(|role| (role, false)).map_err(|flaw| Flaw { fix, ..flaw }),
-    }
-}
-
 impl Planner<'_> {
     pub(super) fn keys(&mut self, given: &[Key]) -> Result<(), Problem> {
         let ids = self.before.keys.iter();
@@ -165,7 +156,7 @@ impl Planner<'_> {
             check_name("name", &new.key.name)?;
         }
         if let Some(name) = &given.role {
-            (new.key.identity.role, new.is_gateway) = role(name)?;
+            (new.key.identity.role, new.is_gateway) = parse_role(name)?;
         }
         new.key.sessions =
             given.sessions.as_deref().map_or(Ok(new.key.sessions), parse_sessions)?;

@@ -153,7 +153,9 @@ impl Seed {
 }
 
 fn unowned(key: &SessionKey) -> ClientKey {
-    ClientKey { key: key.clone(), firm: FirmId::NONE, is_revoked: false, is_gateway: false }
+    let mut key = key.clone();
+    let is_gateway = key.sessions.pop_if(|it| *it == gavel_config::ALL_FIX_SESSIONS).is_some();
+    ClientKey { key, firm: FirmId::NONE, is_revoked: false, is_gateway }
 }
 
 impl Planner<'_> {

@@ -8,6 +8,7 @@ mod client;
 pub(crate) mod cluster;
 pub(crate) mod feed;
 mod firm;
+pub(crate) mod fix;
 mod instrument;
 mod market;
 pub(crate) mod node_verbs;

@@ -34,11 +34,11 @@ impl Drop for Up {
     }
 }
 
-fn up(dir: &Path) -> Up {
+fn up(dir: &Path, flags: &[&str]) -> Up {
     let mut command = Command::new(env!("CARGO_BIN_EXE_gavel"));
     command.current_dir(dir).stdout(Stdio::piped());
     command.args(["cluster", "up", "--nodes", "3", "--dir", "nodes"]);
-    command.args(["--config", "small.toml", "--ready-file", "ready"]);
+    command.args(["--config", "small.toml", "--ready-file", "ready"]).args(flags);
     let mut process = command.spawn().unwrap();
     let said = BufReader::new(process.stdout.take().unwrap()).lines();
     let mut up = Up(process, said);
@@ -68,15 +68,20 @@ fn hands_over(dir: &Path) {
 fn the_cluster_keeps_serving_when_a_node_is_killed() {
     let dir = place();
     write(dir.path(), ROUND, BOOK);
-    let mut up = up(dir.path());
+    let mut up = up(dir.path(), &["--fix"]);
     let ready = || std::fs::read_to_string(dir.path().join("ready")).ok();
     let nodes = std::iter::repeat_with(ready).find_map(|nodes| nodes).unwrap();
     assert!(nodes.lines().all(|line| line.contains(" admin=127.")), "{nodes}");
-    let first = nodes.lines().next().unwrap().rsplit_once("pid=").unwrap().1;
+    let first = |key| nodes.split_whitespace().find_map(|it| it.strip_prefix(key)).unwrap();
+    let mut firm = crate::fix_firm::Firm::new("ANY");
+    firm.log_on(first("fix=").parse().unwrap(), "");
+    firm.disconnect();
     let kill = |how, process: &str| Command::new("kill").args([how, process]).status().unwrap();
-    assert!(kill("-9", first).success());
+    assert!(kill("-9", first("pid=")).success());
     let is_back = |line: String| line.contains("Node 1 was killed") && line.contains("go on");
     assert!(up.1.by_ref().map_while(Result::ok).any(is_back));
+    assert!(kill("-9", first("fix_process=")).success());
+    assert!(up.1.by_ref().map_while(Result::ok).any(|line| line.contains("Gateway 1 has ended")));
     assert!(kill("-INT", &up.0.id().to_string()).success());
     assert!(up.0.wait().unwrap().success());
 }
@@ -86,7 +91,7 @@ fn a_cluster_that_was_stopped_goes_on_with_its_log() {
     let dir = place();
     write(dir.path(), &ROUND.repeat(10), BOOK);
     for round in 0..2 {
-        let mut cluster = up(dir.path());
+        let mut cluster = up(dir.path(), &[]);
         let until_there = || std::fs::read_to_string(dir.path().join("ready")).ok();
         let ready = std::iter::repeat_with(until_there).find_map(|ready| ready).unwrap();
         let orders: Vec<&str> = ready

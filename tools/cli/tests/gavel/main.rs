@@ -10,6 +10,8 @@ mod disks;
 mod drill;
 mod fail_over;
 mod feed;
+mod fix;
+mod fix_firm;
 mod history;
 mod join;
 mod journal;

@@ -5,6 +5,7 @@
 use super::{Close, Initiator, Now, Standing, State, ns};
 use crate::acknowledged::Rollback;
 use crate::event::{Established, Event};
+use gavel_types::limits::GAP_MAX;
 use gavel_types::{
     AckRule, EstablishmentRejectCode, FlowType, Nanos, ReportNo, SeqNo, SessionUuid,
 };
@@ -15,6 +16,9 @@ use gavel_wire::client::{
 use gavel_wire::credentials::Signed;
 use gavel_wire::frame::{NOTICES_VERSION, WRITTEN_VERSION, set_version};
 use gavel_wire::server::{EstablishmentAck, EstablishmentReject};
+
+/// Most Sequence messages on the way to the engine's number. They fit the send buffer.
+const JUMPS_MAX: usize = 2_048;
 
 /// Encodes Establish, preceded by an AckRuleRequest if a rule is required.
 pub(super) fn encode_opening(
@@ -231,6 +235,10 @@ impl Initiator {
         self.standing = Standing::Known;
         self.state = State::Established { keepalive_ns: ns(ack.keepalive_ms) };
         self.counters.established += 1;
+        // The engine takes a jump of at most GAP_MAX at once.
+        for step in (asked.0..expected.0).step_by(GAP_MAX as usize).skip(1).take(JUMPS_MAX) {
+            self.say(now, |out| encode_sequence(SeqNo(step), out));
+        }
         if expected != asked {
             self.say(now, |out| encode_sequence(expected, out));
         }

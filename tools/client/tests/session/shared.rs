@@ -60,3 +60,16 @@ fn a_shared_session_sends_nothing_again_since_another_process_may_have_used_the_
         assert_eq!(client.submit(&order(2)), SeqNo(expected));
     }
 }
+
+#[test]
+fn a_session_of_billions_of_messages_is_taken_over_in_jumps_that_the_engine_allows() {
+    use gavel_types::limits::GAP_MAX;
+    let mut client = ClientSide::new(&config());
+    client.connect();
+    for answer in [negotiated(), ack(1, 2 * GAP_MAX + 9)] {
+        client.sent();
+        client.receive(&answer).unwrap();
+    }
+    let jumps = [GAP_MAX + 1, 2 * GAP_MAX + 1, 2 * GAP_MAX + 9];
+    assert_eq!(client.sent(), jumps.map(|it| ClientMessage::Sequence { next_seq: SeqNo(it) }));
+}

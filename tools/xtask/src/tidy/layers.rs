@@ -106,6 +106,7 @@ const ROOMS: &[Room] = &[
     room("tools/sim", Layer::Tool, ANYTHING),
     room("tools/client", Layer::Tool, ANYTHING),
     room("tools/directory-client", Layer::Tool, ANYTHING),
+    room("tools/fix-gateway", Layer::Tool, ANYTHING),
     room("tools/cli", Layer::Tool, ANYTHING),
     room("tools/lab", Layer::Tool, ANYTHING),
     room("tools/drills", Layer::Tool, ANYTHING),

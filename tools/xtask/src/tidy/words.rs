@@ -38,6 +38,7 @@ const SLEEPERS: &[(&str, &str)] = &[
     ("tools/xtask/src/hosts/mod.rs", "the interval at which a condition on a host is polled"),
     ("tools/client/src/client.rs", "the pause between two attempts to connect; nothing to wait on"),
     ("tools/directory-client/src/", "the pause between two attempts to connect"),
+    ("tools/fix-gateway/src/", "the periods of its housekeeping, and pauses between two requests"),
     ("tools/load/src/drive.rs", "an open loop waits for the time of its next message"),
     ("engine/io/src/peers/keeper/", "timers for dialling, handshakes and name lookups"),
     ("engine/io/src/storage/", "pacing, and a retry while the disk is full or a file is in use"),

@@ -1,0 +1,230 @@
+//! FIX gateways as real processes beside real nodes.
+
+use crate::fix_firm::Firm;
+use crate::gavel;
+use crate::venue::{GAVEL, Venue, trade, wait};
+use gavel_admin::client::{Client, Credentials};
+use gavel_admin::tls::Identity;
+use gavel_lab::cluster::{ClusterSetup, PrivateCluster};
+use gavel_lab::gateways::PrivateGateways;
+use serde_json::Value;
+use std::fs;
+use std::io::{Read, Write};
+use std::net::{SocketAddr, TcpStream};
+use std::path::Path;
+use std::process::Command;
+
+const ADMIN: &str = "--admin nodes/node-1,nodes/node-2,nodes/node-3";
+const PASSWORD: &str = "554=open sesame|";
+
+fn metrics(gateway: SocketAddr) -> String {
+    let client = Client::new(&gateway.to_string(), &Credentials::default()).unwrap();
+    client.send("GET /metrics", &[], "").unwrap().body
+}
+
+/// Runs a verb until it succeeds, as it does once there is a primary.
+fn run(venue: &Venue, line: &str) -> Value {
+    let mut answer = (0, Value::Null);
+    wait(line, || {
+        answer = venue.attempt(&format!("{line} {ADMIN}"));
+        assert!(answer.0 == 0 || answer.1["status"] != 422, "{line}: {answer:?}");
+        answer.0 == 0
+    });
+    answer.1
+}
+
+#[test]
+fn a_firm_and_its_drop_copies_go_on_at_other_gateways_when_the_primarys_host_dies() {
+    let venue = Venue::new();
+    let mut cluster = venue.cluster(Path::new(GAVEL));
+    let mut gateways = PrivateGateways::start(Path::new(GAVEL), &cluster, None).unwrap();
+    fs::write(venue.path("password"), "open sesame\r\n").unwrap();
+    run(&venue, "fix add FILLS --drop-copy fills --password-file password");
+    run(&venue, "fix add ALL --drop-copy all --password-file password");
+    let status = |at: usize| venue.attempt(&format!("status --admin nodes/node-{}", at + 1)).1;
+    let leads = |at: &usize| status(*at)["replication"]["role"] == "leader";
+    let primary = (0..3).find(leads).unwrap();
+    let [dying, second, third] = [0, 1, 2].map(|step| gateways.0[(primary + step) % 3].fix);
+    let [mut seller, mut buyer, mut fills, mut all] = ["S", "B", "FILLS", "ALL"].map(Firm::new);
+    seller.log_on(dying, "");
+    buyer.log_on(second, "");
+    fills.log_on(dying, PASSWORD);
+    seller.order("11=ask-1|1=house|54=2|38=10|44=10");
+    seller.next().has("35=8|150=0|11=ask-1");
+    buyer.order("11=bid-1|54=1|38=3|44=10");
+    buyer.next().has("150=0|11=bid-1");
+    let mut sent = vec![buyer.next().has("150=F|32=3"), seller.next().has("150=F|11=ask-1|14=3")];
+    let mut copies = vec![fills.next(), fills.next()];
+
+    gateways.0[primary].kill();
+    cluster.kill(cluster.addrs()[primary]).unwrap();
+    buyer.order("11=bid-2|54=1|38=2|44=10");
+    buyer.next().has("150=0|11=bid-2");
+    sent.push(buyer.next().has("150=F|32=2"));
+    trade(cluster.addrs()[(primary + 1) % 3], "buy 1 @ 10\n");
+    seller.log_on(third, "");
+    sent.push(seller.next().has("43=Y|150=F|11=ask-1|1=house|14=5|151=5|6=10"));
+    sent.push(seller.next().has("43=Y|150=F|11=ask-1|14=6"));
+    run(&venue, "venue bust 1 --reason wrong");
+    sent.extend([&mut seller, &mut buyer].map(|firm| firm.next().has("150=H|32=3")));
+    seller.is_quiet();
+    let shown = run(&venue, "fix show S");
+    assert_eq!([&shown["next_in"], &shown["next_out"]], [seller.next_out, seller.next_in]);
+
+    fills.log_on(second, PASSWORD);
+    copies.extend((0..6).map(|_| fills.next()));
+    fills.is_quiet();
+    for original in &sent {
+        let copy = copies.iter().find(|it| it.get(17) == original.get(17)).expect("it is copied");
+        let tags = [11, 37, 54, 55, 150, 19, 31, 32, 14, 151, 6];
+        assert_eq!(tags.map(|tag| copy.get(tag)), tags.map(|tag| original.get(tag)));
+    }
+    assert_eq!(copies.iter().filter(|it| it.get(32) == "1").count(), 2, "the binary buyer's too");
+    fills.order("11=no|54=1|38=1|44=10");
+    fills.next().has("35=j");
+    fills.disconnect();
+    fills.log_on(third, &format!("141=Y|{PASSWORD}"));
+    let mut again: Vec<_> = Vec::new();
+    while again.len() < copies.len() {
+        again.extend(
+            Some(fills.next())
+                .filter(|it| it.get(97) == "Y" && it.get(35) == "8")
+                .map(|it| it.get(17).to_owned()),
+        );
+        again.sort();
+        again.dedup();
+    }
+    all.log_on(third, PASSWORD);
+    let kinds: String = (0..12).map(|_| all.next().get(150).to_owned()).collect();
+    assert_eq!(kinds, "00FF0FF0FFHH");
+    all.is_quiet();
+}
+
+/// Creates NAME.pem and NAME.key: a certificate of the authority `ca`, or that authority's own.
+fn certify(venue: &Venue, name: &str) -> Identity {
+    let mut line = format!(
+        "req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -days 2 -subj /CN={name} \
+         -keyout {name}.key -out {name}.pem"
+    );
+    if name != "ca" {
+        line += " -CA ca.pem -CAkey ca.key -addext basicConstraints=CA:FALSE \
+                 -addext subjectAltName=IP:127.0.0.1";
+    }
+    let made = Command::new("openssl").current_dir(venue.path("")).args(line.split(' ')).output();
+    assert!(made.as_ref().is_ok_and(|made| made.status.success()), "openssl: {made:?}");
+    let read = |ending| fs::read_to_string(venue.path(&format!("{name}.{ending}"))).unwrap();
+    Identity { chain_pem: read("pem"), key_pem: read("key") }
+}
+
+/// One node with keys and two firms, and a gateway with TLS, a message log and room for 8.
+fn guarded(venue: &Venue) -> (PrivateCluster, PrivateGateways) {
+    let (dir, config) = (Some(venue.path("nodes")), Some(venue.path("venue.toml")));
+    let setup = ClusterSetup { nodes: 1, ack: "quorum".into(), dir, config };
+    let cluster = PrivateCluster::start_as(Path::new(GAVEL), &setup).unwrap();
+    let output = |args: &[&str]| String::from_utf8(gavel(&venue.path(""), args).stdout).unwrap();
+    fs::write(venue.path("password"), "open sesame").unwrap();
+    let key = output(&["node", "--make-key", "order.key"]).replace("\"trade\"", "'gateway'");
+    let hash = output(&["fix", "hash-password", "password"]);
+    let file = format!(
+        "{key}[[firm]]\nname = 'a'\naccounts = [1, 2]\n[[firm]]\nname = 'b'\naccounts = [3]\n\
+         [[fix_session]]\nname = 'A'\nfirm = 'a'\npassword_hash = '{}'\naccounts = {{ HOUSE = 2 }}\n\
+         cancel_on_disconnect = 'disconnect'\ncancel_after_ms = 0\n\
+         [[fix_session]]\nname = 'B'\nfirm = 'b'\ncertificate = 'b'\n\
+         [[fix_session]]\nname = 'RISK'\nfirm = 'b'\ncertificate = 'b'\ndrop_copy = 'fills'\n",
+        hash.trim()
+    );
+    fs::write(venue.path("file.toml"), file).unwrap();
+    run(venue, "venue apply file.toml");
+    let config = "key = 'DIR/order.key'\ntls_cert = 'DIR/gateway.pem'\ntls_key = 'DIR/gateway.key'\n\
+                  client_ca = 'DIR/ca.pem'\nlog_dir = 'DIR/log'\nconnections_max = 8";
+    let path = venue.path("fix.toml");
+    fs::write(&path, config.replace("DIR", venue.path("").to_str().unwrap())).unwrap();
+    let gateways = PrivateGateways::start(Path::new(GAVEL), &cluster, Some(&path)).unwrap();
+    (cluster, gateways)
+}
+
+#[test]
+fn sessions_log_on_with_their_credentials_have_their_firms_rights_and_obey_operators() {
+    let venue = Venue::new();
+    let [ca, _, own, other] = ["ca", "gateway", "b", "other"].map(|name| certify(&venue, name));
+    let (_cluster, mut gateways) = guarded(&venue);
+    let (at, status) = (gateways.0[0].fix, gateways.0[0].metrics);
+    let firm = |name, identity| {
+        let mut firm = Firm::new(name);
+        firm.tls = Some(gavel_admin::tls::client(&ca.chain_pem, identity).unwrap().into());
+        firm
+    };
+    for (name, identity, more) in [
+        ("A", None, "554=wrong|"),
+        ("A", None, ""),
+        ("B", None, ""),
+        ("B", Some(&other), ""),
+        ("C", None, ""),
+    ] {
+        let answer = firm(name, identity).try_log_on(at, &format!("141=Y|{more}")).unwrap();
+        answer.has("35=5|58=Unknown session, or wrong credentials");
+    }
+    let mut silent: Vec<_> = (0..8).map(|_| TcpStream::connect(at).unwrap()).collect();
+    let (mut a, mut b, mut risk) =
+        (firm("A", None), firm("B", Some(&own)), firm("RISK", Some(&own)));
+    a.log_on(at, PASSWORD);
+    assert_eq!(silent[0].read(&mut [0]).unwrap(), 0, "the oldest silent connection makes room");
+    silent[7].write_all(b"8=FIX.4.4\x01 without TLS").unwrap();
+    b.log_on(at, "");
+    risk.log_on(at, "");
+
+    a.order("11=1|1=3|54=1|38=1|44=10");
+    a.next().has("150=8|11=1");
+    a.order("11=2|1=HOUSE|54=1|38=5|44=10");
+    a.next().has("150=0|1=HOUSE");
+    b.order("11=1|54=2|38=1|44=10");
+    b.next().has("150=0");
+    risk.next().has(&format!("150=F|1=3|54=2|17={}", b.next().get(17)));
+    risk.is_quiet();
+    a.next().has("150=F");
+    let admin = "--admin nodes/node-1";
+    venue.refuses(1, &format!("fix set-numbers A --next-out 50 {admin}"), "is logged on");
+    venue.refuses(1, &format!("fix remove A {admin}"), "resting orders (1)");
+    run(&venue, "venue kill-switch on --firm b");
+    b.order("11=2|54=2|38=1|44=10");
+    b.next().has("150=8");
+    run(&venue, "fix disconnect B");
+    assert!(b.is_logged_out().contains("operator"));
+    run(&venue, "fix change RISK --disable");
+    assert!(risk.is_logged_out().contains("disabled"));
+
+    a.disconnect();
+    wait("its order is cancelled", || run(&venue, "fix show A")["live_orders"] == 0);
+    a.log_on(at, PASSWORD);
+    a.next().has("43=Y|150=4|11=2");
+    run(&venue, "fix set-numbers B --next-in 70 --next-out 50");
+    (b.next_out, b.next_in) = (70, 50);
+    b.try_log_on(at, "").unwrap().has("35=A|34=50");
+    b.disconnect();
+    check_metrics(&metrics(status));
+    let stopping = std::thread::spawn(move || gateways.stop().unwrap());
+    assert!(a.is_logged_out().contains("The gateway stops"));
+    stopping.join().unwrap();
+    let log =
+        fs::read_dir(venue.path("log")).unwrap().map(|it| fs::read_to_string(it.unwrap().path()));
+    let log: String = log.map(Result::unwrap).collect();
+    assert!(log.contains(" A in 8=FIX.4.4|") && log.contains("|11=2|"), "{log}");
+    let audit = [run(&venue, "node audit"), run(&venue, "venue audit")].map(|it| it.to_string());
+    assert!(
+        !log.contains("sesame") && !log.contains("=wrong") && !audit.concat().contains("pbkdf2")
+    );
+}
+
+/// Checks the refusals that were counted, and that alerts and panels name metrics that exist.
+fn check_metrics(page: &str) {
+    assert!(page.contains("gavel_fix_logons_refused_total{reason=\"credentials\"} 4\n"), "{page}");
+    let users = [
+        include_str!("../../../monitoring/alerts.yml"),
+        include_str!("../../../monitoring/dashboard.json"),
+    ];
+    let words =
+        users.iter().flat_map(|it| it.split(|c: char| !c.is_ascii_alphanumeric() && c != '_'));
+    for name in words.filter(|word| word.starts_with("gavel_fix_")) {
+        assert!(page.contains(&format!("# TYPE {name} ")), "{name} is not in {page}");
+    }
+}

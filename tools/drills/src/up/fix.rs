@@ -1,0 +1,88 @@
+//! The FIX gateways of `gavel cluster up`.
+
+use super::UpArgs;
+use anyhow::Result;
+use gavel_config::Settings;
+use gavel_lab::cluster::PrivateCluster;
+use gavel_lab::gateways::PrivateGateways;
+use std::io::Write;
+use std::net::SocketAddr;
+use std::path::Path;
+use tempfile::NamedTempFile;
+
+/// The nodes' `sessions_max` unless their configuration names one. A FIX session takes one slot.
+const SESSIONS_MAX: i64 = 1_280;
+/// The sessions for which one MiB of `retransmit.pool_mib` is enough.
+const SESSIONS_PER_MIB: i64 = 8;
+
+fn is_wanted(args: &UpArgs) -> bool {
+    args.fix || args.fix_config.is_some()
+}
+
+/// The nodes' configuration with room for a thousand FIX sessions; `None` if it stays as it is.
+/// A directory that has had gateways keeps that room, since the limit cannot be lowered.
+pub(super) fn with_room(args: &UpArgs, base: Option<&Path>) -> Result<Option<NamedTempFile>> {
+    let has_had = args.dir.as_ref().is_some_and(|dir| dir.join("gateway-1.log").exists());
+    if !is_wanted(args) && !has_had {
+        return Ok(None);
+    }
+    let text = base.map(gavel_text::read).transpose()?.unwrap_or_default();
+    // Errors are to name the lines of the user's own file.
+    Settings::parse(&base.unwrap_or(Path::new("")).display().to_string(), &text)?;
+    let Some(text) = widened(&text) else { return Ok(None) };
+    let mut file = NamedTempFile::new()?;
+    file.write_all(text.as_bytes())?;
+    Ok(Some(file))
+}
+
+/// A configuration with as many sessions as its pool of reports allows. `None` if it names their
+/// number.
+fn widened(text: &str) -> Option<String> {
+    let (mut all, empty) = (text.parse::<toml::Table>().ok()?, || toml::Table::new().into());
+    let retransmit = all.entry("retransmit").or_insert_with(empty).as_table_mut()?;
+    let pool_mib = retransmit.entry("pool_mib").or_insert((SESSIONS_MAX / SESSIONS_PER_MIB).into());
+    let most = pool_mib.as_integer()?.saturating_mul(SESSIONS_PER_MIB).min(SESSIONS_MAX);
+    let sessions = all.entry("sessions").or_insert_with(empty).as_table_mut()?;
+    let named = sessions.insert("sessions_max".into(), most.into());
+    named.is_none().then(|| all.to_string())
+}
+
+/// Starts the gateways if they are asked for, and prints their addresses.
+pub(super) fn start(args: &UpArgs, cluster: &PrivateCluster) -> Result<PrivateGateways> {
+    if !is_wanted(args) {
+        return Ok(PrivateGateways::default());
+    }
+    let (binary, config) = (std::env::current_exe()?, args.fix_config.as_deref());
+    let gateways = PrivateGateways::start(&binary, cluster, config)?;
+    for (gateway, id) in gateways.0.iter().zip(1..) {
+        let (fix, process, events) = (gateway.fix, gateway.process(), gateway.events());
+        println!("gateway {id}  FIX on {fix}  process {process}  events in {}", events.display());
+    }
+    if config.is_none() {
+        println!(
+            "The gateways take any SenderCompID to the TargetCompID GAVEL, without a password."
+        );
+    }
+    Ok(gateways)
+}
+
+/// What a node's line in the ready file says of its gateway.
+pub(super) fn ready_words(gateways: &PrivateGateways, node: SocketAddr) -> String {
+    let Some(it) = gateways.0.iter().find(|it| it.node == node) else { return String::new() };
+    format!(" fix={} fix_metrics={} fix_process={}", it.fix, it.metrics, it.process())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_nodes_accept_the_room_that_is_made_for_sessions() {
+        for (text, most) in [("", 1_280), ("[retransmit]\npool_mib = 32", 256)] {
+            let text = widened(text).unwrap();
+            Settings::parse("nodes.toml", &text).unwrap();
+            assert!(text.contains(&format!("sessions_max = {most}")), "{text}");
+        }
+        assert_eq!(widened("[sessions]\nsessions_max = 32"), None);
+    }
+}

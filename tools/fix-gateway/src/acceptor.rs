@@ -1,0 +1,100 @@
+//! Accepts connections, gives each a thread, and ends those that do not log on.
+//!
+//! Invariants: connections that say nothing cannot lock a firm out: at the limit, a new connection
+//! replaces the oldest that has not logged on.
+//! Limits: `connections_max`, [`LOGON_TIMEOUT`], [`ENDING_MAX`].
+
+use crate::admission::{Refusal, admit, refuse};
+use crate::gateway::{Gateway, Trouble, spawn};
+use gavel_admin::lock;
+use std::collections::BTreeMap;
+use std::net::{Shutdown, TcpListener, TcpStream};
+use std::sync::atomic::{AtomicUsize, Ordering::SeqCst};
+use std::sync::{Arc, Mutex};
+use std::time::{Duration, Instant};
+
+/// The time that a connection has for the TLS handshake and its Logon.
+const LOGON_TIMEOUT: Duration = Duration::from_secs(10);
+/// Most threads beyond `connections_max`, of connections that were replaced and have not ended yet.
+const ENDING_MAX: usize = 64;
+/// The pause after a failed accept, such as at the limit of open files.
+const RETRY: Duration = Duration::from_millis(100);
+
+#[derive(Default)]
+pub(crate) struct Connections {
+    count: AtomicUsize,
+    /// The connections that have not shown whose they are, in the order of their arrival.
+    unknown: Mutex<BTreeMap<u64, (Instant, Arc<TcpStream>)>>,
+}
+
+/// A connection's place among those that are counted. Dropping it frees the place.
+pub(crate) struct Place {
+    gateway: Arc<Gateway>,
+    number: u64,
+}
+
+impl Place {
+    /// The firm has logged on: the connection neither times out nor is replaced.
+    pub(crate) fn keep(&self) {
+        lock(&self.gateway.connections.unknown).remove(&self.number);
+    }
+}
+
+impl Drop for Place {
+    fn drop(&mut self) {
+        self.keep();
+        self.gateway.connections.count.fetch_sub(1, SeqCst);
+    }
+}
+
+impl Connections {
+    pub(crate) fn count(&self) -> usize {
+        self.count.load(SeqCst)
+    }
+
+    /// Ends the connections that have had their time to log on; with `are_all`, also the others.
+    pub(crate) fn end_unknown(&self, are_all: bool) {
+        while self.end_oldest_if(|since| are_all || since.elapsed() > LOGON_TIMEOUT) {}
+    }
+
+    fn end_oldest_if(&self, is_due: impl Fn(Instant) -> bool) -> bool {
+        let mut unknown = lock(&self.unknown);
+        let Some(oldest) = unknown.first_entry().filter(|it| is_due(it.get().0)) else {
+            return false;
+        };
+        // This ends the read that its thread waits in. The firm may have closed it already.
+        let _ = oldest.remove().1.shutdown(Shutdown::Both);
+        true
+    }
+}
+
+/// Accepts connections for as long as the process runs.
+pub(crate) fn accept(gateway: &Arc<Gateway>, listener: &TcpListener) {
+    let (connections, most) = (&gateway.connections, gateway.settings.keys.connections_max);
+    let mut trouble = Trouble::default();
+    for number in 0.. {
+        let (socket, peer) = match listener.accept() {
+            Ok(_) if gateway.is_stopping() => continue,
+            Ok((socket, peer)) => (Arc::new(socket), peer),
+            Err(why) => {
+                trouble.begin(format!("No connection can be accepted: {why}."));
+                std::thread::sleep(RETRY);
+                continue;
+            }
+        };
+        trouble.end("Connections are accepted again.");
+        let count = connections.count();
+        if count >= most + ENDING_MAX || count >= most && !connections.end_oldest_if(|_| true) {
+            let why = format!("the gateway has {most} connections (connections_max)");
+            refuse(gateway, peer, Refusal::NoRoom, &why);
+            continue;
+        }
+        connections.count.fetch_add(1, SeqCst);
+        lock(&connections.unknown).insert(number, (Instant::now(), Arc::clone(&socket)));
+        let place = Place { gateway: Arc::clone(gateway), number };
+        let serve = move |gateway: &Arc<Gateway>| admit(gateway, socket, peer, &place);
+        if let Err(why) = spawn(gateway, "fix-connection", serve) {
+            refuse(gateway, peer, Refusal::NoRoom, &format!("no thread can be started: {why}"));
+        }
+    }
+}

@@ -1,0 +1,211 @@
+//! Reads a connection's Logon, and decides whose session it is.
+//!
+//! Invariants: nothing enters the log for a connection before its password and its certificate are
+//! checked. A firm is not told which of comp ids, password and certificate is wrong; the operator
+//! is. One password is checked at a time, so guessing takes one core at most.
+//! Limits: [`READY_WAIT`], [`EVENTS_MAX`].
+
+use crate::acceptor::Place;
+use crate::connection;
+use crate::gateway::{Gateway, event};
+use crate::message_log::Direction;
+use crate::register::Entry;
+use crate::settings::Keys;
+use crate::stream::Stream;
+use gavel_admin::lock;
+use gavel_admin::model::{FixSession, FixTerms};
+use gavel_fix::Logon;
+use gavel_types::FirmId;
+use gavel_venue::fix::{CompIds, PasswordHash, fix_id};
+use std::net::{SocketAddr, TcpStream};
+use std::sync::atomic::Ordering::Relaxed;
+use std::sync::{Arc, Mutex};
+use std::time::{Duration, Instant};
+
+/// The longest time for which a Logon waits for a gateway that has just started.
+const READY_WAIT: Duration = Duration::from_secs(3);
+/// Most events of refused connections in ten seconds.
+const EVENTS_MAX: u32 = 20;
+
+/// Why a connection got no session.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Refusal {
+    NoRoom,
+    NoLogon,
+    NotReady,
+    Unknown,
+    Credentials,
+    Disabled,
+    LoggedOn,
+    Node,
+}
+
+impl Refusal {
+    /// The labels of the metric, in the order of the variants.
+    pub(crate) const NAMES: [&str; 8] = [
+        "no_room",
+        "no_logon",
+        "not_ready",
+        "unknown",
+        "credentials",
+        "disabled",
+        "logged_on",
+        "node",
+    ];
+
+    /// What the firm is told, where a Logout can be sent.
+    fn text(self) -> &'static str {
+        match self {
+            Self::Unknown | Self::Credentials => "Unknown session, or wrong credentials",
+            Self::Disabled => "The session is disabled",
+            _ => "The gateway cannot take the session now",
+        }
+    }
+}
+
+/// A connection whose firm has shown who it is.
+pub(crate) struct Admitted {
+    pub(crate) stream: Stream,
+    pub(crate) peer: SocketAddr,
+    pub(crate) logon: Logon,
+    /// The bytes that followed the Logon.
+    pub(crate) input: Vec<u8>,
+    pub(crate) entry: Arc<Entry>,
+}
+
+/// Serves a new connection to its end.
+pub(crate) fn admit(
+    gateway: &Arc<Gateway>,
+    socket: Arc<TcpStream>,
+    peer: SocketAddr,
+    place: &Place,
+) {
+    let tls = lock(&gateway.tls).clone();
+    let Ok(mut stream) = Stream::new(socket, tls) else { return };
+    let mut input = Vec::new();
+    let logon = match read_logon(gateway, &mut stream, &mut input) {
+        Ok(Some(logon)) => logon,
+        Ok(None) => return,
+        Err(why) => return refuse(gateway, peer, Refusal::NoLogon, &why),
+    };
+    let found = identify(gateway, &logon, &stream);
+    let name: Arc<str> = found.as_ref().map_or(peer.to_string(), |it| it.name().into()).into();
+    gateway.log.add(&name, Direction::In, input.drain(..logon.bytes).as_slice());
+    let (refusal, why) = match found {
+        Err(refused) => refused,
+        Ok(entry) => {
+            place.keep();
+            match gateway.sessions.take(entry.id) {
+                None => (Refusal::LoggedOn, "it is logged on already".into()),
+                Some(held) => {
+                    let admitted = Admitted { stream, peer, logon, input, entry };
+                    return connection::serve(gateway, admitted, held);
+                }
+            }
+        }
+    };
+    let [version, sender, target] = names(&logon);
+    refuse(gateway, peer, refusal, &format!("{version} from {sender} to {target}: {why}"));
+    if refusal != Refusal::LoggedOn {
+        let answer = logon.refusal(refusal.text(), gateway.now());
+        gateway.log.add(&name, Direction::Out, &answer);
+        stream.finish(&answer);
+    }
+}
+
+/// Counts a refused connection, and tells the operator.
+pub(crate) fn refuse(gateway: &Gateway, peer: SocketAddr, refusal: Refusal, why: &str) {
+    /// The current ten seconds, and the refusals in them.
+    static WINDOW: Mutex<(u64, u32)> = Mutex::new((0, 0));
+    gateway.counts.refused[refusal as usize].fetch_add(1, Relaxed);
+    let (window, mut last) = (gateway.now().mono.0 / 10_000_000_000, lock(&WINDOW));
+    *last = (window, if last.0 == window { last.1.saturating_add(1) } else { 1 });
+    let count = last.1;
+    drop(last);
+    let more =
+        if count == EVENTS_MAX { " For some seconds, refusals are only counted." } else { "" };
+    if count <= EVENTS_MAX {
+        event(format_args!("Refused {peer}: {why}.{more}"));
+    }
+}
+
+/// The first message; `None` if the connection ends before its first byte, as a health check does.
+fn read_logon(
+    gateway: &Gateway,
+    stream: &mut Stream,
+    input: &mut Vec<u8>,
+) -> Result<Option<Logon>, String> {
+    let mut piece = [0; 1_024];
+    loop {
+        match stream.read(&mut piece) {
+            Ok(0) if input.is_empty() => return Ok(None),
+            Ok(0) => return Err("its Logon was not complete in time".into()),
+            Ok(bytes) => input.extend_from_slice(&piece[..bytes]),
+            Err(why) if why.kind() == std::io::ErrorKind::Interrupted => continue,
+            Err(why) => return Err(why.to_string()),
+        }
+        if input.starts_with(&[0x16, 3]) && !stream.has_tls() {
+            return Err("it speaks TLS, and this gateway has no tls_cert".into());
+        }
+        if let Some(logon) = Logon::read(input, gateway.now()).map_err(|why| why.to_string())? {
+            return Ok(Some(logon));
+        }
+    }
+}
+
+fn names(logon: &Logon) -> CompIds<'_> {
+    [logon.version.begin_string(), &logon.sender, &logon.target]
+}
+
+fn identify(
+    gateway: &Gateway,
+    logon: &Logon,
+    stream: &Stream,
+) -> Result<Arc<Entry>, (Refusal, String)> {
+    static CHECKING: Mutex<()> = Mutex::new(());
+    let began = Instant::now();
+    while !gateway.is_ready() {
+        if began.elapsed() > READY_WAIT || gateway.is_stopping() {
+            return Err((Refusal::NotReady, "the gateway is not ready".into()));
+        }
+        std::thread::sleep(Duration::from_millis(10));
+    }
+    gateway.register.refresh();
+    let Some(entry) = gateway.register.find(names(logon)) else {
+        let unknown = || (Refusal::Unknown, "the register has no such session".into());
+        return open_entry(&gateway.settings.keys, names(logon)).map(Arc::new).ok_or_else(unknown);
+    };
+    let FixSession { certificate, password_hash, disabled, .. } = &entry.terms.definition;
+    let presented = certificate.as_ref().and_then(|_| stream.certificate());
+    if presented != *certificate {
+        let has = presented.map_or("no valid certificate".into(), |it| format!("that of {it:?}"));
+        return Err((Refusal::Credentials, format!("it needs its certificate, and has {has}")));
+    }
+    if let Some(hash) = password_hash {
+        let _alone = lock(&CHECKING);
+        let both = PasswordHash::parse(hash).zip(logon.password.as_ref());
+        if !both.is_some_and(|(hash, password)| hash.admits(password)) {
+            return Err((Refusal::Credentials, "its password is missing or wrong".into()));
+        }
+    }
+    match disabled {
+        Some(true) => Err((Refusal::Disabled, "it is disabled".into())),
+        _ => Ok(entry),
+    }
+}
+
+/// The session that an open gateway makes for these names.
+fn open_entry(keys: &Keys, names: CompIds<'_>) -> Option<Entry> {
+    let [version, sender, target] = names.map(String::from);
+    let is_named = keys.open_senders.is_empty() || keys.open_senders.contains(&sender);
+    (keys.open && target == keys.open_target && is_named).then_some(())?;
+    let definition = FixSession {
+        name: Some(sender.clone()),
+        version: Some(version),
+        sender_comp_id: Some(sender),
+        target_comp_id: Some(target),
+        ..FixSession::default()
+    };
+    let terms = FixTerms { definition, reset_since_ns: 0, numbers: None };
+    Some(Entry { id: fix_id(names, FirmId::NONE, false), terms, is_open: true })
+}

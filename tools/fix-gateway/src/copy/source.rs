@@ -1,0 +1,192 @@
+//! Reads one session's stored reports for a drop copy.
+//!
+//! Invariants: every report that is read is passed on once and in order, as context or as a copy.
+//! Before an order's report is copied, the reading goes back to the order's first report, unless
+//! that is lost or further back than [`LOOKBACK_MAX`].
+
+use super::port::{Over, Port};
+use super::{Item, Position};
+use crate::reports::Stored;
+use gavel_admin::model::ReportsFrom;
+use gavel_fix::Report;
+use gavel_types::{ExecId, Nanos, OrderState, SessionUuid};
+use std::collections::{HashMap, HashSet, VecDeque};
+
+/// The reports that the first step back takes; each further one takes eight times as many.
+const LOOKBACK_MIN: u64 = 2_048;
+/// Most reports of one step back. A FIX session has a checkpoint within that many.
+const LOOKBACK_MAX: u64 = 1 << 20;
+/// Most memos before an order: those of the longest FIX message.
+const MEMOS_MAX: u64 = 128;
+
+pub(super) struct Source {
+    session: SessionUuid,
+    from: ReportsFrom,
+    queue: VecDeque<Stored>,
+    /// The node had no more, and is not asked again before [`Source::wake`].
+    is_dry: bool,
+    /// The number of the session's next report at the last [`Source::wake`].
+    end: Option<u64>,
+    /// The number and the time of the first report that was read.
+    first: Option<(u64, Nanos)>,
+    /// The length of the next step back; `None` if there is none.
+    lookback: Option<u64>,
+    /// The live orders whose first report was read.
+    known: HashSet<u64>,
+    /// The busts that were read, by the ExecIDs of their fills.
+    busts: HashMap<u64, Stored>,
+    /// Numbers of reports that the node has lost in the middle, until they are taken.
+    pub(super) lost: Option<(u64, u64)>,
+}
+
+/// The order and the ExecID of an execution report that is neither a bust nor a status.
+fn execution(report: &Report) -> Option<(OrderState, ExecId)> {
+    match report {
+        Report::New(it) => Some((it.order, it.exec_id)),
+        Report::Trade(it) => Some((it.order, it.exec_id)),
+        Report::Canceled(it) => Some((it.order, it.exec_id)),
+        Report::Replaced(it) => Some((it.order, it.exec_id)),
+        Report::Rejected(it) => Some((it.order, it.exec_id)),
+        Report::Triggered(it) => Some((it.order, it.exec_id)),
+        Report::Restated(it) => Some((it.order, it.exec_id)),
+        _ => None,
+    }
+}
+
+impl Source {
+    /// A source that begins at or before the session's first report after this record.
+    pub(super) fn after(session: SessionUuid, index: u64) -> Self {
+        Self::new(session, ReportsFrom::After(index), Some(LOOKBACK_MIN))
+    }
+
+    fn new(session: SessionUuid, from: ReportsFrom, lookback: Option<u64>) -> Self {
+        let (queue, known, busts) = Default::default();
+        let (is_dry, end, first, lost) = (false, None, None, None);
+        Self { session, from, queue, is_dry, end, first, lookback, known, busts, lost }
+    }
+
+    /// Takes the number of the session's next report, if that is known. The node is asked for more
+    /// only if it has changed. Returns false if it has fallen: the id belongs to a new session.
+    pub(super) fn wake(&mut self, end: Option<u64>) -> bool {
+        let before = std::mem::replace(&mut self.end, end);
+        let is_read = matches!(self.from, ReportsFrom::Number(next) if Some(next) >= end);
+        self.is_dry = end.is_some() && (is_read || self.is_dry && before == end);
+        end.is_none() || before <= end
+    }
+
+    fn front(&mut self, port: &Port<'_>) -> Result<Option<Stored>, Over> {
+        if self.queue.is_empty() && !self.is_dry {
+            self.queue = port.reports(self.session, self.from)?.into();
+            self.is_dry = self.queue.is_empty();
+            if let Some((first, last)) = self.queue.front().zip(self.queue.back()) {
+                if let ReportsFrom::Number(next) = self.from
+                    && next < first.number
+                {
+                    (self.lost, self.lookback) =
+                        (self.first.map(|_| (next, first.number - 1)), None);
+                }
+                self.first.get_or_insert((first.number, first.stamp.time));
+                self.from = ReportsFrom::Number(last.number + 1);
+            }
+        }
+        Ok(self.queue.front().copied())
+    }
+
+    /// True if the memos that name a FIX order were read before this first report of it.
+    fn has_memos_of(&self, number: u64) -> bool {
+        let is_read = |(first, _)| first == 1 || first + MEMOS_MAX <= number;
+        self.session.fix_id().is_none() || self.first.is_some_and(is_read)
+    }
+
+    /// Removes the front report, and notes what it says of its order.
+    fn pop(&mut self) -> Option<Stored> {
+        let stored = self.queue.pop_front()?;
+        match (stored.report, execution(&stored.report)) {
+            (Report::New(new), _) if self.has_memos_of(stored.number) => {
+                self.known.insert(new.order.order_id.0);
+            }
+            (Report::Bust(bust), _) => _ = self.busts.insert(bust.exec_ref_id.0, stored),
+            (_, Some((order, _))) if order.leaves_qty.0 == 0 => {
+                self.known.remove(&order.order_id.0);
+            }
+            _ => {}
+        }
+        Some(stored)
+    }
+
+    /// Passes the front report on as context. A bust is left out: its copy comes from the trades.
+    /// So is a binary client's memo, whose bytes must not be taken for a gateway's.
+    pub(super) fn pass(&mut self, port: &mut Port<'_>) -> Result<(), Over> {
+        match self.pop() {
+            None | Some(Stored { report: Report::Bust(_), .. }) => Ok(()),
+            Some(Stored { report: Report::Memo(_), .. }) if self.session.fix_id().is_none() => {
+                Ok(())
+            }
+            Some(it) => port.push(Item::Context(self.session, it.stamp, it.report)),
+        }
+    }
+
+    /// The next execution report and its place. The other reports before it are passed on.
+    pub(super) fn head(&mut self, port: &mut Port<'_>) -> Result<Option<(Position, Stored)>, Over> {
+        while let Some(front) = self.front(port)? {
+            if let Some((_, ExecId(key))) = execution(&front.report) {
+                return Ok(Some((Position { index: front.stamp.index.0, key }, front)));
+            }
+            self.pass(port)?;
+        }
+        Ok(None)
+    }
+
+    /// Passes on all reports before this place.
+    pub(super) fn skip_to(&mut self, position: Position, port: &mut Port<'_>) -> Result<(), Over> {
+        while self.head(port)?.is_some_and(|(head, _)| head < position) {
+            self.pass(port)?;
+        }
+        Ok(())
+    }
+
+    /// Takes the execution report at this place, if the node has it.
+    pub(super) fn take(
+        &mut self,
+        at: Position,
+        port: &mut Port<'_>,
+    ) -> Result<Option<Stored>, Over> {
+        loop {
+            self.skip_to(at, port)?;
+            let head = self.head(port)?.filter(|(head, _)| *head == at);
+            let Some((_, Stored { number, report, .. })) = head else { return Ok(None) };
+            let is_first = matches!(report, Report::New(_) | Report::Rejected(_));
+            let is_known = is_first && self.has_memos_of(number)
+                || execution(&report).is_some_and(|(it, _)| self.known.contains(&it.order_id.0));
+            if is_known || !self.step_back(port)? {
+                return Ok(self.pop());
+            }
+        }
+    }
+
+    /// Reads up to a bust of a fill that happened at `time`. Returns the session's report of
+    /// it, if it got one.
+    pub(super) fn take_bust(
+        &mut self,
+        (at, time): (Position, Nanos),
+        fill: u64,
+        port: &mut Port<'_>,
+    ) -> Result<Option<Stored>, Over> {
+        loop {
+            self.skip_to(at, port)?;
+            if self.first.is_none_or(|(_, first)| first < time) || !self.step_back(port)? {
+                return Ok(self.busts.remove(&fill));
+            }
+        }
+    }
+
+    /// Begins again at an earlier report. Returns false if there is none to go to.
+    fn step_back(&mut self, port: &mut Port<'_>) -> Result<bool, Over> {
+        let Some(((first @ 2.., _), lookback)) = self.first.zip(self.lookback) else {
+            return Ok(false);
+        };
+        let from = ReportsFrom::Number(first.saturating_sub(lookback).max(1));
+        *self = Self::new(self.session, from, Some(lookback * 8).filter(|it| *it <= LOOKBACK_MAX));
+        port.push(Item::Forget(self.session)).map(|()| true)
+    }
+}

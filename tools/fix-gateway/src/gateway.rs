@@ -1,0 +1,133 @@
+//! What all threads of a gateway share, and its events.
+
+use crate::acceptor::Connections;
+use crate::instruments::Listing;
+use crate::message_log::MessageLog;
+use crate::nodes::Nodes;
+use crate::register::Register;
+use crate::sessions::Sessions;
+use crate::settings::{Loaded, Settings};
+use crate::status::Counts;
+use gavel_admin::lock;
+use gavel_admin::tls::ServerTls;
+use gavel_client::{ClientConfig, Key};
+use gavel_fix::Now;
+use gavel_types::{Nanos, SessionUuid};
+use std::io::Write;
+use std::net::SocketAddr;
+use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
+use std::sync::{Arc, Mutex};
+use std::time::{Instant, SystemTime, UNIX_EPOCH};
+
+/// The keep-alive interval of binary sessions. After two of them, the primary frees the sessions
+/// of a gateway whose host has fallen silent.
+const KEEPALIVE_MS: u32 = 1_000;
+
+pub(crate) struct Gateway {
+    pub(crate) settings: Settings,
+    pub(crate) tls: Mutex<Option<Arc<ServerTls>>>,
+    pub(crate) nodes: Nodes,
+    pub(crate) register: Register,
+    pub(crate) listing: Listing,
+    pub(crate) sessions: Sessions,
+    pub(crate) connections: Connections,
+    pub(crate) log: MessageLog,
+    pub(crate) counts: Counts,
+    pub(crate) is_stopping: Arc<AtomicBool>,
+    /// The nodes' order ports, that of the last known primary first.
+    order_ports: Mutex<Vec<SocketAddr>>,
+    key: Option<Key>,
+    origin: Instant,
+}
+
+impl Gateway {
+    pub(crate) fn new(settings: Settings, loaded: Loaded) -> Self {
+        Self {
+            tls: Mutex::new(loaded.tls.map(Arc::new)),
+            nodes: Nodes::new(settings.keys.admin.clone(), loaded.credentials),
+            register: Register::default(),
+            listing: Listing::default(),
+            sessions: Sessions::default(),
+            connections: Connections::default(),
+            log: MessageLog::new(loaded.log_dir, settings.keys.log_keep_days),
+            counts: Counts::default(),
+            is_stopping: Arc::default(),
+            order_ports: Mutex::new(loaded.nodes),
+            key: loaded.key,
+            origin: Instant::now(),
+            settings,
+        }
+    }
+
+    pub(crate) fn now(&self) -> Now {
+        Now { mono: Nanos(self.origin.elapsed().as_nanos() as u64), utc: utc() }
+    }
+
+    pub(crate) fn is_stopping(&self) -> bool {
+        self.is_stopping.load(Relaxed)
+    }
+
+    /// True once the gateway has the sessions' definitions and the instruments.
+    pub(crate) fn is_ready(&self) -> bool {
+        self.register.version() > 0 && self.listing.is_complete() && !self.is_stopping()
+    }
+
+    /// The configuration of a binary session. It tries to connect for as long as it exists.
+    pub(crate) fn client_config(&self, session: SessionUuid) -> ClientConfig {
+        let addrs = lock(&self.order_ports).clone();
+        let usual = ClientConfig::new(addrs[0], session);
+        ClientConfig {
+            addrs,
+            key: self.key.clone(),
+            keepalive_ms: KEEPALIVE_MS,
+            acknowledged_max: 1,
+            give_up_after_ms: u32::MAX,
+            ..usual
+        }
+    }
+
+    /// Makes new binary sessions try this node first.
+    pub(crate) fn note_primary(&self, primary: SocketAddr) {
+        lock(&self.order_ports).sort_by_key(|port| *port != primary);
+    }
+}
+
+pub(crate) fn utc() -> Nanos {
+    Nanos(SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default().as_nanos() as u64)
+}
+
+/// Writes a line for the operator to standard error, without control characters.
+pub(crate) fn event(text: std::fmt::Arguments<'_>) {
+    let text = text.to_string().replace(char::is_control, "?");
+    let line = format!("{} {text}\n", humantime::format_rfc3339_millis(SystemTime::now()));
+    // A closed standard error must not end the sessions.
+    let _ = std::io::stderr().write_all(line.as_bytes());
+}
+
+/// A lasting failure, which is reported when it begins or changes, and when it ends.
+#[derive(Default)]
+pub(crate) struct Trouble(Option<String>);
+
+impl Trouble {
+    pub(crate) fn begin(&mut self, what: String) {
+        if self.0.as_ref() != Some(&what) {
+            event(format_args!("{}", self.0.insert(what)));
+        }
+    }
+
+    pub(crate) fn end(&mut self, what: &str) {
+        if self.0.take().is_some() {
+            event(format_args!("{what}"));
+        }
+    }
+}
+
+/// Starts a thread that shares the gateway.
+pub(crate) fn spawn(
+    gateway: &Arc<Gateway>,
+    name: &str,
+    run: impl FnOnce(&Arc<Gateway>) + Send + 'static,
+) -> std::io::Result<()> {
+    let gateway = Arc::clone(gateway);
+    std::thread::Builder::new().name(name.into()).spawn(move || run(&gateway)).map(drop)
+}

@@ -1,0 +1,136 @@
+//! The venue's instruments, from one binary session that lists them and subscribes.
+//!
+//! Invariants: the list is asked for again on every connection, so no change is missed. Gateways
+//! take the first of [`SESSION_IDS`] that is free, so restarts leave no sessions behind.
+//! Limits: [`CHANGES_KEPT`].
+
+use crate::gateway::{Gateway, Trouble};
+use gavel_admin::lock;
+use gavel_client::{Client, ClientError, DisconnectReason, Event, NoticeBody};
+use gavel_fix::Instruments;
+use gavel_types::{AckRule, EstablishmentRejectCode, InstrumentNotice, SessionUuid, SymbolId};
+use std::collections::{HashMap, VecDeque};
+use std::sync::atomic::{AtomicBool, Ordering::SeqCst};
+use std::sync::{Arc, Mutex, PoisonError, RwLock, RwLockReadGuard};
+use std::time::Duration;
+
+/// The changes that are kept for the sessions' subscriptions: four for each instrument of a full
+/// venue.
+const CHANGES_KEPT: usize = 65_536;
+const SESSION_IDS: u8 = 64;
+const RETRY: Duration = Duration::from_millis(20);
+const RETRY_AFTER_REFUSAL: Duration = Duration::from_secs(1);
+
+#[derive(Default)]
+pub(crate) struct Listing {
+    instruments: RwLock<Instruments>,
+    /// The number of changes so far, and the newest of them.
+    changes: Mutex<(usize, VecDeque<InstrumentNotice>)>,
+    is_complete: AtomicBool,
+    pub(crate) has_primary: AtomicBool,
+}
+
+impl Listing {
+    pub(crate) fn instruments(&self) -> RwLockReadGuard<'_, Instruments> {
+        self.instruments.read().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    pub(crate) fn is_complete(&self) -> bool {
+        self.is_complete.load(SeqCst)
+    }
+
+    /// The changes after the first `seen`, which then counts all.
+    pub(crate) fn changes(&self, seen: &mut usize) -> Vec<InstrumentNotice> {
+        let (count, newest) = &*lock(&self.changes);
+        let new = count.saturating_sub(std::mem::replace(seen, *count));
+        newest.range(newest.len().saturating_sub(new)..).copied().collect()
+    }
+
+    fn insert(&self, notice: InstrumentNotice) {
+        self.instruments.write().unwrap_or_else(PoisonError::into_inner).insert(notice);
+        let (count, newest) = &mut *lock(&self.changes);
+        if newest.len() == CHANGES_KEPT {
+            newest.pop_front();
+        }
+        newest.push_back(notice);
+        *count += 1;
+    }
+}
+
+/// Follows the instruments for as long as the process runs.
+pub(crate) fn follow(gateway: &Arc<Gateway>) {
+    // Instruments have their names once the venue is founded, and so has the register.
+    while gateway.register.version() == 0 {
+        std::thread::sleep(RETRY);
+    }
+    let (mut known, mut trouble, mut nth) = (HashMap::new(), Trouble::default(), 0);
+    loop {
+        let mut session = SessionUuid(*b"GAVELGWY\0\0\0\0\0\0\0\0");
+        session.0[15] = nth;
+        let ended = subscribe(gateway, session, &mut known, &mut trouble);
+        gateway.listing.has_primary.store(false, SeqCst);
+        match ended {
+            Ok(()) => nth = (nth + 1) % SESSION_IDS,
+            Err(why) => {
+                trouble.begin(format!("The instruments cannot be read: {why}."));
+                std::thread::sleep(RETRY_AFTER_REFUSAL);
+            }
+        }
+        std::thread::sleep(RETRY);
+    }
+}
+
+/// Runs one session. Returns `Ok` if its id is another gateway's.
+fn subscribe(
+    gateway: &Gateway,
+    session: SessionUuid,
+    known: &mut HashMap<SymbolId, InstrumentNotice>,
+    trouble: &mut Trouble,
+) -> Result<(), String> {
+    let listing = &gateway.listing;
+    let mut client =
+        Client::connect(gateway.client_config(session)).map_err(|it| it.to_string())?;
+    client.require_ack(AckRule::Quorum);
+    client.read_notices();
+    client.share_session();
+    let mut lost_at = gateway.now().mono;
+    loop {
+        let (mut is_new, mut is_taken) = (false, false);
+        let polled = client.poll(&mut |event| match event {
+            Event::Established(_) => is_new = true,
+            Event::Disconnected(DisconnectReason::AlreadyEstablished) => is_taken = true,
+            Event::RolledBack { .. } => is_taken = true,
+            _ => {}
+        });
+        let foreign = DisconnectReason::EstablishmentRejected(EstablishmentRejectCode::Credentials);
+        match polled {
+            Err(why) if why != ClientError::Fatal(foreign) => {
+                return Err(crate::link::explain(why));
+            }
+            Ok(_) if !is_taken => {}
+            _ => return Ok(()),
+        }
+        if is_new && client.submit(&gavel_client::Instruments::all(1).subscribe().message()).is_ok()
+        {
+            client.address().into_iter().for_each(|primary| gateway.note_primary(primary));
+            client.flush();
+        }
+        while let Some(notice) = client.take_notice() {
+            match notice.body {
+                NoticeBody::Instrument(new) if known.insert(new.symbol, new) != Some(new) => {
+                    listing.insert(new);
+                }
+                NoticeBody::InstrumentsEnd(_) => listing.is_complete.store(true, SeqCst),
+                _ => {}
+            }
+        }
+        listing.has_primary.store(client.is_established(), SeqCst);
+        if client.is_established() {
+            lost_at = gateway.now().mono;
+            trouble.end("The primary is reached.");
+        } else if gateway.now().mono.since(lost_at) > 2_000_000_000 {
+            trouble.begin("No primary is reached. Check `nodes`, `key` and `gavel status`.".into());
+        }
+        client.wait(Duration::MAX).map_err(|why| why.to_string())?;
+    }
+}

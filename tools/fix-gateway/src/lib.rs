@@ -1,0 +1,37 @@
+//! The FIX gateway's process: `gavel fix serve`.
+//!
+//! ```text
+//! firm --TCP, TLS--> a thread for each connection: gavel-fix <--binary session--> the primary
+//!                       ^ definitions, fills and reports ......... the admin API of any node
+//!                       ^ instruments ............................ one more binary session
+//! ```
+//!
+//! Inputs -> outputs: firms' connections and a cluster -> orders, reports, a message log, metrics.
+//! Invariants: the process keeps nothing that must survive it. No session waits for another one,
+//! for a disk or for the admin API, once it has logged on.
+//! Limits: docs/reference/limits.md.
+//! Not here: the rules of FIX, sequence numbers and takeovers (gavel-fix); what a session may do
+//! (the node).
+#![forbid(unsafe_code)]
+
+mod acceptor;
+mod admission;
+mod connection;
+mod copy;
+mod gateway;
+mod instruments;
+mod link;
+mod message_log;
+mod nodes;
+mod rate;
+mod register;
+mod reports;
+mod serve;
+mod sessions;
+mod settings;
+mod status;
+mod stream;
+mod visitor;
+
+pub use reports::read_numbers;
+pub use serve::{ServeArgs, serve};

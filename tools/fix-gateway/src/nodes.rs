@@ -1,0 +1,74 @@
+//! Reads from the admin API of the first node that answers.
+//!
+//! Invariants: the node that answered last is asked first, for [`DETOUR`]; then this host's.
+//! Limits: [`TIMEOUT`] for each node.
+
+use gavel_admin::client::{Client, Credentials};
+use gavel_admin::{Problem, URL_FILE, lock};
+use serde::de::DeserializeOwned;
+use std::path::Path;
+use std::sync::Mutex;
+use std::time::{Duration, Instant};
+
+const TIMEOUT: Duration = Duration::from_secs(3);
+const DETOUR: Duration = Duration::from_secs(30);
+
+pub(crate) struct Nodes {
+    /// Admin URLs and data directories.
+    places: Vec<String>,
+    credentials: Credentials,
+    /// The place to ask first, and since when.
+    first: Mutex<(usize, Instant)>,
+}
+
+/// True if an entry of `admin` is a data directory and no URL.
+pub(crate) fn is_directory(place: &str) -> bool {
+    place.starts_with(['/', '.'])
+}
+
+impl Nodes {
+    pub(crate) fn new(places: Vec<String>, credentials: Credentials) -> Self {
+        Self { places, credentials, first: Mutex::new((0, Instant::now())) }
+    }
+
+    /// The answer to `GET /admin/PATH`. If no node gives one, the error is a node's refusal rather
+    /// than another's silence.
+    pub(crate) fn read<T: DeserializeOwned>(&self, path: &str) -> Result<T, Problem> {
+        let (first, since) = *lock(&self.first);
+        let first = if since.elapsed() < DETOUR { first } else { 0 };
+        let mut problems = Vec::new();
+        for at in (first..self.places.len()).chain(0..first) {
+            match self.read_at(&self.places[at], path) {
+                Ok(answer) => {
+                    if at != first {
+                        *lock(&self.first) = (at, Instant::now());
+                    }
+                    return Ok(answer);
+                }
+                Err(problem) => problems.push((at, problem)),
+            }
+        }
+        let best = problems.into_iter().min_by_key(|(at, problem)| (problem.status, *at));
+        Err(best.expect("a gateway has a node").1)
+    }
+
+    fn read_at<T: DeserializeOwned>(&self, place: &str, path: &str) -> Result<T, Problem> {
+        let silent = |why: &dyn std::fmt::Display| {
+            Problem::new(504, "no_answer", format!("No answer from {place}: {why}."))
+        };
+        let url = match is_directory(place) {
+            true => {
+                gavel_text::read(&Path::new(place).join(URL_FILE)).map_err(|why| silent(&why))?
+            }
+            false => place.into(),
+        };
+        let mut client = Client::new(&url, &self.credentials).map_err(|why| silent(&why))?;
+        client.timeout = TIMEOUT;
+        let response = client.send(&format!("GET /admin/{path}"), &[], "");
+        let response = response.map_err(|why| silent(&why))?;
+        if response.status != 200 {
+            response.json()?;
+        }
+        serde_json::from_str(&response.body).map_err(|why| silent(&why))
+    }
+}

@@ -1,0 +1,63 @@
+//! Reads the pages of stored reports that the admin API gives.
+
+use anyhow::{Context, Result};
+use base64::Engine;
+use gavel_admin::model::{FixSession, FixSessionState, ReportPage};
+use gavel_fix::{Instruments, Now, Report, Session};
+use gavel_types::{Nanos, ReportNo, Stamp};
+use gavel_wire::frame::split_server;
+use gavel_wire::server::{self, ServerMessage};
+
+/// A report of a session.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Stored {
+    pub(crate) number: u64,
+    pub(crate) stamp: Stamp,
+    pub(crate) report: Report,
+}
+
+/// A page's reports from number `from` on; `None` if the page is malformed.
+pub(crate) fn decode(page: &ReportPage, from: u64) -> Option<Vec<Stored>> {
+    let frames = base64::prelude::BASE64_STANDARD.decode(&page.frames).ok()?;
+    let (mut rest, mut all) = (&frames[..], Vec::new());
+    while let Some(frame) = split_server(rest).ok()? {
+        rest = &rest[frame.whole_bytes..];
+        let ServerMessage::Sequenced(message) = server::decode(&frame).ok()? else { return None };
+        let notice = server::decode_notice(&frame).ok();
+        let report = notice.map_or_else(|| Report::from(&message.body), |it| Report::from(&it));
+        let stored = Stored { number: message.number.0, stamp: message.stamp, report };
+        all.extend((stored.number >= from).then_some(stored));
+    }
+    Some(all)
+}
+
+/// The next MsgSeqNum of the firm and of the gateway, as a gateway would find them in the log.
+/// `None` if the node has lost the reports that say them. `read` answers `GET /admin/PATH`.
+///
+/// # Errors
+/// Those of `read`.
+pub fn read_numbers(
+    definition: &FixSession,
+    state: &FixSessionState,
+    read: impl Fn(&str) -> Result<serde_json::Value>,
+) -> Result<Option<[u64; 2]>> {
+    let (now, instruments) = (Now { mono: Nanos(0), utc: Nanos(0) }, Instruments::default());
+    let mut session = Session::new(crate::link::config(definition));
+    session.on_established(now, ReportNo(state.next_report));
+    while let Some(ReportNo(mut next)) = session.take_replay() {
+        while next < state.next_report {
+            let page = read(&format!("session/{}/reports?from={next}", state.session))?;
+            let mut page =
+                decode(&serde_json::from_value(page)?, next).context("a page is malformed")?;
+            page.retain(|it| it.number < state.next_report);
+            let Some((first, last)) = page.first().zip(page.last()) else { return Ok(None) };
+            session.on_history_lost(now, ReportNo(first.number));
+            next = last.number + 1;
+            for Stored { number, stamp, report } in &page {
+                session.on_report(now, ReportNo(*number), *stamp, report, &instruments);
+            }
+        }
+    }
+    let status = session.status();
+    Ok((status.next_in > 0).then_some([status.next_in, status.next_out]))
+}

@@ -1,0 +1,193 @@
+//! The life of the process: its start, its signals and its end.
+//!
+//! Invariants: a gateway starts whether or not a node answers, and takes Logons once one has.
+//! Limits: [`STOP_WAIT`].
+
+use crate::gateway::{Gateway, event, spawn};
+use crate::settings::{DEFAULT_TOML, Settings};
+use crate::{acceptor, instruments, register, status, visitor};
+use anyhow::{Context, Result};
+use gavel_admin::lock;
+use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
+use sd_notify::NotifyState;
+use signal_hook::consts::{SIGHUP, SIGINT, SIGTERM};
+use std::net::SocketAddr;
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering::SeqCst};
+use std::time::{Duration, Instant};
+use tokio::net::{TcpListener, TcpSocket};
+
+/// The longest time for which the sessions may log out when the process stops.
+const STOP_WAIT: Duration = Duration::from_secs(5);
+/// The interval of the main thread, and of the message log's writes.
+const EVERY: Duration = Duration::from_millis(50);
+/// The connections that wait to be accepted: all sessions of a dead host come at once.
+const BACKLOG: u32 = 4_096;
+/// A connection's files: its socket, and the binary session's socket, probe and readiness queue.
+const FILES_PER_CONNECTION: u64 = 4;
+
+/// Arguments of `gavel fix serve`.
+#[derive(Clone, Debug, clap::Args)]
+pub struct ServeArgs {
+    /// The gateway's configuration file (TOML).
+    #[arg(long, value_name = "FILE")]
+    pub config: Option<PathBuf>,
+    /// Check the configuration and its files, and do not start.
+    #[arg(long)]
+    pub check: bool,
+    /// Print a configuration with every key explained.
+    #[arg(long)]
+    pub print_config: bool,
+    /// Where firms connect.
+    #[arg(long, value_name = "IP:PORT")]
+    pub listen: Option<String>,
+    /// Where metrics are served, or off.
+    #[arg(long, value_name = "IP:PORT")]
+    pub metrics: Option<String>,
+    /// The order ports of all nodes.
+    #[arg(long, value_name = "HOST:PORT,...", value_delimiter = ',')]
+    pub nodes: Option<Vec<String>>,
+    /// The nodes' admin URLs or data directories, that of this host first.
+    #[arg(long, value_name = "URL,...", value_delimiter = ',')]
+    pub admin: Option<Vec<String>>,
+    /// Also take sessions that the register lacks, without a password; on loopback only.
+    #[arg(long)]
+    pub open: bool,
+    /// Once Logons are taken, write the gateway's addresses to this file.
+    #[arg(long, value_name = "FILE")]
+    pub ready_file: Option<PathBuf>,
+}
+
+/// Runs a gateway until SIGTERM or SIGINT.
+///
+/// # Errors
+/// If it cannot start.
+pub fn serve(args: &ServeArgs) -> Result<()> {
+    if args.print_config {
+        print!("{DEFAULT_TOML}");
+        return Ok(());
+    }
+    let settings = Settings::read(args)?;
+    let loaded = settings.load()?;
+    if args.check {
+        println!("The configuration is valid.");
+        return Ok(());
+    }
+    let (listen, metrics) = (loaded.listen, loaded.metrics);
+    let gateway = Arc::new(Gateway::new(settings, loaded));
+    let refuse = |why| gateway.settings.refuse("log_dir", &format!("fails: {why}"), "Check it");
+    gateway.log.check().map_err(refuse)?;
+    raise_file_limit(gateway.settings.keys.connections_max);
+    let wants_reload = Arc::new(AtomicBool::new(false));
+    signal_hook::flag::register(SIGHUP, Arc::clone(&wants_reload))?;
+    for signal in [SIGTERM, SIGINT] {
+        signal_hook::flag::register(signal, Arc::clone(&gateway.is_stopping))?;
+    }
+    // A file from an earlier run would be taken for this one's.
+    args.ready_file.iter().for_each(|path| _ = std::fs::remove_file(path));
+    let addresses = start(&gateway, listen, metrics)?;
+    // Without systemd there is nobody to notify.
+    let _ = sd_notify::notify(&[NotifyState::Ready]);
+    let mut was_ready = false;
+    while !gateway.is_stopping() {
+        std::thread::sleep(EVERY);
+        if !was_ready && gateway.is_ready() {
+            was_ready = true;
+            event(format_args!("The gateway takes Logons: {addresses}"));
+            args.ready_file.as_ref().map_or(Ok(()), |path| publish(path, &addresses))?;
+        }
+        if wants_reload.swap(false, SeqCst) {
+            reload(&gateway);
+        }
+        gateway.connections.end_unknown(false);
+        gateway.sessions.forget_old(2 * gateway.settings.keys.connections_max);
+    }
+    stop(&gateway);
+    args.ready_file.iter().for_each(|path| _ = std::fs::remove_file(path));
+    Ok(())
+}
+
+/// Opens the ports and starts the threads. Returns the addresses, as the ready file has them.
+fn start(
+    gateway: &Arc<Gateway>,
+    listen: SocketAddr,
+    metrics: Option<SocketAddr>,
+) -> Result<String> {
+    let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
+    let open = |key: &str, address| {
+        let _inside = runtime.enter();
+        bind(address).map_err(|why| {
+            let what = format!("is {address}, which cannot be opened: {why}");
+            gateway.settings.refuse(key, &what, "Choose a free port of this host")
+        })
+    };
+    let firms = open("listen", listen)?.into_std()?;
+    firms.set_nonblocking(false)?;
+    let mut addresses = format!("fix={}", firms.local_addr()?);
+    if let Some(listener) = metrics.map(|address| open("metrics", address)).transpose()? {
+        addresses += &format!(" fix_metrics={}", listener.local_addr()?);
+        spawn(gateway, "fix-metrics", move |it| runtime.block_on(status::serve(it, listener)))?;
+    }
+    spawn(gateway, "fix-register", register::follow)?;
+    spawn(gateway, "fix-instruments", instruments::follow)?;
+    spawn(gateway, "fix-visitor", visitor::run)?;
+    spawn(gateway, "fix-log", |gateway| {
+        loop {
+            std::thread::sleep(EVERY);
+            gateway.log.write();
+        }
+    })?;
+    spawn(gateway, "fix-acceptor", move |gateway| acceptor::accept(gateway, &firms))?;
+    Ok(addresses)
+}
+
+fn bind(address: SocketAddr) -> std::io::Result<TcpListener> {
+    let socket = if address.is_ipv4() { TcpSocket::new_v4() } else { TcpSocket::new_v6() }?;
+    socket.set_reuseaddr(true)?;
+    socket.bind(address)?;
+    socket.listen(BACKLOG)
+}
+
+fn raise_file_limit(connections_max: usize) {
+    let files = getrlimit(Resource::Nofile);
+    // If the limit stays, the event below says so.
+    let _ = setrlimit(Resource::Nofile, Rlimit { current: files.maximum, ..files });
+    let needed = (connections_max as u64 + 64) * FILES_PER_CONNECTION;
+    if let Some(limit) = getrlimit(Resource::Nofile).current.filter(|limit| *limit < needed) {
+        event(format_args!(
+            "connections_max needs {needed} open files, and the limit is {limit}. Raise \
+             LimitNOFILE (ulimit -n)."
+        ));
+    }
+}
+
+/// Writes the file by a rename, so that a reader never sees a part of it.
+fn publish(path: &Path, addresses: &str) -> Result<()> {
+    let half = path.with_extension("half");
+    std::fs::write(&half, format!("{addresses}\n"))
+        .and_then(|()| std::fs::rename(&half, path))
+        .with_context(|| format!("the ready file {} cannot be written", path.display()))
+}
+
+fn reload(gateway: &Gateway) {
+    match gateway.settings.tls() {
+        Ok(tls) => {
+            *lock(&gateway.tls) = tls.map(Arc::new);
+            event(format_args!("The files of TLS are read again. New connections use them."));
+        }
+        Err(why) => event(format_args!("The files of TLS stay as they were. {why}")),
+    }
+}
+
+/// Waits while every session's thread logs its firm out.
+fn stop(gateway: &Gateway) {
+    let _ = sd_notify::notify(&[NotifyState::Stopping]);
+    let began = Instant::now();
+    while gateway.connections.count() > 0 && began.elapsed() < STOP_WAIT {
+        gateway.connections.end_unknown(true);
+        std::thread::sleep(EVERY / 5);
+    }
+    gateway.log.write();
+    event(format_args!("The gateway has stopped."));
+}

@@ -1,0 +1,112 @@
+//! Which sessions a thread of this gateway holds, and the state of those that have just left.
+//!
+//! Invariants: one thread holds a session at a time. Kept state only spares the next Logon a
+//! search of the log.
+//! Limits: [`TAKE_WAIT`], [`KEPT_FOR`].
+
+use gavel_admin::lock;
+use gavel_client::LastReport;
+use gavel_fix::Session;
+use std::collections::HashMap;
+use std::sync::{Condvar, Mutex, PoisonError};
+use std::time::{Duration, Instant};
+
+/// The longest time for which a Logon waits for the end of the session's last connection.
+const TAKE_WAIT: Duration = Duration::from_secs(3);
+const KEPT_FOR: Duration = Duration::from_secs(600);
+
+/// A session without a connection.
+pub(crate) struct Kept {
+    pub(crate) session: Session,
+    /// The last report that it has read. The node confirms that its log still has it.
+    pub(crate) last: LastReport,
+}
+
+/// A session as `/sessions` shows it.
+#[derive(Clone, Debug, serde::Serialize)]
+pub(crate) struct Shown {
+    pub(crate) name: String,
+    pub(crate) session: String,
+    pub(crate) address: String,
+    pub(crate) logged_on: bool,
+    pub(crate) has_primary: bool,
+    pub(crate) next_in: u64,
+    pub(crate) next_out: u64,
+    pub(crate) live_orders: u64,
+    pub(crate) unsent: u64,
+}
+
+enum Slot {
+    Held(Option<Shown>),
+    Kept(Instant, Box<Kept>),
+}
+
+#[derive(Default)]
+pub(crate) struct Sessions {
+    slots: Mutex<HashMap<u64, Slot>>,
+    freed: Condvar,
+}
+
+/// A thread's hold on a session. Dropping it frees the session, and keeps `kept`.
+pub(crate) struct Held<'a> {
+    sessions: &'a Sessions,
+    id: u64,
+    pub(crate) kept: Option<Box<Kept>>,
+}
+
+impl Sessions {
+    /// `None` if another thread holds the session, and goes on doing so.
+    pub(crate) fn take(&self, id: u64) -> Option<Held<'_>> {
+        let is_held =
+            |slots: &mut HashMap<u64, Slot>| matches!(slots.get(&id), Some(Slot::Held(_)));
+        let waited = self.freed.wait_timeout_while(lock(&self.slots), TAKE_WAIT, is_held);
+        let (mut slots, _) = waited.unwrap_or_else(PoisonError::into_inner);
+        if is_held(&mut slots) {
+            return None;
+        }
+        let kept = match slots.insert(id, Slot::Held(None)) {
+            Some(Slot::Kept(_, kept)) => Some(kept),
+            _ => None,
+        };
+        Some(Held { sessions: self, id, kept })
+    }
+
+    /// The sessions that have a connection, by name.
+    pub(crate) fn shown(&self) -> Vec<Shown> {
+        let shown = |slot: &Slot| if let Slot::Held(shown) = slot { shown.clone() } else { None };
+        let mut all: Vec<_> = lock(&self.slots).values().filter_map(shown).collect();
+        all.sort_by(|a, b| a.name.cmp(&b.name));
+        all
+    }
+
+    /// Forgets the sessions that left long ago; all that have left, if there are over `most`.
+    pub(crate) fn forget_old(&self, most: usize) {
+        let mut slots = lock(&self.slots);
+        let is_full = slots.len() > most;
+        let is_old = |_: &u64, slot: &mut Slot| match slot {
+            Slot::Kept(since, _) => is_full || since.elapsed() > KEPT_FOR,
+            Slot::Held(_) => false,
+        };
+        let old: Vec<_> = slots.extract_if(is_old).collect();
+        // Freeing their memory takes time, in which other threads need the lock.
+        drop(slots);
+        drop(old);
+    }
+}
+
+impl Held<'_> {
+    pub(crate) fn show(&self, shown: Shown) {
+        lock(&self.sessions.slots).insert(self.id, Slot::Held(Some(shown)));
+    }
+}
+
+impl Drop for Held<'_> {
+    fn drop(&mut self) {
+        let mut slots = lock(&self.sessions.slots);
+        match self.kept.take() {
+            Some(kept) => slots.insert(self.id, Slot::Kept(Instant::now(), kept)),
+            None => slots.remove(&self.id),
+        };
+        self.sessions.freed.notify_all();
+    }
+}

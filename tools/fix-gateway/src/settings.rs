@@ -1,0 +1,271 @@
+//! The gateway's configuration: its file, the flags that override it, and the files that it names.
+//!
+//! Invariants: default.toml has every key at its default. Passwords cross a network only under TLS
+//! or with `allow_plaintext`. An open gateway listens on loopback only.
+
+use crate::ServeArgs;
+use anyhow::{Result, anyhow};
+use gavel_admin::client::{Client, Credentials};
+use gavel_admin::tls::{Identity, ServerTls};
+use gavel_client::Key;
+use gavel_config::{ConfigError, expand, from_toml};
+use gavel_io::credentials::is_exposed;
+use std::net::{SocketAddr, ToSocketAddrs};
+use std::os::unix::fs::PermissionsExt;
+use std::path::{Path, PathBuf};
+
+pub(crate) const DEFAULT_TOML: &str = include_str!("../default.toml");
+const MANUAL: &str = "`gavel fix serve --print-config` explains every key";
+/// The highest `connections_max`. Each connection takes a thread.
+const CONNECTIONS_MOST: usize = 16_384;
+
+/// The keys of the file, which default.toml explains.
+#[derive(Clone, Debug, PartialEq, serde::Deserialize)]
+#[serde(default, deny_unknown_fields)]
+pub(crate) struct Keys {
+    listen: String,
+    metrics: String,
+    nodes: Vec<String>,
+    key: String,
+    pub(crate) admin: Vec<String>,
+    admin_token_file: String,
+    admin_ca: String,
+    tls_cert: String,
+    tls_key: String,
+    client_ca: String,
+    allow_plaintext: bool,
+    log_dir: String,
+    pub(crate) log_keep_days: u32,
+    pub(crate) connections_max: usize,
+    pub(crate) messages_per_s: u32,
+    pub(crate) open: bool,
+    pub(crate) open_target: String,
+    pub(crate) open_senders: Vec<String>,
+    pub(crate) open_echo: bool,
+}
+
+impl Default for Keys {
+    fn default() -> Self {
+        Self {
+            listen: "127.0.0.1:9880".into(),
+            metrics: "127.0.0.1:9881".into(),
+            nodes: vec!["127.0.0.1:9010".into()],
+            key: String::new(),
+            admin: vec!["http://127.0.0.1:8080".into()],
+            admin_token_file: String::new(),
+            admin_ca: String::new(),
+            tls_cert: String::new(),
+            tls_key: String::new(),
+            client_ca: String::new(),
+            allow_plaintext: false,
+            log_dir: String::new(),
+            log_keep_days: 30,
+            connections_max: 2_048,
+            messages_per_s: 0,
+            open: false,
+            open_target: gavel_venue::fix::DEFAULT_TARGET.into(),
+            open_senders: Vec::new(),
+            open_echo: false,
+        }
+    }
+}
+
+/// The keys in force, with the file that they came from.
+pub(crate) struct Settings {
+    pub(crate) keys: Keys,
+    file: String,
+    text: String,
+}
+
+/// What the settings' addresses and files hold at the start.
+pub(crate) struct Loaded {
+    pub(crate) listen: SocketAddr,
+    pub(crate) metrics: Option<SocketAddr>,
+    pub(crate) nodes: Vec<SocketAddr>,
+    pub(crate) key: Option<Key>,
+    pub(crate) credentials: Credentials,
+    pub(crate) tls: Option<ServerTls>,
+    pub(crate) log_dir: Option<PathBuf>,
+}
+
+impl Settings {
+    pub(crate) fn read(args: &ServeArgs) -> Result<Self> {
+        let mut settings = match &args.config {
+            Some(path) => Self::parse(&path.display().to_string(), gavel_text::read(path)?)?,
+            None => Self::parse("the command line", String::new())?,
+        };
+        let keys = &mut settings.keys;
+        args.listen.iter().for_each(|it| keys.listen.clone_from(it));
+        args.metrics.iter().for_each(|it| keys.metrics.clone_from(it));
+        args.nodes.iter().for_each(|it| keys.nodes.clone_from(it));
+        args.admin.iter().for_each(|it| keys.admin.clone_from(it));
+        keys.open |= args.open;
+        Ok(settings)
+    }
+
+    fn parse(file: &str, text: String) -> Result<Self> {
+        let keys = toml::from_str(&text).map_err(|error| from_toml(file, &text, &error, MANUAL))?;
+        Ok(Self { keys, file: file.into(), text })
+    }
+
+    /// Checks the keys, resolves the addresses and reads the files.
+    pub(crate) fn load(&self) -> Result<Loaded> {
+        let keys = &self.keys;
+        let (listen, tls) = (self.address("listen", &keys.listen)?, self.tls()?);
+        let is_local = listen.ip().to_canonical().is_loopback();
+        if keys.open && !is_local {
+            let fix = "Listen on 127.0.0.1, or add the sessions with `gavel fix add`";
+            return Err(self.refuse("open", "would let a whole network trade", fix));
+        }
+        if !is_local && tls.is_none() && !keys.allow_plaintext {
+            let fix = "Set tls_cert and tls_key, or allow_plaintext = true on a private line";
+            return Err(self.refuse("listen", "is beyond loopback, and TLS is off", fix));
+        }
+        if !(1..=CONNECTIONS_MOST).contains(&keys.connections_max) {
+            let fix = format!("Choose 1 to {CONNECTIONS_MOST}");
+            return Err(self.refuse("connections_max", "is out of range", &fix));
+        }
+        let metrics = (keys.metrics != "off").then(|| self.address("metrics", &keys.metrics));
+        let key = self.secret("key", &keys.key)?.map(|path| Key::read(&path)).transpose();
+        Ok(Loaded {
+            listen,
+            metrics: metrics.transpose()?,
+            nodes: self.nodes()?,
+            key: key.map_err(|why| self.unreadable("key", &why))?,
+            credentials: self.credentials()?,
+            tls,
+            log_dir: self.path("log_dir", &keys.log_dir)?,
+        })
+    }
+
+    /// Reads the files of TLS; `None` if it is off.
+    pub(crate) fn tls(&self) -> Result<Option<ServerTls>> {
+        let Keys { tls_cert, tls_key, client_ca, .. } = &self.keys;
+        self.secret("tls_key", tls_key)?;
+        let ca = self.text_of("client_ca", client_ca)?;
+        let identity =
+            match (self.text_of("tls_cert", tls_cert)?, self.text_of("tls_key", tls_key)?) {
+                (Some(chain_pem), Some(key_pem)) => Identity { chain_pem, key_pem },
+                (None, None) if ca.is_none() => return Ok(None),
+                (chain, _) => {
+                    let key = if chain.is_none() { "tls_cert" } else { "tls_key" };
+                    return Err(self.refuse(
+                        key,
+                        "is missing",
+                        "TLS needs both tls_cert and tls_key",
+                    ));
+                }
+            };
+        let refuse =
+            |why| self.refuse("tls_cert", &format!("is unusable: {why}"), "Check the files");
+        ServerTls::new(&identity, ca.as_deref()).map(Some).map_err(refuse)
+    }
+
+    fn credentials(&self) -> Result<Credentials> {
+        let Keys { admin, admin_token_file, admin_ca, .. } = &self.keys;
+        self.secret("admin_token_file", admin_token_file)?;
+        let token = self.text_of("admin_token_file", admin_token_file)?.map(|it| it.trim().into());
+        let ca_pem = self.text_of("admin_ca", admin_ca)?;
+        let credentials = Credentials { token, ca_pem, identity: None };
+        let fix = "Name each node's admin API, such as https://10.0.0.1:8080";
+        if admin.is_empty() {
+            return Err(self.refuse("admin", "is empty", fix));
+        }
+        for url in admin.iter().filter(|place| !crate::nodes::is_directory(place)) {
+            let refuse = |why| self.refuse("admin", &format!("has {url:?}: {why}"), fix);
+            Client::new(url, &credentials).map_err(refuse)?;
+        }
+        Ok(credentials)
+    }
+
+    /// The nodes' addresses. A name without one is passed over, since its host may be down.
+    fn nodes(&self) -> Result<Vec<SocketAddr>> {
+        let (mut all, fix) = (Vec::new(), "Name each node's order port as HOST:PORT");
+        for node in &self.keys.nodes {
+            match node.trim().to_socket_addrs() {
+                Ok(found) => all.extend(found),
+                Err(why) if why.kind() == std::io::ErrorKind::InvalidInput => {
+                    return Err(self.refuse("nodes", &format!("has {node:?}"), fix));
+                }
+                Err(why) => crate::gateway::event(format_args!("{node} has no address: {why}.")),
+            }
+        }
+        if all.is_empty() { Err(self.refuse("nodes", "has no address", fix)) } else { Ok(all) }
+    }
+
+    fn address(&self, key: &str, text: &str) -> Result<SocketAddr> {
+        let fix = "Write IP:PORT, such as 127.0.0.1:9880";
+        text.trim().parse().map_err(|_| self.refuse(key, &format!("is {text:?}"), fix))
+    }
+
+    /// The path that a key names; `None` if it is empty.
+    fn path(&self, key: &str, written: &str) -> Result<Option<PathBuf>> {
+        let path = (!written.is_empty()).then(|| expand(written, |name| std::env::var(name).ok()));
+        path.transpose().map_err(|(what, fix)| self.refuse(key, &what, fix))
+    }
+
+    /// As [`Self::path`], for a file that other users must not be able to read.
+    fn secret(&self, key: &str, written: &str) -> Result<Option<PathBuf>> {
+        let mode = |path: &Path| Some(path.metadata().ok()?.permissions().mode());
+        match self.path(key, written)? {
+            Some(path) if mode(&path).is_some_and(|mode| is_exposed(&path, mode)) => {
+                let fix = format!("Run chmod 600 {}", path.display());
+                Err(self.refuse(key, "names a file that other users can read", &fix))
+            }
+            path => Ok(path),
+        }
+    }
+
+    fn text_of(&self, key: &str, written: &str) -> Result<Option<String>> {
+        let text = self.path(key, written)?.map(|path| gavel_text::read(&path));
+        text.transpose().map_err(|why| self.unreadable(key, &why))
+    }
+
+    fn unreadable(&self, key: &str, why: &gavel_text::Error) -> anyhow::Error {
+        let cause = std::error::Error::source(why).map(|it| format!(": {it}")).unwrap_or_default();
+        let what = format!("cannot be read: {why}{cause}");
+        self.refuse(key, what.trim_end_matches('.'), "Check the file")
+    }
+
+    pub(crate) fn refuse(&self, key: &str, what: &str, fix: &str) -> anyhow::Error {
+        let names = |line: &str| line.split('=').next().is_some_and(|name| name.trim() == key);
+        let line = self.text.lines().position(names).map(|at| at + 1);
+        let (file, what, fix) = (self.file.clone(), format!("{key} {what}"), fix.into());
+        anyhow!(ConfigError { file, line, what, fix })
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_printed_configuration_has_the_defaults_and_listens_on_loopback() {
+        let settings = Settings::parse("default.toml", DEFAULT_TOML.into()).unwrap();
+        assert_eq!(settings.keys, Keys::default());
+        assert!(settings.load().unwrap().listen.ip().is_loopback());
+    }
+
+    #[test]
+    fn an_unsafe_or_wrong_configuration_is_refused_with_its_line() {
+        let dir = tempfile::tempdir().unwrap();
+        let exposed = dir.path().join("gateway.key");
+        std::fs::write(&exposed, "00".repeat(32)).unwrap();
+        std::fs::set_permissions(&exposed, PermissionsExt::from_mode(0o644)).unwrap();
+        for (line, said) in [
+            ("listen = '0.0.0.0:9880'", "TLS is off"),
+            ("open = true\nlisten = '0.0.0.0:9880'\nallow_plaintext = true", "whole network"),
+            ("listen = '9880'", "Write IP:PORT"),
+            ("lisen = ''", "unknown field"),
+            ("nodes = ['127.0.0.1']", "as HOST:PORT"),
+            ("admin = ['https://127.0.0.1:1']", "CA's certificate"),
+            ("tls_cert = '/no/such.pem'", "/no/such.pem"),
+            ("connections_max = 0", "1 to 16384"),
+            (&format!("key = '{}'", exposed.display()), "chmod 600"),
+        ] {
+            let loaded = Settings::parse("fix.toml", format!("\n{line}")).and_then(|it| it.load());
+            let error = loaded.err().unwrap().to_string();
+            assert!(error.starts_with("fix.toml:2") && error.contains(said), "{error}");
+        }
+    }
+}

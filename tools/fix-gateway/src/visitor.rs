@@ -1,0 +1,52 @@
+//! Renews the checkpoints of sessions whose firms are away.
+//!
+//! A node deletes its oldest stored reports first, whoever needs them. A checkpoint holds a
+//! session's numbers and orders, so one that is renewed outlasts any absence.
+//!
+//! Invariants: only a session that no gateway has had for [`AWAY_S`] is visited, which is longer
+//! than any cancel-on-disconnect waits. A visit counts as such a use, so gateways share the work.
+
+use crate::gateway::Gateway;
+use crate::link::Link;
+use gavel_admin::model::FixSessions;
+use gavel_venue::fix::comp_ids;
+use std::hash::{BuildHasher, RandomState};
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+
+const AWAY_S: u64 = 300;
+/// The longest pause between two rounds. Its length is random, so that gateways seldom meet.
+const PAUSE_MS_MAX: u64 = 120_000;
+/// The longest time for which a round trusts its list of who is away.
+const ROUND: Duration = Duration::from_secs(1);
+
+/// Visits sessions for as long as the process runs.
+pub(crate) fn run(gateway: &Arc<Gateway>) {
+    loop {
+        std::thread::sleep(Duration::from_millis(RandomState::new().hash_one(0) % PAUSE_MS_MAX));
+        while gateway.is_ready() && round(gateway) {}
+    }
+}
+
+/// Visits the sessions that are due, those away longest first. Returns true if some are left.
+fn round(gateway: &Gateway) -> bool {
+    let Ok(FixSessions { mut sessions }) = gateway.nodes.read("fix/sessions") else { return false };
+    sessions.retain(|it| it.away_s.is_some_and(|away_s| away_s >= AWAY_S));
+    sessions.sort_by_key(|it| std::cmp::Reverse(it.away_s));
+    let (began, mut has_visited) = (Instant::now(), false);
+    for definition in sessions.iter().filter_map(|it| it.definition.as_ref()) {
+        if began.elapsed() > ROUND {
+            return has_visited;
+        }
+        let entry = gateway.register.find(comp_ids(definition));
+        let Some(entry) = entry.filter(|it| it.terms.definition.disabled.is_none()) else {
+            continue;
+        };
+        let Some(mut held) = gateway.sessions.take(entry.id) else { continue };
+        let Ok(mut link) = Link::new(gateway, &entry, held.kept.take(), true) else { continue };
+        link.session.visit(gateway.now());
+        held.kept = link.finish(false);
+        has_visited |= held.kept.is_some();
+    }
+    false
+}
