@@ -15,7 +15,7 @@ use crate::rate::Rate;
 use crate::register::Entry;
 use crate::sessions::{Held, Shown};
 use crate::stream::Stream;
-use gavel_fix::{Now, Status};
+use gavel_fix::{Close, Now, Status};
 use gavel_types::{Nanos, SessionUuid};
 use gavel_venue::fix::{comp_ids, resets};
 use std::hash::{BuildHasher, RandomState};
@@ -44,6 +44,9 @@ const WAIT_IN_A_CROWD: Duration = Duration::from_millis(250);
 const WAIT_BRIEFLY: Duration = Duration::from_millis(10);
 /// The interval at which the scheduled resets are computed again.
 const SCHEDULE_NS: u64 = 3_600_000_000_000;
+
+/// The reason of an end at which another gateway has the session.
+const ELSEWHERE: &str = "elsewhere";
 
 /// Why a connection ends.
 struct End {
@@ -124,6 +127,9 @@ pub(crate) fn serve<'a>(gateway: &'a Arc<Gateway>, admitted: Admitted, mut held:
     if let Some(why) = connection.link.fault.as_ref().filter(|_| !connection.counted.is_logged_on) {
         refuse(gateway, peer, Refusal::Node, &format!("{}: {why}", connection.name));
         connection.output = logon.refusal("The venue cannot take the session now", gateway.now());
+    }
+    if end.reason == ELSEWHERE && !connection.counted.is_logged_on {
+        refuse(gateway, peer, Refusal::LoggedOn, &format!("{}: {}", connection.name, end.text));
     }
     connection.finish(&end);
 }
@@ -334,7 +340,10 @@ impl Connection<'_> {
         let has_waited = |since: Nanos, ns| now.mono.since(since) > ns;
         // A firm may close its side right after its Logout, which then still has to reach the log.
         let is_done = || self.input_bytes == 0 && self.link.session.status().is_logged_on;
-        if let Some(close) = self.link.session.closed() {
+        let closed = self.link.session.closed();
+        if closed == Some(Close::NoPrimary) && self.link.is_elsewhere {
+            end(ELSEWHERE, "it is logged on at another gateway")
+        } else if let Some(close) = closed {
             let is_logout = close.is_logout() && !self.is_sent_away;
             Some(End { reason: close.name(), text: close.to_string(), is_logout })
         } else if let Some(why) = &self.link.fault {

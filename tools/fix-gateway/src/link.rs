@@ -32,6 +32,8 @@ pub(crate) struct Link<'a> {
     heard: Vec<(ReportNo, Heard)>,
     /// An operator has ended the binary connection.
     pub(crate) is_dismissed: bool,
+    /// The primary has last answered that another gateway has the session.
+    pub(crate) is_elsewhere: bool,
     /// Why the binary session cannot go on.
     pub(crate) fault: Option<String>,
 }
@@ -119,9 +121,19 @@ impl<'a> Link<'a> {
         let kept = kept.filter(|it| it.last.number.0 > 0);
         let client = connect(&client_config, kept.as_ref().map(|it| it.last))?;
         let session = kept.map_or_else(|| Session::new(config_of(gateway, entry)), |it| it.session);
-        let (replay, heard, is_dismissed, fault) = (None, Vec::new(), false, None);
-        let mut link =
-            Self { gateway, client_config, client, session, replay, heard, is_dismissed, fault };
+        let (replay, heard, fault, is_dismissed, is_elsewhere) =
+            (None, Vec::new(), None, false, false);
+        let mut link = Self {
+            gateway,
+            client_config,
+            client,
+            session,
+            replay,
+            heard,
+            is_dismissed,
+            is_elsewhere,
+            fault,
+        };
         link.configure(entry);
         Ok(link)
     }
@@ -153,11 +165,12 @@ impl<'a> Link<'a> {
                 heard.push((it.number, Heard::Report(it.stamp, Report::from(&it.body))));
             }
             Event::HistoryLost { from, until } => heard.push((from, Heard::Lost(until))),
-            Event::Established(_) => is_new = true,
+            Event::Established(_) => (is_new, self.is_elsewhere) = (true, false),
             Event::Disconnected(reason) => {
                 is_lost = true;
                 let dismissal = DisconnectReason::Terminated(TerminationCode::OperatorRequest);
                 self.is_dismissed |= reason == dismissal;
+                self.is_elsewhere |= reason == DisconnectReason::AlreadyEstablished;
             }
             Event::RolledBack { .. } => self.fault = Some("the node's log is an older one".into()),
             _ => {}

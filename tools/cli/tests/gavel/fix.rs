@@ -61,6 +61,7 @@ fn a_firm_and_its_drop_copies_go_on_at_other_gateways_when_the_primarys_host_die
     buyer.order("11=bid-2|54=1|38=2|44=10");
     buyer.next().has("150=0|11=bid-2");
     sent.push(buyer.next().has("150=F|32=2"));
+    let twin = std::thread::spawn(move || Firm::new("B").try_log_on(third, "141=Y|").is_none());
     trade(cluster.addrs()[(primary + 1) % 3], "buy 1 @ 10\n");
     seller.log_on(third, "");
     sent.push(seller.next().has("43=Y|150=F|11=ask-1|1=house|14=5|151=5|6=10"));
@@ -98,6 +99,10 @@ fn a_firm_and_its_drop_copies_go_on_at_other_gateways_when_the_primarys_host_die
     let kinds: String = (0..12).map(|_| all.next().get(150).to_owned()).collect();
     assert_eq!(kinds, "00FF0FF0FFHH");
     all.is_quiet();
+    assert!(twin.join().unwrap(), "a second connection of a session gets no answer");
+    buyer.is_quiet();
+    let events = fs::read_to_string(gateways.0[(primary + 2) % 3].events()).unwrap();
+    assert!(events.contains("B: it is logged on at another gateway"), "{events}");
 }
 
 /// Creates NAME.pem and NAME.key: a certificate of the authority `ca`, or that authority's own.

@@ -11,7 +11,7 @@ use super::{File, Finding, Tree};
 
 /// Each program, and the folders that define its command line.
 const PROGRAMS: &[(&str, &[&str])] = &[
-    ("gavel", &["tools/cli/src/", "tools/drills/src/"]),
+    ("gavel", &["tools/cli/src/", "tools/drills/src/", "tools/fix-gateway/src/"]),
     ("gaveld", &["engine/node/src/"]),
     ("gavel-tune", &["tuning/src/"]),
     ("gavel-load", &["tools/load/src/"]),
