@@ -68,6 +68,9 @@ const SYSTEM_RUNS: &[SystemRun] = &[
         "day-cluster",
         day!("--nodes 3 --ack quorum --kill-at 50 --trades-out {RELEASE}/trades.csv"),
     ),
+    with_data("day-itch", day!("--nodes 3 --kill-at 50 --itch-out {RELEASE}/day.itch")),
+    with_data("itch-readers", ITCH_READERS),
+    with_host("feed-drill", gavel!("lab drill feed --ack local --trials 3 --json")),
     always("failover", gavel!("drill failover --trials 5 --json")),
     with_host("cluster-storm", gavel!("drill storm --seconds 0")),
     always("demo-cluster", "cargo xtask demo cluster"),
@@ -76,6 +79,10 @@ const SYSTEM_RUNS: &[SystemRun] = &[
     // It builds a Debian image first.
     by_minute(32, always("ops-test", OPS_TEST)),
 ];
+
+const ITCH_READERS: &str = "cargo xtask itch {RELEASE}/day.itch --day \
+    {GAVEL_DATA}/data/lobster/AMZN_5.script.csv.zst \
+    {GAVEL_DATA}/data/lobster/AMZN_2012-06-21_34200000_57600000_orderbook_5.csv.zst";
 
 const OPS_TEST: &str =
     "cargo xtask ops-test --short --only hosts,site,second-run,upgrade --binaries {RELEASE}";

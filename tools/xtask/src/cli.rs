@@ -46,6 +46,8 @@ enum Command {
     Test(TestArgs),
     /// The Python client: its wheel, and its tests against real nodes.
     Python(python::PythonArgs),
+    /// Two foreign readers, itch-book and meatpy, rebuild the books of an ITCH file.
+    Itch(crate::itch::ItchArgs),
     /// The long form of the fuzz tests, on stable Rust.
     ///
     /// Every test whose name begins with fuzz_ is one target; plain `cargo xtask test` runs each of
@@ -147,6 +149,7 @@ fn run(command: Command) -> anyhow::Result<bool> {
         Command::Tidy => tidy::run(&workspace),
         Command::Spec => spec::run(&workspace),
         Command::Test(args) => test::run(&workspace, &args),
+        Command::Itch(args) => crate::itch::run(&workspace, &args),
         Command::Python(args) => python::test(&workspace, &args),
         Command::Fuzz(args) => fuzz::run(&workspace, &args),
         Command::OpsTest(args) => {

@@ -17,6 +17,7 @@ mod diagrams;
 mod doctor;
 mod fuzz;
 mod hosts;
+mod itch;
 mod ops_test;
 mod package;
 mod python;
