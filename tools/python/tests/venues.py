@@ -85,16 +85,18 @@ class Cluster:
 
     def is_whole(self) -> bool:
         """True if every node is ready, so that one may fail."""
-        return all(_is_ready(node["admin"]) for node in self.nodes)
+        return all(page(node["admin"], "/readyz") is not None for node in self.nodes)
 
 
-def _is_ready(admin: str) -> bool:
+def page(admin: str, path: str) -> str | None:
+    """A page of the admin API; None unless its status is 200."""
     connection = http.client.HTTPConnection(admin, timeout=PATIENCE_S)
     try:
-        connection.request("GET", "/readyz")
-        return connection.getresponse().status == http.HTTPStatus.OK
-    except OSError:
-        return False
+        connection.request("GET", path)
+        with connection.getresponse() as response:
+            return response.read().decode() if response.status == http.HTTPStatus.OK else None
+    except (OSError, http.client.HTTPException):
+        return None
     finally:
         connection.close()
 

@@ -7,13 +7,14 @@
 `gavel.messages` has every message and code of the protocol.
 """
 
-from gavel import messages
+from gavel import feed, messages
 from gavel.address import Address
 from gavel.aio import AsyncClient
 from gavel.blocking import Client
 from gavel.config import Checkpoint, Options
 from gavel.errors import (
     AnswerLostError,
+    FeedError,
     GavelError,
     RejectedError,
     RolledBackError,
@@ -22,6 +23,7 @@ from gavel.errors import (
     WaitTimeoutError,
 )
 from gavel.events import Disconnected, Established, Event, HistoryLost, Request, RolledBack
+from gavel.feed import AsyncFeed, Feed
 from gavel.key import Key
 from gavel.messages import (
     AckRule,
@@ -39,6 +41,7 @@ __all__ = [
     "Address",
     "AnswerLostError",
     "AsyncClient",
+    "AsyncFeed",
     "CancelOnDisconnectType",
     "Checkpoint",
     "Client",
@@ -46,6 +49,8 @@ __all__ = [
     "Established",
     "Event",
     "ExecutionReportTrade",
+    "Feed",
+    "FeedError",
     "GavelError",
     "HistoryLost",
     "Instrument",
@@ -64,6 +69,7 @@ __all__ = [
     "WaitTimeoutError",
     "cancel",
     "cancel_all",
+    "feed",
     "list_instruments",
     "messages",
     "reduce",

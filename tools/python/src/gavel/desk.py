@@ -12,7 +12,8 @@ from gavel.address import Address, Addresses, parse_addresses
 from gavel.codec import Application
 from gavel.config import Checkpoint, Mark, Options
 from gavel.core.answers import refusal
-from gavel.core.connector import CLOSED, Connector
+from gavel.core.connector import Connector
+from gavel.core.link import CLOSED
 from gavel.driver import Driver, now
 from gavel.errors import (
     AnswerLostError,

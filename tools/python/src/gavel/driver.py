@@ -7,14 +7,13 @@ holds `lock`.
 
 import asyncio
 import math
-import os
 import threading
 import time
 from collections.abc import Callable
-from typing import Any, TypeVar, cast
+from typing import Any, TypeVar
 
-from gavel.address import Address
 from gavel.core.link import Dial, Link, Machine, Now, Send
+from gavel.sockets import Socket
 
 T = TypeVar("T")
 
@@ -26,56 +25,13 @@ def now() -> Now:
     return Now(time.monotonic(), time.time_ns())
 
 
-def _in_words(error: Exception) -> str:
-    """The system's own words for an error, without the address that asyncio adds."""
-    number = error.errno if isinstance(error, OSError) else None
-    return os.strerror(number) if number and number > 0 else str(error)
-
-
-class _Socket(asyncio.Protocol):
-    def __init__(self, driver: "Driver", link: Link) -> None:
-        self.driver = driver
-        self.link = link
-        self.transport: asyncio.Transport | None = None
-        self.task: asyncio.Task[None] | None = None
-
-    async def dial(self) -> None:
-        try:
-            await asyncio.get_running_loop().create_connection(lambda: self, *self.link.address)
-        except (OSError, UnicodeError) as error:
-            self.connection_lost(error)
-
-    def connection_made(self, transport: asyncio.BaseTransport) -> None:
-        self.transport = cast("asyncio.Transport", transport)
-        # A connection that was reset at once has no peer.
-        peer = Address(*(transport.get_extra_info("peername") or self.link.address)[:2])
-        self.driver.apply(self.driver.machine.on_open, self.link, peer)
-
-    def data_received(self, data: bytes) -> None:
-        self.driver.apply(self.driver.machine.on_bytes, self.link, data)
-
-    def connection_lost(self, exc: Exception | None) -> None:
-        reason = _in_words(exc) if exc else "the node closed the connection"
-        self.driver.apply(self.driver.machine.on_lost, self.link, reason)
-
-    def close(self) -> None:
-        if self.transport is None:
-            if self.task:
-                self.task.cancel()
-        elif self.transport.get_write_buffer_size():
-            # A node that does not read would keep a closing connection open for ever.
-            self.transport.abort()
-        else:
-            self.transport.close()
-
-
 class Driver:
     def __init__(self, machine: Machine) -> None:
         self.machine = machine
         self.lock = threading.Condition()
         self._loop: asyncio.AbstractEventLoop | None = None
         self._thread: threading.Thread | None = None
-        self._sockets: dict[Link, _Socket] = {}
+        self._sockets: dict[Link, Socket] = {}
         self._dialling: set[asyncio.Task[None]] = set()
         self._timer: asyncio.TimerHandle | None = None
         self._timer_at = math.inf
@@ -122,14 +78,12 @@ class Driver:
         actions, self.machine.actions = self.machine.actions, []
         for action in actions:
             if isinstance(action, Dial):
-                socket = self._sockets[action.link] = _Socket(self, action.link)
+                socket = self._sockets[action.link] = Socket(action.link, self.machine, self.apply)
                 socket.task = self._loop.create_task(socket.dial())
                 self._dialling.add(socket.task)
                 socket.task.add_done_callback(self._dialling.discard)
             elif isinstance(action, Send):
-                transport = self._sockets[action.link].transport
-                if transport and not transport.is_closing():
-                    transport.write(action.payload)
+                self._sockets[action.link].send(action.payload)
             else:
                 self._sockets.pop(action.link).close()
         if self._timer and (deadline < self._timer_at or self.machine.stopped):

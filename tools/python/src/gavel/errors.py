@@ -48,5 +48,9 @@ class RolledBackError(GavelError):
         self.rollback = rollback
 
 
+class FeedError(GavelError):
+    """A feed cannot be joined, or has sent a message that does not fit its books."""
+
+
 class UnreadError(GavelError):
     """The application has left too many events unread. The call works once it has read some."""

@@ -15,7 +15,7 @@ from gavel.address import Address
 from gavel.codec import DecodeError, Message
 from gavel.config import Options
 from gavel.core.ending import Ending, Next
-from gavel.core.link import Link, Machine, Now
+from gavel.core.link import CLOSED, Link, Machine, Now
 from gavel.core.route import Node, Route
 from gavel.core.session import TERMS_PER_GENERATION, Inquiry, Session, State
 from gavel.events import Disconnected
@@ -29,7 +29,6 @@ SILENCE_PART, PROBE_PAUSE_MIN_S, PROBE_PAUSE_MAX_S = 8, 0.005, 1.0
 PROBE_CONNECT_S, PROBE_ANSWER_S = 0.1, 0.25
 # How long a node may take to answer the Terminate of a client that closes.
 FAREWELL_S = 1.0
-CLOSED = "the client is closed"
 
 
 @dataclass(eq=False)
@@ -151,7 +150,7 @@ class Connector(Machine):
             self._lose(now, ending)
 
     def _dial(self, node: Node, due: float) -> _Connection:
-        return _Connection(node, self.dial(node.address), due)
+        return _Connection(node, self.dial(Link(node.address)), due)
 
     def _flush(self, main: _Connection) -> None:
         if self.session.out:

@@ -3,9 +3,13 @@
 from abc import ABC, abstractmethod
 from collections.abc import Sequence
 from dataclasses import dataclass
+from enum import Enum, auto
 from typing import NamedTuple
 
 from gavel.address import Address
+
+# Why a machine has stopped, if its application has asked for that.
+CLOSED = "the client is closed"
 
 
 class Now(NamedTuple):
@@ -13,11 +17,21 @@ class Now(NamedTuple):
     utc_ns: int
 
 
+class Transport(Enum):
+    STREAM = auto()  # a TCP connection
+    ASK = auto()  # UDP datagrams to and from one server
+    LISTEN = auto()  # UDP datagrams that are sent to a multicast group, or to this host
+
+
 @dataclass(eq=False)
 class Link:
-    """One TCP connection that a machine has asked for."""
+    """One socket that a machine has asked for."""
 
     address: Address
+    transport: Transport = Transport.STREAM
+    # The address of the interface that joins a group; if empty, of the one that leads `towards`.
+    interface: str = ""
+    towards: Address | None = None
 
 
 class Dial(NamedTuple):
@@ -51,8 +65,7 @@ class Machine(ABC):
         """What has come to an end since the last call, for the callers that wait for just that."""
         return ()
 
-    def dial(self, address: Address) -> Link:
-        link = Link(address)
+    def dial(self, link: Link) -> Link:
         self.actions.append(Dial(link))
         return link
 

@@ -1,0 +1,29 @@
+"""A subscriber of the market data feed, which keeps every instrument's book.
+
+| module | owns |
+|---|---|
+| `reader` | `Feed` and `AsyncFeed`: what an application calls |
+| `subscriber` | without I/O: lines, re-requests and snapshots -> each message once, in order |
+| `framing` | MoldUDP64 and SoupBinTCP |
+| `itch` | ITCH 5.0 messages, read as the wide channel's |
+| `books` | books and trades from messages |
+| `events` | what the application is told |
+"""
+
+from gavel.feed.books import Book, Level, RestingOrder, Trade
+from gavel.feed.events import FeedEvent, Joined, SessionEnded, Silent, Update
+from gavel.feed.reader import AsyncFeed, Feed
+
+__all__ = [
+    "AsyncFeed",
+    "Book",
+    "Feed",
+    "FeedEvent",
+    "Joined",
+    "Level",
+    "RestingOrder",
+    "SessionEnded",
+    "Silent",
+    "Trade",
+    "Update",
+]

@@ -1,0 +1,40 @@
+"""What a feed tells its application."""
+
+from dataclasses import dataclass
+
+from gavel.codec import Message
+from gavel.feed.books import Book, Trade
+
+
+@dataclass(frozen=True)
+class Joined:
+    """A snapshot has replaced all books."""
+
+    session: str
+    next: int  # the number of the first message that follows it
+    missed: int  # messages of this session since the last update, which the snapshot stands for
+
+
+@dataclass(frozen=True, slots=True)
+class Update:
+    """One message, which has just been applied to `book`."""
+
+    number: int
+    message: Message
+    book: Book | None  # None for a message about the whole session
+    trade: Trade | None
+
+
+@dataclass(frozen=True)
+class SessionEnded:
+    """The session's last message has come. The next session begins with `Joined`."""
+
+    session: str
+
+
+@dataclass(frozen=True)
+class Silent:
+    """Neither line carries the session, not even its heartbeats. The books may be out of date."""
+
+
+FeedEvent = Joined | Update | SessionEnded | Silent

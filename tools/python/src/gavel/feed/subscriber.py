@@ -1,0 +1,272 @@
+"""A feed's messages, each once and in order: datagrams, bytes and times in; a queue out.
+
+The lines are arbitrated by message number. A gap that the other line does not fill is requested,
+from one node after the other. A snapshot begins the stream, and begins it again when a gap cannot
+be mended, the session has ended or was replaced, or the application has fallen too far behind.
+"""
+
+import math
+from collections import deque
+from collections.abc import Callable, Sequence
+from dataclasses import dataclass, field
+from typing import NamedTuple
+
+from gavel.address import Address
+from gavel.codec import DecodeError, Message
+from gavel.core.link import Link, Machine, Now, Transport
+from gavel.feed import framing
+from gavel.feed.events import SessionEnded, Silent
+from gavel.feed.framing import Packet
+from gavel.messages import FeedSnapshotEnd
+
+# How long a gap waits for the other line, in seconds.
+GRACE_S = 0.002
+# How long a request waits for its answer. It doubles with each request that gets none.
+ANSWER_S, ANSWER_MAX_S = 0.02, 0.5
+# The requests in a row without an answer after which a gap counts as lost.
+REQUESTS_MAX = 8
+# The messages that a request asks for at most. The answer has those that fit one packet.
+REQUEST_COUNT = 1_000
+# The silence after which a session may be over. Heartbeats come every second.
+SILENCE_S = 2.5
+# How long a GLIMPSE server may take to accept, and how long it may be silent after that.
+CONNECT_S, GLIMPSE_S = 1.0, 5.0
+HEARTBEAT_S = 1.0
+# The pause after a snapshot has failed. It doubles each time.
+RETRY_S, RETRY_MAX_S = 0.01, 1.0
+# The most messages that wait for a gap to close, and the most packets that wait for a snapshot.
+# What does not fit is requested later.
+EARLY_MAX, HELD_MAX = 262_144, 16_384
+
+
+class Snapshot(NamedTuple):
+    session: str
+    next: int
+    messages: list[Message]
+
+
+class Numbered(NamedTuple):
+    number: int
+    raw: bytes
+
+
+@dataclass
+class Counters:
+    """What a subscriber has seen since it was made."""
+
+    requests: int = 0  # re-requests that were sent
+    snapshots: int = 0
+    foreign: int = 0  # packets of another session
+    malformed: int = 0  # datagrams that are no MoldUDP64 packet
+
+
+@dataclass
+class _Glimpse:
+    link: Link
+    due: float
+    heartbeat_at: float = math.inf
+    session: bytes = b""
+    unread: bytearray = field(default_factory=bytearray)
+    messages: list[Message] = field(default_factory=list)
+
+
+@dataclass(frozen=True)
+class Sources:
+    lines: Sequence[Link]
+    rerequest: Sequence[Address]
+    glimpse: Sequence[Address]
+
+
+class Subscriber(Machine):
+    def __init__(
+        self, sources: Sources, decode: Callable[[bytes], Message], unread_max: int
+    ) -> None:
+        super().__init__()
+        self.queue: deque[Snapshot | Numbered | SessionEnded | Silent] = deque()
+        self.counters = Counters()
+        # Why the last snapshot from each server has failed.
+        self.failures: dict[Address, str] = {}
+        self._sources = sources
+        self._decode = decode
+        self._unread_max = unread_max
+        self._requesters = [Link(address, Transport.ASK) for address in sources.rerequest]
+        self._is_listening = False
+        self._session = b""
+        # False while a snapshot is needed; packets are held meanwhile.
+        self._is_following = False
+        self._held: deque[Packet] = deque(maxlen=HELD_MAX)
+        self._early: dict[int, bytes] = {}
+        # The next number to deliver, one more than the highest that is known, and the last of all.
+        self._next = self._end = 0
+        self._final: int | None = None
+        self._heard_at = self._ask_at = math.inf
+        self._is_silent = False
+        self._unanswered = self._too_old = self._request_turn = 0
+        self._glimpse: _Glimpse | None = None
+        self._glimpse_at, self._retry_s, self._glimpse_turn = -math.inf, RETRY_S, 0
+
+    def rejoin(self) -> None:
+        """Stops delivering until a new snapshot has come."""
+        self._is_following = False
+        self._early.clear()
+
+    def step(self, now: Now) -> float:
+        if self.stopped:
+            return math.inf
+        if not self._is_listening:
+            self._is_listening = True
+            for link in [*self._sources.lines, *self._requesters]:
+                self.dial(link)
+        if self._is_following and now.mono >= self._ask_at:
+            self._ask(now)
+        if not self._is_silent and now.mono >= self._heard_at + SILENCE_S:
+            self._is_silent = True
+            self.queue.append(Silent())
+        silent_at = math.inf if self._is_silent else self._heard_at + SILENCE_S
+        return min(silent_at, self._ask_at if self._is_following else self._step_glimpse(now))
+
+    def on_open(self, now: Now, link: Link, peer: Address) -> None:
+        if self._glimpse and link is self._glimpse.link:
+            self.send(link, framing.SOUP_LOGIN)
+            self._glimpse.due = now.mono + GLIMPSE_S
+            self._glimpse.heartbeat_at = now.mono + HEARTBEAT_S
+
+    def on_lost(self, now: Now, link: Link, reason: str) -> None:
+        if self._glimpse and link is self._glimpse.link:
+            self._fail_glimpse(now, self._glimpse, reason)
+        elif link.transport is Transport.LISTEN:
+            on = f" on the interface {link.interface}" if link.interface else ""
+            self.stopped = self.stopped or f"cannot listen to {link.address}{on}: {reason}"
+
+    def on_bytes(self, now: Now, link: Link, received: bytes) -> None:
+        if link.transport is Transport.STREAM:
+            if self._glimpse and link is self._glimpse.link:
+                self._read_glimpse(now, self._glimpse, received)
+            return
+        try:
+            packet = framing.read_packet(received)
+        except DecodeError:
+            self.counters.malformed += 1
+            return
+        if link.transport is Transport.LISTEN and packet.session == self._session:
+            self._heard_at, self._is_silent = now.mono, False
+        if not self._is_following:
+            self._held.append(packet)
+        elif packet.session != self._session:
+            self.counters.foreign += 1
+            if now.mono >= self._heard_at + SILENCE_S:
+                self.rejoin()
+        elif link.transport is Transport.LISTEN or packet.messages:
+            self._take(now, packet, is_answer=link.transport is Transport.ASK)
+        elif packet.first > self._next and self._next < self._end:
+            # The node does not have the message any more, and names the oldest that it has.
+            self._too_old += 1
+            self._ask_at = now.mono
+
+    def _take(self, now: Now, packet: Packet, is_answer: bool = False) -> None:
+        before, early = self._next, self._early
+        self._end = max(self._end, packet.first + len(packet.messages))
+        if packet.is_end:
+            self._final = packet.first
+        is_in_turn = packet.first <= self._next
+        for number, raw in enumerate(packet.messages, packet.first):
+            if number >= self._next and (is_in_turn or len(early) < EARLY_MAX):
+                early[number] = raw
+        while self._next in early:
+            self.queue.append(Numbered(self._next, early.pop(self._next)))
+            self._next += 1
+        if self._next > before:
+            self._unanswered = self._too_old = 0
+        if self._next == self._end:
+            self._ask_at = math.inf
+        elif self._next > before or self._ask_at == math.inf:
+            self._ask_at = now.mono + (0 if is_answer else GRACE_S)
+        if self._next == self._final:
+            self.queue.append(SessionEnded(_name(self._session)))
+            self.rejoin()
+        elif len(self.queue) > self._unread_max:
+            self.queue.clear()
+            self.rejoin()
+
+    def _ask(self, now: Now) -> None:
+        if self._unanswered >= REQUESTS_MAX or self._too_old >= len(self._requesters):
+            self.rejoin()
+            return
+        self._request_turn += bool(self._unanswered)
+        link = self._requesters[self._request_turn % len(self._requesters)]
+        count = min(self._end - self._next, REQUEST_COUNT)
+        self.send(link, framing.rerequest(self._session, self._next, count))
+        self.counters.requests += 1
+        self._ask_at = now.mono + min(ANSWER_S * 2**self._unanswered, ANSWER_MAX_S)
+        self._unanswered += 1
+
+    def _step_glimpse(self, now: Now) -> float:
+        if self._glimpse and now.mono >= self._glimpse.due:
+            self._fail_glimpse(now, self._glimpse, "the server did not answer in time")
+        if not self._glimpse and now.mono >= self._glimpse_at:
+            servers = self._sources.glimpse
+            link = self.dial(Link(servers[self._glimpse_turn % len(servers)]))
+            self._glimpse = _Glimpse(link, now.mono + CONNECT_S)
+        if not (glimpse := self._glimpse):
+            return self._glimpse_at
+        if now.mono >= glimpse.heartbeat_at:
+            self.send(glimpse.link, framing.SOUP_HEARTBEAT)
+            glimpse.heartbeat_at = now.mono + HEARTBEAT_S
+        return min(glimpse.due, glimpse.heartbeat_at)
+
+    def _fail_glimpse(self, now: Now, glimpse: _Glimpse, reason: str) -> None:
+        self.hang_up(glimpse.link)
+        self.failures[glimpse.link.address] = reason
+        self._glimpse, self._glimpse_at = None, now.mono + self._retry_s
+        self._retry_s = min(2 * self._retry_s, RETRY_MAX_S)
+        self._glimpse_turn += 1
+
+    def _read_glimpse(self, now: Now, glimpse: _Glimpse, received: bytes) -> None:
+        glimpse.unread += received
+        glimpse.due = now.mono + GLIMPSE_S
+        try:
+            while (packet := framing.take_soup(glimpse.unread)) is not None:
+                kind, payload = packet[:1], packet[1:]
+                if kind == b"A":
+                    glimpse.session = payload[:10]
+                elif kind == b"J":
+                    why = "it has no session yet" if payload == b"S" else "it does not serve us"
+                    self._fail_glimpse(now, glimpse, f"the server refused the login: {why}")
+                    return
+                elif kind == b"S" and glimpse.session:
+                    message = self._decode(payload)
+                    if isinstance(message, FeedSnapshotEnd):
+                        self._join(now, glimpse, message.next_seq_no)
+                        return
+                    glimpse.messages.append(message)
+                elif kind not in (b"H", b"+"):
+                    raise DecodeError(f"a packet of the type {kind!r} came before its end")
+        except DecodeError as error:
+            self._fail_glimpse(now, glimpse, f"this is no snapshot of the channel: {error}")
+
+    def _join(self, now: Now, glimpse: _Glimpse, first: int) -> None:
+        is_same = glimpse.session == self._session
+        if is_same and (first < self._next or self._next == self._final):
+            self._fail_glimpse(now, glimpse, "the node is behind the messages that have come")
+            return
+        self.hang_up(glimpse.link)
+        self._glimpse, self._retry_s = None, RETRY_S
+        self._glimpse_at = now.mono + RETRY_S
+        self._session, self._is_following = glimpse.session, True
+        self._final = self._final if is_same else None
+        self._next, self._end = first, max(first, self._end if is_same else 0)
+        self._heard_at, self._is_silent = now.mono, False
+        self._ask_at, self._unanswered, self._too_old = math.inf, 0, 0
+        self.counters.snapshots += 1
+        self.queue.append(Snapshot(_name(self._session), first, glimpse.messages))
+        held, self._held = self._held, deque(maxlen=HELD_MAX)
+        self.counters.foreign += sum(packet.session != self._session for packet in held)
+        for packet in [Packet(self._session, first, [], is_end=False), *held]:
+            if not self._is_following:
+                self._held.append(packet)
+            elif packet.session == self._session:
+                self._take(now, packet)
+
+
+def _name(session: bytes) -> str:
+    return session.decode("ascii", "replace").strip()

@@ -1,0 +1,261 @@
+"""The feed's subscriber on virtual time, ITCH's bytes, and the books."""
+
+import dataclasses
+import random
+import struct
+from collections.abc import Iterable
+from decimal import Decimal
+
+import pytest
+
+from gavel import messages as m
+from gavel.address import Address
+from gavel.codec import DecodeError
+from gavel.core.link import Dial, Link, Now, Send, Transport
+from gavel.feed import Level, SessionEnded, Silent, Trade, itch
+from gavel.feed.books import ContradictionError, Market
+from gavel.feed.subscriber import Numbered, Snapshot, Sources, Subscriber
+
+DAY, NEXT_DAY = b"261226AB12", b"261227AB12"
+NODES = [Address("127.0.0.1", port) for port in (1, 2)]
+
+
+def message(kind: str, layout: str, *fields: object, locate: int = 3) -> bytes:
+    head = struct.pack(">cHH", kind.encode(), locate, 0) + (34_200 * 10**9).to_bytes(6, "big")
+    return head + struct.pack(f">{layout}", *fields)
+
+
+def add(ref: int, side: bytes, qty: int, price: int) -> bytes:
+    return message("A", "QcI8sI", ref, side, qty, b"GVL3    ", price)
+
+
+DIRECTORY = message("R", "8s2sI14s", b"GVL3    ", b"QN", 100, b"NCZ PNN N\0\0\0\0N")
+
+
+def packet(first: int, count: int, session: bytes = DAY) -> bytes:
+    """Messages that hold their own numbers."""
+    bodies = [b"%d" % number for number in range(first, first + count % 0xFFFF)]
+    head = struct.pack(">10sQH", session, first, count)
+    return head + b"".join(struct.pack(">H", len(body)) + body for body in bodies)
+
+
+def soup(*packets: bytes) -> bytes:
+    return b"".join(struct.pack(">H", len(packet)) + packet for packet in packets)
+
+
+class Stage:
+    """A subscriber, its clock, and what it has sent."""
+
+    def __init__(self, unread_max: int = 10**6) -> None:
+        self.lines = [Link(Address(f"239.0.0.{n}", 9), Transport.LISTEN) for n in (1, 2)]
+        self.subscriber = Subscriber(Sources(self.lines, NODES, NODES), itch.decode, unread_max)
+        self.time = self.deadline = 0.0
+        self.dialled: list[Link] = []
+        self.requests: list[tuple[Link, int, int]] = []
+        self.step()
+
+    def step(self) -> None:
+        self.deadline = self.subscriber.step(Now(self.time, 0))
+        for action in self.subscriber.actions:
+            if isinstance(action, Dial) and action.link.transport is Transport.STREAM:
+                self.dialled.append(action.link)
+            elif isinstance(action, Send) and action.link.transport is Transport.ASK:
+                first, count = struct.unpack(">10xQH", action.payload)
+                self.requests.append((action.link, first, count))
+        self.subscriber.actions.clear()
+
+    def wake(self) -> None:
+        assert self.time < self.deadline < 1_000
+        self.time = self.deadline
+        self.step()
+
+    def say(self, link: Link, *datagrams: bytes) -> None:
+        for datagram in datagrams:
+            self.subscriber.on_bytes(Now(self.time, 0), link, datagram)
+            self.step()
+
+    def glimpse(self, answer: bytes) -> Address:
+        while not self.dialled:
+            self.wake()
+        link = self.dialled.pop()
+        self.subscriber.on_open(Now(self.time, 0), link, link.address)
+        self.say(link, *(answer[at : at + 7] for at in range(0, len(answer), 7)))
+        return link.address
+
+    def snapshot(self, first: int, session: bytes = DAY) -> Address:
+        end = b"SG" + b"%20d" % first
+        return self.glimpse(soup(b"A" + session + b"%20d" % 1, b"H", b"S" + DIRECTORY, end, b"Z"))
+
+    def take(self) -> list[object]:
+        """The queue: a message as its number, a snapshot as its session and its next number."""
+        taken: list[object] = []
+        for queued in self.subscriber.queue:
+            if isinstance(queued, Numbered):
+                assert int(queued.raw) == queued.number
+                taken.append(queued.number)
+            else:
+                taken.append(queued[:2] if isinstance(queued, Snapshot) else queued)
+        self.subscriber.queue.clear()
+        return taken
+
+
+def joined(unread_max: int = 10**6) -> Stage:
+    stage = Stage(unread_max)
+    stage.snapshot(1)
+    stage.take()
+    return stage
+
+
+def test_a_late_joiner_goes_on_exactly_after_its_snapshot() -> None:
+    stage = Stage()
+    stage.say(stage.lines[0], packet(3, 4), packet(1, 9, NEXT_DAY), b"noise", packet(7, 2) + b"x")
+    assert stage.glimpse(soup(b"JS")) == NODES[0]
+    assert stage.snapshot(5) == NODES[1]
+    assert stage.take() == [(DAY.decode(), 5), 5, 6]
+    counters = stage.subscriber.counters
+    assert (counters.foreign, counters.malformed, counters.requests) == (1, 2, 0)
+
+
+def test_the_other_line_fills_a_gap_and_old_packets_ask_for_nothing() -> None:
+    stage = joined()
+    stage.say(stage.lines[0], packet(1, 2), packet(6, 2))
+    stage.say(stage.lines[1], packet(1, 3), packet(4, 3), packet(1, 1), packet(2, 0))
+    stage.wake()
+    assert (stage.take(), stage.requests) == ([*range(1, 8), Silent()], [])
+
+
+def test_a_heartbeat_reveals_a_lost_last_packet_which_is_requested_once() -> None:
+    stage = joined()
+    stage.say(stage.lines[0], packet(6, 0))
+    stage.wake()
+    stage.say(stage.lines[1], packet(6, 0), packet(6, 1))
+    [(node, first, count)] = stage.requests
+    assert (stage.time, first, count) == (0.002, 1, 5)
+    stage.say(node, packet(1, 3))
+    assert stage.requests[1:] == [(node, 4, 3)]
+    stage.say(node, packet(4, 3))
+    assert (stage.take(), len(stage.requests)) == ([*range(1, 7)], 2)
+
+
+@pytest.mark.parametrize("is_answered", [True, False])
+def test_a_gap_that_no_node_mends_leads_to_a_snapshot(is_answered: bool) -> None:
+    stage = joined()
+    stage.say(stage.lines[0], packet(1, 1), packet(50, 1))
+    while not stage.dialled:
+        asked = len(stage.requests)
+        stage.wake()
+        while is_answered and len(stage.requests) > asked:
+            asked += 1
+            stage.say(stage.requests[-1][0], packet(40, 0))
+    assert [link.address for link, _, _ in stage.requests] == NODES * (1 if is_answered else 4)
+    stage.snapshot(1)
+    stage.snapshot(51)
+    assert [it for it in stage.take() if it != Silent()] == [1, (DAY.decode(), 51)]
+
+
+def test_a_session_ends_after_its_last_message_and_is_not_joined_again() -> None:
+    stage = joined()
+    stage.say(stage.lines[0], packet(3, 0xFFFF), packet(1, 2), packet(1, 4, NEXT_DAY))
+    stage.snapshot(3)
+    stage.snapshot(4, NEXT_DAY)
+    assert stage.take() == [1, 2, SessionEnded(DAY.decode()), (NEXT_DAY.decode(), 4), 4]
+
+
+def test_a_foreign_session_counts_only_once_the_own_is_silent() -> None:
+    stage = joined()
+    stage.say(stage.lines[0], packet(1, 1, NEXT_DAY), packet(1, 1))
+    assert (stage.take(), stage.dialled) == ([1], [])
+    stage.wake()
+    stage.say(stage.lines[0], packet(2, 1, NEXT_DAY))
+    stage.snapshot(3, NEXT_DAY)
+    assert stage.take() == [Silent(), (NEXT_DAY.decode(), 3)]
+
+
+def test_an_application_that_falls_behind_gets_a_snapshot() -> None:
+    stage = joined(unread_max=10)
+    stage.say(stage.lines[0], packet(1, 11), packet(12, 2))
+    stage.snapshot(13)
+    assert stage.take() == [(DAY.decode(), 13), 13]
+
+
+@pytest.mark.parametrize("seed", range(10))
+def test_lossy_lines_and_lossy_answers_give_every_message_once(seed: int) -> None:
+    stage, dice, sent = joined(), random.Random(seed), 1
+    while sent < 3_000 or len(stage.subscriber.queue) < sent - 1:
+        count = dice.randrange(9) if sent < 3_000 else 0
+        for line in stage.lines:
+            first = max(sent - dice.randrange(3), 1)
+            if dice.random() > 0.3:
+                stage.say(line, packet(first, sent + count - first))
+        sent += count
+        stage.time += 0.001
+        stage.step()
+        while stage.requests:
+            node, first, count = stage.requests.pop()
+            if dice.random() > 0.1:
+                stage.say(node, packet(first, min(count, 20)))
+        assert not stage.dialled
+    assert stage.take() == list(range(1, sent))
+
+
+DAY_OF_ITCH = [
+    message("S", "c", b"O", locate=0),
+    DIRECTORY,
+    message("H", "8scc4s", b"GVL3    ", b"Q", b" ", b"    "),
+    add(4, b"B", 100, 995_000),
+    add(5, b"B", 50, 995_000),
+    add(6, b"S", 70, 1_000_001),
+    message("I", "QQc8sIIIcc", 5, 6, b"B", b"GVL3    ", 0, 0, 990_000, b"O", b" "),
+    message("C", "QIQcI", 4, 10, 1, b"N", 990_000),
+    message("Q", "Q8sIQc", 10, b"GVL3    ", 990_000, 2**62 + 1, b"O"),
+    message("E", "QIQ", 6, 20, 2),
+    message("X", "QI", 5, 5),
+    message("U", "QQII", 4, 12, 30, 995_000),
+    message("P", "QcI8sIQ", 0, b"B", 7, b"GVL3    ", 997_500, 3),
+    message("B", "Q", 3),
+    add(15, b"B", 1, 2_000_000_000),
+    message("D", "Q", 15),
+    message("H", "8scc4s", b"GVL3    ", b"H", b" ", b"    "),
+]
+
+
+def play(market: Market, messages: Iterable[bytes]) -> list[Trade]:
+    return [trade for raw in messages if (trade := market.apply(itch.decode(raw))[1])]
+
+
+def test_every_itch_message_has_its_effect() -> None:
+    market = Market()
+    assert play(market, DAY_OF_ITCH) == [
+        Trade(Decimal(99), 10, 2**62 + 1, None),
+        Trade(Decimal("100.0001"), 20, 2, m.Side.BUY),
+        Trade(Decimal("99.75"), 7, 3, None),
+    ]
+    book = market.books["GVL3"]
+    assert (book.state, book.instrument.round_lot) == (m.TradingState.CLOSED, 100)
+    assert book.bids() == [Level(Decimal("99.5"), 75, 2)]
+    assert book.asks(1) == [Level(Decimal("100.0001"), 50, 1)]
+    assert [(order.ref, order.qty) for order in book.orders(m.Side.BUY)] == [(5, 45), (12, 30)]
+    imbalance = (34_200 * 10**9, 3, 5, 6, m.ImbalanceSide.BUY, 99, m.CrossType.OPENING)
+    assert dataclasses.astuple(itch.decode(DAY_OF_ITCH[6])) == imbalance
+    play(market, [DIRECTORY])
+    assert market.books["GVL3"].bids() == book.bids() != []
+
+
+@pytest.mark.parametrize(
+    "raw",
+    [
+        add(5, b"S", 1, 1),
+        message("D", "Q", 4),
+        message("E", "QIQ", 6, 51, 9),
+        message("B", "Q", 1, locate=4),
+    ],
+)
+def test_a_message_that_contradicts_the_book_is_refused(raw: bytes) -> None:
+    with pytest.raises(ContradictionError):
+        play(Market(), [*DAY_OF_ITCH, raw])
+
+
+@pytest.mark.parametrize("raw", [b"", b"F" + bytes(39), DIRECTORY[:-1], add(1, b"?", 1, 1), b"Gx"])
+def test_what_is_not_itch_is_refused(raw: bytes) -> None:
+    with pytest.raises(DecodeError):
+        itch.decode(raw)
