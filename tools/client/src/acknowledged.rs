@@ -6,6 +6,7 @@
 //! reported as incomplete.
 //! Not here: handling a rollback (initiator/handshake.rs).
 
+use crate::answer::{Answer, Request};
 use gavel_types::SeqNo;
 use gavel_wire::client::LastReport;
 use gavel_wire::server::EstablishmentReject;
@@ -28,6 +29,9 @@ pub(crate) struct History {
     answers_max: usize,
     /// True if older answers were evicted, or were delivered to an earlier process.
     has_forgotten: bool,
+    /// Messages that the engine had applied at a reconnect. Their answers come by retransmission.
+    owed: VecDeque<(SeqNo, Request)>,
+    owed_max: usize,
 }
 
 /// The effect of a rollback on this client.
@@ -46,10 +50,11 @@ pub(crate) fn survives(report: &LastReport, reject: &EstablishmentReject<'_>) ->
 }
 
 impl History {
-    pub(crate) fn new(answers_max: usize) -> Self {
+    pub(crate) fn new(answers_max: usize, owed_max: usize) -> Self {
         assert!(answers_max >= 1, "the newest answer is remembered");
         let answers = VecDeque::with_capacity(answers_max);
-        Self { answers, answers_max, has_forgotten: false }
+        let owed = VecDeque::with_capacity(owed_max);
+        Self { answers, answers_max, has_forgotten: false, owed, owed_max }
     }
 
     /// Notes that the session has earlier answers, which this process has not seen.
@@ -63,6 +68,31 @@ impl History {
             self.has_forgotten = true;
         }
         self.answers.push_back(answer);
+    }
+
+    /// Notes a message that is applied, and whose answer has not come.
+    pub(crate) fn owe(&mut self, message: (SeqNo, Request)) {
+        if self.owed.len() == self.owed_max {
+            self.owed.pop_front();
+        }
+        self.owed.push_back(message);
+    }
+
+    /// Takes an answer that was made before the last reconnect.
+    pub(crate) fn push_retransmitted(&mut self, answer: Answer, report: LastReport) {
+        if self.answers.back().is_some_and(|newest| newest.report.number >= report.number) {
+            return;
+        }
+        // The answers of earlier messages may be among reports that the node no longer has.
+        let Some(at) = self.owed.iter().position(|(seq, request)| answer.fits(*request, *seq))
+        else {
+            // The answer has no name here, so a rollback that reaches it is incomplete.
+            self.answers.clear();
+            return self.forget_earlier();
+        };
+        let (seq, Request { name, .. }) = self.owed[at];
+        self.owed.drain(..=at);
+        self.push(Acknowledged { seq, name, report });
     }
 
     /// Finds the acknowledged messages that are missing from the log that `reject` describes.
@@ -80,6 +110,7 @@ impl History {
 
     /// Drops the answers after report `last`.
     pub(crate) fn forget_after(&mut self, last: &LastReport) {
+        self.owed.clear();
         while self.answers.back().is_some_and(|answer| answer.report.number > last.number) {
             self.answers.pop_back();
         }

@@ -158,7 +158,7 @@ impl Initiator {
             ack_rule: None,
             is_shared: false,
             notices: None,
-            history: History::new(config.acknowledged_max),
+            history: History::new(config.acknowledged_max, config.in_flight_max),
             surviving: LastReport::default(),
             standing: Standing::Unknown { next, negotiate: config.resume.is_none() },
             pending: Pending::new(config.in_flight_max),

@@ -138,6 +138,12 @@ impl Pending {
         self.slots.rotate_right(new_place);
     }
 
+    /// The messages with a number below `until`.
+    pub(crate) fn below(&self, until: SeqNo) -> impl Iterator<Item = (SeqNo, Request)> {
+        let numbers = (self.first.0..until.0).take(self.len).enumerate();
+        numbers.map(|(offset, seq)| (SeqNo(seq), self.slots[self.place(offset)].request))
+    }
+
     /// Releases every message with a number below `until`.
     pub(crate) fn release_until(&mut self, until: SeqNo) {
         let count = until.0.saturating_sub(self.first.0).min(self.len as u64) as usize;

@@ -107,17 +107,18 @@ impl Initiator {
             }
         }
         let notice = notice_in(report, frame);
+        let answer = notice.as_ref().map_or_else(|| answer_of(&report.body), answer_in);
         if self.inflow.is_answer(report.number) {
             if let SequencedBody::NotApplied(burnt) = &report.body {
                 self.pending.release_until(SeqNo(burnt.from.0.saturating_add(burnt.count)));
-            } else if let Some(answer) =
-                notice.as_ref().map_or_else(|| answer_of(&report.body), answer_in)
-            {
+            } else if let Some(answer) = answer {
                 let released = self.pending.release(answer);
                 let (seq, name) = released
                     .map_err(|_| Close::Protocol("a report answers no message under way"))?;
                 self.history.push(Acknowledged { seq, name, report: self.inflow.last() });
             }
+        } else if let Some(answer) = answer {
+            self.history.push_retransmitted(answer, self.inflow.last());
         }
         self.counters.delivered += 1;
         match notice.zip(self.notices.as_mut()) {

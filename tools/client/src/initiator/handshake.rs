@@ -206,6 +206,7 @@ impl Initiator {
         if !self.inflow.on_established(ack.next_number) {
             return Err(Close::Protocol("the engine has fewer reports than were delivered"));
         }
+        self.pending.below(expected).for_each(|message| self.history.owe(message));
         match self.standing {
             Standing::Unknown { .. } => {
                 self.pending.start_at(expected);

@@ -4,7 +4,7 @@
 use crate::client_side::{ClientSide, SeenEvent, UUID, config, last, order};
 use crate::scripted::{
     CONN, SLOT, ack, bytes, established, established_with, negotiated, new, not_applied,
-    not_negotiated, reestablish, refused_at, sequenced, stamp,
+    not_negotiated, reestablish, refused_at, retransmission, sequenced, stamp,
 };
 use gavel_client::{
     ClientConfig, DisconnectReason, Key, LastReport, MassCancel, StatusOf, SubmitError,
@@ -49,6 +49,27 @@ fn a_rollback_names_exactly_what_was_lost() {
         let kept = if kept == 0 { LastReport::default() } else { last(1, 100 + kept, kept) };
         assert_eq!(client.events(), [SeenEvent::RolledBack(last(1, 104, 4), kept, lost, true)]);
     }
+}
+
+#[test]
+fn a_rollback_names_the_orders_whose_answers_came_by_retransmission() {
+    let mut client = established();
+    (1..=3).for_each(|id| _ = client.submit(&order(id)));
+    client.sent();
+    client.receive(&new(1, 1)).unwrap();
+    reestablish(&mut client);
+    client.receive(&ack(4, 4)).unwrap();
+    client.sent();
+    for bytes in [retransmission(2, 2), new(2, 2), new(3, 3)] {
+        client.receive(&bytes).unwrap();
+    }
+    client.events();
+    reestablish(&mut client);
+    client
+        .receive(&refused_at(EstablishmentRejectCode::RolledBack, 3, 102, &[(1, 1)]))
+        .unwrap_err();
+    let said = SeenEvent::RolledBack(last(1, 103, 3), last(1, 102, 2), vec![3], true);
+    assert_eq!(client.events(), [said]);
 }
 
 #[test]
