@@ -18,6 +18,7 @@ pub struct Bug {
 pub(crate) enum Planted {
     Replicator(Mutation),
     Archiver(InPipeline),
+    Feed(InPipeline),
     /// In the session layer of every executor.
     Session(gavel_session::Mutation),
     /// The disk reports log writes as durable, and loses them in a crash.
@@ -58,6 +59,10 @@ const fn archive_bug(name: &'static str, profile: &'static str, mutation: InPipe
 
 const fn market_bug(name: &'static str, mutation: gavel_session::Mutation) -> Bug {
     host_bug(name, "venue-operators", Planted::Session(mutation))
+}
+
+const fn feed_bug(name: &'static str, mutation: gavel_session::Mutation) -> Bug {
+    host_bug(name, "venue-feed", Planted::Session(mutation))
 }
 
 pub const BUGS: &[Bug] = &[
@@ -114,6 +119,13 @@ pub const BUGS: &[Bug] = &[
     market_bug("calendar-ends-halt", gavel_session::Mutation::CalendarEndsHalt),
     market_bug("bust-tells-buyer-only", gavel_session::Mutation::BustTellsBuyerOnly),
     market_bug("bust-keeps-positions", gavel_session::Mutation::BustKeepsPositions),
+    host_bug(
+        "feed-ahead-of-commit",
+        "venue-feed-local",
+        Planted::Feed(InPipeline::FeedAheadOfCommit),
+    ),
+    feed_bug("feed-shows-all-or-none", gavel_session::Mutation::FeedShowsAllOrNone),
+    feed_bug("feed-keeps-replaced", gavel_session::Mutation::FeedKeepsReplaced),
     host_bug("cluster-lying-disk", "venue-disks", Planted::LyingDisk),
     host_bug("vote-not-synced", "venue-disks", Planted::VoteNotSynced),
     host_bug("vote-forgotten", "venue-disks", Planted::VoteForgotten),

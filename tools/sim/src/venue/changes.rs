@@ -7,6 +7,7 @@
 //! Invariants: see [`Clerk::judge`], and `judge_order` for each accepted order.
 
 use super::fault_schedule::Class;
+use super::variety;
 use super::world::{MS, START_UTC_NS, World};
 use crate::shared::check::{Verdict, Violation};
 use crate::shared::flow::{Flow, SYMBOLS};
@@ -17,10 +18,10 @@ use gavel_session::Sessioned;
 use gavel_session::register::{AuditCause, Draft};
 use gavel_types::{
     Account, BandAction, Body, BustEntry, BustSide, CalendarId, Command, ConnId, DefineSymbol,
-    ExecTrade, FirmEntry, FirmId, InstrumentEntry, KeyEntry, KeyRole, KillScope, Listing,
-    LogRecord, Name, Nanos, NegotiateSession, NewOrder, OperatorAction, Price, Qty, Random, Report,
-    ReportBody, RiskLimits, SeqNo, SessionSlot, SessionUuid, SetBands, SettingsEntry, Side,
-    StpInstruction, SymbolId, Table, TradingDay, TradingPhase, Turn,
+    ExecTrade, FeedCommand, FeedSession, FirmEntry, FirmId, InstrumentEntry, KeyEntry, KeyRole,
+    KillScope, Listing, LogRecord, Name, Nanos, NegotiateSession, NewOrder, OperatorAction, Price,
+    Qty, Random, Report, ReportBody, RiskLimits, SeqNo, SessionSlot, SessionUuid, SetBands,
+    SettingsEntry, Side, StpInstruction, SymbolId, Table, TradingDay, TradingPhase, Turn,
 };
 use std::collections::{BTreeSet, VecDeque};
 
@@ -43,6 +44,7 @@ pub(super) struct Clerk {
     /// The requests whose Commit the committed log has applied.
     applied: BTreeSet<u64>,
     flows: [Flow; FIRMS as usize],
+    has_feed: bool,
     random: Random,
 }
 
@@ -109,6 +111,7 @@ impl Clerk {
             requests: 0,
             applied: BTreeSet::new(),
             flows: Default::default(),
+            has_feed: plan.feed.is_some(),
             random,
         }
     }
@@ -194,10 +197,21 @@ impl Clerk {
     }
 
     fn act(&mut self) {
-        let mut draft = Draft::default();
+        let (mut draft, ends) = (Draft::default(), self.machine.feed().session);
         if self.machine.register().settings().is_none() {
             found(&mut draft);
-        } else if self.random.one_in(2) {
+            if self.has_feed {
+                let first =
+                    self.machine.machine().symbol_state(SymbolId(1)).expect("it is planned");
+                draft.define(&variety::itch_symbol(first.definition), false);
+                let symbol = variety::ITCH_SYMBOL;
+                draft.instrument(symbol, &instrument(symbol, Listing::Listed)).align(symbol, false);
+            }
+        } else if self.has_feed && (ends == FeedSession::NONE || self.random.one_in(80)) {
+            let next =
+                FeedCommand { ends, midnight: Nanos(START_UTC_NS), day: 231_114, reserved: [0; 4] };
+            return self.queue.push_back(Command::feed(&next));
+        } else if self.random.one_in(2) || self.has_feed && self.random.one_in(2) {
             return self.trade();
         } else {
             (0..self.random.between(1, 3)).for_each(|_| self.step(&mut draft));
@@ -238,6 +252,8 @@ impl Clerk {
                 }),
                 other => other,
             };
+            let message =
+                if self.has_feed { variety::vary(message, &mut self.random) } else { message };
             self.queue.push_back(message.command(slot, SeqNo(seq)));
         }
     }

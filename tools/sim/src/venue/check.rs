@@ -15,6 +15,7 @@
 //! | kept | a restart keeps the term and the committed records that were durable |
 //! | time | no record is stamped far in the future |
 //! | register | a change applies once and is audited; no order passes that the register forbids |
+//! | feed | see feed.rs |
 //! | oracle | every member's state equals the reference machine's on the committed log |
 //!
 //! Inputs -> outputs: a member after its replicator's turn, the venue at rest -> verdicts.
@@ -269,6 +270,7 @@ impl World {
             && self.clients.iter().all(|(client, _)| is_answered(client))
             && self.replicas().all(|it| it.reads.is_empty())
             && self.clerk.as_ref().is_none_or(super::changes::Clerk::is_idle)
+            && self.audience.as_ref().is_none_or(super::feed::Audience::is_at_rest)
             && !self.can_upgrade()
             && !self.can_raise_limit()
             && self.is_whole()

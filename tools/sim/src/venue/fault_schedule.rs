@@ -58,6 +58,8 @@ pub(super) enum Class {
     ClockJump,
     /// No fault: an operator changes the market, and clients read notices.
     Operators,
+    /// No fault: the venue has a feed, and the firms send orders of every kind.
+    Feed,
 }
 
 /// A scheduled event. The numbers are indexes into the list of members.

@@ -6,6 +6,7 @@
 
 use super::archive::{Archiving, HostArchive};
 use super::bugs::Planted;
+use super::feed::SimLines;
 use super::ports::{Archive, Crashable, LeasedEgress, Vote, VoteFile, Votes, term};
 use super::world::{MS, Setting};
 use crate::shared::countdown::Countdown;
@@ -19,8 +20,8 @@ use gavel_journal::memory::{MemoryDisk, MemoryReader, MemoryStore};
 use gavel_link::Lease;
 use gavel_pipeline::snapshot::Plain;
 use gavel_pipeline::{
-    Assembly, MemberPorts, PortTypes, Ports, ReplicatorInputs, StartMode, Supplier, Vouched,
-    assemble,
+    Assembly, Feed, FeedHistory, MemberPorts, PortTypes, Ports, ReplicatorInputs, StartMode,
+    Supplier, Vouched, assemble,
 };
 use gavel_raft::{DiskId, Incarnation, LogId, NodeSet, Raft};
 use gavel_replication::memory::{Wire, roster_entry};
@@ -60,6 +61,8 @@ pub(super) struct Process {
     pub(super) replicator: Replicator<Crashable<Wire>, Votes, Archive>,
     supplier: Supplier<MemoryReader, SimFiles, Plain>,
     pub(super) archiving: Archiving,
+    /// The feed's agent, which runs with egress, and what its re-request servers would read.
+    pub(super) feed: Option<(Feed<SimLines>, [FeedHistory; 2])>,
     pub(super) control: ControlEnds,
     roster: RosterEnds,
     must_restart: gavel_pipeline::RestartRequest,
@@ -86,6 +89,7 @@ pub(super) struct Image {
 pub(super) struct Member {
     pub(super) id: NodeId,
     pub(super) net: Net,
+    pub(super) lines: SimLines,
     pub(super) disk: MemoryDisk,
     /// The id that an empty disk gets.
     disk_id: DiskId,
@@ -138,6 +142,7 @@ impl Member {
         Self {
             id,
             net,
+            lines: SimLines::default(),
             disk: MemoryDisk::new(setting.plan.journal.segment_bytes),
             disk_id: DiskId(id.0.into()),
             votes: Rc::default(),
@@ -259,6 +264,7 @@ impl Member {
         }
         self.process = Some(Process {
             archiving: self.attach_archiver(&mut node, setting, &crash),
+            feed: self.attach_feed(&mut node, setting),
             node,
             replicator,
             supplier: parts.supplier,
@@ -274,6 +280,19 @@ impl Member {
         setting.wires.set_dialled(id, self.roster.nodes(|entry| entry.stays()));
         setting.wires.set_life(id, true);
         Ok(())
+    }
+
+    fn attach_feed(
+        &self,
+        node: &mut Node,
+        setting: &Setting,
+    ) -> Option<(Feed<SimLines>, [FeedHistory; 2])> {
+        let links = node.handles.feed.take()?;
+        let (histories, mut feed) = (links.histories(), Feed::new(links, self.lines.clone()));
+        if let Some(Planted::Feed(mutation)) = setting.planted {
+            feed.plant(mutation);
+        }
+        Some((feed, histories))
     }
 
     fn cluster_plan(&self, setting: &Setting) -> ClusterPlan {
@@ -367,7 +386,10 @@ impl Member {
             2 => node.journal.duty_cycle(now),
             REPLICATOR => process.replicator.duty_cycle(now),
             4 => node.executor.duty_cycle(now),
-            5 => node.egress.duty_cycle(now),
+            5 => {
+                node.egress.duty_cycle(now)
+                    + process.feed.as_mut().map_or(0, |it| it.0.duty_cycle(now))
+            }
             6 => node.shadow.duty_cycle(now),
             ARCHIVER => self.archive_turn(now, setting),
             SUPPLIER => {

@@ -16,6 +16,7 @@ mod damage;
 mod disks;
 mod divergence;
 mod fault_schedule;
+mod feed;
 #[cfg(test)]
 mod garbage;
 mod grey;
@@ -27,6 +28,7 @@ mod reads;
 mod restore;
 mod settings;
 mod upgrade;
+mod variety;
 pub(crate) mod world;
 
 pub use bugs::{BUGS, Bug};

@@ -163,6 +163,20 @@ pub const PROFILES: &[Profile] = &[
         rule: CopyRule::LOCAL,
         faults: &[Class::Single, Class::Correlated, Class::Operators],
     },
+    Profile {
+        name: "venue-feed",
+        about: "as venue-operators, with a feed, all kinds of orders, and a subscriber on lossy lines",
+        voters: 3,
+        rule: CopyRule::QUORUM,
+        faults: &[Class::Single, Class::Correlated, Class::DiskLoss, Class::Operators, Class::Feed],
+    },
+    Profile {
+        name: "venue-feed-local",
+        about: "the same with the rule local: nothing that is rolled back may have been published",
+        voters: 3,
+        rule: CopyRule::LOCAL,
+        faults: &[Class::Single, Class::Correlated, Class::Operators, Class::Feed],
+    },
 ];
 
 impl Profile {

@@ -78,6 +78,8 @@ pub(super) struct World {
     pub(super) operator: Operator,
     /// The operator of the market, in profiles that have one.
     pub(super) clerk: Option<super::changes::Clerk>,
+    /// The judge and the subscriber of the feed, in profiles that have one.
+    pub(super) audience: Option<super::feed::Audience>,
     pub(super) schedule: FaultSchedule,
     /// Scheduled events, with their times (ns).
     pub(super) agenda: Vec<(u64, Timed)>,
@@ -148,6 +150,7 @@ impl World {
             // Snapshot so often that several fall into one slow transfer.
             plan.snapshot.every_records = SLOW_EVERY_RECORDS;
         }
+        plan.feed = has(Class::Feed).then_some(super::feed::PLAN);
         let orders_max = if has(Class::Settings) { ORDERS_STEP } else { plan.book.orders_max };
         let may_roll_back = profile.rule == CopyRule::LOCAL || profile.restores();
         let connections = plan.session.connections_max as usize;
@@ -182,6 +185,7 @@ impl World {
             history: History::default(),
             operator: Operator::new(founders),
             clerk: None,
+            audience: None,
             schedule: FaultSchedule::new(seed, &reduction),
             agenda: vec![(began + (random.below(2_000 * MS) >> random.below(2)), Timed::Fault)],
             faults_end: 0,
@@ -293,6 +297,7 @@ impl World {
         for at in 0..self.members.len() {
             worked |= self.member_turn(at)?;
         }
+        self.audience_turn()?;
         for client in 0..self.clients.len() {
             worked |= self.client_turn(client);
         }

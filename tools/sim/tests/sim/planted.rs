@@ -112,6 +112,13 @@ fn bugs_of_the_archiver_are_found() {
 }
 
 #[test]
+fn bugs_of_the_feed_are_found() {
+    for name in ["feed-ahead-of-commit", "feed-shows-all-or-none", "feed-keeps-replaced"] {
+        assert_eq!(find_from_known_seed(Bug::named(name).unwrap()), "feed", "{name}");
+    }
+}
+
+#[test]
 fn bugs_of_a_members_storage_are_found() {
     let names = "cluster-lying-disk vote-not-synced vote-forgotten generation-forgotten damage-cut \
         mark-ignored";

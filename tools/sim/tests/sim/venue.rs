@@ -50,5 +50,7 @@ profiles! {
     stopped_local: ["flagged one-lease", "RolledBack"],
     clocks: ["flagged one-lease"],
     operators: ["change applied", "change Outdated", "a bust is told", "an instrument is told"],
-    operators_local: ["change applied", "met local"]
+    operators_local: ["change applied", "met local"],
+    feed: ["itch Executed", "itch Cross", "wide Broken", "re-request Answered"],
+    feed_local: ["itch Added", "met local"]
 }

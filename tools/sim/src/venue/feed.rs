@@ -1,0 +1,262 @@
+//! The public feed of a venue, and its audience: a judge who makes the messages of the committed
+//! log again, and a subscriber behind lossy lines.
+//!
+//! Invariants: every packet of every member, on a line or as an answer, holds messages that the
+//! committed log has made already; after each record, the books that they build are what the
+//! reference book displays; the subscriber gets them once and in order, and in the end all.
+
+use super::bugs::Planted;
+use super::world::World;
+use crate::shared::check::{Sights, Verdict, Violation};
+use gavel_book::Book;
+use gavel_book::reference::ReferenceBook;
+use gavel_client::feed::{Arbiter, Books, SessionName, Source, decode};
+use gavel_contract::{Discard, FeedPlan, ForEachMessage, Lines, Machine, OrderMachine, Plan};
+use gavel_pipeline::{FeedHistory, Rerequest};
+use gavel_session::Sessioned;
+use gavel_types::limits::FEED_BURST;
+use gavel_types::{FeedChannel, FeedMessage, FeedSession, LogRecord, Nanos, Random, Side};
+use gavel_wire::feed::mold::{self, END_OF_SESSION, PacketWriter};
+use std::cell::RefCell;
+use std::rc::Rc;
+
+/// A history so short that a subscriber who falls behind needs a snapshot.
+pub(super) const PLAN: FeedPlan = FeedPlan { history_messages: 256, ring_slots: 2 * FEED_BURST };
+/// The lines lose one packet in so many, and so do requests and their answers.
+const LOST_ONE_IN: u64 = 4;
+
+type Sent = Vec<(FeedChannel, Vec<u8>)>;
+
+/// A member's lines. What they are given stays there until the audience takes it.
+#[derive(Clone, Default)]
+pub(super) struct SimLines(Rc<RefCell<Sent>>);
+
+impl Lines for SimLines {
+    fn outlets(&self, _: FeedChannel) -> usize {
+        2
+    }
+
+    fn send(&mut self, channel: FeedChannel, _: usize, packet: &[u8]) -> bool {
+        self.0.borrow_mut().push((channel, packet.to_vec()));
+        true
+    }
+}
+
+/// What the committed log has made of a session.
+struct Session {
+    name: SessionName,
+    messages: Vec<Vec<u8>>,
+    is_ended: bool,
+}
+
+#[derive(Default)]
+struct Channel {
+    sessions: Vec<Session>,
+    books: Books,
+    /// The subscriber, with the place of its session.
+    subscriber: Option<(usize, Arbiter)>,
+}
+
+pub(super) struct Audience {
+    machine: Sessioned<Book>,
+    reference: Sessioned<ReferenceBook>,
+    channels: [Channel; 2],
+    random: Random,
+}
+
+fn fail<T>(what: String) -> Result<T, Violation> {
+    Err(Violation::new("feed", what))
+}
+
+impl World {
+    /// Follows the committed log, then judges and delivers what the members have sent.
+    pub(super) fn audience_turn(&mut self) -> Verdict {
+        if self.setting.plan.feed.is_none() {
+            return Ok(());
+        }
+        let (now, setting) = (Nanos(self.time()), &self.setting);
+        let new = || Audience::new(&setting.plan, setting.planted, self.random.split());
+        let (audience, sights) =
+            (self.audience.get_or_insert_with(new), &mut setting.checkers.borrow_mut().sights);
+        for record in &self.history.committed[audience.machine.applied().0 as usize..] {
+            audience.follow(record, sights)?;
+        }
+        for (channel, packet) in self.members.iter().flat_map(|member| member.lines.0.take()) {
+            audience.receive(channel, (&packet, Source::Line), now, self.members.len())?;
+        }
+        let servers =
+            self.members.iter().map(|member| Some(&member.process.as_ref()?.feed.as_ref()?.1));
+        let servers: Vec<_> = servers.collect();
+        FeedChannel::BOTH
+            .into_iter()
+            .try_for_each(|channel| audience.mend(channel, &servers, now, sights))
+    }
+}
+
+impl Audience {
+    fn new(plan: &Plan, planted: Option<Planted>, random: Random) -> Self {
+        let mut machine = Sessioned::new(&plan.session, Book::new(&plan.book));
+        if let Some(Planted::Session(mutation)) = planted {
+            machine.plant(mutation);
+        }
+        let reference = Sessioned::new(&plan.session, ReferenceBook::new(&plan.book));
+        Self { machine, reference, channels: Default::default(), random }
+    }
+
+    /// True if the subscriber has every message.
+    pub(super) fn is_at_rest(&self) -> bool {
+        self.channels.iter().all(|Channel { sessions, subscriber, .. }| {
+            let heard = subscriber.as_ref().map(|(_, it)| (it.session(), it.next()));
+            heard == sessions.last().map(|it| (it.name, it.messages.len() as u64 + 1))
+        })
+    }
+
+    fn follow(&mut self, record: &LogRecord, sights: &mut Sights) -> Verdict {
+        let mut made = Vec::new();
+        self.machine.apply_whole(record, &mut ForEachMessage(|it: &FeedMessage| made.push(*it)));
+        self.reference.apply_whole(record, &mut Discard);
+        for message in &made {
+            self.channels[message.channel as usize].keep(message, sights)?;
+        }
+        if self.machine.feed().session == FeedSession::NONE { Ok(()) } else { self.compare(record) }
+    }
+
+    /// Compares the displayed orders of all instruments; the instruments' names are not compared.
+    fn compare(&self, record: &LogRecord) -> Verdict {
+        let book = self.reference.machine();
+        let displayed = (0..).map_while(|nth| book.nth_symbol(nth)).map(|symbol| {
+            let shown = book.displayed(symbol).filter(|order| order.flags == 0);
+            shown.map(|it| (it.side, it.price, it.qty)).collect()
+        });
+        let told = self.channels.iter().flat_map(|Channel { books, .. }| {
+            books.listed().map(move |(_, instrument)| {
+                let levels = Side::ALL.iter().flat_map(|side| instrument.levels(*side));
+                let orders =
+                    levels.flat_map(|(_, level)| &level.orders).filter_map(|it| books.order(*it));
+                orders.map(|it| (it.side.code(), it.price, it.qty)).collect()
+            })
+        });
+        // An auction refills icebergs in their places, which no message can say: sort the queues.
+        let sorted = |all: &mut dyn Iterator<Item = Vec<_>>| {
+            let mut all: Vec<_> = all.filter(|orders| !orders.is_empty()).collect();
+            all.iter_mut().for_each(|orders| orders.sort_unstable());
+            all.sort_unstable();
+            all
+        };
+        match sorted(&mut { displayed }) == sorted(&mut { told }) {
+            true => Ok(()),
+            false => {
+                fail(format!("after record {} the feed shows other orders", record.stamp.index))
+            }
+        }
+    }
+
+    /// Judges a packet, and gives it to the subscriber unless it is lost.
+    fn receive(
+        &mut self,
+        channel: FeedChannel,
+        (packet, source): (&[u8], Source),
+        now: Nanos,
+        servers: usize,
+    ) -> Verdict {
+        let Channel { sessions, subscriber, .. } = &mut self.channels[channel as usize];
+        let Some((header, messages)) = mold::split(packet) else {
+            return fail("a packet is malformed".into());
+        };
+        let Some(at) = sessions.iter().position(|it| it.name == header.session) else {
+            return fail(format!("the session of {header:?} is not committed"));
+        };
+        let Session { messages: made, is_ended, .. } = &sessions[at];
+        let rest = made.get(header.first as usize - 1..);
+        let is_true = rest.is_some_and(|rest| match header.count {
+            END_OF_SESSION => rest.is_empty() && *is_ended,
+            count => messages.eq(rest.iter().take(count.into()).map(Vec::as_slice)),
+        });
+        if !is_true {
+            return fail(format!("{header:?} is not of the {} committed messages", made.len()));
+        }
+        if self.random.one_in(LOST_ONE_IN) {
+            return Ok(());
+        }
+        if subscriber.as_ref().is_none_or(|(own, _)| *own < at) {
+            *subscriber = Some((at, Arbiter::new(header.session, 1, servers)));
+        }
+        let (own, arbiter) = subscriber.as_mut().expect("it was just set");
+        let (mut next, mut is_right) = (arbiter.next(), true);
+        arbiter.on_packet((packet, source), now, &mut |number, bytes| {
+            is_right &= number == next && sessions[*own].messages[number as usize - 1] == bytes;
+            next += 1;
+        });
+        if is_right { Ok(()) } else { fail(format!("the subscriber misreads {header:?}")) }
+    }
+
+    /// Lets the subscriber ask the running members for its gaps, or take a snapshot.
+    fn mend(
+        &mut self,
+        channel: FeedChannel,
+        servers: &[Option<&[FeedHistory; 2]>],
+        now: Nanos,
+        sights: &mut Sights,
+    ) -> Verdict {
+        let Channel { sessions, subscriber, .. } = &mut self.channels[channel as usize];
+        let Some((own, arbiter)) = subscriber else { return Ok(()) };
+        if arbiter.is_lost() {
+            sights.see("a subscriber takes a snapshot");
+            *arbiter = Arbiter::new(
+                arbiter.session(),
+                sessions[*own].messages.len() as u64 + 1,
+                servers.len(),
+            );
+        }
+        let mut requests = Vec::new();
+        arbiter.request(now, |server, request| requests.push((server, request)));
+        for (server, request) in requests {
+            let (history, mut packet) =
+                (servers[server].map(|it| &it[channel as usize]), PacketWriter::default());
+            let outcome = history.map(|history| history.answer(&request.bytes(), &mut packet));
+            if let Some(outcome @ (Rerequest::Answered | Rerequest::TooOld)) = outcome {
+                sights.see(&format!("re-request {outcome:?}"));
+                self.receive(
+                    channel,
+                    (packet.finish(), Source::Server(server)),
+                    now,
+                    servers.len(),
+                )?;
+            }
+        }
+        Ok(())
+    }
+}
+
+impl Channel {
+    /// Keeps a message of the committed log, and applies it to the books.
+    fn keep(&mut self, made: &FeedMessage, sights: &mut Sights) -> Verdict {
+        let name = made.session.name(made.channel);
+        if self.sessions.last().is_none_or(|it| it.name != name) {
+            self.sessions.push(Session { name, messages: Vec::new(), is_ended: false });
+            self.books = Books::default();
+        }
+        let session = self.sessions.last_mut().expect("it was just pushed");
+        if made.number != session.messages.len() as u64 + 1 || session.is_ended {
+            return fail(format!(
+                "record {} makes message {} out of turn",
+                made.index, made.number
+            ));
+        }
+        session.is_ended = made.len == 0;
+        if session.is_ended {
+            sights.see("a session of the feed ends");
+            return Ok(());
+        }
+        session.messages.push(made.bytes().to_vec());
+        let Some(message) = decode(made.channel, made.bytes()) else {
+            return fail(format!("{made:?} is malformed"));
+        };
+        let kind = format!("{} {:?}", made.channel.name(), message.body);
+        sights.see(kind.split(['(', '{']).next().unwrap_or_default().trim_end());
+        self.books
+            .apply(&message)
+            .map(drop)
+            .or_else(|why| fail(format!("record {}: {why}", made.index)))
+    }
+}
