@@ -29,8 +29,7 @@ impl Storm {
     /// Repeats the storm until `is_over`, and returns how many subscribers have recovered.
     pub(crate) fn run(&self, is_over: &AtomicBool) -> Result<u64> {
         let (mut recovered, mut due) = (0, Instant::now());
-        // Without the right to step back, the storm is only harsher.
-        let _ = gavel_io::cpu::step_back();
+        gavel_io::cpu::shorten_slice();
         while self.subscribers > 0 && !is_over.load(Ordering::Relaxed) {
             if let Some(left) = due.checked_duration_since(Instant::now()) {
                 std::thread::park_timeout(left);

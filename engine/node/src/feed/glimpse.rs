@@ -88,7 +88,9 @@ impl Server {
             self.connections.retain_mut(|connection| {
                 let turn = connection.turn(&self.channel, &mut self.snapshots);
                 // A time slice ends only at a scheduler tick, and a tile may be waiting for this CPU.
-                std::thread::yield_now();
+                if turn == Ok(Duration::ZERO) {
+                    std::thread::yield_now();
+                }
                 turn.map(|wait| rest = rest.min(wait))
                     .map_err(|it| self.channel.snapshots.count(it))
                     .is_ok()

@@ -163,11 +163,10 @@ impl Servers {
     }
 }
 
-/// Starts a thread that gets a contended CPU only after the node's other threads.
+/// Starts a thread with short time slices. It keeps the ordinary priority: at the lowest, it would
+/// answer a few requests a second beside a tile that polls.
 fn spawn(name: &str, work: impl FnOnce() + Send + 'static) -> std::io::Result<()> {
     let thread = std::thread::Builder::new().name(name.into()).spawn(move || {
-        // If the priority cannot be lowered, other threads are only slower.
-        let _ = cpu::step_back();
         cpu::shorten_slice();
         work();
     });

@@ -20,6 +20,9 @@ const BURST: Duration = Duration::from_millis(100);
 /// Most clients whose allowance is tracked at one time. Further ones wait until others are idle.
 const CLIENTS_MAX: usize = 65_536;
 
+/// The requests after which the server lets another thread have the CPU.
+const REQUESTS_PER_TURN: u64 = 32;
+
 /// The rate of each client's requests.
 struct Allowances {
     interval: Duration,
@@ -56,7 +59,7 @@ pub(super) fn serve(socket: &UdpSocket, channel: &Channel, settings: &FeedSettin
     let mut allowances = Allowances::new(settings.requests_per_s, Instant::now());
     // One byte more than a request, so that a longer datagram is not taken for one.
     let (mut request, mut packet) = ([0; HEADER_BYTES + 1], PacketWriter::default());
-    loop {
+    for served in 1_u64.. {
         let Ok((len, SocketAddr::V4(from))) = socket.recv_from(&mut request) else { continue };
         let outcome = if !settings.serves(*from.ip()) {
             "refused"
@@ -81,7 +84,9 @@ pub(super) fn serve(socket: &UdpSocket, channel: &Channel, settings: &FeedSettin
             );
         }
         // A time slice ends only at a scheduler tick, and a tile may be waiting for this CPU.
-        std::thread::yield_now();
+        if served.is_multiple_of(REQUESTS_PER_TURN) {
+            std::thread::yield_now();
+        }
     }
 }
 
