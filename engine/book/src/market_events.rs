@@ -5,7 +5,7 @@
 
 use crate::book::Book;
 use crate::moves::Custody;
-use crate::orders::Slot;
+use crate::orders::{Slot, flag};
 use crate::symbol::{ASKS, BIDS, BookIndex};
 use gavel_contract::Indicative;
 use gavel_types::{Event, EventKind, OrderId, Qty, Side};
@@ -30,6 +30,28 @@ impl Book {
     pub(crate) fn indicative_of(&self, place: BookIndex) -> Option<Indicative> {
         let auction = self.auction(place)?;
         let price = self.books[place.index()].rules.price(auction.ticks);
-        Some(Indicative { price, demand: Qty(auction.demand), supply: Qty(auction.supply) })
+        let paired = auction.demand.min(auction.supply);
+        let (side, surplus) = match auction.demand > paired {
+            true => (Side::Buy, auction.demand - paired),
+            false => (Side::Sell, auction.supply - paired),
+        };
+        let surplus = Qty(surplus.min(self.displayed_through(place, side, auction.ticks)));
+        Some(Indicative { price, paired: Qty(paired), side, surplus })
+    }
+
+    /// The quantity that the feed displays on a side, at `ticks` and at better prices.
+    fn displayed_through(&self, place: BookIndex, side: Side, ticks: u64) -> u64 {
+        let book = &self.books[place.index()];
+        let ladder = if side == Side::Buy { BIDS } else { ASKS };
+        let reaches = |at: u64| if side == Side::Buy { at >= ticks } else { at <= ticks };
+        let displayed = |id| {
+            if book.has_plain_levels() {
+                return self.levels.level(id).qty.0;
+            }
+            let orders = self.levels.queue(&self.orders, id).map(|slot| self.orders.order(slot));
+            orders.filter(|order| !order.is(flag::ALL_OR_NONE)).map(|order| order.leaves.0).sum()
+        };
+        let levels = book.ladders[ladder.index()].levels(&self.pages);
+        levels.take_while(|id| reaches(self.levels.level(*id).ticks)).map(displayed).sum()
     }
 }

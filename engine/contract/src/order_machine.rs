@@ -7,17 +7,20 @@ use crate::{
 use alloc::vec::Vec;
 use gavel_types::{
     Account, CancelReason, Event, ExecId, FirmId, Nanos, OrderId, Price, Qty, Regime, ReplaceOrder,
-    SessionSlot, Stamp, SteeringResult, SymbolId, TrdMatchId, VenueLimits,
+    SessionSlot, Side, Stamp, SteeringResult, SymbolId, TrdMatchId, VenueLimits,
 };
 
 /// What an auction would do now.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Indicative {
     pub price: Price,
-    /// The quantity that is bid at or above the price.
-    pub demand: Qty,
-    /// The quantity that is offered at or below the price.
-    pub supply: Qty,
+    /// The quantity that would trade, hidden quantity included.
+    pub paired: Qty,
+    /// The side of the surplus, if there is one.
+    pub side: Side,
+    /// What would be left at the price, but no more than that side displays there: the true figure
+    /// would give an iceberg's reserve away.
+    pub surplus: Qty,
 }
 
 /// A machine that keeps the orders of client sessions.

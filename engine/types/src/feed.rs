@@ -56,7 +56,10 @@ impl FeedChannel {
         let is_fine = [tick, price_min].iter().any(|price| price.0 % ITCH_PRICE_UNIT.0 != 0);
         let obstacles = [
             (is_long, "its name has more than 8 characters"),
-            (!name.bytes().all(|byte| byte.is_ascii_graphic()), "its name is not plain ASCII"),
+            (
+                !name.bytes().all(|byte| byte.is_ascii_graphic()),
+                "its name has a space or is not ASCII",
+            ),
             (is_fine, "its tick has more than 4 decimals"),
             (price_max > ITCH_PRICE_MAX, "its price_max is above 200000"),
             (qty_scale > 0, "its quantities have decimals"),

@@ -16,7 +16,7 @@ use gavel_types::SystemEventCode::{
 };
 use gavel_types::{
     CrossType, FeedChannel, FeedCommand, FeedSession, ImbalanceSide, InstrumentNotice, Listing,
-    Nanos, OrderId, Price, Qty, SymbolId, SystemEventCode, TradingPhase, TradingState,
+    Nanos, OrderId, Price, Qty, Side, SymbolId, SystemEventCode, TradingPhase, TradingState,
 };
 use gavel_wire::feed::{Body, itch};
 use xxhash_rust::xxh3::xxh3_64;
@@ -199,18 +199,18 @@ impl<M: OrderMachine> Sessioned<M> {
             return;
         }
         feed.imbalances_until = Nanos(feed.imbalances_until.max(feed.stamp.time).0 + IMBALANCE_NS);
-        let none = Indicative { price: Price(0), demand: Qty(0), supply: Qty(0) };
-        let Indicative { price, demand, supply } =
+        let none = Indicative { price: Price(0), paired: Qty(0), side: Side::Buy, surplus: Qty(0) };
+        let Indicative { price, paired, side, surplus } =
             self.machine.indicative(instrument.address.symbol).unwrap_or(none);
-        let (paired, surplus) = (demand.min(supply), Qty(demand.0.abs_diff(supply.0)));
-        let side = match demand.cmp(&supply) {
+        let side = match side {
             _ if paired == Qty(0) => ImbalanceSide::NoCross,
-            core::cmp::Ordering::Greater => ImbalanceSide::Buy,
-            core::cmp::Ordering::Less => ImbalanceSide::Sell,
-            core::cmp::Ordering::Equal => ImbalanceSide::Balanced,
+            _ if surplus == Qty(0) => ImbalanceSide::Balanced,
+            Side::Buy => ImbalanceSide::Buy,
+            Side::Sell => ImbalanceSide::Sell,
         };
         let (to, cross) = (instrument.address, instrument.cross);
-        let digest = xxh3_64([price.0 as u64, demand.0, supply.0, cross as u64].as_bytes());
+        let digest =
+            xxh3_64([price.0 as u64, paired.0, surplus.0, side as u64, cross as u64].as_bytes());
         if core::mem::replace(&mut instrument.imbalance, digest) != digest {
             feed.send(to, Body::Imbalance { paired, surplus, side, price, cross }, sink);
         }

@@ -148,6 +148,15 @@ fn an_auction_tells_its_imbalance_and_one_cross_and_a_bust_names_its_pair() {
 }
 
 #[test]
+fn an_imbalance_does_not_give_an_icebergs_reserve_away() {
+    let mut venue = Cluster::publishing(&[SYMBOL]);
+    venue.turn_to(TradingPhase::OpeningAuction);
+    venue.tells(NewOrder { display_qty: Qty(10), ..order(1, Sell, 1_000, 5) });
+    venue.tells(order(2, Sell, 7, 6));
+    assert!(venue.tells(order(3, Buy, 38, 5)).ends_with("I 38@5 Sell 10"));
+}
+
+#[test]
 fn a_busy_auction_tells_its_last_imbalance_at_a_tick() {
     let mut venue = Cluster::publishing(&[SYMBOL]);
     venue.turn_to(TradingPhase::ClosingAuction);
