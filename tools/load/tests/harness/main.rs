@@ -113,6 +113,14 @@ fn wrong_fills_make_a_run_invalid() {
 }
 
 #[test]
+fn public_messages_are_timed_while_subscribers_recover() {
+    let run = Run::of("run --rate 1000 --seconds 1 --feed --recovering 20");
+    let count = |name: &str| run.line["feed"][name].as_u64().unwrap_or(0);
+    assert!(count("published") > 800 && count("recoveries") >= 20, "{}", run.line);
+    assert!(run.matches_the_reference() && run.file("report.html").contains("public message"));
+}
+
+#[test]
 fn a_cluster_loses_nothing_when_its_primary_is_killed() {
     let run = Run::of("run --nodes 3 --ack quorum --rate 1000 --seconds 2 --kill-at 50");
     assert_eq!((&run.line["sent"], &run.line["lost"]), (&2_000.into(), &0.into()), "{}", run.line);
