@@ -101,7 +101,8 @@ impl Storm {
                 "{server} does not send message {first} again"
             );
             socket.send(&Header { session, first, count: (end - first) as u16 }.bytes())?;
-            let answer = socket.recv(&mut packet).ok().and_then(|len| Header::read(&packet[..len]));
+            let answer =
+                socket.recv(&mut packet).ok().and_then(|len| Some(mold::split(&packet[..len])?.0));
             first = answer.map_or(first, |answer| answer.end().max(first));
         }
         Ok(())
