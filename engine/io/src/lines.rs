@@ -21,7 +21,7 @@ pub struct OutletCounts {
     pub packets: AtomicU64,
     /// Packets that the kernel refused for another reason than a full buffer.
     pub errors: AtomicU64,
-    /// The error number of the last packet; 0 if it left.
+    /// The error number of the last packet, ENOBUFS if the buffer was full; 0 if it left.
     pub last_error: AtomicI32,
 }
 
@@ -73,7 +73,10 @@ impl Lines for UdpLines {
     fn send(&mut self, channel: FeedChannel, outlet: usize, packet: &[u8]) -> bool {
         let Outlet { socket, to, counts } = &self.0[channel as usize][outlet];
         let (count, number) = match socket.send_to(packet, to) {
-            Err(error) if matches!(error.kind(), WouldBlock | Interrupted) => return false,
+            Err(error) if matches!(error.kind(), WouldBlock | Interrupted) => {
+                counts.last_error.store(libc::ENOBUFS, Relaxed);
+                return false;
+            }
             Err(error) => (&counts.errors, error.raw_os_error().unwrap_or(0)),
             Ok(_) => (&counts.packets, 0),
         };

@@ -89,7 +89,8 @@ struct Sender {
     cursors: Vec<u64>,
     /// When the next heartbeat is due, and the interval after it (ns).
     heartbeat: (Nanos, u64),
-    is_end_sent: bool,
+    /// The set of outlets that were sent the session's end.
+    ended: u64,
 }
 
 /// Publishes the feed.
@@ -114,7 +115,7 @@ impl<L: Lines> Feed<L> {
             let cursors =
                 alloc::vec![next.saturating_sub(REPEATED_MESSAGES); lines.outlets(channel)];
             let heartbeat = (Nanos(0), HEARTBEAT_NS_MIN);
-            Sender { channel, session, cursors, heartbeat, is_end_sent: false }
+            Sender { channel, session, cursors, heartbeat, ended: 0 }
         });
         Self {
             links,
@@ -145,7 +146,7 @@ impl<L: Lines> Feed<L> {
                 (message.channel as usize, &mut recorders[message.channel as usize]);
             if message.session != recorder.head.session {
                 let owes_end =
-                    is_leading && recorder.head.is_ended && !self.senders[at].is_end_sent;
+                    is_leading && recorder.head.is_ended && !self.senders[at].is_end_sent();
                 if owes_end && now.since(*self.waits_since.get_or_insert(now)) < SESSION_WAIT_NS {
                     break;
                 }
@@ -166,7 +167,7 @@ impl Sender {
     /// Moves the cursors into the present session, and past what will not be sent any more.
     fn follow(&mut self, head: &FeedHead, is_leading: bool) {
         if self.session != head.session {
-            (self.session, self.is_end_sent) = (head.session, false);
+            (self.session, self.ended) = (head.session, 0);
             self.cursors.fill(0);
         }
         let repeated = if is_leading { 0 } else { head.next.saturating_sub(REPEATED_MESSAGES) };
@@ -201,19 +202,31 @@ impl Sender {
         packets
     }
 
-    /// Sends a heartbeat when one is due, or the end of the session once all its messages are sent.
+    /// Sends each outlet a heartbeat when one is due, or the end of the session once it has taken
+    /// all messages.
     fn signal(&mut self, from: &Recorder, now: Nanos, lines: &mut impl Lines) {
-        let ends = from.head.is_ended && self.cursors.iter().all(|it| *it == from.head.next);
-        if self.is_end_sent || !ends && now < self.heartbeat.0 {
+        let is_due = now >= self.heartbeat.0;
+        if !is_due && !from.head.is_ended {
             return;
         }
-        let (count, repeats) = if ends { (END_OF_SESSION, END_REPEATS) } else { (0, 1) };
         for (at, first) in self.cursors.iter().copied().enumerate() {
-            let header = Header { session: from.name, first, count }.bytes();
-            (0..repeats).for_each(|_| _ = lines.send(self.channel, at, &header));
+            let ends = from.head.is_ended && first == from.head.next;
+            let (count, repeats) =
+                if ends { (END_OF_SESSION, END_REPEATS) } else { (0, is_due.into()) };
+            if self.ended & 1 << at == 0 {
+                let header = Header { session: from.name, first, count }.bytes();
+                (0..repeats).for_each(|_| _ = lines.send(self.channel, at, &header));
+                self.ended |= u64::from(ends) << at;
+            }
         }
-        let interval_ns = (2 * self.heartbeat.1).min(HEARTBEAT_NS_MAX);
-        (self.heartbeat, self.is_end_sent) = ((Nanos(now.0 + interval_ns), interval_ns), ends);
+        if is_due {
+            let interval_ns = (2 * self.heartbeat.1).min(HEARTBEAT_NS_MAX);
+            self.heartbeat = (Nanos(now.0 + interval_ns), interval_ns);
+        }
+    }
+
+    fn is_end_sent(&self) -> bool {
+        self.ended.count_ones() as usize == self.cursors.len()
     }
 }
 

@@ -137,7 +137,8 @@ fn an_outlet_without_room_delays_neither_the_other_nor_the_next_session() {
     bench.make(2, FIRST, 3..4, true);
     bench.make(2, SECOND, 1..2, false);
     bench.commit(2);
-    assert_eq!(bench.run(1), [vec![(1, 3)], vec![]]);
+    let end = (4, END_OF_SESSION);
+    assert_eq!(bench.run(1), [vec![(1, 3), end, end, end], vec![]]);
     assert_eq!(bench.run(21), [vec![(1, 1)], vec![]]);
 }
 
