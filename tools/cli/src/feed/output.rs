@@ -6,6 +6,7 @@ use anyhow::{Context, Result, ensure};
 use gavel_client::feed::{Body, Books, Contradiction, SessionName, decode};
 use gavel_lab::feed::write_message;
 use gavel_types::FeedChannel;
+use gavel_types::SystemEventCode::StartOfSystemHours;
 use serde_json::json;
 use std::fmt::Write as _;
 use std::fs::File;
@@ -92,6 +93,9 @@ impl<'a> Output<'a> {
                 return Ok(());
             }
             self.has_symbol = true;
+        }
+        if message.body == Body::System(StartOfSystemHours) && !self.has_symbol {
+            eprintln!("gavel: the {} channel does not list this instrument so far", channel.name());
         }
         match self.file.as_mut().zip(self.files.last_mut()) {
             // Files of ITCH have no such message.

@@ -2,7 +2,7 @@
 
 use crate::gavel;
 use crate::venue::{CONFIG, GAVEL, Venue, trade, trade_with, wait};
-use gavel_client::feed::{FeedConfig, Subscriber};
+use gavel_client::feed::{FeedConfig, FeedEvent, Subscriber};
 use gavel_lab::cluster::PrivateCluster;
 use gavel_types::FeedChannel;
 use std::net::{SocketAddr, UdpSocket};
@@ -124,6 +124,26 @@ fn an_instrument_that_itch_cannot_hold_is_on_the_wide_channel_and_a_trader_sees_
     for name in words.filter(|word| word.starts_with("gavel_feed_")) {
         assert!(page.contains(&format!("\n{name}{{")), "{name} is not in {page}");
     }
+}
+
+#[test]
+fn a_subscriber_that_has_missed_a_whole_session_takes_a_snapshot() {
+    let venue = venue_with_a_feed("");
+    let cluster = cluster(&venue);
+    let mut subscriber = Subscriber::join(cluster.feed(FeedChannel::Itch).unwrap()).unwrap();
+    let mut joins = Vec::new();
+    for (sessions, count) in [(0, 1), (1, 2), (2, 3)] {
+        (0..sessions).for_each(|_| drop(venue.json(0, &format!("feed next-session {NODES}"))));
+        wait("it joins", || {
+            let polled = subscriber.poll(Duration::from_millis(50), &mut |event, _| {
+                if let FeedEvent::Joined { by_snapshot, .. } = event {
+                    joins.push(by_snapshot);
+                }
+            });
+            polled.is_ok() && joins.len() == count
+        });
+    }
+    assert_eq!(joins, [true, false, true]);
 }
 
 /// What a subscriber says after it has tried for a while.

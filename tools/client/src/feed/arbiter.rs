@@ -99,6 +99,11 @@ impl Arbiter {
         self.end.is_some_and(|end| self.next >= end)
     }
 
+    /// Ends the session after the last delivered message, which says that it is the last.
+    pub fn end_here(&mut self) {
+        self.end = Some(self.next);
+    }
+
     /// True if the next message cannot be had: only a snapshot helps.
     #[must_use]
     pub fn is_lost(&self) -> bool {

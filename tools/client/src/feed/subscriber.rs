@@ -2,9 +2,9 @@
 
 use super::glimpse::{Glimpse, Progress};
 use super::{Arbiter, Books, FeedConfig, FeedCounts, FeedError, FeedEvent, Heard, Source};
-use gavel_types::{FeedChannel, Nanos};
-use gavel_wire::feed::decode;
+use gavel_types::{FeedChannel, Nanos, SystemEventCode};
 use gavel_wire::feed::mold::{Blocks, SessionName};
+use gavel_wire::feed::{Body, decode};
 use mio::net::UdpSocket;
 use mio::{Events, Interest, Poll, Token};
 use socket2::{Domain, Socket, Type};
@@ -49,8 +49,10 @@ pub struct Subscriber {
     /// The GLIMPSE server in turn, and when it may be asked.
     turn: (usize, Instant),
     obstacle: Option<String>,
-    /// When its own session was last heard on a line, and whether another one was since.
-    heard: (Instant, bool),
+    /// When its own session was last heard on a line, and the first other one since.
+    heard: (Instant, Option<SessionName>),
+    /// The session before its own, of which late packets may still come.
+    last_session: Option<SessionName>,
     counts: FeedCounts,
     began: Instant,
 }
@@ -94,7 +96,8 @@ impl Subscriber {
             glimpse: None,
             turn: (0, now),
             obstacle: None,
-            heard: (now, false),
+            heard: (now, None),
+            last_session: None,
             counts: FeedCounts::default(),
             began: now,
         })
@@ -122,8 +125,8 @@ impl Subscriber {
         match self.heard {
             _ if self.obstacle.is_some() || self.arbiter.is_none() => self.obstacle.as_deref(),
             (at, _) if at.elapsed() < SILENCE => None,
-            (_, true) => Some("the lines carry another session than GLIMPSE names"),
-            (_, false) => Some("the lines are silent"),
+            (_, Some(_)) => Some("the lines carry another session than GLIMPSE names"),
+            (_, None) => Some("the lines are silent"),
         }
     }
 
@@ -193,23 +196,30 @@ impl Subscriber {
         let Self { arbiter: Some(arbiter), books, counts, config, .. } = self else {
             return Ok(());
         };
-        let mut outcome = Ok(());
+        let mut outcome = Ok(false);
         let heard = arbiter.on_packet((&self.buffer[..len], source), now, &mut |number, bytes| {
             if outcome.is_ok() {
                 outcome = deliver(books, config.channel, (Some(number), bytes), on_event);
             }
         });
+        if matches!(outcome, Ok(true)) {
+            arbiter.end_here();
+        }
         match heard {
             Heard::Taken | Heard::Duplicate if source == Source::Line => {
                 counts.packets += 1;
                 counts.duplicates += u64::from(heard == Heard::Duplicate);
-                self.heard = (self.began + Duration::from_nanos(now.0), false);
+                self.heard = (self.began + Duration::from_nanos(now.0), None);
             }
             Heard::Taken | Heard::Duplicate => {}
-            Heard::Foreign => (counts.foreign, self.heard.1) = (counts.foreign + 1, true),
+            Heard::Foreign => {
+                counts.foreign += 1;
+                let name = self.buffer.first_chunk().filter(|it| Some(**it) != self.last_session);
+                self.heard.1 = self.heard.1.or(name.copied());
+            }
             Heard::Malformed => counts.malformed += 1,
         }
-        outcome
+        outcome.map(drop)
     }
 
     /// Asks for gaps, and decides whether GLIMPSE is needed. Returns the time to the next request.
@@ -223,7 +233,7 @@ impl Subscriber {
             (self.arbiter, self.need) = (None, Some(Need::Snapshot));
             return Ok(None);
         }
-        let is_replaced = self.heard.1 && self.heard.0.elapsed() >= SILENCE;
+        let is_replaced = self.heard.1.is_some() && self.heard.0.elapsed() >= SILENCE;
         if self.need.is_none() && (arbiter.is_ended() || is_replaced) {
             self.need = Some(Need::Session);
             if arbiter.is_ended() {
@@ -280,9 +290,17 @@ impl Subscriber {
             Some(own) if own.session() == session && own.is_ended() => {
                 return Ok(Err("its session has ended".into()));
             }
-            Some(own) if own.session() == session => self.heard.1 = false,
+            Some(own) if own.session() == session => self.heard.1 = None,
             Some(own) if self.config.is_whole && !own.is_ended() => {
                 return Err(FeedError::Lost(own.next()));
+            }
+            // A whole session has passed between the two.
+            Some(_) if self.heard.1.is_some_and(|next| next != session) => {
+                if self.config.is_whole {
+                    return Err(FeedError::Lost(1));
+                }
+                (self.arbiter, self.need) = (None, Some(Need::Snapshot));
+                return Ok(Err("a session was missed".into()));
             }
             _ => self.begin(session, None, on_event),
         }
@@ -298,30 +316,32 @@ impl Subscriber {
         self.counts.snapshots += 1;
         self.begin(session, Some(next), on_event);
         let (books, channel) = (&mut self.books, self.config.channel);
-        Blocks(messages).try_for_each(|bytes| deliver(books, channel, (None, bytes), on_event))
+        Blocks(messages)
+            .try_for_each(|bytes| deliver(books, channel, (None, bytes), on_event).map(drop))
     }
 
     /// Empties the books for a session that is read after a snapshot, or from its first message.
     fn begin(&mut self, session: SessionName, after_snapshot: Option<u64>, on_event: Handler<'_>) {
         let (next, servers) = (after_snapshot.unwrap_or(1), self.config.rerequest.len());
+        self.last_session = self.arbiter.as_ref().map(Arbiter::session);
         (self.arbiter, self.books) = (Some(Arbiter::new(session, next, servers)), Books::default());
-        self.heard = (Instant::now(), false);
+        self.heard = (Instant::now(), None);
         on_event(FeedEvent::Joined { session, by_snapshot: after_snapshot.is_some() }, &self.books);
     }
 }
 
 /// Applies a message and hands it on. One of a type that this build does not know is skipped.
+/// True if it is the session's last.
 fn deliver(
     books: &mut Books,
     channel: FeedChannel,
     (number, bytes): (Option<u64>, &[u8]),
     on_event: Handler<'_>,
-) -> Result<(), FeedError> {
-    if let Some(message) = decode(channel, bytes) {
-        let trade = books.apply(&message)?;
-        on_event(FeedEvent::Message { number, bytes, message, trade }, books);
-    }
-    Ok(())
+) -> Result<bool, FeedError> {
+    let Some(message) = decode(channel, bytes) else { return Ok(false) };
+    let trade = books.apply(&message)?;
+    on_event(FeedEvent::Message { number, bytes, message, trade }, books);
+    Ok(message.body == Body::System(SystemEventCode::EndOfMessages))
 }
 
 /// Opens a socket that receives only what is sent to `line`. Bound to all addresses, it would also
