@@ -369,7 +369,7 @@ groups:
           runbook_url: file:///usr/share/doc/gavel/docs/operating/monitoring.md#gavelfeedrecoveryrefused
 
       - alert: GavelFeedSnapshotsFailing
-        expr: sum by (job, cluster, instance, channel, outcome) (increase(gavel_feed_snapshots_total{outcome!="sent"}[5m])) > 10
+        expr: sum by (job, cluster, instance, channel, outcome) (increase(gavel_feed_snapshots_total{outcome=~"refused|failed"}[5m])) > 10
         for: 1m
         labels: {severity: warning}
         annotations:

@@ -1,4 +1,4 @@
-//! The venue's register: names, calendars, firms, keys, FIX sessions and busts, as replicated state.
+//! The venue's register: names, calendars, firms, keys, FIX sessions and busts, in the state.
 //!
 //! ```text
 //! Draft --records--> Begin, steps (staged), Commit --check all--> apply all --> audit entry

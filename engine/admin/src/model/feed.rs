@@ -37,7 +37,7 @@ documents! {
         pub glimpse: String,
         /// Re-requests by outcome: answered, too_old, unknown, malformed, limited, refused.
         pub requests: BTreeMap<String, u64>,
-        /// GLIMPSE connections by outcome: sent, refused, failed.
+        /// GLIMPSE connections by outcome: sent, left (by the client), refused, failed.
         pub snapshots: BTreeMap<String, u64>,
     }
 

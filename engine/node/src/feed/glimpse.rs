@@ -10,19 +10,18 @@ use gavel_wire::feed::mold::SessionName;
 use gavel_wire::feed::soup::{self, Packet};
 use mio::net::{TcpListener, TcpStream};
 use mio::{Events, Interest, Poll, Token, Waker};
+use rustix::net::{SendFlags, send};
 use std::io::{ErrorKind, Read, Write};
 use std::net::{IpAddr, SocketAddr};
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-pub(super) const OUTCOMES: [&str; 3] = ["sent", "refused", "failed"];
+pub(super) const OUTCOMES: [&str; 4] = ["sent", "left", "refused", "failed"];
 
 /// Most connections of all clients together.
 const CONNECTIONS_MAX: usize = 1_024;
 /// The longest life of a connection, so that a slow reader does not keep a snapshot for good.
 const LIFE_MAX: Duration = Duration::from_secs(120);
-/// The bytes that one client is sent before the next has its turn.
-const TURN_BYTES: usize = 32 << 10;
 /// The longest sleep while clients wait for a snapshot, and while they are only connected.
 const WAIT: Duration = Duration::from_millis(10);
 const REST: Duration = Duration::from_millis(250);
@@ -136,8 +135,13 @@ impl Connection {
         channel: &Channel,
         snapshots: &mut Snapshots,
     ) -> Result<Duration, &'static str> {
-        let ending = if matches!(self.stage, Stage::Sent) { "sent" } else { "failed" };
-        let has_more = self.read().ok_or(ending)?;
+        // A client that wants only the session's name leaves after Login Accepted.
+        let (ending, leaving) = match self.stage {
+            Stage::Sent => ("sent", "sent"),
+            Stage::Sending(..) => ("failed", "left"),
+            _ => ("failed", "failed"),
+        };
+        let has_more = self.read().ok_or(leaving)?;
         let since = if matches!(self.stage, Stage::Login) { self.opened } else { self.heard };
         if since.elapsed().as_secs() >= soup::TIMEOUT_S || self.opened.elapsed() > LIFE_MAX {
             matches!(self.stage, Stage::Sent).then(|| say(&mut self.stream, Packet::EndOfSession));
@@ -160,7 +164,7 @@ impl Connection {
                 None => self.heard = Instant::now(),
             }
         }
-        let wait = self.write().ok_or(ending)?;
+        let wait = self.write().ok_or(leaving)?;
         Ok(if has_more { WAIT.min(wait) } else { wait })
     }
 
@@ -201,13 +205,13 @@ impl Connection {
             }
             return Some(if matches!(self.stage, Stage::Waiting(..)) { WAIT } else { REST });
         };
-        let rest = &snapshot.bytes[*sent..];
-        match self.stream.write(&rest[..rest.len().min(TURN_BYTES)]) {
+        let flags = SendFlags::EOR | SendFlags::NOSIGNAL;
+        match send(&self.stream, snapshot.turn(*sent), flags) {
             Err(error) if error.kind() == ErrorKind::WouldBlock => return Some(REST),
             written => *sent += written.ok()?,
         }
         (self.heard, self.said) = (now, now);
-        if *sent == snapshot.bytes.len() {
+        if snapshot.turn(*sent).is_empty() {
             self.stage = Stage::Sent;
         }
         Some(Duration::ZERO)

@@ -62,7 +62,7 @@ struct Channel {
     /// The addresses of the re-request server and of the GLIMPSE server.
     servers: [String; 2],
     requests: Tally<6>,
-    snapshots: Tally<3>,
+    snapshots: Tally<4>,
 }
 
 /// What the admin API shows of the feed.
@@ -163,8 +163,8 @@ impl Servers {
     }
 }
 
-/// Starts a thread with short time slices. It keeps the ordinary priority: at the lowest, it would
-/// answer a few requests a second beside a tile that polls.
+/// Starts a thread with short time slices. It keeps the ordinary priority, so that recovery goes
+/// on beside a tile that polls.
 fn spawn(name: &str, work: impl FnOnce() + Send + 'static) -> std::io::Result<()> {
     let thread = std::thread::Builder::new().name(name.into()).spawn(move || {
         cpu::shorten_slice();

@@ -1,7 +1,7 @@
 //! Snapshots for GLIMPSE, and when a new one is made. Clients that wait together share one.
 //!
-//! Invariants: a client's snapshot holds all that was committed at its login, unless
-//! [`SNAPSHOTS_MAX`] different ones are still being sent.
+//! Invariants: a client's snapshot holds all that was committed at its login, unless older ones
+//! of [`BYTES_MAX`] together are still being sent. It is always of the present session.
 //! Limits: making snapshots takes a fifth of the shadow's time at most.
 
 use gavel_book::Book;
@@ -13,8 +13,11 @@ use std::sync::mpsc::{Receiver, Sender, channel};
 use std::sync::{Arc, Weak};
 use std::time::{Duration, Instant};
 
-/// Most snapshots in memory. One of a million orders takes 39 MB.
-const SNAPSHOTS_MAX: usize = 4;
+/// The memory of snapshots above which clients get the newest, however old. One of a million orders
+/// takes 39 MB.
+const BYTES_MAX: usize = 256 << 20;
+/// The bytes that one client is sent before the next has its turn.
+const TURN_BYTES: usize = 16 << 10;
 /// The pause after a snapshot, as a multiple of the time that it took, and its least length.
 const PAUSE_FACTOR: u32 = 4;
 const PAUSE_MIN: Duration = Duration::from_millis(20);
@@ -25,18 +28,32 @@ const PAUSE_MAX: Duration = Duration::from_secs(2);
 pub(crate) struct Snapshot {
     pub(super) session: FeedSession,
     next: u64,
-    pub(super) bytes: Vec<u8>,
+    bytes: Vec<u8>,
+    /// Where each turn ends: at the end of a packet, because Wireshark cannot follow a packet into
+    /// the next TCP segment.
+    ends: Vec<usize>,
 }
 
 impl Snapshot {
     /// `None` if the feed has no session.
     pub(crate) fn of(machine: &Sessioned<Book>, channel: FeedChannel) -> Option<Self> {
-        let (status, mut bytes) = (machine.feed(), Vec::new());
+        let (status, mut bytes, mut ends) = (machine.feed(), Vec::new(), Vec::new());
         let session = Some(status.session).filter(|it| *it != FeedSession::NONE)?;
-        let mut put = |packet: Packet<'_>| packet.write(|part| bytes.extend_from_slice(part));
+        let mut put = |packet: Packet<'_>| {
+            if bytes.len() >= ends.last().unwrap_or(&0) + TURN_BYTES {
+                ends.push(bytes.len());
+            }
+            packet.write(|part| bytes.extend_from_slice(part));
+        };
         put(Packet::Accepted { session: session.name(channel), next: 1 });
         machine.feed_snapshot(channel, &mut |message| put(Packet::Sequenced(message)));
-        Some(Self { session, next: status.next[channel as usize], bytes })
+        Some(Self { session, next: status.next[channel as usize], bytes, ends })
+    }
+
+    /// What a client that has got so many bytes is sent next; empty at the end.
+    pub(super) fn turn(&self, sent: usize) -> &[u8] {
+        let end = self.ends.get(self.ends.partition_point(|end| *end <= sent));
+        &self.bytes[sent..*end.unwrap_or(&self.bytes.len())]
     }
 }
 
@@ -85,9 +102,11 @@ impl Snapshots {
         }
         self.alive.retain(|snapshot| snapshot.strong_count() > 0);
         if let Some((asked, made)) = &self.newest {
-            let is_current =
-                made.as_ref().is_some_and(|it| (it.session, it.next) == (head.session, head.next));
-            if *asked >= login || is_current || self.alive.len() >= SNAPSHOTS_MAX {
+            let held = self.alive.iter().filter_map(Weak::upgrade).map(|it| it.bytes.len());
+            let is_full = held.sum::<usize>() >= BYTES_MAX;
+            let serves =
+                |it: &Snapshot| it.session == head.session && (it.next == head.next || is_full);
+            if *asked >= login || made.as_deref().is_some_and(serves) {
                 return Some(made.clone());
             }
         }
@@ -100,5 +119,36 @@ impl Snapshots {
     /// Frees the newest snapshot, when no client is connected.
     pub(super) fn forget(&mut self) {
         self.newest = None;
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use std::sync::Mutex;
+
+    #[test]
+    fn clients_that_do_not_read_keep_nobody_from_a_current_snapshot() {
+        let (head, (wake, woken)) = (Arc::new(Mutex::new(FeedHead::default())), channel());
+        let shown = Arc::clone(&head);
+        let make = move || {
+            let FeedHead { session, next, .. } = *shown.lock().unwrap();
+            Some(Snapshot { session, next, bytes: vec![0; BYTES_MAX / 8], ends: Vec::new() })
+        };
+        let mut snapshots = Snapshots::start(make, move || wake.send(()).unwrap()).unwrap();
+        let mut log_in = |session, next| {
+            let (now, login) = (
+                FeedHead { session: FeedSession(session), next, ..FeedHead::default() },
+                Instant::now(),
+            );
+            (*head.lock().unwrap(), snapshots.not_before) = (now, login);
+            let made = snapshots.for_login(login, &now);
+            made.or_else(|| woken.recv().ok().and_then(|()| snapshots.for_login(login, &now)))
+                .unwrap()
+                .unwrap()
+        };
+        let unread: Vec<_> = (1..=9).map(|next| log_in(1, next)).collect();
+        assert!(unread.iter().map(|it| it.next).eq([1, 2, 3, 4, 5, 6, 7, 8, 8]));
+        assert_eq!(log_in(2, 1).session, FeedSession(2));
     }
 }
