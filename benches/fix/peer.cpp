@@ -1,0 +1,154 @@
+// The FIX programs that run.py sets against the gateway. Built with Debian's QuickFIX, as C++14.
+//
+//   peer initiator SETTINGS        sends each input line "TYPE TAG=VALUE|...", prints what comes
+//   peer acceptor SETTINGS         answers each order with one report, until its input ends
+//   peer load PORT NAME N WINDOW   times N orders from a bare socket, WINDOW at a time
+
+#include <arpa/inet.h>
+#include <netinet/tcp.h>
+#include <quickfix/Application.h>
+#include <quickfix/FileStore.h>
+#include <quickfix/Session.h>
+#include <quickfix/SocketAcceptor.h>
+#include <quickfix/SocketInitiator.h>
+#include <unistd.h>
+
+#include <algorithm>
+#include <chrono>
+#include <iostream>
+#include <numeric>
+
+using Clock = std::chrono::steady_clock;
+
+// Prints the Logons, the application's messages, and every Reject in either direction.
+struct Firm : FIX::NullApplication {
+  static void print(const FIX::Message& message) { std::cout << message.toString() << std::endl; }
+  static std::string type(const FIX::Message& message) { return message.getHeader().getField(35); }
+
+  void onLogon(const FIX::SessionID&) override { std::cout << "logon" << std::endl; }
+  void toAdmin(FIX::Message& message, const FIX::SessionID&) override {
+    if (type(message) == "A") message.setField(554, "password");
+    if (type(message) == "3") print(message);
+  }
+  void fromAdmin(const FIX::Message& message, const FIX::SessionID&) throw() override {
+    if (type(message) == "3") print(message);
+  }
+  void fromApp(const FIX::Message& message, const FIX::SessionID&) throw() override {
+    print(message);
+  }
+};
+
+struct Venue : FIX::NullApplication {
+  long orders = 0;
+
+  void fromApp(const FIX::Message& order, const FIX::SessionID& session) throw() override {
+    FIX::Message report;
+    report.getHeader().setField(35, "8");
+    for (int tag : {11, 38, 54, 55}) report.setField(tag, order.getField(tag));
+    for (int tag : {17, 37}) report.setField(tag, std::to_string(++orders));
+    for (int tag : {6, 14, 39, 150}) report.setField(tag, "0");
+    report.setField(151, order.getField(38));
+    FIX::Session::sendToTarget(report, session);
+  }
+};
+
+void initiate(const FIX::SessionSettings& settings) {
+  Firm firm;
+  FIX::FileStoreFactory store(settings);
+  FIX::SocketInitiator initiator(firm, store, settings);
+  initiator.start();
+  for (std::string type, fields; std::cin >> type >> fields;) {
+    FIX::Message message;
+    message.getHeader().setField(35, type);
+    std::istringstream all(fields);
+    for (std::string field; std::getline(all, field, '|');)
+      message.setField(std::stoi(field), field.substr(field.find('=') + 1));
+    message.setField(FIX::TransactTime());
+    FIX::Session::sendToTarget(message, FIX::SessionID("FIX.4.4", "FIRM", "GAVEL"));
+  }
+  initiator.stop();
+}
+
+void accept(const FIX::SessionSettings& settings) {
+  Venue venue;
+  FIX::FileStoreFactory store(settings);
+  FIX::SocketAcceptor acceptor(venue, store, settings);
+  acceptor.start();
+  std::cout << "ready" << std::endl;
+  std::cin.get();
+  acceptor.stop(true);
+}
+
+// A session on a bare socket, so that the client costs little beside what it measures.
+class Bare {
+  int socket_ = socket(AF_INET, SOCK_STREAM, 0);
+  std::string name_, input_, output_;
+  std::string now_ = FIX::UtcTimeStampConvertor::convert(FIX::UtcTimeStamp());
+  long number_ = 0;
+
+ public:
+  Bare(int port, std::string name) : name_(name) {
+    sockaddr_in to{AF_INET, htons(port), {htonl(INADDR_LOOPBACK)}, {}};
+    int on = 1;
+    setsockopt(socket_, IPPROTO_TCP, TCP_NODELAY, &on, sizeof on);
+    if (connect(socket_, (sockaddr*)&to, sizeof to)) throw std::runtime_error("no connection");
+  }
+  const std::string& now() const { return now_; }
+
+  void queue(const std::string& type, const std::string& fields) {
+    auto body = "35=" + type + "|34=" + std::to_string(++number_) + "|49=" + name_ + "|52=" + now_ +
+                "|56=GAVEL|" + fields;
+    auto text = "8=FIX.4.4|9=" + std::to_string(body.size()) + "|" + body;
+    std::replace(text.begin(), text.end(), '|', '\1');
+    auto sum = std::accumulate(text.begin(), text.end(), 0) % 256;
+    output_ += text + "10=" + std::to_string(1000 + sum).substr(1) + '\1';
+  }
+
+  // Sends what is queued, reads once, and counts the messages that have this field.
+  long exchange(const std::string& field) {
+    static char piece[1 << 16];
+    if (!output_.empty() && write(socket_, output_.data(), output_.size()) != (long)output_.size())
+      throw std::runtime_error("the connection failed");
+    output_.clear();
+    auto bytes = read(socket_, piece, sizeof piece);
+    if (bytes <= 0) throw std::runtime_error("the connection ended");
+    input_.append(piece, bytes);
+    long count = 0;
+    for (size_t at = 0; (at = input_.find(field, at)) != std::string::npos; ++at) ++count;
+    input_.erase(0, input_.size() - std::min(input_.size(), field.size() - 1));
+    return count;
+  }
+};
+
+// Every second order trades. An order's time ends with the report that accepts it.
+void load(int port, const std::string& name, long orders, long window) {
+  Bare session(port, name);
+  session.queue("A", "98=0|108=600|141=Y|");
+  while (!session.exchange("\00135=A\001")) continue;
+  std::vector<Clock::time_point> sent;
+  std::vector<double> times;
+  while ((long)times.size() < orders) {
+    for (long n = sent.size(); n < std::min(orders, (long)times.size() + window); ++n) {
+      auto side = std::to_string(1 + n % 2), id = std::to_string(n);
+      session.queue("D", "11=" + id + "|38=1|40=2|44=100|54=" + side + "|55=GVL2|59=1|60=" +
+                             session.now() + "|");
+      sent.push_back(Clock::now());
+    }
+    for (long count = session.exchange("\001150=0\001"); count > 0; --count)
+      times.push_back(std::chrono::duration<double>(Clock::now() - sent[times.size()]).count());
+  }
+  auto seconds = std::chrono::duration<double>(Clock::now() - sent[0]).count();
+  std::sort(times.begin(), times.end());
+  std::cout << "{\"p50_us\":" << times[orders / 2] * 1e6 << ",\"orders_per_s\":" << orders / seconds
+            << "}\n";
+}
+
+int main(int count, char** words) {
+  std::string verb = count > 2 ? words[1] : "";
+  std::cin.tie(nullptr);
+  if (verb == "initiator") initiate(FIX::SessionSettings(words[2]));
+  else if (verb == "acceptor") accept(FIX::SessionSettings(words[2]));
+  else if (verb == "load" && count == 6)
+    load(std::stoi(words[2]), words[3], std::stol(words[4]), std::stol(words[5]));
+  else return 2;
+}
