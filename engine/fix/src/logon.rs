@@ -2,6 +2,7 @@
 
 use crate::codec::{Message, Put, Split, Version, put_frame, split, timestamp, validate};
 use crate::{Now, SECOND_NS};
+use gavel_types::Nanos;
 
 /// How far a message's SendingTime may be from the gateway's clock.
 pub(crate) const CLOCK_ERROR_MAX_NS: u64 = 120 * SECOND_NS;
@@ -26,6 +27,8 @@ pub struct Logon {
     /// The length of the message.
     pub bytes: usize,
     pub(crate) number: u64,
+    /// SendingTime (52).
+    pub(crate) sent: Nanos,
     pub(crate) heartbeat_s: u64,
     pub(crate) resets: bool,
     /// NextExpectedMsgSeqNum (789).
@@ -101,6 +104,7 @@ impl Logon {
             password: message.get(554).or(message.get(96)).map(Vec::from),
             bytes: message.bytes.len(),
             number: number.ok_or(bad(34, "out of range"))?,
+            sent: message.get(52).and_then(timestamp).unwrap_or_default(),
             heartbeat_s: message.integer(108).unwrap_or(0),
             resets: message.is_yes(141),
             expects: message.integer(789),

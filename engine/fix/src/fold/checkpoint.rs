@@ -20,10 +20,12 @@ struct Head {
     reports: u64,
     delivered: u64,
     began: Nanos,
+    logon_time: Nanos,
     cursor: [u8; 16],
     orders: u64,
 }
-item_of!(Head: format next_report next_in next_out reports delivered began cursor orders);
+item_of!(Head: format next_report next_in next_out reports delivered began logon_time cursor
+    orders);
 
 pub(super) fn write(fold: &Fold, next_report: u64) -> Vec<u8> {
     let (live, mut out) = (fold.orders.live(), Vec::new());
@@ -35,6 +37,7 @@ pub(super) fn write(fold: &Fold, next_report: u64) -> Vec<u8> {
         reports: fold.store.reports,
         delivered: fold.store.delivered,
         began: fold.began,
+        logon_time: fold.logon_time,
         cursor: fold.cursor,
         orders: live.len() as u64,
     };
@@ -56,6 +59,7 @@ pub(super) fn read(config: &Config, bytes: &[u8]) -> Option<(Fold, u64)> {
     let mut fold = Fold {
         next_in: head.next_in,
         began: head.began,
+        logon_time: head.logon_time,
         cursor: head.cursor,
         store: Store::at(head.next_out, head.reports, head.delivered),
         ..Fold::new()

@@ -26,7 +26,7 @@ use crate::{Config, Instruments, Report};
 use answers::Answer;
 use execution::Event;
 use gavel_types::{ExecId, Nanos, OrderId, Stamp, planted};
-use record::{Asked, Entry, Item, Outgoing, Parts, Record, Restart};
+use record::{Asked, Entry, Greeting, Item, Outgoing, Parts, Record};
 
 const LOST_TEXT: &str = "The venue has lost part of the history of this session. Check your orders \
     by status requests, and your fills against the drop copy.";
@@ -83,6 +83,8 @@ pub(crate) struct Fold {
     pub(crate) next_in: u64,
     /// When the numbers were last reset or set (UTC); 0 before the first Logon.
     pub(crate) began: Nanos,
+    /// When the firm sent the last Logon that was answered (UTC).
+    pub(crate) logon_time: Nanos,
     /// A drop copy's place in its source.
     pub(crate) cursor: [u8; 16],
     pub(crate) orders: Orders,
@@ -102,6 +104,7 @@ impl Fold {
         Self {
             next_in: 1,
             began: Nanos(0),
+            logon_time: Nanos(0),
             cursor: [0; 16],
             orders: Orders::default(),
             store: Store::new(),
@@ -122,15 +125,7 @@ impl Fold {
             }
             Entry::Delivered(_) => {}
             Entry::Send(message) => self.store.push(stamp.time, class_of(&message), message),
-            Entry::Greeting(restart, message, tells_of_loss) => {
-                self.greet(config, stamp.time, restart, message);
-                if tells_of_loss {
-                    self.body.clear();
-                    let body = put_news(LOST_TEXT, &mut self.body);
-                    let news = Outgoing { kind: b"B", route: b"", body };
-                    self.store.push(stamp.time, Class::Report, news);
-                }
-            }
+            Entry::Greeting(greeting) => self.greet(config, stamp.time, greeting),
             Entry::Copy(cursor, message) => {
                 self.cursor = cursor;
                 if let Some(message) = message {
@@ -147,9 +142,10 @@ impl Fold {
         self.next_in = record.next_in;
     }
 
-    fn greet(&mut self, config: &Config, time: Nanos, restart: Option<Restart>, it: Outgoing<'_>) {
+    fn greet(&mut self, config: &Config, time: Nanos, greeting: Greeting<'_>) {
+        self.logon_time = greeting.logon_time;
         let mut owed = (Vec::new(), 0);
-        if let Some(restart) = restart {
+        if let Some(restart) = greeting.restart {
             if self.began.0 == 0 || !planted!(*config, ResetForgotten) {
                 self.began = restart.at;
             }
@@ -160,9 +156,14 @@ impl Fold {
             }
         }
         self.greeting = Some(self.store.next());
-        self.store.push(time, Class::Session, it);
+        self.store.push(time, Class::Session, greeting.message);
         if !planted!(*config, ResetDropsReports) {
             self.store.carry(time, owed);
+        }
+        if greeting.tells_of_loss {
+            self.body.clear();
+            let body = put_news(LOST_TEXT, &mut self.body);
+            self.store.push(time, Class::Report, Outgoing { kind: b"B", route: b"", body });
         }
     }
 

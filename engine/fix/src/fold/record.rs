@@ -178,9 +178,7 @@ pub(crate) enum Entry<'a> {
     /// The firm has received this many reports.
     Delivered(u64),
     Send(Outgoing<'a>),
-    /// The answer to a Logon. A restart of the numbers is part of it, so no fill comes between.
-    /// If the flag is set, a News message follows that says that history is lost.
-    Greeting(Option<Restart>, Outgoing<'a>, bool),
+    Greeting(Greeting<'a>),
     /// A drop copy's cursor, and the ExecutionReport that moved it, if any.
     Copy([u8; 16], Option<Outgoing<'a>>),
     /// A request that follows as the next message of the binary session.
@@ -221,7 +219,7 @@ entries! {
     2 Heard;
     3 Delivered(count);
     4 Send(message);
-    5 Greeting(restart, message, tells_of_loss);
+    5 Greeting(greeting);
     6 Copy(cursor, message);
     7 Request(asked);
     8 Refused(asked, code, text);
@@ -241,6 +239,19 @@ pub(crate) struct Outgoing<'a> {
     pub(crate) body: &'a [u8],
 }
 item_of!(Outgoing<'a>: kind route body);
+
+/// The answer to a Logon.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) struct Greeting<'a> {
+    /// A restart of the numbers is part of this record, so that no fill comes between.
+    pub(crate) restart: Option<Restart>,
+    pub(crate) message: Outgoing<'a>,
+    /// When the firm sent the Logon (UTC).
+    pub(crate) logon_time: Nanos,
+    /// A News message follows, which says that history is lost.
+    pub(crate) tells_of_loss: bool,
+}
+item_of!(Greeting<'a>: restart message logon_time tells_of_loss);
 
 /// A new run of the venue's numbers.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -4,7 +4,7 @@ use super::Close;
 use super::peer::{Gap, Turn};
 use crate::Logon;
 use crate::codec::{Put, Version};
-use crate::fold::record::{Entry, Outgoing, POSS_RESEND, Restart};
+use crate::fold::record::{Entry, Greeting, Outgoing, POSS_RESEND, Restart};
 use crate::fold::{Class, Stored};
 use crate::logon::NUMBER_MAX;
 
@@ -25,7 +25,7 @@ impl Turn<'_> {
         if let Some(text) = objection {
             self.peer.next_in = next_in;
             let message = Outgoing { kind: b"5", route: b"", body: body.words(58, &text) };
-            self.note_greeting(restart, message);
+            self.note_greeting(logon, restart, message);
             let is_too_low = logon.objection.is_none() && logon.number < next_in;
             self.begin_leaving(if is_too_low { Close::TooLow } else { Close::LogonRefused });
             self.peer.leaving.iter_mut().for_each(|leaving| leaving.awaits_reply = false);
@@ -36,7 +36,7 @@ impl Turn<'_> {
         peer.began = restart.map_or(peer.began, |it| it.at);
         peer.was_reset_by_logon = logon.resets || self.config.resets_on_logon;
         peer.gap = Gap::default();
-        peer.outflow.await_greeting(logon.expects.filter(|number| (1..next_out).contains(number)));
+        peer.outflow.await_greeting(logon.expects.filter(|number| *number > 0));
         body.number(98, 0).number(108, logon.heartbeat_s);
         if logon.resets {
             body.flag(141, true);
@@ -47,7 +47,7 @@ impl Turn<'_> {
         if logon.version == Version::Fixt11 {
             body.code(1137, b'9');
         }
-        self.note_greeting(restart, Outgoing { kind: b"A", route: b"", body: &body });
+        self.note_greeting(logon, restart, Outgoing { kind: b"A", route: b"", body: &body });
         if logon.number > next_in {
             // A firm that uses NextExpectedMsgSeqNum resends without being asked.
             let is_told = logon.expects.is_some() && logon.version != Version::Fix42;
@@ -55,11 +55,13 @@ impl Turn<'_> {
         }
     }
 
-    fn note_greeting(&mut self, restart: Option<Restart>, message: Outgoing<'_>) {
+    fn note_greeting(&mut self, logon: &Logon, restart: Option<Restart>, message: Outgoing<'_>) {
         let fold = &self.history.fold;
         let tells_of_loss = !fold.is_exact || fold.store.lacks_undelivered();
         self.counts.history_lost += u64::from(tells_of_loss);
-        self.note(Entry::Greeting(restart, message, tells_of_loss));
+        // A firm whose clock was ahead must not be locked out when it corrects it.
+        let logon_time = logon.sent.min(self.now.utc);
+        self.note(Entry::Greeting(Greeting { restart, message, logon_time, tells_of_loss }));
     }
 
     /// The number that the Logon should have, and the restart that it causes.

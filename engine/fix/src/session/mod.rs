@@ -138,6 +138,11 @@ impl Session {
         let is_visiting = std::mem::take(&mut self.is_visiting);
         let claim = |nonce| Record { next_in: 0, entry: Entry::Claim(nonce) };
         if let Connection::Waiting(logon, nonce) = &self.connection {
+            if logon.sent < self.history.fold.logon_time {
+                // The firm gave this Logon up and has logged on elsewhere since. Answering it
+                // could reset the numbers that the firm is using.
+                return self.close(Close::TakenOver);
+            }
             let logon = logon.clone();
             self.link.push_record(&claim(*nonce));
             let peer = Peer::new(now, &self.history.fold, &logon);

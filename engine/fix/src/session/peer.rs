@@ -7,7 +7,7 @@ use super::{Close, Status};
 use crate::codec::{Fault, Message, Put, Version};
 use crate::fold::record::{Entry, Outgoing, Record};
 use crate::fold::{Fold, History, put_news};
-use crate::{Config, Logon, Now, Numbers, SECOND_NS};
+use crate::{Config, Logon, Now, Numbers, SECOND_NS, Service};
 use gavel_types::Nanos;
 use std::collections::{BTreeMap, HashSet};
 
@@ -58,6 +58,7 @@ pub(super) struct Gap {
     /// When the gap was last asked for or last shrank (monotone), and the number expected then.
     pub(super) progress: (Nanos, u64),
     pub(super) requests: u32,
+    pub(super) is_request_sent: bool,
 }
 
 /// A Logout has been made.
@@ -174,10 +175,14 @@ impl Turn<'_> {
     /// Sends a BusinessMessageReject for a message that this session does not take.
     pub(super) fn reject_type(&mut self, message: &Message<'_>) {
         self.counts.rejected += 1;
+        // The acceptance definitions expect this field, which the dictionary does not allow here.
+        let names_version =
+            (self.config.service, self.config.version) == (Service::Echo, Version::Fixt11);
         self.send(b"j", Some(message), |body| {
             body.number(45, message.integer(34).unwrap_or(0)).text(372, message.kind());
             body.text(379, message.get(11).filter(|_| message.kind() != b"8").unwrap_or_default());
             body.number(380, 3).words(58, "Unsupported Message Type");
+            body.text(1137, if names_version { b"9" } else { b"" });
         });
     }
 
@@ -204,6 +209,7 @@ impl Turn<'_> {
         let from = self.peer.next_in;
         self.peer.gap.progress = (self.now.mono, from);
         self.peer.gap.requests += 1;
+        self.peer.gap.is_request_sent = false;
         self.send(b"2", None, |body| _ = body.number(7, from).number(16, 0));
     }
 
@@ -235,9 +241,14 @@ impl Turn<'_> {
     /// Asks again for a gap that does not shrink: the firm's own gap fill may have covered the
     /// request before it was read.
     fn watch_gap(&mut self) {
-        let Peer { gap, next_in, heartbeat_ns, .. } = &mut *self.peer;
+        let Peer { gap, next_in, heartbeat_ns, outflow, .. } = &mut *self.peer;
+        let is_all_sent =
+            self.link.is_idle() && outflow.oldest_unsent() == self.history.fold.store.next();
         if gap.progress.1 != *next_in {
             (gap.progress, gap.requests) = ((self.now.mono, *next_in), 0);
+        } else if !gap.is_request_sent {
+            // The firm's time begins when the request has left.
+            (gap.progress.0, gap.is_request_sent) = (self.now.mono, is_all_sent);
         } else if self.now.mono.since(gap.progress.0) < *heartbeat_ns {
         } else if gap.requests < RESEND_REQUESTS_MAX {
             self.ask_for_resend();

@@ -50,6 +50,8 @@ impl Outflow {
 
     pub(super) fn begin(&mut self, greeting: u64) {
         (self.greeting, self.next) = (greeting, greeting);
+        // Only here is it known whether a fill has taken the number that the firm expects.
+        self.resends.retain(|range| range.start < greeting);
     }
 
     pub(super) fn has_begun(&self) -> bool {

@@ -131,7 +131,7 @@ fn complete(message: &str, now: Nanos) -> Vec<u8> {
 fn run(version: Version, sender: &str, definition: &str) -> Result<(), String> {
     let config = Config::new(version, sender, "ISLD");
     let rig = Rig::new(Config { service: Service::Echo, resets_on_logon: true, ..config });
-    let mut runner = Runner { rig, connections: BTreeMap::new() };
+    let mut runner = Runner { rig: Rig { is_checked: false, ..rig }, connections: BTreeMap::new() };
     let lines = (1..).zip(definition.lines().map(str::trim));
     lines.filter(|(_, line)| !line.is_empty() && !line.starts_with('#')).try_for_each(
         |(n, line)| {

@@ -67,6 +67,18 @@ fn a_gap_that_stays_open_is_asked_for_again_and_then_ends_the_connection() {
 }
 
 #[test]
+fn a_resend_request_that_has_not_left_is_not_held_against_the_firm() {
+    let mut rig = Rig::logged_on(Version::Fix44);
+    (rig.number, rig.is_reading) = (3, false);
+    for _ in 0..15 {
+        rig.send("0").pass(10_000);
+    }
+    rig.is_reading = true;
+    rig.expect("35=2|7=2");
+    assert!(rig.received.iter().all(|it| it.get("35") == Some("0")), "{:?}", rig.received);
+}
+
+#[test]
 fn a_resend_by_another_gateway_is_the_same_message_with_its_groups_in_order() {
     let mut rig = Rig::logged_on(Version::Fix44);
     let parties = "453=2|448=Z|447=D|452=3|802=1|523=S|803=1|448=A|447=D|452=1";
@@ -215,6 +227,18 @@ fn a_gateway_that_was_replaced_submits_nothing_more() {
 }
 
 #[test]
+fn a_logon_that_the_firm_gave_up_does_not_reset_its_later_numbers() {
+    let mut rig = Rig::new(Config::new(Version::Fix44, "FIRM", "GAVEL"));
+    let stale = rig.message(1, "A|98=0|108=30|141=Y");
+    rig.pass(3_000);
+    rig.logon("|141=Y").send(&format!("D|{ORDER}")).kill_gateway();
+    rig.connect(crate::Logon::read(&stale, rig.now()).unwrap().unwrap());
+    rig.expect_nothing();
+    assert_eq!(rig.closed, Some(Close::TakenOver));
+    rig.logon("").expect("35=A|34=3");
+}
+
+#[test]
 fn a_takeover_reads_a_bounded_history_and_knows_old_orders() {
     let mut rig = small(4_000);
     rig.node.other(Side::Sell, 1, 900);
@@ -276,6 +300,17 @@ fn next_expected_msg_seq_num_replaces_resend_requests() {
     rig.expect("34=2|43=Y|150=0");
     rig.expect("35=4|34=3|36=5");
     rig.expect_nothing();
+}
+
+#[test]
+fn a_fill_that_overtakes_the_answer_to_a_logon_is_resent_for_next_expected_msg_seq_num() {
+    let mut rig = with_order();
+    rig.cut();
+    rig.requests_left = 1;
+    rig.logon("|789=3").node.other(Side::Sell, 1, 1_000);
+    rig.requests_left = usize::MAX;
+    rig.expect("35=A|34=4");
+    rig.expect("34=3|43=Y|150=F");
 }
 
 #[test]
