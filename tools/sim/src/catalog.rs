@@ -4,7 +4,7 @@
 
 use crate::script::traces;
 use crate::shared::mutation::Mutation;
-use crate::{aliases, directory, node, venue};
+use crate::{aliases, directory, fix, node, venue};
 
 /// A profile, and the world that it belongs to.
 #[derive(Clone, Copy, Debug)]
@@ -12,6 +12,7 @@ pub enum Kind {
     Node(&'static node::Profile),
     Venue(&'static venue::Profile),
     Directory(&'static directory::Profile),
+    Fix(&'static fix::Profile),
     /// Random traces of the consensus core.
     Traces,
 }
@@ -23,7 +24,8 @@ impl Kind {
         let nodes = node::PROFILES.iter().map(Self::Node);
         let venues = venue::PROFILES.iter().map(Self::Venue);
         let directories = directory::PROFILES.iter().map(Self::Directory);
-        nodes.chain(venues).chain(directories).chain([Self::Traces]).collect()
+        let gateways = fix::PROFILES.iter().map(Self::Fix);
+        nodes.chain(venues).chain(directories).chain([Self::Traces]).chain(gateways).collect()
     }
 
     /// The profile with this name or alias.
@@ -51,6 +53,7 @@ impl Kind {
             Self::Node(profile) => profile.name,
             Self::Venue(profile) => profile.name,
             Self::Directory(profile) => profile.name,
+            Self::Fix(profile) => profile.name,
             Self::Traces => traces::NAME,
         }
     }
@@ -62,6 +65,7 @@ impl Kind {
             Self::Node(profile) => profile.about,
             Self::Venue(profile) => profile.about,
             Self::Directory(profile) => profile.about,
+            Self::Fix(profile) => profile.about,
             Self::Traces => traces::ABOUT,
         }
     }
@@ -79,6 +83,7 @@ impl Kind {
             Self::Node(_) => "node-all",
             Self::Venue(_) => "venue-all",
             Self::Directory(_) => "directory-all",
+            Self::Fix(_) => "fix-all",
             Self::Traces => traces::NAME,
         }
     }
@@ -90,6 +95,7 @@ impl Kind {
             Self::Node(_) => node::Fault::ALL.map(node::Fault::name).into(),
             Self::Venue(_) => venue::fault_names().collect(),
             Self::Directory(_) => directory::FAULTS.into(),
+            Self::Fix(_) => fix::FAULTS.into(),
             Self::Traces => Vec::new(),
         }
     }
@@ -105,6 +111,7 @@ pub enum Bug {
     /// A bug of the replicator, or of a member's storage.
     Venue(&'static venue::Bug),
     Directory(&'static directory::Bug),
+    Fix(&'static fix::Bug),
 }
 
 impl Bug {
@@ -115,6 +122,7 @@ impl Bug {
             .chain(gavel_raft::Mutation::ALL.map(Self::Core))
             .chain(venue::BUGS.iter().map(Self::Venue))
             .chain(directory::BUGS.iter().map(Self::Directory))
+            .chain(fix::BUGS.iter().map(Self::Fix))
             .collect()
     }
 
@@ -131,7 +139,7 @@ impl Bug {
             Self::Node(mutation) => mutation.name().to_owned(),
             Self::Core(mutation) => traces::bug_name(mutation),
             Self::Venue(bug) => bug.name.to_owned(),
-            Self::Directory((name, _)) => (*name).to_owned(),
+            Self::Directory((name, _)) | Self::Fix((name, _)) => (*name).to_owned(),
         }
     }
 
@@ -146,6 +154,7 @@ impl Bug {
             Self::Core(_) => traces::NAME,
             Self::Venue(bug) => bug.profile,
             Self::Directory((_, mutation)) => directory::profile_of(*mutation).name,
+            Self::Fix(_) => fix::PROFILES[0].name,
         };
         Kind::named(name).expect("a bug's profile exists")
     }

@@ -6,6 +6,7 @@
 //! | [`node`] | one matching node |
 //! | [`venue`] | a cluster of matching nodes |
 //! | [`directory`] | a cluster of directory nodes |
+//! | [`fix`] | FIX gateways |
 //! | [`script`] | the consensus core alone, in written scenarios and random traces |
 //! | [`shared`] | the clients, ports and checkers that several of these worlds use |
 //!
@@ -20,6 +21,7 @@ mod aliases;
 mod catalog;
 pub mod cli;
 pub mod directory;
+pub mod fix;
 pub mod node;
 pub mod regressions;
 pub mod script;

@@ -4,7 +4,7 @@ use crate::shared::countdown::FailCall;
 use crate::shared::fault_schedule::take_injected;
 use crate::shared::outcome::{Outcome, Setup};
 use crate::shared::reduction::Reduction;
-use crate::{Bug, Kind, directory, node, script, venue};
+use crate::{Bug, Kind, directory, fix, node, script, venue};
 use std::cell::RefCell;
 
 thread_local! {
@@ -48,6 +48,8 @@ impl Trial {
             (Kind::Directory(it), Some(Bug::Directory(bug))) => {
                 directory::run(setup, it, Some(bug.1))
             }
+            (Kind::Fix(it), None) => fix::run(setup, it, None),
+            (Kind::Fix(it), Some(Bug::Fix(bug))) => fix::run(setup, it, Some(bug.1)),
             (Kind::Traces, None) => script::traces::run(setup, None),
             (Kind::Traces, Some(Bug::Core(bug))) => script::traces::run(setup, Some(bug)),
             _ => panic!("a planted bug fits its profile"),

@@ -61,6 +61,7 @@ const SYSTEM_RUNS: &[SystemRun] = &[
     always("sim-countdown", "cargo xtask sim --countdown --from 4 --seeds 1"),
     always("sim-directory", "cargo xtask sim --profile directory-all --from fresh --minutes 0.25"),
     always("sim-venues", "cargo xtask sim --profile venue-all --from fresh --minutes 0.5"),
+    always("sim-fix", "cargo xtask sim --profile fix-all --from fresh --minutes 0.1"),
     with_data("day", day!("")),
     with_data("day-4096", day!("--pipeline 4096")),
     with_data("day-killed", day!("--kill-at 30 --kill-at 60")),

@@ -17,10 +17,13 @@ pub(super) fn list() {
             println!("  {:<21} {}", kind.name(), kind.about());
         }
     }
-    println!("groups of profiles\n  all, node-all, cluster-all, venue-all, directory-all");
-    for (world, profile) in
-        [("one node", "storm"), ("venues", "venue-quorum"), ("directories", "directory")]
-    {
+    println!("groups of profiles\n  all, node-all, cluster-all, venue-all, directory-all, fix-all");
+    for (world, profile) in [
+        ("one node", "storm"),
+        ("venues", "venue-quorum"),
+        ("directories", "directory"),
+        ("FIX gateways", "fix"),
+    ] {
         let faults = Kind::named(profile).map(Kind::fault_names).unwrap_or_default();
         println!("faults of {world}\n  {}", faults.join(", "));
     }

@@ -2,7 +2,7 @@
 
 use gavel_sim::shared::mutation::Mutation;
 use gavel_sim::shared::outcome::ASSERTION;
-use gavel_sim::{Bug, Trial, directory};
+use gavel_sim::{Bug, Trial, directory, fix};
 
 /// Runs up to 100 seeds from `first`, and returns the first checker that finds the bug.
 fn find(bug: Bug, first: u64) -> &'static str {
@@ -22,6 +22,9 @@ const FIRST_SEEDS: &[(&str, u64)] = &[
     ("compacts-own-revision", 3),
     ("executor-trusted", 2),
     ("file-sync-retried", 3),
+    ("fix-avg-px-forgotten", 3),
+    ("fix-memo-counts-as-order", 24),
+    ("fix-takeover-ignored", 13),
     ("lease-unchecked", 3),
     ("promoted-empty", 3),
     ("read-before-applied", 5),
@@ -87,6 +90,11 @@ fn every_bug_of_the_directory_is_found() {
         let checker = find_from_known_seed(Bug::Directory(bug));
         assert_eq!(checker == "registers", bug.0 == "read-before-applied", "{}", bug.0);
     }
+}
+
+#[test]
+fn every_bug_of_a_fix_session_is_found() {
+    fix::BUGS.iter().for_each(|bug| _ = find_from_known_seed(Bug::Fix(bug)));
 }
 
 #[test]

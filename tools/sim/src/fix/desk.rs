@@ -1,0 +1,213 @@
+//! A firm's trading desk: it makes requests, and checks their answers against the node's reports.
+//!
+//! | checker | rule |
+//! |---|---|
+//! | once | every request is carried out once, and answered |
+//! | delivery | every execution arrives in order; one that arrives again has PossResend |
+//! | content | an execution has its order's ClOrdID, Account, CumQty and AvgPx |
+//!
+//! After a News message about lost history, executions may be missing, but no order is doubled.
+
+use super::wire::Message;
+use super::world::Turn;
+use crate::shared::check::{Verdict, Violation};
+use gavel_fix::Report;
+use gavel_types::{OrderId, Price, Random, Stamp};
+use std::collections::{BTreeMap, HashMap, HashSet};
+
+/// Account (1) of every order.
+const ACCOUNT: &str = "HOUSE";
+
+/// Begins the ClOrdID of a large order that is left alone, so that its fills span checkpoints.
+const STAYS: &str = "S";
+
+/// What the firm and the node must agree on.
+#[derive(Clone, Debug, PartialEq, Eq)]
+struct Execution {
+    exec_id: u64,
+    order_id: u64,
+    cum_qty: u64,
+    avg_px: String,
+}
+
+#[derive(Debug, Default)]
+pub(super) struct Desk {
+    /// The node may lose history. PossResend could then double an order, so the desk does not use it.
+    pub(super) loses_history: bool,
+    pub(super) requests: u64,
+    /// The unanswered orders, cancels and replaces, by ClOrdID.
+    open: BTreeMap<String, String>,
+    answered: HashSet<String>,
+    /// Orders whose fate a reset has left open.
+    doubtful: Vec<String>,
+    /// ClOrdID and Side of the live orders, by OrderID.
+    live: BTreeMap<u64, (String, String)>,
+    executions: Vec<Execution>,
+    exec_ids: HashSet<u64>,
+    is_told_of_loss: bool,
+    /// The first execution with a wrong text, which is a violation unless the firm is told.
+    wrong_text: Option<String>,
+}
+
+impl Desk {
+    pub(super) fn new(loses_history: bool) -> Self {
+        Self { loses_history, ..Self::default() }
+    }
+
+    pub(super) fn answers(&self) -> u64 {
+        self.answered.len() as u64
+    }
+
+    /// The next request, from the value of MsgType on. Some ClOrdIDs need a second memo.
+    pub(super) fn request(&mut self, random: &mut Random, time: &str) -> String {
+        self.requests += 1;
+        let width = random.pick(&[1, 8, 60]);
+        let stays = random.one_in(50);
+        let name = format!("{}{:x>width$}", if stays { STAYS } else { "" }, self.requests);
+        let (qty, cents) =
+            (if stays { 1_000 } else { random.between(1, 20) }, random.between(0, 9));
+        let terms = format!("38={qty}|40=2|44=100.0{cents}|21=1|60={time}|");
+        let target = self.live.values().nth(random.index(self.live.len()));
+        let target = target.filter(|(name, _)| !name.starts_with(STAYS));
+        let request = match (random.weighted(&[12, 4, 3, 1]), target) {
+            (1, Some((orig, side))) => {
+                format!("F|11={name}|41={orig}|55=AMZN|54={side}|60={time}|")
+            }
+            (2, Some((orig, side))) => {
+                format!("G|11={name}|41={orig}|55=AMZN|54={side}|59=1|{terms}")
+            }
+            (3, Some((orig, side))) => return format!("H|11={orig}|55=AMZN|54={side}|"),
+            _ => {
+                let (side, time_in_force) = (random.between(1, 2), random.pick(&[1, 1, 1, 3]));
+                format!("D|11={name}|1={ACCOUNT}|55=AMZN|54={side}|59={time_in_force}|{terms}")
+            }
+        };
+        self.open.insert(name, request.clone());
+        request
+    }
+
+    /// A reset discards the messages that were not answered. The desk sends the orders again.
+    pub(super) fn on_reset(&mut self) {
+        self.open.retain(|_, request| request.starts_with('D') && !self.loses_history);
+        self.doubtful = self.open.values().cloned().collect();
+    }
+
+    pub(super) fn take_doubtful(&mut self) -> Vec<String> {
+        std::mem::take(&mut self.doubtful)
+    }
+
+    pub(super) fn on_message(&mut self, message: &Message, turn: &mut Turn<'_>) -> Verdict {
+        let wrong = |checker, what| Err(Violation::new(checker, format!("{what}: {message}")));
+        let (name, exec_id, is_repeat) =
+            (message.get(11), message.number(17), message.get(97) == "Y");
+        if is_repeat {
+            turn.sights().see("a report is carried over a reset");
+        }
+        match message.get(35) {
+            "B" if message.get(148).starts_with("Messages") => {
+                turn.sights().see("a resend is too old")
+            }
+            "B" if self.loses_history => {
+                turn.sights().see("a firm is told of lost history");
+                self.is_told_of_loss = true;
+            }
+            "B" => return wrong("delivery", "the node has lost nothing"),
+            "8" if message.get(17) == "0" => {
+                self.open.retain(|open, request| open != name || !request.starts_with('D'));
+            }
+            "8" if !self.exec_ids.insert(exec_id) && !is_repeat => {
+                return wrong("delivery", "an execution arrives twice");
+            }
+            "8" if self.exec_ids.len() == self.executions.len() => {}
+            "9" if is_repeat && self.answered.contains(name) => {}
+            kind => {
+                let is_answer = kind == "9" || matches!(message.get(150), "0" | "8");
+                let is_answer = is_answer || !message.get(41).is_empty();
+                if is_answer && !self.answered.insert(name.to_owned()) && !self.is_told_of_loss {
+                    return wrong("once", "a request is carried out twice");
+                }
+                if is_answer {
+                    self.open.remove(name);
+                }
+                if kind == "8" {
+                    self.on_execution(message);
+                }
+            }
+        }
+        Ok(())
+    }
+
+    fn on_execution(&mut self, message: &Message) {
+        let (order_id, name) = (message.number(37), message.get(11));
+        let former = Some(message.get(41)).filter(|it| !it.is_empty()).unwrap_or(name);
+        let is_named = match self.live.remove(&order_id) {
+            Some((known, _)) => known == former,
+            None => message.get(150) == "0",
+        };
+        if !is_named || message.get(1) != ACCOUNT || message.get(58).starts_with("AvgPx") {
+            self.wrong_text.get_or_insert_with(|| message.to_string());
+        }
+        if message.number(151) > 0 {
+            self.live.insert(order_id, (name.to_owned(), message.get(54).to_owned()));
+        }
+        let (exec_id, cum_qty, avg_px) =
+            (message.number(17), message.number(14), message.get(6).into());
+        self.executions.push(Execution { exec_id, order_id, cum_qty, avg_px });
+    }
+
+    /// Compares what has arrived with the reports that the node has made for the session.
+    pub(super) fn judge(&self, reports: &[(Stamp, Report)]) -> Verdict {
+        if self.is_told_of_loss {
+            return Ok(());
+        }
+        let made = executions(reports);
+        let place = (0..made.len().max(self.executions.len()))
+            .find(|n| made.get(*n) != self.executions.get(*n));
+        if let Some((made, got)) = place.map(|n| (made.get(n), self.executions.get(n))) {
+            let is_same = made.map(|it| it.exec_id) == got.map(|it| it.exec_id);
+            let what = format!("the node made {made:?}, and the firm got {got:?}");
+            return Err(Violation::new(if is_same { "content" } else { "delivery" }, what));
+        }
+        if let Some(message) = &self.wrong_text {
+            return Err(Violation::new("content", format!("a text is wrong: {message}")));
+        }
+        let unanswered = self.open.values().next();
+        unanswered.map_or(Ok(()), |it| Err(Violation::new("once", format!("no answer to 35={it}"))))
+    }
+}
+
+/// Fails if the node has taken two orders with one ClOrdID, which the desk never uses twice.
+pub(super) fn check_not_doubled(reports: &[(Stamp, Report)]) -> Verdict {
+    let mut names = HashSet::new();
+    let doubled = reports.iter().find_map(|(_, report)| match report {
+        Report::New(gavel_types::ExecNew { order, .. })
+        | Report::Rejected(gavel_types::ExecRejected { order, .. }) => {
+            (!names.insert(order.cl_ord_id)).then_some(order)
+        }
+        _ => None,
+    });
+    doubled.map_or(Ok(()), |it| Err(Violation::new("once", format!("entered twice: {it:?}"))))
+}
+
+fn executions(reports: &[(Stamp, Report)]) -> Vec<Execution> {
+    let mut values: HashMap<OrderId, u64> = HashMap::new();
+    let execution = |(_, report): &(Stamp, Report)| {
+        let (order, exec_id) = match *report {
+            Report::New(exec) => (exec.order, exec.exec_id),
+            Report::Rejected(exec) => (exec.order, exec.exec_id),
+            Report::Canceled(exec) => (exec.order, exec.exec_id),
+            Report::Replaced(exec) => (exec.order, exec.exec_id),
+            Report::Trade(exec) => {
+                let value = exec.last_px.0.unsigned_abs() * exec.last_qty.0;
+                *values.entry(exec.order.order_id).or_default() += value;
+                (exec.order, exec.exec_id)
+            }
+            _ => return None,
+        };
+        let (value, cum_qty) = (values.get(&order.order_id).unwrap_or(&0), order.cum_qty.0);
+        let avg_px = Price((value + cum_qty / 2).checked_div(cum_qty).unwrap_or(0).cast_signed());
+        let avg_px = avg_px.decimal().to_string();
+        Some(Execution { exec_id: exec_id.0, order_id: order.order_id.0, cum_qty, avg_px })
+    };
+    reports.iter().filter_map(execution).collect()
+}

@@ -1,0 +1,23 @@
+//! A few seeds of the profiles with FIX gateways.
+
+use crate::run_until_seen;
+
+#[test]
+fn no_order_is_lost_or_doubled_and_no_fill_missed_when_gateways_die() {
+    let wanted = [
+        "host_crash",
+        "a gateway asks for a resend",
+        "a report is resent",
+        "a report is carried over a reset",
+        "an order is sent with PossResend",
+        "closed: no_primary",
+    ];
+    run_until_seen("fix", 8, &wanted, |outcome| assert!(outcome.answers > 0));
+}
+
+#[test]
+fn lost_history_is_told_and_no_number_falls() {
+    run_until_seen("fix-history", 4, &["a firm is told of lost history"], |it| {
+        assert!(it.answers > 0)
+    });
+}
