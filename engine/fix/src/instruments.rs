@@ -61,14 +61,15 @@ impl Instruments {
     }
 
     /// The instrument of a message: by Symbol (55), or else by SecurityID (48) of the exchange.
+    /// `None` also if the two name different instruments.
     pub(crate) fn named_by(&self, message: &Message<'_>) -> Option<&Instrument> {
-        match message.get(55).filter(|name| *name != b"[N/A]") {
-            Some(name) => self.by_name(name),
-            None if message.get(22).is_none_or(|source| source == b"8") => {
-                self.by_digits(message.get(48)?)
-            }
-            None => None,
-        }
+        let (id, source) = (message.get(48), message.get(22));
+        let Some(name) = message.get(55).filter(|name| *name != b"[N/A]") else {
+            return self.by_digits(id.filter(|_| source.is_none_or(|source| source == b"8"))?);
+        };
+        let other = id.filter(|_| source == Some(b"8")).and_then(|id| self.by_digits(id));
+        let agrees = |it: &&Instrument| other.is_none_or(|other| other.notice == it.notice);
+        self.by_name(name).filter(agrees)
     }
 
     /// All instruments, by id.

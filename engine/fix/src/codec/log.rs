@@ -5,6 +5,9 @@ use super::{Message, SOH, Split, split};
 /// Passwords, and the data fields in which some versions carry them.
 const SECRET_TAGS: [i32; 6] = [91, 96, 554, 925, 1402, 1404];
 
+/// BodyLength, CheckSum and the lengths of those data fields, which tell something of a password.
+const TELLING_TAGS: [i32; 6] = [9, 10, 90, 95, 1401, 1403];
+
 /// Calls `line` for each message in `bytes`, with `|` for SOH, passwords masked, and other bytes
 /// than printable ASCII escaped.
 ///
@@ -24,8 +27,9 @@ pub fn for_log(mut bytes: &[u8], mut line: impl FnMut(&str)) {
             continue;
         };
         text.clear();
+        let has_secret = message.fields.iter().any(|field| SECRET_TAGS.contains(&field.tag));
         for field in message.fields {
-            if SECRET_TAGS.contains(&field.tag) {
+            if has_secret && SECRET_TAGS.iter().chain(&TELLING_TAGS).any(|tag| *tag == field.tag) {
                 text.push_str(&format!("{}=***|", field.tag));
                 continue;
             }

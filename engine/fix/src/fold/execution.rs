@@ -2,7 +2,7 @@
 
 use super::orders::Order;
 use super::reasons;
-use crate::codec::{Put, Version};
+use crate::codec::{Put, SOH, Version, integer};
 use gavel_types::{CancelReason, ExecBust, ExecId, ExecTrade, Nanos, OrdStatus, Price, Qty};
 
 /// What has happened to an order.
@@ -78,6 +78,31 @@ impl<'a> Execution<'a> {
         out.qty(151, leaves_qty, *scale).qty(14, state.cum_qty, *scale);
         out.price(6, self.order.avg_px()).time(60, self.time);
         self.write_reason(version, out);
+    }
+
+    /// Appends the body of a drop copy. It has the order's `extra` fields as far as this version
+    /// has them and their values, since the receiver would reject the whole report otherwise.
+    pub(crate) fn write_copy(&self, version: Version, out: &mut Vec<u8>) {
+        self.write(version, &self.order.name, out);
+        let (last_role, last_sub_type) =
+            if version == Version::Fix44 { (38, 26) } else { (85, 33) };
+        for field in self.order.extra.split_inclusive(|byte| *byte == SOH) {
+            let mut parts = field[..field.len() - 1].splitn(2, |byte| *byte == b'=');
+            let (tag, value) = (parts.next().and_then(integer), parts.next().unwrap_or_default());
+            let is_one_of = |codes: &[u8]| matches!(value, [code] if codes.contains(code));
+            let is_up_to = |last| integer(value).is_some_and(|it| (1..=last).contains(&it));
+            let is_valid = match (version, tag.unwrap_or(0)) {
+                (Version::Fix42, 47) => is_one_of(b"ABCDEFHIJKLMNOPRSTUWXYZ"),
+                (Version::Fix42, tag) => matches!(tag, 76 | 109),
+                (_, 447) => is_one_of(b"123456789ABCDEFGHI"),
+                (_, 452) => is_up_to(last_role) && integer(value) != Some(23),
+                (_, 803) => is_up_to(last_sub_type),
+                (_, tag) => matches!(tag, 448 | 453 | 523 | 526 | 528 | 802),
+            };
+            if is_valid {
+                out.extend_from_slice(field);
+            }
+        }
     }
 
     /// Appends ExecType and OrdStatus and, in FIX 4.2, ExecTransType.
@@ -167,6 +192,13 @@ impl<'a> Execution<'a> {
                 "Restated by the venue"
             }
             _ if self.order.traded_qty != state.cum_qty => "AvgPx lacks earlier fills",
+            // FIX 4.2 has no field for the id of a trade.
+            Event::Trade(ExecTrade { trd_match_id, .. })
+            | Event::Bust(ExecBust { trd_match_id, .. })
+                if version == Version::Fix42 =>
+            {
+                &format!("Trade {trd_match_id}")
+            }
             _ => "",
         };
         out.text(58, text.as_bytes());

@@ -252,7 +252,11 @@ impl Draft<'_> {
         let name = self.message.get(55).filter(|name| *name != b"[N/A]");
         let Some(instrument) = self.instruments.named_by(self.message) else {
             self.echo.text(55, name.unwrap_or(b"[N/A]"));
-            return Err(Refusal::of(OrderRejectReason::UnknownSymbol, "Unknown symbol"));
+            let text = match name.and(self.message.get(48)) {
+                Some(_) => "Symbol (55) is unknown, or SecurityID (48) is another instrument's",
+                None => "Unknown symbol",
+            };
+            return Err(Refusal::of(OrderRejectReason::UnknownSymbol, text));
         };
         self.echo.text(55, instrument.name.as_bytes());
         if name.is_none() {

@@ -357,7 +357,7 @@ impl Session {
         let Some(mut turn) = self.turn(now) else { return };
         let mut body = std::mem::take(&mut turn.buffers.body);
         body.clear();
-        execution.iter().for_each(|it| it.write(turn.config.version, &it.order.name, &mut body));
+        execution.iter().for_each(|it| it.write_copy(turn.config.version, &mut body));
         let route = |it: &Execution<'_>| if it.poss_resend { POSS_RESEND } else { b"" };
         let message = execution.map(|it| Outgoing { kind: b"8", route: route(it), body: &body });
         turn.note(Entry::Copy(cursor, message));

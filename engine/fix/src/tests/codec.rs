@@ -72,7 +72,10 @@ fn the_log_has_no_password_and_no_control_character() {
     let garbled = b"8=FIX.4.4\x019=5\x0135=A\x01554=secret\x0110=000\x01";
     let mut lines = Vec::new();
     for_log(&[&logon[..], garbled].concat(), |line| lines.push(line.to_owned()));
-    assert!(lines[0].contains("|553=me|554=***|95=9|96=***|58=a\\x0a\\x1b|10="), "{lines:?}");
+    assert!(
+        lines[0].ends_with("|9=***|35=A|553=me|554=***|95=***|96=***|58=a\\x0a\\x1b|10=***|"),
+        "{lines:?}"
+    );
     assert_eq!(lines[1..], ["(37 garbled bytes)"]);
 }
 
@@ -208,7 +211,7 @@ fn fuzz_fix_memos_of_a_copied_session() {
             }
             let execution = copier.read(Stamp::default(), &report, instruments);
             assert_eq!(execution.is_some(), !matches!(report, Report::Memo(_)));
-            execution.iter().for_each(|it| it.write(Version::Fix44, b"A", &mut Vec::new()));
+            execution.iter().for_each(|it| it.write_copy(Version::Fix44, &mut Vec::new()));
         }
     });
 }

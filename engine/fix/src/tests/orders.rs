@@ -43,9 +43,9 @@ fn fills_have_texts_and_the_average_price(rig: &mut Rig) {
     rig.order(&format!("D|50=DESK|11=ord-1|1=HOUSE|{party}|55=AMZN|54=1|38=5|40=2|44=10.01"));
     let all = format!("35=8|57=DESK|11=ord-1|1=HOUSE|{party}|55=AMZN|54=1|38=5|40=2|44=10.01|59=0");
     rig.expect(&all).has("150=0|39=0|151=5|14=0|6=0");
-    let first = by(rig, ["20=0|150=1", "150=F|527=1|851=2", "150=F|880=1|1057=Y"]);
+    let first = by(rig, ["20=0|150=1|58=Trade 1", "150=F|527=1|851=2", "150=F|880=1|1057=Y"]);
     rig.expect(&all).has("39=1|32=1|31=10|151=4|14=1|6=10").has(first);
-    rig.expect(&all).has("39=1|32=2|31=10.01|151=2|14=3|6=10.006666667|58=");
+    rig.expect(&all).has("39=1|32=2|31=10.01|151=2|14=3|6=10.006666667");
     rig.node.other(Side::Sell, 2, 1_001);
     rig.expect(&all).has("39=2|151=0|14=5|6=10.008").has(by(rig, ["150=2", "851=1", "1057=N"]));
 }
@@ -85,6 +85,7 @@ fn bad_orders_are_rejected_with_their_reason(rig: &mut Rig) {
     for (fields, answer) in [
         ("55=AMZN|54=1|38=1|40=2|44=1", "103=6"),
         ("55=MSFT|54=1|38=1|40=2|44=1", "103=1|55=MSFT"),
+        ("55=AMZN|48=2|22=8|54=1|38=1|40=2|44=1", "103=1|55=AMZN"),
         ("55=AMZN|54=1|38=1.02|40=2|44=1", "58=Tag 38 may have 0 decimals"),
         ("55=AMZN|54=1|38=-1|40=2|44=1", "58=Tag 38 is out of range"),
         ("55=AMZN|54=1|38=1|40=2|44=1.0000000001", "58=Tag 44 may have 9 decimals"),

@@ -86,3 +86,19 @@ fn a_drop_copy_has_each_fill_once_with_its_exec_id_across_a_takeover() {
     rig.order("D|11=A|55=AMZN|54=1|38=5|40=2|44=10").expect("35=j|372=D|379=A|380=3");
     assert_eq!(rig.node.entered(), 0);
 }
+
+#[test]
+fn a_drop_copy_has_the_parties_that_its_version_allows() {
+    let mut trader = Rig::logged_on(Version::Fixt11);
+    let parties = "453=2|448=ME|447=D|452=11|448=ALGO|447=P|452=122|2376=22";
+    trader.order(&format!("D|11=A|526=B|{parties}|55=AMZN|54=1|38=5|40=2|44=10|528=A"));
+    let config = Config::new(Version::Fix44, "RISK", "GAVEL");
+    let mut rig = Rig::logged_on_with(Config { service: Service::DropCopy, ..config });
+    let mut copier = Copier::default();
+    for (stamp, report) in &trader.node.reports {
+        let execution = copier.read(*stamp, report, &trader.node.instruments);
+        rig.session.copy(rig.now(), [1; 16], execution.as_ref());
+    }
+    let copy = rig.expect("11=A|526=B|528=A");
+    assert!(copy.0.contains("|453=2|448=ME|447=D|452=11|448=ALGO|528="), "{copy:?}");
+}

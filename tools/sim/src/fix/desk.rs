@@ -32,7 +32,7 @@ struct Execution {
 
 #[derive(Debug, Default)]
 pub(super) struct Desk {
-    /// The node may lose history. PossResend could then double an order, so the desk does not use it.
+    /// The node may lose history. PossResend could then double an order, so it is not used.
     pub(super) loses_history: bool,
     pub(super) requests: u64,
     /// The unanswered orders, cancels and replaces, by ClOrdID.
