@@ -200,11 +200,12 @@ def speed(args: argparse.Namespace) -> tuple[dict[str, object], bool]:
         binary = [args.bin / "gavel-load", "run", "--json", "--out", "load", "--symbol", 1]
         binary += ["--connect", ",".join(node["order"] for node in nodes), "--allow-other-orders"]
         binary += ["--closed=1", "--sessions=1", "--rate=100000", "--seconds=1", "--warmup=1"]
-        for _ in range(args.runs):
+        for run in range(args.runs):
             note("binary", "p50_us", *binary, "--floor-seconds", 0)
-            note("gateway", "p50_us", "./peer", "load", ports["gateway"], "FIRM", 10_000, 1)
+            note("gateway", "p50_us", "./peer", "load", ports["gateway"], f"ONE{run}", 10_000, 1)
             for name, port in ports.items():
-                note(name, "orders_per_s", "./peer", "load", port, "FIRM", 50_000, WINDOW)
+                sender = f"MANY{run}" if name == "gateway" else "FIRM"
+                note(name, "orders_per_s", "./peer", "load", port, sender, 50_000, WINDOW)
         acceptor.communicate("")
     median = {name: statistics.median(values) for name, values in runs.items()}
     slower = median["gateway_p50_us"] / median["binary_p50_us"]

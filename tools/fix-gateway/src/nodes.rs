@@ -23,7 +23,7 @@ pub(crate) struct Nodes {
 
 /// True if an entry of `admin` is a data directory and no URL.
 pub(crate) fn is_directory(place: &str) -> bool {
-    place.starts_with(['/', '.'])
+    place.starts_with('.') || place.contains('/') && !place.contains("://")
 }
 
 impl Nodes {

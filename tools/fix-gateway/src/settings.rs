@@ -117,6 +117,12 @@ impl Settings {
             let fix = "Listen on 127.0.0.1, or add the sessions with `gavel fix add`";
             return Err(self.refuse("open", "would let a whole network trade", fix));
         }
+        if keys.open_echo && !keys.open {
+            return Err(self.refuse("open_echo", "has no effect", "Set open = true too"));
+        }
+        if keys.metrics == keys.listen && listen.port() != 0 {
+            return Err(self.refuse("metrics", "is the port of listen", "Choose another"));
+        }
         if !is_local && tls.is_none() && !keys.allow_plaintext {
             let fix = "Set tls_cert and tls_key, or allow_plaintext = true on a private line";
             return Err(self.refuse("listen", "is beyond loopback, and TLS is off", fix));
@@ -247,6 +253,12 @@ mod tests {
     }
 
     #[test]
+    fn a_data_directory_may_be_relative() {
+        let settings = Settings::parse("fix.toml", "admin = ['demo/node-1']".into()).unwrap();
+        assert!(settings.load().is_ok());
+    }
+
+    #[test]
     fn an_unsafe_or_wrong_configuration_is_refused_with_its_line() {
         let dir = tempfile::tempdir().unwrap();
         let exposed = dir.path().join("gateway.key");
@@ -260,6 +272,8 @@ mod tests {
             ("nodes = ['127.0.0.1']", "as HOST:PORT"),
             ("admin = ['https://127.0.0.1:1']", "CA's certificate"),
             ("tls_cert = '/no/such.pem'", "/no/such.pem"),
+            ("open_echo = true", "open = true"),
+            ("metrics = '127.0.0.1:9880'", "port of listen"),
             ("connections_max = 0", "1 to 16384"),
             (&format!("key = '{}'", exposed.display()), "chmod 600"),
         ] {

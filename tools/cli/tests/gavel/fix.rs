@@ -135,6 +135,7 @@ fn guarded(venue: &Venue) -> (PrivateCluster, PrivateGateways) {
          [[fix_session]]\nname = 'A'\nfirm = 'a'\npassword_hash = '{}'\naccounts = {{ HOUSE = 2 }}\n\
          cancel_on_disconnect = 'disconnect'\ncancel_after_ms = 0\n\
          [[fix_session]]\nname = 'B'\nfirm = 'b'\ncertificate = 'b'\n\
+         cancel_on_disconnect = 'disconnect'\ncancel_after_ms = 60000\n\
          [[fix_session]]\nname = 'RISK'\nfirm = 'b'\ncertificate = 'b'\ndrop_copy = 'fills'\n",
         hash.trim()
     );
@@ -190,6 +191,15 @@ fn sessions_log_on_with_their_credentials_have_their_firms_rights_and_obey_opera
     let admin = "--admin nodes/node-1";
     venue.refuses(1, &format!("fix set-numbers A --next-out 50 {admin}"), "is logged on");
     venue.refuses(1, &format!("fix remove A {admin}"), "resting orders (1)");
+    b.order("11=rests|54=2|38=1|44=20");
+    b.next().has("150=0");
+    b.disconnect();
+    firm("B", Some(&own)).try_log_on(at, "").unwrap().has("35=5");
+    let refused = std::time::Instant::now();
+    wait("a refused Logon cancels", || run(&venue, "fix show B")["live_orders"] == 0);
+    assert!(refused.elapsed().as_secs() < 30, "it does not wait for cancel_after_ms");
+    b.log_on(at, "");
+    while b.next().get(150) != "4" {}
     run(&venue, "venue kill-switch on --firm b");
     b.order("11=2|54=2|38=1|44=10");
     b.next().has("150=8");
