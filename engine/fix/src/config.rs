@@ -19,6 +19,10 @@ pub struct Config {
     pub takes_any_account: bool,
     /// Every connection begins at number 1 in both directions.
     pub resets_on_logon: bool,
+    /// Cancel on disconnect covers a lost connection, and the firm's own Logout. The node does the
+    /// cancelling, except after a Logon that is refused.
+    pub cancels_after_loss: bool,
+    pub cancels_after_logout: bool,
     /// The memory for sent messages that can be sent again. Reports that the firm may not have
     /// received take up to eight times as much.
     pub resend_bytes: usize,
@@ -40,6 +44,8 @@ impl Config {
             accounts: BTreeMap::new(),
             takes_any_account: false,
             resets_on_logon: false,
+            cancels_after_loss: false,
+            cancels_after_logout: false,
             resend_bytes: 32 << 20,
             checkpoint_reports: 16_384,
             #[cfg(feature = "mutate")]

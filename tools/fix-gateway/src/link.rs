@@ -54,10 +54,13 @@ pub(crate) fn config(definition: &FixSession) -> Config {
     let [version, sender, target] = comp_ids(definition);
     let version = Version::of(version.as_bytes()).unwrap_or(Version::Fix44);
     let accounts = definition.accounts.iter().flatten();
+    let cancels = definition.cancel_on_disconnect.as_deref();
     Config {
         service: if definition.drop_copy.is_some() { Service::DropCopy } else { Service::Orders },
         accounts: accounts.map(|(name, id)| (name.clone(), Account(*id))).collect(),
         resets_on_logon: definition.reset.as_ref().is_some_and(|it| it.0 == RESET_AT_LOGON),
+        cancels_after_loss: matches!(cancels, Some("disconnect" | "both")),
+        cancels_after_logout: matches!(cancels, Some("logout" | "both")),
         ..Config::new(version, sender, target)
     }
 }

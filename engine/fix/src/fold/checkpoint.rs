@@ -21,11 +21,12 @@ struct Head {
     delivered: u64,
     began: Nanos,
     logon_time: Nanos,
+    has_left: bool,
     cursor: [u8; 16],
     orders: u64,
 }
 item_of!(Head: format next_report next_in next_out reports delivered began logon_time cursor
-    orders);
+    has_left orders);
 
 pub(super) fn write(fold: &Fold, next_report: u64) -> Vec<u8> {
     let (live, mut out) = (fold.orders.live(), Vec::new());
@@ -38,6 +39,7 @@ pub(super) fn write(fold: &Fold, next_report: u64) -> Vec<u8> {
         delivered: fold.store.delivered,
         began: fold.began,
         logon_time: fold.logon_time,
+        has_left: fold.has_left,
         cursor: fold.cursor,
         orders: live.len() as u64,
     };
@@ -60,6 +62,7 @@ pub(super) fn read(config: &Config, bytes: &[u8]) -> Option<(Fold, u64)> {
         next_in: head.next_in,
         began: head.began,
         logon_time: head.logon_time,
+        has_left: head.has_left,
         cursor: head.cursor,
         store: Store::at(head.next_out, head.reports, head.delivered),
         ..Fold::new()

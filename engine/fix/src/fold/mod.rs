@@ -85,6 +85,8 @@ pub(crate) struct Fold {
     pub(crate) began: Nanos,
     /// When the firm sent the last Logon that was answered (UTC).
     pub(crate) logon_time: Nanos,
+    /// The firm's last connection that was logged on has ended by its own Logout.
+    pub(crate) has_left: bool,
     /// A drop copy's place in its source.
     pub(crate) cursor: [u8; 16],
     pub(crate) orders: Orders,
@@ -105,6 +107,7 @@ impl Fold {
             next_in: 1,
             began: Nanos(0),
             logon_time: Nanos(0),
+            has_left: false,
             cursor: [0; 16],
             orders: Orders::default(),
             store: Store::new(),
@@ -120,6 +123,7 @@ impl Fold {
             Entry::Claim(_) => return,
             Entry::Request(_) if !planted!(*config, MemoCountsAsOrder) => return,
             Entry::Heard | Entry::Request(_) => {}
+            Entry::Left => self.has_left = true,
             Entry::Delivered(count) if self.is_exact => {
                 self.store.delivered = count.clamp(self.store.delivered, self.store.reports);
             }
@@ -144,6 +148,7 @@ impl Fold {
 
     fn greet(&mut self, config: &Config, time: Nanos, greeting: Greeting<'_>) {
         self.logon_time = greeting.logon_time;
+        self.has_left &= greeting.message.kind != b"A";
         let mut owed = (Vec::new(), 0);
         if let Some(restart) = greeting.restart {
             if self.began.0 == 0 || !planted!(*config, ResetForgotten) {

@@ -175,6 +175,8 @@ pub(crate) enum Entry<'a> {
     Claim(u64),
     /// A message of the firm that needs no answer.
     Heard,
+    /// The firm has ended its connection by a Logout of its own.
+    Left,
     /// The firm has received this many reports.
     Delivered(u64),
     Send(Outgoing<'a>),
@@ -224,6 +226,7 @@ entries! {
     7 Request(asked);
     8 Refused(asked, code, text);
     9 Status(asked, order);
+    10 Left;
 }
 
 /// The route of a message that the firm may have had under another number.

@@ -74,12 +74,18 @@ impl<'a> Draft<'a> {
         let target @ (orig_cl_ord_id, order_id) = self.target(41)?;
         let order = self.order(target);
         let live = order.filter(|order| order.is_live());
-        if live.is_none() && !self.is_settled {
+        // An earlier replace that is not confirmed may be changing the terms that are read here.
+        let is_plain = |order: &Order| order_id.0 == 0 && order.terms.stop_px.0 == 0;
+        if !live.is_some_and(is_plain) && !self.is_settled {
             return Ok(Outcome::Wait);
         }
         let symbol = self.symbol_of(order)?;
         let qty = self.qty_of(38)?.ok_or_else(|| Refusal::missing("OrderQty (38)"))?;
-        let (ord_type, time_in_force) = self.read_terms()?;
+        let (ord_type, mut time_in_force) = self.read_terms()?;
+        let kept = live.and_then(|order| TimeInForce::from_code(order.terms.time_in_force));
+        if let Some(kept) = kept.filter(|_| self.message.get(59).is_none()) {
+            (time_in_force, self.terms.time_in_force) = (kept, kept.code());
+        }
         self.echo.text(1, self.message.get(1).unwrap_or_default());
         self.options()?;
         // The node keeps a StopPx of 0. It refuses any other once the order has been triggered.
@@ -120,10 +126,22 @@ impl<'a> Draft<'a> {
         {
             return refuse("126");
         }
-        match fields(self.echo).find(|field| !fields(&order.echo).any(|own| own == *field)) {
+        let is_same = |field: &[u8]| match field.strip_prefix(b"1=") {
+            Some(account) => self.is_for(order, account),
+            None => fields(&order.echo).any(|own| own == field),
+        };
+        match fields(self.echo).find(|field| !is_same(field)) {
             Some(field) => refuse(String::from_utf8_lossy(field).split('=').next().unwrap_or("")),
             None => Ok(()),
         }
+    }
+
+    /// True if the order has named this account, by its name or by its number.
+    pub(super) fn is_for(&self, order: &Order, account: &[u8]) -> bool {
+        fields(&order.echo).filter_map(|field| field.strip_prefix(b"1=")).any(|own| {
+            own == account
+                || self.account_of(own).is_ok_and(|it| self.account_of(account).ok() == Some(it))
+        })
     }
 
     /// OrderMassCancelRequest, and OrderMassActionRequest.
@@ -140,12 +158,17 @@ impl<'a> Draft<'a> {
             Some(b"7") => (MassActionScope::AllOrders, SymbolId(0)),
             _ => return Err(Refusal::unsupported("The scope must be 1 or 7")),
         };
+        let account = message.get(1).map(|text| self.account_of(text)).transpose()?;
+        if account == Some(Account(0)) {
+            // To the node, 0 means every account.
+            return Err(Refusal::unsupported("Account (1) cannot be 0 here"));
+        }
         let side = message.get(54).map(|_| self.side()).transpose()?;
         self.echo.text(54, message.get(54).unwrap_or_default());
         Ok(Outcome::Submit(Application::MassAction(MassAction {
             cl_ord_id: self.cl_ord_id(),
             symbol,
-            account: message.get(1).map_or(Ok(Account(0)), |text| self.account_of(text))?,
+            account: account.unwrap_or_default(),
             action: MassActionType::CancelOrders,
             scope,
             side: side.map_or(0, Side::code),
@@ -155,6 +178,6 @@ impl<'a> Draft<'a> {
 }
 
 /// The fields of an echo, without their SOH.
-pub(super) fn fields(echo: &[u8]) -> impl Iterator<Item = &[u8]> {
+fn fields(echo: &[u8]) -> impl Iterator<Item = &[u8]> {
     echo.split(|byte| *byte == SOH).filter(|field| !field.is_empty())
 }

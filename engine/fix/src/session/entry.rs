@@ -25,6 +25,9 @@ const TEXT_BYTES_MAX: usize = 64;
 /// The most bytes of parties, routing and other fields that an order's reports repeat.
 const ECHO_BYTES_MAX: usize = 1_024;
 
+/// How much later than it really was a resent message's first sending may be estimated.
+const FIRST_SENT_ERROR_NS: u64 = 2 * crate::SECOND_NS;
+
 /// What is to be done with a request.
 pub(super) enum Outcome {
     Submit(Application),
@@ -60,6 +63,8 @@ pub(super) struct Draft<'a> {
     pub(super) instruments: &'a Instruments,
     /// True if `orders` has the outcome of every earlier request.
     pub(super) is_settled: bool,
+    /// The request may have been carried out under another number.
+    may_be_repeat: bool,
     pub(super) echo: &'a mut Vec<u8>,
     pub(super) qty: Qty,
     pub(super) scale: u8,
@@ -87,13 +92,17 @@ impl Turn<'_> {
             orders: &self.history.fold.orders,
             instruments: known,
             is_settled: self.link.is_idle(),
+            may_be_repeat: message.is_yes(97) || self.is_from_before_reset(message),
             echo,
             qty: Qty(0),
             scale: 0,
             terms: Terms::default(),
         };
         let outcome = draft.read().and_then(|outcome| {
-            self.check_size_and_age(message, route.len() + extra.len())?;
+            // The status of a known order says more than a reject.
+            if !matches!(outcome, Outcome::Status(_) | Outcome::Wait) {
+                self.check_size_and_age(message, route.len() + extra.len())?;
+            }
             Ok(outcome)
         });
         let Draft { qty, scale, terms, .. } = draft;
@@ -106,6 +115,22 @@ impl Turn<'_> {
         step
     }
 
+    /// When a message with PossDupFlag was first sent, by the gateway's clock. It follows from the
+    /// message's age, so the error of the firm's clock does not count.
+    fn first_sent(&self, message: &Message<'_>) -> Option<Nanos> {
+        let first = message.get(122).filter(|_| message.is_yes(43)).and_then(timestamp)?;
+        let age_ns = message.get(52).and_then(timestamp)?.since(first);
+        Some(Nanos(self.now.utc.0.saturating_sub(age_ns)))
+    }
+
+    /// True if a resent message may be from before the numbers were last reset or set.
+    fn is_from_before_reset(&self, message: &Message<'_>) -> bool {
+        let (began, stated) = (self.peer.began, message.get(122).and_then(timestamp));
+        let is_before =
+            |time: Nanos| time.since(began) < FIRST_SENT_ERROR_NS || stated < Some(began);
+        self.first_sent(message).is_some_and(is_before)
+    }
+
     fn check_size_and_age(&self, message: &Message<'_>, echo_bytes: usize) -> Result<(), Refusal> {
         if [1, 11].iter().any(|tag| message.get(*tag).is_some_and(|it| it.len() > TEXT_BYTES_MAX)) {
             let text = format!("ClOrdID and Account may have {TEXT_BYTES_MAX} bytes");
@@ -116,8 +141,11 @@ impl Turn<'_> {
             return Err(Refusal(OTHER, text));
         }
         // An engine that has missed a reset resends the orders of the day before.
-        let first_sent = message.get(122).filter(|_| message.is_yes(43)).and_then(timestamp);
-        if first_sent.is_some_and(|time| self.peer.began.since(time) > CLOCK_ERROR_MAX_NS) {
+        let is_stale = |time: Nanos| {
+            time < self.reset_time.min(self.peer.began)
+                || self.peer.began.since(time) > CLOCK_ERROR_MAX_NS
+        };
+        if self.first_sent(message).is_some_and(is_stale) {
             return Err(Refusal(STALE, "First sent before the numbers were reset".into()));
         }
         Ok(())
@@ -155,14 +183,12 @@ fn put_extra(version: Version, message: &Message<'_>, out: &mut Vec<u8>) {
 impl Draft<'_> {
     fn read(&mut self) -> Result<Outcome, Refusal> {
         let kind = self.message.kind();
-        let may_repeat = matches!(kind, b"D" | b"F" | b"G") && self.message.is_yes(97);
+        let may_repeat = matches!(kind, b"D" | b"F" | b"G") && self.may_be_repeat;
         if may_repeat && !planted!(*self.config, PossResendEntered) {
             if !self.is_settled {
                 return Ok(Outcome::Wait);
             }
             if let Some(order) = self.orders.by_name(self.cl_ord_id()) {
-                // A request that is too large or too old is rejected, with the order's symbol.
-                self.echo.extend_from_slice(&order.echo);
                 return Ok(Outcome::Status(order.state.order_id));
             }
         }

@@ -7,6 +7,8 @@ use crate::codec::{Put, Version};
 use crate::fold::record::{Entry, Greeting, Outgoing, POSS_RESEND, Restart};
 use crate::fold::{Class, Stored};
 use crate::logon::NUMBER_MAX;
+use gavel_types::{Account, ClOrdId, MassAction, MassActionScope, MassActionType, SymbolId};
+use gavel_wire::client::Application;
 
 impl Turn<'_> {
     /// Answers a Logon. The fold has all that the log has.
@@ -27,9 +29,7 @@ impl Turn<'_> {
             let message = Outgoing { kind: b"5", route: b"", body: body.words(58, &text) };
             self.note_greeting(logon, restart, message);
             let is_too_low = logon.objection.is_none() && logon.number < next_in;
-            self.begin_leaving(if is_too_low { Close::TooLow } else { Close::LogonRefused });
-            self.peer.leaving.iter_mut().for_each(|leaving| leaving.awaits_reply = false);
-            return;
+            return self.on_refused(if is_too_low { Close::TooLow } else { Close::LogonRefused });
         }
         let peer = &mut *self.peer;
         peer.next_in = next_in + u64::from(logon.number == next_in);
@@ -53,6 +53,28 @@ impl Turn<'_> {
             let is_told = logon.expects.is_some() && logon.version != Version::Fix42;
             self.hold(logon.number, b"", !is_told);
         }
+    }
+
+    /// A refused Logon must leave cancel on disconnect as the firm's last connection left it. But
+    /// answering has stopped the node's timer, and each further try would stop it again. So what
+    /// was to be cancelled is cancelled here, and this connection ends as that one did.
+    fn on_refused(&mut self, close: Close) {
+        let (fold, config) = (&self.history.fold, self.config);
+        let cancels =
+            if fold.has_left { config.cancels_after_logout } else { config.cancels_after_loss };
+        if cancels {
+            self.link.push_application(Application::MassAction(MassAction {
+                cl_ord_id: ClOrdId(1),
+                symbol: SymbolId(0),
+                account: Account(0),
+                action: MassActionType::CancelOrders,
+                scope: MassActionScope::AllOrders,
+                side: 0,
+                reserved: [0; 5],
+            }));
+        }
+        self.begin_leaving(if fold.has_left { Close::RefusedAfterLogout } else { close });
+        self.peer.leaving.iter_mut().for_each(|leaving| leaving.awaits_reply = false);
     }
 
     fn note_greeting(&mut self, logon: &Logon, restart: Option<Restart>, message: Outgoing<'_>) {

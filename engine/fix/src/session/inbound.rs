@@ -165,7 +165,10 @@ impl Turn<'_> {
                     self.note(Entry::Heard);
                 }
             }
-            None => self.leave(Close::Logout, ""),
+            None => {
+                self.note(Entry::Left);
+                self.leave(Close::Logout, "");
+            }
         }
     }
 
@@ -290,6 +293,9 @@ impl Turn<'_> {
     }
 
     fn on_application(&mut self, message: &Message<'_>, known: &Instruments) -> Step {
+        if matches!(message.kind(), b"AF" | b"c" | b"x") && self.refuses_list(message) {
+            return Step::Done;
+        }
         match message.kind() {
             b"D" | b"F" | b"G" | b"H" | b"q" | b"CA" | b"AF" => {
                 return self.on_request(message, known);

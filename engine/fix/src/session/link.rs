@@ -29,6 +29,8 @@ pub(super) struct Link {
     /// How many of them were submitted on the current connection to the node.
     submitted: usize,
     pub(super) is_up: bool,
+    /// When the session's allowance for lists is full again (monotone).
+    pub(super) listed_until: gavel_types::Nanos,
     bytes: Vec<u8>,
 }
 

@@ -1,13 +1,17 @@
 //! Requests for the status of one order, or of many.
 
-use super::amend::fields;
 use super::entry::{Draft, Outcome, Refusal};
 use super::peer::Turn;
-use crate::codec::Put;
-use crate::fold::Order;
+use crate::codec::{Message, Put};
+
 use crate::fold::record::{Asked, Entry};
-use gavel_types::{OrderId, OrderRejectReason, OrderStatusQuery};
+use gavel_types::{Nanos, OrderId, OrderRejectReason, OrderStatusQuery};
 use gavel_wire::client::Application;
+
+/// Each order or instrument in an answer is a record of the log, so a session has an allowance:
+/// one for each millisecond, and this many saved up.
+const LISTED_COST_NS: u64 = 1_000_000;
+const LISTED_BURST: u64 = 10_000;
 
 impl Draft<'_> {
     /// OrderStatusRequest. The node is asked only about an order that the fold does not know.
@@ -37,21 +41,39 @@ impl Draft<'_> {
             (Some(b"7"), _) => None,
             _ => return Err(Refusal::unsupported("MassStatusReqType (585) must be 1 or 7")),
         };
-        let has_account = |order: &Order, account| {
-            fields(&order.echo).any(|field| field.strip_prefix(b"1=") == Some(account))
-        };
         let matching = self.orders.live().into_iter().filter(|order| {
             symbol.is_none_or(|symbol| symbol == order.state.symbol)
                 && message.code(54).is_none_or(|side| side == order.state.side.code())
-                && message.get(1).is_none_or(|account| has_account(order, account))
+                && message.get(1).is_none_or(|account| self.is_for(order, account))
         });
         Ok(Outcome::MassStatus(matching.map(|order| order.state.order_id).collect()))
     }
 }
 
 impl Turn<'_> {
+    /// Rejects a request for a list if earlier ones have used the allowance up; true if it did.
+    pub(super) fn refuses_list(&mut self, message: &Message<'_>) -> bool {
+        let is_used_up =
+            self.link.listed_until.since(self.now.mono) > LISTED_BURST * LISTED_COST_NS;
+        if is_used_up {
+            self.counts.rejected += 1;
+            self.send(b"j", Some(message), |body| {
+                body.number(45, message.integer(34).unwrap_or(0)).text(372, message.kind());
+                body.number(380, 0).words(58, "Too many requests for lists: ask again later");
+            });
+        }
+        is_used_up
+    }
+
+    /// Takes this many listed orders or instruments from the allowance.
+    pub(super) fn count_listed(&mut self, count: usize) {
+        let from = self.link.listed_until.max(self.now.mono);
+        self.link.listed_until = Nanos(from.0 + count as u64 * LISTED_COST_NS);
+    }
+
     /// Answers with a report for each order, or with one that says that there is none.
     pub(super) fn mass_status(&mut self, asked: Asked<'_>, orders: &[OrderId]) {
+        self.count_listed(orders.len());
         let extra = |is_last| {
             let mut extra = asked.extra.to_vec();
             extra.number(911, orders.len() as u64).flag(912, is_last);

@@ -35,6 +35,7 @@ impl Turn<'_> {
             false => known.named_by(message).into_iter().collect(),
         };
         let id = message.get(320).unwrap_or_default();
+        self.count_listed(found.len());
         let response = if is_list && version != Version::Fix44 { 4 } else { 1 };
         let define = |turn: &mut Self, instrument: Option<&Instrument>| {
             let response_id = turn.response_id();
@@ -78,6 +79,7 @@ impl Turn<'_> {
         if message.code(263) == Some(b'1') {
             self.peer.subscriptions.list = Some((id.into(), symbol));
         }
+        self.count_listed(found.len());
         let mut parts = found.chunks(LIST_LENGTH_MAX);
         let Some(last) = parts.next_back() else { return self.list(Some(message), id, Err(2)) };
         self.in_parts(|turn| {

@@ -11,6 +11,8 @@ pub enum Close {
     Schedule,
     #[error("the Logon was refused")]
     LogonRefused,
+    #[error("the Logon was refused; the firm had logged out before")]
+    RefusedAfterLogout,
     #[error("the firm's MsgSeqNum is too low")]
     TooLow,
     #[error("the firm broke the session's rules")]
@@ -37,7 +39,7 @@ impl Close {
             Self::Logout => "logout",
             Self::LoggedOut => "logged_out",
             Self::Schedule => "schedule",
-            Self::LogonRefused => "logon_refused",
+            Self::LogonRefused | Self::RefusedAfterLogout => "logon_refused",
             Self::TooLow => "too_low",
             Self::Protocol => "protocol",
             Self::Silent => "silent",
@@ -53,7 +55,7 @@ impl Close {
     /// disconnect tells them apart.
     #[must_use]
     pub const fn is_logout(self) -> bool {
-        matches!(self, Self::Logout | Self::Schedule)
+        matches!(self, Self::Logout | Self::Schedule | Self::RefusedAfterLogout)
     }
 }
 

@@ -277,3 +277,44 @@ fn an_open_gateway_takes_any_account_and_tells_them_apart() {
     rig.send("q|11=M|1=two|530=7|60=NOW").expect("150=4|1=two");
     rig.expect("35=r|533=1");
 }
+
+#[test]
+fn replaces_in_a_row_leave_the_last_stop_px_in_the_book_and_keep_the_time_in_force() {
+    let mut rig = Rig::logged_on(Version::Fix44);
+    let new = rig.order("D|11=A|55=AMZN|54=1|38=1|40=4|44=1|99=5|59=1").expect("150=0");
+    let id = new.get("37").unwrap();
+    let replace = |number, stop| {
+        let terms = format!("55=AMZN|54=1|38=1|40=4|44=1|99={stop}|60=NOW");
+        rig.message(number, &format!("G|11={number}|41=NONE|37={id}|{terms}"))
+    };
+    let bytes = [replace(3, 8), replace(4, 5)].concat();
+    rig.write(&bytes).expect("150=5|99=8");
+    rig.expect("150=5|99=5|59=1");
+    rig.node.other(Side::Sell, 1, 600);
+    rig.node.other(Side::Buy, 1, 600);
+    rig.expect("58=Stop price reached");
+}
+
+#[test]
+fn an_account_is_the_same_by_name_and_by_number_and_0_cancels_nothing() {
+    let mut config = Config::new(Version::Fix44, "FIRM", "GAVEL");
+    config.accounts.insert("HOUSE".into(), Account(7));
+    let mut rig = Rig::logged_on_with(config);
+    rig.order("D|11=A|1=HOUSE|55=AMZN|54=1|38=1|40=2|44=1").expect("150=0");
+    rig.order("G|11=B|41=A|1=7|55=AMZN|54=1|38=2|40=2|44=1").expect("150=5");
+    rig.send("q|11=M|1=0|530=7|60=NOW").expect("35=r|531=0");
+    rig.send("AF|584=S|585=7|1=7").expect("11=B|39=0");
+}
+
+#[test]
+fn requests_for_lists_have_an_allowance() {
+    let mut rig = Rig::unchecked(Version::Fix44);
+    let notice = rig.node.notice(gavel_types::SymbolId(1), "");
+    for symbol in (3..=6_000).map(gavel_types::SymbolId) {
+        rig.node.instruments.insert(gavel_types::InstrumentNotice { symbol, ..notice });
+    }
+    rig.send("x|320=A|559=4").send("x|320=B|559=4").received.clear();
+    rig.send("AF|584=S|585=7").expect("35=j|372=AF|380=0");
+    rig.pass(2_000);
+    rig.send("AF|584=S|585=7").expect("35=8|911=0");
+}

@@ -280,7 +280,7 @@ fn an_operators_numbers_apply_once() {
     rig.send("5").received.clear();
     rig.number = 2;
     rig.logon("").expect("35=5|34=4|58=MsgSeqNum too low, expecting 4 but received 2");
-    assert_eq!(rig.closed, Some(Close::TooLow));
+    assert_eq!(rig.closed, Some(Close::RefusedAfterLogout));
     rig.pass(100);
     let numbers = Numbers { at: rig.node.time, next_in: Some(3), next_out: Some(500) };
     for number in [500, 501] {
@@ -333,4 +333,40 @@ fn a_cluster_that_refuses_memos_names_the_upgrade() {
     rig.node.reports.push((Default::default(), Report::BusinessReject(reject)));
     rig.expect_nothing();
     assert_eq!(rig.closed, Some(Close::NotUpgraded));
+}
+
+#[test]
+fn an_engine_that_has_missed_a_reset_does_not_double_its_last_orders() {
+    for is_scheduled in [true, false] {
+        let mut rig = with_order();
+        rig.node.other(Side::Sell, 5, 1_000);
+        rig.send("5").pass(3_000);
+        match rig.node.time {
+            time if is_scheduled => rig.session.set_reset_time(time),
+            at => rig.session.set_numbers(Numbers { at, next_in: Some(1), next_out: None }),
+        }
+        rig.logon("").send_as(1, "4|43=Y|123=Y|36=2").received.clear();
+        let again = "D|43=Y|122=20260621-12:00:00";
+        rig.send_as(2, &format!("{again}|{ORDER}")).expect("150=I|11=A|39=2");
+        if is_scheduled {
+            let unknown = ORDER.replace("11=A", "11=B");
+            rig.send_as(3, &format!("{again}|{unknown}")).expect("150=8|103=8");
+        }
+        assert_eq!(rig.node.entered(), 1);
+    }
+}
+
+#[test]
+fn a_refused_logon_neither_postpones_nor_causes_cancel_on_disconnect() {
+    for has_logged_out in [false, true] {
+        let config = Config::new(Version::Fix44, "FIRM", "GAVEL");
+        let mut rig = Rig::logged_on_with(Config { cancels_after_loss: true, ..config });
+        rig.send(&format!("D|{ORDER}")).send(if has_logged_out { "5" } else { "0" }).kill_gateway();
+        for _ in 0..2 {
+            rig.number = 1;
+            rig.logon("").expect("35=5");
+            assert_eq!(rig.closed.map(Close::is_logout), Some(has_logged_out));
+            assert_eq!(rig.session.status().live_orders, u64::from(has_logged_out));
+        }
+    }
 }
