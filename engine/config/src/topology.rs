@@ -12,7 +12,7 @@ pub const AGENTS: [&str; 5] = ["gateway", "sequencer", "journal", "executor", "e
 /// The agent that only a cluster's member has. A topology need not place it.
 pub(crate) const REPLICATOR: &str = "replicator";
 
-/// The agents that only some nodes have, each with the agent that it follows unless a tile names it.
+/// The agents that only some nodes have, each with the one that it follows unless a tile names it.
 const OPTIONAL: [(&str, &str); 2] = [(REPLICATOR, "sequencer"), ("feed", "egress")];
 
 /// Most CPUs that an affinity mask can name.

@@ -21,7 +21,8 @@ const SERVERS: [&str; 4] = ["rerequest", "glimpse", "wide_rerequest", "wide_glim
 #[command(next_help_heading = "The feed, without the admin API")]
 pub struct FeedArgs {
     /// The lines, with commas between them.
-    #[arg(long, value_name = "GROUP:PORT", value_delimiter = ',', requires_all = ["rerequest", "glimpse"])]
+    #[arg(long, value_name = "GROUP:PORT", value_delimiter = ',')]
+    #[arg(requires_all = ["rerequest", "glimpse"])]
     feed: Vec<SocketAddrV4>,
     /// The nodes' re-request servers, with commas between them.
     #[arg(long, value_name = "HOST:PORT", requires = "feed")]

@@ -90,7 +90,8 @@ pub(crate) struct Scenario {
     #[arg(long)]
     pub(crate) feed: bool,
     /// Every second, so many more subscribers ask at once for a snapshot and 1,000 lost messages.
-    #[arg(long, value_name = "N", value_parser = up_to(crate::recovery::RECOVERING_MAX), requires = "feed")]
+    #[arg(long, value_name = "N", requires = "feed")]
+    #[arg(value_parser = up_to(crate::recovery::RECOVERING_MAX))]
     pub(crate) recovering: Option<u64>,
     /// The thresholds of validity.
     #[arg(long, value_enum, default_value = "shared")]

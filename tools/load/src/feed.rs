@@ -1,6 +1,6 @@
 //! `--feed`: the time from an order to its public message, and who hears of a record first.
 //!
-//! Inputs -> outputs: the channels' addresses, the answers with their records' times -> [`FeedTimes`].
+//! Inputs -> outputs: the channels' addresses, answers with their times -> [`FeedTimes`].
 //! Invariants: an answer and a message belong together if they carry the same time. Records that
 //! were sequenced together share one, and the last of their messages counts for all.
 

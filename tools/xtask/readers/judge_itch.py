@@ -30,7 +30,9 @@ def lines(path: str) -> list[str]:
 
 def count_faults(path: str) -> tuple[str, dict[str, int]]:
     """The first instrument that has orders, and itch-book's counts."""
-    feed, names, locates = itch_book.Feed(path, date=DAY.date()), {}, []
+    feed = itch_book.Feed(path, date=DAY.date())
+    names: dict[int, str] = {}
+    locates: list[int] = []
     for batch in feed.batches(tables=("symbols", "messages"), rows=1 << 30):
         names.update(zip(batch.symbols["locate"], batch.symbols["symbol"], strict=True))
         locates.extend(batch.messages["locate"][:1])

@@ -86,7 +86,7 @@ impl Server {
             let mut rest = REST;
             self.connections.retain_mut(|connection| {
                 let turn = connection.turn(&self.channel, &mut self.snapshots);
-                // A time slice ends only at a scheduler tick, and a tile may be waiting for this CPU.
+                // A time slice ends only at a scheduler tick, and a tile may wait for this CPU.
                 if turn == Ok(Duration::ZERO) {
                     std::thread::yield_now();
                 }
@@ -168,7 +168,7 @@ impl Connection {
         Ok(if has_more { WAIT.min(wait) } else { wait })
     }
 
-    /// Reads some of the client's packets. Returns whether more may wait; `None` ends the connection.
+    /// Reads some of the client's packets. True if more may wait; `None` ends the connection.
     fn read(&mut self) -> Option<bool> {
         let mut buffer = [0; soup::PACKET_BYTES_MAX];
         let bytes = match self.stream.read(&mut buffer) {

@@ -1,6 +1,6 @@
 //! The MoldUDP64 re-request server of one channel.
 //!
-//! Invariants: a request gets one packet at most, and none if its source is outside `feed.networks`:
+//! Invariants: a request gets one packet at most, and none from outside `feed.networks`:
 //! a forged source could otherwise turn the server against a third party.
 //! Limits: `feed.requests_per_s` for each client address, with a burst of [`BURST`]'s worth.
 
@@ -75,7 +75,7 @@ pub(super) fn serve(socket: &UdpSocket, channel: &Channel, settings: &FeedSettin
         };
         channel.requests.count(outcome);
         if matches!(outcome, "answered" | "too_old") {
-            // An answer that finds no room is lost like any other: waiting would hold up all clients.
+            // An answer that finds no room is lost: waiting would hold up all clients.
             let _ = rustix::net::sendto(
                 socket,
                 packet.finish(),

@@ -122,7 +122,7 @@ pub struct Handles {
     pub memory: Vec<MemoryLine>,
     /// The rings for an authenticator, until the housekeeping thread that runs it takes them.
     pub authenticator: Option<AuthenticatorLinks>,
-    /// The links of the [`crate::Feed`] agent, if the Plan has a feed. Without that agent the executor
-    /// stops once their ring is full.
+    /// The links of the [`crate::Feed`] agent, if the Plan has a feed. Without that agent the
+    /// executor stops once their ring is full.
     pub feed: Option<crate::FeedLinks>,
 }

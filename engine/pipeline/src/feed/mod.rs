@@ -26,10 +26,10 @@ use history::Recorder;
 const MESSAGES_PER_CYCLE: usize = 512;
 /// Most packets filled for one channel in one duty cycle: more than those messages need.
 const PACKETS_PER_CYCLE: usize = 32;
-/// The messages that a new primary sends again, since the old one may have died before it sent them.
+/// The messages that a new primary sends again, since the old one may not have sent them.
 const REPEATED_MESSAGES: u64 = 2_048;
-/// The first heartbeat follows the last packet after this long (ns), so that the loss of that packet
-/// shows soon. The interval then doubles, up to [`HEARTBEAT_NS_MAX`].
+/// The first heartbeat follows the last packet after this long (ns), so that its loss shows
+/// soon. The interval then doubles, up to [`HEARTBEAT_NS_MAX`].
 const HEARTBEAT_NS_MIN: u64 = 25_000_000;
 const HEARTBEAT_NS_MAX: u64 = 900_000_000;
 /// How often the end of a session is sent.

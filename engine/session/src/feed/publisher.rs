@@ -100,7 +100,7 @@ pub(crate) struct Publisher {
     pub(super) stale: VecDeque<u32>,
     /// The log time up to which the allowance for imbalances is spent.
     pub(super) imbalances_until: Nanos,
-    /// The rest is empty between records. A replaced order whose next event decides between U and D:
+    /// A replaced order whose next event decides between U and D; `None` between records.
     replaced: Option<(Address, OrderId)>,
     /// The volume, price and first trade of the uncross that is under way.
     cross: Option<(Qty, Price, TrdMatchId)>,

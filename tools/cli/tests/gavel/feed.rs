@@ -49,9 +49,8 @@ fn the_lines_a_log_and_a_file_tell_the_same_through_a_failover() {
     let (addrs, name) = (cluster.addrs(), session(&venue));
     trade(addrs[0], "buy 10 @ 99.5\nsell 4 @ 99 ioc\nreplace 1 20 @ 100\n");
     let leads = |node: &usize| {
-        venue.json(0, &format!("feed show --admin nodes/node-{}", node + 1))["channels"][0]["outlets"]
-            [0]["packets"]
-            != 0
+        let status = venue.attempt(&format!("status --admin nodes/node-{}", node + 1)).1;
+        status["replication"]["primary"] == true
     };
     let primary = (0..3).rfind(leads).unwrap();
     cluster.kill(addrs[primary]).unwrap();
