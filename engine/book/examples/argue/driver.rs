@@ -271,7 +271,13 @@ impl Pair {
             let displayed = order.leaves_qty.0 - order.hidden_qty.0;
             live.push((symbol, side.code(), price, displayed));
             if !self.whole.contains(&self.ids[&(order.session, order.cl_ord_id)]) {
-                collected.push(Collected { symbol, side, price, qty: order.leaves_qty.0 });
+                collected.push(Collected {
+                    symbol,
+                    side,
+                    price,
+                    qty: order.leaves_qty.0,
+                    displayed,
+                });
             }
         });
         live.sort_by_key(|(symbol, side, price, _)| (*symbol, *side, *price));

@@ -22,6 +22,7 @@ pub(crate) struct Collected {
     pub(crate) side: Side,
     pub(crate) price: Price,
     pub(crate) qty: u64,
+    pub(crate) displayed: u64,
 }
 
 impl Shadow {
@@ -103,29 +104,27 @@ impl Shadow {
     /// imbalance passes here; the comparison of reports covers the tie-break.
     pub(crate) fn check_indicative(&self, book: &impl OrderMachine, orders: &[Collected]) {
         for (symbol, _) in self.phases.iter().filter(|(_, phase)| phase.is_collecting()) {
-            let none = (Price(0), Qty(0), 0);
-            let (price, qty, imbalance) = book.indicative(*symbol).map_or(none, |it| {
-                (it.price, it.demand.min(it.supply), it.demand.0.abs_diff(it.supply.0))
-            });
             let orders = || orders.iter().filter(|order| order.symbol == *symbol);
+            let sum = |side, price: Price, part: fn(&Collected) -> u64| -> u64 {
+                let reaches =
+                    |limit| if side == Side::Buy { limit >= price } else { limit <= price };
+                orders().filter(|it| it.side == side && reaches(it.price)).map(part).sum()
+            };
             let at = |price: Price| {
-                let of = |side, reaches: &dyn Fn(Price) -> bool| -> u64 {
-                    let meant = orders().filter(|o| o.side == side && reaches(o.price));
-                    meant.map(|order| order.qty).sum()
-                };
-                let demand = of(Side::Buy, &|limit| limit >= price);
-                let supply = of(Side::Sell, &|limit| limit <= price);
+                let [demand, supply] =
+                    [Side::Buy, Side::Sell].map(|side| sum(side, price, |it| it.qty));
                 (demand.min(supply), core::cmp::Reverse(demand.abs_diff(supply)))
             };
             let best = orders().map(|order| at(order.price)).max().filter(|best| best.0 > 0);
-            match best {
-                None => assert_eq!((price, qty, imbalance), none, "nothing of {symbol:?} trades"),
-                Some(best) => {
-                    let told = (qty.0, core::cmp::Reverse(imbalance));
-                    assert_eq!(told, at(price), "what is told of {symbol:?} is true");
-                    assert!(told >= best, "what is told of {symbol:?} is the best");
-                }
-            }
+            let told = book.indicative(*symbol);
+            assert_eq!(told.is_some(), best.is_some(), "something of {symbol:?} trades");
+            let Some(told) = told else { continue };
+            assert!(Some(at(told.price)) >= best, "the price of {symbol:?} is the best");
+            let paired = at(told.price).0;
+            let surplus = sum(told.side, told.price, |it| it.qty) - paired;
+            let shown = surplus.min(sum(told.side, told.price, |it| it.displayed));
+            assert_eq!((told.paired, told.surplus), (Qty(paired), Qty(shown)), "of {symbol:?}");
+            assert_eq!(surplus, at(told.price).1.0, "the surplus of {symbol:?} is on its side");
         }
     }
 }

@@ -588,10 +588,7 @@ pub(crate) fn session_frames() -> Vec<(&'static str, Vec<u8>)> {
     vec![
         (
             "002_NegotiationResponse",
-            frame(&|out| {
-                let body = negotiated(UUID, timestamp);
-                server::negotiation_response(&body, out)
-            }),
+            frame(&|out| server::negotiation_response(&negotiated(UUID, timestamp), out)),
         ),
         ("003_NegotiationReject", frame(&|out| server::negotiation_reject(&refused, out))),
         ("006_EstablishmentAck", frame(&|out| server::establishment_ack(&accepted, &RUNS, out))),
