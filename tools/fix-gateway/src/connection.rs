@@ -362,10 +362,8 @@ impl Connection<'_> {
         self.count();
         self.gateway.counts.count_end(end.reason);
         event(format_args!("{} is disconnected: {}.", self.name, end.text));
-        let Self { gateway, mut held, mut link, counted, .. } = self;
-        let is_refused = !counted.is_logged_on
-            && matches!(link.session.closed(), Some(Close::TooLow | Close::LogonRefused));
+        let Self { gateway, mut held, mut link, .. } = self;
         link.session.disconnect(gateway.now());
-        held.kept = if is_refused { link.finish_refused() } else { link.finish(end.is_logout) };
+        held.kept = link.finish(end.is_logout);
     }
 }

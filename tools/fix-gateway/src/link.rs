@@ -22,11 +22,6 @@ use std::time::Duration;
 /// The longest wait of a session that has no firm's connection to serve.
 const TICK: Duration = Duration::from_millis(50);
 
-/// The longest time for which a cancel after a refused Logon waits for the primary.
-const CANCEL_WAIT: Duration = Duration::from_secs(2);
-/// The bit of CancelOnDisconnectType for a lost connection.
-const ON_DISCONNECT: u8 = 1;
-
 pub(crate) struct Link<'a> {
     gateway: &'a Gateway,
     client_config: ClientConfig,
@@ -229,20 +224,6 @@ impl<'a> Link<'a> {
         if has_sent {
             self.client.flush();
         }
-    }
-
-    /// As [`Self::finish`], after a Logon that was refused. Each Logon stops the timer of cancel on
-    /// disconnect, so an engine that keeps trying would keep its orders. They are cancelled now.
-    pub(crate) fn finish_refused(self) -> Option<Box<Kept>> {
-        let config = ClientConfig { cod_window_ms: 0, ..self.client_config.clone() };
-        let kept = self.finish(false);
-        if config.cod_type & ON_DISCONNECT != 0
-            && let Ok(mut client) = connect(&config, None)
-        {
-            // If this fails, the timer of the connection before it runs.
-            let _ = client.poll_until(CANCEL_WAIT, &mut |_| {}, Client::is_established);
-        }
-        kept
     }
 
     /// Serves the session until it needs the node no more, and ends the binary connection. Without
