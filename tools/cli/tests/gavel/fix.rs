@@ -149,6 +149,23 @@ fn guarded(venue: &Venue) -> (PrivateCluster, PrivateGateways) {
     (cluster, gateways)
 }
 
+/// Both engines are those of the session B, and the first is logged on.
+fn a_refused_logon_cancels_at_once(
+    venue: &Venue,
+    at: SocketAddr,
+    [b, without_store]: [&mut Firm; 2],
+) {
+    b.order("11=rests|54=2|38=1|44=20");
+    b.next().has("150=0");
+    b.disconnect();
+    without_store.try_log_on(at, "").unwrap().has("35=5");
+    let refused = std::time::Instant::now();
+    wait("a refused Logon cancels", || run(venue, "fix show B")["live_orders"] == 0);
+    assert!(refused.elapsed().as_secs() < 30, "it does not wait for cancel_after_ms");
+    b.log_on(at, "");
+    while b.next().get(150) != "4" {}
+}
+
 #[test]
 fn sessions_log_on_with_their_credentials_have_their_firms_rights_and_obey_operators() {
     let venue = Venue::new();
@@ -191,15 +208,7 @@ fn sessions_log_on_with_their_credentials_have_their_firms_rights_and_obey_opera
     let admin = "--admin nodes/node-1";
     venue.refuses(1, &format!("fix set-numbers A --next-out 50 {admin}"), "is logged on");
     venue.refuses(1, &format!("fix remove A {admin}"), "resting orders (1)");
-    b.order("11=rests|54=2|38=1|44=20");
-    b.next().has("150=0");
-    b.disconnect();
-    firm("B", Some(&own)).try_log_on(at, "").unwrap().has("35=5");
-    let refused = std::time::Instant::now();
-    wait("a refused Logon cancels", || run(&venue, "fix show B")["live_orders"] == 0);
-    assert!(refused.elapsed().as_secs() < 30, "it does not wait for cancel_after_ms");
-    b.log_on(at, "");
-    while b.next().get(150) != "4" {}
+    a_refused_logon_cancels_at_once(&venue, at, [&mut b, &mut firm("B", Some(&own))]);
     run(&venue, "venue kill-switch on --firm b");
     b.order("11=2|54=2|38=1|44=10");
     b.next().has("150=8");
