@@ -16,7 +16,8 @@ use clap::{ArgMatches, Parser, Subcommand};
 /// Operates, inspects and tests Gavel nodes.
 #[derive(Debug, Parser)]
 #[command(name = "gavel", version)]
-#[command(after_help = "Exit status: 0 agrees, 1 disagrees or falls short, 2 could not run.")]
+#[command(after_help = "Also: `gavel completions SHELL`, and `gavel man DIR` for manual pages.\n\
+    Exit status: 0 agrees, 1 disagrees or falls short, 2 could not run.")]
 pub(crate) struct Args {
     #[command(subcommand)]
     pub(crate) verb: Verb,
@@ -34,7 +35,7 @@ pub(crate) enum Verb {
     /// Instruments, firms, trades, sessions, limits and kill switches.
     #[command(subcommand)]
     Venue(VenueVerb),
-    /// The market data feed: its state, its messages in words, ITCH files.
+    /// Market data: the feed's state, its messages, ITCH files.
     #[command(subcommand)]
     Feed(FeedVerb),
     /// The FIX gateway and its sessions.
@@ -56,8 +57,10 @@ pub(crate) enum Verb {
     #[command(subcommand)]
     Lab(LabVerb),
     /// Print a shell's completion script.
+    #[command(hide = true)]
     Completions(CompletionsArgs),
     /// Write the manual pages of gavel, gaveld and gavel-tune.
+    #[command(hide = true)]
     Man(ManArgs),
 }
 

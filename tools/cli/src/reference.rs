@@ -41,7 +41,7 @@ fn page() -> String {
 }
 
 fn verbs(command: &Command) -> impl Iterator<Item = &Command> {
-    command.get_subcommands().filter(|it| !it.is_hide_set() && it.get_name() != "help")
+    command.get_subcommands().filter(|it| it.get_name() != "help")
 }
 
 /// Every command line that can be run at or below `command`, with its words.
