@@ -41,7 +41,10 @@ fn page() -> String {
 }
 
 fn verbs(command: &Command) -> impl Iterator<Item = &Command> {
-    command.get_subcommands().filter(|it| it.get_name() != "help")
+    // The help names these two below its list.
+    let is_public =
+        |it: &&Command| !it.is_hide_set() || ["completions", "man"].contains(&it.get_name());
+    command.get_subcommands().filter(is_public).filter(|it| it.get_name() != "help")
 }
 
 /// Every command line that can be run at or below `command`, with its words.
