@@ -56,12 +56,12 @@ const SYSTEM_RUNS: &[SystemRun] = &[
     // Built apart, because it switches the features for planted bugs on.
     by_minute(39, always("build-sim", "cargo build --release --locked -p gavel-sim")),
     always("instructions", "cargo run --quiet --release -p gavel-matching --bin instructions"),
-    // Fresh seeds: the first is printed, and a failure prints how to replay it.
-    always("sim-fresh", "cargo xtask sim --profile node-all --from fresh --minutes 0.5"),
+    // Each commit has seeds of its own, and the same ones on every machine.
+    always("sim-nodes", "cargo xtask sim --profile node-all --from commit --seeds 10"),
     always("sim-countdown", "cargo xtask sim --countdown --from 4 --seeds 1"),
-    always("sim-directory", "cargo xtask sim --profile directory-all --from fresh --minutes 0.25"),
-    always("sim-venues", "cargo xtask sim --profile venue-all --from fresh --minutes 0.5"),
-    always("sim-fix", "cargo xtask sim --profile fix-all --from fresh --minutes 0.1"),
+    always("sim-directory", "cargo xtask sim --profile directory-all --from commit --seeds 150"),
+    always("sim-venues", "cargo xtask sim --profile venue-all --from commit --seeds 6"),
+    always("sim-fix", "cargo xtask sim --profile fix-all --from commit --seeds 200"),
     with_data("day", day!("")),
     with_data("day-4096", day!("--pipeline 4096")),
     with_data("day-killed", day!("--kill-at 30 --kill-at 60")),

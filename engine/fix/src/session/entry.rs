@@ -142,8 +142,7 @@ impl Turn<'_> {
         }
         // An engine that has missed a reset resends the orders of the day before.
         let is_stale = |time: Nanos| {
-            time < self.reset_time.min(self.peer.began)
-                || self.peer.began.since(time) > CLOCK_ERROR_MAX_NS
+            time < self.peer.reset_time || self.peer.began.since(time) > CLOCK_ERROR_MAX_NS
         };
         if self.first_sent(message).is_some_and(is_stale) {
             return Err(Refusal(STALE, "First sent before the numbers were reset".into()));

@@ -34,6 +34,7 @@ impl Turn<'_> {
         let peer = &mut *self.peer;
         peer.next_in = next_in + u64::from(logon.number == next_in);
         peer.began = restart.map_or(peer.began, |it| it.at);
+        peer.reset_time = self.reset_time;
         peer.was_reset_by_logon = logon.resets || self.config.resets_on_logon;
         peer.gap = Gap::default();
         peer.outflow.await_greeting(logon.expects.filter(|number| *number > 0));

@@ -41,6 +41,8 @@ pub(super) struct Peer {
     /// both may be ahead of the fold.
     pub(super) began: Nanos,
     pub(super) cursor: [u8; 16],
+    /// The last scheduled reset before the Logon's answer (UTC). A later one ends the connection.
+    pub(super) reset_time: Nanos,
     pub(super) subscriptions: Subscriptions,
     /// The ClOrdIDs that [`Service::Echo`](crate::Service::Echo) has sent back.
     pub(super) echoed: HashSet<u64>,
@@ -85,6 +87,7 @@ impl Peer {
             was_reset_by_logon: false,
             began: fold.began,
             cursor: fold.cursor,
+            reset_time: Nanos(0),
             subscriptions: Subscriptions::default(),
             echoed: HashSet::new(),
             ended: None,

@@ -370,3 +370,18 @@ fn a_refused_logon_neither_postpones_nor_causes_cancel_on_disconnect() {
         }
     }
 }
+
+#[test]
+fn a_reset_that_is_due_during_a_resend_does_not_make_the_resent_orders_stale() {
+    let mut rig = Rig::new(Config::new(Version::Fix44, "FIRM", "GAVEL"));
+    rig.session.set_reset_time(rig.node.time);
+    rig.pass(1_000);
+    let first_sent = super::time_text(rig.node.time);
+    rig.pass(4_000);
+    rig.number = 2;
+    rig.logon("").expect("35=A");
+    rig.expect("35=2|7=1");
+    rig.session.set_reset_time(Nanos(rig.node.time.0 + 1));
+    rig.send_as(1, &format!("D|43=Y|122={first_sent}|{ORDER}"));
+    assert_eq!(rig.node.entered(), 1);
+}

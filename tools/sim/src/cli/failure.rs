@@ -93,7 +93,7 @@ impl Failure {
 }
 
 /// The commit of the source tree, with `+changes` if tracked files differ from it.
-fn commit() -> String {
+pub(super) fn commit() -> String {
     let git = |words: &[&str]| {
         let mut git = Command::new("git");
         git.arg("-C").arg(env!("CARGO_MANIFEST_DIR")).args(words);

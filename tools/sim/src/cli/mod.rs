@@ -40,7 +40,7 @@ struct Cli {
     /// Seeds per profile. Default: 100, or unlimited with --minutes.
     #[arg(long, value_name = "N")]
     seeds: Option<u64>,
-    /// The first seed; `fresh` takes one from the clock, and prints it.
+    /// The first seed; `fresh` takes one from the clock, `commit` from the checkout's commit.
     #[arg(long, value_name = "K", default_value = "1", value_parser = first_seed)]
     from: u64,
     /// A profile or a group of profiles, from `--list`. Default: storm, or the profile that finds
@@ -90,6 +90,9 @@ fn fail_call(text: &str) -> Result<FailCall, String> {
 }
 
 fn first_seed(text: &str) -> Result<u64, String> {
+    if text == "commit" {
+        return seed_of(&failure::commit()).map_or_else(|| first_seed("fresh"), Ok);
+    }
     if text == "fresh" {
         let since = SystemTime::now().duration_since(UNIX_EPOCH);
         return since
@@ -97,6 +100,11 @@ fn first_seed(text: &str) -> Result<u64, String> {
             .map_err(|_| "the clock is before 1970".to_owned());
     }
     text.parse().map_err(|_| format!("{text} is no seed"))
+}
+
+/// The seed that a commit's first ten digits spell. `None` outside a repository.
+fn seed_of(commit: &str) -> Option<u64> {
+    u64::from_str_radix(commit.get(..10)?, 16).ok()
 }
 
 fn minutes(text: &str) -> Result<Duration, String> {
@@ -213,6 +221,12 @@ mod tests {
         assert_eq!(parse("--minutes 0.5").minutes, Some(Duration::from_secs(30)));
         assert_eq!(parse("--minutes 3 --seeds 9").most(), 9);
         assert!(parse("--from fresh").from > 1_700_000_000);
+    }
+
+    #[test]
+    fn a_commit_names_its_seed() {
+        assert_eq!(seed_of("00000001ff+changes"), Some(511));
+        assert_eq!(seed_of("unknown"), None);
     }
 
     #[test]

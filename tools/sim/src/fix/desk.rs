@@ -115,6 +115,9 @@ impl Desk {
             "8" if message.get(17) == "0" => {
                 self.open.retain(|open, request| open != name || !request.starts_with('D'));
             }
+            "8" if message.get(17).starts_with('R') => {
+                return wrong("once", "a gateway refuses a valid order");
+            }
             "8" if !self.exec_ids.insert(exec_id) && !is_repeat => {
                 return wrong("delivery", "an execution arrives twice");
             }
