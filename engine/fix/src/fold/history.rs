@@ -48,7 +48,7 @@ pub(crate) struct History {
     pub(crate) replay: Option<ReportNo>,
     /// The last checkpoint's report, or the first report seen.
     checkpoint: Option<(u64, Stamp)>,
-    /// The number of reports that the node no longer had.
+    /// The number of reports that the node no longer had, since the fold was last exact.
     lost: u64,
 }
 
@@ -115,7 +115,7 @@ impl History {
         if self.next == 0 || until.0 <= self.next {
             return false;
         }
-        self.lost += until.0 - self.next;
+        self.lost = until.0 - self.next + if self.fold.is_exact { 0 } else { self.lost };
         (self.next, self.first) = (until.0, None);
         self.begin_search();
         true

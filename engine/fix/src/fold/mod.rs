@@ -118,6 +118,11 @@ impl Fold {
         }
     }
 
+    /// False while lost history leaves the numbers of either side unknown.
+    pub(crate) fn has_numbers(&self) -> bool {
+        self.is_exact && self.next_in > 0
+    }
+
     fn on_record(&mut self, config: &Config, stamp: Stamp, record: Record<'_>) {
         match record.entry {
             Entry::Claim(_) => return,

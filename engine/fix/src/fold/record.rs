@@ -164,6 +164,7 @@ item_as! {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Record<'a> {
     /// The firm's next number once this record is in the log; for a request, once its answer is.
+    /// 0 if it is not known.
     pub(crate) next_in: u64,
     pub(crate) entry: Entry<'a>,
 }

@@ -13,7 +13,9 @@ use gavel_wire::client::Application;
 impl Turn<'_> {
     /// Answers a Logon. The fold has all that the log has.
     pub(super) fn greet(&mut self, logon: &Logon) {
-        let (next_in, restart) = self.numbers_for(logon);
+        let (due, restart) = self.numbers_for(logon);
+        let next_in = if due == 0 { logon.number } else { due };
+        let is_unproven = due == 0 || logon.resets && !self.history.fold.has_numbers();
         let next_out = restart.and_then(|it| it.next_out).unwrap_or(self.history.fold.store.next());
         let objection = match logon.expects {
             _ if logon.objection.is_some() => logon.objection.map(str::to_owned),
@@ -25,7 +27,7 @@ impl Turn<'_> {
         };
         let mut body = Vec::new();
         if let Some(text) = objection {
-            self.peer.next_in = next_in;
+            (self.peer.next_in, self.peer.unproven) = (next_in, is_unproven.then_some(next_in));
             let message = Outgoing { kind: b"5", route: b"", body: body.words(58, &text) };
             self.note_greeting(logon, restart, message);
             let is_too_low = logon.objection.is_none() && logon.number < next_in;
@@ -33,6 +35,7 @@ impl Turn<'_> {
         }
         let peer = &mut *self.peer;
         peer.next_in = next_in + u64::from(logon.number == next_in);
+        peer.unproven = is_unproven.then_some(peer.next_in);
         peer.began = restart.map_or(peer.began, |it| it.at);
         peer.reset_time = self.reset_time;
         peer.was_reset_by_logon = logon.resets || self.config.resets_on_logon;
@@ -80,29 +83,29 @@ impl Turn<'_> {
 
     fn note_greeting(&mut self, logon: &Logon, restart: Option<Restart>, message: Outgoing<'_>) {
         let fold = &self.history.fold;
-        let tells_of_loss = !fold.is_exact || fold.store.lacks_undelivered();
+        let tells_of_loss = !fold.has_numbers() || fold.store.lacks_undelivered();
         self.counts.history_lost += u64::from(tells_of_loss);
-        // A firm whose clock was ahead must not be locked out when it corrects it.
         let logon_time = logon.sent.min(self.now.utc);
         self.note(Entry::Greeting(Greeting { restart, message, logon_time, tells_of_loss }));
     }
 
-    /// The number that the Logon should have, and the restart that it causes.
+    /// The number that the Logon should have (0 if any will do), and the restart that it causes.
     fn numbers_for(&self, logon: &Logon) -> (u64, Option<Restart>) {
         let fold = &self.history.fold;
         let numbers = self.numbers.filter(|it| it.at > fold.began.max(self.reset_time));
         let at = self.now.utc.max(self.reset_time).max(fold.began);
         let at = numbers.map_or(at, |numbers| numbers.at.max(at));
-        let restart = |next_out| Some(Restart { at, next_out, is_after_loss: !fold.is_exact });
+        let is_after_loss = !fold.has_numbers();
+        let restart = |next_out| Some(Restart { at, next_out, is_after_loss });
         let valid = |number: Option<u64>| number.map(|number| number.clamp(1, NUMBER_MAX));
+        let safe_next_out = self.history.safe_next_out().max(valid(logon.expects).unwrap_or(0));
         match numbers {
             _ if logon.resets && logon.objection.is_none() => (1, restart(Some(1))),
             _ if self.config.resets_on_logon => (1, restart(Some(1))),
             _ if !fold.is_exact => {
                 // Asking for older messages could double an order, so the firm's number is taken.
-                let known = Some(fold.next_in).filter(|it| (1..=logon.number).contains(it));
-                let next_out = self.history.safe_next_out().max(valid(logon.expects).unwrap_or(0));
-                (known.unwrap_or(logon.number), restart(Some(next_out)))
+                let known = if fold.next_in <= logon.number { fold.next_in } else { 0 };
+                (known, restart(Some(safe_next_out)))
             }
             Some(numbers) => {
                 // What the operator has left open is as the schedule has it.
@@ -112,6 +115,7 @@ impl Turn<'_> {
             }
             None if fold.began.0 == 0 => (fold.next_in, restart(None)),
             None if self.reset_time > fold.began => (1, restart(Some(1))),
+            None if fold.next_in == 0 => (0, restart(Some(safe_next_out))),
             None => (fold.next_in, None),
         }
     }

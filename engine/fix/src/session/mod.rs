@@ -116,8 +116,10 @@ impl Session {
     ///
     /// # Panics
     /// If the session is connected.
-    pub fn connect(&mut self, now: Now, logon: Logon, nonce: u64) {
+    pub fn connect(&mut self, now: Now, mut logon: Logon, nonce: u64) {
         assert!(!self.is_connected(), "a session has one connection");
+        // SendingTime tells which of two Logons is the later one. A firm's clock may be ahead.
+        logon.sent = logon.sent.min(now.utc);
         self.counts.received += 1;
         self.connection = Connection::Waiting(Box::new(logon), nonce);
         self.waiting_since = None;

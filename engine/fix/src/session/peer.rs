@@ -23,6 +23,9 @@ const RESEND_REQUESTS_MAX: u32 = 3;
 pub(super) struct Peer {
     /// The firm's next number, counting the records that the log has not confirmed.
     pub(super) next_in: u64,
+    /// The value of `next_in` that rests on nothing but a Logon after lost history. The firm may
+    /// have given that Logon up, so the log calls the number unknown until a message follows it.
+    pub(super) unproven: Option<u64>,
     pub(super) heartbeat_ns: u64,
     /// When the firm last sent a message, and was last sent one or had one made (monotone).
     pub(super) heard: Nanos,
@@ -75,6 +78,7 @@ impl Peer {
     pub(super) fn new(now: Now, fold: &Fold, logon: &Logon) -> Self {
         Self {
             next_in: fold.next_in,
+            unproven: None,
             heartbeat_ns: logon.heartbeat_s.saturating_mul(SECOND_NS),
             heard: now.mono,
             spoke: now.mono,
@@ -92,6 +96,11 @@ impl Peer {
             echoed: HashSet::new(),
             ended: None,
         }
+    }
+
+    fn record<'a>(&self, entry: Entry<'a>) -> Record<'a> {
+        let next_in = if self.unproven == Some(self.next_in) { 0 } else { self.next_in };
+        Record { next_in, entry }
     }
 
     pub(super) fn is_logged_on(&self) -> bool {
@@ -137,7 +146,7 @@ pub(super) enum Step {
 impl Turn<'_> {
     /// Writes a record into the log.
     pub(super) fn note(&mut self, entry: Entry<'_>) {
-        self.link.push_record(&Record { next_in: self.peer.next_in, entry });
+        self.link.push_record(&self.peer.record(entry));
     }
 
     /// Sends the message whose body `write` appends, as an answer to `to` if that is given.
@@ -153,7 +162,7 @@ impl Turn<'_> {
         to.iter().for_each(|message| message.put_return_route(route));
         write(body);
         let entry = Entry::Send(Outgoing { kind, route, body });
-        self.link.push_record(&Record { next_in: self.peer.next_in, entry });
+        self.link.push_record(&self.peer.record(entry));
         self.peer.spoke = self.now.mono;
     }
 

@@ -239,6 +239,41 @@ fn a_logon_that_the_firm_gave_up_does_not_reset_its_later_numbers() {
 }
 
 #[test]
+fn a_clock_that_is_ahead_does_not_make_an_abandoned_logon_look_recent() {
+    let mut rig = Rig::new(Config::new(Version::Fix44, "FIRM", "GAVEL"));
+    let mut waiting = crate::Session::new(rig.config.clone());
+    let bytes = rig.message(1, "A|98=0|108=30|141=Y");
+    let mut stale = crate::Logon::read(&bytes, rig.now()).unwrap().unwrap();
+    stale.sent.0 += 60 * crate::SECOND_NS;
+    waiting.connect(rig.now(), stale, 1);
+    rig.pass(3_000);
+    rig.logon("|141=Y").send(&format!("D|{ORDER}")).kill_gateway();
+    rig.session = waiting;
+    rig.expect_nothing();
+    assert_eq!(rig.closed, Some(Close::TakenOver));
+}
+
+#[test]
+fn after_lost_history_an_abandoned_logon_makes_nobody_ask_for_old_orders() {
+    for flag in ["", "|141=Y"] {
+        let mut rig = Rig::new(Config::new(Version::Fix44, "FIRM", "GAVEL"));
+        let stale = rig.message(1, &format!("A|98=0|108=30{flag}"));
+        rig.pass(3_000);
+        rig.logon("").send(&format!("D|{ORDER}")).send("0");
+        let next_out = rig.session.status().next_out;
+        rig.kill_gateway();
+        rig.node.oldest = rig.node.reports.len() as u64 + 1;
+        rig.connect(crate::Logon::read(&stale, rig.now()).unwrap().unwrap());
+        rig.pass(31_000);
+        rig.kill_gateway();
+        let answer = rig.logon("").expect("35=A");
+        assert!(answer.get("34").unwrap().parse::<u64>().unwrap() >= next_out);
+        assert!(rig.received.iter().all(|it| it.get("35") == Some("B")), "{:?}", rig.received);
+        assert_eq!(rig.send("0").session.status().next_in, 6);
+    }
+}
+
+#[test]
 fn a_takeover_reads_a_bounded_history_and_knows_old_orders() {
     let mut rig = small(4_000);
     rig.node.other(Side::Sell, 1, 900);
