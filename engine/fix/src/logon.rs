@@ -20,8 +20,6 @@ pub struct Logon {
     pub sender: String,
     /// The firm's TargetCompID.
     pub target: String,
-    /// Username (553).
-    pub username: Option<Vec<u8>>,
     /// Password (554), or else RawData (96).
     pub password: Option<Vec<u8>>,
     /// The length of the message.
@@ -100,7 +98,6 @@ impl Logon {
             version,
             sender: comp_id(49)?,
             target: comp_id(56)?,
-            username: message.get(553).map(Vec::from),
             password: message.get(554).or(message.get(96)).map(Vec::from),
             bytes: message.bytes.len(),
             number: number.ok_or(bad(34, "out of range"))?,

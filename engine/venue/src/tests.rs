@@ -373,6 +373,7 @@ fn a_wrong_fix_session_is_refused_with_its_line() {
         ("A1", "reset_zone = 'Mars'\nreset = '17:00'", "tz database"),
         ("A2", "sender_comp_id = 'A1'\ncertificate = 'c'", "that of another session"),
         ("A2", "sender_comp_id = 'Ä'", "printable ASCII"),
+        ("A2", "cancel_on_disconnect = 'both'\ndrop_copy = 'all'\ncertificate = 'c'", "no orders"),
         ("A2", "version = '4.4'", "FIX.4.4, FIX.4.2, FIXT.1.1"),
     ] {
         let error = venue.apply(&format!("[[fix_session]]\nname = '{name}'\n{line}")).unwrap_err();

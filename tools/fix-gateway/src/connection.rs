@@ -336,7 +336,8 @@ impl Connection<'_> {
     }
 
     fn end(&self, now: Now) -> Option<End> {
-        let end = |reason, text: &str| Some(End { reason, text: text.into(), is_logout: false });
+        let is_logout = self.link.session.has_logged_out();
+        let end = |reason, text: &str| Some(End { reason, text: text.into(), is_logout });
         let has_waited = |since: Nanos, ns| now.mono.since(since) > ns;
         // A firm may close its side right after its Logout, which then still has to reach the log.
         let is_done = || self.input_bytes == 0 && self.link.session.status().is_logged_on;

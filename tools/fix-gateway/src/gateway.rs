@@ -72,6 +72,11 @@ impl Gateway {
         self.register.version() > 0 && self.listing.is_complete() && !self.is_stopping()
     }
 
+    /// True if the gateway has a key and the venue takes none. No node would answer it.
+    pub(crate) fn has_unwanted_key(&self) -> bool {
+        self.key.is_some() && !self.register.requires_keys.load(Relaxed)
+    }
+
     /// The configuration of a binary session. It tries to connect for as long as it exists.
     pub(crate) fn client_config(&self, session: SessionUuid) -> ClientConfig {
         let addrs = lock(&self.order_ports).clone();

@@ -64,6 +64,7 @@ pub(crate) fn follow(gateway: &Arc<Gateway>) {
         std::thread::sleep(RETRY);
     }
     let (mut known, mut trouble, mut nth) = (HashMap::new(), Trouble::default(), 0);
+    await_keys(gateway, &mut trouble);
     loop {
         let mut session = SessionUuid(*b"GAVELGWY\0\0\0\0\0\0\0\0");
         session.0[15] = nth;
@@ -76,6 +77,20 @@ pub(crate) fn follow(gateway: &Arc<Gateway>) {
                 std::thread::sleep(RETRY_AFTER_REFUSAL);
             }
         }
+        std::thread::sleep(RETRY);
+    }
+}
+
+/// Waits, and says why, while the gateway has a key and the venue takes none.
+fn await_keys(gateway: &Gateway, trouble: &mut Trouble) {
+    if gateway.has_unwanted_key() {
+        // The first copy of the register may be a stale one.
+        gateway.register.refresh();
+    }
+    while gateway.has_unwanted_key() {
+        let what = "The venue has no keys, so it takes no credentials. Remove `key`, or add it \
+                    with `gavel venue key add`.";
+        trouble.begin(what.into());
         std::thread::sleep(RETRY);
     }
 }

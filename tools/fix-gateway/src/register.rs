@@ -41,6 +41,7 @@ pub(crate) struct Register {
     /// How often `entries` was replaced.
     version: AtomicU64,
     pub(crate) is_reachable: AtomicBool,
+    pub(crate) requires_keys: AtomicBool,
     /// The number of refreshes that were asked for, and of those that were tried.
     refreshes: Mutex<(u64, u64)>,
     asked: Condvar,
@@ -87,8 +88,9 @@ pub(crate) fn follow(gateway: &Arc<Gateway>) {
         let table = gateway.nodes.read(&format!("fix/table?stale={}{known}", !is_current));
         register.is_reachable.store(table.is_ok(), SeqCst);
         match table {
-            Ok(FixTable { revision: new, sessions }) => {
+            Ok(FixTable { revision: new, requires_keys, sessions }) => {
                 if let Some(sessions) = sessions.filter(|_| is_current || Some(new) > revision) {
+                    register.requires_keys.store(requires_keys, SeqCst);
                     register.replace(sessions);
                     revision = Some(new);
                 }

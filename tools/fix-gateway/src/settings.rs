@@ -10,6 +10,7 @@ use gavel_admin::tls::{Identity, ServerTls};
 use gavel_client::Key;
 use gavel_config::{ConfigError, expand, from_toml};
 use gavel_io::credentials::is_exposed;
+use rustix::fs::{Access, access};
 use std::net::{SocketAddr, ToSocketAddrs};
 use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
@@ -140,7 +141,7 @@ impl Settings {
             key: key.map_err(|why| self.unreadable("key", &why))?,
             credentials: self.credentials()?,
             tls,
-            log_dir: self.path("log_dir", &keys.log_dir)?,
+            log_dir: self.log_dir()?,
         })
     }
 
@@ -165,6 +166,19 @@ impl Settings {
         let refuse =
             |why| self.refuse("tls_cert", &format!("is unusable: {why}"), "Check the files");
         ServerTls::new(&identity, ca.as_deref()).map(Some).map_err(refuse)
+    }
+
+    /// The folder of the message log, if this user can write it or make it. Nothing is created:
+    /// root runs `--check`, and the gateway's user could not write what root has made.
+    fn log_dir(&self) -> Result<Option<PathBuf>> {
+        let Some(dir) = self.path("log_dir", &self.keys.log_dir)? else { return Ok(None) };
+        let nearest = dir.ancestors().find(|it| it.exists()).unwrap_or(Path::new("."));
+        // The dot makes a plain file fail.
+        access(nearest.join("."), Access::WRITE_OK | Access::EXEC_OK).map_err(|why| {
+            let what = format!("cannot be written at {}: {why}", nearest.display());
+            self.refuse("log_dir", &what, "Name a folder that the gateway's user can write")
+        })?;
+        Ok(Some(dir))
     }
 
     fn credentials(&self) -> Result<Credentials> {
@@ -259,6 +273,14 @@ mod tests {
     }
 
     #[test]
+    fn a_check_does_not_make_the_folder_of_the_log() {
+        let dir = tempfile::tempdir().unwrap();
+        let text = format!("log_dir = '{}/new/log'", dir.path().display());
+        assert!(Settings::parse("fix.toml", text).unwrap().load().is_ok());
+        assert!(!dir.path().join("new").exists());
+    }
+
+    #[test]
     fn an_unsafe_or_wrong_configuration_is_refused_with_its_line() {
         let dir = tempfile::tempdir().unwrap();
         let exposed = dir.path().join("gateway.key");
@@ -276,6 +298,7 @@ mod tests {
             ("metrics = '127.0.0.1:9880'", "port of listen"),
             ("connections_max = 0", "1 to 16384"),
             (&format!("key = '{}'", exposed.display()), "chmod 600"),
+            (&format!("log_dir = '{}/log'", exposed.display()), "cannot be written"),
         ] {
             let loaded = Settings::parse("fix.toml", format!("\n{line}")).and_then(|it| it.load());
             let error = loaded.err().unwrap().to_string();

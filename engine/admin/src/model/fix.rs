@@ -54,6 +54,8 @@ documents! {
     pub struct FixTable {
         /// The register's revision.
         pub revision: u64,
+        /// Clients must sign with a key; otherwise they must not.
+        pub requires_keys: bool,
         /// Each session after the id in its UUID; none if the caller has this revision.
         pub sessions: Option<Vec<(u64, FixTerms)>>,
     }

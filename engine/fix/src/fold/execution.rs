@@ -39,11 +39,6 @@ impl<'a> Execution<'a> {
         Self { order, orig_cl_ord_id: b"", event, exec_id, time, account: None, poss_resend: false }
     }
 
-    #[must_use]
-    pub fn is_fill_or_bust(&self) -> bool {
-        matches!(self.event, Event::Trade(_) | Event::Bust(_))
-    }
-
     /// Appends the body, under this ClOrdID and without the order's `extra` fields.
     pub(crate) fn write(&self, version: Version, cl_ord_id: &[u8], out: &mut Vec<u8>) {
         let Order { state, terms, scale, echo, .. } = self.order;

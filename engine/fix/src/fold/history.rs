@@ -76,10 +76,15 @@ impl History {
         self.next == number.0
     }
 
-    /// A number above every one that the venue has used, for a fold that is not exact. Each
-    /// message since a reset follows from a report of its own.
+    /// A number above every one that the venue has used, for a fold that has lost its numbers.
+    /// Each message since a reset follows from a report of its own.
     pub(crate) fn safe_next_out(&self) -> u64 {
-        self.next.max(self.fold.store.next().saturating_add(self.lost))
+        self.next.max(self.fold.store.next().saturating_add(self.lacking()))
+    }
+
+    /// The number of lost reports whose messages the fold's numbers leave out.
+    fn lacking(&self) -> u64 {
+        if self.fold.is_exact { 0 } else { self.lost }
     }
 
     /// Returns false if the node has fewer reports than were folded, and begins anew.
@@ -115,7 +120,7 @@ impl History {
         if self.next == 0 || until.0 <= self.next {
             return false;
         }
-        self.lost = until.0 - self.next + if self.fold.is_exact { 0 } else { self.lost };
+        self.lost = until.0 - self.next + self.lacking();
         (self.next, self.first) = (until.0, None);
         self.begin_search();
         true

@@ -85,7 +85,7 @@ pub(crate) struct Fold {
     pub(crate) began: Nanos,
     /// When the firm sent the last Logon that was answered (UTC).
     pub(crate) logon_time: Nanos,
-    /// The firm's last connection that was logged on has ended by its own Logout.
+    /// The firm's last connection that was logged on has ended as [`Entry::Left`] says.
     pub(crate) has_left: bool,
     /// A drop copy's place in its source.
     pub(crate) cursor: [u8; 16],

@@ -176,7 +176,7 @@ pub(crate) enum Entry<'a> {
     Claim(u64),
     /// A message of the firm that needs no answer.
     Heard,
-    /// The firm has ended its connection by a Logout of its own.
+    /// The firm has ended its connection by a Logout of its own, or by that of a scheduled reset.
     Left,
     /// The firm has received this many reports.
     Delivered(u64),

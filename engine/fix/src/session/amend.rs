@@ -124,7 +124,7 @@ impl<'a> Draft<'a> {
         let expire_time = self.terms.expire_time;
         if time == TimeInForce::Gtd && expire_time.0 != 0 && expire_time != order.terms.expire_time
         {
-            return refuse("126");
+            return refuse(if self.message.get(126).is_some() { "126" } else { "432" });
         }
         let is_same = |field: &[u8]| match field.strip_prefix(b"1=") {
             Some(account) => self.is_for(order, account),

@@ -243,6 +243,9 @@ impl Draft<'_> {
                     126 if time_in_force == TimeInForce::Gtd => {
                         "ExpireTime (126) is missing".into()
                     }
+                    126 if self.message.get(126).is_none() => {
+                        "ExpireDate (432) needs TimeInForce (59) 6".into()
+                    }
                     1138 => "This kind of order cannot be an iceberg".into(),
                     tag => format!("Tag {tag} does not go with this kind of order"),
                 }))
@@ -304,10 +307,7 @@ impl Draft<'_> {
         let time = TimeInForce::from_code(self.message.code(59).unwrap_or(b'0'));
         let time =
             time.ok_or_else(|| Refusal::unsupported("TimeInForce (59) must be 0, 1, 3, 4 or 6"))?;
-        if self.message.get(432).is_some() && self.message.get(126).is_none() {
-            return Err(Refusal::unsupported("Give ExpireTime (126), not ExpireDate (432)"));
-        }
-        let expire_time = self.message.get(126).and_then(timestamp);
+        let expire_time = self.expire_time()?;
         self.terms = Terms {
             ord_type: ord_type.code(),
             time_in_force: time.code(),
@@ -315,6 +315,14 @@ impl Draft<'_> {
             expire_time: Nanos(expire_time.map_or(0, |it| it.0.clamp(1, i64::MAX as u64))),
         };
         Ok((ord_type, time))
+    }
+
+    /// ExpireTime (126), or else the last millisecond of ExpireDate (432) in UTC.
+    fn expire_time(&self) -> Result<Option<Nanos>, Refusal> {
+        let (time, date) = (self.message.get(126), self.message.get(432));
+        let (None, Some(date)) = (time, date) else { return Ok(time.and_then(timestamp)) };
+        let end = timestamp(&[date, b"-23:59:59.999".as_slice()].concat());
+        end.map(Some).ok_or_else(|| Refusal::unsupported("ExpireDate (432) must be YYYYMMDD"))
     }
 
     /// Price (44). Some engines send 0 in an order that has none.

@@ -111,7 +111,9 @@ impl Turn<'_> {
                 // What the operator has left open is as the schedule has it.
                 let first = Some(1).filter(|_| self.reset_time > fold.began && fold.began.0 > 0);
                 let next_in = valid(numbers.next_in).or(first).unwrap_or(fold.next_in);
-                (next_in, restart(valid(numbers.next_out).or(first)))
+                // A restart after a loss counts reports anew, so it cannot keep the old messages.
+                let jumped = is_after_loss.then_some(safe_next_out);
+                (next_in, restart(valid(numbers.next_out).or(first).or(jumped)))
             }
             None if fold.began.0 == 0 => (fold.next_in, restart(None)),
             None if self.reset_time > fold.began => (1, restart(Some(1))),

@@ -161,7 +161,9 @@ impl Turn<'_> {
         match &mut self.peer.leaving {
             Some(leaving) => {
                 leaving.awaits_reply = false;
-                if is_in_turn {
+                if leaving.close == Close::Schedule {
+                    self.note(Entry::Left);
+                } else if is_in_turn {
                     self.note(Entry::Heard);
                 }
             }

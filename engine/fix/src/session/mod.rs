@@ -215,6 +215,12 @@ impl Session {
         }
     }
 
+    /// True once the firm has sent a Logout of its own accord, whether or not it has the answer.
+    #[must_use]
+    pub fn has_logged_out(&self) -> bool {
+        self.peer().and_then(|peer| peer.leaving).is_some_and(|it| it.close == Close::Logout)
+    }
+
     /// The firm's connection is gone.
     pub fn disconnect(&mut self, now: Now) {
         self.connection = Connection::None;

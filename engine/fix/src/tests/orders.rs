@@ -318,3 +318,22 @@ fn requests_for_lists_have_an_allowance() {
     rig.pass(2_000);
     rig.send("AF|584=S|585=7").expect("35=8|911=0");
 }
+
+#[test]
+fn an_order_with_expire_date_lives_to_the_end_of_that_date_in_utc() {
+    let mut rig = Rig::logged_on(Version::Fix44);
+    let terms = "55=AMZN|54=1|38=1|40=2|44=1";
+    for (request, answer) in [
+        ("D|11=A|59=6|432=2026-06-21", "150=8|58=ExpireDate (432) must be YYYYMMDD"),
+        ("D|11=A|59=1|432=20260621", "150=8|58=ExpireDate (432) needs TimeInForce (59) 6"),
+        ("D|11=A|59=6|432=20260620", "150=8|58=ExpireTime has passed"),
+        ("D|11=A|59=6|432=20260621", "150=0|126=20260621-23:59:59.999"),
+        ("G|11=B|41=A|59=6|432=20260622", "35=9|58=Tag 432 cannot be replaced"),
+        ("G|11=B|41=A|59=6|432=20260621", "150=5|126=20260621-23:59:59.999"),
+    ] {
+        rig.order(&format!("{request}|{terms}")).expect(answer);
+    }
+    rig.node.time.0 += 12 * 3_600 * crate::SECOND_NS;
+    rig.node.apply(Command::tick());
+    rig.expect("150=C|11=B");
+}

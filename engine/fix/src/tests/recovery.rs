@@ -26,6 +26,21 @@ fn churn(rig: &mut Rig, count: usize) {
     rig.send("5").logon("").received.clear();
 }
 
+/// The gateway dies, and the node deletes all reports of the session.
+fn lose_history(rig: &mut Rig) {
+    rig.kill_gateway();
+    rig.node.oldest = rig.node.reports.len() as u64 + 1;
+}
+
+/// A session whose history is lost, and whose firm has sent nothing but a Logon since.
+fn with_unproven_number() -> Rig {
+    let mut rig = with_order();
+    churn(&mut rig, 3);
+    lose_history(&mut rig);
+    rig.logon("").cut();
+    rig
+}
+
 /// The fields that a resend must not change.
 fn content(message: &Received) -> Vec<(&str, &str)> {
     message.fields().filter(|(tag, _)| !["9", "10", "43", "52", "122"].contains(tag)).collect()
@@ -261,8 +276,7 @@ fn after_lost_history_an_abandoned_logon_makes_nobody_ask_for_old_orders() {
         rig.pass(3_000);
         rig.logon("").send(&format!("D|{ORDER}")).send("0");
         let next_out = rig.session.status().next_out;
-        rig.kill_gateway();
-        rig.node.oldest = rig.node.reports.len() as u64 + 1;
+        lose_history(&mut rig);
         rig.connect(crate::Logon::read(&stale, rig.now()).unwrap().unwrap());
         rig.pass(31_000);
         rig.kill_gateway();
@@ -295,8 +309,7 @@ fn after_lost_history_no_number_falls_and_the_firm_is_told() {
     let mut rig = with_order();
     churn(&mut rig, 3);
     let next_out = rig.session.status().next_out;
-    rig.kill_gateway();
-    rig.node.oldest = rig.node.reports.len() as u64 + 1;
+    lose_history(&mut rig);
     rig.node.other(Side::Sell, 1, 1_000);
     let jumped: u64 = rig.logon("").expect("35=A").get("34").unwrap().parse().unwrap();
     assert!(jumped > next_out);
@@ -419,4 +432,48 @@ fn a_reset_that_is_due_during_a_resend_does_not_make_the_resent_orders_stale() {
     rig.session.set_reset_time(Nanos(rig.node.time.0 + 1));
     rig.send_as(1, &format!("D|43=Y|122={first_sent}|{ORDER}"));
     assert_eq!(rig.node.entered(), 1);
+}
+
+#[test]
+fn a_session_can_be_reset_after_an_operator_has_set_the_number_that_was_lost() {
+    let mut rig = with_unproven_number();
+    rig.pass(100);
+    let numbers = Numbers { at: rig.node.time, next_in: Some(rig.number), next_out: None };
+    rig.session.set_numbers(numbers);
+    rig.logon("").expect("35=A");
+    rig.cut();
+    rig.number = 1;
+    rig.logon("|141=Y").expect("35=A|34=1");
+}
+
+#[test]
+fn a_second_logon_after_lost_history_jumps_no_further_than_another_gateway_would() {
+    let mut rig = with_unproven_number();
+    rig.logon("").cut();
+    let next_out = rig.session.status().next_out;
+    lose_history(&mut rig);
+    let answer = rig.logon("").expect("35=A");
+    assert!(answer.get("34").unwrap().parse::<u64>().unwrap() >= next_out, "{answer:?}");
+}
+
+#[test]
+fn a_refused_logon_after_a_scheduled_reset_is_no_lost_connection() {
+    let config = Config::new(Version::Fix44, "FIRM", "GAVEL");
+    let mut rig = Rig::logged_on_with(Config { cancels_after_loss: true, ..config });
+    rig.send(&format!("D|{ORDER}"));
+    rig.session.set_reset_time(Nanos(rig.node.time.0 + 1));
+    rig.pass(100);
+    assert_eq!(rig.send("5").closed, Some(Close::Schedule));
+    rig.received.clear();
+    rig.logon("|789=4").expect("35=5|34=1");
+    assert_eq!(rig.session.status().live_orders, 1);
+}
+
+#[test]
+fn a_logout_counts_before_it_is_answered() {
+    let mut rig = with_order();
+    rig.is_reading = false;
+    assert!(!rig.session.has_logged_out());
+    assert_eq!(rig.send("5").closed, None);
+    assert!(rig.session.has_logged_out());
 }

@@ -1,7 +1,7 @@
 //! Instruments, session messages and the drop copy.
 
 use super::Rig;
-use crate::{Close, Config, Copier, Service, Version};
+use crate::{Close, Config, Copier, Report, Service, Version};
 use gavel_types::{InstrumentNotice, Listing, Name, Side, SymbolId, TradingPhase};
 
 pub(super) fn instruments_are_described(rig: &mut Rig) {
@@ -71,7 +71,7 @@ fn a_drop_copy_has_each_fill_once_with_its_exec_id_across_a_takeover() {
         let mut copier = Copier::default();
         for (stamp, report) in reports {
             let execution = copier.read(*stamp, report, &trader.node.instruments);
-            if let Some(mut fill) = execution.filter(|it| it.is_fill_or_bust()) {
+            if let Some(mut fill) = execution.filter(|_| matches!(report, Report::Trade(_))) {
                 (fill.account, fill.poss_resend) = (Some("9"), nth == 2);
                 rig.session.copy(rig.now(), [nth; 16], Some(&fill));
             }

@@ -75,11 +75,13 @@ impl Service {
             });
             sessions.collect()
         });
-        Ok(FixTable { revision: venue.revision, sessions })
+        Ok(FixTable { revision: venue.revision, requires_keys: venue.requires_keys(), sessions })
     }
 
     pub(super) fn read_fills(&self, name: &str, from: &FillsFrom) -> Result<FixFills, Problem> {
         let (firm, now) = (self.in_force().fix_session(name)?.1.firm, self.clock.now().utc);
+        // A drop copy without a firm covers the whole venue.
+        let firm = (firm != FirmId::NONE).then_some(firm);
         let wants_day = matches!(from, FillsFrom::Day(_));
         let (until, sessions, day, stored) =
             self.ask_within(SHADOW_WAIT, move |machine, stored| {
@@ -90,7 +92,7 @@ impl Service {
                             .fix_session(&it.uuid)
                             .is_some_and(|entry| !entry.role.may_trade())
                     };
-                    it.is_negotiated() && it.firm == firm && !is_copy()
+                    it.is_negotiated() && firm.is_none_or(|firm| it.firm == firm) && !is_copy()
                 });
                 let sessions: Vec<_> = of_firm.map(|it| (it.uuid.0, it.next_number.0)).collect();
                 let day = wants_day.then(|| current_day(machine, now)).flatten();
@@ -108,15 +110,8 @@ impl Service {
             }
         };
         let (days, symbol, has_bust_rows, has_calendars) = (Days::All, None, true, false);
-        let selection = Selection {
-            days,
-            symbol,
-            firm: Some(firm),
-            after,
-            until,
-            has_bust_rows,
-            has_calendars,
-        };
+        let selection =
+            Selection { days, symbol, firm, after, until, has_bust_rows, has_calendars };
         let (mut fills, mut room) = (Vec::new(), PAGE_TRADES_MAX);
         let scanned = selection.scan(&mut store, PAGE_CHUNKS_MAX, |trade, is_bust| {
             fills.extend(fills_of(trade, firm, is_bust));
@@ -218,10 +213,11 @@ fn parse_cursor(text: &str, until: Index) -> Result<Cursor, Problem> {
     Ok(after)
 }
 
-/// The firm's sides of a trade, in the order of their ExecIDs.
-fn fills_of(trade: &Trade, firm: FirmId, bust: bool) -> impl Iterator<Item = FixFill> {
+/// The firm's sides of a trade, or without a firm both, in the order of their ExecIDs.
+fn fills_of(trade: &Trade, firm: Option<FirmId>, bust: bool) -> impl Iterator<Item = FixFill> {
     let first = usize::from(trade.sides[1].exec_id.0 < trade.sides[0].exec_id.0);
-    [first, 1 - first].into_iter().filter(move |at| trade.sides[*at].firm == firm).map(move |at| {
+    let is_wanted = move |at: &usize| firm.is_none_or(|firm| trade.sides[*at].firm == firm);
+    [first, 1 - first].into_iter().filter(is_wanted).map(move |at| {
         let side = &trade.sides[at];
         FixFill {
             index: trade.index.0,

@@ -269,6 +269,9 @@ fn check(session: &FixSession) -> Result<(), Flaw> {
         ("password_hash", "is missing".into(), "Give the session a password or a certificate")
     } else if session.certificate.as_ref().is_some_and(|it| it.chars().count() > TEXT_BYTES_MAX) {
         ("certificate", "is too long".into(), "Write the certificate's common name")
+    } else if session.drop_copy.is_some() && session.cancel_on_disconnect.is_some() {
+        let fix = "Set it for the sessions that enter the orders";
+        ("cancel_on_disconnect", "is given for a drop copy, which has no orders".into(), fix)
     } else if session.cancel_after_ms.is_some_and(|it| it > CANCEL_AFTER_MS_MAX) {
         ("cancel_after_ms", format!("exceeds {CANCEL_AFTER_MS_MAX}"), "Choose a shorter time")
     } else {

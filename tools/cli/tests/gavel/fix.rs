@@ -121,11 +121,15 @@ fn certify(venue: &Venue, name: &str) -> Identity {
     Identity { chain_pem: read("pem"), key_pem: read("key") }
 }
 
-/// One node with keys and two firms, and a gateway with TLS, a message log and room for 8.
-fn guarded(venue: &Venue) -> (PrivateCluster, PrivateGateways) {
+fn one_node(venue: &Venue) -> PrivateCluster {
     let (dir, config) = (Some(venue.path("nodes")), Some(venue.path("venue.toml")));
     let setup = ClusterSetup { nodes: 1, ack: "quorum".into(), dir, config };
-    let cluster = PrivateCluster::start_as(Path::new(GAVEL), &setup).unwrap();
+    PrivateCluster::start_as(Path::new(GAVEL), &setup).unwrap()
+}
+
+/// One node with keys and two firms, and a gateway with TLS, a message log and room for 8.
+fn guarded(venue: &Venue) -> (PrivateCluster, PrivateGateways) {
+    let cluster = one_node(venue);
     let output = |args: &[&str]| String::from_utf8(gavel(&venue.path(""), args).stdout).unwrap();
     fs::write(venue.path("password"), "open sesame").unwrap();
     let key = output(&["node", "--make-key", "order.key"]).replace("\"trade\"", "'gateway'");
@@ -251,4 +255,38 @@ fn check_metrics(page: &str) {
     for name in words.filter(|word| word.starts_with("gavel_fix_")) {
         assert!(page.contains(&format!("# TYPE {name} ")), "{name} is not in {page}");
     }
+}
+
+#[test]
+fn a_drop_copy_without_a_firm_has_the_reports_of_every_firm() {
+    let venue = Venue::new();
+    let cluster = one_node(&venue);
+    let firms = "[[firm]]\nname = 'a'\naccounts = [1]\n[[firm]]\nname = 'b'\naccounts = [2]\n";
+    fs::write(venue.path("file.toml"), firms).unwrap();
+    fs::write(venue.path("password"), "open sesame").unwrap();
+    run(&venue, "venue apply file.toml");
+    for session in ["A --firm a", "B --firm b", "VENUE --drop-copy all"] {
+        run(&venue, &format!("fix add {session} --password-file password"));
+    }
+    let gateways = PrivateGateways::start(Path::new(GAVEL), &cluster, None).unwrap();
+    let [mut a, mut b, mut copy] = ["A", "B", "VENUE"].map(Firm::new);
+    for (firm, fields) in [(&mut a, "1=1|54=2"), (&mut b, "1=2|54=1")] {
+        firm.log_on(gateways.0[0].fix, PASSWORD);
+        firm.order(&format!("11=1|{fields}|38=1|44=10"));
+        firm.next().has("150=0");
+    }
+    copy.log_on(gateways.0[0].fix, PASSWORD);
+    let kinds: String = (0..4).map(|_| copy.next().get(150).to_owned()).collect();
+    assert_eq!(kinds, "00FF");
+}
+
+#[test]
+fn a_gateway_with_a_key_says_that_the_venue_has_none() {
+    let venue = Venue::new();
+    let cluster = one_node(&venue);
+    assert!(gavel(&venue.path(""), &["node", "--make-key", "order.key"]).status.success());
+    let path = venue.path("fix.toml");
+    fs::write(&path, format!("key = '{}'", venue.path("order.key").display())).unwrap();
+    let error = PrivateGateways::start(Path::new(GAVEL), &cluster, Some(&path)).unwrap_err();
+    assert!(error.to_string().contains("The venue has no keys"), "{error}");
 }
