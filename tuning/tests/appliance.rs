@@ -176,6 +176,19 @@ fn agents_that_share_a_device_share_a_tile_and_more_cores_split_the_others() {
 }
 
 #[test]
+fn the_feed_gets_a_tile_once_every_other_agent_has_one() {
+    let whole = "gateway egress | journal | executor | sequencer";
+    for (cores, feed) in [(8, ""), (10, " | feed")] {
+        let host = MockHost::new(cores, Smt::Off, 1);
+        host.put("/gavel.toml", &format!("{SINGLE}[feed]\nenabled = true"));
+        assert_eq!(host.agents(), format!("{whole}{feed}"));
+        let topology = host.topology().unwrap();
+        host.tune_and_reboot();
+        assert_eq!(host.topology().unwrap(), topology, "a reboot moves no tile");
+    }
+}
+
+#[test]
 fn cpus_that_an_operator_isolated_are_used_and_stay_isolated() {
     let host = MockHost::new(16, Smt::Off, 2);
     host.net("eth0/device/numa_node", "0");

@@ -4,7 +4,7 @@
 //! with its cure.
 //! Invariants: agents that share an AF_XDP device share a tile. Isolating the CPUs that are chosen
 //! on a host without isolated CPUs does not change the choice, so a reboot moves no tile.
-//! Limits: [`TILES_MIN`] to five tiles, all on one NUMA node.
+//! Limits: [`TILES_MIN`] to six tiles, all on one NUMA node.
 //! Not here: reading the host, and isolating CPUs (gavel-tuning).
 
 use crate::topology::REPLICATOR;
@@ -82,6 +82,7 @@ impl Appliance {
         // The replicator goes first: its system calls are the largest load on the gateway's tile.
         let mut splits = Vec::from_iter((is_member && !shares_device).then_some(REPLICATOR));
         splits.extend(["executor", "sequencer"]);
+        splits.extend(settings.feed.is_some().then_some("feed"));
         Some(Self { name, trial_cores: trial.map(|trial| trial.1), is_member, splits })
     }
 

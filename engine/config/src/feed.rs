@@ -6,6 +6,7 @@ use crate::ConfigError;
 use crate::file::File;
 use crate::settings::Check;
 use gavel_contract::FeedPlan;
+use gavel_types::FeedChannel;
 use ipnet::Ipv4Net;
 use std::net::{Ipv4Addr, SocketAddrV4};
 
@@ -44,6 +45,28 @@ impl FeedSettings {
         let is_broadcast = |it: &Ipv4Net| it.prefix_len() < 31 && it.broadcast() == client;
         !client.is_multicast()
             && self.networks.iter().any(|it| it.contains(&client) && !is_broadcast(it))
+    }
+
+    /// Warnings for settings that are valid but probably unintended.
+    #[must_use]
+    pub fn warnings(&self) -> Vec<String> {
+        let mut warnings = Vec::new();
+        for (channel, prefix) in FeedChannel::BOTH.into_iter().zip(["", "wide_"]) {
+            if self.channels[channel as usize].lines.iter().all(Vec::is_empty) {
+                warnings.push(format!(
+                    "feed.{prefix}a and feed.{prefix}b are empty, so nobody is sent the \
+                     instruments of the channel {}. Name a group or a subscriber",
+                    channel.name()
+                ));
+            }
+        }
+        let is_local = self.interfaces.iter().all(Ipv4Addr::is_loopback);
+        if !self.networks.iter().any(|it| is_local || !it.addr().is_loopback()) {
+            let what = "feed.networks names no subscriber's network, so none gets a snapshot or a \
+                        lost message. Name the members' networks";
+            warnings.push(what.into());
+        }
+        warnings
     }
 }
 
@@ -200,6 +223,18 @@ mod tests {
         let serves = |client: &str| feed.serves(client.parse().unwrap());
         assert!(["10.1.0.1", "10.1.255.254", "10.9.9.9"].into_iter().all(serves));
         assert!(!["10.2.0.1", "10.1.255.255", "10.9.9.8", "127.0.0.1"].into_iter().any(serves));
+    }
+
+    #[test]
+    fn a_feed_that_reaches_nobody_is_warned_of() {
+        let warnings = |keys| parse(keys).unwrap().feed.unwrap().warnings().concat();
+        for keys in ["", "b = []", "interface = '10.1.0.11'\nnetworks = ['10.1.0.0/16']"] {
+            assert_eq!(warnings(keys), "", "{keys}");
+        }
+        assert!(warnings("wide_a = []\nwide_b = []").contains("the channel wide"));
+        for keys in ["networks = []", "interface = '10.1.0.11'"] {
+            assert!(warnings(keys).starts_with("feed.networks"), "{keys}");
+        }
     }
 
     #[test]

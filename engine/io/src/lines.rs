@@ -85,3 +85,29 @@ impl Lines for UdpLines {
         true
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use std::os::unix::net::UnixDatagram;
+
+    // UDP on loopback never runs out of room; a Unix socket that is not read does.
+    #[test]
+    fn a_full_line_has_an_error_until_a_packet_leaves() {
+        let folder = tempfile::tempdir().unwrap();
+        let path = folder.path().join("line");
+        let reader = UnixDatagram::bind(&path).unwrap();
+        let socket = Socket::new(Domain::UNIX, Type::DGRAM, None).unwrap();
+        socket.set_nonblocking(true).unwrap();
+        let (to, counts) = (SockAddr::unix(&path).unwrap(), Arc::<OutletCounts>::default());
+        let outlet = Outlet { socket, to, counts: Arc::clone(&counts) };
+        let mut lines = UdpLines([vec![outlet], Vec::new()]);
+        let mut send = || lines.send(FeedChannel::Itch, 0, b"packet");
+        let errors = || (counts.last_error.load(Relaxed), counts.errors.load(Relaxed));
+        assert!((0..100_000).any(|_| !send()));
+        assert_eq!(errors(), (libc::ENOBUFS, 0));
+        reader.recv(&mut [0; 8]).unwrap();
+        assert!(send());
+        assert_eq!(errors(), (0, 0));
+    }
+}

@@ -329,6 +329,15 @@ fn a_configuration_that_repeats_a_name_founds_a_venue() {
     assert!(venue.in_force().symbol("A").is_err());
 }
 
+#[test]
+fn no_name_is_that_of_an_instrument_without_one() {
+    let rest = "tick='1'\nlot=1\nprice_min='1'\nprice_max='9'\nqty_max=5";
+    let mut venue = Venue::founded(&format!("[[symbol]]\nid=1\nname='#20'\n{rest}"), "");
+    assert_eq!(venue.in_force().symbol("#20#1").unwrap().0, 1);
+    let refusal = venue.apply("[[instrument]]\nname = '#20'\ntick = 1").unwrap_err();
+    assert!(refusal.contains("an instrument without one"), "{refusal}");
+}
+
 const ACME: &str = "[[firm]]\nname = 'acme'\naccounts = [7]\n[[fix_session]]\nfirm = 'acme'\n";
 
 #[test]

@@ -19,7 +19,7 @@ use std::time::{Duration, Instant};
 pub(super) const OUTCOMES: [&str; 4] = ["sent", "left", "refused", "failed"];
 
 /// Most connections of all clients together.
-const CONNECTIONS_MAX: usize = 1_024;
+pub(super) const CONNECTIONS_MAX: usize = 1_024;
 /// The longest life of a connection, so that a slow reader does not keep a snapshot for good.
 const LIFE_MAX: Duration = Duration::from_secs(120);
 /// The longest sleep while clients wait for a snapshot, and while they are only connected.
@@ -135,13 +135,16 @@ impl Connection {
         channel: &Channel,
         snapshots: &mut Snapshots,
     ) -> Result<Duration, &'static str> {
-        // A client that wants only the session's name leaves after Login Accepted.
+        let read = self.read();
+        // A client that wants only the session's name leaves after Login Accepted, and one that
+        // only checks the port leaves before its login.
         let (ending, leaving) = match self.stage {
             Stage::Sent => ("sent", "sent"),
             Stage::Sending(..) => ("failed", "left"),
+            Stage::Login if self.unread.is_empty() => ("failed", "left"),
             _ => ("failed", "failed"),
         };
-        let has_more = self.read().ok_or(leaving)?;
+        let has_more = read.ok_or(leaving)?;
         let since = if matches!(self.stage, Stage::Login) { self.opened } else { self.heard };
         if since.elapsed().as_secs() >= soup::TIMEOUT_S || self.opened.elapsed() > LIFE_MAX {
             matches!(self.stage, Stage::Sent).then(|| say(&mut self.stream, Packet::EndOfSession));

@@ -27,6 +27,9 @@ use std::net::{SocketAddr, TcpListener, UdpSocket};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
 
+/// Most open files of the feed: for each channel, GLIMPSE's connections, the outlets and servers.
+pub(crate) const FILES_MAX: u32 = 2 * (glimpse::CONNECTIONS_MAX as u32 + 40);
+
 /// The sockets of a node's feed, which are opened before recovery so that a mistake shows at once.
 pub(crate) struct Sockets {
     settings: FeedSettings,

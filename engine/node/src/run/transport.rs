@@ -6,6 +6,7 @@
 use crate::admin::bypass;
 use crate::events::{self, Kind, event};
 use crate::exit::{self, Failure};
+use crate::feed;
 use crate::start::Start;
 use gavel_config::Settings;
 use gavel_io::clock::SystemClock;
@@ -27,6 +28,10 @@ pub(crate) struct Transport {
 
 pub(crate) fn open(start: &Start, clock: &SystemClock) -> Result<Transport, Failure> {
     let Settings { listen, transport, plan, .. } = &start.settings;
+    if plan.feed.is_some() {
+        tcp::raise_file_limit(*listen, plan.session.connections() + feed::FILES_MAX)
+            .map_err(|fault| Failure::new(exit::ADDRESS, format!("with the feed's, {fault}")))?;
+    }
     let (mut ingress, mut egress) = tcp::listen(*listen, plan.session.connections(), clock)
         .map_err(|fault| Failure::new(exit::ADDRESS, fault))?;
     let (mut readiness, mut peers) = (vec![ingress.readiness()], None);

@@ -12,6 +12,7 @@ use gavel_book::Book;
 use gavel_config::{AdminListen, ClusterSettings, Idle, Settings};
 use gavel_contract::{BookPlan, Machine, Plan};
 use gavel_io::confines::{Bound, Confines, MemoryBound};
+use gavel_pipeline::FeedHistory;
 
 /// Memory for rings, connections, the program itself and its kernel structures (bytes).
 const OTHER_BYTES: u64 = 32 << 20;
@@ -28,6 +29,8 @@ const ADMIN_THREADS: u64 = 2;
 /// the peer network; and the process that holds its memory at exit. One more thread dials each
 /// peer.
 const MEMBER_THREADS: u64 = 8;
+/// For each channel of a feed: its two servers, and the maker of its snapshots.
+const FEED_THREADS: u64 = 2 * 3;
 /// A book's memory is extrapolated from a sample book that is smaller by this factor.
 const PART: u32 = 64;
 
@@ -77,7 +80,9 @@ fn other_threads(settings: &Settings) -> u64 {
     let (authenticator, registration) = (settings.keys.is_some(), settings.directory.is_some());
     let xdp = &settings.transport;
     let keeper = u64::from(xdp.orders_interface.is_some() || xdp.peers_interface.is_some());
-    NODE_THREADS + admin + member + keeper + u64::from(authenticator) + u64::from(registration)
+    let feed = if settings.feed.is_some() { FEED_THREADS } else { 0 };
+    let optional = keeper + feed + u64::from(authenticator) + u64::from(registration);
+    NODE_THREADS + admin + member + optional
 }
 
 /// Memory of the TCP stack's buffers, if there is one.
@@ -95,7 +100,8 @@ pub fn memory_bytes(plan: &Plan) -> u64 {
     let growth = book_bytes(&plan.book, 2).saturating_sub(one);
     let machine = one + u64::from(PART - 1) * growth;
     let reports = plan.retransmit.pool_bytes + plan.reports.gather_bytes_max;
-    2 * machine + reports as u64 + OTHER_BYTES
+    let history = plan.feed.map_or(0, |it| it.history_messages * FeedHistory::BYTES_PER_MESSAGE);
+    2 * machine + (reports + history) as u64 + OTHER_BYTES
 }
 
 /// Memory of a book whose limits are `parts` / [`PART`] of those in `book`.
@@ -151,7 +157,8 @@ fn judge(needs: Needs, confines: &Confines) -> Verdict {
     verdict
 }
 
-const LESS_MEMORY: &str = "or lower book.orders_max (for a new log) and retransmit.pool_mib";
+const LESS_MEMORY: &str =
+    "or lower book.orders_max (for a new log) and retransmit.pool_mib, or feed.history_messages";
 
 fn no_memory(needed: u64, bound: &MemoryBound) -> Option<String> {
     let most = bound.bytes.saturating_add(bound.swap_bytes);
@@ -262,6 +269,14 @@ mod tests {
         let member = format!("[cluster]\nname = 'venue'\nnode = 1\npeers = [{peers}]\n");
         let threads = |text| other_threads(&Settings::parse("a.toml", text).unwrap());
         assert_eq!(["[admin]\nlisten = 'off'", "", &member].map(threads), [5, 7, 17]);
+    }
+
+    #[test]
+    fn a_feed_counts_with_its_history_and_its_servers() {
+        let [off, on] =
+            ["", "[feed]\nenabled = true"].map(|text| Settings::parse("a.toml", text).unwrap());
+        assert_eq!(memory_bytes(&on.plan) - memory_bytes(&off.plan), 144 * MIB);
+        assert_eq!(other_threads(&on) - other_threads(&off), 6);
     }
 
     #[test]

@@ -4,9 +4,12 @@ use super::inputs::Start;
 use crate::events::event;
 use gavel_io::peers::ClusterKey;
 
-/// Logs warnings about the order address and about ambiguous paths.
+/// Logs warnings about the order address, the feed and ambiguous paths.
 pub(crate) fn log(start: &Start) {
     warn_of_address(start);
+    for warning in start.settings.feed.iter().flat_map(|feed| feed.warnings()) {
+        event!(ConfigSuspect, "{warning}");
+    }
     for note in &start.notes {
         event!(PathAmbiguous, "{note}");
     }

@@ -54,6 +54,9 @@ pub struct FeedHistory {
 }
 
 impl FeedHistory {
+    /// The memory that both channels together take for each of `feed.history_messages`.
+    pub const BYTES_PER_MESSAGE: usize = 8 * (1 + WORDS[0] + 1 + WORDS[1]);
+
     /// Where the channel stands.
     #[must_use]
     pub fn head(&self) -> FeedHead {

@@ -104,7 +104,8 @@ pub(crate) struct Publisher {
     replaced: Option<(Address, OrderId)>,
     /// The volume, price and first trade of the uncross that is under way.
     cross: Option<(Qty, Price, TrdMatchId)>,
-    /// The symbols that may have changed, ascending. One may be a symbol that does not exist.
+    /// The symbols that may have changed, ascending, and behind them those that are withdrawn. One
+    /// may be a symbol that does not exist.
     pub(super) changed: VecDeque<SymbolId>,
     pub(super) task: Option<Task>,
     /// The session that is asked for.

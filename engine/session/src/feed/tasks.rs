@@ -45,6 +45,8 @@ pub(super) enum Task {
 }
 
 const FIRST: OrderId = OrderId(0);
+/// In place of a name's digest: the instrument is withdrawn, and waits for its announcement.
+const WITHDRAWN: u64 = 0;
 
 /// An instrument as the feed should tell it.
 pub(super) struct Wanted {
@@ -123,7 +125,10 @@ impl<M: OrderMachine> Sessioned<M> {
                     if instrument.state() != TradingState::Delisted {
                         self.feed.send(to, Body::State(TradingState::Delisted), sink);
                     }
-                    return self.announce(to.symbol, sink);
+                    // Its new name may be one that another instrument has yet to give up.
+                    self.feed.instruments[at].name = WITHDRAWN;
+                    self.feed.changed.push_back(to.symbol);
+                    return None;
                 };
                 if let Some(order) = self.feed.reference_of(event.order_id) {
                     self.feed.send(to, Body::Deleted { order }, sink);
@@ -145,7 +150,9 @@ impl<M: OrderMachine> Sessioned<M> {
 
     /// Publishes how an instrument differs from what was told.
     fn compare(&mut self, symbol: SymbolId, sink: &mut Sink<'_>) -> Option<Task> {
-        let Ok(at) = self.feed.place_of(symbol) else { return self.announce(symbol, sink) };
+        let is_told = |at: &usize| self.feed.instruments[*at].name != WITHDRAWN;
+        let place = self.feed.place_of(symbol).ok().filter(is_told);
+        let Some(at) = place else { return self.announce(symbol, sink) };
         let (wanted, told) = (self.wanted(symbol)?, &mut self.feed.instruments[at]);
         if told.name != wanted.name() {
             return Some(Task::Withdraw { at, after: FIRST });

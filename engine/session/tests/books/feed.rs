@@ -190,6 +190,17 @@ fn an_instrument_takes_its_orders_to_its_new_name_and_channel() {
 }
 
 #[test]
+fn instruments_that_swap_their_names_are_both_delisted_before_either_is_listed() {
+    let mut venue = Cluster::publishing(&[SYMBOL, OTHER]);
+    let [a, b] = ["A", "B"].map(|name| entry(name, 0, Listing::Listed));
+    venue.must(|draft| draft.instrument(SYMBOL, &a).instrument(OTHER, &b));
+    venue.told();
+    venue.must(|draft| draft.instrument(SYMBOL, &b).instrument(OTHER, &a));
+    let listed = "R65533 B 1, H65533 Trading, R65532 A 1, H65532 Trading";
+    assert_eq!(venue.told(), format!("H65535 Delisted, H65534 Delisted, {listed}"));
+}
+
+#[test]
 fn a_moved_symbol_leaves_one_feed_and_is_shown_on_the_other_once_it_opens() {
     let (mut source, mut target) = (Cluster::publishing(&[SYMBOL]), Cluster::publishing(&[OTHER]));
     source.tells(order(1, Buy, 10, 5));

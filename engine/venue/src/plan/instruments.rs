@@ -133,6 +133,10 @@ impl Planner<'_> {
         let name = given.name.clone().map_or_else(|| old.name.clone(), |name| name.0);
         if name != old.name || given.id.is_none() && name.is_empty() {
             check_name("name", &name)?;
+            if stands_for_id(&name) {
+                let what = format!("is {name:?}, which is how an instrument without one is called");
+                return Err(Flaw::new("name", what, "Choose another name"));
+            }
         }
         let calendar =
             given.calendar.as_ref().map_or(Ok(old.calendar), |it| self.calendar_id(it))?;
@@ -199,6 +203,11 @@ impl Planner<'_> {
             ..show::instrument(settings)
         }
     }
+}
+
+/// True for `#` and a number: the feed's name for the instrument with that id, if it has none.
+pub(super) fn stands_for_id(name: &str) -> bool {
+    name.strip_prefix('#').is_some_and(|id| id.parse::<u32>().is_ok())
 }
 
 /// The definition with ITCH's highest price, if nothing else keeps it off that channel.

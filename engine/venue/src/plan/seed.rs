@@ -6,6 +6,7 @@
 //! just put it back.
 
 use super::calendars::phase_at;
+use super::instruments::stands_for_id;
 use super::{Context, Expects, Place, Plan, Planner};
 use crate::calendar::of_hours;
 use crate::show;
@@ -61,8 +62,8 @@ impl Seed {
             .iter()
             .for_each(|it| *counts.entry(cut(&it.name)).or_insert(0) += 1);
         for SymbolSpec { symbol, name, .. } in &settings.plan.book.symbols {
-            // A configuration may repeat a name; the register may not.
-            let is_own = name.is_empty() || counts[&cut(name)] == 1;
+            // A configuration may repeat a name, or use an id as one; the register may not.
+            let is_own = name.is_empty() || counts[&cut(name)] == 1 && !stands_for_id(name);
             let numbered = || format!("{}#{symbol}", Name::<32>::cut(name).as_str());
             seed.names.insert(symbol.0, if is_own { cut(name) } else { numbered() });
         }

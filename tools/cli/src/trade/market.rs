@@ -34,7 +34,11 @@ impl Market {
         } else if args.admin.is_some() {
             let nodes = nodes()?;
             let of = |channel| args.addresses.config(channel, || Ok(nodes.clone()));
-            FeedChannel::BOTH.into_iter().map(of).collect::<Result<_>>()?
+            // The lines of one channel may not lead to this host.
+            match FeedChannel::BOTH.map(of) {
+                [Err(error), Err(_)] => return Err(error),
+                configs => configs.into_iter().flatten().collect(),
+            }
         } else {
             let is_ours = |orders: &String| orders.parse().is_ok_and(|it| is_among(it, venue));
             let is_local = venue.iter().any(|it| it.ip().is_loopback());

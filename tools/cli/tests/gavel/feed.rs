@@ -126,6 +126,16 @@ fn an_instrument_that_itch_cannot_hold_is_on_the_wide_channel_and_a_trader_sees_
 }
 
 #[test]
+fn a_trader_needs_only_one_channel() {
+    let venue = venue_with_a_feed("wide_a = []\nwide_b = []\n");
+    let cluster = cluster(&venue);
+    let admin = venue.path("nodes/node-1");
+    let flags = ["--admin", admin.to_str().unwrap()];
+    let (status, said) = trade_with(cluster.addrs()[0], &flags, b"sell 3 @ 99\nbuy 1 @ 99\n");
+    assert!(status == 0 && said.contains("market: trade 1: 1 @ 99\n"), "{said}");
+}
+
+#[test]
 fn a_subscriber_that_has_missed_a_whole_session_takes_a_snapshot() {
     let venue = venue_with_a_feed("");
     let cluster = cluster(&venue);

@@ -23,6 +23,8 @@ const RETRY_NS: u64 = 10_000_000;
 const DOUBLINGS: u32 = 5;
 /// A gap that is asked for this often in vain cannot be mended. That takes about three seconds.
 const TRIES_MAX: u32 = 14;
+/// The pause before messages that may not exist are asked for again (ns).
+const BEYOND_NS: u64 = 100_000_000;
 
 /// Where a packet came from.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -70,6 +72,9 @@ pub struct Arbiter {
     server: usize,
     /// The set of servers that have said that they do not keep the message `next`.
     too_old: u64,
+    /// The last request of [`Arbiter::ask_beyond`]: its first message, when it may be repeated, and
+    /// how often it was.
+    beyond: (u64, Nanos, usize),
 }
 
 impl Arbiter {
@@ -77,9 +82,9 @@ impl Arbiter {
     #[must_use]
     pub fn new(session: SessionName, next: u64, servers: usize) -> Self {
         assert!((1..=64).contains(&servers), "a set of servers is one word");
-        let (held, gaps) = Default::default();
-        let (high, end) = (next, None);
-        Self { session, next, high, end, held, held_bytes: 0, gaps, servers, server: 0, too_old: 0 }
+        let (held, held_bytes, gaps, server, too_old) = Default::default();
+        let (high, end, beyond) = (next, None, (0, Nanos(0), 0));
+        Self { session, next, high, end, held, held_bytes, gaps, servers, server, too_old, beyond }
     }
 
     #[must_use]
@@ -179,6 +184,19 @@ impl Arbiter {
                 self.gaps.insert(end, answered.map_or(gap, |due| Gap { due, tries: 0, ..gap }));
             }
         }
+    }
+
+    /// Asks for the messages after the last that is known, if that is due. Call it while the lines
+    /// carry only another session: no heartbeat reveals that a session's last packets are lost.
+    pub fn ask_beyond(&mut self, now: Nanos, send: impl FnOnce(usize, Header)) {
+        let (first, (asked, due, repeats)) = (self.next, self.beyond);
+        if self.end.is_some() || !self.gaps.is_empty() || asked == first && now < due {
+            return;
+        }
+        let repeats = if asked == first { repeats + 1 } else { 0 };
+        self.beyond = (first, Nanos(now.0 + BEYOND_NS), repeats);
+        let request = Header { session: self.session, first, count: REQUEST_MESSAGES as u16 };
+        send((self.server + repeats) % self.servers, request);
     }
 
     /// Passes each request that is due to `send`, with the place of its server. Returns when the

@@ -3,7 +3,7 @@
 use super::glimpse::{Glimpse, Progress};
 use super::{Arbiter, Books, FeedConfig, FeedCounts, FeedError, FeedEvent, Heard, Source};
 use gavel_types::{FeedChannel, Nanos, SystemEventCode};
-use gavel_wire::feed::mold::{Blocks, SessionName};
+use gavel_wire::feed::mold::{Blocks, Header, SessionName};
 use gavel_wire::feed::{Body, decode};
 use mio::net::UdpSocket;
 use mio::{Events, Interest, Poll, Token};
@@ -51,6 +51,8 @@ pub struct Subscriber {
     obstacle: Option<String>,
     /// When its own session was last heard on a line, and the first other one since.
     heard: (Instant, Option<SessionName>),
+    /// When a re-request server last brought something new.
+    answered: Instant,
     /// The session before its own, of which late packets may still come.
     last_session: Option<SessionName>,
     counts: FeedCounts,
@@ -97,6 +99,7 @@ impl Subscriber {
             turn: (0, now),
             obstacle: None,
             heard: (now, None),
+            answered: now,
             last_session: None,
             counts: FeedCounts::default(),
             began: now,
@@ -211,7 +214,8 @@ impl Subscriber {
                 counts.duplicates += u64::from(heard == Heard::Duplicate);
                 self.heard = (self.began + Duration::from_nanos(now.0), None);
             }
-            Heard::Taken | Heard::Duplicate => {}
+            Heard::Taken => self.answered = Instant::now(),
+            Heard::Duplicate => {}
             Heard::Foreign => {
                 counts.foreign += 1;
                 let name = self.buffer.first_chunk().filter(|it| Some(**it) != self.last_session);
@@ -233,7 +237,8 @@ impl Subscriber {
             (self.arbiter, self.need) = (None, Some(Need::Snapshot));
             return Ok(None);
         }
-        let is_replaced = self.heard.1.is_some() && self.heard.0.elapsed() >= SILENCE;
+        let is_in_doubt = self.heard.1.is_some() && self.heard.0.elapsed() >= PAUSE;
+        let is_replaced = is_in_doubt && self.heard.0.max(self.answered).elapsed() >= SILENCE;
         if self.need.is_none() && (arbiter.is_ended() || is_replaced) {
             self.need = Some(Need::Session);
             if arbiter.is_ended() {
@@ -241,11 +246,15 @@ impl Subscriber {
             }
         }
         let socket = &self.sockets[self.config.lines.len()];
-        let due = arbiter.request(now, |server, request| {
+        let mut send = |server: usize, request: Header| {
             self.counts.rerequests += 1;
             // A request that cannot be sent is repeated like one that is lost.
             let _ = socket.send_to(&request.bytes(), self.config.rerequest[server]);
-        });
+        };
+        if is_in_doubt {
+            arbiter.ask_beyond(now, &mut send);
+        }
+        let due = arbiter.request(now, send);
         Ok(due.map(|due| Duration::from_nanos(due.since(now))))
     }
 

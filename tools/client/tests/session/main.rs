@@ -16,3 +16,4 @@ mod scripted;
 mod shared;
 #[path = "../../../../engine/book/examples/argue/steering.rs"]
 mod steering;
+mod subscriber;

@@ -114,7 +114,10 @@ pub fn bypass(
 }
 
 /// Raises the soft limit on open files to what the connections need.
-fn raise_file_limit(address: SocketAddr, connections_max: u32) -> Result<(), ListenFault> {
+///
+/// # Errors
+/// [`ListenFault`] if the hard limit is lower.
+pub fn raise_file_limit(address: SocketAddr, connections_max: u32) -> Result<(), ListenFault> {
     let system = |doing| ListenFault::System { address, doing, error: io::Error::last_os_error() };
     let needed = u64::from(connections_max) + ingress::LINGERING_MAX as u64 + OTHER_FILES;
     let mut limit = libc::rlimit { rlim_cur: 0, rlim_max: 0 };

@@ -2,6 +2,7 @@
 
 mod access;
 mod bypass;
+mod feed;
 mod foreign;
 mod requests;
 mod symbols;

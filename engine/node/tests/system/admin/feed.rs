@@ -1,0 +1,58 @@
+//! The feed of a real single node: what it needs at the start, and how it counts its clients.
+
+use super::{configure, eventually, start};
+use crate::support::node::run;
+use crate::support::{Client, Config, Place, say};
+use gavel_wire::feed::soup::{ANY_SESSION, Packet};
+use std::io::Write;
+use std::net::{TcpStream, UdpSocket};
+use std::process::Command;
+
+/// A feed without lines, whose servers take free ports.
+const FEED: &str = "[feed]\nenabled = true\nhistory_messages = 4096\n\
+    b = []\nwide_a = []\nwide_b = []\nrerequest = '127.0.0.1:0'\nglimpse = '127.0.0.1:0'\n\
+    wide_rerequest = '127.0.0.1:0'\nwide_glimpse = '127.0.0.1:0'\n";
+
+#[test]
+fn the_limit_on_open_files_must_hold_the_feeds_clients_too() {
+    let place = Place::new(&Config::default());
+    configure(&place, &format!("{FEED}a = []"));
+    let mut command = Command::new("sh");
+    command.args(["-c", "ulimit -n 1024 && exec \"$0\" \"$@\"", env!("CARGO_BIN_EXE_gaveld")]);
+    place.arguments(&mut command, &place.data());
+    run(command).assert(5, &["with the feed's", "the limit is 1024", "LimitNOFILE"]);
+}
+
+#[test]
+fn a_check_warns_of_a_feed_that_reaches_nobody() {
+    let place = Place::new(&Config::default());
+    configure(&place, &format!("{FEED}a = []\nnetworks = []"));
+    place.run(&["--check"]).assert(0, &["feed.a and feed.b are empty", "feed.networks names no"]);
+}
+
+#[test]
+fn a_glimpse_client_that_leaves_early_has_not_failed() {
+    let line = UdpSocket::bind("127.0.0.1:0").unwrap();
+    let (_place, node, api) = start(&format!("{FEED}a = ['{}']", line.local_addr().unwrap()));
+    let itch = || api.ok("GET /admin/feed", "")["channels"][0].take();
+    eventually("the feed has a session", || itch()["session"].is_string());
+    // A snapshot of so many orders is sent in several turns.
+    let mut client = Client::begin(node.address, 1);
+    for first in (1..=4_000_u64).step_by(500) {
+        client.send(&(first..first + 500).flat_map(say::bid).collect::<Vec<u8>>());
+        (first..first + 500).for_each(|number| _ = client.hear_report(number));
+    }
+    let (server, mut login) = (itch()["glimpse"].as_str().unwrap().to_owned(), Vec::new());
+    Packet::Login { session: ANY_SESSION, next: 1 }.write(|part| login.extend_from_slice(part));
+    // Each client has closed its connection before the node sees it.
+    node.signal("STOP");
+    for said in [&[][..], &login[..], &b"GET / HTTP/1.1\r\n"[..]] {
+        TcpStream::connect(&server).unwrap().write_all(said).unwrap();
+    }
+    node.signal("CONT");
+    let count = |outcome: &str| itch()["snapshots"][outcome].as_u64().unwrap();
+    let counts = || ["sent", "left", "failed"].map(count);
+    eventually("all have ended", || counts().iter().sum::<u64>() == 3);
+    assert_eq!(counts(), [0, 2, 1]);
+    node.kill();
+}

@@ -1,0 +1,113 @@
+//! The feed's subscriber at the end of a session, against a scripted line and scripted servers.
+
+use gavel_client::feed::{Body, FeedConfig, FeedEvent, Message, SessionName, Subscriber};
+use gavel_types::SystemEventCode::{EndOfMessages, StartOfMarketHours, StartOfMessages};
+use gavel_types::{FEED_MESSAGE_BYTES_MAX, SystemEventCode};
+use gavel_wire::feed::itch;
+use gavel_wire::feed::mold::{HEADER_BYTES, Header, PacketWriter};
+use gavel_wire::feed::soup::Packet;
+use std::io::Write;
+use std::net::{Ipv4Addr, SocketAddrV4, TcpListener, TcpStream, UdpSocket};
+use std::time::{Duration, Instant};
+
+const FIRST: SessionName = *b"2701040010";
+const SECOND: SessionName = *b"2701050010";
+const WITHIN: Duration = Duration::from_secs(20);
+
+fn packet(session: SessionName, number: u64, code: SystemEventCode) -> Vec<u8> {
+    let (mut buffer, mut packet) = ([0; FEED_MESSAGE_BYTES_MAX], PacketWriter::default());
+    let message = Message { time_ns: 0, instrument: 0, body: Body::System(code) };
+    let len = itch::encode(&message, itch::stock(""), &mut buffer);
+    packet.begin(session, number);
+    assert!(packet.push(&buffer[..len]));
+    packet.finish().to_vec()
+}
+
+struct Venue {
+    /// The re-request server, which also sends on the line.
+    socket: UdpSocket,
+    line: SocketAddrV4,
+    glimpse: TcpListener,
+    logins: Vec<TcpStream>,
+    session: SessionName,
+    subscriber: Subscriber,
+    /// The numbers that the subscriber has delivered, and whether it has told the end.
+    numbers: Vec<u64>,
+    is_ended: bool,
+}
+
+impl Venue {
+    /// A venue whose subscriber wants every message, and has joined the first session.
+    fn joined() -> Self {
+        let socket = UdpSocket::bind("127.0.0.1:0").unwrap();
+        let glimpse = TcpListener::bind("127.0.0.1:0").unwrap();
+        socket.set_nonblocking(true).and(glimpse.set_nonblocking(true)).unwrap();
+        let (udp, tcp) = (socket.local_addr().unwrap(), glimpse.local_addr().unwrap());
+        let line = SocketAddrV4::new(Ipv4Addr::new(127, 0, 0, 2), udp.port());
+        let mut config = FeedConfig::new(vec![line], vec![udp], vec![tcp]);
+        config.is_whole = true;
+        let (subscriber, session) = (Subscriber::join(config).unwrap(), FIRST);
+        let (logins, numbers, is_ended) = Default::default();
+        let mut venue =
+            Self { socket, line, glimpse, logins, session, subscriber, numbers, is_ended };
+        venue.serve(|_| None, |it| it.subscriber.position().is_some());
+        venue
+    }
+
+    fn publish(&self, number: u64, code: SystemEventCode) {
+        self.socket.send_to(&packet(self.session, number, code), self.line).unwrap();
+    }
+
+    /// Polls the subscriber until `is_done`. The server has the messages that `kept` gives.
+    fn serve(&mut self, kept: impl Fn(u64) -> Option<SystemEventCode>, is_done: fn(&Self) -> bool) {
+        let (began, mut request) = (Instant::now(), [0; HEADER_BYTES]);
+        while !is_done(self) {
+            assert!(began.elapsed() < WITHIN, "only {:?} have come", self.numbers);
+            if let Ok((mut stream, _)) = self.glimpse.accept() {
+                let mut bytes = Vec::new();
+                let accepted = Packet::Accepted { session: self.session, next: 1 };
+                accepted.write(|part| bytes.extend_from_slice(part));
+                stream.write_all(&bytes).unwrap();
+                self.logins.push(stream);
+            }
+            while let Ok((_, from)) = self.socket.recv_from(&mut request) {
+                let Header { session, first, .. } = Header::read(&request).unwrap();
+                if let Some(code) = kept(first) {
+                    self.socket.send_to(&packet(session, first, code), from).unwrap();
+                }
+            }
+            let timeout = Duration::from_millis(10);
+            let polled = self.subscriber.poll(timeout, &mut |event, _| match event {
+                FeedEvent::Message { number, .. } => self.numbers.extend(number),
+                FeedEvent::Ended => self.is_ended = true,
+                _ => {}
+            });
+            polled.unwrap();
+        }
+    }
+}
+
+#[test]
+fn the_lost_rest_of_a_session_is_asked_for_as_long_as_answers_come() {
+    let mut venue = Venue::joined();
+    venue.publish(1, StartOfMessages);
+    venue.session = SECOND;
+    venue.publish(1, StartOfMessages);
+    // The answers take longer than a session may be silent.
+    let began = Instant::now();
+    let kept = |number: u64| {
+        let code = if number == 30 { EndOfMessages } else { StartOfMarketHours };
+        (began.elapsed() >= Duration::from_millis(100 * number)).then_some(code)
+    };
+    venue.serve(kept, |it| it.is_ended);
+    assert!(venue.numbers.into_iter().eq(1..=30));
+}
+
+#[test]
+fn a_session_ends_with_its_last_message_if_the_packets_that_end_it_are_lost() {
+    let mut venue = Venue::joined();
+    venue.publish(1, StartOfMessages);
+    venue.publish(2, EndOfMessages);
+    venue.serve(|_| None, |it| it.is_ended);
+    assert_eq!(venue.numbers, [1, 2]);
+}
