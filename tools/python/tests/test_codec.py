@@ -67,12 +67,21 @@ def test_prices_are_exact_under_any_decimal_context() -> None:
         ({"order_qty": -1}, "order_qty: -1 is out of range"),
         ({"order_qty": Decimal("1.5")}, "order_qty: .* integer"),
         ({"account": 2**32}, "account: .* out of range"),
+        ({"cash_order_qty": Decimal(0)}, "cash_order_qty: 0 would be read as no value"),
+        ({"display_qty": 0}, "display_qty: 0 would be read as no value"),
         ({"side": "buy"}, "side: 'buy' is not a Side"),
     ],
 )
 def test_a_value_that_does_not_fit_is_refused_by_name(change: dict[str, Any], said: str) -> None:
     with pytest.raises((TypeError, ValueError), match=f"NewOrderSingle.{said}"):
         m.SCHEMA.frame(dataclasses.replace(ORDER, **change))
+
+
+def test_the_answer_to_a_cancel_names_the_order() -> None:
+    report = decode(FRAMES["112_ExecutionReportCanceled"])
+    answer = dataclasses.replace(report, cl_ord_id=8, orig_cl_ord_id=7)
+    assert gavel.status(answer).cl_ord_id == 7
+    assert gavel.cancel(answer).orig_cl_ord_id == gavel.reduce(answer, 1).orig_cl_ord_id == 7
 
 
 def test_a_newer_node_s_codes_and_fields_are_no_error() -> None:

@@ -5,14 +5,16 @@ import random
 import struct
 from collections.abc import Iterable
 from decimal import Decimal
+from typing import Literal
 
 import pytest
 
+import gavel
 from gavel import messages as m
 from gavel.address import Address
 from gavel.codec import DecodeError
 from gavel.core.link import Dial, Link, Now, Send, Transport
-from gavel.feed import Level, SessionEnded, Silent, Trade, itch
+from gavel.feed import Joined, Level, SessionEnded, Silent, Trade, Update, itch
 from gavel.feed.books import ContradictionError, Market
 from gavel.feed.subscriber import Numbered, Snapshot, Sources, Subscriber
 
@@ -171,6 +173,24 @@ def test_a_foreign_session_counts_only_once_the_own_is_silent() -> None:
     assert stage.take() == [Silent(), (NEXT_DAY.decode(), 3)]
 
 
+def test_a_node_that_serves_an_old_session_is_not_the_only_one_asked() -> None:
+    stage = Stage()
+    assert stage.snapshot(1) == NODES[0]
+    stage.wake()
+    stage.say(stage.lines[0], packet(1, 1, NEXT_DAY))
+    assert stage.snapshot(2, NEXT_DAY) == NODES[1]
+
+
+def test_books_that_wait_in_vain_for_a_snapshot_are_said_to_be_old() -> None:
+    stage = joined()
+    stage.subscriber.rejoin()
+    stage.step()
+    while stage.time < 4:
+        stage.say(stage.lines[0], packet(9, 0))
+        stage.glimpse(soup(b"JA"))
+    assert stage.take() == [Silent()]
+
+
 def test_an_application_that_falls_behind_gets_a_snapshot() -> None:
     stage = joined(unread_max=10)
     stage.say(stage.lines[0], packet(1, 11), packet(12, 2))
@@ -259,3 +279,39 @@ def test_a_message_that_contradicts_the_book_is_refused(raw: bytes) -> None:
 def test_what_is_not_itch_is_refused(raw: bytes) -> None:
     with pytest.raises(DecodeError):
         itch.decode(raw)
+
+
+def unplugged(channel: Literal["itch", "wide"] = "itch") -> gavel.Feed:
+    """A closed feed, which opens no socket and yields what is put in its queue."""
+    feed = gavel.Feed("127.0.0.1:1", glimpse="127.0.0.1:1", channel=channel)
+    feed.close()
+    return feed
+
+
+def test_a_book_that_the_application_holds_follows_a_snapshot() -> None:
+    feed = unplugged()
+    for first, price in [(5, 10_000), (9, 20_000)]:
+        messages = [itch.decode(raw) for raw in (DIRECTORY, add(first - 1, b"B", 1, price))]
+        feed._subscriber.queue.append(Snapshot("day", first, messages))
+    feed.connect()
+    books, book = feed.books, feed.books["GVL3"]
+    assert list(feed.events()) == [Joined("day", 9, missed=4)]
+    assert book.bids() == books["GVL3"].bids() == [Level(Decimal(2), 1, 1)]
+
+
+def test_the_messages_before_a_new_session_s_snapshot_count_as_missed() -> None:
+    feed = unplugged()
+    feed._subscriber.queue += [Snapshot("day", 90, []), Snapshot("next", 30, [])]
+    assert list(feed.events()) == [Joined("day", 90, missed=0), Joined("next", 30, missed=29)]
+
+
+def test_an_unknown_template_of_the_wide_channel_is_skipped() -> None:
+    newer = struct.pack("<4H", 0, 299, m.SCHEMA.id, m.SCHEMA.version + 1)
+    end = m.SCHEMA.encode(m.FeedSnapshotEnd(transact_time=0, security_id=0, next_seq_no=5))
+    stage = Stage()
+    stage.subscriber._decode = m.SCHEMA.decode
+    stage.glimpse(soup(b"A" + DAY + b"%20d" % 1, b"S" + newer, b"S" + end))
+    assert stage.take() == [(DAY.decode(), 5)]
+    feed, known = unplugged("wide"), itch.decode(DAY_OF_ITCH[0])
+    feed._subscriber.queue += [Numbered(5, newer), Numbered(6, m.SCHEMA.encode(known))]
+    assert list(feed.events()) == [Update(6, known, None, None)]

@@ -1,6 +1,7 @@
 """The asyncio client."""
 
 import asyncio
+from collections import deque
 from collections.abc import AsyncIterator
 
 from gavel.address import Addresses
@@ -28,7 +29,7 @@ class AsyncClient(Desk):
     def __init__(self, addresses: Addresses, options: Options | None = None) -> None:
         super().__init__(addresses, options)
         # Tasks queue here for room, so that they keep their order and an answer wakes only one.
-        self._turn = asyncio.Lock()
+        self._turns: deque[asyncio.Future[None]] = deque()
 
     async def __aenter__(self) -> "AsyncClient":
         try:
@@ -47,17 +48,22 @@ class AsyncClient(Desk):
 
     async def submit(self, message: Application, timeout: float | None = None) -> Request:
         """Sends a message without waiting for its answer. Waits while too many are in flight."""
-        clock = asyncio.get_running_loop().time
-        began = clock()
+        loop = asyncio.get_running_loop()
+        began, turn = loop.time(), loop.create_future()
+        self._turns.append(turn)
         try:
-            await asyncio.wait_for(self._turn.acquire(), timeout if self._turn.locked() else None)
-        except asyncio.TimeoutError:
-            raise WaitTimeoutError(NO_ROOM) from None
-        try:
-            left = None if timeout is None else timeout - (clock() - began)
+            if self._turns[0] is not turn:
+                # Before Python 3.12, `wait_for` can swallow a cancellation.
+                await asyncio.wait([turn], timeout=timeout)
+                if not turn.done():
+                    raise WaitTimeoutError(NO_ROOM)
+            left = None if timeout is None else timeout - (loop.time() - began)
             request = await self._driver.until(lambda: self._poll_submit(message), left)
         finally:
-            self._turn.release()
+            is_first = self._turns[0] is turn
+            self._turns.remove(turn)
+            if is_first and self._turns:
+                self._turns[0].set_result(None)
         return in_time(request, NO_ROOM)
 
     async def answer(self, request: Request, timeout: float | None = None) -> Report:

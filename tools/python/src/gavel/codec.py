@@ -32,6 +32,10 @@ class DecodeError(ValueError):
     """Bytes that are no message of the schema."""
 
 
+class UnknownTemplateError(DecodeError):
+    """A message from a newer version of the schema."""
+
+
 def to_decimal(mantissa: int, decimals: int = PRICE_DECIMALS) -> Decimal:
     """`mantissa` / 10^`decimals`, without trailing zeros, exact under any decimal context."""
     whole, part = divmod(abs(mantissa), 10**decimals)
@@ -109,11 +113,15 @@ def _decimal(letter: str, lowest: int, highest: int) -> Kind:
 
 def _optional(kind: Kind, null: int) -> Kind:
     read = kind.read or int
-    return Kind(
-        kind.format,
-        lambda raw: None if raw == null else read(raw),
-        lambda value: null if value is None else kind.write(value),
-    )
+
+    def write(value: object) -> Any:
+        if value is None:
+            return null
+        if (raw := kind.write(value)) == null:
+            raise ValueError(f"{value} would be read as no value. If that is meant, give None")
+        return raw
+
+    return Kind(kind.format, lambda raw: None if raw == null else read(raw), write)
 
 
 def _padded(size: int, value: bytes) -> bytes:
@@ -261,7 +269,7 @@ class Schema:
         if schema_id != self.id:
             raise DecodeError(f"the schema id is {schema_id}, not {self.id}")
         if template not in self.templates:
-            raise DecodeError(f"template {template} is unknown")
+            raise UnknownTemplateError(f"template {template} is unknown")
         message: Message = _layout(self.templates[template]).read(body, _HEADER.size, size)
         return message
 

@@ -79,13 +79,15 @@ class Desk:
                 self._instruments.clear()
                 self._driver.kick()
 
-    def _check(self) -> None:
+    def _check(self, awaited: Request | None = None) -> None:
         if self._connector.stopped:
             raise SessionError(self._connector.stopped)
         if self._session.rollback:
             raise RolledBackError(self._session.rollback)
         if self._session.is_backlogged:
-            raise UnreadError(f"{len(self._session.events)} events are unread: read events()")
+            text = f"{len(self._session.events)} events are unread: read events()"
+            advice = ". The request is under way: do not submit it again" if awaited else ""
+            raise UnreadError(text + advice, awaited)
 
     def _poll_established(self) -> Address | None:
         if not self._connector.address:
@@ -109,7 +111,7 @@ class Desk:
         if request.is_answer_lost:
             raise AnswerLostError(request)
         if request.answer is None:
-            self._check()
+            self._check(request)
         elif reason := refusal(request.answer):
             text = f"the venue rejected {type(request.message).__name__}: {reason!r}"
             tag = getattr(request.answer, "ref_tag_id", 0)

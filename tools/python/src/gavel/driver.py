@@ -110,8 +110,8 @@ class Driver:
         elif self._loop is not loop and not self.machine.stopped:
             raise RuntimeError("this client belongs to another event loop")
         end = math.inf if timeout is None else loop.time() + timeout
-        if timeout is not None and timeout <= 0:
-            # Without this, a caller that polls would never let the sockets be read.
+        if (timeout is not None and timeout <= 0) or time.monotonic() >= self._timer_at:
+            # A caller that polls, or works off a backlog, must let sockets and heartbeats run.
             await asyncio.sleep(0)
         while True:
             with self.lock:

@@ -53,4 +53,8 @@ class FeedError(GavelError):
 
 
 class UnreadError(GavelError):
-    """The application has left too many events unread. The call works once it has read some."""
+    """The application has left too many events unread. If `request` is set, it is under way."""
+
+    def __init__(self, text: str, request: Request | None = None) -> None:
+        super().__init__(text)
+        self.request = request

@@ -29,7 +29,7 @@ def next_id() -> int:
 
 
 class Order(Protocol):
-    """What names an order: the message that entered or last replaced it, or a report about it."""
+    """What names an order: the message that entered or last replaced it, or its newest report."""
 
     @property
     def cl_ord_id(self) -> int: ...
@@ -121,7 +121,7 @@ def cancel(order: Order, *, cl_ord_id: int | None = None) -> m.OrderCancelReques
     """Cancels an order."""
     return m.OrderCancelRequest(
         cl_ord_id=_id(cl_ord_id),
-        orig_cl_ord_id=order.cl_ord_id,
+        orig_cl_ord_id=_name(order),
         security_id=order.security_id,
         side=order.side,
     )
@@ -131,7 +131,7 @@ def reduce(order: Order, by: int, *, cl_ord_id: int | None = None) -> m.OrderRed
     """Takes `by` from an order's open quantity. The order keeps its ClOrdID and its place."""
     return m.OrderReduceRequest(
         cl_ord_id=_id(cl_ord_id),
-        orig_cl_ord_id=order.cl_ord_id,
+        orig_cl_ord_id=_name(order),
         reduce_qty=by,
         security_id=order.security_id,
         side=order.side,
@@ -168,7 +168,7 @@ def replace(
 def status(order: Order) -> m.OrderStatusRequest:
     """Asks how an order stands, or how it ended."""
     return m.OrderStatusRequest(
-        cl_ord_id=order.cl_ord_id, security_id=order.security_id, side=order.side
+        cl_ord_id=_name(order), security_id=order.security_id, side=order.side
     )
 
 
@@ -200,6 +200,11 @@ def list_instruments(*, subscribe: bool = False) -> m.SecurityListRequest:
             "SUBSCRIBE" if subscribe else "SNAPSHOT"
         ],
     )
+
+
+def _name(order: Order) -> int:
+    """The order's ClOrdID. The answer to a cancel has that of the cancel in `cl_ord_id`."""
+    return order.orig_cl_ord_id if isinstance(order, m.ExecutionReportCanceled) else order.cl_ord_id
 
 
 def _id(given: int | None) -> int:

@@ -84,6 +84,9 @@ class Book:
 
     def __init__(self, instrument: m.FeedInstrument) -> None:
         self.instrument = instrument
+        self.clear()
+
+    def clear(self) -> None:
         self.state = m.TradingState.HALTED
         self._sides = {side: _Side(side is m.Side.BUY) for side in (m.Side.BUY, m.Side.SELL)}
         self._orders: dict[int, tuple[_Side, Decimal]] = {}
@@ -156,6 +159,16 @@ class Market:
     def __init__(self) -> None:
         self.books: dict[str, Book] = {}
         self._by_id: dict[int, Book] = {}
+        # The books from before the last snapshot, which the application may still hold.
+        self._earlier: dict[str, Book] = {}
+
+    def clear(self) -> None:
+        """Empties all books. A symbol that is announced again gets the same `Book`."""
+        for book in self.books.values():
+            book.clear()
+        self._earlier.update(self.books)
+        self.books.clear()
+        self._by_id.clear()
 
     def apply(self, message: Message) -> tuple[Book | None, Trade | None]:
         """Applies a message. Returns the book that it is about, and the trade that it tells."""
@@ -164,7 +177,8 @@ class Market:
         if isinstance(message, m.FeedInstrument):
             if book and self.books.get(book.symbol) is book:
                 del self.books[book.symbol]
-            book = self._by_id[security_id] = self.books[message.symbol] = book or Book(message)
+            book = book or self._earlier.pop(message.symbol, None) or Book(message)
+            self._by_id[security_id] = self.books[message.symbol] = book
         if book:
             return book, book.apply(message)
         if not isinstance(message, m.FeedSystemEvent):

@@ -8,7 +8,7 @@ from gavel.feed.books import Book, Trade
 
 @dataclass(frozen=True)
 class Joined:
-    """A snapshot has replaced all books."""
+    """A snapshot has refilled all books."""
 
     session: str
     next: int  # the number of the first message that follows it
@@ -34,7 +34,7 @@ class SessionEnded:
 
 @dataclass(frozen=True)
 class Silent:
-    """Neither line carries the session, not even its heartbeats. The books may be out of date."""
+    """The lines are silent, or a snapshot is needed and does not come. The books may be old."""
 
 
 FeedEvent = Joined | Update | SessionEnded | Silent

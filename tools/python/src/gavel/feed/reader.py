@@ -11,7 +11,7 @@ from typing import Literal
 
 from gavel import messages as m
 from gavel.address import Addresses, parse_addresses
-from gavel.codec import DecodeError
+from gavel.codec import DecodeError, UnknownTemplateError
 from gavel.core.link import CLOSED, Link, Transport
 from gavel.driver import Driver
 from gavel.errors import FeedError
@@ -86,17 +86,23 @@ class _Reader:
             raise FeedError(subscriber.stopped)
         return False if subscriber.stopped else None
 
-    def _apply(self, queued: _Queued) -> FeedEvent:
+    def _apply(self, queued: _Queued) -> FeedEvent | None:
+        """The event for the application; None for a message from a newer schema."""
         try:
             if isinstance(queued, Numbered):
-                message, self._next = self._decode(queued.raw), queued.number + 1
+                self._next = queued.number + 1
+                message = self._decode(queued.raw)
                 return Update(queued.number, message, *self._market.apply(message))
             if isinstance(queued, Snapshot):
-                missed = queued.next - self._next if queued.session == self._session else 0
-                self._market, self._session, self._next = Market(), queued.session, queued.next
+                first = self._next if queued.session == self._session else 1
+                missed = queued.next - first if self._session else 0
+                self._session, self._next = queued.session, queued.next
+                self._market.clear()
                 for message in queued.messages:
                     self._market.apply(message)
                 return Joined(queued.session, queued.next, missed)
+        except UnknownTemplateError:
+            return None
         except (ContradictionError, DecodeError) as error:
             with self._driver.lock:
                 self._subscriber.queue.clear()
@@ -141,7 +147,8 @@ class Feed(_Reader):
     def events(self, timeout: float | None = None) -> Iterator[FeedEvent]:
         """Every event once, in order. Ends when none comes for `timeout` seconds."""
         while not isinstance(queued := self._driver.wait(self._poll, timeout), bool | None):
-            yield self._apply(queued)
+            if event := self._apply(queued):
+                yield event
 
     def close(self) -> None:
         self._stop()
@@ -171,7 +178,8 @@ class AsyncFeed(_Reader):
         """Every event once, in order. Ends when none comes for `timeout` seconds."""
         until = self._driver.until
         while not isinstance(queued := await until(self._poll, timeout), bool | None):
-            yield self._apply(queued)
+            if event := self._apply(queued):
+                yield event
 
     async def close(self) -> None:
         self._stop()

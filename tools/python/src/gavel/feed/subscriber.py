@@ -12,7 +12,7 @@ from dataclasses import dataclass, field
 from typing import NamedTuple
 
 from gavel.address import Address
-from gavel.codec import DecodeError, Message
+from gavel.codec import DecodeError, Message, UnknownTemplateError
 from gavel.core.link import Link, Machine, Now, Transport
 from gavel.feed import framing
 from gavel.feed.events import SessionEnded, Silent
@@ -148,11 +148,12 @@ class Subscriber(Machine):
         except DecodeError:
             self.counters.malformed += 1
             return
-        if link.transport is Transport.LISTEN and packet.session == self._session:
-            self._heard_at, self._is_silent = now.mono, False
         if not self._is_following:
             self._held.append(packet)
-        elif packet.session != self._session:
+            return
+        if link.transport is Transport.LISTEN and packet.session == self._session:
+            self._heard_at, self._is_silent = now.mono, False
+        if packet.session != self._session:
             self.counters.foreign += 1
             if now.mono >= self._heard_at + SILENCE_S:
                 self.rejoin()
@@ -207,6 +208,8 @@ class Subscriber(Machine):
             servers = self._sources.glimpse
             link = self.dial(Link(servers[self._glimpse_turn % len(servers)]))
             self._glimpse = _Glimpse(link, now.mono + CONNECT_S)
+            # The turn passes even if a snapshot comes: a node that is cut off serves an old one.
+            self._glimpse_turn += 1
         if not (glimpse := self._glimpse):
             return self._glimpse_at
         if now.mono >= glimpse.heartbeat_at:
@@ -219,7 +222,6 @@ class Subscriber(Machine):
         self.failures[glimpse.link.address] = reason
         self._glimpse, self._glimpse_at = None, now.mono + self._retry_s
         self._retry_s = min(2 * self._retry_s, RETRY_MAX_S)
-        self._glimpse_turn += 1
 
     def _read_glimpse(self, now: Now, glimpse: _Glimpse, received: bytes) -> None:
         glimpse.unread += received
@@ -234,7 +236,10 @@ class Subscriber(Machine):
                     self._fail_glimpse(now, glimpse, f"the server refused the login: {why}")
                     return
                 elif kind == b"S" and glimpse.session:
-                    message = self._decode(payload)
+                    try:
+                        message = self._decode(payload)
+                    except UnknownTemplateError:
+                        continue
                     if isinstance(message, FeedSnapshotEnd):
                         self._join(now, glimpse, message.next_seq_no)
                         return
