@@ -96,6 +96,10 @@ pub trait LogStore {
     /// Bytes of each segment, a multiple of 4,096.
     fn segment_bytes(&self) -> u64;
 
+    /// True if the device makes one write durable at a time, as one does whose cache must be
+    /// flushed. A second write in flight then only waits behind the first.
+    fn is_serial(&self) -> bool;
+
     /// The buffer's bytes, to be filled.
     ///
     /// # Panics

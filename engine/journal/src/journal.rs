@@ -34,6 +34,10 @@ use segments::{Intake, Segments};
 pub use truncations::LogTruncation;
 use truncations::Truncations;
 
+/// On a serial device, fewer records than this wait while a block is in flight, and for one cycle
+/// after it. Its reports leave in that cycle, and the newest orders still get into the next block.
+const OVERLAP_RECORDS_MIN: usize = 128;
+
 /// The state from which a journal continues the log.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct JournalStart {
@@ -364,7 +368,7 @@ impl<S: LogStore> Journal<S> {
     }
 
     /// Submits a block of the waiting records, if there are any, and disk space and a buffer.
-    fn issue(&mut self) -> usize {
+    fn issue(&mut self, is_device_busy: bool) -> usize {
         let room = self.room_bytes();
         if room == 0 {
             return 0;
@@ -372,7 +376,8 @@ impl<S: LogStore> Journal<S> {
         if self.truncate_if_due() {
             return 1;
         }
-        if self.links.records.peek().is_none() {
+        let least = if is_device_busy { OVERLAP_RECORDS_MIN } else { 1 };
+        if self.links.records.waiting() < least {
             return 0;
         }
         let records_max = self.truncations.records_before(self.counts.records);
@@ -454,13 +459,14 @@ impl<S: LogStore> Agent for Journal<S> {
         if self.fault.is_some() {
             return 0;
         }
+        let is_device_busy = !self.in_flight.is_empty() && self.store.is_serial();
         let mut work = self.reap(now.mono);
         if self.fault.is_some() {
             return work;
         }
         self.tend_segments(now.mono);
         work += self.write_again(now.mono);
-        work += self.issue();
+        work += self.issue(is_device_busy);
         if work > 0 {
             self.active = Some(now.mono);
         } else {

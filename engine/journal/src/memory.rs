@@ -87,6 +87,7 @@ impl MemoryDisk {
             buffers: vec![vec![0; buffer_bytes]; buffers],
             in_flight: vec![false; buffers],
             segment_bytes: self.lock().segment_bytes(),
+            is_serial: false,
         }
     }
 
@@ -242,6 +243,15 @@ pub struct MemoryStore {
     buffers: Vec<Vec<u8>>,
     in_flight: Vec<bool>,
     segment_bytes: u64,
+    is_serial: bool,
+}
+
+impl MemoryStore {
+    /// Sets what [`LogStore::is_serial`] says. Writes still complete in any order.
+    #[must_use]
+    pub fn serial(self, is_serial: bool) -> Self {
+        Self { is_serial, ..self }
+    }
 }
 
 impl LogStore for MemoryStore {
@@ -255,6 +265,10 @@ impl LogStore for MemoryStore {
 
     fn segment_bytes(&self) -> u64 {
         self.segment_bytes
+    }
+
+    fn is_serial(&self) -> bool {
+        self.is_serial
     }
 
     fn buffer(&mut self, id: BufferId) -> &mut [u8] {

@@ -15,7 +15,7 @@ use super::prepare::{self, Preparer, Site, Wanted};
 use super::probe;
 use super::uring::Uring;
 use super::writer::Writer;
-use super::{DurableMode, OPEN_SEGMENTS_MAX, StoreOptions, room, segment};
+use super::{DurableMode, OPEN_SEGMENTS_MAX, StoreOptions, medium, room, segment};
 use crate::faults::{self, Step};
 use gavel_contract::{
     BufferId, LogDone, LogStore, LogWrite, SegmentNo, StoreFault, StoreFaultKind,
@@ -129,6 +129,7 @@ struct OpenSegment {
 pub struct FileLogStore {
     site: Site,
     mode: DurableMode,
+    is_serial: bool,
     notes: Vec<String>,
     preparer: Preparer,
     preparing: Option<SegmentNo>,
@@ -175,6 +176,7 @@ impl FileLogStore {
             preparer: Preparer::start(site.clone())?,
             site,
             mode,
+            is_serial: medium::needs_flushes(directory),
             notes,
             preparing: None,
             open: [const { None }; OPEN_SEGMENTS_MAX],
@@ -361,6 +363,10 @@ impl LogStore for FileLogStore {
 
     fn segment_bytes(&self) -> u64 {
         self.site.segment_bytes
+    }
+
+    fn is_serial(&self) -> bool {
+        self.is_serial
     }
 
     fn buffer(&mut self, id: BufferId) -> &mut [u8] {

@@ -59,6 +59,29 @@ fn waiting_records_form_one_block_while_others_are_in_flight() {
 }
 
 #[test]
+fn on_a_serial_device_only_many_records_follow_a_block_in_flight() {
+    let disk = MemoryDisk::new(plan().segment_bytes);
+    let mut rig = Rig::on_device(&plan(), &disk, JournalStart::empty(1), true);
+    rig.settle();
+    for first in [1, 2] {
+        rig.push(&records_of(first, 1));
+        rig.cycle(0);
+    }
+    rig.disk.complete_next();
+    assert!(rig.cycle(0) > 0, "the tile does not sleep before the next block");
+    assert_eq!((rig.durable_index(), rig.journal.counts().blocks), (1, 1));
+    rig.push(&records_of(3, 1));
+    assert_eq!(rig.cycle(0), 2);
+    rig.push(&records_of(4, 127));
+    assert_eq!(rig.cycle(0), 0);
+    rig.push(&records_of(131, 1));
+    rig.cycle(0);
+    assert_eq!(rig.journal.counts().blocks, 3);
+    rig.settle();
+    assert_eq!((rig.durable_index(), read_back(&rig)), (131, 131));
+}
+
+#[test]
 fn durable_rises_over_the_contiguous_prefix_only() {
     let mut rig = ready();
     for i in 1..=3 {

@@ -214,6 +214,15 @@ pub(crate) struct Rig {
 
 impl Rig {
     pub(crate) fn new(plan: &JournalPlan, disk: &MemoryDisk, start: JournalStart) -> Self {
+        Self::on_device(plan, disk, start, false)
+    }
+
+    pub(crate) fn on_device(
+        plan: &JournalPlan,
+        disk: &MemoryDisk,
+        start: JournalStart,
+        is_serial: bool,
+    ) -> Self {
         let (ring, records) = ring(1_024);
         let (durable_writer, durable) = watermark(LogPosition::default());
         let (intake_writer, intake) = flag();
@@ -226,7 +235,7 @@ impl Rig {
             intake: intake_writer,
         };
         let store = disk.store(plan.blocks_in_flight_max + 1, plan.block_bytes_max);
-        let journal = Journal::new(plan, store, start, links);
+        let journal = Journal::new(plan, store.serial(is_serial), start, links);
         Self { journal, disk: disk.clone(), ring, durable, intake, floor, mono: Nanos(0) }
     }
 

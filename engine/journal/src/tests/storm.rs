@@ -70,7 +70,8 @@ impl Storm {
     /// Recovers, checks, and goes on until the next crash.
     fn live(&mut self, planted: Planted) -> Result<(), String> {
         let start = self.recover(planted)?;
-        let mut rig = Rig::new(&self.plan, &self.disk, start);
+        let mut rig =
+            Rig::on_device(&self.plan, &self.disk, start, self.incarnation.is_multiple_of(3));
         if let Planted::InJournal(mutation) = planted {
             rig.journal.plant(mutation);
         }

@@ -55,6 +55,10 @@ impl<S: LogStore> LogStore for DiskFullRelay<S> {
         self.store.segment_bytes()
     }
 
+    fn is_serial(&self) -> bool {
+        self.store.is_serial()
+    }
+
     fn buffer(&mut self, id: BufferId) -> &mut [u8] {
         self.store.buffer(id)
     }
@@ -109,6 +113,9 @@ mod tests {
         }
         fn segment_bytes(&self) -> u64 {
             4_096
+        }
+        fn is_serial(&self) -> bool {
+            false
         }
         fn buffer(&mut self, _: BufferId) -> &mut [u8] {
             &mut []

@@ -58,7 +58,8 @@ impl SimStore {
     ) -> Self {
         disk.set_lying(context.mutation == Some(Mutation::LyingDisk));
         disk.set_names_lying(context.mutation == Some(Mutation::DirectoryNotSynced));
-        let inner = disk.store(buffers, buffer_bytes);
+        // The seed chooses the number of buffers, so half of the worlds have a serial disk.
+        let inner = disk.store(buffers, buffer_bytes).serial(buffers.is_multiple_of(2));
         Self { inner, disk: disk.clone(), context, completed: 0, refused: None }
     }
 }
@@ -74,6 +75,10 @@ impl LogStore for SimStore {
 
     fn segment_bytes(&self) -> u64 {
         self.inner.segment_bytes()
+    }
+
+    fn is_serial(&self) -> bool {
+        self.inner.is_serial()
     }
 
     fn buffer(&mut self, id: BufferId) -> &mut [u8] {

@@ -340,7 +340,7 @@ impl Member {
         let (disk, plan, mono) = (&self.disk, &plan, Rc::clone(&self.mono));
         let store = disk.store(plan.journal.blocks_in_flight_max + 1, plan.journal.block_bytes_max);
         let ports = Ports {
-            store: Crashable(store, crash.clone()),
+            store: Crashable(store.serial(self.id.0.is_multiple_of(2)), crash.clone()),
             log: disk.reader(),
             files: SimFiles::new(disk, context.clone()),
             codec: Plain,

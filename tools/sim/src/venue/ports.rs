@@ -36,6 +36,10 @@ impl LogStore for Crashable<MemoryStore> {
         self.0.segment_bytes()
     }
 
+    fn is_serial(&self) -> bool {
+        self.0.is_serial()
+    }
+
     fn buffer(&mut self, id: BufferId) -> &mut [u8] {
         self.0.buffer(id)
     }

@@ -26,10 +26,10 @@ const FIRST_SEEDS: &[(&str, u64)] = &[
     ("fix-memo-counts-as-order", 24),
     ("fix-takeover-ignored", 13),
     ("lease-unchecked", 3),
-    ("promoted-empty", 3),
+    ("promoted-empty", 7),
     ("read-before-applied", 5),
     ("session-exposed", 2),
-    ("starts-inherited", 26),
+    ("starts-inherited", 166),
     ("vote-not-synced", 2),
 ];
 
