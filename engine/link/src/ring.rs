@@ -2,6 +2,10 @@
 
 use rtrb::{Consumer, Producer, RingBuffer};
 
+/// A push prefetches the slot of the push this many later. A ring is larger than a core's caches,
+/// so a write would otherwise wait for its slot.
+const PREFETCH_SLOTS: usize = 4;
+
 /// Makes a ring.
 ///
 /// # Panics
@@ -9,8 +13,11 @@ use rtrb::{Consumer, Producer, RingBuffer};
 #[must_use]
 pub fn ring<T>(depth_slots: usize) -> (Writer<T>, Reader<T>) {
     assert!(depth_slots.is_power_of_two(), "a ring's depth is a power of two");
-    let (producer, consumer) = RingBuffer::new(depth_slots);
-    (Writer { producer }, Reader { consumer })
+    let (mut producer, consumer) = RingBuffer::new(depth_slots);
+    let mut first = producer.write_chunk_uninit(1).expect("a new ring is empty");
+    let first_address = first.as_mut_slices().0.as_ptr().addr();
+    let (mask, prefetched) = (depth_slots - 1, PREFETCH_SLOTS - 1);
+    (Writer { producer, first_address, mask, prefetched }, Reader { consumer })
 }
 
 /// Makes a ring with pre-faulted memory by writing every slot once. A page fault on the hot path
@@ -32,6 +39,11 @@ pub fn touched_ring<T: Copy>(depth_slots: usize, any: T) -> (Writer<T>, Reader<T
 #[derive(Debug)]
 pub struct Writer<T> {
     producer: Producer<T>,
+    /// The address of slot 0, and the highest slot number.
+    first_address: usize,
+    mask: usize,
+    /// The slot that was prefetched last.
+    prefetched: usize,
 }
 
 impl<T> Writer<T> {
@@ -55,6 +67,8 @@ impl<T> Writer<T> {
     /// invariant 3).
     #[inline(always)]
     pub fn push(&mut self, value: T) {
+        self.prefetched = (self.prefetched + 1) & self.mask;
+        gavel_simd::prefetch_next::<T>(self.first_address + self.prefetched * size_of::<T>());
         let pushed = self.producer.push(value).is_ok();
         assert!(pushed, "a writer looks for room before it takes input");
     }
@@ -147,6 +161,19 @@ mod tests {
         assert_eq!(reader.peek_many(9, |slice| seen.push(slice.to_vec())), 3);
         assert_eq!(seen, [vec![2, 3], vec![2, 3], vec![4]]);
         assert_eq!((reader.pop(), reader.pop(), reader.pop()), (Some(2), Some(3), Some(4)));
+    }
+
+    #[test]
+    fn a_push_prefetches_the_slot_of_a_later_one() {
+        let (mut writer, mut reader) = touched_ring(8, 0_u64);
+        let (mut prefetched, mut written) = (Vec::new(), Vec::new());
+        for value in 0..20 {
+            writer.push(value);
+            prefetched.push(writer.first_address + 8 * writer.prefetched);
+            written.push(core::ptr::from_ref(reader.peek().unwrap()).addr());
+            reader.pop();
+        }
+        assert_eq!(prefetched[..20 - PREFETCH_SLOTS], written[PREFETCH_SLOTS..]);
     }
 
     #[test]

@@ -46,6 +46,15 @@ pub fn prefetch_whole<T>(items: &[T], at: usize) {
     prefetch_line(begins.wrapping_add(size_of::<T>().saturating_sub(1)));
 }
 
+/// Prefetches the element at `address` of an array that is walked in order. A cache line that it
+/// shares with the following element may be left to that one. Any address is harmless.
+#[inline(always)]
+pub fn prefetch_next<T>(address: usize) {
+    for line in (0..size_of::<T>()).step_by(LINE_BYTES) {
+        prefetch_line(core::ptr::without_provenance(address.wrapping_add(line)));
+    }
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -56,6 +65,7 @@ mod tests {
         for at in [0, 3, 4, 1 << 40, usize::MAX / 64, usize::MAX] {
             prefetch(&items, at);
             prefetch_whole(&items, at);
+            prefetch_next::<[u64; 16]>(at);
         }
         prefetch::<u8>(&[], 0);
         assert_eq!(items, [[1; 8]; 4]);

@@ -83,7 +83,7 @@ const fn room(folder: &'static str, layer: Layer, may_know: &'static [&'static s
 const ROOMS: &[Room] = &[
     room("engine/types", Layer::Vocabulary, &[]),
     room("engine/contract", Layer::Parts, &["types"]),
-    room("engine/link", Layer::Parts, &["types"]),
+    room("engine/link", Layer::Parts, &["types", "simd"]),
     room("engine/wire", Layer::Parts, &["types"]),
     room("raft", Layer::Parts, &["types"]),
     room("engine/simd", Layer::Parts, &["types"]),
