@@ -17,6 +17,7 @@
 //! time.
 //! Not here: when a segment is wanted (the journal asks), and which are kept (freed.rs).
 
+use super::access::is_in_memory;
 use super::buffers::Buffers;
 use super::fault::{fault, refusal};
 use super::freed::{self, Freed};
@@ -38,6 +39,10 @@ use std::time::{Duration, Instant};
 /// Unit of the pre-writing. A log write that waits behind one chunk waits about 90 us; behind 1 MiB
 /// it would wait 240 us, and the whole segment would be ready hardly sooner.
 const CHUNK_BYTES: usize = 256 * 1024;
+
+/// Unit of reserving and pre-writing on tmpfs. Both take CPU time there and never sleep, so a
+/// thread that wakes on the same CPU would wait for a scheduler tick.
+const MEMORY_CHUNK_BYTES: usize = 32 * 1024;
 
 /// The next segment is pre-written this many times as far as the log has filled the current one, so
 /// it is ready when that is half full. Writing it all at once would delay the log's writes.
@@ -81,6 +86,11 @@ impl Desk {
     fn is_due(&self, offset_bytes: u64) -> bool {
         offset_bytes < self.due_bytes.load(Ordering::Relaxed)
             || self.writes.load(Ordering::Relaxed) == 0
+    }
+
+    /// True while the log is not half-way to a segment of this size, so that it can wait.
+    fn has_time(&self, segment_bytes: u64) -> bool {
+        !self.is_due(segment_bytes - 1)
     }
 }
 
@@ -195,6 +205,7 @@ fn work(desk: &Desk, site: &Site, mut zeros: Buffers) {
     // The thread inherits its creator's policy and affinity, which may be a hot thread's. A failure
     // to reset them does not affect correctness.
     let _ = cpu::set_policy(cpu::Policy::Normal);
+    cpu::shorten_slice();
     if !site.housekeeping_cpus.is_empty() {
         let _ = cpu::confine_current(&site.housekeeping_cpus);
     }
@@ -317,7 +328,20 @@ fn pre_write(site: &Site, aside: &Path, zeros: &[u8], desk: &Desk) -> Result<(),
     let file = faults::call(Step::Create, aside, || how.open(aside))
         .map_err(|e| fault("making", aside, &e))?;
     room::write_in_place(&file);
-    faults::call(Step::Reserve, aside, || reserve(&file, site.segment_bytes))
+    let is_in_memory = is_in_memory(&site.directory);
+    let zeros = if is_in_memory { &zeros[..MEMORY_CHUNK_BYTES] } else { zeros };
+    let give_way = || {
+        if is_in_memory && desk.has_time(site.segment_bytes) {
+            std::thread::yield_now();
+        }
+    };
+    let step = if is_in_memory { MEMORY_CHUNK_BYTES as u64 } else { site.segment_bytes };
+    let reserve_step = |at: u64| {
+        give_way();
+        reserve(&file, at, step.min(site.segment_bytes - at))
+    };
+    let steps = (0..site.segment_bytes.div_ceil(step)).map(|nth| nth * step);
+    faults::call(Step::Reserve, aside, || steps.clone().try_for_each(reserve_step))
         .map_err(|e| fault("taking space for", aside, &e))?;
     let (mut at, mut quiet) = (0, Quiet::since_now(desk));
     while at < site.segment_bytes {
@@ -332,6 +356,7 @@ fn pre_write(site: &Site, aside: &Path, zeros: &[u8], desk: &Desk) -> Result<(),
         faults::call(Step::Write, aside, || file.write_all_at(&zeros[..bytes], at))
             .map_err(|e| fault("pre-writing", aside, &e))?;
         at += bytes as u64;
+        give_way();
         if is_early && at < site.segment_bytes {
             // Flush the device's cache now. Otherwise the next order's flush would have to.
             faults::call(Step::Sync, aside, || file.sync_data())
@@ -341,11 +366,13 @@ fn pre_write(site: &Site, aside: &Path, zeros: &[u8], desk: &Desk) -> Result<(),
     faults::call(Step::Sync, aside, || file.sync_all()).map_err(|e| fault("syncing", aside, &e))
 }
 
-/// Allocates the whole file at once, so that a full disk fails early and extents are long.
-fn reserve(file: &File, bytes: u64) -> io::Result<()> {
+/// Allocates a part of the file before it is written, so that a full disk fails early and extents
+/// are long.
+fn reserve(file: &File, at: u64, bytes: u64) -> io::Result<()> {
+    let at = libc::off_t::try_from(at).map_err(io::Error::other)?;
     let bytes = libc::off_t::try_from(bytes).map_err(io::Error::other)?;
     // SAFETY: the descriptor is open for the call; no memory is named.
-    if unsafe { libc::fallocate(file.as_raw_fd(), 0, 0, bytes) } == 0 {
+    if unsafe { libc::fallocate(file.as_raw_fd(), 0, at, bytes) } == 0 {
         return Ok(());
     }
     let error = io::Error::last_os_error();
@@ -415,6 +442,17 @@ mod tests {
             preparer.keep_ahead_of(SEGMENT_BYTES / LEAD);
         });
         prepare(&mut preparer, (3, 0), |_| ());
+    }
+
+    #[test]
+    fn a_segment_in_memory_gives_way_only_until_the_log_is_half_way_to_it() {
+        let place = tempfile::tempdir_in("/dev/shm").unwrap();
+        let mut preparer = preparer(place.path(), Duration::ZERO);
+        prepare(&mut preparer, (1, 0), |it| assert!(!it.desk.has_time(SEGMENT_BYTES)));
+        preparer.count_write();
+        prepare(&mut preparer, (2, 0), |it| assert!(it.desk.has_time(SEGMENT_BYTES)));
+        preparer.keep_ahead_of(SEGMENT_BYTES / LEAD);
+        assert!(!preparer.desk.has_time(SEGMENT_BYTES));
     }
 
     #[test]
