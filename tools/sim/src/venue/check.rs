@@ -45,6 +45,8 @@ pub(super) struct History {
     generation: ClusterGeneration,
     /// The newest committed rule.
     rule: Option<CopyRule>,
+    /// The record that set `rule`, and the rule before it.
+    replaced: (Index, Option<CopyRule>),
     /// The committed version of the matching rules.
     pub(super) version: RulesVersion,
     /// The committed `book.orders_max`.
@@ -76,6 +78,7 @@ impl History {
     pub(super) fn go_back(&mut self, kept: Index) {
         self.committed.truncate(kept.0 as usize);
         self.rule = self.committed.iter().rev().find_map(rule_of).map(|at| at.rule);
+        self.replaced = Default::default();
         self.leaders.values_mut().for_each(|leader| *leader = None);
         self.exposed.clear();
     }
@@ -92,7 +95,9 @@ impl History {
             match (known, process.replicator.record(Index(index))) {
                 (Some(known), record) if record.is_none_or(|record| record == known) => {}
                 (None, Some(record)) => {
-                    self.rule = rule_of(record).map(|at| at.rule).or(self.rule);
+                    if let Some(at) = rule_of(record) {
+                        self.replaced = (at.index, self.rule.replace(at.rule));
+                    }
                     let version = regime_of(record).map_or(self.version, |it| it.rules);
                     if std::mem::replace(&mut self.version, version) > version {
                         return fail("versions", format!("record {index} goes back to {version}"));
@@ -210,7 +215,10 @@ impl World {
         }
         let rule = self.history.rule.unwrap_or(self.profile.rule);
         let copies = self.members.iter().filter(|member| member.durable >= record).count();
-        if copies < rule.durable.among(self.members.len()) {
+        // One turn may release a record under the old rule, and then commit the new one.
+        let (changed_at, former) = self.history.replaced;
+        let former = if index < changed_at { former.unwrap_or(self.profile.rule) } else { rule };
+        if [rule, former].iter().all(|it| copies < it.durable.among(self.members.len())) {
             return fail("copies", format!("record {index} is released on {copies} under {rule}"));
         }
         if index > held && index.0 > commit.0 + self.setting.cluster.bounds.records {
