@@ -85,6 +85,7 @@ impl Turn<'_> {
         let fold = &self.history.fold;
         let tells_of_loss = !fold.has_numbers() || fold.store.lacks_undelivered();
         self.counts.history_lost += u64::from(tells_of_loss);
+        // A firm whose clock was ahead must not be locked out when it corrects it.
         let logon_time = logon.sent.min(self.now.utc);
         self.note(Entry::Greeting(Greeting { restart, message, logon_time, tells_of_loss }));
     }
