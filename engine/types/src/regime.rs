@@ -114,8 +114,11 @@ impl RulesVersion {
     /// The log holds the venue's register: names, calendars, firms, keys, busts and the audit
     /// trail. Kill switches come before price bands, and a session's controls outlast it.
     pub const REGISTER: Self = Self(4);
+    /// No firm can stop the venue or pass its limits: long work goes in steps, shared tables have
+    /// shares, and risk limits bound what an order can trade.
+    pub const BOUNDED: Self = Self(5);
     /// The newest version, used for new records.
-    pub const CURRENT: Self = Self(4);
+    pub const CURRENT: Self = Self(5);
 }
 
 /// The limits and rules in force from one AdminStart to the next.
