@@ -26,6 +26,8 @@ pub(crate) struct Auction {
     pub(crate) demand: u64,
     /// Total ask quantity at or below the price.
     pub(crate) supply: u64,
+    /// The price levels that were read to find the price.
+    pub(crate) levels: u32,
 }
 
 impl Auction {
@@ -70,7 +72,10 @@ impl Book {
         let top = bid?.0;
         let mut asks = self.collected(place, ASKS).take_while(|(ticks, _)| *ticks <= top);
         let (lowest, mut supply) = asks.next()?;
-        supply += asks.map(|(_, qty)| qty).sum::<u64>();
+        let mut levels = 1;
+        for (_, qty) in asks {
+            (supply, levels) = (supply + qty, levels + 1);
+        }
         let mut ask = self.ask_below(place, top + 1);
         let wanted = market.filter(|&price| book.rules.is_legal_price(price));
         let mut wanted = wanted.map(|price| book.rules.ticks(price)).filter(|&ticks| ticks <= top);
@@ -87,7 +92,8 @@ impl Book {
                 demand += qty;
                 bid = bids.next();
             }
-            let auction = Auction { ticks, demand, supply };
+            levels += 1;
+            let auction = Auction { ticks, demand, supply, levels };
             if auction.volume() > 0
                 && best.is_none_or(|best| self.is_better(place, &auction, &best))
             {
@@ -99,7 +105,7 @@ impl Book {
             }
             wanted = wanted.filter(|at| *at != ticks);
         }
-        best
+        best.map(|best| Auction { levels, ..best })
     }
 
     /// True if the candidate at the lower price is better than the one at the higher price.

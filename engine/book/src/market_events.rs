@@ -36,7 +36,7 @@ impl Book {
             false => (Side::Sell, auction.supply - paired),
         };
         let surplus = Qty(surplus.min(self.displayed_through(place, side, auction.ticks)));
-        Some(Indicative { price, paired: Qty(paired), side, surplus })
+        Some(Indicative { price, paired: Qty(paired), side, surplus, levels: auction.levels })
     }
 
     /// The quantity that the feed displays on a side, at `ticks` and at better prices.

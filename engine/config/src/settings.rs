@@ -426,6 +426,7 @@ impl Check<'_> {
             accounts_max: range("accounts_max", book.accounts_max, (0, 1 << 24))?,
             positions_max: range("positions_max", book.positions_max, (0, 1 << 24))?,
             conventions: conventions(&raw.conventions),
+            step_reports: BookPlan::STEP_REPORTS,
             symbols,
         })
     }

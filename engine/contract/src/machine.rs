@@ -125,9 +125,17 @@ pub trait Machine {
     }
 
     /// The log time of the next expiry: a record with this timestamp or a later one triggers it
-    /// (see [`Machine::advance`]). The maximum time if nothing is scheduled.
+    /// (see [`Machine::advance`]). The maximum time if nothing is scheduled, and 0 while earlier
+    /// records have left work, of which each Tick does one step.
     fn due(&self) -> Nanos {
         Nanos(u64::MAX)
+    }
+
+    /// A rising count of the orders and levels that were read without a report. It is no part of
+    /// the state: the executor charges its growth to the duty cycle.
+    #[inline]
+    fn effort(&self) -> u64 {
+        0
     }
 
     /// Writes all state that later reports depend on: a machine that restores it answers every

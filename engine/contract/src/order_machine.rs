@@ -21,6 +21,8 @@ pub struct Indicative {
     /// What would be left at the price, but no more than that side displays there: the true figure
     /// would give an iceberg's reserve away.
     pub surplus: Qty,
+    /// The price levels that were read to find this out.
+    pub levels: u32,
 }
 
 /// A machine that keeps the orders of client sessions.
@@ -61,6 +63,20 @@ pub trait OrderMachine: Machine {
         why: CancelReason,
         out: &mut impl Outbox,
     ) -> StepResult;
+
+    /// True while the answer to a session's mass cancel, kill switch or phase change waits for
+    /// steps in later records.
+    #[inline]
+    fn owes_answer(&self, session: SessionSlot) -> bool {
+        let _ = session;
+        false
+    }
+
+    /// The orders that the operator's last change has ended in later records than its own; `None`
+    /// while its steps go on. It is no part of the state.
+    fn ended_later(&self) -> Option<u32> {
+        Some(0)
+    }
 
     /// Applies one step of a symbol's move between clusters. The session layer has checked the
     /// order of the steps. Pauses and resumes as [`Machine::apply`] does.

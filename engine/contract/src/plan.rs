@@ -112,9 +112,14 @@ pub struct BookPlan {
     /// Most positions (an account in a symbol) that are counted.
     pub positions_max: u32,
     pub conventions: Conventions,
+    /// The execution reports after which a record leaves its work to later records. Every node has
+    /// [`BookPlan::STEP_REPORTS`]; tests and the simulator take less, so that small books have steps.
+    pub step_reports: u32,
 }
 
 impl BookPlan {
+    /// The size of a step. It is part of the matching rules, from version 5 on.
+    pub const STEP_REPORTS: u32 = 1_024;
     /// The default for `symbols_max`. This and the next three defaults must never change: they are
     /// part of the configuration digest of every log that does not record its limits.
     pub const SYMBOLS_MAX: u32 = 1_024;
@@ -154,6 +159,7 @@ impl BookPlan {
             accounts_max: 64,
             positions_max: 256,
             conventions: Conventions::default(),
+            step_reports: Self::STEP_REPORTS,
         }
     }
 }

@@ -99,6 +99,7 @@ pub(crate) fn plan(random: &mut Random) -> BookPlan {
         accounts_max: 3,
         positions_max: 4,
         conventions,
+        step_reports: BookPlan::STEP_REPORTS,
     }
 }
 

@@ -54,6 +54,7 @@ impl Founding {
             pages_max,
             accounts_max,
             positions_max,
+            step_reports: base.book.step_reports,
         };
         base
     }

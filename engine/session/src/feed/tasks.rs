@@ -206,8 +206,14 @@ impl<M: OrderMachine> Sessioned<M> {
             return;
         }
         feed.imbalances_until = Nanos(feed.imbalances_until.max(feed.stamp.time).0 + IMBALANCE_NS);
-        let none = Indicative { price: Price(0), paired: Qty(0), side: Side::Buy, surplus: Qty(0) };
-        let Indicative { price, paired, side, surplus } =
+        let none = Indicative {
+            price: Price(0),
+            paired: Qty(0),
+            side: Side::Buy,
+            surplus: Qty(0),
+            levels: 0,
+        };
+        let Indicative { price, paired, side, surplus, .. } =
             self.machine.indicative(instrument.address.symbol).unwrap_or(none);
         let side = match side {
             _ if paired == Qty(0) => ImbalanceSide::NoCross,

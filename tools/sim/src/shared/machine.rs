@@ -154,6 +154,10 @@ impl Machine for SimBook {
         self.book.due()
     }
 
+    fn effort(&self) -> u64 {
+        self.book.effort()
+    }
+
     fn save(&self, out: &mut impl StateSink) {
         self.book.save(out);
     }
@@ -250,6 +254,14 @@ impl OrderMachine for SimBook {
 
     fn indicative(&self, symbol: SymbolId) -> Option<Indicative> {
         self.book.indicative(symbol)
+    }
+
+    fn owes_answer(&self, session: SessionSlot) -> bool {
+        self.book.owes_answer(session)
+    }
+
+    fn ended_later(&self) -> Option<u32> {
+        self.book.ended_later()
     }
 
     fn take_halted(&mut self) -> Option<SymbolId> {
