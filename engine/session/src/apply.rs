@@ -8,10 +8,10 @@ use gavel_contract::{
 };
 use gavel_types::limits::BURST;
 use gavel_types::{
-    Body, BusinessRejectReason, Command, Index, InstrumentQuery, LogRecord, Memo, Nanos,
-    RejectedMessage, Report, SeqNo, SessionSlot, SessionUuid, Stamp, TermRun,
+    Body, Command, Index, InstrumentQuery, LogRecord, Memo, Nanos, RejectedMessage, Report, SeqNo,
+    SessionSlot, SessionUuid, Stamp, TermRun,
 };
-use gavel_wire::client::{business_reject, refusal};
+use gavel_wire::client::business_reject;
 
 impl<M: OrderMachine> Machine for Sessioned<M> {
     fn apply(&mut self, record: &LogRecord, out: &mut impl Outbox) -> StepResult {
@@ -70,6 +70,7 @@ impl<M: OrderMachine> Machine for Sessioned<M> {
         self.machine.memory_bytes()
             + self.sessions.capacity() * size_of::<super::Session>()
             + self.by_uuid.capacity() * size_of::<(SessionUuid, SessionSlot)>()
+            + self.by_conn.capacity() * size_of::<(gavel_types::ConnId, SessionSlot)>()
             + self.free.capacity() * size_of::<SessionSlot>()
             + self.deadlines.memory_bytes()
             + self.moves.memory_bytes()
@@ -389,8 +390,7 @@ impl<M: OrderMachine> Sessioned<M> {
         }
         let right = Right::of(body).expect("the machine answers it");
         if !self.sessions[record.command.session.0 as usize].may(right) {
-            let why = refusal(&record.command, BusinessRejectReason::NotAuthorized);
-            self.refuse(record, &why, out);
+            self.refuse_role(record, right, out);
             return StepResult::Done;
         }
         if right != Right::Trade

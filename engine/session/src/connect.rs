@@ -22,7 +22,12 @@ impl<M: OrderMachine> Sessioned<M> {
     /// Handles AdminStart. A new leader has no connections, so every session is disconnected, and
     /// all cancel-on-disconnect and expiry timers restart (SAFETY 21).
     pub(super) fn start(&mut self, stamp: Stamp, start: &AdminStart) -> StepResult {
+        let had_shares = self.has_shares();
         self.note_who_is_away(stamp, start);
+        if self.has_shares() && !had_shares {
+            self.upgrade_register();
+        }
+        self.by_conn.clear();
         self.drop_staged();
         self.idle_expiry_ns = start.idle_expiry_ms.saturating_mul(1_000_000);
         for slot in (0..self.sessions.len() as u32).map(SessionSlot) {
@@ -91,7 +96,9 @@ impl<M: OrderMachine> Sessioned<M> {
             }
             Ok(_) => NegotiationRejectCode::DuplicateId,
             Err(_) if uuid == SessionUuid::default() => NegotiationRejectCode::Unspecified,
-            Err(_) if !self.finds_room(stamp.time, ask) => NegotiationRejectCode::NoRoom,
+            Err(_) if !self.fits_share(stamp.time, ask) || !self.finds_room(stamp.time, ask) => {
+                NegotiationRejectCode::NoRoom
+            }
             Err(_) => {
                 self.create(stamp, ask, out);
                 return StepResult::Done;
@@ -184,6 +191,9 @@ impl<M: OrderMachine> Sessioned<M> {
         if session.conn.is_some() {
             return refuse(EstablishmentRejectCode::AlreadyEstablished);
         }
+        if !self.fits_connections(session, ask.role) {
+            return refuse(EstablishmentRejectCode::SessionBlocked);
+        }
         if ask.next_seq.0 > session.expected_seq.0.saturating_add(GAP_MAX) {
             return refuse(EstablishmentRejectCode::Unspecified);
         }
@@ -206,6 +216,8 @@ impl<M: OrderMachine> Sessioned<M> {
     ) {
         let cod_at = self.sessions[slot.0 as usize].cod_at;
         let reads_notices = self.has_register() && ask.reads_notices == 1;
+        let at = self.by_conn.partition_point(|other| *other < (ask.conn, slot));
+        self.by_conn.insert(at, (ask.conn, slot));
         self.change(slot, |session| {
             session.conn = Some(ask.conn);
             session.key_id = ask.key_id;
@@ -253,7 +265,7 @@ impl<M: OrderMachine> Sessioned<M> {
         gone: &DisconnectSession,
         out: &mut impl Outbox,
     ) -> StepResult {
-        let slot = self.slot_of(gone.conn);
+        let slot = self.unbind(gone.conn);
         if let Some(slot) = slot {
             let covers = match gone.cause {
                 DisconnectCause::Terminated => COD_ON_TERMINATE,

@@ -27,7 +27,7 @@
 //!
 //! A session with risk limits or a kill switch is not evicted, and expires into a *dormant* one:
 //! it keeps its slot and those controls, and a Negotiate with its id begins it anew.
-//! A FIX session of the register is neither evicted nor expires.
+//! A FIX session of the register is neither evicted nor expires, unless its firm has left.
 //!
 //! These timers run on log time and fire on Tick records only. A new leader restarts them, because
 //! clients could not reconnect during the outage (SAFETY 21). The inner machine's time advances on
@@ -164,6 +164,8 @@ pub struct Session {
     pub is_dormant: bool,
     /// False only if all its live orders are for accounts that it may trade for now.
     pub may_have_strays: bool,
+    /// Its reports hold the sequence numbers of a FIX session of the register, so it must not end.
+    pub is_kept: bool,
 }
 
 impl Session {
@@ -189,6 +191,7 @@ impl Session {
         is_subscribed: false,
         is_dormant: false,
         may_have_strays: false,
+        is_kept: false,
     };
 
     fn new(uuid: SessionUuid) -> Self {
@@ -224,6 +227,8 @@ pub struct Sessioned<M> {
     sessions: Vec<Session>,
     /// (uuid, slot), ascending by uuid.
     by_uuid: Vec<(SessionUuid, SessionSlot)>,
+    /// The connected sessions, ascending.
+    by_conn: Vec<(ConnId, SessionSlot)>,
     /// Free slots, descending, so that the lowest is used first.
     free: Vec<SessionSlot>,
     deadlines: Deadlines,
@@ -261,6 +266,7 @@ impl<M: OrderMachine> Sessioned<M> {
             machine,
             sessions: Vec::with_capacity(places),
             by_uuid: Vec::with_capacity(places),
+            by_conn: Vec::with_capacity(places),
             free: Vec::with_capacity(places),
             deadlines: Deadlines::new(places),
             places: plan.places(),
@@ -271,7 +277,7 @@ impl<M: OrderMachine> Sessioned<M> {
             moves: moves::Moves::new(places),
             register: Register::new(M::HAS_VENUE),
             turns: Turns::new(),
-            notices: Notices::default(),
+            notices: Notices::new(places),
             term_runs: Vec::with_capacity(TERM_RUNS_MAX),
             applied: Index(0),
             pause: None,
@@ -316,6 +322,12 @@ impl<M: OrderMachine> Sessioned<M> {
     #[must_use]
     pub fn has_register(&self) -> bool {
         self.regime.rules >= RulesVersion::REGISTER
+    }
+
+    /// True if the rules in force have firms' shares of tables, and reserves for operators' stops.
+    #[must_use]
+    pub fn has_shares(&self) -> bool {
+        self.regime.rules >= RulesVersion::BOUNDED
     }
 
     /// The venue's register; empty under older rules.
@@ -418,9 +430,10 @@ impl<M: OrderMachine> Sessioned<M> {
         self.deadlines.change(slot, before, session.due());
     }
 
-    /// The slot of the session that `conn` carries.
-    fn slot_of(&self, conn: ConnId) -> Option<SessionSlot> {
-        let found = self.sessions.iter().position(|session| session.conn == Some(conn));
-        found.map(|slot| SessionSlot(slot as u32))
+    /// Takes `conn` out of the connected sessions, and returns the slot of the one that it carried.
+    fn unbind(&mut self, conn: ConnId) -> Option<SessionSlot> {
+        let at = self.by_conn.partition_point(|(other, _)| *other < conn);
+        self.by_conn.get(at).filter(|(own, _)| *own == conn)?;
+        Some(self.by_conn.remove(at).1)
     }
 }

@@ -1,15 +1,17 @@
-//! Evicts idle sessions when all slots are taken.
+//! Evicts idle sessions when all slots are taken, and holds each firm to its share of sessions and
+//! connections.
 //!
 //! Inputs -> outputs: a Negotiate -> whether a slot is free after eviction.
 //! Invariants: a session with a connection or a live order is never evicted; none is evicted unless
 //! that makes room; reserved slots go to operators only.
-//! Limits: scans every session, but only when all slots are taken.
+//! Limits: scans every session, but only when the slots are crowded or the firm has a fixed share.
 //! Not here: expiry by timer (timers.rs).
 
 use super::{AWAITED_NS, Session, Sessioned};
 use gavel_contract::{BadState, OrderMachine};
 use gavel_types::{
-    Identity, Nanos, NegotiateSession, Regime, RulesVersion, SessionSlot, VenueLimits,
+    Identity, KeyRole, Nanos, NegotiateSession, Regime, RulesVersion, SessionSlot, Share,
+    VenueLimits,
 };
 
 impl<M: OrderMachine> Sessioned<M> {
@@ -55,10 +57,10 @@ impl<M: OrderMachine> Sessioned<M> {
         if !self.gives_way() {
             return false;
         }
-        let idle = self.idle(now).count();
         let who = Identity { key_id: ask.key_id, role: ask.role };
         // More than one eviction is needed if operators' sessions have exceeded the ordinary limit.
         let needed = known + 1 - most;
+        let idle = self.idle(now).take(needed).count();
         let leave = if idle >= needed {
             needed
         } else if !who.is_operator(&ask.uuid) {
@@ -71,20 +73,87 @@ impl<M: OrderMachine> Sessioned<M> {
             return false;
         };
         for _ in 0..leave {
-            let first = self
-                .idle(now)
-                .min_by_key(|(slot, session)| (!session.is_finished, session.away_since, *slot));
+            let first = self.idle(now).min_by_key(|(slot, session)| eviction_rank(*slot, session));
             let (slot, _) = first.expect("as many are idle as were counted");
             self.forget(slot);
         }
         true
     }
 
+    /// True if the key's firm may have another session, after evicting an idle one of its own if
+    /// necessary. Other firms' idle sessions count as free room. Operators are exempt, and so are
+    /// FIX sessions, which only an operator adds.
+    pub(super) fn fits_share(&mut self, now: Nanos, ask: &NegotiateSession) -> bool {
+        if !self.has_shares() || ask.role.may_steer() || self.is_fix(&ask.uuid) {
+            return true;
+        }
+        let (firm, known) = (self.firm_of_key(ask.key_id), self.by_uuid.len() as u32);
+        let share = self.register.share(firm, |it| it.sessions);
+        let mut free = self.sessions_max.saturating_sub(known);
+        if share.admits(known, free) {
+            return true;
+        }
+        let (mut held, mut own) = (0, None);
+        for (slot, session) in (0..).map(SessionSlot).zip(&self.sessions) {
+            held += u32::from(session.firm == firm);
+            if !self.is_idle(now, slot) {
+                continue;
+            }
+            let rank = eviction_rank(slot, session);
+            if session.firm == firm {
+                own = Some(own.map_or(rank, |first| rank.min(first)));
+            } else {
+                free += 1;
+            }
+        }
+        if share.admits(held, free) {
+            return true;
+        }
+        // Operators' sessions may exceed the ordinary limit, so that one eviction is not enough.
+        if let Some((.., slot)) = own.filter(|_| known <= self.sessions_max + free) {
+            self.forget(slot);
+            return true;
+        }
+        false
+    }
+
+    /// True if the session's firm may have another connection. The exemptions are those of
+    /// [`Self::fits_share`].
+    pub(super) fn fits_connections(&self, session: &Session, role: KeyRole) -> bool {
+        if !self.has_shares() || role.may_steer() || self.is_fix(&session.uuid) {
+            return true;
+        }
+        let most = self.register.settings().map_or(0, |it| it.connections_max);
+        let share = match self.register.share(session.firm, |it| it.connections) {
+            // The share of sessions leaves connections free.
+            Share::Default if most == 0 => Share::Unlimited,
+            share => share,
+        };
+        let is_own =
+            |(_, slot): &&(_, SessionSlot)| self.sessions[slot.0 as usize].firm == session.firm;
+        let all = self.by_conn.len() as u32;
+        let free = most.saturating_sub(all);
+        share.admits(all, free)
+            || share.admits(self.by_conn.iter().filter(is_own).count() as u32, free)
+    }
+
+    /// True if an ordinary slot is free, or will be after evictions at any time.
+    pub(super) fn has_sure_room(&self) -> bool {
+        let needed = (self.by_uuid.len() + 1).saturating_sub(self.sessions_max as usize);
+        self.idle(Nanos(0)).take(needed).count() == needed
+    }
+
+    /// True if the session in this slot is not free, and cannot be evicted once it has had time to
+    /// establish.
+    #[must_use]
+    pub fn is_pinned(&self, slot: SessionSlot) -> bool {
+        self.sessions[slot.0 as usize].is_negotiated() && !self.is_idle(super::NEVER, slot)
+    }
+
     /// True if the session must not end: it has live orders, or its reports hold the sequence
     /// numbers of a FIX session of the register.
     pub(super) fn is_needed(&self, slot: SessionSlot) -> bool {
-        self.machine.live_orders(slot) > 0
-            || self.register.fix_session(&self.sessions[slot.0 as usize].uuid).is_some()
+        self.sessions[slot.0 as usize].is_kept || self.machine.live_orders(slot) > 0
     }
 
     /// True if the session keeps its slot for the sake of its limits or its kill switch.
@@ -100,12 +169,14 @@ impl<M: OrderMachine> Sessioned<M> {
 
     /// The sessions that may be evicted.
     fn idle(&self, now: Nanos) -> impl Iterator<Item = (SessionSlot, &Session)> {
-        let slots = (0..).map(SessionSlot);
-        slots.zip(&self.sessions).filter(move |(slot, session)| {
-            let is_away = session.is_negotiated() && session.conn.is_none();
-            let is_on_its_way = session.is_awaited && now.since(session.away_since) < AWAITED_NS;
-            is_away && !is_on_its_way && !self.is_needed(*slot) && !self.is_held(*slot)
-        })
+        (0..).map(SessionSlot).zip(&self.sessions).filter(move |(slot, _)| self.is_idle(now, *slot))
+    }
+
+    fn is_idle(&self, now: Nanos, slot: SessionSlot) -> bool {
+        let session = &self.sessions[slot.0 as usize];
+        let is_away = session.is_negotiated() && session.conn.is_none();
+        let is_on_its_way = session.is_awaited && now.since(session.away_since) < AWAITED_NS;
+        is_away && !is_on_its_way && !self.is_needed(slot) && !self.is_held(slot)
     }
 
     /// Derives a session's disconnect time from its expiry time, for older rules that did not track
@@ -117,4 +188,9 @@ impl<M: OrderMachine> Sessioned<M> {
             expire_at => Nanos(expire_at.0.saturating_sub(patience_ns)),
         }
     }
+}
+
+/// Of the idle sessions, the one with the lowest rank is evicted first.
+fn eviction_rank(slot: SessionSlot, session: &Session) -> (bool, Nanos, SessionSlot) {
+    (!session.is_finished, session.away_since, slot)
 }

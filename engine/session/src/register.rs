@@ -8,9 +8,10 @@
 //! [`ChangeReceipt`].
 //! Invariants: a change applies whole, within its Commit record, or not at all. A new leader drops
 //! a change that has no Commit yet. Nothing here allocates but the readers that return owned data.
-//! Limits: [`REGISTER_ROWS_MAX`], [`CHANGE_STEPS_MAX`], [`NOTE_BYTES_MAX`], [`AUDIT_BYTES_MAX`].
+//! Limits: [`REGISTER_ROWS_MAX`], [`STOP_ROWS_MAX`], [`CHANGE_STEPS_MAX`], [`NOTE_BYTES_MAX`],
+//! [`AUDIT_BYTES_MAX`].
 //! Not here: time zones, files and the uniqueness of names. The node checks those before it drafts
-//! a change, and the change's revision makes sure that no other change came between.
+//! a change, and the change's revision makes sure that no other entry changed meanwhile.
 
 mod admission;
 mod audit;
@@ -18,7 +19,9 @@ mod check;
 mod commit;
 mod draft;
 mod notices;
+mod revisions;
 mod rows;
+mod session_control;
 mod state;
 mod turns;
 
@@ -29,16 +32,20 @@ pub use draft::Draft;
 pub(crate) use notices::Notices;
 pub(crate) use turns::Turns;
 
+use alloc::boxed::Box;
 use alloc::string::String;
 use alloc::vec::Vec;
 use audit::Trail;
 use commit::Staged;
-use gavel_types::limits::{AUDIT_BYTES_MAX, CHANGE_STEPS_MAX, NOTE_BYTES_MAX, REGISTER_ROWS_MAX};
+use gavel_types::limits::{
+    AUDIT_BYTES_MAX, CHANGE_STEPS_MAX, NOTE_BYTES_MAX, REGISTER_ROWS_MAX, STOP_ROWS_MAX,
+};
 use gavel_types::{
     Account, BustEntry, BustSide, CalendarId, FirmEntry, FirmId, FixEntry, InstrumentEntry,
-    KeyEntry, Listing, Nanos, SessionUuid, SettingsEntry, SymbolId, Table, TradingDay, TrdMatchId,
-    Turn, VenueCommand,
+    KeyEntry, Listing, Nanos, SessionUuid, SettingsEntry, Share, SharesEntry, Sharing, SymbolId,
+    Table, TradingDay, TrdMatchId, Turn, VenueCommand,
 };
+use revisions::Revisions;
 use rows::Rows;
 use zerocopy::{FromBytes, TryFromBytes};
 
@@ -48,8 +55,11 @@ pub struct Register {
     rows: Rows,
     trail: Trail,
     staged: Staged,
+    revisions: Box<Revisions>,
     /// True if a firm has an entry: orders' accounts are checked only then.
     pub(crate) has_firms: bool,
+    /// The firms that have not left.
+    active_firms: usize,
     receipt: Option<ChangeReceipt>,
 }
 
@@ -58,10 +68,12 @@ impl Register {
     pub(crate) fn new(has_room: bool) -> Self {
         let room = |most: usize| if has_room { most } else { 0 };
         Self {
-            rows: Rows::new(room(REGISTER_ROWS_MAX)),
+            rows: Rows::new(room(REGISTER_ROWS_MAX + STOP_ROWS_MAX)),
             trail: Trail::new(room(AUDIT_BYTES_MAX)),
             staged: Staged::new(room(CHANGE_STEPS_MAX), room(NOTE_BYTES_MAX)),
+            revisions: Box::new(Revisions::at(0)),
             has_firms: false,
+            active_firms: 0,
             receipt: None,
         }
     }
@@ -71,6 +83,24 @@ impl Register {
     #[must_use]
     pub fn revision(&self) -> u64 {
         self.trail.last
+    }
+
+    /// The steps of the change that has no Commit yet.
+    #[must_use]
+    pub fn staged_steps(&self) -> &[VenueCommand] {
+        &self.staged.steps
+    }
+
+    /// The rows in use.
+    #[must_use]
+    pub fn rows(&self) -> usize {
+        self.rows.len()
+    }
+
+    /// The date (UTC) of the newest audit entry, and the bytes that the entries of that date take.
+    #[must_use]
+    pub fn audit_bytes(&self) -> (TradingDay, usize) {
+        self.trail.latest_day
     }
 
     /// The outcome of the last Commit that this process applied to its end.
@@ -141,6 +171,30 @@ impl Register {
         self.first(Table::Firm, firm.0.into())
     }
 
+    /// The shares that are set for a firm.
+    #[must_use]
+    pub fn shares(&self, firm: FirmId) -> SharesEntry {
+        self.first(Table::Shares, firm.0.into()).unwrap_or_default()
+    }
+
+    /// True if firms have the default share of a table for which none is set.
+    #[must_use]
+    pub fn has_default_shares(&self) -> bool {
+        self.active_firms > 1 && self.settings().is_some_and(|it| it.sharing == Sharing::On)
+    }
+
+    /// A firm's share of the table that `set` picks.
+    pub(crate) fn share(&self, firm: FirmId, set: fn(&SharesEntry) -> u32) -> Share {
+        Share::of(set(&self.shares(firm)), firm != FirmId::NONE && self.has_default_shares())
+    }
+
+    /// Derives what follows from the firms' entries.
+    fn count_firms(&mut self) {
+        let firms = || self.rows.table(Table::Firm).filter_map(VenueCommand::read::<FirmEntry>);
+        (self.has_firms, self.active_firms) =
+            (firms().next().is_some(), firms().filter(|it| !it.has_left).count());
+    }
+
     /// A firm's accounts, in the order in which they were stored.
     pub fn accounts(&self, firm: FirmId) -> impl Iterator<Item = Account> + '_ {
         self.rows.entry(Table::Accounts, firm.0.into()).flat_map(accounts_in)
@@ -177,11 +231,14 @@ impl Register {
     }
 
     fn first<T: TryFromBytes>(&self, table: Table, id: u64) -> Option<T> {
-        self.rows.entry(table, id).next()?.read()
+        self.rows.first(table, id)?.read()
     }
 
     pub(crate) fn memory_bytes(&self) -> usize {
-        self.rows.memory_bytes() + self.trail.capacity + self.staged.memory_bytes()
+        self.rows.memory_bytes()
+            + self.trail.capacity
+            + self.staged.memory_bytes()
+            + size_of::<Revisions>()
     }
 }
 

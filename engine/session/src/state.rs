@@ -236,12 +236,14 @@ impl<M: OrderMachine> Sessioned<M> {
             self.sessions.push(session);
             if session.is_negotiated() {
                 self.by_uuid.push((session.uuid, slot));
+                self.by_conn.extend(session.conn.map(|conn| (conn, slot)));
             } else {
                 self.free.push(slot);
             }
         }
         self.free.reverse();
         self.by_uuid.sort_unstable();
+        self.by_conn.sort_unstable();
         let is_twice = self.by_uuid.windows(2).any(|pair| pair[0].0 == pair[1].0);
         need(!is_twice, "two sessions have the same id")?;
         self.deadlines.rebuild(&self.sessions);

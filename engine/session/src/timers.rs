@@ -141,13 +141,18 @@ impl<M: OrderMachine> Sessioned<M> {
             let expire_at = self.expiry(slot, now);
             self.change(slot, |session| session.expire_at = expire_at);
         } else if self.is_held(slot) {
-            self.change(slot, |session| {
-                (session.is_dormant, session.is_finished) = (true, true);
-                (session.reads_notices, session.is_subscribed) = (false, false);
-                (session.cod_at, session.expire_at) = (NEVER, NEVER);
-            });
+            self.make_dormant(slot);
         } else {
             self.forget(slot);
         }
+    }
+
+    /// Ends a session, apart from its limits and its kill switch.
+    pub(super) fn make_dormant(&mut self, slot: SessionSlot) {
+        self.change(slot, |session| {
+            (session.is_dormant, session.is_finished) = (true, true);
+            (session.reads_notices, session.is_subscribed) = (false, false);
+            (session.cod_at, session.expire_at) = (NEVER, NEVER);
+        });
     }
 }

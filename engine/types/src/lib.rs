@@ -26,6 +26,7 @@ mod regime;
 mod register;
 mod report;
 mod session;
+mod share;
 
 pub use command::FeedCommand;
 pub use command::{
@@ -61,7 +62,7 @@ pub use record::{LogRecord, Stamp};
 pub use regime::{NamedLimit, Regime, RulesVersion, VenueLimits};
 pub use register::{
     BustEntry, BustSide, FirmEntry, FixEntry, InstrumentEntry, KeyEntry, Listing, Name, ROW_BYTES,
-    SettingsEntry, Table, Turn,
+    SessionControl, SettingsEntry, SharesEntry, Sharing, Table, Turn,
 };
 pub use report::{
     BadReport, BusinessReject, CancelReject, ConnectionClosed, EstablishmentAccepted,
@@ -74,6 +75,7 @@ pub use report::{
 pub use session::{
     AckRule, ExecType, FlowType, Identity, IntakeReason, IntakeState, KeyRole, RetransmitRejectCode,
 };
+pub use share::Share;
 
 // Names of earlier releases. Client programs import them, so they stay.
 pub use session::{AckRule as AckRuleCode, KeyRole as Role};

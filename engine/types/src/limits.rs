@@ -50,14 +50,20 @@ pub const CALENDARS_MAX: u32 = 128;
 /// Most rows of the venue's register. An instrument takes one, a key two, 18 accounts one.
 pub const REGISTER_ROWS_MAX: usize = 98_304;
 
+/// Rows beyond [`REGISTER_ROWS_MAX`], reserved for stops: 16,384 busts of three rows each.
+pub const STOP_ROWS_MAX: usize = 49_152;
+
 /// Most steps of one change of the venue. Listing an instrument takes up to four.
 pub const CHANGE_STEPS_MAX: usize = 98_304;
 
 /// Most bytes of the note that says who made a change, and why.
 pub const NOTE_BYTES_MAX: usize = 16_384;
 
-/// The bytes of audit entries that the state keeps; the oldest are dropped first.
+/// The bytes of audit entries that the state keeps.
 pub const AUDIT_BYTES_MAX: usize = 2 << 20;
+
+/// The newest audit entries, which the state keeps whoever made them.
+pub const AUDIT_ENTRIES_KEPT: u64 = (AUDIT_BYTES_MAX / NOTE_BYTES_MAX / 2) as u64;
 
 /// Bytes of a command's body.
 pub const COMMAND_BODY_BYTES: usize = 88;

@@ -6,8 +6,9 @@
 
 use crate::order::code;
 use crate::{
-    Account, CalendarId, ClOrdId, ExecId, FirmId, KeyRole, Nanos, OrderId, Price, Qty, SessionUuid,
-    StpInstruction, SymbolId, TradingDay, TradingPhase,
+    Account, CalendarId, ClOrdId, ExecId, FirmId, KeyRole, KillScope, Nanos, OperatorAction,
+    OperatorCommand, OrderId, Price, Qty, RiskLimits, SessionSlot, SessionUuid, StpInstruction,
+    SymbolId, TradingDay, TradingPhase,
 };
 use zerocopy::{FromBytes, Immutable, IntoBytes, KnownLayout, TryFromBytes};
 
@@ -36,6 +37,21 @@ code! {
         Bust = 8,
         /// By [`SessionUuid::fix_id`]: a [`FixEntry`], then text that no rule reads.
         Fix = 9,
+        /// By firm: a [`SharesEntry`].
+        Shares = 10,
+    }
+}
+
+code! {
+    /// Whether firms have [`crate::Share::Default`] where no share is set for them.
+    #[derive(Default)]
+    Sharing {
+        /// They do not. The venue is older than shares, and no operator has chosen yet.
+        #[default]
+        Undecided = 0,
+        /// They do, while the venue has several firms.
+        On = 1,
+        Off = 2,
     }
 }
 
@@ -99,8 +115,11 @@ row! {
         calendar: CalendarId,
         /// Only a key of the register that is not revoked opens a session.
         requires_keys: bool,
+        sharing: Sharing,
         /// Must be zero.
-        reserved: [u8; 3],
+        reserved: [u8; 2],
+        /// The connections that firms share; 0 unless the primary has fewer of them than sessions.
+        connections_max: u32,
     }
 }
 row! {
@@ -127,6 +146,37 @@ row! {
         /// Must be zero.
         reserved: [u8; 2],
         name: Name<64>,
+    }
+}
+row! {
+    /// The shares that an operator has set for a firm; 0 where none is set.
+    #[derive(Default)]
+    SharesEntry {
+        /// Sessions, connected or not.
+        sessions: u32,
+        /// Sessions with a connection.
+        connections: u32,
+        /// Live orders.
+        orders: u32,
+        /// Price levels that it has opened where levels or pages were crowded.
+        levels: u32,
+        /// Counted positions, of the firm and of its accounts.
+        positions: u32,
+        /// Accounts that it owns.
+        accounts: u32,
+        /// Rows of the register that its accounts, keys and FIX sessions take.
+        rows: u32,
+    }
+}
+row! {
+    /// An operator's command for a session that is named by its id, and need not exist yet.
+    SessionControl {
+        /// For [`OperatorAction::SetLimits`]; otherwise zero.
+        limits: RiskLimits,
+        session: SessionUuid,
+        action: OperatorAction,
+        /// Must be zero.
+        reserved: [u8; 7],
     }
 }
 row! {
@@ -164,8 +214,10 @@ row! {
         qty: Qty,
         symbol: SymbolId,
         day: TradingDay,
+        /// The scale of `qty`. It counts only once the symbol has given up its definition.
+        qty_scale: u8,
         /// Must be zero.
-        reserved: [u8; 2],
+        reserved: u8,
     }
 }
 row! {
@@ -199,6 +251,15 @@ row! {
 }
 
 const _: () = assert!(ROW_BYTES.is_multiple_of(size_of::<Turn>()));
+
+impl SessionControl {
+    /// The same command for the session's slot.
+    #[must_use]
+    pub const fn command(&self, slot: SessionSlot) -> OperatorCommand {
+        let (Self { limits, action, .. }, scope) = (*self, KillScope::Session);
+        OperatorCommand { request_id: 0, limits, target: slot.0, scope, action, reserved: [0; 2] }
+    }
+}
 
 impl Turn {
     /// The instant, in log time.

@@ -31,6 +31,6 @@ pub use feed_day::feed_day;
 pub use plan::{
     COUNTING, Context, NAME_BYTES_MAX, Plan, Seed, SeedPlan, arrival, closed, plan, renewal,
 };
-pub use show::{calendars, firms, keys, show};
+pub use show::{calendars, firms, keys, shares, show};
 pub use state::{ClientKey, FixInForce, InForce};
 pub use units::{instant, parse_quantity, quantity};

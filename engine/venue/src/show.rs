@@ -5,12 +5,13 @@ use crate::state::{ClientKey, FirmInForce, InForce};
 use crate::units::{instant, price, quantity};
 use gavel_admin::model::{
     self, AccountLimits, CalendarState, Calendars, Firm, FirmState, Firms, Instrument, Key, Keys,
-    LimitChange, Listing, VenueFile, VenueSettings,
+    LimitChange, Listing, Shares, VenueFile, VenueSettings,
 };
 use gavel_book::SymbolSettings;
 use gavel_config::stp_name;
 use gavel_types::{
-    BandAction, Decimal, KeyRole, Nanos, Price, RiskLimits, StpInstruction, TradingPhase,
+    BandAction, Decimal, KeyRole, Nanos, Price, RiskLimits, SharesEntry, StpInstruction,
+    TradingPhase,
 };
 use std::collections::BTreeMap;
 
@@ -131,10 +132,25 @@ pub(crate) fn firm(own: &FirmInForce) -> Firm {
     }
 }
 
-pub(crate) fn limits(limits: &RiskLimits) -> LimitChange {
-    fn if_set<T: Default + PartialEq>(value: T) -> Option<T> {
-        (value != T::default()).then_some(value)
+/// The shares that are set for a firm.
+#[must_use]
+pub fn shares(entry: &SharesEntry) -> Shares {
+    Shares {
+        sessions: if_set(entry.sessions),
+        connections: if_set(entry.connections),
+        orders: if_set(entry.orders),
+        levels: if_set(entry.levels),
+        positions: if_set(entry.positions),
+        accounts: if_set(entry.accounts),
+        rows: if_set(entry.rows),
     }
+}
+
+fn if_set<T: Default + PartialEq>(value: T) -> Option<T> {
+    (value != T::default()).then_some(value)
+}
+
+pub(crate) fn limits(limits: &RiskLimits) -> LimitChange {
     LimitChange {
         qty_max: if_set(limits.qty_max.0),
         notional_max: if_set(limits.notional_max).map(|it| Decimal(it.into()).to_string().into()),

@@ -179,6 +179,31 @@ entries! {
         limits: LimitChange,
     }
 
+    /// The most that a firm may hold of the tables that all firms use; 0 removes a share.
+    Shares {
+        /// Sessions, connected or not. FIX sessions count, and are never refused.
+        #[schemars(range(max = u32::MAX))]
+        sessions: u32,
+        /// Sessions with a connection.
+        #[schemars(range(max = u32::MAX))]
+        connections: u32,
+        /// Live orders.
+        #[schemars(range(max = u32::MAX))]
+        orders: u32,
+        /// Price levels that it opens while their ladder, or the pages, are three quarters full.
+        #[schemars(range(max = u32::MAX))]
+        levels: u32,
+        /// Counted positions, of the firm and of its accounts.
+        #[schemars(range(max = u32::MAX))]
+        positions: u32,
+        /// Accounts that it owns.
+        #[schemars(range(max = u32::MAX))]
+        accounts: u32,
+        /// Rows of the register that its accounts, keys and FIX sessions take.
+        #[schemars(range(max = u32::MAX))]
+        rows: u32,
+    }
+
     /// The limits of one account.
     AccountLimits {
         /// The account (tag 1).

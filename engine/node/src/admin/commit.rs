@@ -15,6 +15,7 @@ use gavel_session::register::{ChangeReceipt, Draft};
 use gavel_types::limits::{CHANGE_STEPS_MAX, NOTE_BYTES_MAX, REGISTER_ROWS_MAX};
 use gavel_types::{SteeringResult, SymbolId, VenueStep};
 use gavel_venue::InForce;
+use std::hash::{BuildHasher, BuildHasherDefault, DefaultHasher};
 
 /// The bytes of a note that are kept free for the line that counts the changes left out.
 const REST_BYTES: usize = 64;
@@ -25,6 +26,11 @@ impl Service {
         self.monitor().readers.executor.last.counts.has_register
     }
 
+    /// True if the matching rules in force have shares, and name a session by its id.
+    pub(super) fn has_shares(&self) -> bool {
+        self.monitor().readers.executor.last.counts.has_shares
+    }
+
     /// Refuses unless this node is the primary, under matching rules that have the register.
     pub(super) fn require_register(&self) -> Result<(), Problem> {
         self.require_primary()?;
@@ -32,7 +38,7 @@ impl Service {
     }
 
     /// Logs the draft, and waits until it is applied and committed. The receipt says whether the
-    /// machine took it; with a `revision`, it does not if another change came first.
+    /// machine took it; with a `revision`, it does not if what it depends on has changed since.
     pub(super) fn commit(
         &self,
         draft: &Draft,
@@ -50,7 +56,8 @@ impl Service {
         let mut ring = lock(&self.commands);
         let (request_id, term) =
             (self.clock.now().utc.0, self.monitor().replication(&self.start).term);
-        for command in draft.commands(request_id, revision, &encode(note)) {
+        let author = BuildHasherDefault::<DefaultHasher>::default().hash_one(&note.user);
+        for command in draft.commands_by(author, request_id, revision, &encode(note)) {
             // Without its last record, the change has no effect.
             wait_closely(CHANGE_TIMEOUT, || ring.has_room(1).then_some(())).ok_or_else(|| {
                 Problem::conflict("busy", "The log takes no records. See /healthz.")
@@ -84,7 +91,8 @@ pub(super) fn refusal(why: ChangeRefusal, venue: &InForce) -> Problem {
             format!("The change has more than {CHANGE_STEPS_MAX} steps. Apply it in parts."),
         ),
         ChangeRefusal::RegisterFull => {
-            ("no_room", format!("The register would have more than {REGISTER_ROWS_MAX} rows."))
+            let cure = "Remove FIX sessions, or their names of accounts";
+            ("no_room", format!("The register would have more than {REGISTER_ROWS_MAX} rows. {cure}."))
         }
         ChangeRefusal::Moving(symbol) => (
             "symbol_moved",
@@ -100,6 +108,12 @@ pub(super) fn refusal(why: ChangeRefusal, venue: &InForce) -> Problem {
         ChangeRefusal::Refused { step: Control | Put, why: NoRoom, .. } => (
             "no_room",
             "The table of accounts is full. Raise book.accounts_max and restart.".into(),
+        ),
+        ChangeRefusal::Refused { step: VenueStep::SessionControl, why: NoRoom, .. } => (
+            "no_room",
+            "The session has not logged on, and the table of sessions has no slot for it. Stop its \
+             firm, revoke its key or disable it; or raise sessions.sessions_max and restart."
+                .into(),
         ),
         ChangeRefusal::Refused { id, why: OrdersLive, .. } => {
             let symbol = venue.label(SymbolId(id as u32));

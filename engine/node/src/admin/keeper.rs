@@ -194,7 +194,7 @@ impl Keeper {
     fn refresh(&mut self) {
         let (service, venue, after) = (&self.service, self.service.in_force(), self.scanned);
         let sample = service.monitor().readers.executor.last.counts;
-        if (sample.revision, sample.has_register) == (after, venue.has_register) {
+        if sample.changed_at <= after && sample.has_register == venue.has_register {
             return;
         }
         let symbols = Arc::clone(&service.configured);

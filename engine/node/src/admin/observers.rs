@@ -205,7 +205,9 @@ pub(crate) struct ExecutorSample {
     pub(super) receipt: Option<Receipt>,
     pub(super) change: Option<ChangeReceipt>,
     pub(super) has_register: bool,
-    pub(super) revision: u64,
+    pub(super) has_shares: bool,
+    /// The revision at which the venue changed last.
+    pub(super) changed_at: u64,
     pub(super) feed: gavel_session::FeedStatus,
     pub(super) next_thaw: Option<(Nanos, MoveCommand)>,
     pub(super) ring: Occupancy,
@@ -251,7 +253,8 @@ impl Observer<Executor<Book>> for ExecutorObserver {
             // Until its first AdminStart record, a machine has the build's matching rules, not the
             // log's.
             has_register: machine.has_register() && machine.regime().has_limits(),
-            revision: machine.register().revision(),
+            has_shares: machine.has_shares() && machine.regime().has_limits(),
+            changed_at: machine.changed_at().0,
             feed: machine.feed(),
             next_thaw: machine.next_thaw(),
             ring: executor.occupancy(),

@@ -51,9 +51,11 @@ impl Service {
         let venue = self.read_register(how)?;
         let (entries, first, last) = self.ask(move |machine| {
             let (register, last) = (machine.register(), machine.register().revision());
-            let after = after.unwrap_or(last.saturating_sub(ENTRIES_MAX as u64));
+            // Numbers have gaps where the trail was thinned, so the newest entries are counted.
+            let older = || register.audit(0).count().saturating_sub(ENTRIES_MAX);
+            let (after, skipped) = after.map_or_else(|| (0, older()), |after| (after, 0));
             let first = register.audit(0).next().map_or(last + 1, |entry| entry.number);
-            (register.audit(after).take(ENTRIES_MAX).collect::<Vec<_>>(), first, last)
+            (register.audit(after).skip(skipped).take(ENTRIES_MAX).collect::<Vec<_>>(), first, last)
         })?;
         let entries = entries.into_iter().map(|entry| document(entry, &venue)).collect();
         Ok(VenueAudit { entries, first, last })
@@ -66,20 +68,27 @@ pub fn document(
     AuditEntry { number, stamp, cause }: AuditEntry,
     venue: &InForce,
 ) -> VenueAuditEntry {
+    let of_key = |key_id, summary| Note {
+        user: match venue.keys.get(&key_id) {
+            Some(key) => format!("key {key_id} ({})", key.key.name),
+            None => "a client without a key".into(),
+        },
+        request: "order port".into(),
+        summary,
+        ..Note::default()
+    };
     let note = match cause {
         AuditCause::Change(bytes) => serde_json::from_slice(&bytes).unwrap_or_else(|_| Note {
             summary: String::from_utf8_lossy(&bytes).into(),
             ..Note::default()
         }),
-        AuditCause::Request { key_id, command } => Note {
-            user: match venue.keys.get(&key_id) {
-                Some(key) => format!("key {key_id} ({})", key.key.name),
-                None => "a client without a key".into(),
-            },
-            request: "order port".into(),
-            summary: format!("Asked for {}.", request(&command, venue)),
-            ..Note::default()
-        },
+        AuditCause::Request { key_id, command } => {
+            of_key(key_id, format!("Asked for {}.", request(&command, venue)))
+        }
+        AuditCause::Refused { key_id, command } => {
+            let asked = request(&command, venue);
+            of_key(key_id, format!("Asked for {asked}, and was refused for its role."))
+        }
     };
     VenueAuditEntry { number, index: stamp.index.0, time: instant(stamp.time), note }
 }

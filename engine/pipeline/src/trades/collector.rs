@@ -11,9 +11,9 @@ use alloc::vec::Vec;
 use gavel_contract::{Machine, OrderMachine, Outbox, SymbolSpec};
 use gavel_session::Sessioned;
 use gavel_types::{
-    Account, Body, BustEntry, BustSide, CalendarId, CommandKind, ExecTrade, LogRecord, Name, Nanos,
-    Qty, Report, ReportBody, SessionSlot, Side, Stamp, SymbolId, Table, TradingDay, TrdMatchId,
-    VenueStep,
+    Account, Body, BustEntry, BustSide, CalendarId, CommandKind, DefineSymbol, ExecTrade,
+    LogRecord, Name, Nanos, Qty, Report, ReportBody, SessionSlot, Side, Stamp, SymbolId, Table,
+    TradingDay, TrdMatchId, VenueStep,
 };
 
 /// The fills for which memory is kept between records. An auction may have many more.
@@ -59,8 +59,8 @@ pub struct Collector {
     names: SymbolNames,
     stamp: Option<Stamp>,
     fills: Vec<Fill>,
-    /// If the record may change the venue: the register's busts before it, ascending.
-    busts_before: Option<Vec<u64>>,
+    /// The trades that the record may bust, ascending. None of them was busted before.
+    busts: Vec<TrdMatchId>,
     /// If the record may change definitions: the scales before it. A new scale cancels all orders,
     /// so the record's trades have the old one.
     scales_before: BTreeMap<SymbolId, u8>,
@@ -117,7 +117,8 @@ impl Collector {
             let day = |id| Some((id, machine.register().turn_at(id, before)?.day));
             self.days_before.extend(calendars.filter_map(day));
         }
-        (self.stamp, self.busts_before) = (Some(record.stamp), None);
+        self.busts.clear();
+        self.stamp = Some(record.stamp);
         let kinds = [CommandKind::Venue, CommandKind::DefineSymbol].map(CommandKind::code);
         if kinds.contains(&record.command.kind) {
             self.note_state_before(machine, record);
@@ -131,9 +132,22 @@ impl Collector {
         match record.command.parse() {
             Ok(Body::DefineSymbol(new)) => self.scales_before.extend(scale(new.symbol)),
             Ok(Body::Venue(step)) if step.step == VenueStep::Commit => {
-                let symbols = (0..).map_while(|nth| book.nth_symbol(nth));
-                self.scales_before = symbols.filter_map(scale).collect();
-                self.busts_before = Some(machine.register().ids(Table::Bust).collect());
+                let register = machine.register();
+                for step in register.staged_steps() {
+                    match step.step {
+                        VenueStep::Define | VenueStep::Redefine => {
+                            self.scales_before
+                                .extend(step.read().and_then(|it: DefineSymbol| scale(it.symbol)));
+                        }
+                        VenueStep::Put if step.table == Table::Bust.code() => {
+                            self.busts.push(TrdMatchId(step.id));
+                        }
+                        _ => {}
+                    }
+                }
+                self.busts.retain(|id| register.bust(*id).is_none());
+                self.busts.sort_unstable();
+                self.busts.dedup();
             }
             _ => {}
         }
@@ -153,11 +167,8 @@ impl Collector {
             visit(&Trade { nth, ..self.trade(machine, stamp, fills) });
             nth += 1;
         }
-        let Some(before) = &self.busts_before else { return };
-        let register = machine.register();
-        let new = register.ids(Table::Bust).filter(|id| before.binary_search(id).is_err());
-        for id in new.map(TrdMatchId) {
-            let Some((entry, sides)) = register.bust(id) else { continue };
+        for &id in &self.busts {
+            let Some((entry, sides)) = machine.register().bust(id) else { continue };
             visit(&Trade { nth, is_bust: true, ..self.named(machine, stamp, id, entry, sides) });
             nth += 1;
         }
@@ -191,7 +202,7 @@ impl Collector {
         let before = is_uncross
             .then(|| self.days_before.get(&machine.register().calendar_of(symbol)).copied());
         let day = before.flatten().unwrap_or_else(|| self.day(machine, symbol, time));
-        let entry = BustEntry { time, price, qty, symbol, day, reserved: [0; 2] };
+        let entry = BustEntry { time, price, qty, symbol, day, qty_scale: 0, reserved: 0 };
         let aggressor = if order.detail == b'Y' { order.side.code() } else { 0 };
         let (cum_qty, leaves_qty) =
             (fills.map(|it| it.body.order.cum_qty), fills.map(|it| it.body.order.leaves_qty));
@@ -205,7 +216,7 @@ impl Collector {
         machine: &Sessioned<M>,
         stamp: Stamp,
         id: TrdMatchId,
-        BustEntry { time, price, qty, symbol, day, .. }: BustEntry,
+        BustEntry { time, price, qty, symbol, day, qty_scale, .. }: BustEntry,
         sides: [BustSide; 2],
     ) -> Trade {
         let scale = || Some(machine.machine().symbol_state(symbol)?.definition.qty_scale);
@@ -224,7 +235,7 @@ impl Collector {
             symbol,
             nth: 0,
             day,
-            qty_scale: self.scales_before.get(&symbol).copied().or_else(scale).unwrap_or(0),
+            qty_scale: self.scales_before.get(&symbol).copied().or_else(scale).unwrap_or(qty_scale),
             aggressor: 0,
             is_bust: false,
             reserved: [0; 3],

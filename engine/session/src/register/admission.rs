@@ -6,6 +6,7 @@
 //! A FIX session has the rights of its entry, never those of the gateway's key.
 
 use super::check::allows;
+use super::revisions::Revisions;
 use crate::apply::Right;
 use crate::{Session, Sessioned, feed};
 use gavel_contract::{OrderMachine, Outbox, StepResult};
@@ -13,12 +14,57 @@ use gavel_types::limits::FIRMS_MAX;
 use gavel_types::{
     Account, Body, BusinessRejectReason, Command, EventKind, FirmId, InstrumentQuery, KeyRole,
     Listing, LogRecord, NewOrder, RejectedMessage, ReplaceOrder, Report, SessionSlot, SessionUuid,
-    SteeringReport, SteeringResult, Table, planted,
+    SteeringReport, SteeringResult, Table, VenueCommand, planted,
 };
 use gavel_wire::client::refusal;
 
 /// FIX tag of Account.
 const TAG_ACCOUNT: u32 = 1;
+
+/// The keys, FIX sessions and firms that a change names, as a set of bits in which ids may collide.
+struct Concerned([u64; 256]);
+
+impl Concerned {
+    /// With `is_all`, as under older rules, every session is concerned.
+    fn by(steps: &[VenueCommand], is_all: bool) -> Self {
+        let mut set = Self([0; _]);
+        if is_all || steps.iter().any(|it| it.table == Table::Settings.code()) {
+            return Self([u64::MAX; _]);
+        }
+        for step in steps {
+            match Table::from_code(step.table) {
+                Some(table @ (Table::Key | Table::Fix | Table::Firm)) => set.add(table, step.id),
+                // Sessions without a firm trade for the accounts that no firm has.
+                Some(Table::Accounts) => {
+                    [0, step.id].into_iter().for_each(|id| set.add(Table::Firm, id))
+                }
+                _ => {}
+            }
+        }
+        set
+    }
+
+    fn may_include(&self, session: &Session) -> bool {
+        self.has(Table::Key, session.key_id)
+            || self.has(Table::Firm, session.firm.0.into())
+            || session.uuid.fix_id().is_some_and(|id| self.has(Table::Fix, id))
+    }
+
+    fn add(&mut self, table: Table, id: u64) {
+        let (word, bit) = self.place(table, id);
+        self.0[word] |= bit;
+    }
+
+    fn has(&self, table: Table, id: u64) -> bool {
+        let (word, bit) = self.place(table, id);
+        self.0[word] & bit != 0
+    }
+
+    fn place(&self, table: Table, id: u64) -> (usize, u64) {
+        let at = id.wrapping_mul(5).wrapping_add(table.code().into());
+        ((at / 64 % self.0.len() as u64) as usize, 1 << (at % 64))
+    }
+}
 
 impl<M: OrderMachine> Sessioned<M> {
     /// The role that a key, which the authenticator has verified with `role`, has in a session.
@@ -46,7 +92,7 @@ impl<M: OrderMachine> Sessioned<M> {
     }
 
     /// True if the id is that of a FIX session, in the register or not.
-    pub(super) fn is_fix(&self, session: &SessionUuid) -> bool {
+    pub(crate) fn is_fix(&self, session: &SessionUuid) -> bool {
         session.fix_id().is_some() && self.has_register()
     }
 
@@ -56,11 +102,14 @@ impl<M: OrderMachine> Sessioned<M> {
         let Session { uuid, key_id, .. } = self.sessions[slot];
         let entry = self.register.fix_session(&uuid);
         let firm = entry.map_or_else(|| self.firm_of_key(key_id), |entry| entry.firm);
-        let account = self.register.firm(firm).map_or(Account(0), |it| it.default_account);
-        (self.sessions[slot].firm, self.sessions[slot].default_account) = (firm, account);
+        let own = self.register.firm(firm);
+        let has_left = self.has_shares() && own.is_some_and(|it| it.has_left);
+        let session = &mut self.sessions[slot];
+        (session.firm, session.is_kept) = (firm, entry.is_some() && !has_left);
+        session.default_account = own.map_or(Account(0), |it| it.default_account);
     }
 
-    fn firm_of_key(&self, key_id: u64) -> FirmId {
+    pub(crate) fn firm_of_key(&self, key_id: u64) -> FirmId {
         self.register.key(key_id).map_or(FirmId::NONE, |key| key.firm)
     }
 
@@ -72,8 +121,10 @@ impl<M: OrderMachine> Sessioned<M> {
         session.key_id == key_id || is_of_firm && role.may_trade() || self.is_fix(&session.uuid)
     }
 
-    /// Gives each session the firm and the role that its key has now, and notes possible strays.
+    /// Gives each session that the staged change concerns the firm and the role that its key has
+    /// now, and notes possible strays.
     pub(super) fn review_sessions(&mut self) {
+        let concerned = Concerned::by(&self.register.staged.steps, !self.has_shares());
         let mut regrouped = [false; FIRMS_MAX as usize + 1];
         for step in
             self.register.staged.steps.iter().filter(|it| it.table == Table::Accounts.code())
@@ -84,7 +135,7 @@ impl<M: OrderMachine> Sessioned<M> {
         }
         for at in 0..self.sessions.len() {
             let Session { uuid, key_id, role, firm, may_have_strays, .. } = self.sessions[at];
-            if self.sessions[at].is_negotiated() {
+            if self.sessions[at].is_negotiated() && concerned.may_include(&self.sessions[at]) {
                 self.join_firm(at);
                 if !planted!(self, RevokedKeyTrades) {
                     self.sessions[at].role =
@@ -154,6 +205,36 @@ impl<M: OrderMachine> Sessioned<M> {
         StepResult::Done
     }
 
+    /// Adds an administrative request to the audit trail.
+    fn note_request(&mut self, LogRecord { stamp, command }: &LogRecord, body: &Body<'_>) {
+        let (key_id, is_shared) =
+            (self.sessions[command.session.0 as usize].key_id, self.has_shares());
+        self.register.trail.add_request(*stamp, key_id, command, is_shared);
+        if is_shared {
+            self.register.revisions.note_request(self.register.trail.last, body);
+        }
+    }
+
+    /// Refuses a request that the session's role does not allow, and audits an administrative one.
+    #[cold]
+    pub(crate) fn refuse_role(&mut self, record: &LogRecord, right: Right, out: &mut impl Outbox) {
+        let LogRecord { stamp, command } = record;
+        if right == Right::Steer && self.has_shares() {
+            let key_id = self.sessions[command.session.0 as usize].key_id;
+            self.register.trail.add_refused(*stamp, key_id, command);
+        }
+        self.refuse(record, &refusal(command, BusinessRejectReason::NotAuthorized), out);
+    }
+
+    /// The revision at which the venue changed last, and that at which the register's entries did.
+    /// Under older rules, both are the newest.
+    #[must_use]
+    pub fn changed_at(&self) -> (u64, u64) {
+        let (Revisions { any, entries, .. }, last) =
+            (&*self.register.revisions, self.register.revision());
+        if self.has_shares() { (*any, *entries) } else { (last, last) }
+    }
+
     /// Handles the part of a query or an administrative request that concerns the register.
     /// Returns `None` if the inner machine is to answer it.
     #[cold]
@@ -171,7 +252,7 @@ impl<M: OrderMachine> Sessioned<M> {
                 return Some(self.list(record, query, out));
             }
             Body::OrderStatus(_) => return None,
-            _ => self.register.trail.add_request(stamp, session.key_id, command),
+            _ => self.note_request(record, body),
         }
         match body {
             Body::SetPhase(asked) if !allows(self.register.listing(asked.symbol), asked.phase) => {

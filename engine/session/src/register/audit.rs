@@ -1,13 +1,17 @@
 //! The audit trail of what changed the venue through the log. It is part of the state, so it is the
 //! same on every node, and a snapshot's checksums protect both its ends.
 //!
-//! Invariants: entries are numbered 1, 2, 3 ... without a gap.
-//! Limits: the capacity given; the oldest entries are dropped first, and stay only in the log.
+//! Invariants: entries are numbered 1, 2, 3 ... and keep their numbers. The newest
+//! [`AUDIT_ENTRIES_KEPT`] are always there.
+//! Limits: the capacity given. A full trail drops the oldest entries of the *authors* (keys and
+//! admin users) that hold the most of it; before version 5 of the rules, the oldest of all. They
+//! stay only in the log.
 
 use alloc::collections::VecDeque;
 use alloc::vec::Vec;
 use gavel_contract::{BadState, StateSink, StateSource};
-use gavel_types::{Command, CommandKind, Stamp};
+use gavel_types::limits::AUDIT_ENTRIES_KEPT;
+use gavel_types::{Command, CommandKind, Stamp, TradingDay};
 use zerocopy::{FromBytes, FromZeros, Immutable, IntoBytes};
 
 /// One change of the venue.
@@ -26,67 +30,157 @@ pub enum AuditCause {
     Change(Vec<u8>),
     /// An administrative request on the order port, granted or not. The key is 0 without keys.
     Request { key_id: u64, command: Command },
+    /// Such a request, from a key whose role does not allow it.
+    Refused { key_id: u64, command: Command },
 }
 
 #[derive(Clone, Copy, FromBytes, IntoBytes, Immutable)]
 #[repr(C)]
 struct Head {
     stamp: Stamp,
-    key_id: u64,
+    /// A request's key, or a change's author. For a [`GAP`], how many entries it replaces.
+    author: u64,
     bytes: u32,
-    /// The code of [`CommandKind::Venue`] for a change, else that of the request.
+    /// The code of [`CommandKind::Venue`] for a change, that of a request, or [`GAP`].
     kind: u32,
 }
 
 const HEAD_BYTES: usize = size_of::<Head>();
+const CHANGE: u32 = CommandKind::Venue.code() as u32;
+/// Added to the kind of a request that was refused for its role.
+const REFUSED: u32 = 1 << 8;
+/// The kind of a head that stands for dropped entries between kept ones.
+const GAP: u32 = 1 << 9;
+/// Authors are counted in this many groups. Two that fall into one group have one share.
+const GROUPS: usize = 256;
+/// Thinning takes a pass over the trail, so it frees this part of the capacity at once.
+const THINNED_PART: usize = 16;
+
+impl Head {
+    fn size(&self) -> usize {
+        HEAD_BYTES + self.bytes as usize
+    }
+
+    /// How many entries it stands for.
+    fn entries(&self) -> u64 {
+        if self.kind == GAP { self.author } else { 1 }
+    }
+
+    fn group(&self) -> usize {
+        let author = self.author.wrapping_mul(2) | u64::from(self.kind == CHANGE);
+        (author.wrapping_mul(0x9E37_79B9_7F4A_7C15) >> 56) as usize % GROUPS
+    }
+}
 
 #[derive(Clone, Debug)]
 pub(super) struct Trail {
     /// Each entry's head, then its note or its command.
     bytes: VecDeque<u8>,
     pub(super) capacity: usize,
-    /// The number of entries that were dropped.
+    /// The number of entries before the first head.
     dropped: u64,
     /// The number of the newest entry.
     pub(super) last: u64,
+    /// The newest entry's date in UTC, and the bytes of that date's entries. No rule reads it.
+    pub(super) latest_day: (TradingDay, usize),
 }
 
 impl Trail {
     pub(super) fn new(capacity: usize) -> Self {
-        Self { bytes: VecDeque::with_capacity(capacity), capacity, dropped: 0, last: 0 }
+        let (bytes, latest_day) = (VecDeque::with_capacity(capacity), (TradingDay(0), 0));
+        Self { bytes, capacity, dropped: 0, last: 0, latest_day }
     }
 
-    pub(super) fn add_change(&mut self, stamp: Stamp, note: &[u8]) {
-        self.add(stamp, (CommandKind::Venue.code(), 0), note);
+    /// Adds a change. Without an author, it makes room as the rules before version 5 do.
+    pub(super) fn add_change(&mut self, stamp: Stamp, author: Option<u64>, note: &[u8]) {
+        let (bytes, is_shared) = (note.len() as u32, author.is_some());
+        self.add(Head { stamp, author: author.unwrap_or(0), bytes, kind: CHANGE }, note, is_shared);
     }
 
-    pub(super) fn add_request(&mut self, stamp: Stamp, key_id: u64, command: &Command) {
-        self.add(stamp, (command.kind, key_id), command.as_bytes());
+    /// Adds a request. Unless `is_shared`, it makes room as the rules before version 5 do.
+    pub(super) fn add_request(
+        &mut self,
+        stamp: Stamp,
+        key_id: u64,
+        command: &Command,
+        is_shared: bool,
+    ) {
+        self.add(request(stamp, key_id, command.kind.into()), command.as_bytes(), is_shared);
     }
 
-    fn add(&mut self, stamp: Stamp, (kind, key_id): (u8, u64), bytes: &[u8]) {
-        while self.bytes.len() + HEAD_BYTES + bytes.len() > self.capacity {
-            let Some(oldest) = self.head_at(0) else { return };
-            self.bytes.drain(..HEAD_BYTES + oldest.bytes as usize);
-            self.dropped += 1;
+    pub(super) fn add_refused(&mut self, stamp: Stamp, key_id: u64, command: &Command) {
+        self.add(
+            request(stamp, key_id, REFUSED | u32::from(command.kind)),
+            command.as_bytes(),
+            true,
+        );
+    }
+
+    fn add(&mut self, head: Head, bytes: &[u8], is_shared: bool) {
+        if is_shared && self.bytes.len() + head.size() > self.capacity {
+            self.thin();
         }
-        let head = Head { stamp, key_id, bytes: bytes.len() as u32, kind: kind.into() };
+        while self.bytes.len() + head.size() > self.capacity {
+            let Some(oldest) = self.head_at(0) else { return };
+            self.bytes.drain(..oldest.size());
+            self.dropped += oldest.entries();
+        }
         self.bytes.extend(head.as_bytes());
         self.bytes.extend(bytes);
         self.last += 1;
+        self.latest_day = with_entry(self.latest_day, &head);
+    }
+
+    /// Drops the oldest entries of the authors that hold the most, until those hold the same.
+    #[cold]
+    fn thin(&mut self) {
+        let old = self.last.saturating_sub(AUDIT_ENTRIES_KEPT).saturating_sub(self.dropped);
+        let bytes = self.bytes.make_contiguous();
+        let head_in =
+            |bytes: &[u8], at: usize| Head::read_from_prefix(&bytes[at..]).ok().map(|it| it.0);
+        let (mut held, mut end, mut seen) = ([0; GROUPS], 0, 0);
+        while let Some(head) = head_in(bytes, end).filter(|_| seen < old) {
+            held[head.group()] += if head.kind == GAP { 0 } else { head.size() };
+            (end, seen) = (end + head.size(), seen + head.entries());
+        }
+        let level = level_that_frees(&held, self.capacity / THINNED_PART);
+        let (mut read, mut written, mut gap) = (0, 0, 0);
+        while let Some(head) = head_in(bytes, read) {
+            let is_excess = head.kind != GAP && read < end && held[head.group()] > level;
+            if is_excess || head.kind == GAP {
+                held[head.group()] -= if is_excess { head.size() } else { 0 };
+                gap += head.entries();
+            } else {
+                // A gap's head is no larger than what it replaces, so it overwrites nothing unread.
+                if let author @ 1.. = core::mem::take(&mut gap) {
+                    let gap = Head { author, bytes: 0, kind: GAP, ..head };
+                    bytes[written..][..HEAD_BYTES].copy_from_slice(gap.as_bytes());
+                    written += HEAD_BYTES;
+                }
+                bytes.copy_within(read..read + head.size(), written);
+                written += head.size();
+            }
+            read += head.size();
+        }
+        assert!(gap == 0, "the newest entry is kept");
+        self.bytes.truncate(written);
     }
 
     /// The kept entries after the one with this number, oldest first.
     pub(super) fn after(&self, after: u64) -> impl Iterator<Item = AuditEntry> + '_ {
-        let numbered = (self.dropped + 1..).zip(self.heads());
-        numbered.filter(move |(number, _)| *number > after).map(|(number, (at, head))| {
-            let bytes: Vec<u8> = self.bytes.range(at..at + head.bytes as usize).copied().collect();
-            let is_request = head.kind != u32::from(CommandKind::Venue.code());
-            let cause = match Command::read_from_bytes(&bytes).ok().filter(|_| is_request) {
-                Some(command) => AuditCause::Request { key_id: head.key_id, command },
+        let numbered = self.heads().scan(self.dropped, |number, (at, head)| {
+            *number += head.entries();
+            Some((*number, at, head))
+        });
+        let wanted = numbered.filter(move |(number, _, head)| *number > after && head.kind != GAP);
+        wanted.map(|(number, at, Head { stamp, author: key_id, bytes, kind })| {
+            let bytes: Vec<u8> = self.bytes.range(at..at + bytes as usize).copied().collect();
+            let cause = match Command::read_from_bytes(&bytes).ok().filter(|_| kind != CHANGE) {
+                Some(command) if kind & REFUSED != 0 => AuditCause::Refused { key_id, command },
+                Some(command) => AuditCause::Request { key_id, command },
                 None => AuditCause::Change(bytes),
             };
-            AuditEntry { number, stamp: head.stamp, cause }
+            AuditEntry { number, stamp, cause }
         })
     }
 
@@ -126,10 +220,34 @@ impl Trail {
         self.bytes.resize(bytes as usize, 0);
         from.take(self.bytes.make_contiguous())?;
         (self.dropped, self.last) = (dropped, last);
-        let sum = |(count, _), (at, head): (usize, Head)| (count + 1, at + head.bytes as usize);
-        let (count, end) = self.heads().fold((0_u64, 0), sum);
-        (last.checked_sub(dropped) == Some(count) && end == self.bytes.len())
+        let (mut count, mut end, mut latest_day, mut ends_in_gap) =
+            (0_u64, 0, self.latest_day, false);
+        for (at, head) in self.heads() {
+            (count, end) = (count.saturating_add(head.entries()), at + head.bytes as usize);
+            (latest_day, ends_in_gap) = (with_entry(latest_day, &head), head.kind == GAP);
+        }
+        self.latest_day = latest_day;
+        (last.checked_sub(dropped) == Some(count) && end == self.bytes.len() && !ends_in_gap)
             .then_some(())
             .ok_or(bad)
     }
+}
+
+fn request(stamp: Stamp, key_id: u64, kind: u32) -> Head {
+    Head { stamp, author: key_id, bytes: size_of::<Command>() as u32, kind }
+}
+
+/// The newest date and its bytes, once an entry is added.
+fn with_entry((day, bytes): (TradingDay, usize), head: &Head) -> (TradingDay, usize) {
+    let own = TradingDay::utc(head.stamp.time);
+    (own, head.size() + if own == day { bytes } else { 0 })
+}
+
+/// The highest level such that cutting every group down to it frees `wanted` bytes, or else 0.
+fn level_that_frees(held: &[usize; GROUPS], wanted: usize) -> usize {
+    let frees = |level| held.iter().map(|it| it.saturating_sub(level)).sum::<usize>() >= wanted;
+    let bits = held.iter().max().and_then(|most| most.checked_ilog2()).map_or(0, |top| top + 1);
+    (0..bits)
+        .rev()
+        .fold(0, |level, bit| if frees(level | 1 << bit) { level | 1 << bit } else { level })
 }

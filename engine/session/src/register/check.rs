@@ -7,7 +7,9 @@ use super::{accounts_in, turns_in};
 use crate::Sessioned;
 use crate::moves::MoveState;
 use gavel_contract::{Additions, Amendment, OrderMachine};
-use gavel_types::limits::{CALENDARS_MAX, CHANGE_STEPS_MAX, FIRMS_MAX};
+use gavel_types::limits::{
+    CALENDARS_MAX, CHANGE_STEPS_MAX, FIRMS_MAX, REGISTER_ROWS_MAX, STOP_ROWS_MAX,
+};
 use gavel_types::{
     BustEntry, BustSide, FirmEntry, FirmId, FixEntry, InstrumentEntry, KeyEntry, Listing,
     SettingsEntry, SteeringResult, SymbolId, Table, TradingPhase, TrdMatchId, VenueCommand,
@@ -17,13 +19,14 @@ use gavel_types::{
 /// Why a change was refused. Nothing of it was applied.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum ChangeRefusal {
-    /// Another change came after the revision that this one was made for.
+    /// Something that it depends on has changed after the revision that it was made for.
     Outdated,
     /// Not all its steps are in the log, because the leader changed.
     Incomplete,
     /// It has more than [`CHANGE_STEPS_MAX`] steps.
     TooLarge,
-    /// The register would have more than [`gavel_types::limits::REGISTER_ROWS_MAX`] rows.
+    /// The register would have more than [`REGISTER_ROWS_MAX`] rows, or its reserve for stops is
+    /// used up.
     RegisterFull,
     /// A step is malformed, or its id is out of range.
     Invalid { step: VenueStep, id: u64 },
@@ -43,6 +46,8 @@ struct Tally<'a> {
     additions: Additions,
     /// Rows added, less those removed.
     rows: i64,
+    /// The part of `rows` that may come from the reserve for stops.
+    stop_rows: i64,
     previous: Option<&'a VenueCommand>,
     /// The instrument whose entry was stored last.
     listing: Option<(SymbolId, Listing)>,
@@ -66,15 +71,47 @@ impl<M: OrderMachine> Sessioned<M> {
                     let previous = tally.previous.map(|it| (it.step, it.table, it.id, it.part));
                     (previous == Some(last_row)).then_some(()).ok_or(invalid(step))?;
                 }
+                VenueStep::Revise => {
+                    let is_fix =
+                        self.has_shares() && (step.table, step.part) == (Table::Fix.code(), 0);
+                    let is_known = self.register.rows.first(Table::Fix, step.id).is_some();
+                    (is_fix && is_known && is_valid(step)).then_some(()).ok_or(invalid(step))?;
+                }
+                VenueStep::SessionControl if self.has_shares() && steps.len() == 1 => {
+                    self.check_session_control(step)?;
+                }
                 _ => self.check_command(step, &mut tally)?,
             }
             tally.previous = Some(step);
         }
-        Ok(())
+        let rows = self.register.rows.len() as i64 + tally.rows;
+        match tally.rows > tally.stop_rows && rows > REGISTER_ROWS_MAX as i64 {
+            true => Err(ChangeRefusal::RegisterFull),
+            false => Ok(()),
+        }
+    }
+
+    /// Most rows, with the reserve for stops if the rules have one.
+    pub(super) fn rows_max(&self) -> usize {
+        let reserve = if self.has_shares() { STOP_ROWS_MAX } else { 0 };
+        if M::HAS_VENUE { REGISTER_ROWS_MAX + reserve } else { 0 }
+    }
+
+    /// True for a row that busts a trade, restricts a firm, or stops an instrument that exists.
+    fn is_stop(&self, table: Table, row: &VenueCommand) -> bool {
+        let stops = |entry: InstrumentEntry| {
+            entry.listing != Listing::Listed
+                && self.machine.symbol_state(SymbolId(row.id as u32)).is_some()
+        };
+        row.step == VenueStep::Put
+            && (matches!(table, Table::Bust | Table::Shares)
+                || table == Table::Instrument && row.read().is_some_and(stops))
     }
 
     fn check_row(&self, row: &VenueCommand, tally: &mut Tally<'_>) -> Result<(), ChangeRefusal> {
-        let table = Table::from_code(row.table).ok_or(invalid(row))?;
+        let table =
+            Table::from_code(row.table).filter(|it| *it != Table::Shares || self.has_shares());
+        let table = table.ok_or(invalid(row))?;
         let (rows, is_put) = (&self.register.rows, row.step == VenueStep::Put);
         let follows = tally.previous.is_some_and(|it| {
             (it.step, it.table, it.id) == (row.step, row.table, row.id)
@@ -83,7 +120,7 @@ impl<M: OrderMachine> Sessioned<M> {
         if is_put && !is_valid(row) || row.part != 0 && !(is_put && follows) {
             return Err(invalid(row));
         }
-        let former = || rows.entry(table, row.id).filter(|_| row.part == 0);
+        let former = || rows.entry(table, row.id).take(if row.part == 0 { usize::MAX } else { 0 });
         if table == Table::Bust && is_put && former().next().is_some() {
             return Err(ChangeRefusal::Busted(TrdMatchId(row.id)));
         }
@@ -93,8 +130,10 @@ impl<M: OrderMachine> Sessioned<M> {
         {
             return Err(ChangeRefusal::Moving(symbol));
         }
-        tally.rows += i64::from(is_put) - former().count() as i64;
-        if rows.len() as i64 + tally.rows > rows.capacity as i64 {
+        let added = i64::from(is_put) - former().len() as i64;
+        tally.rows += added;
+        tally.stop_rows += if self.is_stop(table, row) { added } else { 0 };
+        if rows.len() as i64 + tally.rows > self.rows_max() as i64 {
             return Err(ChangeRefusal::RegisterFull);
         }
         if table == Table::Instrument {
@@ -198,7 +237,7 @@ pub(super) fn is_valid(row: &VenueCommand) -> bool {
                 && turns.all(|it| it.is_some_and(|it| it.phase != TradingPhase::Halt))
         }
         (Table::Firm, 0) => is_up_to(FIRMS_MAX) && row.read::<FirmEntry>().is_some(),
-        (Table::Accounts, _) => is_up_to(FIRMS_MAX),
+        (Table::Accounts, _) | (Table::Shares, 0) => is_up_to(FIRMS_MAX),
         (Table::Key, 0) => {
             row.id != 0 && row.read::<KeyEntry>().is_some_and(|it| it.firm.0 <= FIRMS_MAX)
         }
@@ -208,6 +247,8 @@ pub(super) fn is_valid(row: &VenueCommand) -> bool {
         (Table::Key | Table::Fix, _) => true,
         (Table::Bust, 0) => row.read::<BustEntry>().is_some(),
         (Table::Bust, 1 | 2) => row.read::<BustSide>().is_some(),
-        (Table::Settings | Table::Instrument | Table::Firm | Table::Bust, _) => false,
+        (Table::Settings | Table::Instrument | Table::Firm | Table::Bust | Table::Shares, _) => {
+            false
+        }
     }
 }

@@ -4,9 +4,9 @@
 //! Invariants: no other record is applied between a change's first step and its last.
 //! Limits: a Commit pauses after [`STEPS_PER_CALL`] steps, so that other agents get their turn.
 
-use super::accounts_in;
 use super::check::{ChangeRefusal, allows, amendment_of, symbol_of};
 use super::draft::ANY_REVISION;
+use super::{Register, accounts_in};
 use crate::numbering::Numbering;
 use crate::timers::Pause;
 use crate::{Sessioned, feed};
@@ -30,6 +30,8 @@ pub struct ChangeReceipt {
     pub outcome: Result<(), ChangeRefusal>,
     /// The live orders that the change ended: cancelled, expired, or filled by an uncross.
     pub cancelled: u32,
+    /// The register's revision after the Commit.
+    pub revision: u64,
 }
 
 /// The change whose steps are being logged.
@@ -118,17 +120,12 @@ impl<M: OrderMachine> Sessioned<M> {
         commit: &VenueCommand,
         out: &mut impl Outbox,
     ) -> StepResult {
-        let (stamp, request_id) = (record.stamp, commit.id);
+        let stamp = record.stamp;
         let mut applying =
             match self.register.staged.applying.map_or_else(|| self.admit_change(commit), Ok) {
                 Ok(applying) => applying,
                 Err(refusal) => {
-                    return self.conclude(ChangeReceipt {
-                        request_id,
-                        stamp,
-                        outcome: Err(refusal),
-                        cancelled: 0,
-                    });
+                    return self.conclude(record.stamp, commit, Err(refusal));
                 }
             };
         let mut pause = Pause::Waiting(*record);
@@ -137,16 +134,10 @@ impl<M: OrderMachine> Sessioned<M> {
                 break;
             }
             if applying.has_ended {
-                let staged = &self.register.staged;
-                self.register.trail.add_change(stamp, &staged.note);
+                self.note_change(stamp, commit);
                 self.after_change(stamp);
                 let cancelled = applying.live_before.saturating_sub(self.machine.all_live_orders());
-                return self.conclude(ChangeReceipt {
-                    request_id,
-                    stamp,
-                    outcome: Ok(()),
-                    cancelled,
-                });
+                return self.conclude(stamp, commit, Ok(cancelled));
             }
             if self.apply_next(stamp, &mut applying, out) == StepResult::Paused {
                 pause = Pause::Ending(*record);
@@ -163,9 +154,7 @@ impl<M: OrderMachine> Sessioned<M> {
         if (staged.request_id, staged.logged) != (commit.id, steps) {
             return Err(ChangeRefusal::Incomplete);
         }
-        if ![ANY_REVISION, self.register.revision()].contains(&revision)
-            && !planted!(self, RevisionIgnored)
-        {
+        if self.is_outdated(revision) && !planted!(self, RevisionIgnored) {
             return Err(ChangeRefusal::Outdated);
         }
         if !planted!(self, ChangeUnchecked) {
@@ -175,8 +164,42 @@ impl<M: OrderMachine> Sessioned<M> {
         Ok(Applying { next: 0, parts: 0, live_before, changed: None, has_ended: false })
     }
 
-    fn conclude(&mut self, receipt: ChangeReceipt) -> StepResult {
-        self.register.receipt = Some(receipt);
+    /// True if the staged change, which was made for `revision`, must be drafted again.
+    fn is_outdated(&self, revision: u64) -> bool {
+        let (register, last) = (&self.register, self.register.revision());
+        let is_spared = || {
+            self.has_shares()
+                && revision < last
+                && !register.revisions.outdate(revision, &register.staged.steps)
+        };
+        revision != ANY_REVISION && revision != last && !is_spared()
+    }
+
+    /// Adds the staged change to the audit trail.
+    fn note_change(&mut self, stamp: Stamp, commit: &VenueCommand) {
+        let author =
+            commit.read::<[u64; 3]>().map(|[.., author]| author).filter(|_| self.has_shares());
+        let Register { trail, staged, revisions, .. } = &mut self.register;
+        trail.add_change(stamp, author, &staged.note);
+        if author.is_some() {
+            revisions.note_change(trail.last, &staged.steps);
+        }
+    }
+
+    /// Ends a Commit. `outcome` has the number of orders that the change ended.
+    fn conclude(
+        &mut self,
+        stamp: Stamp,
+        commit: &VenueCommand,
+        outcome: Result<u32, ChangeRefusal>,
+    ) -> StepResult {
+        self.register.receipt = Some(ChangeReceipt {
+            request_id: commit.id,
+            stamp,
+            outcome: outcome.map(drop),
+            cancelled: outcome.unwrap_or(0),
+            revision: self.register.revision(),
+        });
         self.drop_staged();
         StepResult::Done
     }
@@ -191,7 +214,9 @@ impl<M: OrderMachine> Sessioned<M> {
                 .any(changes),
             changes(Table::Schedule),
         );
-        self.register.has_firms = self.register.rows.table(Table::Firm).len() > 0;
+        if changes(Table::Firm) {
+            self.register.count_firms();
+        }
         if of_keys {
             self.review_sessions();
         }
@@ -238,6 +263,12 @@ impl<M: OrderMachine> Sessioned<M> {
                 return self.align(stamp, SymbolId(step.id as u32), step.part == 1, out);
             }
             (VenueStep::Bust, None) => self.bust(stamp, TrdMatchId(step.id), out),
+            (VenueStep::Revise, None) => self.register.rows.revise(Table::Fix, &step),
+            (VenueStep::SessionControl, None) => {
+                let control = step.read();
+                return control
+                    .map_or(StepResult::Done, |it| self.control_session(stamp, &it, out));
+            }
             (_, None) => self.store(stamp, &step),
         }
         StepResult::Done
@@ -281,6 +312,7 @@ impl<M: OrderMachine> Sessioned<M> {
     /// Applies a Put or a Remove.
     fn store(&mut self, stamp: Stamp, row: &VenueCommand) {
         let Some(table) = Table::from_code(row.table) else { return };
+        let rows_max = self.rows_max();
         let (firm, Self { machine, register, .. }) = (FirmId(row.id as u32), self);
         let mut amend = |amendment| {
             let progress = machine.amend(stamp, &amendment, &mut Discard);
@@ -291,7 +323,7 @@ impl<M: OrderMachine> Sessioned<M> {
             former.flat_map(accounts_in).for_each(|it| amend(Amendment::Disown(it, firm)));
             register.rows.remove(table, row.id);
         }
-        let is_stored = row.step == VenueStep::Put && register.rows.append(table, row);
+        let is_stored = row.step == VenueStep::Put && register.rows.append(table, row, rows_max);
         match table {
             Table::Accounts if is_stored => {
                 accounts_in(row).for_each(|it| amend(Amendment::Own(it, firm)))

@@ -9,8 +9,8 @@ use gavel_types::limits::NOTE_BYTES_MAX;
 use gavel_types::{
     Account, BustEntry, BustSide, CalendarId, Command, DefineSymbol, FirmEntry, FirmId, FixEntry,
     InstrumentEntry, KeyEntry, KillScope, OperatorAction, OperatorCommand, Price, ROW_BYTES,
-    RiskLimits, SetBands, SetPhase, SettingsEntry, SymbolId, Table, TradingPhase, TrdMatchId, Turn,
-    VenueCommand, VenueStep,
+    RiskLimits, SessionControl, SessionUuid, SetBands, SetPhase, SettingsEntry, SharesEntry,
+    SymbolId, Table, TradingPhase, TrdMatchId, Turn, VenueCommand, VenueStep,
 };
 use zerocopy::IntoBytes;
 
@@ -30,10 +30,22 @@ impl Draft {
         &self.steps
     }
 
-    /// The change's records. With a `revision`, it is refused if another change came first. The
-    /// audit trail keeps the first [`NOTE_BYTES_MAX`] bytes of the note.
+    /// The change's records. With a `revision`, it is refused if what it depends on has changed
+    /// since. The audit trail keeps the first [`NOTE_BYTES_MAX`] bytes of the note.
     #[must_use]
     pub fn commands(&self, request_id: u64, revision: Option<u64>, note: &[u8]) -> Vec<Command> {
+        self.commands_by(0, request_id, revision, note)
+    }
+
+    /// As [`Draft::commands`]. Changes with the same `author` have one share of the audit trail.
+    #[must_use]
+    pub fn commands_by(
+        &self,
+        author: u64,
+        request_id: u64,
+        revision: Option<u64>,
+        note: &[u8],
+    ) -> Vec<Command> {
         let note =
             note[..note.len().min(NOTE_BYTES_MAX)].chunks(ROW_BYTES).map(|bytes| VenueCommand {
                 part: bytes.len() as u16,
@@ -41,7 +53,7 @@ impl Draft {
             });
         let mut steps = Vec::from([VenueCommand::new(VenueStep::Begin, request_id, &[])]);
         steps.extend(note.chain(self.steps.iter().copied()));
-        let facts = [revision.unwrap_or(ANY_REVISION), steps.len() as u64 - 1];
+        let facts = [revision.unwrap_or(ANY_REVISION), steps.len() as u64 - 1, author];
         steps.push(VenueCommand::new(VenueStep::Commit, request_id, facts.as_bytes()));
         steps.iter().map(Command::venue).collect()
     }
@@ -69,6 +81,14 @@ impl Draft {
         self.put(Table::Firm, firm.0.into(), &[entry.as_bytes()])
     }
 
+    /// Replaces the shares that are set for a firm.
+    pub fn shares(&mut self, firm: FirmId, entry: &SharesEntry) -> &mut Self {
+        if *entry == SharesEntry::default() {
+            return self.remove(Table::Shares, firm.0.into());
+        }
+        self.put(Table::Shares, firm.0.into(), &[entry.as_bytes()])
+    }
+
     /// Replaces a firm's accounts.
     pub fn accounts(&mut self, firm: FirmId, accounts: &[Account]) -> &mut Self {
         self.put(Table::Accounts, firm.0.into(), &[accounts.as_bytes()])
@@ -82,6 +102,13 @@ impl Draft {
     /// Stores a FIX session, and text about it that no rule reads.
     pub fn fix_session(&mut self, fix_id: u64, entry: &FixEntry, text: &str) -> &mut Self {
         self.put(Table::Fix, fix_id, &[entry.as_bytes(), text.as_bytes()])
+    }
+
+    /// Replaces a FIX session's rights, and keeps its text. That takes no further row.
+    pub fn fix_rights(&mut self, fix_id: u64, entry: &FixEntry) -> &mut Self {
+        let step = VenueCommand::new(VenueStep::Revise, fix_id, entry.as_bytes());
+        self.steps.push(VenueCommand { table: Table::Fix.code(), ..step });
+        self
     }
 
     /// Busts a trade. `sides` are the buyer and the seller. It is refused while the register has
@@ -158,6 +185,17 @@ impl Draft {
         self.control((KillScope::Account, firm.0), action, limits);
         self.steps.last_mut().expect("it was just added").step = VenueStep::FirmControl;
         self
+    }
+
+    /// As [`Draft::control`], for a session that need not exist yet. It must be the only step.
+    pub fn session_control(
+        &mut self,
+        session: SessionUuid,
+        action: OperatorAction,
+        limits: RiskLimits,
+    ) -> &mut Self {
+        let control = SessionControl { limits, session, action, reserved: [0; 7] };
+        self.step(VenueStep::SessionControl, 0, control.as_bytes())
     }
 
     fn step(&mut self, step: VenueStep, id: u64, bytes: &[u8]) -> &mut Self {

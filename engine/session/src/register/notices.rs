@@ -3,11 +3,12 @@
 //! Inputs -> outputs: a request for instruments, a changed symbol, a Bust step -> reports.
 //! Invariants: only a session whose last Establish named schema version 3 or later gets a notice.
 //! A change is told within the record that made it.
-//! Limits: a change of a symbol costs a pass over the sessions, if any has subscribed.
+//! Limits: a change of a symbol costs a report for each subscriber.
 
 use crate::numbering::Numbering;
 use crate::timers::Pause;
 use crate::{Session, Sessioned, feed};
+use alloc::vec::Vec;
 use gavel_contract::{Amendment, BustedFill, OrderMachine, Outbox, StepResult};
 use gavel_types::{
     BustSide, EventKind, ExecBust, FirmId, InstrumentNotice, InstrumentQuery, InstrumentsEnd,
@@ -15,16 +16,38 @@ use gavel_types::{
 };
 
 /// The notices of the current record that are not made yet.
-#[derive(Debug, Default)]
+#[derive(Debug)]
 pub(crate) struct Notices {
     /// False only if no session has subscribed.
     pub(crate) may_have_subscribers: bool,
+    /// The slots of the subscribers, ascending, and of some sessions that have ceased to be one.
+    subscribers: Vec<SessionSlot>,
     /// A symbol that has changed.
     pub(crate) changed: Option<SymbolId>,
-    /// The symbol that subscribers are being told of, and the next slot.
+    /// The symbol that subscribers are being told of, and the next one's place in `subscribers`.
     telling: Option<(SymbolId, usize)>,
     /// The number of instruments listed so far for the current request.
     pub(crate) listed: Option<usize>,
+}
+
+impl Notices {
+    pub(crate) fn new(places: usize) -> Self {
+        let subscribers = Vec::with_capacity(places);
+        Self {
+            may_have_subscribers: false,
+            subscribers,
+            changed: None,
+            telling: None,
+            listed: None,
+        }
+    }
+
+    /// Finds the subscribers among restored sessions.
+    pub(super) fn rebuild(&mut self, sessions: &[Session]) {
+        let slots = (0..).map(SessionSlot).zip(sessions);
+        self.subscribers.extend(slots.filter(|(_, it)| it.is_subscribed).map(|(slot, _)| slot));
+        self.may_have_subscribers = !self.subscribers.is_empty();
+    }
 }
 
 impl<M: OrderMachine> Sessioned<M> {
@@ -38,17 +61,19 @@ impl<M: OrderMachine> Sessioned<M> {
             });
             let Some((symbol, first)) = next else { break };
             let Some(notice) = self.instrument_notice(symbol) else { continue };
-            for slot in first..self.sessions.len() {
-                if !self.sessions[slot].is_subscribed {
+            for nth in first..self.notices.subscribers.len() {
+                let slot = self.notices.subscribers[nth];
+                if !self.sessions[slot.0 as usize].is_subscribed {
                     continue;
                 }
                 if out.free() == 0 {
-                    self.notices.telling = Some((symbol, slot));
+                    self.notices.telling = Some((symbol, nth));
                     return StepResult::Paused;
                 }
-                self.push(Report::instrument(stamp, SessionSlot(slot as u32), &notice), out);
+                self.push(Report::instrument(stamp, slot, &notice), out);
             }
-            self.notices.may_have_subscribers = self.sessions.iter().any(|it| it.is_subscribed);
+            self.notices.subscribers.retain(|slot| self.sessions[slot.0 as usize].is_subscribed);
+            self.notices.may_have_subscribers = !self.notices.subscribers.is_empty();
         }
         StepResult::Done
     }
@@ -82,6 +107,9 @@ impl<M: OrderMachine> Sessioned<M> {
 
     fn subscribe(&mut self, slot: SessionSlot, is_on: bool) {
         self.sessions[slot.0 as usize].is_subscribed = is_on;
+        if is_on && let Err(at) = self.notices.subscribers.binary_search(&slot) {
+            self.notices.subscribers.insert(at, slot);
+        }
         // Without subscribers nobody took these, and a restored machine does not have them.
         (self.notices.changed, _) = (None, self.machine.take_halted());
         self.notices.may_have_subscribers |= is_on;

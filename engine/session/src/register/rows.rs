@@ -1,8 +1,12 @@
 //! The register's rows, sorted by table, id and part, in memory that is allocated once.
 //!
+//! The order is a gap buffer: the unused room lies where the last row came or went. The rows of an
+//! entry, and entries with neighbouring ids, therefore move nothing.
+//!
 //! Invariants: an entry's parts are 0, 1, 2 ... without a gap.
-//! Limits: the capacity given. An insert moves four bytes for each later row.
+//! Limits: the capacity given. An edit moves four bytes for each row between it and the last edit.
 
+use alloc::vec;
 use alloc::vec::Vec;
 use core::ops::Range;
 use gavel_types::{Table, VenueCommand};
@@ -11,20 +15,20 @@ use gavel_types::{Table, VenueCommand};
 #[derive(Clone, Debug)]
 pub(super) struct Rows {
     slab: Vec<VenueCommand>,
-    /// The places in `slab` that are in use, in the rows' order.
+    /// Outside `gap`: the places in `slab` that are in use, in the rows' order.
     sorted: Vec<u32>,
+    gap: Range<usize>,
     free: Vec<u32>,
-    pub(super) capacity: usize,
 }
 
 impl Rows {
     pub(super) fn new(capacity: usize) -> Self {
-        let (sorted, free) = (Vec::with_capacity(capacity), Vec::with_capacity(capacity));
-        Self { slab: Vec::with_capacity(capacity), sorted, free, capacity }
+        let (slab, free) = (Vec::with_capacity(capacity), Vec::with_capacity(capacity));
+        Self { slab, sorted: vec![0; capacity], gap: 0..capacity, free }
     }
 
     pub(super) fn len(&self) -> usize {
-        self.sorted.len()
+        self.sorted.len() - self.gap.len()
     }
 
     pub(super) fn all(&self) -> impl ExactSizeIterator<Item = &VenueCommand> {
@@ -33,7 +37,8 @@ impl Rows {
 
     /// The rows of every entry of a table.
     pub(super) fn table(&self, table: Table) -> impl ExactSizeIterator<Item = &VenueCommand> {
-        self.within(self.range(|row| row.table.cmp(&table.code())))
+        let code = table.code();
+        self.within(self.rank(|row| row.table < code)..self.rank(|row| row.table <= code))
     }
 
     /// The rows of one entry.
@@ -45,10 +50,23 @@ impl Rows {
         self.within(self.range_of(table, id))
     }
 
-    /// Appends a row to its entry. Returns false if it is not the next part, or there is no room.
-    pub(super) fn append(&mut self, table: Table, row: &VenueCommand) -> bool {
+    /// The first row of an entry.
+    pub(super) fn first(&self, table: Table, id: u64) -> Option<&VenueCommand> {
+        self.place_of(table, id).map(|place| &self.slab[place])
+    }
+
+    /// Replaces the payload of an entry's first row, if there is such an entry.
+    pub(super) fn revise(&mut self, table: Table, row: &VenueCommand) {
+        if let Some(place) = self.place_of(table, row.id) {
+            self.slab[place].payload = row.payload;
+        }
+    }
+
+    /// Appends a row to its entry. Returns false if it is not the next part, or there are
+    /// `rows_max` rows already.
+    pub(super) fn append(&mut self, table: Table, row: &VenueCommand, rows_max: usize) -> bool {
         let entry = self.range_of(table, row.id);
-        if entry.len() != usize::from(row.part) || self.len() == self.capacity {
+        if entry.len() != usize::from(row.part) || self.len() >= rows_max || self.gap.is_empty() {
             return false;
         }
         let place = self.free.pop().unwrap_or(self.slab.len() as u32);
@@ -56,30 +74,95 @@ impl Rows {
             Some(freed) => *freed = *row,
             None => self.slab.push(*row),
         }
-        self.sorted.insert(entry.end, place);
+        self.move_gap(entry.end);
+        self.sorted[self.gap.start] = place;
+        self.gap.start += 1;
         true
     }
 
     pub(super) fn remove(&mut self, table: Table, id: u64) {
         let entry = self.range_of(table, id);
-        self.free.extend(self.sorted.drain(entry));
+        self.move_gap(entry.end);
+        self.gap.start = entry.start;
+        self.free.extend(&self.sorted[entry]);
     }
 
     pub(super) fn memory_bytes(&self) -> usize {
-        self.capacity * (size_of::<VenueCommand>() + 2 * size_of::<u32>())
+        self.sorted.len() * (size_of::<VenueCommand>() + 2 * size_of::<u32>())
     }
 
-    fn within(&self, range: Range<usize>) -> impl ExactSizeIterator<Item = &VenueCommand> {
-        self.sorted[range].iter().map(|place| &self.slab[*place as usize])
+    /// Puts the gap before the row of this rank.
+    fn move_gap(&mut self, rank: usize) {
+        let (Range { start, end }, width) = (self.gap.clone(), self.gap.len());
+        if rank < start {
+            self.sorted.copy_within(rank..start, rank + width);
+        } else {
+            self.sorted.copy_within(end..rank + width, start);
+        }
+        self.gap = rank..rank + width;
+    }
+
+    /// The place in `slab` of the row of this rank.
+    fn place(&self, rank: usize) -> Option<usize> {
+        let at = if rank < self.gap.start { rank } else { rank + self.gap.len() };
+        self.sorted.get(at).map(|place| *place as usize)
+    }
+
+    fn place_of(&self, table: Table, id: u64) -> Option<usize> {
+        let key = (table.code(), id);
+        let place = self.place(self.rank(|row| (row.table, row.id) < key))?;
+        ((self.slab[place].table, self.slab[place].id) == key).then_some(place)
+    }
+
+    fn within(&self, ranks: Range<usize>) -> impl ExactSizeIterator<Item = &VenueCommand> {
+        ranks.map(|rank| &self.slab[self.place(rank).expect("a search gives only ranks of rows")])
     }
 
     fn range_of(&self, table: Table, id: u64) -> Range<usize> {
-        self.range(|row| (row.table, row.id).cmp(&(table.code(), id)))
+        let key = (table.code(), id);
+        self.rank(|row| (row.table, row.id) < key)..self.rank(|row| (row.table, row.id) <= key)
     }
 
-    fn range(&self, order: impl Fn(&VenueCommand) -> core::cmp::Ordering) -> Range<usize> {
-        let order = |place: &u32| order(&self.slab[*place as usize]);
-        let first = self.sorted.partition_point(|place| order(place).is_lt());
-        first..self.sorted.partition_point(|place| order(place).is_le())
+    /// The number of leading rows for which `is_before` holds.
+    fn rank(&self, is_before: impl Fn(&VenueCommand) -> bool) -> usize {
+        let is_before = |place: &u32| is_before(&self.slab[*place as usize]);
+        let (front, back) = (&self.sorted[..self.gap.start], &self.sorted[self.gap.end..]);
+        match front.last().is_none_or(is_before) {
+            true => front.len() + back.partition_point(is_before),
+            false => front.partition_point(is_before),
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use alloc::collections::BTreeMap;
+    use gavel_types::VenueStep;
+    use proptest::prelude::*;
+
+    proptest! {
+        #[test]
+        fn rows_are_those_of_a_map(
+            edits in prop::collection::vec((1..=3_u8, 0..4_u64, 0..4_u16), 0..60),
+        ) {
+            let (mut rows, mut map) = (Rows::new(12), BTreeMap::new());
+            for (code, id, parts) in edits {
+                let table = Table::from_code(code).unwrap();
+                rows.remove(table, id);
+                map.retain(|(of, own, _), _| (*of, *own) != (code, id));
+                for part in 0..parts {
+                    let row = VenueCommand::new(VenueStep::Put, id, &[parts as u8]);
+                    let row = VenueCommand { part, table: code, ..row };
+                    prop_assert_eq!(rows.append(table, &row, usize::MAX), map.len() < 12);
+                    if map.len() < 12 {
+                        map.insert((code, id, part), row);
+                    }
+                }
+                prop_assert!(rows.all().eq(map.values()));
+                prop_assert!(rows.table(table).eq(map.values().filter(|it| it.table == code)));
+                prop_assert_eq!(rows.first(table, id), map.get(&(code, id, 0)));
+            }
+        }
     }
 }

@@ -1,10 +1,11 @@
 //! The register's part of a snapshot, which is there from version 4 of the rules on.
 //!
 //! ```text
-//! | head | rows, sorted | staged steps | staged note | audit trail |
+//! | head | rows, sorted | staged steps | staged note | audit trail | from version 5: revisions |
 //! ```
 
 use super::check::is_valid;
+use super::revisions::Revisions;
 use crate::Sessioned;
 use gavel_contract::{BadState, OrderMachine, StateSink, StateSource};
 use gavel_types::{Nanos, Table, VenueCommand, VenueStep};
@@ -40,9 +41,19 @@ impl<M: OrderMachine> Sessioned<M> {
         out.put(staged.steps.as_bytes());
         out.put(&staged.note);
         self.register.trail.save(out);
+        if self.has_shares() {
+            out.put(self.register.revisions.as_bytes());
+        }
+    }
+
+    /// Derives what version 5 of the rules adds to the state of an older venue.
+    pub(crate) fn upgrade_register(&mut self) {
+        *self.register.revisions = Revisions::at(self.register.revision());
+        (0..self.sessions.len()).for_each(|slot| self.join_firm(slot));
     }
 
     pub(crate) fn restore_register(&mut self, from: &mut impl StateSource) -> Result<(), BadState> {
+        let (rows_max, has_shares) = (self.rows_max(), self.has_shares());
         let (mut head, register) = (Head::new_zeroed(), &mut self.register);
         from.take(head.as_mut_bytes())?;
         let mut last = None;
@@ -51,7 +62,7 @@ impl<M: OrderMachine> Sessioned<M> {
             let place = Some((row.table, row.id, row.part));
             let is_sound = row.step == VenueStep::Put && is_valid(&row) && last < place;
             let table = Table::from_code(row.table).filter(|_| is_sound).ok_or(BAD)?;
-            register.rows.append(table, &row).then_some(()).ok_or(BAD)?;
+            register.rows.append(table, &row, rows_max).then_some(()).ok_or(BAD)?;
             last = place;
         }
         let staged = &mut register.staged;
@@ -65,10 +76,13 @@ impl<M: OrderMachine> Sessioned<M> {
         staged.note.resize(head.note_bytes as usize, 0);
         from.take(&mut staged.note)?;
         register.trail.restore(from)?;
-        register.has_firms = register.rows.table(Table::Firm).len() > 0;
+        if has_shares {
+            from.take(register.revisions.as_mut_bytes())?;
+        }
+        register.count_firms();
         self.turns.go_on(&self.register, head.turned);
         (0..self.sessions.len()).for_each(|slot| self.join_firm(slot));
-        self.notices.may_have_subscribers = self.sessions.iter().any(|it| it.is_subscribed);
+        self.notices.rebuild(&self.sessions);
         Ok(())
     }
 }

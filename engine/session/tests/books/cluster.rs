@@ -148,16 +148,17 @@ impl StateSource for Snapshot {
     }
 }
 
-fn restart<M: OrderMachine>(machine: &mut Sessioned<M>, new: M) {
+fn restart<M: OrderMachine>(machine: &mut Sessioned<M>, sessions: &SessionPlan, new: M) {
     let (mut snapshot, digest) = (Snapshot(Vec::new(), 0), machine.node_digest());
     machine.save(&mut snapshot);
-    *machine = Sessioned::new(&SESSIONS, new);
+    *machine = Sessioned::new(sessions, new);
     machine.restore(&mut snapshot).unwrap();
     assert_eq!(machine.node_digest(), digest);
 }
 
 pub(crate) struct Cluster {
     plan: BookPlan,
+    sessions: SessionPlan,
     pub(crate) fast: Sessioned<Book>,
     pub(crate) naive: Option<Sessioned<ReferenceBook>>,
     pub(crate) now: Nanos,
@@ -169,10 +170,16 @@ pub(crate) struct Cluster {
 
 impl Cluster {
     pub(crate) fn new(plan: BookPlan) -> Self {
-        let fast = Sessioned::new(&SESSIONS, Book::new(&plan));
-        let naive = Some(Sessioned::new(&SESSIONS, ReferenceBook::new(&plan)));
+        Self::with_slots(plan, SESSIONS.sessions_max)
+    }
+
+    pub(crate) fn with_slots(plan: BookPlan, sessions_max: u32) -> Self {
+        let sessions = SessionPlan { sessions_max, ..SESSIONS };
+        let fast = Sessioned::new(&sessions, Book::new(&plan));
+        let naive = Some(Sessioned::new(&sessions, ReferenceBook::new(&plan)));
         Self {
             plan,
+            sessions,
             fast,
             naive,
             now: Nanos(1),
@@ -199,10 +206,10 @@ impl Cluster {
     /// Restarts from a snapshot of the current state.
     pub(crate) fn restart(&mut self) {
         self.fast.machine().verify();
-        restart(&mut self.fast, Book::new(&self.plan));
+        restart(&mut self.fast, &self.sessions, Book::new(&self.plan));
         if let Some(naive) = &mut self.naive {
             naive.machine().verify();
-            restart(naive, ReferenceBook::new(&self.plan));
+            restart(naive, &self.sessions, ReferenceBook::new(&self.plan));
             assert_eq!(naive.node_digest(), self.fast.node_digest());
         }
     }

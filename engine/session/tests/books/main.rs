@@ -11,4 +11,6 @@ mod firms;
 mod fix;
 mod moves;
 mod moves_property;
+mod shares;
+mod stops;
 mod venue;

@@ -54,7 +54,10 @@ pub(crate) fn days(count: u16) -> Vec<Turn> {
 }
 
 pub(crate) fn with_firms() -> Cluster {
-    let mut venue = Cluster::new(plan(&[SYMBOL, OTHER]));
+    admit_firms(Cluster::new(plan(&[SYMBOL, OTHER])))
+}
+
+pub(crate) fn admit_firms(mut venue: Cluster) -> Cluster {
     venue.must(|draft| {
         for id in FIRMS {
             let (of, first) = (FirmId(id.into()), 10 * u32::from(id));
@@ -87,6 +90,12 @@ impl Cluster {
             (self.fast.check_change(draft.steps()), self.fast.register().revision());
         assert_eq!(self.commit(&draft.commands(7, Some(revision), b"ann: because")), dry);
         dry
+    }
+
+    /// Begins a leader's term under these rules.
+    pub(crate) fn start(&mut self, rules: RulesVersion) {
+        let start = AdminStart { regime: Regime { rules, ..*self.fast.regime() }, ..zeroed() };
+        self.apply(Command::admin_start(SessionSlot::NONE, SeqNo(0), &start));
     }
 
     pub(crate) fn must(&mut self, write: impl FnOnce(&mut Draft) -> &mut Draft) {

@@ -16,8 +16,8 @@ code! {
         Begin = 1,
         /// The next `part` bytes of the note that the audit trail keeps.
         Note = 2,
-        /// Ends the change `id`. The payload is the revision that it was made for, and the number
-        /// of steps since Begin.
+        /// Ends the change `id`. The payload is the revision that it was made for, the number of
+        /// steps since Begin, and a number that stands for its author.
         Commit = 3,
         /// Stores row `part` of the entry `id` in `table`. Row 0 removes the former entry first.
         Put = 16,
@@ -40,6 +40,10 @@ code! {
         FirmControl = 24,
         /// Busts the trade `id`, whose entry in [`crate::Table::Bust`] this change has stored.
         Bust = 25,
+        /// Replaces the first row of the entry `id` in [`crate::Table::Fix`], and keeps its text.
+        Revise = 26,
+        /// A [`crate::SessionControl`]. It must be its change's only step.
+        SessionControl = 27,
     }
 }
 
@@ -49,7 +53,7 @@ body! {
         id: u64,
         part: u16,
         step: VenueStep,
-        /// A [`crate::Table`] code for Put and Remove; otherwise zero.
+        /// A [`crate::Table`] code for Put, Remove and Revise; otherwise zero.
         table: u8,
         /// Must be zero.
         reserved: [u8; 4],

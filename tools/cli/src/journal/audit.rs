@@ -13,13 +13,13 @@ use gavel_node::events::printable;
 use gavel_node::stored::{Player, Span};
 use gavel_session::Sessioned;
 use gavel_types::LogRecord;
-use gavel_types::limits::{AUDIT_BYTES_MAX, NOTE_BYTES_MAX};
+use gavel_types::limits::AUDIT_ENTRIES_KEPT;
 use gavel_venue::InForce;
 use serde_json::json;
 
 /// Reading the state's trail takes time in its length. So it is read only after this many entries,
 /// which it is sure to keep.
-const BATCH_ENTRIES: u64 = (AUDIT_BYTES_MAX / NOTE_BYTES_MAX / 2) as u64;
+const BATCH_ENTRIES: u64 = AUDIT_ENTRIES_KEPT;
 
 /// Options of `gavel data audit`.
 #[derive(Clone, Debug, clap::Args)]

@@ -1,7 +1,9 @@
 //! The steps of a change of the venue, in words.
 
 use super::words::{operator, steered};
-use gavel_types::{Body, FirmEntry, InstrumentEntry, KeyEntry, Table, VenueCommand, VenueStep};
+use gavel_types::{
+    Body, FirmEntry, InstrumentEntry, KeyEntry, SessionSlot, Table, VenueCommand, VenueStep,
+};
 use serde_json::{Value, json};
 
 /// The fields of one step: its kind, its id, and what can be read of its payload.
@@ -47,10 +49,17 @@ fn payload(step: &VenueCommand) -> Option<Value> {
             let entry: KeyEntry = step.read()?;
             json!({ "firm": entry.firm.0, "role": name(&entry.role), "revoked": entry.is_revoked })
         }
-        (Put, Some(Table::Fix), 0) => {
+        (Put | VenueStep::Revise, Some(Table::Fix), 0) => {
             let entry: gavel_types::FixEntry = step.read()?;
             let (firm, role) = (entry.firm.0, name(&entry.role));
             json!({ "firm": firm, "role": role, "disabled": entry.is_disabled })
+        }
+        (Put, Some(Table::Shares), _) => json!(gavel_venue::shares(&step.read()?)),
+        (VenueStep::SessionControl, ..) => {
+            let control: gavel_types::SessionControl = step.read()?;
+            let mut fields = operator(&control.command(SessionSlot::NONE));
+            fields["target"] = control.session.to_string().into();
+            fields
         }
         _ if used(step).is_empty() => json!({}),
         _ => return None,

@@ -186,7 +186,7 @@ impl Clerk {
     pub(super) fn judge(&self) -> Verdict {
         let noted = self.machine.register().audit(0).filter_map(|entry| match entry.cause {
             AuditCause::Change(note) => String::from_utf8(note).ok()?.trim().parse::<u64>().ok(),
-            AuditCause::Request { .. } => None,
+            AuditCause::Request { .. } | AuditCause::Refused { .. } => None,
         });
         let mut noted: Vec<u64> = noted.collect();
         noted.sort_unstable();
@@ -345,8 +345,15 @@ impl Clerk {
         let sides =
             if fill.order.side == Side::Buy { [*first, *second] } else { [*second, *first] };
         let (price, qty, symbol) = (fill.last_px, fill.last_qty, fill.order.symbol);
-        let entry =
-            BustEntry { time: Nanos(0), price, qty, symbol, day: TradingDay(0), reserved: [0; 2] };
+        let entry = BustEntry {
+            time: Nanos(0),
+            price,
+            qty,
+            symbol,
+            day: TradingDay(0),
+            qty_scale: 0,
+            reserved: 0,
+        };
         // Entries of trades that can no longer be chosen go, as those of earlier days do.
         let oldest = self.fills[0].0.trd_match_id.0;
         for stale in

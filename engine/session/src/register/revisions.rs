@@ -1,0 +1,88 @@
+//! Remembers when each part of the venue changed last, so that a change is outdated only by what
+//! it depends on: the register's entries, and the definitions, bands and limits that it overwrites.
+//!
+//! Inputs -> outputs: applied changes and requests -> whether a change's revision is still good.
+//! Invariants: a stop overwrites no definition, band or limit, so no request of the order port
+//! outdates it. Nothing is remembered before version 5 of the rules.
+//! Limits: subjects share [`SUBJECTS`] counters; two that collide merely outdate each other.
+
+use gavel_types::{
+    Body, KillScope, OperatorAction, OperatorCommand, RiskScope, Table, VenueCommand, VenueStep,
+};
+use zerocopy::{FromBytes, Immutable, IntoBytes};
+
+const SUBJECTS: usize = 2_048;
+
+/// A setting that a request or a step replaces as a whole.
+#[derive(Clone, Copy)]
+enum Subject {
+    Definition,
+    Bands,
+    AccountLimits,
+    FirmLimits,
+}
+
+/// Each field is the number of the last audit entry that changed its subject.
+#[derive(Clone, Debug, FromBytes, IntoBytes, Immutable)]
+#[repr(C)]
+pub(super) struct Revisions {
+    /// Anything.
+    pub(super) any: u64,
+    /// The register's entries, apart from busts.
+    pub(super) entries: u64,
+    subjects: [u64; SUBJECTS],
+}
+
+impl Revisions {
+    /// Takes everything as changed at this revision.
+    pub(super) fn at(revision: u64) -> Self {
+        Self { any: revision, entries: revision, subjects: [revision; SUBJECTS] }
+    }
+
+    /// True if something that these steps depend on has changed after `revision`.
+    pub(super) fn outdate(&self, revision: u64, steps: &[VenueCommand]) -> bool {
+        self.entries > revision
+            || steps.iter().filter_map(counter_of).any(|at| self.subjects[at] > revision)
+    }
+
+    pub(super) fn note_change(&mut self, revision: u64, steps: &[VenueCommand]) {
+        self.any = revision;
+        for step in steps {
+            if Table::from_code(step.table).is_some_and(|table| table != Table::Bust) {
+                self.entries = revision;
+            }
+            counter_of(step).into_iter().for_each(|at| self.subjects[at] = revision);
+        }
+    }
+
+    pub(super) fn note_request(&mut self, revision: u64, request: &Body<'_>) {
+        self.any = revision;
+        let at = match request {
+            Body::DefineSymbol(it) => counter(Subject::Definition, it.symbol.0),
+            Body::SetBands(it) => counter(Subject::Bands, it.symbol.0),
+            Body::SetRisk(it) if it.scope == RiskScope::Account => {
+                counter(Subject::AccountLimits, it.target)
+            }
+            _ => return,
+        };
+        self.subjects[at] = revision;
+    }
+}
+
+fn counter(subject: Subject, id: u32) -> usize {
+    (id as usize * 4 + subject as usize) % SUBJECTS
+}
+
+/// The counter of what a step overwrites.
+fn counter_of(step: &VenueCommand) -> Option<usize> {
+    let limited =
+        || step.read::<OperatorCommand>().filter(|it| it.action == OperatorAction::SetLimits);
+    let subject = match step.step {
+        VenueStep::Define | VenueStep::Redefine => Subject::Definition,
+        VenueStep::Bands => Subject::Bands,
+        VenueStep::Control if limited()?.scope == KillScope::Account => Subject::AccountLimits,
+        VenueStep::FirmControl if limited().is_some() => Subject::FirmLimits,
+        _ => return None,
+    };
+    Some(counter(subject, step.id as u32))
+}

@@ -1,0 +1,113 @@
+//! No firm or key takes all of a table that others need.
+
+use crate::cluster::{ADMIN, Cluster, OTHER, SYMBOL, phase, plan, zeroed};
+use crate::venue::{admit_firms, order, with_firms};
+use gavel_contract::BookPlan;
+use gavel_session::register::{AuditCause, Draft};
+use gavel_types::limits::{AUDIT_BYTES_MAX, AUDIT_ENTRIES_KEPT, NOTE_BYTES_MAX};
+use gavel_types::*;
+use gavel_wire::client::Application;
+
+/// Two firms under the default shares, each with one connected session of sixteen.
+pub(crate) fn sharing(plan: BookPlan) -> Cluster {
+    let mut venue = admit_firms(Cluster::with_slots(plan, 16));
+    venue.must(|draft| draft.settings(&SettingsEntry { sharing: Sharing::On, ..zeroed() }));
+    venue
+}
+
+fn is_connected(venue: &Cluster, client: u8) -> bool {
+    venue.fast.sessions().iter().any(|it| it.conn == Some(ConnId(client.into())))
+}
+
+/// Runs a firm's script in a new session for each client. Returns how many got in.
+fn scripts(venue: &mut Cluster, firm: u8, clients: std::ops::Range<u8>, rests: bool) -> usize {
+    let got_in = clients.filter(|&client| {
+        venue.connect(client, firm.into(), 0);
+        let got_in = is_connected(venue, client);
+        if got_in && rests {
+            assert_eq!(
+                venue.try_order(client, order(1, Side::Buy, 5, 0)),
+                [format!("{client}: new")]
+            );
+        }
+        let gone = DisconnectSession { conn: ConnId(client.into()), ..zeroed() };
+        venue.apply(Command::disconnect(SessionSlot::NONE, SeqNo(0), &gone));
+        got_in
+    });
+    got_in.count()
+}
+
+#[test]
+fn one_firms_script_leaves_sessions_for_the_others() {
+    let mut venue = sharing(plan(&[SYMBOL, OTHER]));
+    assert_eq!(scripts(&mut venue, 1, 10..40, true), 11);
+    venue.restart();
+    assert_eq!(scripts(&mut venue, 2, 40..70, true), 2);
+    venue.connect(ADMIN, 0, 0);
+    assert!(is_connected(&venue, ADMIN), "two greedy firms leave a slot");
+}
+
+#[test]
+fn a_firm_at_its_share_replaces_its_own_idle_sessions_and_not_those_of_others() {
+    let mut venue = sharing(plan(&[SYMBOL, OTHER]));
+    assert_eq!(scripts(&mut venue, 2, 10..13, false), 3);
+    assert_eq!(scripts(&mut venue, 1, 20..120, false), 100);
+    assert!((10..13).all(|client| venue.fast.slot(&SessionUuid([client; 16])).is_some()));
+}
+
+#[test]
+fn a_share_that_is_set_replaces_the_default_and_an_older_venue_has_none() {
+    let mut venue = sharing(plan(&[SYMBOL, OTHER]));
+    venue.must(|draft| draft.shares(FirmId(1), &SharesEntry { sessions: 3, ..zeroed() }));
+    assert_eq!(scripts(&mut venue, 1, 10..20, true), 2);
+    venue.must(|draft| draft.settings(&SettingsEntry::default()));
+    assert_eq!(scripts(&mut venue, 2, 20..40, true), 12);
+}
+
+#[test]
+fn a_firm_leaves_connections_for_the_others() {
+    let mut venue = sharing(plan(&[SYMBOL, OTHER]));
+    let settings = SettingsEntry { sharing: Sharing::On, connections_max: 8, ..zeroed() };
+    venue.must(|draft| draft.settings(&settings));
+    let connect = |venue: &mut Cluster, firm, clients: std::ops::Range<u8>| {
+        clients.clone().for_each(|client| venue.connect(client, firm, 0));
+        clients.filter(|client| is_connected(venue, *client)).count()
+    };
+    assert_eq!(connect(&mut venue, 1, 10..18), 5);
+    venue.restart();
+    venue.must(|draft| draft.shares(FirmId(2), &SharesEntry { connections: 2, ..zeroed() }));
+    assert_eq!(connect(&mut venue, 2, 20..23), 1);
+}
+
+#[test]
+fn a_flood_of_requests_or_changes_pushes_only_its_own_entries_out_of_the_audit_trail() {
+    let mut venue = with_firms();
+    venue.naive = None;
+    let halt = || Application::SetPhase(phase(TradingPhase::Halt));
+    let mut rare = Vec::new();
+    for round in 0..30_000 {
+        venue.send(1, halt());
+        if round % 100 == 0 {
+            venue.commit(&Draft::default().commands_by(8, 1, None, &[8; NOTE_BYTES_MAX])).unwrap();
+        }
+        if round % 1_000 == 0 {
+            venue.send(ADMIN, halt());
+            venue.commit(&Draft::default().commands_by(7, 1, None, b"ann")).unwrap();
+            let last = venue.fast.register().revision();
+            rare.extend([last - 1, last]);
+        }
+    }
+    venue.restart();
+    let (register, last) = (venue.fast.register(), venue.fast.register().revision());
+    let kept: Vec<_> = register.audit(0).collect();
+    let of_rare = kept.iter().filter(|it| match &it.cause {
+        AuditCause::Change(note) => note == b"ann",
+        cause => matches!(cause, AuditCause::Request { key_id: 0, .. }),
+    });
+    assert_eq!(of_rare.map(|it| it.number).collect::<Vec<_>>(), rare);
+    assert_eq!(register.audit(last - AUDIT_ENTRIES_KEPT).count() as u64, AUDIT_ENTRIES_KEPT);
+    assert!(matches!(kept.last().unwrap().cause, AuditCause::Refused { key_id: 1, .. }));
+    let large = kept.iter().filter(|it| it.cause == AuditCause::Change(vec![8; NOTE_BYTES_MAX]));
+    let halves = large.count() * NOTE_BYTES_MAX * 10 / AUDIT_BYTES_MAX;
+    assert!((4..=5).contains(&halves), "the two floods hold about the same: {halves} tenths");
+}
