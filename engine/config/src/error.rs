@@ -40,8 +40,9 @@ pub(crate) fn line_at(text: &str, offset: usize) -> usize {
 #[must_use]
 pub fn from_toml(file: &str, text: &str, error: &toml::de::Error, manual: &str) -> ConfigError {
     let line = error.span().map(|span| line_at(text, span.start));
-    let said = error.message().trim_end_matches('.').replace('\n', " ");
     let blamed = line.and_then(|line| text.lines().nth(line - 1)).unwrap_or_default();
+    let said = error.message().trim_end_matches('.').replace('\n', " ");
+    let said = gavel_text::parser_message(&said, blamed);
     let (what, fix) = match dressed(blamed) {
         Some((what, fix)) => (what, fix.into()),
         None => (said, format!("{}{manual}", hint(blamed, error.message()))),

@@ -61,7 +61,7 @@ pub fn read(path: &Path) -> Result<String, Error> {
 /// # Errors
 /// As for [`read`].
 pub fn read_at_most(path: &Path, bytes_max: usize) -> Result<String, Error> {
-    let (file, mut bytes) = (path.display().to_string(), Zeroizing::new(Vec::new()));
+    let (file, mut bytes) = (crate::shown_path(path), Zeroizing::new(Vec::new()));
     let read =
         File::open(path).and_then(|it| it.take(bytes_max as u64 + 1).read_to_end(&mut bytes));
     match read {

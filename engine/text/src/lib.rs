@@ -13,6 +13,7 @@
 
 mod encoding;
 mod lines;
+mod mask;
 mod number;
 mod secret;
 #[cfg(feature = "tables")]
@@ -22,6 +23,7 @@ mod table;
 
 pub use encoding::{Error, FILE_BYTES_MAX, Flaw, decode, read, read_at_most};
 pub use lines::Lines;
+pub use mask::{MASK, names_secret, parser_message, shown_path, without_secrets};
 pub use number::{Marks, Whole, is_like_number, plain, typed, whole};
 pub use secret::secrets;
 #[cfg(feature = "tables")]
@@ -41,8 +43,10 @@ pub const PIPE_BYTES_MAX: u64 = 1 << 30;
 /// Most characters of the input that an error message quotes.
 const SHOWN_MAX: usize = 80;
 
-/// Quotes a text for an error message, truncating it if it is long.
+/// Quotes a text for an error message, truncating it if it is long, and hiding what looks like a
+/// secret.
 pub fn shown(text: &str) -> String {
+    let text = without_secrets(text);
     match text.char_indices().nth(SHOWN_MAX) {
         Some((end, _)) => format!("{:?}...", &text[..end]),
         None => format!("{text:?}"),

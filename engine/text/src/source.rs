@@ -34,7 +34,7 @@ impl Source {
     fn bounded(path: &Path, pipe_bytes_max: u64) -> Result<Self> {
         let (path, name) = match path.to_str() {
             Some("-") => (Path::new("/dev/stdin"), "standard input".to_owned()),
-            _ => (path, path.display().to_string()),
+            _ => (path, crate::shown_path(path)),
         };
         let file = File::open(path).with_context(|| format!("{name} cannot be read"))?;
         let kind = file.metadata().with_context(|| format!("{name} cannot be read"))?.file_type();

@@ -165,6 +165,8 @@ fn table(mut table: Table) -> Result<(Vec<Instrument>, Vec<String>)> {
 /// The key of each column; `None` for remarks, and for one without a title, such as a row's index.
 fn columns(titles: &Row<'_>) -> Result<Vec<Option<&'static str>>> {
     let known = || NAMES.iter().chain(&WHOLES).chain(&DECIMALS).chain(&WORDS).copied();
+    // A single word may be a password or a token, given in place of the venue file.
+    let quoted = |title| if titles.len() > 1 { shown(title) } else { "of that title".into() };
     let mut columns = Vec::new();
     for title in (0..titles.len()).filter_map(|at| titles.field(at)) {
         let word = title.to_lowercase().replace([' ', '-', '\u{A0}'], "_");
@@ -174,7 +176,7 @@ fn columns(titles: &Row<'_>) -> Result<Vec<Option<&'static str>>> {
         ensure!(
             key.is_some() || title.is_empty() || REMARKS.contains(&word),
             "there is no column {}. The first row has the titles: {}",
-            shown(title),
+            quoted(title),
             known().collect::<Vec<_>>().join(", ")
         );
         ensure!(key.is_none() || !columns.contains(&key), "the column {word} is there twice");

@@ -60,7 +60,10 @@ impl Origin<'_> {
     /// The text of a file.
     pub(crate) fn text(&self, path: &Path) -> Result<String, ConfigError> {
         let unreadable = |why: &str, fix: &str| {
-            let what = format!("names {}, which cannot be read: {why}", absolute(path).display());
+            let shown = gavel_text::shown_path(path);
+            let is_masked = Path::new(&shown) != path;
+            let shown = if is_masked { shown } else { absolute(path).display().to_string() };
+            let what = format!("names {shown}, which cannot be read: {why}");
             self.refuse(&what, fix)
         };
         match gavel_text::read_at_most(path, parse_budget::file_bytes_max()) {

@@ -33,7 +33,7 @@ pub(super) fn load(
         let what = format!("is {name:?}, and there is no file {}", absolute(&path).display());
         let fix = "Write \"appliance\", \"two-cores\", \"shared\" or \"pinned\", or the path of a \
                    topology of your own. For tests there are \"appliance-trial-4\", -8 and -16";
-        return Err(origin.refuse(&what, fix));
+        return Err(origin.refuse(&gavel_text::without_secrets(&what), fix));
     }
     Topology::parse(&path.display().to_string(), &origin.text(&path)?, &host)
 }
