@@ -29,6 +29,7 @@ pub mod peers;
 pub mod signals;
 pub mod storage;
 pub mod transport;
+pub mod unit_user;
 pub mod write_back;
 pub mod xdp;
 

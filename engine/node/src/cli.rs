@@ -53,6 +53,9 @@ pub fn run_with(args: Vec<OsString>, life: LifeCycle<'_>) -> ExitCode {
         reload_result::request(process)
     } else if args.check {
         let prints_topology = args.print_topology;
+        if let Some(Err(why)) = args.config.as_deref().map(gavel_io::unit_user::assume) {
+            event!(ConfigSuspect, "the files are checked as root, not as the unit's user: {why}");
+        }
         match prepare(args, Vec::new()).and_then(|it| directory_files::check(&it).map(|()| it)) {
             Ok(start) if prints_topology => print(&start.topology.to_string()),
             Ok(start) => {
