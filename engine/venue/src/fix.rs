@@ -31,8 +31,8 @@ pub const DEFAULT_CANCEL_AFTER_MS: u32 = 2_000;
 /// The `reset` of a session that begins at 1 on every connection.
 pub const RESET_AT_LOGON: &str = "logon";
 
-/// The iterations of a new hash. They are few, because all sessions of a dead host log on at once.
-const ITERATIONS: NonZeroU32 = NonZeroU32::new(10_000).expect("it is not 0");
+/// The iterations of a new hash, as OWASP advises for PBKDF2 with SHA-256.
+const ITERATIONS: NonZeroU32 = NonZeroU32::new(600_000).expect("it is not 0");
 const ITERATIONS_ALLOWED: RangeInclusive<u32> = 1_000..=1_000_000;
 
 /// BeginString, and SenderCompID and TargetCompID of the firm's messages.
@@ -43,6 +43,13 @@ pub type CompIds<'a> = [&'a str; 3];
 pub fn comp_ids(session: &FixSession) -> CompIds<'_> {
     [&session.version, &session.sender_comp_id, &session.target_comp_id]
         .map(|it| it.as_deref().unwrap_or_default())
+}
+
+/// True if the credentials with which a firm has logged on under `old` may not hold under `new`.
+#[must_use]
+pub fn withdraws(old: &FixSession, new: &FixSession) -> bool {
+    let is_new = |old: &Option<String>, new: &Option<String>| new.is_some() && new != old;
+    is_new(&old.password_hash, &new.password_hash) || is_new(&old.certificate, &new.certificate)
 }
 
 /// The id of a session's entry in the register, and the second half of its UUID.
@@ -137,9 +144,17 @@ mod tests {
             [&b"secret"[..], b"Secret", b""].map(|it| hash.admits(it)),
             [true, false, false]
         );
-        for wrong in ["secret", &text[..text.len() - 1], &text.replace("$10000$", "$9999999$")] {
+        for wrong in ["secret", &text[..text.len() - 1], &text.replace("$600000$", "$9999999$")] {
             assert_eq!(PasswordHash::parse(wrong), None, "{wrong}");
         }
+    }
+
+    /// The digits are those of Python's hashlib.pbkdf2_hmac.
+    #[test]
+    fn a_hash_of_an_earlier_release_still_admits_its_password() {
+        let text = "pbkdf2-sha256$10000$000102030405060708090a0b0c0d0e0f$\
+                    38898ec86290bc0f1630837c5b0b9c9546450f2929098fd1c5638b05339ef1f8";
+        assert!(PasswordHash::parse(text).unwrap().admits(b"secret"));
     }
 
     /// Sessions would lose their sequence numbers if a later build derived another id.

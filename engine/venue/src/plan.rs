@@ -51,9 +51,11 @@ pub struct Plan {
     pub changes: Vec<String>,
     /// The change sets limits or bands, or takes a key or an account from a firm that has controls.
     pub touches_risk: bool,
-    /// The change lets somebody administer the venue through the order port, or act for every
-    /// FIX session.
+    /// The change lets somebody administer the venue through the order port, act for every FIX
+    /// session, or read the drop copy of the whole venue.
     pub grants_admin: bool,
+    /// The ids of the FIX sessions whose password or certificate the change withdraws.
+    pub withdrawn_fix: Vec<u64>,
     /// The instruments, calendars, firms and keys that the request does not name.
     pub left_out: usize,
 }

@@ -25,6 +25,8 @@ pub struct InForce {
     pub settings: Option<SettingsEntry>,
     /// The keys by id, with those that are revoked.
     pub keys: BTreeMap<u64, ClientKey>,
+    /// The ids of the keys that have a session.
+    pub(crate) keys_in_use: BTreeSet<u64>,
     /// The FIX sessions by id.
     pub fix: BTreeMap<u64, FixInForce>,
     pub(crate) orders_max: u32,
@@ -101,6 +103,7 @@ impl InForce {
             .filter_map(|it| Some((it.symbol, (book.symbol_settings(it.symbol)?, it.orders))));
         let accounts = (0..).map_while(|nth| book.account_controls(nth));
         let configured = configured.iter().filter(|_| register.settings().is_none());
+        let sessions = machine.sessions().iter().filter(|it| it.is_negotiated());
         let mut venue = Self {
             revision: register.revision(),
             // Until its first AdminStart record, a machine has the build's rules, not the log's.
@@ -110,6 +113,7 @@ impl InForce {
                 .ids(Table::Key)
                 .filter_map(|id| Some((id, key(register, id)?)))
                 .collect(),
+            keys_in_use: sessions.map(|it| it.key_id).collect(),
             fix: register.ids(Table::Fix).filter_map(|id| fix_session(machine, id)).collect(),
             orders_max: machine.regime().limits.orders_max,
             symbols: symbols.collect(),

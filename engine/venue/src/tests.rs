@@ -408,3 +408,53 @@ fn a_gateways_key_comes_from_the_key_file_or_from_an_admin_and_has_no_firm() {
     let error = venue.apply(&format!("[[firm]]\nname = 'a'\n{}firm = 'a'", entry(2))).unwrap_err();
     assert!(error.contains("firm is given for a gateway's key"), "{error}");
 }
+
+#[test]
+fn neither_a_key_with_sessions_nor_the_entry_of_a_firm_that_has_left_goes_to_another_firm() {
+    let mut venue = Venue::founded("", "");
+    let firms = "[[firm]]\nname = 'a'\n[[firm]]\nname = 'b'\n";
+    venue.apply(&format!("{firms}{}{}firm = 'a'", key(1, "used"), key(2, "unused"))).unwrap();
+    let ask = gavel_types::NegotiateSession {
+        uuid: gavel_types::SessionUuid([7; 16]),
+        conn: gavel_types::ConnId(1),
+        timestamp: NOON,
+        key_id: 1,
+        role: gavel_types::KeyRole::Trade,
+        reserved: Default::default(),
+    };
+    venue.log(Command::negotiate(SessionSlot::NONE, SeqNo(0), &ask));
+    venue.apply("[[key]]\nid = 1\nfirm = 'a'\n[[key]]\nid = 2\nfirm = 'b'").unwrap();
+    for firm in ["b", ""] {
+        let error = venue.apply(&format!("[[key]]\nid = 1\nfirm = '{firm}'")).unwrap_err();
+        assert!(error.contains("hold the reports of a"), "{error}");
+    }
+    let leave = "[[firm]]\nname = 'a'\nremoved = true\ncancel_orders = true";
+    let change = VenueChange::Apply(toml::from_str(leave).unwrap());
+    venue.commit(&plan(&venue.in_force(), &change, venue.context()).unwrap());
+    for more in ["", "removed = false"] {
+        let error = venue.apply(&format!("[[firm]]\nname = 'a'\nrename = 'c'\n{more}"));
+        assert!(error.unwrap_err().contains("stay under its name"));
+    }
+}
+
+#[test]
+fn only_an_admin_opens_a_drop_copy_of_the_whole_venue_and_a_new_credential_withdraws_the_old() {
+    let mut venue = Venue::founded("", "");
+    let copy = "certificate = 'c'\ndrop_copy = 'fills'\n";
+    venue
+        .apply(&format!("{ACME}name = 'OWN'\n{copy}[[fix_session]]\nname = 'ALL'\n{copy}"))
+        .unwrap();
+    for (name, line, expected) in [
+        ("NEW", copy, (true, 0)),
+        ("ALL", "certificate = 'd'", (true, 1)),
+        ("ALL", "drop_copy = 'all'", (true, 0)),
+        ("ALL", "disabled = true", (false, 0)),
+        ("ALL", "reset = 'logon'", (false, 0)),
+        ("OWN", "certificate = 'd'", (false, 1)),
+    ] {
+        let text = format!("[[fix_session]]\nname = '{name}'\n{line}");
+        let change = VenueChange::Apply(toml::from_str(&text).unwrap());
+        let planned = plan(&venue.in_force(), &change, venue.context()).unwrap();
+        assert_eq!((planned.grants_admin, planned.withdrawn_fix.len()), expected, "{text}");
+    }
+}

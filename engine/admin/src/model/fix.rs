@@ -72,7 +72,7 @@ documents! {
         pub time_ns: u64,
         /// TrdMatchID (tag 880).
         pub trade_id: u64,
-        /// The UUID of the order's session, as bytes.
+        /// The UUID of the order's session, as bytes; zeros if that is another firm's.
         pub session: [u8; 16],
         /// OrderID (tag 37).
         pub order_id: u64,

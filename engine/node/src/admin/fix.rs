@@ -1,13 +1,15 @@
 //! What operators and FIX gateways read of FIX sessions, at any node: their definitions, a drop
 //! copy's fills, and stored reports.
 //!
-//! Invariants: every answer holds committed records only.
+//! Invariants: every answer holds committed records only. A firm's fills name no other firm's
+//! session.
 //! Limits: [`PAGE_TRADES_MAX`], [`PAGE_CHUNKS_MAX`], [`PAGE_BYTES_MAX`], [`SHADOW_WAIT`].
 //! Not here: FIX itself. The node reads neither its messages nor its memos.
 
 use super::commit::old_rules;
 use super::service::Service;
 use super::trades::{lacks, named};
+use super::wait::{CHANGE_TIMEOUT, wait};
 use crate::trades::selection::{Days, Selection};
 use base64::Engine;
 use gavel_admin::Problem;
@@ -20,10 +22,10 @@ use gavel_contract::{Clock, OrderMachine};
 use gavel_pipeline::trades::{Cursor, Filter, StoredTrades, Trade};
 use gavel_session::Sessioned;
 use gavel_types::{
-    CalendarId, FirmId, Index, Nanos, ReportNo, SessionUuid, Side, Table, TradingDay,
+    CalendarId, ConnId, FirmId, Index, Nanos, ReportNo, SessionUuid, Side, Table, TradingDay,
 };
 use gavel_venue::InForce;
-use std::collections::BTreeSet;
+use std::collections::{BTreeSet, HashSet};
 use std::ops::ControlFlow::{Break, Continue};
 use std::sync::Arc;
 use std::time::Duration;
@@ -35,6 +37,8 @@ const PAGE_CHUNKS_MAX: usize = 256;
 const PAGE_BYTES_MAX: usize = 256 << 10;
 /// Longest wait for the shadow. A gateway then asks another node.
 const SHADOW_WAIT: Duration = Duration::from_secs(1);
+/// Longest wait for the shadow's revision.
+const REVISION_WAIT: Duration = Duration::from_millis(20);
 const DAY_NS: u64 = 86_400_000_000_000;
 
 impl Service {
@@ -60,8 +64,7 @@ impl Service {
         let mut venue = self.in_force();
         if how != Consistency::Stale {
             self.catch_up(how)?;
-            let now = self.ask_within(SHADOW_WAIT, |machine, _| machine.register().revision())?;
-            if now != venue.revision {
+            if self.last_change().is_none_or(|it| it > venue.revision) {
                 venue = self.read_in_force(Consistency::Stale)?;
             }
         }
@@ -78,13 +81,61 @@ impl Service {
         Ok(FixTable { revision: venue.revision, requires_keys: venue.requires_keys(), sessions })
     }
 
+    /// A revision after which no entry of the register has changed. Logons wait for it, so the
+    /// executor's next sample stands in for a shadow that is behind or writes a snapshot.
+    fn last_change(&self) -> Option<u64> {
+        let asked = self.ask_within(REVISION_WAIT, |machine, _| machine.changed_at().1);
+        asked.ok().or_else(|| {
+            let (since, monitor) = (self.examiner.await_samples(false), self.monitor());
+            monitor.is_current(since).then_some(monitor.readers.executor.last.counts.changed_at)
+        })
+    }
+
+    /// Ends the connections that gateways have for these FIX sessions. A gateway checks the firm's
+    /// credentials again before it sends anything on a new one.
+    pub(super) fn disconnect_fix(&self, ids: &[u64]) -> Result<(), Problem> {
+        if ids.is_empty() {
+            return Ok(());
+        }
+        let late = || {
+            Problem::unconfirmed(
+                "The change is made, but a session with the old credentials may still be logged \
+                 on. Run `gavel fix disconnect`.",
+            )
+        };
+        let names: BTreeSet<_> =
+            ids.iter().map(|id| SessionUuid::of_fix(*id).to_string()).collect();
+        let connections = || -> Option<BTreeSet<_>> {
+            let venue = self.venue().ok()?;
+            let named = venue.sessions.iter().filter(|it| names.contains(&it.id));
+            Some(named.filter_map(|it| it.connection).collect())
+        };
+        let open = connections().ok_or_else(late)?;
+        for connection in &open {
+            let push = || {
+                let ring = &mut self.monitor().readers.disconnects;
+                ring.has_room(1).then(|| ring.push(ConnId(*connection)))
+            };
+            wait(CHANGE_TIMEOUT, push).ok_or_else(late)?;
+        }
+        let are_closed =
+            || open.is_empty() || connections().is_some_and(|it| it.is_disjoint(&open));
+        wait(CHANGE_TIMEOUT, || are_closed().then_some(())).ok_or_else(late)
+    }
+
     pub(super) fn read_fills(&self, name: &str, from: &FillsFrom) -> Result<FixFills, Problem> {
-        let (firm, now) = (self.in_force().fix_session(name)?.1.firm, self.clock.now().utc);
+        let (id, firm) = self.in_force().fix_session(name).map(|(id, it)| (id, it.firm))?;
+        let now = self.clock.now().utc;
         // A drop copy without a firm covers the whole venue.
         let firm = (firm != FirmId::NONE).then_some(firm);
         let wants_day = matches!(from, FillsFrom::Day(_));
-        let (until, sessions, day, stored) =
-            self.ask_within(SHADOW_WAIT, move |machine, stored| {
+        let (until, (sessions, foreign), day, stored) = self
+            .ask_within(SHADOW_WAIT, move |machine, stored| {
+                // A gateway learns later that the session is disabled or removed.
+                machine
+                    .register()
+                    .fix_session(&SessionUuid::of_fix(id))
+                    .filter(|it| !it.is_disabled)?;
                 let of_firm = machine.sessions().iter().filter(|it| {
                     let is_copy = || {
                         machine
@@ -95,9 +146,13 @@ impl Service {
                     it.is_negotiated() && firm.is_none_or(|firm| it.firm == firm) && !is_copy()
                 });
                 let sessions: Vec<_> = of_firm.map(|it| (it.uuid.0, it.next_number.0)).collect();
+                let is_foreign = |of: FirmId| of != FirmId::NONE && firm.is_some_and(|it| it != of);
+                let foreign = machine.sessions().iter().filter(|it| is_foreign(it.firm));
+                let foreign: HashSet<_> = foreign.map(|it| it.uuid.0).collect();
                 let day = wants_day.then(|| current_day(machine, now)).flatten();
-                (machine.applied(), sessions, day, stored.cloned())
-            })?;
+                Some((machine.applied(), (sessions, foreign), day, stored.cloned()))
+            })?
+            .ok_or_else(|| Problem::conflict("disabled", format!("{name} is disabled.")))?;
         let mut store = self.trade_store(stored)?;
         let (after, is_partial) = match from {
             FillsFrom::After(after, is_partial) => (parse_cursor(after, until)?, *is_partial),
@@ -118,6 +173,11 @@ impl Service {
             room -= 1;
             if room == 0 { Break(()) } else { Continue(()) }
         });
+        // An order that rests while its account changes hands trades for the new firm. Its
+        // session's reports and its ClOrdID remain the old firm's.
+        for fill in fills.iter_mut().filter(|it| foreign.contains(&it.session)) {
+            (fill.session, fill.cl_ord_id) = ([0; 16], fill.order_id);
+        }
         let mut missing = scanned.missing;
         missing.retain(|it| it.gap.from < scanned.cursor);
         if !missing.is_empty() && !is_partial {

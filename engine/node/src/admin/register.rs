@@ -118,6 +118,7 @@ impl Service {
             if applied.index.is_some() {
                 // The change is committed whatever comes of this: the keeper goes on by itself.
                 let _ = self.read_in_force(Consistency::Stale).and_then(|_| self.keep(None));
+                self.disconnect_fix(&plan.withdrawn_fix)?;
             }
             return Ok(Applied { changes: Some(plan.changes), ..applied });
         }

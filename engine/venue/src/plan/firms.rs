@@ -86,11 +86,7 @@ impl Planner<'_> {
     fn firm(&mut self, id: FirmId, given: &Firm, removed: Option<bool>) -> Result<(), Flaw> {
         if id.0 > FIRMS_MAX {
             let what = format!("would be one firm more than {FIRMS_MAX}");
-            return Err(Flaw::new(
-                "name",
-                what,
-                "Rename a firm that has left, and admit that again",
-            ));
+            return Err(Flaw::new("name", what, "Admit it at another cluster"));
         }
         let old = self.before.firms.get(&id);
         let new = overlay(old, given, removed)?;
@@ -187,6 +183,10 @@ fn overlay(
     let name = given.rename.clone().or_else(|| given.name.clone()).unwrap_or_default();
     if old.is_none() || name != firm.name {
         check_name(if given.rename.is_some() { "rename" } else { "name" }, &name)?;
+    }
+    if firm.has_left && name != firm.name {
+        let what = "is given for a firm that has left, whose past trades stay under its name";
+        return Err(Flaw::new("rename", what, "Admit another firm under a name of its own"));
     }
     (firm.name, firm.has_left) = (name, removed.unwrap_or(firm.has_left));
     firm.stp = match given.stp.as_deref() {

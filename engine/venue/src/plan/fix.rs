@@ -7,7 +7,7 @@ use super::{Place, Planner, check_name, differences};
 use crate::calendar::{clock, time_of_day, weekday_names, weekdays, zone};
 use crate::fix::{
     ACCOUNT_NAMES_MAX, CANCEL_TYPES, DEFAULT_TARGET, FIX_SESSIONS_MAX, PasswordHash,
-    RESET_AT_LOGON, VERSIONS, comp_ids, fix_id,
+    RESET_AT_LOGON, VERSIONS, comp_ids, fix_id, withdraws,
 };
 use crate::state::FixInForce;
 use gavel_admin::Problem;
@@ -182,6 +182,9 @@ impl Planner<'_> {
         if old.is_some_and(|old| old.terms == new.terms) {
             return;
         }
+        let (had, has) = (old.map(|it| &it.terms.definition), &new.terms.definition);
+        self.plan.withdrawn_fix.extend(had.is_some_and(|had| withdraws(had, has)).then_some(id));
+        self.plan.grants_admin |= new.firm == FirmId::NONE && shows_more(had, has);
         let hash = |it: &FixInForce| it.terms.definition.password_hash.clone();
         let document = |it: &FixInForce, word: &str| FixSession {
             password_hash: hash(it).map(|_| word.into()),
@@ -207,6 +210,14 @@ impl Planner<'_> {
         self.plan.draft.fix_session(id, &entry, &text);
         self.after.fix.insert(id, new);
     }
+}
+
+/// True if a change of a drop copy lets somebody read what they could not read before.
+fn shows_more(old: Option<&FixSession>, new: &FixSession) -> bool {
+    let access = |it: &FixSession| {
+        (it.drop_copy.clone(), it.password_hash.clone(), it.certificate.clone(), it.disabled)
+    };
+    new.drop_copy.is_some() && new.disabled.is_none() && old.map(access) != Some(access(new))
 }
 
 /// The definition after a request, in its one spelling and without its firm.

@@ -1,6 +1,7 @@
 //! Plans the addition, change and revocation of clients' keys.
 //!
 //! Invariants: a revoked key keeps its id and its public key, and no request makes it valid again.
+//! A firm's key stays with that firm while it has sessions, since those hold the firm's reports.
 
 use super::{Place, Planner, check_name, differences};
 use crate::show;
@@ -177,6 +178,13 @@ impl Planner<'_> {
     }
 
     fn check_firm_of(&self, key: &ClientKey) -> Result<(), Flaw> {
+        let id = key.key.identity.key_id;
+        let had = self.before.keys.get(&id).map_or(FirmId::NONE, |it| it.firm);
+        if had != FirmId::NONE && had != key.firm && self.before.keys_in_use.contains(&id) {
+            let firm = self.before.firm_name(had).unwrap_or_default();
+            let what = format!("cannot change: the key's sessions hold the reports of {firm}");
+            return Err(Flaw::new("firm", what, NEW_KEY));
+        }
         if key.is_gateway && key.firm != FirmId::NONE {
             let fix = "Leave it out: each FIX session has its own firm";
             return Err(Flaw::new("firm", "is given for a gateway's key", fix));
