@@ -205,6 +205,19 @@ impl Session {
         }
     }
 
+    /// Ends the connection of a firm whose credentials are withdrawn. The caller gives the session
+    /// none of its bytes any more. Requests that the log has not confirmed are given up, and then
+    /// no Logout is sent, because it would have to follow them into the log.
+    pub fn expel(&mut self, now: Now, text: &str) {
+        if !self.link.is_idle() {
+            self.close(Close::LoggedOut);
+            return self.abandon();
+        }
+        self.logout(now, text);
+        let leaving = self.turn(now).and_then(|turn| turn.peer.leaving.as_mut());
+        leaving.into_iter().for_each(|it| it.awaits_reply = false);
+    }
+
     /// Why the connection is to be closed, once all that was transmitted is written.
     #[must_use]
     pub fn closed(&self) -> Option<Close> {
