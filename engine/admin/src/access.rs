@@ -7,21 +7,20 @@
 
 use crate::primitives::sha256_hex;
 use crate::problem::Problem;
-use crate::tls::ServerTls;
+use crate::tls::{ClientChain, ServerTls};
 use axum::http::HeaderMap;
 use axum::http::uri::Authority;
 use base64::Engine;
 use std::net::{IpAddr, SocketAddr};
-use tokio_rustls::rustls::pki_types::CertificateDer;
 
 /// What a user may do.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Role {
     /// Reads status, metrics, sessions, limits and the audit trail.
     Viewer,
-    /// Also runs the node and the cluster.
+    /// As Viewer, and runs the venue, the node and the cluster.
     Operator,
-    /// Also reads the trades and positions of firms.
+    /// As Viewer, and reads the trades and positions of firms.
     Clearing,
     /// As Clearing, and uses kill switches, mass cancels, limits, disconnects and busts.
     Risk,
@@ -32,12 +31,13 @@ pub enum Role {
 }
 
 impl Role {
+    pub(crate) const ALL: [Self; 6] =
+        [Self::Viewer, Self::Clearing, Self::Gateway, Self::Risk, Self::Operator, Self::Admin];
+
     /// The role with this name in the configuration.
     #[must_use]
     pub fn parse(name: &str) -> Option<Self> {
-        let all =
-            [Self::Viewer, Self::Operator, Self::Clearing, Self::Risk, Self::Gateway, Self::Admin];
-        all.into_iter().find(|role| role.name() == name)
+        Self::ALL.into_iter().find(|role| role.name() == name)
     }
 
     pub(crate) fn name(self) -> &'static str {
@@ -78,7 +78,8 @@ impl User {
             return Ok(());
         }
         let (name, role, needed) = (&self.name, self.role.name(), needed.name());
-        let detail = format!("User {name:?} has the role {role}; this needs {needed} or admin.");
+        let other = if needed == Role::Admin.name() { "" } else { " or admin" };
+        let detail = format!("User {name:?} has the role {role}; this needs {needed}{other}.");
         Err(Problem::new(403, "forbidden", detail))
     }
 }
@@ -87,8 +88,7 @@ impl User {
 #[derive(Clone, Debug)]
 pub(crate) struct Remote {
     pub(crate) address: SocketAddr,
-    /// The certificate chain that the client presented, its own certificate first.
-    pub(crate) chain: Vec<CertificateDer<'static>>,
+    pub(crate) chain: ClientChain,
 }
 
 /// The access rules of a node.
@@ -120,10 +120,20 @@ impl Access {
         }
         let digest = token(headers).map(|token| sha256_hex(token.as_bytes()));
         let tls = self.tls.as_ref().filter(|_| digest.is_none());
-        let certified = tls.and_then(|tls| tls.client_name(&remote.chain));
-        self.user(digest.as_ref(), certified.as_ref()).cloned().ok_or_else(|| {
-            let detail = "Send a user's token (Authorization: Bearer, or gavel --token-file) or \
-                          client certificate. In a browser the token is the password.";
+        let certified = tls.filter(|_| !remote.chain.is_empty());
+        let certified = certified.map(|tls| tls.client_name(&remote.chain));
+        let name = certified.as_ref().and_then(|it| it.as_ref().ok());
+        self.user(digest.as_ref(), name).cloned().ok_or_else(|| {
+            let cause = match certified {
+                Some(Ok(name)) => format!("No user logs on with the certificate of {name:?}. "),
+                Some(Err(why)) => format!("The client certificate is refused: {why}. "),
+                None if digest.is_some() => "No user has this token. ".into(),
+                None => String::new(),
+            };
+            let detail = format!(
+                "{cause}Send a user's token (Authorization: Bearer, or gavel --token-file) or \
+                 client certificate. In a browser the token is the password."
+            );
             Problem::new(401, "unauthenticated", detail)
         })
     }
@@ -188,7 +198,8 @@ mod tests {
         let mut headers = HeaderMap::new();
         headers.insert("host", "localhost:8080".parse().unwrap());
         let from = |address: &str| {
-            let remote = Remote { address: address.parse().unwrap(), chain: Vec::new() };
+            let remote =
+                Remote { address: address.parse().unwrap(), chain: ClientChain::default() };
             Access::default().authenticate(&headers, &remote).is_ok()
         };
         assert!(from("127.0.0.1:1") && from("[::1]:1"));

@@ -6,8 +6,14 @@ use crate::changes::{Begin, Changes, Outcome, Parse, Until};
 use crate::idempotency::Answers;
 use crate::model::Change;
 use crate::node::{Caller, Node};
+use crate::primitives::lock;
 use crate::problem::Problem;
-use std::sync::Arc;
+use crate::refusals::Refusals;
+use crate::tickets::Tickets;
+use std::net::SocketAddr;
+use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
+use std::sync::{Arc, Mutex};
+use std::time::Instant;
 use tokio::sync::Semaphore;
 
 /// Most reads that run at one time. As many slow reads run beside them, one change, and one kill
@@ -22,6 +28,10 @@ pub(crate) struct Api {
     pub(crate) writer: Arc<Semaphore>,
     pub(crate) urgent: Arc<Semaphore>,
     pub(crate) large_body: Arc<Semaphore>,
+    pub(crate) tickets: Mutex<Tickets>,
+    /// The requests that were refused with 401, and with 403.
+    pub(crate) denied: [AtomicU64; 2],
+    denials: Mutex<Refusals>,
     answers: Answers,
     begin: Begin,
 }
@@ -42,21 +52,34 @@ impl Api {
             writer,
             urgent,
             large_body,
+            tickets: Mutex::default(),
+            denied: Default::default(),
+            denials: Mutex::default(),
             answers: Answers::default(),
             begin,
         }
     }
 
     pub(crate) fn change(&self, call: &Call, role: Role, parse: Parse, until: Until) -> Reply {
-        let parse = || parse(call).and_then(|change| self.check_if_match(call, change));
+        let check = |change| self.check_if_match(call, change);
         self.answers.once(call, || {
-            match self.changes.submit(call, (role, &parse), &self.begin, until) {
+            match self.changes.submit(call, (role, parse), &check, &self.begin, until) {
                 Ok(Outcome::Applied(applied)) => Reply::json(200, &applied),
                 Ok(Outcome::Started(operation)) => Reply::json(202, &operation)
                     .with("location", format!("/admin/ops/{}", operation.id)),
                 Err(problem) => problem.into(),
             }
         })
+    }
+
+    /// Counts and reports a request if its reply refuses the caller's credentials or role.
+    pub(crate) fn note_denial(&self, route: &str, caller: SocketAddr, reply: &Reply) {
+        let Some(kind) = [401, 403].iter().position(|it| *it == reply.status) else { return };
+        self.denied[kind].fetch_add(1, Relaxed);
+        let Some(rest) = lock(&self.denials).count(Instant::now()) else { return };
+        let detail = reply.detail().unwrap_or_default();
+        let why = detail.trim_end_matches('.');
+        self.node.report_denial(&format!("{route} from {caller}: {} {why}{rest}", reply.status));
     }
 
     fn check_if_match(&self, call: &Call, change: Change) -> Result<Change, Problem> {

@@ -38,9 +38,9 @@ impl Call {
         self.user.as_ref().expect("only probes are served without a user")
     }
 
-    /// SHA-256 of method, path and body.
-    pub(crate) fn hash(&self) -> String {
-        sha256_hex(&[self.request.as_bytes(), b"\n", &self.body].concat())
+    /// SHA-256 of method, path and this body.
+    pub(crate) fn hash(&self, body: &[u8]) -> String {
+        sha256_hex(&[self.request.as_bytes(), b"\n", body].concat())
     }
 
     pub(crate) fn is_dry_run(&self) -> Result<bool, Problem> {
@@ -50,15 +50,16 @@ impl Call {
     /// Parses the body; an empty one reads as `{}`. Content-Type is ignored, so that `curl -d`
     /// works.
     pub(crate) fn json<T: DeserializeOwned>(&self) -> Result<T, Problem> {
-        let text = gavel_text::decode(&self.body)
+        let decoded = gavel_text::decode(&self.body)
             .map_err(|why| Problem::malformed(format!("The body cannot be read: {why}.")))?;
-        let text = text.as_bytes().trim_ascii();
+        let text = decoded.as_bytes().trim_ascii();
         if count_values(text) > VALUES_MAX {
             let detail = format!("The body has more than {VALUES_MAX} JSON values.");
             return Err(Problem::new(413, "too_large", detail));
         }
         let object = if text.is_empty() { Ok(Map::new()) } else { serde_json::from_slice(text) };
-        object.and_then(|object| T::deserialize(with_integers(object))).map_err(wrong_json)
+        let typed = object.and_then(|object| T::deserialize(with_integers(object)));
+        typed.map_err(|error| wrong_json(&error, &decoded))
     }
 
     /// As [`Call::json`], for a body with long lists: it is read without a tree of JSON values.
@@ -76,7 +77,7 @@ impl Call {
             );
             return Err(Problem::new(413, "too_large", detail));
         }
-        serde_json::from_str(&text).map_err(wrong_json)
+        serde_json::from_str(&text).map_err(|error| wrong_json(&error, &text))
     }
 
     pub(crate) fn query<T: std::str::FromStr>(&self, name: &str) -> Result<Option<T>, Problem> {
@@ -97,8 +98,9 @@ impl Call {
     }
 }
 
-fn wrong_json(error: serde_json::Error) -> Problem {
-    if error.to_string().starts_with(crate::model::INEXACT) {
+fn wrong_json(error: &serde_json::Error, body: &str) -> Problem {
+    let error = gavel_text::parser_message(&error.to_string(), body);
+    if error.starts_with(crate::model::INEXACT) {
         return Problem::invalid(format!("In the JSON body, {error}."));
     }
     Problem::malformed(format!("The JSON body is wrong: {error}. See /openapi.json."))
@@ -152,6 +154,11 @@ impl Reply {
 
     pub(crate) fn json(status: u16, document: &impl Serialize) -> Self {
         Self::new(status, JSON, to_json(document))
+    }
+
+    /// What is wrong, if the reply is a problem.
+    pub(crate) fn detail(&self) -> Option<String> {
+        serde_json::from_slice(&self.body).ok().map(|problem: Problem| problem.detail)
     }
 
     pub(crate) fn with(mut self, name: &'static str, value: impl Into<String>) -> Self {

@@ -4,27 +4,36 @@
 //! call -> role -> typed Change -> the node checks it -> the node makes it -> audit -> answer
 //! ```
 //!
-//! Invariants: every attempt by a user is audited, except dry runs.
+//! Invariants: every attempt by a user is audited, except dry runs and the forbidden attempts
+//! beyond the user's share (refusals.rs). A record has a body only if that was understood, and
+//! then without its secrets.
 //! Limits: [`OPERATIONS_MAX`] operations are kept, in memory; [`FOLLOWED_MAX`].
 
 use crate::access::Role;
 use crate::audit::AuditTrail;
 use crate::call::Call;
-use crate::model::{Applied, AuditRecord, Change, Operation, OperationState, PASSWORD_HASH_PREFIX};
+use crate::model::{Applied, AuditRecord, Change, Operation, OperationState};
 use crate::node::{Caller, Progress};
 use crate::primitives::lock;
 use crate::problem::Problem;
+use crate::redact;
+use crate::refusals::Shares;
 use std::path::Path;
 use std::sync::{Arc, Mutex, mpsc};
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 /// Most characters of a reason, and of the path and the body in an audit record.
 pub(crate) const TEXT_CHARS_MAX: usize = 1_024;
+/// The same in the record of a change that the caller's role forbids.
+const FORBIDDEN_CHARS_MAX: usize = 200;
 const OPERATIONS_MAX: usize = 256;
 /// Most accepted changes whose outcome is awaited for the audit trail, each by a thread.
 const FOLLOWED_MAX: usize = 8;
 /// Longest time for which a caller of the control socket waits for its audit record.
 const AUDIT_WAIT: Duration = Duration::from_millis(500);
+
+/// Stands in an audit record for a body that may hold anything.
+const NOT_UNDERSTOOD: &str = "(not understood, and not kept)";
 
 /// Reads the typed change out of a call.
 pub(crate) type Parse = fn(&Call) -> Result<Change, Problem>;
@@ -54,6 +63,7 @@ pub(crate) enum Outcome {
 pub struct Changes {
     pub(crate) audit: AuditTrail,
     report: Report,
+    shares: Mutex<Shares>,
     operations: Mutex<Vec<Operation>>,
     /// Each thread that awaits an accepted change holds a clone.
     followers: Arc<()>,
@@ -64,7 +74,13 @@ impl Changes {
     #[must_use]
     pub fn new(data_dir: &Path, report: Report) -> Arc<Self> {
         let (audit, operations) = (AuditTrail::new(data_dir), Mutex::default());
-        Arc::new(Self { audit, report, operations, followers: Arc::default() })
+        Arc::new(Self {
+            audit,
+            report,
+            shares: Mutex::default(),
+            operations,
+            followers: Arc::default(),
+        })
     }
 
     pub(crate) fn operation(&self, id: &str) -> Result<Operation, Problem> {
@@ -74,18 +90,27 @@ impl Changes {
         })
     }
 
-    /// Takes a call through all steps. `parse` runs only if the caller has the role.
+    /// Takes a call through all steps. `check` runs only if the caller has the role.
     pub(crate) fn submit(
         self: &Arc<Self>,
         call: &Call,
-        (role, parse): (Role, &dyn Fn() -> Result<Change, Problem>),
+        (role, parse): (Role, Parse),
+        check: &dyn Fn(Change) -> Result<Change, Problem>,
         begin: &Begin,
         until: Until,
     ) -> Result<Outcome, Problem> {
-        let (record, dry_run) = (audit_record(call)?, call.is_dry_run()?);
+        let (parsed, dry_run) = (parse(call), call.is_dry_run()?);
+        let is_understood = parsed.is_ok();
+        let body = |is_refused| match gavel_text::decode(&call.body) {
+            Ok(text) if is_understood || text.is_empty() => {
+                redact::without_secrets(&text, is_refused)
+            }
+            _ => NOT_UNDERSTOOD.into(),
+        };
+        let record = audit_record(call, &body(false))?;
         let (request, reason) = (record.request.clone(), record.reason.clone());
         let caller = &Caller { user: call.user().clone(), request, reason };
-        let change = admit(call, role).and_then(|()| parse());
+        let change = admit(call, role).and(parsed).and_then(check);
         if dry_run {
             return Ok(Outcome::Applied(Applied {
                 dry_run,
@@ -105,10 +130,28 @@ impl Changes {
                 Ok(Outcome::Applied(applied))
             }
         });
-        outcome.inspect_err(|Problem { status, detail, .. }| match until {
-            Until::Accepted => self.audit_aside(&record, *status, detail, |_, _| ()),
-            _ => _ = self.audit(&record, *status, detail),
-        })
+        let Err(problem) = &outcome else { return outcome };
+        let record = audit_record(call, &body(true))?;
+        // A parser's message quotes the body.
+        let is_quoting = !is_understood && problem.status != 403 && !call.body.is_empty();
+        let result = if is_quoting { "The request is not understood." } else { &problem.detail };
+        match until {
+            _ if problem.status == 403 => self.audit_forbidden(record, result),
+            Until::Accepted => self.audit_aside(&record, problem.status, result, |_, _| ()),
+            _ => _ = self.audit(&record, problem.status, result),
+        }
+        outcome
+    }
+
+    /// Audits, in short, a change that the user's role forbids, if the user's share has room.
+    fn audit_forbidden(&self, mut record: AuditRecord, result: &str) {
+        let Some(omitted) = lock(&self.shares).take(&record.actor, Instant::now()) else { return };
+        for text in [&mut record.request, &mut record.body].into_iter().chain(&mut record.reason) {
+            *text = text.chars().take(FORBIDDEN_CHARS_MAX).collect();
+        }
+        let rest =
+            (omitted > 0).then(|| format!(" {omitted} such attempts before it have no record."));
+        self.audit(&record, 403, &format!("{result}{}", rest.unwrap_or_default()));
     }
 
     /// Checks a long operation and runs it on its own thread. Only one operation of each kind runs
@@ -229,7 +272,8 @@ fn admit(call: &Call, role: Role) -> Result<(), Problem> {
     }
 }
 
-fn audit_record(call: &Call) -> Result<AuditRecord, Problem> {
+/// `body` is what may be kept of the call's. The hash covers no more, or it could test guesses.
+fn audit_record(call: &Call, body: &str) -> Result<AuditRecord, Problem> {
     let reason: Option<String> = call.query("reason")?;
     if reason.as_ref().is_some_and(|reason| reason.chars().count() > TEXT_CHARS_MAX) {
         return Err(Problem::malformed(format!("The reason exceeds {TEXT_CHARS_MAX} characters.")));
@@ -239,30 +283,17 @@ fn audit_record(call: &Call) -> Result<AuditRecord, Problem> {
         actor: call.user().name.clone(),
         source: call.source.clone(),
         request: cut(&call.request),
-        request_hash: call.hash(),
-        body: cut(&without_hashes(&String::from_utf8_lossy(&call.body))),
+        request_hash: call.hash(body.as_bytes()),
+        body: cut(body),
         reason,
         ..AuditRecord::default()
     })
-}
-
-/// A JSON body with its password hashes cut off, since viewers read the audit trail.
-fn without_hashes(body: &str) -> String {
-    let mut parts = body.split(PASSWORD_HASH_PREFIX);
-    let first = parts.next().unwrap_or_default().to_owned();
-    parts.fold(first, |text, part| text + "(hash)" + part.find('"').map_or("", |end| &part[end..]))
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
     use crate::LocalRequest;
-
-    #[test]
-    fn the_audit_trail_has_no_password_hash() {
-        let body = r#"[{"a":"pbkdf2-sha256$1$ab$cd"},{"a":"pbkdf2-sha256$1$ef"#;
-        assert_eq!(without_hashes(body), r#"[{"a":"(hash)"},{"a":"(hash)"#);
-    }
 
     #[test]
     fn a_stalled_disk_delays_the_audit_record_and_not_the_control_sockets_answer() {

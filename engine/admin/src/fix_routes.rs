@@ -4,6 +4,7 @@ use crate::api::Api;
 use crate::call::{Call, Reply, ok};
 use crate::exports::check;
 use crate::model::{Change, Empty, FillsFrom, FixSession, ReportsFrom, VenueChange, VenueFile};
+use crate::primitives::lock;
 use crate::problem::Problem;
 use crate::reads::consistency;
 use crate::route::{Parameter, Values};
@@ -28,6 +29,12 @@ pub(crate) fn sessions(api: &Api, call: &Call) -> Result<Reply, Problem> {
 
 pub(crate) fn table(api: &Api, call: &Call) -> Result<Reply, Problem> {
     ok(&api.node.fix_table(call.query("known")?, consistency(call)?)?)
+}
+
+pub(crate) fn tickets(api: &Api, call: &Call) -> Result<Reply, Problem> {
+    let given = call.large_json()?;
+    let answer = lock(&api.tickets).exchange(given)?;
+    ok(&answer)
 }
 
 pub(crate) fn fills(api: &Api, call: &Call) -> Result<Reply, Problem> {

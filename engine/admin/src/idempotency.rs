@@ -28,7 +28,7 @@ impl Answers {
         let key = call.header("idempotency-key").filter(|_| call.is_dry_run() == Ok(false));
         let Some(key) = key else { return change() };
         let key = sha256_hex(format!("{}\n{key}", call.user().name).as_bytes());
-        let request_hash = call.hash();
+        let request_hash = call.hash(&call.body);
         if let Some(first) = lock(&self.0).iter().find(|answer| answer.key == key) {
             if first.request_hash != request_hash {
                 let detail = "This Idempotency-Key was used for another request.";

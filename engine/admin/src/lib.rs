@@ -30,9 +30,14 @@ mod openapi;
 mod primitives;
 mod problem;
 mod reads;
+mod redact;
+mod refusals;
+#[cfg(test)]
+mod rights;
 mod route;
 mod routes;
 mod server;
+pub mod tickets;
 pub mod tls;
 mod venue_routes;
 
@@ -42,6 +47,7 @@ pub use metrics::Text;
 pub use node::{Caller, Node, Pending, Progress};
 pub use primitives::{lock, unix_seconds};
 pub use problem::Problem;
+pub use refusals::Refusals;
 pub use server::serve;
 
 /// The file in a data directory that holds the URL of its node's admin API.

@@ -51,7 +51,7 @@ impl LocalRequest {
             headers: axum::http::HeaderMap::new(),
             body: self.body.to_string().into(),
         };
-        match changes.submit(&call, (role, &|| parse(&call)), begin, Until::Accepted)? {
+        match changes.submit(&call, (role, parse), &Ok, begin, Until::Accepted)? {
             Outcome::Applied(applied) => Ok(applied),
             Outcome::Started(_) => unreachable!("no operation was asked for"),
         }

@@ -59,10 +59,13 @@ impl Progress {
     }
 }
 
-/// The node behind the API. Every method but `access` may block.
+/// The node behind the API. Every method but `access` and `report_denial` may block.
 pub trait Node: Send + Sync {
     /// The users and certificates in force.
     fn access(&self) -> Arc<access::Access>;
+
+    /// Tells the node's event log of a request that was refused for its credentials or its role.
+    fn report_denial(&self, what: &str);
 
     /// The state of the node, sampled after the call began.
     fn status(&self) -> Status;

@@ -15,6 +15,7 @@ use crate::model::{Export, Exposure, Feed, Market};
 use crate::model::{FixFills, FixNumbers, FixSession, FixSessions, FixTable, ReportPage};
 use crate::problem::Problem;
 use crate::route::{BOOK, CSV, ORDER, Route, SESSIONS, SYMBOL, change, operation, probe, read};
+use crate::tickets::FixTickets;
 use crate::{exports, fix_routes, metrics, openapi, reads, venue_routes};
 use schemars::JsonSchema;
 
@@ -27,7 +28,7 @@ pub(crate) static ROUTES: &[Route] = &[
     probe("GET /healthz", "Whether nothing critical is wrong", ProbeKind::Healthy),
     probe("GET /primary", "Whether this node serves clients", ProbeKind::Primary),
     read::<String>("GET /", "The status page", reads::page).media("text/html"),
-    read::<serde_json::Value>("GET /openapi.json", "This document", |_, _| {
+    read::<serde_json::Value>("GET /openapi.json", "The OpenAPI document", |_, _| {
         ok(&openapi::document(ROUTES))
     }),
     read::<reads::Version>("GET /version", "Gavel's version", reads::version),
@@ -106,11 +107,23 @@ pub(crate) static ROUTES: &[Route] = &[
     read::<FixSessions>("GET /admin/fix/sessions", "The FIX sessions", fix_routes::sessions)
         .stale()
         .slow(),
-    read::<FixTable>("GET /admin/fix/table", "The FIX sessions, for a gateway", fix_routes::table)
-        .query(fix_routes::TABLE)
-        .stale()
-        .slow()
-        .role(Gateway),
+    read::<FixTable>(
+        "GET /admin/fix/table",
+        "The FIX sessions with their password hashes",
+        fix_routes::table,
+    )
+    .query(fix_routes::TABLE)
+    .stale()
+    .slow()
+    .role(Gateway),
+    read::<FixTickets>(
+        "POST /admin/fix/tickets",
+        "The gateways' tickets, in exchange for its own",
+        fix_routes::tickets,
+    )
+    .takes::<FixTickets>()
+    .large()
+    .role(Gateway),
     read::<FixFills>(
         "GET /admin/fix/sessions/{name}/fills",
         "A drop copy's fills",
@@ -157,7 +170,7 @@ pub(crate) static ROUTES: &[Route] = &[
         venue_by_default(call).map(Change::StartOrders)
     })
     .takes::<OptionalScope>(),
-    change("POST /admin/kill_switch", "Cancel live orders and reject new ones", |call| {
+    change("POST /admin/kill_switch", "Set a kill switch; it cancels and blocks", |call| {
         call.json().map(Change::Kill)
     })
     .urgent()

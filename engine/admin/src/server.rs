@@ -14,7 +14,7 @@ use crate::problem::Problem;
 use crate::reads;
 use crate::route::{Handler, Route};
 use crate::routes::ROUTES;
-use crate::tls::Stream;
+use crate::tls::{ClientChain, Stream};
 use axum::Router;
 use axum::extract::{FromRequestParts, RawPathParams, Request};
 use axum::http::{HeaderMap, Method};
@@ -111,11 +111,11 @@ async fn connect(
 ) -> io::Result<()> {
     stream.set_nodelay(true)?;
     let (stream, chain): (Box<dyn Stream>, _) = match &api.node.access().tls {
-        None => (Box::new(stream), Vec::new()),
+        None => (Box::new(stream), ClientChain::default()),
         Some(server) => {
-            let acceptor = tokio_rustls::TlsAcceptor::from(Arc::clone(&server.config));
-            let stream = timeout(READ_TIMEOUT, acceptor.accept(stream)).await??;
-            let chain = stream.get_ref().1.peer_certificates().unwrap_or_default().to_vec();
+            let handshake = server.handshake(&[]);
+            let stream = timeout(READ_TIMEOUT, handshake.acceptor().accept(stream)).await??;
+            let chain = handshake.chain(stream.get_ref().1);
             (Box::new(stream), chain)
         }
     };
@@ -147,8 +147,14 @@ fn router(api: &Arc<Api>) -> Router {
             method = method.or(MethodFilter::OPTIONS);
         }
         let api = Arc::clone(api);
-        let handler = move |request| async move {
-            handle(api, route, request).await.unwrap_or_else(Reply::from).into_response()
+        let handler = move |mut request: Request| async move {
+            let connection: Arc<Connection> =
+                request.extensions_mut().remove().expect("`connect` has put it there");
+            let caller = connection.remote.address;
+            let reply = handle(Arc::clone(&api), (route, connection), request).await;
+            let reply = reply.unwrap_or_else(Reply::from);
+            api.note_denial(route.request, caller, &reply);
+            reply.into_response()
         };
         router = router.route(path, on(method, handler));
     }
@@ -162,11 +168,9 @@ fn router(api: &Arc<Api>) -> Router {
 
 async fn handle(
     api: Arc<Api>,
-    route: &'static Route,
-    mut request: Request,
+    (route, connection): (&'static Route, Arc<Connection>),
+    request: Request,
 ) -> Result<Reply, Problem> {
-    let connection: Arc<Connection> =
-        request.extensions_mut().remove().expect("`connect` has put it there");
     let access = api.node.access();
     let (mut call, large) = read(&api, &access, (route, &connection), request).await?;
     let gate = match (route.is_change(), route.is_urgent) {

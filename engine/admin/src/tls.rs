@@ -1,21 +1,30 @@
 //! TLS 1.3 for the server and the client, from PEM text.
 //!
+//! Invariants: a client's certificate never ends a handshake, because many clients send theirs to
+//! any server that asks, also when they log on with a password. It is judged when it is needed, by
+//! the files that are in force then.
 //! Not here: reading files, and which certificate belongs to which user (access.rs).
 
+mod authorities;
+mod handshake;
+
+use authorities::Authorities;
+pub use handshake::{ClientChain, Handshake, explain};
 use std::sync::Arc;
+use std::time::SystemTime;
 use tokio::io::{AsyncRead, AsyncWrite};
 use tokio_rustls::rustls::crypto::{CryptoProvider, ring};
 use tokio_rustls::rustls::pki_types::pem::PemObject;
-use tokio_rustls::rustls::pki_types::{
-    CertificateDer, CertificateRevocationListDer, PrivateKeyDer, UnixTime,
-};
-use tokio_rustls::rustls::server::WebPkiClientVerifier;
-use tokio_rustls::rustls::server::danger::ClientCertVerifier;
-use tokio_rustls::rustls::{ClientConfig, RootCertStore, ServerConfig};
+use tokio_rustls::rustls::pki_types::{CertificateDer, PrivateKeyDer};
+use tokio_rustls::rustls::sign::{CertifiedKey, SingleCertAndKey};
+use tokio_rustls::rustls::{ClientConfig, Error, RootCertStore};
 use x509_cert::Certificate;
 use x509_cert::der::Decode;
+use x509_cert::time::Validity;
 
 pub use tokio_rustls::TlsConnector as Connector;
+
+const KEYS: &str = "a key must be RSA of 2,048 to 4,096 bits, P-256, P-384 or Ed25519";
 
 /// A certificate chain and its private key.
 pub struct Identity {
@@ -25,68 +34,101 @@ pub struct Identity {
     pub key_pem: String,
 }
 
+/// One of a server's files.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum TlsFile {
+    /// The server's certificate chain.
+    Certificate,
+    /// Its private key.
+    Key,
+    /// The clients' authorities and their revocation lists.
+    ClientCa,
+}
+
 /// The server's TLS configuration.
 #[derive(Debug)]
 pub struct ServerTls {
-    pub(crate) config: Arc<ServerConfig>,
-    verifier: Arc<dyn ClientCertVerifier>,
+    identity: Arc<SingleCertAndKey>,
+    authorities: Option<Authorities>,
+    validity: Option<Validity>,
     /// When the certificate expires (Unix seconds).
     pub expiry_time: Option<f64>,
 }
 
 impl ServerTls {
-    /// With `client_ca_pem`, clients may present a certificate issued by that authority,
-    /// unless a revocation list in the same text names it.
+    /// With `client_ca_pem`, clients may present a certificate issued by those authorities,
+    /// unless any revocation list in the same text names it.
     ///
     /// # Errors
-    /// If a text does not hold what it should, or key and certificate do not match.
-    pub fn new(identity: &Identity, client_ca_pem: Option<&str>) -> Result<Self, String> {
-        let verifier = match client_ca_pem {
-            None => WebPkiClientVerifier::no_client_auth(),
-            // A client certificate is optional, because users with tokens have none.
-            Some(pem) => {
-                WebPkiClientVerifier::builder_with_provider(roots(pem)?.into(), provider())
-                    .with_crls(revocation_lists(pem)?)
-                    .allow_unknown_revocation_status()
-                    .allow_unauthenticated()
-                    .build()
-                    .map_err(|error| format!("the CA file cannot be used: {error}"))?
-            }
-        };
-        let chain = certificates(&identity.chain_pem, "certificate")?;
-        let expiry_time = Certificate::from_der(&chain[0]).ok().map(|certificate| {
-            certificate.tbs_certificate().validity().not_after.to_unix_duration().as_secs_f64()
-        });
-        let config = ServerConfig::builder_with_provider(provider())
-            .with_safe_default_protocol_versions()
-            .expect("ring supports TLS 1.3")
-            .with_client_cert_verifier(Arc::clone(&verifier))
-            .with_single_cert(chain, private_key(&identity.key_pem)?)
-            .map_err(unusable)?;
-        Ok(Self { config: Arc::new(config), verifier, expiry_time })
+    /// The file that does not hold what it should, and why.
+    pub fn new(
+        identity: &Identity,
+        client_ca_pem: Option<&str>,
+    ) -> Result<Self, (TlsFile, String)> {
+        let authorities = client_ca_pem.map(Authorities::read).transpose();
+        let authorities = authorities.map_err(|why| (TlsFile::ClientCa, why))?;
+        let chain = certificates(&identity.chain_pem, "certificate");
+        let chain = chain.map_err(|why| (TlsFile::Certificate, why))?;
+        let key = private_key(&identity.key_pem).map_err(|why| (TlsFile::Key, why))?;
+        let own = Certificate::from_der(&chain[0]).ok();
+        let validity = own.as_ref().map(|it| *it.tbs_certificate().validity());
+        let expiry_time = validity.map(|it| it.not_after.to_unix_duration().as_secs_f64());
+        let certified = CertifiedKey::from_der(chain, key, &provider()).map_err(|error| {
+            (TlsFile::Certificate, own.as_ref().and_then(unsupported).unwrap_or(unusable(error)))
+        })?;
+        Ok(Self { identity: Arc::new(certified.into()), authorities, validity, expiry_time })
     }
 
-    /// Accepts connections, and offers these application protocols (ALPN).
+    /// Why clients refuse the server's certificate at this time, if they do.
     #[must_use]
-    pub fn acceptor(&self, protocols: &[&str]) -> tokio_rustls::TlsAcceptor {
-        let mut config = ServerConfig::clone(&self.config);
-        config.alpn_protocols = protocols.iter().map(|name| name.as_bytes().into()).collect();
-        Arc::new(config).into()
+    pub fn out_of_date(&self) -> Option<String> {
+        out_of_date(self.validity.as_ref()?)
     }
 
-    /// The common name of a client's certificate, if it is valid now under this authority.
+    /// Prepares one connection, which offers these application protocols (ALPN).
     #[must_use]
-    pub fn client_name(&self, chain: &[CertificateDer<'_>]) -> Option<String> {
-        let (own, issuers) = chain.split_first().filter(|_| self.verifier.offer_client_auth())?;
-        self.verifier.verify_client_cert(own, issuers, UnixTime::now()).ok()?;
-        subject_name(own)
+    pub fn handshake(&self, protocols: &[&str]) -> Handshake {
+        let names = self.authorities.as_ref().map(Authorities::names);
+        Handshake::new(Arc::clone(&self.identity), names, protocols)
     }
+
+    /// The common name of a client's certificate, if it is valid now under these authorities.
+    ///
+    /// # Errors
+    /// Why it is not, for the operator.
+    pub fn client_name(&self, chain: &ClientChain) -> Result<String, String> {
+        self.authorities.as_ref().ok_or("client_ca is not set")?.name_of(chain)
+    }
+}
+
+fn out_of_date(Validity { not_before, not_after, .. }: &Validity) -> Option<String> {
+    let now = crate::unix_seconds(SystemTime::now());
+    if now > not_after.to_unix_duration().as_secs_f64() {
+        return Some(format!("the certificate expired at {not_after}"));
+    }
+    let is_early = now < not_before.to_unix_duration().as_secs_f64();
+    is_early.then(|| format!("the certificate is not valid before {not_before}"))
+}
+
+/// Names the usual kinds of certificates that rustls and ring do not take.
+fn unsupported(certificate: &Certificate) -> Option<String> {
+    const P_521: &[u8] = b"\x2b\x81\x04\x00\x23";
+    let fields = certificate.tbs_certificate();
+    let curve = fields.subject_public_key_info().algorithm.parameters.as_ref();
+    if fields.version() != x509_cert::Version::V3 {
+        let why = "the certificate is of X.509 version 1, and version 3 is needed: issue it with \
+                   an extension, such as basicConstraints=CA:FALSE";
+        return Some(why.into());
+    }
+    curve
+        .filter(|it| it.value() == P_521)
+        .map(|_| format!("the certificate has a P-521 key; {KEYS}"))
 }
 
 /// A TLS client configuration that trusts the authorities in `ca_pem`.
 ///
 /// # Errors
-/// As [`ServerTls::new`].
+/// If a text does not hold what it should, or key and certificate do not match.
 pub fn client(ca_pem: &str, identity: Option<&Identity>) -> Result<ClientConfig, String> {
     let builder = ClientConfig::builder_with_provider(provider())
         .with_safe_default_protocol_versions()
@@ -97,12 +139,6 @@ pub fn client(ca_pem: &str, identity: Option<&Identity>) -> Result<ClientConfig,
     builder.with_client_auth_cert(chain, private_key(&identity.key_pem)?).map_err(unusable)
 }
 
-/// The common name (CN) of the subject.
-fn subject_name(certificate: &CertificateDer<'_>) -> Option<String> {
-    let certificate = Certificate::from_der(certificate).ok()?;
-    Some(certificate.tbs_certificate().subject().common_name().ok()??.value().into_owned())
-}
-
 #[allow(
     deprecated,
     reason = "ring has no post-quantum key exchange; aws-lc takes minutes to build"
@@ -111,20 +147,28 @@ fn provider() -> Arc<CryptoProvider> {
     ring::default_provider().into()
 }
 
-fn unusable(error: tokio_rustls::rustls::Error) -> String {
-    format!("the certificate (X.509 version 3) and its key cannot be used together: {error}")
+fn unusable(error: Error) -> String {
+    let why = match error {
+        Error::InconsistentKeys(_) => "the key is that of another certificate".into(),
+        Error::General(_) => KEYS.into(),
+        other => other.to_string(),
+    };
+    format!("the certificate (X.509 version 3) and its key cannot be used together: {why}")
+}
+
+/// Puts each PEM block on lines of its own. A block that was appended to a file without a last line
+/// end, or that is indented, would otherwise be skipped in silence.
+fn separated(pem: &str) -> String {
+    let lines = pem.lines().map(|line| line.trim().trim_start_matches('\u{feff}'));
+    lines.map(|line| line.replace("----------", "-----\n-----") + "\n").collect()
 }
 
 fn certificates(pem: &str, file: &str) -> Result<Vec<CertificateDer<'static>>, String> {
+    let pem = separated(pem);
     let found: Result<Vec<_>, _> = CertificateDer::pem_slice_iter(pem.as_bytes()).collect();
-    let found = found.ok().filter(|found| !found.is_empty());
+    let found = found.map_err(|_| format!("a block of the {file} file is damaged or cut off"))?;
+    let found = Some(found).filter(|found| !found.is_empty());
     found.ok_or_else(|| format!("the {file} file holds no certificate in PEM format"))
-}
-
-fn revocation_lists(pem: &str) -> Result<Vec<CertificateRevocationListDer<'static>>, String> {
-    let found: Result<_, _> =
-        CertificateRevocationListDer::pem_slice_iter(pem.as_bytes()).collect();
-    found.map_err(|error| format!("the CA file holds a damaged revocation list: {error}"))
 }
 
 fn private_key(pem: &str) -> Result<PrivateKeyDer<'static>, String> {

@@ -11,7 +11,7 @@ type Parsed = Result<Change, Problem>;
 
 pub(crate) fn show(api: &Api, call: &Call) -> Result<Reply, Problem> {
     let mut file = api.node.venue_file(consistency(call)?)?;
-    if call.user().require(Role::Operator).is_err() {
+    if call.user().require(Role::Gateway).is_err() {
         file.fix_session.iter_mut().for_each(|session| session.password_hash = None);
     }
     ok(&file)

@@ -7,6 +7,7 @@
 
 use crate::roles::Role;
 use base64::prelude::{BASE64_STANDARD, Engine};
+use gavel_admin::tls::{ClientChain, Handshake};
 use gavel_directory::{Bytes, Error};
 use gavel_node::directory_files::Loaded;
 use hyper::HeaderMap;
@@ -15,9 +16,7 @@ use std::cell::RefCell;
 use std::collections::BTreeMap;
 use std::rc::Rc;
 use std::sync::Arc;
-use tokio_rustls::TlsAcceptor;
 use tokio_rustls::rustls::ConnectionCommon;
-use tokio_rustls::rustls::pki_types::CertificateDer;
 
 type Digest = [u8; 32];
 
@@ -42,15 +41,15 @@ pub(crate) fn binding_of<D>(tls: &ConnectionCommon<D>) -> Digest {
 pub(crate) struct Peer {
     /// The TLS channel binding from [`binding_of`]; `None` without TLS.
     binding: Option<Digest>,
-    chain: Vec<CertificateDer<'static>>,
+    chain: ClientChain,
     /// The last check of the certificate: the reload count of the [`Access`] that checked it, and
     /// the common name if it was valid.
     verified: RefCell<Option<(u64, Option<String>)>>,
 }
 
 impl Peer {
-    pub(crate) fn over<D>(tls: &ConnectionCommon<D>) -> Self {
-        let chain = tls.peer_certificates().unwrap_or_default().to_vec();
+    pub(crate) fn over<D>(tls: &ConnectionCommon<D>, handshake: &Handshake) -> Self {
+        let chain = handshake.chain(tls);
         Self { binding: Some(binding_of(tls)), chain, verified: RefCell::default() }
     }
 }
@@ -98,7 +97,6 @@ pub(crate) struct Caller {
 /// The certificates, users and roles in force.
 pub(crate) struct Access {
     pub(crate) files: Loaded,
-    pub(crate) acceptor: Option<TlsAcceptor>,
     /// True if callers must authenticate. It stays true when a reload removes the last user: only a
     /// restart allows anonymous access again.
     pub(crate) requires_user: bool,
@@ -122,10 +120,9 @@ impl Access {
                 by_secret.insert(sha256(secret.as_bytes()), Arc::clone(&role));
             }
         }
-        let acceptor = files.tls.as_ref().map(|tls| tls.acceptor(&["h2", "http/1.1"]));
         let (requires_user, admin) =
             (!files.passwords.is_empty(), Role::named("admin", &[]).into());
-        Self { files, acceptor, requires_user, generation: 0, by_secret, by_certificate, admin }
+        Self { files, requires_user, generation: 0, by_secret, by_certificate, admin }
     }
 
     /// Makes this the successor of `old` after a reload: it keeps `requires_user` if that was set.
@@ -134,8 +131,13 @@ impl Access {
         Self { requires_user, generation: old.generation + 1, ..self }
     }
 
+    /// Prepares a connection that begins with TLS; `None` if TLS is off.
+    pub(crate) fn handshake(&self) -> Option<Handshake> {
+        self.files.tls.as_ref().map(|tls| tls.handshake(&["h2", "http/1.1"]))
+    }
+
     pub(crate) fn takes_plaintext(&self) -> bool {
-        self.acceptor.is_none() || self.files.settings.allow_plaintext
+        self.files.tls.is_none() || self.files.settings.allow_plaintext
     }
 
     /// Refuses a connection that needs TLS and has none.
@@ -168,7 +170,7 @@ impl Access {
     fn by_name_of(&self, peer: &Peer) -> Option<&Arc<Role>> {
         let mut verified = peer.verified.borrow_mut();
         verified.take_if(|(generation, _)| *generation != self.generation);
-        let verify = || self.files.tls.as_ref().and_then(|tls| tls.client_name(&peer.chain));
+        let verify = || self.files.tls.as_ref().and_then(|tls| tls.client_name(&peer.chain).ok());
         let (_, name) = verified.get_or_insert_with(|| (self.generation, verify()));
         self.by_certificate.get(name.as_ref()?)
     }

@@ -82,7 +82,10 @@ pub(crate) async fn route<B: Input>(
         (_, "/metrics", _) => {
             return match role() {
                 Ok(role) => text(StatusCode::OK, &metrics::render(hub, role.reads_all())),
-                Err(error) => whole(StatusCode::UNAUTHORIZED, Refusal::from(error).body()),
+                Err(error) => {
+                    hub.mailboxes.borrow_mut().tally.count(error);
+                    whole(StatusCode::UNAUTHORIZED, Refusal::from(error).body())
+                }
             };
         }
         _ if name.is_some_and(|it| it.starts_with("auth/")) => Error::UsersAreConfigured,

@@ -81,9 +81,11 @@ impl hosted::Service for Server<'_> {
     }
 
     fn reload(&self) -> Result<(), String> {
-        let files = directory_files::read_again(self.start).map_err(|error| error.to_string())?;
-        self.running.order(Order::Reload(self.flags.access(files).into()));
-        Ok(())
+        let files = directory_files::read_again(self.start);
+        let files = files.map_err(|error| format!("{error} Nothing was reloaded."))?;
+        let is_done = self.running.order(Order::Reload(self.flags.access(files).into()));
+        let late = "The service is busy, and has not taken the new files yet. Reload again.";
+        is_done.then_some(()).ok_or(late.into())
     }
 
     fn drain(&self) {

@@ -64,12 +64,12 @@ pub(crate) struct Running {
 }
 
 impl Running {
-    /// Returns when the order has been carried out, or the service is too busy to wait for.
-    pub(crate) fn order(&self, order: Order) {
+    /// Returns true when the order has been carried out, and false if the service is too busy to
+    /// wait for.
+    pub(crate) fn order(&self, order: Order) -> bool {
         let (done, is_done) = mpsc::channel();
-        if self.orders.send((order, done)).is_ok() {
-            let _ = is_done.recv_timeout(2 * DRAIN);
-        }
+        self.orders.send((order, done)).is_ok()
+            && is_done.recv_timeout(2 * DRAIN) == Err(mpsc::RecvTimeoutError::Disconnected)
     }
 }
 
@@ -173,10 +173,10 @@ async fn greet(hub: &Hub, stream: TcpStream) -> io::Result<([u8; 4], Connection)
     stream.set_nodelay(true)?;
     let mut first = [0; 4];
     stream.peek(&mut first[..1]).await?;
-    let acceptor = hub.access.borrow().acceptor.clone().filter(|_| first[0] == TLS_HANDSHAKE);
-    let (peer, mut reader, writer): (_, Reader, Writer) = if let Some(acceptor) = acceptor {
-        let stream = Box::pin(acceptor.accept(stream)).await?;
-        let peer = Peer::over(stream.get_ref().1);
+    let handshake = (first[0] == TLS_HANDSHAKE).then(|| hub.access.borrow().handshake()).flatten();
+    let (peer, mut reader, writer): (_, Reader, Writer) = if let Some(handshake) = handshake {
+        let stream = Box::pin(handshake.acceptor().accept(stream)).await?;
+        let peer = Peer::over(stream.get_ref().1, &handshake);
         let (reader, writer) = tokio::io::split(stream);
         (peer, Box::new(reader), Box::new(writer))
     } else {

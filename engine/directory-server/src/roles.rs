@@ -117,6 +117,26 @@ mod tests {
     use gavel_directory::etcd::{Compare, LeaseId, PutRequest, RangeRequest, WatchCreate};
 
     #[test]
+    fn the_manual_gives_each_role_the_rights_that_it_has() {
+        let calls = [
+            ("read the status and the alarms", Call::Status(Default::default())),
+            ("read and watch all keys", Call::Range(RangeRequest::prefix(""))),
+            ("write all keys", Call::Put(PutRequest::new("a", "v"))),
+            ("use leases", Call::Revoke(LeaseId::default())),
+            ("compact", Call::Compact(Default::default())),
+        ];
+        let page = include_str!("../../../docs/concepts/security.md");
+        for name in ["viewer", "reader", "writer", "admin"] {
+            let role = Role::named(name, &[]);
+            let allowed = calls.iter().filter(|(_, call)| role.allows(call, |_| Vec::new()));
+            let allowed: Vec<_> = allowed.map(|(words, _)| *words).collect();
+            let may = if role.is_admin { "make every call".into() } else { allowed.join("; ") };
+            let row = format!("| `{name}` | {may} |");
+            assert!(page.contains(&row), "docs/concepts/security.md lacks the row {row}");
+        }
+    }
+
+    #[test]
     fn a_right_to_a_prefix_reaches_no_key_beyond_it() {
         let (read, write) = (vec!["map/".into()], vec!["own/".into()]);
         let role = Role::named("app", &[DirectoryRole { name: "app".into(), read, write }]);

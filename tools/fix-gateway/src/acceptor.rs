@@ -2,7 +2,7 @@
 //!
 //! Invariants: connections that say nothing cannot lock a firm out: at the limit, a new connection
 //! replaces the oldest that has not logged on.
-//! Limits: `connections_max`, [`LOGON_TIMEOUT`], [`ENDING_MAX`].
+//! Limits: `connections_max`, [`LOGON_TIMEOUT`], [`CHECK_TIMEOUT`], [`ENDING_MAX`].
 
 use crate::admission::{Refusal, admit, refuse};
 use crate::gateway::{Gateway, Trouble, spawn};
@@ -15,6 +15,8 @@ use std::time::{Duration, Instant};
 
 /// The time that a connection has for the TLS handshake and its Logon.
 const LOGON_TIMEOUT: Duration = Duration::from_secs(10);
+/// The time for which a Logon may then wait for the check of its password.
+const CHECK_TIMEOUT: Duration = Duration::from_secs(60);
 /// Most threads beyond `connections_max`, of connections that were replaced and have not ended yet.
 const ENDING_MAX: usize = 64;
 /// The pause after a failed accept, such as at the limit of open files.
@@ -23,7 +25,8 @@ const RETRY: Duration = Duration::from_millis(100);
 #[derive(Default)]
 pub(crate) struct Connections {
     count: AtomicUsize,
-    /// The connections that have not shown whose they are, in the order of their arrival.
+    /// The connections that have not shown whose they are, in the order of their arrival, each
+    /// with its deadline.
     unknown: Mutex<BTreeMap<u64, (Instant, Arc<TcpStream>)>>,
 }
 
@@ -34,6 +37,17 @@ pub(crate) struct Place {
 }
 
 impl Place {
+    /// The Logon is complete, and waits for the check of its password.
+    pub(crate) fn prolong(&self) {
+        let mut unknown = lock(&self.gateway.connections.unknown);
+        unknown.entry(self.number).and_modify(|it| it.0 = Instant::now() + CHECK_TIMEOUT);
+    }
+
+    /// Before [`Self::keep`]: true if the connection has timed out or was replaced.
+    pub(crate) fn is_lost(&self) -> bool {
+        !lock(&self.gateway.connections.unknown).contains_key(&self.number)
+    }
+
     /// The firm has logged on: the connection neither times out nor is replaced.
     pub(crate) fn keep(&self) {
         lock(&self.gateway.connections.unknown).remove(&self.number);
@@ -54,18 +68,19 @@ impl Connections {
 
     /// Ends the connections that have had their time to log on; with `are_all`, also the others.
     pub(crate) fn end_unknown(&self, are_all: bool) {
-        while self.end_oldest_if(|since| are_all || since.elapsed() > LOGON_TIMEOUT) {}
+        let (now, mut unknown) = (Instant::now(), lock(&self.unknown));
+        let due = unknown.extract_if(.., |_, (deadline, _)| are_all || *deadline < now);
+        due.for_each(|(_, (_, socket))| end(&socket));
     }
 
-    fn end_oldest_if(&self, is_due: impl Fn(Instant) -> bool) -> bool {
-        let mut unknown = lock(&self.unknown);
-        let Some(oldest) = unknown.first_entry().filter(|it| is_due(it.get().0)) else {
-            return false;
-        };
-        // This ends the read that its thread waits in. The firm may have closed it already.
-        let _ = oldest.remove().1.shutdown(Shutdown::Both);
-        true
+    fn end_oldest(&self) -> bool {
+        lock(&self.unknown).pop_first().map(|(_, (_, socket))| end(&socket)).is_some()
     }
+}
+
+/// Ends the read that a connection's thread waits in. The firm may have closed it already.
+fn end(socket: &TcpStream) {
+    let _ = socket.shutdown(Shutdown::Both);
 }
 
 /// Accepts connections for as long as the process runs.
@@ -84,13 +99,14 @@ pub(crate) fn accept(gateway: &Arc<Gateway>, listener: &TcpListener) {
         };
         trouble.end("Connections are accepted again.");
         let count = connections.count();
-        if count >= most + ENDING_MAX || count >= most && !connections.end_oldest_if(|_| true) {
+        if count >= most + ENDING_MAX || count >= most && !connections.end_oldest() {
             let why = format!("the gateway has {most} connections (connections_max)");
             refuse(gateway, peer, Refusal::NoRoom, &why);
             continue;
         }
         connections.count.fetch_add(1, SeqCst);
-        lock(&connections.unknown).insert(number, (Instant::now(), Arc::clone(&socket)));
+        lock(&connections.unknown)
+            .insert(number, (Instant::now() + LOGON_TIMEOUT, Arc::clone(&socket)));
         let place = Place { gateway: Arc::clone(gateway), number };
         let serve = move |gateway: &Arc<Gateway>| admit(gateway, socket, peer, &place);
         if let Err(why) = spawn(gateway, "fix-connection", serve) {

@@ -2,30 +2,28 @@
 //!
 //! Invariants: nothing enters the log for a connection before its password and its certificate are
 //! checked. A firm is not told which of comp ids, password and certificate is wrong; the operator
-//! is. One password is checked at a time, so guessing takes one core at most.
-//! Limits: [`READY_WAIT`], [`EVENTS_MAX`].
+//! is. Credentials are checked against a copy of the register that a node has just confirmed.
+//! Limits: [`READY_WAIT`].
 
 use crate::acceptor::Place;
 use crate::connection;
 use crate::gateway::{Gateway, event};
 use crate::message_log::Direction;
-use crate::register::Entry;
+use crate::register::{CONFIRM_WAIT, Entry};
 use crate::settings::Keys;
 use crate::stream::Stream;
 use gavel_admin::lock;
 use gavel_admin::model::{FixSession, FixTerms};
 use gavel_fix::Logon;
 use gavel_types::FirmId;
-use gavel_venue::fix::{CompIds, PasswordHash, fix_id};
+use gavel_venue::fix::{CompIds, fix_id};
 use std::net::{SocketAddr, TcpStream};
-use std::sync::atomic::Ordering::Relaxed;
-use std::sync::{Arc, Mutex};
+use std::sync::Arc;
+use std::sync::atomic::Ordering::{Relaxed, SeqCst};
 use std::time::{Duration, Instant};
 
 /// The longest time for which a Logon waits for a gateway that has just started.
 const READY_WAIT: Duration = Duration::from_secs(3);
-/// Most events of refused connections in ten seconds.
-const EVENTS_MAX: u32 = 20;
 
 /// Why a connection got no session.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -71,6 +69,8 @@ pub(crate) struct Admitted {
     /// The bytes that followed the Logon.
     pub(crate) input: Vec<u8>,
     pub(crate) entry: Arc<Entry>,
+    /// The gateway's count of reloads before the certificate was checked.
+    pub(crate) reloads: u64,
 }
 
 /// Serves a new connection to its end.
@@ -81,14 +81,15 @@ pub(crate) fn admit(
     place: &Place,
 ) {
     let tls = lock(&gateway.tls).clone();
-    let Ok(mut stream) = Stream::new(socket, tls) else { return };
+    let Ok(mut stream) = Stream::new(socket, tls.as_deref()) else { return };
     let mut input = Vec::new();
     let logon = match read_logon(gateway, &mut stream, &mut input) {
         Ok(Some(logon)) => logon,
         Ok(None) => return,
         Err(why) => return refuse(gateway, peer, Refusal::NoLogon, &why),
     };
-    let found = identify(gateway, &logon, &stream);
+    let reloads = gateway.reloads.load(SeqCst);
+    let found = identify(gateway, &logon, (&stream, peer), place);
     let name: Arc<str> = found.as_ref().map_or(peer.to_string(), |it| it.name().into()).into();
     gateway.log.add(&name, Direction::In, input.drain(..logon.bytes).as_slice());
     let (refusal, why) = match found {
@@ -98,7 +99,7 @@ pub(crate) fn admit(
             match gateway.sessions.take(entry.id) {
                 None => (Refusal::LoggedOn, "it is logged on already".into()),
                 Some(held) => {
-                    let admitted = Admitted { stream, peer, logon, input, entry };
+                    let admitted = Admitted { stream, peer, logon, input, entry, reloads };
                     return connection::serve(gateway, admitted, held);
                 }
             }
@@ -115,18 +116,9 @@ pub(crate) fn admit(
 
 /// Counts a refused connection, and tells the operator.
 pub(crate) fn refuse(gateway: &Gateway, peer: SocketAddr, refusal: Refusal, why: &str) {
-    /// The current ten seconds, and the refusals in them.
-    static WINDOW: Mutex<(u64, u32)> = Mutex::new((0, 0));
     gateway.counts.refused[refusal as usize].fetch_add(1, Relaxed);
-    let (window, mut last) = (gateway.now().mono.0 / 10_000_000_000, lock(&WINDOW));
-    *last = (window, if last.0 == window { last.1.saturating_add(1) } else { 1 });
-    let count = last.1;
-    drop(last);
-    let more =
-        if count == EVENTS_MAX { " For some seconds, refusals are only counted." } else { "" };
-    if count <= EVENTS_MAX {
-        event(format_args!("Refused {peer}: {why}.{more}"));
-    }
+    let rest = lock(&gateway.refusals).count(Instant::now());
+    rest.inspect(|rest| event(format_args!("Refused {peer}: {why}{rest}.")));
 }
 
 /// The first message; `None` if the connection ends before its first byte, as a health check does.
@@ -160,9 +152,9 @@ fn names(logon: &Logon) -> CompIds<'_> {
 fn identify(
     gateway: &Gateway,
     logon: &Logon,
-    stream: &Stream,
+    (stream, peer): (&Stream, SocketAddr),
+    place: &Place,
 ) -> Result<Arc<Entry>, (Refusal, String)> {
-    static CHECKING: Mutex<()> = Mutex::new(());
     let began = Instant::now();
     while !gateway.is_ready() {
         if began.elapsed() > READY_WAIT || gateway.is_stopping() {
@@ -170,27 +162,44 @@ fn identify(
         }
         std::thread::sleep(Duration::from_millis(10));
     }
-    gateway.register.refresh();
+    if !gateway.register.confirm(CONFIRM_WAIT) {
+        return Err((
+            Refusal::NotReady,
+            "no node confirms that its credentials are current".into(),
+        ));
+    }
     let Some(entry) = gateway.register.find(names(logon)) else {
         let unknown = || (Refusal::Unknown, "the register has no such session".into());
         return open_entry(&gateway.settings.keys, names(logon)).map(Arc::new).ok_or_else(unknown);
     };
-    let FixSession { certificate, password_hash, disabled, .. } = &entry.terms.definition;
-    let presented = certificate.as_ref().and_then(|_| stream.certificate());
-    if presented != *certificate {
-        let has = presented.map_or("no valid certificate".into(), |it| format!("that of {it:?}"));
-        return Err((Refusal::Credentials, format!("it needs its certificate, and has {has}")));
-    }
+    let definition @ FixSession { password_hash, disabled, .. } = &entry.terms.definition;
+    check_certificate(gateway, stream, definition).map_err(|why| (Refusal::Credentials, why))?;
     if let Some(hash) = password_hash {
-        let _alone = lock(&CHECKING);
-        let both = PasswordHash::parse(hash).zip(logon.password.as_ref());
-        if !both.is_some_and(|(hash, password)| hash.admits(password)) {
-            return Err((Refusal::Credentials, "its password is missing or wrong".into()));
-        }
+        let wrong = || (Refusal::Credentials, "its password is missing or wrong".into());
+        let both = (hash.as_str(), logon.password.as_deref().ok_or_else(wrong)?);
+        place.prolong();
+        let is_right = gateway.passwords.check((peer.ip(), entry.id), both, || place.is_lost());
+        let late = || (Refusal::NotReady, "too many passwords wait for their check".into());
+        is_right.ok_or_else(late)?.then_some(()).ok_or_else(wrong)?;
     }
     match disabled {
         Some(true) => Err((Refusal::Disabled, "it is disabled".into())),
         _ => Ok(entry),
+    }
+}
+
+/// Checks that a connection has the certificate that its session needs, by the files in force.
+pub(crate) fn check_certificate(
+    gateway: &Gateway,
+    stream: &Stream,
+    session: &FixSession,
+) -> Result<(), String> {
+    let Some(needed) = &session.certificate else { return Ok(()) };
+    let tls = lock(&gateway.tls).clone().ok_or("it needs its certificate, and TLS is off")?;
+    match tls.client_name(&stream.chain()) {
+        Ok(name) if name == *needed => Ok(()),
+        Ok(name) => Err(format!("it needs its certificate, and has that of {name:?}")),
+        Err(why) => Err(format!("it needs its certificate, and has no valid certificate: {why}")),
     }
 }
 

@@ -2,27 +2,30 @@
 //!
 //! Inputs -> outputs: the firm's socket, the binary session and the register -> calls of the FIX
 //! session; its messages -> the socket and the message log.
-//! Invariants: the thread blocks only in its wait for both sockets. A firm that sends faster than
+//! Invariants: the thread blocks only in its wait for both sockets, and for the register when a
+//! binary connection begins. Nothing is sent on that before the firm's credentials are checked
+//! again; a node that withdraws them ends it. A firm that sends faster than
 //! the log takes it is not read; one that does not read is disconnected.
 //! Limits: [`INPUT_BYTES`], [`OUTPUT_BYTES`], [`STALL_NS_MAX`].
 
-use crate::admission::{Admitted, Refusal, refuse};
+use crate::admission::{Admitted, Refusal, check_certificate, refuse};
 use crate::copy::DropCopy;
 use crate::gateway::{Gateway, event};
 use crate::link::Link;
 use crate::message_log::Direction;
 use crate::rate::Rate;
-use crate::register::Entry;
+use crate::register::{CONFIRM_WAIT, Entry};
 use crate::sessions::{Held, Shown};
 use crate::stream::Stream;
 use gavel_fix::{Close, Now, Status};
 use gavel_types::{Nanos, SessionUuid};
-use gavel_venue::fix::{comp_ids, resets};
+use gavel_venue::fix::{comp_ids, resets, withdraws};
 use std::hash::{BuildHasher, RandomState};
 use std::io::ErrorKind;
 use std::net::SocketAddr;
 use std::os::fd::AsFd;
 use std::sync::Arc;
+use std::sync::atomic::Ordering::SeqCst;
 use std::time::Duration;
 
 /// Most bytes from the firm that wait to be read by the session.
@@ -42,6 +45,8 @@ const CROWD: usize = 256;
 const WAIT_IN_A_CROWD: Duration = Duration::from_millis(250);
 /// The longest wait of a drop copy, and of a session that is over its rate.
 const WAIT_BRIEFLY: Duration = Duration::from_millis(10);
+/// The longest time for which a firm that is logged on waits for the register after a failover.
+const FAILOVER_WAIT: Duration = Duration::from_millis(500);
 /// The interval at which the scheduled resets are computed again.
 const SCHEDULE_NS: u64 = 3_600_000_000_000;
 
@@ -76,6 +81,10 @@ struct Connection<'a> {
     stalled_since: Option<Nanos>,
     /// The gateway has asked the firm to log out.
     is_sent_away: bool,
+    /// The firm's credentials are withdrawn, and its messages are not taken any more.
+    is_expelled: bool,
+    /// The gateway's count of reloads at the last check of the certificate.
+    reloads: u64,
     ticked_at: Nanos,
     register_version: u64,
     instrument_changes: usize,
@@ -87,7 +96,7 @@ struct Connection<'a> {
 
 /// Serves an admitted connection to its end.
 pub(crate) fn serve<'a>(gateway: &'a Arc<Gateway>, admitted: Admitted, mut held: Held<'a>) {
-    let Admitted { stream, peer, logon, input: first, entry } = admitted;
+    let Admitted { stream, peer, logon, input: first, entry, reloads } = admitted;
     let link = Link::new(gateway, &entry, held.kept.take(), false).and_then(|link| {
         stream.socket.set_nonblocking(true)?;
         link.client.watch(stream.socket.as_fd()).map(|()| link)
@@ -115,6 +124,8 @@ pub(crate) fn serve<'a>(gateway: &'a Arc<Gateway>, admitted: Admitted, mut held:
         output: Vec::new(),
         stalled_since: None,
         is_sent_away: false,
+        is_expelled: false,
+        reloads,
         ticked_at: Nanos(0),
         register_version: 0,
         instrument_changes: usize::MAX,
@@ -139,13 +150,15 @@ impl Connection<'_> {
         loop {
             let now = self.gateway.now();
             let may_read = self.read(now);
+            self.follow_reloads(now);
             self.feed(now);
             let has_news = self.link.poll(now);
+            let now = self.confirm_credentials().unwrap_or(now);
             if has_news {
                 self.feed(now);
             }
             let mut has_more = may_read && self.input_bytes < INPUT_BYTES;
-            if let Some(copy) = &mut self.copy {
+            if let Some(copy) = self.copy.as_mut().filter(|_| !self.is_expelled) {
                 has_more |= copy.pump(&mut self.link.session, now);
             }
             let is_first = has_news && !self.counted.is_logged_on;
@@ -204,7 +217,7 @@ impl Connection<'_> {
     /// Gives the firm's messages to the session, and sends the requests that they cause.
     fn feed(&mut self, now: Now) {
         let allowed = self.rate.allowed(now.mono, &self.input[..self.input_bytes]);
-        if allowed.is_empty() {
+        if allowed.is_empty() || self.is_expelled {
             return;
         }
         let used = self.link.session.on_bytes(now, allowed, &self.gateway.listing.instruments());
@@ -271,6 +284,40 @@ impl Connection<'_> {
         }
     }
 
+    /// Ends the connection without taking another message of the firm.
+    fn expel(&mut self, now: Now, text: &str) {
+        if !std::mem::replace(&mut self.is_expelled, true) {
+            event(format_args!("{} is logged out: {text}.", self.name));
+            self.is_sent_away = true;
+            self.link.session.expel(now, text);
+        }
+    }
+
+    /// Reads the register if a binary connection has begun, or an operator has ended one. Returns
+    /// the time after that.
+    fn confirm_credentials(&mut self) -> Option<Now> {
+        let is_due = std::mem::take(&mut self.link.is_new) || self.link.is_dismissed;
+        (is_due && !self.is_expelled && !self.entry.is_open).then_some(())?;
+        // A failover must not end the sessions, even if no admin API answers.
+        let is_failover = self.counted.is_logged_on && !self.link.is_dismissed;
+        let wait = if is_failover { FAILOVER_WAIT } else { CONFIRM_WAIT };
+        let (is_confirmed, now) = (self.gateway.register.confirm(wait), self.gateway.now());
+        self.follow_register(now);
+        if !is_confirmed && !is_failover {
+            self.expel(now, "The venue cannot confirm the session's credentials now");
+        }
+        Some(now)
+    }
+
+    fn follow_reloads(&mut self, now: Now) {
+        let reloads = self.gateway.reloads.load(SeqCst);
+        if std::mem::replace(&mut self.reloads, reloads) != reloads
+            && check_certificate(self.gateway, &self.stream, &self.entry.terms.definition).is_err()
+        {
+            self.expel(now, "The session's certificate is not valid any more");
+        }
+    }
+
     fn follow_register(&mut self, now: Now) {
         let (register, old) = (&self.gateway.register, Arc::clone(&self.entry));
         let version = register.version();
@@ -281,7 +328,9 @@ impl Connection<'_> {
             None if old.is_open => {}
             Some(new) if new == old => {}
             Some(new) if new.id == old.id && !old.is_open => {
-                if new.terms.definition.disabled.is_some() {
+                if withdraws(&old.terms.definition, &new.terms.definition) {
+                    self.expel(now, "The session's credentials have changed");
+                } else if new.terms.definition.disabled.is_some() {
                     self.send_away(now, "The session is disabled");
                 } else if new.terms.numbers != old.terms.numbers {
                     self.send_away(now, "An operator has set the sequence numbers");

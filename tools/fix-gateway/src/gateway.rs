@@ -4,18 +4,19 @@ use crate::acceptor::Connections;
 use crate::instruments::Listing;
 use crate::message_log::MessageLog;
 use crate::nodes::Nodes;
+use crate::passwords::Passwords;
 use crate::register::Register;
 use crate::sessions::Sessions;
 use crate::settings::{Loaded, Settings};
 use crate::status::Counts;
-use gavel_admin::lock;
 use gavel_admin::tls::ServerTls;
+use gavel_admin::{Refusals, lock};
 use gavel_client::{ClientConfig, Key};
 use gavel_fix::Now;
 use gavel_types::{Nanos, SessionUuid};
 use std::io::Write;
 use std::net::SocketAddr;
-use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering::Relaxed};
 use std::sync::{Arc, Mutex};
 use std::time::{Instant, SystemTime, UNIX_EPOCH};
 
@@ -26,6 +27,11 @@ const KEEPALIVE_MS: u32 = 1_000;
 pub(crate) struct Gateway {
     pub(crate) settings: Settings,
     pub(crate) tls: Mutex<Option<Arc<ServerTls>>>,
+    /// How often `tls` was replaced.
+    pub(crate) reloads: AtomicU64,
+    pub(crate) has_reload_failed: AtomicBool,
+    pub(crate) passwords: Passwords,
+    pub(crate) refusals: Mutex<Refusals>,
     pub(crate) nodes: Nodes,
     pub(crate) register: Register,
     pub(crate) listing: Listing,
@@ -44,6 +50,10 @@ impl Gateway {
     pub(crate) fn new(settings: Settings, loaded: Loaded) -> Self {
         Self {
             tls: Mutex::new(loaded.tls.map(Arc::new)),
+            reloads: AtomicU64::default(),
+            has_reload_failed: AtomicBool::default(),
+            passwords: loaded.passwords,
+            refusals: Mutex::default(),
             nodes: Nodes::new(settings.keys.admin.clone(), loaded.credentials),
             register: Register::default(),
             listing: Listing::default(),

@@ -85,7 +85,7 @@ pub(crate) fn follow(gateway: &Arc<Gateway>) {
 fn await_keys(gateway: &Gateway, trouble: &mut Trouble) {
     if gateway.has_unwanted_key() {
         // The first copy of the register may be a stale one.
-        gateway.register.refresh();
+        gateway.register.confirm(crate::register::CONFIRM_WAIT);
     }
     while gateway.has_unwanted_key() {
         let what = "The venue has no keys, so it takes no credentials. Remove `key`, or add it \

@@ -7,8 +7,8 @@
 //! ```
 //!
 //! Inputs -> outputs: firms' connections and a cluster -> orders, reports, a message log, metrics.
-//! Invariants: the process keeps nothing that must survive it. No session waits for another one,
-//! for a disk or for the admin API, once it has logged on.
+//! Invariants: the process keeps nothing that must survive it. No session waits for another one
+//! or for a disk once it has logged on, and for the admin API only briefly after a failover.
 //! Limits: docs/reference/limits.md.
 //! Not here: the rules of FIX, sequence numbers and takeovers (gavel-fix); what a session may do
 //! (the node).
@@ -23,15 +23,19 @@ mod instruments;
 mod link;
 mod message_log;
 mod nodes;
+mod passwords;
 mod rate;
 mod register;
+mod reload;
 mod reports;
 mod serve;
 mod sessions;
 mod settings;
 mod status;
 mod stream;
+mod turns;
 mod visitor;
 
+pub use reload::request_reload;
 pub use reports::read_numbers;
 pub use serve::{ServeArgs, serve};

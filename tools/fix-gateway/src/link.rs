@@ -32,6 +32,8 @@ pub(crate) struct Link<'a> {
     heard: Vec<(ReportNo, Heard)>,
     /// An operator has ended the binary connection.
     pub(crate) is_dismissed: bool,
+    /// A binary connection has begun. The firm's credentials may have been withdrawn before it.
+    pub(crate) is_new: bool,
     /// The primary has last answered that another gateway has the session.
     pub(crate) is_elsewhere: bool,
     /// Why the binary session cannot go on.
@@ -134,6 +136,7 @@ impl<'a> Link<'a> {
             replay,
             heard,
             is_dismissed,
+            is_new: false,
             is_elsewhere,
             fault,
         };
@@ -187,6 +190,7 @@ impl<'a> Link<'a> {
             self.replay = None;
             session.on_link_lost(now);
         }
+        self.is_new |= is_new;
         if is_new && client.is_established() {
             session.on_established(now, ReportNo(client.next_report().0 + client.missing()));
         }

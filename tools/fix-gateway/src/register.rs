@@ -1,8 +1,8 @@
 //! The gateway's copy of the register's FIX sessions, and the thread that keeps it current.
 //!
 //! Invariants: one request is under way at a time, however many firms log on. While no node
-//! answers, the last copy stays in force.
-//! Limits: [`EVERY`], [`PAUSE`], [`REFRESH_WAIT`].
+//! answers, the last copy stays in force for the firms that are logged on, and admits no other.
+//! Limits: [`EVERY`], [`PAUSE`], [`CONFIRM_WAIT`].
 
 use crate::gateway::{Gateway, Trouble};
 use gavel_admin::lock;
@@ -11,14 +11,14 @@ use gavel_venue::fix::{CompIds, comp_ids};
 use std::collections::HashMap;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering::SeqCst};
 use std::sync::{Arc, Condvar, Mutex, PoisonError};
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 /// The interval at which a node is asked for changes.
 const EVERY: Duration = Duration::from_millis(250);
 /// The least time between two requests.
 const PAUSE: Duration = Duration::from_millis(5);
 /// The longest time for which a Logon waits for a current copy.
-const REFRESH_WAIT: Duration = Duration::from_secs(1);
+pub(crate) const CONFIRM_WAIT: Duration = Duration::from_secs(5);
 
 /// A FIX session that may log on.
 #[derive(Debug, PartialEq)]
@@ -35,15 +35,24 @@ impl Entry {
     }
 }
 
+/// The numbers of the last refresh that was asked for, that was tried, and that has succeeded.
+#[derive(Clone, Copy, Default)]
+struct Refreshes {
+    asked: u64,
+    tried: u64,
+    confirmed: u64,
+}
+
 #[derive(Default)]
 pub(crate) struct Register {
     entries: Mutex<HashMap<[String; 3], Arc<Entry>>>,
+    /// The password hashes, by the ids of their sessions.
+    hashes: Mutex<Arc<HashMap<u64, String>>>,
     /// How often `entries` was replaced.
     version: AtomicU64,
     pub(crate) is_reachable: AtomicBool,
     pub(crate) requires_keys: AtomicBool,
-    /// The number of refreshes that were asked for, and of those that were tried.
-    refreshes: Mutex<(u64, u64)>,
+    refreshes: Mutex<Refreshes>,
     asked: Condvar,
     tried: Condvar,
 }
@@ -57,16 +66,30 @@ impl Register {
         lock(&self.entries).get(&names.map(String::from)).cloned()
     }
 
-    /// Waits until the copy has every change that was made before the call, if a node answers.
-    pub(crate) fn refresh(&self) {
-        let mut refreshes = lock(&self.refreshes);
-        refreshes.0 += 1;
-        let ticket = refreshes.0;
-        self.asked.notify_one();
-        drop(self.tried.wait_timeout_while(refreshes, REFRESH_WAIT, |(_, tried)| *tried < ticket));
+    pub(crate) fn hashes(&self) -> Arc<HashMap<u64, String>> {
+        Arc::clone(&lock(&self.hashes))
+    }
+
+    /// Waits until the copy has every change that was answered before the call. Returns false if
+    /// no node has confirmed that in time.
+    pub(crate) fn confirm(&self, within: Duration) -> bool {
+        let (deadline, mut refreshes) = (Instant::now() + within, lock(&self.refreshes));
+        let first = refreshes.asked + 1;
+        while refreshes.confirmed < first {
+            let Some(left) = deadline.checked_duration_since(Instant::now()) else { return false };
+            refreshes.asked += 1;
+            self.asked.notify_one();
+            let own = refreshes.asked;
+            let is_open = |it: &mut Refreshes| it.tried < own && it.confirmed < first;
+            let waited = self.tried.wait_timeout_while(refreshes, left, is_open);
+            refreshes = waited.unwrap_or_else(PoisonError::into_inner).0;
+        }
+        true
     }
 
     fn replace(&self, sessions: Vec<(u64, FixTerms)>) {
+        let hash = |(id, it): &(u64, FixTerms)| Some((*id, it.definition.password_hash.clone()?));
+        *lock(&self.hashes) = Arc::new(sessions.iter().filter_map(hash).collect());
         let entries = sessions.into_iter().map(|(id, terms)| {
             let names = comp_ids(&terms.definition).map(String::from);
             (names, Arc::new(Entry { id, terms, is_open: false }))
@@ -81,12 +104,13 @@ impl Register {
 pub(crate) fn follow(gateway: &Arc<Gateway>) {
     let (register, mut revision, mut trouble) = (&gateway.register, None, Trouble::default());
     loop {
-        let (asked, tried) = *lock(&register.refreshes);
-        // Only a current read shows that a node is cut off, which would stall its drop copies.
-        let is_current = asked > tried || gateway.counts.drop_copies.load(SeqCst) > 0;
+        let Refreshes { asked, tried, .. } = *lock(&register.refreshes);
+        // Only a current read shows that a node is cut off, and would tell of no more changes.
+        let is_current = asked > tried || gateway.connections.count() > 0;
         let known = revision.map(|it: u64| format!("&known={it}")).unwrap_or_default();
-        let table = gateway.nodes.read(&format!("fix/table?stale={}{known}", !is_current));
-        register.is_reachable.store(table.is_ok(), SeqCst);
+        let table = gateway.nodes.read_soon(&format!("fix/table?stale={}{known}", !is_current));
+        let is_answered = table.is_ok();
+        register.is_reachable.store(is_answered, SeqCst);
         match table {
             Ok(FixTable { revision: new, requires_keys, sessions }) => {
                 if let Some(sessions) = sessions.filter(|_| is_current || Some(new) > revision) {
@@ -98,10 +122,16 @@ pub(crate) fn follow(gateway: &Arc<Gateway>) {
             }
             Err(problem) => trouble.begin(format!("The FIX sessions cannot be read. {problem}")),
         }
-        lock(&register.refreshes).1 = asked;
+        let mut refreshes = lock(&register.refreshes);
+        refreshes.tried = asked;
+        if is_answered && is_current {
+            refreshes.confirmed = asked;
+        }
+        drop(refreshes);
         register.tried.notify_all();
-        std::thread::sleep(PAUSE);
-        let (refreshes, is_idle) = (lock(&register.refreshes), |it: &mut (u64, u64)| it.0 == it.1);
+        std::thread::sleep(if is_answered { PAUSE } else { 10 * PAUSE });
+        let is_idle = |it: &mut Refreshes| it.asked == it.tried;
+        let refreshes = lock(&register.refreshes);
         let every = if revision.is_some() { EVERY } else { EVERY / 5 };
         let waited = register.asked.wait_timeout_while(refreshes, every, is_idle);
         drop(waited.unwrap_or_else(PoisonError::into_inner));

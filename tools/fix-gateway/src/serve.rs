@@ -4,10 +4,11 @@
 //! Limits: [`STOP_WAIT`].
 
 use crate::gateway::{Gateway, event, spawn};
+use crate::reload::{Requests, reload};
 use crate::settings::{DEFAULT_TOML, Settings};
-use crate::{acceptor, instruments, register, status, visitor};
+use crate::{acceptor, instruments, passwords, register, status, visitor};
 use anyhow::{Context, Result};
-use gavel_admin::lock;
+use gavel_io::unit_user;
 use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
 use sd_notify::NotifyState;
 use signal_hook::consts::{SIGHUP, SIGINT, SIGTERM};
@@ -68,8 +69,19 @@ pub fn serve(args: &ServeArgs) -> Result<()> {
         print!("{DEFAULT_TOML}");
         return Ok(());
     }
+    if let Some(Err(why)) = args.config.as_deref().filter(|_| args.check).map(unit_user::assume) {
+        event(format_args!("The files are checked as root, not as the unit's user: {why}."));
+    }
     let settings = Settings::read(args)?;
     let loaded = settings.load()?;
+    if let Some(why) = loaded.tls.as_ref().and_then(|it| it.out_of_date()) {
+        // Some firms do not check it, so the gateway starts all the same.
+        let refusal = settings.refuse("tls_cert", &format!("is unusable: {why}"), "Renew it");
+        if args.check {
+            return Err(refusal);
+        }
+        event(format_args!("{refusal}"));
+    }
     if args.check {
         println!("The configuration is valid.");
         return Ok(());
@@ -86,6 +98,7 @@ pub fn serve(args: &ServeArgs) -> Result<()> {
     }
     // A file from an earlier run would be taken for this one's.
     args.ready_file.iter().for_each(|path| _ = std::fs::remove_file(path));
+    let requests = Requests::listen();
     let addresses = start(&gateway, listen, metrics)?;
     // Without systemd there is nobody to notify.
     let _ = sd_notify::notify(&[NotifyState::Ready]);
@@ -98,8 +111,9 @@ pub fn serve(args: &ServeArgs) -> Result<()> {
             args.ready_file.as_ref().map_or(Ok(()), |path| publish(path, &addresses))?;
         }
         if wants_reload.swap(false, SeqCst) {
-            reload(&gateway);
+            reload(&gateway, args);
         }
+        requests.answer(&gateway, args);
         gateway.connections.end_unknown(false);
         gateway.sessions.forget_old(2 * gateway.settings.keys.connections_max);
     }
@@ -130,6 +144,9 @@ fn start(
         spawn(gateway, "fix-metrics", move |it| runtime.block_on(status::serve(it, listener)))?;
     }
     spawn(gateway, "fix-register", register::follow)?;
+    for place in 0..gateway.settings.keys.admin.len() {
+        spawn(gateway, "fix-tickets", move |gateway| passwords::share(gateway, place))?;
+    }
     spawn(gateway, "fix-instruments", instruments::follow)?;
     spawn(gateway, "fix-visitor", visitor::run)?;
     spawn(gateway, "fix-log", |gateway| {
@@ -168,16 +185,6 @@ fn publish(path: &Path, addresses: &str) -> Result<()> {
     std::fs::write(&half, format!("{addresses}\n"))
         .and_then(|()| std::fs::rename(&half, path))
         .with_context(|| format!("the ready file {} cannot be written", path.display()))
-}
-
-fn reload(gateway: &Gateway) {
-    match gateway.settings.tls() {
-        Ok(tls) => {
-            *lock(&gateway.tls) = tls.map(Arc::new);
-            event(format_args!("The files of TLS are read again. New connections use them."));
-        }
-        Err(why) => event(format_args!("The files of TLS stay as they were. {why}")),
-    }
 }
 
 /// Waits while every session's thread logs its firm out.

@@ -4,9 +4,10 @@
 //! or with `allow_plaintext`. An open gateway listens on loopback only.
 
 use crate::ServeArgs;
+use crate::passwords::Passwords;
 use anyhow::{Result, anyhow};
 use gavel_admin::client::{Client, Credentials};
-use gavel_admin::tls::{Identity, ServerTls};
+use gavel_admin::tls::{Identity, ServerTls, TlsFile};
 use gavel_client::Key;
 use gavel_config::{ConfigError, expand, from_toml};
 use gavel_io::credentials::is_exposed;
@@ -71,6 +72,15 @@ impl Default for Keys {
     }
 }
 
+impl Keys {
+    /// True if these keys differ from those in force in more than a reload takes.
+    pub(crate) fn needs_restart(&self, in_force: &Self) -> bool {
+        let Self { admin_token_file, admin_ca, tls_cert, tls_key, client_ca, .. } = self.clone();
+        *self
+            != Self { admin_token_file, admin_ca, tls_cert, tls_key, client_ca, ..in_force.clone() }
+    }
+}
+
 /// The keys in force, with the file that they came from.
 pub(crate) struct Settings {
     pub(crate) keys: Keys,
@@ -84,6 +94,7 @@ pub(crate) struct Loaded {
     pub(crate) metrics: Option<SocketAddr>,
     pub(crate) nodes: Vec<SocketAddr>,
     pub(crate) key: Option<Key>,
+    pub(crate) passwords: Passwords,
     pub(crate) credentials: Credentials,
     pub(crate) tls: Option<ServerTls>,
     pub(crate) log_dir: Option<PathBuf>,
@@ -139,6 +150,7 @@ impl Settings {
             metrics: metrics.transpose()?,
             nodes: self.nodes()?,
             key: key.map_err(|why| self.unreadable("key", &why))?,
+            passwords: self.passwords()?,
             credentials: self.credentials()?,
             tls,
             log_dir: self.log_dir()?,
@@ -163,8 +175,14 @@ impl Settings {
                     ));
                 }
             };
-        let refuse =
-            |why| self.refuse("tls_cert", &format!("is unusable: {why}"), "Check the files");
+        let refuse = |(file, why)| {
+            let key = match file {
+                TlsFile::Certificate => "tls_cert",
+                TlsFile::Key => "tls_key",
+                TlsFile::ClientCa => "client_ca",
+            };
+            self.refuse(key, &format!("is unusable: {why}"), "Correct the file")
+        };
         ServerTls::new(&identity, ca.as_deref()).map(Some).map_err(refuse)
     }
 
@@ -181,7 +199,14 @@ impl Settings {
         Ok(Some(dir))
     }
 
-    fn credentials(&self) -> Result<Credentials> {
+    /// The checker of passwords, whose tickets are made under the gateways' key.
+    fn passwords(&self) -> Result<Passwords> {
+        let secrets = self.text_of("key", &self.keys.key)?.map(|it| gavel_text::secrets(&it));
+        let secrets = secrets.transpose()?.unwrap_or_default();
+        Ok(Passwords::new(secrets.first().map_or(&[], |it| &it[..])))
+    }
+
+    pub(crate) fn credentials(&self) -> Result<Credentials> {
         let Keys { admin, admin_token_file, admin_ca, .. } = &self.keys;
         self.secret("admin_token_file", admin_token_file)?;
         let token = self.text_of("admin_token_file", admin_token_file)?.map(|it| it.trim().into());

@@ -41,7 +41,6 @@ pub(crate) struct Counts {
     sums: [AtomicU64; SUMS.len()],
     pub(crate) refused: [AtomicU64; Refusal::NAMES.len()],
     ends: Mutex<BTreeMap<&'static str, u64>>,
-    pub(crate) drop_copies: AtomicU64,
     pub(crate) stalled_copies: AtomicU64,
     pub(crate) copy_gaps: AtomicU64,
 }
@@ -87,6 +86,10 @@ fn metrics(gateway: &Gateway) -> String {
         .value(counts.copy_gaps.load(Relaxed));
     page.counter("log_errors_total", "Writes in which the message log lost messages.")
         .value(gateway.log.errors.load(Relaxed));
+    page.gauge("password_tickets", "Sessions whose next Logon needs no slow hash.")
+        .value(gateway.passwords.count());
+    page.gauge("reload_failed", "1 if the last reload was refused.")
+        .flag(gateway.has_reload_failed.load(Relaxed));
     page.gauge("certificate_expiry_timestamp_seconds", "When the gateway's certificate expires.")
         .optional(lock(&gateway.tls).as_ref().and_then(|tls| tls.expiry_time));
     page.into_string()

@@ -1,6 +1,6 @@
 //! A firm's connection, with or without TLS. It blocks or not, as its socket does.
 
-use gavel_admin::tls::ServerTls;
+use gavel_admin::tls::{self, ClientChain, Handshake, ServerTls};
 use std::io::{self, ErrorKind, Read, Write};
 use std::net::{Shutdown, TcpStream};
 use std::sync::Arc;
@@ -12,15 +12,16 @@ const FAREWELL_WAIT: Duration = Duration::from_secs(1);
 
 pub(crate) struct Stream {
     pub(crate) socket: Arc<TcpStream>,
-    tls: Option<(Box<ServerConnection>, Arc<ServerTls>)>,
+    tls: Option<(Box<ServerConnection>, Handshake)>,
 }
 
 impl Stream {
-    pub(crate) fn new(socket: Arc<TcpStream>, tls: Option<Arc<ServerTls>>) -> io::Result<Self> {
+    pub(crate) fn new(socket: Arc<TcpStream>, tls: Option<&ServerTls>) -> io::Result<Self> {
         socket.set_nodelay(true)?;
-        let accept = |tls: Arc<ServerTls>| {
-            let connection = ServerConnection::new(Arc::clone(tls.acceptor(&[]).config()));
-            connection.map(|it| (Box::new(it), tls)).map_err(io::Error::other)
+        let accept = |tls: &ServerTls| {
+            let handshake = tls.handshake(&[]);
+            let connection = ServerConnection::new(Arc::clone(&handshake.config));
+            connection.map(|it| (Box::new(it), handshake)).map_err(io::Error::other)
         };
         Ok(Self { socket, tls: tls.map(accept).transpose()? })
     }
@@ -29,10 +30,9 @@ impl Stream {
         self.tls.is_some()
     }
 
-    /// The common name of the firm's certificate, if it presented a valid one.
-    pub(crate) fn certificate(&self) -> Option<String> {
-        let (connection, tls) = self.tls.as_ref()?;
-        tls.client_name(connection.peer_certificates()?)
+    /// The certificates that the firm has presented.
+    pub(crate) fn chain(&self) -> ClientChain {
+        self.tls.as_ref().map(|(tls, handshake)| handshake.chain(tls)).unwrap_or_default()
     }
 
     /// Reads some bytes; 0 once the firm has closed its side.
@@ -49,8 +49,8 @@ impl Stream {
             let processed = tls.process_new_packets();
             // The handshake's answers and alerts. What does not fit goes with the next write.
             while tls.wants_write() && tls.write_tls(&mut socket).is_ok() {}
-            processed
-                .map_err(|why| io::Error::new(ErrorKind::InvalidData, format!("TLS: {why}")))?;
+            let processed = processed.map_err(|why| format!("TLS: {}", tls::explain(&why)));
+            processed.map_err(|why| io::Error::new(ErrorKind::InvalidData, why))?;
         }
     }
 

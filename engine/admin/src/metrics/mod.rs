@@ -28,6 +28,10 @@ pub(crate) fn standard(api: &Api, _: &Call) -> Result<Reply, Problem> {
     archive::write(&mut page, &status);
     feed::write(&mut page, &status);
     peers(&mut page, &status.replication);
+    page.counter("gavel_admin_denied_total", "Requests refused for their credentials or role.");
+    for (reason, count) in ["unauthenticated", "forbidden"].into_iter().zip(&api.denied) {
+        page.labelled(&[("reason", reason)], count.load(std::sync::atomic::Ordering::Relaxed));
+    }
     Ok(page.into_reply())
 }
 

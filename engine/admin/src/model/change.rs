@@ -212,9 +212,9 @@ documents! {
         pub source: String,
         /// Method and path.
         pub request: String,
-        /// SHA-256 of method, path and body.
+        /// SHA-256 of method, path and the uncut `body`.
         pub request_hash: String,
-        /// The body, cut to 1,024 characters.
+        /// The body without its secrets, cut to 1,024 characters.
         pub body: String,
         /// The caller's `reason`.
         pub reason: Option<String>,

@@ -42,6 +42,10 @@ impl Node for Service {
         Arc::clone(&self.loaded().access)
     }
 
+    fn report_denial(&self, what: &str) {
+        event!(AdminDenied, "{what}");
+    }
+
     fn status(&self) -> Status {
         let mut status = self.examine(true);
         self.describe_host(&mut status.host);
@@ -174,6 +178,7 @@ impl Node for Service {
                     let late = "The keys are not in force yet. See the event `reloaded`.";
                     wait(CHANGE_TIMEOUT, || has_ended().then_some(()))
                         .ok_or_else(|| Problem::unconfirmed(late))?;
+                    reload_result::outcome()?;
                 }
                 Ok(applied)
             }

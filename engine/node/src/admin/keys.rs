@@ -1,6 +1,7 @@
-//! The clients' keys that this node accepts, and the events of those that it refuses.
+//! The clients' keys that this node accepts, and why it refuses a logon.
 
 use crate::events::event;
+use gavel_admin::Refusals;
 use gavel_contract::SessionKey;
 use gavel_pipeline::{LogonFault, RefusedLogon};
 use gavel_venue::InForce;
@@ -13,10 +14,6 @@ use std::time::{Duration, Instant};
 /// Longest wait for the gateway to learn of withdrawn keys. A gateway that is blocked longer, for
 /// example by a full disk, reads no orders meanwhile.
 const WITHDRAW_WITHIN: Duration = Duration::from_secs(1);
-
-/// Most events of refused logons in [`REFUSALS_WINDOW`].
-const REFUSALS_MAX: u32 = 10;
-const REFUSALS_WINDOW: Duration = Duration::from_secs(10);
 
 /// Who may open a session at this node.
 #[derive(Debug, Default, PartialEq, Eq)]
@@ -87,45 +84,29 @@ impl KeySender {
     }
 }
 
-/// Limits the events of refused logons, which any stranger can cause.
-#[derive(Default)]
-pub(crate) struct Refusals {
-    /// When the current window began, and its refusals.
-    window: Option<(Instant, u32)>,
-}
-
-impl Refusals {
-    pub(crate) fn log(&mut self, why: impl FnOnce() -> String) {
-        if let Some(rest) = self.count(Instant::now()) {
-            event!(LogonRefused, "{}{rest}", why());
-        }
-    }
-
-    /// Counts a refusal. Returns the end of its event, or `None` if it gets none.
-    fn count(&mut self, now: Instant) -> Option<String> {
-        let ended = self.window.take_if(|(began, _)| now - *began >= REFUSALS_WINDOW);
-        let count = &mut self.window.get_or_insert((now, 0)).1;
-        *count = count.saturating_add(1);
-        match (*count, ended.map_or(0, |(_, count)| count.saturating_sub(REFUSALS_MAX))) {
-            (REFUSALS_MAX, _) => {
-                Some("; further refusals are only counted for some seconds".into())
-            }
-            (count, _) if count > REFUSALS_MAX => None,
-            (_, 0) => Some(String::new()),
-            (_, silent) => Some(format!("; {silent} refusals before it had no event")),
-        }
+/// Logs the event of a refused logon, unless there have been too many.
+pub(crate) fn log_refusal(refusals: &mut Refusals, why: impl FnOnce() -> String) {
+    if let Some(rest) = refusals.count(Instant::now()) {
+        event!(LogonRefused, "{}{rest}", why());
     }
 }
 
 #[cfg(test)]
 mod tests {
-    use super::*;
-
     #[test]
-    fn a_flood_of_refused_logons_makes_few_events_and_is_counted() {
-        let (mut refusals, now) = (Refusals::default(), Instant::now());
-        assert_eq!((0..1_000).filter_map(|_| refusals.count(now)).count(), 10);
-        let next = refusals.count(now + REFUSALS_WINDOW).unwrap();
-        assert_eq!(next, "; 990 refusals before it had no event");
+    fn the_manual_gives_each_role_of_a_key_the_rights_that_it_has() {
+        let page = include_str!("../../../../docs/concepts/security.md");
+        for name in ["read", "trade", "admin", "gateway"] {
+            let (role, is_gateway) = gavel_config::parse_role(name).unwrap();
+            let rights = [
+                (true, "ask for books and the state of its orders"),
+                (role.may_trade(), "enter, change and cancel orders for its firm's accounts"),
+                (role.may_steer(), "change symbols, phases, bands, limits and kill switches"),
+                (is_gateway, "open the FIX sessions, each with its own firm's rights"),
+            ];
+            let may: Vec<_> = rights.iter().filter(|it| it.0).map(|it| it.1).collect();
+            let row = format!("| `{name}` | {} |", may.join("; "));
+            assert!(page.contains(&row), "docs/concepts/security.md lacks the row {row}");
+        }
     }
 }

@@ -5,11 +5,12 @@
 
 use super::cluster_view::ClusterView;
 use super::host;
-use super::keys::{Admitted, Refusals};
+use super::keys::{Admitted, log_refusal};
 use super::observers::Readers;
 use super::tables::snake_case;
 use crate::events::event;
 use crate::start::Start;
+use gavel_admin::Refusals;
 use gavel_admin::model::{
     AgentLoad, Rates, Replication, Ring, Status, Storage, Totals, VenueSummary,
 };
@@ -97,7 +98,7 @@ impl Monitor {
             } else {
                 "have a key, and authentication is off"
             };
-            refusals.log(|| format!("logons refused because they {why}: {count}"));
+            log_refusal(refusals, || format!("logons refused because they {why}: {count}"));
         }
         if let slow @ 1.. = readers.gateway.last.counts.0.slow_readers - before.slow_readers {
             event!(

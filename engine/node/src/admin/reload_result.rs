@@ -14,8 +14,8 @@
 
 use crate::events::{self, Kind, event};
 use crate::exit;
-use gavel_admin::lock;
 use gavel_admin::model::{Finding, Severity};
+use gavel_admin::{Problem, lock};
 use std::fs;
 use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -44,6 +44,12 @@ pub(crate) fn trigger() -> impl Fn() -> bool {
     // Raising a valid signal cannot fail.
     let _ = signal_hook::low_level::raise(signal_hook::consts::SIGHUP);
     move || ENDED.load(Ordering::Acquire) > begun
+}
+
+/// Fails if the last reload could not use a file.
+pub(crate) fn outcome() -> Result<(), Problem> {
+    let failed = |why| Problem::conflict("reload_failed", format!("The reload failed: {why}"));
+    lock(&FAILURE).as_ref().map_or(Ok(()), |why| Err(failed(why)))
 }
 
 /// The finding of a reload that has failed, until one succeeds.

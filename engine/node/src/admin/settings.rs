@@ -165,8 +165,14 @@ impl Service {
     /// Has the keeper take the key file, and says in an event what has come of it.
     pub(crate) fn reload_keys(&self, path: &Path, keys: Vec<SessionKey>) {
         let (count, path) = (keys.len(), path.display());
-        match self.keep(Some(keys)) {
-            Err(why) if why.code != "invalid_value" => {
+        let kept = self.keep(Some(keys.clone()));
+        // A calendar can fail the keeper's round with this code too, without a fault in the file.
+        let is_invalid = kept.as_ref().is_err_and(|why| why.code == "invalid_value");
+        if is_invalid && let Err(why) = self.describe_keys(keys) {
+            return event!(ReloadFailed, "the keys of {path} are not taken: {why}");
+        }
+        match kept {
+            Err(why) if !is_invalid => {
                 event!(
                     ReloadFailed,
                     "the keys of {path} hold at this node, and are not logged: {why}"

@@ -81,6 +81,7 @@ kinds! {
     Reloaded "reloaded" Info,
     ReloadFailed "reload_failed" Warning,
     AdminChange "admin_change" Info,
+    AdminDenied "admin_denied" Warning,
     AuditFailed "audit_failed" Warning,
     Registered "registered" Info,
     Unregistered "unregistered" Warning,

@@ -5,7 +5,8 @@
 //! Limits: an idle thread polls every [`IDLE`].
 //! Not here: the credential rules (gavel-pipeline), the signature algorithm (gavel-io).
 
-use crate::admin::keys::{Admitted, KeySender, Refusals};
+use crate::admin::keys::{Admitted, KeySender, log_refusal};
+use gavel_admin::Refusals;
 use gavel_contract::{Agent, Clock, Verifier};
 use gavel_io::clock::SystemClock;
 use gavel_io::cpu;
@@ -68,7 +69,9 @@ pub(crate) fn start(
                     UNUSED
                 });
             }
-            authenticator.refused().iter().for_each(|it| refusals.log(|| admitted.explain(it)));
+            for refused in authenticator.refused().iter() {
+                log_refusal(&mut refusals, || admitted.explain(refused));
+            }
         }
     })?;
     let sender = KeySender { keys, thread: thread.thread().clone() };

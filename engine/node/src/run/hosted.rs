@@ -49,7 +49,7 @@ pub trait Service {
     /// Reloads the service's files, and returns once they are in force.
     ///
     /// # Errors
-    /// If the files cannot be used; nothing has changed then.
+    /// If the files cannot be used, or are not in force in time.
     fn reload(&self) -> Result<(), String>;
 
     /// Before the node stops: sends clients elsewhere, and completes the calls under way.
@@ -60,7 +60,7 @@ fn reload(start: &Start, service: &dyn Service) {
     network::reload_key(start);
     match service.reload() {
         Ok(()) => event!(Reloaded, "[directory_server] and its files are reloaded"),
-        Err(why) => event!(ReloadFailed, "{why} Nothing was reloaded."),
+        Err(why) => event!(ReloadFailed, "{why}"),
     }
 }
 

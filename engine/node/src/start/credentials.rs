@@ -27,10 +27,17 @@ pub(crate) fn read_tls(
     let chain_pem = read_file(&keys[0], certificate)?.1;
     let key_pem = read_secret(&keys[1], private_key)?;
     let ca = client_ca.map(|path| read_file(&keys[2], path)).transpose()?.map(|(_, pem)| pem);
-    ServerTls::new(&Identity { chain_pem, key_pem }, ca.as_deref()).map(Some).map_err(|why| {
-        let fix = "Check the files of tls_cert, tls_key and client_ca";
-        keys[0].refuse(&format!("cannot be used: {why}"), fix)
+    let tls = ServerTls::new(&Identity { chain_pem, key_pem }, ca.as_deref());
+    tls.map(Some).map_err(|(file, why)| {
+        keys[file as usize].refuse(&format!("cannot be used: {why}"), "Correct the file")
     })
+}
+
+/// For `--check`: refuses a certificate that clients would refuse. A start and a reload take it,
+/// because the node must trade, and withdraw credentials, without it too.
+pub(crate) fn check_dates(tls: Option<&ServerTls>, key: &Origin<'_>) -> Result<(), ConfigError> {
+    let why = tls.and_then(ServerTls::out_of_date);
+    why.map_or(Ok(()), |why| Err(key.refuse(&format!("cannot be used: {why}"), "Renew it")))
 }
 
 /// Each user's token; `None` for a user with a client certificate.

@@ -3,7 +3,7 @@
 //! Invariants: a reload that fails changes nothing; only a restart switches TLS off.
 //! Not here: access control (gavel-directory-server).
 
-use super::credentials::{read_file, read_tls, read_tokens};
+use super::credentials::{check_dates, read_file, read_tls, read_tokens};
 use super::inputs::Start;
 use super::origin::Origin;
 use gavel_admin::tls::{self, ServerTls};
@@ -47,10 +47,19 @@ pub fn read_again(start: &Start) -> Result<Loaded, ConfigError> {
     load(start, &settings, (&file, &text))
 }
 
-/// For `--check`: reads the files, if the section names any.
+/// For `--check`: reads the files, if the section names any, and checks the dates of the node's
+/// certificates.
 pub(crate) fn check(start: &Start) -> Result<(), ConfigError> {
+    let file = start.config_file.as_ref().map(|path| path.display().to_string());
+    let file = &file.unwrap_or_default();
+    let key =
+        |name, section| Origin { name, file, line: line_of(&start.text, section, 0, "tls_cert") };
+    check_dates(start.admin.access.tls.as_ref(), &key("admin.tls_cert", "admin"))?;
     let settings = &start.settings.directory_server;
-    if settings.tls.is_none() && settings.users.is_empty() { Ok(()) } else { read(start).map(drop) }
+    if settings.tls.is_none() && settings.users.is_empty() {
+        return Ok(());
+    }
+    check_dates(read(start)?.tls.as_ref(), &key("directory_server.tls_cert", "directory_server"))
 }
 
 fn load(

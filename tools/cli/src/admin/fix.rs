@@ -26,6 +26,12 @@ const PASSWORD_BYTES_MAX: usize = 256;
 pub(crate) enum FixVerb {
     /// Run a FIX gateway until Ctrl-C.
     Serve(ServeArgs),
+    /// Have a gateway on this host read its certificates and its token again; fails if it refuses.
+    Reload {
+        /// The gateway's process id.
+        #[arg(value_name = "PID")]
+        process: u32,
+    },
     /// List the FIX sessions, from any node.
     Sessions {
         /// List those that are connected to this gateway instead, with addresses and numbers.
@@ -181,6 +187,11 @@ fn hash(file: &Path) -> Result<String> {
     if is_input && std::io::stdin().is_terminal() {
         eprintln!("Type the password, then Enter and Ctrl-D.");
     }
+    // An operator may have given the password itself.
+    ensure!(
+        is_input || file.exists(),
+        "there is no such password file. Name a file, or - for input"
+    );
     let text = gavel_text::read(if is_input { Path::new("/dev/stdin") } else { file })?;
     let password = text.trim();
     ensure!(
@@ -198,6 +209,10 @@ pub(crate) fn run(verb: &FixVerb) -> Result<Outcome> {
         FixVerb::Serve(args) => {
             gavel_lab::end_with_parent();
             gavel_fix_gateway::serve(args).map(|()| Outcome::Agrees)
+        }
+        FixVerb::Reload { process } => {
+            println!("{}", gavel_fix_gateway::request_reload(*process)?);
+            Ok(Outcome::Agrees)
         }
         FixVerb::Sessions { gateway: None, read } => read.read("fix/sessions", sessions),
         FixVerb::Sessions { gateway: Some(address), read } => at_gateway(address, &read.connection),

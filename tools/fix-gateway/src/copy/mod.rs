@@ -90,7 +90,6 @@ pub(crate) struct DropCopy {
 
 impl DropCopy {
     pub(crate) fn new(gateway: &Arc<Gateway>, entry: &Arc<Entry>) -> Self {
-        gateway.counts.drop_copies.fetch_add(1, SeqCst);
         let accounts = entry.terms.definition.accounts.iter().flatten();
         Self {
             gateway: Arc::clone(gateway),
@@ -177,6 +176,5 @@ impl DropCopy {
 impl Drop for DropCopy {
     fn drop(&mut self) {
         self.is_over.store(true, SeqCst);
-        self.gateway.counts.drop_copies.fetch_sub(1, SeqCst);
     }
 }

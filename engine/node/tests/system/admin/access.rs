@@ -9,12 +9,13 @@ use std::io::{BufRead, BufReader, Write};
 use std::os::unix::fs::PermissionsExt;
 use std::process::{Command, Stdio};
 
-const TLS: &str = "[admin]\ntls_cert = 'DIR/node.pem'\ntls_key = 'DIR/node.key'\n";
-const USER: &str = "users = [{ name = 'ops', role = 'operator', token_file = 'DIR/token' }]\n";
-const TOKEN: &str = "0123456789abcdef";
+pub(super) const TLS: &str = "[admin]\ntls_cert = 'DIR/node.pem'\ntls_key = 'DIR/node.key'\n";
+pub(super) const USER: &str =
+    "users = [{ name = 'ops', role = 'operator', token_file = 'DIR/token' }]\n";
+pub(super) const TOKEN: &str = "0123456789abcdef";
 const KILL: (&str, &str) = ("POST /admin/kill_switch", r#"{"scope":"venue"}"#);
 
-fn write_token(place: &Place, text: &str, mode: u32) {
+pub(super) fn write_token(place: &Place, text: &str, mode: u32) {
     let path = place.path().join("token");
     fs::write(&path, text).unwrap();
     fs::set_permissions(path, fs::Permissions::from_mode(mode)).unwrap();
@@ -22,7 +23,7 @@ fn write_token(place: &Place, text: &str, mode: u32) {
 
 /// Creates FILE.pem and FILE.key: a certificate signed by `issuer`, or a self-signed CA without
 /// one.
-fn certify(place: &Place, file: &str, name: &str, issuer: Option<&str>) -> Identity {
+pub(super) fn certify(place: &Place, file: &str, name: &str, issuer: Option<&str>) -> Identity {
     let mut line = format!(
         "req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -days 2 \
          -subj /O=Venue/CN={name} -keyout {file}.key -out {file}.pem"
@@ -92,18 +93,20 @@ fn under_tls_every_route_needs_a_token_or_a_listed_certificate() {
     };
     let holder = |name, issuer| client(None, Some(certify(&place, name, name, Some(issuer))));
     let (ops, alice) = (client(Some(TOKEN), None), holder("alice", "ca"));
-    let strangers = [client(None, None), client(Some("wrong"), None), holder("mallory", "ca")];
+    let forged = client(None, Some(certify(&place, "forged", "alice", Some("rogue"))));
+    let strangers =
+        [client(None, None), client(Some("wrong"), None), holder("mallory", "ca"), forged];
     for (path, methods) in ops.ok("GET /openapi.json", "")["paths"].as_object().unwrap() {
         for method in methods.as_object().unwrap().keys() {
             let request = format!("{} {}", method.to_uppercase(), path.replace(['{', '}'], ""));
             assert_eq!(
                 strangers.each_ref().map(|api| api.status(&request, "")),
-                [401; 3],
+                [401; 4],
                 "{request}"
             );
         }
     }
-    assert!(holder("alice", "rogue").0.send("GET /version", &[], "").is_err());
+    client(Some(TOKEN), Some(certify(&place, "own", "own", Some("rogue")))).ok("GET /version", "");
     let plain = Client::new(&url(&place).replace("https", "http"), &Credentials::default());
     assert!(plain.unwrap().send("GET /version", &[], "").is_err());
 
@@ -131,7 +134,7 @@ fn under_tls_every_route_needs_a_token_or_a_listed_certificate() {
 }
 
 /// Revokes FILE.pem, and returns the authority's revocation list.
-fn revoke(place: &Place, file: &str) -> String {
+pub(super) fn revoke(place: &Place, file: &str) -> String {
     let settings = "[ca]\ndefault_ca = own\n[own]\ndatabase = index\ncrlnumber = number\n\
                     default_md = sha256\ncertificate = ca.pem\nprivate_key = ca.key\n";
     for (name, text) in [("ca.cnf", settings), ("index", ""), ("number", "01\n")] {

@@ -2,9 +2,11 @@
 
 mod access;
 mod bypass;
+mod certificates;
 mod feed;
 mod foreign;
 mod requests;
+mod roles;
 mod symbols;
 mod trades;
 mod venue;

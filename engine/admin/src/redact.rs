@@ -1,0 +1,49 @@
+//! A request's body as the audit trail may keep it. Viewers read that trail.
+
+use crate::model::PASSWORD_HASH_PREFIX;
+use gavel_text::{MASK, names_secret};
+
+/// A valid JSON text without its secrets. With `is_refused`, public keys are hidden too: one that
+/// was refused may be the secret key.
+pub(crate) fn without_secrets(mut json: &str, is_refused: bool) -> String {
+    let (mut kept, mut follows_secret_key) = (String::new(), false);
+    while let Some(begin) = json.find('"') {
+        let (before, rest) = json.split_at(begin);
+        let mut strings = serde_json::Deserializer::from_str(rest).into_iter::<String>();
+        let Some(Ok(text)) = strings.next() else { return kept + before };
+        let (written, after) = rest.split_at(strings.byte_offset());
+        let is_secret =
+            follows_secret_key && before.trim() == ":" || text.contains(PASSWORD_HASH_PREFIX);
+        kept += before;
+        kept.extend(if is_secret && !text.is_empty() {
+            ["\"", MASK, "\""]
+        } else {
+            ["", written, ""]
+        });
+        follows_secret_key = names_secret(&text) || is_refused && text == "public_key";
+        json = after;
+    }
+    kept + json
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_password_is_hidden_however_its_key_is_spelt_and_whatever_it_holds() {
+        for (body, kept) in [
+            (
+                r#"{"password_hash" : "a\"b","name":"A"}"#,
+                r#"{"password_hash" : "(hidden)","name":"A"}"#,
+            ),
+            (r#"{"pa\u0073sword_hash":"x"}"#, r#"{"pa\u0073sword_hash":"(hidden)"}"#),
+            (r#"[" \u0070bkdf2-sha256$1$ab$cd"]"#, r#"["(hidden)"]"#),
+            (r#"{"name":"token","firm":"a","password_hash":""}"#, ""),
+            (r#"{"public_key":"ab"}"#, ""),
+        ] {
+            assert_eq!(without_secrets(body, false), if kept.is_empty() { body } else { kept });
+        }
+        assert_eq!(without_secrets(r#"{"public_key":"ab"}"#, true), r#"{"public_key":"(hidden)"}"#);
+    }
+}

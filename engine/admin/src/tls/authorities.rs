@@ -1,0 +1,151 @@
+//! The authorities of clients' certificates, and what they have revoked.
+//!
+//! Invariants: every revocation list counts, however many an authority has and in whatever order.
+//! rustls-webpki reads only an issuer's first list, and none for an authority that it trusts, so it
+//! checks the lists' form and the certificates' paths, and revocation is looked up here. A list's
+//! signature is not checked: a user who can write the file can also add an authority.
+
+use super::{ClientChain, certificates, out_of_date, provider, separated, unsupported};
+use std::collections::BTreeSet;
+use std::sync::Arc;
+use tokio_rustls::rustls::pki_types::pem::PemObject;
+use tokio_rustls::rustls::pki_types::{CertificateRevocationListDer, UnixTime};
+use tokio_rustls::rustls::server::danger::ClientCertVerifier;
+use tokio_rustls::rustls::server::{VerifierBuilderError, WebPkiClientVerifier};
+use tokio_rustls::rustls::{
+    CertRevocationListError, CertificateError, DistinguishedName, Error, RootCertStore,
+};
+use x509_cert::Certificate;
+use x509_cert::crl::CertificateList;
+use x509_cert::der::{Decode, Encode};
+use x509_cert::ext::pkix::BasicConstraints;
+use x509_cert::name::Name;
+
+const OLD_LIST: &str = "a revocation list is damaged or of version 1. `openssl ca -gencrl` writes \
+                        version 2 if its configuration sets crlnumber";
+
+#[derive(Debug)]
+pub(super) struct Authorities {
+    /// `None` if every authority is revoked.
+    verifier: Option<Arc<dyn ClientCertVerifier>>,
+    revoked: Revoked,
+}
+
+/// The issuer's name in DER, and the serial number, of each revoked certificate.
+#[derive(Debug, Default)]
+struct Revoked(BTreeSet<(Vec<u8>, Vec<u8>)>);
+
+fn der(name: &Name) -> Vec<u8> {
+    name.to_der().expect("a name that was decoded can be encoded")
+}
+
+impl Revoked {
+    fn read(pem: &str, roots: RootCertStore) -> Result<Self, String> {
+        let lists = CertificateRevocationListDer::pem_slice_iter(pem.as_bytes());
+        let lists: Vec<_> = lists.filter_map(Result::ok).collect();
+        let marks = |word: &str| pem.matches(&format!("{word} X509 CRL")).count();
+        if lists.len() < marks("BEGIN").max(marks("END")) {
+            return Err("a revocation list is damaged or cut off".into());
+        }
+        let checked = WebPkiClientVerifier::builder_with_provider(roots.into(), provider());
+        checked.with_crls(lists.clone()).build().map_err(|error| match error {
+            VerifierBuilderError::InvalidCrl(
+                CertRevocationListError::ParseError
+                | CertRevocationListError::UnsupportedCrlVersion,
+            ) => OLD_LIST.into(),
+            VerifierBuilderError::InvalidCrl(why) => {
+                format!("a revocation list is of a kind that is not supported ({why:?})")
+            }
+            _ => "the CA file holds no usable certificate".into(),
+        })?;
+        let mut revoked = Self::default();
+        for list in lists {
+            let list: CertificateList = Decode::from_der(&list).map_err(|_| OLD_LIST)?;
+            let issuer = der(&list.tbs_cert_list.issuer);
+            let entries = list.tbs_cert_list.revoked_certificates.into_iter().flatten();
+            revoked
+                .0
+                .extend(entries.map(|it| (issuer.clone(), it.serial_number.as_bytes().into())));
+        }
+        Ok(revoked)
+    }
+
+    fn has(&self, certificate: &Certificate) -> bool {
+        let fields = certificate.tbs_certificate();
+        self.0.contains(&(der(fields.issuer()), fields.serial_number().as_bytes().into()))
+    }
+}
+
+impl Authorities {
+    pub(super) fn read(pem: &str) -> Result<Self, String> {
+        let revoked = Revoked::read(&separated(pem), super::roots(pem)?)?;
+        let parsed = certificates(pem, "CA")?.into_iter();
+        let parsed = parsed.map(|it| (Certificate::from_der(&it).ok(), it));
+        let (mut gone, mut trusted): (Vec<_>, Vec<_>) =
+            parsed.partition(|(it, _)| it.as_ref().is_some_and(|it| revoked.has(it)));
+        // An authority falls with its issuer, unless that has another certificate in the file.
+        while let Some((fallen, _)) = gone.pop() {
+            let name = fallen.as_ref().map(|it| it.tbs_certificate().subject());
+            let fields =
+                |it: &Option<Certificate>| it.as_ref().map(|it| it.tbs_certificate().clone());
+            if !trusted.iter().any(|(it, _)| fields(it).as_ref().map(|it| it.subject()) == name) {
+                let is_below = |it: &_| fields(it).as_ref().map(|it| it.issuer()) == name;
+                gone.extend(trusted.extract_if(.., |(it, _)| is_below(it)));
+            }
+        }
+        let mut roots = RootCertStore::empty();
+        roots.add_parsable_certificates(trusted.into_iter().map(|(_, it)| it));
+        let verifier = WebPkiClientVerifier::builder_with_provider(roots.into(), provider());
+        Ok(Self { verifier: verifier.build().ok(), revoked })
+    }
+
+    /// The names by which a client chooses among its certificates.
+    pub(super) fn names(&self) -> Vec<DistinguishedName> {
+        self.verifier.iter().flat_map(|it| it.root_hint_subjects()).cloned().collect()
+    }
+
+    pub(super) fn name_of(&self, chain: &ClientChain) -> Result<String, String> {
+        const NONE: &str = "no certificate was sent; a client sends none that has a P-521 key";
+        let (own, issuers) = chain.certificates.split_first().ok_or(NONE)?;
+        let parsed = chain.certificates.iter().map(|it| Certificate::from_der(it));
+        let parsed: Vec<_> =
+            parsed.collect::<Result<_, _>>().or(Err("the certificate is malformed"))?;
+        let verifier = self.verifier.as_ref().ok_or("every authority of client_ca is revoked")?;
+        let verified = verifier.verify_client_cert(own, issuers, UnixTime::now());
+        verified.map_err(|error| explain(&parsed[0], &error))?;
+        if !chain.is_proven {
+            return Err(format!("the client has not proved its key; {}", super::KEYS));
+        }
+        if parsed.iter().any(|it| self.revoked.has(it)) {
+            return Err("the certificate is revoked".into());
+        }
+        let name = parsed[0].tbs_certificate().subject().common_name().ok().flatten();
+        Ok(name.ok_or("the certificate has no common name")?.value().into_owned())
+    }
+}
+
+/// Says in an operator's words why a client's certificate has no valid path.
+fn explain(certificate: &Certificate, error: &Error) -> String {
+    use CertificateError::{BadSignature, InvalidPurpose, InvalidPurposeContext, UnknownIssuer};
+    let fields = certificate.tbs_certificate();
+    let is_authority =
+        matches!(fields.get_extension::<BasicConstraints>(), Ok(Some((_, it))) if it.ca);
+    let known = unsupported(certificate).or_else(|| out_of_date(fields.validity()));
+    known.unwrap_or_else(|| match error {
+        _ if is_authority => {
+            "the certificate is an authority's, as plain `openssl req -x509` makes \
+                              it: issue it with basicConstraints=CA:FALSE"
+                .into()
+        }
+        Error::InvalidCertificate(UnknownIssuer | BadSignature) => {
+            format!(
+                "the certificate's issuer, {}, is not in client_ca or is revoked",
+                fields.issuer()
+            )
+        }
+        Error::InvalidCertificate(InvalidPurpose | InvalidPurposeContext { .. }) => {
+            "the certificate's extendedKeyUsage lacks clientAuth".into()
+        }
+        other => other.to_string(),
+    })
+}

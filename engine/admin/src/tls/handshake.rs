@@ -1,0 +1,149 @@
+//! One connection's handshake, which takes any client certificate and notes whether the client has
+//! proved that it has the certificate's key.
+//!
+//! Invariants: no session is resumed, so each chain comes with a signature of its own connection.
+
+use super::provider;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering::SeqCst};
+use tokio_rustls::rustls::client::danger::HandshakeSignatureValid;
+use tokio_rustls::rustls::crypto::{WebPkiSupportedAlgorithms, verify_tls13_signature};
+use tokio_rustls::rustls::pki_types::{CertificateDer, UnixTime};
+use tokio_rustls::rustls::server::NoServerSessionStorage;
+use tokio_rustls::rustls::server::danger::{ClientCertVerified, ClientCertVerifier};
+use tokio_rustls::rustls::sign::SingleCertAndKey;
+use tokio_rustls::rustls::{
+    AlertDescription, CommonState, DigitallySignedStruct, DistinguishedName, Error,
+    PeerIncompatible, ServerConfig, SignatureScheme,
+};
+
+/// The certificates that a client has presented, its own first. They mean nothing until
+/// [`super::ServerTls::client_name`] has judged them.
+#[derive(Clone, Debug, Default)]
+pub struct ClientChain {
+    pub(super) certificates: Vec<CertificateDer<'static>>,
+    pub(super) is_proven: bool,
+}
+
+impl ClientChain {
+    /// True if the client has presented no certificate.
+    #[must_use]
+    pub fn is_empty(&self) -> bool {
+        self.certificates.is_empty()
+    }
+}
+
+/// The server's side of one connection.
+#[derive(Debug)]
+pub struct Handshake {
+    /// For this connection only.
+    pub config: Arc<ServerConfig>,
+    witness: Arc<Witness>,
+}
+
+impl Handshake {
+    /// Without `authorities`, the client is not asked for a certificate.
+    pub(super) fn new(
+        identity: Arc<SingleCertAndKey>,
+        authorities: Option<Vec<DistinguishedName>>,
+        protocols: &[&str],
+    ) -> Self {
+        let provider = provider();
+        let algorithms = provider.signature_verification_algorithms;
+        let witness = Arc::new(Witness { authorities, algorithms, is_proven: false.into() });
+        let mut config = ServerConfig::builder_with_provider(provider)
+            .with_safe_default_protocol_versions()
+            .expect("ring supports TLS 1.3")
+            .with_client_cert_verifier(Arc::clone(&witness) as _)
+            .with_cert_resolver(identity);
+        config.alpn_protocols = protocols.iter().map(|name| name.as_bytes().into()).collect();
+        (config.session_storage, config.send_tls13_tickets) =
+            (Arc::new(NoServerSessionStorage {}), 0);
+        Self { config: config.into(), witness }
+    }
+
+    /// Accepts the connection on tokio.
+    #[must_use]
+    pub fn acceptor(&self) -> tokio_rustls::TlsAcceptor {
+        Arc::clone(&self.config).into()
+    }
+
+    /// What the client of this handshake's connection has presented.
+    #[must_use]
+    pub fn chain(&self, connection: &CommonState) -> ClientChain {
+        let certificates = connection.peer_certificates().unwrap_or_default().to_vec();
+        ClientChain { certificates, is_proven: self.witness.is_proven.load(SeqCst) }
+    }
+}
+
+/// Says in an operator's words why a client's handshake has failed.
+#[must_use]
+pub fn explain(error: &Error) -> String {
+    use AlertDescription::{BadCertificate, CertificateExpired, CertificateUnknown, UnknownCA};
+    use PeerIncompatible::{
+        SupportedVersionsExtensionRequired, Tls12NotOffered, Tls12NotOfferedOrEnabled,
+    };
+    match error {
+        Error::PeerIncompatible(
+            SupportedVersionsExtensionRequired | Tls12NotOffered | Tls12NotOfferedOrEnabled,
+        ) => "the client offers TLS 1.2 or older, and TLS 1.3 is needed".into(),
+        Error::AlertReceived(
+            alert @ (BadCertificate | CertificateExpired | CertificateUnknown | UnknownCA),
+        ) => format!("the client does not accept tls_cert ({alert:?})"),
+        other => other.to_string(),
+    }
+}
+
+#[derive(Debug)]
+struct Witness {
+    authorities: Option<Vec<DistinguishedName>>,
+    algorithms: WebPkiSupportedAlgorithms,
+    is_proven: AtomicBool,
+}
+
+impl ClientCertVerifier for Witness {
+    fn offer_client_auth(&self) -> bool {
+        self.authorities.is_some()
+    }
+
+    fn client_auth_mandatory(&self) -> bool {
+        false
+    }
+
+    fn root_hint_subjects(&self) -> &[DistinguishedName] {
+        self.authorities.as_deref().unwrap_or_default()
+    }
+
+    fn verify_client_cert(
+        &self,
+        _: &CertificateDer<'_>,
+        _: &[CertificateDer<'_>],
+        _: UnixTime,
+    ) -> Result<ClientCertVerified, Error> {
+        Ok(ClientCertVerified::assertion())
+    }
+
+    fn verify_tls12_signature(
+        &self,
+        _: &[u8],
+        _: &CertificateDer<'_>,
+        _: &DigitallySignedStruct,
+    ) -> Result<HandshakeSignatureValid, Error> {
+        Err(PeerIncompatible::Tls12NotOfferedOrEnabled.into())
+    }
+
+    fn verify_tls13_signature(
+        &self,
+        message: &[u8],
+        certificate: &CertificateDer<'_>,
+        signature: &DigitallySignedStruct,
+    ) -> Result<HandshakeSignatureValid, Error> {
+        let verified = verify_tls13_signature(message, certificate, signature, &self.algorithms);
+        self.is_proven.store(verified.is_ok(), SeqCst);
+        Ok(HandshakeSignatureValid::assertion())
+    }
+
+    fn supported_verify_schemes(&self) -> Vec<SignatureScheme> {
+        self.algorithms.supported_schemes()
+    }
+}

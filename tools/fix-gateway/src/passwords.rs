@@ -1,0 +1,212 @@
+//! Checks passwords, and shares with the other gateways which ones are right.
+//!
+//! A stored hash is slow on purpose, and all sessions of a dead gateway log on at once. So a
+//! gateway that finds a password right makes a *ticket*: a digest of the password under the
+//! gateways' key. With it any gateway checks that session's next Logon in microseconds.
+//!
+//! ```text
+//! gateway <--POST /admin/fix/tickets--> every node <--> the other gateways
+//! ```
+//!
+//! Invariants: tickets exist in memory only, and each holds for one session under one hash. Without
+//! the gateways' key nobody can make a ticket or test a guess against one; in a venue without keys,
+//! the role `gateway` of the admin API guards them. Slow hashes take half of the cores at most.
+//! Limits: [`WRONG_PAUSE`], [`EVERY`].
+
+use crate::gateway::Gateway;
+use crate::register::CONFIRM_WAIT;
+use crate::turns::{Claimant, Turns};
+use gavel_admin::lock;
+use gavel_admin::tickets::FixTickets;
+use gavel_venue::fix::PasswordHash;
+use ring::hmac;
+use std::collections::HashMap;
+use std::sync::{Condvar, Mutex};
+use std::time::Duration;
+
+/// The time for which a wrong password keeps its turn: at most 500 guesses a second are answered.
+const WRONG_PAUSE: Duration = Duration::from_millis(2);
+/// The longest and the shortest time between two exchanges with one node.
+const EVERY: Duration = Duration::from_secs(1);
+const PAUSE: Duration = Duration::from_millis(20);
+
+#[derive(Clone, Copy, PartialEq, Eq)]
+struct Ticket {
+    session: u64,
+    /// The digest of the hash and the password.
+    proof: u128,
+    /// The digest of session, hash and proof. It shows that a gateway made the ticket.
+    seal: u128,
+}
+
+impl Ticket {
+    fn text(self) -> String {
+        format!("{:x}.{:x}.{:x}", self.session, self.proof, self.seal)
+    }
+
+    fn parse(text: &str) -> Option<Self> {
+        let mut numbers = text.split('.').map(|it| u128::from_str_radix(it, 16).ok());
+        let session = numbers.next()??.try_into().ok()?;
+        Some(Self { session, proof: numbers.next()??, seal: numbers.next()?? })
+    }
+}
+
+#[derive(Default)]
+struct Known {
+    /// Each session's ticket, after the value of `news` at which it came.
+    tickets: HashMap<u64, (u64, Ticket)>,
+    /// Counts the reasons for an exchange: new tickets, and Logons that found none.
+    news: u64,
+}
+
+pub(crate) struct Passwords {
+    key: hmac::Key,
+    known: Mutex<Known>,
+    has_news: Condvar,
+    by_hash: Turns,
+    by_ticket: Turns,
+}
+
+impl Passwords {
+    /// `secret` is that of the gateways' key; empty without one.
+    pub(crate) fn new(secret: &[u8]) -> Self {
+        let cores = std::thread::available_parallelism().map_or(1, usize::from);
+        Self {
+            key: hmac::Key::new(hmac::HMAC_SHA256, secret),
+            known: Mutex::default(),
+            has_news: Condvar::new(),
+            by_hash: Turns::new((cores / 2).max(1)),
+            by_ticket: Turns::new(1),
+        }
+    }
+
+    /// Whether the password is the one that was hashed; `None` if the connection has ended first.
+    pub(crate) fn check(
+        &self,
+        who @ (_, session): Claimant,
+        (hash, password): (&str, &[u8]),
+        has_ended: impl Fn() -> bool,
+    ) -> Option<bool> {
+        let proof = self.digest(&[b"gavel ticket proof", hash.as_bytes(), b"\0", password]);
+        let ticket = || {
+            let known = lock(&self.known).tickets.get(&session).map(|(_, it)| *it);
+            known.filter(|it| self.is_for(*it, hash))
+        };
+        if ticket().is_none() {
+            self.announce(None);
+            let turn = self.by_hash.take(who, || has_ended() || ticket().is_some());
+            if let Some(turn) = turn.filter(|_| ticket().is_none()) {
+                let is_right = PasswordHash::parse(hash).is_some_and(|it| it.admits(password));
+                match is_right {
+                    true => self.announce(Some(self.seal(session, hash, proof))),
+                    false => turn.count_wrong(),
+                }
+                return Some(is_right);
+            }
+        }
+        let (ticket, turn) = (ticket()?, self.by_ticket.take(who, has_ended)?);
+        if ticket.proof != proof {
+            turn.count_wrong();
+            std::thread::sleep(WRONG_PAUSE);
+        }
+        Some(ticket.proof == proof)
+    }
+
+    /// The number of sessions whose password this gateway can check without its hash.
+    pub(crate) fn count(&self) -> usize {
+        lock(&self.known).tickets.len()
+    }
+
+    fn digest(&self, parts: &[&[u8]]) -> u128 {
+        let tag = hmac::sign(&self.key, &parts.concat());
+        u128::from_be_bytes(*tag.as_ref().first_chunk().expect("a digest has 32 bytes"))
+    }
+
+    fn seal(&self, session: u64, hash: &str, proof: u128) -> Ticket {
+        let (id, digest) = (session.to_be_bytes(), proof.to_be_bytes());
+        let seal = self.digest(&[b"gavel ticket seal", &id, &digest, hash.as_bytes()]);
+        Ticket { session, proof, seal }
+    }
+
+    fn is_for(&self, ticket: Ticket, hash: &str) -> bool {
+        self.seal(ticket.session, hash, ticket.proof) == ticket
+    }
+
+    /// Keeps a ticket unless it is known, or notes the lack of one, and begins an exchange.
+    fn announce(&self, ticket: Option<Ticket>) {
+        let Known { tickets, news } = &mut *lock(&self.known);
+        if ticket.is_some_and(|new| tickets.get(&new.session).is_some_and(|(_, it)| *it == new)) {
+            return;
+        }
+        *news += 1;
+        tickets.extend(ticket.map(|it| (it.session, (*news, it))));
+        self.has_news.notify_all();
+    }
+
+    /// Keeps those of a node's tickets that are for these hashes. Returns true if all are.
+    fn learn(&self, texts: &[String], hashes: &HashMap<u64, String>) -> bool {
+        let is_valid = |it: &Ticket| hashes.get(&it.session).is_some_and(|to| self.is_for(*it, to));
+        let valid = texts.iter().filter_map(|it| Ticket::parse(it)).filter(is_valid);
+        valid.map(|it| self.announce(Some(it))).count() == texts.len()
+    }
+}
+
+/// Exchanges tickets with the node at this place of `admin`, for as long as the process runs.
+/// A node that does not answer is reported by the thread that reads the register.
+pub(crate) fn share(gateway: &Gateway, place: usize) {
+    let (own, register) = (&gateway.passwords, &gateway.register);
+    let (mut last, mut given) = (FixTickets::default(), 0);
+    loop {
+        let mut known = lock(&own.known);
+        let hashes = register.hashes();
+        known.tickets.retain(|session, _| hashes.contains_key(session));
+        let (news, new) = (known.news, known.tickets.values().filter(|(at, _)| *at > given));
+        let request = FixTickets { tickets: new.map(|(_, it)| it.text()).collect(), ..last };
+        drop(known);
+        let answer =
+            (!hashes.is_empty()).then(|| gateway.nodes.post(place, "fix/tickets", &request));
+        if let Some(Ok(FixTickets { run, count, tickets })) = answer {
+            // A ticket may be newer than this gateway's copy of the register.
+            let learn = || tickets.is_empty() || own.learn(&tickets, &register.hashes());
+            if learn() || register.confirm(CONFIRM_WAIT).then(learn).is_some() {
+                // A node that has started again has lost what it was given before.
+                given = if run == last.run || given == 0 { news } else { 0 };
+                last = FixTickets { run, count, tickets: Vec::new() };
+            }
+        }
+        std::thread::sleep(PAUSE);
+        drop(own.has_news.wait_timeout_while(lock(&own.known), EVERY, |it| it.news == news));
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_ticket_holds_for_its_password_hash_and_session_under_the_gateways_key_only() {
+        let hash = PasswordHash::new(b"right").unwrap().to_string();
+        let who = ([127, 0, 0, 1].into(), 7);
+        let check = |at: &Passwords, hash: &str, password: &str| {
+            // With every slow turn taken, only a ticket can decide.
+            let _taken: Vec<_> = std::iter::from_fn(|| at.by_hash.take(who, || true)).collect();
+            at.check(who, (hash, password.as_bytes()), || true)
+        };
+        let [first, second, stranger] = [&b"key"[..], b"key", b"other"].map(Passwords::new);
+        assert_eq!(first.check(who, (&hash, b"wrong"), || false), Some(false));
+        assert_eq!((first.count(), check(&second, &hash, "right")), (0, None));
+        assert_eq!(first.check(who, (&hash, b"right"), || false), Some(true));
+        let ticket = lock(&first.known).tickets[&7].1;
+        let hashes = HashMap::from([(7, hash.clone()), (8, hash.clone())]);
+        for forged in [Ticket { session: 8, ..ticket }, Ticket { proof: 1, ..ticket }] {
+            assert!(!second.learn(&[forged.text()], &hashes));
+        }
+        assert!(!stranger.learn(&[ticket.text()], &hashes));
+        assert!(second.learn(&[ticket.text()], &hashes));
+        assert_eq!(
+            ["right", "wrong"].map(|it| check(&second, &hash, it)),
+            [Some(true), Some(false)]
+        );
+        assert_eq!(check(&second, &hash.replace("600000", "600001"), "right"), None);
+    }
+}

@@ -1,0 +1,123 @@
+//! Decides whose password is checked next.
+//!
+//! Invariants: the waiting Logon whose address and session have had the fewest wrong passwords goes
+//! first, and among equals the earliest. So guesses delay other guesses, and hardly a firm.
+//! Limits: [`REMEMBERED_FOR`].
+
+use gavel_admin::lock;
+use std::collections::{BTreeMap, HashMap};
+use std::net::IpAddr;
+use std::sync::Mutex;
+use std::thread::{self, Thread};
+use std::time::{Duration, Instant};
+
+/// The time after which wrong passwords are forgotten. It also bounds their tables.
+const REMEMBERED_FOR: Duration = Duration::from_secs(60);
+/// The interval at which a waiting Logon looks whether it still needs a turn.
+const LOOK_EVERY: Duration = Duration::from_millis(50);
+
+/// Where a Logon comes from, and the id of the session that it names.
+pub(crate) type Claimant = (IpAddr, u64);
+
+pub(crate) struct Turns(Mutex<State>);
+
+struct State {
+    /// How many more checks may run at once.
+    free: usize,
+    arrivals: u64,
+    waiting: BTreeMap<u64, (Claimant, Thread)>,
+    wrong_by_address: HashMap<IpAddr, u32>,
+    wrong_by_session: HashMap<u64, u32>,
+    counted_since: Instant,
+}
+
+/// The right to check one password. Dropping it passes the right on.
+pub(crate) struct Turn<'a>(&'a Turns, Claimant);
+
+impl Turns {
+    pub(crate) fn new(at_once: usize) -> Self {
+        let (waiting, wrong_by_address, wrong_by_session) = Default::default();
+        let (free, arrivals, counted_since) = (at_once, 0, Instant::now());
+        let state =
+            State { free, arrivals, waiting, wrong_by_address, wrong_by_session, counted_since };
+        Self(state.into())
+    }
+
+    /// Waits for a turn, or until `is_needless`.
+    pub(crate) fn take(&self, who: Claimant, is_needless: impl Fn() -> bool) -> Option<Turn<'_>> {
+        let mut state = lock(&self.0);
+        if state.free > 0 {
+            state.free -= 1;
+            return Some(Turn(self, who));
+        }
+        state.arrivals += 1;
+        let number = state.arrivals;
+        state.waiting.insert(number, (who, thread::current()));
+        drop(state);
+        loop {
+            thread::park_timeout(LOOK_EVERY);
+            let is_needless = is_needless();
+            let waiting = &mut lock(&self.0).waiting;
+            if !waiting.contains_key(&number) {
+                return Some(Turn(self, who));
+            } else if is_needless {
+                waiting.remove(&number);
+                return None;
+            }
+        }
+    }
+}
+
+impl Turn<'_> {
+    /// Counts a wrong password against the address and the session.
+    pub(crate) fn count_wrong(&self) {
+        let (state, (address, session)) = (&mut *lock(&self.0.0), self.1);
+        if state.counted_since.elapsed() > REMEMBERED_FOR {
+            (state.wrong_by_address, state.wrong_by_session) = Default::default();
+            state.counted_since = Instant::now();
+        }
+        *state.wrong_by_address.entry(address).or_default() += 1;
+        *state.wrong_by_session.entry(session).or_default() += 1;
+    }
+}
+
+impl Drop for Turn<'_> {
+    fn drop(&mut self) {
+        let state = &mut *lock(&self.0.0);
+        let wrong = |(address, session): &Claimant| {
+            state.wrong_by_address.get(address).unwrap_or(&0)
+                + state.wrong_by_session.get(session).unwrap_or(&0)
+        };
+        let next = state.waiting.iter().map(|(number, (who, _))| (wrong(who), *number)).min();
+        match next.and_then(|(_, number)| state.waiting.remove(&number)) {
+            Some((_, thread)) => thread.unpark(),
+            None => state.free += 1,
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn guesses_that_came_first_do_not_starve_another_session_or_another_address() {
+        let [near, far] = [[127, 0, 0, 1], [127, 0, 0, 2]].map(IpAddr::from);
+        let (turns, served) = (Turns::new(1), Mutex::new(Vec::new()));
+        let first = turns.take((near, 1), || false).unwrap();
+        first.count_wrong();
+        assert!(turns.take((far, 9), || true).is_none(), "a Logon that has ended leaves");
+        thread::scope(|scope| {
+            for (nth, who) in [(near, 1), (near, 1), (near, 2), (far, 1)].into_iter().enumerate() {
+                let (turns, served) = (&turns, &served);
+                scope.spawn(move || turns.take(who, || false).map(|_turn| lock(served).push(nth)));
+                while lock(&turns.0).waiting.len() <= nth {
+                    thread::yield_now();
+                }
+            }
+            drop(first);
+        });
+        assert_eq!(*lock(&served), [2, 3, 0, 1]);
+        assert_eq!(lock(&turns.0).free, 1);
+    }
+}
