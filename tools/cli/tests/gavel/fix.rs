@@ -15,15 +15,15 @@ use std::path::Path;
 use std::process::Command;
 
 const ADMIN: &str = "--admin nodes/node-1,nodes/node-2,nodes/node-3";
-const PASSWORD: &str = "554=open sesame|";
+pub(crate) const PASSWORD: &str = "554=open sesame|";
 
-fn metrics(gateway: SocketAddr) -> String {
+pub(crate) fn metrics(gateway: SocketAddr) -> String {
     let client = Client::new(&gateway.to_string(), &Credentials::default()).unwrap();
     client.send("GET /metrics", &[], "").unwrap().body
 }
 
 /// Runs a verb until it succeeds, as it does once there is a primary.
-fn run(venue: &Venue, line: &str) -> Value {
+pub(crate) fn run(venue: &Venue, line: &str) -> Value {
     let mut answer = (0, Value::Null);
     wait(line, || {
         answer = venue.attempt(&format!("{line} {ADMIN}"));
@@ -106,7 +106,7 @@ fn a_firm_and_its_drop_copies_go_on_at_other_gateways_when_the_primarys_host_die
 }
 
 /// Creates NAME.pem and NAME.key: a certificate of the authority `ca`, or that authority's own.
-fn certify(venue: &Venue, name: &str) -> Identity {
+pub(crate) fn certify(venue: &Venue, name: &str) -> Identity {
     let mut line = format!(
         "req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -days 2 -subj /CN={name} \
          -keyout {name}.key -out {name}.pem"
@@ -121,14 +121,14 @@ fn certify(venue: &Venue, name: &str) -> Identity {
     Identity { chain_pem: read("pem"), key_pem: read("key") }
 }
 
-fn one_node(venue: &Venue) -> PrivateCluster {
+pub(crate) fn one_node(venue: &Venue) -> PrivateCluster {
     let (dir, config) = (Some(venue.path("nodes")), Some(venue.path("venue.toml")));
     let setup = ClusterSetup { nodes: 1, ack: "quorum".into(), dir, config };
     PrivateCluster::start_as(Path::new(GAVEL), &setup).unwrap()
 }
 
 /// One node with keys and two firms, and a gateway with TLS, a message log and room for 8.
-fn guarded(venue: &Venue) -> (PrivateCluster, PrivateGateways) {
+pub(crate) fn guarded(venue: &Venue) -> (PrivateCluster, PrivateGateways) {
     let cluster = one_node(venue);
     let output = |args: &[&str]| String::from_utf8(gavel(&venue.path(""), args).stdout).unwrap();
     fs::write(venue.path("password"), "open sesame").unwrap();

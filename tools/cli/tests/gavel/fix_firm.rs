@@ -101,7 +101,8 @@ impl Firm {
         self.send("D", &format!("{fields}|55=ACME|40=2|59=1|60={}|", now()));
     }
 
-    fn read(&mut self) -> Option<Message> {
+    /// The next message, whatever its number; `None` once the connection has ended.
+    pub(crate) fn read(&mut self) -> Option<Message> {
         let mut bytes = Vec::new();
         loop {
             let begin = bytes.len();

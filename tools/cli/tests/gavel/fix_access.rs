@@ -1,0 +1,140 @@
+//! Credentials at FIX gateways: their withdrawal, their cost, and what one firm sees of another.
+
+use crate::fix::{PASSWORD, certify, guarded, metrics, one_node, run};
+use crate::fix_firm::Firm;
+use crate::gavel;
+use crate::venue::{GAVEL, Venue, wait};
+use gavel_admin::client::{Client, Credentials};
+use gavel_lab::gateways::PrivateGateways;
+use std::fs;
+use std::path::Path;
+use std::process::Command;
+
+/// Sends an order with a credential that has just been withdrawn.
+#[track_caller]
+fn is_shut_out(venue: &Venue, firm: &mut Firm, name: &str) {
+    firm.order("11=late|54=1|38=1|44=9");
+    while let Some(message) = firm.read() {
+        message.has("35=5");
+    }
+    assert_eq!(run(venue, &format!("fix show {name}"))["live_orders"], 0);
+}
+
+#[test]
+fn a_replaced_password_enters_no_order_even_beside_a_node_that_gets_no_records() {
+    let venue = Venue::new();
+    let cluster = venue.cluster(Path::new(GAVEL));
+    fs::write(venue.path("password"), "0").unwrap();
+    run(&venue, "fix add A --password-file password");
+    let gateways = PrivateGateways::start(Path::new(GAVEL), &cluster, None).unwrap();
+    let status = |at: usize| venue.attempt(&format!("status --admin nodes/node-{}", at + 1)).1;
+    let primary = (0..3).find(|at| status(*at)["replication"]["role"] == "leader").unwrap();
+    let standby = (primary + 1) % 3;
+    let at = gateways.0[standby].fix;
+    for round in 0..4 {
+        if round == 2 {
+            let words = ["cluster", "remove", &format!("nodes/node-{}", primary + 1)];
+            let removed =
+                gavel(&venue.path(""), &[&words[..], &[&(standby + 1).to_string()]].concat());
+            assert!(removed.status.success(), "{removed:?}");
+        }
+        let (mut firm, logon) = (Firm::new("A"), format!("141=Y|554={round}|"));
+        firm.log_on(at, &logon);
+        fs::write(venue.path("password"), (round + 1).to_string()).unwrap();
+        run(&venue, "fix change A --password-file password");
+        is_shut_out(&venue, &mut firm, "A");
+        firm.try_log_on(at, &logon).unwrap().has("58=Unknown session, or wrong credentials");
+    }
+}
+
+#[test]
+fn a_gateway_that_has_never_seen_a_password_gets_its_ticket_also_after_the_node_has_restarted() {
+    let venue = Venue::new();
+    let mut cluster = venue.cluster(Path::new(GAVEL));
+    fs::write(venue.path("password"), "open sesame").unwrap();
+    run(&venue, "fix add A --password-file password");
+    let mut gateways = PrivateGateways::start(Path::new(GAVEL), &cluster, None).unwrap();
+    let has_ticket = |at| wait("the ticket comes", || metrics(at).contains("password_tickets 1\n"));
+    let mut firm = Firm::new("A");
+    firm.log_on(gateways.0[0].fix, PASSWORD);
+    gateways.0.iter().for_each(|it| has_ticket(it.metrics));
+    gateways.0[0].kill();
+    for node in cluster.addrs() {
+        cluster.kill(node).unwrap();
+        cluster.restart(node).unwrap();
+    }
+    // Without the files of their ports, further gateways start beside the two that run.
+    (1..=3)
+        .for_each(|id| fs::remove_file(venue.path(&format!("nodes/gateway-{id}.ports"))).unwrap());
+    let gateways = PrivateGateways::start(Path::new(GAVEL), &cluster, None).unwrap();
+    has_ticket(gateways.0[0].metrics);
+    Firm::new("A").try_log_on(gateways.0[0].fix, "141=Y|554=wrong|").unwrap().has("35=5");
+    firm.log_on(gateways.0[0].fix, PASSWORD);
+}
+
+#[test]
+fn a_reload_ends_the_session_of_a_revoked_certificate_or_fails_and_a_password_needs_none() {
+    let venue = Venue::new();
+    let [ca, _, own] = ["ca", "gateway", "b"].map(|name| certify(&venue, name));
+    let (_cluster, gateways) = guarded(&venue);
+    let (at, process) = (gateways.0[0].fix, gateways.0[0].process().to_string());
+    let [mut a, mut b] = ["A", "B"].map(Firm::new);
+    a.tls = Some(gavel_admin::tls::client(&ca.chain_pem, Some(&own)).unwrap().into());
+    b.tls.clone_from(&a.tls);
+    b.log_on(at, "");
+    let settings = "[ca]\ndefault_ca = own\n[own]\ndatabase = index\ncrlnumber = number\n\
+                    default_md = sha256\ncertificate = ca.pem\nprivate_key = ca.key\n";
+    for (name, text) in [("ca.cnf", settings), ("index", ""), ("number", "01\n")] {
+        fs::write(venue.path(name), text).unwrap();
+    }
+    let [_, list] = ["-revoke b.pem", "-gencrl -crldays 1"].map(|words| {
+        let mut openssl = Command::new("openssl");
+        openssl.current_dir(venue.path("")).args(["ca", "-config", "ca.cnf"]);
+        String::from_utf8(openssl.args(words.split(' ')).output().unwrap().stdout).unwrap()
+    });
+    let reload = |list: &str| {
+        fs::write(venue.path("ca.pem"), format!("{}{list}", ca.chain_pem)).unwrap();
+        gavel(&venue.path(""), &["fix", "reload", &process])
+    };
+    let refused = reload(&list[..200]);
+    let said = String::from_utf8_lossy(&refused.stderr);
+    assert!(!refused.status.success() && said.contains("client_ca is unusable"), "{said}");
+    assert!(metrics(gateways.0[0].metrics).contains("reload_failed 1\n"));
+    assert!(reload("").status.success());
+    b.is_quiet();
+    assert!(reload(&list).status.success());
+    is_shut_out(&venue, &mut b, "B");
+    b.try_log_on(at, "141=Y|").unwrap().has("35=5");
+    a.log_on(at, PASSWORD);
+}
+
+#[test]
+fn a_firm_that_gets_an_account_gets_its_fills_without_the_old_firms_names() {
+    let venue = Venue::new();
+    let cluster = one_node(&venue);
+    let firms = "[[firm]]\nname = 'a'\naccounts = [1, 3]\n[[firm]]\nname = 'b'\naccounts = [2]\n";
+    fs::write(venue.path("file.toml"), firms).unwrap();
+    fs::write(venue.path("password"), "open sesame").unwrap();
+    run(&venue, "venue apply file.toml");
+    for session in ["A --firm a", "B --firm b", "COPY --firm b --drop-copy all"] {
+        run(&venue, &format!("fix add {session} --password-file password"));
+    }
+    let gateways = PrivateGateways::start(Path::new(GAVEL), &cluster, None).unwrap();
+    let [mut a, mut b, mut copy] = ["A", "B", "COPY"].map(Firm::new);
+    [&mut a, &mut b, &mut copy].into_iter().for_each(|it| it.log_on(gateways.0[0].fix, PASSWORD));
+    a.order("11=private-order|453=1|448=private-trader|447=D|452=11|1=3|54=2|38=1|44=10");
+    a.next().has("150=0|448=private-trader");
+    run(&venue, "venue firm change a --remove-accounts 3");
+    run(&venue, "venue firm change b --add-accounts 3");
+    b.order("11=own|1=2|54=1|38=1|44=10");
+    copy.next().has("150=0|11=own");
+    let mut fills = [copy.next().has("150=F"), copy.next().has("150=F")];
+    fills.sort_by_key(|it| it.get(1).to_owned());
+    assert_eq!([fills[0].get(11), fills[1].get(11)], ["own", fills[1].get(37)]);
+    assert!(!format!("{fills:?}").contains("private"), "{fills:?}");
+    run(&venue, "fix change COPY --disable");
+    let node = fs::read_to_string(venue.path("nodes/node-1/admin.url")).unwrap();
+    let node = Client::new(&node, &Credentials::default()).unwrap();
+    let page = node.send("GET /admin/fix/sessions/COPY/fills?after=0_end", &[], "").unwrap();
+    assert_eq!(page.json().unwrap_err().code, "disabled");
+}
