@@ -14,7 +14,7 @@ groups:
       # Every finding that no operator has asked for and that has no alert of its own. It keeps its severity.
       - alert: GavelFinding
         expr: |
-          gavel_node_problem{code!~"maintenance|orders_stopped|sessions_stopped|quorum_at_risk|state_mismatch|shadow_behind|peer_lagging|book_nearly_full|disk_full|certificate_expiring|kill_switch|bypass_off"} == 1
+          gavel_node_problem{code!~"maintenance|orders_stopped|sessions_stopped|quorum_at_risk|state_mismatch|shadow_behind|peer_lagging|book_nearly_full|table_nearly_full|disk_full|certificate_expiring|kill_switch|bypass_off"} == 1
         for: 1m
         annotations:
           summary: "{{ $labels.instance }} reports {{ $labels.code }}"
@@ -121,12 +121,20 @@ groups:
           runbook_url: file:///usr/share/doc/gavel/docs/operating/monitoring.md#gavelcapacityhalfused
 
       - alert: GavelBookNearlyFull
-        expr: gavel_book_orders / gavel_book_orders_capacity > 0.8
+        expr: gavel_book_orders / gavel_book_orders_capacity >= 0.75
         for: 1m
         labels: {severity: warning}
         annotations:
           summary: "The book at {{ $labels.instance }} is {{ $value | humanizePercentage }} full"
           runbook_url: file:///usr/share/doc/gavel/docs/operating/monitoring.md#gavelbooknearlyfull
+
+      - alert: GavelTableNearlyFull
+        expr: gavel_table_used{table!="orders"} / gavel_table_capacity >= 0.75
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "The table {{ $labels.table }} at {{ $labels.instance }} is {{ $value | humanizePercentage }} full"
+          runbook_url: file:///usr/share/doc/gavel/docs/operating/monitoring.md#gaveltablenearlyfull
 
       - alert: GavelDiskFull
         expr: gavel_intake_stopped == 1

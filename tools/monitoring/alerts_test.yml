@@ -219,15 +219,31 @@ tests:
     interval: 5s
     input_series:
       - series: 'gavel_book_orders{job="gavel", cluster="fires"}'
-        values: 81+0x120
+        values: 75+0x120
       - series: 'gavel_book_orders_capacity{job="gavel", cluster="fires"}'
         values: 100+0x120
       - series: 'gavel_book_orders{job="gavel", cluster="quiet"}'
-        values: 80+0x120
+        values: 74+0x120
       - series: 'gavel_book_orders_capacity{job="gavel", cluster="quiet"}'
         values: 100+0x120
     promql_expr_test:
       - expr: count by (cluster) (ALERTS{alertname="GavelBookNearlyFull", alertstate="firing"})
+        eval_time: 2m
+        exp_samples: [{labels: '{cluster="fires"}', value: 1}]
+
+  - name: GavelTableNearlyFull
+    interval: 5s
+    input_series:
+      - series: 'gavel_table_used{job="gavel", cluster="fires", table="positions"}'
+        values: 75+0x120
+      - series: 'gavel_table_capacity{job="gavel", cluster="fires", table="positions"}'
+        values: 100+0x120
+      - series: 'gavel_table_used{job="gavel", cluster="quiet", table="positions"}'
+        values: 74+0x120
+      - series: 'gavel_table_capacity{job="gavel", cluster="quiet", table="positions"}'
+        values: 100+0x120
+    promql_expr_test:
+      - expr: count by (cluster) (ALERTS{alertname="GavelTableNearlyFull", alertstate="firing"})
         eval_time: 2m
         exp_samples: [{labels: '{cluster="fires"}', value: 1}]
 

@@ -16,8 +16,8 @@ use std::sync::{Arc, Mutex};
 use std::time::Instant;
 use tokio::sync::Semaphore;
 
-/// Most reads that run at one time. As many slow reads run beside them, one change, and one kill
-/// switch.
+/// Most reads that run at one time. As many slow reads run beside them, one change, one stop and
+/// one kill switch.
 pub(crate) const READERS_MAX: usize = 4;
 
 pub(crate) struct Api {
@@ -26,6 +26,7 @@ pub(crate) struct Api {
     pub(crate) readers: Arc<Semaphore>,
     pub(crate) slow_readers: Arc<Semaphore>,
     pub(crate) writer: Arc<Semaphore>,
+    pub(crate) stops: Arc<Semaphore>,
     pub(crate) urgent: Arc<Semaphore>,
     pub(crate) large_body: Arc<Semaphore>,
     pub(crate) tickets: Mutex<Tickets>,
@@ -38,8 +39,8 @@ pub(crate) struct Api {
 
 impl Api {
     pub(crate) fn new(node: Arc<dyn Node>, changes: Arc<Changes>) -> Self {
-        let [readers, slow_readers, writer, urgent, large_body] =
-            [READERS_MAX, READERS_MAX, 1, 1, 1].map(|n| Arc::new(Semaphore::new(n)));
+        let [readers, slow_readers, writer, stops, urgent, large_body] =
+            [READERS_MAX, READERS_MAX, 1, 1, 1, 1].map(|n| Arc::new(Semaphore::new(n)));
         let target = Arc::clone(&node);
         let begin = Arc::new(move |change: &Change, caller: &Caller, dry_run| {
             target.begin(change, caller, dry_run)
@@ -50,6 +51,7 @@ impl Api {
             readers,
             slow_readers,
             writer,
+            stops,
             urgent,
             large_body,
             tickets: Mutex::default(),
@@ -86,9 +88,7 @@ impl Api {
         let expected = call.header("if-match").filter(|expected| expected != "*");
         let Some(expected) = expected else { return Ok(change) };
         let (what, actual) = match &change {
-            Change::SetLimits(member, _) => {
-                ("version", self.node.venue()?.limits(member)?.1.version)
-            }
+            Change::SetLimits(member, _) => ("version", self.node.limits(member)?.version),
             _ => {
                 let view = self.node.health().replication;
                 let is_number = expected.trim_matches('"') == view.term.to_string();

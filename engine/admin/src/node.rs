@@ -79,6 +79,12 @@ pub trait Node: Send + Sync {
     /// If the executor does not answer.
     fn venue(&self) -> Result<Arc<Venue>, Problem>;
 
+    /// The limits of an account, or of a session that exists or is expected.
+    ///
+    /// # Errors
+    /// If `member` is neither, or the executor does not answer.
+    fn limits(&self, member: &str) -> Result<crate::model::MemberLimits, Problem>;
+
     /// The best levels of a symbol, by name or id.
     ///
     /// # Errors

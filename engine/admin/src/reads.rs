@@ -117,7 +117,7 @@ pub(crate) fn all_limits(api: &Api, _: &Call) -> Result<Reply, Problem> {
 }
 
 pub(crate) fn limits(api: &Api, call: &Call) -> Result<Reply, Problem> {
-    let (_, limits) = api.node.venue()?.limits(&call.parameter)?;
+    let limits = api.node.limits(&call.parameter)?;
     Ok(Reply::json(200, &limits).with("etag", format!("\"{}\"", limits.version)))
 }
 

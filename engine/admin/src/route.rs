@@ -17,6 +17,9 @@ pub(crate) const ORDER: &str = "GET /admin/session/{id}/order";
 /// Most bytes of a body with a configuration, a firm's accounts or a page of a symbol's orders.
 const LARGE_BODY_BYTES_MAX: usize = 4 << 20;
 
+/// Most bytes of a body that is searched for a stop.
+const STOP_BYTES_MAX: usize = 16 << 10;
+
 pub(crate) const CSV: &str = "text/csv";
 pub(crate) const JSON_LINES: &str = "application/x-ndjson";
 
@@ -154,6 +157,12 @@ impl Route {
 
     pub(crate) fn method_and_path(&self) -> (&'static str, &'static str) {
         self.request.split_once(' ').expect("a route is a method and a path")
+    }
+
+    /// True if the call is a stop. This runs on the connections' thread, so it reads no large body.
+    pub(crate) fn is_stop(&self, call: &Call) -> bool {
+        let Handler::Change(parse) = self.handler else { return false };
+        call.body.len() <= STOP_BYTES_MAX && parse(call).is_ok_and(|change| change.is_stop())
     }
 
     pub(crate) fn is_change(&self) -> bool {

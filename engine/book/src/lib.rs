@@ -77,6 +77,7 @@ mod terms;
 mod testing;
 mod timers;
 mod tracking;
+mod usage;
 mod verify;
 
 pub use book::Book;
@@ -85,6 +86,7 @@ pub use ended::ENDED_MAX;
 pub use moves::Export;
 pub use operator::{Controls, CountedPosition, Holder, Receipt, SymbolSettings, SymbolSummary};
 pub use order_terms::OrderTerms;
+pub use usage::Usage;
 
 /// The wire template id of OrderStatusRequest, quoted in a BusinessMessageReject.
 pub const ORDER_STATUS_REQUEST_TEMPLATE: u16 = 104;

@@ -59,6 +59,7 @@ impl<M: OrderMachine> Machine for Sessioned<M> {
         if self.has_feed() {
             self.feed.restore(from)?;
         }
+        self.take_shares();
         self.check_machine()
     }
 
@@ -75,6 +76,7 @@ impl<M: OrderMachine> Machine for Sessioned<M> {
             + self.deadlines.memory_bytes()
             + self.moves.memory_bytes()
             + self.register.memory_bytes()
+            + self.order_shares.memory_bytes()
             + self.feed.memory_bytes()
             + self.term_runs.capacity() * size_of::<TermRun>()
     }
@@ -407,6 +409,9 @@ impl<M: OrderMachine> Sessioned<M> {
         }
         if self.register.has_firms {
             match body {
+                Body::NewOrder(order) if self.exceeds_share(record, order) => {
+                    return self.reject_for_share(record, order, out);
+                }
                 Body::NewOrder(order) if !self.is_for_own_account(record, order) => {
                     return self.enter_for_other(record, order, out);
                 }

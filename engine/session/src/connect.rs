@@ -27,6 +27,7 @@ impl<M: OrderMachine> Sessioned<M> {
         if self.has_shares() && !had_shares {
             self.upgrade_register();
         }
+        self.take_shares();
         self.by_conn.clear();
         self.drop_staged();
         self.idle_expiry_ns = start.idle_expiry_ms.saturating_mul(1_000_000);

@@ -70,7 +70,7 @@ use gavel_types::{
     Account, ConnId, FirmId, Index, KeyRole, Nanos, Regime, ReportNo, RulesVersion, SeqNo,
     SessionSlot, SessionUuid, Term, TermRun, VenueLimits,
 };
-use register::{Notices, Register, Turns};
+use register::{Notices, OrderShares, Register, Turns};
 use timers::{Deadlines, Pause};
 use xxhash_rust::xxh3::{Xxh3Default, xxh3_64};
 
@@ -246,6 +246,7 @@ pub struct Sessioned<M> {
     register: Register,
     turns: Turns,
     notices: Notices,
+    order_shares: OrderShares,
     feed: feed::Publisher,
     staging: feed::Staging,
     term_runs: Vec<TermRun>,
@@ -278,6 +279,7 @@ impl<M: OrderMachine> Sessioned<M> {
             register: Register::new(M::HAS_VENUE),
             turns: Turns::new(),
             notices: Notices::new(places),
+            order_shares: OrderShares::new(places),
             term_runs: Vec::with_capacity(TERM_RUNS_MAX),
             applied: Index(0),
             pause: None,

@@ -22,6 +22,7 @@ mod notices;
 mod revisions;
 mod rows;
 mod session_control;
+mod shares;
 mod state;
 mod turns;
 
@@ -30,6 +31,7 @@ pub use check::ChangeRefusal;
 pub use commit::ChangeReceipt;
 pub use draft::Draft;
 pub(crate) use notices::Notices;
+pub(crate) use shares::OrderShares;
 pub(crate) use turns::Turns;
 
 use alloc::boxed::Box;

@@ -11,11 +11,13 @@ mod fix;
 mod instruments;
 mod keys;
 mod seed;
+mod shares;
 
 pub use calendars::renewal;
 pub use firms::COUNTING;
 pub use instruments::closed;
 pub use seed::{Seed, SeedPlan};
+pub use shares::shared_connections;
 
 use crate::state::ClientKey;
 use crate::state::InForce;
@@ -138,6 +140,8 @@ pub fn plan(venue: &InForce, change: &VenueChange, context: Context) -> Result<P
     planner.fix_sessions(&file.fix_session)?;
     let has_first_key = venue.keys.is_empty() && !planner.after.keys.is_empty();
     planner.require_keys(settings.requires_keys.unwrap_or(venue.requires_keys() || has_first_key));
+    planner.default_shares(&settings)?;
+    planner.check_shares()?;
     planner.note_rights();
     Ok(planner.plan)
 }

@@ -10,7 +10,7 @@ use gavel_admin::model::{
 use gavel_book::SymbolSettings;
 use gavel_config::stp_name;
 use gavel_types::{
-    BandAction, Decimal, KeyRole, Nanos, Price, RiskLimits, SharesEntry, StpInstruction,
+    BandAction, Decimal, KeyRole, Nanos, Price, RiskLimits, SharesEntry, Sharing, StpInstruction,
     TradingPhase,
 };
 use std::collections::BTreeMap;
@@ -27,6 +27,10 @@ pub fn show(venue: &InForce) -> VenueFile {
     let settings = VenueSettings {
         calendar: text(default),
         requires_keys: (!is_implied).then_some(venue.requires_keys()),
+        default_shares: venue
+            .settings
+            .is_some_and(|it| it.sharing == Sharing::Off)
+            .then_some(false),
     };
     let of_symbol = |(settings, _): &(SymbolSettings, u32)| {
         let entry = venue.entry(settings.definition.symbol);
@@ -128,6 +132,7 @@ pub(crate) fn firm(own: &FirmInForce) -> Firm {
         removed: own.has_left.then_some(true),
         limits: (own.controls.limits != RiskLimits::default())
             .then(|| limits(&own.controls.limits)),
+        shares: (own.shares != SharesEntry::default()).then(|| shares(&own.shares)),
         ..Firm::default()
     }
 }

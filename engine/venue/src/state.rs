@@ -9,8 +9,8 @@ use gavel_session::Sessioned;
 use gavel_session::moves::MoveState;
 use gavel_session::register::Register;
 use gavel_types::{
-    Account, CalendarId, FirmId, Identity, RiskLimits, SessionUuid, SettingsEntry, StpInstruction,
-    SymbolId, Table, Turn,
+    Account, CalendarId, FirmId, Identity, RiskLimits, SessionUuid, SettingsEntry, SharesEntry,
+    StpInstruction, SymbolId, Table, Turn,
 };
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -21,6 +21,10 @@ pub struct InForce {
     pub revision: u64,
     /// The matching rules in force have the register.
     pub has_register: bool,
+    /// They have shares, too.
+    pub has_shares: bool,
+    /// The rows of the register that are in use.
+    pub rows: usize,
     /// `None` until the venue is founded.
     pub settings: Option<SettingsEntry>,
     /// The keys by id, with those that are revoked.
@@ -32,7 +36,7 @@ pub struct InForce {
     pub(crate) orders_max: u32,
     /// Each defined symbol, with the number of its live orders.
     pub(crate) symbols: BTreeMap<SymbolId, (SymbolSettings, u32)>,
-    /// An entry may precede its symbol's definition.
+    /// An entry may precede its symbol's definition, and a delisted one may outlast it.
     pub(crate) entries: BTreeMap<SymbolId, Entry>,
     pub(crate) calendars: BTreeMap<CalendarId, (Calendar, Vec<Turn>)>,
     pub(crate) firms: BTreeMap<FirmId, FirmInForce>,
@@ -61,6 +65,7 @@ pub(crate) struct FirmInForce {
     /// Ascending.
     pub(crate) accounts: Vec<Account>,
     pub(crate) controls: Controls,
+    pub(crate) shares: SharesEntry,
     /// Its live orders, if they are counted.
     pub(crate) orders: Option<u32>,
 }
@@ -87,10 +92,26 @@ pub struct FixInForce {
 /// The text that the register keeps with a key, as JSON.
 #[derive(Default, serde::Serialize, serde::Deserialize)]
 #[serde(default)]
-pub(crate) struct KeyText {
-    pub(crate) name: String,
+struct KeyText {
+    name: String,
     #[serde(skip_serializing_if = "Vec::is_empty")]
-    pub(crate) sessions: Vec<String>,
+    sessions: Vec<String>,
+}
+
+impl ClientKey {
+    /// The text that the register keeps with the key.
+    pub(crate) fn text(&self) -> String {
+        let sessions = self.key.sessions.iter().map(ToString::to_string).collect();
+        let text = KeyText { name: self.key.name.clone(), sessions };
+        serde_json::to_string(&text).expect("it is only text")
+    }
+}
+
+impl FixInForce {
+    /// The text that the register keeps with the session.
+    pub(crate) fn text(&self) -> String {
+        serde_json::to_string(&self.terms).expect("it is only text and numbers")
+    }
 }
 
 impl InForce {
@@ -108,6 +129,8 @@ impl InForce {
             revision: register.revision(),
             // Until its first AdminStart record, a machine has the build's rules, not the log's.
             has_register: machine.has_register() && machine.regime().has_limits(),
+            has_shares: machine.has_shares() && machine.regime().has_limits(),
+            rows: register.rows(),
             settings: register.settings(),
             keys: register
                 .ids(Table::Key)
@@ -212,6 +235,21 @@ impl InForce {
     #[must_use]
     pub fn listing(&self, symbol: SymbolId) -> Listing {
         self.entries.get(&symbol).map_or(Listing::Listed, |entry| entry.listing)
+    }
+
+    /// True for a delisted instrument that has given its place in the book to a new one. The
+    /// register keeps only its name.
+    pub(crate) fn is_former(&self, symbol: SymbolId) -> bool {
+        self.listing(symbol) == Listing::Delisted && !self.symbols.contains_key(&symbol)
+    }
+
+    /// The session with this UUID, if the register names it: as a FIX session, or as one to which a
+    /// valid key is tied.
+    #[must_use]
+    pub fn expected_session(&self, word: &str) -> Option<SessionUuid> {
+        let uuid = *parse_sessions(&[word.into()]).ok()?.first()?;
+        let is_fix = uuid.fix_id().is_some_and(|id| self.fix.contains_key(&id));
+        (is_fix || self.valid_keys().any(|it| it.key.sessions.contains(&uuid))).then_some(uuid)
     }
 
     /// True if a symbol is listed, and trades in this cluster.
@@ -351,6 +389,7 @@ fn firm(machine: &Sessioned<Book>, id: u64) -> Option<(FirmId, FirmInForce)> {
         has_left: stored.has_left,
         accounts,
         controls,
+        shares: machine.register().shares(id),
         orders,
     };
     Some((id, firm))
@@ -376,9 +415,13 @@ fn key(register: &Register, key_id: u64) -> Option<ClientKey> {
 fn fix_session(machine: &Sessioned<Book>, id: u64) -> Option<(u64, FixInForce)> {
     let (register, uuid) = (machine.register(), SessionUuid::of_fix(id));
     let slot = machine.slot(&uuid);
+    let mut terms: FixTerms = serde_json::from_str(&register.fix_text(id)).ok()?;
+    let entry = register.fix_session(&uuid)?;
+    // Disabling a session leaves its text as it is.
+    terms.definition.disabled = entry.is_disabled.then_some(true);
     let session = FixInForce {
-        terms: serde_json::from_str(&register.fix_text(id)).ok()?,
-        firm: register.fix_session(&uuid)?.firm,
+        terms,
+        firm: entry.firm,
         is_connected: slot.is_some_and(|it| machine.sessions()[it.0 as usize].conn.is_some()),
         orders: slot.map_or(0, |it| machine.machine().live_orders(it)),
     };

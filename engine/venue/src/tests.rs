@@ -458,3 +458,5 @@ fn only_an_admin_opens_a_drop_copy_of_the_whole_venue_and_a_new_credential_withd
         assert_eq!((planned.grants_admin, planned.withdrawn_fix.len()), expected, "{text}");
     }
 }
+
+mod shares;

@@ -16,6 +16,7 @@ mod findings;
 mod network;
 mod process;
 mod storage;
+mod tables;
 #[cfg(test)]
 mod tests;
 mod venue;
@@ -46,6 +47,7 @@ pub fn assess(status: &mut Status, lag_max_seconds: f64) {
     status.bypass.iter().for_each(|interface| bypass::check(&mut found, interface));
     directories::check(&mut found, &status.replication);
     venue::check(&mut found, status);
+    tables::check(&mut found, &status.venue);
     storage::check(&mut found, status);
     status.archive.iter().for_each(|it| archive::check(&mut found, it, status.time));
     let sent_feed = status.feed.iter().filter(|_| status.replication.primary);

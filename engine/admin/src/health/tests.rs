@@ -134,3 +134,30 @@ fn bypass_that_is_off_slow_partial_or_losing_frames_is_a_warning_with_its_cure()
     let (codes, actions) = found(Bypass { obstacle: Some("no loader. Start it".into()), ..poor });
     assert_eq!([codes, actions], [["bypass_off"], ["Start it."]]);
 }
+
+#[test]
+fn a_table_or_a_share_is_a_finding_from_three_quarters_on() {
+    use crate::model::{SharedTable, TableUse};
+    let summaries = |used| {
+        let of =
+            |table, of: Option<&str>| TableUse { table, used, capacity: 8, of: of.map(Into::into) };
+        let mut status = Status::default();
+        status.venue.tables = vec![
+            of(SharedTable::Orders, None),
+            of(SharedTable::Levels, Some("ABC")),
+            of(SharedTable::AuditTrail, None),
+        ];
+        status.venue.shares = vec![of(SharedTable::Sessions, Some("alpha"))];
+        assess(&mut status, 1.0);
+        status.findings.iter().map(|it| format!("{}: {}", it.code, it.summary)).collect::<Vec<_>>()
+    };
+    assert!(summaries(5).is_empty());
+    assert_eq!(
+        summaries(6),
+        [
+            "book_nearly_full: Nearly full: orders (6 of 8).",
+            "table_nearly_full: Nearly full: levels of ABC (6 of 8), audit trail (6 of 8).",
+            "share_nearly_used: Shares that are nearly used: sessions of alpha (6 of 8).",
+        ]
+    );
+}

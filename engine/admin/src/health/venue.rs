@@ -1,4 +1,4 @@
-//! Findings about the venue: blocks on order entry, halts, and the book's capacity.
+//! Findings about the venue: blocks on order entry, and halts.
 
 use super::findings::Findings;
 use crate::model::Severity::Warning;
@@ -47,9 +47,5 @@ pub(super) fn check(found: &mut Findings, status: &Status) {
         let action = "A price band or an operator did that, and only an operator ends it: run \
                       `gavel venue phase SYMBOL continuous`.";
         found.add(Warning, "symbols_halted", summary, action);
-    }
-    if venue.orders * 10 > venue.orders_max * 9 {
-        let summary = format!("{} of {} orders are live.", venue.orders, venue.orders_max);
-        found.add(Warning, "book_nearly_full", summary, "Raise book.orders_max and restart.");
     }
 }

@@ -22,7 +22,7 @@ pub use text::Text;
 pub(crate) fn standard(api: &Api, _: &Call) -> Result<Reply, Problem> {
     let status = api.node.status();
     let mut page = Text::default();
-    for section in [node, orders, bypass::write, pipeline, storage, raft, host] {
+    for section in [node, orders, tables, bypass::write, pipeline, storage, raft, host] {
         section(&mut page, &status);
     }
     archive::write(&mut page, &status);
@@ -80,6 +80,17 @@ fn orders(page: &mut Text, Status { totals, venue, rates, .. }: &Status) {
     page.counter("gavel_net_receive_bytes_total", "Bytes from clients.")
         .value(totals.received_bytes);
     page.counter("gavel_net_transmit_bytes_total", "Bytes to clients.").value(totals.sent_bytes);
+}
+
+fn tables(page: &mut Text, Status { venue, .. }: &Status) {
+    page.gauge("gavel_table_used", "Places in use of a table that all firms use.");
+    for each in &venue.tables {
+        page.labelled(&[("table", &each.table.name())], each.used);
+    }
+    page.gauge("gavel_table_capacity", "All its places.");
+    for each in &venue.tables {
+        page.labelled(&[("table", &each.table.name())], each.capacity);
+    }
 }
 
 fn pipeline(page: &mut Text, status: &Status) {

@@ -2,7 +2,7 @@
 
 use super::directories::{Directories, PendingLimit, SnapshotTransfer};
 use super::venue::{Scope, Session};
-use super::{Archive, Bypass, Feed};
+use super::{Archive, Bypass, Feed, TableUse};
 use crate::histogram::Histogram;
 use std::collections::BTreeMap;
 
@@ -277,6 +277,16 @@ documents! {
         pub orders_max: u64,
         /// Price levels of all books.
         pub levels: u64,
+        /// The use of each table that all firms use.
+        #[serde(default)]
+        pub tables: Vec<TableUse>,
+        /// The use of the shares of sessions, connections and orders that are set for firms.
+        #[serde(default)]
+        pub shares: Vec<TableUse>,
+        /// The venue is older than shares and has several firms, and no operator has chosen
+        /// whether they have default shares.
+        #[serde(default)]
+        pub shares_undecided: bool,
     }
 
     /// Rates over the last second.

@@ -182,6 +182,12 @@ pub struct Venue {
     pub blocked_firms: Vec<BlockedFirm>,
     /// The symbols.
     pub symbols: Vec<Symbol>,
+    /// The use of the tables that the executor keeps.
+    pub tables: Vec<super::TableUse>,
+    /// The use of the shares that are set for firms.
+    pub shares: Vec<super::TableUse>,
+    /// The venue has several firms, and no operator has chosen whether they have default shares.
+    pub shares_undecided: bool,
 }
 
 impl Venue {

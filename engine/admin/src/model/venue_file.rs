@@ -69,6 +69,8 @@ entries! {
         calendar: String,
         /// Clients must sign with a key. The venue's first key turns this on.
         requires_keys: bool,
+        /// Where no share is set, one of several firms holds at most three times what is free.
+        default_shares: bool,
     }
 
     /// An instrument. Prices and quantities are decimals in its own units.
@@ -177,6 +179,8 @@ entries! {
         cancel_orders: bool,
         /// Limits of all its accounts together.
         limits: LimitChange,
+        /// Its shares of the tables that all firms use.
+        shares: Shares,
     }
 
     /// The most that a firm may hold of the tables that all firms use; 0 removes a share.

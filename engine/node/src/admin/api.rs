@@ -60,6 +60,10 @@ impl Node for Service {
         self.venue()
     }
 
+    fn limits(&self, member: &str) -> Result<gavel_admin::model::MemberLimits, Problem> {
+        Ok(self.venue_expecting(member)?.limits(member)?.1)
+    }
+
     fn book(&self, symbol: &str, depth: u8, how: Consistency) -> Result<Book, Problem> {
         self.read_book(symbol, depth, how)
     }

@@ -1,19 +1,23 @@
 //! Busts a trade: finds it in the store, checks it, and logs its entry for the register.
 //!
 //! Invariants: the register keeps a bust's entry while its day lasts, and the machine refuses a
-//! second bust of a trade that has one. A bust removes the entries of earlier days.
+//! second bust of a trade that has one. A bust is therefore made for no revision. The entries of
+//! earlier days go with the next bust, or when the register is half full.
 
+use super::keeper::SHADOW_WAIT;
 use super::service::Service;
 use super::trades::lacks;
+use super::trail::node_name;
 use crate::trades::selection::Missing;
 use crate::trades::{Amount, date};
-use gavel_admin::model::{Applied, Consistency};
+use gavel_admin::model::{Applied, Consistency, Note};
 use gavel_admin::{Caller, Problem};
 use gavel_book::Book;
 use gavel_contract::Clock;
 use gavel_pipeline::trades::{Collector, Cursor, Trade};
 use gavel_session::Sessioned;
 use gavel_session::register::{ChangeRefusal, Draft};
+use gavel_types::limits::REGISTER_ROWS_MAX;
 use gavel_types::{Nanos, Table, TrdMatchId};
 
 impl Service {
@@ -22,7 +26,7 @@ impl Service {
         self.catch_up(Consistency::Linearizable)?;
         let trade = self.find_unbusted(TrdMatchId(id))?;
         let now = self.clock.now().utc;
-        let (draft, revision) = self.ask(move |machine| draft(machine, &trade, now))??;
+        let draft = self.ask(move |machine| draft(machine, &trade, now))??;
         let summary = format!(
             "Trade {id} is busted: {} {} at {}.",
             Amount::new(trade.qty.0, trade.qty_scale),
@@ -32,9 +36,31 @@ impl Service {
         if dry_run {
             return Ok(Applied::new(true, summary));
         }
-        let receipt = self.commit(&draft, Some(revision), &caller.note(&summary))?;
+        let receipt = self.commit(&draft, None, &caller.note(&summary))?;
         receipt.outcome.map_err(refused)?;
         Ok(Applied { index: Some(receipt.stamp.index.0), ..Applied::new(true, summary) })
+    }
+
+    /// Removes the entries of earlier days' busts, if the register is half full.
+    pub(super) fn forget_busts(&self, may_log: bool) -> Result<(), Problem> {
+        if !may_log || self.in_force().rows < REGISTER_ROWS_MAX / 2 {
+            return Ok(());
+        }
+        let now = self.clock.now().utc;
+        // A shadow that is behind is a finding of its own. The next round asks again.
+        let ended =
+            self.ask_within(SHADOW_WAIT, move |machine, _| without_earlier_days(machine, now));
+        let Some(draft) = ended.ok().filter(|it| !it.steps().is_empty()) else { return Ok(()) };
+        let note = Note {
+            user: node_name(self.monitor().replication(&self.start).node),
+            request: "busts".into(),
+            summary: format!(
+                "Busts of earlier days that leave the register: {}.",
+                draft.steps().len()
+            ),
+            ..Note::default()
+        };
+        self.commit(&draft, None, &note).map(drop)
     }
 
     fn find_unbusted(&self, id: TrdMatchId) -> Result<Trade, Problem> {
@@ -57,14 +83,12 @@ impl Service {
     }
 }
 
-/// The change that busts a trade, and the revision that it is made for.
-fn draft(machine: &Sessioned<Book>, trade: &Trade, now: Nanos) -> Result<(Draft, u64), Problem> {
-    let (register, mut days, mut draft) =
-        (machine.register(), Collector::default(), Draft::default());
-    if register.bust(trade.id).is_some() {
+/// The change that busts a trade.
+fn draft(machine: &Sessioned<Book>, trade: &Trade, now: Nanos) -> Result<Draft, Problem> {
+    if machine.register().bust(trade.id).is_some() {
         return Err(busted_already(trade.id));
     }
-    let today = days.day(machine, trade.symbol, now);
+    let today = Collector::default().day(machine, trade.symbol, now);
     if trade.day < today {
         let (id, then, today) = (trade.id, date(trade.day), date(today));
         let detail = format!(
@@ -73,15 +97,23 @@ fn draft(machine: &Sessioned<Book>, trade: &Trade, now: Nanos) -> Result<(Draft,
         );
         return Err(Problem::conflict("day_ended", detail));
     }
+    let mut draft = without_earlier_days(machine, now);
+    draft.bust(trade.id, &trade.bust_entry(), &trade.sides);
+    machine.check_change(draft.steps()).map_err(refused)?;
+    Ok(draft)
+}
+
+/// A change that removes the entries of the busts of earlier days.
+fn without_earlier_days(machine: &Sessioned<Book>, now: Nanos) -> Draft {
+    let (register, mut days, mut draft) =
+        (machine.register(), Collector::default(), Draft::default());
     for id in register.ids(Table::Bust) {
         let entry = register.bust(TrdMatchId(id)).map(|(entry, _)| entry);
         if entry.is_some_and(|entry| entry.day < days.day(machine, entry.symbol, now)) {
             draft.remove(Table::Bust, id);
         }
     }
-    draft.bust(trade.id, &trade.bust_entry(), &trade.sides);
-    machine.check_change(draft.steps()).map_err(refused)?;
-    Ok((draft, register.revision()))
+    draft
 }
 
 fn busted_already(id: TrdMatchId) -> Problem {
@@ -93,10 +125,10 @@ fn refused(why: ChangeRefusal) -> Problem {
     let detail = match why {
         ChangeRefusal::Busted(id) => return busted_already(id),
         ChangeRefusal::Outdated | ChangeRefusal::Incomplete => {
-            "Another change, or a change of the primary, came between. Try again.".into()
+            "A change of the primary came between. Try again.".into()
         }
         ChangeRefusal::Moving(_) => "Its symbol is moving to another cluster, or has left.".into(),
-        ChangeRefusal::RegisterFull => "The register is full: see the limits in the manual.".into(),
+        ChangeRefusal::RegisterFull => "The register has no room for more busts today.".into(),
         other => format!("The machine refuses it: {other:?}."),
     };
     Problem::conflict("refused", format!("The trade is not busted. {detail}"))

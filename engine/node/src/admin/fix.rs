@@ -219,7 +219,7 @@ impl Service {
 fn state(machine: &Sessioned<Book>, venue: &InForce, id: u64, now: Nanos) -> FixSessionState {
     let uuid = SessionUuid::of_fix(id);
     let slot = machine.slot(&uuid);
-    let session = slot.map(|slot| &machine.sessions()[slot.0 as usize]);
+    let session = slot.map(|slot| &machine.sessions()[slot.0 as usize]).filter(|it| !it.is_dormant);
     let away = session.filter(|it| it.conn.is_none());
     let definition = venue.fix.get(&id).map(|it| venue.fix_definition(it));
     FixSessionState {

@@ -39,7 +39,7 @@ const EVERY: Duration = Duration::from_millis(100);
 /// The interval at which schedules are compared with the tz database, and failures are tried again.
 const RENEW_EVERY_NS: u64 = 60_000_000_000;
 /// The keeper's longest wait for the shadow; a reload may be waiting for the keeper.
-const SHADOW_WAIT: Duration = Duration::from_millis(500);
+pub(super) const SHADOW_WAIT: Duration = Duration::from_millis(500);
 /// Longest wait for a round. It is shorter than a watchdog's interval: the main thread waits too.
 const ROUND_WAIT: Duration = Duration::from_secs(5);
 
@@ -184,7 +184,14 @@ impl Keeper {
         if done.is_none() && self.seen == state {
             return;
         }
-        let outcome = self.keep(is_reload && service.is_primary());
+        let is_fresh = is_reload && service.is_primary();
+        let mut outcome = self.keep(is_fresh);
+        if outcome.as_ref().is_err_and(|problem| problem.code == "outdated") {
+            // The key file may withdraw a key, so operators' changes must not outdate it again.
+            let _planning = lock(&service.planning);
+            self.refresh();
+            outcome = self.keep(is_fresh);
+        }
         self.seen = state.filter(|_| !outcome.as_ref().is_err_and(is_passing));
         self.report(&outcome);
         done.inspect(|done| _ = done.send(outcome));
@@ -194,7 +201,9 @@ impl Keeper {
     fn refresh(&mut self) {
         let (service, venue, after) = (&self.service, self.service.in_force(), self.scanned);
         let sample = service.monitor().readers.executor.last.counts;
-        if sample.changed_at <= after && sample.has_register == venue.has_register {
+        if sample.changed_at <= after
+            && (sample.has_register, sample.has_shares) == (venue.has_register, venue.has_shares)
+        {
             return;
         }
         let symbols = Arc::clone(&service.configured);
@@ -215,14 +224,25 @@ impl Keeper {
         let taken = self.take_files(may_log, is_fresh);
         let has_failed = self.service.examiner.diagnosis.facts().venue_error.is_some();
         if self.renewed == Nanos(0) || has_failed {
-            let renewed = self.renew(may_log);
+            let renewed = self.renew(may_log).and_then(|()| self.service.forget_busts(may_log));
             if !renewed.as_ref().is_err_and(is_passing) {
                 self.renewed = self.service.clock.now().utc;
             }
             renewed?;
         }
         taken?;
-        if may_log { self.announce() } else { Ok(()) }
+        if may_log { self.announce().and_then(|()| self.share_connections()) } else { Ok(()) }
+    }
+
+    /// Logs how many connections the firms share, if this node has fewer of them than sessions.
+    fn share_connections(&self) -> Result<(), Problem> {
+        let (venue, plan) = (self.service.in_force(), &self.service.start.settings.plan.session);
+        let most = if plan.connections_max < plan.sessions_max { plan.connections_max } else { 0 };
+        let plan = gavel_venue::shared_connections(&venue, most);
+        match plan.changes.first() {
+            Some(summary) => self.log(&plan, &venue, "configuration", summary).map(drop),
+            None => Ok(()),
+        }
     }
 
     /// Hands the keys in force to the authenticator, and logs what has changed in the node's files.
@@ -240,13 +260,13 @@ impl Keeper {
         let SeedPlan { plan, taken, ignored, mut after } = planned?;
         let is_pending = !plan.draft.steps().is_empty();
         if is_pending && may_log {
-            self.log(
+            after.revision = self.log(
                 &plan,
                 &venue,
                 "configuration",
                 "The node's files are taken into the register.",
             )?;
-            (after.revision, after.has_register) = (venue.revision + 1, true);
+            after.has_register = true;
             service.take_in_force(Arc::new(after));
         }
         if may_log || !is_pending || venue.settings.is_none() {
@@ -278,19 +298,20 @@ impl Keeper {
         Ok(())
     }
 
+    /// Commits a plan, and returns the revision after it.
     fn log(
         &self,
         plan: &Plan,
         venue: &InForce,
         request: &str,
         summary: &str,
-    ) -> Result<(), Problem> {
+    ) -> Result<u64, Problem> {
         let node = self.service.monitor().replication(&self.service.start).node;
         let (user, changes) = (trail::node_name(node), plan.changes.clone());
         let note =
             Note { user, request: request.into(), reason: None, summary: summary.into(), changes };
         let receipt = self.service.commit(&plan.draft, Some(venue.revision), &note)?;
-        receipt.outcome.map_err(|why| refusal(why, venue))
+        receipt.outcome.map(|()| receipt.revision).map_err(|why| refusal(why, venue))
     }
 
     /// Makes a lasting failure a finding.

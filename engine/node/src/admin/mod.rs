@@ -50,6 +50,7 @@ mod symbol_move;
 mod tables;
 mod trades;
 pub(crate) mod trail;
+mod usage;
 mod venue_changes;
 mod wait;
 

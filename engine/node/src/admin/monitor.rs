@@ -12,7 +12,8 @@ use crate::events::event;
 use crate::start::Start;
 use gavel_admin::Refusals;
 use gavel_admin::model::{
-    AgentLoad, Rates, Replication, Ring, Status, Storage, Totals, VenueSummary,
+    AgentLoad, Rates, Replication, Ring, SharedTable, Status, Storage, TableUse, Totals,
+    VenueSummary,
 };
 use gavel_link::Watermark;
 use gavel_pipeline::Occupancy;
@@ -225,7 +226,17 @@ impl Monitor {
         sessions
             .sort_by_key(|session| (session.connection.is_none(), Reverse(session.messages_in)));
         let connected = sessions.partition_point(|session| session.connection.is_some());
+        // A directory node has no tables of a venue.
+        let connections = venue.tables.first().map(|_| TableUse {
+            table: SharedTable::Connections,
+            used: self.readers.gateway.last.counts.2 as u64,
+            capacity: start.settings.plan.session.connections_max.into(),
+            of: None,
+        });
         VenueSummary {
+            tables: connections.into_iter().chain(venue.tables.iter().cloned()).collect(),
+            shares: venue.shares.clone(),
+            shares_undecided: venue.shares_undecided,
             stopped: venue.stopped,
             kill_switches: venue.kill_switches(),
             halted: venue.halted(),

@@ -107,6 +107,7 @@ impl Service {
         };
         let entry = serde_json::from_str(text)
             .map_err(|_| Problem::invalid("copy has a damaged entry."))?;
+        let _planning = gavel_admin::lock(&self.planning);
         let venue = self.read_register(Consistency::Stale)?;
         let plan = gavel_venue::arrival(
             &venue,

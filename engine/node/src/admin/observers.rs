@@ -26,9 +26,12 @@ use std::sync::{Arc, Mutex};
 /// Most in-flight log writes that are timed at once.
 const WRITES_MAX: usize = 64;
 
+/// The gateway's counters, its ring to the sequencer, and its open connections.
+type GatewaySample = (GatewayCounts, Occupancy, usize);
+
 /// One probe for each hot agent.
 pub(crate) struct Probes {
-    pub(crate) gateway: Probe<GatewayObserver, (GatewayCounts, Occupancy)>,
+    pub(crate) gateway: Probe<GatewayObserver, GatewaySample>,
     pub(crate) sequencer: Probe<SequencerObserver, (Index, [Occupancy; 2])>,
     pub(crate) journal: Probe<JournalObserver, JournalSample>,
     pub(crate) executor: Probe<ExecutorObserver, ExecutorSample>,
@@ -38,7 +41,7 @@ pub(crate) struct Probes {
 
 /// The reading ends of the probes.
 pub(crate) struct Readers {
-    pub(super) gateway: Feed<(GatewayCounts, Occupancy)>,
+    pub(super) gateway: Feed<GatewaySample>,
     pub(super) sequencer: Feed<(Index, [Occupancy; 2])>,
     pub(super) journal: Feed<JournalSample>,
     pub(super) executor: Feed<ExecutorSample>,
@@ -108,7 +111,7 @@ pub(crate) struct GatewayObserver {
 }
 
 impl<P: Ingress> Observer<Gateway<P>> for GatewayObserver {
-    type Counts = (GatewayCounts, Occupancy);
+    type Counts = GatewaySample;
 
     #[inline]
     fn after_cycle(&mut self, gateway: &Gateway<P>, now: Nanos) {
@@ -120,7 +123,7 @@ impl<P: Ingress> Observer<Gateway<P>> for GatewayObserver {
         if let Some(conn) = self.disconnects.pop() {
             gateway.disconnect(conn);
         }
-        (gateway.counts(), gateway.occupancy())
+        (gateway.counts(), gateway.occupancy(), gateway.connections())
     }
 }
 

@@ -1,7 +1,8 @@
 //! Reads and changes of instruments, calendars, firms and keys.
 //!
-//! Invariants: a change is planned for the committed state, and is planned again if another came
-//! first. When it is answered, this node's names and keys follow it.
+//! Invariants: changes are planned one at a time, for the committed state. One is planned again if
+//! something that it depends on has changed meanwhile. When it is answered, this node's names and
+//! keys follow it.
 //! Limits: [`ATTEMPTS_MAX`].
 //! Not here: what a request means (gavel-venue).
 
@@ -79,6 +80,7 @@ impl Service {
             self.keep(None)?;
         }
         let mut attempts = 1..;
+        let planning = lock(&self.planning);
         loop {
             let venue = self.read_register(Consistency::Linearizable)?;
             if venue.settings.is_none() {
@@ -115,6 +117,7 @@ impl Service {
                 Err(why) => return Err(refusal(why, &venue)),
                 Ok(()) => {}
             }
+            drop(planning);
             if applied.index.is_some() {
                 // The change is committed whatever comes of this: the keeper goes on by itself.
                 let _ = self.read_in_force(Consistency::Stale).and_then(|_| self.keep(None));

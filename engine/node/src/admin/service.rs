@@ -36,6 +36,8 @@ pub(crate) struct Service {
     pub(super) start: Start,
     /// The control ring to the sequencer.
     pub(super) commands: Mutex<Writer<Command>>,
+    /// Held from the plan of a change to its commit, so that two plans do not outdate each other.
+    pub(super) planning: Mutex<()>,
     pub(super) asker: Asker,
     pub(super) cluster: Arc<Cluster>,
     /// The session in which symbols are changed, once there is one.
@@ -81,6 +83,7 @@ impl Service {
         Arc::new(Self {
             start: start.clone(),
             commands: Mutex::new(std::mem::replace(&mut handles.control, gavel_link::ring(1).0)),
+            planning: Mutex::default(),
             asker,
             clock,
             queries,

@@ -5,12 +5,15 @@
 //! Limits: one scan a second, and one when the API needs current tables.
 
 use super::symbol_changes::definition;
+use super::usage::{Counts, Tally};
 use gavel_admin::model::{self, BlockedFirm, Limits, Member, Symbol, Venue};
 use gavel_book::{Book, Controls, SymbolSummary};
 use gavel_contract::OrderMachine;
 use gavel_link::{Reader, Writer, touched_ring};
 use gavel_session::{Session, Sessioned};
-use gavel_types::{Account, Decimal, DefineSymbol, FirmId, Name, Nanos, RiskLimits, SessionSlot};
+use gavel_types::{
+    Account, Decimal, DefineSymbol, FirmEntry, FirmId, Nanos, RiskLimits, SessionSlot, SharesEntry,
+};
 use gavel_venue::{InForce, quantity};
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -22,11 +25,22 @@ const SCAN_INTERVAL_NS: u64 = 1_000_000_000;
 
 #[derive(Clone, Copy)]
 enum Row {
-    Session { slot: SessionSlot, session: Session, orders: u32, controls: Controls },
+    Session {
+        slot: SessionSlot,
+        session: Session,
+        orders: u32,
+        controls: Controls,
+        is_pinned: bool,
+    },
     Account(Account, Controls),
-    Firm(Name<64>, Controls),
-    Symbol(SymbolSummary, DefineSymbol),
-    End { began: Nanos, venue: Controls },
+    Firm(FirmId, FirmEntry, Controls, SharesEntry),
+    /// The last field is the number of levels of its fullest ladder.
+    Symbol(SymbolSummary, DefineSymbol, u32),
+    End {
+        began: Nanos,
+        venue: Controls,
+        counts: Counts,
+    },
 }
 
 #[derive(Clone, Copy)]
@@ -54,6 +68,7 @@ pub(super) struct Tables {
     /// Requests a scan that begins at this time or later.
     wanted: Arc<AtomicU64>,
     partial: Venue,
+    tally: Tally,
     /// The last whole scan, and when it began.
     pub(super) venue: Arc<Venue>,
     pub(super) began: Nanos,
@@ -61,11 +76,24 @@ pub(super) struct Tables {
 
 pub(super) fn links() -> (Scanner, Tables) {
     let began = Nanos(0);
-    let (writer, rows) = touched_ring(RING_SLOTS, Row::End { began, venue: Controls::default() });
+    let (writer, rows) = touched_ring(
+        RING_SLOTS,
+        Row::End { began, venue: Controls::default(), counts: Counts::default() },
+    );
     let wanted = Arc::new(AtomicU64::new(1));
     let scanner =
         Scanner { rows: writer, wanted: Arc::clone(&wanted), began, cursor: None, finished: began };
-    (scanner, Tables { rows, wanted, partial: Venue::default(), venue: Arc::default(), began })
+    (
+        scanner,
+        Tables {
+            rows,
+            wanted,
+            partial: Venue::default(),
+            tally: Tally::default(),
+            venue: Arc::default(),
+            began,
+        },
+    )
 }
 
 impl Scanner {
@@ -100,19 +128,20 @@ impl Scanner {
                     session,
                     orders: book.live_orders(slot),
                     controls: book.session_controls(slot),
+                    is_pinned: machine.is_pinned(slot),
                 }
             }),
             Table::Accounts => book.account_controls(nth).map(|(id, own)| Row::Account(id, own)),
             Table::Firms => {
                 // Firms are numbered without a gap, and none is ever removed.
                 let firm = FirmId(nth as u32 + 1);
-                machine
-                    .register()
-                    .firm(firm)
-                    .map(|it| Row::Firm(it.name, book.firm_controls(firm).0))
+                machine.register().firm(firm).map(|it| {
+                    Row::Firm(firm, it, book.firm_controls(firm).0, machine.register().shares(firm))
+                })
             }
             Table::Symbols => book.symbol_summary(nth).and_then(|summary| {
-                Some(Row::Symbol(summary, book.symbol_settings(summary.symbol)?.definition))
+                let definition = book.symbol_settings(summary.symbol)?.definition;
+                Some(Row::Symbol(summary, definition, book.fullest_ladder(summary.symbol)))
             }),
         };
         self.cursor = match (row, table) {
@@ -125,7 +154,8 @@ impl Scanner {
             (None, Table::Firms) => Some((Table::Symbols, 0)),
             (None, Table::Symbols) => {
                 self.finished = self.began;
-                self.rows.push(Row::End { began: self.began, venue: book.venue_controls() });
+                let (venue, counts) = (book.venue_controls(), Counts::of(machine));
+                self.rows.push(Row::End { began: self.began, venue, counts });
                 None
             }
         };
@@ -142,7 +172,8 @@ impl Tables {
         while let Some(row) = self.rows.pop() {
             match row {
                 Row::Session { session, .. } if !session.is_negotiated() => {}
-                Row::Session { slot, session, orders, controls } => {
+                Row::Session { slot, session, orders, controls, is_pinned } => {
+                    self.tally.add_session(&session, is_pinned, orders);
                     self.partial.sessions.push(model::Session {
                         id: session.uuid.to_string(),
                         slot: slot.0,
@@ -163,14 +194,25 @@ impl Tables {
                     killed: controls.is_killed,
                     limits: limits(&controls.limits),
                 }),
-                Row::Firm(name, Controls { is_stopped: stopped, is_killed: killed, .. }) => {
-                    let firm = || BlockedFirm { name: name.as_str().into(), stopped, killed };
+                Row::Firm(
+                    id,
+                    entry,
+                    Controls { is_stopped: stopped, is_killed: killed, .. },
+                    shares,
+                ) => {
+                    self.tally.add_firm(id, &entry, &shares);
+                    let firm = || BlockedFirm { name: entry.name.as_str().into(), stopped, killed };
                     self.partial.blocked_firms.extend((stopped || killed).then(firm));
                 }
-                Row::Symbol(summary, rules) => {
+                Row::Symbol(summary, rules, levels) => {
+                    self.tally.add_symbol(summary.symbol, levels);
                     self.partial.symbols.push(symbol(&summary, &rules, in_force))
                 }
-                Row::End { began, venue } => {
+                Row::End { began, venue, counts } => {
+                    let tally = std::mem::take(&mut self.tally);
+                    self.partial.tables = tally.tables(&counts, in_force);
+                    self.partial.shares_undecided = tally.is_undecided(&counts);
+                    self.partial.shares = tally.shares;
                     (self.partial.stopped, self.partial.killed) =
                         (venue.is_stopped, venue.is_killed);
                     (self.venue, self.began) = (Arc::new(std::mem::take(&mut self.partial)), began);

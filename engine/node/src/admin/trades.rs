@@ -93,20 +93,31 @@ pub(super) fn named(missing: &[Missing]) -> String {
     all.join("; ")
 }
 
+/// The instruments of the book, and those of which only the register's entry is left.
 fn symbols(machine: &Sessioned<Book>) -> impl Iterator<Item = SymbolId> {
-    (0..).map_while(|nth| machine.machine().nth_symbol(nth))
+    let entered = machine.register().ids(Table::Instrument).map(|id| SymbolId(id as u32));
+    let former = entered.filter(|symbol| !machine.machine().has_symbol(*symbol));
+    (0..).map_while(|nth| machine.machine().nth_symbol(nth)).chain(former)
 }
 
-/// The instrument with this name, or else with this id.
+/// The instrument with this name, or else with this id. `id:ID` also finds one that has left the
+/// register.
 pub(super) fn find_symbol(
     machine: &Sessioned<Book>,
     names: &SymbolNames,
     name: &str,
 ) -> Result<SymbolId, Problem> {
     let named = |name: &str| symbols(machine).find(|it| names.of(machine, *it).as_str() == name);
-    let is_defined = |symbol: SymbolId| machine.machine().has_symbol(symbol);
+    let is_defined = |symbol: SymbolId| {
+        machine.machine().has_symbol(symbol) || machine.register().instrument(symbol).is_some()
+    };
     let symbol = InForce::resolve(name, named, is_defined)?;
-    if is_defined(symbol) { Ok(symbol) } else { Err(InForce::unknown_symbol(name)) }
+    let was_defined = || name.starts_with("id:") && symbols(machine).any(|later| later > symbol);
+    if is_defined(symbol) || was_defined() {
+        Ok(symbol)
+    } else {
+        Err(InForce::unknown_symbol(name))
+    }
 }
 
 fn find_firm(machine: &Sessioned<Book>, name: &str) -> Result<FirmId, Problem> {
@@ -125,7 +136,7 @@ pub(super) fn current_days(
     now: Nanos,
 ) -> Days {
     let mut days = Collector::default();
-    let wanted = symbols(machine).filter(|each| symbol.is_none_or(|symbol| symbol == *each));
+    let wanted = symbols(machine).take_while(|_| symbol.is_none()).chain(symbol);
     Days::Current(wanted.map(|symbol| (symbol, days.day(machine, symbol, now))).collect())
 }
 

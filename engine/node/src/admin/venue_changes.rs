@@ -8,15 +8,16 @@ use super::commit::{not_committed, refusal};
 use super::service::Service;
 use super::tables;
 use super::wait::{CHANGE_TIMEOUT, wait};
-use gavel_admin::model::{Applied, Limits, Note, Scope, Target, Venue};
+use gavel_admin::model::{Applied, Limits, Note, Scope, Session, Target, Venue};
 use gavel_admin::{Caller, Problem, lock};
 use gavel_contract::Clock;
 use gavel_session::register::Draft;
 use gavel_types::{
     Command, ConnId, FirmId, KillScope, OperatorAction, OperatorCommand, Price, Qty, RiskLimits,
-    SteeringResult, SymbolId,
+    SessionSlot, SessionUuid, SteeringResult, SymbolId,
 };
 use gavel_venue::{COUNTING, InForce};
+use std::sync::Arc;
 
 /// The venue, firm, account, session or symbol that a scope refers to, with its current state.
 struct Resolved {
@@ -24,6 +25,8 @@ struct Resolved {
     target: u32,
     /// The target is a firm, whatever the scope.
     is_firm: bool,
+    /// The target's id, if it is a session and the matching rules can name it so.
+    session: Option<SessionUuid>,
     /// Who or what it is, in words.
     label: String,
     is_killed: bool,
@@ -53,7 +56,11 @@ impl Service {
             // node's view of the switches is current.
             self.catch_up(gavel_admin::model::Consistency::Linearizable)?;
         }
-        let found = self.resolve(&*self.venue()?, scope)?;
+        let venue = match scope {
+            Scope::Session { target } => self.venue_expecting(&target.to_string())?,
+            _ => self.venue()?,
+        };
+        let found = self.resolve(&venue, scope)?;
         let (changed, mut summary) = describe(action, &found)?;
         let cancels = matches!(action, OperatorAction::Kill | OperatorAction::MassCancel);
         let (mut index, mut cancelled) = (None, found.orders);
@@ -85,7 +92,7 @@ impl Service {
             // view of the limits is current.
             self.catch_up(gavel_admin::model::Consistency::Linearizable)?;
         }
-        let venue = self.venue()?;
+        let venue = self.venue_expecting(member)?;
         let (scope, before) = venue.limits(member)?;
         let found = self.resolve(&venue, &scope)?;
         if found.scope == KillScope::Session && limits.position_max != Qty(0) {
@@ -127,6 +134,20 @@ impl Service {
         Ok(Applied::new(session.connection.is_some(), summary))
     }
 
+    /// The venue's tables. If `word` is the UUID of a session that the register names and that has
+    /// not logged on, they include that session.
+    pub(super) fn venue_expecting(&self, word: &str) -> Result<Arc<Venue>, Problem> {
+        let mut venue = self.venue()?;
+        let expected = self.in_force().expected_session(word).filter(|_| self.has_shares());
+        if let Some(id) = expected.map(|uuid| uuid.to_string())
+            && venue.sessions.iter().all(|it| it.id != id)
+        {
+            let absent = Session { id, slot: SessionSlot::NONE.0, ..Session::default() };
+            Arc::make_mut(&mut venue).sessions.push(absent);
+        }
+        Ok(venue)
+    }
+
     fn require_writable(&self) -> Result<(), Problem> {
         self.require_primary()?;
         if self.has_register() {
@@ -152,9 +173,10 @@ impl Service {
     ) -> Result<Done, Problem> {
         let done = if self.has_register() {
             let mut draft = Draft::default();
-            match found.is_firm {
-                true => draft.firm_control(FirmId(found.target), action, limits),
-                false => draft.control((found.scope, found.target), action, limits),
+            match found.session {
+                Some(session) => draft.session_control(session, action, limits),
+                None if found.is_firm => draft.firm_control(FirmId(found.target), action, limits),
+                None => draft.control((found.scope, found.target), action, limits),
             };
             let receipt = self.commit(&draft, None, note)?;
             receipt.outcome.map_err(|why| refusal(why, &self.in_force()))?;
@@ -218,6 +240,7 @@ impl Service {
 
     fn resolve(&self, venue: &Venue, scope: &Scope) -> Result<Resolved, Problem> {
         let (mut label, is_firm) = (scope.to_string(), matches!(scope, Scope::Firm { .. }));
+        let mut session = None;
         let (scope, target, is_killed, is_stopped, orders) = match scope {
             Scope::Venue {} => {
                 let orders = venue.symbols.iter().map(|symbol| symbol.orders).sum();
@@ -237,6 +260,8 @@ impl Service {
             }
             Scope::Session { target } => {
                 let found = venue.session(target)?;
+                let uuid = gavel_config::parse_sessions(std::slice::from_ref(&found.id)).ok();
+                session = uuid.and_then(|mut it| it.pop()).filter(|_| self.has_shares());
                 (
                     KillScope::Session,
                     found.slot,
@@ -260,6 +285,7 @@ impl Service {
             scope,
             target,
             is_firm,
+            session,
             label,
             is_killed,
             is_stopped,

@@ -72,7 +72,11 @@ impl Selection {
             Days::All => true,
             Days::On(day) => row.day == *day,
             // A later day counts too: this node's clock may be behind the primary's.
-            Days::Current(days) => days.get(&row.symbol).is_some_and(|day| row.day >= *day),
+            // An instrument that has left the register has the day of the oldest that is there.
+            Days::Current(days) => days
+                .get(&row.symbol)
+                .or_else(|| days.values().next())
+                .is_some_and(|day| row.day >= *day),
         };
         is_of_day
             && (row.cursor() > self.after && row.index <= self.until)

@@ -102,6 +102,7 @@ impl<M: OrderMachine> Sessioned<M> {
         let Session { uuid, key_id, .. } = self.sessions[slot];
         let entry = self.register.fix_session(&uuid);
         let firm = entry.map_or_else(|| self.firm_of_key(key_id), |entry| entry.firm);
+        self.order_shares.join(SessionSlot(slot as u32), firm);
         let own = self.register.firm(firm);
         let has_left = self.has_shares() && own.is_some_and(|it| it.has_left);
         let session = &mut self.sessions[slot];

@@ -214,8 +214,12 @@ impl<M: OrderMachine> Sessioned<M> {
                 .any(changes),
             changes(Table::Schedule),
         );
+        let of_shares = [Table::Firm, Table::Settings, Table::Shares].into_iter().any(changes);
         if changes(Table::Firm) {
             self.register.count_firms();
+        }
+        if of_shares {
+            self.take_shares();
         }
         if of_keys {
             self.review_sessions();

@@ -111,3 +111,35 @@ fn a_flood_of_requests_or_changes_pushes_only_its_own_entries_out_of_the_audit_t
     let halves = large.count() * NOTE_BYTES_MAX * 10 / AUDIT_BYTES_MAX;
     assert!((4..=5).contains(&halves), "the two floods hold about the same: {halves} tenths");
 }
+
+/// Enters bids at these prices. Returns how many rest; the others must find the book full.
+pub(crate) fn bids(
+    venue: &mut Cluster,
+    client: u8,
+    prices: impl IntoIterator<Item = i64>,
+) -> usize {
+    let rests = |price: &i64| {
+        let name = venue.fast.applied().0;
+        let heard = venue.try_order(client, order(name, Side::Buy, *price, 0));
+        assert!(
+            ["new", "BookFull"].iter().any(|it| heard == [format!("{client}: {it}")]),
+            "{heard:?}"
+        );
+        heard[0].ends_with("new")
+    };
+    prices.into_iter().filter(rests).count()
+}
+
+#[test]
+fn one_firms_orders_leave_room_for_the_others_whichever_sessions_have_them() {
+    let mut venue = sharing(BookPlan { orders_max: 64, ..plan(&[SYMBOL, OTHER]) });
+    venue.connect(3, 1, 0);
+    assert_eq!(bids(&mut venue, 1, [5; 30]) + bids(&mut venue, 3, [5; 30]), 48);
+    venue.restart();
+    assert_eq!(bids(&mut venue, 1, [5]), 0);
+    let at_once = NewOrder { time_in_force: TimeInForce::Ioc, ..order(1, Side::Buy, 5, 0) };
+    assert_eq!(venue.try_order(1, at_once), ["1: new", "1: canceled ImmediateOrCancel"]);
+    assert_eq!(bids(&mut venue, 2, [5; 30]), 12);
+    venue.must(|draft| draft.shares(FirmId(1), &SharesEntry { orders: 50, ..zeroed() }));
+    assert_eq!(bids(&mut venue, 1, [5; 30]), 2);
+}

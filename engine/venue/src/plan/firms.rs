@@ -13,7 +13,8 @@ use gavel_book::Controls;
 use gavel_config::{Flaw, parse_stp};
 use gavel_types::limits::FIRMS_MAX;
 use gavel_types::{
-    Account, FirmEntry, FirmId, KillScope, Name, OperatorAction, Qty, RiskLimits, StpInstruction,
+    Account, FirmEntry, FirmId, KillScope, Name, OperatorAction, Qty, RiskLimits, SharesEntry,
+    StpInstruction,
 };
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -107,7 +108,7 @@ impl Planner<'_> {
         if had != new.accounts {
             self.plan.draft.accounts(id, &new.accounts);
         }
-        let plain = |it| Firm { accounts: None, limits: None, ..show::firm(it) };
+        let plain = |it| Firm { accounts: None, limits: None, shares: None, ..show::firm(it) };
         let mut parts = vec![differences(old.map(plain).as_ref(), &plain(&new))];
         parts.extend([listed("gains", &new.accounts, had), listed("loses", had, &new.accounts)]);
         parts.retain(|part| !part.is_empty());
@@ -121,6 +122,7 @@ impl Planner<'_> {
         if self.describe_limits(&format!("firm {}", new.name), &old_limits, &new.controls.limits) {
             self.plan.draft.firm_control(id, OperatorAction::SetLimits, new.controls.limits);
         }
+        self.put_shares(id, &new)?;
         self.after.firms.insert(id, new);
         for key in self.before.valid_keys().take_while(|_| leaves).filter(|key| key.firm == id) {
             self.put_key(ClientKey { is_revoked: true, ..key.clone() });
@@ -178,6 +180,7 @@ fn overlay(
         has_left: false,
         accounts: Vec::new(),
         controls: Controls::default(),
+        shares: SharesEntry::default(),
         orders: Some(0),
     });
     let name = given.rename.clone().or_else(|| given.name.clone()).unwrap_or_default();
@@ -195,7 +198,9 @@ fn overlay(
         Some(name) => parse_stp(name)?,
     };
     firm.controls.limits = overlay_limits(firm.controls.limits, given.limits.as_ref())?;
+    firm.shares = super::shares::overlay(firm.shares, given.shares.as_ref());
     if firm.has_left {
+        firm.shares = SharesEntry::default();
         if removed.is_none() && given.add_accounts.is_some() {
             return Err(Flaw::new(
                 "add_accounts",

@@ -206,8 +206,16 @@ impl Planner<'_> {
         let role = if drop_copy.is_some() { KeyRole::Read } else { KeyRole::Trade };
         let entry =
             FixEntry { firm: new.firm, role, is_disabled: disabled.is_some(), reserved: [0; 2] };
-        let text = serde_json::to_string(&new.terms).expect("it is only text and numbers");
-        self.plan.draft.fix_session(id, &entry, &text);
+        let is_same_text = |old: &FixInForce| {
+            let definition = FixSession { disabled: *disabled, ..old.terms.definition.clone() };
+            FixTerms { definition, ..old.terms.clone() } == new.terms
+        };
+        let stored = self.after.fix.get(&id).filter(|_| self.before.fix.contains_key(&id));
+        if self.before.has_shares && stored.is_some_and(is_same_text) {
+            self.plan.draft.fix_rights(id, &entry);
+        } else {
+            self.plan.draft.fix_session(id, &entry, &new.text());
+        }
         self.after.fix.insert(id, new);
     }
 }

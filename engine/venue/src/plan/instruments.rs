@@ -12,9 +12,10 @@ use gavel_admin::Problem;
 use gavel_admin::model::{self, Instrument, Listing, Scalar};
 use gavel_book::SymbolSettings;
 use gavel_config::{Flaw, QTY_SCALE_MAX, check_symbol, parse_stp, qty_most};
+use gavel_types::limits::REGISTER_ROWS_MAX;
 use gavel_types::{
     BandAction, DefineSymbol, FeedChannel, ITCH_PRICE_MAX, InstrumentEntry, KillScope, Name,
-    OperatorAction, Price, Qty, RiskLimits, SetBands, SetPhase, StpInstruction, SymbolId,
+    OperatorAction, Price, Qty, RiskLimits, SetBands, SetPhase, StpInstruction, SymbolId, Table,
     TradingPhase,
 };
 use std::collections::{BTreeMap, BTreeSet};
@@ -24,17 +25,22 @@ const PRICE_MAX: Price = Price(1_000_000_000 * 1_000_000_000);
 /// The largest quantity of a new instrument that names none, in its own units.
 const QTY_MAX: u64 = 1_000_000_000;
 
+/// Most names that the register keeps of instruments that have given up their place in the book.
+const FORMER_MAX: usize = 16_384;
+
 impl Planner<'_> {
     pub(super) fn instruments(&mut self, given: &[Instrument]) -> Result<(), Problem> {
         let known = self.before.symbols.keys().chain(self.before.entries.keys()).map(|id| id.0);
         let mut last_id = known.chain(given.iter().filter_map(|it| it.id)).max().unwrap_or(0);
-        let (mut seen, mut renamed) = (BTreeSet::new(), Vec::new());
+        let (mut seen, mut renamed, mut added) = (BTreeSet::new(), Vec::new(), 0);
         for (nth, one) in given.iter().enumerate() {
             let name = one.name.as_ref().map(|name| name.0.as_str());
             let known = one.id.map(SymbolId).or_else(|| self.before.named(name?));
             let label = name.map(String::from).or_else(|| known.map(|id| self.before.label(id)));
             let place = Place::new("instrument", nth, label);
-            self.expect(&place, known.is_some_and(|id| self.before.symbols.contains_key(&id)))?;
+            let is_former = known.is_some_and(|id| self.before.is_former(id));
+            let is_defined = known.is_some_and(|id| self.before.symbols.contains_key(&id));
+            self.expect(&place, is_defined || is_former)?;
             let symbol = known.unwrap_or_else(|| {
                 last_id = last_id.saturating_add(1);
                 SymbolId(last_id)
@@ -42,12 +48,60 @@ impl Planner<'_> {
             if !seen.insert(symbol) {
                 return Err(place.twice(if one.id.is_some() { "id" } else { "name" }));
             }
-            self.instrument(symbol, one).map_err(|flaw| place.refuse(flaw))?;
+            added += usize::from(!is_defined && !is_former);
+            if is_former && one.state.is_none_or(|it| it == Listing::Delisted) {
+                self.rename_former(symbol, one)
+            } else {
+                self.instrument(symbol, one)
+            }
+            .map_err(|flaw| place.refuse(flaw))?;
             if self.after.name(symbol) != self.before.name(symbol) {
                 renamed.push((symbol, place));
             }
         }
-        self.check_names(&renamed)
+        self.check_names(&renamed)?;
+        self.forget_former(added, &seen);
+        Ok(())
+    }
+
+    /// A former instrument has no definition, so only its name and its calendar can change.
+    fn rename_former(&mut self, symbol: SymbolId, given: &Instrument) -> Result<(), Flaw> {
+        let old = self.after.entry(symbol);
+        let new = self.overlay_entry(&old, given)?;
+        if new != old {
+            let (label, calendar) =
+                (self.before.label(symbol), self.after.calendar_name(new.calendar));
+            self.say(format!(
+                "Delisted instrument {label} changes: name {:?}, calendar {calendar:?}.",
+                new.name
+            ));
+            self.put_entry(symbol, new);
+        }
+        Ok(())
+    }
+
+    /// Removes the oldest names of former instruments, up to two for each instrument that is
+    /// `added`, while there are too many or the register is half full. The highest id stays, so
+    /// that no id is given twice.
+    fn forget_former(&mut self, added: usize, named: &BTreeSet<SymbolId>) {
+        let before = self.before;
+        let ids = before.entries.keys().copied().take(before.entries.len().saturating_sub(1));
+        let former: Vec<_> =
+            ids.filter(|id| before.is_former(*id) && !named.contains(id)).collect();
+        let excess = (former.len() + added).saturating_sub(FORMER_MAX);
+        let excess = excess.max((before.rows + added).saturating_sub(REGISTER_ROWS_MAX / 2));
+        let forgotten = &former[..excess.min(2 * added).min(former.len())];
+        for symbol in forgotten {
+            self.plan.draft.remove(Table::Instrument, symbol.0.into());
+            self.after.entries.remove(symbol);
+        }
+        if let [first, .., last] | [first @ last] = forgotten {
+            let (count, first, last) = (forgotten.len(), before.label(*first), before.label(*last));
+            self.say(format!(
+                "Delisted instruments that leave the register: {count}, from {first} to {last}. \
+                 Their trades keep their names."
+            ));
+        }
     }
 
     /// Refuses a new name that another instrument has.

@@ -5,7 +5,7 @@
 
 use super::{Place, Planner, check_name, differences};
 use crate::show;
-use crate::state::{ClientKey, InForce, KeyText};
+use crate::state::{ClientKey, InForce};
 use gavel_admin::Problem;
 use gavel_admin::model::Key;
 use gavel_config::{Flaw, parse_public_key, parse_role, parse_sessions};
@@ -198,7 +198,7 @@ impl Planner<'_> {
     /// Stores a key and says what changes, unless nothing does.
     pub(super) fn put_key(&mut self, new: ClientKey) {
         let ClientKey {
-            key: SessionKey { name, identity, public_key, sessions },
+            key: SessionKey { name, identity, public_key, .. },
             firm,
             is_revoked,
             is_gateway,
@@ -217,11 +217,9 @@ impl Planner<'_> {
             Some(_) => format!("Key {name} changes: {fields}."),
             None => format!("Key {name} is added: {fields}."),
         });
-        let text = KeyText { name, sessions: sessions.iter().map(ToString::to_string).collect() };
-        let text = serde_json::to_string(&text).expect("it is only text");
         let entry =
             KeyEntry { public_key, firm, role: identity.role, is_revoked, is_gateway, reserved: 0 };
-        self.plan.draft.key(identity.key_id, &entry, &text);
+        self.plan.draft.key(identity.key_id, &entry, &new.text());
         self.after.keys.insert(identity.key_id, new);
     }
 }

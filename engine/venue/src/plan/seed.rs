@@ -15,7 +15,7 @@ use gavel_admin::Problem;
 use gavel_admin::model::{Calendar, Key, Listing};
 use gavel_config::Settings;
 use gavel_contract::{SessionKey, SymbolSpec, TradingHours};
-use gavel_types::{FirmId, Name, Nanos, SettingsEntry, SymbolId, TradingPhase};
+use gavel_types::{FirmId, Name, Nanos, SettingsEntry, Sharing, SymbolId, TradingPhase};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// The name of the calendar of the `[[hours]]` that name no symbols. That of other hours has the
@@ -141,7 +141,9 @@ impl Seed {
             (Planner::new(venue, context, Expects::Either), Self::default());
         let last = if venue.settings.is_some() { last } else { &nothing };
         if venue.settings.is_none() {
-            planner.plan.draft.settings(planner.after.settings.insert(SettingsEntry::default()));
+            let sharing = if venue.has_shares { Sharing::On } else { Sharing::Undecided };
+            let settings = SettingsEntry { sharing, ..SettingsEntry::default() };
+            planner.plan.draft.settings(planner.after.settings.insert(settings));
             planner.say("The venue is founded.".into());
         }
         let mut taken = Self { withdrawn: last.withdrawn.clone(), ..self.clone() };

@@ -7,6 +7,7 @@ mod feed;
 mod foreign;
 mod requests;
 mod roles;
+mod shares;
 mod symbols;
 mod trades;
 mod venue;

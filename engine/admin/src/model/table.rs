@@ -1,0 +1,55 @@
+//! The tables that all firms use, and how full each is.
+
+documents! {
+    /// A table that all firms use.
+    #[derive(Copy, Eq)]
+    #[serde(rename_all = "snake_case")]
+    pub enum SharedTable {
+        /// Sessions that cannot be evicted.
+        Sessions,
+        /// Connections of the order port.
+        Connections,
+        /// Live orders.
+        Orders,
+        /// Price levels of the fullest ladder.
+        Levels,
+        /// Pages of neighbouring prices.
+        Pages,
+        /// Counted positions.
+        Positions,
+        /// Accounts with limits or a kill switch.
+        Accounts,
+        /// Accounts that firms own.
+        FirmAccounts,
+        /// Instruments that cannot give up their place.
+        Instruments,
+        /// Firms, with those that have left.
+        Firms,
+        /// FIX sessions of the register.
+        FixSessions,
+        /// Rows of the register.
+        Rows,
+        /// Bytes of today's (UTC) entries of the audit trail.
+        AuditTrail,
+    }
+
+    /// How much of a table, or of a firm's share of it, is in use.
+    pub struct TableUse {
+        /// The table.
+        pub table: SharedTable,
+        /// Places in use.
+        pub used: u64,
+        /// All places.
+        pub capacity: u64,
+        /// For a share, its firm. For levels, the instrument of the fullest ladder.
+        pub of: Option<String>,
+    }
+}
+
+impl SharedTable {
+    /// The table's name in JSON and in labels.
+    #[must_use]
+    pub fn name(self) -> String {
+        serde_json::json!(self).as_str().unwrap_or_default().into()
+    }
+}

@@ -1,0 +1,123 @@
+//! How full each table that all firms use is, from one scan of the executor's state.
+//!
+//! Not here: the scan itself (tables.rs); when a table is a finding (gavel-admin).
+
+use gavel_admin::model::{SharedTable, TableUse};
+use gavel_book::{Book, Usage};
+use gavel_session::{Session, Sessioned};
+use gavel_types::limits::{AUDIT_BYTES_MAX, FIRMS_MAX, REGISTER_ROWS_MAX, firm_accounts_max};
+use gavel_types::{
+    FirmEntry, FirmId, Nanos, SharesEntry, Sharing, SymbolId, TradingDay, VenueLimits,
+};
+use gavel_venue::InForce;
+use gavel_venue::fix::FIX_SESSIONS_MAX;
+use std::collections::BTreeMap;
+use std::time::{SystemTime, UNIX_EPOCH};
+
+/// The counts that the executor has at hand, without a scan.
+#[derive(Clone, Copy, Default)]
+pub(super) struct Counts {
+    limits: VenueLimits,
+    book: Usage,
+    rows: usize,
+    /// The date of the newest audit entry, and the bytes of that date's entries.
+    audit: (TradingDay, usize),
+    is_undecided: bool,
+}
+
+/// The counts that a scan adds up.
+#[derive(Default)]
+pub(super) struct Tally {
+    /// By firm: sessions that cannot be evicted, connections and live orders.
+    held: BTreeMap<FirmId, [u64; 3]>,
+    /// The levels of the fullest ladder, and its symbol.
+    fullest: Option<(u32, SymbolId)>,
+    firms: u64,
+    active_firms: u64,
+    pub(super) shares: Vec<TableUse>,
+}
+
+impl Counts {
+    pub(super) fn of(machine: &Sessioned<Book>) -> Self {
+        let register = machine.register();
+        let is_undecided = register.settings().is_some_and(|it| it.sharing == Sharing::Undecided);
+        Self {
+            limits: machine.regime().limits,
+            book: machine.machine().usage(),
+            rows: register.rows(),
+            audit: register.audit_bytes(),
+            is_undecided: is_undecided && machine.has_shares(),
+        }
+    }
+}
+
+impl Tally {
+    pub(super) fn add_session(&mut self, session: &Session, is_pinned: bool, orders: u32) {
+        let [sessions, connections, live] = self.held.entry(session.firm).or_default();
+        *sessions += u64::from(is_pinned);
+        *connections += u64::from(session.conn.is_some());
+        *live += u64::from(orders);
+    }
+
+    /// Adds a firm, after all sessions.
+    pub(super) fn add_firm(&mut self, id: FirmId, entry: &FirmEntry, shares: &SharesEntry) {
+        self.firms += 1;
+        self.active_firms += u64::from(!entry.has_left);
+        let set = [
+            (SharedTable::Sessions, shares.sessions),
+            (SharedTable::Connections, shares.connections),
+            (SharedTable::Orders, shares.orders),
+        ];
+        let held = self.held.get(&id).copied().unwrap_or_default();
+        for ((table, share), used) in
+            set.into_iter().zip(held).filter(|((_, share), _)| *share != 0)
+        {
+            let of = Some(entry.name.as_str().into());
+            self.shares.push(TableUse { table, used, capacity: share.into(), of });
+        }
+    }
+
+    pub(super) fn add_symbol(&mut self, symbol: SymbolId, levels: u32) {
+        self.fullest = self.fullest.max((levels > 0).then_some((levels, symbol)));
+    }
+
+    /// True if several firms have unlimited shares without an operator's choice.
+    pub(super) fn is_undecided(&self, counts: &Counts) -> bool {
+        counts.is_undecided && self.active_firms > 1
+    }
+
+    /// The use of every table but the connections, which the gateway counts.
+    pub(super) fn tables(&self, counts: &Counts, venue: &InForce) -> Vec<TableUse> {
+        let Counts { limits, book, rows, audit: (day, bytes), .. } = *counts;
+        let now = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
+        let audit = if day >= TradingDay::utc(Nanos(now.as_nanos() as u64)) { bytes } else { 0 };
+        let levels = self.fullest.map_or(0, |(levels, _)| levels);
+        let all: [(_, u64, u64); _] = [
+            (
+                SharedTable::Sessions,
+                self.held.values().map(|it| it[0]).sum(),
+                limits.sessions_max.into(),
+            ),
+            (SharedTable::Orders, book.orders.into(), limits.orders_max.into()),
+            (SharedTable::Levels, levels.into(), limits.levels_max.into()),
+            (SharedTable::Pages, book.pages.into(), limits.pages_max.into()),
+            (SharedTable::Positions, book.positions.into(), limits.positions_max.into()),
+            (SharedTable::Accounts, book.accounts.into(), limits.accounts_max.into()),
+            (
+                SharedTable::FirmAccounts,
+                book.firm_accounts.into(),
+                firm_accounts_max(limits.accounts_max).into(),
+            ),
+            (SharedTable::Instruments, book.symbols.into(), limits.symbols_max.into()),
+            (SharedTable::Firms, self.firms, FIRMS_MAX.into()),
+            (SharedTable::FixSessions, venue.fix.len() as u64, FIX_SESSIONS_MAX as u64),
+            (SharedTable::Rows, rows as u64, REGISTER_ROWS_MAX as u64),
+            (SharedTable::AuditTrail, audit.min(AUDIT_BYTES_MAX) as u64, AUDIT_BYTES_MAX as u64),
+        ];
+        let named = |(table, used, capacity)| {
+            let fullest = self.fullest.filter(|_| table == SharedTable::Levels);
+            TableUse { table, used, capacity, of: fullest.map(|(_, symbol)| venue.label(symbol)) }
+        };
+        all.map(named).into()
+    }
+}

@@ -1,0 +1,73 @@
+//! Stops in a busy venue, controls before a logon, and the findings about shared tables.
+
+use super::{Api, start};
+use serde_json::json;
+use std::sync::atomic::{AtomicBool, AtomicU32, Ordering::Relaxed};
+
+fn findings(api: &Api) -> Vec<String> {
+    let status = api.ok("GET /admin/status", "");
+    let all = status["findings"].as_array().unwrap().iter();
+    let shared = all.filter(|it| it["code"].as_str().unwrap().contains("nearly"));
+    shared.map(|it| it["summary"].as_str().unwrap().to_owned()).collect()
+}
+
+#[test]
+fn a_suspension_overtakes_a_queue_of_other_changes() {
+    const WRITERS: u32 = 24;
+    let (place, _node, api) = start("");
+    let (is_done, changes) = (AtomicBool::new(false), AtomicU32::new(0));
+    let overtaken_by = std::thread::scope(|scope| {
+        for writer in 0..WRITERS {
+            let (api, is_done, changes) = (Api::of(&place), &is_done, &changes);
+            scope.spawn(move || {
+                for nth in (0..).take_while(|_| !is_done.load(Relaxed)) {
+                    api.ok(
+                        "POST /admin/firms",
+                        &json!({ "name": format!("{writer}-{nth}") }).to_string(),
+                    );
+                    changes.fetch_add(1, Relaxed);
+                }
+            });
+        }
+        super::eventually("the writers queue", || changes.load(Relaxed) >= 2);
+        let before = changes.load(Relaxed);
+        let status = api.status("PATCH /admin/instruments/GVL1", r#"{"state":"suspended"}"#);
+        is_done.store(true, Relaxed);
+        (status, changes.load(Relaxed) - before)
+    });
+    assert!(matches!(overtaken_by, (200, 0..=8)), "{overtaken_by:?}");
+}
+
+#[test]
+fn a_fix_session_is_limited_and_killed_before_its_first_logon() {
+    let (_place, _node, api) = start("");
+    api.ok("POST /admin/fix/sessions", r#"{"name":"A","certificate":"c"}"#);
+    let listed = api.ok("GET /admin/fix/sessions", "");
+    let uuid = listed["sessions"][0]["session"].as_str().unwrap();
+    let (path, switch) =
+        (format!("/admin/limits/{uuid}"), json!({ "scope": "session", "target": uuid }));
+    assert_eq!(api.ok(&format!("GET {path}"), "")["limits"]["qty_max"], 0);
+    api.ok(&format!("PUT {path}"), r#"{"qty_max":5}"#);
+    api.ok("POST /admin/kill_switch", &switch.to_string());
+    assert_eq!(api.ok(&format!("GET {path}"), "")["limits"]["qty_max"], 5);
+    assert_eq!(api.ok("GET /admin/kill_switch", "")["kill_switches"], json!([switch]));
+    assert_eq!(api.ok("GET /admin/fix/sessions", ""), listed, "it has still never logged on");
+    let unknown = "PUT /admin/limits/00000000-0000-0000-0000-000000000007";
+    assert_eq!(api.status(unknown, r#"{"qty_max":5}"#), 404);
+}
+
+#[test]
+fn a_table_that_fills_is_a_metric_and_a_finding() {
+    let (_place, _node, api) = start("");
+    let metric =
+        |what, table| api.metric("/metrics", &format!("gavel_table_{what}{{table=\"{table}\"}}"));
+    for table in ["sessions", "connections", "orders", "levels", "pages", "positions", "firms"] {
+        assert!(metric("used", table) == 0.0 && metric("capacity", table) > 0.0, "{table}");
+    }
+    assert!(["instruments", "rows", "audit_trail"].iter().all(|table| metric("used", table) > 0.0));
+    assert!(findings(&api).is_empty());
+    let most = metric("capacity", "accounts") as u32;
+    let limited = (1..=most * 3 / 4).map(|id| json!({ "id": id, "limits": { "qty_max": 1 } }));
+    api.ok("PATCH /admin/venue", &json!({ "account": limited.collect::<Vec<_>>() }).to_string());
+    assert_eq!(findings(&api), [format!("Nearly full: accounts ({} of {most}).", most * 3 / 4)]);
+}

@@ -1,0 +1,119 @@
+//! Plans firms' shares of the tables that all firms use, and holds them to their shares of accounts
+//! and rows.
+//!
+//! Invariants: a firm that is beyond a share keeps what it has, and gains nothing.
+//! Not here: the other shares, which the machine applies to each request.
+
+use super::{Place, Plan, Planner, differences};
+use crate::show;
+use crate::state::{FirmInForce, InForce};
+use gavel_admin::Problem;
+use gavel_admin::model::{FixSession, FixTerms, Shares, VenueSettings};
+use gavel_config::Flaw;
+use gavel_types::{Account, FirmId, ROW_BYTES, SharesEntry, Sharing};
+
+/// Plans that the register has the number of connections that firms share, which is 0 if the
+/// sessions are fewer.
+#[must_use]
+pub fn shared_connections(venue: &InForce, connections_max: u32) -> Plan {
+    let mut plan = Plan::default();
+    let applies = venue.has_shares && venue.firms.len() > 1;
+    if let Some(mut settings) =
+        venue.settings.filter(|it| applies && it.connections_max != connections_max)
+    {
+        settings.connections_max = connections_max;
+        plan.draft.settings(&settings);
+        plan.changes.push(match connections_max {
+            0 => "There is a connection for every session.".into(),
+            most => format!("The firms share {most} connections."),
+        });
+    }
+    plan
+}
+
+impl Planner<'_> {
+    pub(super) fn default_shares(&mut self, given: &VenueSettings) -> Result<(), Problem> {
+        let Some(is_on) = given.default_shares else { return Ok(()) };
+        let place = Place::new("venue", 0, None::<&str>);
+        self.require_shares("default_shares").map_err(|flaw| place.refuse(flaw))?;
+        let sharing = if is_on { Sharing::On } else { Sharing::Off };
+        let settings = self.after.settings.get_or_insert_default();
+        if std::mem::replace(&mut settings.sharing, sharing) != sharing {
+            self.plan.draft.settings(settings);
+            self.plan.touches_risk = true;
+            let rule =
+                if is_on { "holds at most three times what is free" } else { "may fill a table" };
+            self.say(format!("Where no share is set, a firm {rule}."));
+        }
+        Ok(())
+    }
+
+    /// Stores a firm's shares and says what changes, unless nothing does.
+    pub(super) fn put_shares(&mut self, id: FirmId, new: &FirmInForce) -> Result<(), Flaw> {
+        let old = self.before.firms.get(&id).map(|it| it.shares).unwrap_or_default();
+        if old != new.shares {
+            self.require_shares("shares")?;
+            let fields = differences(Some(&show::shares(&old)), &show::shares(&new.shares));
+            self.say(format!("The shares of firm {} change: {fields}.", new.name));
+            self.plan.draft.shares(id, &new.shares);
+            self.plan.touches_risk |= !new.has_left;
+        }
+        Ok(())
+    }
+
+    fn require_shares(&self, key: &'static str) -> Result<(), Flaw> {
+        let fix = "Once every member runs this build, run `gavel cluster upgrade`";
+        let flaw = || Flaw::new(key, "needs newer matching rules", fix);
+        self.before.has_shares.then_some(()).ok_or_else(flaw)
+    }
+
+    /// Refuses a change by which a firm gains accounts or rows beyond its share.
+    pub(super) fn check_shares(&self) -> Result<(), Problem> {
+        for (id, firm) in &self.after.firms {
+            let tables: [(_, _, fn(&InForce, FirmId) -> usize); 2] = [
+                ("accounts", firm.shares.accounts, accounts_of),
+                ("rows", firm.shares.rows, rows_of),
+            ];
+            for (table, share, count) in tables.into_iter().filter(|(_, share, _)| *share != 0) {
+                let held = count(&self.after, *id);
+                if held > share as usize && held > count(self.before, *id) {
+                    let detail = format!(
+                        "Firm {} would have {held} {table}, and its share is {share}. Raise it with \
+                         `gavel venue firm change --{table}-share`.",
+                        firm.name
+                    );
+                    return Err(Problem::conflict("no_room", detail));
+                }
+            }
+        }
+        Ok(())
+    }
+}
+
+pub(super) fn overlay(old: SharesEntry, given: Option<&Shares>) -> SharesEntry {
+    let Some(given) = given else { return old };
+    SharesEntry {
+        sessions: given.sessions.unwrap_or(old.sessions),
+        connections: given.connections.unwrap_or(old.connections),
+        orders: given.orders.unwrap_or(old.orders),
+        levels: given.levels.unwrap_or(old.levels),
+        positions: given.positions.unwrap_or(old.positions),
+        accounts: given.accounts.unwrap_or(old.accounts),
+        rows: given.rows.unwrap_or(old.rows),
+    }
+}
+
+fn accounts_of(venue: &InForce, firm: FirmId) -> usize {
+    venue.firms.get(&firm).map_or(0, |it| it.accounts.len())
+}
+
+/// The rows of a firm's accounts, keys and FIX sessions. Revoking and disabling add none.
+fn rows_of(venue: &InForce, firm: FirmId) -> usize {
+    let keys = venue.keys.values().filter(|it| it.firm == firm).map(|it| it.text().len());
+    let sessions = venue.fix.values().filter(|it| it.firm == firm).map(|it| {
+        let definition = FixSession { disabled: None, ..it.terms.definition.clone() };
+        serde_json::json!(FixTerms { definition, ..it.terms.clone() }).to_string().len()
+    });
+    let entries: usize = keys.chain(sessions).map(|bytes| 1 + bytes.div_ceil(ROW_BYTES)).sum();
+    entries + (accounts_of(venue, firm) * size_of::<Account>()).div_ceil(ROW_BYTES)
+}

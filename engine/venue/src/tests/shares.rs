@@ -1,0 +1,48 @@
+//! Shares in the venue file, and stops that need no room.
+
+use super::*;
+
+const FIRMS: &str = "[[firm]]\nname = 'a'\naccounts = [1]\n[[firm]]\nname = 'b'\naccounts = [2]\n";
+
+#[test]
+fn shares_are_set_shown_and_removed() {
+    let mut venue = Venue::founded("", "");
+    venue.apply(FIRMS).unwrap();
+    assert!(venue.machine.register().has_default_shares());
+    let changes = venue.apply("[[firm]]\nname = 'a'\nshares = { sessions = 5, orders = 7 }");
+    assert_eq!(
+        changes.unwrap(),
+        ["The shares of firm a change: orders none -> 7, sessions none -> 5."]
+    );
+    venue
+        .apply("[venue]\ndefault_shares = false\n[[firm]]\nname = 'a'\nshares = { orders = 0 }")
+        .unwrap();
+    let shown = venue.shown();
+    assert!(shown.contains("default_shares = false") && shown.contains("sessions = 5"), "{shown}");
+    assert!(!shown.contains("orders") && !venue.machine.register().has_default_shares());
+}
+
+#[test]
+fn a_firm_gains_no_account_or_row_beyond_its_share_and_can_still_be_shut_out() {
+    let mut venue = Venue::founded("", "");
+    let session =
+        |name| format!("[[fix_session]]\nname = '{name}'\nfirm = 'a'\ncertificate = 'c'\n");
+    venue.apply(&format!("{FIRMS}{}", session("A"))).unwrap();
+    venue.apply("[[firm]]\nname = 'a'\nshares = { accounts = 1, rows = 1 }").unwrap();
+    let planned = |venue: &Venue, text: &str| {
+        let change = VenueChange::Apply(file::parse("v.toml", text.into()).unwrap().document);
+        plan(&venue.in_force(), &change, venue.context())
+    };
+    for (text, why) in
+        [("[[firm]]\nname = 'a'\nadd_accounts = [3]".into(), "2 accounts"), (session("B"), "rows")]
+    {
+        let refusal = planned(&venue, &text).unwrap_err();
+        assert!(refusal.detail.contains(&format!("{why}, and its share is 1")), "{refusal}");
+    }
+    let disabling = "[[fix_session]]\nname = 'A'\ndisabled = true";
+    assert_eq!(planned(&venue, disabling).unwrap().draft.steps().len(), 1);
+    venue.apply(disabling).unwrap();
+    assert!(venue.shown().contains("disabled = true"));
+    venue.apply("[[fix_session]]\nname = 'A'\ndisabled = false").unwrap();
+    assert!(!venue.shown().contains("disabled"));
+}
