@@ -2,13 +2,13 @@
 //!
 //! A stored hash is slow on purpose, and all sessions of a dead gateway log on at once. So a
 //! gateway that finds a password right makes a *ticket*: a digest of the password under the
-//! gateways' key. With it any gateway checks that session's next Logon in microseconds.
+//! gateways' key. With it any gateway checks the next Logon with that hash in microseconds.
 //!
 //! ```text
 //! gateway <--POST /admin/fix/tickets--> every node <--> the other gateways
 //! ```
 //!
-//! Invariants: tickets exist in memory only, and each holds for one session under one hash. Without
+//! Invariants: tickets exist in memory only, and each holds for one hash. Without
 //! the gateways' key nobody can make a ticket or test a guess against one; in a venue without keys,
 //! the role `gateway` of the admin API guards them. Slow hashes take half of the cores at most.
 //! Limits: [`WRONG_PAUSE`], [`EVERY`].
@@ -19,7 +19,7 @@ use crate::turns::{Claimant, Turns};
 use gavel_admin::lock;
 use gavel_admin::tickets::FixTickets;
 use gavel_venue::fix::PasswordHash;
-use ring::hmac;
+use ring::{digest, hmac};
 use std::collections::HashMap;
 use std::sync::{Condvar, Mutex};
 use std::time::Duration;
@@ -32,28 +32,35 @@ const PAUSE: Duration = Duration::from_millis(20);
 
 #[derive(Clone, Copy, PartialEq, Eq)]
 struct Ticket {
-    session: u64,
+    /// The [`hash_id`] of the hash.
+    id: u64,
     /// The digest of the hash and the password.
     proof: u128,
-    /// The digest of session, hash and proof. It shows that a gateway made the ticket.
+    /// The digest of the hash and the proof. It shows that a gateway made the ticket.
     seal: u128,
 }
 
 impl Ticket {
     fn text(self) -> String {
-        format!("{:x}.{:x}.{:x}", self.session, self.proof, self.seal)
+        format!("{:x}.{:x}.{:x}", self.id, self.proof, self.seal)
     }
 
     fn parse(text: &str) -> Option<Self> {
         let mut numbers = text.split('.').map(|it| u128::from_str_radix(it, 16).ok());
-        let session = numbers.next()??.try_into().ok()?;
-        Some(Self { session, proof: numbers.next()??, seal: numbers.next()?? })
+        let id = numbers.next()??.try_into().ok()?;
+        Some(Self { id, proof: numbers.next()??, seal: numbers.next()?? })
     }
+}
+
+/// Names the text of a hash in its ticket.
+pub(crate) fn hash_id(hash: &str) -> u64 {
+    let digest = digest::digest(&digest::SHA256, hash.as_bytes());
+    u64::from_be_bytes(*digest.as_ref().first_chunk().expect("a digest has 32 bytes"))
 }
 
 #[derive(Default)]
 struct Known {
-    /// Each session's ticket, after the value of `news` at which it came.
+    /// Each hash's ticket, after the value of `news` at which it came.
     tickets: HashMap<u64, (u64, Ticket)>,
     /// Counts the reasons for an exchange: new tickets, and Logons that found none.
     news: u64,
@@ -83,13 +90,14 @@ impl Passwords {
     /// Whether the password is the one that was hashed; `None` if the connection has ended first.
     pub(crate) fn check(
         &self,
-        who @ (_, session): Claimant,
+        who: Claimant,
         (hash, password): (&str, &[u8]),
         has_ended: impl Fn() -> bool,
     ) -> Option<bool> {
         let proof = self.digest(&[b"gavel ticket proof", hash.as_bytes(), b"\0", password]);
+        let id = hash_id(hash);
         let ticket = || {
-            let known = lock(&self.known).tickets.get(&session).map(|(_, it)| *it);
+            let known = lock(&self.known).tickets.get(&id).map(|(_, it)| *it);
             known.filter(|it| self.is_for(*it, hash))
         };
         if ticket().is_none() {
@@ -98,7 +106,7 @@ impl Passwords {
             if let Some(turn) = turn.filter(|_| ticket().is_none()) {
                 let is_right = PasswordHash::parse(hash).is_some_and(|it| it.admits(password));
                 match is_right {
-                    true => self.announce(Some(self.seal(session, hash, proof))),
+                    true => self.announce(Some(self.seal(hash, proof))),
                     false => turn.count_wrong(),
                 }
                 return Some(is_right);
@@ -112,7 +120,7 @@ impl Passwords {
         Some(ticket.proof == proof)
     }
 
-    /// The number of sessions whose password this gateway can check without its hash.
+    /// The number of hashes for which this gateway has a ticket.
     pub(crate) fn count(&self) -> usize {
         lock(&self.known).tickets.len()
     }
@@ -122,30 +130,29 @@ impl Passwords {
         u128::from_be_bytes(*tag.as_ref().first_chunk().expect("a digest has 32 bytes"))
     }
 
-    fn seal(&self, session: u64, hash: &str, proof: u128) -> Ticket {
-        let (id, digest) = (session.to_be_bytes(), proof.to_be_bytes());
-        let seal = self.digest(&[b"gavel ticket seal", &id, &digest, hash.as_bytes()]);
-        Ticket { session, proof, seal }
+    fn seal(&self, hash: &str, proof: u128) -> Ticket {
+        let seal = self.digest(&[b"gavel ticket seal", &proof.to_be_bytes(), hash.as_bytes()]);
+        Ticket { id: hash_id(hash), proof, seal }
     }
 
     fn is_for(&self, ticket: Ticket, hash: &str) -> bool {
-        self.seal(ticket.session, hash, ticket.proof) == ticket
+        self.seal(hash, ticket.proof) == ticket
     }
 
     /// Keeps a ticket unless it is known, or notes the lack of one, and begins an exchange.
     fn announce(&self, ticket: Option<Ticket>) {
         let Known { tickets, news } = &mut *lock(&self.known);
-        if ticket.is_some_and(|new| tickets.get(&new.session).is_some_and(|(_, it)| *it == new)) {
+        if ticket.is_some_and(|new| tickets.get(&new.id).is_some_and(|(_, it)| *it == new)) {
             return;
         }
         *news += 1;
-        tickets.extend(ticket.map(|it| (it.session, (*news, it))));
+        tickets.extend(ticket.map(|it| (it.id, (*news, it))));
         self.has_news.notify_all();
     }
 
     /// Keeps those of a node's tickets that are for these hashes. Returns true if all are.
     fn learn(&self, texts: &[String], hashes: &HashMap<u64, String>) -> bool {
-        let is_valid = |it: &Ticket| hashes.get(&it.session).is_some_and(|to| self.is_for(*it, to));
+        let is_valid = |it: &Ticket| hashes.get(&it.id).is_some_and(|to| self.is_for(*it, to));
         let valid = texts.iter().filter_map(|it| Ticket::parse(it)).filter(is_valid);
         valid.map(|it| self.announce(Some(it))).count() == texts.len()
     }
@@ -159,7 +166,7 @@ pub(crate) fn share(gateway: &Gateway, place: usize) {
     loop {
         let mut known = lock(&own.known);
         let hashes = register.hashes();
-        known.tickets.retain(|session, _| hashes.contains_key(session));
+        known.tickets.retain(|id, _| hashes.contains_key(id));
         let (news, new) = (known.news, known.tickets.values().filter(|(at, _)| *at > given));
         let request = FixTickets { tickets: new.map(|(_, it)| it.text()).collect(), ..last };
         drop(known);
@@ -184,7 +191,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_ticket_holds_for_its_password_hash_and_session_under_the_gateways_key_only() {
+    fn a_ticket_holds_for_its_password_and_its_hash_under_the_gateways_key_only() {
         let hash = PasswordHash::new(b"right").unwrap().to_string();
         let who = ([127, 0, 0, 1].into(), 7);
         let check = |at: &Passwords, hash: &str, password: &str| {
@@ -196,9 +203,10 @@ mod tests {
         assert_eq!(first.check(who, (&hash, b"wrong"), || false), Some(false));
         assert_eq!((first.count(), check(&second, &hash, "right")), (0, None));
         assert_eq!(first.check(who, (&hash, b"right"), || false), Some(true));
-        let ticket = lock(&first.known).tickets[&7].1;
-        let hashes = HashMap::from([(7, hash.clone()), (8, hash.clone())]);
-        for forged in [Ticket { session: 8, ..ticket }, Ticket { proof: 1, ..ticket }] {
+        let ticket = lock(&first.known).tickets[&hash_id(&hash)].1;
+        let other = hash.replace("600000", "600001");
+        let hashes = HashMap::from([&hash, &other].map(|it| (hash_id(it), it.clone())));
+        for forged in [Ticket { id: hash_id(&other), ..ticket }, Ticket { proof: 1, ..ticket }] {
             assert!(!second.learn(&[forged.text()], &hashes));
         }
         assert!(!stranger.learn(&[ticket.text()], &hashes));
@@ -207,6 +215,6 @@ mod tests {
             ["right", "wrong"].map(|it| check(&second, &hash, it)),
             [Some(true), Some(false)]
         );
-        assert_eq!(check(&second, &hash.replace("600000", "600001"), "right"), None);
+        assert_eq!(check(&second, &other, "right"), None);
     }
 }

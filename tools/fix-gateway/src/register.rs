@@ -5,6 +5,7 @@
 //! Limits: [`EVERY`], [`PAUSE`], [`CONFIRM_WAIT`].
 
 use crate::gateway::{Gateway, Trouble};
+use crate::passwords::hash_id;
 use gavel_admin::lock;
 use gavel_admin::model::{FixTable, FixTerms};
 use gavel_venue::fix::{CompIds, comp_ids};
@@ -46,7 +47,7 @@ struct Refreshes {
 #[derive(Default)]
 pub(crate) struct Register {
     entries: Mutex<HashMap<[String; 3], Arc<Entry>>>,
-    /// The password hashes, by the ids of their sessions.
+    /// The password hashes, each by its [`hash_id`].
     hashes: Mutex<Arc<HashMap<u64, String>>>,
     /// How often `entries` was replaced.
     version: AtomicU64,
@@ -88,8 +89,8 @@ impl Register {
     }
 
     fn replace(&self, sessions: Vec<(u64, FixTerms)>) {
-        let hash = |(id, it): &(u64, FixTerms)| Some((*id, it.definition.password_hash.clone()?));
-        *lock(&self.hashes) = Arc::new(sessions.iter().filter_map(hash).collect());
+        let hashes = sessions.iter().filter_map(|(_, it)| it.definition.password_hash.clone());
+        *lock(&self.hashes) = Arc::new(hashes.map(|it| (hash_id(&it), it)).collect());
         let entries = sessions.into_iter().map(|(id, terms)| {
             let names = comp_ids(&terms.definition).map(String::from);
             (names, Arc::new(Entry { id, terms, is_open: false }))

@@ -86,7 +86,7 @@ fn metrics(gateway: &Gateway) -> String {
         .value(counts.copy_gaps.load(Relaxed));
     page.counter("log_errors_total", "Writes in which the message log lost messages.")
         .value(gateway.log.errors.load(Relaxed));
-    page.gauge("password_tickets", "Sessions whose next Logon needs no slow hash.")
+    page.gauge("password_tickets", "Passwords whose next Logon needs no slow hash.")
         .value(gateway.passwords.count());
     page.gauge("reload_failed", "1 if the last reload was refused.")
         .flag(gateway.has_reload_failed.load(Relaxed));

@@ -14,7 +14,7 @@ use std::time::{Duration, Instant};
 /// The time after which wrong passwords are forgotten. It also bounds their tables.
 const REMEMBERED_FOR: Duration = Duration::from_secs(60);
 /// The interval at which a waiting Logon looks whether it still needs a turn.
-const LOOK_EVERY: Duration = Duration::from_millis(50);
+const LOOK_EVERY: Duration = Duration::from_millis(250);
 
 /// Where a Logon comes from, and the id of the session that it names.
 pub(crate) type Claimant = (IpAddr, u64);
