@@ -448,6 +448,13 @@ groups:
           summary: "The FIX gateway of {{ $labels.instance }} cannot write its message log"
           runbook_url: file:///usr/share/doc/gavel/docs/operating/monitoring.md#gavelfixmessagelogfailing
 
+      - alert: GavelFixReloadFailed
+        expr: gavel_fix_reload_failed > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "The FIX gateway of {{ $labels.instance }} has refused its last reload"
+          runbook_url: file:///usr/share/doc/gavel/docs/operating/monitoring.md#gavelfixreloadfailed
+
       - alert: GavelFixCertificateExpiring
         expr: (gavel_fix_certificate_expiry_timestamp_seconds > 0) - time() < 14 * 86400
         labels: {severity: warning}

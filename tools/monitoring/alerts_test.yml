@@ -761,6 +761,18 @@ tests:
         eval_time: 5m
         exp_samples: [{labels: '{cluster="fires"}', value: 1}]
 
+  - name: GavelFixReloadFailed
+    interval: 5s
+    input_series:
+      - series: 'gavel_fix_reload_failed{job="gavel-fix", cluster="fires", instance="1"}'
+        values: 1+0x120
+      - series: 'gavel_fix_reload_failed{job="gavel-fix", cluster="quiet", instance="2"}'
+        values: 0+0x120
+    promql_expr_test:
+      - expr: count by (cluster) (ALERTS{alertname="GavelFixReloadFailed", alertstate="firing"})
+        eval_time: 5m
+        exp_samples: [{labels: '{cluster="fires"}', value: 1}]
+
   - name: GavelFixCertificateExpiring
     interval: 5s
     input_series:

@@ -103,18 +103,21 @@ impl Passwords {
         if ticket().is_none() {
             self.announce(None);
             let turn = self.by_hash.take(who, || has_ended() || ticket().is_some());
-            if let Some(turn) = turn.filter(|_| ticket().is_none()) {
+            if let Some(_turn) = turn.filter(|_| ticket().is_none()) {
                 let is_right = PasswordHash::parse(hash).is_some_and(|it| it.admits(password));
                 match is_right {
                     true => self.announce(Some(self.seal(hash, proof))),
-                    false => turn.count_wrong(),
+                    false => self.by_hash.count_wrong(who),
                 }
                 return Some(is_right);
             }
         }
-        let (ticket, turn) = (ticket()?, self.by_ticket.take(who, has_ended)?);
+        let ticket = ticket()?;
+        // Only guesses are paced. Handing a turn from thread to thread would slow a takeover.
+        let is_paced = self.by_ticket.is_guessed_at(who.1);
+        let _turn = if is_paced { Some(self.by_ticket.take(who, has_ended)?) } else { None };
         if ticket.proof != proof {
-            turn.count_wrong();
+            self.by_ticket.count_wrong(who);
             std::thread::sleep(WRONG_PAUSE);
         }
         Some(ticket.proof == proof)

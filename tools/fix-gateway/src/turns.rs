@@ -32,7 +32,7 @@ struct State {
 }
 
 /// The right to check one password. Dropping it passes the right on.
-pub(crate) struct Turn<'a>(&'a Turns, Claimant);
+pub(crate) struct Turn<'a>(&'a Turns);
 
 impl Turns {
     pub(crate) fn new(at_once: usize) -> Self {
@@ -43,12 +43,28 @@ impl Turns {
         Self(state.into())
     }
 
+    /// Counts a wrong password against the address and the session.
+    pub(crate) fn count_wrong(&self, (address, session): Claimant) {
+        let state = &mut *lock(&self.0);
+        if state.counted_since.elapsed() > REMEMBERED_FOR {
+            (state.wrong_by_address, state.wrong_by_session) = Default::default();
+            state.counted_since = Instant::now();
+        }
+        *state.wrong_by_address.entry(address).or_default() += 1;
+        *state.wrong_by_session.entry(session).or_default() += 1;
+    }
+
+    /// True if a wrong password is counted against the session.
+    pub(crate) fn is_guessed_at(&self, session: u64) -> bool {
+        lock(&self.0).wrong_by_session.contains_key(&session)
+    }
+
     /// Waits for a turn, or until `is_needless`.
     pub(crate) fn take(&self, who: Claimant, is_needless: impl Fn() -> bool) -> Option<Turn<'_>> {
         let mut state = lock(&self.0);
         if state.free > 0 {
             state.free -= 1;
-            return Some(Turn(self, who));
+            return Some(Turn(self));
         }
         state.arrivals += 1;
         let number = state.arrivals;
@@ -59,25 +75,12 @@ impl Turns {
             let is_needless = is_needless();
             let waiting = &mut lock(&self.0).waiting;
             if !waiting.contains_key(&number) {
-                return Some(Turn(self, who));
+                return Some(Turn(self));
             } else if is_needless {
                 waiting.remove(&number);
                 return None;
             }
         }
-    }
-}
-
-impl Turn<'_> {
-    /// Counts a wrong password against the address and the session.
-    pub(crate) fn count_wrong(&self) {
-        let (state, (address, session)) = (&mut *lock(&self.0.0), self.1);
-        if state.counted_since.elapsed() > REMEMBERED_FOR {
-            (state.wrong_by_address, state.wrong_by_session) = Default::default();
-            state.counted_since = Instant::now();
-        }
-        *state.wrong_by_address.entry(address).or_default() += 1;
-        *state.wrong_by_session.entry(session).or_default() += 1;
     }
 }
 
@@ -105,7 +108,7 @@ mod tests {
         let [near, far] = [[127, 0, 0, 1], [127, 0, 0, 2]].map(IpAddr::from);
         let (turns, served) = (Turns::new(1), Mutex::new(Vec::new()));
         let first = turns.take((near, 1), || false).unwrap();
-        first.count_wrong();
+        turns.count_wrong((near, 1));
         assert!(turns.take((far, 9), || true).is_none(), "a Logon that has ended leaves");
         thread::scope(|scope| {
             for (nth, who) in [(near, 1), (near, 1), (near, 2), (far, 1)].into_iter().enumerate() {
