@@ -131,10 +131,12 @@ impl Changes {
             }
         });
         let Err(problem) = &outcome else { return outcome };
-        let record = audit_record(call, &body(true))?;
+        let mut record = audit_record(call, &body(true))?;
+        record.request = masked_path(&record.request);
         // A parser's message quotes the body.
         let is_quoting = !is_understood && problem.status != 403 && !call.body.is_empty();
         let result = if is_quoting { "The request is not understood." } else { &problem.detail };
+        let result = &gavel_text::without_secrets(result);
         match until {
             _ if problem.status == 403 => self.audit_forbidden(record, result),
             Until::Accepted => self.audit_aside(&record, problem.status, result, |_, _| ()),
@@ -254,6 +256,12 @@ impl Changes {
         (self.report)(&record, stored.as_ref().err());
         record.seq
     }
+}
+
+/// A request without the parts of its path that look like a secret, as when an operator names a
+/// key by its file's content.
+fn masked_path(request: &str) -> String {
+    request.split('/').map(gavel_text::without_secrets).collect::<Vec<_>>().join("/")
 }
 
 fn operation_thread() -> std::thread::Builder {

@@ -3,8 +3,8 @@
 use crate::model::PASSWORD_HASH_PREFIX;
 use gavel_text::{MASK, names_secret};
 
-/// A valid JSON text without its secrets. With `is_refused`, public keys are hidden too: one that
-/// was refused may be the secret key.
+/// A valid JSON text without its secrets. With `is_refused`, every value that looks like a key is
+/// hidden too: it may be a secret one in the wrong field.
 pub(crate) fn without_secrets(mut json: &str, is_refused: bool) -> String {
     let (mut kept, mut follows_secret_key) = (String::new(), false);
     while let Some(begin) = json.find('"') {
@@ -12,15 +12,16 @@ pub(crate) fn without_secrets(mut json: &str, is_refused: bool) -> String {
         let mut strings = serde_json::Deserializer::from_str(rest).into_iter::<String>();
         let Some(Ok(text)) = strings.next() else { return kept + before };
         let (written, after) = rest.split_at(strings.byte_offset());
-        let is_secret =
-            follows_secret_key && before.trim() == ":" || text.contains(PASSWORD_HASH_PREFIX);
+        let is_secret = follows_secret_key && before.trim() == ":"
+            || text.contains(PASSWORD_HASH_PREFIX)
+            || is_refused && gavel_text::without_secrets(&text) != text;
         kept += before;
         kept.extend(if is_secret && !text.is_empty() {
             ["\"", MASK, "\""]
         } else {
             ["", written, ""]
         });
-        follows_secret_key = names_secret(&text) || is_refused && text == "public_key";
+        follows_secret_key = names_secret(&text);
         json = after;
     }
     kept + json
@@ -29,6 +30,8 @@ pub(crate) fn without_secrets(mut json: &str, is_refused: bool) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    const KEY: &str = r#"{"public_key":"0123456789abcdef"}"#;
 
     #[test]
     fn a_password_is_hidden_however_its_key_is_spelt_and_whatever_it_holds() {
@@ -40,10 +43,10 @@ mod tests {
             (r#"{"pa\u0073sword_hash":"x"}"#, r#"{"pa\u0073sword_hash":"(hidden)"}"#),
             (r#"[" \u0070bkdf2-sha256$1$ab$cd"]"#, r#"["(hidden)"]"#),
             (r#"{"name":"token","firm":"a","password_hash":""}"#, ""),
-            (r#"{"public_key":"ab"}"#, ""),
+            (KEY, ""),
         ] {
             assert_eq!(without_secrets(body, false), if kept.is_empty() { body } else { kept });
         }
-        assert_eq!(without_secrets(r#"{"public_key":"ab"}"#, true), r#"{"public_key":"(hidden)"}"#);
+        assert_eq!(without_secrets(KEY, true), r#"{"public_key":"(hidden)"}"#);
     }
 }

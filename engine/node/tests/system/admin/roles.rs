@@ -99,6 +99,10 @@ fn no_password_reaches_an_answer_a_trail_or_an_event_whoever_sends_it_in_whateve
             }
         }
     }
+    let key = "b2".repeat(32);
+    assert_eq!(admin.status(&format!("DELETE /admin/keys/{key}"), ""), 404);
+    let misplaced = json!({ "name": "B", "certificate": format!("{key}\n{key}") }).to_string();
+    assert_eq!(admin.status("POST /admin/fix/sessions", &misplaced), 422);
     for route in ["GET /admin/audit", "GET /admin/venue/audit", "POST /admin/support_bundle"] {
         said += &admin.ok(route, "").to_string();
     }
