@@ -4,20 +4,30 @@
 //! the sequencer the time at which it wants a Tick; raises `applied`.
 //! Invariants: takes no record unless the reports of one step fit; a record that pauses is finished
 //! before the next enters.
-//! Limits: [`RECORDS_PER_CYCLE`] a duty cycle; the machine prefetches for [`RECORDS_PREFETCHED`]
+//! Limits: [`WORK_PER_CYCLE`] a duty cycle; the machine prefetches for [`RECORDS_PREFETCHED`]
 //! waiting records at a time.
 //! Not here: clocks, I/O, deciding when a report may be sent (egress checks `release`).
 
+#[cfg(test)]
+mod tests;
+mod ticks;
+
+use crate::Occupancy;
 use crate::audit::AuditLinks;
 use gavel_contract::{Agent, Machine, Now, OrderMachine, Outbox, StepResult};
-use gavel_link::{LogPosition, Reader, WatermarkWriter, Writer};
+use gavel_link::{Counter, CounterWriter, LogPosition, Reader, WatermarkWriter, Writer, counter};
 use gavel_replication::marker_slice;
-use gavel_session::{NEVER, Sessioned};
+use gavel_session::Sessioned;
 use gavel_types::limits::{BURST, FEED_BURST};
-use gavel_types::{FeedMessage, LogRecord, Nanos, Report};
+use gavel_types::{CommandKind, FeedMessage, LogRecord, Nanos, Report};
+use ticks::{Outputs, TickRequests};
 
-/// Most records applied in one duty cycle, so that the tile's other agents get their turn.
-pub const RECORDS_PER_CYCLE: usize = 256;
+/// The work after which a duty cycle ends, so that the tile's other agents get their turn. A
+/// record, a report and a message of the feed count 1 each, so an order counts 2 to 4.
+pub const WORK_PER_CYCLE: u64 = 1_024;
+
+/// The work of a call of the machine that pauses: it may have read many orders without a report.
+const PAUSE_WORK: u64 = 32;
 
 /// Most waiting records that are prefetched together. In a large book most records miss the cache,
 /// and prefetching lets those misses overlap.
@@ -34,27 +44,46 @@ pub struct Executor<M> {
     records: Reader<LogRecord>,
     reports: OutRings,
     applied: WatermarkWriter,
-    ticks: Writer<Nanos>,
-    /// The Tick time last sent to the sequencer.
-    tick_at: Nanos,
+    ticks: TickRequests,
+    worked: (CounterWriter, Counter),
     paused: bool,
+    /// The current record is a Tick.
+    is_tick: bool,
     /// The number of waiting records that are already prefetched.
     prefetched: usize,
     /// Links for verification; None on a single node.
     pub(crate) audit: Option<AuditLinks>,
     pub(crate) repair: Option<crate::repair::Target<M>>,
-    /// If the current record is a verification marker, its slice.
+    /// If the last Tick is a verification marker, its slice.
     marker: Option<u32>,
 }
 
-/// The ring to egress, and the ring to the feed if this node has one.
 #[derive(Debug)]
-struct OutRings(Writer<Report>, Option<Writer<FeedMessage>>);
+struct OutRings {
+    egress: Writer<Report>,
+    /// None if this node has no feed.
+    feed: Option<Writer<FeedMessage>>,
+    made: Outputs,
+}
 
 impl OutRings {
     #[inline]
     fn fit_a_step(&self) -> bool {
-        self.0.has_room(ROOM) && self.1.as_ref().is_none_or(|feed| feed.has_room(FEED_BURST))
+        self.egress.has_room(ROOM)
+            && self.feed.as_ref().is_none_or(|feed| feed.has_room(FEED_BURST))
+    }
+
+    /// The reports and messages that were made.
+    #[inline]
+    fn outputs(&self) -> u64 {
+        self.made.reports + self.made.messages
+    }
+
+    /// The outputs that egress and the feed agent have taken.
+    fn taken(&self) -> Outputs {
+        let reports = Occupancy::of(&self.egress).used_slots as u64;
+        let messages = self.feed.as_ref().map_or(0, |feed| Occupancy::of(feed).used_slots as u64);
+        Outputs { reports: self.made.reports - reports, messages: self.made.messages - messages }
     }
 }
 
@@ -63,17 +92,19 @@ impl Outbox for OutRings {
 
     #[inline]
     fn message(&mut self, message: &FeedMessage) {
-        self.1.iter_mut().for_each(|feed| feed.push(*message));
+        self.made.messages += 1;
+        self.feed.iter_mut().for_each(|feed| feed.push(*message));
     }
 
     #[inline]
     fn free(&self) -> usize {
-        self.0.free()
+        self.egress.free()
     }
 
     #[inline(always)]
     fn push(&mut self, report: Report) {
-        self.0.push(report);
+        self.made.reports += 1;
+        self.egress.push(report);
     }
 }
 
@@ -88,15 +119,16 @@ impl<M: OrderMachine> Executor<M> {
         ticks: Writer<Nanos>,
     ) -> Self {
         assert!(reports.depth() >= 2 * ROOM, "the report ring holds more than one step");
-        let reports = OutRings(reports, None);
+        let reports = OutRings { egress: reports, feed: None, made: Outputs::default() };
         Self {
             machine,
             records,
             reports,
             applied,
-            ticks,
-            tick_at: NEVER,
+            ticks: TickRequests::new(ticks),
+            worked: counter(),
             paused: false,
+            is_tick: false,
             prefetched: 0,
             audit: None,
             repair: None,
@@ -106,7 +138,7 @@ impl<M: OrderMachine> Executor<M> {
 
     /// Hands the feed's messages to this ring.
     pub(crate) fn publish_to(&mut self, feed: Writer<FeedMessage>) {
-        self.reports.1 = Some(feed);
+        self.reports.feed = Some(feed);
     }
 
     /// Applies the next record in place in the ring. First prefetches for the waiting records, if
@@ -120,20 +152,48 @@ impl<M: OrderMachine> Executor<M> {
         }
         self.prefetched = self.prefetched.saturating_sub(1);
         let record = self.records.peek()?;
-        self.marker = marker_slice(&record.command);
+        self.is_tick = record.command.kind == CommandKind::Tick.code();
+        if self.is_tick {
+            self.marker = marker_slice(&record.command);
+            self.ticks.begin(record.stamp.index);
+        }
         let progress = self.machine.apply(record, &mut self.reports);
         self.records.pop().map(|_| progress)
     }
 
-    /// Tells the sequencer when the machine wants a Tick. If the ring is full, a later cycle sends
-    /// the then current time. Blocking here could deadlock, because the sequencer waits for the
-    /// executor.
-    fn tell_tick(&mut self) {
-        let tick_at = self.machine.tick_at();
-        if tick_at != self.tick_at && self.ticks.has_room(1) {
-            self.tick_at = tick_at;
-            self.ticks.push(tick_at);
+    /// Applies records until the cycle's budget is spent, and returns the calls of the machine.
+    fn apply_records(&mut self) -> usize {
+        let (mut calls, mut work, mut of_ticks) = (0, 0, 0);
+        while work < WORK_PER_CYCLE && self.reports.fit_a_step() {
+            let before = self.reports.outputs();
+            let progress = if self.paused {
+                self.machine.resume(&mut self.reports)
+            } else if let Some(progress) = self.apply_next() {
+                progress
+            } else {
+                break;
+            };
+            self.paused = progress == StepResult::Paused;
+            let cost = self.reports.outputs() - before + if self.paused { PAUSE_WORK } else { 1 };
+            (calls, work) = (calls + 1, work + cost);
+            if self.is_tick {
+                of_ticks += cost;
+                if let Some((slice, audit)) = self.marker.zip(self.audit.as_mut())
+                    && !self.paused
+                {
+                    audit.report(&self.machine, slice);
+                }
+            }
         }
+        if work > of_ticks {
+            self.worked.0.add(work - of_ticks);
+        }
+        calls
+    }
+
+    /// The work that all records but Ticks have cost, in the units of [`WORK_PER_CYCLE`].
+    pub(crate) fn worked(&self) -> Counter {
+        self.worked.1.clone()
     }
 
     /// The machine with its sessions.
@@ -154,8 +214,8 @@ impl<M: OrderMachine> Executor<M> {
 
     /// Occupancy of the ring to egress.
     #[must_use]
-    pub fn occupancy(&self) -> crate::Occupancy {
-        crate::Occupancy::of(&self.reports.0)
+    pub fn occupancy(&self) -> Occupancy {
+        Occupancy::of(&self.reports.egress)
     }
 
     /// Plants a bug, to test the simulator's checkers.
@@ -172,70 +232,16 @@ impl<M: OrderMachine> Agent for Executor<M> {
 
     fn duty_cycle(&mut self, _now: Now) -> usize {
         if let Some(repair) = self.repair.as_mut().filter(|it| it.is_due() && !self.paused) {
-            repair.advance(&mut self.machine, &mut self.records, &self.reports.0);
+            repair.advance(&mut self.machine, &mut self.records, &self.reports.egress);
             return 0;
         }
-        let mut steps = 0;
-        while steps < RECORDS_PER_CYCLE && self.reports.fit_a_step() {
-            let progress = if self.paused {
-                self.machine.resume(&mut self.reports)
-            } else if let Some(progress) = self.apply_next() {
-                progress
-            } else {
-                break;
-            };
-            self.paused = progress == StepResult::Paused;
-            if let Some(slice) = self.marker
-                && !self.paused
-                && let Some(audit) = &mut self.audit
-            {
-                audit.report(&self.machine, slice);
-            }
-            steps += 1;
-        }
+        let calls = self.apply_records();
         let index = self.machine.applied();
         if index > self.applied.at().index {
             self.applied.raise(LogPosition { index, ..self.applied.at() });
         }
-        self.tell_tick();
-        steps
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-    use crate::testing::{Tally, negotiate, order, plan};
-    use gavel_link::{ring, watermark};
-    use gavel_types::{Command, Index, Stamp, Term};
-
-    // Without prefetching, a large book stalls on memory for every record (benches, `book` on W3).
-    #[test]
-    fn waiting_records_are_prefetched_once_before_they_are_applied() {
-        let (mut records, reader) = ring(256);
-        let (reports, _kept) = ring(256);
-        let (applied, _) = watermark(LogPosition::default());
-        let (ticks, _) = ring(8);
-        let machine = Sessioned::new(&plan().session, Tally::default());
-        let mut executor = Executor::new(machine, reader, reports, applied, ticks);
-        let now = Now { mono: Nanos(0), utc: Nanos(0) };
-        let mut index = 0;
-        let mut come = |executor: &mut Executor<Tally>, commands: Vec<Command>| {
-            for command in commands {
-                index += 1;
-                let stamp = Stamp { index: Index(index), term: Term(1), time: Nanos(index) };
-                records.push(LogRecord { stamp, command });
-            }
-            executor.duty_cycle(now);
-            assert_eq!(executor.machine().applied(), Index(index));
-            executor.machine().machine().shown.take()
-        };
-        assert_eq!(come(&mut executor, vec![negotiate(0)]), [], "one that comes alone");
-        let orders =
-            |range: core::ops::RangeInclusive<u64>| range.map(|n| order(0, n, 0)).collect();
-        let indices = |range: core::ops::RangeInclusive<u64>| range.map(Index).collect::<Vec<_>>();
-        assert_eq!(come(&mut executor, orders(1..=40)), indices(2..=41));
-        assert_eq!(come(&mut executor, orders(41..=42)), indices(42..=43));
-        assert_eq!(come(&mut executor, orders(43..=43)), []);
+        self.ticks.follow(index, self.reports.made);
+        self.ticks.ask(self.machine.tick_at(), || self.reports.taken());
+        calls
     }
 }

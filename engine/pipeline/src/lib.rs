@@ -55,7 +55,7 @@ pub use egress::{
     Egress, EgressLinks, EgressStart, FetchLinks, REPORTS_PER_CYCLE, REQUESTS_PER_CYCLE,
     SpeakerLinks,
 };
-pub use executor::{Executor, RECORDS_PER_CYCLE};
+pub use executor::{Executor, WORK_PER_CYCLE};
 pub use feed::{Feed, FeedHead, FeedHistory, FeedLinks, Rerequest};
 pub use gateway::{
     AuthenticatorRings, EVENTS_PER_CYCLE, Gateway, GatewayLinks, HELD_BYTES, READ_BYTES_MAX,

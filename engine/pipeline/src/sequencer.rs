@@ -69,6 +69,8 @@ pub struct Sequencer {
     mono: Option<Nanos>,
     /// When the next Tick is due, or `NEVER`.
     tick_at: Nanos,
+    /// A Tick was logged since the executor last named that time.
+    has_ticked: bool,
     calendar: Calendar,
     /// When the calendar is next checked (log time).
     calendar_at: Nanos,
@@ -90,6 +92,7 @@ impl Sequencer {
             time,
             mono,
             tick_at,
+            has_ticked: false,
             calendar,
             calendar_at,
             member: None,
@@ -206,17 +209,17 @@ impl Sequencer {
     /// Returns a Tick if one is due. No further Tick is due until the executor requests one.
     fn take_tick(&mut self) -> Option<Command> {
         self.look_at_ticks();
-        if self.time < self.tick_at {
+        if self.time < self.tick_at || self.has_ticked {
             return None;
         }
-        self.tick_at = NEVER;
+        self.has_ticked = true;
         Some(Command::tick())
     }
 
     /// Takes the executor's latest Tick request.
     fn look_at_ticks(&mut self) {
         while let Some(tick_at) = self.links.ticks.pop() {
-            self.tick_at = tick_at;
+            (self.tick_at, self.has_ticked) = (tick_at, false);
         }
     }
 

@@ -37,8 +37,9 @@ use pages::Pages;
 pub use standing::SpeakerLinks;
 use window::Windows;
 
-/// Most reports encoded in one duty cycle.
-pub const REPORTS_PER_CYCLE: usize = 1_024;
+/// Most reports encoded in one duty cycle: more than the executor makes in one, so that a backlog
+/// shrinks.
+pub const REPORTS_PER_CYCLE: usize = 3 * crate::WORK_PER_CYCLE as usize / 2;
 /// Most requests of the gateway handled in one duty cycle.
 pub const REQUESTS_PER_CYCLE: usize = 64;
 /// Connections whose heartbeat is looked at in one duty cycle.

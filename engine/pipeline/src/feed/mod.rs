@@ -22,10 +22,10 @@ use gavel_types::{FeedChannel, FeedMessage, FeedSession, Nanos, planted};
 use gavel_wire::feed::mold::{END_OF_SESSION, Header, PacketWriter};
 use history::Recorder;
 
-/// Most messages taken in one duty cycle.
-const MESSAGES_PER_CYCLE: usize = 512;
+/// Most messages taken in one duty cycle: as many as the executor makes in one.
+const MESSAGES_PER_CYCLE: usize = crate::WORK_PER_CYCLE as usize;
 /// Most packets filled for one channel in one duty cycle: more than those messages need.
-const PACKETS_PER_CYCLE: usize = 32;
+const PACKETS_PER_CYCLE: usize = 64;
 /// The messages that a new primary sends again, since the old one may not have sent them.
 const REPEATED_MESSAGES: u64 = 2_048;
 /// The first heartbeat follows the last packet after this long (ns), so that its loss shows

@@ -231,6 +231,8 @@ impl Member {
                     assert!(term > log.end.term, "a new leader has a higher term");
                     log.end.term = term;
                     log.follow_calendar();
+                    // A Tick of an earlier term may have been truncated before it was applied.
+                    log.has_ticked = false;
                     (self.led, self.role) = (term, Role::Begins);
                 }
                 FromReplicator::Follow => {

@@ -4,7 +4,7 @@
 use core::cell::RefCell;
 use gavel_contract::{BadState, Machine, OrderMachine, Outbox, StateSink, StateSource, StepResult};
 use gavel_types::{
-    Body, CancelReason, ClOrdId, ExecId, ExecNew, Index, LogRecord, OrdStatus, OrderId, OrderState,
+    Body, CancelReason, ClOrdId, ExecId, ExecNew, Index, LogRecord, Nanos, OrdStatus, OrderId, OrderState,
     Price, Qty, Regime, Report, SessionSlot, Side, Stamp, SymbolId,
 };
 use xxhash_rust::xxh3::Xxh3Default;
@@ -19,6 +19,8 @@ pub(crate) struct Tally {
     pub(crate) shown: RefCell<Vec<Index>>,
     /// The last trade id, which tests set: this machine makes no trades.
     pub(crate) trades: u64,
+    /// The steps of work that remain, which tests set. Each makes one report for session 0.
+    pub(crate) steps: u64,
 }
 
 /// Reports produced between two pauses.
@@ -48,6 +50,18 @@ impl Machine for Tally {
         self.orders.push(order.cl_ord_id.0);
         self.owed = Some((record.stamp, record.command.session, order.qty.0));
         self.resume(out)
+    }
+
+    fn advance(&mut self, stamp: Stamp, out: &mut impl Outbox) -> StepResult {
+        if self.steps > 0 {
+            self.steps -= 1;
+            out.push(report(stamp, SessionSlot(0), 0));
+        }
+        StepResult::Done
+    }
+
+    fn due(&self) -> Nanos {
+        Nanos(if self.steps > 0 { 0 } else { u64::MAX })
     }
 
     fn resume(&mut self, out: &mut impl Outbox) -> StepResult {
