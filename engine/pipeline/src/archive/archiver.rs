@@ -48,6 +48,9 @@ pub struct Archiver<R, F, C, A> {
     /// The source's point is at or before the first record that is neither archived nor pending.
     is_placed: bool,
     search: Search,
+    /// Where reading ended, because a snapshot from another node replaces the log from there. No
+    /// point up to that record leads further. None once a later one has led to the head.
+    reseeded_at: Option<Index>,
     /// The newest point that is known to be at or before the head's last record.
     cursor: Option<LogPoint>,
     block: Vec<LogRecord>,
@@ -100,6 +103,7 @@ impl<R: LogReader, F: FileStore, C: Codec, A: ArchiveFolder> Archiver<R, F, C, A
             head: None,
             is_placed: false,
             search: Search::default(),
+            reseeded_at: None,
             cursor: None,
             block: Vec::new(),
             pending: Pending::default(),
@@ -223,7 +227,7 @@ impl<R: LogReader, F: FileStore, C: Codec, A: ArchiveFolder> Archiver<R, F, C, A
         if planted!(self.writer, ArchiveHoldsNothing) {
             self.links.needed.raise(SegmentNo(u64::MAX));
         }
-        (self.status.head, self.status.trouble) = (Some(*head), None);
+        (self.status.head, self.status.trouble, self.reseeded_at) = (Some(*head), None, None);
         Ok(())
     }
 

@@ -43,7 +43,8 @@ impl<R: LogReader, F: FileStore, C: Codec, A: ArchiveFolder> Archiver<R, F, C, A
         snapshots.retain(|header| is_there(&header.point));
         let known = self.cursor.into_iter().chain(snapshots.iter().map(|header| header.point));
         let points = known.chain(noted).chain([LogPoint::ORIGIN]).filter(is_there);
-        let mut points = points.filter(|point| point.last.index <= last.index);
+        let leads_on = |index| index <= last.index && Some(index) > self.reseeded_at;
+        let mut points = points.filter(|point| leads_on(point.last.index));
         let Some(point) = points.nth(self.search.failures / TRIES) else {
             return self.bridge(&head, &snapshots, now);
         };
@@ -67,7 +68,8 @@ impl<R: LogReader, F: FileStore, C: Codec, A: ArchiveFolder> Archiver<R, F, C, A
         self.forget_head();
         Trouble::Lost(match dry {
             Dry::Reseeded => {
-                self.search.failures = usize::MAX;
+                (self.reseeded_at, self.search.failures) =
+                    (Some(self.source.point().last.index), 0);
                 "a snapshot from another node has replaced this node's log".into()
             }
             Dry::Unreadable(refusal) => {
@@ -111,7 +113,7 @@ impl<R: LogReader, F: FileStore, C: Codec, A: ArchiveFolder> Archiver<R, F, C, A
             self.ask_for_snapshot(now.mono);
             return Err(lost);
         };
-        let kind = match (number, header.begins_log || self.search.failures == usize::MAX) {
+        let kind = match (number, header.begins_log || self.reseeded_at.is_some()) {
             (_, true) => FileKind::GapReseeded,
             (0, false) => FileKind::GapLate,
             (_, false) => FileKind::GapOverrun,
