@@ -13,7 +13,7 @@ use crate::trades::{Rows, TRADE_COLUMNS, parse_date};
 use anyhow::{Context, Result, anyhow, ensure};
 use gavel_admin::model::{Export, TradeQuery};
 use gavel_book::Book;
-use gavel_contract::{Discard, OrderMachine, Plan};
+use gavel_contract::{Discard, OrderMachine, Plan, StepResult};
 use gavel_pipeline::trades::{Collector, Cursor, SymbolNames, Trade};
 use gavel_session::Sessioned;
 use gavel_types::{Index, LogRecord, Nanos, Stamp, TradingDay, TrdMatchId};
@@ -59,14 +59,17 @@ impl Player for Spooler {
 
     fn play(&mut self, record: &LogRecord, machine: &mut Sessioned<Book>) -> Result<()> {
         let (now, mut written) = (record.stamp.time, Ok(()));
-        self.collector.apply(machine, record, &mut Discard);
-        self.collector.trades(machine, |trade| {
-            if written.is_ok() && self.day.is_none_or(|day| day == trade.day) {
-                self.busts.extend(trade.is_bust.then_some((trade.id, None)));
-                self.count += 1;
-                written = self.spool.write_all(trade.as_bytes());
-            }
-        });
+        let mut progress = StepResult::Paused;
+        while progress == StepResult::Paused {
+            progress = self.collector.apply(machine, record, &mut Discard);
+            self.collector.trades(machine, |trade| {
+                if written.is_ok() && self.day.is_none_or(|day| day == trade.day) {
+                    self.busts.extend(trade.is_bust.then_some((trade.id, None)));
+                    self.count += 1;
+                    written = self.spool.write_all(trade.as_bytes());
+                }
+            });
+        }
         if let Some(day) = self.day
             && std::mem::replace(&mut self.hour, now.0 / HOUR_NS) != now.0 / HOUR_NS
         {

@@ -15,7 +15,7 @@ use alloc::string::{String, ToString};
 use alloc::vec::Vec;
 use gavel_contract::{
     Codec, FileName, FileStore, LogReader, Machine, Now, OrderMachine, Outbox, SnapshotPlan,
-    StoreFault,
+    StepResult, StoreFault,
 };
 use gavel_journal::recovery::LogPoint;
 use gavel_link::{LogPosition, Watermark};
@@ -203,9 +203,13 @@ impl<M: OrderMachine, R: LogReader> Following<M, R> {
             for record in batch {
                 let admitted = given.admit(record, machine);
                 admitted.expect("a log that is served is one of what was given");
-                collector.apply(machine, record, &mut Gather { store, files, codec });
-                if let Some(trades) = trades {
-                    collector.trades(machine, |trade| trades.gather(trade, files, codec));
+                let mut progress = StepResult::Paused;
+                while progress == StepResult::Paused {
+                    progress =
+                        collector.apply(machine, record, &mut Gather { store, files, codec });
+                    if let Some(trades) = trades {
+                        collector.trades(machine, |trade| trades.gather(trade, files, codec));
+                    }
                 }
                 if let Some((slice, auditor)) = marker_slice(&record.command).zip(auditor.as_mut())
                 {

@@ -2,21 +2,25 @@
 //!
 //! Inputs -> outputs: a machine and its next record -> the record's trades, then its busts.
 //! Invariants: no result depends on an earlier record, so a collector may begin at any snapshot.
-//! Limits: the fills of one record in memory.
+//! Limits: [`FILLS_MAX`] fills in memory. A record with more is applied in parts, and the trades of
+//! a part have the names that are in force at its end.
 
 use super::Trade;
 use alloc::collections::BTreeMap;
 use alloc::string::ToString;
 use alloc::vec::Vec;
-use gavel_contract::{Machine, OrderMachine, Outbox, SymbolSpec};
+use gavel_contract::{Machine, OrderMachine, Outbox, StepResult, SymbolSpec};
 use gavel_session::Sessioned;
+use gavel_types::limits::BURST;
 use gavel_types::{
     Account, Body, BustEntry, BustSide, CalendarId, CommandKind, DefineSymbol, ExecTrade,
     LogRecord, Name, Nanos, Qty, Report, ReportBody, SessionSlot, Side, Stamp, SymbolId, Table,
     TradingDay, TrdMatchId, VenueStep,
 };
 
-/// The fills for which memory is kept between records. An auction may have many more.
+/// Most fills that wait to become trades.
+const FILLS_MAX: usize = 1 << 16;
+/// The fills for which memory is kept between records.
 const FILLS_KEPT: usize = 4_096;
 
 /// Names instruments by the register; before it has their entry, by the configuration.
@@ -58,6 +62,10 @@ struct KnownDay {
 pub struct Collector {
     names: SymbolNames,
     stamp: Option<Stamp>,
+    /// The current record has another part.
+    is_paused: bool,
+    /// The trades of its earlier parts.
+    earlier: u32,
     fills: Vec<Fill>,
     /// The trades that the record may bust, ascending. None of them was busted before.
     busts: Vec<TrdMatchId>,
@@ -78,7 +86,7 @@ struct Tap<'a, O> {
 
 impl<O: Outbox> Outbox for Tap<'_, O> {
     fn free(&self) -> usize {
-        self.out.free()
+        self.out.free().min(FILLS_MAX - self.fills.len())
     }
 
     fn push(&mut self, report: Report) {
@@ -100,14 +108,34 @@ impl Collector {
         Self { names, ..Self::default() }
     }
 
-    /// Applies a whole record, and passes its reports on to `out`. Call [`Collector::trades`]
-    /// before the next record.
+    /// Applies a record, or its next part, and passes the reports on to `out`, which must always
+    /// have room. Call [`Collector::trades`] next, and after a pause this again with the same
+    /// record.
     pub fn apply<M: OrderMachine>(
         &mut self,
         machine: &mut Sessioned<M>,
         record: &LogRecord,
         out: &mut impl Outbox,
-    ) {
+    ) -> StepResult {
+        let is_resumed = self.is_paused;
+        if is_resumed {
+            let trades = self.fills.len() / 2;
+            self.fills.drain(..2 * trades);
+            self.earlier += trades as u32;
+        } else {
+            self.begin(machine, record);
+        }
+        let tap = &mut Tap { fills: &mut self.fills, out };
+        let mut progress =
+            if is_resumed { machine.resume(tap) } else { machine.apply(record, tap) };
+        while progress == StepResult::Paused && tap.fills.len() + 2 * BURST <= FILLS_MAX {
+            progress = machine.resume(tap);
+        }
+        self.is_paused = progress == StepResult::Paused;
+        progress
+    }
+
+    fn begin<M: OrderMachine>(&mut self, machine: &Sessioned<M>, record: &LogRecord) {
         self.fills.clear();
         self.fills.shrink_to(FILLS_KEPT);
         self.scales_before.clear();
@@ -118,12 +146,11 @@ impl Collector {
             self.days_before.extend(calendars.filter_map(day));
         }
         self.busts.clear();
-        self.stamp = Some(record.stamp);
+        (self.stamp, self.earlier) = (Some(record.stamp), 0);
         let kinds = [CommandKind::Venue, CommandKind::DefineSymbol].map(CommandKind::code);
         if kinds.contains(&record.command.kind) {
             self.note_state_before(machine, record);
         }
-        machine.apply_whole(record, &mut Tap { fills: &mut self.fills, out });
     }
 
     fn note_state_before<M: OrderMachine>(&mut self, machine: &Sessioned<M>, record: &LogRecord) {
@@ -153,19 +180,23 @@ impl Collector {
         }
     }
 
-    /// Calls `visit` for each trade of the record that was applied last, and then for each bust.
+    /// Calls `visit` for each trade of the part that was applied last, and at the end of a record
+    /// for each bust.
     pub fn trades<M: OrderMachine>(
         &mut self,
         machine: &Sessioned<M>,
         mut visit: impl FnMut(&Trade),
     ) {
         let Some(stamp) = self.stamp else { return };
-        assert!(self.fills.len().is_multiple_of(2), "a trade has two fills");
-        let mut nth = 0;
-        for at in (0..self.fills.len()).step_by(2) {
+        assert!(self.is_paused || self.fills.len().is_multiple_of(2), "a trade has two fills");
+        let mut nth = self.earlier;
+        for at in (0..self.fills.len() / 2).map(|pair| 2 * pair) {
             let fills = [self.fills[at], self.fills[at + 1]];
             visit(&Trade { nth, ..self.trade(machine, stamp, fills) });
             nth += 1;
+        }
+        if self.is_paused {
+            return;
         }
         for &id in &self.busts {
             let Some((entry, sides)) = machine.register().bust(id) else { continue };
@@ -265,5 +296,63 @@ impl Collector {
         self.days
             .insert(calendar, KnownDay { day, until: next.unwrap_or(Nanos(u64::MAX)), revision });
         day
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::testing::{negotiate, order, plan};
+    use gavel_book::Book;
+    use gavel_contract::{BookPlan, Discard};
+    use gavel_types::{
+        AdminStart, Command, Index, NewOrder, Price, Regime, RulesVersion, SeqNo, StpInstruction,
+        Term, VenueLimits,
+    };
+
+    #[test]
+    fn an_old_record_with_very_many_trades_is_collected_in_bounded_memory() {
+        const LOTS: u64 = 3 * FILLS_MAX as u64;
+        let symbol = SymbolSpec {
+            symbol: SymbolId(1),
+            name: "A".into(),
+            tick: Price(1),
+            lot: Qty(1),
+            price_min: Price(1),
+            price_max: Price(9),
+            qty_max: Qty(LOTS),
+            qty_scale: 0,
+            stp: StpInstruction::Allow,
+            protection: Price(0),
+        };
+        let book = Book::new(&BookPlan { symbols: vec![symbol], ..plan().book });
+        let (mut machine, mut collector) =
+            (Sessioned::new(&plan().session, book), Collector::default());
+        let regime = Regime { rules: RulesVersion::REGISTER, limits: VenueLimits::default() };
+        let start = AdminStart { incarnation: 1, configuration: 0, idle_expiry_ms: 0, regime };
+        let first = order(0, 1, LOTS);
+        let Ok(Body::NewOrder(buy)) = first.parse() else { panic!("{first:?}") };
+        let iceberg = NewOrder { side: Side::Sell, display_qty: Qty(1), ..*buy };
+        let commands = [
+            Command::admin_start(SessionSlot::NONE, SeqNo(0), &start),
+            negotiate(0),
+            Command::new_order(SessionSlot(0), SeqNo(1), &iceberg),
+            order(0, 2, LOTS),
+        ];
+        let mut trades = 0;
+        for (index, command) in (1..).map(Index).zip(commands) {
+            let record =
+                LogRecord { stamp: Stamp { index, term: Term(1), time: Nanos(1) }, command };
+            let mut progress = StepResult::Paused;
+            while progress == StepResult::Paused {
+                progress = collector.apply(&mut machine, &record, &mut Discard);
+                assert!(collector.fills.capacity() <= FILLS_MAX);
+                collector.trades(&machine, |trade| {
+                    assert_eq!((u64::from(trade.nth), trade.id), (trades, TrdMatchId(trades + 1)));
+                    trades += 1;
+                });
+            }
+        }
+        assert_eq!(trades, LOTS);
     }
 }

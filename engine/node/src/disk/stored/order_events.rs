@@ -9,6 +9,7 @@
 //! Source: Commission Delegated Regulation (EU) 2017/580, Annex, table 2.
 
 mod line;
+mod spool;
 mod text;
 mod tracker;
 

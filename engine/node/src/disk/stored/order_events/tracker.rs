@@ -1,6 +1,7 @@
 //! Turns reports into events. A report does not repeat its order's account and terms, so they are
 //! kept for each live order.
 
+use super::spool::Spool;
 use super::{BATCH_EVENTS, Batch, Detail, Event, LABELS_MAX, Reason};
 use crate::disk::stored::Player;
 use crate::trades::csv_name;
@@ -14,6 +15,7 @@ use gavel_types::{
     OrderId, OrderState, Price, Qty, Report, ReportBody, SessionSlot, Side, SymbolId, TrdMatchId,
 };
 use rustc_hash::FxHashMap;
+use std::collections::HashMap;
 use std::sync::mpsc::{Receiver, SyncSender};
 
 type State = Sessioned<Book>;
@@ -21,15 +23,16 @@ type State = Sessioned<Book>;
 pub(super) struct Tracker {
     /// The terms of each live order, and the scale of its quantities.
     live: FxHashMap<OrderId, (OrderTerms, u8)>,
-    /// Labels by the session's digest, its key and the account.
-    parties: FxHashMap<(u64, u64, Account), u32>,
-    instruments: FxHashMap<SymbolId, u32>,
+    /// Labels by the session's digest, its key and the account. Clients choose accounts and
+    /// symbols, also in orders that are refused, so these two tables have a keyed hash.
+    parties: HashMap<(u64, u64, Account), u32>,
+    instruments: HashMap<SymbolId, u32>,
     names: SymbolNames,
     /// The register's revision that the labels are of.
     revision: u64,
     /// The newest trade that had an aggressor.
     aggressed: Option<TrdMatchId>,
-    reports: Vec<Report>,
+    reports: Spool,
     batch: Batch,
     full: SyncSender<Batch>,
     empty: Receiver<Batch>,
@@ -58,15 +61,16 @@ impl Player for Tracker {
             self.send(true)?;
         }
         let mut nth = 0;
-        for report in reports.drain(..) {
-            let Some(step) = self.step(record, &report) else { continue };
+        reports.drain(|report| {
+            let Some(step) = self.step(record, report) else { return Ok(()) };
             nth += 1;
             self.add((record, nth), report.session, &step, machine);
             let has_many = self.parties.len() + self.instruments.len() >= LABELS_MAX;
             if has_many || self.batch.events.len() >= BATCH_EVENTS {
                 self.send(has_many)?;
             }
-        }
+            Ok(())
+        })?;
         self.reports = reports;
         // A symbol that moves brings its orders, or takes them away, without a report.
         if record.command.kind == CommandKind::Move.code()
@@ -83,12 +87,12 @@ impl Tracker {
     pub(super) fn new(full: SyncSender<Batch>, empty: Receiver<Batch>) -> Self {
         Self {
             live: FxHashMap::default(),
-            parties: FxHashMap::default(),
-            instruments: FxHashMap::default(),
+            parties: HashMap::new(),
+            instruments: HashMap::new(),
             names: SymbolNames::default(),
             revision: 0,
             aggressed: None,
-            reports: Vec::new(),
+            reports: Spool::default(),
             batch: Batch::default(),
             full,
             empty,
