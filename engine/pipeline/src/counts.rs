@@ -1,6 +1,5 @@
 //! Plain counters of the gateway, the sequencer and egress. Each agent owns its own.
 //!
-//! Invariants: no decision of an agent depends on them.
 //! Not here: publishing the counters to other threads (the node's probes).
 
 use gavel_contract::{Deadline, Egress, Sent};
@@ -100,17 +99,19 @@ impl ReportCounts {
     }
 }
 
-/// An egress port that counts the bytes sent.
+/// An egress port that counts its calls and the bytes sent.
 #[derive(Debug)]
 pub(crate) struct CountingPort<P> {
     pub(crate) port: P,
     pub(crate) sent_bytes: u64,
+    pub(crate) sends: u64,
 }
 
 impl<P: Egress> Egress for CountingPort<P> {
     #[inline]
     fn send(&mut self, conn: ConnId, bytes: &[u8], not_after: Deadline) -> Sent {
         let sent = self.port.send(conn, bytes, not_after);
+        self.sends += 1;
         if let Sent::Bytes(bytes) = sent {
             self.sent_bytes += bytes as u64;
         }

@@ -104,6 +104,7 @@ pub(super) struct Link {
     /// The connection is queued for a free page.
     pub(super) is_waiting: bool,
     pub(super) is_dirty: bool,
+    pub(super) is_deferred: bool,
     /// Live reports were delayed by the node, for example by a retransmission, so the lag limit
     /// does not apply yet.
     pub(super) is_catching_up: bool,
@@ -158,6 +159,7 @@ impl Link {
         is_fetching: false,
         is_waiting: false,
         is_dirty: false,
+        is_deferred: false,
         is_catching_up: false,
         is_free: false,
         is_abandoned: false,
@@ -172,8 +174,8 @@ impl Link {
 
     /// Frees the slot. Its queue memberships and its last connection id are kept.
     pub(super) fn let_go(&mut self) {
-        let Self { conn, is_dirty, is_waiting, .. } = *self;
-        *self = Self { conn, is_dirty, is_waiting, ..Self::FREE };
+        let Self { conn, is_dirty, is_deferred, is_waiting, .. } = *self;
+        *self = Self { conn, is_dirty, is_deferred, is_waiting, ..Self::FREE };
     }
 
     /// True if another unsequenced message can be queued.

@@ -19,11 +19,13 @@ mod requests;
 mod standing;
 #[cfg(test)]
 mod tests;
+mod turns;
 mod unfinished;
 mod window;
 
 use crate::connection::{FromEgress, ToEgress};
 use crate::counts::{CountingPort, ReportCounts};
+use alloc::collections::VecDeque;
 use alloc::vec;
 use alloc::vec::Vec;
 use gavel_contract::{Agent, Deadline, Egress as Port, MemberAddress, Now, Plan, RetransmitPlan};
@@ -112,8 +114,11 @@ pub struct Egress<P> {
     /// By session slot: the index of the record that began the session, or of the state that it was
     /// restored from.
     begun: Vec<Index>,
-    /// Connection slots with something to send.
+    /// Connection slots with something to send at once, and those that take turns (turns.rs).
     dirty: Vec<u32>,
+    deferred: VecDeque<u32>,
+    /// The record of the last report, and how many of its reports were taken.
+    record: (Index, usize),
     pages: Pages,
     beat_cursor: usize,
     /// The monotone time of this duty cycle.
@@ -152,7 +157,7 @@ impl<P: Port> Egress<P> {
         let pages = Pages::new(links.stored.take(), plan.reports.pages, connections);
         Self {
             links,
-            port: CountingPort { port, sent_bytes: 0 },
+            port: CountingPort { port, sent_bytes: 0, sends: 0 },
             counts: ReportCounts::default(),
             released: None,
             resets: None,
@@ -167,6 +172,8 @@ impl<P: Port> Egress<P> {
             carriers: vec![None; sessions],
             begun: vec![Index(0); sessions],
             dirty: Vec::with_capacity(connections),
+            deferred: VecDeque::with_capacity(connections),
+            record: (Index(0), 0),
             pages,
             beat_cursor: 0,
             now: Nanos(0),
@@ -210,7 +217,7 @@ impl<P: Port> Egress<P> {
             + self.beat_every.capacity() * size_of::<u64>()
             + self.carriers.capacity() * size_of::<Option<u32>>()
             + self.begun.capacity() * size_of::<Index>()
-            + self.dirty.capacity() * size_of::<u32>();
+            + (self.dirty.capacity() + self.deferred.capacity()) * size_of::<u32>();
         let pool = self.windows.memory_bytes() + self.pages.memory_bytes();
         (pool + self.scratch.capacity(), conns)
     }
@@ -245,14 +252,6 @@ impl<P: Port> Egress<P> {
     /// The link of a connection that awaits the machine's answer.
     fn open_for_answer(&mut self, conn: ConnId) -> u32 {
         self.open(conn).expect("a connection is not let go before the machine has answered it")
-    }
-
-    fn mark(&mut self, at: u32) {
-        let link = &mut self.conns[at as usize];
-        if !link.is_dirty {
-            link.is_dirty = true;
-            self.dirty.push(at);
-        }
     }
 
     /// Queues an unsequenced message; a client that leaves too many unread is cut off.
@@ -297,25 +296,6 @@ impl<P: Port> Egress<P> {
     /// The connection that carries the session.
     fn carrier(&self, slot: SessionSlot) -> Option<u32> {
         self.carriers[slot.0 as usize]
-    }
-
-    fn pump_all(&mut self, now: Nanos) -> usize {
-        let (mut i, mut moved) = (0, 0);
-        while i < self.dirty.len() {
-            let at = self.dirty[i];
-            let left = match self.conns[at as usize].gate {
-                None => self.pump(at, now),
-                Some(_) => self.pump_gated(at, now),
-            };
-            moved += usize::from(left != Left::Blocked);
-            if left == Left::Nothing {
-                self.conns[at as usize].is_dirty = false;
-                self.dirty.swap_remove(i);
-            } else {
-                i += 1;
-            }
-        }
-        moved
     }
 
     /// Sends on one connection.

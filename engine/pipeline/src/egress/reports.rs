@@ -1,6 +1,7 @@
 //! What egress does with each kind of report.
 
 use super::link::LinkState;
+use super::turns::PROMPT_REPORTS;
 use super::{Egress, REPORTS_PER_CYCLE};
 use crate::connection::FromEgress;
 use crate::counts::ReportCounts;
@@ -62,8 +63,12 @@ impl<P: Port> Egress<P> {
         if report.is_sequenced() {
             self.counts.count(report);
             self.store(report, &stamps.envelope(report.stamp.index));
-            if let Some(at) = self.carrier(report.session) {
-                self.mark(at);
+            let before = if self.record.0 == report.stamp.index { self.record.1 } else { 0 };
+            self.record = (report.stamp.index, before + 1);
+            match self.carrier(report.session) {
+                Some(at) if before < PROMPT_REPORTS => self.mark(at),
+                Some(at) => self.defer(at),
+                None => {}
             }
             return;
         }

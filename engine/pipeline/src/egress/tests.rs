@@ -589,3 +589,22 @@ fn reports_arrive_once_and_in_order_under_random_reads_and_requests() {
         assert_eq!(bench.egress.pages.free.len(), plan.reports.pages, "seed {seed}");
     }
 }
+
+#[test]
+fn retransmissions_share_a_budget_and_a_live_report_does_not_wait_for_them() {
+    let mut plan = small();
+    (plan.retransmit.pool_bytes, plan.retransmit.chunk_bytes) = (8 << 20, 64 << 10);
+    let mut bench = Bench::new(&plan);
+    (0..3).for_each(|session| bench.tell(session, 5_000));
+    (0..4).for_each(|session| bench.establish(session));
+    bench.settle();
+    (0..4).for_each(|session| _ = bench.got(session));
+    (0..3).for_each(|session| bench.ask(session, 1, 5_000));
+    bench.tell(3, 1);
+    bench.cycle();
+    assert_eq!(bench.got(3), reports(1, 2, false).collect::<Vec<_>>());
+    let served = |bench: &mut Bench| [0, 1, 2].map(|session| bench.got(session).len() > 1);
+    let passed_over = served(&mut bench).iter().position(|is_served| !is_served).unwrap();
+    bench.cycle();
+    assert!(served(&mut bench)[passed_over]);
+}

@@ -1,0 +1,86 @@
+//! Which connections are sent to in a duty cycle.
+//!
+//! The first reports of a record, which answer its sender, leave at once. The rest of a record with
+//! many reports, and all that is sent again, is *deferred*: those connections take turns within a
+//! budget, because a send to each of hundreds would hold up the whole tile.
+//!
+//! Invariants: a connection is in each queue at most once.
+//! Limits: [`PROMPT_REPORTS`], [`DEFERRED_BYTES_PER_CYCLE`], [`DEFERRED_CYCLES`].
+//! Not here: what one turn sends (link.rs).
+
+use super::{Egress, Left};
+use gavel_contract::Egress as Port;
+use gavel_types::Nanos;
+
+/// The reports of one record that leave at once.
+pub(super) const PROMPT_REPORTS: usize = 16;
+/// The bytes after which a duty cycle begins no further turn of a deferred connection.
+const DEFERRED_BYTES_PER_CYCLE: u64 = 128 << 10;
+/// The bytes that take as long to send as the call itself.
+const BYTES_PER_SEND: u64 = 8 << 10;
+/// Whatever the budget, each deferred connection has a turn in about so many cycles. Otherwise the
+/// node's own delay could make it pass the limit on its lag.
+const DEFERRED_CYCLES: usize = 32;
+
+impl<P: Port> Egress<P> {
+    /// Gives a connection a turn in this duty cycle.
+    #[inline]
+    pub(super) fn mark(&mut self, at: u32) {
+        if !core::mem::replace(&mut self.conns[at as usize].is_dirty, true) {
+            self.dirty.push(at);
+        }
+    }
+
+    /// Gives a connection a turn behind the other deferred ones.
+    pub(super) fn defer(&mut self, at: u32) {
+        if !core::mem::replace(&mut self.conns[at as usize].is_deferred, true) {
+            self.deferred.push_back(at);
+        }
+    }
+
+    /// Returns the number of turns that were not blocked.
+    pub(super) fn pump_all(&mut self, now: Nanos) -> usize {
+        let (mut i, mut moved) = (0, 0);
+        while let Some(&at) = self.dirty.get(i) {
+            let link = &self.conns[at as usize];
+            let left = if link.resend.is_some() || link.behind.is_some() {
+                self.defer(at);
+                Left::Nothing
+            } else {
+                self.turn(at, now, &mut moved)
+            };
+            if left == Left::Nothing {
+                self.conns[at as usize].is_dirty = false;
+                self.dirty.swap_remove(i);
+            } else {
+                i += 1;
+            }
+        }
+        let (waiting, limit) = (self.deferred.len(), self.cost() + DEFERRED_BYTES_PER_CYCLE);
+        for nth in 0..waiting {
+            if self.cost() >= limit && nth >= waiting / DEFERRED_CYCLES {
+                return moved + 1;
+            }
+            let Some(at) = self.deferred.pop_front() else { break };
+            self.conns[at as usize].is_deferred = false;
+            if self.turn(at, now, &mut moved) != Left::Nothing {
+                self.defer(at);
+            }
+        }
+        moved
+    }
+
+    fn turn(&mut self, at: u32, now: Nanos, moved: &mut usize) -> Left {
+        let left = match self.conns[at as usize].gate {
+            None => self.pump(at, now),
+            Some(_) => self.pump_gated(at, now),
+        };
+        *moved += usize::from(left != Left::Blocked);
+        left
+    }
+
+    /// What all sends so far have cost, in bytes.
+    fn cost(&self) -> u64 {
+        self.port.sent_bytes + self.port.sends * BYTES_PER_SEND
+    }
+}
