@@ -19,7 +19,7 @@ pub use parts::{Assembly, Handles, MemberPorts, PortTypes, Ports, StartMode};
 use crate::egress::{Egress, EgressStart};
 use crate::executor::Executor;
 use crate::feed::FeedLinks;
-use crate::gateway::Gateway;
+use crate::gateway::{Gateway, Progress};
 use crate::openings::admin_start;
 use crate::restart::{Loaded, MemberLog, Restart, StartRefusal, Vouched, load, take_received};
 use crate::sequencer::{NextRecord, Sequencer, SequencerLinks};
@@ -100,7 +100,7 @@ pub fn assemble<M: OrderMachine, P: PortTypes>(
 
     let Loaded { machine, restart, .. } = loaded;
     let day_orders = day_orders(plan, &machine, clock.now().utc);
-    let gateway = Gateway::new(&plan.session, wires.gateway, ingress);
+    let mut gateway = Gateway::new(&plan.session, wires.gateway, ingress);
     let ring_bytes = wires.bytes + to_feed.as_ref().map_or(0, Writer::memory_bytes);
     let mut memory = memory(plan, &machine, ring_bytes, &egress, gateway.memory_bytes(), &store);
     let history =
@@ -111,6 +111,10 @@ pub fn assemble<M: OrderMachine, P: PortTypes>(
     let ((applied_in, applied), (records, reports, ticks)) = (watermark(applied), wires.executor);
     let mut executor = Executor::new(machine, records, reports, applied_in, ticks);
     to_feed.into_iter().for_each(|ring| executor.publish_to(ring));
+    let ([taken, given], worked) = (sequencer.counters(), executor.worked());
+    gateway.pace_by(Progress { taken, given, applied: applied.clone(), worked });
+    let sessions = plan.session.places() as usize;
+    gateway.hold_for(executor.tell_answers(sessions), sessions);
     let shadow_ports = ShadowPorts { log: tailing, files, codec };
     let shadow = Shadow::new(plan, restart.snapshot, new_machine, shadow_ports, wires.shadow);
     let handles = handles(wires.outside, applied, (restart, recovered), day_orders, memory);

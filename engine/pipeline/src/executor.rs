@@ -8,14 +8,20 @@
 //! waiting records at a time.
 //! Not here: clocks, I/O, deciding when a report may be sent (egress checks `release`).
 
+mod answers;
 #[cfg(test)]
 mod tests;
 mod ticks;
 
+pub(crate) use answers::{Answered, may_take_steps};
+
 use crate::Occupancy;
 use crate::audit::AuditLinks;
+use answers::Answers;
 use gavel_contract::{Agent, Machine, Now, OrderMachine, Outbox, StepResult};
-use gavel_link::{Counter, CounterWriter, LogPosition, Reader, WatermarkWriter, Writer, counter};
+use gavel_link::{
+    Counter, CounterWriter, LogPosition, Reader, WatermarkWriter, Writer, counter, ring,
+};
 use gavel_replication::marker_slice;
 use gavel_session::Sessioned;
 use gavel_types::limits::{BURST, FEED_BURST};
@@ -26,8 +32,11 @@ use ticks::{Outputs, TickRequests};
 /// record, a report and a message of the feed count 1 each, so an order counts 2 to 4.
 pub const WORK_PER_CYCLE: u64 = 1_024;
 
-/// The work of a call of the machine that pauses: it may have read many orders without a report.
+/// The work of a call of the machine that pauses, which it does after a bounded amount of anything.
 const PAUSE_WORK: u64 = 32;
+
+/// The orders and levels that the machine reads in the time of one report.
+const READS_PER_WORK: u64 = 8;
 
 /// Most waiting records that are prefetched together. In a large book most records miss the cache,
 /// and prefetching lets those misses overlap.
@@ -45,6 +54,7 @@ pub struct Executor<M> {
     reports: OutRings,
     applied: WatermarkWriter,
     ticks: TickRequests,
+    answers: Option<Answers>,
     worked: (CounterWriter, Counter),
     paused: bool,
     /// The current record is a Tick.
@@ -71,12 +81,6 @@ impl OutRings {
     fn fit_a_step(&self) -> bool {
         self.egress.has_room(ROOM)
             && self.feed.as_ref().is_none_or(|feed| feed.has_room(FEED_BURST))
-    }
-
-    /// The reports and messages that were made.
-    #[inline]
-    fn outputs(&self) -> u64 {
-        self.made.reports + self.made.messages
     }
 
     /// The outputs that egress and the feed agent have taken.
@@ -126,6 +130,7 @@ impl<M: OrderMachine> Executor<M> {
             reports,
             applied,
             ticks: TickRequests::new(ticks),
+            answers: None,
             worked: counter(),
             paused: false,
             is_tick: false,
@@ -139,6 +144,20 @@ impl<M: OrderMachine> Executor<M> {
     /// Hands the feed's messages to this ring.
     pub(crate) fn publish_to(&mut self, feed: Writer<FeedMessage>) {
         self.reports.feed = Some(feed);
+    }
+
+    /// The ring on which the gateway hears of answered requests, for so many sessions.
+    pub(crate) fn tell_answers(&mut self, sessions: usize) -> Reader<Answered> {
+        let (writer, reader) = ring(sessions.next_power_of_two());
+        self.answers = Some(Answers::new(writer, sessions));
+        reader
+    }
+
+    /// The work that the machine has done since the start, apart from its calls.
+    #[inline]
+    fn work(&self) -> u64 {
+        let Outputs { reports, messages } = self.reports.made;
+        reports + messages + self.machine.machine().effort() / READS_PER_WORK
     }
 
     /// Applies the next record in place in the ring. First prefetches for the waiting records, if
@@ -156,6 +175,8 @@ impl<M: OrderMachine> Executor<M> {
         if self.is_tick {
             self.marker = marker_slice(&record.command);
             self.ticks.begin(record.stamp.index);
+        } else if may_take_steps(record.command.kind) {
+            self.answers.iter_mut().for_each(|answers| answers.begin(record));
         }
         let progress = self.machine.apply(record, &mut self.reports);
         self.records.pop().map(|_| progress)
@@ -165,7 +186,7 @@ impl<M: OrderMachine> Executor<M> {
     fn apply_records(&mut self) -> usize {
         let (mut calls, mut work, mut of_ticks) = (0, 0, 0);
         while work < WORK_PER_CYCLE && self.reports.fit_a_step() {
-            let before = self.reports.outputs();
+            let before = self.work();
             let progress = if self.paused {
                 self.machine.resume(&mut self.reports)
             } else if let Some(progress) = self.apply_next() {
@@ -174,7 +195,7 @@ impl<M: OrderMachine> Executor<M> {
                 break;
             };
             self.paused = progress == StepResult::Paused;
-            let cost = self.reports.outputs() - before + if self.paused { PAUSE_WORK } else { 1 };
+            let cost = self.work() - before + if self.paused { PAUSE_WORK } else { 1 };
             (calls, work) = (calls + 1, work + cost);
             if self.is_tick {
                 of_ticks += cost;
@@ -239,6 +260,9 @@ impl<M: OrderMachine> Agent for Executor<M> {
         let index = self.machine.applied();
         if index > self.applied.at().index {
             self.applied.raise(LogPosition { index, ..self.applied.at() });
+        }
+        if let Some(answers) = &mut self.answers {
+            answers.report(index, |session| self.machine.machine().owes_answer(session));
         }
         self.ticks.follow(index, self.reports.made);
         self.ticks.ask(self.machine.tick_at(), || self.reports.taken());

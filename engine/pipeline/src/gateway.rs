@@ -3,10 +3,10 @@
 //! Inputs -> outputs: the transport's reading half, `egress_to_gateway`,
 //! `authenticator_to_gateway`, leadership changes in a cluster (standing.rs) ->
 //! `gateway_to_sequencer`, `gateway_to_egress`, `gateway_to_authenticator`.
-//! Invariants: a connection is read only when all its frames would fit downstream, so input is
-//! never dropped; a connection is closed only after egress has released it; malformed input affects
-//! only its own connection; a throttled message uses up its sequence number and is logged as
-//! refused.
+//! Invariants: a frame is handled only when it fits downstream and in its connection's share
+//! (share.rs), and input is never dropped; a connection is closed only after egress has released
+//! it; malformed input affects only its own connection; a throttled message uses up its sequence
+//! number and is logged as refused.
 //! Limits: [`EVENTS_PER_CYCLE`], [`TURNS_PER_CYCLE`], [`READ_BYTES_MAX`] a read, [`HELD_BYTES`] of
 //! partial input a connection, `connections_max`. A few spare connections accept operators'
 //! sessions only, so a full venue can still be administered.
@@ -15,12 +15,17 @@
 mod admin;
 mod events;
 mod hear;
+mod holds;
+mod share;
 mod standing;
 #[cfg(test)]
 mod tests;
 mod timers;
+mod turns;
 mod verify;
 
+pub(crate) use share::Progress;
+pub use turns::{READ_BYTES_MAX, TURNS_PER_CYCLE};
 pub use verify::AuthenticatorRings;
 
 use crate::connection::{FromEgress, ToEgress};
@@ -28,25 +33,23 @@ use crate::counts::GatewayCounts;
 use crate::throttle::Throttle;
 use alloc::boxed::Box;
 use alloc::collections::VecDeque;
-use alloc::vec;
 use alloc::vec::Vec;
-use gavel_contract::{Agent, Ingress, IngressEvent, Now, Received, SessionPlan};
+use gavel_contract::{Agent, Ingress, IngressEvent, Now, SessionPlan};
 use gavel_link::{Flag, Reader, Writer};
 use gavel_replication::Standing;
 use gavel_types::limits::{GATEWAY_ROOM_MIN, SPARE_CONNECTIONS};
 use gavel_types::{BusinessRejectReason, Command, ConnId, DisconnectCause, Nanos, TerminationCode};
 use gavel_wire::acceptor::{Acceptor, Claim, Close, Limits, NO_ROOM, Verdict};
 use gavel_wire::client;
-use gavel_wire::frame::{self, MAX_CLIENT_FRAME_BYTES, PREAMBLE_BYTES};
+use gavel_wire::frame::{self, MAX_CLIENT_FRAME_BYTES};
 use gavel_wire::numbers::Numbers;
+use holds::Holds;
+use share::{SESSION_WEIGHT, Share, extra_weight};
 use standing::Place;
+use turns::{Input, LONG_READS_MAX, Turn};
 
 /// Most transport events taken in one duty cycle.
 pub const EVENTS_PER_CYCLE: usize = 64;
-/// Most connections read in one duty cycle.
-pub const TURNS_PER_CYCLE: usize = 16;
-/// Most bytes of one read.
-pub const READ_BYTES_MAX: usize = 64 << 10;
 /// Most buffered input per connection: a partial frame, or frames that arrived before the session
 /// was established.
 pub const HELD_BYTES: usize = 1_024;
@@ -54,8 +57,6 @@ pub const HELD_BYTES: usize = 1_024;
 const SPARE_LEFT_MIN: usize = SPARE_CONNECTIONS as usize / 2;
 
 const _: () = assert!(HELD_BYTES >= MAX_CLIENT_FRAME_BYTES);
-// The minimum ring space covers all buffered input, plus at least one newly read byte.
-const _: () = assert!(GATEWAY_ROOM_MIN * PREAMBLE_BYTES > HELD_BYTES);
 
 /// The gateway's links to other agents.
 #[derive(Debug)]
@@ -81,18 +82,24 @@ struct Conn {
     acceptor: Acceptor,
     held: Box<[u8; HELD_BYTES]>,
     held_used: usize,
+    /// In place of `held`: the rest of a long read, which the next turn goes on with.
+    unhandled: Option<Input>,
     /// The schema numbering last sent to egress.
     numbers: Numbers,
     /// The schema version in the client's Negotiate or Establish.
     version: u16,
     /// False under older rules, where a member of an earlier build could not read a memo.
     takes_memos: bool,
-    /// The connection is in the ready queue.
+    /// The connection is in one of the ready queues.
     is_queued: bool,
     /// The challenge has not been requested from the authenticator yet.
     is_unchallenged: bool,
     /// A claim that is still to be sent to the authenticator.
     claim: Option<Claim>,
+    /// Its input waits until the machine has answered its last request (holds.rs).
+    is_held: bool,
+    /// Sending has failed. The connection ends once its input is handled, which may hold cancels.
+    is_broken: bool,
     /// Why the connection ended; None while it is open.
     gone: Option<Close>,
     /// The end was reported to the log or egress; only the release is awaited.
@@ -105,15 +112,12 @@ struct Conn {
     is_dismissed: bool,
 }
 
-/// The result of serving a connection once.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Turn {
-    /// There may be more to do at once.
-    Again,
-    /// Nothing to do until the next event.
-    Rest,
-    /// Skipped, because the outgoing rings are too full.
-    PassedOver,
+impl Conn {
+    /// True while its next frame must wait for an answer.
+    #[inline]
+    fn is_waiting(&self) -> bool {
+        self.is_held || self.acceptor.is_waiting()
+    }
 }
 
 /// Reads clients.
@@ -127,13 +131,19 @@ pub struct Gateway<P> {
     /// Unused input buffers, for new connections.
     #[expect(clippy::vec_box, reason = "a buffer moves between here and its connection")]
     buffers: Vec<Box<[u8; HELD_BYTES]>>,
-    ready: VecDeque<u32>,
+    /// The connections that wait for a turn: those that are not busy, and those that are.
+    ready: [VecDeque<u32>; 2],
+    /// The last duty cycle had no turn for some of them.
+    is_passing_over: bool,
+    share: Share,
+    holds: Option<Holds>,
     /// The limit on ordinary connections, and how many are open.
     ordinary_max: u32,
     ordinary: u32,
     /// The number of connections ever opened.
     opened: u64,
-    scratch: Vec<u8>,
+    /// The buffers for reads that no connection keeps.
+    inputs: Vec<Input>,
     throttle: Throttle,
     counts: GatewayCounts,
     /// Slots from here on have never had a connection.
@@ -168,11 +178,14 @@ impl<P: Ingress> Gateway<P> {
             },
             conns: (0..connections).map(|_| None).collect(),
             buffers: (0..connections).map(|_| Box::new([0xA5; HELD_BYTES])).collect(),
-            ready: VecDeque::with_capacity(connections),
+            ready: [(); 2].map(|()| VecDeque::with_capacity(connections)),
+            is_passing_over: false,
+            share: Share::new(),
+            holds: None,
             ordinary_max: plan.connections_max,
             ordinary: 0,
             opened: 0,
-            scratch: vec![0xA5; READ_BYTES_MAX + HELD_BYTES],
+            inputs: Input::pool(),
             throttle: Throttle::new(plan),
             counts: GatewayCounts::default(),
             slots_used: 0,
@@ -183,6 +196,11 @@ impl<P: Ingress> Gateway<P> {
             #[cfg(feature = "mutate")]
             mutation: None,
         }
+    }
+
+    /// From now on the gateway takes no more than the executor can apply soon.
+    pub(crate) fn pace_by(&mut self, progress: Progress) {
+        self.share.progress = Some(progress);
     }
 
     /// Plants a bug, to test the simulator's checkers.
@@ -196,8 +214,9 @@ impl<P: Ingress> Gateway<P> {
     pub fn memory_bytes(&self) -> usize {
         self.conns.capacity() * (size_of::<Option<Conn>>() + HELD_BYTES)
             + self.buffers.capacity() * size_of::<usize>()
-            + self.ready.capacity() * size_of::<u32>()
-            + self.scratch.capacity()
+            + 2 * self.ready[0].capacity() * size_of::<u32>()
+            + (LONG_READS_MAX + 1) * READ_BYTES_MAX
+            + self.share.memory_bytes()
             + self.throttle.memory_bytes()
     }
 
@@ -217,7 +236,7 @@ impl<P: Ingress> Gateway<P> {
             && !conn.is_queued
         {
             conn.is_queued = true;
-            self.ready.push_back(id.0 as u32);
+            self.ready[0].push_back(id.0 as u32);
         }
     }
 
@@ -234,12 +253,15 @@ impl<P: Ingress> Gateway<P> {
             acceptor: new(id, self.limits, now),
             held,
             held_used: 0,
+            unhandled: None,
             numbers: Numbers::default(),
             version: 0,
             takes_memos: false,
             is_queued: false,
             is_unchallenged: self.limits.needs_credentials,
             claim: None,
+            is_held: false,
+            is_broken: false,
             gone: None,
             is_told: false,
             is_ordinary,
@@ -281,111 +303,15 @@ impl<P: Ingress> Gateway<P> {
         taken
     }
 
-    /// Serves the queued connections. Returns the number of frames handled.
-    fn take_turns(&mut self, now: Nanos) -> usize {
-        let turns = TURNS_PER_CYCLE.min(self.ready.len());
-        let (mut moved, mut passed_over) = (0, 0);
-        for _ in 0..turns {
-            let Some(at) = self.ready.pop_front() else { break };
-            let Some(mut conn) = self.conns[at as usize].take() else { continue };
-            let turn = if passed_over == 0 {
-                self.turn(&mut conn, now, &mut moved)
-            } else {
-                conn.acceptor.on_not_read(now);
-                Turn::PassedOver
-            };
-            passed_over += usize::from(turn == Turn::PassedOver);
-            conn.is_queued = turn != Turn::Rest;
-            self.conns[at as usize] = Some(conn);
-            if turn != Turn::Rest {
-                self.ready.push_back(at);
-            }
-        }
-        if passed_over < turns {
-            // Skipped connections go first next time. Otherwise one of two busy clients could take
-            // all the ring space whenever some is freed.
-            self.ready.rotate_right(passed_over);
-        }
-        moved
-    }
-
-    fn room(&self) -> usize {
-        self.links.commands.free().min(self.links.requests.free())
-    }
-
-    fn turn(&mut self, conn: &mut Conn, now: Nanos, moved: &mut usize) -> Turn {
-        if conn.is_told && !conn.is_dismissed {
-            return self.discard(conn);
-        }
-        let room = self.room();
-        if room < GATEWAY_ROOM_MIN {
-            conn.acceptor.on_not_read(now);
-            return Turn::PassedOver;
-        }
-        if conn.is_dismissed || (conn.gone.is_some() && !self.place.is_leading()) {
-            return self.dismiss(conn, now);
-        }
-        if let Some(close) = conn.gone {
-            return self.tell(conn, close);
-        }
-        if !self.ask_authenticator(conn) {
-            conn.acceptor.on_not_read(now);
-            return Turn::Again;
-        }
-        if conn.acceptor.is_waiting() {
-            return Turn::Rest;
-        }
-        if self.intake_stopped {
-            conn.acceptor.on_not_read(now);
-            return Turn::Again;
-        }
-        self.read(conn, now, room, moved)
-    }
-
-    fn read(&mut self, conn: &mut Conn, now: Nanos, room: usize, moved: &mut usize) -> Turn {
-        let held = conn.held_used;
-        self.scratch[..held].copy_from_slice(&conn.held[..held]);
-        // Limit the read so that its frames fit in the rings: a frame is at least a header
-        // (preamble) long and needs at most one slot. Before a session is established, the input
-        // must fit in `held`.
-        let most = match conn.acceptor.slot() {
-            Some(_) => (room * PREAMBLE_BYTES).min(READ_BYTES_MAX),
-            None => HELD_BYTES,
-        };
-        let mut scratch = core::mem::take(&mut self.scratch);
-        // Skip the read if the buffered input already reaches the limit; that is handled first.
-        let received =
-            (held < most).then(|| self.port.recv(conn.acceptor.conn(), &mut scratch[held..most]));
-        let bytes = match received {
-            Some(Received::Bytes(bytes)) => bytes,
-            _ => 0,
-        };
-        self.counts.received_bytes += bytes as u64;
-        let used = self.frames(conn, now, &scratch[..held + bytes], moved);
-        let left = &scratch[used..held + bytes];
-        if conn.gone.is_none() {
-            conn.held[..left.len()].copy_from_slice(left);
-            conn.held_used = left.len();
-        }
-        self.scratch = scratch;
-        if received == Some(Received::Closed) {
-            let close = Close::of(TerminationCode::Finished, DisconnectCause::PeerClosed);
-            conn.gone.get_or_insert(close);
-        }
-        match received {
-            Some(Received::Empty) if conn.gone.is_none() => Turn::Rest,
-            _ => Turn::Again,
-        }
-    }
-
-    /// Handles the whole frames in `bytes`; returns how many bytes they take.
+    /// Handles the whole frames in `bytes` while the turn lasts; returns how many bytes they take.
     fn frames(&mut self, conn: &mut Conn, now: Nanos, bytes: &[u8], moved: &mut usize) -> usize {
         let mut used = 0;
-        while conn.gone.is_none() && !conn.acceptor.is_waiting() {
+        while conn.gone.is_none() && !conn.is_waiting() && !self.share.is_turn_over() {
             let message = match frame::split(&bytes[used..]) {
                 Ok(None) => break,
                 Ok(Some(frame)) => {
                     used += frame.whole_bytes;
+                    self.share.spend(1);
                     if self.serves(conn)
                         && conn.acceptor.on_order(
                             now,
@@ -398,7 +324,10 @@ impl<P: Ingress> Gateway<P> {
                         continue;
                     }
                     match self.hear(conn, &frame) {
-                        None if self.hear_ack_rule(conn, &frame) => continue,
+                        None if self.hear_ack_rule(conn, &frame) => {
+                            *moved += 1;
+                            continue;
+                        }
                         message => message,
                     }
                 }
@@ -427,8 +356,16 @@ impl<P: Ingress> Gateway<P> {
             Self::turn_away(conn);
             return;
         }
+        self.share.spend(match &verdict {
+            Verdict::Log(command) => extra_weight(command),
+            Verdict::Nothing | Verdict::Close(_) => 0,
+            _ => SESSION_WEIGHT,
+        });
         match verdict {
-            Verdict::Log(command) => self.admit(now, command),
+            Verdict::Log(command) => {
+                self.hold(conn, &command);
+                self.admit(now, command);
+            }
             Verdict::Verify(claim) => {
                 conn.claim = Some(claim);
                 self.ask_authenticator(conn);
@@ -478,6 +415,7 @@ impl<P: Ingress> Agent for Gateway<P> {
 
     fn duty_cycle(&mut self, now: Now) -> usize {
         let events = self.take_events() + self.take_answers();
+        self.end_holds(now.mono);
         self.follow_standing(now.mono);
         self.follow_intake(now.mono);
         self.is_stopping |= self.links.stop.is_set();

@@ -20,7 +20,7 @@ use crate::calendar::Calendar;
 use crate::counts::Occupancy;
 use alloc::boxed::Box;
 use gavel_contract::{Agent, ClusterTiming, Now, TradingHours};
-use gavel_link::{LogPosition, Reader, Writer};
+use gavel_link::{Counter, CounterWriter, LogPosition, Reader, Writer, counter};
 use gavel_session::NEVER;
 use gavel_types::{Command, Index, LogRecord, Nanos, Stamp, Term};
 use member::Member;
@@ -78,6 +78,8 @@ pub struct Sequencer {
     member: Option<Box<Member>>,
     /// Entries taken from the gateway's ring.
     taken: u64,
+    /// For the gateway: `taken`, and the index of the last record that the executor was given.
+    published: [(CounterWriter, Counter); 2],
 }
 
 impl Sequencer {
@@ -97,6 +99,7 @@ impl Sequencer {
             calendar_at,
             member: None,
             taken: 0,
+            published: [counter(), counter()],
             steps: StepGuard::default(),
         }
     }
@@ -154,6 +157,11 @@ impl Sequencer {
         (Index(self.end.next.0 - 1), self.taken)
     }
 
+    /// The entries that were taken from the gateway's ring, and the index of [`Self::given`].
+    pub(crate) fn counters(&self) -> [Counter; 2] {
+        self.published.each_ref().map(|(_, reader)| reader.clone())
+    }
+
     /// Occupancy of the rings to the journal and to the executor.
     #[must_use]
     pub fn occupancy(&self) -> [Occupancy; 2] {
@@ -189,6 +197,29 @@ impl Sequencer {
     /// Phase changes due by the log's last timestamp are already logged, perhaps by another leader.
     fn follow_calendar(&mut self) {
         self.calendar_at = self.calendar.go_on(self.end.time);
+    }
+
+    /// Runs one duty cycle of a single node.
+    fn stamp_alone(&mut self) -> usize {
+        let mut stamped = 0;
+        while stamped < COMMANDS_PER_CYCLE && self.has_room() {
+            // Two separate `append` calls: merging them would copy a client's command twice more.
+            if let Some(command) = self.next_own() {
+                self.append(command);
+            } else if let Some(command) = self.pop_gateway() {
+                self.append(command);
+            } else {
+                break;
+            }
+            stamped += 1;
+        }
+        if self.has_room()
+            && let Some(tick) = self.take_tick()
+        {
+            self.append(tick);
+            stamped += 1;
+        }
+        stamped
     }
 
     /// Runs one duty cycle of a cluster member.
@@ -253,28 +284,13 @@ impl Agent for Sequencer {
             self.time = self.end.time;
         }
         self.look_at_clocks(now);
-        if self.member.is_some() {
-            return self.take_part();
+        let work = if self.member.is_some() { self.take_part() } else { self.stamp_alone() };
+        if self.taken != self.published[0].0.at() {
+            let given = self.given().0;
+            self.published[1].0.raise(given);
+            self.published[0].0.raise(self.taken);
         }
-        let mut stamped = 0;
-        while stamped < COMMANDS_PER_CYCLE && self.has_room() {
-            // Two separate `append` calls: merging them would copy a client's command twice more.
-            if let Some(command) = self.next_own() {
-                self.append(command);
-            } else if let Some(command) = self.pop_gateway() {
-                self.append(command);
-            } else {
-                break;
-            }
-            stamped += 1;
-        }
-        if self.has_room()
-            && let Some(tick) = self.take_tick()
-        {
-            self.append(tick);
-            stamped += 1;
-        }
-        stamped
+        work
     }
 }
 

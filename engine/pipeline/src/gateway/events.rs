@@ -46,15 +46,16 @@ impl<P: Ingress> Gateway<P> {
                     }
                     self.queue(id);
                 }
-                FromEgress::Stuck { conn, broken } => {
-                    self.counts.slow_readers += u64::from(!broken);
-                    let code = TerminationCode::SlowReader;
-                    let cause = if broken {
-                        DisconnectCause::PeerClosed
-                    } else {
-                        DisconnectCause::SlowReader
-                    };
-                    self.lose(conn, Close::of(code, cause));
+                FromEgress::Stuck { conn: id, broken: true } => {
+                    self.conn(id).into_iter().for_each(|conn| conn.is_broken = true);
+                    self.queue(id);
+                }
+                FromEgress::Stuck { conn, broken: false } => {
+                    self.counts.slow_readers += 1;
+                    self.lose(
+                        conn,
+                        Close::of(TerminationCode::SlowReader, DisconnectCause::SlowReader),
+                    );
                 }
                 FromEgress::Released { conn } => self.release(conn),
             }
@@ -101,7 +102,7 @@ impl<P: Ingress> Gateway<P> {
     /// read its Terminate.
     pub(super) fn discard(&mut self, conn: &Conn) -> Turn {
         let is_slow = conn.gone.is_some_and(|close| close.cause == DisconnectCause::SlowReader);
-        match is_slow.then(|| self.port.recv(conn.acceptor.conn(), &mut self.scratch)) {
+        match is_slow.then(|| self.port.recv(conn.acceptor.conn(), &mut self.inputs[0].bytes)) {
             Some(Received::Bytes(_)) => Turn::Again,
             _ => Turn::Rest,
         }
@@ -112,9 +113,10 @@ impl<P: Ingress> Gateway<P> {
         let conn = self.conns[at].take().expect("egress releases a connection once");
         assert!(conn.is_told, "egress lets go of what the gateway has closed");
         if conn.is_queued {
-            self.ready.retain(|queued| *queued as usize != at);
+            self.ready.iter_mut().for_each(|queue| queue.retain(|queued| *queued as usize != at));
         }
         self.buffers.push(conn.held);
+        self.inputs.extend(conn.unhandled);
         self.ordinary -= u32::from(conn.is_ordinary);
         self.port.release(id);
     }

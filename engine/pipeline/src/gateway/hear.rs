@@ -22,8 +22,7 @@ impl<P: Ingress> Gateway<P> {
             conn.acceptor.set_version(frame.version);
         }
         if opens && numbers != conn.numbers {
-            // This message takes a second ring slot. One is reserved per frame header's worth of
-            // input, and the message is longer than two headers.
+            // This message takes a second ring slot.
             conn.numbers = numbers;
             self.links.requests.push(ToEgress::Reads { conn: conn.acceptor.conn(), numbers });
         }

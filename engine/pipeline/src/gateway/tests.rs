@@ -2,8 +2,11 @@
 
 use super::*;
 use crate::testing::Net;
-use gavel_link::{flag, ring};
-use gavel_types::{MarketDataQuery, MdReqId, SeqNo, SessionSlot, SymbolId};
+use gavel_link::{CounterWriter, LogPosition, WatermarkWriter, counter, flag, ring, watermark};
+use gavel_types::{
+    Account, ClOrdId, CommandKind, Index, MarketDataQuery, MassAction, MassActionScope,
+    MassActionType, MdReqId, SeqNo, SessionSlot, SymbolId,
+};
 use gavel_wire::client::{LastReport, encode_market_data};
 
 struct Bench {
@@ -12,12 +15,45 @@ struct Bench {
     commands: Reader<Command>,
     events: Writer<FromEgress>,
     _requests: Reader<ToEgress>,
+    /// For a gateway that is paced: `taken`, `given` and `worked`, and `applied`.
+    progress: Option<([CounterWriter; 3], WatermarkWriter)>,
+    now: Nanos,
 }
 
 impl Bench {
     fn new() -> Self {
-        let (to_sequencer, commands) = ring(256);
-        let (to_egress, requests) = ring(256);
+        Self::with_rings(256)
+    }
+
+    /// A gateway that follows the progress of [`Bench::round`].
+    fn paced() -> Self {
+        let mut bench = Self::with_rings(8_192);
+        let [taken, given, worked] = [(); 3].map(|()| counter());
+        let applied = watermark(LogPosition::default());
+        bench.gateway.pace_by(Progress {
+            taken: taken.1,
+            given: given.1,
+            applied: applied.1,
+            worked: worked.1,
+        });
+        Self { progress: Some(([taken.0, given.0, worked.0], applied.0)), ..bench }
+    }
+
+    /// Runs the gateway once, and applies what it has taken, each command at the cost of `work`.
+    fn round(&mut self, work: u64) -> Vec<Command> {
+        self.turn();
+        let commands: Vec<_> = core::iter::from_fn(|| self.commands.pop()).collect();
+        if let Some(([taken, given, worked], applied)) = &mut self.progress {
+            [&mut *taken, given].into_iter().for_each(|it| it.add(commands.len() as u64));
+            worked.add(work * commands.len() as u64);
+            applied.raise(LogPosition { generation: 0, index: Index(taken.at()) });
+        }
+        commands
+    }
+
+    fn with_rings(slots: usize) -> Self {
+        let (to_sequencer, commands) = ring(slots);
+        let (to_egress, requests) = ring(slots);
         let (events, from_egress) = ring(16);
         let links = GatewayLinks {
             commands: to_sequencer,
@@ -29,24 +65,23 @@ impl Bench {
             standing: None,
         };
         let net = Net::default();
-        let gateway = Gateway::new(&crate::testing::plan().session, links, net.clone());
-        Self { gateway, net, commands, events, _requests: requests }
+        let plan = SessionPlan { connections_max: 64, ..crate::testing::plan().session };
+        let gateway = Gateway::new(&plan, links, net.clone());
+        Self { gateway, net, commands, events, _requests: requests, progress: None, now: Nanos(1) }
     }
 
     fn turn(&mut self) {
-        self.gateway.duty_cycle(Now { mono: Nanos(1), utc: Nanos(1) });
+        self.gateway.duty_cycle(Now { mono: self.now, utc: self.now });
     }
 
     /// A client with an established session, in this slot. That of slot 0 may send memos.
     fn client(&mut self, slot: u32) -> ConnId {
         let conn = self.net.connect(slot);
         self.net.negotiate(conn, slot.into());
-        self.turn();
-        self.commands.pop().expect("Negotiate is in the log");
+        assert_eq!(self.round(1).len(), 1, "Negotiate is in the log");
         self.events.push(FromEgress::Negotiated { conn, accepted: true });
         self.net.establish(conn, slot.into(), 1, LastReport::default());
-        self.turn();
-        self.commands.pop().expect("Establish is in the log");
+        assert_eq!(self.round(1).len(), 1, "Establish is in the log");
         self.events.push(FromEgress::Established {
             conn,
             slot: SessionSlot(slot),
@@ -104,4 +139,105 @@ fn a_memo_is_logged_as_refused_unless_the_rules_and_the_client_have_memos() {
     assert_eq!(logged[0], Command::memo(SessionSlot(0), SeqNo(1), &memo));
     let Ok(gavel_types::Body::Rejected(why)) = logged[1].parse() else { panic!("{logged:?}") };
     assert_eq!((why.ref_template, why.reason), (108, BusinessRejectReason::UnsupportedMessageType));
+}
+
+/// The commands that the executor had been given, and had not applied, when the quiet client's
+/// arrived. The loud client sends this frame without end, and each costs the executor `work`.
+fn ahead_of_quiet(work: u64, frame: impl Fn(&mut [u8]) -> usize) -> usize {
+    let mut bench = Bench::paced();
+    let (loud, quiet) = (bench.client(0), bench.client(1));
+    (0..20_000).for_each(|_| bench.net.say(loud, &frame));
+    (0..10).for_each(|_| _ = bench.round(work));
+    bench.ask(quiet);
+    // The network names the flood's frames one by one, before the quiet client's.
+    bench.gateway.queue(quiet);
+    let taken = bench.round(work);
+    assert!(taken.iter().any(|it| it.session == SessionSlot(1)), "it has its turn at once");
+    taken.len() - 1
+}
+
+fn depth(depth: u8) -> impl Fn(&mut [u8]) -> usize {
+    let (md_req_id, symbol) = (MdReqId(1), SymbolId(1));
+    move |out| {
+        encode_market_data(&MarketDataQuery { md_req_id, symbol, depth, reserved: [0; 3] }, out)
+    }
+}
+
+#[test]
+fn a_quiet_client_waits_for_less_than_a_cycles_work_whatever_the_flood_costs() {
+    for (work, frame) in [(2, depth(1)), (33, depth(64)), (500, depth(1))] {
+        let ahead = ahead_of_quiet(work, frame) as u64;
+        assert!(ahead > 0 && ahead * work <= crate::WORK_PER_CYCLE, "{ahead} of {work}");
+    }
+}
+
+#[test]
+fn a_busy_client_alone_has_the_whole_quantum_and_loses_no_frame() {
+    let mut bench = Bench::paced();
+    let loud = bench.client(0);
+    bench.now.0 += 2_000_000_000;
+    (0..20 * share::QUANTUM_MAX).for_each(|_| bench.ask(loud));
+    let taken: Vec<_> = (0..20).flat_map(|_| bench.round(2)).map(|it| it.client_seq.0).collect();
+    assert!(taken.into_iter().eq(1..=20 * share::QUANTUM_MAX as u64));
+}
+
+#[test]
+fn little_is_taken_while_the_executor_applies_nothing() {
+    let mut bench = Bench::paced();
+    let loud = bench.client(0);
+    (0..5_000).for_each(|_| bench.ask(loud));
+    (0..50).for_each(|_| bench.turn());
+    assert!((1..=3 * share::QUANTUM_MAX / 2).contains(&bench.commands.waiting()));
+}
+
+#[test]
+fn more_busy_clients_than_buffers_are_all_served_in_full() {
+    let (mut bench, clients) = (Bench::paced(), 2 * LONG_READS_MAX as u32);
+    let conns: Vec<_> = (0..clients).map(|slot| bench.client(slot)).collect();
+    conns.iter().for_each(|conn| (0..500).for_each(|_| bench.ask(*conn)));
+    let mut next = vec![1; conns.len()];
+    for command in (0..500).flat_map(|_| bench.round(2)) {
+        assert_eq!(command.client_seq.0, next[command.session.0 as usize]);
+        next[command.session.0 as usize] += 1;
+    }
+    assert_eq!((next, bench.gateway.inputs.len()), (vec![501; conns.len()], LONG_READS_MAX + 1));
+}
+
+#[test]
+fn what_a_client_sent_before_its_connection_broke_is_logged_before_the_disconnect() {
+    let mut bench = Bench::paced();
+    let conn = bench.client(0);
+    (0..1_000).for_each(|_| bench.ask(conn));
+    bench.events.push(FromEgress::Stuck { conn, broken: true });
+    let taken: Vec<_> = (0..20).flat_map(|_| bench.round(2)).collect();
+    assert_eq!((taken.len(), taken[1_000].kind), (1_001, CommandKind::Disconnect.code()));
+}
+
+#[test]
+fn a_request_does_not_overtake_its_clients_mass_cancel() {
+    let (mut bench, (mut answered, answers)) = (Bench::paced(), ring(4));
+    bench.gateway.hold_for(answers, 4);
+    let (conn, other) = (bench.client(0), bench.client(1));
+    let cancel = MassAction {
+        cl_ord_id: ClOrdId(1),
+        symbol: SymbolId(1),
+        account: Account(0),
+        action: MassActionType::CancelOrders,
+        scope: MassActionScope::Security,
+        side: 0,
+        reserved: [0; 5],
+    };
+    bench.net.say(conn, |out| client::encode_mass_action(&cancel, out));
+    bench.ask(conn);
+    assert_eq!(bench.round(2).len(), 1);
+    bench.ask(other);
+    answered.push((SessionSlot(0), SeqNo(7)));
+    assert_eq!(bench.round(2).len(), 1, "others go on");
+    bench.events.push(FromEgress::Stuck { conn: other, broken: false });
+    bench.round(2);
+    // Longer than the keep-alive allows.
+    bench.now.0 += 600_000_000_000;
+    assert_eq!((0..20).flat_map(|_| bench.round(2)).count(), 0);
+    answered.push((SessionSlot(0), SeqNo(1)));
+    assert_eq!(bench.round(2)[0].kind, CommandKind::MarketData.code());
 }

@@ -4,8 +4,8 @@
 use core::cell::RefCell;
 use gavel_contract::{BadState, Machine, OrderMachine, Outbox, StateSink, StateSource, StepResult};
 use gavel_types::{
-    Body, CancelReason, ClOrdId, ExecId, ExecNew, Index, LogRecord, Nanos, OrdStatus, OrderId, OrderState,
-    Price, Qty, Regime, Report, SessionSlot, Side, Stamp, SymbolId,
+    Body, CancelReason, ClOrdId, ExecId, ExecNew, Index, LogRecord, Nanos, OrdStatus, OrderId,
+    OrderState, Price, Qty, Regime, Report, SessionSlot, Side, Stamp, SymbolId,
 };
 use xxhash_rust::xxh3::Xxh3Default;
 

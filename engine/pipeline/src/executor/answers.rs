@@ -1,0 +1,56 @@
+//! Tells the gateway when a request that may take many records has been answered.
+//!
+//! A client's mass cancel is finished before its next request, so the gateway holds that one back.
+//!
+//! Inputs -> outputs: such requests, as they are applied -> their session and number, once the
+//! machine owes the session no answer. That includes refused requests and duplicates.
+//! Limits: one request for each session; a later one replaces it.
+
+use alloc::vec::Vec;
+use gavel_link::Writer;
+use gavel_types::{CommandKind, Index, LogRecord, SeqNo, SessionSlot};
+
+/// A session, and the number of its request.
+pub(crate) type Answered = (SessionSlot, SeqNo);
+
+/// True for a kind of request whose work may go on in later Ticks.
+#[inline]
+pub(crate) fn may_take_steps(kind: u8) -> bool {
+    const KINDS: [u8; 3] =
+        [CommandKind::MassAction.code(), CommandKind::Kill.code(), CommandKind::SetPhase.code()];
+    KINDS.contains(&kind)
+}
+
+#[derive(Debug)]
+pub(super) struct Answers {
+    ring: Writer<Answered>,
+    /// The requests that are not reported yet, each with its record.
+    open: Vec<(Answered, Index)>,
+}
+
+impl Answers {
+    pub(super) fn new(ring: Writer<Answered>, sessions: usize) -> Self {
+        Self { ring, open: Vec::with_capacity(sessions) }
+    }
+
+    /// Notes that the executor begins such a request.
+    #[cold]
+    pub(super) fn begin(&mut self, LogRecord { stamp, command }: &LogRecord) {
+        if (command.session.0 as usize) < self.open.capacity() {
+            self.open.retain(|((session, _), _)| *session != command.session);
+            self.open.push(((command.session, command.client_seq), stamp.index));
+        }
+    }
+
+    /// Reports the requests that are answered, as far as the ring has room.
+    #[inline]
+    pub(super) fn report(&mut self, applied: Index, owes_answer: impl Fn(SessionSlot) -> bool) {
+        self.open.retain(|(request, index)| {
+            let is_told = *index <= applied && !owes_answer(request.0) && self.ring.has_room(1);
+            if is_told {
+                self.ring.push(*request);
+            }
+            !is_told
+        });
+    }
+}

@@ -1,0 +1,52 @@
+//! Holds a connection's input back while the machine works on its mass cancel, kill switch or phase
+//! change. A client may rely on such a request being finished before its next one.
+//!
+//! Invariants: a hold waits for the executor, not for the disk. The client's keep-alive does not
+//! run meanwhile.
+//! Not here: when a request counts as answered (executor/answers.rs).
+
+use super::{Conn, Gateway};
+use crate::executor::{Answered, may_take_steps};
+use alloc::vec;
+use alloc::vec::Vec;
+use gavel_contract::Ingress;
+use gavel_link::Reader;
+use gavel_types::{Command, ConnId, Nanos, SeqNo};
+
+#[derive(Debug)]
+pub(super) struct Holds {
+    answers: Reader<Answered>,
+    /// By session slot: the request that is awaited, and the connection that it holds.
+    awaited: Vec<Option<(SeqNo, ConnId)>>,
+}
+
+impl<P: Ingress> Gateway<P> {
+    /// From now on such requests hold their connection until `answers` names them.
+    pub(crate) fn hold_for(&mut self, answers: Reader<Answered>, sessions: usize) {
+        self.holds = Some(Holds { answers, awaited: vec![None; sessions] });
+    }
+
+    /// Holds the connection if its command needs that.
+    pub(super) fn hold(&mut self, conn: &mut Conn, command: &Command) {
+        if let Some(holds) = self.holds.as_mut().filter(|_| may_take_steps(command.kind)) {
+            let request = (command.client_seq, conn.acceptor.conn());
+            (holds.awaited[command.session.0 as usize], conn.is_held) = (Some(request), true);
+        }
+    }
+
+    /// Lets the connections go on whose request is answered.
+    pub(super) fn end_holds(&mut self, now: Nanos) {
+        while let Some(holds) = &mut self.holds
+            && let Some((session, number)) = holds.answers.pop()
+        {
+            let awaited = holds.awaited.get_mut(session.0 as usize);
+            if let Some((_, id)) = awaited.and_then(|it| it.take_if(|it| it.0 == number))
+                && let Some(conn) = self.conn(id)
+            {
+                conn.is_held = false;
+                conn.acceptor.on_not_read(now);
+                self.queue(id);
+            }
+        }
+    }
+}

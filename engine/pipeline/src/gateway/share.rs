@@ -1,0 +1,191 @@
+//! How much the gateway may take from its clients, and from each of them.
+//!
+//! The log fixes the order of commands, so a quiet client waits for all that was taken before its
+//! order. The gateway therefore takes only about as much as the executor applies in one duty cycle
+//! (the *quantum*), and leaves the rest of a flood in its sender's socket.
+//!
+//! Inputs -> outputs: the weight of each frame, the progress of sequencer and executor -> the
+//! weight that a duty cycle and a connection's turn may take.
+//! Invariants: nothing is taken while one and a half quanta are not applied yet. The quantum
+//! follows the work that commands really caused, since an order's weight does not show its trades.
+//! Limits: [`QUANTUM_MAX`].
+//! Not here: whose turn it is (turns.rs); refusing a message (throttle.rs).
+
+use crate::executor::WORK_PER_CYCLE;
+use alloc::collections::VecDeque;
+use gavel_link::{Counter, Watermark};
+use gavel_types::{Body, Command, ConnId, InstrumentQuery, Nanos};
+
+/// The quantum while commands are cheap. A plain order weighs 1.
+pub(super) const QUANTUM_MAX: usize = 256;
+/// The weight of a logon, a retransmission or a change of a setting, beyond that of its frame.
+pub(super) const SESSION_WEIGHT: usize = 15;
+/// The weight of a request that may end many orders, beyond that of its frame.
+const MASS_WEIGHT: usize = 63;
+/// The levels a side of a depth query that weigh as much as an order.
+const LEVELS_PER_WEIGHT: usize = 8;
+/// The first turn of a connection takes this part of the quantum at most.
+const FIRST_TURNS_PER_QUANTUM: usize = 8;
+/// A connection has the whole quantum once no other has been heard for this long (ns).
+const ALONE_NS: u64 = 1_000_000_000;
+
+/// How far sequencer and executor have come.
+#[derive(Debug)]
+pub(crate) struct Progress {
+    /// The entries that the sequencer has taken from the gateway's ring.
+    pub(crate) taken: Counter,
+    /// The index of the last record that it has given to the executor. Raised before `taken`.
+    pub(crate) given: Counter,
+    pub(crate) applied: Watermark,
+    /// The executor's work, apart from Ticks.
+    pub(crate) worked: Counter,
+}
+
+/// What one duty cycle has taken.
+#[derive(Clone, Copy, Debug)]
+struct Batch {
+    weight: usize,
+    /// The entries that the gateway had pushed at its end.
+    pushed: u64,
+    /// Once the sequencer has taken those: an index at or behind their last record.
+    last: Option<u64>,
+}
+
+#[derive(Debug)]
+pub(super) struct Share {
+    /// Without it, only the rings bound what is not applied yet.
+    pub(super) progress: Option<Progress>,
+    /// The batches that are not applied yet, oldest first, and their weight.
+    batches: VecDeque<Batch>,
+    unapplied: usize,
+    quantum: usize,
+    /// The executor's work when the last batch was applied.
+    worked: u64,
+    /// The weight that this duty cycle may take, and has taken.
+    budget: usize,
+    spent: usize,
+    /// The value of `spent` that ends the current turn.
+    turn_end: usize,
+    /// The connection that was heard last, and until when it counts as one of several.
+    speaker: (ConnId, Nanos),
+}
+
+impl Share {
+    pub(super) fn new() -> Self {
+        Self {
+            progress: None,
+            batches: VecDeque::with_capacity(2 * QUANTUM_MAX),
+            unapplied: 0,
+            quantum: QUANTUM_MAX,
+            worked: 0,
+            budget: 0,
+            spent: 0,
+            turn_end: 0,
+            speaker: (ConnId::NONE, Nanos(0)),
+        }
+    }
+
+    pub(super) fn memory_bytes(&self) -> usize {
+        self.batches.capacity() * size_of::<Batch>()
+    }
+
+    /// Begins a duty cycle. A node that does not lead logs nothing, so it waits for no executor.
+    pub(super) fn begin_cycle(&mut self, is_leading: bool) {
+        if !is_leading {
+            self.batches.clear();
+            self.unapplied = 0;
+        } else if !self.batches.is_empty() {
+            self.retire();
+        }
+        let room = (self.quantum + self.quantum / 2).saturating_sub(self.unapplied);
+        (self.budget, self.spent) = (room.min(self.quantum), 0);
+    }
+
+    /// Forgets the batches that are applied, and fits the quantum to the work that they caused.
+    fn retire(&mut self) {
+        let Some(progress) = &self.progress else { return };
+        let (taken, given) = (progress.taken.read(), progress.given.read());
+        let unplaced = self.batches.iter_mut().rev().take_while(|batch| batch.last.is_none());
+        unplaced.filter(|batch| batch.pushed <= taken).for_each(|batch| batch.last = Some(given));
+        let (applied, mut weight) = (progress.applied.read().index.0, 0);
+        while let Some(batch) = self.batches.front()
+            && batch.last.is_some_and(|last| last <= applied)
+        {
+            weight += batch.weight;
+            self.batches.pop_front();
+        }
+        if weight == 0 {
+            return;
+        }
+        self.unapplied -= weight;
+        let worked = progress.worked.read();
+        let work = worked - core::mem::replace(&mut self.worked, worked);
+        let fitting = (weight as u64 * WORK_PER_CYCLE / work.max(1)) as usize;
+        // It rises slowly, because a cheap batch may lie between two costly ones.
+        let highest = (self.quantum + self.quantum / 4 + 1).min(QUANTUM_MAX);
+        let lowest = if work > WORK_PER_CYCLE { 1 } else { self.quantum };
+        self.quantum = fitting.clamp(lowest, highest);
+    }
+
+    /// Ends a duty cycle, after which the gateway has pushed so many entries in all.
+    pub(super) fn end_cycle(&mut self, pushed: u64) {
+        if self.spent > 0 && self.progress.is_some() {
+            self.batches.push_back(Batch { weight: self.spent, pushed, last: None });
+            self.unapplied += self.spent;
+        }
+    }
+
+    /// Lets busy connections take at least one frame, whatever the others have taken in this cycle.
+    pub(super) fn reserve_for_busy(&mut self) {
+        if self.budget > 0 {
+            self.budget = self.budget.max(self.spent + 1);
+        }
+    }
+
+    /// Begins a turn that may take `frames_max` frames. False if the cycle's budget is spent.
+    pub(super) fn begin_turn(&mut self, is_busy: bool, frames_max: usize, now: Nanos) -> bool {
+        let parts = match is_busy {
+            true => 1 + usize::from(now < self.speaker.1),
+            false => FIRST_TURNS_PER_QUANTUM,
+        };
+        let most = self.quantum.div_ceil(parts).min(frames_max);
+        self.turn_end = self.budget.min(self.spent + most);
+        !self.is_turn_over()
+    }
+
+    #[inline]
+    pub(super) fn is_turn_over(&self) -> bool {
+        self.spent >= self.turn_end
+    }
+
+    #[inline]
+    pub(super) fn spend(&mut self, weight: usize) {
+        self.spent += weight;
+    }
+
+    /// Notes that a connection has sent a command.
+    pub(super) fn hear(&mut self, conn: ConnId, now: Nanos) {
+        if conn != self.speaker.0 {
+            self.speaker = (conn, Nanos(now.0 + ALONE_NS));
+        }
+    }
+}
+
+/// What a command weighs beyond its frame.
+pub(super) fn extra_weight(command: &Command) -> usize {
+    match command.parse() {
+        Ok(Body::MarketData(query)) => match InstrumentQuery::of(query) {
+            Some(InstrumentQuery { symbol: None, .. }) => 2 * QUANTUM_MAX,
+            _ => usize::from(query.depth) / LEVELS_PER_WEIGHT,
+        },
+        Ok(Body::MassAction(_) | Body::Kill(_) | Body::SetPhase(_)) => MASS_WEIGHT,
+        Ok(
+            Body::Negotiate(_)
+            | Body::Establish(_)
+            | Body::DefineSymbol(_)
+            | Body::SetBands(_)
+            | Body::SetRisk(_),
+        ) => SESSION_WEIGHT,
+        _ => 0,
+    }
+}
