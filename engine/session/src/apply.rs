@@ -49,7 +49,7 @@ impl<M: OrderMachine> Machine for Sessioned<M> {
         self.save_sessions(out);
         self.machine.save(out);
         if self.has_feed() {
-            self.feed.save(out);
+            self.feed.save(self.feed_works_in_steps(), out);
         }
     }
 
@@ -57,7 +57,7 @@ impl<M: OrderMachine> Machine for Sessioned<M> {
         self.restore_sessions(from)?;
         self.machine.restore(from)?;
         if self.has_feed() {
-            self.feed.restore(from)?;
+            self.feed.restore(self.feed_works_in_steps(), from)?;
         }
         self.take_shares();
         self.check_machine()

@@ -5,6 +5,7 @@
 //! record --> the machine --> staged reports --> the caller's outbox
 //!                       \--> staged events ---> publisher.rs --> numbered messages
 //!            then tasks.rs: sessions, instruments, imbalances -/
+//!                 walks.rs: whole books, in steps ----------/
 //! ```
 //!
 //! Inputs -> outputs: Feed records, the book's events -> [`FeedMessage`]s.
@@ -13,10 +14,12 @@
 //! Limits: [`FEED_BURST`] messages a call.
 //! Not here: waiting for the commit, and sending (gavel-pipeline).
 
+mod crosses;
 mod publisher;
 mod snapshot;
 mod state;
 mod tasks;
+mod walks;
 
 pub(crate) use publisher::Publisher;
 
@@ -26,8 +29,8 @@ use alloc::vec::Vec;
 use gavel_contract::{EVENTS_PER_REPORT, OrderMachine, Outbox, StepResult};
 use gavel_types::limits::{BURST, FEED_BURST};
 use gavel_types::{
-    Account, Event, EventKind, FeedCommand, FeedMessage, FeedSession, Index, LogRecord, Nanos,
-    Report, ReportKind, Stamp, SymbolId,
+    Account, CommandKind, Event, EventKind, FeedCommand, FeedMessage, FeedSession, Index,
+    LogRecord, Nanos, Report, ReportKind, RulesVersion, Stamp, SymbolId,
 };
 use publisher::Sink;
 
@@ -35,8 +38,9 @@ use publisher::Sink;
 const STAGED_REPORTS: usize = 2 * BURST;
 const STAGED_EVENTS: usize = STAGED_REPORTS * EVENTS_PER_REPORT;
 
-// An event makes two messages at most, and the session layer adds a few events of its own.
-const _: () = assert!(2 * (STAGED_EVENTS + BURST) + tasks::MESSAGES_PER_CALL <= FEED_BURST);
+// An event makes three messages at most on average: an announcement or a cross that makes more has
+// other events that make none. The session layer adds a few events of its own.
+const _: () = assert!(3 * (STAGED_EVENTS + BURST) + tasks::MESSAGES_PER_CALL <= FEED_BURST);
 
 /// Where the feed stands.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -110,6 +114,11 @@ impl<M: OrderMachine> Sessioned<M> {
         M::HAS_VENUE && self.has_register()
     }
 
+    /// True if the feed leaves long work to later Ticks, and so has such work in its state.
+    pub(crate) fn feed_works_in_steps(&self) -> bool {
+        self.regime.rules >= RulesVersion::BOUNDED
+    }
+
     /// Takes a Feed record. The pause lets the next call do its work, with the feed on.
     #[cold]
     pub(crate) fn ask_feed(&mut self, stamp: Stamp, command: &FeedCommand) -> StepResult {
@@ -147,7 +156,7 @@ impl<M: OrderMachine> Sessioned<M> {
         staging.room = room.min(STAGED_REPORTS);
         let progress = match record {
             Some(record) => {
-                self.feed.on_record(record.stamp);
+                self.feed.on_record(record.stamp, record.command.kind == CommandKind::Tick.code());
                 self.apply_unpublished(record, &mut staging)
             }
             None => self.resume_unpublished(&mut staging),
@@ -158,7 +167,17 @@ impl<M: OrderMachine> Sessioned<M> {
 
     /// Publishes the staged events and, once the machine is done, what the record has left to do.
     fn publish(&mut self, progress: StepResult, sink: &mut Sink<'_>) -> StepResult {
-        self.staging.events.iter().for_each(|event| self.feed.on_event(event, sink));
+        let is_amid_walks = self.feed.has_steps_left();
+        for nth in 0..self.staging.events.len() {
+            let event = &self.staging.events[nth];
+            if event.kind == EventKind::Change.code() {
+                self.note_for_feed(event.symbol, sink);
+            } else if is_amid_walks {
+                self.publish_amid_walks(&{ *event }, sink);
+            } else {
+                self.feed.on_event(event, sink);
+            }
+        }
         self.staging.events.clear();
         if progress == StepResult::Paused {
             return progress;

@@ -6,12 +6,13 @@
 //! Limits: all memory is taken at the start, for the book's orders and symbols.
 
 use super::FeedStatus;
-use super::tasks::Task;
+use super::crosses::Cross;
+use super::walks::{Cursor, STEPS_PER_RECORD};
 use alloc::collections::VecDeque;
 use alloc::vec::Vec;
 use gavel_types::{
     CrossType, Event, EventKind, FeedChannel, FeedCommand, FeedMessage, FeedSession, Index,
-    Listing, Nanos, OrderId, Price, Qty, Side, Stamp, SymbolId, Term, TradingPhase, TradingState,
+    Listing, Nanos, OrderId, Qty, Side, Stamp, SymbolId, Term, TradingPhase, TradingState,
     TrdMatchId, VenueLimits, planted,
 };
 use gavel_wire::feed::{Body, Buffer, Message, OrderRef, itch, wide};
@@ -22,9 +23,6 @@ const LAST_TIME_NS: u64 = 86_400_000_000_000 - 1;
 /// A rise of the term by this much begins another history: the first term after a restore, or
 /// after a member went on alone, is a time in microseconds.
 const HISTORY_TERMS: u64 = 1 << 16;
-/// Added to the first TrdMatchID of an auction to number its cross. A bust names one pair, and must
-/// not be taken for the whole cross.
-const CROSS_NUMBERS: u64 = 1 << 62;
 /// Words of the set of stock locates.
 pub(super) const LOCATE_WORDS: usize = (1 << 16) / 64;
 
@@ -50,6 +48,20 @@ impl Address {
     }
 }
 
+/// How much of an instrument's book the feed displays.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, TryFromBytes, IntoBytes, Immutable)]
+#[repr(u8)]
+pub(super) enum Stage {
+    /// All of it.
+    Shown = 0,
+    /// What a walk has shown so far.
+    Waiting = 1,
+    /// What a walk has not withdrawn yet: the instrument gets another name or channel.
+    Leaving = 2,
+    /// Nothing: it is delisted, until it is announced anew.
+    Withdrawn = 3,
+}
+
 /// What the session has told of an instrument.
 #[derive(Clone, Copy, Debug, TryFromBytes, IntoBytes, Immutable)]
 #[repr(C)]
@@ -65,13 +77,16 @@ pub(super) struct Instrument {
     pub(super) cross: CrossType,
     /// It waits in [`Publisher::stale`].
     pub(super) is_stale: bool,
-    pub(super) reserved: [u8; 4],
+    pub(super) stage: Stage,
+    pub(super) reserved: [u8; 3],
 }
 
 impl Instrument {
     pub(super) fn state(&self) -> TradingState {
         match self.phase {
-            _ if self.listing == Listing::Delisted => TradingState::Delisted,
+            _ if self.listing == Listing::Delisted || self.stage == Stage::Withdrawn => {
+                TradingState::Delisted
+            }
             TradingPhase::Continuous => TradingState::Trading,
             TradingPhase::Halt => TradingState::Halted,
             TradingPhase::Closed => TradingState::Closed,
@@ -92,8 +107,10 @@ pub(crate) struct Publisher {
     pub(super) instruments: Vec<Instrument>,
     /// Each instrument's place in `instruments`, ascending by symbol.
     pub(super) places: Vec<(SymbolId, u32)>,
-    /// By the low half of an OrderID: the reference of its last Add; 0 if that was hidden.
+    /// By the low half of an OrderID: the reference of its last Add, plus `reference_base`. A value
+    /// up to that base means that the session does not display the order.
     pub(super) references: Vec<u64>,
+    pub(super) reference_base: u64,
     /// The stock locates that the session has used, as a set of bits.
     pub(super) locates: Vec<u64>,
     /// The places of the instruments whose imbalance may have changed, oldest first.
@@ -102,12 +119,21 @@ pub(crate) struct Publisher {
     pub(super) imbalances_until: Nanos,
     /// A replaced order whose next event decides between U and D; `None` between records.
     replaced: Option<(Address, OrderId)>,
-    /// The volume, price and first trade of the uncross that is under way.
-    cross: Option<(Qty, Price, TrdMatchId)>,
-    /// The symbols that may have changed, ascending, and behind them those that are withdrawn. One
-    /// may be a symbol that does not exist.
+    /// The auctions whose end is not told yet, ascending by symbol.
+    pub(super) crosses: Vec<Cross>,
+    /// The symbols that may have changed, ascending.
     pub(super) changed: VecDeque<SymbolId>,
-    pub(super) task: Option<Task>,
+    /// The number of the symbol that a new session announces next.
+    pub(super) announcing: Option<usize>,
+    /// The places of the instruments that are waiting or leaving, in the order of their walks.
+    pub(super) walks: VecDeque<u32>,
+    pub(super) cursor: Cursor,
+    /// The places of the instruments that are withdrawn.
+    pub(super) withdrawn: VecDeque<u32>,
+    /// The steps of walks and announcements that the current record may still take.
+    pub(super) steps_left: usize,
+    /// During an event of an instrument that is leaving ITCH: its directory on the wide channel.
+    pub(super) widened: Option<Body>,
     /// The session that is asked for.
     pub(super) asked: Option<FeedCommand>,
     /// The session belongs to a history that was given up. Its numbers may have been used for other
@@ -131,9 +157,15 @@ impl Publisher {
             stale: VecDeque::with_capacity(symbols),
             imbalances_until: Nanos(0),
             replaced: None,
-            cross: None,
-            changed: VecDeque::with_capacity(symbols + 1),
-            task: None,
+            crosses: Vec::with_capacity(symbols),
+            reference_base: 0,
+            changed: VecDeque::with_capacity(symbols),
+            announcing: None,
+            walks: VecDeque::with_capacity(symbols),
+            cursor: Cursor::START,
+            withdrawn: VecDeque::with_capacity(symbols),
+            steps_left: 0,
+            widened: None,
             asked: None,
             is_abandoned: false,
             #[cfg(feature = "mutate")]
@@ -142,7 +174,7 @@ impl Publisher {
     }
 
     pub(crate) fn memory_bytes(&self) -> usize {
-        let per_symbol = size_of::<(Instrument, (SymbolId, u32), u32, SymbolId)>();
+        let per_symbol = size_of::<(Instrument, (SymbolId, u32), [u32; 3], SymbolId, Cross)>();
         self.instruments.capacity() * per_symbol + 8 * (self.references.capacity() + LOCATE_WORDS)
     }
 
@@ -152,7 +184,8 @@ impl Publisher {
     }
 
     #[inline]
-    pub(super) fn on_record(&mut self, stamp: Stamp) {
+    pub(super) fn on_record(&mut self, stamp: Stamp, is_tick: bool) {
+        self.steps_left = if is_tick { STEPS_PER_RECORD } else { 0 };
         let is_new_history = stamp.term.0.abs_diff(self.stamp.term.0) >= HISTORY_TERMS;
         if is_new_history && !planted!(self, FeedOutlivesHistory) {
             let FeedStatus { session, midnight, .. } = self.status;
@@ -171,7 +204,16 @@ impl Publisher {
 
     pub(super) fn reference_of(&self, order: OrderId) -> Option<OrderRef> {
         let reference = self.references.get(order.0 as u32 as usize)?;
-        (*reference != 0).then_some(OrderRef(*reference))
+        (*reference > self.reference_base).then(|| OrderRef(reference - self.reference_base))
+    }
+
+    #[inline]
+    pub(super) fn set_reference(&mut self, order: OrderId, reference: Option<OrderRef>) {
+        let slot = order.0 as u32 as usize;
+        if self.references.len() <= slot {
+            self.references.resize(slot + 1, 0);
+        }
+        self.references[slot] = reference.map_or(0, |it| self.reference_base + it.0);
     }
 
     /// Publishes one event. Those of an instrument that is not announced yet are left out, because
@@ -181,9 +223,6 @@ impl Publisher {
         if self.status.session == FeedSession::NONE || self.is_abandoned {
             return;
         }
-        if kind == EventKind::Change {
-            return self.note_change(event.symbol);
-        }
         if self.replaced.is_some_and(|(_, it)| kind != EventKind::Add || it != event.order_id) {
             self.flush_replaced(sink);
         }
@@ -191,24 +230,26 @@ impl Publisher {
         match kind {
             EventKind::Phase => {
                 let phase = TradingPhase::from_code(event.flags).expect("a phase has its code");
+                self.end_cross(at, sink);
                 self.on_phase(at, (phase, self.instruments[at].listing), sink);
             }
-            EventKind::Add => self.add(self.instruments[at].address, event, sink),
-            _ => self.on_order(self.instruments[at].address, kind, event, sink),
+            EventKind::Add
+                if self.instruments[at].stage == Stage::Shown || self.has_passed(at, event) =>
+            {
+                self.add(self.instruments[at].address, event, sink);
+            }
+            EventKind::Add => {
+                self.flush_replaced(sink);
+                self.set_reference(event.order_id, None);
+            }
+            _ => self.on_order(at, kind, event, sink),
         }
         self.mark_stale(at);
     }
 
-    /// Notes that an instrument must be compared with what was told.
-    fn note_change(&mut self, symbol: SymbolId) {
-        if let Err(at) = self.changed.binary_search(&symbol) {
-            self.changed.insert(at, symbol);
-        }
-    }
-
     /// Publishes that an order rests: as A, or as U if its last event replaced it.
     pub(super) fn add(&mut self, to: Address, event: &Event, sink: &mut Sink<'_>) {
-        let (slot, Event { qty, price, .. }) = (event.order_id.0 as u32 as usize, *event);
+        let Event { qty, price, order_id, .. } = *event;
         let (replaced, new) = (self.replaced.take(), self.status.next[to.channel as usize]);
         let side = Side::from_code(event.side).expect("an order has a side");
         let is_hidden = event.flags != 0 && !planted!(self, FeedShowsAllOrNone);
@@ -219,31 +260,42 @@ impl Publisher {
             };
             self.send(to, body, sink);
         }
-        if self.references.len() <= slot {
-            self.references.resize(slot + 1, 0);
-        }
-        self.references[slot] = if is_hidden { 0 } else { new };
+        self.set_reference(order_id, (!is_hidden).then_some(OrderRef(new)));
     }
 
-    fn on_order(&mut self, to: Address, kind: EventKind, event: &Event, sink: &mut Sink<'_>) {
+    fn on_order(&mut self, at: usize, kind: EventKind, event: &Event, sink: &mut Sink<'_>) {
+        let Instrument { address: to, stage, .. } = self.instruments[at];
         let Event { qty, price, order_id, .. } = *event;
         let (trade, is_auction) = (TrdMatchId(event.other), event.flags == 0);
         let body = match (kind, self.reference_of(order_id)) {
-            (EventKind::Execute, Some(order)) if is_auction => {
-                Body::Crossed { order, qty, trade, price }
-            }
+            (EventKind::Execute, Some(order)) if is_auction => match self.widened {
+                None => Body::Crossed { order, qty, trade, price },
+                Some(_) => Body::Reduced { order, qty },
+            },
+            // The cross tells the volume.
+            (EventKind::Execute, None) if is_auction && stage != Stage::Shown => return,
             (EventKind::Execute, Some(order)) => Body::Executed { order, qty, trade },
-            (EventKind::Execute, None) => Body::Hidden { qty, price, trade },
+            (EventKind::Execute, None) => {
+                return self.send_trade(at, Body::Hidden { qty, price, trade }, sink);
+            }
             (EventKind::Reduce, Some(order)) if qty > Qty(0) => Body::Reduced { order, qty },
             (EventKind::Delete, Some(order)) => Body::Deleted { order },
             (EventKind::Bust, _) => Body::Broken { trade },
             (EventKind::Replace, Some(_)) => return self.replaced = Some((to, order_id)),
-            (EventKind::Trade, _) if is_auction => {
-                return self.cross.get_or_insert((Qty(0), price, trade)).0.0 += qty.0;
-            }
+            (EventKind::Trade, _) if is_auction => return self.add_to_cross(at, event),
             _ => return,
         };
         self.send(to, body, sink);
+    }
+
+    /// Publishes a trade that names no order. ITCH may not hold one of an instrument that is
+    /// leaving it, so that goes to the wide channel, which does not know the instrument yet.
+    pub(super) fn send_trade(&mut self, at: usize, trade: Body, sink: &mut Sink<'_>) {
+        let told = self.instruments[at];
+        let Some(directory) = self.widened else { return self.send(told.address, trade, sink) };
+        let to = Address { symbol: told.address.symbol, ..Address::none(FeedChannel::Wide) };
+        let state = Instrument { stage: Stage::Waiting, ..told }.state();
+        [directory, Body::State(state), trade].into_iter().for_each(|it| self.send(to, it, sink));
     }
 
     /// Deletes a replaced order that did not rest again at once.
@@ -257,7 +309,7 @@ impl Publisher {
         }
     }
 
-    /// Publishes the cross of the auction that has ended, and the instrument's new state.
+    /// Publishes the instrument's new state.
     pub(super) fn on_phase(
         &mut self,
         at: usize,
@@ -265,10 +317,6 @@ impl Publisher {
         sink: &mut Sink<'_>,
     ) {
         let before = self.instruments[at];
-        if let Some((qty, price, first)) = self.cross.take() {
-            let (trade, cross) = (TrdMatchId(CROSS_NUMBERS + first.0), before.cross);
-            self.send(before.address, Body::Cross { qty, price, trade, cross }, sink);
-        }
         let follows_halt = before.phase == TradingPhase::Halt
             || before.phase.is_collecting() && before.cross == CrossType::Halt;
         let cross = match phase {

@@ -26,12 +26,14 @@ impl<M: OrderMachine> Sessioned<M> {
         let instruments = || feed.instruments.iter().filter(|it| it.address.channel == channel);
         send(Address::none(channel), Body::System(StartOfMessages));
         for told in instruments() {
-            let wanted = self.wanted(told.address.symbol).expect("a symbol is never removed");
+            let wanted = self.wanted(told.address.symbol).expect("a removed symbol is forgotten");
             send(told.address, wanted.directory());
             send(told.address, Body::State(told.state()));
         }
-        send(Address::none(channel), Body::System(StartOfSystemHours));
-        send(Address::none(channel), Body::System(StartOfMarketHours));
+        if feed.announcing.is_none() {
+            send(Address::none(channel), Body::System(StartOfSystemHours));
+            send(Address::none(channel), Body::System(StartOfMarketHours));
+        }
         let mut orders = Vec::new();
         for to in instruments().map(|it| it.address) {
             let after = |order| self.machine.next_resting(to.symbol, order);

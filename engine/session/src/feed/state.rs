@@ -2,13 +2,17 @@
 //!
 //! ```text
 //! | session | unless that is none: head | instruments | references | locates | stale places |
+//! | from version 5 on: the head of the work in steps | walks | withdrawn places | crosses    |
 //! ```
 //!
 //! It is outside the node digest, because the naive book makes no events. Members compare the
 //! feed's numbers when they verify their state.
 
 use super::FeedStatus;
-use super::publisher::{Instrument, Publisher};
+use super::crosses::Cross;
+use super::publisher::{Instrument, Publisher, Stage};
+use super::walks::Cursor;
+use alloc::collections::VecDeque;
 use gavel_contract::{BadState, StateSink, StateSource};
 use gavel_types::{FeedSession, Nanos, Stamp};
 use zerocopy::{FromBytes, FromZeros, Immutable, IntoBytes, TryFromBytes};
@@ -24,10 +28,20 @@ struct Head {
     references: u32,
 }
 
+#[derive(FromBytes, IntoBytes, Immutable)]
+#[repr(C)]
+struct StepsHead {
+    reference_base: u64,
+    cursor: Cursor,
+    /// The number of the next symbol to announce, plus 1; 0 if there is none.
+    announcing: u32,
+    crosses: u32,
+}
+
 const BAD: BadState = BadState::new("the feed's state is invalid");
 
 impl Publisher {
-    pub(crate) fn save(&self, out: &mut impl StateSink) {
+    pub(crate) fn save(&self, has_steps: bool, out: &mut impl StateSink) {
         out.put(self.status.session.as_bytes());
         if !self.is_on {
             return;
@@ -45,9 +59,25 @@ impl Publisher {
         out.put(self.references.as_bytes());
         out.put(self.locates.as_bytes());
         self.stale.iter().for_each(|at| out.put(at.as_bytes()));
+        if !has_steps {
+            return;
+        }
+        let head = StepsHead {
+            reference_base: self.reference_base,
+            cursor: self.cursor,
+            announcing: self.announcing.map_or(0, |nth| nth as u32 + 1),
+            crosses: self.crosses.len() as u32,
+        };
+        out.put(head.as_bytes());
+        self.walks.iter().chain(&self.withdrawn).for_each(|at| out.put(at.as_bytes()));
+        out.put(self.crosses.as_bytes());
     }
 
-    pub(crate) fn restore(&mut self, from: &mut impl StateSource) -> Result<(), BadState> {
+    pub(crate) fn restore(
+        &mut self,
+        has_steps: bool,
+        from: &mut impl StateSource,
+    ) -> Result<(), BadState> {
         let (mut session, mut head) = (FeedSession::NONE, Head::new_zeroed());
         from.take(session.as_mut_bytes())?;
         if session == FeedSession::NONE {
@@ -69,12 +99,48 @@ impl Publisher {
         self.references.resize(head.references as usize, 0);
         from.take(self.references.as_mut_bytes())?;
         from.take(self.locates.as_mut_bytes())?;
-        for _ in self.instruments.iter().filter(|it| it.is_stale) {
-            let mut at = 0_u32;
-            from.take(at.as_mut_bytes())?;
-            self.instruments.get(at as usize).filter(|it| it.is_stale).ok_or(BAD)?;
-            self.stale.push_back(at);
+        restore_queue(&self.instruments, |it| it.is_stale, &mut self.stale, from)?;
+        match has_steps {
+            true => self.restore_steps(from),
+            false => {
+                self.instruments.iter().all(|it| it.stage == Stage::Shown).then_some(()).ok_or(BAD)
+            }
         }
-        Ok(())
     }
+
+    fn restore_steps(&mut self, from: &mut impl StateSource) -> Result<(), BadState> {
+        let mut head = StepsHead::new_zeroed();
+        from.take(head.as_mut_bytes())?;
+        let fits =
+            head.crosses as usize <= self.crosses.capacity() && head.reference_base < u64::MAX / 2;
+        fits.then_some(()).ok_or(BAD)?;
+        (self.reference_base, self.cursor) = (head.reference_base, head.cursor);
+        self.announcing = (head.announcing as usize).checked_sub(1);
+        let has_walk = |it: &Instrument| matches!(it.stage, Stage::Waiting | Stage::Leaving);
+        restore_queue(&self.instruments, has_walk, &mut self.walks, from)?;
+        let is_withdrawn = |it: &Instrument| it.stage == Stage::Withdrawn;
+        restore_queue(&self.instruments, is_withdrawn, &mut self.withdrawn, from)?;
+        for _ in 0..head.crosses {
+            let mut bytes = [0; size_of::<Cross>()];
+            from.take(&mut bytes)?;
+            self.crosses.push(Cross::try_read_from_bytes(&bytes).map_err(|_| BAD)?);
+        }
+        self.crosses.is_sorted_by(|one, next| one.symbol < next.symbol).then_some(()).ok_or(BAD)
+    }
+}
+
+/// Reads a queue that holds the place of each instrument that `is_queued`.
+fn restore_queue(
+    instruments: &[Instrument],
+    is_queued: impl Fn(&Instrument) -> bool,
+    queue: &mut VecDeque<u32>,
+    from: &mut impl StateSource,
+) -> Result<(), BadState> {
+    for _ in instruments.iter().filter(|it| is_queued(it)) {
+        let mut at = 0_u32;
+        from.take(at.as_mut_bytes())?;
+        instruments.get(at as usize).filter(|it| is_queued(it)).ok_or(BAD)?;
+        queue.push_back(at);
+    }
+    Ok(())
 }

@@ -1,12 +1,14 @@
 //! What the feed publishes once a record is applied: changes of the session, instruments that are
 //! new or have changed, and the imbalances of auctions.
 //!
-//! Invariants: a subscriber that applies all messages has every displayed order under its
-//! instrument's present name and channel. A stock locate is never reused within a session.
+//! Invariants: once the walks are done (walks.rs), a subscriber that applies all messages has every
+//! displayed order under its instrument's present name and channel. A stock locate is never reused
+//! within a session.
 //! Limits: [`STEPS_PER_CALL`] between two pauses; an imbalance every [`IMBALANCE_NS`] on average.
 
 use super::FeedStatus;
-use super::publisher::{Address, Instrument, Publisher, Sink};
+use super::publisher::{Address, Instrument, Publisher, Sink, Stage};
+use super::walks::{Cursor, STEPS_PER_ANNOUNCEMENT, STEPS_PER_RECORD};
 use crate::moves::MoveState;
 use crate::{NEVER, Sessioned};
 use gavel_contract::{Indicative, OrderMachine, StepResult};
@@ -23,35 +25,22 @@ use xxhash_rust::xxh3::xxh3_64;
 use zerocopy::IntoBytes;
 
 const STEPS_PER_CALL: usize = 64;
-/// No step makes more messages than the one that changes the session, which makes ten.
-pub(super) const MESSAGES_PER_CALL: usize = 10 * STEPS_PER_CALL;
+/// The step that changes the session makes ten messages. It comes once, and no other makes more
+/// than four.
+pub(super) const MESSAGES_PER_CALL: usize = 10 + 4 * STEPS_PER_CALL;
 
-/// The log time that one imbalance uses up, all instruments together (ns). Each costs a walk over
-/// the crossed levels, which must not grow with the rate of orders.
+/// The log time that one imbalance uses up, all instruments together (ns). Their cost must not
+/// grow with the rate of orders.
 const IMBALANCE_NS: u64 = 250_000;
+/// What each level that is read for it uses up on top (ns).
+const IMBALANCE_LEVEL_NS: u64 = 2_000;
 /// The allowance that can be saved up (ns): a quiet auction tells every change at once.
 const IMBALANCE_BURST_NS: u64 = 256 * IMBALANCE_NS;
-
-/// The next step of work that may pause.
-#[derive(Clone, Copy, Debug)]
-pub(super) enum Task {
-    /// A new session announces the n-th symbol.
-    Announce(usize),
-    /// The orders after this one of the instrument at `at` are added; with `all`, then those of
-    /// every later instrument.
-    Show { at: usize, after: OrderId, all: bool },
-    /// The orders after this one are deleted, because the instrument gets another name or channel.
-    Withdraw { at: usize, after: OrderId },
-}
-
-const FIRST: OrderId = OrderId(0);
-/// In place of a name's digest: the instrument is withdrawn, and waits for its announcement.
-const WITHDRAWN: u64 = 0;
 
 /// An instrument as the feed should tell it.
 pub(super) struct Wanted {
     notice: InstrumentNotice,
-    channel: FeedChannel,
+    pub(super) channel: FeedChannel,
 }
 
 impl Wanted {
@@ -78,63 +67,56 @@ impl<M: OrderMachine> Sessioned<M> {
     #[inline]
     pub(super) fn run_tasks(&mut self, sink: &mut Sink<'_>) -> StepResult {
         let feed = &self.feed;
-        if feed.task.is_none() && feed.asked.is_none() && feed.changed.len() + feed.stale.len() == 0
-        {
+        let is_queued = feed.changed.len() + feed.stale.len() > 0;
+        if !is_queued && feed.asked.is_none() && !feed.has_steps_left() {
             return StepResult::Done;
         }
         for _ in 0..STEPS_PER_CALL {
-            if let Some(task) = self.feed.task {
-                self.feed.task = self.run_task(task, sink);
-            } else if let Some(command) = self.feed.asked.take() {
-                self.feed.task = self.feed.change_session(&command, sink);
-            } else if let Some(symbol) = self.feed.changed.pop_front() {
-                self.feed.task = self.compare(symbol, sink);
-            } else if self.feed.due() <= self.feed.stamp.time {
-                self.tell_imbalance(sink);
-            } else {
+            if !self.run_task(sink) {
                 return StepResult::Done;
             }
         }
         StepResult::Paused
     }
 
-    fn run_task(&mut self, task: Task, sink: &mut Sink<'_>) -> Option<Task> {
-        match task {
-            Task::Announce(nth) => match self.machine.nth_symbol(nth) {
-                Some(symbol) => {
-                    self.announce(symbol, sink);
-                    Some(Task::Announce(nth + 1))
-                }
-                None => {
-                    self.feed.tell_both(&[StartOfSystemHours, StartOfMarketHours], sink);
-                    Some(Task::Show { at: 0, after: FIRST, all: true })
-                }
-            },
-            Task::Show { at, after, all } => {
-                let to = self.feed.instruments.get(at)?.address;
-                let Some(event) = self.machine.next_resting(to.symbol, after) else {
-                    return all.then_some(Task::Show { at: at + 1, after: FIRST, all });
-                };
-                self.feed.add(to, &event, sink);
-                Some(Task::Show { at, after: event.order_id, all })
-            }
-            Task::Withdraw { at, after } => {
-                let instrument = self.feed.instruments[at];
-                let to = instrument.address;
-                let Some(event) = self.machine.next_resting(to.symbol, after) else {
-                    if instrument.state() != TradingState::Delisted {
-                        self.feed.send(to, Body::State(TradingState::Delisted), sink);
-                    }
-                    // Its new name may be one that another instrument has yet to give up.
-                    self.feed.instruments[at].name = WITHDRAWN;
-                    self.feed.changed.push_back(to.symbol);
-                    return None;
-                };
-                if let Some(order) = self.feed.reference_of(event.order_id) {
-                    self.feed.send(to, Body::Deleted { order }, sink);
-                }
-                Some(Task::Withdraw { at, after: event.order_id })
-            }
+    /// Takes the next step. False if the record has none left.
+    fn run_task(&mut self, sink: &mut Sink<'_>) -> bool {
+        let is_bounded = self.feed_works_in_steps();
+        let feed = &mut self.feed;
+        let may_step = !is_bounded || feed.steps_left > 0;
+        let steps = if let Some(command) = feed.asked.take() {
+            feed.change_session(&command, is_bounded, sink);
+            0
+        } else if let Some(nth) = feed.announcing.filter(|_| may_step) {
+            self.announce_nth(nth, sink);
+            STEPS_PER_ANNOUNCEMENT
+        } else if let Some(&at) = feed.walks.front().filter(|_| may_step) {
+            self.walk(at as usize, sink);
+            1
+        } else if let Some(symbol) = feed.changed.pop_front() {
+            self.compare(symbol, sink);
+            0
+        } else if may_step && let Some(at) = feed.withdrawn.pop_front() {
+            self.list_again(at as usize, sink);
+            STEPS_PER_ANNOUNCEMENT
+        } else if feed.imbalance_due() <= feed.stamp.time {
+            self.tell_imbalance(sink);
+            0
+        } else {
+            return false;
+        };
+        self.feed.steps_left = self.feed.steps_left.saturating_sub(steps);
+        true
+    }
+
+    /// Announces the n-th symbol to a new session, or ends the announcements.
+    fn announce_nth(&mut self, nth: usize, sink: &mut Sink<'_>) {
+        let symbol = self.machine.nth_symbol(nth);
+        self.feed.announcing = symbol.map(|_| nth + 1);
+        match symbol {
+            Some(symbol) if self.feed.place_of(symbol).is_err() => self.announce(symbol, sink),
+            Some(_) => {}
+            None => self.feed.tell_both(&[StartOfSystemHours, StartOfMarketHours], sink),
         }
     }
 
@@ -144,30 +126,81 @@ impl<M: OrderMachine> Sessioned<M> {
         if matches!(self.move_state(symbol).0, MoveState::Importing | MoveState::Sealed) {
             (notice.listing, notice.phase) = (Listing::Delisted, TradingPhase::Closed);
         }
+        if self.feed.is_uncrossing(symbol) && !notice.phase.is_collecting() {
+            // The phase that was asked for begins when the cross is told.
+            notice.phase = TradingPhase::OpeningAuction;
+        }
         let definition = self.machine.symbol_state(symbol)?.definition;
         Some(Wanted { notice, channel: FeedChannel::of(&definition, notice.name.as_str()) })
     }
 
-    /// Publishes how an instrument differs from what was told.
-    fn compare(&mut self, symbol: SymbolId, sink: &mut Sink<'_>) -> Option<Task> {
-        let is_told = |at: &usize| self.feed.instruments[*at].name != WITHDRAWN;
-        let place = self.feed.place_of(symbol).ok().filter(is_told);
-        let Some(at) = place else { return self.announce(symbol, sink) };
-        let (wanted, told) = (self.wanted(symbol)?, &mut self.feed.instruments[at]);
-        if told.name != wanted.name() {
-            return Some(Task::Withdraw { at, after: FIRST });
+    /// Notes that an instrument must be compared with what was told. One whose place in the book
+    /// has gone to another is forgotten at once, so that the feed's tables have room for that one.
+    #[cold]
+    pub(super) fn note_for_feed(&mut self, symbol: SymbolId, sink: &mut Sink<'_>) {
+        let (exists, feed) = (self.machine.symbol_state(symbol).is_some(), &mut self.feed);
+        if feed.status.session == FeedSession::NONE || feed.is_abandoned {
+            return;
         }
+        feed.steps_left = STEPS_PER_RECORD;
+        match (feed.changed.binary_search(&symbol), exists) {
+            (Err(rank), true) => feed.changed.insert(rank, symbol),
+            (Ok(rank), false) => _ = feed.changed.remove(rank),
+            (Ok(_), true) | (Err(_), false) => {}
+        }
+        if !exists {
+            feed.forget(symbol, sink);
+        }
+    }
+
+    /// Publishes how an instrument differs from what was told.
+    fn compare(&mut self, symbol: SymbolId, sink: &mut Sink<'_>) {
+        let Ok(at) = self.feed.place_of(symbol) else { return self.announce(symbol, sink) };
+        let Some(wanted) = self.wanted(symbol) else { return };
+        // The orders of a delisted instrument may end in later records. The feed deletes them
+        // first.
+        let has_orders_to_end = wanted.notice.listing == Listing::Delisted
+            && self.feed_works_in_steps()
+            && self.machine.next_resting(symbol, OrderId(0)).is_some();
+        let told = &mut self.feed.instruments[at];
+        if matches!(told.stage, Stage::Leaving | Stage::Withdrawn) {
+            return;
+        }
+        if told.name != wanted.name() || has_orders_to_end {
+            return self.feed.begin_walk(at, Stage::Leaving);
+        }
+        self.tell_details(at, &wanted, sink);
+    }
+
+    /// Publishes how an instrument differs from what was told, apart from its name.
+    fn tell_details(&mut self, at: usize, wanted: &Wanted, sink: &mut Sink<'_>) {
+        let told = &mut self.feed.instruments[at];
         let to = told.address;
         if core::mem::replace(&mut told.directory, wanted.details()) != wanted.details() {
             self.feed.send(to, wanted.directory(), sink);
         }
         self.feed.on_phase(at, (wanted.notice.phase, wanted.notice.listing), sink);
-        None
     }
 
-    /// Publishes an instrument's name and state, and returns the task that shows its orders.
-    fn announce(&mut self, symbol: SymbolId, sink: &mut Sink<'_>) -> Option<Task> {
-        let (wanted, feed) = (self.wanted(symbol)?, &mut self.feed);
+    /// Goes on with an instrument whose orders are withdrawn: under its new name, if it has one.
+    fn list_again(&mut self, at: usize, sink: &mut Sink<'_>) {
+        let told = self.feed.instruments[at];
+        let Some(wanted) = self.wanted(told.address.symbol) else { return };
+        if told.name != wanted.name() {
+            return self.announce(told.address.symbol, sink);
+        }
+        self.feed.instruments[at] =
+            Instrument { listing: Listing::Delisted, stage: Stage::Shown, ..told };
+        self.tell_details(at, &wanted, sink);
+        if wanted.notice.listing != Listing::Delisted {
+            self.feed.begin_walk(at, Stage::Waiting);
+        }
+    }
+
+    /// Publishes an instrument's name and state, and queues it for the walk that shows its orders.
+    pub(super) fn announce(&mut self, symbol: SymbolId, sink: &mut Sink<'_>) {
+        let Some(wanted) = self.wanted(symbol) else { return };
+        let feed = &mut self.feed;
         let InstrumentNotice { phase, listing, name, .. } = wanted.notice;
         let locate = (wanted.channel == FeedChannel::Itch).then(|| feed.take_locate(symbol));
         let address = match locate.flatten() {
@@ -187,25 +220,31 @@ impl<M: OrderMachine> Sessioned<M> {
             listing,
             cross: if is_closing { CrossType::Closing } else { CrossType::Opening },
             is_stale: false,
-            reserved: [0; 4],
+            stage: Stage::Shown,
+            reserved: [0; 3],
         };
         let at = feed.store(instrument);
         feed.send(address, wanted.directory(), sink);
         feed.send(address, Body::State(instrument.state()), sink);
         feed.mark_stale(at);
-        Some(Task::Show { at, after: FIRST, all: false })
+        feed.begin_walk(at, Stage::Waiting);
     }
 
     /// Publishes the imbalance that has waited longest, unless it is what was told last.
     fn tell_imbalance(&mut self, sink: &mut Sink<'_>) {
-        let feed = &mut self.feed;
+        let (is_bounded, feed) = (self.feed_works_in_steps(), &mut self.feed);
         let at = feed.stale.pop_front().expect("an imbalance is due") as usize;
+        let symbol = feed.instruments[at].address.symbol;
+        let is_ending = feed.is_uncrossing(symbol)
+            || self.machine.symbol_state(symbol).is_none_or(|it| !it.phase.is_collecting());
         let instrument = &mut feed.instruments[at];
         instrument.is_stale = false;
-        if instrument.state() != TradingState::Call {
+        if instrument.state() != TradingState::Call
+            || instrument.stage == Stage::Leaving
+            || is_ending
+        {
             return;
         }
-        feed.imbalances_until = Nanos(feed.imbalances_until.max(feed.stamp.time).0 + IMBALANCE_NS);
         let none = Indicative {
             price: Price(0),
             paired: Qty(0),
@@ -213,8 +252,11 @@ impl<M: OrderMachine> Sessioned<M> {
             surplus: Qty(0),
             levels: 0,
         };
-        let Indicative { price, paired, side, surplus, .. } =
-            self.machine.indicative(instrument.address.symbol).unwrap_or(none);
+        let Indicative { price, paired, side, surplus, levels } =
+            self.machine.indicative(symbol).unwrap_or(none);
+        let used_ns =
+            IMBALANCE_NS + if is_bounded { u64::from(levels) * IMBALANCE_LEVEL_NS } else { 0 };
+        feed.imbalances_until = Nanos(feed.imbalances_until.max(feed.stamp.time).0 + used_ns);
         let side = match side {
             _ if paired == Qty(0) => ImbalanceSide::NoCross,
             _ if surplus == Qty(0) => ImbalanceSide::Balanced,
@@ -243,9 +285,15 @@ fn stock_of(symbol: SymbolId, name: &str) -> itch::Stock {
 }
 
 impl Publisher {
-    /// The log time from which a waiting imbalance may be published, or [`NEVER`].
+    /// The log time from which the feed has something to publish, or [`NEVER`].
     #[inline]
     pub(crate) fn due(&self) -> Nanos {
+        if self.has_steps_left() { Nanos(0) } else { self.imbalance_due() }
+    }
+
+    /// The log time from which a waiting imbalance may be published, or [`NEVER`].
+    #[inline]
+    fn imbalance_due(&self) -> Nanos {
         match self.stale.is_empty() {
             true => NEVER,
             false => Nanos(self.imbalances_until.0.saturating_sub(IMBALANCE_BURST_NS)),
@@ -261,7 +309,7 @@ impl Publisher {
     }
 
     /// Ends the session, if there is one, and begins the one that `command` asks for.
-    fn change_session(&mut self, command: &FeedCommand, sink: &mut Sink<'_>) -> Option<Task> {
+    fn change_session(&mut self, command: &FeedCommand, is_bounded: bool, sink: &mut Sink<'_>) {
         let ended = self.status.session;
         if ended != FeedSession::NONE && !core::mem::take(&mut self.is_abandoned) {
             self.tell_both(&[EndOfMarketHours, EndOfSystemHours, EndOfMessages], sink);
@@ -269,21 +317,32 @@ impl Publisher {
                 FeedChannel::BOTH.into_iter().for_each(|channel| keep(&self.next_message(channel)));
             }
         }
+        self.is_on = command.day != 0;
+        if self.is_on && is_bounded {
+            // Raising the base drops every reference without a pass over them.
+            self.reference_base += self.status.next[0].max(self.status.next[1]);
+            self.keep_kinds_of_crosses();
+        } else {
+            self.reference_base = 0;
+            self.references.clear();
+            self.crosses.clear();
+        }
         self.instruments.clear();
         self.places.clear();
-        self.references.clear();
+        self.walks.clear();
+        self.withdrawn.clear();
         self.stale.clear();
         self.changed.clear();
         self.locates.fill(0);
-        self.is_on = command.day != 0;
+        (self.cursor, self.steps_left) = (Cursor::START, STEPS_PER_RECORD);
+        self.announcing = self.is_on.then_some(0);
         if !self.is_on {
             self.status = FeedStatus::default();
-            return None;
+            return;
         }
         let session = ended.successor(command.day, xxh3_64(self.stamp.as_bytes()));
         self.status = FeedStatus { session, midnight: command.midnight, next: [1; 2] };
         self.tell_both(&[StartOfMessages], sink);
-        Some(Task::Announce(0))
     }
 
     /// An unused stock locate: the symbol's id if possible, else the highest. `None` once all are
@@ -298,6 +357,30 @@ impl Publisher {
         let locate = own.or_else(highest).filter(|it| *it != 0)?;
         self.locates[usize::from(locate / 64)] |= 1 << (locate % 64);
         Some(locate)
+    }
+
+    /// Delists an instrument that has no orders, and gives its place to the last one.
+    fn forget(&mut self, symbol: SymbolId, sink: &mut Sink<'_>) {
+        let rank_of = |places: &[(SymbolId, u32)], of| places.binary_search_by_key(&of, |it| it.0);
+        let Ok(rank) = rank_of(&self.places, symbol) else { return };
+        let (_, at) = self.places.remove(rank);
+        let told = self.instruments.swap_remove(at as usize);
+        if told.state() != TradingState::Delisted {
+            self.send(told.address, Body::State(TradingState::Delisted), sink);
+        }
+        let moved = self.instruments.get(at as usize);
+        if let Some(Ok(rank)) = moved.map(|it| rank_of(&self.places, it.address.symbol)) {
+            self.places[rank].1 = at;
+        }
+        if self.walks.front() == Some(&at) {
+            self.cursor = Cursor::START;
+        }
+        let last = self.instruments.len() as u32;
+        for queue in [&mut self.stale, &mut self.walks, &mut self.withdrawn] {
+            queue.retain(|place| *place != at);
+            queue.iter_mut().filter(|place| **place == last).for_each(|place| *place = at);
+        }
+        self.crosses.retain(|cross| cross.symbol != symbol);
     }
 
     /// Keeps what is told of an instrument in place of what was, and returns its place.

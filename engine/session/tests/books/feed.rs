@@ -10,7 +10,7 @@ use gavel_wire::feed::{Body, decode};
 
 const UNIT: i64 = ITCH_PRICE_UNIT.0;
 
-fn on_itch(symbols: &[SymbolId]) -> BookPlan {
+pub(crate) fn on_itch(symbols: &[SymbolId]) -> BookPlan {
     let mut plan = plan(symbols);
     for spec in &mut plan.symbols {
         (spec.tick, spec.price_min, spec.price_max) = (Price(UNIT), Price(UNIT), Price(999 * UNIT));
@@ -18,7 +18,7 @@ fn on_itch(symbols: &[SymbolId]) -> BookPlan {
     plan
 }
 
-fn order(name: u64, side: Side, qty: u64, price: i64) -> NewOrder {
+pub(crate) fn order(name: u64, side: Side, qty: u64, price: i64) -> NewOrder {
     NewOrder { qty: Qty(qty), ..limit(name, side, price * UNIT) }
 }
 
@@ -60,7 +60,7 @@ impl Cluster {
         venue
     }
 
-    fn change_session(&mut self, day: u32) {
+    pub(crate) fn change_session(&mut self, day: u32) {
         self.apply(Command::feed(&FeedCommand { ends: self.fast.feed().session, day, ..zeroed() }));
     }
 
@@ -74,7 +74,7 @@ impl Cluster {
         self.told()
     }
 
-    fn replace(&mut self, old: u64, order: NewOrder) -> String {
+    pub(crate) fn replace(&mut self, old: u64, order: NewOrder) -> String {
         let NewOrder { cl_ord_id, price, qty, symbol, side, time_in_force, .. } = order;
         let (orig_cl_ord_id, order_id, stop_px) = (ClOrdId(old), OrderId(0), Price(0));
         let (exec_inst, reserved) = (0, 0);
@@ -162,7 +162,7 @@ fn a_busy_auction_tells_its_last_imbalance_at_a_tick() {
     venue.turn_to(TradingPhase::ClosingAuction);
     venue.enter(1, order(1, Sell, 1_000, 5));
     (2..402).for_each(|name| _ = venue.enter(1, order(name, Buy, 1, 5)));
-    assert_eq!(venue.told().matches("I ").count(), 255);
+    assert_eq!(venue.told().matches("I ").count(), 251);
     venue.restart();
     venue.now = venue.fast.due();
     venue.apply(Command::tick());

@@ -7,6 +7,7 @@ mod changes;
 mod changes_property;
 mod cluster;
 mod feed;
+mod feed_steps;
 mod firms;
 mod fix;
 mod moves;

@@ -2,8 +2,9 @@
 //! log again, and a subscriber behind lossy lines.
 //!
 //! Invariants: every packet of every member, on a line or as an answer, holds messages that the
-//! committed log has made already; after each record, the books that they build are what the
-//! reference book displays; the subscriber gets them once and in order, and in the end all.
+//! committed log has made already; after each record that leaves the feed no steps, the books that
+//! they build are what the reference book displays; the subscriber gets them once and in order, and
+//! in the end all.
 
 use super::bugs::Planted;
 use super::world::World;
@@ -118,7 +119,8 @@ impl Audience {
         for message in &made {
             self.channels[message.channel as usize].keep(message, sights)?;
         }
-        if self.machine.feed().session == FeedSession::NONE { Ok(()) } else { self.compare(record) }
+        let is_off = self.machine.feed().session == FeedSession::NONE;
+        if is_off || self.machine.feed_is_catching_up() { Ok(()) } else { self.compare(record) }
     }
 
     /// Compares the displayed orders of all instruments; the instruments' names are not compared.
