@@ -177,6 +177,13 @@ pub const PROFILES: &[Profile] = &[
         rule: CopyRule::LOCAL,
         faults: &[Class::Single, Class::Correlated, Class::Operators, Class::Feed],
     },
+    Profile {
+        name: "venue-feed-upgrade",
+        about: "as venue-feed, while members go from version 4 of the rules to the newest",
+        voters: 3,
+        rule: CopyRule::QUORUM,
+        faults: &[Class::Single, Class::Correlated, Class::Operators, Class::Feed, Class::Upgrade],
+    },
 ];
 
 impl Profile {

@@ -120,6 +120,8 @@ pub(crate) fn cluster_plan(profile: &Profile, retain_bytes: u64) -> ClusterPlan 
         trusts_refusal: true,
         retain_bytes,
         rules_max: match profile.has(Class::Upgrade) {
+            // The feed came with the register.
+            true if profile.has(Class::Feed) => RulesVersion::REGISTER,
             true => RulesVersion::FIRST,
             false => RulesVersion::CURRENT,
         },

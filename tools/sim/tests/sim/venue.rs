@@ -52,5 +52,6 @@ profiles! {
     operators: ["change applied", "change Outdated", "a bust is told", "an instrument is told"],
     operators_local: ["change applied", "met local"],
     feed: ["itch Executed", "itch Cross", "wide Broken", "re-request Answered"],
-    feed_local: ["itch Added", "met local"]
+    feed_local: ["itch Added", "met local"],
+    feed_upgrade: ["itch Added", "upgrade_rules"]
 }
