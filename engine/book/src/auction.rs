@@ -149,12 +149,12 @@ impl Book {
     /// A level's auction quantity: includes hidden quantity, excludes all-or-none orders.
     #[inline]
     fn seen(&self, place: BookIndex, id: LevelId) -> u64 {
+        let displayed = self.levels.level(id).qty.0;
         if self.books[place.index()].has_plain_levels() {
-            return self.levels.level(id).qty.0;
+            return displayed;
         }
-        let slots = self.levels.queue(&self.orders, id);
-        let regular = slots.filter(|&slot| !self.orders.order(slot).is(flag::ALL_OR_NONE));
-        regular.map(|slot| self.orders.open(slot).0).sum()
+        let parts = self.levels.parts(id);
+        displayed - parts.all_or_none + parts.hidden
     }
 
     /// Ticks and auction quantity of the highest ask level below `ticks` that takes part.
@@ -257,9 +257,8 @@ impl Book {
         if before > Qty(0) {
             self.publish_order(slot, EventKind::Delete, before, emit);
         }
-        let extra = self.orders.extra_mut(slot);
-        let displayed = left.min(extra.display);
-        extra.hidden = Qty(left.0 - displayed.0);
+        let displayed = left.min(self.orders.extra(slot).display);
+        self.hide(slot, Qty(left.0 - displayed.0));
         self.orders.order_mut(slot).leaves = displayed;
         let level = self.orders.node(slot).level;
         self.levels.shrink(level, before);

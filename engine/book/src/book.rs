@@ -130,9 +130,9 @@ impl Book {
             levels: Levels::new(plan.orders_max),
             orders: Orders::new(plan.orders_max),
             cl_ord_ids: ClOrdIds::new(plan.orders_max),
-            session_orders: SessionOrders::new(plan.orders_max, plan.sessions_max),
+            session_orders: SessionOrders::new(plan.orders_max, plan.sessions_max, symbols_max),
             ended: Ended::new(plan.sessions_max),
-            timers: Timers::new(plan.orders_max),
+            timers: Timers::new(plan.orders_max, symbols_max),
             risk: Risk::new(plan.sessions_max, plan.accounts_max, plan.positions_max),
             receipt: None,
             halted: None,
@@ -149,6 +149,15 @@ impl Book {
             book.define_planned(spec);
         }
         book
+    }
+
+    /// Gives the hash tables of a new book a secret key, so that no client can choose ids that
+    /// collide in them. Reports and saved state do not depend on the key.
+    #[must_use]
+    pub fn with_hash_key(mut self, key: u64) -> Self {
+        assert!(self.is_new(), "the tables are empty when they get their key");
+        self.cl_ord_ids.take_key(key);
+        self
     }
 
     /// Schedules `task` to run next.

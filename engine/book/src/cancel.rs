@@ -109,7 +109,7 @@ impl Book {
             self.opened(slot, open, Qty(open.0 - by.0));
         }
         self.orders.order_mut(slot).qty.0 -= by.0;
-        self.orders.extra_mut(slot).hidden.0 -= by.0;
+        self.hide(slot, Qty(self.orders.hidden(slot).0 - by.0));
     }
 
     /// Finds the live order that the request identifies; refuses the request if there is none.

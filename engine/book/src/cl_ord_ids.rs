@@ -5,8 +5,8 @@
 //! that overflowed past it, so a search ends at the first bucket with a count of zero.
 //! Limits: `orders_max` ids, with at least two lanes for each. A lane is 6 bytes: 15 bits of the
 //! hash, and the slot. The id itself is in the order, which the caller reads next anyway.
-//! Not here: a hash with a secret key. A client that picks its ClOrdIDs to collide slows the probes
-//! (its own and its neighbours'); it cannot change a report.
+//! The hash has a key that a node draws at its start, so a client cannot pick ids that collide. The
+//! key changes no report.
 //! Source: F14 (Facebook, 2019): buckets of one cache line whose lanes are compared at once, and
 //! overflow counts instead of tombstones.
 
@@ -16,6 +16,7 @@ use alloc::vec;
 use alloc::vec::Vec;
 use gavel_simd::prefetch;
 use gavel_types::{ClOrdId, SessionSlot};
+use xxhash_rust::xxh3::xxh3_64;
 
 /// Average ids per bucket when the book is full: then one bucket in fifty overflows.
 const IDS_PER_BUCKET: usize = 4;
@@ -27,6 +28,9 @@ const RUN_BITS: u32 = 6;
 /// Distance between probed buckets. It is odd so that a search visits every bucket, and large
 /// because the neighbours of a full bucket hold the same runs of ids and tend to be full too.
 const PROBE_STRIDE: usize = 0x1E37_79B1;
+
+/// The secret of a table without a key.
+const PUBLIC: [u64; 2] = [0, 0xD1B5_4A32_D192_ED03];
 
 /// The tag of an empty lane; no id hashes to it.
 const EMPTY: u16 = 0;
@@ -75,17 +79,24 @@ pub(crate) struct ClOrdIds {
     /// The number of buckets is a power of two.
     buckets: Vec<Bucket>,
     mask: usize,
+    /// What the id is mixed with, and the odd number that multiplies it.
+    secret: [u64; 2],
 }
 
 impl ClOrdIds {
     pub(crate) fn new(orders_max: u32) -> Self {
         let buckets = (orders_max as usize).div_ceil(IDS_PER_BUCKET).max(1).next_power_of_two();
-        Self { buckets: vec![VACANT; buckets], mask: buckets - 1 }
+        Self { buckets: vec![VACANT; buckets], mask: buckets - 1, secret: PUBLIC }
+    }
+
+    /// Takes a secret key for the hash. The table must be empty.
+    pub(crate) fn take_key(&mut self, key: u64) {
+        self.secret = [key, xxh3_64(&key.to_le_bytes()) | 1];
     }
 
     #[inline(always)]
     fn key(&self, session: SessionSlot, cl_ord_id: ClOrdId) -> Key {
-        let hash = hash(session, cl_ord_id.0 >> RUN_BITS);
+        let hash = hash(session, cl_ord_id.0 >> RUN_BITS, self.secret);
         let home = (hash >> 16).wrapping_add(cl_ord_id.0) as usize & self.mask;
         // The tag is odd, so it never equals EMPTY.
         Key { home, tag: (hash >> 48).wrapping_add(cl_ord_id.0 << 1) as u16 | 1 }
@@ -270,9 +281,9 @@ impl ClOrdIds {
 
 /// A folded 64 x 64 -> 128 bit multiplication: every input bit affects every output bit.
 #[inline]
-fn hash(session: SessionSlot, run: u64) -> u64 {
-    let salted = run ^ u64::from(session.0).wrapping_mul(0x9E37_79B9_7F4A_7C15);
-    let product = u128::from(salted) * 0xD1B5_4A32_D192_ED03;
+fn hash(session: SessionSlot, run: u64, [salt, factor]: [u64; 2]) -> u64 {
+    let salted = run ^ salt ^ u64::from(session.0).wrapping_mul(0x9E37_79B9_7F4A_7C15);
+    let product = u128::from(salted) * u128::from(factor);
     (product as u64) ^ (product >> 64) as u64
 }
 
@@ -348,6 +359,27 @@ mod tests {
             }
             let passed: u32 = names.buckets.iter().map(|bucket| bucket.passed).sum();
             assert!(passed < 41, "stride {stride}: {passed} of 2,048 passed a full bucket");
+        }
+    }
+
+    #[test]
+    fn ids_that_were_chosen_to_collide_spread_under_a_key() {
+        let (session, public) = (SessionSlot(3), ClOrdIds::new(1 << 12));
+        let chosen = (0..).map(ClOrdId).filter(|id| public.key(session, *id).home == 0);
+        let chosen: Vec<ClOrdId> = chosen.take(1 << 10).collect();
+        let passed = |mut names: ClOrdIds| {
+            let mut orders = Orders::new(1 << 12);
+            for id in &chosen {
+                let at = names.vacancy(&orders, session, *id).unwrap();
+                names.insert(at, orders.take(&named(session, *id)));
+            }
+            names.buckets.iter().map(|bucket| bucket.passed).sum::<u32>()
+        };
+        assert!(passed(public) > 50_000);
+        for key in 0..50 {
+            let mut names = ClOrdIds::new(1 << 12);
+            names.take_key(key);
+            assert!(passed(names) < 41, "key {key}");
         }
     }
 

@@ -13,12 +13,7 @@ use gavel_types::CancelReason;
 impl Book {
     /// Cancels the orders whose ExpireTime has passed.
     pub(crate) fn expire(&mut self, emit: &mut Emit<'_, impl Outbox>) -> StepResult {
-        while let Some(slot) = self.timers.first().filter(|_| self.timers.due() <= self.now) {
-            if self.is_moving(slot) {
-                // The symbol is moving between clusters; the timer is set again when it reopens.
-                self.timers.remove(&mut self.orders, slot);
-                continue;
-            }
+        while let Some(slot) = self.timers.first_due(self.now) {
             if !emit.has_room(1) {
                 return StepResult::Paused;
             }

@@ -55,10 +55,21 @@ pub(crate) struct Level {
 
 const _: () = assert!(size_of::<Level>() == 32);
 
+/// The parts of a level that its displayed quantity does not tell.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub(crate) struct Parts {
+    /// The total hidden quantity of its icebergs.
+    pub(crate) hidden: u64,
+    /// How much of the displayed quantity is that of all-or-none orders.
+    pub(crate) all_or_none: u64,
+}
+
 /// The slab of all levels of the venue.
 #[derive(Debug)]
 pub(crate) struct Levels {
     nodes: Vec<Level>,
+    /// By level; stored apart, because plain orders never touch them.
+    parts: Vec<Parts>,
     free: LevelId,
 }
 
@@ -74,7 +85,8 @@ impl Levels {
             ladder: LadderId::of(BookIndex(0), BIDS),
         };
         let nodes: Vec<Level> = (0..orders_max).map(vacant).collect();
-        Self { free: if nodes.is_empty() { LevelId::NIL } else { LevelId(0) }, nodes }
+        let parts = alloc::vec![Parts::default(); nodes.len()];
+        Self { free: if nodes.is_empty() { LevelId::NIL } else { LevelId(0) }, nodes, parts }
     }
 
     #[inline(always)]
@@ -85,6 +97,17 @@ impl Levels {
     #[inline]
     pub(crate) fn level(&self, id: LevelId) -> &Level {
         &self.nodes[id.index()]
+    }
+
+    pub(crate) fn parts(&self, id: LevelId) -> Parts {
+        self.parts[id.index()]
+    }
+
+    /// Changes a level's parts by an order's, which were `from` and are `to`.
+    pub(crate) fn change_parts(&mut self, id: LevelId, from: Parts, to: Parts) {
+        let parts = &mut self.parts[id.index()];
+        parts.hidden = parts.hidden - from.hidden + to.hidden;
+        parts.all_or_none = parts.all_or_none - from.all_or_none + to.all_or_none;
     }
 
     /// Allocates an empty level at a price.
@@ -232,6 +255,6 @@ impl Levels {
     }
 
     pub(crate) fn memory_bytes(&self) -> usize {
-        self.nodes.capacity() * size_of::<Level>()
+        size_of_val(&self.nodes[..]) + size_of_val(&self.parts[..])
     }
 }

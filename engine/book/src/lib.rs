@@ -77,6 +77,7 @@ mod terms;
 mod testing;
 mod timers;
 mod tracking;
+mod uncounted;
 mod usage;
 mod verify;
 

@@ -9,11 +9,11 @@
 use crate::book::Book;
 use crate::cl_ord_ids::Vacancy;
 use crate::ended::EndedOrder;
-use crate::orders::{Extra, Order, Slot, flag};
+use crate::levels::Parts;
+use crate::orders::{Extra, Node, Order, Slot, flag};
 use crate::reports::{Emit, OrderView, ended_by};
 use crate::session_orders::about;
 use crate::symbol::{BookIndex, LadderIndex, resting, waiting};
-use crate::timers::TimerIndex;
 use gavel_contract::Outbox;
 use gavel_types::{CancelReason, ClOrdId, Event, EventKind, Nanos, OrdStatus, Price, Qty, Side};
 
@@ -30,7 +30,7 @@ impl Book {
     /// Puts an order, which has its slot, into its session's list, and counts it.
     #[inline(always)]
     pub(crate) fn index_live(&mut self, slot: Slot, order: &Order) {
-        self.session_orders.append(order.session, slot, about(self.now));
+        self.session_orders.append((order.session, order.book), slot, about(self.now));
         self.books[order.book.index()].live += 1;
         if order.is(flag::RISK_TRACKED) {
             let open = self.orders.open(slot);
@@ -44,7 +44,7 @@ impl Book {
         if extra.expire_time != Nanos(0) {
             self.entries += 1;
             self.orders.extra_mut(slot).entry = self.entries;
-            self.timers.insert(&mut self.orders, slot);
+            self.timers.insert(self.orders.order(slot).book, slot, self.orders.extra(slot));
         }
     }
 
@@ -91,8 +91,8 @@ impl Book {
 
     /// Removes an order's ExpireTime and its timer.
     pub(crate) fn clear_expiry(&mut self, slot: Slot) {
-        if self.orders.extra(slot).timer != TimerIndex::NONE {
-            self.timers.remove(&mut self.orders, slot);
+        if self.orders.extra(slot).expire_time != Nanos(0) {
+            self.timers.remove(self.orders.order(slot).book, slot);
         }
         self.orders.extra_mut(slot).expire_time = Nanos(0);
     }
@@ -121,26 +121,45 @@ impl Book {
         let order = *self.orders.order(slot);
         let (_, which, price) = self.home_of(slot);
         let book = &mut self.books[order.book.index()];
-        if order.is(flag::ALL_OR_NONE | flag::ICEBERG) {
-            book.all_or_none += u32::from(order.is(flag::ALL_OR_NONE));
-            book.icebergs += u32::from(order.is(flag::ICEBERG));
-        }
         let ticks = book.rules.ticks(price);
         let level = book.open_level(&mut self.levels, &mut self.pages, which, ticks, order.book);
         self.levels.append(&mut self.orders, level, slot);
+        if order.is(flag::ALL_OR_NONE | flag::ICEBERG) {
+            book.all_or_none += u32::from(order.is(flag::ALL_OR_NONE));
+            book.icebergs += u32::from(order.is(flag::ICEBERG));
+            self.levels.change_parts(level, Parts::default(), self.parts_of(slot));
+        }
+    }
+
+    /// What an order adds to the parts of its level.
+    pub(crate) fn parts_of(&self, slot: Slot) -> Parts {
+        let order = self.orders.order(slot);
+        let all_or_none = if order.is(flag::ALL_OR_NONE) { order.leaves.0 } else { 0 };
+        Parts { hidden: self.orders.hidden(slot).0, all_or_none }
+    }
+
+    /// Sets an iceberg's hidden quantity, and its level's total if it is at one.
+    pub(crate) fn hide(&mut self, slot: Slot, hidden: Qty) {
+        let before = core::mem::replace(&mut self.orders.extra_mut(slot).hidden, hidden);
+        let parts = |hidden: Qty| Parts { hidden: hidden.0, all_or_none: 0 };
+        let node = self.orders.node(slot);
+        if node.is_at_level() {
+            self.levels.change_parts(node.level, parts(before), parts(hidden));
+        }
     }
 
     /// Takes an order out of its queue, and removes the level if it is now empty.
     #[inline]
     pub(crate) fn remove_from_level(&mut self, slot: Slot) -> Order {
         let (order, id, emptied) = self.levels.unlink(&mut self.orders, slot);
-        let book = &mut self.books[order.book.index()];
         if order.is(flag::ALL_OR_NONE | flag::ICEBERG) {
+            self.levels.change_parts(id, self.parts_of(slot), Parts::default());
+            let book = &mut self.books[order.book.index()];
             book.all_or_none -= u32::from(order.is(flag::ALL_OR_NONE));
             book.icebergs -= u32::from(order.is(flag::ICEBERG));
         }
         if emptied {
-            book.close_level(&mut self.levels, &mut self.pages, id);
+            self.books[order.book.index()].close_level(&mut self.levels, &mut self.pages, id);
         }
         order
     }
@@ -186,17 +205,21 @@ impl Book {
     /// Decreases a resting order's displayed quantity without changing its queue position.
     #[inline]
     pub(crate) fn shrink(&mut self, slot: Slot, by: Qty) {
-        self.orders.order_mut(slot).leaves.0 -= by.0;
-        self.levels.shrink(self.orders.node(slot).level, by);
+        let Node { order, level, .. } = self.orders.node_mut(slot);
+        order.leaves.0 -= by.0;
+        self.levels.shrink(*level, by);
+        if order.is(flag::ALL_OR_NONE) {
+            let gone = Parts { hidden: 0, all_or_none: by.0 };
+            self.levels.change_parts(*level, gone, Parts::default());
+        }
     }
 
     /// Splits an iceberg's open quantity into its displayed and hidden parts.
     pub(crate) fn display(&mut self, slot: Slot) {
         if self.orders.order(slot).is(flag::ICEBERG) {
             let open = self.orders.open(slot);
-            let extra = self.orders.extra_mut(slot);
-            let displayed = open.min(extra.display);
-            extra.hidden = Qty(open.0 - displayed.0);
+            let displayed = open.min(self.orders.extra(slot).display);
+            self.hide(slot, Qty(open.0 - displayed.0));
             self.orders.order_mut(slot).leaves = displayed;
         }
     }

@@ -98,6 +98,13 @@ impl Book {
         after.map_or(Slot::NIL, |level| self.levels.level(level).head)
     }
 
+    /// The order that a session entered in a symbol after `kept`, or first if that is NIL. NIL if
+    /// there is none.
+    pub(crate) fn next_in_symbol(&self, of: (SessionSlot, BookIndex), kept: Slot) -> Slot {
+        let mut ring = self.session_orders.in_symbol(of, kept);
+        ring.find(|slot| self.orders.order(*slot).book == of.1).unwrap_or(Slot::NIL)
+    }
+
     /// The ladder that an order belongs in.
     #[inline]
     pub(crate) fn ladder_of(&self, slot: Slot) -> LadderIndex {

@@ -5,7 +5,7 @@
 
 use crate::book::Book;
 use crate::moves::Custody;
-use crate::orders::{Slot, flag};
+use crate::orders::Slot;
 use crate::symbol::{ASKS, BIDS, BookIndex};
 use gavel_contract::Indicative;
 use gavel_types::{Event, EventKind, OrderId, Qty, Side};
@@ -45,11 +45,8 @@ impl Book {
         let ladder = if side == Side::Buy { BIDS } else { ASKS };
         let reaches = |at: u64| if side == Side::Buy { at >= ticks } else { at <= ticks };
         let displayed = |id| {
-            if book.has_plain_levels() {
-                return self.levels.level(id).qty.0;
-            }
-            let orders = self.levels.queue(&self.orders, id).map(|slot| self.orders.order(slot));
-            orders.filter(|order| !order.is(flag::ALL_OR_NONE)).map(|order| order.leaves.0).sum()
+            let unseen = if book.all_or_none == 0 { 0 } else { self.levels.parts(id).all_or_none };
+            self.levels.level(id).qty.0 - unseen
         };
         let levels = book.ladders[ladder.index()].levels(&self.pages);
         levels.take_while(|id| reaches(self.levels.level(*id).ticks)).map(displayed).sum()

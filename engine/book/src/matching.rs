@@ -329,10 +329,8 @@ impl Book {
         if self.orders.order(slot).is(flag::RISK_TRACKED) {
             self.opened(slot, open, Qty(open.0 - by.0));
         }
-        let order = self.orders.order_mut(slot);
-        order.qty.0 -= by.0;
-        order.leaves.0 -= by.0;
-        self.levels.shrink(self.orders.node(slot).level, by);
+        self.orders.order_mut(slot).qty.0 -= by.0;
+        self.shrink(slot, by);
     }
 
     /// After matching, rests or cancels the aggressor's remainder.

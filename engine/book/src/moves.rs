@@ -20,10 +20,9 @@ use crate::orders::{Order, Slot};
 use crate::reports::Emit;
 use crate::risk::{AccountIndex, Party};
 use crate::symbol::{BIDS, BookIndex, LadderIndex};
-use crate::timers::TimerIndex;
 use gavel_contract::{MoveRefusal, MoveRow, Outbox};
 use gavel_types::limits::BURST;
-use gavel_types::{CancelReason, EventKind, MoveStep, Nanos, SessionSlot, TradingPhase};
+use gavel_types::{CancelReason, EventKind, MoveStep, SessionSlot, TradingPhase};
 
 /// Which cluster owns a symbol's orders. The values are stored in snapshots.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -88,6 +87,7 @@ impl Book {
             MoveStep::Freeze => {
                 not_killed?;
                 book.custody = Custody::Frozen;
+                self.timers.suspend(place, true);
                 return Ok(Step::Done);
             }
             MoveStep::Seal => return not_killed.map(|()| Step::Done),
@@ -99,6 +99,7 @@ impl Book {
             MoveStep::Definition => Custody::Staged,
             _ => return self.import(place, row).map(|()| Step::Done),
         };
+        self.timers.suspend(place, row.step == MoveStep::Definition);
         let stage = Stage::Orders(self.first_from(place, Some(BIDS)));
         Ok(self.continue_with(Task::Handover(Handover { book: place, step: row.step, stage })))
     }
@@ -151,10 +152,7 @@ impl Book {
     }
 
     fn open_order(&mut self, slot: Slot, step: MoveStep, emit: &mut Emit<'_, impl Outbox>) {
-        let (order, extra) = (*self.orders.order(slot), self.orders.extra(slot));
-        if extra.expire_time != Nanos(0) && extra.timer == TimerIndex::NONE {
-            self.timers.insert(&mut self.orders, slot);
-        }
+        let order = *self.orders.order(slot);
         if step == MoveStep::Open {
             emit.restated(self.counters.exec(), self.view(slot));
             self.publish_order(slot, EventKind::Add, order.leaves, emit);

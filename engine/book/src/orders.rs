@@ -10,7 +10,6 @@
 
 use crate::levels::LevelId;
 use crate::symbol::BookIndex;
-use crate::timers::TimerIndex;
 use alloc::vec;
 use alloc::vec::Vec;
 use gavel_simd::prefetch;
@@ -118,8 +117,6 @@ pub(crate) struct Extra {
     pub(crate) smp_id: u64,
     /// Entry sequence number: orders with equal ExpireTime expire in this order.
     pub(crate) entry: u64,
-    /// The order's position in the timer heap; `NONE` if it has no timer.
-    pub(crate) timer: TimerIndex,
 }
 
 impl Extra {
@@ -130,7 +127,6 @@ impl Extra {
         expire_time: Nanos(0),
         smp_id: 0,
         entry: 0,
-        timer: TimerIndex::NONE,
     };
 }
 
@@ -156,6 +152,12 @@ impl Node {
     #[inline]
     pub(crate) fn is_live(&self) -> bool {
         self.level != VACATED
+    }
+
+    /// True if the order is in the queue of a price level.
+    #[inline]
+    pub(crate) fn is_at_level(&self) -> bool {
+        self.level < VACATED
     }
 
     /// True if the slot is never taken again.

@@ -3,11 +3,12 @@
 //! Inputs -> outputs: trades and changes of live orders -> whether an order fits a position limit.
 //! Invariants: a position's open quantities equal those of the account's live orders in the symbol.
 //! Limits: `positions_max` positions, in a hash table with at least twice as many entries.
-//! Not here: which accounts are tracked (risk.rs), summing the live orders when a position is first
-//! tracked (tracking.rs).
+//! Not here: which accounts are tracked (risk.rs), when a position begins to be counted
+//! (tracking.rs).
 
 use crate::risk::{AccountIndex, Wish};
 use crate::symbol::BookIndex;
+use crate::uncounted::Uncounted;
 use alloc::vec;
 use alloc::vec::Vec;
 use gavel_simd::prefetch_whole;
@@ -47,6 +48,13 @@ pub(crate) struct Positions {
     places: Vec<PositionIndex>,
     /// The current limit on positions, at most the allocated capacity.
     limit: u32,
+    pub(crate) uncounted: Uncounted,
+}
+
+#[inline(always)]
+pub(crate) fn hash(account: AccountIndex, book: BookIndex) -> usize {
+    let key = u64::from(account.0) << 32 | u64::from(book.0);
+    (key.wrapping_mul(0x9E37_79B9_7F4A_7C15) >> 32) as usize
 }
 
 const fn of(side: Side) -> usize {
@@ -60,7 +68,8 @@ impl Positions {
     pub(crate) fn new(positions_max: u32) -> Self {
         let places = (positions_max as usize * 2).max(2).next_power_of_two();
         let list = Vec::with_capacity(positions_max as usize);
-        Self { list, places: vec![PositionIndex::NONE; places], limit: positions_max }
+        let uncounted = Uncounted::new(positions_max);
+        Self { list, places: vec![PositionIndex::NONE; places], limit: positions_max, uncounted }
     }
 
     /// Sets the maximum number of positions.
@@ -77,8 +86,7 @@ impl Positions {
 
     #[inline(always)]
     fn home(&self, account: AccountIndex, book: BookIndex) -> usize {
-        let key = u64::from(account.0) << 32 | u64::from(book.0);
-        (key.wrapping_mul(0x9E37_79B9_7F4A_7C15) >> 32) as usize & (self.places.len() - 1)
+        hash(account, book) & (self.places.len() - 1)
     }
 
     fn seek(&self, account: AccountIndex, book: BookIndex) -> usize {
@@ -116,6 +124,7 @@ impl Positions {
         let place = PositionIndex(self.list.len() as u32);
         self.places[at] = place;
         self.list.push(position);
+        self.uncounted.change((position.account, position.book), |open| *open = [0; 2]);
         place
     }
 
@@ -130,9 +139,10 @@ impl Positions {
         to: Qty,
     ) {
         let at = self.seek(account, book);
-        if let Some(position) = self.list.get_mut(self.places[at].index()) {
-            let open = &mut position.open[of(side)];
-            *open = *open - from.0 + to.0;
+        let change = |open: &mut [u64; 2]| open[of(side)] = open[of(side)] - from.0 + to.0;
+        match self.list.get_mut(self.places[at].index()) {
+            Some(position) => change(&mut position.open),
+            None => self.uncounted.change((account, book), change),
         }
     }
 
@@ -146,6 +156,8 @@ impl Positions {
                 Side::Buy => i128::from(qty.0),
                 Side::Sell => -i128::from(qty.0),
             };
+        } else {
+            self.uncounted.change((account, book), |open| open[of(side)] -= qty.0);
         }
     }
 
@@ -167,6 +179,7 @@ impl Positions {
     /// Sets every open quantity to 0, before the live orders are counted again.
     pub(crate) fn forget_open(&mut self) {
         self.list.iter_mut().for_each(|position| position.open = [0; 2]);
+        self.uncounted.forget(|_| true);
     }
 
     pub(crate) fn net(&self, position: PositionIndex) -> i128 {
@@ -183,6 +196,7 @@ impl Positions {
 
     pub(crate) fn memory_bytes(&self) -> usize {
         self.list.capacity() * size_of::<Position>()
+            + self.uncounted.memory_bytes()
             + self.places.capacity() * size_of::<PositionIndex>()
     }
 }

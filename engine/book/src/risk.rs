@@ -293,7 +293,8 @@ impl Risk {
 
     #[inline(always)]
     fn home(&self, account: Account) -> usize {
-        account.0.wrapping_mul(0x9E37_79B1) as usize & (self.by_account.len() - 1)
+        (u64::from(account.0).wrapping_mul(0x9E37_79B9_7F4A_7C15) >> 32) as usize
+            & (self.by_account.len() - 1)
     }
 
     fn seek(&self, account: Account) -> usize {

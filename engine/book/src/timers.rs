@@ -1,57 +1,59 @@
-//! A heap of live orders by ExpireTime.
+//! Live orders by ExpireTime: a heap for each symbol, and a tournament of the symbols.
 //!
-//! Inputs -> outputs: order slots with their ExpireTime -> the order that expires first.
-//! Invariants: orders with equal ExpireTime expire in entry order; each order stores its heap
-//! position (`Extra::timer`), so removal takes logarithmic time.
-//! Limits: `orders_max` timers, allocated at construction.
+//! Inputs -> outputs: order slots with their ExpireTime -> the order that expires first, in the
+//! venue or in one symbol.
+//! Invariants: orders with equal ExpireTime expire in entry order. Every operation takes
+//! logarithmic time, in the worst case too.
+//! Limits: `orders_max` timers and `symbols_max` symbols, allocated at construction.
 //! Not here: cancelling an expired order (expiry.rs).
-//! Source: an indexed binary heap, Knuth 5.2.3 and exercise 16.
+//! Source: leftist trees, Knuth 5.2.3; trees of winners, Knuth 5.4.1.
 
-use crate::orders::{Orders, Slot};
+use crate::orders::{Extra, Slot};
+use crate::symbol::BookIndex;
+use alloc::vec;
 use alloc::vec::Vec;
 use gavel_types::Nanos;
 
 /// The due time when no order expires.
 pub(crate) const NEVER: Nanos = Nanos(u64::MAX);
 
-/// An order's position in the heap.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[repr(transparent)]
-pub(crate) struct TimerIndex(u32);
-
-impl TimerIndex {
-    /// Stands for "does not expire".
-    pub(crate) const NONE: Self = Self(u32::MAX);
-
-    fn index(self) -> usize {
-        self.0 as usize
-    }
-}
-
+/// An order's node in its symbol's heap.
 #[derive(Clone, Copy, Debug)]
 struct Timer {
-    at: Nanos,
-    entry: u64,
-    slot: Slot,
+    /// ExpireTime, and the entry number that breaks ties.
+    key: (Nanos, u64),
+    parent: Slot,
+    left: Slot,
+    right: Slot,
+    /// The length of the path down the right children; 0 if the order has no timer.
+    rank: u32,
 }
 
-impl Timer {
-    fn key(&self) -> (Nanos, u64) {
-        (self.at, self.entry)
-    }
-}
+const UNSET: Timer =
+    Timer { key: (NEVER, u64::MAX), parent: Slot::NIL, left: Slot::NIL, right: Slot::NIL, rank: 0 };
 
-/// A min-heap of expiry timers.
+/// The expiry timers of all orders.
 #[derive(Debug)]
 pub(crate) struct Timers {
-    heap: Vec<Timer>,
+    /// By order slot.
+    timers: Vec<Timer>,
+    /// By symbol: the root of its heap, and whether its timers are suspended.
+    heaps: Vec<(Slot, bool)>,
+    /// Entry n is the earlier of entries 2n and 2n + 1. The second half has the symbols' roots.
+    winners: Vec<Slot>,
     /// The earliest ExpireTime, cached because every record reads it.
     due: Nanos,
 }
 
 impl Timers {
-    pub(crate) fn new(orders_max: u32) -> Self {
-        Self { heap: Vec::with_capacity(orders_max as usize), due: NEVER }
+    pub(crate) fn new(orders_max: u32, symbols_max: u32) -> Self {
+        let symbols = symbols_max.max(1) as usize;
+        Self {
+            timers: vec![UNSET; orders_max as usize],
+            heaps: vec![(Slot::NIL, false); symbols],
+            winners: vec![Slot::NIL; 2 * symbols],
+            due: NEVER,
+        }
     }
 
     /// The earliest ExpireTime, [`NEVER`] if there is none.
@@ -60,121 +62,160 @@ impl Timers {
         self.due
     }
 
-    /// The order that expires first.
-    pub(crate) fn first(&self) -> Option<Slot> {
-        self.heap.first().map(|timer| timer.slot)
+    /// The order that expires first, if its time has come by `now`.
+    pub(crate) fn first_due(&self, now: Nanos) -> Option<Slot> {
+        self.if_due(self.winners[1], now)
+    }
+
+    /// The order of a symbol that expires first, if its time has come by `now`.
+    pub(crate) fn first_due_in(&self, book: BookIndex, now: Nanos) -> Option<Slot> {
+        self.if_due(self.winners[self.heaps.len() + book.index()], now)
+    }
+
+    fn if_due(&self, slot: Slot, now: Nanos) -> Option<Slot> {
+        (slot != Slot::NIL && self.timer(slot).key.0 <= now).then_some(slot)
+    }
+
+    /// True if the order has a timer.
+    pub(crate) fn has(&self, slot: Slot) -> bool {
+        self.timer(slot).rank > 0
     }
 
     /// Adds a timer for an order, using the ExpireTime in its extra fields.
-    pub(crate) fn insert(&mut self, orders: &mut Orders, slot: Slot) {
-        let extra = orders.extra(slot);
-        assert!(extra.timer == TimerIndex::NONE, "an order expires once");
-        self.heap.push(Timer { at: extra.expire_time, entry: extra.entry, slot });
-        self.rise(orders, self.heap.len() - 1);
-        self.settle();
+    pub(crate) fn insert(&mut self, book: BookIndex, slot: Slot, extra: &Extra) {
+        assert!(!self.has(slot), "an order expires once");
+        let key = (extra.expire_time, extra.entry);
+        self.timers[slot.index()] = Timer { key, rank: 1, ..UNSET };
+        let root = self.merge(self.heaps[book.index()].0, slot, Slot::NIL);
+        self.crown(book, root);
     }
 
     /// Removes an order's timer.
-    pub(crate) fn remove(&mut self, orders: &mut Orders, slot: Slot) {
-        let at = orders.extra(slot).timer.index();
-        assert!(self.heap[at].slot == slot, "an order knows its place");
-        orders.extra_mut(slot).timer = TimerIndex::NONE;
-        self.heap.swap_remove(at);
-        if at < self.heap.len() {
-            let at = self.rise(orders, at);
-            self.sink(orders, at);
+    pub(crate) fn remove(&mut self, book: BookIndex, slot: Slot) {
+        assert!(self.has(slot), "only a timer that was set is removed");
+        let Timer { mut parent, left, right, .. } = self.timers[slot.index()];
+        self.timers[slot.index()] = UNSET;
+        let heir = self.merge(left, right, parent);
+        let Some(above) = self.timers.get_mut(parent.index()) else {
+            return self.crown(book, heir);
+        };
+        *if above.left == slot { &mut above.left } else { &mut above.right } = heir;
+        while parent != Slot::NIL && self.balance(parent) {
+            parent = self.timer(parent).parent;
         }
-        self.settle();
     }
 
-    fn settle(&mut self) {
-        self.due = self.heap.first().map_or(NEVER, |timer| timer.at);
+    /// Keeps a symbol's orders from expiring, or lets them expire again.
+    pub(crate) fn suspend(&mut self, book: BookIndex, is_suspended: bool) {
+        self.heaps[book.index()].1 = is_suspended;
+        self.crown(book, self.heaps[book.index()].0);
     }
 
-    fn put(&mut self, orders: &mut Orders, at: usize, timer: Timer) {
-        self.heap[at] = timer;
-        orders.extra_mut(timer.slot).timer = TimerIndex(at as u32);
+    fn timer(&self, slot: Slot) -> &Timer {
+        self.timers.get(slot.index()).unwrap_or(&UNSET)
     }
 
-    fn rise(&mut self, orders: &mut Orders, mut at: usize) -> usize {
-        let timer = self.heap[at];
-        while at > 0 {
-            let parent = (at - 1) / 2;
-            if self.heap[parent].key() <= timer.key() {
-                break;
-            }
-            self.put(orders, at, self.heap[parent]);
-            at = parent;
+    /// Merges two heaps into one below `parent`, and returns its root.
+    fn merge(&mut self, one: Slot, other: Slot, parent: Slot) -> Slot {
+        let is_first = self.timer(one).key <= self.timer(other).key;
+        let (root, later) = if is_first { (one, other) } else { (other, one) };
+        if later != Slot::NIL {
+            self.timers[root.index()].right = self.merge(self.timer(root).right, later, root);
+            self.balance(root);
         }
-        self.put(orders, at, timer);
-        at
+        self.timers.get_mut(root.index()).into_iter().for_each(|timer| timer.parent = parent);
+        root
     }
 
-    fn sink(&mut self, orders: &mut Orders, mut at: usize) {
-        let timer = self.heap[at];
-        loop {
-            let left = 2 * at + 1;
-            let children = self.heap.get(left..self.heap.len().min(left + 2)).unwrap_or(&[]);
-            let nearest = children.iter().zip(left..).min_by_key(|(child, _)| child.key());
-            match nearest {
-                Some((child, place)) if child.key() < timer.key() => {
-                    self.put(orders, at, *child);
-                    at = place;
-                }
-                _ => break,
-            }
+    /// Puts a node's shorter path on the right. Returns true if its rank has changed.
+    fn balance(&mut self, slot: Slot) -> bool {
+        let Timer { left, right, rank, .. } = *self.timer(slot);
+        let ranks = [left, right].map(|child| self.timer(child).rank);
+        let timer = &mut self.timers[slot.index()];
+        if ranks[0] < ranks[1] {
+            (timer.left, timer.right) = (right, left);
         }
-        self.put(orders, at, timer);
+        timer.rank = ranks[0].min(ranks[1]) + 1;
+        timer.rank != rank
     }
 
+    /// Makes `root` the first timer of a symbol, and replays the tournament above that symbol.
+    fn crown(&mut self, book: BookIndex, root: Slot) {
+        let mut at = self.heaps.len() + book.index();
+        let heap = &mut self.heaps[book.index()];
+        heap.0 = root;
+        self.winners[at] = if heap.1 { Slot::NIL } else { root };
+        while at > 1 {
+            let (one, other) = (self.winners[at], self.winners[at ^ 1]);
+            at /= 2;
+            self.winners[at] =
+                if self.timer(one).key <= self.timer(other).key { one } else { other };
+        }
+        self.due = self.timer(self.winners[1]).key.0;
+    }
+
+    /// Returns the number of timers.
+    ///
     /// # Panics
-    /// If an order's stored heap position or time is wrong, or the heap is out of order.
-    pub(crate) fn verify(&self, orders: &Orders) {
-        for (at, timer) in self.heap.iter().enumerate() {
-            let extra = orders.extra(timer.slot);
-            assert!(extra.timer.index() == at, "an order knows its place");
-            let same = (extra.expire_time, extra.entry) == timer.key();
-            assert!(same && orders.node(timer.slot).is_live(), "an order knows its time");
-            assert!(at == 0 || self.heap[(at - 1) / 2].key() <= timer.key(), "a heap is in order");
+    /// If a heap is out of order, or the cached first time is not the earliest.
+    pub(crate) fn verify(&self) -> usize {
+        let mut open: Vec<(Slot, Slot)> = self.heaps.iter().map(|it| (it.0, Slot::NIL)).collect();
+        let mut count = 0;
+        while let Some((slot, parent)) = open.pop() {
+            let Some(timer) = self.timers.get(slot.index()) else { continue };
+            let (left, right) = (self.timer(timer.left), self.timer(timer.right));
+            assert!(timer.parent == parent, "a timer knows its place");
+            assert!(timer.key <= left.key.min(right.key), "a heap is in order");
+            assert!(left.rank >= right.rank && timer.rank == right.rank + 1, "a heap leans left");
+            open.extend([(timer.left, slot), (timer.right, slot)]);
+            count += 1;
         }
-        assert!(self.due == self.heap.first().map_or(NEVER, |timer| timer.at), "what is due first");
+        let running = self.heaps.iter().filter(|(_, is_suspended)| !is_suspended);
+        let first = running.map(|(root, _)| self.timer(*root).key.0).min();
+        assert!(self.due == first.unwrap_or(NEVER), "what is due first");
+        count
     }
 
     pub(crate) fn memory_bytes(&self) -> usize {
-        self.heap.capacity() * size_of::<Timer>()
+        size_of_val(&self.timers[..])
+            + size_of_val(&self.heaps[..])
+            + size_of_val(&self.winners[..])
     }
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::orders::tests::named;
-    use gavel_types::{ClOrdId, SessionSlot};
+    use gavel_types::Random;
     use std::collections::BTreeSet;
 
     #[test]
     fn the_earliest_timer_is_first_under_random_inserts_and_removes() {
-        let mut orders = Orders::new(50);
-        let mut timers = Timers::new(50);
-        let mut model: BTreeSet<(u64, u64, Slot)> = BTreeSet::new();
-        let mut dice = 1_u64;
+        const SYMBOLS: u32 = 5;
+        let (mut timers, mut random) = (Timers::new(200, SYMBOLS), Random::new(1));
+        let mut model: BTreeSet<(Nanos, u64, Slot)> = BTreeSet::new();
+        let mut suspended = [false; SYMBOLS as usize];
+        let book_of = |slot: Slot| BookIndex(slot.0 % SYMBOLS);
         for entry in 1..20_000 {
-            dice = dice.wrapping_mul(6_364_136_223_846_793_005).wrapping_add(1);
-            if dice >> 63 == 0 && model.len() < 50 {
-                let slot = orders.take(&named(SessionSlot(0), ClOrdId(entry)));
-                let extra = orders.extra_mut(slot);
-                (extra.expire_time, extra.entry) = (Nanos(dice >> 40 & 15), entry);
-                orders.order_mut(slot).flags |= crate::orders::flag::EXTRA;
-                timers.insert(&mut orders, slot);
-                model.insert((dice >> 40 & 15, entry, slot));
-            } else if let Some(&gone) = model.iter().nth((dice >> 50) as usize % 50) {
-                model.remove(&gone);
-                timers.remove(&mut orders, gone.2);
-                orders.release(gone.2);
+            let slot = Slot(random.below(200) as u32);
+            if random.one_in(50) {
+                suspended[book_of(slot).index()] ^= true;
+                timers.suspend(book_of(slot), suspended[book_of(slot).index()]);
+            } else if timers.has(slot) {
+                model.retain(|timer| timer.2 != slot);
+                timers.remove(book_of(slot), slot);
+            } else {
+                let expire_time = Nanos(random.below(16));
+                timers.insert(book_of(slot), slot, &Extra { expire_time, entry, ..Extra::NONE });
+                model.insert((expire_time, entry, slot));
             }
-            timers.verify(&orders);
-            assert_eq!(timers.first(), model.first().map(|timer| timer.2));
-            assert_eq!(timers.due(), model.first().map_or(NEVER, |timer| Nanos(timer.0)));
+            assert_eq!(timers.verify(), model.len());
+            let now = Nanos(random.below(4));
+            let due = model.iter().filter(|it| it.0 <= now && !suspended[book_of(it.2).index()]);
+            let mut due = due.map(|timer| timer.2);
+            assert_eq!(timers.first_due(now), due.clone().next());
+            let in_symbol = due.find(|it| book_of(*it) == book_of(slot));
+            assert_eq!(timers.first_due_in(book_of(slot), now), in_symbol);
         }
     }
 }

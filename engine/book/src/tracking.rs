@@ -131,6 +131,20 @@ impl Book {
         book: BookIndex,
         aggressor: Slot,
     ) -> PositionIndex {
+        let open = self.uncounted_open(of, book, aggressor);
+        self.risk.positions.begin(Position { account: of, book, net: 0, open })
+    }
+
+    /// A party's open buys and sells in a symbol where its position is not counted.
+    pub(crate) fn uncounted_open(
+        &self,
+        of: AccountIndex,
+        book: BookIndex,
+        aggressor: Slot,
+    ) -> [u64; 2] {
+        if let Some(open) = self.risk.positions.uncounted.open(of, book) {
+            return open;
+        }
         let mut open = [0; 2];
         let mut add = |slot| {
             let order = self.orders.order(slot);
@@ -138,16 +152,11 @@ impl Book {
                 open[usize::from(order.side == Side::Sell)] += self.orders.open(slot).0;
             }
         };
-        // Skip the scan of the symbol's orders if the party has no live order.
-        if self.risk.party(of).live > 0 {
-            LadderIndex::ALL
-                .into_iter()
-                .for_each(|ladder| self.for_each_in(book, ladder, &mut add));
-        }
+        LadderIndex::ALL.into_iter().for_each(|ladder| self.for_each_in(book, ladder, &mut add));
         if aggressor != Slot::NIL {
             add(aggressor);
         }
-        self.risk.positions.begin(Position { account: of, book, net: 0, open })
+        open
     }
 
     /// Starts to count the positions of two orders that are about to trade. `aggressor` is as in

@@ -5,11 +5,11 @@
 //! Not here: whether the state follows the matching rules (reference.rs).
 
 use crate::book::Book;
-use crate::levels::LevelId;
+use crate::levels::{LevelId, Parts};
 use crate::orders::{Extra, Node, Slot, flag};
 use crate::risk::AccountIndex;
 use crate::symbol::{BookIndex, LadderId, LadderIndex, resting, waiting};
-use crate::timers::TimerIndex;
+use alloc::collections::BTreeMap;
 use gavel_types::{FirmId, Price, Qty, SessionSlot, Side, TimeInForce};
 
 impl Book {
@@ -43,7 +43,8 @@ impl Book {
         }
         let all = pages + self.pages.free_count();
         assert_eq!(all, self.pages.capacity(), "no page is lost");
-        self.timers.verify(&self.orders);
+        let expiring = self.orders.live_slots().filter(|slot| self.timers.has(*slot));
+        assert_eq!(self.timers.verify(), expiring.count(), "only live orders expire");
         self.verify_owners();
         self.verify_accounts();
         self.verify_free(levels);
@@ -94,6 +95,7 @@ impl Book {
         let rules = &self.books[book.index()].rules;
         assert_eq!(level.ladder, LadderId::of(book, which), "a level knows its ladder");
         let (mut sum, mut count, mut before) = (0, 0, Slot::NIL);
+        let mut parts = Parts::default();
         for slot in self.levels.queue(&self.orders, id) {
             let node = self.orders.node(slot);
             let order = &node.order;
@@ -107,12 +109,15 @@ impl Book {
             assert!(may_wait, "only what may rest rests");
             self.verify_order(slot);
             sum += order.leaves.0;
+            parts.hidden += self.parts_of(slot).hidden;
+            parts.all_or_none += self.parts_of(slot).all_or_none;
             count += 1;
             before = slot;
         }
         assert!(count > 0, "a level holds an order");
         assert_eq!(level.tail, before, "the tail is the last order");
         assert_eq!((level.qty.0, level.count), (sum, count), "a level is the sum of its orders");
+        assert_eq!(self.levels.parts(id), parts, "a level knows what its orders hide");
         count as usize
     }
 
@@ -134,11 +139,7 @@ impl Book {
         assert!(is_iceberg || extra.hidden == Qty(0), "only an iceberg hides");
         assert_eq!(extra.smp_id != 0, order.is(flag::SMP_ID), "an SMPID is marked");
         let is_gtd = order.time_in_force == TimeInForce::Gtd;
-        assert_eq!(
-            extra.timer != TimerIndex::NONE || is_gtd && self.is_moving(slot),
-            is_gtd,
-            "orders good till a date expire, and no others"
-        );
+        assert_eq!(self.timers.has(slot), is_gtd, "orders good till a date expire, and no others");
         assert!(!order.is(flag::WAITS) || extra.stop_px != Price::NULL, "what waits has a price");
     }
 
@@ -201,6 +202,18 @@ impl Book {
             listed += count;
         }
         assert_eq!(listed, self.orders.live(), "every live order is in its session's list");
+        let mut last = BTreeMap::new();
+        let sessions = (0..self.session_orders.sessions_max()).map(SessionSlot);
+        for session in sessions {
+            let mut slot = self.session_orders.first(session);
+            while slot != Slot::NIL {
+                let book = self.orders.order(slot).book;
+                let kept = last.insert((session, book.0), slot).unwrap_or(Slot::NIL);
+                let next = self.next_in_symbol((session, book), kept);
+                assert_eq!(next, slot, "a session's orders in a symbol are in entry order");
+                slot = self.session_orders.after(slot);
+            }
+        }
     }
 
     fn verify_free(&self, levels_used: usize) {
@@ -276,7 +289,7 @@ mod tests {
         };
         an_order_in_a_wrong_list("its own"): |book| {
             book.session_orders.remove(SessionSlot(0), Slot(2));
-            book.session_orders.append(SessionSlot(1), Slot(2), 0);
+            book.session_orders.append((SessionSlot(1), BookIndex(0)), Slot(2), 0);
         };
         an_order_at_a_wrong_price("rests at its price"): |book| {
             book.orders.order_mut(Slot(0)).price = Price(99);

@@ -306,7 +306,7 @@ impl Pair {
 
 /// A fast book that always prefetches. Every fourth seed uses only the general path.
 fn fast_book(plan: &BookPlan, seed: u64) -> Book {
-    let mut book = Book::new(plan);
+    let mut book = Book::new(plan).with_hash_key(seed);
     book.look_ahead_always();
     if seed.is_multiple_of(4) {
         book.take_general_path_always();

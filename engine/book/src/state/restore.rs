@@ -133,6 +133,7 @@ fn take_symbols(book: &mut Book, head: &Head, from: &mut impl StateSource) -> Re
                     .of("symbol", row.symbol.0.into()),
             )?;
             book.places.insert(row.symbol, BookIndex(taken as u32));
+            book.timers.suspend(BookIndex(taken as u32), symbol.custody != Custody::Own);
             match book.books.get_mut(taken) {
                 Some(planned) => *planned = symbol,
                 None => book.books.push(symbol),

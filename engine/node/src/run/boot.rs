@@ -35,6 +35,7 @@ use gavel_io::doorbell::Sleeper;
 use gavel_io::tcp::{TcpEgress, TcpIngress};
 use gavel_io::{cpu, hot_alloc, memory};
 use gavel_pipeline::{Assembly, Handles, NewMachine};
+use std::hash::{BuildHasher, RandomState};
 use std::net::SocketAddr;
 use std::sync::{Arc, mpsc};
 use std::time::{Duration, Instant};
@@ -63,7 +64,8 @@ pub fn serve(start: &Start) -> Result<(), Failure> {
     let feed = settings.feed.as_ref().map(feed::Sockets::open).transpose()?;
     feed.iter().for_each(|feed| banner.add("feed", &feed.describe()));
     let (opening, plan) = (began.elapsed(), settings.plan.book.clone());
-    let make: NewMachine<Book> = Box::new(move || Book::new(&plan));
+    let hash_key = RandomState::new().hash_one(());
+    let make: NewMachine<Book> = Box::new(move || Book::new(&plan).with_hash_key(hash_key));
     let ports = (store, ingress, egress);
     let mut recovered =
         storage.recover((start, &life.clock), (&settings.plan, make), ports, peers)?;

@@ -148,7 +148,7 @@ fn take_extras(
             let extra = extra.map_err(|bad| bad.of(SLOT, row.slot.into()))?;
             *book.orders.extra_mut(slot) = extra;
             if extra.expire_time != Nanos(0) {
-                book.timers.insert(&mut book.orders, slot);
+                book.timers.insert(book.orders.order(slot).book, slot, &extra);
             }
             left += 1;
         }
@@ -199,7 +199,6 @@ fn extra_of(book: &Book, head2: &Head2, row: &ExtraRow) -> Result<Extra, BadStat
         expire_time: row.expire_time,
         smp_id: row.smp_id,
         entry: row.entry,
-        ..Extra::NONE
     })
 }
 
@@ -235,7 +234,7 @@ pub(super) fn take_entered(
             last = session;
             check(!book.session_orders.has(slot), "the sequence of entry names an order twice")?;
             let entered = book.session_orders.entered(slot);
-            book.session_orders.append(session, slot, entered);
+            book.session_orders.append((session, book.orders.order(slot).book), slot, entered);
         }
         Ok(())
     })
