@@ -156,7 +156,8 @@ impl Book {
                 let limits = Limits::of(&asked.expect("an account can have limits"));
                 // A firm that never had limits stays untracked.
                 if limits != Limits::default() || self.risk.firms.firm(firm).is_tracked {
-                    self.track_firm(firm).limit(limits, now);
+                    let newest = self.risk.recent.newest;
+                    self.track_firm(firm).limit(limits, now, newest);
                 }
             }
             OperatorAction::MassCancel => {}

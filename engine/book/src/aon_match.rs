@@ -3,7 +3,8 @@
 //! Inputs -> outputs: an all-or-none order -> trades for its whole quantity, or the order rests.
 //! Invariants: an order that starts to trade fills completely.
 //! Limits: at most [`ROW_MAX`] resting orders (the *row*) trade before the one that completes the
-//! fill (the *closer*), because the search takes quadratic time.
+//! fill (the *closer*), because the search takes quadratic time. bounds.rs limits the orders that it
+//! reads.
 //! Not here: trades against resting all-or-none orders (matching.rs), retries (aon_retry.rs).
 //! Source: the behaviour of Liquibook's tests of all-or-none orders.
 
@@ -16,7 +17,22 @@ use gavel_contract::Outbox;
 use gavel_types::Qty;
 
 /// Maximum number of counterparties before the one that completes the fill.
-const ROW_MAX: u32 = 256;
+const ROW_MAX: usize = 256;
+
+/// What a resting order offers to an all-or-none aggressor.
+#[derive(Clone, Copy, Debug)]
+struct Offer {
+    qty: u64,
+    /// True if the resting order is all-or-none too.
+    is_whole: bool,
+}
+
+impl Offer {
+    /// The quantity to take of it, when `left` is still needed.
+    fn share(&self, left: u64) -> u64 {
+        if self.qty > left && self.is_whole { 0 } else { self.qty.min(left) }
+    }
+}
 
 /// Progress of an all-or-none aggressor through its counterparties.
 #[derive(Clone, Copy, Debug)]
@@ -61,25 +77,31 @@ impl Book {
     ) -> Option<AonMatch> {
         let wanted = self.orders.order(slot).leaves.0;
         let first = self.first_in(terms.book, terms.other());
+        let most =
+            if retry.is_some() { self.bounds.retry_search_max } else { self.bounds.search_max };
+        let mut row = [Offer { qty: 0, is_whole: false }; ROW_MAX];
         let (mut at, mut sum, mut length) = (first, 0_u64, 0);
-        while at != Slot::NIL {
-            if !terms.reaches(self.levels.level(self.orders.node(at).level).ticks) {
+        for _ in 0..most {
+            if at == Slot::NIL {
                 break;
             }
-            if let Some(qty) = self.could_give(terms, at, wanted) {
+            let ticks = self.levels.level(self.orders.node(at).level).ticks;
+            if !terms.reaches(ticks) || !terms.is_within_risk(ticks) {
+                break;
+            }
+            self.note_effort(1 + length as u64 / 16);
+            if let Some(offer @ Offer { qty, is_whole }) = self.offer(terms, at, wanted) {
                 if qty + sum >= wanted {
-                    let is_whole = self.orders.order(at).is(flag::ALL_OR_NONE);
                     let left = if is_whole { wanted - qty } else { wanted };
-                    let given = self.given(terms, (first, at), wanted, left);
+                    let given =
+                        left - row[..length].iter().fold(left, |left, it| left - it.share(left));
                     if given == left || !is_whole && given + qty >= wanted {
                         let (terms, closer, at) = (*terms, at, first);
                         let level_end = self.level_end(first);
                         return Some(AonMatch { slot, terms, closer, left, at, level_end, retry });
                     }
                 }
-                if length == ROW_MAX {
-                    break;
-                }
+                *row.get_mut(length)? = offer;
                 length += 1;
                 sum += qty;
             }
@@ -90,30 +112,14 @@ impl Book {
 
     /// The quantity that a resting order offers to an aggressor for `wanted`; `None` if the two
     /// cannot trade.
-    fn could_give(&self, terms: &Terms, slot: Slot, wanted: u64) -> Option<u64> {
+    fn offer(&self, terms: &Terms, slot: Slot, wanted: u64) -> Option<Offer> {
         let node = self.orders.node(slot);
         let qty = node.order.leaves.0;
-        let is_too_large = node.order.is(flag::ALL_OR_NONE) && qty > wanted;
+        let is_whole = node.order.is(flag::ALL_OR_NONE);
+        let is_too_large = is_whole && qty > wanted;
         let ticks = self.levels.level(node.level).ticks;
         let may = !is_too_large && terms.is_within_dynamic(ticks) && !self.prevents(terms, slot);
-        may.then_some(qty)
-    }
-
-    /// The quantity to take from a resting order that offers `qty`, when `left` is still needed.
-    fn share(&self, slot: Slot, qty: u64, left: u64) -> u64 {
-        if qty > left && self.orders.order(slot).is(flag::ALL_OR_NONE) { 0 } else { qty.min(left) }
-    }
-
-    /// How much of the quantity `of` the orders in `first..end` can fill.
-    fn given(&self, terms: &Terms, (first, end): (Slot, Slot), wanted: u64, of: u64) -> u64 {
-        let (mut at, mut left) = (first, of);
-        while at != end && left > 0 {
-            if let Some(qty) = self.could_give(terms, at, wanted) {
-                left -= self.share(at, qty, left);
-            }
-            at = self.following(at);
-        }
-        of - left
+        may.then_some(Offer { qty, is_whole })
     }
 
     /// The last order in the queue that holds `slot`.
@@ -148,8 +154,8 @@ impl Book {
             }
             let at = row.at;
             self.go_on(&mut row);
-            if let Some(qty) = self.could_give(&row.terms, at, wanted) {
-                let share = self.share(at, qty, row.left);
+            if let Some(offer) = self.offer(&row.terms, at, wanted) {
+                let share = offer.share(row.left);
                 if share > 0 {
                     self.trade(row.slot, at, Qty(share), emit);
                     row.left -= share;

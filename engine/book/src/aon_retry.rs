@@ -3,18 +3,16 @@
 //! Inputs -> outputs: a newly resting order, a reduced all-or-none order, or the start of
 //! continuous trading -> trades of the all-or-none orders that can now be filled.
 //! Invariants: each order is tried once, in priority order.
-//! Limits: [`RETRIES_MAX`] orders per pass; orders that are not all-or-none are skipped.
+//! Limits: bounds.rs limits the orders that a pass reads, and those that it retries.
 //! Not here: how partners are found (aon_match.rs).
 
 use crate::book::{Book, Step, Task};
+use crate::bounds::Bounds;
 use crate::orders::{Slot, flag};
 use crate::reports::Emit;
 use crate::symbol::BookIndex;
 use gavel_contract::Outbox;
 use gavel_types::Side;
-
-/// Maximum number of all-or-none orders retried in one pass.
-const RETRIES_MAX: u32 = 64;
 
 /// Progress of a retry pass over one side of a book.
 #[derive(Clone, Copy, Debug)]
@@ -27,7 +25,9 @@ pub(crate) struct AonRetry {
     ticks: u64,
     /// The next order to examine.
     at: Slot,
-    tried: u32,
+    /// The orders that were examined, and those of them that were retried.
+    read: u64,
+    tried: u64,
     /// True if the opposite side is retried after this pass.
     then_others: bool,
 }
@@ -44,6 +44,7 @@ impl Book {
             side,
             ticks,
             at,
+            read: 0,
             tried: 0,
             then_others: false,
         }))
@@ -54,8 +55,8 @@ impl Book {
         let order = self.orders.order(slot);
         let (book, side) = (order.book, order.side);
         let ticks = self.levels.level(self.orders.node(slot).level).ticks;
-        let tried = RETRIES_MAX - 1;
-        let retry = AonRetry { book, side, ticks, at: slot, tried, then_others: false };
+        let tried = self.bounds.retries_max - 1;
+        let retry = AonRetry { book, side, ticks, at: slot, read: 0, tried, then_others: false };
         self.continue_with(Task::AonRetry(retry))
     }
 
@@ -68,7 +69,8 @@ impl Book {
     /// Builds a retry pass over the orders of `side` that cross the opposite best price.
     fn crossed(&self, book: BookIndex, side: Side) -> AonRetry {
         let best = self.books[book.index()].other(side).first();
-        let none = AonRetry { book, side, ticks: 0, at: Slot::NIL, tried: 0, then_others: false };
+        let none =
+            AonRetry { book, side, ticks: 0, at: Slot::NIL, read: 0, tried: 0, then_others: false };
         best.map_or(none, |level| AonRetry {
             ticks: self.levels.level(level).ticks,
             at: self.first_in(book, crate::symbol::resting(side)),
@@ -78,14 +80,21 @@ impl Book {
 
     /// Continues a retry pass until an order can be filled or the pass ends.
     pub(crate) fn retry_aon(&mut self, retry: AonRetry, emit: &mut Emit<'_, impl Outbox>) -> Step {
-        let AonRetry { book, side, ticks, mut at, mut tried, .. } = retry;
-        while at != Slot::NIL && tried < RETRIES_MAX && self.reaches(at, side, ticks) {
+        let AonRetry { book, side, ticks, mut at, mut read, mut tried, .. } = retry;
+        let Bounds { pass_max, retries_max, .. } = self.bounds;
+        while at != Slot::NIL
+            && read < pass_max
+            && tried < retries_max
+            && self.reaches(at, side, ticks)
+        {
+            read += 1;
+            self.note_effort(1);
             let next = self.following(at);
             let order = *self.orders.order(at);
             if order.is(flag::ALL_OR_NONE) {
                 tried += 1;
                 let terms = self.terms(&order, self.smp_id(at));
-                let after = AonRetry { at: next, tried, ..retry };
+                let after = AonRetry { at: next, read, tried, ..retry };
                 if let Some(row) = self.find_partners(at, &terms, Some(after)) {
                     let leaves = order.leaves;
                     self.publish_order(at, gavel_types::EventKind::Delete, leaves, emit);

@@ -8,6 +8,7 @@
 
 use crate::aon_match::AonMatch;
 use crate::aon_retry::AonRetry;
+use crate::bounds::Bounds;
 use crate::cl_ord_ids::ClOrdIds;
 use crate::digest::StateDigest;
 use crate::ended::Ended;
@@ -25,6 +26,7 @@ use crate::session_orders::SessionOrders;
 use crate::symbol::{BookIndex, Places, SymbolBook};
 use crate::timers::Timers;
 use alloc::vec::Vec;
+use core::cell::Cell;
 use gavel_contract::{
     Additions, Amendment, AuditedOrder, BadState, BookPlan, Conventions, Indicative, Machine,
     MoveRefusal, MoveRow, OrderMachine, Outbox, StateSink, StateSource, StepResult, SymbolState,
@@ -82,6 +84,10 @@ pub struct Book {
     /// The limits for which memory was allocated.
     pub(crate) made_for: VenueLimits,
     pub(crate) conventions: Conventions,
+    pub(crate) step_reports: u32,
+    pub(crate) bounds: Bounds,
+    /// See [`Machine::effort`].
+    effort: Cell<u64>,
     pub(crate) pages: Pages,
     pub(crate) levels: Levels,
     pub(crate) orders: Orders,
@@ -126,6 +132,9 @@ impl Book {
             regime: Regime { limits, rules: RulesVersion::CURRENT },
             made_for: limits,
             conventions: plan.conventions,
+            step_reports: plan.step_reports,
+            bounds: Bounds::of(RulesVersion::CURRENT, plan.step_reports),
+            effort: Cell::new(0),
             pages: Pages::new(plan.pages_max),
             levels: Levels::new(plan.orders_max),
             orders: Orders::new(plan.orders_max),
@@ -133,7 +142,7 @@ impl Book {
             session_orders: SessionOrders::new(plan.orders_max, plan.sessions_max, symbols_max),
             ended: Ended::new(plan.sessions_max),
             timers: Timers::new(plan.orders_max, symbols_max),
-            risk: Risk::new(plan.sessions_max, plan.accounts_max, plan.positions_max),
+            risk: Risk::new(&limits),
             receipt: None,
             halted: None,
             counters: Counters::default(),
@@ -157,7 +166,20 @@ impl Book {
     pub fn with_hash_key(mut self, key: u64) -> Self {
         assert!(self.is_new(), "the tables are empty when they get their key");
         self.cl_ord_ids.take_key(key);
+        self.risk.recent.take_key(key);
         self
+    }
+
+    /// True from version 5 of the rules on.
+    #[inline(always)]
+    pub(crate) fn is_bounded(&self) -> bool {
+        self.regime.rules >= RulesVersion::BOUNDED
+    }
+
+    /// Counts orders or levels that were read without a report.
+    #[inline]
+    pub(crate) fn note_effort(&self, reads: u64) {
+        self.effort.set(self.effort.get() + reads);
     }
 
     /// Schedules `task` to run next.
@@ -322,6 +344,11 @@ impl Machine for Book {
 
     fn due(&self) -> Nanos {
         self.timers.due()
+    }
+
+    #[inline]
+    fn effort(&self) -> u64 {
+        self.effort.get()
     }
 
     fn save(&self, out: &mut impl StateSink) {

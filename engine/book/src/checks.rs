@@ -1,15 +1,40 @@
-//! Builds the risk check's input for new orders and replaces.
+//! Builds the risk check's input for new orders and replaces, and bounds what an order may trade.
 //!
-//! Inputs -> outputs: a proposed order -> acceptance, or a reject reason.
+//! Inputs -> outputs: a proposed order -> acceptance, or a reject reason; a live order -> the
+//! tightest limits of its session, account and firm.
+//! Invariants: from version 5 of the rules on, only an accepted order begins a position or is
+//! remembered for the duplicate check.
 //! Not here: risk limits and kill switches (risk.rs).
 
 use crate::book::Book;
 use crate::orders::{Order, Slot, flag};
-use crate::risk::{Likeness, Wish};
+use crate::positions::Position;
+use crate::recent::{Fields, Sender};
+use crate::risk::{AccountIndex, Limits, Memory, Wish};
+use crate::symbol::SymbolBook;
 use gavel_types::{
     Account, CancelRejectReason, NewOrder, OrderRejectReason, Price, Qty, ReplaceOrder,
-    RulesVersion,
+    RulesVersion, Side, TradingPhase,
 };
+
+/// What is left to decide after the risk checks.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Then {
+    /// Nothing: a request that passes them is accepted.
+    Accept,
+    /// Other checks follow, and [`Book::note_accepted`] if those pass.
+    CheckMore,
+}
+
+/// The parts of a request that the stored form of its order lacks.
+#[derive(Clone, Copy, Debug)]
+struct Request {
+    stop_px: Price,
+    /// The open quantity of the order that is replaced; 0 for a new order.
+    replaced: Qty,
+    is_new: bool,
+    then: Then,
+}
 
 impl Book {
     /// Runs the risk checks on a new order. Returns `RISK_TRACKED` if its account is tracked, else
@@ -18,17 +43,18 @@ impl Book {
         &mut self,
         order: &Order,
         asked: &NewOrder,
+        then: Then,
     ) -> Result<u8, OrderRejectReason> {
-        let is_tracked = self.check_order(order, (asked.stop_px, Qty(0), true))?;
-        Ok(if is_tracked { flag::RISK_TRACKED } else { 0 })
+        let request = Request { stop_px: asked.stop_px, replaced: Qty(0), is_new: true, then };
+        Ok(if self.check_order(order, request)? { flag::RISK_TRACKED } else { 0 })
     }
 
     /// Runs the risk checks on a replace that would turn the order into `new`.
     pub(crate) fn check_replace(
         &mut self,
         slot: Slot,
-        new: &Order,
-        asked: &ReplaceOrder,
+        (new, asked): (&Order, &ReplaceOrder),
+        then: Then,
     ) -> Result<(), CancelRejectReason> {
         let stop_px = if new.is(flag::WAITS) {
             let changed = Some(asked.stop_px).filter(|&price| price != Price(0));
@@ -36,57 +62,85 @@ impl Book {
         } else {
             Price::NULL
         };
-        self.check_order(new, (stop_px, self.orders.open(slot), false))
-            .map(|_| ())
-            .map_err(of_replace)
+        let request = Request { stop_px, replaced: self.orders.open(slot), is_new: false, then };
+        self.check_order(new, request).map(|_| ()).map_err(of_replace)
+    }
+
+    /// Notes a request that has passed the risk checks and all that follow them. `new_stop_px` is
+    /// the StopPx of a new order, and `None` for a replace.
+    pub(crate) fn note_accepted(&mut self, order: &Order, new_stop_px: Option<Price>) {
+        if !self.risk.is_armed || !self.is_bounded() {
+            return;
+        }
+        self.count_position(order.account, order.book, Slot::NIL);
+        let Some(stop_px) = new_stop_px else { return };
+        let fields = self.fields(order, stop_px);
+        let firm = self.risk.firms.of(order.account);
+        for sender in
+            [Sender::Session(order.session), Sender::Account(order.account), Sender::Firm(firm)]
+        {
+            if self.risk.party_of(sender).is_some_and(|party| party.limits.duplicate_ms != 0) {
+                self.risk.recent.add(sender, &fields, self.now);
+            }
+        }
     }
 
     /// Runs the risk checks; on success, returns whether the order's account or firm is tracked.
     #[inline(always)]
-    fn check_order(
-        &mut self,
-        order: &Order,
-        (stop_px, replaced, is_new): (Price, Qty, bool),
-    ) -> Result<bool, OrderRejectReason> {
-        if self.risk.firms.tracks_any {
-            return self.check_with_firms(order, stop_px, replaced, is_new);
-        }
-        self.check_wish(order, &self.wish(order, stop_px, replaced, is_new))
-    }
-
-    /// The risk checks for an order without a tracked firm.
-    #[inline(always)]
-    fn check_wish(&mut self, order: &Order, wish: &Wish) -> Result<bool, OrderRejectReason> {
-        let Order { account, book, .. } = *order;
+    fn check_order(&mut self, order: &Order, request: Request) -> Result<bool, OrderRejectReason> {
+        let Order { account, book, side, .. } = *order;
         let of = if account == Account(0) { None } else { self.risk.account(account) };
-        let position = of.and_then(|of| self.position_of(of, book, Slot::NIL));
-        self.risk.check(wish, of, position)?;
+        let position = of.and_then(|of| self.risk.positions.find(of, book));
+        if self.risk.firms.tracks_any || of.is_some() != position.is_some() {
+            let Request { stop_px, replaced, is_new, then } = request;
+            return self.check_in_full(order, stop_px, replaced, (is_new, then));
+        }
+        let held = position.map(|position| self.risk.positions.position(position).held(side));
+        self.risk.check(&self.wish(order, request), of, held)?;
         Ok(of.is_some())
     }
 
-    /// The risk checks where some firm is tracked. They are a function of their own, so that other
-    /// venues' orders keep their values in registers.
+    /// The risk checks where some firm is tracked, or a position is not counted yet. They are a
+    /// function of their own, so that other orders keep their values in registers.
     #[cold]
     #[inline(never)]
-    fn check_with_firms(
+    fn check_in_full(
         &mut self,
         order: &Order,
         stop_px: Price,
         replaced: Qty,
-        is_new: bool,
+        (is_new, then): (bool, Then),
     ) -> Result<bool, OrderRejectReason> {
-        let wish = self.wish(order, stop_px, replaced, is_new);
-        let [account, Some(firm)] = self.risk.parties_of(order.account) else {
-            return self.check_wish(order, &wish);
-        };
-        let positions =
-            [account, Some(firm)].map(|of| self.position_of(of?, order.book, Slot::NIL));
+        let wish = self.wish(order, Request { stop_px, replaced, is_new, then: Then::CheckMore });
+        let parties @ [account, firm] = self.risk.parties_of(order.account);
+        if !self.is_bounded() {
+            self.count_position(order.account, order.book, Slot::NIL);
+        }
         if self.is_blocked(order) {
             return Err(OrderRejectReason::Killed);
         }
-        self.risk
-            .check_with_firm(&wish, (account, positions[0]), (firm, positions[1]))
-            .map(|()| true)
+        let mut room = self.risk.positions.room();
+        let [of_account, of_firm] = parties.map(|of| self.held(of?, order, &mut room));
+        match firm {
+            Some(firm) => self.risk.check_with_firm(&wish, (account, of_account), (firm, of_firm)),
+            None => self.risk.check(&wish, account, of_account),
+        }?;
+        if then == Then::Accept {
+            self.note_accepted(order, is_new.then_some(stop_px));
+        }
+        Ok(parties != [None; 2])
+    }
+
+    /// What a party would hold if all its orders on this order's side filled. A position that is
+    /// not counted yet takes one of `room`, and is `None` without.
+    fn held(&self, of: AccountIndex, order: &Order, room: &mut u32) -> Option<i128> {
+        let Order { book, side, .. } = *order;
+        if let Some(position) = self.risk.positions.find(of, book) {
+            return Some(self.risk.positions.position(position).held(side));
+        }
+        *room = room.checked_sub(1)?;
+        let open = self.uncounted_open(of, book, Slot::NIL);
+        Some(Position { account: of, book, net: 0, open }.held(side))
     }
 
     /// True if a stop or a kill switch covers the order.
@@ -101,30 +155,79 @@ impl Book {
         self.regime.rules >= RulesVersion::REGISTER && self.is_blocked(order)
     }
 
+    /// The tightest limits on quantity, value and price of a live order. They bound its trades from
+    /// version 5 of the rules on; before that there are none.
+    #[inline]
+    pub(crate) fn limits_of(&self, order: &Order) -> Limits {
+        if !self.risk.is_armed || !self.is_bounded() {
+            return Limits::default();
+        }
+        let others = self.risk.parties_of(order.account).into_iter().flatten();
+        let others = others.map(|of| &self.risk.party(of).limits);
+        others.fold(self.risk.sessions[order.session.0 as usize].limits, Limits::tightened)
+    }
+
+    /// True if the order's open quantity at `price` is worth more than its limits allow.
+    pub(crate) fn exceeds_value(&self, order: &Order, open: Qty, price: Price) -> bool {
+        let units = self.books[order.book.index()].rules.units();
+        self.limits_of(order).is_exceeded(price.0 as u128 * u128::from(open.0), units)
+    }
+
+    /// True if a triggered stop order is beyond the limits on its quantity, value or price.
+    pub(crate) fn exceeds_limits(&self, order: &Order) -> bool {
+        let (book, limits) = (&self.books[order.book.index()], self.limits_of(order));
+        let value = self.valued_at(order, Price::NULL);
+        limits.qty_max != 0 && order.qty.0 > limits.qty_max
+            || value.is_some_and(|price| self.exceeds_value(order, order.leaves, price))
+            || limits.is_far(order.price, book.market())
+    }
+
+    /// The price at which an order is valued, if one is known. See RULES.md, *Risk*.
     #[inline(always)]
-    fn wish(&self, order: &Order, stop_px: Price, replaced: Qty, is_new: bool) -> Wish {
-        let book = &self.books[order.book.index()];
+    fn valued_at(&self, order: &Order, stop_px: Price) -> Option<Price> {
+        let book: &SymbolBook = &self.books[order.book.index()];
         let known = |price: Price| (price != Price::NULL).then_some(price);
         let best = || {
-            let other = book.side(order.side.opposite()).first();
+            let other = book.other(order.side).first();
             other.map(|level| book.rules.price(self.levels.level(level).ticks))
         };
-        let own = known(order.price).or(known(stop_px));
+        let Some(own) = known(order.price).or(known(stop_px)) else {
+            return best().or_else(|| book.market());
+        };
+        let is_passive = book.phase == TradingPhase::Continuous
+            && stop_px == Price::NULL
+            && !book.other(order.side).reaches(book.rules.ticks(own));
+        if is_passive || order.side == Side::Buy || !self.is_bounded() {
+            return Some(own);
+        }
+        let trades_now = book.phase == TradingPhase::Continuous;
+        let expected = known(stop_px).or_else(|| if trades_now { best() } else { book.market() });
+        expected.max(Some(own))
+    }
+
+    #[inline(always)]
+    fn fields(&self, order: &Order, stop_px: Price) -> Fields {
+        let symbol = self.books[order.book.index()].rules.symbol;
+        Fields::new(symbol, order.side, [order.price, stop_px], order.leaves)
+    }
+
+    #[inline(always)]
+    fn wish(&self, order: &Order, Request { stop_px, replaced, is_new, then }: Request) -> Wish {
+        let book = &self.books[order.book.index()];
         Wish {
             now: self.now,
-            session: order.session,
-            is_new,
-            is_symbol_killed: book.is_killed,
-            likeness: Likeness {
-                book: order.book,
-                side: order.side,
-                price: order.price,
-                stop_px,
-                qty: order.leaves,
+            order: *order,
+            stop_px,
+            fields: self.fields(order, stop_px),
+            memory: match (is_new, self.is_bounded(), then) {
+                (false, ..) => Memory::None,
+                (true, false, _) => Memory::Last,
+                (true, true, Then::CheckMore) => Memory::Read,
+                (true, true, Then::Accept) => Memory::Recent,
             },
-            qty: order.qty,
+            is_symbol_killed: book.is_killed,
             replaced,
-            valued_at: own.or_else(best).or_else(|| book.market()),
+            valued_at: self.valued_at(order, stop_px),
             units: book.rules.units(),
             market: book.market(),
             session_live: self.session_orders.count(order.session),

@@ -2,33 +2,29 @@
 //!
 //! Inputs -> outputs: [`NewOrder`] -> Rejected, or New and what follows.
 //! Invariants: a rejected order changes only the ExecID counter, the rate tokens that it took, and
-//! the phase if its price breached a halting band.
+//! the phase if its price breached a halting band and nothing else was wrong with it.
 //! Not here: valid field combinations (order_kinds.rs), matching (matching.rs).
 //! The order of the checks is that of RULES.md, *A new order*.
 
 use crate::book::{Book, Step};
+use crate::checks::Then;
 use crate::cl_ord_ids::Vacancy;
 use crate::order_kinds::is_supported;
 use crate::orders::{Extra, Order, Slot, flag};
 use crate::reports::Emit;
-use crate::symbol::{BookIndex, LadderIndex, SymbolBook, resting, waiting};
+use crate::symbol::{BookIndex, LadderIndex, resting, waiting};
 use gavel_contract::Outbox;
 use gavel_types::{
     BandAction, Nanos, NewOrder, OrdType, OrderRejectReason, Price, Qty, SessionSlot, Side,
     TimeInForce, TradingPhase, exec_inst,
 };
 
-/// The results of validating a new order, needed to insert it.
-struct Admitted {
-    vacancy: Vacancy,
-    book: BookIndex,
-    flags: u8,
-}
-
 /// A reject reason and the price to report, which a post-only slide may have changed.
 struct Refusal {
     reason: OrderRejectReason,
     price: Price,
+    /// The book that the order halts by its price.
+    halts: Option<BookIndex>,
 }
 
 impl Book {
@@ -39,9 +35,8 @@ impl Book {
         asked: &NewOrder,
         reason: OrderRejectReason,
         emit: &mut Emit<'_, impl Outbox>,
-    ) -> Step {
+    ) {
         emit.rejected(self.counters.exec(), session, asked, reason);
-        self.after_reject(asked, reason, emit)
     }
 
     /// The general path of a new order.
@@ -54,6 +49,7 @@ impl Book {
     ) -> Step {
         match self.admit(session, asked) {
             Ok((vacancy, order)) => {
+                self.note_accepted(&order, Some(asked.stop_px));
                 let slot = self.insert_live(vacancy, &order);
                 if order.is(flag::EXTRA) {
                     self.insert_extra(slot, &extra_of(asked));
@@ -61,9 +57,10 @@ impl Book {
                 emit.accepted(self.counters.exec(), self.view(slot));
                 self.go_in(slot, emit)
             }
-            Err(Refusal { reason, price }) => {
-                let asked = NewOrder { price, ..*asked };
-                self.reject(session, &asked, reason, emit)
+            Err(Refusal { reason, price, halts }) => {
+                self.reject(session, &NewOrder { price, ..*asked }, reason, emit);
+                halts.into_iter().for_each(|book| self.halt(book, emit));
+                Step::Done
             }
         }
     }
@@ -86,28 +83,9 @@ impl Book {
         self.finish_symbol(book)
     }
 
-    /// Ends a rejected order's record. A price outside the static band may halt trading.
-    fn after_reject(
-        &mut self,
-        asked: &NewOrder,
-        reason: OrderRejectReason,
-        emit: &mut Emit<'_, impl Outbox>,
-    ) -> Step {
-        let Some(book) = self.book_of(asked.symbol) else {
-            return Step::Done;
-        };
-        if reason == OrderRejectReason::PriceExceedsBand {
-            self.halt_if_asked(book, emit);
-        }
-        self.finish_symbol(book)
-    }
-
-    /// Halts continuous trading after a static band breach, if the band's action is Halt.
-    pub(crate) fn halt_if_asked(&mut self, book: BookIndex, emit: &mut Emit<'_, impl Outbox>) {
-        let halts = self.books[book.index()].bands.action == BandAction::Halt;
-        if halts && self.is_continuous(book) {
-            self.halt(book, emit);
-        }
+    /// True if a price outside the static band halts the symbol.
+    pub(crate) fn halts_by_band(&self, book: BookIndex) -> bool {
+        self.books[book.index()].bands.action == BandAction::Halt && self.is_continuous(book)
     }
 
     /// Halts a symbol whose band was breached.
@@ -122,25 +100,32 @@ impl Book {
         session: SessionSlot,
         asked: &NewOrder,
     ) -> Result<(Vacancy, Order), Refusal> {
-        let refusal = |reason| Refusal { reason, price: asked.price };
-        let admitted = self.admit_form(session, asked).map_err(refusal)?;
-        let mut order = order_of(session, admitted.book, asked, admitted.flags);
-        self.check_post_only(&mut order).map_err(refusal)?;
-        let price = order.price;
-        let refusal = |reason| Refusal { reason, price };
-        if self.orders.is_full() || !self.has_place(&order, asked.stop_px) {
-            return Err(refusal(OrderRejectReason::BookFull));
+        use OrderRejectReason as No;
+        let refusal = |reason| Refusal { reason, price: asked.price, halts: None };
+        let (vacancy, mut order) = self.admit_form(session, asked).map_err(refusal)?;
+        if !self.books[order.book.index()].is_within_band(asked.price) {
+            if self.is_blocked_before_band(&order) {
+                return Err(refusal(No::Killed));
+            }
+            let halts = self.halts_by_band(order.book)
+                && (!self.is_bounded() || self.admit_terms(&mut order, asked).is_ok());
+            return Err(Refusal {
+                halts: halts.then_some(order.book),
+                ..refusal(No::PriceExceedsBand)
+            });
         }
-        self.check_reach(&order, asked).map_err(refusal)?;
-        Ok((admitted.vacancy, order))
+        match self.admit_terms(&mut order, asked) {
+            Ok(()) => Ok((vacancy, order)),
+            Err(reason) => Err(Refusal { price: order.price, ..refusal(reason) }),
+        }
     }
 
-    /// Runs the first group of checks, from the symbol lookup through the risk checks.
+    /// Runs the checks before that of the static band.
     fn admit_form(
-        &mut self,
+        &self,
         session: SessionSlot,
         asked: &NewOrder,
-    ) -> Result<Admitted, OrderRejectReason> {
+    ) -> Result<(Vacancy, Order), OrderRejectReason> {
         use OrderRejectReason as No;
         let place = self.book_of(asked.symbol).ok_or(No::UnknownSymbol)?;
         let book = &self.books[place.index()];
@@ -150,7 +135,7 @@ impl Book {
         }
         let is_legal = asked.qty != Qty(0) && rules.is_legal_qty(asked.qty);
         let parts = rules.is_lots(asked.display_qty) && asked.min_qty <= asked.qty;
-        if !is_legal || !parts {
+        if !is_legal || !parts || self.has_too_many_slices(asked.qty, asked.display_qty) {
             return Err(No::IncorrectQuantity);
         }
         let is_legal = |price| price == Price::NULL || rules.is_legal_price(price);
@@ -159,26 +144,38 @@ impl Book {
         }
         let vacancy = self.cl_ord_ids.vacancy(&self.orders, session, asked.cl_ord_id);
         let vacancy = vacancy.ok_or(No::DuplicateOrder)?;
-        let flags = flags_of(asked);
-        let mut admitted = Admitted { vacancy, book: place, flags };
-        if book.phase != TradingPhase::Continuous
-            && !may_collect(book, &order_of(session, admitted.book, asked, admitted.flags))
-        {
+        let order = order_of(session, place, asked, flags_of(asked));
+        if !phase_takes(book.phase, &order) {
             return Err(No::ExchangeClosed);
         }
-        if !book.is_within_band(asked.price) {
-            let is_blocked = self.is_blocked_before_band(&order_of(session, place, asked, flags));
-            return Err(if is_blocked { No::Killed } else { No::PriceExceedsBand });
-        }
-        let is_gtd = asked.time_in_force == TimeInForce::Gtd;
-        if is_gtd && asked.expire_time <= self.now {
+        Ok((vacancy, order))
+    }
+
+    /// True if an iceberg would refill more often than it may.
+    pub(crate) fn has_too_many_slices(&self, open: Qty, display: Qty) -> bool {
+        display != Qty(0)
+            && self.is_bounded()
+            && open.0.div_ceil(display.0) > self.bounds.slices_max
+    }
+
+    /// Runs the checks after that of the static band. May reprice a sliding order.
+    fn admit_terms(
+        &mut self,
+        order: &mut Order,
+        asked: &NewOrder,
+    ) -> Result<(), OrderRejectReason> {
+        use OrderRejectReason as No;
+        if asked.time_in_force == TimeInForce::Gtd && asked.expire_time <= self.now {
             return Err(No::TooLateToEnter);
         }
         if self.risk.is_armed {
-            admitted.flags |=
-                self.check_new(&order_of(session, admitted.book, asked, admitted.flags), asked)?;
+            order.flags |= self.check_new(order, asked, Then::CheckMore)?;
         }
-        Ok(admitted)
+        self.check_post_only(order)?;
+        if self.orders.is_full() || !self.has_place(order, asked.stop_px) {
+            return Err(No::BookFull);
+        }
+        self.check_reach(order, asked)
     }
 
     /// Rejects a post-only order that would trade, or reprices it if it asked to slide.
@@ -189,6 +186,9 @@ impl Book {
         }
         let slid = self.slid(order).filter(|_| order.is(flag::SLIDES));
         order.price = slid.ok_or(OrderRejectReason::PostOnly)?;
+        if self.exceeds_value(order, order.leaves, order.price) {
+            return Err(OrderRejectReason::RiskNotional);
+        }
         Ok(())
     }
 
@@ -212,11 +212,13 @@ impl Book {
 
     /// True if the order's price or stop level exists or can be added, or the order needs none.
     #[inline]
-    fn has_place(&self, order: &Order, stop_px: Price) -> bool {
+    pub(crate) fn has_place(&self, order: &Order, stop_px: Price) -> bool {
         if order.is(flag::WAITS) {
             return self.has_level_at(order.book, waiting(order.side), stop_px, 0);
         }
-        !order.may_rest() || self.has_level(order, 0)
+        let all_or_none = u64::from(self.books[order.book.index()].all_or_none);
+        let is_crowded = order.is(flag::ALL_OR_NONE) && all_or_none >= self.bounds.all_or_none_max;
+        !order.may_rest() || !is_crowded && self.has_level(order, 0)
     }
 
     /// True if the order's price level exists, or can be added once `freed` levels of its side are
@@ -256,18 +258,14 @@ impl Book {
         if !is_whole && asked.min_qty == Qty(0) {
             return Ok(());
         }
-        let fillable = self.fillable(&self.terms(order, asked.stp_id), order.qty);
-        if is_whole && fillable.qty < order.qty.0 {
-            return Err(No::FillOrKill);
-        }
-        if fillable.qty < asked.min_qty.0 {
-            return Err(No::MinQty);
-        }
+        let (needed, why) =
+            if is_whole { (order.qty, No::FillOrKill) } else { (asked.min_qty, No::MinQty) };
+        let cost = self.fillable(&self.terms(order, asked.stp_id), order.qty, needed).ok_or(why)?;
         let units = self.books[order.book.index()].rules.units();
         let budget = u128::from(asked.budget) * units;
         let is_kept = match order.side {
-            Side::Buy => fillable.cost <= budget,
-            Side::Sell => fillable.cost >= budget,
+            Side::Buy => cost <= budget,
+            Side::Sell => cost >= budget,
         };
         if asked.budget == 0 || is_kept { Ok(()) } else { Err(No::FillOrKill) }
     }
@@ -287,12 +285,11 @@ impl Book {
     }
 }
 
-/// True if the symbol is in a call phase and that phase accepts this kind of order.
-fn may_collect(book: &SymbolBook, order: &Order) -> bool {
+/// True if a phase accepts this kind of order.
+pub(crate) fn phase_takes(phase: TradingPhase, order: &Order) -> bool {
     let instructions = flag::POST_ONLY | flag::SLIDES | flag::ALL_OR_NONE;
-    book.phase.is_collecting()
-        && (order.may_rest() || order.is(flag::WAITS))
-        && !order.is(instructions)
+    let may_collect = (order.may_rest() || order.is(flag::WAITS)) && !order.is(instructions);
+    phase == TradingPhase::Continuous || phase.is_collecting() && may_collect
 }
 
 /// Builds the stored form of a new order.

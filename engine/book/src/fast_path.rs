@@ -11,6 +11,7 @@
 //! and its session's list only if it rests; most do not.
 
 use crate::book::{Book, Step};
+use crate::checks::Then;
 use crate::cl_ord_ids::{Spot, Vacancy};
 use crate::ended::EndedOrder;
 use crate::entry::order_of;
@@ -154,11 +155,11 @@ impl Book {
         let rests = stays & !book.other(asked.side).reaches(ticks);
         let mut flags = 0;
         if RISK {
-            match self.check_new(&order_of(session, place, asked, 0), asked) {
+            match self.check_new(&order_of(session, place, asked, 0), asked, Then::Accept) {
                 Ok(known) => flags = known,
                 Err(reason) => {
-                    emit.rules = self.regime.rules;
-                    return Some(emit.lend(|emit| self.reject(session, asked, reason, emit)));
+                    emit.lend(|emit| self.reject(session, asked, reason, emit));
+                    return Some(Step::Done);
                 }
             }
         }
@@ -368,7 +369,7 @@ impl Book {
             let ReplaceOrder { price, qty, time_in_force, .. } = *asked;
             let new = Order { price, qty, leaves: Qty(qty.0 - filled), time_in_force, ..*old };
             // A failed check takes no rate token, so the general path can repeat and report it.
-            self.check_replace(slot, &new, asked).ok()?;
+            self.check_replace(slot, (&new, asked), Then::Accept).ok()?;
         }
         if let Some(vacancy) = vacancy {
             self.cl_ord_ids.clear(spot);

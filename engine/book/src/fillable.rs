@@ -1,73 +1,83 @@
-//! Computes an order's immediately fillable quantity and its cost, before it is accepted.
+//! Finds out whether an order can fill a quantity at once, and at what cost, before it is accepted.
 //!
-//! Inputs -> outputs: an aggressor's terms and quantity -> the fillable quantity and its cost.
+//! Inputs -> outputs: an aggressor's terms and quantity -> the cost, if enough can trade.
 //! Invariants: no state changes; matching then fills exactly what is computed here.
-//! Limits: time is linear in the levels visited. With self-trade prevention, icebergs or
-//! all-or-none orders it is linear in the resting orders visited.
+//! Limits: from version 5 of the rules on, [`Bounds::meetings_max`] levels and as many orders. An
+//! order that is larger than the levels' totals reads no order.
 
 use crate::book::Book;
-use crate::levels::{Level, LevelId};
-use crate::orders::flag;
+#[cfg(doc)]
+use crate::bounds::Bounds;
+use crate::levels::LevelId;
+use crate::orders::{Slot, flag};
 use crate::terms::Terms;
-use gavel_types::{Price, Qty, StpInstruction};
+use gavel_types::{Qty, StpInstruction};
 
-/// The quantity that an order could fill now, and its cost.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub(crate) struct Fillable {
-    pub(crate) qty: u64,
+/// The progress of a walk over the other side.
+#[derive(Clone, Copy, Debug)]
+struct Walk {
+    /// The order's quantity that is still open, and how much of it must still fill.
+    wanted: u64,
+    needed: u64,
     /// Sum of price * quantity.
-    pub(crate) cost: u128,
+    cost: u128,
+    /// The orders and refills that were met.
+    meetings: u64,
 }
 
-impl Fillable {
-    fn add(&mut self, qty: u64, price: Price, wanted: Qty) {
-        let qty = qty.min(wanted.0 - self.qty);
-        self.qty += qty;
-        self.cost += price.0 as u128 * u128::from(qty);
+impl Walk {
+    fn add(&mut self, qty: u64, price: u128) {
+        let qty = qty.min(self.wanted);
+        (self.wanted, self.needed) = (self.wanted - qty, self.needed.saturating_sub(qty));
+        self.cost += price * u128::from(qty);
     }
 }
 
 impl Book {
-    /// Sums the opposite side's liquidity, up to `wanted`. See RULES.md, *Reach*.
-    pub(crate) fn fillable(&self, terms: &Terms, wanted: Qty) -> Fillable {
-        let mut fillable = Fillable::default();
-        let book = &self.books[terms.book.index()];
-        let can_sum_levels = book.has_plain_levels() && terms.stp == StpInstruction::Allow;
-        for id in book.side(terms.side.opposite()).levels(&self.pages) {
-            let Level { ticks, qty, .. } = *self.levels.level(id);
-            if fillable.qty == wanted.0 || !terms.reaches(ticks) || !terms.is_within_dynamic(ticks)
-            {
-                break;
-            }
-            if can_sum_levels {
-                fillable.add(qty.0, book.rules.price(ticks), wanted);
-            } else if !self.fillable_at_level(terms, id, wanted, &mut fillable) {
-                break;
-            }
+    /// The cost of an order of `wanted`, if at least `needed` of it can trade now. See RULES.md,
+    /// *Reach*.
+    pub(crate) fn fillable(&self, terms: &Terms, wanted: Qty, needed: Qty) -> Option<u128> {
+        let (book, most) = (&self.books[terms.book.index()], self.bounds.meetings_max);
+        let start = Walk { wanted: wanted.0, needed: needed.0, cost: 0, meetings: 0 };
+        let levels = || {
+            let levels = book.other(terms.side).levels(&self.pages).take(most as usize);
+            let levels = levels.map(|id| (id, self.levels.level(id)));
+            levels.take_while(|(_, level)| terms.reaches(level.ticks) && terms.allows(level.ticks))
+        };
+        let price = |ticks| book.rules.price(ticks).0 as u128;
+        let mut totals = start;
+        levels().find(|(id, level)| {
+            self.note_effort(1);
+            let hidden = if book.icebergs == 0 { 0 } else { self.levels.parts(*id).hidden };
+            totals.add(level.qty.0 + hidden, price(level.ticks));
+            totals.meetings += u64::from(level.count);
+            totals.needed == 0
+        })?;
+        if book.has_plain_levels() && terms.stp == StpInstruction::Allow && totals.meetings <= most
+        {
+            return Some(totals.cost);
         }
-        fillable
+        let mut walk = start;
+        levels().find(|(id, level)| !self.walk_level(terms, *id, price(level.ticks), &mut walk));
+        self.note_effort(walk.meetings.min(most));
+        (walk.needed == 0 && walk.meetings <= most).then_some(walk.cost)
     }
 
-    /// Adds one level's liquidity. Returns false if self-trade prevention would stop the order
-    /// here.
-    fn fillable_at_level(
-        &self,
-        terms: &Terms,
-        id: LevelId,
-        wanted: Qty,
-        fillable: &mut Fillable,
-    ) -> bool {
-        let rules = &self.books[terms.book.index()].rules;
-        let price = rules.price(self.levels.level(id).ticks);
+    /// Adds one level's liquidity. Returns false if the walk ends here.
+    fn walk_level(&self, terms: &Terms, id: LevelId, price: u128, walk: &mut Walk) -> bool {
+        let refills = |slot: Slot, needed: u64| match self.orders.hidden(slot).0.min(needed) {
+            0 => 0,
+            hidden => hidden.div_ceil(self.orders.extra(slot).display.0),
+        };
         // Hidden quantity refills behind the orders displayed now.
         let mut hidden = 0;
         for slot in self.levels.queue(&self.orders, id) {
-            let order = self.orders.order(slot);
-            let left = wanted.0 - fillable.qty;
-            if left == 0 {
-                break;
+            if walk.needed == 0 || walk.meetings > self.bounds.meetings_max {
+                return false;
             }
-            if order.is(flag::ALL_OR_NONE) && order.leaves.0 > left {
+            walk.meetings += 1;
+            let order = self.orders.order(slot);
+            if order.is(flag::ALL_OR_NONE) && order.leaves.0 > walk.wanted {
                 continue;
             }
             if self.prevents(terms, slot) {
@@ -76,14 +86,20 @@ impl Book {
                 }
                 return false;
             }
-            fillable.add(order.leaves.0, price, wanted);
+            walk.add(order.leaves.0, price);
             if self.conventions.iceberg_keeps_place {
-                fillable.add(self.orders.hidden(slot).0, price, wanted);
+                walk.meetings += refills(slot, walk.needed);
+                walk.add(self.orders.hidden(slot).0, price);
             } else {
                 hidden += self.orders.hidden(slot).0;
             }
         }
-        fillable.add(hidden, price, wanted);
-        true
+        if hidden > 0 {
+            let others =
+                self.levels.queue(&self.orders, id).filter(|it| !self.prevents(terms, *it));
+            walk.meetings += others.map(|slot| refills(slot, walk.needed)).sum::<u64>();
+            walk.add(hidden, price);
+        }
+        walk.needed > 0
     }
 }

@@ -31,9 +31,7 @@ use crate::reports::{Aggressor, Emit, Match};
 use crate::symbol::BookIndex;
 use crate::terms::Terms;
 use gavel_contract::Outbox;
-use gavel_types::{
-    BandAction, CancelReason, Event, EventKind, Price, Qty, StpInstruction, TimeInForce,
-};
+use gavel_types::{CancelReason, Event, EventKind, Price, Qty, StpInstruction, TimeInForce};
 
 /// The cursor value after the last order.
 const END: Slot = Slot(Slot::NIL.0 - 1);
@@ -102,8 +100,8 @@ impl Book {
                 return self.pause(Task::Sweep(sweep));
             }
             let ticks = self.levels.level(self.orders.node(maker).level).ticks;
-            if !sweep.terms.is_within_dynamic(ticks) {
-                self.leave_band(slot, book, emit);
+            if !sweep.terms.allows(ticks) {
+                self.leave_band(slot, sweep.terms.is_within_risk(ticks), emit);
                 return self.finish_symbol(book);
             }
             let behind = self.behind(book, maker);
@@ -144,6 +142,7 @@ impl Book {
                 sweep.at = slot;
                 return Some(slot);
             }
+            self.note_effort(1);
             slot = self.following(slot);
         }
         sweep.at = END;
@@ -249,17 +248,12 @@ impl Book {
         }
     }
 
-    /// Cancels the aggressor's remainder because its next trade would breach the dynamic band, and
-    /// halts trading if the band says so.
-    pub(crate) fn leave_band(
-        &mut self,
-        slot: Slot,
-        book: BookIndex,
-        emit: &mut Emit<'_, impl Outbox>,
-    ) {
-        let own_name = self.orders.order(slot).cl_ord_id;
-        self.cancel_aggressor(slot, CancelReason::PriceBand, own_name, emit);
-        if self.books[book.index()].bands.action == BandAction::Halt {
+    /// Cancels the aggressor's remainder because its next trade would breach the dynamic band or
+    /// its own risk limits. The band may halt trading, but only if those limits allow the trade.
+    fn leave_band(&mut self, slot: Slot, is_within_risk: bool, emit: &mut Emit<'_, impl Outbox>) {
+        let Order { cl_ord_id, book, .. } = *self.orders.order(slot);
+        self.cancel_aggressor(slot, CancelReason::PriceBand, cl_ord_id, emit);
+        if is_within_risk && self.halts_by_band(book) {
             self.halt(book, emit);
         }
     }

@@ -1,12 +1,12 @@
 //! Positions of accounts and firms: the net traded quantity, and that of their live orders.
 //!
-//! Inputs -> outputs: trades and changes of live orders -> whether an order fits a position limit.
+//! Inputs -> outputs: trades and changes of live orders -> what a party holds and has open.
 //! Invariants: a position's open quantities equal those of the account's live orders in the symbol.
 //! Limits: `positions_max` positions, in a hash table with at least twice as many entries.
 //! Not here: which accounts are tracked (risk.rs), when a position begins to be counted
 //! (tracking.rs).
 
-use crate::risk::{AccountIndex, Wish};
+use crate::risk::AccountIndex;
 use crate::symbol::BookIndex;
 use crate::uncounted::Uncounted;
 use alloc::vec;
@@ -38,6 +38,16 @@ pub(crate) struct Position {
     pub(crate) net: i128,
     /// Open quantity of the account's live orders: buys, then sells.
     pub(crate) open: [u64; 2],
+}
+
+impl Position {
+    /// How long (for buys) or short (for sells) the account would be if all its orders on that side
+    /// filled.
+    #[inline(always)]
+    pub(crate) fn held(&self, side: Side) -> i128 {
+        let net = if side == Side::Buy { self.net } else { -self.net };
+        net + i128::from(self.open[of(side)])
+    }
 }
 
 /// All positions.
@@ -113,6 +123,11 @@ impl Positions {
         self.list.len() >= self.limit as usize
     }
 
+    /// The number of positions that can still be tracked.
+    pub(crate) fn room(&self) -> u32 {
+        self.limit.saturating_sub(self.list.len() as u32)
+    }
+
     /// Starts to track a position and returns its index.
     ///
     /// # Panics
@@ -161,19 +176,9 @@ impl Positions {
         }
     }
 
-    /// True if the position stays within `limit` even if the proposed order and all open orders on
-    /// its side fill.
-    #[inline]
-    pub(crate) fn fits(&self, position: PositionIndex, wish: &Wish, limit: u64) -> bool {
-        let likeness = &wish.likeness;
-        let position = &self.list[position.index()];
-        let net = position.net;
-        let open = i128::from(position.open[of(likeness.side)]) - i128::from(wish.replaced.0);
-        let held = match likeness.side {
-            Side::Buy => net,
-            Side::Sell => -net,
-        };
-        held + open + i128::from(likeness.qty.0) <= i128::from(limit)
+    #[inline(always)]
+    pub(crate) fn position(&self, position: PositionIndex) -> &Position {
+        &self.list[position.index()]
     }
 
     /// Sets every open quantity to 0, before the live orders are counted again.

@@ -37,6 +37,7 @@ mod verify;
 
 use crate::Holder;
 use crate::digest::{LiveOrder, StateDigest};
+use crate::recent::Sender;
 use alloc::collections::{BTreeMap, VecDeque};
 use alloc::vec::Vec;
 use gavel_contract::{
@@ -51,7 +52,7 @@ use gavel_types::{
 };
 use order::Order;
 use past::Memory;
-use risk::Party;
+use risk::{Likeness, Party};
 use symbols::Symbol;
 
 /// The naive implementation of the matching state machine.
@@ -82,6 +83,9 @@ pub struct ReferenceBook {
     preventions: BTreeMap<FirmId, StpInstruction>,
     /// The net quantity of each tracked position.
     positions: BTreeMap<(Holder, SymbolId), i128>,
+    /// The orders that the duplicate check remembers, oldest first. One without a sender is
+    /// forgotten, but keeps its place.
+    recent: VecDeque<(Option<Sender>, Likeness, Nanos)>,
     /// The symbols, in the order of their definition.
     defined: Vec<SymbolId>,
     /// The symbol that a band halted last, until it is taken.
@@ -125,6 +129,7 @@ impl ReferenceBook {
             owners: BTreeMap::new(),
             preventions: BTreeMap::new(),
             positions: BTreeMap::new(),
+            recent: VecDeque::new(),
             defined: plan.symbols.iter().map(|spec| spec.symbol).collect(),
             halted: None,
             stopped: false,
@@ -212,6 +217,16 @@ impl ReferenceBook {
         if self.symbol_mut(symbol).halts() {
             self.halted = Some(symbol);
         }
+    }
+
+    /// True from version 5 of the rules on.
+    fn is_bounded(&self) -> bool {
+        self.rules >= RulesVersion::BOUNDED
+    }
+
+    /// A bound of RULES.md, *Bounds*: it holds from version 5 on.
+    fn bound(&self, most: u32) -> usize {
+        if self.is_bounded() { most as usize } else { usize::MAX }
     }
 
     /// Runs a record's command. Due orders have already expired.

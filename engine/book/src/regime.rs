@@ -7,6 +7,7 @@
 //! Not here: which limits a log was written under (the pipeline).
 
 use crate::book::Book;
+use crate::bounds::Bounds;
 use gavel_contract::BadState;
 use gavel_types::{Regime, RulesVersion};
 
@@ -28,6 +29,7 @@ impl Book {
         // Snapshots from before `TRADING_DAYS` hold no ended orders, so a replay of the whole log
         // must not keep them either. Both then have the same digest and give the same replies.
         self.ended.keep(regime.rules >= RulesVersion::TRADING_DAYS, self.counters.exec > 0);
+        self.bounds = Bounds::of(regime.rules, self.step_reports);
         self.regime = Regime { limits, rules: regime.rules };
         Ok(())
     }

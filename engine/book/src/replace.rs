@@ -2,13 +2,15 @@
 //!
 //! Inputs -> outputs: [`ReplaceOrder`] -> CancelReject, Canceled, or Replaced and what follows.
 //! Invariants: a refused replace changes only the rate tokens that it took, and the phase if its
-//! price breached a halting band. A replace keeps OrderID, cum_qty and the session's entry order.
+//! price breached a halting band and nothing else was wrong with it. A replace keeps
+//! OrderID, cum_qty and the session's entry order.
 //! Not here: finding the order (cancel.rs), the sweep (matching.rs).
 //! Source: FIX's total OrderQty, which allows for fills in flight; CME's priority rule. The order
 //! of the checks is that of RULES.md, *Cancel, reduce, replace*.
 
 use crate::book::{Book, Step};
 use crate::cancel::target;
+use crate::checks::Then;
 use crate::ended::EndedOrder;
 use crate::orders::{Order, Slot, flag};
 use crate::reports::Emit;
@@ -28,6 +30,8 @@ enum Effect {
     Stays,
     /// The order loses its queue position and is re-entered.
     Moves,
+    /// The replace is refused for its price, and halts the symbol.
+    Halts,
 }
 
 impl Book {
@@ -47,10 +51,12 @@ impl Book {
         match self.may_replace(slot, asked) {
             Err(reason) => {
                 self.refuse(slot, &target, reason, emit);
-                if reason == CancelRejectReason::PriceExceedsBand {
-                    self.halt_if_asked(place, emit);
-                }
-                self.finish_symbol(place)
+                Step::Done
+            }
+            Ok(Effect::Halts) => {
+                self.refuse(slot, &target, CancelRejectReason::PriceExceedsBand, emit);
+                self.halt(place, emit);
+                Step::Done
             }
             Ok(Effect::Ends) => {
                 let why = CancelReason::ReplacedToFilled;
@@ -170,8 +176,7 @@ impl Book {
         let (price, time_in_force) = (asked.price, asked.time_in_force);
         let leaves = Qty(asked.qty.0 - cum.0);
         let new = Order { price, time_in_force, leaves, qty: asked.qty, ..order };
-        self.may_move(slot, &new, asked)?;
-        Ok(Effect::Moves)
+        self.may_move(slot, &new, asked)
     }
 
     /// True if the replace keeps the queue position, as a plain decrease or no change does.
@@ -195,8 +200,13 @@ impl Book {
         slot: Slot,
         new: &Order,
         asked: &ReplaceOrder,
-    ) -> Result<(), CancelRejectReason> {
+    ) -> Result<Effect, CancelRejectReason> {
         use CancelRejectReason as No;
+        if new.is(flag::ICEBERG)
+            && self.has_too_many_slices(new.leaves, self.orders.extra(slot).display)
+        {
+            return Err(No::IncorrectQuantity);
+        }
         let book = &self.books[new.book.index()];
         let waits = new.is(flag::WAITS);
         let is_continuous = book.phase == TradingPhase::Continuous;
@@ -205,14 +215,29 @@ impl Book {
             return Err(No::ExchangeClosed);
         }
         if !book.is_within_band(new.price) {
-            return Err(if self.is_blocked_before_band(new) {
-                No::Killed
-            } else {
-                No::PriceExceedsBand
-            });
+            if self.is_blocked_before_band(new) {
+                return Err(No::Killed);
+            }
+            let halts = self.halts_by_band(new.book)
+                && (!self.is_bounded() || self.may_take_terms(slot, new, asked).is_ok());
+            return if halts { Ok(Effect::Halts) } else { Err(No::PriceExceedsBand) };
         }
+        self.may_take_terms(slot, new, asked)?;
+        self.note_accepted(new, None);
+        Ok(Effect::Moves)
+    }
+
+    /// Runs the checks after that of the static band.
+    fn may_take_terms(
+        &mut self,
+        slot: Slot,
+        new: &Order,
+        asked: &ReplaceOrder,
+    ) -> Result<(), CancelRejectReason> {
+        use CancelRejectReason as No;
+        let (waits, is_continuous) = (new.is(flag::WAITS), self.is_continuous(new.book));
         if self.risk.is_armed {
-            self.check_replace(slot, new, asked)?;
+            self.check_replace(slot, (new, asked), Then::CheckMore)?;
         }
         let conventions = &self.conventions;
         let is_shy = new.is(flag::POST_ONLY | flag::SLIDES) && !conventions.post_only_on_entry_only

@@ -7,7 +7,9 @@
 //! Not here: the callers of the checks (entry.rs, replace.rs), cancelling orders (mass.rs).
 
 use crate::firms::Firms;
-use crate::positions::{PositionIndex, Positions};
+use crate::orders::Order;
+use crate::positions::Positions;
+use crate::recent::{Fields, Recent, Sender};
 use crate::symbol::BookIndex;
 use alloc::vec;
 use alloc::vec::Vec;
@@ -49,9 +51,34 @@ impl Limits {
             duplicate_ms: asked.duplicate_ms,
         }
     }
+
+    /// These limits, with the tighter of both on quantity, value and price.
+    pub(crate) fn tightened(self, other: &Self) -> Self {
+        // Less one, the 0 that means "unlimited" is the largest number.
+        let tighter = |a: u64, b: u64| a.wrapping_sub(1).min(b.wrapping_sub(1)).wrapping_add(1);
+        Self {
+            qty_max: tighter(self.qty_max, other.qty_max),
+            notional_max: tighter(self.notional_max, other.notional_max),
+            collar: tighter(self.collar as u64, other.collar as u64) as i64,
+            ..self
+        }
+    }
+
+    /// True if price * quantity is above the limit on value. `units` is 10^`qty_scale`.
+    #[inline(always)]
+    pub(crate) fn is_exceeded(&self, notional: u128, units: u128) -> bool {
+        self.notional_max != 0 && notional > u128::from(self.notional_max) * units
+    }
+
+    /// True if a price is outside the collar around the market's.
+    #[inline(always)]
+    pub(crate) fn is_far(&self, price: Price, market: Option<Price>) -> bool {
+        let far = |market: Price| price.0.abs_diff(market.0) > self.collar as u64;
+        self.collar != 0 && price != Price::NULL && market.is_some_and(far)
+    }
 }
 
-/// The fields that the duplicate check compares.
+/// The fields that the duplicate check compares, before version 5 of the rules.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Likeness {
     pub(crate) book: BookIndex,
@@ -70,8 +97,11 @@ pub(crate) struct Party {
     /// The token bucket's content at `filled_at`, in units.
     pub(crate) units: u64,
     pub(crate) filled_at: Nanos,
-    /// The last new order that passed, and its time; kept only if the duplicate check is on.
+    /// The last new order that passed, and its time; kept only if the duplicate check is on, and
+    /// only before version 5 of the rules.
     pub(crate) last: Option<(Likeness, Nanos)>,
+    /// The number of the newest entry of [`Recent`] when the limits were set.
+    pub(crate) limited_after: u64,
     /// Live orders; not counted here for sessions.
     pub(crate) live: u32,
     /// The last TrdMatchID before the party was tracked: its positions hold the later trades.
@@ -94,6 +124,7 @@ pub(crate) const UNLIMITED: Party = Party {
     units: 0,
     filled_at: Nanos(0),
     last: None,
+    limited_after: 0,
     live: 0,
     since: 0,
 };
@@ -114,8 +145,10 @@ impl Party {
         has_burst && self.units <= u64::from(self.limits.rate_burst) * TOKEN
     }
 
-    /// Sets new limits, fills the token bucket and forgets the last order.
-    pub(crate) fn limit(&mut self, limits: Limits, now: Nanos) {
+    /// Sets new limits, fills the token bucket and forgets the party's orders up to the entry
+    /// `newest` of [`Recent`].
+    pub(crate) fn limit(&mut self, limits: Limits, now: Nanos, newest: u64) {
+        self.limited_after = newest;
         self.limits = limits;
         self.units = u64::from(limits.rate_burst) * TOKEN;
         self.filled_at = now;
@@ -131,39 +164,64 @@ impl Party {
     }
 
     /// Charges a request that passed all checks. `units` is the bucket's content before it.
-    #[inline]
-    fn pass(&mut self, wish: &Wish, units: u64) {
+    #[inline(always)]
+    fn pass(&mut self, wish: &Wish, units: u64, (sender, recent): (Sender, &mut Recent)) {
         if self.limits.rate_per_s != 0 {
             self.units = units - TOKEN;
             self.filled_at = wish.now;
         }
-        if wish.is_new && self.limits.duplicate_ms != 0 {
-            self.last = Some((wish.likeness, wish.now));
+        match wish.memory {
+            _ if self.limits.duplicate_ms == 0 => {}
+            Memory::Recent => recent.add(sender, &wish.fields, wish.now),
+            Memory::Last => self.last = Some((wish.likeness(), wish.now)),
+            Memory::None | Memory::Read => {}
         }
     }
 
+    /// The time within which the same order again is a duplicate (ns).
     #[inline(always)]
-    fn is_duplicate(&self, wish: &Wish) -> bool {
-        let within = u64::from(self.limits.duplicate_ms) * MS;
-        within != 0
-            && self
-                .last
-                .is_some_and(|(last, at)| last == wish.likeness && wish.now.since(at) < within)
+    pub(crate) fn duplicate_ns(&self) -> u64 {
+        u64::from(self.limits.duplicate_ms) * MS
     }
+
+    #[inline(always)]
+    fn is_duplicate(&self, wish: &Wish, (sender, recent): (Sender, &Recent)) -> bool {
+        let within = self.duplicate_ns();
+        let is_last = |(last, at)| last == wish.likeness() && wish.now.since(at) < within;
+        match wish.memory {
+            _ if within == 0 => false,
+            Memory::Recent | Memory::Read => {
+                recent.has((sender, self.limited_after), &wish.fields, wish.now, within)
+            }
+            Memory::Last => self.last.is_some_and(is_last),
+            Memory::None => false,
+        }
+    }
+}
+
+/// What the duplicate check does with a request.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Memory {
+    /// Nothing: the request is a replace.
+    None,
+    /// It compares the order with each party's last, and makes it the last.
+    Last,
+    /// It looks for the order among the recent ones.
+    Read,
+    /// It does so, and adds the order to them.
+    Recent,
 }
 
 /// The order or replace that a risk check examines.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Wish {
     pub(crate) now: Nanos,
-    pub(crate) session: SessionSlot,
-    /// True for a new order, false for a replace.
-    pub(crate) is_new: bool,
+    /// The order as it would be, with its whole open quantity in `leaves`.
+    pub(crate) order: Order,
+    pub(crate) stop_px: Price,
+    pub(crate) fields: Fields,
+    pub(crate) memory: Memory,
     pub(crate) is_symbol_killed: bool,
-    /// The order's book, side and prices, and the quantity that would be open.
-    pub(crate) likeness: Likeness,
-    /// Total quantity of the order.
-    pub(crate) qty: Qty,
     /// The open quantity of the order being replaced; 0 for a new order.
     pub(crate) replaced: Qty,
     /// The price at which the notional value is computed, if one is known.
@@ -174,6 +232,26 @@ pub(crate) struct Wish {
     pub(crate) market: Option<Price>,
     /// Live orders of the session.
     pub(crate) session_live: u32,
+}
+
+impl Wish {
+    #[inline(always)]
+    fn likeness(&self) -> Likeness {
+        let Order { book, side, price, leaves, .. } = self.order;
+        Likeness { book, side, price, stop_px: self.stop_px, qty: leaves }
+    }
+
+    /// Checks a position limit. `held` is as [`crate::positions::Position::held`] gives it.
+    #[inline(always)]
+    fn check_position(&self, party: &Party, held: Option<i128>) -> Result<(), OrderRejectReason> {
+        let (limit, more) = (party.limits.position_max, i128::from(self.order.leaves.0));
+        let fits = |held| held - i128::from(self.replaced.0) + more <= i128::from(limit);
+        if limit == 0 || held.is_some_and(fits) {
+            Ok(())
+        } else {
+            Err(OrderRejectReason::RiskPosition)
+        }
+    }
 }
 
 /// The index of a tracked account: one for which limits or a kill switch were set. Tracked firms
@@ -209,12 +287,14 @@ pub(crate) struct Risk {
     by_account: Vec<AccountIndex>,
     pub(crate) positions: Positions,
     pub(crate) firms: Firms,
+    pub(crate) recent: Recent,
     /// The counts of live orders are out of date; only within a record.
     pub(crate) needs_recount: bool,
 }
 
 impl Risk {
-    pub(crate) fn new(sessions_max: u32, accounts_max: u32, positions_max: u32) -> Self {
+    pub(crate) fn new(limits: &VenueLimits) -> Self {
+        let VenueLimits { sessions_max, accounts_max, positions_max, .. } = *limits;
         let most = accounts_max as usize + ACCOUNT_SWITCHES_MAX;
         let places = (most * 2).max(2).next_power_of_two();
         Self {
@@ -227,6 +307,7 @@ impl Risk {
             by_account: vec![AccountIndex::NONE; places],
             positions: Positions::new(positions_max),
             firms: Firms::new(firm_accounts_max(accounts_max)),
+            recent: Recent::new(limits.orders_max),
             needs_recount: false,
         }
     }
@@ -249,6 +330,17 @@ impl Risk {
         of.firm().map_or_else(|| &self.accounts[of.index()].1, |firm| &self.firms.firm(firm).party)
     }
 
+    /// A session's risk state, or that of an account or firm if it is tracked.
+    pub(crate) fn party_of(&self, sender: Sender) -> Option<&Party> {
+        match sender {
+            Sender::Session(session) => self.sessions.get(session.0 as usize),
+            Sender::Account(account) => self.account(account).map(|of| self.party(of)),
+            Sender::Firm(firm) => {
+                Some(self.firms.firm(firm)).filter(|it| it.is_tracked).map(|it| &it.party)
+            }
+        }
+    }
+
     pub(crate) fn party_mut(&mut self, of: AccountIndex) -> &mut Party {
         match of.firm() {
             Some(firm) => &mut self.firms.firm_mut(firm).party,
@@ -269,17 +361,17 @@ impl Risk {
     pub(crate) fn check_with_firm(
         &mut self,
         wish: &Wish,
-        (account, position): (Option<AccountIndex>, Option<PositionIndex>),
-        (firm, of_firm): (AccountIndex, Option<PositionIndex>),
+        (account, of_account): (Option<AccountIndex>, Option<i128>),
+        (firm, of_firm): (AccountIndex, Option<i128>),
     ) -> Result<(), OrderRejectReason> {
-        let party = self.party(firm);
-        let (units, limit) = (party.units_at(wish.now), party.limits.position_max);
+        let firm = firm.firm().expect("the second of an order's parties is a firm");
+        let party = &self.firms.firm(firm).party;
+        let units = party.units_at(wish.now);
         check_parties(false, [&UNLIMITED, party], [0, units], wish)?;
-        let fits = limit == 0 || of_firm.is_some_and(|it| self.positions.fits(it, wish, limit));
-        fits.then_some(()).ok_or(OrderRejectReason::RiskPosition)?;
-        check_prices([&UNLIMITED, party], wish)?;
-        self.check(wish, account, position)?;
-        self.party_mut(firm).pass(wish, units);
+        wish.check_position(party, of_firm)?;
+        check_prices([&UNLIMITED, party], [Sender::Firm(firm); 2], wish, &self.recent)?;
+        self.check(wish, account, of_account)?;
+        self.firms.firm_mut(firm).party.pass(wish, units, (Sender::Firm(firm), &mut self.recent));
         Ok(())
     }
 
@@ -312,6 +404,7 @@ impl Risk {
     pub(crate) fn govern(&mut self, limits: &VenueLimits) {
         self.accounts_max = limits.accounts_max;
         self.positions.limit(limits.positions_max);
+        self.recent.limit(limits.orders_max);
     }
 
     /// Resets a session slot's risk state, so that the next session does not inherit it.
@@ -331,39 +424,37 @@ impl Risk {
     }
 
     pub(crate) fn limit_session(&mut self, session: u32, limits: Limits, now: Nanos) {
-        self.sessions[session as usize].limit(limits, now);
+        self.sessions[session as usize].limit(limits, now, self.recent.newest);
     }
 
     pub(crate) fn limit_account(&mut self, account: AccountIndex, limits: Limits, now: Nanos) {
-        self.accounts[account.index()].1.limit(limits, now);
+        self.accounts[account.index()].1.limit(limits, now, self.recent.newest);
     }
 
     /// Runs all risk checks on a request. If it passes, takes its rate tokens and records it for
     /// the duplicate check.
     ///
-    /// `account` and `position` are those of the order, if they are tracked.
+    /// `account` is the order's if that is tracked, and `held` its position if that is counted.
     #[inline(always)]
     pub(crate) fn check(
         &mut self,
         wish: &Wish,
         account: Option<AccountIndex>,
-        position: Option<PositionIndex>,
+        held: Option<i128>,
     ) -> Result<(), OrderRejectReason> {
-        let session = &self.sessions[wish.session.0 as usize];
+        let session = &self.sessions[wish.order.session.0 as usize];
         let party = account.map_or(&UNLIMITED, |account| &self.accounts[account.index()].1);
         let is_stopped = self.is_venue_stopped | session.is_stopped;
         let is_killed = self.is_venue_killed | wish.is_symbol_killed | is_stopped;
         let units = [session.units_at(wish.now), party.units_at(wish.now)];
         check_parties(is_killed, [session, party], units, wish)?;
-        let limit = party.limits.position_max;
-        if limit != 0 {
-            let fits = position.is_some_and(|position| self.positions.fits(position, wish, limit));
-            fits.then_some(()).ok_or(OrderRejectReason::RiskPosition)?;
-        }
-        check_prices([session, party], wish)?;
-        self.sessions[wish.session.0 as usize].pass(wish, units[0]);
+        wish.check_position(party, held)?;
+        let senders = [Sender::Session(wish.order.session), Sender::Account(wish.order.account)];
+        check_prices([session, party], senders, wish, &self.recent)?;
+        let session = &mut self.sessions[wish.order.session.0 as usize];
+        session.pass(wish, units[0], (senders[0], &mut self.recent));
         if let Some(account) = account {
-            self.accounts[account.index()].1.pass(wish, units[1]);
+            self.accounts[account.index()].1.pass(wish, units[1], (senders[1], &mut self.recent));
         }
         Ok(())
     }
@@ -374,6 +465,7 @@ impl Risk {
             + self.by_account.capacity() * size_of::<AccountIndex>()
             + self.positions.memory_bytes()
             + self.firms.memory_bytes()
+            + self.recent.memory_bytes()
     }
 }
 
@@ -393,17 +485,14 @@ fn check_parties(
     refuse(is_killed | session.is_killed | account.is_killed, No::Killed)?;
     let lacks_token = |party: &Party, units| party.limits.rate_per_s != 0 && units < TOKEN;
     refuse(lacks_token(session, units[0]) | lacks_token(account, units[1]), No::RiskRate)?;
-    refuse(either(|party, wish| is_above(wish.qty.0, party.limits.qty_max)), No::RiskQty)?;
-    let qty = u128::from(wish.likeness.qty.0);
+    refuse(either(|party, wish| is_above(wish.order.qty.0, party.limits.qty_max)), No::RiskQty)?;
+    let qty = u128::from(wish.order.leaves.0);
     let notional = wish.valued_at.map_or(0, |price| price.0 as u128 * qty);
-    let is_too_much = |party: &Party| {
-        let limit = u128::from(party.limits.notional_max);
-        limit != 0 && notional > limit * wish.units
-    };
+    let is_too_much = |party: &Party| party.limits.is_exceeded(notional, wish.units);
     refuse(is_too_much(session) | is_too_much(account), No::RiskNotional)?;
     let is_full = |party: &Party, live: u32| is_above(u64::from(live) + 1, party.limits.orders_max);
     let full = is_full(session, wish.session_live) | is_full(account, account.live);
-    refuse(wish.is_new && full, No::RiskOpenOrders)
+    refuse(wish.memory != Memory::None && full, No::RiskOpenOrders)
 }
 
 /// True if `limit` is not 0 and `value` exceeds it.
@@ -413,20 +502,21 @@ fn is_above(value: u64, limit: impl Into<u64>) -> bool {
     limit != 0 && value > limit
 }
 
-/// Checks the price collar, and whether a new order duplicates the previous one.
+/// Checks the price collar, and whether a new order duplicates an earlier one.
 #[inline(always)]
-fn check_prices(both: [&Party; 2], wish: &Wish) -> Result<(), OrderRejectReason> {
+fn check_prices(
+    both: [&Party; 2],
+    senders: [Sender; 2],
+    wish: &Wish,
+    recent: &Recent,
+) -> Result<(), OrderRejectReason> {
     use OrderRejectReason as No;
-    let price = wish.likeness.price;
-    let is_far = |party: &&Party| {
-        let collar = party.limits.collar as u64;
-        let far = |market: Price| price.0.abs_diff(market.0) > collar;
-        collar != 0 && price != Price::NULL && wish.market.is_some_and(far)
-    };
-    if both.iter().any(is_far) {
+    if both.iter().any(|party| party.limits.is_far(wish.order.price, wish.market)) {
         return Err(No::RiskCollar);
     }
-    if wish.is_new && both.iter().any(|party| party.is_duplicate(wish)) {
+    if both[0].is_duplicate(wish, (senders[0], recent))
+        || both[1].is_duplicate(wish, (senders[1], recent))
+    {
         return Err(No::RiskDuplicate);
     }
     Ok(())

@@ -28,6 +28,7 @@
 //! SectionHead ended        an EndedRow for each order that ended and is remembered: sessions
 //!                          ascending; of each, the oldest first
 //! SectionHead forgetful    slots of sessions that had others before those, ascending
+//! SectionHead recent       only if there are any: the orders that the duplicate check remembers
 //! ```
 //!
 //! Version 2 ends with positions, so its order history counts as forgotten. Version 1 has neither
@@ -125,7 +126,8 @@ layout! {
         /// The number of `EndedRow`s. This field and the following ones are 0 in version 2.
         ended: u32,
         forgetful: u32,
-        reserved_2: [u8; 4],
+        /// The number of rows of recent orders; 0 before version 5 of the rules.
+        recent: u32,
     }
 }
 
@@ -288,6 +290,7 @@ enum Section {
     Since = 12,
     Firms = 13,
     Owners = 14,
+    Recent = 20,
 }
 
 impl SectionHead {

@@ -54,9 +54,12 @@ impl Book {
         if order.price == Price::NULL && other.first().is_none() {
             return Some(CancelReason::NoLiquidity);
         }
+        if self.exceeds_limits(order) {
+            return Some(CancelReason::PriceBand);
+        }
         if order.time_in_force == TimeInForce::Fok {
-            let fillable = self.fillable(&self.terms(order, self.smp_id(slot)), order.leaves);
-            if fillable.qty < order.leaves.0 {
+            let terms = self.terms(order, self.smp_id(slot));
+            if self.fillable(&terms, order.leaves, order.leaves).is_none() {
                 return Some(CancelReason::FillOrKill);
             }
         }

@@ -32,6 +32,9 @@ pub(crate) struct Terms {
     /// Lowest and highest price, in ticks, of the dynamic band.
     low: u64,
     high: u64,
+    /// Lowest and highest price, in ticks, that the order's own risk limits allow.
+    floor: u64,
+    cap: u64,
 }
 
 impl Terms {
@@ -47,6 +50,18 @@ impl Terms {
     #[inline]
     pub(crate) fn is_within_dynamic(&self, ticks: u64) -> bool {
         self.low <= ticks && ticks <= self.high
+    }
+
+    /// True if a trade at `ticks` keeps the order within its limits on value and price.
+    #[inline]
+    pub(crate) fn is_within_risk(&self, ticks: u64) -> bool {
+        self.floor <= ticks && ticks <= self.cap
+    }
+
+    /// True if neither the dynamic band nor a risk limit forbids a trade at `ticks`.
+    #[inline]
+    pub(crate) fn allows(&self, ticks: u64) -> bool {
+        self.is_within_dynamic(ticks) && self.is_within_risk(ticks)
     }
 
     /// The opposite side's ladder.
@@ -69,7 +84,28 @@ impl Book {
         let (low, high) =
             if book.bands.dynamic == Price(0) { (0, u64::MAX) } else { dynamic_band(book) };
         let (stp, owner) = (self.stp(order), self.owner(order, smp_id));
-        Terms { book: order.book, side: order.side, stp, owner, limit, low, high }
+        let (floor, cap) = self.risk_band(book, order);
+        Terms { book: order.book, side: order.side, stp, owner, limit, low, high, floor, cap }
+    }
+
+    /// The prices, in ticks, at which an order's whole open quantity stays within its limit on
+    /// value; for an order without a price, also within its collar.
+    fn risk_band(&self, book: &SymbolBook, order: &Order) -> (u64, u64) {
+        let limits = self.limits_of(order);
+        let (mut floor, mut cap) = (0, i64::MAX);
+        if limits.notional_max != 0 {
+            let value = u128::from(limits.notional_max) * book.rules.units();
+            cap = i64::try_from(value / u128::from(order.leaves.0)).unwrap_or(cap);
+        }
+        match (
+            book.market().filter(|_| limits.collar != 0 && order.price == Price::NULL),
+            order.side,
+        ) {
+            (Some(market), Side::Buy) => cap = cap.min(market.0.saturating_add(limits.collar)),
+            (Some(market), Side::Sell) => floor = ticks_up(book, market.0 - limits.collar),
+            (None, _) => {}
+        }
+        (floor, book.rules.ticks(Price(cap)))
     }
 
     /// A market order's limit in ticks: the opposite best price moved by the protection, if any.

@@ -22,12 +22,12 @@ type Gifts = Vec<(OrderId, u64)>;
 /// Maximum number of counterparties before the one that completes the fill.
 const ROW_MAX: usize = 256;
 
-/// Maximum number of all-or-none orders retried in one pass.
+/// Maximum number of all-or-none orders retried in one pass, under any rules.
 const CHANCES_MAX: usize = 64;
 
 impl ReferenceBook {
     pub(super) fn aggress_whole(&mut self, order: Order) {
-        match self.partners(&order) {
+        match self.partners(&order, self.bound(512)) {
             Some(gifts) => self.trade_whole(order, &gifts),
             // The order rests, or is canceled if a replace made it Ioc.
             None => self.finish(order),
@@ -43,14 +43,18 @@ impl ReferenceBook {
         self.filled(&order);
     }
 
-    /// The counterparties that would fill the order completely, if there are enough.
-    fn partners(&self, order: &Order) -> Option<Gifts> {
+    /// The counterparties that would fill the order completely, if there are enough among the first
+    /// `most` orders of the other side.
+    fn partners(&self, order: &Order, most: usize) -> Option<Gifts> {
         let bounds = self.bounds(order);
         let wanted = order.open();
         let mut row: Vec<Met> = Vec::new();
-        for at in self.resting(order.symbol, order.side.opposite()) {
+        for at in self.resting(order.symbol, order.side.opposite()).into_iter().take(most) {
             let other = &self.live[at];
             let price = other.resting_price();
+            if !bounds.is_within_risk(price) {
+                break;
+            }
             if !bounds.is_within_limit(price)
                 || !bounds.is_within_band(price)
                 || self.prevention(order, other).is_some()
@@ -78,8 +82,10 @@ impl ReferenceBook {
     /// Retries the opposite side's all-or-none orders after an order came to rest in Continuous.
     pub(super) fn second_chance(&mut self, symbol: SymbolId, side: Side, price: Price) {
         let others = self.resting(symbol, side.opposite()).into_iter().map(|at| &self.live[at]);
-        let waiting = others.filter(|o| o.is_all_or_none() && o.reaches(price));
-        let ids: Vec<OrderId> = waiting.map(|o| o.id).take(CHANCES_MAX).collect();
+        let waiting =
+            others.take(self.bound(512)).filter(|o| o.is_all_or_none() && o.reaches(price));
+        let ids: Vec<OrderId> =
+            waiting.map(|o| o.id).take(self.bound(16).min(CHANCES_MAX)).collect();
         self.try_again(&ids);
     }
 
@@ -98,7 +104,7 @@ impl ReferenceBook {
         for &id in ids {
             // Counterparties are on the other side, so the order can stay listed during the search.
             let at = self.place(id);
-            if let Some(gifts) = self.partners(&self.live[at]) {
+            if let Some(gifts) = self.partners(&self.live[at], self.bound(32)) {
                 let order = self.live.remove(at);
                 self.trade_whole(order, &gifts);
             }

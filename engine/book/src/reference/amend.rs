@@ -6,6 +6,7 @@ use super::risk::{Limits, Party};
 use super::symbols::Terms;
 use super::{ReferenceBook, ensure};
 use crate::Holder;
+use crate::recent::Sender;
 use gavel_contract::{Additions, Amendment, BustedFill};
 use gavel_types::limits::{ACCOUNT_SWITCHES_MAX, FIRMS_MAX, firm_accounts_max};
 use gavel_types::{
@@ -170,6 +171,9 @@ impl ReferenceBook {
                 Action::SetLimits => party.limit(limits, now),
                 Action::MassCancel => {}
             }
+        }
+        if command.action == Action::SetLimits {
+            self.forget_recent(Sender::Firm(firm));
         }
         if matches!(command.action, Action::Kill | Action::MassCancel) {
             let owners = self.owners.clone();

@@ -19,6 +19,7 @@ impl ReferenceBook {
         if let Err(reason) = self.check_new(&mut order) {
             return self.rejected(&order, reason);
         }
+        self.note_accepted(&order, true);
         let slot = self.free_slots.pop().expect("room was checked");
         let generation = u64::from(self.generations[slot as usize]);
         order.id = OrderId(generation << 32 | u64::from(slot));
@@ -45,6 +46,7 @@ impl ReferenceBook {
         let symbol = *self.symbols.get(&order.symbol).ok_or(No::UnknownSymbol)?;
         ensure(fields_go_together(order), No::UnsupportedOrderCharacteristic)?;
         ensure(quantities_are_correct(order, &symbol), No::IncorrectQuantity)?;
+        ensure(self.has_few_slices(order), No::IncorrectQuantity)?;
         ensure(symbol.is_legal_if_any(order.price), No::InvalidPriceIncrement)?;
         ensure(symbol.is_legal_if_any(order.stop_px), No::InvalidPriceIncrement)?;
         ensure(!self.is_name_taken(order), No::DuplicateOrder)?;
@@ -52,18 +54,39 @@ impl ReferenceBook {
         ensure(symbol.takes(may_be_collected), No::ExchangeClosed)?;
         if !symbol.is_within_static_band(order.price) {
             ensure(!self.is_blocked_before_band(order), No::Killed)?;
-            self.band_was_left(order.symbol);
+            let would_pass =
+                |book: &mut Self| book.check_terms(&mut order.clone(), &symbol).is_ok();
+            if symbol.would_halt() && (!self.is_bounded() || would_pass(self)) {
+                self.band_was_left(order.symbol);
+            }
             return Err(No::PriceExceedsBand);
         }
+        self.check_terms(order, &symbol)
+    }
+
+    /// "An iceberg displays its quantity in at most 10,000 slices."
+    pub(super) fn has_few_slices(&self, order: &Order) -> bool {
+        order.display_qty == 0
+            || order.open().div_ceil(order.display_qty) <= self.bound(10_000) as u64
+    }
+
+    /// True if the order has room for its level, and among the symbol's all-or-none orders.
+    pub(super) fn has_place(&self, order: &Order) -> bool {
+        let others = self.live.iter().filter(|o| o.symbol == order.symbol && o.is_all_or_none());
+        Ladder::wanted_by(order).is_none_or(|(ladder, price)| {
+            (!order.is_all_or_none() || others.count() < self.bound(256))
+                && self.has_room(ladder, price, None)
+        })
+    }
+
+    /// Checks 8 to 13.
+    fn check_terms(&mut self, order: &mut Order, symbol: &Symbol) -> Result<(), No> {
         ensure(order.expire_time.is_none_or(|time| time > self.now), No::TooLateToEnter)?;
         self.pass_risk(order, true)?;
         if order.is_passive() {
-            self.keep_passive(order, &symbol)?;
+            self.keep_passive(order, symbol)?;
         }
-        ensure(!self.free_slots.is_empty(), No::BookFull)?;
-        if let Some((ladder, price)) = Ladder::wanted_by(order) {
-            ensure(self.has_room(ladder, price, None), No::BookFull)?;
-        }
+        ensure(!self.free_slots.is_empty() && self.has_place(order), No::BookFull)?;
         if order.is_stop() {
             let refuses = self.plan.conventions.refuse_stop_beyond_last;
             return ensure(!(refuses && self.is_elected(order)), No::InvalidPriceIncrement);
@@ -85,7 +108,7 @@ impl ReferenceBook {
         };
         let slid = less_good.map(Price).filter(|&price| symbol.is_legal(price));
         order.price = Some(slid.ok_or(No::PostOnly)?);
-        Ok(())
+        ensure(!self.exceeds_value(order, order.resting_price()), No::RiskNotional)
     }
 
     /// Best price of the other side, if the order would trade there at once.
@@ -103,19 +126,18 @@ impl ReferenceBook {
         if order.time_in_force != TimeInForce::Fok && order.min_qty == 0 {
             return Ok(());
         }
-        let reach = self.reach(order);
-        if order.time_in_force == TimeInForce::Fok {
-            ensure(reach.qty == order.qty, No::FillOrKill)?;
-        }
-        ensure(reach.qty >= order.min_qty, No::MinQty)?;
+        let cost = match order.time_in_force {
+            TimeInForce::Fok => self.reach(order, order.qty).ok_or(No::FillOrKill)?,
+            _ => self.reach(order, order.min_qty).ok_or(No::MinQty)?,
+        };
         if order.budget == 0 {
             return Ok(());
         }
         let scale = ten_to(self.symbol(order.symbol).terms.qty_scale);
         let budget = u128::from(order.budget) * scale;
         let is_kept = match order.side {
-            Side::Buy => reach.cost <= budget,
-            Side::Sell => reach.cost >= budget,
+            Side::Buy => cost <= budget,
+            Side::Sell => cost >= budget,
         };
         ensure(is_kept, No::FillOrKill)
     }

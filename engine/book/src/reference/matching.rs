@@ -20,6 +20,9 @@ impl ReferenceBook {
         let bounds = self.bounds(&order);
         while order.open() > 0 {
             let Some(at) = self.met_by(&order, &bounds) else { break };
+            if !bounds.is_within_risk(self.live[at].resting_price()) {
+                return self.canceled(&order, CancelReason::PriceBand, order.cl_ord_id);
+            }
             if !bounds.is_within_band(self.live[at].resting_price()) {
                 self.band_was_left(order.symbol);
                 return self.canceled(&order, CancelReason::PriceBand, order.cl_ord_id);

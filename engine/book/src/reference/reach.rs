@@ -2,8 +2,8 @@
 //!
 //! Source: RULES.md, "Reach" and "The aggressor".
 
-use super::ReferenceBook;
 use super::order::Order;
+use super::{ReferenceBook, ten_to};
 use alloc::vec::Vec;
 use gavel_types::{OrdType, Price, Side, StpInstruction};
 
@@ -14,14 +14,17 @@ pub(super) struct Bounds {
     limit: Option<i128>,
     /// Lowest and highest price of the dynamic band.
     band: Option<(i128, i128)>,
+    /// Lowest and highest price that the order's risk limits allow.
+    risk: (i128, i128),
 }
 
-/// The quantity that an order could fill now, and its cost.
+/// What a walk over the other side has found so far.
 #[derive(Clone, Copy, Debug, Default)]
-pub(super) struct Reach {
-    pub(super) qty: u64,
+struct Reach {
+    qty: u64,
     /// Cost of a buy, proceeds of a sale.
-    pub(super) cost: u128,
+    cost: u128,
+    meetings: usize,
 }
 
 impl Bounds {
@@ -31,6 +34,10 @@ impl Bounds {
             Side::Buy => price <= limit,
             Side::Sell => price >= limit,
         })
+    }
+
+    pub(super) fn is_within_risk(&self, price: Price) -> bool {
+        (self.risk.0..=self.risk.1).contains(&price.0.into())
     }
 
     pub(super) fn is_within_band(&self, price: Price) -> bool {
@@ -61,41 +68,69 @@ impl ReferenceBook {
             let price = i128::from(price.0);
             (price - dynamic, price + dynamic)
         });
-        Bounds { side: order.side, limit, band }
+        let mut risk = (0, i128::from(i64::MAX));
+        for limits in self.limits_of(order) {
+            if limits.notional_max != 0 {
+                let value = u128::from(limits.notional_max) * ten_to(symbol.terms.qty_scale);
+                risk.1 = risk.1.min((value / u128::from(order.open())) as i128);
+            }
+            let market =
+                symbol.last_or_reference().filter(|_| limits.collar != 0 && order.price.is_none());
+            match market.map(|market| (i128::from(market.0), i128::from(limits.collar))) {
+                Some((market, collar)) if order.side == Side::Buy => {
+                    risk.1 = risk.1.min(market + collar)
+                }
+                Some((market, collar)) => risk.0 = risk.0.max(market - collar),
+                None => {}
+            }
+        }
+        Bounds { side: order.side, limit, band, risk }
     }
 
     /// Sums the liquidity of the "levels from the best on, within its limit and its dynamic band".
-    /// Stops at the first level outside them, as the order itself would.
-    pub(super) fn reach(&self, order: &Order) -> Reach {
+    /// Stops at the first level outside them, as the order itself would. Returns the cost, if
+    /// `needed` is reached within the bound on meetings.
+    pub(super) fn reach(&self, order: &Order, needed: u64) -> Option<u128> {
         let bounds = self.bounds(order);
         let mut found = Reach::default();
         let mut walk = self.resting(order.symbol, order.side.opposite()).into_iter().peekable();
         while let Some(&first) = walk.peek() {
             let price = self.live[first].resting_price();
-            if !bounds.is_within_limit(price) || !bounds.is_within_band(price) {
+            if !bounds.is_within_limit(price)
+                || !bounds.is_within_band(price)
+                || !bounds.is_within_risk(price)
+            {
                 break;
             }
             let mut level = Vec::new();
             while let Some(at) = walk.next_if(|&at| self.live[at].resting_price() == price) {
                 level.push(at);
             }
-            if !self.reach_level(order, &level, price, &mut found) {
+            if !self.reach_level((order, needed), &level, price, &mut found) {
                 break;
             }
         }
-        found
+        (found.qty >= needed && found.meetings <= self.bound(self.plan.step_reports / 2))
+            .then_some(found.cost)
     }
 
     /// Adds one level's liquidity; returns false if the search ends here. Hidden quantity counts
     /// after the level's displayed quantity (with `iceberg_keeps_place`, together with its order).
-    fn reach_level(&self, order: &Order, level: &[usize], price: Price, found: &mut Reach) -> bool {
-        let mut hidden = 0;
+    fn reach_level(
+        &self,
+        (order, needed): (&Order, u64),
+        level: &[usize],
+        price: Price,
+        found: &mut Reach,
+    ) -> bool {
+        let mut icebergs = Vec::new();
         for &at in level {
             let other = &self.live[at];
             let wanted = order.open() - found.qty;
-            if wanted == 0 {
+            if found.qty >= needed {
                 return false;
             }
+            found.meetings += 1;
             if other.is_all_or_none() && other.open() > wanted {
                 continue;
             }
@@ -104,19 +139,27 @@ impl ReferenceBook {
                 Some(_) => return false,
                 None => {}
             }
+            found.count(other.displayed.min(wanted), price);
+            icebergs.push(other);
             if self.plan.conventions.iceberg_keeps_place {
-                found.count(other.open().min(wanted), price);
-            } else {
-                found.count(other.displayed.min(wanted), price);
-                hidden += other.open() - other.displayed;
+                found.count_hidden(&core::mem::take(&mut icebergs), (order.open(), needed), price);
             }
         }
-        found.count(hidden.min(order.open() - found.qty), price);
+        found.count_hidden(&icebergs, (order.open(), needed), price);
         true
     }
 }
 
 impl Reach {
+    /// "Each iceberg counts as many refills as it would take to give what is still needed."
+    fn count_hidden(&mut self, orders: &[&Order], (open, needed): (u64, u64), price: Price) {
+        let needed = needed.saturating_sub(self.qty);
+        for order in orders.iter().filter(|order| order.hidden > 0) {
+            self.meetings += order.hidden.min(needed).div_ceil(order.display_qty) as usize;
+            self.count(order.hidden.min(open - self.qty), price);
+        }
+    }
+
     fn count(&mut self, qty: u64, price: Price) {
         self.qty += qty;
         self.cost += u128::from(price.0.unsigned_abs()) * u128::from(qty);

@@ -111,12 +111,24 @@ impl ReferenceBook {
         if outcome != Outcome::GoesInAgain {
             return Ok(());
         }
+        ensure(self.has_few_slices(new), No::IncorrectQuantity)?;
         ensure(symbol.takes(new.may_rest() || new.is_stop()), No::ExchangeClosed)?;
         if !symbol.is_within_static_band(new.price) {
             ensure(!self.is_blocked_before_band(new), No::Killed)?;
-            self.band_was_left(old.symbol);
+            if symbol.would_halt() && (!self.is_bounded() || self.check_new_terms(old, new).is_ok())
+            {
+                self.band_was_left(old.symbol);
+            }
             return Err(No::PriceExceedsBand);
         }
+        self.check_new_terms(old, new)?;
+        self.note_accepted(new, false);
+        Ok(())
+    }
+
+    /// The checks after that of the static band.
+    fn check_new_terms(&mut self, old: &Order, new: &Order) -> Result<(), No> {
+        let symbol = *self.symbol(old.symbol);
         self.pass_risk(new, false).map_err(refused_by_risk)?;
         let conventions = &self.plan.conventions;
         let must_not_trade = (new.is_passive() && !conventions.post_only_on_entry_only)

@@ -7,6 +7,7 @@ use super::order::Order;
 use super::symbols::Symbol;
 use super::{ReferenceBook, ensure, ten_to};
 use crate::Holder;
+use crate::recent::{Sender, recent_max};
 use alloc::vec::Vec;
 use gavel_types::{
     Account, Nanos, OrderRejectReason as No, Price, RulesVersion, SetRisk, Side, SymbolId,
@@ -117,30 +118,83 @@ impl Party {
         }
         self.last_order = new.map(|likeness| (likeness, now)).or(self.last_order);
     }
-
-    fn is_duplicate(&self, likeness: &Likeness, now: Nanos) -> bool {
-        let within_ns = u64::from(self.limits.duplicate_ms) * 1_000_000;
-        self.last_order.is_some_and(|(last, at)| last == *likeness && now.since(at) < within_ns)
-    }
 }
 
 impl ReferenceBook {
     /// Check 9: runs the risk checks and takes tokens. For a replace, `order` has the new terms.
     pub(super) fn pass_risk(&mut self, order: &Order, is_new: bool) -> Result<(), No> {
-        self.begin_position(order.account, order.symbol);
+        if !self.is_bounded() {
+            self.begin_position(order.account, order.symbol);
+        }
         ensure(!self.is_blocked(order), No::Killed)?;
         let firm = self.firm(order.account);
         self.check_risk(order, is_new, (None, Holder::Firm(firm)))?;
         let session = self.sessions.get(&order.session);
         self.check_risk(order, is_new, (session, Holder::Account(order.account)))?;
         let now = self.now;
-        let likeness = is_new.then(|| likeness_of(order));
+        let likeness = (is_new && !self.is_bounded()).then(|| likeness_of(order));
         let session = self.sessions.get_mut(&order.session);
         let account = self.accounts.get_mut(&order.account);
         for party in session.into_iter().chain(account).chain(self.firms.get_mut(&firm)) {
             party.passed(now, likeness);
         }
         Ok(())
+    }
+
+    /// "Only an accepted order or replace begins a position, and only an accepted order is
+    /// remembered."
+    pub(super) fn note_accepted(&mut self, order: &Order, is_new: bool) {
+        if !self.is_bounded() {
+            return;
+        }
+        self.begin_position(order.account, order.symbol);
+        for (sender, party) in self.senders(order) {
+            if is_new && party.limits.duplicate_ms != 0 {
+                self.recent.push_back((Some(sender), likeness_of(order), self.now));
+            }
+        }
+        let too_many = self.recent.len().saturating_sub(recent_max(self.plan.orders_max) as usize);
+        self.recent.drain(..too_many);
+    }
+
+    /// Forgets a party's orders for the duplicate check.
+    pub(super) fn forget_recent(&mut self, sender: Sender) {
+        self.recent.iter_mut().filter(|it| it.0 == Some(sender)).for_each(|it| it.0 = None);
+    }
+
+    /// Those of an order's session, account and firm that have a risk state.
+    fn senders(&self, order: &Order) -> Vec<(Sender, Party)> {
+        let firm = self.firm(order.account);
+        let all = [
+            (Sender::Session(order.session), self.sessions.get(&order.session)),
+            (Sender::Account(order.account), self.accounts.get(&order.account)),
+            (Sender::Firm(firm), self.firms.get(&firm)),
+        ];
+        all.into_iter().filter_map(|(sender, party)| Some((sender, *party?))).collect()
+    }
+
+    /// The limits that bound a live order's trades: none before version 5.
+    pub(super) fn limits_of(&self, order: &Order) -> Vec<Limits> {
+        let senders = self.senders(order).into_iter().filter(|_| self.is_bounded());
+        senders.map(|(_, party)| party.limits).collect()
+    }
+
+    /// True if the order's open quantity at `price` is worth more than one of its limits allows.
+    pub(super) fn exceeds_value(&self, order: &Order, price: Price) -> bool {
+        let value = u128::from(price.0.unsigned_abs()) * u128::from(order.open());
+        let scale = ten_to(self.symbol(order.symbol).terms.qty_scale);
+        let mut limits = self.limits_of(order).into_iter().map(|it| u128::from(it.notional_max));
+        limits.any(|most| most != 0 && value > most * scale)
+    }
+
+    /// True if a triggered order is beyond a limit on its quantity, value or price.
+    pub(super) fn exceeds_limits(&self, order: &Order) -> bool {
+        let symbol = self.symbol(order.symbol);
+        let is_beyond = |it: &Limits| {
+            it.qty_max != 0 && order.qty > it.qty_max || !is_within_collar(order, symbol, it.collar)
+        };
+        self.limits_of(order).iter().any(is_beyond)
+            || self.valued_at(order).is_some_and(|price| self.exceeds_value(order, price))
     }
 
     pub(super) fn party(&self, holder: Holder) -> Option<&Party> {
@@ -183,7 +237,8 @@ impl ReferenceBook {
         let limits: Vec<Limits> = parties.iter().map(|p| p.limits).collect();
         let exceeds_qty = |l: &Limits| l.qty_max != 0 && order.qty > l.qty_max;
         ensure(!limits.iter().any(exceeds_qty), No::RiskQty)?;
-        let notional = self.notional(order, &symbol);
+        let value = |price: Price| u128::from(price.0.unsigned_abs()) * u128::from(order.open());
+        let notional = self.valued_at(order).map(value);
         let exceeds_notional = |l: &Limits| {
             let most = u128::from(l.notional_max) * ten_to(symbol.terms.qty_scale);
             l.notional_max != 0 && notional.is_some_and(|notional| notional > most)
@@ -201,19 +256,41 @@ impl ReferenceBook {
         let position_max = account.map_or(0, |p| p.limits.position_max);
         ensure(self.is_within_position(order, holder, position_max), No::RiskPosition)?;
         ensure(limits.iter().all(|l| is_within_collar(order, &symbol, l.collar)), No::RiskCollar)?;
-        let is_duplicate = |p: &&Party| p.is_duplicate(&likeness_of(order), self.now);
-        ensure(!(is_new && parties.iter().any(is_duplicate)), No::RiskDuplicate)
+        let senders = [
+            (Sender::Session(order.session), session),
+            match holder {
+                Holder::Account(id) => (Sender::Account(id), account),
+                Holder::Firm(id) => (Sender::Firm(id), account),
+            },
+        ];
+        let is_duplicate = |(sender, party): (Sender, Option<&Party>)| {
+            party.is_some_and(|party| self.is_duplicate(sender, party, &likeness_of(order)))
+        };
+        ensure(!(is_new && senders.into_iter().any(is_duplicate)), No::RiskDuplicate)
     }
 
-    /// Price times quantity, if a price is known: "StopPx, else the other side's best, else the
-    /// last trade's, else the reference".
-    fn notional(&self, order: &Order, symbol: &Symbol) -> Option<u128> {
-        let price = order
-            .price
-            .or(order.stop_px)
-            .or_else(|| self.best(order.symbol, order.side.opposite()))
-            .or(symbol.last_or_reference())?;
-        Some(u128::from(price.0.unsigned_abs()) * u128::from(order.open()))
+    fn is_duplicate(&self, sender: Sender, party: &Party, likeness: &Likeness) -> bool {
+        let within_ns = u64::from(party.limits.duplicate_ms) * 1_000_000;
+        let is_same =
+            |(other, at): (Likeness, Nanos)| other == *likeness && self.now.since(at) < within_ns;
+        match self.is_bounded() {
+            true => self.recent.iter().any(|it| it.0 == Some(sender) && is_same((it.1, it.2))),
+            false => party.last_order.is_some_and(is_same),
+        }
+    }
+
+    /// The price at which an order is valued, if one is known: "StopPx, else the other side's best,
+    /// else the last trade's, else the reference". A sale is valued no lower than it would trade.
+    fn valued_at(&self, order: &Order) -> Option<Price> {
+        let symbol = self.symbol(order.symbol);
+        let best = self.best(order.symbol, order.side.opposite());
+        let Some(own) = order.price.or(order.stop_px) else {
+            return best.or(symbol.last_or_reference());
+        };
+        let expected = if symbol.is_continuous() { best } else { symbol.last_or_reference() };
+        let expected =
+            order.stop_px.or(expected).filter(|_| self.is_bounded() && order.side == Side::Sell);
+        expected.max(Some(own))
     }
 
     /// "A buy fails if net + open buys + quantity > position_max, a sale if open sells + quantity -
@@ -223,7 +300,16 @@ impl ReferenceBook {
             return true;
         }
         let key = (holder, order.symbol);
-        let Some(net) = self.positions.get(&key).copied() else { return false };
+        // A position that is not counted yet will be if there is room, the account's first.
+        let before = self.holders(order.account).into_iter().take_while(|it| *it != holder);
+        let is_new = |it: &Holder| {
+            self.party(*it).is_some() && !self.positions.contains_key(&(*it, order.symbol))
+        };
+        let has_room =
+            self.positions.len() + before.filter(is_new).count() < self.plan.positions_max as usize;
+        let Some(net) = self.positions.get(&key).copied().or(has_room.then_some(0)) else {
+            return false;
+        };
         let is_counted = |o: &&Order| {
             // For a replace, skip the old version of the order; the new one is added below.
             self.holders(o.account).contains(&holder)

@@ -14,6 +14,7 @@ use super::past::Remembered;
 use super::risk::{Likeness, Limits, Party};
 use super::symbols::Symbol;
 use crate::Holder;
+use crate::recent::Sender;
 use alloc::vec::Vec;
 use gavel_contract::StateSink;
 use gavel_types::{Nanos, OrdStatus, Price};
@@ -55,6 +56,11 @@ impl ReferenceBook {
             };
             [is_firm, id, symbol.0].map(u64::from).into_iter().for_each(&mut put);
             [*net as u64, (*net >> 64) as u64].into_iter().for_each(&mut put);
+        }
+        put(self.recent.len() as u64);
+        for (sender, order, at) in &self.recent {
+            put(sender.map_or(u64::MAX, Sender::word));
+            likeness_words(order, *at).into_iter().for_each(&mut put);
         }
         put(self.past.len() as u64);
         for (session, memory) in &self.past {
@@ -108,15 +114,16 @@ fn symbol_words(symbol: &Symbol) -> [u64; 17] {
     ]
 }
 
+fn likeness_words(order: &Likeness, at: Nanos) -> [u64; 6] {
+    let Likeness { symbol, side, price, stop_px, qty } = *order;
+    [symbol.0.into(), side.code().into(), price_word(price), price_word(stop_px), qty, at.0]
+}
+
 /// Encodes a party. A quantity of 0 in the last order means that there is no last order.
 fn party_words(party: &Party) -> [u64; 19] {
     let Limits { qty_max, notional_max, position_max, collar, .. } = party.limits;
     let Limits { orders_max, rate_per_s, rate_burst, duplicate_ms, .. } = party.limits;
-    let last = party.last_order.map_or([0; 6], |(order, at)| {
-        let Likeness { symbol, side, price, stop_px, qty } = order;
-        let prices = [price_word(price), price_word(stop_px)];
-        [symbol.0.into(), side.code().into(), prices[0], prices[1], qty, at.0]
-    });
+    let last = party.last_order.map_or([0; 6], |(order, at)| likeness_words(&order, at));
     [
         qty_max,
         notional_max,

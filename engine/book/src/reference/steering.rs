@@ -8,6 +8,7 @@ use super::order::Order;
 use super::risk::{Limits, Party};
 use super::symbols::{Bands, Symbol, Terms};
 use super::{ReferenceBook, ensure};
+use crate::recent::Sender;
 use alloc::vec::Vec;
 use gavel_types::limits::ACCOUNT_SWITCHES_MAX;
 use gavel_types::{
@@ -81,6 +82,10 @@ impl ReferenceBook {
             RiskScope::Account => self.account_named(Account(asked.target), 0)?,
         };
         party.limit(Limits::asked(asked), now);
+        self.forget_recent(match asked.scope {
+            RiskScope::Session => Sender::Session(SessionSlot(asked.target)),
+            RiskScope::Account => Sender::Account(Account(asked.target)),
+        });
         Ok(())
     }
 

@@ -64,7 +64,10 @@ impl ReferenceBook {
         if order.ord_type == OrdType::Market && is_empty {
             return Some(CancelReason::NoLiquidity);
         }
-        if order.time_in_force == TimeInForce::Fok && self.reach(order).qty < order.open() {
+        if self.exceeds_limits(order) {
+            return Some(CancelReason::PriceBand);
+        }
+        if order.time_in_force == TimeInForce::Fok && self.reach(order, order.open()).is_none() {
             return Some(CancelReason::FillOrKill);
         }
         // A triggered order that may rest needs room for a level among the bids or asks.

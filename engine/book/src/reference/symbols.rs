@@ -97,9 +97,13 @@ impl Symbol {
         self.phase == TradingPhase::Continuous
     }
 
+    pub(super) fn would_halt(&self) -> bool {
+        self.bands.action == BandAction::Halt && self.is_continuous()
+    }
+
     /// Halts continuous trading after a band breach, if the band's action is Halt. True if it did.
     pub(super) fn halts(&mut self) -> bool {
-        let halts = self.bands.action == BandAction::Halt && self.is_continuous();
+        let halts = self.would_halt();
         if halts {
             self.phase = TradingPhase::Halt;
         }

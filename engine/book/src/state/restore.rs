@@ -62,6 +62,9 @@ pub(crate) fn restore(book: &mut Book, from: &mut impl StateSource) -> Result<()
         (0..book.session_orders.sessions_max())
             .for_each(|slot| book.ended.begin_late(SessionSlot(slot)));
     }
+    if head2.recent > 0 {
+        parties::take_recent(book, &head2, from)?;
+    }
     check(!is_crossed(book), "a symbol's book is crossed outside an auction phase")?;
     book.counters = Counters { exec: head.exec, trd_match: head.trd_match, mass: head.mass };
     book.entries = head2.entries;
@@ -100,8 +103,8 @@ fn check_head2(first: &Head, head: &Head2) -> Result<(), BadState> {
         are_bits && (is_armed || !is_needed),
         "a flag of risk limits or of the venue's kill switch is invalid",
     )?;
-    let later = first.version == VERSION || (head.ended, head.forgetful) == (0, 0);
-    let is_zero = head.has_firms <= u8::from(first.version == VERSION) && head.reserved_2 == [0; 4];
+    let later = first.version == VERSION || (head.ended, head.forgetful, head.recent) == (0, 0, 0);
+    let is_zero = head.has_firms <= u8::from(first.version == VERSION);
     check(later && is_zero, "a reserved byte is not zero")
 }
 

@@ -14,6 +14,7 @@ use crate::book::Book;
 use crate::ended::EndedRow;
 use crate::orders::{Slot, flag};
 use crate::positions::Position;
+use crate::recent::{Entry, Sender};
 use alloc::vec;
 use alloc::vec::Vec;
 use gavel_contract::StateSink;
@@ -56,7 +57,7 @@ pub(crate) fn save(book: &Book, out: &mut impl StateSink) {
         has_firms: has_firms(book).into(),
         ended: ended as u32,
         forgetful: forgetful().count() as u32,
-        reserved_2: [0; 4],
+        recent: recent_rows(book).count() as u32,
     };
     out.put(head2.as_bytes());
 
@@ -90,6 +91,20 @@ pub(crate) fn save(book: &Book, out: &mut impl StateSink) {
     put_rows(out, Section::Ended, head2.ended, book.ended_rows());
     let forgetful = forgetful().map(|session| session.0);
     put_rows(out, Section::Forgetful, head2.forgetful, forgetful);
+    if head2.recent > 0 {
+        put_rows(out, Section::Recent, head2.recent, recent_rows(book));
+    }
+}
+
+/// The remembered orders that can still make a later one a duplicate.
+fn recent_rows(book: &Book) -> impl Iterator<Item = Entry> + '_ {
+    let rows = book.risk.recent.rows().filter(|(number, row)| {
+        let party = Sender::of_word(row.sender).and_then(|sender| book.risk.party_of(sender));
+        party.is_some_and(|it| {
+            *number > it.limited_after && book.now.since(row.at) < it.duplicate_ns()
+        })
+    });
+    rows.map(|(_, row)| row)
 }
 
 fn firm_rows(book: &Book) -> impl Iterator<Item = FirmRow> + '_ {

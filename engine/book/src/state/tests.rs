@@ -179,6 +179,9 @@ fn kill(scope: KillScope, target: u32, action: KillAction) -> Command {
 /// have limits, account 71 a kill switch; account 70's position in symbol 1 is tracked.
 fn sound() -> Book {
     let mut desk = Desk::of(Book::new(&plan()));
+    // Under these rules a party's last order is part of its row.
+    let rules = gavel_types::RulesVersion::REGISTER;
+    desk.book.take_regime(&gavel_types::Regime { rules, ..Default::default() }).unwrap();
     desk.book.orders.age(Slot(9), u32::MAX - 1);
     let (buy, sell) =
         (|name, price| limit(name, Side::Buy, price), |name, price| limit(name, Side::Sell, price));

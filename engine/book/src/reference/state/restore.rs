@@ -11,6 +11,7 @@ use super::super::{ReferenceBook, kinds};
 use crate::Holder;
 use crate::ended::ENDED_MAX;
 use crate::moves::Custody;
+use crate::recent::Sender;
 use alloc::vec::Vec;
 use gavel_contract::{BadState, StateSource};
 use gavel_types::limits::{ACCOUNT_SWITCHES_MAX, FIRMS_MAX};
@@ -35,6 +36,12 @@ impl ReferenceBook {
         self.take_parties(from)?;
         self.take_firms(from)?;
         self.take_positions(from)?;
+        for _ in 0..word(from)? {
+            let sender = Sender::of_word(word(from)?);
+            let (order, at) =
+                take_likeness(from)?.ok_or(BadState::new("a recent order is empty"))?;
+            self.recent.push_back((sender, order, at));
+        }
         self.take_past(from)?;
         let live = word(from)?;
         check(live <= self.generations.len() as u64, "more orders are live than there are slots")?;
@@ -338,24 +345,27 @@ fn take_party(from: &mut impl StateSource) -> Result<Party, BadState> {
     let (killed, stopped, since) = (flag(from)?, flag(from)?, word(from)?);
     let (units, filled_at) = (word(from)?, Nanos(word(from)?));
     check(u128::from(units) <= limits.bucket(), "a rate limiter holds more tokens than its burst")?;
+    Ok(Party { limits, killed, stopped, since, units, filled_at, last_order: take_likeness(from)? })
+}
+
+/// Reads an order that is kept for the duplicate check, with its time. All zeros stand for none.
+fn take_likeness(from: &mut impl StateSource) -> Result<Option<(Likeness, Nanos)>, BadState> {
     let [symbol, side, price, stop_px, qty, at] =
         [word(from)?, word(from)?, word(from)?, word(from)?, word(from)?, word(from)?];
-    let mut party = Party { limits, killed, stopped, since, units, filled_at, last_order: None };
-    if qty > 0 {
-        let symbol = u32::try_from(symbol).map_err(|_| BadState::new("a number is too large"))?;
-        let likeness = Likeness {
-            symbol: SymbolId(symbol),
-            side: code(side, Side::from_code)?,
-            price: some_price(Price(price as i64)),
-            stop_px: some_price(Price(stop_px as i64)),
-            qty,
-        };
-        party.last_order = Some((likeness, Nanos(at)));
-    } else {
+    if qty == 0 {
         let is_nothing = [symbol, side, price, stop_px, at] == [0; 5];
-        check(is_nothing, "the order kept for the duplicate check is invalid")?;
+        return check(is_nothing, "the order kept for the duplicate check is invalid")
+            .map(|()| None);
     }
-    Ok(party)
+    let symbol = u32::try_from(symbol).map_err(|_| BadState::new("a number is too large"))?;
+    let likeness = Likeness {
+        symbol: SymbolId(symbol),
+        side: code(side, Side::from_code)?,
+        price: some_price(Price(price as i64)),
+        stop_px: some_price(Price(stop_px as i64)),
+        qty,
+    };
+    Ok(Some((likeness, Nanos(at))))
 }
 
 fn word(from: &mut impl StateSource) -> Result<u64, BadState> {

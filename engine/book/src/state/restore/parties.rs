@@ -4,11 +4,12 @@ use super::super::{FirmRow, FirmsHead, Head2, PartyRow, PositionRow, Section, ch
 use crate::book::Book;
 use crate::firms::{Firm, is_firm};
 use crate::positions::Position;
+use crate::recent::{Entry, Sender};
 use crate::risk::{AccountIndex, Party};
 use crate::symbol::BookIndex;
 use gavel_contract::{BadState, StateSource};
 use gavel_types::limits::{ACCOUNT_SWITCHES_MAX, firm_accounts_max};
-use gavel_types::{Account, FirmId, StpInstruction};
+use gavel_types::{Account, FirmId, Nanos, StpInstruction};
 use zerocopy::{FromZeros, IntoBytes};
 
 /// No real trading reaches a larger net position. Adding open quantities to it cannot overflow.
@@ -61,6 +62,28 @@ pub(super) fn take(
     })?;
     book.risk.needs_recount = !book.risk.accounts.is_empty() || book.risk.firms.tracks_any;
     book.recount();
+    Ok(())
+}
+
+/// Restores the orders that the duplicate check remembers.
+pub(super) fn take_recent(
+    book: &mut Book,
+    head: &Head2,
+    from: &mut impl StateSource,
+) -> Result<(), BadState> {
+    let (risk, now, mut last) = (&mut book.risk, Nanos(head.now), Nanos(0));
+    take_rows(from, Section::Recent, head.recent, |rows: &[Entry]| {
+        let fit = rows.iter().all(|row| {
+            let is_next = (core::mem::replace(&mut last, row.at)..=now).contains(&row.at);
+            let counts = |sender: &Sender| {
+                risk.party_of(*sender).is_some_and(|party| now.since(row.at) < party.duplicate_ns())
+            };
+            let sender = Sender::of_word(row.sender).filter(counts);
+            is_next && sender.is_some_and(|sender| risk.recent.restore(Some((sender, row))))
+        });
+        check(fit, "an order that the duplicate check remembers is invalid")
+    })?;
+    risk.recent.restore(None);
     Ok(())
 }
 

@@ -93,7 +93,7 @@ refuses! {
         };
     }
     "a reserved byte is not zero" {
-        a_reserved_byte_of_the_head: |parts| parts.head2.reserved_2[3] = 1;
+        a_reserved_byte_of_the_head: |parts| parts.head2.has_firms = 2;
     }
 }
 

@@ -380,9 +380,13 @@ fn at_most_257_counterparties_fill_one_order<M: Subject>() {
     }
 }
 
-fn at_most_64_orders_are_retried<M: Subject>() {
-    for (larger, trades) in [(63, true), (64, false)] {
+fn at_most_16_orders_are_retried_and_64_before_version_5<M: Subject>() {
+    let (old, new) = (RulesVersion::REGISTER, RulesVersion::BOUNDED);
+    for (rules, larger, trades) in
+        [(old, 63, true), (old, 64, false), (new, 15, true), (new, 16, false)]
+    {
         let mut desk = Desk::<M>::of(BookPlan { orders_max: 100, ..plan() });
+        under(&mut desk, rules);
         desk.rest(&[(C, buy(1, 2, 100))]);
         for name in 1..=larger {
             desk.rest(&[(A, whole(sell(name, 10, 100)))]);
@@ -395,7 +399,7 @@ fn at_most_64_orders_are_retried<M: Subject>() {
 
 examples!(
     at_most_257_counterparties_fill_one_order,
-    at_most_64_orders_are_retried,
+    at_most_16_orders_are_retried_and_64_before_version_5,
     an_order_with_enough_liquidity_fills_completely,
     an_order_without_enough_liquidity_rests_and_may_cross,
     a_skipped_order_keeps_its_priority,

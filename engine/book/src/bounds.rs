@@ -1,0 +1,46 @@
+//! How much one order or one record may do, under each version of the rules.
+//!
+//! Invariants: before version 5 almost nothing is bounded, so that old records replay as they did.
+//! Source: RULES.md, *Bounds*.
+
+use gavel_types::RulesVersion;
+
+/// Stands for "no bound", and leaves room to add to it.
+const ANY: u64 = 1 << 58;
+
+/// The bounds in force.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Bounds {
+    /// The most slices in which an iceberg may display its quantity.
+    pub(crate) slices_max: u64,
+    /// The most orders and refills that the reach of a fill-or-kill or MinQty order counts.
+    pub(crate) meetings_max: u64,
+    /// The most all-or-none orders that may rest in a symbol.
+    pub(crate) all_or_none_max: u64,
+    /// The most orders that an incoming all-or-none order reads to find its partners.
+    pub(crate) search_max: u64,
+    /// The same for one that is retried.
+    pub(crate) retry_search_max: u64,
+    /// The most all-or-none orders that one pass retries.
+    pub(crate) retries_max: u64,
+    /// The most orders that such a pass reads to find them.
+    pub(crate) pass_max: u64,
+}
+
+impl Bounds {
+    /// `step_reports` is that of the plan.
+    pub(crate) fn of(rules: RulesVersion, step_reports: u32) -> Self {
+        let step = u64::from(step_reports);
+        let since_5 = |bound| if rules >= RulesVersion::BOUNDED { bound } else { ANY };
+        Self {
+            slices_max: since_5(10_000),
+            // A trade makes two reports, and these trades must fit in one step.
+            meetings_max: since_5(step / 2),
+            all_or_none_max: since_5(256),
+            search_max: since_5(512),
+            retry_search_max: since_5(32),
+            retries_max: since_5(16).min(64),
+            pass_max: since_5(512),
+        }
+    }
+}
