@@ -5,11 +5,12 @@
 //! SteeringReport.
 //! Not here: the order of amendments, and making them all or nothing (the session layer).
 
-use crate::book::{Book, Step, Task};
+use crate::book::{Book, Step};
 use crate::firms::is_firm;
+use crate::mass::MassCancel;
 use crate::operator::as_set_risk;
 use crate::reports::Emit;
-use crate::risk::Limits;
+use crate::risk::{AccountIndex, Limits};
 use crate::steering::are_bands;
 use gavel_contract::{Additions, Amendment, Outbox};
 use gavel_types::limits::{ACCOUNT_SWITCHES_MAX, firm_accounts_max};
@@ -114,7 +115,14 @@ impl Book {
             }
             Amendment::Control(command) => return self.operate(&command, emit),
             Amendment::Unwind(fill) => self.unwind(&fill),
-            Amendment::End => self.recount(),
+            Amendment::End => {
+                self.recount();
+                self.work.watch();
+            }
+            Amendment::Define { definition, cancels: true } => {
+                self.recount();
+                return self.redefine(&definition, emit);
+            }
             Amendment::Define { definition, .. } => {
                 self.recount();
                 return self.define_symbol(none, &definition, emit);
@@ -136,8 +144,12 @@ impl Book {
     }
 
     fn reown(&mut self, account: Account, firm: FirmId) {
+        for firm in [self.risk.firms.of(account), firm] {
+            if self.risk.firms.firm(firm).is_tracked {
+                self.risk.mark_stale(AccountIndex::of_firm(firm));
+            }
+        }
         let firms = &mut self.risk.firms;
-        self.risk.needs_recount |= firms.tracked(account).is_some() || firms.firm(firm).is_tracked;
         match firm {
             FirmId::NONE => firms.disown(account),
             _ => firms.own(account, firm),
@@ -166,7 +178,7 @@ impl Book {
             return Step::Done;
         }
         self.recount();
-        self.continue_with(Task::MassCancel(self.whole_firm(firm)))
+        self.begin_mass_cancel(MassCancel::of_firm(firm))
     }
 }
 

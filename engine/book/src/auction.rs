@@ -16,7 +16,7 @@ use crate::reports::{Aggressor, Emit, Match};
 use crate::symbol::{ASKS, BIDS, BookIndex, LadderIndex};
 use core::cmp::Ordering;
 use gavel_contract::Outbox;
-use gavel_types::{Event, EventKind, Price, Qty};
+use gavel_types::{Event, EventKind, OrderId, Price, Qty};
 
 /// Demand and supply at one candidate auction price.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -44,20 +44,6 @@ impl Auction {
     /// The quantity left unmatched at this price.
     pub(crate) fn imbalance(&self) -> u64 {
         self.demand.abs_diff(self.supply)
-    }
-}
-
-/// Progress of an uncross.
-#[derive(Clone, Copy, Debug)]
-pub(crate) struct Uncross {
-    ticks: u64,
-    /// The next bid and ask to examine; `None` before the first trade.
-    at: Option<(Slot, Slot)>,
-}
-
-impl Uncross {
-    pub(crate) const fn at(ticks: u64) -> Self {
-        Self { ticks, at: None }
     }
 }
 
@@ -176,23 +162,31 @@ impl Book {
     pub(crate) fn uncross(
         &mut self,
         book: BookIndex,
-        uncross: &mut Uncross,
+        at_ticks: u64,
         emit: &mut Emit<'_, impl Outbox>,
     ) -> bool {
-        let first = || (self.first_in(book, BIDS), self.first_in(book, ASKS));
-        let (bid, ask) = uncross.at.unwrap_or_else(first);
-        let (bid, ask) = (self.regular(bid), self.regular(ask));
+        // Going on from the last trade's orders passes over each all-or-none order once.
+        let [bid, ask] = [BIDS, ASKS].map(|ladder| {
+            let known = self.orders.find(self.uncross_at[ladder.index()]).filter(|slot| {
+                let node = self.orders.node(*slot);
+                node.is_at_level() && node.order.book == book
+            });
+            self.regular(known.unwrap_or_else(|| self.first_in(book, ladder)))
+        });
+        self.uncross_at = [OrderId(0); 2];
         if bid == Slot::NIL || ask == Slot::NIL {
             return false;
         }
         let ticks = |slot| self.levels.level(self.orders.node(slot).level).ticks;
-        if ticks(bid) < uncross.ticks || ticks(ask) > uncross.ticks {
+        if ticks(bid) < at_ticks || ticks(ask) > at_ticks {
             return false;
         }
         let qty = self.orders.open(bid).min(self.orders.open(ask));
         let next = |slot| if self.orders.open(slot) == qty { self.following(slot) } else { slot };
-        uncross.at = Some((next(bid), next(ask)));
-        let price = self.books[book.index()].rules.price(uncross.ticks);
+        let id = |slot| if slot == Slot::NIL { OrderId(0) } else { self.orders.id(slot) };
+        self.uncross_at = [id(next(bid)), id(next(ask))];
+        self.mark_if_recounting([bid, ask]);
+        let price = self.books[book.index()].rules.price(at_ticks);
         let matched = Match { id: self.counters.trd_match(), price, qty };
         self.books[book.index()].last = price;
         self.count_positions([bid, ask], Slot::NIL);
@@ -216,6 +210,7 @@ impl Book {
     /// This order, or the first behind it that is not all-or-none.
     pub(crate) fn regular(&self, mut slot: Slot) -> Slot {
         while slot != Slot::NIL && self.orders.order(slot).is(flag::ALL_OR_NONE) {
+            self.note_effort(1);
             slot = self.following(slot);
         }
         slot

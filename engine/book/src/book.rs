@@ -18,11 +18,12 @@ use crate::matching::Sweep;
 use crate::moves::Handover;
 use crate::orders::Orders;
 use crate::pages::Pages;
-use crate::phases::Leaving;
+use crate::phases::Change;
 use crate::prefetch::PrefetchThresholds;
 use crate::reports::{Counters, Emit};
 use crate::risk::Risk;
 use crate::session_orders::SessionOrders;
+use crate::steps::{TickStage, Work};
 use crate::symbol::{BookIndex, Places, SymbolBook};
 use crate::timers::Timers;
 use alloc::vec::Vec;
@@ -33,8 +34,8 @@ use gavel_contract::{
 };
 use gavel_types::limits::BURST;
 use gavel_types::{
-    Account, Body, CancelReason, Event, ExecId, FirmId, LogRecord, Nanos, OrderId, Regime,
-    ReplaceOrder, RulesVersion, SessionSlot, Stamp, SteeringResult, SymbolId, TrdMatchId,
+    Account, Body, CancelReason, DefineSymbol, Event, ExecId, FirmId, LogRecord, Nanos, OrderId,
+    Regime, ReplaceOrder, RulesVersion, SessionSlot, Stamp, SteeringResult, SymbolId, TrdMatchId,
     VenueLimits,
 };
 use zerocopy::IntoBytes;
@@ -42,22 +43,30 @@ use zerocopy::IntoBytes;
 /// The unfinished work of the current record.
 #[derive(Clone, Copy, Debug)]
 pub(crate) enum Task {
-    /// Expire the orders that are due, then run the record's command.
+    /// The orders that are due expire, and the symbol of the held record does some of its work.
     Begin,
+    /// The held record's command runs.
+    Command,
+    /// A Tick goes on with the work that earlier records have left.
+    Tick(TickStage),
     /// An aggressor trades.
     Sweep(Sweep),
     /// An all-or-none aggressor trades with its counterparties.
     AonMatch(AonMatch),
     /// Resting all-or-none orders are retried.
     AonRetry(AonRetry),
-    /// A mass cancel runs over one session or over all sessions.
-    MassCancel(MassCancel),
-    /// A symbol moves to another phase.
-    Leaving(Leaving),
+    /// The mass cancel at this place of their list goes on.
+    MassCancel(usize),
+    /// A phase change joins its symbol's backlog, which has room now.
+    Change(BookIndex, Change),
+    /// A symbol's orders are cancelled, and it gets a definition that they do not fit.
+    Redefine(DefineSymbol),
+    /// A symbol that has finished its work is frozen.
+    Freeze(BookIndex),
     /// A symbol arrives from another cluster, or leaves for one.
     Handover(Handover),
-    /// A symbol's stop orders are checked and triggered.
-    Elect(BookIndex),
+    /// A symbol does its work: stop orders that are elected, and its backlog.
+    Work(BookIndex),
 }
 
 /// The result of one step of a task. The task itself is stored in the book, because it is large and
@@ -69,7 +78,7 @@ pub(crate) enum Step {
     Paused,
     /// [`Book::task`] comes next.
     Continue,
-    /// The record is complete.
+    /// The task is complete, and the record too unless [`Book::then`] follows.
     Done,
 }
 
@@ -96,7 +105,12 @@ pub struct Book {
     pub(crate) ended: Ended,
     pub(crate) timers: Timers,
     pub(crate) risk: Risk,
+    pub(crate) work: Work,
     pub(crate) receipt: Option<crate::Receipt>,
+    /// The number of the mass cancel that the receipt waits for.
+    pub(crate) receipt_waits: Option<u64>,
+    /// The next bid and ask of an uncross, if they are still there. It is not saved.
+    pub(crate) uncross_at: [OrderId; 2],
     /// The symbol that a band halted last, until the session layer takes it. It is not saved.
     pub(crate) halted: Option<SymbolId>,
     pub(crate) counters: Counters,
@@ -107,11 +121,19 @@ pub struct Book {
     pub(crate) prefetch_from: PrefetchThresholds,
     /// False in tests that send every record through the general path.
     pub(crate) has_fast_path: bool,
+    /// False if any work may be left for later records.
+    pub(crate) is_calm: bool,
+    /// True if the book has the fast path and is calm.
+    pub(crate) takes_fast_path: bool,
+    /// The reads and the ExecID when the present call began; `None` if its reads are not bounded.
+    pub(crate) metered: Option<(u64, u64)>,
     /// The next task of the current record.
     task: Task,
+    /// The task that follows once that one, and all that it leads to, is complete.
+    then: Option<Task>,
     /// The stamp of the paused record, if there is one.
     paused: Option<Stamp>,
-    /// A record whose command is deferred until the due orders have expired.
+    /// A record whose command is held until the due orders have expired.
     held: Option<LogRecord>,
 }
 
@@ -143,14 +165,21 @@ impl Book {
             ended: Ended::new(plan.sessions_max),
             timers: Timers::new(plan.orders_max, symbols_max),
             risk: Risk::new(&limits),
+            work: Work::new(&limits),
             receipt: None,
+            receipt_waits: None,
+            uncross_at: [OrderId(0); 2],
             halted: None,
             counters: Counters::default(),
             entries: 0,
             now: Nanos(0),
             prefetch_from: PrefetchThresholds::MEASURED,
             has_fast_path: true,
+            is_calm: true,
+            takes_fast_path: true,
+            metered: None,
             task: Task::Begin,
+            then: None,
             paused: None,
             held: None,
         };
@@ -189,17 +218,23 @@ impl Book {
         Step::Continue
     }
 
+    /// Schedules `first` to run next, and `then` after all that it leads to.
+    pub(crate) fn first_then(&mut self, first: Task, then: Task) -> Step {
+        assert!(self.then.replace(then).is_none(), "one task waits at a time");
+        self.continue_with(first)
+    }
+
     /// Pauses the record; `task` runs when it is resumed.
     pub(crate) fn pause(&mut self, task: Task) -> Step {
         self.task = task;
         Step::Paused
     }
 
-    /// Ends a command on a symbol, after checking the symbol's stop orders for triggers.
+    /// Ends a command on a symbol, after the work that it may have caused or interrupted.
     #[inline]
     pub(crate) fn finish_symbol(&mut self, book: BookIndex) -> Step {
-        if self.books[book.index()].has_stops() {
-            self.continue_with(Task::Elect(book))
+        if self.books[book.index()].has_stops() || !self.is_calm {
+            self.continue_with(Task::Work(book))
         } else {
             Step::Done
         }
@@ -213,8 +248,9 @@ impl Book {
         out: &mut impl Outbox,
     ) -> StepResult {
         let mut emit = Emit::begin(out, &record.stamp);
-        let step = if self.timers.due() <= self.now {
-            self.held = Some(*record);
+        self.begin_call(record.stamp.index);
+        let step = if self.timers.due() <= self.now || !self.is_calm {
+            (self.held, self.is_calm) = (Some(*record), false);
             self.continue_with(Task::Begin)
         } else {
             self.command(record, &mut emit)
@@ -225,11 +261,15 @@ impl Book {
     /// Runs tasks until the record is complete or pauses.
     #[inline]
     pub(crate) fn run(&mut self, mut step: Step, emit: &mut Emit<'_, impl Outbox>) -> StepResult {
-        while step == Step::Continue {
+        while step != Step::Paused {
+            if step == Step::Done {
+                let Some(then) = self.then.take() else {
+                    self.end_call();
+                    return StepResult::Done;
+                };
+                self.task = then;
+            }
             step = self.step(emit);
-        }
-        if step == Step::Done {
-            return StepResult::Done;
         }
         self.paused = Some(emit.stamp());
         StepResult::Paused
@@ -238,28 +278,48 @@ impl Book {
     fn step(&mut self, emit: &mut Emit<'_, impl Outbox>) -> Step {
         match self.task {
             Task::Begin => self.begin_record(emit),
+            // Earlier tasks have used outbox space, and a command needs room for a full burst.
+            Task::Command if !emit.has_room(BURST) => Step::Paused,
+            Task::Command => {
+                let record = self.held.take().expect("a record is held for its command");
+                self.command(&record, emit)
+            }
+            Task::Tick(stage) => self.tick(stage, emit),
             Task::Sweep(sweep) => self.sweep(sweep, emit),
             Task::AonMatch(row) => self.trade_aon_match(row, emit),
             Task::AonRetry(retry) => self.retry_aon(retry, emit),
-            Task::MassCancel(mass) => self.mass_cancel(mass, emit),
-            Task::Leaving(leaving) => self.leave(leaving, emit),
+            Task::MassCancel(at) => self.mass_cancel(at, emit),
+            Task::Change(book, change) => self.queue_change(book, change),
+            Task::Redefine(definition) => self.redefine(&definition, emit),
+            Task::Freeze(book) => self.freeze(book),
             Task::Handover(handover) => self.hand_over(handover, emit),
-            Task::Elect(book) => self.elect(book, emit),
+            Task::Work(book) => self.work_on(book, emit),
         }
     }
 
     fn begin_record(&mut self, emit: &mut Emit<'_, impl Outbox>) -> Step {
-        if self.expire(emit) == StepResult::Paused {
-            return self.pause(Task::Begin);
+        if !self.work.is_overdue && !self.expire(emit) {
+            return Step::Paused;
         }
-        // Expiries used outbox space, and the command needs room for a full burst.
-        if self.held.is_some() && !emit.has_room(BURST) {
-            return self.pause(Task::Begin);
+        let Some(record) = &self.held else { return Step::Done };
+        match self.traded_in(&parse(record)) {
+            Some(book) => {
+                self.grant(self.bounds.aid_step);
+                self.first_then(Task::Work(book), Task::Command)
+            }
+            None => self.continue_with(Task::Command),
         }
-        match self.held.take() {
-            Some(record) => self.command(&record, emit),
-            None => Step::Done,
-        }
+    }
+
+    /// The symbol of a request that enters, changes or cancels one order.
+    fn traded_in(&self, body: &Body<'_>) -> Option<BookIndex> {
+        self.book_of(match body {
+            Body::NewOrder(asked) => asked.symbol,
+            Body::Cancel(asked) => asked.symbol,
+            Body::Reduce(asked) => asked.symbol,
+            Body::Replace(asked) => asked.symbol,
+            _ => return None,
+        })
     }
 
     /// Dispatches the record's command; the returned step says whether work remains.
@@ -268,7 +328,13 @@ impl Book {
         let command = &record.command;
         let session = command.session;
         emit.rules = self.regime.rules;
-        let body = command.parse().expect("what enters the log was checked when it was made");
+        let body = parse(record);
+        if session != SessionSlot::NONE {
+            // A request for a busy symbol has done its share of that symbol's work.
+            let is_behind =
+                !self.is_calm && self.traded_in(&body).is_some_and(|it| self.is_busy(it));
+            self.grant(if is_behind { 0 } else { self.bounds.step });
+        }
         match body {
             Body::NewOrder(asked) => self.enter(session, asked, emit),
             Body::Cancel(asked) => self.cancel(session, asked, emit),
@@ -295,6 +361,7 @@ impl Book {
                 self.recount();
                 step
             }
+            Body::Tick => self.begin_tick(),
             _ => Step::Done,
         }
     }
@@ -310,12 +377,17 @@ impl Book {
     }
 }
 
+fn parse(record: &LogRecord) -> Body<'_> {
+    record.command.parse().expect("what enters the log was checked when it was made")
+}
+
 impl Machine for Book {
     #[inline]
     fn apply(&mut self, record: &LogRecord, out: &mut impl Outbox) -> StepResult {
         assert!(self.paused.is_none(), "a paused record is finished before another one enters");
         self.now = record.stamp.time;
-        if self.timers.due() > self.now && self.has_fast_path {
+        if self.timers.due() > self.now && self.takes_fast_path {
+            self.begin_metering();
             return self.apply_fast(record, out);
         }
         self.apply_general(record, out)
@@ -327,6 +399,7 @@ impl Machine for Book {
         if self.timers.due() > self.now {
             return StepResult::Done;
         }
+        self.begin_call(stamp.index);
         let mut emit = Emit::begin(out, &stamp);
         let step = self.continue_with(Task::Begin);
         self.run(step, &mut emit)
@@ -343,7 +416,7 @@ impl Machine for Book {
     }
 
     fn due(&self) -> Nanos {
-        self.timers.due()
+        if self.is_calm { self.timers.due() } else { Nanos(0) }
     }
 
     #[inline]
@@ -381,6 +454,7 @@ impl Machine for Book {
             + self.ended.memory_bytes()
             + self.timers.memory_bytes()
             + self.risk.memory_bytes()
+            + self.work.memory_bytes()
     }
 }
 
@@ -389,6 +463,7 @@ impl OrderMachine for Book {
 
     fn begin_session(&mut self, session: SessionSlot) {
         self.ended.begin(session);
+        self.drop_answers(session);
     }
 
     fn show_past(&self, out: &mut impl StateSink) {
@@ -417,9 +492,23 @@ impl OrderMachine for Book {
         assert!(self.paused.is_none(), "a paused record is finished before another one enters");
         self.recount();
         let mut emit = Emit::resume(out, &stamp);
-        let mass = self.whole_session(session, why);
-        let step = self.continue_with(Task::MassCancel(mass));
+        self.begin_call(stamp.index);
+        let step = self.begin_mass_cancel(MassCancel::of_session(session, why));
         self.run(step, &mut emit)
+    }
+
+    #[inline]
+    fn owes_answer(&self, session: SessionSlot) -> bool {
+        self.work.owed.get(session.0 as usize).is_some_and(|owed| *owed > 0)
+    }
+
+    #[inline]
+    fn changing_since(&self) -> Option<Nanos> {
+        self.work.changes().map(|(change, _)| change.asked_at).min()
+    }
+
+    fn ended_later(&self) -> Option<u32> {
+        self.work.ended_later().filter(|_| !self.risk.is_recounting())
     }
 
     fn move_symbol(
@@ -428,6 +517,7 @@ impl OrderMachine for Book {
         row: &MoveRow,
         out: &mut impl Outbox,
     ) -> Result<StepResult, MoveRefusal> {
+        self.begin_call(stamp.index);
         self.move_step(row).map(|step| self.run(step, &mut Emit::resume(out, &stamp)))
     }
 
@@ -443,6 +533,7 @@ impl OrderMachine for Book {
         assert!(self.paused.is_none(), "a paused record is finished before another one enters");
         let mut emit = Emit::begin(out, &stamp);
         emit.rules = self.regime.rules;
+        self.begin_call(stamp.index);
         let step = self.apply_amendment(amendment, &mut emit);
         self.run(step, &mut emit)
     }
@@ -506,5 +597,6 @@ impl OrderMachine for Book {
     fn forget_session(&mut self, session: SessionSlot) {
         assert!(self.session_orders.count(session) == 0, "whoever is forgotten has no live order");
         self.risk.forget_session(session);
+        self.drop_answers(session);
     }
 }

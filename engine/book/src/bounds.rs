@@ -6,11 +6,21 @@
 use gavel_types::RulesVersion;
 
 /// Stands for "no bound", and leaves room to add to it.
-const ANY: u64 = 1 << 58;
+pub(crate) const ANY: u64 = 1 << 56;
 
 /// The bounds in force.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Bounds {
+    /// The execution reports of a record's own step.
+    pub(crate) step: u64,
+    /// Those of each of a Tick's three steps.
+    pub(crate) tick_step: u64,
+    /// Those that a request makes for the backlog of its symbol, before its own.
+    pub(crate) aid_step: u64,
+    /// The most trades and prevented self-trades of one sweep.
+    pub(crate) sweep_max: u64,
+    /// The order slots that one step of a recount reads.
+    pub(crate) recount_step: u64,
     /// The most slices in which an iceberg may display its quantity.
     pub(crate) slices_max: u64,
     /// The most orders and refills that the reach of a fill-or-kill or MinQty order counts.
@@ -33,6 +43,11 @@ impl Bounds {
         let step = u64::from(step_reports);
         let since_5 = |bound| if rules >= RulesVersion::BOUNDED { bound } else { ANY };
         Self {
+            step: since_5(step),
+            tick_step: since_5(step.div_ceil(4)),
+            aid_step: since_5(step.div_ceil(32)),
+            sweep_max: since_5(100 * step),
+            recount_step: since_5(8 * step),
             slices_max: since_5(10_000),
             // A trade makes two reports, and these trades must fit in one step.
             meetings_max: since_5(step / 2),

@@ -74,6 +74,7 @@ impl Book {
             return Step::Done;
         };
         let order = *self.orders.order(slot);
+        let is_behind = self.is_busy(order.book);
         let is_lots = self.books[order.book.index()].rules.is_lots(asked.by);
         if asked.by == Qty(0) || !is_lots {
             self.refuse(slot, &target, CancelRejectReason::IncorrectQuantity, emit);
@@ -82,7 +83,7 @@ impl Book {
         } else {
             self.decrease(slot, asked.by, emit);
             emit.replaced(self.counters.exec(), self.view(slot), order.cl_ord_id);
-            if order.is(flag::ALL_OR_NONE) && self.is_continuous(order.book) {
+            if order.is(flag::ALL_OR_NONE) && self.is_continuous(order.book) && !is_behind {
                 return self.retry_one_aon(slot);
             }
         }
@@ -112,7 +113,8 @@ impl Book {
         self.hide(slot, Qty(self.orders.hidden(slot).0 - by.0));
     }
 
-    /// Finds the live order that the request identifies; refuses the request if there is none.
+    /// Finds the live order that the request identifies; refuses the request if there is none, or
+    /// if an uncross is trading it.
     #[inline]
     pub(crate) fn target(
         &self,
@@ -127,6 +129,10 @@ impl Book {
         let shown = self.view(slot);
         if shown.symbol != target.symbol || shown.order.side != target.side {
             self.refuse(slot, target, CancelRejectReason::Mismatch, emit);
+            return None;
+        }
+        if self.is_in_uncross(slot) {
+            self.refuse(slot, target, CancelRejectReason::ExchangeClosed, emit);
             return None;
         }
         Some(slot)

@@ -7,10 +7,11 @@
 //! Not here: risk limits and kill switches (risk.rs).
 
 use crate::book::Book;
+use crate::bounds::ANY;
 use crate::orders::{Order, Slot, flag};
 use crate::positions::Position;
 use crate::recent::{Fields, Sender};
-use crate::risk::{AccountIndex, Limits, Memory, Wish};
+use crate::risk::{AccountIndex, Limits, Memory, Party, Wish};
 use crate::symbol::SymbolBook;
 use gavel_types::{
     Account, CancelRejectReason, NewOrder, OrderRejectReason, Price, Qty, ReplaceOrder,
@@ -91,7 +92,7 @@ impl Book {
         let Order { account, book, side, .. } = *order;
         let of = if account == Account(0) { None } else { self.risk.account(account) };
         let position = of.and_then(|of| self.risk.positions.find(of, book));
-        if self.risk.firms.tracks_any || of.is_some() != position.is_some() {
+        if self.risk.is_involved || of.is_some() != position.is_some() {
             let Request { stop_px, replaced, is_new, then } = request;
             return self.check_in_full(order, stop_px, replaced, (is_new, then));
         }
@@ -100,7 +101,7 @@ impl Book {
         Ok(of.is_some())
     }
 
-    /// The risk checks where some firm is tracked, or a position is not counted yet. They are a
+    /// The risk checks where some firm is tracked, or something is not counted yet. They are a
     /// function of their own, so that other orders keep their values in registers.
     #[cold]
     #[inline(never)]
@@ -118,6 +119,13 @@ impl Book {
         }
         if self.is_blocked(order) {
             return Err(OrderRejectReason::Killed);
+        }
+        let needs_counts =
+            |party: &Party| party.limits.orders_max != 0 || party.limits.position_max != 0;
+        let mut tracked = parties.into_iter().flatten().map(|of| self.risk.party(of));
+        if tracked.any(|party| party.is_stale && needs_counts(party)) {
+            self.metered = None;
+            self.recount_slots(ANY);
         }
         let mut room = self.risk.positions.room();
         let [of_account, of_firm] = parties.map(|of| self.held(of?, order, &mut room));

@@ -10,7 +10,6 @@
 //! Source: XXH3, seed 0, of the xxHash specification.
 
 use crate::orders::{Slot, flag};
-use crate::symbol::LadderIndex;
 use gavel_types::{ClOrdId, Price, Qty, SessionSlot, Side, SymbolId};
 use xxhash_rust::xxh3::Xxh3Default;
 
@@ -35,6 +34,8 @@ pub struct LiveOrder {
     pub stop_px: Price,
     /// Side (tag 54).
     pub side: Side,
+    /// True if the order waits behind its symbol's work, and is not in the book yet.
+    pub is_deferred: bool,
 }
 
 pub(crate) struct StateDigest {
@@ -56,6 +57,7 @@ impl StateDigest {
         row[32..40].copy_from_slice(&order.cum_qty.0.to_le_bytes());
         row[40..44].copy_from_slice(&order.symbol.0.to_le_bytes());
         row[44] = order.side.code();
+        row[45] = order.is_deferred.into();
         self.hash.update(&row);
         if order.hidden_qty != Qty(0) || order.stop_px != Price::NULL {
             let mut row = [0; 16];
@@ -72,16 +74,15 @@ impl StateDigest {
 
 impl crate::Book {
     /// Visits every live order in canonical order: by symbol, then ladder (bids, asks, buy stops,
-    /// sell stops), then price priority, then queue position.
+    /// sell stops), then price priority, then queue position. A symbol's deferred orders follow its
+    /// ladders.
     ///
     /// # Panics
     /// If a record is paused, because its aggressor is then in no ladder.
     pub fn for_each_live(&self, mut show: impl FnMut(&LiveOrder)) {
         assert!(self.is_between_records(), "live orders are shown between records");
         for place in self.by_symbol() {
-            for ladder in LadderIndex::ALL {
-                self.for_each_in(place, ladder, |slot| show(&self.live_order(slot)));
-            }
+            self.for_each_of(place, |slot| show(&self.live_order(slot)));
         }
     }
 
@@ -99,6 +100,7 @@ impl crate::Book {
             hidden_qty: self.orders.hidden(slot),
             stop_px,
             side: order.side,
+            is_deferred: self.orders.node(slot).is_deferred(),
         }
     }
 }

@@ -49,13 +49,17 @@ impl Book {
     ) -> Step {
         match self.admit(session, asked) {
             Ok((vacancy, order)) => {
+                let is_behind = self.is_busy(order.book);
                 self.note_accepted(&order, Some(asked.stop_px));
                 let slot = self.insert_live(vacancy, &order);
                 if order.is(flag::EXTRA) {
                     self.insert_extra(slot, &extra_of(asked));
                 }
                 emit.accepted(self.counters.exec(), self.view(slot));
-                self.go_in(slot, emit)
+                match is_behind {
+                    true => self.defer(slot, order.is(flag::POST_ONLY | flag::SLIDES)),
+                    false => self.go_in(slot, emit),
+                }
             }
             Err(Refusal { reason, price, halts }) => {
                 self.reject(session, &NewOrder { price, ..*asked }, reason, emit);
@@ -145,7 +149,7 @@ impl Book {
         let vacancy = self.cl_ord_ids.vacancy(&self.orders, session, asked.cl_ord_id);
         let vacancy = vacancy.ok_or(No::DuplicateOrder)?;
         let order = order_of(session, place, asked, flags_of(asked));
-        if !phase_takes(book.phase, &order) {
+        if !phase_takes(self.coming_phase(place), &order) {
             return Err(No::ExchangeClosed);
         }
         Ok((vacancy, order))
@@ -181,7 +185,7 @@ impl Book {
     /// Rejects a post-only order that would trade, or reprices it if it asked to slide.
     fn check_post_only(&self, order: &mut Order) -> Result<(), OrderRejectReason> {
         let is_shy = order.is(flag::POST_ONLY | flag::SLIDES);
-        if !is_shy || !self.is_continuous(order.book) || !self.would_trade(order) {
+        if !is_shy || !self.would_trade(order) {
             return Ok(());
         }
         let slid = self.slid(order).filter(|_| order.is(flag::SLIDES));
@@ -251,7 +255,9 @@ impl Book {
             return self.check_stop(order, asked);
         }
         let other = self.books[order.book.index()].side(order.side.opposite());
-        if order.price == Price::NULL && asked.budget == 0 && other.first().is_none() {
+        let is_behind = self.is_busy(order.book);
+        if order.price == Price::NULL && asked.budget == 0 && other.first().is_none() && !is_behind
+        {
             return Err(No::NoLiquidity);
         }
         let is_whole = order.time_in_force == TimeInForce::Fok;
@@ -260,6 +266,9 @@ impl Book {
         }
         let (needed, why) =
             if is_whole { (order.qty, No::FillOrKill) } else { (asked.min_qty, No::MinQty) };
+        if is_behind {
+            return Err(why);
+        }
         let cost = self.fillable(&self.terms(order, asked.stp_id), order.qty, needed).ok_or(why)?;
         let units = self.books[order.book.index()].rules.units();
         let budget = u128::from(asked.budget) * units;
@@ -286,7 +295,7 @@ impl Book {
 }
 
 /// True if a phase accepts this kind of order.
-pub(crate) fn phase_takes(phase: TradingPhase, order: &Order) -> bool {
+fn phase_takes(phase: TradingPhase, order: &Order) -> bool {
     let instructions = flag::POST_ONLY | flag::SLIDES | flag::ALL_OR_NONE;
     let may_collect = (order.may_rest() || order.is(flag::WAITS)) && !order.is(instructions);
     phase == TradingPhase::Continuous || phase.is_collecting() && may_collect

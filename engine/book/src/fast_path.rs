@@ -73,10 +73,10 @@ impl Book {
     /// For tests: from here on every record takes the general path.
     #[cfg(feature = "test-hooks")]
     pub fn take_general_path_always(&mut self) {
-        self.has_fast_path = false;
+        (self.has_fast_path, self.takes_fast_path) = (false, false);
     }
 
-    /// Applies a record on the fast path. No order may be due to expire.
+    /// Applies a record on the fast path. No order may be due to expire, and no work be left.
     #[inline(always)]
     pub(crate) fn apply_fast(&mut self, record: &LogRecord, out: &mut impl Outbox) -> StepResult {
         match (record.command.kind, self.risk.is_armed) {
@@ -208,6 +208,7 @@ impl Book {
     fn cross(&mut self, incoming: &mut Incoming, emit: &mut Emit<'_, impl Outbox>) -> Step {
         let Order { book, side, flags, mut leaves, .. } = *self.orders.order(incoming.slot);
         let stp = self.stp(self.orders.order(incoming.slot));
+        let step_end = self.counters.exec + self.bounds.step - 1;
         // Risk tracking counts an account's live orders, so index this one before it trades.
         if flags & flag::RISK_TRACKED != 0 {
             self.index_incoming(incoming);
@@ -221,26 +222,35 @@ impl Book {
             let order = self.orders.order(maker);
             let is_own = stp != StpInstruction::Allow
                 && self.owner(order, 0) == self.owner(self.orders.order(incoming.slot), 0);
-            if !order.is_plain() || is_own || !emit.has_room(2) {
-                return self.leave_to_sweep(incoming, emit);
+            if !order.is_plain() || is_own || self.counters.exec >= step_end || !emit.has_room(2) {
+                return self.leave_to_sweep(incoming, step_end, emit);
             }
             let qty = leaves.min(order.leaves);
             leaves.0 -= qty.0;
             self.match_first((incoming.slot, flags), maker, qty, emit);
         }
-        self.settle_fast(incoming, emit)
+        self.settle_fast(incoming, step_end, emit)
     }
 
-    /// Hands the incoming order over to the general path's sweep.
+    /// Hands the incoming order over to the general path's sweep. The record's budget lasts until
+    /// the ExecID `step_end`.
     #[cold]
     fn leave_to_sweep(
         &mut self,
         incoming: &mut Incoming,
+        step_end: u64,
         emit: &mut Emit<'_, impl Outbox>,
     ) -> Step {
         self.index_incoming(incoming);
         let terms = self.terms(self.orders.order(incoming.slot), 0);
-        self.sweep(Sweep::begin(incoming.slot, terms), emit)
+        let trades = (self.counters.exec + self.bounds.step - 1 - step_end) / 2;
+        self.grant(step_end.saturating_sub(self.counters.exec));
+        let step = self.sweep(Sweep::begin(incoming.slot, terms, trades as u32), emit);
+        // The fast path ends a record that is done without looking for work that is left.
+        if step == Step::Done && self.work.is_pending() {
+            self.end_call();
+        }
+        step
     }
 
     /// Executes one trade against `maker`, a plain order at the head of its level.
@@ -328,7 +338,7 @@ impl Book {
             self.uncount_live(slot);
         }
         self.orders.release(slot);
-        Some(self.finish_symbol(place))
+        Some(Step::Done)
     }
 
     /// The fast path of a replace that requeues the order. Returns `None`, with nothing changed, if
@@ -431,7 +441,12 @@ impl Book {
 
     /// After matching, rests the incoming order's remainder or ends the order.
     #[inline(always)]
-    fn settle_fast(&mut self, incoming: &mut Incoming, emit: &mut Emit<'_, impl Outbox>) -> Step {
+    fn settle_fast(
+        &mut self,
+        incoming: &mut Incoming,
+        step_end: u64,
+        emit: &mut Emit<'_, impl Outbox>,
+    ) -> Step {
         let order = self.orders.order(incoming.slot);
         if order.leaves != Qty(0) && order.time_in_force != TimeInForce::Ioc {
             let (at, leaves) = ((order.book, order.side, incoming.ticks), order.leaves);
@@ -439,7 +454,7 @@ impl Book {
             return self.rest_fast(incoming.slot, at, leaves, emit);
         }
         if order.leaves != Qty(0) && !emit.has_room(1) {
-            return self.leave_to_sweep(incoming, emit);
+            return self.leave_to_sweep(incoming, step_end, emit);
         }
         let symbol = self.books[order.book.index()].rules.symbol;
         let shown =

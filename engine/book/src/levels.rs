@@ -5,6 +5,7 @@
 //! Limits: as many levels as orders, since every level holds one: the slab is never full.
 //! Not here: which prices there are, and in which order (ladder.rs).
 
+use crate::meter::Meter;
 use crate::orders::{Node, Order, Orders, Slot};
 use crate::symbol::{BIDS, BookIndex, LadderId};
 use alloc::vec::Vec;
@@ -71,6 +72,7 @@ pub(crate) struct Levels {
     /// By level; stored apart, because plain orders never touch them.
     parts: Vec<Parts>,
     free: LevelId,
+    pub(crate) meter: Meter,
 }
 
 impl Levels {
@@ -86,7 +88,12 @@ impl Levels {
         };
         let nodes: Vec<Level> = (0..orders_max).map(vacant).collect();
         let parts = alloc::vec![Parts::default(); nodes.len()];
-        Self { free: if nodes.is_empty() { LevelId::NIL } else { LevelId(0) }, nodes, parts }
+        Self {
+            free: if nodes.is_empty() { LevelId::NIL } else { LevelId(0) },
+            nodes,
+            parts,
+            meter: Meter::default(),
+        }
     }
 
     #[inline(always)]
@@ -96,6 +103,7 @@ impl Levels {
 
     #[inline]
     pub(crate) fn level(&self, id: LevelId) -> &Level {
+        self.meter.read();
         &self.nodes[id.index()]
     }
 

@@ -10,7 +10,7 @@ use crate::book::Book;
 use crate::cl_ord_ids::Vacancy;
 use crate::ended::EndedOrder;
 use crate::levels::Parts;
-use crate::orders::{Extra, Node, Order, Slot, flag};
+use crate::orders::{DEFERRED, Extra, Node, Order, Slot, flag};
 use crate::reports::{Emit, OrderView, ended_by};
 use crate::session_orders::about;
 use crate::symbol::{BookIndex, LadderIndex, resting, waiting};
@@ -60,6 +60,9 @@ impl Book {
     /// Removes an order that is at no level from all lists, and frees its slot.
     #[inline(always)]
     pub(crate) fn remove_live(&mut self, slot: Slot) {
+        if !self.is_calm {
+            self.step_walks_back(slot);
+        }
         let order = self.orders.order(slot);
         let (session, flags) = (order.session, order.flags);
         let Order { cl_ord_id, book, .. } = *order;
@@ -148,9 +151,21 @@ impl Book {
         }
     }
 
-    /// Takes an order out of its queue, and removes the level if it is now empty.
+    /// Takes an order out of its queue, and removes the level if it is now empty. A deferred order
+    /// leaves the backlog.
     #[inline]
     pub(crate) fn remove_from_level(&mut self, slot: Slot) -> Order {
+        if !self.is_calm {
+            let node = self.orders.node(slot);
+            if node.is_deferred() {
+                self.undefer(slot);
+                return *self.orders.order(slot);
+            }
+            let book = node.order.book;
+            if self.backlog(book).leaving.at == slot {
+                self.backlog_mut(book).leaving.at = self.next_of_symbol(slot);
+            }
+        }
         let (order, id, emptied) = self.levels.unlink(&mut self.orders, slot);
         if order.is(flag::ALL_OR_NONE | flag::ICEBERG) {
             self.levels.change_parts(id, self.parts_of(slot), Parts::default());
@@ -207,6 +222,9 @@ impl Book {
     pub(crate) fn shrink(&mut self, slot: Slot, by: Qty) {
         let Node { order, level, .. } = self.orders.node_mut(slot);
         order.leaves.0 -= by.0;
+        if *level == DEFERRED {
+            return;
+        }
         self.levels.shrink(*level, by);
         if order.is(flag::ALL_OR_NONE) {
             let gone = Parts { hidden: 0, all_or_none: by.0 };
@@ -237,7 +255,7 @@ impl Book {
         self.publish_order(slot, EventKind::Add, self.orders.order(slot).leaves, emit);
     }
 
-    /// Publishes an order's market data event, unless it is an untriggered stop.
+    /// Publishes an order's market data event, unless it is an untriggered stop or deferred.
     #[inline]
     pub(crate) fn publish_order<O: Outbox>(
         &mut self,
@@ -246,7 +264,10 @@ impl Book {
         qty: Qty,
         emit: &mut Emit<'_, O>,
     ) {
-        if O::KEEPS_EVENTS && !self.orders.order(slot).is(flag::WAITS) {
+        if O::KEEPS_EVENTS
+            && !self.orders.order(slot).is(flag::WAITS)
+            && !self.orders.node(slot).is_deferred()
+        {
             let event = self.event_of(slot, kind, qty);
             self.publish_event(self.orders.order(slot).book, emit, event);
         }

@@ -48,6 +48,12 @@ impl Book {
         }
     }
 
+    /// Visits a symbol's orders: those of its ladders, and then the deferred ones.
+    pub(crate) fn for_each_of(&self, book: BookIndex, mut show: impl FnMut(Slot)) {
+        LadderIndex::ALL.into_iter().for_each(|ladder| self.for_each_in(book, ladder, &mut show));
+        self.deferred(book).for_each(show);
+    }
+
     /// The live order of this session that a cancel or replace names.
     #[inline]
     pub(crate) fn named(
@@ -103,6 +109,21 @@ impl Book {
     pub(crate) fn next_in_symbol(&self, of: (SessionSlot, BookIndex), kept: Slot) -> Slot {
         let mut ring = self.session_orders.in_symbol(of, kept);
         ring.find(|slot| self.orders.order(*slot).book == of.1).unwrap_or(Slot::NIL)
+    }
+
+    /// The first order of this ladder or a later one; NIL if there is none.
+    pub(crate) fn first_from(&self, book: BookIndex, ladder: Option<LadderIndex>) -> Slot {
+        let ladders = core::iter::successors(ladder, |ladder| ladder.next());
+        let mut firsts = ladders.map(|ladder| self.first_in(book, ladder));
+        firsts.find(|slot| *slot != Slot::NIL).unwrap_or(Slot::NIL)
+    }
+
+    /// The next order of the same ladder or a later one; NIL if there is none.
+    pub(crate) fn next_of_symbol(&self, slot: Slot) -> Slot {
+        match self.following(slot) {
+            Slot::NIL => self.first_from(self.orders.order(slot).book, self.ladder_of(slot).next()),
+            next => next,
+        }
     }
 
     /// The ladder that an order belongs in.

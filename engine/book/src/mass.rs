@@ -1,50 +1,105 @@
 //! Mass cancels: OrderMassActionRequest, cancel-on-disconnect, kill switches.
 //!
-//! Inputs -> outputs: [`MassAction`] -> a Canceled for every order in scope, then one
-//! MassActionReport; a session -> a Canceled for every order of it; a kill switch -> a Canceled for
-//! every order in its scope, then one SteeringReport.
-//! Invariants: orders of a session end in the order in which they were entered; a refused request
-//! changes nothing but the count of reports.
-//! Limits: pauses after [`LOOKED_AT_MAX`] orders, or when the outbox is full.
+//! Inputs -> outputs: a scope -> a Canceled for every order in it, then the answer to whoever asked.
+//! Invariants: a mass cancel *condemns* the orders in its scope that are live when it begins, and no
+//! later one. A condemned order does not trade: its symbol is *cleaned* of it first. A refused
+//! request changes nothing but the count of reports.
+//! Limits: a mass cancel reads the orders of its session and symbol, as far as it names them.
 //! Not here: deciding to cancel on disconnect (the session layer), kill switch state (steering.rs).
 
 use crate::book::{Book, Step, Task};
-use crate::orders::{Order, Slot};
-use crate::reports::{Counters, Emit, Steered};
+use crate::orders::Slot;
+use crate::reports::{Emit, Steered};
+use crate::steps::{ACTIONS_PER_PAUSE, LOOKS_PER_REPORT, MASS_CANCELS_MAX};
+use crate::symbol::BookIndex;
 use gavel_contract::Outbox;
-use gavel_types::limits::BURST;
 use gavel_types::{
-    Account, CancelReason, FirmId, Kill, KillScope, MassAction, MassActionRejectReason,
-    MassActionScope, MassActionType, SessionSlot, SteeringResult, SymbolId,
+    Account, CancelReason, ClOrdId, CommandKind, FirmId, Kill, KillScope, MassAction,
+    MassActionRejectReason, MassActionScope, MassActionType, SessionSlot, SteeringResult, SymbolId,
 };
+use zerocopy::{Immutable, IntoBytes, TryFromBytes};
 
-/// Maximum number of orders examined per step. A session may have many orders with few in scope,
-/// and the other agents on the thread must get their turn.
-const LOOKED_AT_MAX: usize = BURST;
+/// The mass cancels of other symbols that a cleaning passes over for one look.
+const PASSED_PER_LOOK: usize = 16;
 
-/// The origin of a mass cancel.
-#[derive(Clone, Copy, Debug)]
-enum Asked {
-    /// An OrderMassActionRequest, which gives the scope and gets a final report.
-    Request(MassAction),
-    /// The end of a session: all its orders are in scope, and there is no final report.
-    Session,
-    /// A kill switch, which covers the session slots up to and including `last`.
-    Switch { kill: Kill, steered: Steered, last: u32 },
-    /// An operator's command for a firm, which covers every session and has no final report.
-    Firm(FirmId),
+/// A place in the sessions' lists of orders.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, TryFromBytes, IntoBytes, Immutable)]
+#[repr(C)]
+pub(crate) struct Walk {
+    pub(crate) session: SessionSlot,
+    /// The session's last order that was examined and stays; NIL if there is none.
+    pub(crate) kept: Slot,
 }
 
-/// A mass cancel that is under way.
-#[derive(Clone, Copy, Debug)]
+impl Walk {
+    pub(crate) const START: Self = Self { session: SessionSlot(0), kept: Slot::NIL };
+}
+
+/// A mass cancel that is under way. It is also a row of a snapshot.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, TryFromBytes, IntoBytes, Immutable)]
+#[repr(C)]
 pub(crate) struct MassCancel {
-    session: SessionSlot,
-    /// The next order to examine; NIL after the session's last order.
-    next: Slot,
+    pub(crate) serial: u64,
+    /// The ClOrdID of an OrderMassActionRequest, or the request id of a kill switch.
+    request_id: u64,
+    pub(crate) walk: Walk,
+    /// The scope. Each part is NONE (for the side, 0) if it takes in all.
+    pub(crate) session: SessionSlot,
+    pub(crate) book: BookIndex,
+    firm: FirmId,
+    /// Counts only with `has_account`.
+    account: Account,
+    /// The session that gets the answer, or NONE.
+    pub(crate) answer_to: SessionSlot,
     /// The number of orders cancelled so far.
-    affected: u32,
+    pub(crate) affected: u32,
     why: CancelReason,
-    asked: Asked,
+    side: u8,
+    has_account: bool,
+    reserved: [u8; 5],
+}
+
+impl MassCancel {
+    /// A mass cancel of the venue's orders, without an answer.
+    pub(crate) const fn of_all(why: CancelReason) -> Self {
+        Self {
+            serial: 0,
+            request_id: 0,
+            walk: Walk::START,
+            session: SessionSlot::NONE,
+            book: BookIndex::NONE,
+            firm: FirmId::NONE,
+            account: Account(0),
+            answer_to: SessionSlot::NONE,
+            affected: 0,
+            why,
+            side: 0,
+            has_account: false,
+            reserved: [0; 5],
+        }
+    }
+
+    pub(crate) const fn of_session(session: SessionSlot, why: CancelReason) -> Self {
+        Self { session, ..Self::of_all(why) }
+    }
+
+    pub(crate) const fn of_firm(firm: FirmId) -> Self {
+        Self { firm, ..Self::of_all(CancelReason::Killed) }
+    }
+
+    pub(crate) const fn of_symbol(book: BookIndex) -> Self {
+        Self { book, ..Self::of_all(CancelReason::Killed) }
+    }
+
+    /// Where a walk over its orders begins.
+    fn start(&self) -> Walk {
+        let is_of_all = self.session == SessionSlot::NONE;
+        if is_of_all { Walk::START } else { Walk { session: self.session, ..Walk::START } }
+    }
+
+    fn covers(&self, book: BookIndex) -> bool {
+        self.book == BookIndex::NONE || self.book == book
+    }
 }
 
 impl Book {
@@ -58,133 +113,226 @@ impl Book {
         match asked.action {
             MassActionType::CancelOrders => {}
         }
-        if asked.scope == MassActionScope::Security && self.book_of(asked.symbol).is_none() {
+        let book = match asked.scope {
+            MassActionScope::AllOrders => Some(BookIndex::NONE),
+            MassActionScope::Security => self.book_of(asked.symbol),
+        };
+        let Some(book) = book else {
             let (why, report_id) = (MassActionRejectReason::UnknownSecurity, self.counters.mass());
             emit.mass_action(report_id, session, asked, 0, why);
             return Step::Done;
-        }
-        let whole = self.whole_session(session, CancelReason::MassAction);
-        self.continue_with(Task::MassCancel(MassCancel { asked: Asked::Request(*asked), ..whole }))
+        };
+        self.begin_mass_cancel(MassCancel {
+            request_id: asked.cl_ord_id.0,
+            book,
+            account: asked.account,
+            has_account: asked.account != Account(0),
+            side: asked.side,
+            answer_to: session,
+            ..MassCancel::of_session(session, CancelReason::MassAction)
+        })
     }
 
-    /// Builds a mass cancel of all orders of a session.
-    pub(crate) fn whole_session(&self, session: SessionSlot, why: CancelReason) -> MassCancel {
-        let next = self.session_orders.first(session);
-        MassCancel { session, next, affected: 0, why, asked: Asked::Session }
-    }
-
-    /// Builds a mass cancel of all orders for a firm's accounts.
-    pub(crate) fn whole_firm(&self, firm: FirmId) -> MassCancel {
-        MassCancel {
-            asked: Asked::Firm(firm),
-            ..self.whole_session(SessionSlot(0), CancelReason::Killed)
-        }
-    }
-
-    /// Builds a mass cancel of all orders in the scope of a kill switch.
-    pub(crate) fn killed(&self, kill: &Kill, steered: Steered) -> MassCancel {
-        let (first, last) = match kill.scope {
-            KillScope::Session => (kill.target, kill.target),
-            KillScope::Venue | KillScope::Account | KillScope::Symbol => {
-                (0, self.session_orders.sessions_max() - 1)
+    /// Starts to cancel the orders in the scope of a kill switch. A symbol that it names exists.
+    pub(crate) fn begin_kill(&mut self, kill: &Kill, answer_to: SessionSlot) -> Step {
+        let all = MassCancel::of_all(CancelReason::Killed);
+        let scoped = match kill.scope {
+            KillScope::Venue => all,
+            KillScope::Account => {
+                MassCancel { account: Account(kill.target), has_account: true, ..all }
+            }
+            KillScope::Session => MassCancel { session: SessionSlot(kill.target), ..all },
+            KillScope::Symbol => {
+                MassCancel::of_symbol(self.book_of(SymbolId(kill.target)).expect("it was checked"))
             }
         };
-        let whole = self.whole_session(SessionSlot(first), CancelReason::Killed);
-        MassCancel { asked: Asked::Switch { kill: *kill, steered, last }, ..whole }
+        self.begin_mass_cancel(MassCancel { request_id: kill.request_id, answer_to, ..scoped })
     }
 
-    /// Continues a mass cancel until it is done, the outbox is full, or the step limit is reached.
-    pub(crate) fn mass_cancel(
-        &mut self,
-        mut mass: MassCancel,
-        emit: &mut Emit<'_, impl Outbox>,
-    ) -> Step {
-        let mut looked_at = 0;
+    /// Condemns the orders in scope, and cancels as many as the budget allows.
+    pub(crate) fn begin_mass_cancel(&mut self, mass: MassCancel) -> Step {
+        let (serial, at) = (self.next_serial(), self.work.cancels.len());
+        self.work.cancels.push_back(MassCancel { serial, walk: mass.start(), ..mass });
+        self.work.owe(mass.answer_to, 1);
+        self.is_calm = false;
+        if at == MASS_CANCELS_MAX {
+            self.lift_budget();
+        }
+        self.continue_with(Task::MassCancel(at))
+    }
+
+    /// Continues the mass cancel at this place of the list, until it is done or out of budget.
+    pub(crate) fn mass_cancel(&mut self, at: usize, emit: &mut Emit<'_, impl Outbox>) -> Step {
+        for _ in 0..ACTIONS_PER_PAUSE {
+            if !self.has_budget() {
+                return Step::Done;
+            }
+            let mass = self.work.cancels[at];
+            let mut walk = mass.walk;
+            let (slot, looks) = self.next_in_walk(&mass, mass.book, &mut walk);
+            let is_silent = slot == Slot::NIL && mass.answer_to == SessionSlot::NONE;
+            // The trades of an uncross were decided when the call ended, so they come first.
+            let book = (slot != Slot::NIL).then(|| self.orders.order(slot).book);
+            let uncrossing = book.filter(|it| self.backlog(*it).leaving.is_uncrossing());
+            if !is_silent && !emit.has_room(1 + usize::from(uncrossing.is_some())) {
+                break;
+            }
+            self.look(looks);
+            if slot == Slot::NIL {
+                self.end_mass_cancel(at, emit);
+                return Step::Done;
+            }
+            self.work.cancels[at].walk = walk;
+            if let Some(book) = uncrossing.filter(|_| self.condemns(&mass, slot)) {
+                self.leave(book, emit);
+            } else if !self.cancel_if_condemned(at, slot, emit) {
+                (self.work.cancels[at].walk.kept, self.work.has_cursors) = (slot, true);
+            }
+        }
+        self.pause(Task::MassCancel(at))
+    }
+
+    /// Looks at one order of a symbol, for the oldest mass cancel that it is not clean of.
+    pub(crate) fn clean(&mut self, book: BookIndex, emit: &mut Emit<'_, impl Outbox>) {
+        let (cancels, backlog) = (&self.work.cancels, self.backlog(book));
+        let first = cancels.partition_point(|it| it.serial <= backlog.cleaned);
+        let passed = cancels.range(first..).take_while(|it| !it.covers(book)).count();
+        let Some(&mass) = cancels.get(first + passed) else {
+            self.backlog_mut(book).cleaned = self.work.serial;
+            return self.look(1 + (passed / PASSED_PER_LOOK) as u64);
+        };
+        let mut walk = if backlog.cleaning == mass.serial { backlog.walk } else { mass.start() };
+        let (slot, looks) = self.next_in_walk(&mass, book, &mut walk);
+        self.look(looks + (passed / PASSED_PER_LOOK) as u64);
+        if slot != Slot::NIL && !self.cancel_if_condemned(first + passed, slot, emit) {
+            walk.kept = slot;
+        }
+        let backlog = self.backlog_mut(book);
+        (backlog.cleaned, backlog.cleaning, backlog.walk) = match slot {
+            Slot::NIL => (mass.serial, 0, Walk::START),
+            _ => (mass.serial - 1, mass.serial, walk),
+        };
+    }
+
+    /// Moves a walk to its next order, within a symbol unless `book` is NONE. Returns that order or
+    /// NIL, and the looks that it took: one, and one for each further session that has orders.
+    fn next_in_walk(&self, mass: &MassCancel, book: BookIndex, walk: &mut Walk) -> (Slot, u64) {
+        let lists = &self.session_orders;
+        let end = if mass.session == SessionSlot::NONE { lists.sessions_max() } else { 0 };
+        let mut looks = 0;
         loop {
-            if mass.next == Slot::NIL && self.next_session(&mut mass) {
-                continue;
+            looks += 1;
+            let slot = match (book, walk.kept) {
+                (BookIndex::NONE, Slot::NIL) => lists.first(walk.session),
+                (BookIndex::NONE, kept) => lists.after(kept),
+                (book, kept) => self.next_in_symbol((walk.session, book), kept),
+            };
+            let mut later = (walk.session.0 + 1..end).map(SessionSlot);
+            match (slot == Slot::NIL).then(|| later.find(|it| lists.count(*it) > 0)).flatten() {
+                Some(session) => *walk = Walk { session, kept: Slot::NIL },
+                None => return (slot, looks),
             }
-            if mass.next == Slot::NIL && matches!(mass.asked, Asked::Session) {
-                return Step::Done;
-            }
-            if looked_at == LOOKED_AT_MAX || !emit.has_room(1) {
-                return self.pause(Task::MassCancel(mass));
-            }
-            if mass.next == Slot::NIL {
-                answer(&mass, &mut self.counters, emit);
-                self.count_cancelled(emit.stamp(), mass.affected);
-                return Step::Done;
-            }
-            self.end_if_meant(&mut mass, emit);
-            looked_at += 1;
         }
     }
 
-    /// Advances a kill switch to the next session with live orders; false if there is none.
-    fn next_session(&self, mass: &mut MassCancel) -> bool {
-        let last = match mass.asked {
-            Asked::Switch { last, .. } => last,
-            Asked::Firm(_) => self.session_orders.sessions_max() - 1,
-            Asked::Request(_) | Asked::Session => return false,
+    /// True if the order is in a mass cancel's scope, and was live when that began.
+    fn condemns(&self, mass: &MassCancel, slot: Slot) -> bool {
+        let node = self.orders.node(slot);
+        let order = &node.order;
+        let after = if node.is_deferred() {
+            self.deferral(slot).after()
+        } else {
+            self.backlog(order.book).cleaned
         };
-        let mut later = mass.session.0 + 1..=last;
-        let next = later.find(|&session| self.session_orders.count(SessionSlot(session)) > 0);
-        mass.session = SessionSlot(next.unwrap_or(last));
-        if let Some(session) = next {
-            mass.next = self.session_orders.first(SessionSlot(session));
-        }
-        next.is_some()
+        after < mass.serial
+            && mass.covers(order.book)
+            && (mass.session == SessionSlot::NONE || mass.session == order.session)
+            && (mass.side == 0 || mass.side == order.side.code())
+            && (!mass.has_account || mass.account == order.account)
+            && (mass.firm == FirmId::NONE || mass.firm == self.risk.firms.of(order.account))
     }
 
-    fn end_if_meant(&mut self, mass: &mut MassCancel, emit: &mut Emit<'_, impl Outbox>) {
-        let slot = mass.next;
-        mass.next = self.session_orders.after(slot);
-        let order = self.orders.order(slot);
-        let symbol = self.books[order.book.index()].rules.symbol;
-        let (is_meant, request) = match &mass.asked {
-            Asked::Request(asked) => (is_in_scope(asked, symbol, order), asked.cl_ord_id),
-            Asked::Session => (true, order.cl_ord_id),
-            Asked::Firm(firm) => (self.risk.firms.of(order.account) == *firm, order.cl_ord_id),
-            Asked::Switch { kill, .. } => (is_killed(kill, symbol, order), order.cl_ord_id),
-        };
-        if is_meant && self.books[order.book.index()].custody.admit_cancel() {
+    /// True if any mass cancel is still to cancel the order.
+    pub(crate) fn is_condemned(&self, slot: Slot) -> bool {
+        self.note_effort((self.work.cancels.len() / PASSED_PER_LOOK) as u64);
+        self.work.cancels.iter().any(|mass| self.condemns(mass, slot))
+    }
+
+    /// Cancels an order if the mass cancel at this place of the list condemns it. Returns whether.
+    fn cancel_if_condemned(
+        &mut self,
+        at: usize,
+        slot: Slot,
+        emit: &mut Emit<'_, impl Outbox>,
+    ) -> bool {
+        let (mass, order) = (self.work.cancels[at], *self.orders.order(slot));
+        let ends =
+            self.condemns(&mass, slot) && self.books[order.book.index()].custody.admit_cancel();
+        if ends {
+            let is_request = mass.why == CancelReason::MassAction;
+            let request = if is_request { ClOrdId(mass.request_id) } else { order.cl_ord_id };
             self.cancel_resting(slot, mass.why, request, emit);
-            mass.affected += 1;
+            self.work.cancels[at].affected += 1;
         }
+        ends
     }
-}
 
-/// Sends the final report, with the number of cancelled orders.
-fn answer(mass: &MassCancel, counters: &mut Counters, emit: &mut Emit<'_, impl Outbox>) {
-    match &mass.asked {
-        Asked::Request(asked) => {
-            let (why, report_id) = (MassActionRejectReason::None, counters.mass());
-            emit.mass_action(report_id, mass.session, asked, mass.affected, why);
+    /// Removes a mass cancel that is done, and sends its answer with the number of its orders.
+    fn end_mass_cancel(&mut self, at: usize, emit: &mut Emit<'_, impl Outbox>) {
+        let mass = self.work.cancels.remove(at).expect("it is under way");
+        let MassCancel { serial, request_id, answer_to: session, affected, account, side, .. } =
+            mass;
+        self.work.has_cursors &= !self.work.cancels.is_empty();
+        self.work.owe(session, -1);
+        self.work.finished(serial, affected);
+        self.count_cancelled(serial, affected);
+        self.look(LOOKS_PER_REPORT);
+        if mass.why != CancelReason::MassAction || session == SessionSlot::NONE {
+            let steered = Steered { session, command: CommandKind::Kill, request_id };
+            return emit.steered(steered, SteeringResult::Done, affected.into());
         }
-        Asked::Switch { steered, .. } => {
-            emit.steered(*steered, SteeringResult::Done, mass.affected.into());
-        }
-        Asked::Session | Asked::Firm(_) => {}
+        let (scope, symbol) = match self.books.get(mass.book.index()) {
+            Some(book) => (MassActionScope::Security, book.rules.symbol),
+            None => (MassActionScope::AllOrders, SymbolId(0)),
+        };
+        let (cl_ord_id, action) = (ClOrdId(request_id), MassActionType::CancelOrders);
+        let asked =
+            MassAction { cl_ord_id, symbol, account, action, scope, side, reserved: [0; 5] };
+        emit.mass_action(
+            self.counters.mass(),
+            session,
+            &asked,
+            affected,
+            MassActionRejectReason::None,
+        );
     }
-}
 
-/// True if the order is in the request's scope.
-fn is_in_scope(asked: &MassAction, symbol: SymbolId, order: &Order) -> bool {
-    let symbol = match asked.scope {
-        MassActionScope::AllOrders => true,
-        MassActionScope::Security => asked.symbol == symbol,
-    };
-    let side = asked.side == 0 || asked.side == order.side.code();
-    let account = asked.account == Account(0) || asked.account == order.account;
-    symbol && side && account
-}
-
-/// True if the order is in the kill switch's scope.
-fn is_killed(kill: &Kill, symbol: SymbolId, order: &Order) -> bool {
-    match kill.scope {
-        KillScope::Venue => true,
-        KillScope::Account => order.account == Account(kill.target),
-        KillScope::Session => order.session == SessionSlot(kill.target),
-        KillScope::Symbol => symbol == SymbolId(kill.target),
+    /// Moves the walks that have kept an order back to the one before it, because it ends.
+    #[cold]
+    #[inline(never)]
+    pub(crate) fn step_walks_back(&mut self, slot: Slot) {
+        let (lists, book) = (&self.session_orders, self.orders.order(slot).book);
+        let before = |within: BookIndex| {
+            let mut before = if within == BookIndex::NONE {
+                lists.before(slot)
+            } else {
+                lists.before_in_symbol(slot)
+            };
+            while before != Slot::NIL
+                && ![BookIndex::NONE, self.orders.order(before).book].contains(&within)
+            {
+                before = lists.before_in_symbol(before);
+            }
+            before
+        };
+        let walk = &mut self.work.backlogs[book.index()].walk;
+        if walk.kept == slot {
+            walk.kept = before(book);
+        }
+        if self.work.has_cursors {
+            for mass in self.work.cancels.iter_mut().filter(|mass| mass.walk.kept == slot) {
+                mass.walk.kept = before(mass.book);
+            }
+        }
     }
 }

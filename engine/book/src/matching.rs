@@ -3,8 +3,8 @@
 //! Inputs -> outputs: an aggressor -> Trade reports in pairs; then its remainder rests or ends.
 //! Invariants: a trade is at the maker's price; its two reports are adjacent; between two steps the
 //! books are consistent except for the aggressor, so a sweep can pause there.
-//! Limits: a sweep is bounded by the resting orders it visits; it pauses when the outbox has no
-//! room for the next step.
+//! Limits: a sweep pauses when the outbox has no room for the next trade, and is *parked* for later
+//! records when the budget is used up. bounds.rs limits its trades.
 //! Not here: validation (entry.rs, replace.rs), all-or-none aggressors (aon_match.rs), computing
 //! the fillable quantity in advance (fillable.rs).
 //!
@@ -32,6 +32,7 @@ use crate::symbol::BookIndex;
 use crate::terms::Terms;
 use gavel_contract::Outbox;
 use gavel_types::{CancelReason, Event, EventKind, Price, Qty, StpInstruction, TimeInForce};
+use zerocopy::{Immutable, IntoBytes, TryFromBytes};
 
 /// The cursor value after the last order.
 const END: Slot = Slot(Slot::NIL.0 - 1);
@@ -47,12 +48,50 @@ pub(crate) struct Sweep {
     traded_at: Price,
     /// True if a market order's remainder may rest at `traded_at`.
     pub(crate) rests_at_last: bool,
+    /// The trades and prevented self-trades so far.
+    meetings: u32,
+}
+
+/// What is kept of a sweep from one record to the next.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, TryFromBytes, IntoBytes, Immutable)]
+#[repr(C)]
+pub(crate) struct Parked {
+    prices: [u64; 5],
+    pub(crate) traded_at: Price,
+    meetings: u32,
+    rests_at_last: bool,
+    pub(crate) is_parked: bool,
+    reserved: [u8; 2],
+}
+
+impl Parked {
+    pub(crate) const NONE: Self = Self {
+        prices: [0; 5],
+        traded_at: Price::NULL,
+        meetings: 0,
+        rests_at_last: false,
+        is_parked: false,
+        reserved: [0; 2],
+    };
 }
 
 impl Sweep {
-    /// Starts a sweep for a limit order, before its first trade or between two trades.
-    pub(crate) fn begin(slot: Slot, terms: Terms) -> Self {
-        Self { slot, terms, at: Slot::NIL, traded_at: Price::NULL, rests_at_last: false }
+    /// Starts a sweep for a limit order, which may have made some trades already.
+    pub(crate) fn begin(slot: Slot, terms: Terms, meetings: u32) -> Self {
+        Self { slot, terms, at: Slot::NIL, traded_at: Price::NULL, rests_at_last: false, meetings }
+    }
+
+    pub(crate) fn parked(&self) -> Parked {
+        let Self { rests_at_last, meetings, .. } = *self;
+        let traded_at = if rests_at_last { self.traded_at } else { Price::NULL };
+        let prices = self.terms.prices();
+        Parked { prices, traded_at, meetings, rests_at_last, is_parked: true, ..Parked::NONE }
+    }
+
+    /// Goes on with a parked sweep, at the prices that it began with.
+    pub(crate) fn resume(slot: Slot, terms: Terms, parked: &Parked) -> Self {
+        let Parked { prices, traded_at, meetings, rests_at_last, .. } = *parked;
+        Self { traded_at, rests_at_last, ..Self::begin(slot, terms.with_prices(prices), meetings) }
     }
 }
 
@@ -77,17 +116,16 @@ impl Book {
     fn aggress_on_terms(&mut self, slot: Slot, emit: &mut Emit<'_, impl Outbox>) -> Step {
         let order = self.orders.order(slot);
         let terms = self.terms(order, self.smp_id(slot));
-        let traded_at = Price::NULL;
         if order.is(flag::ALL_OR_NONE) {
             return self.aggress_aon(slot, &terms, emit);
         }
         let rests_at_last = self.conventions.market_rest_rests
             && order.price == Price::NULL
             && matches!(order.time_in_force, TimeInForce::Day | TimeInForce::Gtc);
-        self.sweep(Sweep { slot, terms, at: Slot::NIL, traded_at, rests_at_last }, emit)
+        self.sweep(Sweep { rests_at_last, ..Sweep::begin(slot, terms, 0) }, emit)
     }
 
-    /// Continues a sweep until it is done or the outbox has no room for its next step.
+    /// Continues a sweep until it is done, out of budget, or the outbox has no room for a trade.
     pub(crate) fn sweep(&mut self, mut sweep: Sweep, emit: &mut Emit<'_, impl Outbox>) -> Step {
         let (slot, book) = (sweep.slot, sweep.terms.book);
         loop {
@@ -96,9 +134,19 @@ impl Book {
                 return self.finish_symbol(book);
             }
             let Some(maker) = self.meet(&mut sweep) else { break };
+            // A fill-or-kill order has found that it fills within a step.
+            if !self.has_budget() && self.orders.order(slot).time_in_force != TimeInForce::Fok {
+                return self.park(&sweep);
+            }
             if !emit.has_room(2) {
                 return self.pause(Task::Sweep(sweep));
             }
+            if u64::from(sweep.meetings) >= self.bounds.sweep_max {
+                let own_name = self.orders.order(slot).cl_ord_id;
+                self.cancel_aggressor(slot, CancelReason::BookFull, own_name, emit);
+                return self.finish_symbol(book);
+            }
+            sweep.meetings = sweep.meetings.saturating_add(1);
             let ticks = self.levels.level(self.orders.node(maker).level).ticks;
             if !sweep.terms.allows(ticks) {
                 self.leave_band(slot, sweep.terms.is_within_risk(ticks), emit);
@@ -184,6 +232,7 @@ impl Book {
         qty: Qty,
         emit: &mut Emit<'_, impl Outbox>,
     ) {
+        self.mark_if_recounting([slot, maker]);
         let Order { price, flags, .. } = *self.orders.order(maker);
         let known = (flags | self.orders.order(slot).flags) & flag::RISK_TRACKED;
         if known != 0 {

@@ -19,7 +19,7 @@ use crate::book::{Book, Step, Task};
 use crate::orders::{Order, Slot};
 use crate::reports::Emit;
 use crate::risk::{AccountIndex, Party};
-use crate::symbol::{BIDS, BookIndex, LadderIndex};
+use crate::symbol::{BIDS, BookIndex};
 use gavel_contract::{MoveRefusal, MoveRow, Outbox};
 use gavel_types::limits::BURST;
 use gavel_types::{CancelReason, EventKind, MoveStep, SessionSlot, TradingPhase};
@@ -76,32 +76,53 @@ impl Book {
     #[cold]
     pub(crate) fn move_step(&mut self, row: &MoveRow) -> Result<Step, MoveRefusal> {
         assert!(self.is_between_records(), "a paused record is finished before another one enters");
+        // A step of a move reads the symbol's orders in one record.
+        self.metered = None;
         if row.step == MoveStep::Definition {
             self.import_definition(row)?;
         }
         let place = self.book_of(row.symbol).ok_or(MoveRefusal::UnknownSymbol)?;
+        let is_condemned = |book: &Self| {
+            let mut is_any = false;
+            book.for_each_of(place, |slot| is_any |= book.is_condemned(slot));
+            is_any
+        };
+        let is_outdated = row.step == MoveStep::Release && !self.is_calm && is_condemned(self);
         let book = &mut self.books[place.index()];
         let not_killed =
             require(!book.is_killed && !self.risk.is_venue_killed, MoveRefusal::Killed);
         book.custody = match row.step {
             MoveStep::Freeze => {
                 not_killed?;
-                book.custody = Custody::Frozen;
-                self.timers.suspend(place, true);
-                return Ok(Step::Done);
+                self.lift_budget();
+                return Ok(self.first_then(Task::Work(place), Task::Freeze(place)));
             }
             MoveStep::Seal => return not_killed.map(|()| Step::Done),
             MoveStep::Release => {
-                not_killed.and(require(book.custody == Custody::Frozen, MoveRefusal::Changed))?;
+                not_killed.and(require(
+                    book.custody == Custody::Frozen && !is_outdated,
+                    MoveRefusal::Changed,
+                ))?;
                 Custody::Own
             }
             MoveStep::Thaw | MoveStep::Open | MoveStep::Discard => Custody::Own,
             MoveStep::Definition => Custody::Staged,
             _ => return self.import(place, row).map(|()| Step::Done),
         };
+        if row.step == MoveStep::Open {
+            // Mass cancels that began before now have passed over the staged orders.
+            self.backlog_mut(place).cleaned = self.work.serial;
+        }
         self.timers.suspend(place, row.step == MoveStep::Definition);
         let stage = Stage::Orders(self.first_from(place, Some(BIDS)));
         Ok(self.continue_with(Task::Handover(Handover { book: place, step: row.step, stage })))
+    }
+
+    /// Freezes a symbol that has no work left.
+    pub(crate) fn freeze(&mut self, book: BookIndex) -> Step {
+        self.books[book.index()].custody = Custody::Frozen;
+        self.timers.suspend(book, true);
+        Step::Done
     }
 
     /// Opens a symbol, or deletes its orders, positions and history.
@@ -191,19 +212,5 @@ impl Book {
             || self.books[order.book.index()].is_killed
             || self.parties_of(order).iter().flatten().any(|party| party.is_killed)
             || self.risk.firms.firm(self.risk.firms.of(order.account)).party.is_killed
-    }
-
-    /// The first order of this ladder or a later one; NIL if there is none.
-    fn first_from(&self, book: BookIndex, ladder: Option<LadderIndex>) -> Slot {
-        let ladders = core::iter::successors(ladder, |ladder| ladder.next());
-        let mut firsts = ladders.map(|ladder| self.first_in(book, ladder));
-        firsts.find(|slot| *slot != Slot::NIL).unwrap_or(Slot::NIL)
-    }
-
-    fn next_of_symbol(&self, slot: Slot) -> Slot {
-        match self.following(slot) {
-            Slot::NIL => self.first_from(self.orders.order(slot).book, self.ladder_of(slot).next()),
-            next => next,
-        }
     }
 }

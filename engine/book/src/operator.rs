@@ -5,15 +5,15 @@
 //! independent; the receipt is not part of the saved state, and no rule reads it.
 //! Not here: kill switches and limits themselves (steering.rs), cancelling (mass.rs).
 
-use crate::book::{Book, Step, Task};
-use crate::reports::{Emit, Steered};
+use crate::book::{Book, Step};
+use crate::reports::Emit;
 use crate::risk::Party;
-use crate::symbol::{Bands, resting};
+use crate::symbol::{Bands, BookIndex, resting};
 use gavel_contract::Outbox;
 use gavel_types::{
-    Account, CommandKind, DefineSymbol, FirmId, Kill, KillAction, KillScope, OperatorAction,
-    OperatorCommand, Price, Qty, RiskLimits, RiskScope, SessionSlot, SetBands, SetPhase, SetRisk,
-    Side, Stamp, SteeringResult, SymbolId, TradingPhase,
+    Account, DefineSymbol, FirmId, Kill, KillAction, KillScope, OperatorAction, OperatorCommand,
+    Price, Qty, RiskLimits, RiskScope, SessionSlot, SetBands, SetPhase, SetRisk, Side, Stamp,
+    SteeringResult, SymbolId, TradingPhase,
 };
 
 /// The outcome of an operator's command.
@@ -97,19 +97,20 @@ impl Book {
         };
         let result = outcome.err().unwrap_or(SteeringResult::Done);
         self.receipt = Some(Receipt { request_id, stamp: emit.stamp(), result, cancelled: 0 });
+        self.receipt_waits = None;
         if outcome.is_ok() && matches!(action, OperatorAction::Kill | OperatorAction::MassCancel) {
             self.recount();
-            let (session, command) = (SessionSlot::NONE, CommandKind::Operator);
-            let mass = self.killed(&kill, Steered { session, command, request_id });
-            return self.continue_with(Task::MassCancel(mass));
+            let step = self.begin_kill(&kill, SessionSlot::NONE);
+            self.receipt_waits = self.work.cancels.back().map(|mass| mass.serial);
+            return step;
         }
         Step::Done
     }
 
-    /// Completes the receipt if the mass cancel of this record was an operator's.
-    pub(crate) fn count_cancelled(&mut self, stamp: Stamp, cancelled: u32) {
-        if let Some(receipt) = self.receipt.as_mut().filter(|receipt| receipt.stamp == stamp) {
-            receipt.cancelled = cancelled;
+    /// Completes the receipt if the mass cancel with this number was that of its command.
+    pub(crate) fn count_cancelled(&mut self, serial: u64, cancelled: u32) {
+        if self.receipt_waits.take_if(|waits| *waits == serial).is_some() {
+            self.receipt.iter_mut().for_each(|receipt| receipt.cancelled = cancelled);
         }
     }
 
@@ -137,10 +138,17 @@ impl Book {
         Ok(())
     }
 
-    /// The outcome of the last operator's command; `None` while a record is paused.
+    /// The outcome of the last operator's command; `None` until all its steps are done.
     #[must_use]
     pub fn receipt(&self) -> Option<Receipt> {
-        self.receipt.filter(|_| self.is_between_records())
+        let is_done = self.receipt_waits.is_none() && !self.risk.is_recounting();
+        self.receipt.filter(|_| is_done && self.is_between_records())
+    }
+
+    /// True while the live orders of newly tracked accounts or firms are being counted.
+    #[must_use]
+    pub fn is_recounting(&self) -> bool {
+        self.risk.is_recounting()
     }
 
     /// The controls of the whole venue.
@@ -191,7 +199,8 @@ impl Book {
     /// The settings of a symbol, if it is defined.
     #[must_use]
     pub fn symbol_settings(&self, symbol: SymbolId) -> Option<SymbolSettings> {
-        let book = &self.books[self.book_of(symbol)?.index()];
+        let place = self.book_of(symbol)?;
+        let book = &self.books[place.index()];
         let (rules, Bands { low, high, dynamic, action }) = (&book.rules, book.bands);
         let (request_id, reserved) = (0, [0; 3]);
         let definition = DefineSymbol {
@@ -207,7 +216,7 @@ impl Book {
             stp: rules.stp,
             reserved: [0; 2],
         };
-        let (reference, phase) = (book.reference, book.phase);
+        let (reference, phase) = (book.reference, self.coming_phase(place));
         let phase = SetPhase { request_id, reference, symbol, phase, reserved };
         let bands = SetBands { request_id, low, high, dynamic, symbol, action, reserved };
         Some(SymbolSettings { definition, phase, bands })
@@ -226,7 +235,7 @@ impl Book {
         let levels = |side| book.ladders[resting(side).index()].len();
         Some(SymbolSummary {
             symbol: book.rules.symbol,
-            phase: book.phase,
+            phase: self.coming_phase(BookIndex(nth as u32)),
             is_killed: book.is_killed,
             orders: book.live,
             levels: levels(Side::Buy) + levels(Side::Sell),

@@ -9,6 +9,7 @@
 //! (session_orders.rs).
 
 use crate::levels::LevelId;
+use crate::meter::Meter;
 use crate::symbol::BookIndex;
 use alloc::vec;
 use alloc::vec::Vec;
@@ -17,9 +18,12 @@ use gavel_types::{
     Account, ClOrdId, Nanos, OrdStatus, OrderId, Price, Qty, SessionSlot, Side, StpInstruction,
     TimeInForce,
 };
+use zerocopy::{Immutable, IntoBytes, TryFromBytes};
 
 /// The index of an order in the slab.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(
+    Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, TryFromBytes, IntoBytes, Immutable,
+)]
 #[repr(transparent)]
 pub(crate) struct Slot(pub(crate) u32);
 
@@ -35,6 +39,9 @@ impl Slot {
 
 /// The `level` of a node that holds no order.
 const VACATED: LevelId = LevelId(LevelId::NIL.0 - 1);
+
+/// The `level` of an order that waits in its symbol's backlog.
+pub(crate) const DEFERRED: LevelId = LevelId(LevelId::NIL.0 - 2);
 
 /// The `next` of a slot that is neither live nor free yet, during a restore.
 const NOT_FREE: Slot = Slot(Slot::NIL.0 - 1);
@@ -140,7 +147,7 @@ impl Extra {
 #[repr(align(64))]
 pub(crate) struct Node {
     pub(crate) order: Order,
-    /// The order's level; NIL if it is at none, VACATED if the slot holds no order.
+    /// The order's level; NIL or DEFERRED if it is at none, VACATED if the slot holds no order.
     pub(crate) level: LevelId,
     pub(crate) prev: Slot,
     /// The next order in the queue. In a free slot, the next free slot.
@@ -157,7 +164,13 @@ impl Node {
     /// True if the order is in the queue of a price level.
     #[inline]
     pub(crate) fn is_at_level(&self) -> bool {
-        self.level < VACATED
+        self.level < DEFERRED
+    }
+
+    /// True if the order waits in its symbol's backlog.
+    #[inline]
+    pub(crate) fn is_deferred(&self) -> bool {
+        self.level == DEFERRED
     }
 
     /// True if the slot is never taken again.
@@ -199,6 +212,7 @@ pub(crate) struct Orders {
     live: u32,
     /// The number of retired slots.
     retired: u32,
+    pub(crate) meter: Meter,
 }
 
 impl Orders {
@@ -215,7 +229,15 @@ impl Orders {
         let nodes: Vec<Node> = (0..orders_max).map(vacant).collect();
         let extras = vec![Extra::NONE; orders_max as usize];
         let free = if nodes.is_empty() { Slot::NIL } else { Slot(0) };
-        Self { free, limit: orders_max, nodes, extras, live: 0, retired: 0 }
+        Self {
+            free,
+            limit: orders_max,
+            nodes,
+            extras,
+            live: 0,
+            retired: 0,
+            meter: Meter::default(),
+        }
     }
 
     /// Sets the maximum number of live orders. Unused slots are taken last and in ascending order,
@@ -303,21 +325,25 @@ impl Orders {
 
     #[inline]
     pub(crate) fn node(&self, slot: Slot) -> &Node {
+        self.meter.read();
         &self.nodes[slot.index()]
     }
 
     #[inline]
     pub(crate) fn node_mut(&mut self, slot: Slot) -> &mut Node {
+        self.meter.read();
         &mut self.nodes[slot.index()]
     }
 
     #[inline]
     pub(crate) fn order(&self, slot: Slot) -> &Order {
+        self.meter.read();
         &self.nodes[slot.index()].order
     }
 
     #[inline]
     pub(crate) fn order_mut(&mut self, slot: Slot) -> &mut Order {
+        self.meter.read();
         &mut self.nodes[slot.index()].order
     }
 
@@ -377,11 +403,6 @@ impl Orders {
     /// taken in ascending order and only when no other is free.
     pub(crate) fn used(&self) -> u32 {
         self.nodes.partition_point(|node| node.is_live() || node.generation > 1) as u32
-    }
-
-    /// The slots that were ever used.
-    pub(crate) fn used_slots(&self) -> impl Iterator<Item = Slot> + use<> {
-        (0..self.used()).map(Slot)
     }
 
     /// The number of allocated slots.

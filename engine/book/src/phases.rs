@@ -4,168 +4,324 @@
 //! SteeringReport.
 //! Invariants: the book is uncrossed when it leaves a call phase, so continuous trading never
 //! starts on a crossed book.
-//! Limits: pauses when the outbox has no room; [`LOOKED_AT_MAX`] orders a step.
-//! Not here: the auction's price (auction.rs).
+//! Limits: a change goes in stages, of which each call does one trade or looks at one order.
+//! Not here: the auction's price (auction.rs), when a change has its turn (backlog.rs).
 
-use crate::auction::Uncross;
+use crate::backlog::CHANGES_MAX;
 use crate::book::{Book, Step, Task};
-use crate::orders::Slot;
+use crate::orders::{Slot, flag};
 use crate::reports::{Emit, Steered};
 use crate::session_orders::about;
-use crate::symbol::{BIDS, BookIndex, LadderIndex};
+use crate::steps::LOOKS_PER_REPORT;
+use crate::symbol::{ASKS, BIDS, BookIndex};
 use alloc::vec;
 use alloc::vec::Vec;
 use gavel_contract::Outbox;
-use gavel_types::limits::BURST;
 use gavel_types::{
-    CancelReason, CommandKind, Event, EventKind, Nanos, Price, RulesVersion, SessionSlot, SetPhase,
-    SteeringResult, SymbolId, TimeInForce, TradingPhase,
+    CancelReason, CommandKind, Event, EventKind, Nanos, OrderId, Price, RulesVersion, SessionSlot,
+    SetPhase, Side, SteeringResult, SymbolId, TimeInForce, TradingPhase,
 };
+use zerocopy::{Immutable, IntoBytes, TryFromBytes};
 
-/// Maximum number of orders examined per step: a large book may have few day orders.
-const LOOKED_AT_MAX: usize = BURST;
-
-/// Progress of a symbol's phase change.
-#[derive(Clone, Copy, Debug)]
-pub(crate) struct Leaving {
-    book: BookIndex,
-    to: TradingPhase,
-    steered: Steered,
-    stage: Stage,
-    /// Day orders that expired so far.
-    expired: u64,
-    /// True if this change starts continuous trading.
-    begins: bool,
-    /// True if this change ends the trading day.
-    ends: bool,
-    /// True if, at the end of the day, the last trade price becomes the reference price.
-    turns: bool,
+/// A phase change that was asked for.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, TryFromBytes, IntoBytes, Immutable)]
+#[repr(C)]
+pub(crate) struct Change {
+    pub(crate) serial: u64,
+    pub(crate) asked_at: Nanos,
+    request_id: u64,
+    pub(crate) reference: Price,
+    /// The session that gets the SteeringReport, or NONE.
+    pub(crate) answer_to: SessionSlot,
+    phase: TradingPhase,
+    /// True if trading hours ask for it.
+    is_by_hours: bool,
+    reserved: [u8; 2],
 }
 
-#[derive(Clone, Copy, Debug)]
-enum Stage {
+impl Change {
+    pub(crate) const NONE: Self = Self {
+        serial: 0,
+        asked_at: Nanos(0),
+        request_id: 0,
+        reference: Price::NULL,
+        answer_to: SessionSlot::NONE,
+        phase: TradingPhase::Closed,
+        is_by_hours: false,
+        reserved: [0; 2],
+    };
+
+    /// True if trading hours leave a symbol in this phase alone: they open only closed symbols.
+    fn passes_over(&self, phase: TradingPhase) -> bool {
+        self.is_by_hours && self.phase != TradingPhase::Closed && phase != TradingPhase::Closed
+    }
+
+    /// The phase that follows `phase`. Trading hours never lift a halt.
+    fn after(&self, phase: TradingPhase) -> TradingPhase {
+        let stays = self.passes_over(phase) || self.is_by_hours && phase == TradingPhase::Halt;
+        if stays { phase } else { self.phase }
+    }
+}
+
+/// Progress of a symbol's phase change.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, TryFromBytes, IntoBytes, Immutable)]
+#[repr(C)]
+pub(crate) struct Leaving {
+    pub(crate) change: Change,
+    /// The auction's price, in the stages Vet and Trade.
+    pub(crate) ticks: u64,
+    /// The next order to examine, in the stages Vet and DayEnd.
+    pub(crate) at: Slot,
+    /// The Day orders that have expired so far.
+    expired: u32,
+    /// The orders that have ended so far, for any reason.
+    pub(crate) ended: u32,
+    pub(crate) stage: Stage,
+    /// The phase before the change.
+    from: TradingPhase,
+    /// True if the stage Vet has cancelled an order, so that the price may be another.
+    has_cancelled: bool,
+    reserved: u8,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, TryFromBytes, IntoBytes, Immutable)]
+#[repr(u8)]
+pub(crate) enum Stage {
+    /// No change is under way.
+    None,
+    /// The auction's price is found.
+    Price,
+    /// Sales that are worth more than their limits at that price are cancelled.
+    Vet,
     /// The book is uncrossed.
-    Uncross(Uncross),
+    Trade,
     /// The phase is set.
     Move,
-    /// Day orders expire; `at` is the next order to examine in `ladder`.
-    DayEnd { ladder: LadderIndex, at: Slot },
+    /// Day orders expire.
+    DayEnd,
     /// The SteeringReport is sent.
     Answer,
 }
 
+impl Leaving {
+    pub(crate) const NONE: Self = Self {
+        change: Change::NONE,
+        ticks: 0,
+        at: Slot::NIL,
+        expired: 0,
+        ended: 0,
+        stage: Stage::None,
+        from: TradingPhase::Closed,
+        has_cancelled: false,
+        reserved: 0,
+    };
+
+    /// True from the end of a call until its last trade.
+    pub(crate) fn is_uncrossing(&self) -> bool {
+        matches!(self.stage, Stage::Price | Stage::Vet | Stage::Trade)
+    }
+
+    /// The phase after the change.
+    pub(crate) fn to(&self) -> TradingPhase {
+        self.change.after(self.from)
+    }
+
+    fn ends_day(&self) -> bool {
+        self.change.phase == TradingPhase::Closed && self.from != TradingPhase::Closed
+    }
+}
+
 impl Book {
-    /// Begins a phase change for a session, or for trading hours if `is_by_hours`.
+    /// Asks for a phase change for a session, or for trading hours if `is_by_hours`.
     pub(crate) fn set_phase(
         &mut self,
         (session, is_by_hours): (SessionSlot, bool),
         asked: &SetPhase,
         emit: &mut Emit<'_, impl Outbox>,
     ) -> Step {
-        let (command, request_id) = (CommandKind::SetPhase, asked.request_id);
-        let steered = Steered { session, command, request_id };
-        let Some(place) = self.book_of(asked.symbol) else {
-            emit.steered(steered, SteeringResult::UnknownSymbol, 0);
-            return Step::Done;
+        let SetPhase { request_id, reference, phase, .. } = *asked;
+        let result = match self.book_of(asked.symbol) {
+            None => SteeringResult::UnknownSymbol,
+            Some(_) if reference < Price(1) => SteeringResult::ValueIncorrect,
+            Some(book) => {
+                let change = Change { request_id, reference, phase, is_by_hours, ..Change::NONE };
+                return self.queue_change(book, Change { answer_to: session, ..change });
+            }
         };
-        // The trading schedule opens only closed symbols; it never lifts a halt.
-        let phase = self.books[place.index()].phase;
-        if is_by_hours && asked.phase != TradingPhase::Closed && phase != TradingPhase::Closed {
-            return self.finish_symbol(place);
+        emit.steered(Steered { session, command: CommandKind::SetPhase, request_id }, result, 0);
+        Step::Done
+    }
+
+    /// Puts a phase change behind its symbol's work, and goes on with that work.
+    pub(crate) fn queue_change(&mut self, book: BookIndex, change: Change) -> Step {
+        let count = self.backlog(book).waiting().len();
+        if count == CHANGES_MAX {
+            self.lift_budget();
+            return self.first_then(Task::Work(book), Task::Change(book, change));
         }
-        if asked.reference < Price(1) {
-            emit.steered(steered, SteeringResult::ValueIncorrect, 0);
-            return self.finish_symbol(place);
+        let serial = self.next_serial();
+        self.work.owe(change.answer_to, 1);
+        let backlog = &mut self.work.backlogs[book.index()];
+        backlog.waiting[count] = Change { serial, asked_at: self.now, ..change };
+        backlog.waiting_count += 1;
+        self.is_calm = false;
+        self.continue_with(Task::Work(book))
+    }
+
+    /// The phase that a symbol has once the changes that were asked for are made. New requests are
+    /// judged by it.
+    #[inline]
+    pub(crate) fn coming_phase(&self, book: BookIndex) -> TradingPhase {
+        let phase = self.books[book.index()].phase;
+        if self.is_calm {
+            return phase;
         }
-        let book = &mut self.books[place.index()];
-        let turns = emit.rules >= RulesVersion::TRADING_DAYS;
-        if asked.reference != Price::NULL {
-            book.reference = asked.reference;
+        let backlog = self.backlog(book);
+        let phase = if backlog.leaving.stage == Stage::None { phase } else { backlog.leaving.to() };
+        backlog.waiting().iter().fold(phase, |phase, change| change.after(phase))
+    }
+
+    /// True if the end of a trading day was asked for, and is not finished.
+    pub(crate) fn is_day_ending(&self, book: BookIndex) -> bool {
+        let backlog = self.backlog(book);
+        let is_under_way = backlog.leaving.stage != Stage::None && backlog.leaving.ends_day();
+        is_under_way || backlog.waiting().iter().any(|it| it.phase == TradingPhase::Closed)
+    }
+
+    /// True if an uncross is under way at a price that this order reaches.
+    pub(crate) fn is_in_uncross(&self, slot: Slot) -> bool {
+        let node = self.orders.node(slot);
+        if self.is_calm || !node.is_at_level() || node.order.is(flag::WAITS | flag::ALL_OR_NONE) {
+            return false;
+        }
+        let (leaving, own) =
+            (&self.backlog(node.order.book).leaving, self.levels.level(node.level));
+        let reaches = match node.order.side {
+            Side::Buy => own.ticks >= leaving.ticks,
+            Side::Sell => own.ticks <= leaving.ticks,
+        };
+        reaches && matches!(leaving.stage, Stage::Vet | Stage::Trade)
+    }
+
+    /// Begins the first phase change that waits.
+    pub(crate) fn begin_change(&mut self, place: BookIndex) {
+        self.look(LOOKS_PER_REPORT);
+        let (book, backlog) =
+            (&mut self.books[place.index()], &mut self.work.backlogs[place.index()]);
+        let change = core::mem::replace(&mut backlog.waiting[0], Change::NONE);
+        backlog.waiting.rotate_left(1);
+        backlog.waiting_count -= 1;
+        if change.passes_over(book.phase) {
+            return self.work.finished(change.serial, 0);
+        }
+        if change.reference != Price::NULL {
+            book.reference = change.reference;
             // The new reference price supersedes the last trade price.
+            let turns = self.regime.rules >= RulesVersion::TRADING_DAYS;
             book.last = if turns { Price::NULL } else { book.last };
         }
-        let continuous = TradingPhase::Continuous;
-        let begins = asked.phase == continuous && book.phase != continuous;
-        let uncrosses = book.phase.is_collecting() && !asked.phase.is_collecting();
-        let stage = match self.auction(place) {
-            Some(auction) if uncrosses => Stage::Uncross(Uncross::at(auction.ticks)),
-            _ => Stage::Move,
-        };
-        let ends = asked.phase == TradingPhase::Closed && phase != TradingPhase::Closed;
-        let stays = is_by_hours && phase == TradingPhase::Halt;
-        let (to, expired) = (if stays { phase } else { asked.phase }, 0);
-        self.continue_with(Task::Leaving(Leaving {
-            book: place,
-            to,
-            steered,
-            stage,
-            expired,
-            begins,
-            ends,
-            turns,
-        }))
+        let uncrosses = book.phase.is_collecting() && !change.phase.is_collecting();
+        let stage = if uncrosses { Stage::Price } else { Stage::Move };
+        backlog.leaving = Leaving { change, stage, from: book.phase, ..Leaving::NONE };
     }
 
-    /// Continues a phase change until it is done or pauses.
-    pub(crate) fn leave(&mut self, mut leaving: Leaving, emit: &mut Emit<'_, impl Outbox>) -> Step {
-        let book = leaving.book;
-        let mut looked_at = 0;
-        loop {
-            let needed = if matches!(leaving.stage, Stage::Uncross(_)) { 2 } else { 1 };
-            if looked_at == LOOKED_AT_MAX || !emit.has_room(needed) {
-                return self.pause(Task::Leaving(leaving));
+    /// Does the next action of the phase change that is under way. Returns true if that has begun
+    /// continuous trading, and all-or-none orders must be retried.
+    pub(crate) fn leave(&mut self, book: BookIndex, emit: &mut Emit<'_, impl Outbox>) -> bool {
+        let (mut leaving, live) = (self.backlog(book).leaving, self.orders.live());
+        self.look(1);
+        leaving.stage = match leaving.stage {
+            Stage::Price => self.find_price(book, &mut leaving),
+            Stage::Vet => self.vet_sale(book, &mut leaving, emit),
+            Stage::Trade if self.uncross(book, leaving.ticks, emit) => Stage::Trade,
+            Stage::Trade => Stage::Move,
+            Stage::Move => self.set_new_phase(book, &mut leaving, emit),
+            Stage::DayEnd if leaving.at == Slot::NIL => Stage::Answer,
+            Stage::DayEnd => {
+                let slot = leaving.at;
+                leaving.at = self.next_of_symbol(slot);
+                if self.orders.order(slot).time_in_force == TimeInForce::Day {
+                    self.expire_order(slot, emit);
+                    leaving.expired += 1;
+                }
+                Stage::DayEnd
             }
-            looked_at += 1;
-            leaving.stage = match leaving.stage {
-                Stage::Uncross(mut uncross) => {
-                    if self.uncross(book, &mut uncross, emit) {
-                        Stage::Uncross(uncross)
-                    } else {
-                        Stage::Move
-                    }
-                }
-                Stage::Move => {
-                    self.move_to(book, leaving.to, emit);
-                    if leaving.ends && leaving.turns {
-                        self.books[book.index()].turn_prices();
-                    }
-                    let at = self.first_in(book, BIDS);
-                    if leaving.ends { Stage::DayEnd { ladder: BIDS, at } } else { Stage::Answer }
-                }
-                Stage::DayEnd { ladder, at } => self.end_day(&mut leaving, ladder, at, emit),
-                Stage::Answer => {
-                    emit.steered(leaving.steered, SteeringResult::Done, leaving.expired);
-                    if leaving.begins && self.books[book.index()].all_or_none > 0 {
-                        return self.retry_all_aon(book);
-                    }
-                    return self.finish_symbol(book);
-                }
-            };
-        }
+            Stage::Answer | Stage::None => return self.answer_change(book, &leaving, emit),
+        };
+        leaving.ended += live - self.orders.live();
+        self.backlog_mut(book).leaving = leaving;
+        false
     }
 
-    /// Expires the order at `at` if it is a day order; returns the next stage.
-    fn end_day(
+    fn find_price(&mut self, book: BookIndex, leaving: &mut Leaving) -> Stage {
+        let levels = [BIDS, ASKS].map(|it| self.books[book.index()].ladders[it.index()].len());
+        self.look(u64::from(levels[0] + levels[1]));
+        let Some(auction) = self.auction(book) else { return Stage::Move };
+        (leaving.ticks, self.uncross_at) = (auction.ticks, [OrderId(0); 2]);
+        if !self.is_bounded() {
+            return Stage::Trade;
+        }
+        leaving.at = self.first_in(book, ASKS);
+        Stage::Vet
+    }
+
+    /// Cancels the next sale if it is worth more at the auction's price than its limits allow.
+    fn vet_sale(
         &mut self,
+        book: BookIndex,
         leaving: &mut Leaving,
-        ladder: LadderIndex,
-        at: Slot,
         emit: &mut Emit<'_, impl Outbox>,
     ) -> Stage {
-        if at == Slot::NIL {
-            return match ladder.next() {
-                None => Stage::Answer,
-                Some(ladder) => Stage::DayEnd { ladder, at: self.first_in(leaving.book, ladder) },
+        let (slot, price) = (leaving.at, self.books[book.index()].rules.price(leaving.ticks));
+        let order = (slot != Slot::NIL).then(|| *self.orders.order(slot));
+        let Some(order) = order.filter(|it| !it.is(flag::WAITS) && it.price <= price) else {
+            leaving.at = Slot::NIL;
+            return if core::mem::take(&mut leaving.has_cancelled) {
+                Stage::Price
+            } else {
+                Stage::Trade
             };
+        };
+        leaving.at = self.next_of_symbol(slot);
+        if !order.is(flag::ALL_OR_NONE) && self.exceeds_value(&order, self.orders.open(slot), price)
+        {
+            self.cancel_resting(slot, CancelReason::PriceBand, order.cl_ord_id, emit);
+            leaving.has_cancelled = true;
         }
-        let next = self.following(at);
-        let order = self.orders.order(at);
-        if order.time_in_force == TimeInForce::Day {
-            let own_name = order.cl_ord_id;
-            self.cancel_resting(at, CancelReason::Expired, own_name, emit);
-            leaving.expired += 1;
+        Stage::Vet
+    }
+
+    fn set_new_phase(
+        &mut self,
+        book: BookIndex,
+        leaving: &mut Leaving,
+        emit: &mut Emit<'_, impl Outbox>,
+    ) -> Stage {
+        self.move_to(book, leaving.to(), emit);
+        if !leaving.ends_day() {
+            return Stage::Answer;
         }
-        Stage::DayEnd { ladder, at: next }
+        if self.regime.rules >= RulesVersion::TRADING_DAYS {
+            self.books[book.index()].turn_prices();
+        }
+        leaving.at = self.first_from(book, Some(BIDS));
+        Stage::DayEnd
+    }
+
+    fn answer_change(
+        &mut self,
+        book: BookIndex,
+        leaving: &Leaving,
+        emit: &mut Emit<'_, impl Outbox>,
+    ) -> bool {
+        let Change { serial, request_id, answer_to: session, .. } = leaving.change;
+        self.backlog_mut(book).leaving = Leaving::NONE;
+        self.work.owe(session, -1);
+        self.work.finished(serial, leaving.ended);
+        let steered = Steered { session, command: CommandKind::SetPhase, request_id };
+        emit.steered(steered, SteeringResult::Done, leaving.expired.into());
+        let begins = leaving.from != TradingPhase::Continuous && self.is_continuous(book);
+        begins && self.books[book.index()].all_or_none > 0
     }
 
     /// The number of live Day orders entered before `time`, per symbol, in symbol order.

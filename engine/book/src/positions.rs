@@ -181,10 +181,19 @@ impl Positions {
         &self.list[position.index()]
     }
 
-    /// Sets every open quantity to 0, before the live orders are counted again.
-    pub(crate) fn forget_open(&mut self) {
-        self.list.iter_mut().for_each(|position| position.open = [0; 2]);
-        self.uncounted.forget(|_| true);
+    /// Sets the open quantities of some parties to 0, before their live orders are counted again.
+    pub(crate) fn forget_open(&mut self, is_meant: impl Fn(AccountIndex) -> bool) {
+        let meant = self.list.iter_mut().filter(|position| is_meant(position.account));
+        meant.for_each(|position| position.open = [0; 2]);
+        self.uncounted.forget(is_meant);
+    }
+
+    /// Adds a fill to a net position, if that is counted.
+    pub(crate) fn add_net(&mut self, account: AccountIndex, book: BookIndex, side: Side, qty: Qty) {
+        if let Some(position) = self.find(account, book) {
+            self.list[position.index()].net +=
+                i128::from(qty.0) * if side == Side::Buy { 1 } else { -1 };
+        }
     }
 
     pub(crate) fn net(&self, position: PositionIndex) -> i128 {

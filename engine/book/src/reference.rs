@@ -29,6 +29,7 @@ mod room;
 mod self_trade;
 mod state;
 mod steering;
+mod steps;
 mod stops;
 mod symbols;
 #[cfg(test)]
@@ -50,9 +51,11 @@ use gavel_types::{
     SessionSlot, Side, Stamp, SteeringResult, StpInstruction, SymbolId, Term, TimeInForce,
     TrdMatchId, VenueLimits, exec_inst,
 };
+use mass::MassCancel;
 use order::Order;
 use past::Memory;
 use risk::{Likeness, Party};
+use steps::Work;
 use symbols::Symbol;
 
 /// The naive implementation of the matching state machine.
@@ -92,6 +95,7 @@ pub struct ReferenceBook {
     halted: Option<SymbolId>,
     /// The order history of each session that has one.
     past: BTreeMap<SessionSlot, Memory>,
+    work: Work,
     /// The venue's kill switch.
     killed: bool,
     /// Order entry is stopped for the venue.
@@ -135,6 +139,7 @@ impl ReferenceBook {
             stopped: false,
             filled: VecDeque::new(),
             past: BTreeMap::new(),
+            work: Work::default(),
             killed: false,
             entries: 0,
             execs: 0,
@@ -154,6 +159,7 @@ impl ReferenceBook {
                 self.resting(symbol, Side::Sell),
                 self.waiting(symbol, Side::Buy),
                 self.waiting(symbol, Side::Sell),
+                self.deferred(symbol),
             ];
             for order in ladders.iter().flatten().map(|&at| &self.live[at]) {
                 show(&LiveOrder {
@@ -166,6 +172,7 @@ impl ReferenceBook {
                     hidden_qty: Qty(order.hidden),
                     stop_px: order.stop_px.unwrap_or(Price::NULL),
                     side: order.side,
+                    is_deferred: order.deferral.is_some(),
                 });
             }
         }
@@ -188,7 +195,7 @@ impl ReferenceBook {
 
     /// Indices in `live` of a side's resting orders, in price-time priority.
     fn resting(&self, symbol: SymbolId, side: Side) -> Vec<usize> {
-        let is_meant = |o: &Order| o.symbol == symbol && o.side == side && !o.is_stop();
+        let is_meant = |o: &Order| o.symbol == symbol && o.side == side && o.rests();
         let mut places: Vec<usize> =
             (0..self.live.len()).filter(|&at| is_meant(&self.live[at])).collect();
         // A stable sort: among equals, the list's order is the queue's.
@@ -246,6 +253,7 @@ impl ReferenceBook {
             Body::SetBands(asked) => self.set_bands(session, asked),
             Body::SetRisk(asked) => self.set_risk(session, asked),
             Body::Kill(asked) => self.kill(session, asked),
+            Body::Tick => self.tick(),
             _ => {}
         }
     }
@@ -278,18 +286,13 @@ impl ReferenceBook {
     }
 }
 
-/// The symbol whose stop orders are checked after this command, if any.
+/// The symbol of a request that enters, changes or cancels one order.
 fn symbol_of(body: &Body<'_>) -> Option<SymbolId> {
     match body {
         Body::NewOrder(asked) => Some(asked.symbol),
         Body::Cancel(asked) => Some(asked.symbol),
         Body::Replace(asked) => Some(asked.symbol),
         Body::Reduce(asked) => Some(asked.symbol),
-        Body::MarketData(asked) => Some(asked.symbol),
-        Body::OrderStatus(asked) => Some(asked.symbol),
-        Body::DefineSymbol(asked) => Some(asked.symbol),
-        Body::SetPhase(asked) => Some(asked.symbol),
-        Body::SetBands(asked) => Some(asked.symbol),
         _ => None,
     }
 }
@@ -298,16 +301,17 @@ impl Machine for ReferenceBook {
     fn apply(&mut self, record: &LogRecord, out: &mut impl Outbox) -> StepResult {
         assert!(self.pending.is_empty(), "a paused record is finished before another one enters");
         self.stamp = record.stamp;
-        self.now = record.stamp.time;
-        self.expire();
+        self.pass_time();
         // A record of unknown kind only advances the time.
         if CommandKind::from_code(record.command.kind).is_some() {
             let body = record.command.parse();
             let body = body.expect("what enters the log was checked when it was made");
-            self.act(&record.command, &body);
-            if let Some(symbol) = symbol_of(&body) {
-                self.elect_stops(symbol);
+            let symbol = symbol_of(&body).filter(|symbol| self.symbols.contains_key(symbol));
+            if record.command.session != SessionSlot::NONE {
+                self.prepare_request(symbol);
             }
+            self.act(&record.command, &body);
+            symbol.into_iter().for_each(|symbol| self.work_on(symbol));
         }
         self.deliver(out)
     }
@@ -315,8 +319,7 @@ impl Machine for ReferenceBook {
     fn advance(&mut self, stamp: Stamp, out: &mut impl Outbox) -> StepResult {
         assert!(self.pending.is_empty(), "a paused record is finished before another one enters");
         self.stamp = stamp;
-        self.now = stamp.time;
-        self.expire();
+        self.pass_time();
         self.deliver(out)
     }
 
@@ -326,7 +329,7 @@ impl Machine for ReferenceBook {
     }
 
     fn due(&self) -> Nanos {
-        self.next_expiry()
+        if self.has_work() { Nanos(0) } else { self.next_expiry() }
     }
 
     fn save(&self, out: &mut impl StateSink) {
@@ -359,6 +362,7 @@ impl OrderMachine for ReferenceBook {
 
     fn begin_session(&mut self, session: SessionSlot) {
         self.past.remove(&session);
+        self.askers().filter(|to| **to == session).for_each(|to| *to = SessionSlot::NONE);
     }
 
     fn show_past(&self, out: &mut impl StateSink) {
@@ -392,8 +396,17 @@ impl OrderMachine for ReferenceBook {
         assert!(self.pending.is_empty(), "a paused record is finished before another one enters");
         // This call is part of a record that has already advanced the time.
         self.stamp = stamp;
-        self.cancel_all(session, why, None, |_| true);
+        self.begin_call();
+        self.begin_mass_cancel(MassCancel { session: Some(session), ..MassCancel::of_all(why) });
         self.deliver(out)
+    }
+
+    fn owes_answer(&self, session: SessionSlot) -> bool {
+        let mut changes = self.work.backlogs.values().flat_map(|backlog| {
+            backlog.waiting.iter().chain(backlog.leaving.as_ref().map(|it| &it.change))
+        });
+        self.work.cancels.iter().any(|mass| mass.answer_to == session)
+            || changes.any(|it| it.answer_to == session)
     }
 
     fn move_symbol(
@@ -403,6 +416,7 @@ impl OrderMachine for ReferenceBook {
         out: &mut impl Outbox,
     ) -> Result<StepResult, MoveRefusal> {
         self.stamp = stamp;
+        self.begin_call();
         self.move_step(row).map(|()| self.deliver(out))
     }
 
@@ -416,6 +430,7 @@ impl OrderMachine for ReferenceBook {
 
     fn amend(&mut self, stamp: Stamp, amendment: &Amendment, out: &mut impl Outbox) -> StepResult {
         self.stamp = stamp;
+        self.begin_call();
         self.apply_amendment(amendment);
         self.deliver(out)
     }
@@ -434,7 +449,10 @@ impl OrderMachine for ReferenceBook {
 
     fn symbol_state(&self, symbol: SymbolId) -> Option<SymbolState> {
         let known = self.symbols.get(&symbol)?;
-        Some(SymbolState { definition: known.terms.definition(symbol), phase: known.phase })
+        Some(SymbolState {
+            definition: known.terms.definition(symbol),
+            phase: self.coming_phase(symbol),
+        })
     }
 
     fn made_for(&self) -> VenueLimits {
@@ -477,11 +495,13 @@ impl OrderMachine for ReferenceBook {
         }
         self.resize(&limits);
         self.take_rules(regime.rules);
+        self.grant(1);
         Ok(())
     }
 
     fn forget_session(&mut self, session: SessionSlot) {
         self.sessions.remove(&session);
+        self.askers().filter(|to| **to == session).for_each(|to| *to = SessionSlot::NONE);
     }
 }
 

@@ -31,6 +31,7 @@ impl Book {
         self.ended.keep(regime.rules >= RulesVersion::TRADING_DAYS, self.counters.exec > 0);
         self.bounds = Bounds::of(regime.rules, self.step_reports);
         self.regime = Regime { limits, rules: regime.rules };
+        self.grant(self.bounds.step);
         Ok(())
     }
 }

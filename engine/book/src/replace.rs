@@ -48,7 +48,8 @@ impl Book {
             return Step::Done;
         };
         let place = self.orders.order(slot).book;
-        match self.may_replace(slot, asked) {
+        let is_behind = self.is_busy(place);
+        match self.check_fate(slot, is_behind).and_then(|()| self.may_replace(slot, asked)) {
             Err(reason) => {
                 self.refuse(slot, &target, reason, emit);
                 Step::Done
@@ -67,8 +68,27 @@ impl Book {
                 self.stay(slot, asked, emit);
                 self.finish_symbol(place)
             }
-            Ok(Effect::Moves) => self.go_again(slot, asked, emit),
+            Ok(Effect::Moves) => self.go_again(slot, (asked, is_behind), emit),
         }
+    }
+
+    /// Refuses to replace an order that its symbol's backlog is about to end.
+    fn check_fate(&self, slot: Slot, is_behind: bool) -> Result<(), CancelRejectReason> {
+        let order = self.orders.order(slot);
+        let has_expired =
+            || self.timers.has(slot) && self.orders.extra(slot).expire_time <= self.now;
+        let ends = is_behind
+            && (!order.may_rest() && !order.is(flag::WAITS)
+                || order.time_in_force == TimeInForce::Day && self.is_day_ending(order.book)
+                || has_expired()
+                || self.is_condemned(slot));
+        if ends { Err(CancelRejectReason::TooLateToCancel) } else { Ok(()) }
+    }
+
+    /// True if a replaced order must not trade when it goes in again.
+    fn must_not_trade(&self, order: &Order) -> bool {
+        order.is(flag::POST_ONLY | flag::SLIDES) && !self.conventions.post_only_on_entry_only
+            || self.conventions.refuse_replace_that_trades
     }
 
     /// Applies a replace that keeps the order's queue position.
@@ -89,7 +109,7 @@ impl Book {
     fn go_again(
         &mut self,
         slot: Slot,
-        asked: &ReplaceOrder,
+        (asked, is_behind): (&ReplaceOrder, bool),
         emit: &mut Emit<'_, impl Outbox>,
     ) -> Step {
         let old = *self.orders.order(slot);
@@ -114,7 +134,7 @@ impl Book {
             self.opened(slot, open, leaves);
         }
         emit.replaced(self.counters.exec(), self.view(slot), old.cl_ord_id);
-        self.go_in(slot, emit)
+        if is_behind { self.defer(slot, self.must_not_trade(&old)) } else { self.go_in(slot, emit) }
     }
 
     /// Indexes the order under its new ClOrdID, and records the old one in the history.
@@ -209,9 +229,9 @@ impl Book {
         }
         let book = &self.books[new.book.index()];
         let waits = new.is(flag::WAITS);
-        let is_continuous = book.phase == TradingPhase::Continuous;
-        let collects = book.phase.is_collecting() && (new.may_rest() || waits);
-        if !is_continuous && !collects {
+        let phase = self.coming_phase(new.book);
+        let collects = phase.is_collecting() && (new.may_rest() || waits);
+        if phase != TradingPhase::Continuous && !collects {
             return Err(No::ExchangeClosed);
         }
         if !book.is_within_band(new.price) {
@@ -235,18 +255,16 @@ impl Book {
         asked: &ReplaceOrder,
     ) -> Result<(), CancelRejectReason> {
         use CancelRejectReason as No;
-        let (waits, is_continuous) = (new.is(flag::WAITS), self.is_continuous(new.book));
+        let waits = new.is(flag::WAITS);
+        let is_continuous = self.coming_phase(new.book) == TradingPhase::Continuous;
         if self.risk.is_armed {
             self.check_replace(slot, (new, asked), Then::CheckMore)?;
         }
-        let conventions = &self.conventions;
-        let is_shy = new.is(flag::POST_ONLY | flag::SLIDES) && !conventions.post_only_on_entry_only
-            || conventions.refuse_replace_that_trades;
-        if is_shy && !waits && is_continuous && self.would_trade(new) {
+        if self.must_not_trade(new) && !waits && is_continuous && self.would_trade(new) {
             return Err(No::PostOnly);
         }
-        let level = self.levels.level(self.orders.node(slot).level);
-        let freed = u32::from(level.count == 1);
+        let node = self.orders.node(slot);
+        let freed = u32::from(node.is_at_level() && self.levels.level(node.level).count == 1);
         let has_room = if waits {
             let stop_px = match asked.stop_px {
                 Price(0) => self.orders.extra(slot).stop_px,

@@ -7,7 +7,7 @@
 //! Not here: the callers of the checks (entry.rs, replace.rs), cancelling orders (mass.rs).
 
 use crate::firms::Firms;
-use crate::orders::Order;
+use crate::orders::{Order, Slot};
 use crate::positions::Positions;
 use crate::recent::{Fields, Recent, Sender};
 use crate::symbol::BookIndex;
@@ -104,6 +104,9 @@ pub(crate) struct Party {
     pub(crate) limited_after: u64,
     /// Live orders; not counted here for sessions.
     pub(crate) live: u32,
+    /// True while a recount is under way for the party: its live orders and open quantities are
+    /// those of the slots below [`Risk::recounted`].
+    pub(crate) is_stale: bool,
     /// The last TrdMatchID before the party was tracked: its positions hold the later trades.
     pub(crate) since: u64,
 }
@@ -126,6 +129,7 @@ pub(crate) const UNLIMITED: Party = Party {
     last: None,
     limited_after: 0,
     live: 0,
+    is_stale: false,
     since: 0,
 };
 
@@ -288,8 +292,13 @@ pub(crate) struct Risk {
     pub(crate) positions: Positions,
     pub(crate) firms: Firms,
     pub(crate) recent: Recent,
-    /// The counts of live orders are out of date; only within a record.
+    /// A party has become stale since the last recount began; only within a record.
     pub(crate) needs_recount: bool,
+    /// The next slot of the recount that is under way, else [`Slot::NIL`].
+    pub(crate) recounted: Slot,
+    /// True if an order may have more to count than its account: a firm is tracked, or a recount is
+    /// under way.
+    pub(crate) is_involved: bool,
 }
 
 impl Risk {
@@ -309,7 +318,45 @@ impl Risk {
             firms: Firms::new(firm_accounts_max(accounts_max)),
             recent: Recent::new(limits.orders_max),
             needs_recount: false,
+            recounted: Slot::NIL,
+            is_involved: false,
         }
+    }
+
+    pub(crate) fn is_recounting(&self) -> bool {
+        self.recounted != Slot::NIL
+    }
+
+    /// Notes that a party's counts are out of date; [`crate::Book::recount`] must follow.
+    pub(crate) fn mark_stale(&mut self, of: AccountIndex) {
+        (self.party_mut(of).is_stale, self.needs_recount) = (true, true);
+    }
+
+    /// True if the order in a slot is in the counts of one of its tracked parties.
+    pub(crate) fn counts(&self, of: AccountIndex, slot: Slot) -> bool {
+        slot < self.recounted || !self.party(of).is_stale
+    }
+
+    /// The states of all tracked accounts and of all firms.
+    pub(crate) fn parties_mut(&mut self) -> impl Iterator<Item = &mut Party> {
+        let accounts = self.accounts.iter_mut().map(|(_, party)| party);
+        accounts.chain(self.firms.list.iter_mut().map(|firm| &mut firm.party))
+    }
+
+    /// Sets the counts of the stale parties to 0, for a recount from the first slot on.
+    pub(crate) fn begin_recount(&mut self) {
+        self.parties_mut().filter(|party| party.is_stale).for_each(|party| party.live = 0);
+        let Self { positions, accounts, firms, .. } = self;
+        positions.forget_open(|of| match of.firm() {
+            Some(firm) => firms.firm(firm).party.is_stale,
+            None => accounts[of.index()].1.is_stale,
+        });
+        (self.recounted, self.is_involved) = (Slot(0), true);
+    }
+
+    pub(crate) fn end_recount(&mut self) {
+        self.parties_mut().for_each(|party| party.is_stale = false);
+        (self.recounted, self.is_involved) = (Slot::NIL, self.firms.tracks_any);
     }
 
     /// The account's index, if it is tracked.

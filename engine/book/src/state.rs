@@ -8,14 +8,14 @@
 //! Not here: checksums, compression, files (the pipeline's snapshots).
 //!
 //! ```text
-//! Head, and Head2 from version 2 on
+//! Head, Head2 from version 2 on, WorkHead in version 4
 //! SectionHead symbols      a SymbolRow each, those of the plan first (version 1: SymbolRow1, as in
 //!                          the plan)
 //! SectionHead generations  of each slot that was ever used, ascending
 //! SectionHead freed        slots that are free again, in the order in which they will be taken
 //! SectionHead orders       an OrderRow each: symbols as above; of each, bids, asks, stops of buys,
 //!                          stops of sells (version 1: bids and asks); of each, level by level; of
-//!                          each, the order in which they trade
+//!                          each, the order in which they trade; then the deferred ones
 //! SectionHead extras       an ExtraRow for each live order that has one, in the same order
 //! SectionHead entered      slots of live orders: sessions ascending; of each, order of entry
 //! SectionHead sessions     a PartyRow for each session that has limits or a switch
@@ -29,6 +29,7 @@
 //!                          ascending; of each, the oldest first
 //! SectionHead forgetful    slots of sessions that had others before those, ascending
 //! SectionHead recent       only if there are any: the orders that the duplicate check remembers
+//! the sections of work.rs, in version 4
 //! ```
 //!
 //! Version 2 ends with positions, so its order history counts as forgotten. Version 1 has neither
@@ -40,6 +41,7 @@ mod restore;
 mod save;
 #[cfg(test)]
 mod tests;
+mod work;
 
 pub(crate) use restore::restore;
 pub(crate) use save::save;
@@ -57,8 +59,12 @@ use zerocopy::{FromBytes, FromZeros, Immutable, IntoBytes, KnownLayout};
 
 const MAGIC: u32 = u32::from_le_bytes(*b"GVBK");
 
-/// The current format version. Versions 1 and 2 can be read as well; any other is refused.
+/// The format version of a book that has never left work to later records. Versions 1 and 2 can be
+/// read as well.
 const VERSION: u32 = 3;
+
+/// The version of any other book: it has the sections of work.rs too.
+const VERSION_WITH_WORK: u32 = 4;
 
 /// Rows that are read or written at a time.
 const CHUNK_ROWS: usize = 1_024;
@@ -291,6 +297,10 @@ enum Section {
     Firms = 13,
     Owners = 14,
     Recent = 20,
+    MassCancels = 21,
+    Backlogs = 22,
+    Deferrals = 23,
+    Listed = 24,
 }
 
 impl SectionHead {

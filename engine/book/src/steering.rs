@@ -8,6 +8,8 @@
 //! session layer).
 
 use crate::book::{Book, Step, Task};
+use crate::mass::MassCancel;
+use crate::moves::Custody;
 use crate::reports::{Emit, Steered};
 use crate::risk::Limits;
 use crate::symbol::{Bands, BookIndex, Rules, SymbolBook};
@@ -28,7 +30,28 @@ impl Book {
         let (command, request_id) = (CommandKind::DefineSymbol, asked.request_id);
         let result = self.define(asked).err().unwrap_or(SteeringResult::Done);
         emit.steered(Steered { session, command, request_id }, result, 0);
-        self.after_steering(asked.symbol)
+        Step::Done
+    }
+
+    /// Gives a symbol a definition that its orders may not fit. Those orders are cancelled first,
+    /// whatever the budget: no order of the new definition may meet one of the old.
+    pub(crate) fn redefine(
+        &mut self,
+        asked: &DefineSymbol,
+        emit: &mut Emit<'_, impl Outbox>,
+    ) -> Step {
+        let refused = self.checked_rules(asked).err();
+        let book =
+            self.book_of(asked.symbol).filter(|_| refused == Some(SteeringResult::OrdersLive));
+        let Some(book) = book.filter(|it| self.books[it.index()].custody != Custody::Staged) else {
+            return self.define_symbol(SessionSlot::NONE, asked, emit);
+        };
+        self.lift_budget();
+        if self.is_busy(book) {
+            return self.first_then(Task::Work(book), Task::Redefine(*asked));
+        }
+        _ = self.begin_mass_cancel(MassCancel::of_symbol(book));
+        self.first_then(Task::MassCancel(self.work.cancels.len() - 1), Task::Redefine(*asked))
     }
 
     fn define(&mut self, asked: &DefineSymbol) -> Result<(), SteeringResult> {
@@ -83,15 +106,7 @@ impl Book {
             }
         };
         emit.steered(Steered { session, command, request_id }, result, 0);
-        self.after_steering(asked.symbol)
-    }
-
-    /// Ends the record, after checking the symbol's stop orders for triggers if it exists.
-    fn after_steering(&mut self, symbol: SymbolId) -> Step {
-        match self.book_of(symbol) {
-            Some(book) => self.finish_symbol(book),
-            None => Step::Done,
-        }
+        Step::Done
     }
 
     pub(crate) fn set_risk(
@@ -144,7 +159,7 @@ impl Book {
         }
         self.recount();
         if asked.action == KillAction::Suspend {
-            return self.continue_with(Task::MassCancel(self.killed(asked, steered)));
+            return self.begin_kill(asked, session);
         }
         emit.steered(steered, SteeringResult::Done, 0);
         Step::Done

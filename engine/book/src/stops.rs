@@ -3,37 +3,28 @@
 //! Inputs -> outputs: a symbol whose last trade may have moved -> Triggered, and what follows.
 //! Invariants: the last trade price is re-read after each trigger, so a cascade has a fixed order:
 //! buys by the lowest stop price first, then sells by the highest, first in first out.
-//! Limits: bounded by the number of stop orders; pauses when the outbox has no room.
+//! Not here: going on with a cascade, in this record or a later one (backlog.rs).
 
 use crate::book::{Book, Step, Task};
-use crate::orders::{Slot, flag};
+use crate::orders::{Order, Slot, flag};
 use crate::reports::Emit;
 use crate::symbol::{BUY_STOPS, BookIndex, LadderIndex, SELL_STOPS};
 use gavel_contract::Outbox;
 use gavel_types::{CancelReason, Price, TimeInForce};
 
 impl Book {
-    /// Triggers the symbol's next stop order, if one is due.
-    pub(crate) fn elect(&mut self, book: BookIndex, emit: &mut Emit<'_, impl Outbox>) -> Step {
-        while let Some(slot) = self.elected(book) {
-            if !emit.has_room(2) {
-                return self.pause(Task::Elect(book));
-            }
-            self.remove_from_level(slot);
-            let order = self.orders.order_mut(slot);
-            order.flags &= !flag::WAITS;
-            let own_name = order.cl_ord_id;
-            emit.triggered(self.counters.exec(), self.view(slot));
-            match self.objection(slot) {
-                Some(why) => self.cancel_aggressor(slot, why, own_name, emit),
-                None => return self.aggress(slot, emit),
-            }
-        }
-        Step::Done
+    /// Triggers a stop order that is elected.
+    pub(crate) fn trigger(&mut self, slot: Slot, emit: &mut Emit<'_, impl Outbox>) -> Step {
+        let Order { cl_ord_id, book, .. } = self.remove_from_level(slot);
+        self.orders.order_mut(slot).flags &= !flag::WAITS;
+        emit.triggered(self.counters.exec(), self.view(slot));
+        let Some(why) = self.objection(slot) else { return self.aggress(slot, emit) };
+        self.cancel_aggressor(slot, why, cl_ord_id, emit);
+        self.continue_with(Task::Work(book))
     }
 
     /// The first stop order whose stop price the last trade has reached.
-    fn elected(&self, place: BookIndex) -> Option<Slot> {
+    pub(crate) fn elected(&self, place: BookIndex) -> Option<Slot> {
         let book = &self.books[place.index()];
         if book.last == Price::NULL || !self.is_continuous(place) {
             return None;
@@ -47,8 +38,8 @@ impl Book {
         buy.or_else(sale).map(|(slot, _)| slot)
     }
 
-    /// The reason to cancel a triggered order instead of matching it, if there is one.
-    fn objection(&self, slot: Slot) -> Option<CancelReason> {
+    /// The reason to cancel a triggered or deferred order instead of matching it, if there is one.
+    pub(crate) fn objection(&self, slot: Slot) -> Option<CancelReason> {
         let order = self.orders.order(slot);
         let other = self.books[order.book.index()].side(order.side.opposite());
         if order.price == Price::NULL && other.first().is_none() {
@@ -63,6 +54,6 @@ impl Book {
                 return Some(CancelReason::FillOrKill);
             }
         }
-        (order.may_rest() && !self.has_level(order, 0)).then_some(CancelReason::BookFull)
+        (!self.has_place(order, Price::NULL)).then_some(CancelReason::BookFull)
     }
 }

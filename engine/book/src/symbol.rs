@@ -13,6 +13,7 @@ use alloc::vec::Vec;
 use gavel_types::{
     BandAction, DefineSymbol, Price, Qty, Side, StpInstruction, SymbolId, TradingPhase,
 };
+use zerocopy::{Immutable, IntoBytes, TryFromBytes};
 
 /// Largest scale: 10^18 is the largest power of ten in an i64.
 pub(crate) const SCALE_MAX: u8 = 18;
@@ -169,13 +170,13 @@ impl Bands {
 }
 
 /// The index of a symbol's book.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, TryFromBytes, IntoBytes, Immutable)]
 #[repr(transparent)]
 pub(crate) struct BookIndex(pub(crate) u32);
 
 impl BookIndex {
     /// Stands for "no book".
-    const NONE: Self = Self(u32::MAX);
+    pub(crate) const NONE: Self = Self(u32::MAX);
 
     #[inline(always)]
     pub(crate) const fn index(self) -> usize {

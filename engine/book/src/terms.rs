@@ -64,6 +64,16 @@ impl Terms {
         self.is_within_dynamic(ticks) && self.is_within_risk(ticks)
     }
 
+    /// The prices that were fixed when the sweep began.
+    pub(crate) fn prices(&self) -> [u64; 5] {
+        [self.limit, self.low, self.high, self.floor, self.cap]
+    }
+
+    /// These terms with the [`Terms::prices`] of a sweep that goes on.
+    pub(crate) fn with_prices(self, [limit, low, high, floor, cap]: [u64; 5]) -> Self {
+        Self { limit, low, high, floor, cap, ..self }
+    }
+
     /// The opposite side's ladder.
     #[inline]
     pub(crate) fn other(&self) -> LadderIndex {

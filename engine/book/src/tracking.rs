@@ -2,19 +2,23 @@
 //! or a kill switch was ever set.
 //!
 //! Inputs -> outputs: orders that begin, change, trade and end -> each party's counts.
-//! Invariants: between records, an order has RISK_TRACKED exactly if its account or its firm is
-//! tracked.
-//! Limits: `accounts_max`, `positions_max`. A record that tracks new parties, or moves a tracked
-//! firm's accounts, costs one scan of all live orders.
+//! Invariants: unless a recount is under way, an order has RISK_TRACKED exactly if its account or
+//! its firm is tracked. No outcome depends on how far a recount has come.
+//! Limits: `accounts_max`, `positions_max`. Tracking a new party, or moving a tracked firm's
+//! accounts, begins a recount: a scan of all order slots, a step in each Tick. An order of that
+//! party under a limit on live orders or position finishes the scan at once.
 //! Not here: the checks (risk.rs).
 
 use crate::book::Book;
 use crate::orders::{Order, Slot, flag};
 use crate::positions::{Position, PositionIndex};
 use crate::risk::{AccountIndex, Party};
-use crate::symbol::{BookIndex, LadderIndex};
+use crate::symbol::BookIndex;
 use gavel_contract::BustedFill;
 use gavel_types::{Account, FirmId, Qty, RulesVersion, Side, SteeringResult};
+
+/// The slots that a scan reads in the time of one order that is read out of turn.
+const SLOTS_PER_READ: u64 = 8;
 
 impl Book {
     /// The account's index. Starts to track it if necessary; [`Book::recount`] must follow.
@@ -38,7 +42,7 @@ impl Book {
         if self.regime.rules >= RulesVersion::REGISTER {
             self.risk.party_mut(at).since = self.counters.trd_match;
         }
-        self.risk.needs_recount = true;
+        self.risk.mark_stale(at);
         Ok(at)
     }
 
@@ -48,35 +52,71 @@ impl Book {
         let firm = self.risk.firms.firm_mut(firm);
         if !firm.is_tracked {
             (firm.is_tracked, firm.party.since) = (true, self.counters.trd_match);
-            self.risk.needs_recount = true;
+            (firm.party.is_stale, self.risk.needs_recount) = (true, true);
         }
         &mut firm.party
     }
 
-    /// Marks and counts all live orders again, if the tracked parties or their accounts changed.
+    /// Begins to count the live orders of the parties that have become stale, if there are any.
     pub(crate) fn recount(&mut self) {
-        if !core::mem::take(&mut self.risk.needs_recount) {
+        if core::mem::take(&mut self.risk.needs_recount) {
+            self.risk.begin_recount();
+            self.recount_step();
+        }
+    }
+
+    /// Takes a recount that is under way one step further.
+    pub(crate) fn recount_step(&mut self) {
+        self.recount_slots(self.bounds.recount_step);
+    }
+
+    /// Marks and counts the orders of the next slots of a recount.
+    pub(crate) fn recount_slots(&mut self, slots: u64) {
+        if !self.risk.is_recounting() {
             return;
         }
-        self.risk.accounts.iter_mut().for_each(|(_, party)| party.live = 0);
-        self.risk.firms.list.iter_mut().for_each(|firm| firm.party.live = 0);
-        self.risk.positions.forget_open();
-        for slot in self.orders.used_slots() {
-            let node = self.orders.node_mut(slot);
-            if node.is_live() {
-                node.order.flags &= !flag::RISK_TRACKED;
-                if self.risk.parties_of(node.order.account) != [None; 2] {
-                    node.order.flags |= flag::RISK_TRACKED;
-                    self.count_live(slot, 1, (Qty(0), self.orders.open(slot)));
+        let (first, used) = (self.risk.recounted.0, self.orders.used());
+        let end = (u64::from(first) + slots).min(used.into()) as u32;
+        for slot in (first..end).map(Slot) {
+            let node = self.orders.node(slot);
+            let Order { book, side, .. } = node.order;
+            let parties = if node.is_live() { self.mark(slot) } else { [None; 2] };
+            for of in parties.into_iter().flatten() {
+                let (open, party) = (self.orders.open(slot), self.risk.party_mut(of));
+                if party.is_stale {
+                    party.live += 1;
+                    self.risk.positions.opened(of, book, side, Qty(0), open);
                 }
             }
+        }
+        self.note_effort(u64::from(end - first) / SLOTS_PER_READ);
+        self.risk.recounted = Slot(end);
+        if end == used {
+            self.risk.end_recount();
+        }
+    }
+
+    /// Sets RISK_TRACKED of an order as its parties require, and returns those that are tracked.
+    fn mark(&mut self, slot: Slot) -> [Option<AccountIndex>; 2] {
+        let order = self.orders.order_mut(slot);
+        let parties = self.risk.parties_of(order.account);
+        order.flags &= !flag::RISK_TRACKED;
+        order.flags |= if parties == [None; 2] { 0 } else { flag::RISK_TRACKED };
+        parties
+    }
+
+    /// Marks two orders that are about to trade, if a recount may not have reached them yet.
+    #[inline]
+    pub(crate) fn mark_if_recounting(&mut self, traders: [Slot; 2]) {
+        if self.risk.is_recounting() {
+            traders.into_iter().for_each(|slot| _ = self.mark(slot));
         }
     }
 
     /// Adds `by` to the live orders of an order's tracked parties, and updates their open quantity.
     #[inline]
     pub(crate) fn count_live(&mut self, slot: Slot, by: i32, (from, to): (Qty, Qty)) {
-        if self.risk.firms.tracks_any {
+        if self.risk.is_involved {
             return self.count_with_firm(slot, by, (from, to));
         }
         let Order { account, book, side, .. } = *self.orders.order(slot);
@@ -88,7 +128,7 @@ impl Book {
 
     /// Updates the positions of an order's tracked parties when its open quantity changes.
     pub(crate) fn opened(&mut self, slot: Slot, from: Qty, to: Qty) {
-        if self.risk.firms.tracks_any {
+        if self.risk.is_involved {
             return self.count_with_firm(slot, 0, (from, to));
         }
         let order = self.orders.order(slot);
@@ -102,9 +142,11 @@ impl Book {
     fn count_with_firm(&mut self, slot: Slot, by: i32, (from, to): (Qty, Qty)) {
         let Order { account, book, side, .. } = *self.orders.order(slot);
         for of in self.risk.parties_of(account).into_iter().flatten() {
-            let live = &mut self.risk.party_mut(of).live;
-            *live = live.wrapping_add_signed(by);
-            self.risk.positions.opened(of, book, side, from, to);
+            if self.risk.counts(of, slot) {
+                let live = &mut self.risk.party_mut(of).live;
+                *live = live.wrapping_add_signed(by);
+                self.risk.positions.opened(of, book, side, from, to);
+            }
         }
     }
 
@@ -148,11 +190,12 @@ impl Book {
         let mut open = [0; 2];
         let mut add = |slot| {
             let order = self.orders.order(slot);
-            if self.risk.parties_of(order.account).contains(&Some(of)) {
+            if self.risk.parties_of(order.account).contains(&Some(of)) && self.risk.counts(of, slot)
+            {
                 open[usize::from(order.side == Side::Sell)] += self.orders.open(slot).0;
             }
         };
-        LadderIndex::ALL.into_iter().for_each(|ladder| self.for_each_in(book, ladder, &mut add));
+        self.for_each_of(book, &mut add);
         if aggressor != Slot::NIL {
             add(aggressor);
         }
@@ -199,7 +242,7 @@ impl Book {
     /// already updated.
     #[inline]
     pub(crate) fn count_trade(&mut self, slot: Slot, qty: Qty) {
-        if self.risk.firms.tracks_any {
+        if self.risk.is_involved {
             return self.count_trade_with_firm(slot, qty);
         }
         let Order { account, book, side, .. } = *self.orders.order(slot);
@@ -211,7 +254,10 @@ impl Book {
     fn count_trade_with_firm(&mut self, slot: Slot, qty: Qty) {
         let Order { account, book, side, .. } = *self.orders.order(slot);
         for of in self.risk.parties_of(account).into_iter().flatten() {
-            self.risk.positions.traded(of, book, side, qty);
+            match self.risk.counts(of, slot) {
+                true => self.risk.positions.traded(of, book, side, qty),
+                false => self.risk.positions.add_net(of, book, side, qty),
+            }
         }
     }
 
@@ -221,10 +267,8 @@ impl Book {
         let firm =
             self.risk.firms.firm(fill.firm).is_tracked.then(|| AccountIndex::of_firm(fill.firm));
         for of in self.risk.account(fill.account).into_iter().chain(firm) {
-            let position = self.risk.positions.find(of, book);
-            if let Some(position) = position.filter(|_| fill.trade.0 > self.risk.party(of).since) {
-                let bought = if fill.side == Side::Buy { 1 } else { -1 } * i128::from(fill.qty.0);
-                self.risk.positions.set_net(position, self.risk.positions.net(position) - bought);
+            if fill.trade.0 > self.risk.party(of).since {
+                self.risk.positions.add_net(of, book, fill.side.opposite(), fill.qty);
             }
         }
     }

@@ -29,6 +29,7 @@ impl Book {
                 pages += ladder.verify(&self.pages);
                 orders += self.verify_ladder(place, which);
             }
+            orders += self.verify_backlog(place);
             assert_eq!(orders - resting, book.live as usize, "a symbol's orders are counted");
             assert!(!self.is_crossed(place), "a book is not crossed");
             self.verify_sums(place);
@@ -63,6 +64,30 @@ impl Book {
         }
         let counted = (book.all_or_none, book.icebergs);
         assert_eq!((all_or_none, icebergs), counted, "orders of a kind are counted");
+    }
+
+    /// Checks a symbol's backlog, and returns the number of its deferred orders.
+    fn verify_backlog(&self, place: BookIndex) -> usize {
+        let (backlog, mut before) = (self.backlog(place), Slot::NIL);
+        for slot in self.deferred(place) {
+            let node = self.orders.node(slot);
+            assert!(node.is_deferred() && node.prev == before, "a backlog's links are sound");
+            assert_eq!(
+                (node.order.book, self.orders.hidden(slot)),
+                (place, Qty(0)),
+                "it waits whole"
+            );
+            self.verify_order(slot);
+            before = slot;
+        }
+        assert_eq!(backlog.tail, before, "the tail is the last deferred order");
+        assert!(!self.has_forgotten_work(place), "no work is forgotten");
+        assert_eq!(
+            backlog.is_listed,
+            self.work.listed.contains(&place),
+            "a listed symbol knows it"
+        );
+        self.deferred(place).count()
     }
 
     /// Checks a ladder and returns the number of orders in it.
@@ -147,6 +172,7 @@ impl Book {
     fn verify_accounts(&self) {
         let is_of = |slot: Slot, of| {
             self.risk.parties_of(self.orders.order(slot).account).contains(&Some(of))
+                && self.risk.counts(of, slot)
         };
         let accounts = (0..self.risk.accounts.len() as u32).map(AccountIndex);
         let firms = (1..self.risk.firms.list.len() as u32).map(FirmId).map(AccountIndex::of_firm);
@@ -158,7 +184,7 @@ impl Book {
                 "a party's orders are counted"
             );
         }
-        for slot in self.orders.live_slots() {
+        for slot in self.orders.live_slots().filter(|slot| *slot < self.risk.recounted) {
             let order = self.orders.order(slot);
             let is_known = self.risk.parties_of(order.account) != [None; 2];
             assert_eq!(

@@ -12,7 +12,7 @@ mod steering;
 
 use flow::Flow;
 use gavel_book::Book;
-use gavel_contract::{EVENTS_PER_REPORT, Machine, OrderMachine, Outbox, StepResult};
+use gavel_contract::{BookPlan, EVENTS_PER_REPORT, Machine, OrderMachine, Outbox, StepResult};
 use gavel_types::Random;
 use gavel_types::limits::BURST;
 use gavel_types::{CancelReason, Event, Index, LogRecord, Report, SessionSlot, Stamp, Term};
@@ -58,7 +58,8 @@ fn allocations(what: impl FnOnce()) -> u64 {
 
 fn run<const EVENTS: bool>(seed: u64) -> u64 {
     let mut random = Random::new(seed);
-    let plan = flow::plan(&mut random);
+    let step_reports = random.pick(&[4, 32, BookPlan::STEP_REPORTS]);
+    let plan = BookPlan { step_reports, ..flow::plan(&mut random) };
     let mut flow = Flow::new(seed, &plan);
     let mut book = Book::new(&plan);
     book.look_ahead_always();

@@ -12,8 +12,9 @@ use gavel_contract::{
 use gavel_types::Random;
 use gavel_types::limits::BURST;
 use gavel_types::{
-    Body, CancelReason, ClOrdId, Event, EventKind, ExecTrade, Index, LogRecord, Nanos, OrderId,
-    Price, Qty, Report, ReportBody, SessionSlot, Stamp, Term, exec_inst,
+    Body, CancelReason, ClOrdId, Command, Event, EventKind, ExecTrade, Index, LogRecord, Nanos,
+    OrderId, Price, Qty, Regime, Report, ReportBody, RulesVersion, SessionSlot, Stamp, Term,
+    exec_inst,
 };
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -78,7 +79,12 @@ impl StateSource for Bytes {
 /// If the books disagree, with each other or with themselves.
 pub(crate) fn run(seed: u64, commands: u64, met: &mut Met) {
     let mut random = Random::new(seed);
-    let plan = plan(&mut random);
+    // Small steps make small books leave work to later records.
+    let step_reports = random.pick(&[2, 4, 8, 32, BookPlan::STEP_REPORTS]);
+    let plan = BookPlan { step_reports, ..plan(&mut random) };
+    let ticks_one_in = random.pick(&[1, 2, 8]);
+    // One seed in four begins under the rules of the last release.
+    let upgrade_at = if random.one_in(4) { random.below(2 * commands) } else { 0 };
     let mut flow = Flow::new(seed, &plan);
     let mut pair = Pair {
         seed,
@@ -88,12 +94,22 @@ pub(crate) fn run(seed: u64, commands: u64, met: &mut Met) {
         shadow: Shadow::default(),
         ids: BTreeMap::new(),
         whole: BTreeSet::new(),
+        rules: RulesVersion::REGISTER,
+        was_calm: true,
     };
+    pair.govern();
     let tight = random.one_in(2);
     // Verify after every command, or less often to get through more commands.
     let every = if random.one_in(3) { 64 } else { 1 };
     for n in 1..=commands {
-        let (command, time) = flow.next();
+        if n == upgrade_at + 1 {
+            pair.rules = RulesVersion::CURRENT;
+            pair.govern();
+        }
+        let (command, time) = match pair.fast.due() == Nanos(0) && random.one_in(ticks_one_in) {
+            true => (Command::tick(), Nanos(flow.now)),
+            false => flow.next(),
+        };
         let stamp = Stamp { index: Index(n), term: Term(1), time };
         let record = LogRecord { stamp, command };
         let room = if tight { 2 + random.below(5) as usize } else { 1 << 20 };
@@ -108,6 +124,7 @@ pub(crate) fn run(seed: u64, commands: u64, met: &mut Met) {
         } else {
             pair.apply(&record, room, met)
         };
+        met.unfinished += u64::from(pair.naive.due() == Nanos(0));
         met.answered(&record, &reports);
         for report in &reports {
             flow.saw(report);
@@ -118,7 +135,7 @@ pub(crate) fn run(seed: u64, commands: u64, met: &mut Met) {
         if random.one_in(500) {
             pair.give_slot_away(SessionSlot(random.below(4) as u32));
         }
-        if random.one_in(3_000) {
+        if random.one_in(if pair.fast.due() == Nanos(0) { 100 } else { 3_000 }) {
             pair.restore();
             met.restores += 1;
         }
@@ -136,9 +153,17 @@ struct Pair {
     ids: BTreeMap<(SessionSlot, ClOrdId), OrderId>,
     /// All-or-none orders, which do not take part in auctions.
     whole: BTreeSet<OrderId>,
+    rules: RulesVersion,
+    /// True if the last record has left no work.
+    was_calm: bool,
 }
 
 impl Pair {
+    fn govern(&mut self) {
+        let regime = Regime { rules: self.rules, ..Regime::default() };
+        self.fast.govern(&regime).and(self.naive.govern(&regime)).expect("the limits stay");
+    }
+
     fn apply(&mut self, record: &LogRecord, room: usize, met: &mut Met) -> Vec<Report> {
         let mut fast = Room::default();
         fast.promise(BURST.max(room));
@@ -232,7 +257,11 @@ impl Pair {
                 naive.reports.get(same)
             );
         }
-        fast.reports.iter().for_each(|report| self.shadow.check_phase(report));
+        // A request is judged by the phase that was asked for, which the events may not have yet.
+        if self.was_calm {
+            fast.reports.iter().for_each(|report| self.shadow.check_phase(report));
+        }
+        self.was_calm = self.naive.due() != Nanos(0);
         fast.events.iter().for_each(|event| self.shadow.take(event));
         assert_eq!(matches_told(&fast.events), matches_reported(&fast.reports), "{what}");
         fast.reports
@@ -243,10 +272,16 @@ impl Pair {
         self.naive.verify();
         let key = |session: SessionSlot| u64::from(session.0) + 100;
         assert_eq!(self.fast.digest(&key), self.naive.digest(&key), "{record:?}");
-        assert_eq!(self.fast.due(), self.naive.due(), "{record:?}");
+        let due = if self.fast.is_recounting() { Nanos(0) } else { self.naive.due() };
+        assert_eq!(self.fast.due(), due, "{record:?}");
         for session in (0..self.plan.sessions_max).map(SessionSlot) {
             let live = self.naive.live_orders(session);
             assert_eq!(self.fast.live_orders(session), live, "{record:?}");
+            assert_eq!(
+                self.fast.owes_answer(session),
+                self.naive.owes_answer(session),
+                "{record:?}"
+            );
         }
         let before = Nanos(record.stamp.time.0.saturating_sub(record.stamp.time.0 / 4));
         assert_eq!(self.fast.day_orders(before), self.naive.day_orders(before), "{record:?}");
@@ -264,7 +299,7 @@ impl Pair {
     fn check_events(&self, record: &LogRecord) {
         let (mut live, mut collected) = (Vec::new(), Vec::new());
         self.fast.for_each_live(|order: &LiveOrder| {
-            if order.stop_px != Price::NULL {
+            if order.stop_px != Price::NULL || order.is_deferred {
                 return;
             }
             let LiveOrder { symbol, side, price, .. } = *order;
@@ -282,25 +317,26 @@ impl Pair {
         });
         live.sort_by_key(|(symbol, side, price, _)| (*symbol, *side, *price));
         assert_eq!(self.shadow.orders(), live, "{record:?}");
-        self.shadow.check_indicative(&self.fast, &collected);
+        if self.was_calm {
+            self.shadow.check_indicative(&self.fast, &collected);
+        }
     }
 
     /// Saves both books, and continues with restored copies.
     fn restore(&mut self) {
         let mut bytes = Bytes(Vec::new(), 0);
         self.fast.save(&mut bytes);
-        let mut fast = fast_book(&self.plan, self.seed);
-        fast.restore(&mut bytes).expect("a state that was saved is restored");
+        let mut naive_bytes = Bytes(Vec::new(), 0);
+        self.naive.save(&mut naive_bytes);
+        (self.fast, self.naive) =
+            (fast_book(&self.plan, self.seed), ReferenceBook::new(&self.plan));
+        self.govern();
+        self.fast.restore(&mut bytes).expect("a state that was saved is restored");
         assert_eq!(bytes.1, bytes.0.len(), "all of it is read");
         let mut again = Bytes(Vec::new(), 0);
-        fast.save(&mut again);
+        self.fast.save(&mut again);
         assert!(again.0 == bytes.0, "a state that was restored is saved as it was");
-        self.fast = fast;
-        let mut bytes = Bytes(Vec::new(), 0);
-        self.naive.save(&mut bytes);
-        let mut naive = ReferenceBook::new(&self.plan);
-        naive.restore(&mut bytes).expect("a state that was saved is restored");
-        self.naive = naive;
+        self.naive.restore(&mut naive_bytes).expect("a state that was saved is restored");
     }
 }
 

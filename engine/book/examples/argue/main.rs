@@ -47,8 +47,9 @@ fn main() {
     }
     eprintln!();
     println!(
-        "{seeds} seeds from {from}: {} commands, {} pauses, {} restores, no disagreement",
-        met.commands, met.pauses, met.restores
+        "{seeds} seeds from {from}: {} commands, {} pauses, {} with work left, {} restores, \
+         no disagreement",
+        met.commands, met.pauses, met.unfinished, met.restores
     );
     let named = met.named();
     for (outcome, count) in &named {

@@ -10,6 +10,8 @@ use std::collections::BTreeMap;
 pub(crate) struct Met {
     pub(crate) commands: u64,
     pub(crate) pauses: u64,
+    /// The records after which work was left for later ones.
+    pub(crate) unfinished: u64,
     pub(crate) restores: u64,
     /// The number of new order requests.
     pub(crate) asked: u64,

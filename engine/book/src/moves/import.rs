@@ -22,7 +22,7 @@ impl Book {
         let rules = Rules::new(&asked, 1).ok_or(No::Damaged)?;
         require(rules.goes_with(limits.orders_max), No::NoRoom("qty_max times book.orders_max"))?;
         if let Some(place) = self.book_of(row.symbol) {
-            require(self.books[place.index()].live == 0, No::OrdersLive)?;
+            require(self.is_idle(place), No::OrdersLive)?;
             self.books[place.index()].rules = rules;
         } else {
             require(

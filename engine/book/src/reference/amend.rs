@@ -2,6 +2,7 @@
 //!
 //! Source: RULES.md, "Operators" and "Firms".
 
+use super::mass::MassCancel;
 use super::risk::{Limits, Party};
 use super::symbols::Terms;
 use super::{ReferenceBook, ensure};
@@ -10,8 +11,9 @@ use crate::recent::Sender;
 use gavel_contract::{Additions, Amendment, BustedFill};
 use gavel_types::limits::{ACCOUNT_SWITCHES_MAX, FIRMS_MAX, firm_accounts_max};
 use gavel_types::{
-    Account, FirmId, Kill, KillAction, KillScope, OperatorAction as Action, OperatorCommand, Price,
-    Qty, RiskScope, SessionSlot, SetRisk, Side, SteeringResult as No, StpInstruction, SymbolId,
+    Account, CancelReason, DefineSymbol, FirmId, Kill, KillAction, KillScope,
+    OperatorAction as Action, OperatorCommand, Price, Qty, RiskScope, SessionSlot, SetRisk, Side,
+    SteeringResult as No, StpInstruction, SymbolId,
 };
 
 impl ReferenceBook {
@@ -102,12 +104,9 @@ impl ReferenceBook {
             return;
         }
         match *amendment {
-            Amendment::Define { definition, .. } => _ = self.try_define(&definition),
+            Amendment::Define { definition, cancels } => self.redefine(&definition, cancels),
             Amendment::Bands(asked) => _ = self.try_bands(&asked),
-            Amendment::Phase(asked) => {
-                self.set_phase((SessionSlot::NONE, false), &asked);
-                self.elect_stops(asked.symbol);
-            }
+            Amendment::Phase(asked) => self.set_phase((SessionSlot::NONE, false), &asked),
             Amendment::Control(command) => self.operate(&command),
             Amendment::FirmControl(command) => self.control_firm(&command),
             Amendment::Firm(firm, StpInstruction::Default) => _ = self.preventions.remove(&firm),
@@ -119,6 +118,23 @@ impl ReferenceBook {
             Amendment::Unwind(fill) => self.unwind(&fill),
             Amendment::End => {}
         }
+    }
+
+    /// "A definition may say that it cancels the symbol's orders first if they cannot stay. That,
+    /// and the symbol's backlog before it, has no budget."
+    fn redefine(&mut self, definition: &DefineSymbol, cancels: bool) {
+        let (symbol, terms) = (definition.symbol, Terms::asked(definition));
+        if cancels && !self.keeps_orders(symbol, &terms) {
+            self.work.stop = None;
+            self.work_on(symbol);
+        }
+        if cancels && !self.keeps_orders(symbol, &terms) {
+            self.begin_mass_cancel(MassCancel {
+                symbol: Some(symbol),
+                ..MassCancel::of_all(CancelReason::Killed)
+            });
+        }
+        _ = self.try_define(definition);
     }
 
     /// Applies a command of the admin API. A refused one does nothing.
@@ -138,11 +154,16 @@ impl ReferenceBook {
                 self.sessions.entry(SessionSlot(target)).or_insert(Party::new(now)).stopped =
                     action == Action::Stop;
             }
-            (Action::Kill, _) if self.try_kill(&kill).is_ok() => _ = self.cancel_in_scope(&kill),
+            (Action::Kill, _) if self.try_kill(&kill).is_ok() => {
+                self.cancel_in_scope(&kill, SessionSlot::NONE)
+            }
             (Action::Release, _) => {
                 _ = self.try_kill(&Kill { action: KillAction::Reinstate, ..kill })
             }
-            (Action::MassCancel, _) => _ = self.cancel_in_scope(&kill),
+            (Action::MassCancel, KillScope::Session) if target >= self.plan.sessions_max => {}
+            (Action::MassCancel, KillScope::Symbol)
+                if !self.symbols.contains_key(&SymbolId(target)) => {}
+            (Action::MassCancel, _) => self.cancel_in_scope(&kill, SessionSlot::NONE),
             (Action::SetLimits, KillScope::Account) => {
                 _ = self.try_risk(&risk_of(command, RiskScope::Account))
             }
@@ -176,8 +197,10 @@ impl ReferenceBook {
             self.forget_recent(Sender::Firm(firm));
         }
         if matches!(command.action, Action::Kill | Action::MassCancel) {
-            let owners = self.owners.clone();
-            self.cancel_killed(|order| owners.get(&order.account) == Some(&firm));
+            self.begin_mass_cancel(MassCancel {
+                firm: Some(firm),
+                ..MassCancel::of_all(CancelReason::Killed)
+            });
         }
     }
 

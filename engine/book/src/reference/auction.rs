@@ -11,17 +11,16 @@ use core::cmp::Reverse;
 use gavel_types::{Price, Side, SymbolId};
 
 impl ReferenceBook {
-    pub(super) fn uncross(&mut self, symbol: SymbolId) {
-        if let Some(price) = self.uncross_price(symbol) {
-            while let Some((bid, ask)) = self.first_pair(symbol, price) {
-                self.match_pair(bid, ask, price);
-            }
-            self.symbol_mut(symbol).last = Some(price);
-        }
+    /// Makes the next trade at the auction's price; false if none is left.
+    pub(super) fn uncross(&mut self, symbol: SymbolId, price: Price) -> bool {
+        let Some((bid, ask)) = self.first_pair(symbol, price) else { return false };
+        self.match_pair(bid, ask, price);
+        self.symbol_mut(symbol).last = Some(price);
+        true
     }
 
     /// The auction price, which maximises the volume; `None` if nothing would trade.
-    fn uncross_price(&self, symbol: SymbolId) -> Option<Price> {
+    pub(super) fn uncross_price(&self, symbol: SymbolId) -> Option<Price> {
         let known = self.symbol(symbol);
         let anchor = known.reference.or(known.last);
         let orders: Vec<&Order> = self.live.iter().filter(|o| takes_part(o, symbol)).collect();
@@ -99,5 +98,5 @@ fn nearest(prices: impl Iterator<Item = Price>, anchor: Option<Price>) -> Option
 
 /// True if the order takes part in the symbol's auction: all-or-none and stop orders do not.
 fn takes_part(order: &Order, symbol: SymbolId) -> bool {
-    order.symbol == symbol && !order.is_stop() && !order.is_all_or_none()
+    order.symbol == symbol && order.rests() && !order.is_all_or_none()
 }

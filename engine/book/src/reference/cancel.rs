@@ -59,10 +59,11 @@ impl ReferenceBook {
             let order = self.live.remove(at);
             return self.canceled(&order, CancelReason::Requested, asked.cl_ord_id);
         }
+        let is_busy = self.is_busy(asked.symbol);
         self.live[at].shrink(by);
         let order = self.live[at].clone();
         self.replaced(&order, order.cl_ord_id);
-        if order.is_all_or_none() && self.symbol(order.symbol).is_continuous() {
+        if order.is_all_or_none() && self.symbol(order.symbol).is_continuous() && !is_busy {
             self.try_again(&[order.id]);
         }
     }
@@ -76,6 +77,10 @@ impl ReferenceBook {
         let order = self.live[at].clone();
         if order.symbol != request.symbol || order.side != request.side {
             self.refuse_order(request, &order, No::Mismatch);
+            return None;
+        }
+        if self.is_in_uncross(&order) {
+            self.refuse_order(request, &order, No::ExchangeClosed);
             return None;
         }
         Some(at)

@@ -37,7 +37,7 @@ impl ReferenceBook {
             return refuse(BusinessRejectReason::ValueIncorrect, 264);
         }
         let mut sums = [BTreeMap::new(), BTreeMap::new()];
-        let is_shown = |order: &&Order| order.symbol == asked.symbol && !order.is_stop();
+        let is_shown = |order: &&Order| order.symbol == asked.symbol && order.rests();
         for order in self.live.iter().filter(is_shown) {
             let side = usize::from(order.side == Side::Sell);
             *sums[side].entry(order.price).or_insert(0) += order.displayed;

@@ -25,16 +25,17 @@ impl ReferenceBook {
         order.id = OrderId(generation << 32 | u64::from(slot));
         self.entries += 1;
         self.accepted(&order);
-        if order.is_stop() {
-            self.live.push(order);
-        } else {
-            self.go_in(order);
+        match self.is_busy(order.symbol) {
+            true => self.defer(order.clone(), order.is_passive()),
+            false => self.go_in(order),
         }
     }
 
-    /// Rests the order in a call phase; otherwise matches it as an aggressor.
+    /// A stop order waits; any other rests in a call phase, and else matches as an aggressor.
     pub(super) fn go_in(&mut self, order: Order) {
-        if self.symbol(order.symbol).phase.is_collecting() {
+        if order.is_stop() {
+            self.live.push(order);
+        } else if self.symbol(order.symbol).phase.is_collecting() {
             self.rest(order);
         } else {
             self.aggress(order);
@@ -51,7 +52,8 @@ impl ReferenceBook {
         ensure(symbol.is_legal_if_any(order.stop_px), No::InvalidPriceIncrement)?;
         ensure(!self.is_name_taken(order), No::DuplicateOrder)?;
         let may_be_collected = (order.may_rest() || order.is_stop()) && order.exec_inst == 0;
-        ensure(symbol.takes(may_be_collected), No::ExchangeClosed)?;
+        let coming = Symbol { phase: self.coming_phase(order.symbol), ..symbol };
+        ensure(coming.takes(may_be_collected), No::ExchangeClosed)?;
         if !symbol.is_within_static_band(order.price) {
             ensure(!self.is_blocked_before_band(order), No::Killed)?;
             let would_pass =
@@ -72,7 +74,10 @@ impl ReferenceBook {
 
     /// True if the order has room for its level, and among the symbol's all-or-none orders.
     pub(super) fn has_place(&self, order: &Order) -> bool {
-        let others = self.live.iter().filter(|o| o.symbol == order.symbol && o.is_all_or_none());
+        let others = self
+            .live
+            .iter()
+            .filter(|o| o.symbol == order.symbol && o.rests() && o.is_all_or_none());
         Ladder::wanted_by(order).is_none_or(|(ladder, price)| {
             (!order.is_all_or_none() || others.count() < self.bound(256))
                 && self.has_room(ladder, price, None)
@@ -119,16 +124,18 @@ impl ReferenceBook {
     /// Check 13: there is enough liquidity for a market, fill-or-kill, MinQty or budget order.
     fn check_reach(&self, order: &Order) -> Result<(), No> {
         let is_market = order.ord_type == OrdType::Market;
-        if is_market && order.budget == 0 {
+        let is_busy = self.is_busy(order.symbol);
+        if is_market && order.budget == 0 && !is_busy {
             let other_side = self.best(order.symbol, order.side.opposite());
             ensure(other_side.is_some(), No::NoLiquidity)?;
         }
         if order.time_in_force != TimeInForce::Fok && order.min_qty == 0 {
             return Ok(());
         }
+        let reach = |needed| self.reach(order, needed).filter(|_| !is_busy);
         let cost = match order.time_in_force {
-            TimeInForce::Fok => self.reach(order, order.qty).ok_or(No::FillOrKill)?,
-            _ => self.reach(order, order.min_qty).ok_or(No::MinQty)?,
+            TimeInForce::Fok => reach(order.qty).ok_or(No::FillOrKill)?,
+            _ => reach(order.min_qty).ok_or(No::MinQty)?,
         };
         if order.budget == 0 {
             return Ok(());

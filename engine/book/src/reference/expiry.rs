@@ -1,21 +1,43 @@
 //! Expires orders at their ExpireTime.
 //!
-//! Source: RULES.md, "Records" and "Phases".
+//! Source: RULES.md, "Records".
 
 use super::ReferenceBook;
 use super::order::Order;
-use alloc::vec::Vec;
-use gavel_types::{CancelReason, Nanos, Side, SymbolId, TimeInForce};
+use gavel_types::{CancelReason, Nanos, OrderId, SymbolId};
 
 impl ReferenceBook {
-    /// Expires the orders that are due, by ExpireTime and then in entry order.
-    pub(super) fn expire(&mut self) {
-        let is_due = |o: &&Order| self.expiry(o).is_some_and(|time| time <= self.now);
-        let mut due: Vec<Order> = self.live.iter().filter(is_due).cloned().collect();
-        due.sort_by_key(|o| (o.expire_time, o.entered));
-        for order in &due {
-            self.end_expired(order);
+    /// Moves the book's time on, and expires what that makes due, unless Ticks are at it already.
+    pub(super) fn pass_time(&mut self) {
+        let was_overdue = self.is_overdue();
+        self.now = self.stamp.time;
+        self.begin_call();
+        if !was_overdue {
+            self.expire();
         }
+    }
+
+    /// Expires the orders that are due, while the budget lasts.
+    pub(super) fn expire(&mut self) {
+        while let Some((id, symbol)) = self.first_due(None).map(|order| (order.id, order.symbol)) {
+            match self.is_uncrossing(symbol) {
+                _ if !self.has_budget() => return,
+                true => self.leave(symbol),
+                false => self.end_expired(id),
+            }
+        }
+    }
+
+    /// The first order that is due, of one symbol or all: "by ExpireTime and then in entry order".
+    pub(super) fn first_due(&self, symbol: Option<SymbolId>) -> Option<&Order> {
+        let is_due = |o: &&Order| self.expiry(o).is_some_and(|time| time <= self.now);
+        let due =
+            self.live.iter().filter(is_due).filter(|o| symbol.is_none_or(|it| it == o.symbol));
+        due.min_by_key(|o| (o.expire_time, o.entered))
+    }
+
+    pub(super) fn is_overdue(&self) -> bool {
+        self.first_due(None).is_some()
     }
 
     /// The earliest ExpireTime, `u64::MAX` if there is none.
@@ -23,25 +45,8 @@ impl ReferenceBook {
         self.live.iter().filter_map(|o| self.expiry(o)).min().unwrap_or(Nanos(u64::MAX))
     }
 
-    /// Expires a symbol's Day orders and returns their number. "Bids best first, asks best first,
-    /// each level first in first out, then stops of buys, then of sells, in the order of election."
-    pub(super) fn expire_day(&mut self, symbol: SymbolId) -> u64 {
-        let ladders = [
-            self.resting(symbol, Side::Buy),
-            self.resting(symbol, Side::Sell),
-            self.waiting(symbol, Side::Buy),
-            self.waiting(symbol, Side::Sell),
-        ];
-        let orders = ladders.iter().flatten().map(|&at| self.live[at].clone());
-        let ended: Vec<Order> = orders.filter(|o| o.time_in_force == TimeInForce::Day).collect();
-        for order in &ended {
-            self.end_expired(order);
-        }
-        ended.len() as u64
-    }
-
-    fn end_expired(&mut self, order: &Order) {
-        self.live.retain(|o| o.id != order.id);
-        self.canceled(order, CancelReason::Expired, order.cl_ord_id);
+    pub(super) fn end_expired(&mut self, id: OrderId) {
+        let order = self.live.remove(self.place(id));
+        self.canceled(&order, CancelReason::Expired, order.cl_ord_id);
     }
 }

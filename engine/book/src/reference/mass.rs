@@ -1,70 +1,212 @@
 //! Mass cancels and order status, naively.
 //!
 //! Inputs -> outputs: those of the fast book's mass.rs and status.rs.
-//! Limits: a mass cancel finishes in one step; only its reports wait for outbox space.
+//! Source: RULES.md, "Queries and mass cancels" and "Steps".
 
 use super::ReferenceBook;
 use super::order::Order;
 use super::past::{Meant, Past};
 use super::reports::state;
+use super::steps::REPORT;
 use crate::ORDER_STATUS_REQUEST_TEMPLATE;
-use alloc::vec::Vec;
+use alloc::collections::BTreeSet;
 use gavel_types::{
-    BusinessReject, BusinessRejectReason, CancelReason, ClOrdId, ExecStatus, MassAction,
-    MassActionRejectReason, MassActionReport, MassActionResponse, MassActionScope, OrdStatus,
-    OrderId, OrderRejectReason, OrderState, OrderStatusQuery, Price, Qty, Report, RulesVersion,
-    SeqNo, SessionSlot, SymbolId,
+    Account, BusinessReject, BusinessRejectReason, CancelReason, ClOrdId, CommandKind, ExecStatus,
+    FirmId, MassAction, MassActionRejectReason, MassActionReport, MassActionResponse,
+    MassActionScope, MassActionType, OrdStatus, OrderId, OrderRejectReason, OrderState,
+    OrderStatusQuery, Price, Qty, Report, RulesVersion, SeqNo, SessionSlot, SteeringResult,
+    SymbolId,
 };
 
-impl ReferenceBook {
-    /// Cancels the orders of a session that `is_meant` picks, oldest first; returns how many.
-    /// If `request` is `None`, each report carries the order's own ClOrdID as that of the request.
-    pub(super) fn cancel_all(
-        &mut self,
-        session: SessionSlot,
-        why: CancelReason,
-        request: Option<ClOrdId>,
-        is_meant: impl Fn(&Order) -> bool,
-    ) -> u32 {
-        let is_meant = |o: &Order| o.session == session && is_meant(o);
-        let mut meant: Vec<Order> = self.live.iter().filter(|o| is_meant(o)).cloned().collect();
-        meant.retain(|o| self.symbol_mut(o.symbol).custody.admit_cancel());
-        meant.sort_by_key(|o| o.entered);
-        for order in &meant {
-            self.live.retain(|o| o.id != order.id);
-            self.canceled(order, why, request.unwrap_or(order.cl_ord_id));
+/// A session, and the entry number of its order that was looked at last.
+pub(super) type Walk = (u32, u64);
+
+/// A mass cancel that is under way. A part of its scope that is `None` takes in all.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct MassCancel {
+    pub(super) session: Option<SessionSlot>,
+    pub(super) symbol: Option<SymbolId>,
+    pub(super) account: Option<Account>,
+    pub(super) firm: Option<FirmId>,
+    /// A side's code, or 0.
+    pub(super) side: u8,
+    pub(super) why: CancelReason,
+    pub(super) serial: u64,
+    pub(super) request_id: u64,
+    pub(super) answer_to: SessionSlot,
+    pub(super) affected: u32,
+    pub(super) walk: Walk,
+}
+
+impl MassCancel {
+    pub(super) const fn of_all(why: CancelReason) -> Self {
+        Self {
+            session: None,
+            symbol: None,
+            account: None,
+            firm: None,
+            side: 0,
+            why,
+            serial: 0,
+            request_id: 0,
+            answer_to: SessionSlot::NONE,
+            affected: 0,
+            walk: (0, 0),
         }
-        meant.len() as u32
     }
 
+    fn start(&self) -> Walk {
+        (self.session.map_or(0, |session| session.0), 0)
+    }
+}
+
+impl ReferenceBook {
     pub(super) fn mass_action(&mut self, session: SessionSlot, asked: &MassAction) {
-        let is_one_symbol = asked.scope == MassActionScope::Security;
-        let mut body = MassActionReport {
-            cl_ord_id: asked.cl_ord_id,
-            report_id: self.mass_reports + 1,
-            symbol: if is_one_symbol { asked.symbol } else { SymbolId(0) },
-            account: asked.account,
-            total_affected: 0,
-            action: asked.action,
-            scope: asked.scope,
-            response: MassActionResponse::Completed,
-            reject_reason: MassActionRejectReason::None,
+        let mass = MassCancel {
+            session: Some(session),
+            symbol: (asked.scope == MassActionScope::Security).then_some(asked.symbol),
+            account: Some(asked.account).filter(|account| account.0 != 0),
             side: asked.side,
+            request_id: asked.cl_ord_id.0,
+            answer_to: session,
+            ..MassCancel::of_all(CancelReason::MassAction)
+        };
+        match mass.symbol.is_none_or(|symbol| self.symbols.contains_key(&symbol)) {
+            true => self.begin_mass_cancel(mass),
+            false => self.answer_mass_action(&mass, MassActionRejectReason::UnknownSecurity),
+        }
+    }
+
+    fn answer_mass_action(&mut self, mass: &MassCancel, reject_reason: MassActionRejectReason) {
+        self.mass_reports += 1;
+        let is_done = reject_reason == MassActionRejectReason::None;
+        let body = MassActionReport {
+            cl_ord_id: ClOrdId(mass.request_id),
+            report_id: self.mass_reports,
+            symbol: mass.symbol.unwrap_or(SymbolId(0)),
+            account: mass.account.unwrap_or(Account(0)),
+            total_affected: mass.affected,
+            action: MassActionType::CancelOrders,
+            scope: mass.symbol.map_or(MassActionScope::AllOrders, |_| MassActionScope::Security),
+            response: if is_done {
+                MassActionResponse::Completed
+            } else {
+                MassActionResponse::Rejected
+            },
+            reject_reason,
+            side: mass.side,
             reserved: [0; 7],
         };
-        if is_one_symbol && !self.symbols.contains_key(&asked.symbol) {
-            body.response = MassActionResponse::Rejected;
-            body.reject_reason = MassActionRejectReason::UnknownSecurity;
-        } else {
-            let why = CancelReason::MassAction;
-            body.total_affected = self.cancel_all(session, why, Some(asked.cl_ord_id), |order| {
-                (!is_one_symbol || order.symbol == asked.symbol)
-                    && (asked.side == 0 || order.side.code() == asked.side)
-                    && (asked.account.0 == 0 || order.account == asked.account)
-            });
+        self.pending.push_back(Report::mass_action(self.stamp, mass.answer_to, &body));
+    }
+
+    pub(super) fn begin_mass_cancel(&mut self, mass: MassCancel) {
+        let serial = self.next_serial();
+        if self.work.cancels.len() == 4_096 {
+            self.work.stop = None;
         }
-        self.mass_reports += 1;
-        self.pending.push_back(Report::mass_action(self.stamp, session, &body));
+        self.work.cancels.push(MassCancel { serial, walk: mass.start(), ..mass });
+        self.mass_cancel(serial);
+    }
+
+    /// Goes on with the mass cancel of this number, while the budget lasts.
+    pub(super) fn mass_cancel(&mut self, serial: u64) {
+        let at =
+            self.work.cancels.iter().position(|it| it.serial == serial).expect("it is under way");
+        while self.has_budget() {
+            let mass = self.work.cancels[at];
+            let Some(order) = self.next_in_walk(&mass, mass.symbol, mass.walk) else {
+                self.work.cancels.remove(at);
+                self.work.looks += REPORT;
+                if mass.why == CancelReason::MassAction && mass.answer_to != SessionSlot::NONE {
+                    return self.answer_mass_action(&mass, MassActionRejectReason::None);
+                }
+                let outcome = (SteeringResult::Done, mass.affected.into());
+                return self.steered(mass.answer_to, mass.request_id, CommandKind::Kill, outcome);
+            };
+            let is_held_up = self.is_uncrossing(order.symbol) && self.condemns(&mass, &order);
+            self.work.cancels[at].walk = (order.session.0, order.entered - u64::from(is_held_up));
+            match is_held_up {
+                true => self.leave(order.symbol),
+                false => self.cancel_if_condemned(at, &order),
+            }
+        }
+    }
+
+    /// Looks at one order of a symbol, for the oldest mass cancel that it is not clean of.
+    pub(super) fn clean(&mut self, symbol: SymbolId) {
+        let backlog = self.backlog(symbol);
+        let newer = || self.work.cancels.iter().filter(|it| it.serial > backlog.cleaned);
+        let passed = newer().take_while(|it| it.symbol.is_some_and(|it| it != symbol)).count();
+        let mass = newer().nth(passed).copied();
+        self.work.looks += passed as u64 / 16;
+        let Some(mass) = mass else {
+            self.work.looks += 1;
+            return self.backlog_mut(symbol).cleaned = self.work.serial;
+        };
+        let walk =
+            if backlog.cleaning.0 == mass.serial { backlog.cleaning.1 } else { mass.start() };
+        let Some(order) = self.next_in_walk(&mass, Some(symbol), walk) else {
+            return self.backlog_mut(symbol).cleaned = mass.serial;
+        };
+        let backlog = self.backlog_mut(symbol);
+        (backlog.cleaned, backlog.cleaning) =
+            (mass.serial - 1, (mass.serial, (order.session.0, order.entered)));
+        let at = self.work.cancels.iter().position(|it| it.serial == mass.serial);
+        self.cancel_if_condemned(at.expect("it is under way"), &order);
+    }
+
+    /// The next order of a walk: "sessions ascending, each in its order of entry". "It costs one
+    /// look, and one more for each further session with live orders that the walk enters."
+    fn next_in_walk(
+        &mut self,
+        mass: &MassCancel,
+        symbol: Option<SymbolId>,
+        walk: Walk,
+    ) -> Option<Order> {
+        let place = |o: &Order| (o.session.0, o.entered);
+        let ahead = || {
+            self.live
+                .iter()
+                .filter(|o| mass.session.is_none_or(|it| it == o.session) && place(o) > walk)
+        };
+        let next = ahead()
+            .filter(|o| symbol.is_none_or(|it| it == o.symbol))
+            .min_by_key(|o| place(o))
+            .cloned();
+        let last = next.as_ref().map_or(u32::MAX, |order| order.session.0);
+        let entered: BTreeSet<u32> =
+            ahead().map(|o| o.session.0).filter(|it| walk.0 < *it && *it <= last).collect();
+        self.work.looks += 1 + entered.len() as u64;
+        next
+    }
+
+    fn condemns(&self, mass: &MassCancel, order: &Order) -> bool {
+        let cleaned = self.work.backlogs.get(&order.symbol).map_or(0, |backlog| backlog.cleaned);
+        order.deferral.map_or(cleaned, |deferral| deferral.after) < mass.serial
+            && mass.session.is_none_or(|it| it == order.session)
+            && mass.symbol.is_none_or(|it| it == order.symbol)
+            && mass.account.is_none_or(|it| it == order.account)
+            && mass.firm.is_none_or(|it| it == self.firm(order.account))
+            && (mass.side == 0 || mass.side == order.side.code())
+    }
+
+    pub(super) fn is_condemned(&self, order: &Order) -> bool {
+        self.work.cancels.iter().any(|mass| self.condemns(mass, order))
+    }
+
+    fn cancel_if_condemned(&mut self, at: usize, order: &Order) {
+        let mass = self.work.cancels[at];
+        if self.condemns(&mass, order) && self.symbol_mut(order.symbol).custody.admit_cancel() {
+            let is_request = mass.why == CancelReason::MassAction;
+            self.live.remove(self.place(order.id));
+            self.canceled(
+                order,
+                mass.why,
+                if is_request { ClOrdId(mass.request_id) } else { order.cl_ord_id },
+            );
+            self.work.cancels[at].affected += 1;
+        }
     }
 
     pub(super) fn order_status(

@@ -13,13 +13,25 @@ use super::self_trade::Aggressor;
 use gavel_types::{CancelReason, OrdType, OrderId, Side, TimeInForce};
 
 impl ReferenceBook {
-    pub(super) fn aggress(&mut self, mut order: Order) {
+    pub(super) fn aggress(&mut self, order: Order) {
         if order.is_all_or_none() {
             return self.aggress_whole(order);
         }
         let bounds = self.bounds(&order);
+        self.sweep(order, (bounds, 0));
+    }
+
+    /// Goes on with an aggressor that has had so many `meetings`.
+    pub(super) fn sweep(&mut self, mut order: Order, (bounds, mut meetings): (Bounds, usize)) {
         while order.open() > 0 {
             let Some(at) = self.met_by(&order, &bounds) else { break };
+            if !self.has_budget() && order.time_in_force != TimeInForce::Fok {
+                return self.park(order, (bounds, meetings));
+            }
+            if meetings >= self.bound(100 * self.plan.step_reports) {
+                return self.canceled(&order, CancelReason::BookFull, order.cl_ord_id);
+            }
+            meetings += 1;
             if !bounds.is_within_risk(self.live[at].resting_price()) {
                 return self.canceled(&order, CancelReason::PriceBand, order.cl_ord_id);
             }
@@ -45,7 +57,7 @@ impl ReferenceBook {
         let mut best: Option<usize> = None;
         for (at, other) in self.live.iter().enumerate() {
             let is_other_side =
-                other.symbol == order.symbol && other.side != order.side && !other.is_stop();
+                other.symbol == order.symbol && other.side != order.side && other.rests();
             if !is_other_side || !bounds.is_within_limit(other.resting_price()) {
                 continue;
             }

@@ -38,7 +38,9 @@ impl ReferenceBook {
                 No::NoRoom("qty_max times book.orders_max"),
             )?;
             ensure(has_room || self.symbols.contains_key(&id), No::NoRoom("book.symbols_max"))?;
-            ensure(self.orders_of(id).is_empty(), No::OrdersLive)?;
+            let backlog = self.backlog(id);
+            let has_changes = backlog.leaving.is_some() || !backlog.waiting.is_empty();
+            ensure(self.live.iter().all(|o| o.symbol != id) && !has_changes, No::OrdersLive)?;
             self.defined.extend(Some(id).filter(|id| !self.symbols.contains_key(id)));
             self.symbols.entry(id).or_insert(Symbol::defined(terms)).terms = terms;
         }
@@ -46,13 +48,25 @@ impl ReferenceBook {
         if matches!(row.step, MoveStep::Freeze | MoveStep::Seal | MoveStep::Release) {
             ensure(!self.killed && !symbol.killed, No::Killed)?;
         }
+        let is_outdated =
+            |book: &Self| book.orders_of(id).iter().any(|order| book.is_condemned(order));
         match row.step {
-            MoveStep::Freeze => self.symbol_mut(id).custody = Custody::Frozen,
-            MoveStep::Release if symbol.custody != Custody::Frozen => return Err(No::Changed),
+            MoveStep::Freeze => {
+                self.work.stop = None;
+                self.work_on(id);
+                self.symbol_mut(id).custody = Custody::Frozen;
+            }
+            MoveStep::Release if symbol.custody != Custody::Frozen || is_outdated(self) => {
+                return Err(No::Changed);
+            }
             MoveStep::Release | MoveStep::Discard => self.delete(id, Custody::Own),
             MoveStep::Definition => self.delete(id, Custody::Staged),
             MoveStep::Thaw | MoveStep::Open => {
+                let was_overdue = self.is_overdue();
                 self.symbol_mut(id).custody = Custody::Own;
+                if row.step == MoveStep::Open {
+                    self.backlog_mut(id).cleaned = self.work.serial;
+                }
                 for order in self.orders_of(id).iter().filter(|_| row.step == MoveStep::Open) {
                     self.restated(order);
                     if self.is_under_switch(order) {
@@ -60,14 +74,17 @@ impl ReferenceBook {
                         self.canceled(order, CancelReason::Killed, order.cl_ord_id);
                     }
                 }
-                self.expire();
+                if !was_overdue {
+                    self.expire();
+                }
             }
             _ => self.import(row)?,
         }
         Ok(())
     }
 
-    fn orders_of(&self, symbol: SymbolId) -> Vec<Order> {
+    /// The orders of a symbol's four ladders, in the order in which Day orders expire.
+    pub(super) fn orders_of(&self, symbol: SymbolId) -> Vec<Order> {
         let sides = [Side::Buy, Side::Sell];
         let ladders =
             [sides.map(|it| self.resting(symbol, it)), sides.map(|it| self.waiting(symbol, it))];
@@ -190,6 +207,7 @@ impl ReferenceBook {
             stp: row.stp,
             stp_id: row.smp_id,
             budget: 0,
+            deferral: None,
         };
         ensure(!self.is_under_switch(&order), No::Killed)?;
         let limited =

@@ -3,6 +3,7 @@
 //! Invariants: `qty` = `cum` + `displayed` + `hidden`. An aggressor or an untriggered stop has no
 //! hidden quantity.
 
+use super::steps::Deferral;
 use gavel_types::{
     Account, ClOrdId, FirmId, Nanos, NewOrder, OrdStatus, OrdType, OrderId, Price, SessionSlot,
     Side, StpInstruction, SymbolId, TimeInForce, exec_inst,
@@ -42,6 +43,8 @@ pub(super) struct Order {
     pub(super) stp_id: u64,
     /// The budget (CashOrderQty); 0 if the order has none.
     pub(super) budget: u64,
+    /// `None` unless the order waits behind its symbol's work.
+    pub(super) deferral: Option<Deferral>,
 }
 
 /// The owner of an order, for self-trade prevention.
@@ -84,6 +87,7 @@ impl Order {
             stp: asked.stp,
             stp_id: asked.stp_id,
             budget: asked.budget,
+            deferral: None,
         }
     }
 
@@ -95,6 +99,11 @@ impl Order {
     /// True for an untriggered stop order.
     pub(super) fn is_stop(&self) -> bool {
         matches!(self.ord_type, OrdType::Stop | OrdType::StopLimit)
+    }
+
+    /// True for a live order that is among the bids or asks.
+    pub(super) fn rests(&self) -> bool {
+        !self.is_stop() && self.deferral.is_none()
     }
 
     /// True if the order's type and time in force let it rest (for a stop order, once triggered).

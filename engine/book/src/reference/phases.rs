@@ -3,61 +3,229 @@
 //! Source: RULES.md, "Phases".
 
 use super::ReferenceBook;
-use super::order::some_price;
+use super::order::{Order, some_price};
+use super::steps::REPORT;
+use alloc::collections::{BTreeSet, VecDeque};
 use gavel_types::{
-    CommandKind, Price, RulesVersion, SessionSlot, SetPhase, SteeringResult, TradingPhase,
+    CancelReason, CommandKind, OrderId, Price, RulesVersion, SessionSlot, SetPhase, Side,
+    SteeringResult, SymbolId, TimeInForce, TradingPhase,
 };
 
-impl ReferenceBook {
-    pub(super) fn set_phase(&mut self, (session, by_hours): (SessionSlot, bool), asked: &SetPhase) {
-        let (mut affected, mut begins) = (0, false);
-        let result = if !self.symbols.contains_key(&asked.symbol) {
-            SteeringResult::UnknownSymbol
-        } else if asked.reference < Price(1) {
-            SteeringResult::ValueIncorrect
-        } else {
-            let was_continuous = self.symbol(asked.symbol).is_continuous();
-            affected = self.move_to_phase(by_hours, asked);
-            begins = !was_continuous && self.symbol(asked.symbol).is_continuous();
-            SteeringResult::Done
-        };
-        if session != SessionSlot::NONE {
-            self.steered(session, asked.request_id, CommandKind::SetPhase, (result, affected));
-        }
-        if begins {
-            self.give_all_a_chance(asked.symbol);
-        }
+/// A phase change that was asked for.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Change {
+    pub(super) serial: u64,
+    pub(super) request_id: u64,
+    pub(super) answer_to: SessionSlot,
+    pub(super) phase: TradingPhase,
+    pub(super) reference: Price,
+    pub(super) by_hours: bool,
+}
+
+/// A phase change that is under way.
+#[derive(Clone, Debug)]
+pub(super) struct Leaving {
+    pub(super) change: Change,
+    pub(super) from: TradingPhase,
+    pub(super) stage: Stage,
+    /// The auction's price, once it is found.
+    pub(super) price: Price,
+    /// The orders that the stage has yet to look at; some may have left the book since.
+    pub(super) orders: VecDeque<OrderId>,
+    /// The orders that the stage has ended.
+    pub(super) ended: u64,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) enum Stage {
+    Price,
+    Vet,
+    Trade,
+    Move,
+    DayEnd,
+    Answer,
+}
+
+impl Stage {
+    pub(super) const ALL: [Self; 6] =
+        [Self::Price, Self::Vet, Self::Trade, Self::Move, Self::DayEnd, Self::Answer];
+}
+
+impl Change {
+    /// "Trading hours open Closed symbols only."
+    fn passes_over(&self, phase: TradingPhase) -> bool {
+        self.by_hours && ![self.phase, phase].contains(&TradingPhase::Closed)
     }
 
-    /// Changes the symbol's phase; returns the number of day orders that expired.
-    fn move_to_phase(&mut self, by_hours: bool, asked: &SetPhase) -> u64 {
-        let (rules, before) = (self.rules, self.symbol(asked.symbol).phase);
-        let is_closing = asked.phase == TradingPhase::Closed;
-        // The trading schedule opens only closed symbols; it never lifts a halt.
-        if by_hours && !is_closing && before != TradingPhase::Closed {
-            return 0;
+    /// "At a day's end a symbol in Halt stays in Halt."
+    fn after(&self, phase: TradingPhase) -> TradingPhase {
+        if self.passes_over(phase) || self.by_hours && phase == TradingPhase::Halt {
+            phase
+        } else {
+            self.phase
         }
-        let symbol = self.symbol_mut(asked.symbol);
-        if let Some(reference) = some_price(asked.reference) {
+    }
+}
+
+impl Leaving {
+    fn ends_day(&self) -> bool {
+        self.change.phase == TradingPhase::Closed && self.from != TradingPhase::Closed
+    }
+}
+
+impl ReferenceBook {
+    pub(super) fn set_phase(
+        &mut self,
+        (answer_to, by_hours): (SessionSlot, bool),
+        asked: &SetPhase,
+    ) {
+        let SetPhase { request_id, reference, symbol, phase, .. } = *asked;
+        let refusal = match self.symbols.contains_key(&symbol) {
+            false => Some(SteeringResult::UnknownSymbol),
+            true => (reference < Price(1)).then_some(SteeringResult::ValueIncorrect),
+        };
+        if let Some(result) = refusal {
+            return self.steered(answer_to, request_id, CommandKind::SetPhase, (result, 0));
+        }
+        if self.backlog(symbol).waiting.len() == 4 {
+            self.work.stop = None;
+            self.work_on(symbol);
+        }
+        let change = Change {
+            serial: self.next_serial(),
+            request_id,
+            answer_to,
+            phase,
+            reference,
+            by_hours,
+        };
+        self.backlog_mut(symbol).waiting.push_back(change);
+        self.work_on(symbol);
+    }
+
+    /// The phase that a symbol has once the changes that were asked for are made.
+    pub(super) fn coming_phase(&self, symbol: SymbolId) -> TradingPhase {
+        let backlog = self.backlog(symbol);
+        let phase =
+            backlog.leaving.map_or(self.symbol(symbol).phase, |it| it.change.after(it.from));
+        backlog.waiting.iter().fold(phase, |phase, change| change.after(phase))
+    }
+
+    pub(super) fn is_day_ending(&self, symbol: SymbolId) -> bool {
+        let backlog = self.backlog(symbol);
+        backlog.leaving.is_some_and(|it| it.ends_day())
+            || backlog.waiting.iter().any(|it| it.phase == TradingPhase::Closed)
+    }
+
+    fn leaving(&self, symbol: SymbolId) -> Option<&Leaving> {
+        self.work.backlogs.get(&symbol)?.leaving.as_ref()
+    }
+
+    pub(super) fn is_uncrossing(&self, symbol: SymbolId) -> bool {
+        self.leaving(symbol).is_some_and(|it| it.stage <= Stage::Trade)
+    }
+
+    /// True if an uncross is under way at a price that this order reaches.
+    pub(super) fn is_in_uncross(&self, order: &Order) -> bool {
+        let priced =
+            self.leaving(order.symbol).filter(|it| matches!(it.stage, Stage::Vet | Stage::Trade));
+        order.rests() && !order.is_all_or_none() && priced.is_some_and(|it| order.reaches(it.price))
+    }
+
+    pub(super) fn begin_change(&mut self, id: SymbolId) {
+        self.work.looks += REPORT;
+        let change = self.backlog_mut(id).waiting.pop_front().expect("a change waits");
+        let (rules, symbol) = (self.rules, self.symbol_mut(id));
+        let from = symbol.phase;
+        if change.passes_over(from) {
+            return;
+        }
+        if let Some(reference) = some_price(change.reference) {
             symbol.reference = Some(reference);
             if rules >= RulesVersion::TRADING_DAYS {
                 symbol.last = None;
             }
         }
-        if before.is_collecting() && !asked.phase.is_collecting() {
-            self.uncross(asked.symbol);
-        }
-        let symbol = self.symbol_mut(asked.symbol);
-        if !by_hours || before != TradingPhase::Halt {
-            symbol.phase = asked.phase;
-        }
-        if is_closing && before != TradingPhase::Closed {
-            if rules >= RulesVersion::TRADING_DAYS {
-                symbol.end_day();
-            }
-            self.expire_day(asked.symbol)
+        let stage = if from.is_collecting() && !change.phase.is_collecting() {
+            Stage::Price
         } else {
-            0
+            Stage::Move
+        };
+        let (price, orders) = (Price::NULL, VecDeque::new());
+        self.backlog_mut(id).leaving =
+            Some(Leaving { change, from, stage, price, orders, ended: 0 });
+    }
+
+    /// Does the next action of the phase change that is under way.
+    pub(super) fn leave(&mut self, symbol: SymbolId) {
+        let mut leaving = self.backlog_mut(symbol).leaving.take().expect("a change is under way");
+        self.work.looks += 1;
+        let is_there =
+            |id: &OrderId| self.live.iter().find(|o| o.id == *id && o.deferral.is_none());
+        let next = core::iter::from_fn(|| leaving.orders.pop_front())
+            .find_map(|id| is_there(&id))
+            .cloned();
+        leaving.stage = match (leaving.stage, next) {
+            (Stage::Price, _) => self.find_price(symbol, &mut leaving),
+            (Stage::Vet, Some(sale)) => {
+                if !sale.is_all_or_none() && self.exceeds_value(&sale, leaving.price) {
+                    self.live.remove(self.place(sale.id));
+                    self.canceled(&sale, CancelReason::PriceBand, sale.cl_ord_id);
+                    leaving.ended += 1;
+                }
+                Stage::Vet
+            }
+            (Stage::Vet, None) if core::mem::take(&mut leaving.ended) > 0 => Stage::Price,
+            (Stage::Vet, None) => Stage::Trade,
+            (Stage::Trade, _) if self.uncross(symbol, leaving.price) => Stage::Trade,
+            (Stage::Trade, _) => Stage::Move,
+            (Stage::Move, _) => self.set_new_phase(symbol, &mut leaving),
+            (Stage::DayEnd, Some(order)) => {
+                if order.time_in_force == TimeInForce::Day {
+                    self.end_expired(order.id);
+                    leaving.ended += 1;
+                }
+                Stage::DayEnd
+            }
+            (Stage::DayEnd, None) => Stage::Answer,
+            (Stage::Answer, _) => {
+                let (change, outcome) = (leaving.change, (SteeringResult::Done, leaving.ended));
+                self.steered(change.answer_to, change.request_id, CommandKind::SetPhase, outcome);
+                if leaving.from != TradingPhase::Continuous && self.symbol(symbol).is_continuous() {
+                    self.charge_search(symbol, false);
+                    self.give_all_a_chance(symbol);
+                }
+                return;
+            }
+        };
+        self.backlog_mut(symbol).leaving = Some(leaving);
+    }
+
+    /// "Finding the price costs a look for each level of bids and asks."
+    fn find_price(&mut self, symbol: SymbolId, leaving: &mut Leaving) -> Stage {
+        let resting = self.live.iter().filter(|o| o.symbol == symbol && o.rests());
+        self.work.looks +=
+            resting.map(|o| (o.side.code(), o.price)).collect::<BTreeSet<_>>().len() as u64;
+        let Some(price) = self.uncross_price(symbol) else { return Stage::Move };
+        leaving.price = price;
+        if !self.is_bounded() {
+            return Stage::Trade;
         }
+        let sales = self.resting(symbol, Side::Sell).into_iter().map(|at| &self.live[at]);
+        leaving.orders = sales.filter(|o| o.reaches(price)).map(|o| o.id).collect();
+        Stage::Vet
+    }
+
+    fn set_new_phase(&mut self, id: SymbolId, leaving: &mut Leaving) -> Stage {
+        let (rules, symbol) = (self.rules, self.symbol_mut(id));
+        symbol.phase = leaving.change.after(leaving.from);
+        if !leaving.ends_day() {
+            return Stage::Answer;
+        }
+        if rules >= RulesVersion::TRADING_DAYS {
+            symbol.end_day();
+        }
+        leaving.orders = self.orders_of(id).iter().map(|order| order.id).collect();
+        Stage::DayEnd
     }
 }

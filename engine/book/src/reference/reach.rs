@@ -10,12 +10,12 @@ use gavel_types::{OrdType, Price, Side, StpInstruction};
 /// An aggressor's price bounds, fixed when it starts to trade. They are i128 to avoid overflow.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Bounds {
-    side: Side,
-    limit: Option<i128>,
+    pub(super) side: Side,
+    pub(super) limit: i128,
     /// Lowest and highest price of the dynamic band.
-    band: Option<(i128, i128)>,
+    pub(super) band: (i128, i128),
     /// Lowest and highest price that the order's risk limits allow.
-    risk: (i128, i128),
+    pub(super) risk: (i128, i128),
 }
 
 /// What a walk over the other side has found so far.
@@ -30,10 +30,10 @@ struct Reach {
 impl Bounds {
     pub(super) fn is_within_limit(&self, price: Price) -> bool {
         let price = i128::from(price.0);
-        self.limit.is_none_or(|limit| match self.side {
-            Side::Buy => price <= limit,
-            Side::Sell => price >= limit,
-        })
+        match self.side {
+            Side::Buy => price <= self.limit,
+            Side::Sell => price >= self.limit,
+        }
     }
 
     pub(super) fn is_within_risk(&self, price: Price) -> bool {
@@ -41,8 +41,7 @@ impl Bounds {
     }
 
     pub(super) fn is_within_band(&self, price: Price) -> bool {
-        let price = i128::from(price.0);
-        self.band.is_none_or(|(low, high)| low <= price && price <= high)
+        (self.band.0..=self.band.1).contains(&price.0.into())
     }
 }
 
@@ -84,7 +83,8 @@ impl ReferenceBook {
                 None => {}
             }
         }
-        Bounds { side: order.side, limit, band, risk }
+        let limit = limit.unwrap_or(if order.side == Side::Buy { i128::MAX } else { 0 });
+        Bounds { side: order.side, limit, band: band.unwrap_or((0, i128::MAX)), risk }
     }
 
     /// Sums the liquidity of the "levels from the best on, within its limit and its dynamic band".

@@ -7,10 +7,11 @@
 use super::cancel::Request;
 use super::order::{Order, some_price};
 use super::room::Ladder;
+use super::symbols::Symbol;
 use super::{ReferenceBook, ensure};
 use gavel_types::{
     CancelReason, CancelRejectReason as No, OrdType, OrderRejectReason, Price, ReplaceOrder,
-    SessionSlot, TimeInForce, exec_inst,
+    SessionSlot, TimeInForce, TradingPhase, exec_inst,
 };
 
 /// The effect of a replace. It is decided first, because some checks depend on it.
@@ -34,6 +35,10 @@ impl ReferenceBook {
         };
         let Some(at) = self.meant(session, &request) else { return };
         let old = self.live[at].clone();
+        if self.is_about_to_end(&old) {
+            return self.refuse_order(&request, &old, No::TooLateToCancel);
+        }
+        let is_busy = self.is_busy(old.symbol);
         let new = under_new_terms(&old, asked);
         let outcome = self.outcome(&old, &new, asked);
         if let Err(reason) = self.check_replace(&old, &new, asked, outcome) {
@@ -52,6 +57,7 @@ impl ReferenceBook {
                     qty: old.qty,
                     displayed: old.displayed,
                     hidden: old.hidden,
+                    deferral: old.deferral,
                     ..new.clone()
                 };
                 if new.qty < old.qty {
@@ -63,8 +69,8 @@ impl ReferenceBook {
             Outcome::GoesInAgain => {
                 self.live.remove(at);
                 self.replaced(&new, old.cl_ord_id);
-                if new.is_stop() {
-                    self.live.push(new);
+                if is_busy {
+                    self.defer(new, self.must_not_trade(&old));
                 } else {
                     self.go_in(new);
                 }
@@ -112,7 +118,8 @@ impl ReferenceBook {
             return Ok(());
         }
         ensure(self.has_few_slices(new), No::IncorrectQuantity)?;
-        ensure(symbol.takes(new.may_rest() || new.is_stop()), No::ExchangeClosed)?;
+        let coming = Symbol { phase: self.coming_phase(old.symbol), ..symbol };
+        ensure(coming.takes(new.may_rest() || new.is_stop()), No::ExchangeClosed)?;
         if !symbol.is_within_static_band(new.price) {
             ensure(!self.is_blocked_before_band(new), No::Killed)?;
             if symbol.would_halt() && (!self.is_bounded() || self.check_new_terms(old, new).is_ok())
@@ -126,14 +133,19 @@ impl ReferenceBook {
         Ok(())
     }
 
+    fn must_not_trade(&self, order: &Order) -> bool {
+        let conventions = &self.plan.conventions;
+        order.is_passive() && !conventions.post_only_on_entry_only
+            || conventions.refuse_replace_that_trades
+    }
+
     /// The checks after that of the static band.
     fn check_new_terms(&mut self, old: &Order, new: &Order) -> Result<(), No> {
-        let symbol = *self.symbol(old.symbol);
         self.pass_risk(new, false).map_err(refused_by_risk)?;
-        let conventions = &self.plan.conventions;
-        let must_not_trade = (new.is_passive() && !conventions.post_only_on_entry_only)
-            || conventions.refuse_replace_that_trades;
-        if must_not_trade && symbol.is_continuous() && !new.is_stop() {
+        if self.must_not_trade(new)
+            && self.coming_phase(old.symbol) == TradingPhase::Continuous
+            && !new.is_stop()
+        {
             ensure(self.best_in_reach(new).is_none(), No::PostOnly)?;
         }
         if let Some((ladder, price)) = Ladder::wanted_by(new) {
@@ -155,6 +167,7 @@ fn under_new_terms(old: &Order, asked: &ReplaceOrder) -> Order {
         hidden: 0,
         time_in_force: asked.time_in_force,
         expire_time: old.expire_time.filter(|_| keeps_time),
+        deferral: None,
         ..old.clone()
     }
 }

@@ -80,6 +80,9 @@ impl ReferenceBook {
         command: CommandKind,
         (result, total_affected): (SteeringResult, u64),
     ) {
+        if session == SessionSlot::NONE {
+            return;
+        }
         let body = SteeringReport {
             request_id,
             total_affected,

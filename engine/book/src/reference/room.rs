@@ -42,7 +42,7 @@ impl ReferenceBook {
     /// replaced, which frees its old level if it is alone there.
     pub(super) fn has_room(&self, ladder: Ladder, price: Price, moved: Option<OrderId>) -> bool {
         let mut levels = BTreeMap::<Price, Vec<OrderId>>::new();
-        for order in &self.live {
+        for order in self.live.iter().filter(|o| o.deferral.is_none()) {
             let (other, at) = Ladder::of(order);
             if other == ladder {
                 levels.entry(at).or_default().push(order.id);
@@ -58,7 +58,7 @@ impl ReferenceBook {
     /// The number of pages that the fast book would use for these orders.
     pub(super) fn pages(&self) -> usize {
         let mut groups = BTreeMap::<Ladder, Vec<u64>>::new();
-        for order in &self.live {
+        for order in self.live.iter().filter(|o| o.deferral.is_none()) {
             let (ladder, price) = Ladder::of(order);
             let tick = self.symbol(order.symbol).terms.tick;
             let group = (price.0 / tick / 64).unsigned_abs();
@@ -70,7 +70,7 @@ impl ReferenceBook {
     /// The number of levels in each non-empty ladder.
     pub(super) fn levels(&self) -> Vec<usize> {
         let mut levels = BTreeMap::<Ladder, Vec<Price>>::new();
-        for order in &self.live {
+        for order in self.live.iter().filter(|o| o.deferral.is_none()) {
             let (ladder, price) = Ladder::of(order);
             levels.entry(ladder).or_default().push(price);
         }

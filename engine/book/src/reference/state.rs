@@ -7,6 +7,7 @@
 //! Not here: a format version. The format is for tests and simulation, and outlives no process.
 
 mod restore;
+mod work;
 
 use super::ReferenceBook;
 use super::order::Order;
@@ -69,9 +70,11 @@ impl ReferenceBook {
                 .for_each(&mut put);
             memory.rows.iter().flat_map(past_words).for_each(&mut put);
         }
+        self.work_words().into_iter().for_each(&mut put);
         put(self.live.len() as u64);
         for order in &self.live {
             order_words(order).into_iter().for_each(&mut put);
+            work::deferral_words(order.deferral).into_iter().for_each(&mut put);
         }
     }
 

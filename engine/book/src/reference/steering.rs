@@ -4,12 +4,11 @@
 //! Invariants: a refused command changes nothing.
 //! Source: RULES.md, "Steering".
 
-use super::order::Order;
+use super::mass::MassCancel;
 use super::risk::{Limits, Party};
 use super::symbols::{Bands, Symbol, Terms};
 use super::{ReferenceBook, ensure};
 use crate::recent::Sender;
-use alloc::vec::Vec;
 use gavel_types::limits::ACCOUNT_SWITCHES_MAX;
 use gavel_types::{
     Account, CancelReason, CommandKind, DefineSymbol, Kill, KillAction, KillScope, Price, Qty,
@@ -100,13 +99,10 @@ impl ReferenceBook {
     }
 
     pub(super) fn kill(&mut self, session: SessionSlot, asked: &Kill) {
-        let result = self.try_kill(asked);
-        let affected = match (result, asked.action) {
-            (Ok(()), KillAction::Suspend) => self.cancel_in_scope(asked),
-            _ => 0,
-        };
-        let result = result.err().unwrap_or(Outcome::Done);
-        self.steered(session, asked.request_id, CommandKind::Kill, (result, affected));
+        match self.try_kill(asked) {
+            Ok(()) if asked.action == KillAction::Suspend => self.cancel_in_scope(asked, session),
+            result => self.steered_or_not(session, asked.request_id, CommandKind::Kill, result),
+        }
     }
 
     pub(super) fn try_kill(&mut self, asked: &Kill) -> Result<(), Outcome> {
@@ -131,22 +127,17 @@ impl ReferenceBook {
         Ok(())
     }
 
-    /// Cancels the orders under a kill switch: "Sessions ascending, each in its order of entry."
-    pub(super) fn cancel_in_scope(&mut self, asked: &Kill) -> u64 {
-        self.cancel_killed(|o| match asked.scope {
-            KillScope::Venue => true,
-            KillScope::Account => o.account == Account(asked.target),
-            KillScope::Session => o.session == SessionSlot(asked.target),
-            KillScope::Symbol => o.symbol == SymbolId(asked.target),
-        })
-    }
-
-    pub(super) fn cancel_killed(&mut self, is_meant: impl Fn(&Order) -> bool) -> u64 {
-        let mut sessions: Vec<SessionSlot> = self.live.iter().map(|o| o.session).collect();
-        sessions.sort_unstable();
-        sessions.dedup();
-        let cancel = |session| self.cancel_all(session, CancelReason::Killed, None, &is_meant);
-        sessions.into_iter().map(cancel).map(u64::from).sum()
+    /// Cancels the orders under a kill switch.
+    pub(super) fn cancel_in_scope(&mut self, asked: &Kill, answer_to: SessionSlot) {
+        let target = |scope| (asked.scope == scope).then_some(asked.target);
+        self.begin_mass_cancel(MassCancel {
+            session: target(KillScope::Session).map(SessionSlot),
+            symbol: target(KillScope::Symbol).map(SymbolId),
+            account: target(KillScope::Account).map(Account),
+            request_id: asked.request_id,
+            answer_to,
+            ..MassCancel::of_all(CancelReason::Killed)
+        });
     }
 
     fn steered_or_not(

@@ -4,7 +4,6 @@
 
 use super::ReferenceBook;
 use super::order::Order;
-use super::room::Ladder;
 use alloc::vec::Vec;
 use gavel_types::{CancelReason, OrdType, Side, SymbolId, TimeInForce};
 
@@ -12,7 +11,8 @@ impl ReferenceBook {
     /// Indices in `live` of a side's stop orders, in trigger order: lowest StopPx first for buys,
     /// highest first for sells, then by time.
     pub(super) fn waiting(&self, symbol: SymbolId, side: Side) -> Vec<usize> {
-        let is_meant = |o: &Order| o.symbol == symbol && o.side == side && o.is_stop();
+        let is_meant =
+            |o: &Order| o.symbol == symbol && o.side == side && o.is_stop() && o.deferral.is_none();
         let mut places: Vec<usize> =
             (0..self.live.len()).filter(|&at| is_meant(&self.live[at])).collect();
         places.sort_by_key(|&at| {
@@ -33,33 +33,32 @@ impl ReferenceBook {
         }
     }
 
-    /// Triggers stop orders one at a time, until none is due or continuous trading ends.
-    pub(super) fn elect_stops(&mut self, symbol: SymbolId) {
-        while self.symbols.get(&symbol).is_some_and(|symbol| symbol.is_continuous()) {
-            let mut waiting = self.waiting(symbol, Side::Buy);
-            waiting.extend(self.waiting(symbol, Side::Sell));
-            let elected = waiting.into_iter().find(|&at| self.is_elected(&self.live[at]));
-            let Some(at) = elected else { return };
-            let order = self.live.remove(at);
-            self.trigger(order);
-        }
+    /// The index in `live` of the stop order that triggers next, if one is elected in Continuous.
+    pub(super) fn elected(&self, symbol: SymbolId) -> Option<usize> {
+        let waiting =
+            self.waiting(symbol, Side::Buy).into_iter().chain(self.waiting(symbol, Side::Sell));
+        waiting
+            .filter(|_| self.symbol(symbol).is_continuous())
+            .find(|&at| self.is_elected(&self.live[at]))
     }
 
     /// "From the Triggered report on it is a Market or Limit order."
-    fn trigger(&mut self, mut order: Order) {
+    pub(super) fn trigger(&mut self, at: usize) {
+        let mut order = self.live.remove(at);
         order.stop_px = None;
         order.ord_type = match order.ord_type {
             OrdType::Stop => OrdType::Market,
             _ => OrdType::Limit,
         };
         self.triggered(&order);
-        match self.objection_to_triggered(&order) {
+        match self.objection(&order) {
             Some(why) => self.canceled(&order, why, order.cl_ord_id),
             None => self.aggress(order),
         }
     }
 
-    fn objection_to_triggered(&self, order: &Order) -> Option<CancelReason> {
+    /// The reason to cancel a triggered or deferred order instead of letting it go in.
+    pub(super) fn objection(&self, order: &Order) -> Option<CancelReason> {
         let is_empty = self.best(order.symbol, order.side.opposite()).is_none();
         if order.ord_type == OrdType::Market && is_empty {
             return Some(CancelReason::NoLiquidity);
@@ -70,8 +69,6 @@ impl ReferenceBook {
         if order.time_in_force == TimeInForce::Fok && self.reach(order, order.open()).is_none() {
             return Some(CancelReason::FillOrKill);
         }
-        // A triggered order that may rest needs room for a level among the bids or asks.
-        let (ladder, price) = Ladder::wanted_by(order)?;
-        (!self.has_room(ladder, price, None)).then_some(CancelReason::BookFull)
+        (!self.has_place(order)).then_some(CancelReason::BookFull)
     }
 }

@@ -17,9 +17,11 @@ impl ReferenceBook {
         for (&symbol, known) in &self.symbols {
             if known.is_continuous() {
                 assert!(!self.is_crossed(symbol), "a book is crossed");
-                let places = [Side::Buy, Side::Sell].map(|side| self.waiting(symbol, side));
-                let mut stops = places.iter().flatten().map(|&at| &self.live[at]);
-                assert!(!stops.any(|o| self.is_elected(o)), "an elected stop order does not wait");
+                let is_listed = self.work.listed.contains(&symbol);
+                assert!(
+                    is_listed || self.elected(symbol).is_none(),
+                    "an elected stop order does not wait"
+                );
             }
         }
         let plan = &self.plan;
@@ -37,10 +39,13 @@ impl ReferenceBook {
         assert_eq!(order.qty, order.cum + order.displayed + order.hidden, "quantity is conserved");
         assert!(order.displayed > 0, "what is live displays something, or waits");
         assert!(self.symbols.contains_key(&order.symbol), "the symbol of an order is known");
-        assert!(self.expiry(order).is_none_or(|time| time > self.now), "what is due has ended");
+        let is_due = self.expiry(order).is_some_and(|time| time <= self.now);
+        assert!(self.is_bounded() || !is_due, "what is due has ended");
         if order.is_stop() {
             assert!(order.stop_px.is_some() && order.cum == 0 && order.hidden == 0);
             assert_eq!(order.price.is_some(), order.ord_type == OrdType::StopLimit);
+        } else if order.deferral.is_some() {
+            assert!(order.hidden == 0 && self.work.listed.contains(&order.symbol));
         } else {
             assert!(order.may_rest() && order.price.is_some() && order.stop_px.is_none());
             assert!(order.hidden == 0 || order.displayed <= order.display_qty);

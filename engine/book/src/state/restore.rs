@@ -12,8 +12,9 @@ mod ended;
 mod orders;
 mod parties;
 
+use super::work::WorkHead;
 use super::{CHUNK_ROWS, Head, Head2, OrderRow, Section, SymbolRow, SymbolRow1};
-use super::{VERSION, check, planned, take_rows};
+use super::{VERSION, VERSION_WITH_WORK, check, planned, take_rows};
 use crate::book::Book;
 use crate::moves::Custody;
 use crate::orders::Slot;
@@ -42,21 +43,25 @@ pub(crate) fn restore(book: &mut Book, from: &mut impl StateSource) -> Result<()
     from.take(head.as_mut_bytes())?;
     check_head(book, &head)?;
     let mut head2 = Head2::new_zeroed();
+    let mut work = None;
     if head.version != VERSION_1 {
         from.take(head2.as_mut_bytes())?;
         check_head2(&head, &head2)?;
+        if head.version == VERSION_WITH_WORK {
+            work = Some(WorkHead::take(&head, from)?);
+        }
         take_symbols(book, &head, from)?;
     } else {
         take_symbols_1(book, &head, from)?;
     }
     take_generations(book, &head, from)?;
     take_freed(book, &head, from)?;
-    orders::take(book, &head, &head2, from)?;
+    orders::take(book, (&head, &head2), work.map_or(0, |work| work.deferred), from)?;
     orders::take_entered(book, &head, from)?;
     if head.version != VERSION_1 {
         parties::take(book, &head2, from)?;
     }
-    if head.version == VERSION {
+    if head.version >= VERSION {
         ended::take(book, &head2, from)?;
     } else {
         (0..book.session_orders.sessions_max())
@@ -69,13 +74,17 @@ pub(crate) fn restore(book: &mut Book, from: &mut impl StateSource) -> Result<()
     book.counters = Counters { exec: head.exec, trd_match: head.trd_match, mass: head.mass };
     book.entries = head2.entries;
     book.now = Nanos(head2.now);
+    work.map_or(Ok(()), |work| work.take_sections(book, from))?;
+    let is_served = book.book_indices().all(|place| !book.has_forgotten_work(place));
+    check(is_served, "a symbol has work that no Tick would do")?;
+    book.end_call();
     Ok(())
 }
 
 fn check_head(book: &Book, head: &Head) -> Result<(), BadState> {
     let planned = planned(book);
     check(head.magic == planned.magic, "the state does not begin with the book's magic number")?;
-    let is_known = [planned.version, VERSION_1, VERSION_2].contains(&head.version);
+    let is_known = [VERSION_1, VERSION_2, VERSION, VERSION_WITH_WORK].contains(&head.version);
     check(is_known, "this build cannot read the format version of the book's state")?;
     let same = head.orders_max == planned.orders_max && head.levels_max == planned.levels_max;
     check(same, "orders_max or levels_max differs from that of the saved book")?;
@@ -103,8 +112,8 @@ fn check_head2(first: &Head, head: &Head2) -> Result<(), BadState> {
         are_bits && (is_armed || !is_needed),
         "a flag of risk limits or of the venue's kill switch is invalid",
     )?;
-    let later = first.version == VERSION || (head.ended, head.forgetful, head.recent) == (0, 0, 0);
-    let is_zero = head.has_firms <= u8::from(first.version == VERSION);
+    let later = first.version >= VERSION || (head.ended, head.forgetful, head.recent) == (0, 0, 0);
+    let is_zero = head.has_firms <= u8::from(first.version >= VERSION);
     check(later && is_zero, "a reserved byte is not zero")
 }
 

@@ -6,9 +6,10 @@
 //! parallel. A book is still slow to save if all its orders are in one queue and one session, or if
 //! it has very many freed slots.
 
+use super::work::WorkHead;
 use super::{
     ExtraRow, FirmRow, FirmsHead, Head2, OrderRow, PartyRow, PositionRow, Section, SymbolRow,
-    planned, put_rows,
+    VERSION_WITH_WORK, planned, put_rows,
 };
 use crate::book::Book;
 use crate::ended::EndedRow;
@@ -32,6 +33,8 @@ pub(crate) fn save(book: &Book, out: &mut impl StateSink) {
     head.freed = head.used - head.live - orders.retired();
     let counters = &book.counters;
     (head.exec, head.trd_match, head.mass) = (counters.exec, counters.trd_match, counters.mass);
+    let work = WorkHead::of(book);
+    head.version = if work.is_some() { VERSION_WITH_WORK } else { head.version };
     out.put(head.as_bytes());
     let mut slots = vec![Slot(0); head.live as usize];
     follow(queues(book), |slot| orders.node(slot).next, &mut slots);
@@ -60,6 +63,7 @@ pub(crate) fn save(book: &Book, out: &mut impl StateSink) {
         recent: recent_rows(book).count() as u32,
     };
     out.put(head2.as_bytes());
+    work.iter().for_each(|work| out.put(work.as_bytes()));
 
     let symbols = book.books.iter().map(SymbolRow::of);
     put_rows(out, Section::Symbols, head.symbols, symbols);
@@ -94,6 +98,7 @@ pub(crate) fn save(book: &Book, out: &mut impl StateSink) {
     if head2.recent > 0 {
         put_rows(out, Section::Recent, head2.recent, recent_rows(book));
     }
+    work.iter().for_each(|work| work.save_sections(book, out));
 }
 
 /// The remembered orders that can still make a later one a duplicate.
@@ -148,13 +153,17 @@ fn position_row(position: &Position) -> PositionRow {
     }
 }
 
-/// The queues of all levels.
+/// The queues of all levels, and then those of deferred orders.
 fn queues(book: &Book) -> impl Iterator<Item = Chain> + '_ {
     let ladders = book.books.iter().flat_map(|book| book.ladders.iter());
     ladders
         .flat_map(|ladder| ladder.levels(&book.pages))
         .map(|id| book.levels.level(id))
         .map(|level| Chain { first: level.head, count: level.count })
+        .chain(book.book_indices().map(|place| Chain {
+            first: book.backlog(place).head,
+            count: book.deferred(place).count() as u32,
+        }))
 }
 
 fn row_of(book: &Book, slot: Slot) -> OrderRow {

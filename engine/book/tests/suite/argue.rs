@@ -59,6 +59,7 @@ fn the_books_agree_and_meet_every_outcome() {
     let strange: Vec<&String> = named.keys().filter(|name| !expected.contains(name)).collect();
     assert!(strange.is_empty(), "met, though nothing gives it: {strange:?}");
     assert!(met.pauses > 20 && met.restores > 10, "{} {}", met.pauses, met.restores);
+    assert!(met.unfinished > 1_000, "records leave work to later ones: {}", met.unfinished);
     assert!(2 * named["New"] > met.asked, "half of the new orders are accepted");
     let requests = named["Replaced"] + named["Canceled Requested"];
     assert!(named["CancelReject UnknownOrder"] * 3 < requests, "most requests name a live order");

@@ -4,6 +4,7 @@
 
 mod argue;
 mod cases;
+mod costs;
 mod day;
 mod examples;
 mod golden;

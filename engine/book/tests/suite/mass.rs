@@ -276,5 +276,5 @@ fn a_mass_cancel_pauses_even_if_no_order_is_in_scope() {
     venue.room = 1_000;
     let reports = venue.run(mass_action(0, MassAction { side: b'2', ..all_orders(9) }));
     assert_eq!(mass_report(&reports).total_affected, 0);
-    assert_eq!(venue.pauses, ORDERS / limits::BURST);
+    assert_eq!(venue.pauses, ORDERS / (2 * limits::BURST));
 }

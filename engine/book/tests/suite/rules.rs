@@ -5,6 +5,7 @@
 
 mod all_or_none;
 mod auction;
+mod bounds;
 mod day;
 mod entry;
 mod expiry;
@@ -16,6 +17,7 @@ mod replace;
 mod risk;
 mod self_trade;
 mod steering;
+mod steps;
 mod stops;
 
 use crate::support::{Held, Left, Subject, both as examples, limit};

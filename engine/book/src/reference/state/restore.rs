@@ -43,6 +43,7 @@ impl ReferenceBook {
             self.recent.push_back((sender, order, at));
         }
         self.take_past(from)?;
+        self.take_work(from)?;
         let live = word(from)?;
         check(live <= self.generations.len() as u64, "more orders are live than there are slots")?;
         for _ in 0..live {
@@ -202,7 +203,7 @@ impl ReferenceBook {
     }
 
     fn take_order(&self, from: &mut impl StateSource) -> Result<Order, BadState> {
-        let order = Order {
+        let mut order = Order {
             id: OrderId(word(from)?),
             session: SessionSlot(small(from)?),
             account: Account(small(from)?),
@@ -226,17 +227,32 @@ impl ReferenceBook {
             stp: code(word(from)?, StpInstruction::from_code)?,
             stp_id: word(from)?,
             budget: word(from)?,
+            deferral: None,
         };
+        order.deferral = super::work::take_deferral(from, order.side)?;
+        let is_deferred = order.deferral.is_some_and(|it| it.after <= self.work.serial)
+            && self.work.listed.contains(&order.symbol);
+        check(is_deferred || order.deferral.is_none(), "a deferred order has no backlog")?;
         let unknown = BadState::new("an order's symbol is unknown");
         let symbol = self.symbols.get(&order.symbol).ok_or(unknown)?;
-        check(order.is_stop() || order.may_rest(), "an order may neither wait nor rest")?;
-        check(kinds::fields_go_together(&order), "an order's terms contradict each other")?;
+        check(
+            is_deferred || order.is_stop() || order.may_rest(),
+            "an order may neither wait nor rest",
+        )?;
+        check(
+            is_deferred || kinds::fields_go_together(&order),
+            "an order's terms contradict each other",
+        )?;
         check(symbol.is_legal_if_any(order.price), "an order's price is wrong")?;
         check(symbol.is_legal_if_any(order.stop_px), "an order's stop price is wrong")?;
         check(are_quantities_sound(&order, symbol), "an order's OrderQty or LeavesQty is invalid")?;
         check(order.session.0 < self.made_for.sessions_max, "an order's session is unknown")?;
-        check(order.entered <= self.entries, "an order's time of entry is later than the state")?;
-        check(self.expiry(&order).is_none_or(|time| time > self.now), "an order is overdue")?;
+        check(
+            (1..=self.entries).contains(&order.entered),
+            "an order's time of entry is later than the state",
+        )?;
+        let is_due = self.expiry(&order).is_some_and(|time| time <= self.now);
+        check(self.is_bounded() || !is_due, "an order is overdue")?;
         let is_same = |other: &Order| {
             other.entered == order.entered
                 || (other.session == order.session && other.cl_ord_id == order.cl_ord_id)
@@ -289,8 +305,7 @@ impl ReferenceBook {
                 may_be_crossed || !self.is_crossed(id),
                 "a symbol's book is crossed outside an auction phase",
             )?;
-            let mut stops = self.live.iter().filter(|o| o.symbol == id && o.is_stop());
-            let is_overdue = is_trading && stops.any(|o| self.is_elected(o));
+            let is_overdue = self.elected(id).is_some() && !self.work.listed.contains(&id);
             check(!is_overdue, "a stop order was elected")?;
         }
         Ok(())
@@ -368,29 +383,29 @@ fn take_likeness(from: &mut impl StateSource) -> Result<Option<(Likeness, Nanos)
     Ok(Some((likeness, Nanos(at))))
 }
 
-fn word(from: &mut impl StateSource) -> Result<u64, BadState> {
+pub(super) fn word(from: &mut impl StateSource) -> Result<u64, BadState> {
     let mut bytes = [0; 8];
     from.take(&mut bytes)?;
     Ok(u64::from_le_bytes(bytes))
 }
 
-fn price(from: &mut impl StateSource) -> Result<Price, BadState> {
+pub(super) fn price(from: &mut impl StateSource) -> Result<Price, BadState> {
     Ok(Price(word(from)? as i64))
 }
 
-fn small(from: &mut impl StateSource) -> Result<u32, BadState> {
+pub(super) fn small(from: &mut impl StateSource) -> Result<u32, BadState> {
     u32::try_from(word(from)?).map_err(|_| BadState::new("a number is too large"))
 }
 
-fn flag(from: &mut impl StateSource) -> Result<bool, BadState> {
+pub(super) fn flag(from: &mut impl StateSource) -> Result<bool, BadState> {
     code(word(from)?, |byte| (byte <= 1).then_some(byte == 1))
 }
 
-fn code<T>(word: u64, of: impl Fn(u8) -> Option<T>) -> Result<T, BadState> {
+pub(super) fn code<T>(word: u64, of: impl Fn(u8) -> Option<T>) -> Result<T, BadState> {
     let unknown = BadState::new("a code is unknown");
     u8::try_from(word).ok().and_then(of).ok_or(unknown)
 }
 
-fn check(holds: bool, what: &'static str) -> Result<(), BadState> {
+pub(super) fn check(holds: bool, what: &'static str) -> Result<(), BadState> {
     if holds { Ok(()) } else { Err(BadState::new(what)) }
 }

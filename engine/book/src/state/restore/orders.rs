@@ -1,6 +1,7 @@
 //! Restores live orders: their rows, their rare fields, and their entry order.
 
 use super::super::{CHUNK_ROWS, ExtraRow, Head, Head2, OrderRow, Section, check, take_rows};
+use crate::backlog::Deferral;
 use crate::book::Book;
 use crate::orders::{Extra, Order, Slot, flag};
 use crate::session_orders::about;
@@ -15,10 +16,12 @@ const FLAGS: u8 = !flag::RISK_TRACKED;
 /// misses overlap and the last pass finds its data cached. A single pass took twice as long.
 pub(super) fn take(
     book: &mut Book,
-    head: &Head,
-    head2: &Head2,
+    (head, head2): (&Head, &Head2),
+    deferred: u32,
     from: &mut impl StateSource,
 ) -> Result<(), BadState> {
+    // The last rows are those of deferred orders.
+    let mut left = head.live;
     // If there are extras, queue the orders only after reading them: a stop's level depends on
     // them.
     let mut waiting: Vec<Slot> =
@@ -31,11 +34,17 @@ pub(super) fn take(
             return Err(bad.of(SLOT, row.slot.into()));
         }
         for row in rows {
-            let order = order_of(book, row).map_err(|bad| bad.of(SLOT, row.slot.into()))?;
+            let is_deferred = left <= deferred;
+            left -= 1;
+            let order =
+                order_of(book, row, is_deferred).map_err(|bad| bad.of(SLOT, row.slot.into()))?;
             *book.orders.order_mut(Slot(row.slot)) = order;
+            if is_deferred {
+                book.link_deferred(Slot(row.slot), Deferral(0), false);
+            }
             // Older formats have no entry time; the state's own time is an upper bound.
             let now = about(Nanos(head2.now));
-            let is_said = head.version == super::VERSION;
+            let is_said = head.version >= super::VERSION;
             check(
                 row.entered <= if is_said { now } else { 0 },
                 "an order's time of entry is later than the state",
@@ -71,7 +80,7 @@ pub(super) fn take(
 const SLOT: &str = "order slot";
 
 /// Decodes and validates an order's row.
-fn order_of(book: &Book, row: &OrderRow) -> Result<Order, BadState> {
+fn order_of(book: &Book, row: &OrderRow, is_deferred: bool) -> Result<Order, BadState> {
     let bad = |what| BadState::new(what);
     let place = book.book_of(row.symbol).ok_or(bad("an order's symbol is unknown"))?;
     let side = Side::from_code(row.side).ok_or(bad("an order's side is unknown"))?;
@@ -94,9 +103,11 @@ fn order_of(book: &Book, row: &OrderRow) -> Result<Order, BadState> {
     };
     let waits = order.is(flag::WAITS);
     let rules = &book.books[place.index()].rules;
-    let is_legal_price = rules.is_legal_price(order.price) || waits && order.price == Price::NULL;
+    let is_early = waits || is_deferred;
+    let is_legal_price =
+        rules.is_legal_price(order.price) || is_early && order.price == Price::NULL;
     check(
-        is_legal_price && (waits || order.may_rest()),
+        is_legal_price && (is_early || order.may_rest()),
         "an order's price or time in force does not let it rest",
     )?;
     let has_something = order.leaves > Qty(0) && order.leaves <= order.qty;
@@ -144,7 +155,7 @@ fn take_extras(
                 *book.orders.extra(slot) == Extra::NONE,
                 "an order's extra fields are there twice",
             )?;
-            let extra = extra_of(book, head2, row);
+            let extra = extra_of(book, (head, head2), row);
             let extra = extra.map_err(|bad| bad.of(SLOT, row.slot.into()))?;
             *book.orders.extra_mut(slot) = extra;
             if extra.expire_time != Nanos(0) {
@@ -165,12 +176,17 @@ fn take_extras(
     )
 }
 
-fn extra_of(book: &Book, head2: &Head2, row: &ExtraRow) -> Result<Extra, BadState> {
+fn extra_of(
+    book: &Book,
+    (head, head2): (&Head, &Head2),
+    row: &ExtraRow,
+) -> Result<Extra, BadState> {
     let order = book.orders.order(Slot(row.slot));
     let rules = &book.books[order.book.index()].rules;
     let iceberg = order.is(flag::ICEBERG);
     let displays = (row.display > Qty(0)) == iceberg && rules.is_lots(row.display);
-    let hides = (row.hidden == Qty(0) || iceberg) && rules.is_legal_qty(row.hidden);
+    let may_hide = iceberg && !book.orders.node(Slot(row.slot)).is_deferred();
+    let hides = (row.hidden == Qty(0) || may_hide) && rules.is_legal_qty(row.hidden);
     let sum = row.hidden.0.checked_add(order.leaves.0);
     let is_within = sum.is_some_and(|open| open <= order.qty.0);
     // An untriggered stop has no hidden quantity yet.
@@ -184,7 +200,9 @@ fn extra_of(book: &Book, head2: &Head2, row: &ExtraRow) -> Result<Extra, BadStat
     check(was_stop && waits, "an order's StopPx is invalid")?;
     let expires = row.expire_time != Nanos(0);
     let is_gtd = order.time_in_force == TimeInForce::Gtd;
-    let is_pending = row.expire_time.0 > head2.now || book.is_moving(Slot(row.slot));
+    let is_pending = row.expire_time.0 > head2.now
+        || book.is_moving(Slot(row.slot))
+        || head.version == super::VERSION_WITH_WORK;
     let is_later = !expires || is_pending && row.entry <= head2.entries;
     check(expires == is_gtd && is_later, "an order's ExpireTime is invalid")?;
     check(
@@ -205,13 +223,16 @@ fn extra_of(book: &Book, head2: &Head2, row: &ExtraRow) -> Result<Extra, BadStat
 /// Appends an order to its level's queue, if the level and page limits allow it.
 fn place(book: &mut Book, slot: Slot) -> Result<(), BadState> {
     let (place, which, price) = book.home_of(slot);
+    book.books[place.index()].live += 1;
+    if book.orders.node(slot).is_deferred() {
+        return Ok(());
+    }
     let symbol = &book.books[place.index()];
     let ladder = &symbol.ladders[which.index()];
     let ticks = symbol.rules.ticks(price);
     let is_new = ladder.find(&book.pages, ticks).is_none();
     let fits = ladder.len() < book.regime.limits.levels_max && ladder.fits(&book.pages, ticks);
     check(!is_new || fits, "a side has more price levels than levels_max or pages_max allows")?;
-    book.books[place.index()].live += 1;
     book.add_to_level(slot);
     Ok(())
 }

@@ -60,8 +60,11 @@ pub(super) fn take(
     take_rows(from, Section::Positions, head.positions, |rows: &[PositionRow]| {
         rows.iter().try_for_each(|row| begin(book, row))
     })?;
-    book.risk.needs_recount = !book.risk.accounts.is_empty() || book.risk.firms.tracks_any;
-    book.recount();
+    if !book.risk.accounts.is_empty() || book.risk.firms.tracks_any {
+        book.risk.parties_mut().for_each(|party| party.is_stale = true);
+        book.risk.begin_recount();
+        book.recount_slots(crate::bounds::ANY);
+    }
     Ok(())
 }
 

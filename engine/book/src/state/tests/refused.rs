@@ -60,7 +60,7 @@ refuses! {
         a_wrong_magic_number: |parts| parts.head.magic ^= 1;
     }
     "this build cannot read the format version of the book's state" {
-        a_future_version: |parts| parts.head.version += 1;
+        a_future_version: |parts| parts.head.version = VERSION_WITH_WORK + 1;
         no_version: |parts| parts.head.version = 0;
     }
     "orders_max or levels_max differs from that of the saved book" {

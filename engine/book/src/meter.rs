@@ -1,0 +1,67 @@
+//! Counts the orders and levels that a record reads, and holds that count to its bound.
+//!
+//! Invariants: from version 5 of the rules on, a call reads at most a constant, which follows from
+//! the plan, plus [`READS_PER_REPORT`] for each execution report. Only work that RULES.md, *Steps*,
+//! names as having no budget is exempt.
+//! Limits: it counts only with the feature `verify`, and costs nothing without.
+
+#[cfg(feature = "verify")]
+use crate::book::Book;
+
+/// A read is one access; matching takes several for each order that it trades.
+#[cfg(feature = "verify")]
+const READS_PER_REPORT: u64 = 48;
+
+/// A count of accesses to a slab.
+#[derive(Debug, Default)]
+pub(crate) struct Meter {
+    #[cfg(feature = "verify")]
+    reads: core::cell::Cell<u64>,
+}
+
+impl Meter {
+    #[inline(always)]
+    pub(crate) fn read(&self) {
+        #[cfg(feature = "verify")]
+        self.reads.set(self.reads.get() + 1);
+    }
+}
+
+#[cfg(feature = "verify")]
+impl Book {
+    /// The accesses to orders and levels so far.
+    #[must_use]
+    pub fn reads(&self) -> u64 {
+        self.orders.meter.reads.get() + self.levels.meter.reads.get()
+    }
+
+    /// The most that a call may read beyond what its reports allow.
+    #[must_use]
+    pub fn reads_max(&self) -> u64 {
+        let levels = self.regime.limits.levels_max.min(self.orders.capacity());
+        8_192 + 128 * u64::from(self.step_reports) + 16 * u64::from(levels)
+    }
+
+    /// Begins to count the reads of a call.
+    pub(crate) fn begin_metering(&mut self) {
+        self.metered = self.is_bounded().then(|| (self.reads(), self.counters.exec));
+    }
+
+    /// # Panics
+    /// If the call that ends has read more than it may.
+    pub(crate) fn end_metering(&mut self) {
+        let Some((reads, exec)) = self.metered.take() else { return };
+        let (reads, reports) = (self.reads() - reads, self.counters.exec - exec);
+        let most = self.reads_max().saturating_add(reports.saturating_mul(READS_PER_REPORT));
+        assert!(reads <= most, "a record costs what it changes: {reads} reads, {reports} reports");
+    }
+}
+
+#[cfg(not(feature = "verify"))]
+impl crate::book::Book {
+    #[inline(always)]
+    pub(crate) fn begin_metering(&mut self) {}
+
+    #[inline(always)]
+    pub(crate) fn end_metering(&mut self) {}
+}

@@ -1,0 +1,265 @@
+//! Long work in steps, in the naive book: budgets, Ticks and the backlogs of symbols.
+//!
+//! Source: RULES.md, "Steps".
+
+use super::ReferenceBook;
+use super::mass::{MassCancel, Walk};
+use super::order::Order;
+use super::phases::{Change, Leaving};
+use super::reach::Bounds;
+use alloc::collections::{BTreeMap, VecDeque};
+use alloc::vec::Vec;
+use gavel_types::{CancelReason, Index, OrderId, SessionSlot, SymbolId, TimeInForce};
+
+/// "Eight looks cost as much as one execution report."
+pub(super) const REPORT: u64 = 8;
+
+/// The work that records have left, and the budget of the present one.
+#[derive(Debug, Default)]
+pub(super) struct Work {
+    /// The number of the newest mass cancel or phase change.
+    pub(super) serial: u64,
+    pub(super) cancels: Vec<MassCancel>,
+    /// The number of the mass cancel that a Tick served last.
+    pub(super) served: u64,
+    pub(super) backlogs: BTreeMap<SymbolId, Backlog>,
+    pub(super) listed: VecDeque<SymbolId>,
+    /// The record that the budget is for.
+    record: Option<Index>,
+    pub(super) looks: u64,
+    /// The reports and looks, in looks, at which the budget is used up; `None` if it has no end.
+    pub(super) stop: Option<u128>,
+}
+
+/// What a symbol has left to do, apart from its deferred orders.
+#[derive(Clone, Debug, Default)]
+pub(super) struct Backlog {
+    /// The mass cancels up to this number have no order left in the symbol.
+    pub(super) cleaned: u64,
+    /// The number of the mass cancel that the symbol is being cleaned of, and how far.
+    pub(super) cleaning: (u64, Walk),
+    pub(super) leaving: Option<Leaving>,
+    pub(super) waiting: VecDeque<Change>,
+}
+
+/// What is kept of an order that waits behind its symbol's work.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Deferral {
+    /// The number of the last mass cancel or phase change that came before the order.
+    pub(super) after: u64,
+    pub(super) is_passive: bool,
+    /// The bounds and the trades so far, if the order has begun its sweep.
+    pub(super) parked: Option<(Bounds, usize)>,
+}
+
+#[derive(Clone, Copy, Debug)]
+enum Action {
+    Leave,
+    Clean,
+    Expire(OrderId),
+    Elect(usize),
+    Admit(usize),
+    Change,
+}
+
+impl ReferenceBook {
+    /// "A record begins with the budget of one step."
+    pub(super) fn begin_call(&mut self) {
+        if self.work.record.replace(self.stamp.index) != Some(self.stamp.index) {
+            self.grant(1);
+        }
+    }
+
+    /// Sets the budget to this part of a step.
+    pub(super) fn grant(&mut self, part: u32) {
+        let reports = u128::from(self.plan.step_reports.div_ceil(part));
+        self.work.stop = self.is_bounded().then(|| self.spent() + reports * u128::from(REPORT));
+    }
+
+    fn spent(&self) -> u128 {
+        u128::from(self.execs) * u128::from(REPORT) + u128::from(self.work.looks)
+    }
+
+    pub(super) fn has_budget(&self) -> bool {
+        self.work.stop.is_none_or(|stop| self.spent() < stop)
+    }
+
+    pub(super) fn next_serial(&mut self) -> u64 {
+        let serial = self.work.serial + 1;
+        if self.is_bounded() {
+            self.work.serial = serial;
+        }
+        serial
+    }
+
+    pub(super) fn has_work(&self) -> bool {
+        self.is_overdue() || !self.work.cancels.is_empty() || !self.work.listed.is_empty()
+    }
+
+    /// "A request for one order first does a thirty-second of a step for its symbol. If the symbol
+    /// is still busy then, the request itself has no budget."
+    pub(super) fn prepare_request(&mut self, symbol: Option<SymbolId>) {
+        self.grant(32);
+        symbol.into_iter().for_each(|symbol| self.work_on(symbol));
+        self.grant(1);
+        if symbol.is_some_and(|symbol| self.is_busy(symbol)) {
+            self.work.stop = Some(0);
+        }
+    }
+
+    /// "A Tick does a quarter of a step each for expiries, mass cancels and symbols."
+    pub(super) fn tick(&mut self) {
+        self.grant(4);
+        self.expire();
+        self.grant(4);
+        while self.has_budget() && !self.work.cancels.is_empty() {
+            let serials = || self.work.cancels.iter().map(|mass| mass.serial);
+            let next = serials().find(|serial| *serial > self.work.served).or(serials().next());
+            self.work.served = next.expect("there is one");
+            self.mass_cancel(self.work.served);
+        }
+        self.grant(4);
+        while self.has_budget() {
+            let Some(symbol) = self.work.listed.pop_front() else { break };
+            self.work.looks += 1;
+            self.work_on(symbol);
+        }
+    }
+
+    pub(super) fn backlog(&self, symbol: SymbolId) -> Backlog {
+        self.work.backlogs.get(&symbol).cloned().unwrap_or_default()
+    }
+
+    pub(super) fn backlog_mut(&mut self, symbol: SymbolId) -> &mut Backlog {
+        self.work.backlogs.entry(symbol).or_default()
+    }
+
+    pub(super) fn is_busy(&self, symbol: SymbolId) -> bool {
+        self.next_action(symbol).is_some()
+    }
+
+    /// Indices in `live` of a symbol's deferred orders, in the order of their turns.
+    pub(super) fn deferred(&self, symbol: SymbolId) -> Vec<usize> {
+        let is_meant = |o: &Order| o.symbol == symbol && o.deferral.is_some();
+        (0..self.live.len()).filter(|&at| is_meant(&self.live[at])).collect()
+    }
+
+    /// The first of the list in RULES.md that the symbol has to do.
+    fn next_action(&self, symbol: SymbolId) -> Option<Action> {
+        let backlog = self.backlog(symbol);
+        let first = self.deferred(symbol).first().map(|&at| (at, self.live[at].deferral));
+        let first = first.and_then(|(at, deferral)| Some((at, deferral?)));
+        let change = backlog.waiting.front();
+        let is_unclean = self.work.cancels.iter().any(|mass| mass.serial > backlog.cleaned);
+        let before_change =
+            |it: &(usize, Deferral)| change.is_none_or(|change| it.1.after < change.serial);
+        None.or(self.is_uncrossing(symbol).then_some(Action::Leave))
+            .or(is_unclean.then_some(Action::Clean))
+            .or_else(|| self.first_due(Some(symbol)).map(|order| Action::Expire(order.id)))
+            .or(backlog.leaving.as_ref().map(|_| Action::Leave))
+            .or(first.filter(|it| it.1.parked.is_some()).map(|it| Action::Admit(it.0)))
+            .or_else(|| self.elected(symbol).map(Action::Elect))
+            .or(first.filter(before_change).map(|it| Action::Admit(it.0)))
+            .or(change.map(|_| Action::Change))
+    }
+
+    /// Does a symbol's work until none is left, or no budget.
+    pub(super) fn work_on(&mut self, symbol: SymbolId) {
+        while let Some(action) = self.next_action(symbol) {
+            if !self.has_budget() {
+                return self.list(symbol);
+            }
+            if let Action::Elect(at) | Action::Admit(at) = action
+                && self.live[at].deferral.is_none_or(|deferral| deferral.parked.is_none())
+            {
+                let order = &self.live[at];
+                self.work.looks += if order.deferral.is_some() { REPORT } else { 0 };
+                self.charge_search(
+                    symbol,
+                    order.time_in_force == TimeInForce::Fok || order.is_all_or_none(),
+                );
+            }
+            match action {
+                Action::Leave => self.leave(symbol),
+                Action::Clean => self.clean(symbol),
+                Action::Expire(id) => self.end_expired(id),
+                Action::Elect(at) => self.trigger(at),
+                Action::Admit(at) => self.admit(at),
+                Action::Change => self.begin_change(symbol),
+            }
+        }
+    }
+
+    /// "A search costs a look for each four reports of a step." Any order in a symbol with resting
+    /// all-or-none orders may cause one.
+    pub(super) fn charge_search(&mut self, symbol: SymbolId, searches: bool) {
+        if searches
+            || self.live.iter().any(|o| o.symbol == symbol && o.rests() && o.is_all_or_none())
+        {
+            self.work.looks += u64::from(self.plan.step_reports / 4);
+        }
+    }
+
+    fn list(&mut self, symbol: SymbolId) {
+        if !self.work.listed.contains(&symbol) {
+            self.work.listed.push_back(symbol);
+        }
+    }
+
+    /// Puts an order behind its symbol's work.
+    pub(super) fn defer(&mut self, mut order: Order, is_passive: bool) {
+        let is_passive = is_passive && !order.is_stop();
+        order.deferral = Some(Deferral { after: self.work.serial, is_passive, parked: None });
+        self.list(order.symbol);
+        self.live.push(order);
+    }
+
+    /// Leaves the rest of a sweep to later records, ahead of all deferred orders.
+    pub(super) fn park(&mut self, mut order: Order, sweep: (Bounds, usize)) {
+        order.deferral =
+            Some(Deferral { after: self.work.serial, is_passive: false, parked: Some(sweep) });
+        self.list(order.symbol);
+        self.live.insert(0, order);
+    }
+
+    /// Gives a deferred order its turn.
+    fn admit(&mut self, at: usize) {
+        let mut order = self.live.remove(at);
+        let deferral = order.deferral.take().expect("it was deferred");
+        let symbol = *self.symbol(order.symbol);
+        let may_be_collected = deferral.parked.is_none() && (order.may_rest() || order.is_stop());
+        let would_trade = symbol.is_continuous() && self.best_in_reach(&order).is_some();
+        let objection = if !symbol.takes(may_be_collected) || deferral.is_passive && would_trade {
+            Some(CancelReason::PriceBand)
+        } else if deferral.parked.is_some() {
+            None
+        } else if order.is_stop() {
+            (!self.has_place(&order)).then_some(CancelReason::BookFull)
+        } else {
+            self.objection(&order)
+        };
+        match (objection, deferral.parked) {
+            (Some(why), _) => self.canceled(&order, why, order.cl_ord_id),
+            (None, Some(sweep)) => self.sweep(order, sweep),
+            (None, None) => self.go_in(order),
+        }
+    }
+
+    /// "A replace is too late for an order that its busy symbol is about to end."
+    pub(super) fn is_about_to_end(&self, order: &Order) -> bool {
+        let ends = !order.may_rest() && !order.is_stop()
+            || order.time_in_force == TimeInForce::Day && self.is_day_ending(order.symbol)
+            || order.expire_time.is_some_and(|time| time <= self.now)
+            || self.is_condemned(order);
+        ends && self.is_busy(order.symbol)
+    }
+
+    /// The sessions that wait for answers; NONE where nobody does.
+    pub(super) fn askers(&mut self) -> impl Iterator<Item = &mut SessionSlot> {
+        let changes = self.work.backlogs.values_mut().flat_map(|backlog| {
+            backlog.waiting.iter_mut().chain(backlog.leaving.as_mut().map(|it| &mut it.change))
+        });
+        let cancels = self.work.cancels.iter_mut().map(|mass| &mut mass.answer_to);
+        changes.map(|change| &mut change.answer_to).chain(cancels)
+    }
+}

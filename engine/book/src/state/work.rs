@@ -1,0 +1,214 @@
+//! The part of a snapshot that holds the work which records have left to later ones.
+//!
+//! ```text
+//! SectionHead mass cancels  a MassCancel each, oldest first
+//! SectionHead backlogs      a BacklogRow for each symbol that has one, in the order of the symbols
+//! SectionHead deferrals     a Deferral for each deferred order, in the order of their rows
+//! SectionHead listed        the symbols that Ticks serve, in their turn
+//! ```
+//!
+//! Invariants: every order, symbol and session that a restored row names exists.
+
+use super::{Head, Section, check, put_rows, take_rows};
+use crate::backlog::{Backlog, CHANGES_MAX, Deferral};
+use crate::book::Book;
+use crate::mass::{MassCancel, Walk};
+use crate::orders::{Slot, flag};
+use crate::phases::Stage;
+use crate::steps::MASS_CANCELS_MAX;
+use crate::symbol::BookIndex;
+use alloc::vec::Vec;
+use gavel_contract::{BadState, StateSink, StateSource};
+use gavel_types::{Price, SessionSlot};
+use zerocopy::{FromBytes, FromZeros, Immutable, IntoBytes, TryFromBytes};
+
+/// No real log can reach a larger number of mass cancels and phase changes.
+const SERIAL_MAX: u64 = 1 << 60;
+
+/// The counters of the work, and the lengths of its sections.
+#[derive(Clone, Copy, Debug, FromBytes, IntoBytes, Immutable)]
+#[repr(C)]
+pub(super) struct WorkHead {
+    serial: u64,
+    served: u64,
+    cancels: u32,
+    backlogs: u32,
+    pub(super) deferred: u32,
+    listed: u32,
+}
+
+#[derive(Clone, Copy, Debug, TryFromBytes, IntoBytes, Immutable)]
+#[repr(C)]
+struct BacklogRow {
+    backlog: Backlog,
+    book: BookIndex,
+    reserved: u32,
+}
+
+// These sizes are part of the format.
+const _: () = assert!(size_of::<MassCancel>() == 56 && size_of::<BacklogRow>() == 328);
+
+impl WorkHead {
+    /// `None` for a book that has nothing to save here.
+    pub(super) fn of(book: &Book) -> Option<Self> {
+        let work = &book.work;
+        (work.serial != 0 || work.is_pending()).then(|| Self {
+            serial: work.serial,
+            served: work.served,
+            cancels: work.cancels.len() as u32,
+            backlogs: backlog_rows(book).count() as u32,
+            deferred: deferred(book).count() as u32,
+            listed: work.listed.len() as u32,
+        })
+    }
+
+    pub(super) fn save_sections(&self, book: &Book, out: &mut impl StateSink) {
+        put_rows(out, Section::MassCancels, self.cancels, book.work.cancels.iter().copied());
+        put_rows(out, Section::Backlogs, self.backlogs, backlog_rows(book));
+        let deferrals = deferred(book).map(|slot| book.deferral(slot).0);
+        put_rows(out, Section::Deferrals, self.deferred, deferrals);
+        put_rows(out, Section::Listed, self.listed, book.work.listed.iter().copied());
+    }
+
+    pub(super) fn take(head: &Head, from: &mut impl StateSource) -> Result<Self, BadState> {
+        let mut work = Self::new_zeroed();
+        from.take(work.as_mut_bytes())?;
+        let fits = work.served <= work.serial
+            && work.serial <= SERIAL_MAX
+            && work.cancels as usize <= MASS_CANCELS_MAX
+            && work.deferred <= head.live;
+        check(fits, "a counter is out of range").map(|()| work)
+    }
+
+    /// Restores the work of a book whose orders are restored.
+    pub(super) fn take_sections(
+        &self,
+        book: &mut Book,
+        from: &mut impl StateSource,
+    ) -> Result<(), BadState> {
+        let bad = BadState::new("the work that is left to later records is invalid");
+        (book.work.serial, book.work.served) = (self.serial, self.served);
+        take_rows(
+            from,
+            Section::MassCancels,
+            self.cancels,
+            |rows: &[[u8; size_of::<MassCancel>()]]| {
+                rows.iter().try_for_each(|row| {
+                    let mass = MassCancel::try_read_from_bytes(row).ok();
+                    mass.and_then(|mass| take_mass_cancel(book, mass)).ok_or(bad)
+                })
+            },
+        )?;
+        let mut next = 0;
+        take_rows(
+            from,
+            Section::Backlogs,
+            self.backlogs,
+            |rows: &[[u8; size_of::<BacklogRow>()]]| {
+                rows.iter().try_for_each(|row| {
+                    let row =
+                        BacklogRow::try_read_from_bytes(row).ok().filter(|it| it.book.0 >= next);
+                    next = row.and_then(|row| take_backlog(book, row)).ok_or(bad)?.0 + 1;
+                    Ok(())
+                })
+            },
+        )?;
+        let mut slots = deferred(book).collect::<Vec<Slot>>().into_iter();
+        take_rows(from, Section::Deferrals, self.deferred, |rows: &[u64]| {
+            rows.iter()
+                .zip(slots.by_ref())
+                .for_each(|(row, slot)| book.work.deferrals[slot.index()] = *row);
+            rows.iter().all(|row| Deferral(*row).after() <= self.serial).then_some(()).ok_or(bad)
+        })?;
+        take_rows(from, Section::Listed, self.listed, |rows: &[u32]| {
+            rows.iter().try_for_each(|row| {
+                let backlog = book.work.backlogs[..book.books.len()].get_mut(*row as usize);
+                backlog.filter(|it| !it.is_listed).ok_or(bad)?.is_listed = true;
+                book.work.listed.push_back(BookIndex(*row));
+                Ok(())
+            })
+        })
+    }
+}
+
+fn deferred(book: &Book) -> impl Iterator<Item = Slot> + '_ {
+    book.book_indices().flat_map(|place| book.deferred(place))
+}
+
+/// The backlogs that say anything, without what follows from other sections or counts no more.
+fn backlog_rows(book: &Book) -> impl Iterator<Item = BacklogRow> + '_ {
+    let cancels = &book.work.cancels;
+    let rows = book.book_indices().map(|place| {
+        let mut backlog = *book.backlog(place);
+        (backlog.head, backlog.tail, backlog.is_listed) = (Slot::NIL, Slot::NIL, false);
+        if cancels.front().is_none_or(|oldest| backlog.cleaned < oldest.serial) {
+            backlog.cleaned = 0;
+        }
+        if cancels.binary_search_by_key(&backlog.cleaning, |mass| mass.serial).is_err() {
+            (backlog.cleaning, backlog.walk) = (0, Walk::START);
+        }
+        BacklogRow { backlog, book: place, reserved: 0 }
+    });
+    rows.filter(|row| row.backlog != Backlog::EMPTY)
+}
+
+fn is_session_or_none(book: &Book, session: SessionSlot) -> bool {
+    session == SessionSlot::NONE || session.0 < book.session_orders.sessions_max()
+}
+
+/// True if a walk is at a session, and at one of its live orders of `within` or at none.
+fn is_walk(book: &Book, Walk { session, kept }: Walk, within: BookIndex) -> bool {
+    let is_kept = || {
+        let node = book.orders.node(kept);
+        node.is_live()
+            && node.order.session == session
+            && [BookIndex::NONE, node.order.book].contains(&within)
+    };
+    session.0 < book.session_orders.sessions_max()
+        && (kept == Slot::NIL || kept.0 < book.orders.capacity() && is_kept())
+}
+
+fn take_mass_cancel(book: &mut Book, mass: MassCancel) -> Option<()> {
+    let before = book.work.cancels.back().map_or(0, |it| it.serial);
+    let is_sound = (before + 1..=book.work.serial).contains(&mass.serial)
+        && (mass.book == BookIndex::NONE || mass.book.index() < book.books.len())
+        && is_session_or_none(book, mass.session)
+        && is_session_or_none(book, mass.answer_to)
+        && mass.affected <= book.orders.capacity()
+        && is_walk(book, mass.walk, mass.book);
+    is_sound.then(|| {
+        book.work.has_cursors = true;
+        book.work.owe(mass.answer_to, 1);
+        book.work.cancels.push_back(mass);
+    })
+}
+
+fn take_backlog(
+    book: &mut Book,
+    BacklogRow { mut backlog, book: place, .. }: BacklogRow,
+) -> Option<BookIndex> {
+    let symbol = book.books.get(place.index())?;
+    let Backlog { head, tail, .. } = *book.backlog(place);
+    let (leaving, parked) = (backlog.leaving, backlog.parked);
+    let is_resting = |slot: Slot| {
+        let node = (slot.0 < book.orders.capacity()).then(|| book.orders.node(slot));
+        node.is_some_and(|node| node.is_at_level() && node.order.book == place)
+    };
+    let is_priced = matches!(leaving.stage, Stage::Vet | Stage::Trade);
+    let is_price = |price| price == Price::NULL || symbol.rules.is_legal_price(price);
+    let is_aggressor = || !book.orders.order(head).is(flag::WAITS | flag::ALL_OR_NONE);
+    let is_sound = usize::from(backlog.waiting_count) <= CHANGES_MAX
+        && backlog.cleaned <= book.work.serial
+        && backlog.waiting.iter().all(|change| change.reference >= Price(1))
+        && is_walk(book, backlog.walk, place)
+        && (leaving.at == Slot::NIL || is_resting(leaving.at))
+        && (!is_priced || symbol.rules.is_legal_price(symbol.rules.price(leaving.ticks)))
+        && (!parked.is_parked || head != Slot::NIL && is_aggressor() && is_price(parked.traded_at))
+        && backlog.askers().all(|session| is_session_or_none(book, *session));
+    is_sound.then(|| {
+        backlog.askers().for_each(|session| book.work.owe(*session, 1));
+        (backlog.head, backlog.tail, backlog.is_listed) = (head, tail, false);
+        *book.backlog_mut(place) = backlog;
+        place
+    })
+}

@@ -1,0 +1,273 @@
+//! Long work in steps: a record's budget, and the Tick that goes on with what records have left.
+//!
+//! Inputs -> outputs: a Tick -> a step of expiries, one of mass cancels, and one of symbols' backlogs.
+//! Invariants: a budget counts reports and *looks* at orders, which follow from the log alone, so
+//! every node ends a step at the same place. Before version 5 of the rules no budget runs out.
+//! Limits: the shares of a step in bounds.rs.
+//! Not here: the work itself (expiry.rs, mass.rs, backlog.rs); pauses for outbox space, which are
+//! within a record and change no outcome (book.rs).
+//! Source: RULES.md, *Steps*.
+
+use crate::backlog::Backlog;
+use crate::book::{Book, Step, Task};
+use crate::bounds::ANY;
+use crate::mass::MassCancel;
+use crate::phases::Change;
+use crate::reports::Emit;
+use crate::symbol::BookIndex;
+use alloc::collections::VecDeque;
+use alloc::vec;
+use alloc::vec::Vec;
+use gavel_contract::Outbox;
+use gavel_types::{Index, SessionSlot, VenueLimits};
+
+/// The looks that cost as much of a budget as one execution report.
+pub(crate) const LOOKS_PER_REPORT: u64 = 8;
+
+/// The most mass cancels that are left to later records. One more is finished by its own record.
+pub(crate) const MASS_CANCELS_MAX: usize = 4_096;
+
+/// The actions between two pauses, after which the thread's other agents get their turn.
+pub(crate) const ACTIONS_PER_PAUSE: usize = 128;
+
+/// The work that records have left, and the budget of the present one.
+#[derive(Debug)]
+pub(crate) struct Work {
+    /// The number of the newest mass cancel or phase change.
+    pub(crate) serial: u64,
+    /// The unfinished mass cancels, oldest first.
+    pub(crate) cancels: VecDeque<MassCancel>,
+    /// The number of the mass cancel that a Tick served last.
+    pub(crate) served: u64,
+    /// False only if no mass cancel has passed over an order.
+    pub(crate) has_cursors: bool,
+    /// By symbol.
+    pub(crate) backlogs: Vec<Backlog>,
+    /// The symbols whose work ran out of budget, in the order in which Ticks serve them.
+    pub(crate) listed: VecDeque<BookIndex>,
+    /// By the slot of a deferred order: a [`crate::backlog::Deferral`].
+    pub(crate) deferrals: Vec<u64>,
+    /// By session: the answers that wait for later steps.
+    pub(crate) owed: Vec<u32>,
+    /// True if orders were due and had not expired when the last call ended.
+    pub(crate) is_overdue: bool,
+    /// The record that the budget is for, and `serial` when it began.
+    record: (Index, u64),
+    looks: u64,
+    /// The budget is used up once [`Book::spent`] has reached this.
+    stop: u64,
+    /// True if the budget has no end, because the record must finish its work.
+    is_unlimited: bool,
+    watch: Watch,
+}
+
+/// The mass cancels and phase changes that the operator's last change has left unfinished.
+#[derive(Clone, Copy, Debug, Default)]
+struct Watch {
+    /// Their numbers are above the first and up to the second.
+    serials: (u64, u64),
+    unfinished: u32,
+    /// The orders that they ended after the change's own record, once all are finished.
+    ended: i64,
+}
+
+/// The part of a Tick that comes next.
+#[derive(Clone, Copy, Debug)]
+pub(crate) enum TickStage {
+    Expiries,
+    MassCancels,
+    Symbols,
+}
+
+impl Work {
+    pub(crate) fn new(limits: &VenueLimits) -> Self {
+        Self {
+            serial: 0,
+            cancels: VecDeque::with_capacity(MASS_CANCELS_MAX + 1),
+            served: 0,
+            has_cursors: false,
+            backlogs: vec![Backlog::EMPTY; limits.symbols_max as usize],
+            listed: VecDeque::with_capacity(limits.symbols_max as usize),
+            deferrals: vec![0; limits.orders_max as usize],
+            owed: vec![0; limits.sessions_max as usize],
+            is_overdue: false,
+            record: (Index(u64::MAX), 0),
+            looks: 0,
+            stop: 0,
+            is_unlimited: false,
+            watch: Watch::default(),
+        }
+    }
+
+    /// True if a Tick would have something to do.
+    pub(crate) fn is_pending(&self) -> bool {
+        self.is_overdue || !self.cancels.is_empty() || !self.listed.is_empty()
+    }
+
+    /// Notes that a session waits for one answer more, or one less.
+    pub(crate) fn owe(&mut self, session: SessionSlot, by: i32) {
+        let owed = self.owed.get_mut(session.0 as usize);
+        owed.into_iter().for_each(|owed| *owed = owed.wrapping_add_signed(by));
+    }
+
+    /// Notes that a mass cancel or phase change is finished, and has ended so many orders.
+    pub(crate) fn finished(&mut self, serial: u64, ended: u32) {
+        if self.watch.serials.0 < serial && serial <= self.watch.serials.1 {
+            self.watch.unfinished -= 1;
+            self.watch.ended += i64::from(ended);
+        }
+    }
+
+    /// Each phase change that records have left unfinished, and the orders that it has ended.
+    pub(crate) fn changes(&self) -> impl Iterator<Item = (&Change, u32)> {
+        self.listed.iter().flat_map(|book| self.backlogs[book.index()].changes())
+    }
+
+    /// Watches the work that the present record has left.
+    pub(crate) fn watch(&mut self) {
+        let serials = (self.record.1, self.serial);
+        let cancels = self.cancels.iter().map(|it| (it.serial, it.affected));
+        let changes = self.changes().map(|(change, ended)| (change.serial, ended));
+        let left = cancels.chain(changes).filter(|(serial, _)| *serial > serials.0);
+        self.watch = left.fold(Watch { serials, ..Watch::default() }, |watch, (_, ended)| Watch {
+            unfinished: watch.unfinished + 1,
+            ended: watch.ended - i64::from(ended),
+            ..watch
+        });
+    }
+
+    /// Implements [`gavel_contract::OrderMachine::ended_later`].
+    pub(crate) fn ended_later(&self) -> Option<u32> {
+        (self.watch.unfinished == 0).then_some(self.watch.ended as u32)
+    }
+
+    pub(crate) fn memory_bytes(&self) -> usize {
+        self.cancels.capacity() * size_of::<MassCancel>()
+            + self.listed.capacity() * size_of::<BookIndex>()
+            + size_of_val(&self.backlogs[..])
+            + size_of_val(&self.deferrals[..])
+            + size_of_val(&self.owed[..])
+    }
+}
+
+impl Book {
+    /// Gives a record the budget of one step, at the first of its calls.
+    pub(crate) fn begin_call(&mut self, index: Index) {
+        self.begin_metering();
+        if self.work.record.0 != index {
+            self.work.record = (index, self.work.serial);
+            self.grant(self.bounds.step);
+        } else if self.work.is_unlimited {
+            self.metered = None;
+        }
+    }
+
+    /// Sets the budget to so many execution reports from now on.
+    #[inline]
+    pub(crate) fn grant(&mut self, reports: u64) {
+        self.work.stop = self.spent().wrapping_add(reports * LOOKS_PER_REPORT);
+        self.work.is_unlimited = false;
+    }
+
+    /// Lets the record finish its work, whatever that costs.
+    pub(crate) fn lift_budget(&mut self) {
+        self.grant(ANY);
+        (self.work.is_unlimited, self.metered) = (true, None);
+    }
+
+    /// Charges an order's search, of bounded length, for what a fill-or-kill order can reach or for
+    /// the partners of all-or-none orders.
+    pub(crate) fn charge_search(&mut self) {
+        self.work.looks += u64::from(self.step_reports / 4);
+    }
+
+    #[inline]
+    fn spent(&self) -> u64 {
+        self.counters.exec.wrapping_mul(LOOKS_PER_REPORT).wrapping_add(self.work.looks)
+    }
+
+    #[inline]
+    pub(crate) fn has_budget(&self) -> bool {
+        self.work.stop.wrapping_sub(self.spent()).cast_signed() > 0
+    }
+
+    /// Charges work that makes no report to the budget.
+    pub(crate) fn look(&mut self, looks: u64) {
+        self.work.looks += looks;
+        self.note_effort(looks);
+    }
+
+    /// The number of a new mass cancel or phase change. Under old rules each ends within its
+    /// record, and leaves no trace in the state.
+    pub(crate) fn next_serial(&mut self) -> u64 {
+        let serial = self.work.serial + 1;
+        self.work.serial += u64::from(self.is_bounded());
+        serial
+    }
+
+    /// Notes whether work is left, at the end of a call on the general path.
+    pub(crate) fn end_call(&mut self) {
+        self.end_metering();
+        self.work.is_overdue = self.timers.first_due(self.now).is_some();
+        self.is_calm = !self.work.is_pending() && !self.risk.is_recounting();
+        self.takes_fast_path = self.is_calm && self.has_fast_path;
+    }
+
+    /// Starts a Tick's three steps.
+    pub(crate) fn begin_tick(&mut self) -> Step {
+        if self.is_calm {
+            return Step::Done;
+        }
+        self.recount_step();
+        self.tick_stage(TickStage::Expiries)
+    }
+
+    fn tick_stage(&mut self, stage: TickStage) -> Step {
+        self.grant(self.bounds.tick_step);
+        self.continue_with(Task::Tick(stage))
+    }
+
+    /// Continues a Tick. Mass cancels and symbols take turns while the budget lasts.
+    pub(crate) fn tick(&mut self, stage: TickStage, emit: &mut Emit<'_, impl Outbox>) -> Step {
+        let next = match stage {
+            TickStage::Expiries if !self.expire(emit) => return self.pause(Task::Tick(stage)),
+            TickStage::Expiries => return self.tick_stage(TickStage::MassCancels),
+            TickStage::MassCancels if !self.has_budget() || self.work.cancels.is_empty() => {
+                return self.tick_stage(TickStage::Symbols);
+            }
+            TickStage::MassCancels => {
+                let Work { cancels, served, .. } = &mut self.work;
+                let at = cancels.partition_point(|it| it.serial <= *served) % cancels.len();
+                *served = cancels[at].serial;
+                Task::MassCancel(at)
+            }
+            TickStage::Symbols => {
+                let has_budget = self.has_budget();
+                let Some(book) = self.work.listed.pop_front_if(|_| has_budget) else {
+                    return Step::Done;
+                };
+                self.work.backlogs[book.index()].is_listed = false;
+                self.look(1);
+                Task::Work(book)
+            }
+        };
+        self.first_then(next, Task::Tick(stage))
+    }
+
+    /// Drops the answers that a session that has ended would have got.
+    pub(crate) fn drop_answers(&mut self, session: SessionSlot) {
+        let Work { cancels, listed, backlogs, owed, .. } = &mut self.work;
+        if core::mem::take(&mut owed[session.0 as usize]) == 0 {
+            return;
+        }
+        let mut drop = |to: &mut SessionSlot| {
+            if *to == session {
+                *to = SessionSlot::NONE;
+            }
+        };
+        cancels.iter_mut().for_each(|cancel| drop(&mut cancel.answer_to));
+        for book in listed {
+            backlogs[book.index()].askers().for_each(&mut drop);
+        }
+    }
+}

@@ -1,0 +1,177 @@
+//! Examples for RULES.md, "Steps", with a step of four reports.
+
+use super::*;
+
+fn desk<M: Subject>() -> Desk<M> {
+    Desk::of(BookPlan { step_reports: 4, ..plan() })
+}
+
+/// A desk on which B offers one lot at 100, under the names 1 to `count`.
+fn offered<M: Subject>(count: u64, kind: fn(NewOrder) -> NewOrder) -> Desk<M> {
+    let mut desk = desk();
+    (1..=count).for_each(|name| desk.rest(&[(B, kind(sell(name, 1, 100)))]));
+    desk
+}
+
+/// Applies Ticks until no work is left, and returns their reports.
+fn finish<M: Subject>(desk: &mut Desk<M>) -> Vec<String> {
+    let mut lines = Vec::new();
+    for _ in 0..1_000 {
+        if desk.machine.due() != Nanos(0) {
+            return lines;
+        }
+        lines.extend(desk.run(Command::tick()));
+    }
+    panic!("work ends: {lines:?}")
+}
+
+fn count(lines: &[String], word: &str) -> usize {
+    lines.iter().filter(|line| line.contains(word)).count()
+}
+
+/// Asserts that symbol 2 trades at once.
+fn the_other_symbol_trades<M: Subject>(desk: &mut Desk<M>) {
+    let other = |order| NewOrder { symbol: SymbolId(2), ..order };
+    let mut lines = desk.enter(3, other(sell(1, 10, 100)));
+    lines.extend(desk.enter(4, other(buy(1, 10, 100))));
+    assert_eq!(lines.last().unwrap(), "D trade 1 10@100 left 0 N");
+    assert_eq!(desk.machine.due(), Nanos(0), "the work goes on");
+}
+
+fn cancel_all<M: Subject>(desk: &mut Desk<M>, session: u32) -> Vec<String> {
+    let request = MassAction {
+        cl_ord_id: ClOrdId(99),
+        symbol: SymbolId(0),
+        account: Account(0),
+        action: MassActionType::CancelOrders,
+        scope: MassActionScope::AllOrders,
+        side: 0,
+        reserved: [0; 5],
+    };
+    desk.run(Command::mass_action(SessionSlot(session), SeqNo(1), &request))
+}
+
+fn a_long_sweep_goes_on_in_ticks_and_later_orders_wait_their_turn<M: Subject>() {
+    let mut desk = offered::<M>(9, |order| order);
+    assert_eq!(count(&desk.enter(A, buy(1, 8, 100)), "A trade"), 2);
+    the_other_symbol_trades(&mut desk);
+    assert_eq!(desk.enter(C, fok(buy(1, 1, 100))).last().unwrap(), "C rejected 1 FillOrKill");
+    assert_eq!(desk.enter(C, buy(2, 5, 101)).last().unwrap(), "C new 2 5@101");
+    let lines = finish(&mut desk);
+    let last = ["B trade 8 1@100 left 0 N", "C trade 2 1@100 left 4 Y", "B trade 9 1@100 left 0 N"];
+    assert_eq!(lines[lines.len() - 3..], last);
+    assert_eq!(desk.live(), ["C2 buy 4+0@101"]);
+}
+
+fn a_sweep_ends_after_a_hundred_steps_of_trades<M: Subject>() {
+    let mut desk = offered::<M>(1, |order| iceberg(NewOrder { qty: Qty(500), ..order }, 1));
+    let mut lines = desk.enter(A, buy(1, 500, 100));
+    lines.extend(finish(&mut desk));
+    assert_eq!(
+        (count(&lines, "A trade"), lines.last().unwrap().as_str()),
+        (400, "A canceled 1 BookFull")
+    );
+}
+
+fn an_order_that_is_being_cancelled_does_not_trade<M: Subject>() {
+    let mut desk = offered::<M>(20, |order| order);
+    let mut lines = cancel_all(&mut desk, B);
+    assert_eq!(lines.len(), 4);
+    assert!(desk.machine.owes_answer(SessionSlot(B)));
+    let other = ReplaceOrder { side: Side::Sell, ..replace_of(30, 20, 1, 101) };
+    lines.extend(desk.replace(B, other));
+    assert_eq!(lines.last().unwrap(), "B refused 30 TooLateToCancel");
+    lines.extend(desk.enter(A, buy(1, 3, 100)));
+    lines.extend(desk.enter(B, sell(21, 1, 100)));
+    the_other_symbol_trades(&mut desk);
+    lines.extend(finish(&mut desk));
+    assert_eq!((count(&lines, "MassAction by 99"), count(&lines, "B mass Completed 20")), (20, 1));
+    assert_eq!(desk.live(), ["A1 buy 2+0@100"], "only the order after the request has traded");
+    assert!(!desk.machine.owes_answer(SessionSlot(B)));
+}
+
+fn a_kill_switch_ends_a_sweep_that_is_under_way<M: Subject>() {
+    let mut desk = offered::<M>(9, |order| order);
+    desk.enter(A, buy(1, 8, 100));
+    assert_eq!(
+        desk.kill(KillScope::Session, A, KillAction::Suspend),
+        ["A canceled 1 Killed", "J steered Done 1"]
+    );
+    assert_eq!(finish(&mut desk), [""; 0]);
+}
+
+fn an_order_that_is_due_does_not_trade<M: Subject>() {
+    let mut desk = offered::<M>(20, |order| gtd(order, 2_000));
+    desk.now = 2_000;
+    let mut lines = desk.enter(A, buy(1, 3, 100));
+    the_other_symbol_trades(&mut desk);
+    lines.extend(finish(&mut desk));
+    assert_eq!((count(&lines, "Expired"), count(&lines, "trade")), (20, 0));
+    assert_eq!(desk.live(), ["A1 buy 3+0@100"]);
+}
+
+fn a_close_refuses_orders_at_once_and_spares_those_of_the_next_day<M: Subject>() {
+    let mut desk = offered::<M>(20, day);
+    let mut lines = desk.phase(TradingPhase::Closed, None);
+    assert_eq!(desk.enter(A, buy(1, 3, 100)).last().unwrap(), "A rejected 1 ExchangeClosed");
+    the_other_symbol_trades(&mut desk);
+    lines.extend(desk.phase(TradingPhase::Continuous, None));
+    let kept = ReplaceOrder { side: Side::Sell, ..replace_of(30, 20, 1, 100) };
+    assert_eq!(desk.replace(B, kept).last().unwrap(), "B refused 30 TooLateToCancel");
+    lines.extend(desk.enter(A, day(buy(2, 3, 100))));
+    lines.extend(finish(&mut desk));
+    assert_eq!(lines[lines.len() - 2..], ["J steered Done 20", "J steered Done 0"]);
+    assert_eq!(desk.live(), ["A2 buy 3+0@100"]);
+}
+
+fn an_uncross_in_steps_has_one_price_and_loses_no_order<M: Subject>() {
+    let mut desk = offered::<M>(12, |order| order);
+    desk.phase(TradingPhase::OpeningAuction, None);
+    desk.rest(&[(A, buy(1, 12, 100)), (C, sell(1, 1, 101))]);
+    let mut lines = desk.phase(TradingPhase::Continuous, None);
+    lines.extend(desk.cancel(B, cancel_of(30, 12, Side::Sell)));
+    assert_eq!(lines.last().unwrap(), "B refused 30 ExchangeClosed");
+    lines.extend(desk.cancel(C, cancel_of(2, 1, Side::Sell)));
+    assert_eq!(lines.last().unwrap(), "C canceled 1 Requested by 2");
+    lines.extend(desk.enter(C, sell(3, 1, 90)));
+    the_other_symbol_trades(&mut desk);
+    lines.extend(cancel_all(&mut desk, B));
+    lines.extend(finish(&mut desk));
+    assert_eq!((count(&lines, "@100 left"), count(&lines, "B mass Completed 0")), (24, 1));
+    assert_eq!(desk.live(), ["C3 sell 1+0@90"]);
+}
+
+fn a_cascade_of_stops_goes_on_in_ticks<M: Subject>() {
+    let mut desk = offered::<M>(9, |order| order);
+    (1..=8).for_each(|name| desk.rest(&[(A, stop(buy(name, 1, 0), 100))]));
+    assert_eq!(count(&desk.enter(C, buy(1, 1, 100)), "triggered"), 1);
+    the_other_symbol_trades(&mut desk);
+    assert_eq!(count(&finish(&mut desk), "A trade"), 8);
+}
+
+fn a_new_session_gets_no_answer_of_the_old_one<M: Subject>() {
+    let mut desk = offered::<M>(20, day);
+    desk.phase(TradingPhase::Closed, None);
+    desk.machine.forget_session(SessionSlot(S));
+    assert_eq!(count(&finish(&mut desk), "steered"), 0);
+}
+
+fn under_old_rules_every_record_finishes_its_work<M: Subject>() {
+    let mut desk = offered::<M>(30, |order| order);
+    under(&mut desk, RulesVersion::REGISTER);
+    assert_eq!(count(&desk.enter(A, buy(1, 10, 100)), "A trade"), 10);
+    assert_eq!(cancel_all(&mut desk, B).last().unwrap(), "B mass Completed 20");
+}
+
+examples!(
+    a_long_sweep_goes_on_in_ticks_and_later_orders_wait_their_turn,
+    a_sweep_ends_after_a_hundred_steps_of_trades,
+    an_order_that_is_being_cancelled_does_not_trade,
+    a_kill_switch_ends_a_sweep_that_is_under_way,
+    an_order_that_is_due_does_not_trade,
+    a_close_refuses_orders_at_once_and_spares_those_of_the_next_day,
+    an_uncross_in_steps_has_one_price_and_loses_no_order,
+    a_cascade_of_stops_goes_on_in_ticks,
+    a_new_session_gets_no_answer_of_the_old_one,
+    under_old_rules_every_record_finishes_its_work,
+);
