@@ -9,7 +9,7 @@ use gavel_types::{
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Amendment {
     /// Adds or changes a symbol. If its live orders do not fit the new definition, it is refused;
-    /// with `cancels` it passes the check, because the caller will cancel them first.
+    /// with `cancels` they are cancelled first.
     Define {
         definition: DefineSymbol,
         cancels: bool,

@@ -78,6 +78,11 @@ pub trait OrderMachine: Machine {
         Some(0)
     }
 
+    /// When the oldest phase change that is not finished was asked for, if there is one.
+    fn changing_since(&self) -> Option<Nanos> {
+        None
+    }
+
     /// Applies one step of a symbol's move between clusters. The session layer has checked the
     /// order of the steps. Pauses and resumes as [`Machine::apply`] does.
     ///

@@ -12,7 +12,7 @@ use super::{LINGER_NS, NEVER, Session, Sessioned};
 use alloc::vec::Vec;
 use gavel_contract::{Machine, OrderMachine, Outbox, StepResult};
 use gavel_types::limits::BURST;
-use gavel_types::{CancelReason, LogRecord, Nanos, SessionSlot, Stamp};
+use gavel_types::{CancelReason, Command, LogRecord, Nanos, SessionSlot, Stamp};
 
 /// Deadlines are rounded up to a multiple of this (ns), so that many disconnects need few Ticks.
 pub const TICK_NS: u64 = 10_000_000;
@@ -28,7 +28,7 @@ pub(super) enum Pause {
     Waiting(LogRecord),
     /// The inner machine is cancelling a session's orders during a Tick.
     Cancelling(Stamp),
-    /// A Tick is between two sessions whose timers are due.
+    /// A Tick is between two sessions whose timers are due, or before the inner machine's step.
     Sweep(Stamp),
     /// Calendars are changing phases before this record is handled. `is_inside` if the inner
     /// machine has paused.
@@ -111,7 +111,7 @@ impl<M: OrderMachine> Sessioned<M> {
         patience_ns.map_or(NEVER, |ns| Nanos(now.0.saturating_add(ns)))
     }
 
-    /// Fires all due session timers.
+    /// Fires all due session timers, and goes on with the inner machine's work.
     pub(super) fn tick(&mut self, stamp: Stamp, out: &mut impl Outbox) -> StepResult {
         while let Some(slot) = self.deadlines.first(stamp.time) {
             if self.sessions[slot.0 as usize].cod_at > stamp.time {
@@ -133,7 +133,19 @@ impl<M: OrderMachine> Sessioned<M> {
                 return progress;
             }
         }
-        StepResult::Done
+        self.work_on(stamp, out)
+    }
+
+    /// Lets the inner machine do a step of the work that earlier records have left.
+    fn work_on(&mut self, stamp: Stamp, out: &mut impl Outbox) -> StepResult {
+        if !M::HAS_VENUE || self.machine.due() != Nanos(0) {
+            return StepResult::Done;
+        }
+        if out.free() < BURST {
+            self.pause = Some(Pause::Sweep(stamp));
+            return StepResult::Paused;
+        }
+        self.pass_on(&LogRecord { stamp, command: Command::tick() }, out)
     }
 
     fn expire(&mut self, slot: SessionSlot, now: Nanos) {

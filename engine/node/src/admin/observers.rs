@@ -252,7 +252,7 @@ impl Observer<Executor<Book>> for ExecutorObserver {
             applied: machine.applied(),
             term: machine.term_runs().last().map_or(Term(0), |run| run.term),
             receipt: machine.machine().receipt(),
-            change: machine.register().receipt(),
+            change: machine.change_receipt(),
             // Until its first AdminStart record, a machine has the build's matching rules, not the
             // log's.
             has_register: machine.has_register() && machine.regime().has_limits(),

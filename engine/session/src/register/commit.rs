@@ -90,6 +90,15 @@ impl Staged {
 }
 
 impl<M: OrderMachine> Sessioned<M> {
+    /// The outcome of the last Commit, once the steps that it has left to later records are done.
+    /// It counts the orders that those have ended too.
+    #[must_use]
+    pub fn change_receipt(&self) -> Option<ChangeReceipt> {
+        let receipt = self.register.receipt?;
+        let later = if receipt.outcome.is_ok() { self.machine.ended_later()? } else { 0 };
+        Some(ChangeReceipt { cancelled: receipt.cancelled + later, ..receipt })
+    }
+
     /// Drops a change that has no Commit yet.
     pub(crate) fn drop_staged(&mut self) {
         self.register.staged.begin(0);
@@ -288,11 +297,6 @@ impl<M: OrderMachine> Sessioned<M> {
         out: &mut impl Outbox,
     ) -> Option<(u32, StepResult)> {
         match amendment_of(step)? {
-            Amendment::Define { definition, cancels: true } if parts == 0 => {
-                let keeping = Amendment::Define { definition, cancels: false };
-                self.machine.check_amendment(&keeping, &mut Additions::default()).err()?;
-                Some((1, self.amend(stamp, &cancel_all(&definition), out)))
-            }
             // A session of the firm may have orders for other accounts, from before its key joined.
             Amendment::FirmControl(OperatorCommand {
                 action: OperatorAction::Kill | OperatorAction::MassCancel,
@@ -349,16 +353,4 @@ impl<M: OrderMachine> Sessioned<M> {
     ) -> StepResult {
         self.machine.amend(stamp, amendment, &mut Numbering { out, sessions: &mut self.sessions })
     }
-}
-
-/// The mass cancel of a symbol's orders.
-fn cancel_all(definition: &DefineSymbol) -> Amendment {
-    Amendment::Control(OperatorCommand {
-        request_id: 0,
-        limits: RiskLimits::default(),
-        target: definition.symbol.0,
-        scope: KillScope::Symbol,
-        action: OperatorAction::MassCancel,
-        reserved: [0; 2],
-    })
 }

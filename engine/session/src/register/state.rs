@@ -1,7 +1,8 @@
 //! The register's part of a snapshot, which is there from version 4 of the rules on.
 //!
 //! ```text
-//! | head | rows, sorted | staged steps | staged note | audit trail | from version 5: revisions |
+//! | head | rows, sorted | staged steps | staged note | audit trail |
+//! | from version 5: revisions | the last pass of the calendars |
 //! ```
 
 use super::check::is_valid;
@@ -43,6 +44,7 @@ impl<M: OrderMachine> Sessioned<M> {
         self.register.trail.save(out);
         if self.has_shares() {
             out.put(self.register.revisions.as_bytes());
+            out.put(self.turns.last_pass.as_bytes());
         }
     }
 
@@ -78,6 +80,7 @@ impl<M: OrderMachine> Sessioned<M> {
         register.trail.restore(from)?;
         if has_shares {
             from.take(register.revisions.as_mut_bytes())?;
+            from.take(self.turns.last_pass.as_mut_bytes())?;
         }
         register.count_firms();
         self.turns.go_on(&self.register, head.turned);

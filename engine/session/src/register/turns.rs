@@ -27,6 +27,8 @@ pub(crate) struct Turns {
     pub(crate) due: Nanos,
     /// All turns up to this time are applied.
     pub(super) done: Nanos,
+    /// `done` before the last pass, and the time of that pass; from version 5 of the rules on.
+    pub(super) last_pass: [Nanos; 2],
     /// During a pass: twice the number of the next symbol, plus 1 once its day has ended.
     pass: Option<usize>,
     /// During a pass: what is due, by calendar.
@@ -45,7 +47,7 @@ struct Due {
 impl Turns {
     pub(crate) fn new() -> Self {
         let by_calendar = vec![Due::default(); CALENDARS_MAX as usize + 1];
-        Self { due: NEVER, done: Nanos(0), pass: None, by_calendar }
+        Self { due: NEVER, done: Nanos(0), last_pass: [Nanos(0); 2], pass: None, by_calendar }
     }
 
     /// Takes all turns up to `done` as applied, and finds the next.
@@ -106,6 +108,9 @@ impl<M: OrderMachine> Sessioned<M> {
         let Some(step) = self.turns.pass else {
             self.turns.sum_up(&self.register, stamp.time);
             self.turns.pass = Some(0);
+            if self.has_shares() {
+                self.turns.last_pass = [self.turns.done, stamp.time];
+            }
             return self
                 .machine
                 .advance(stamp, &mut Numbering { out, sessions: &mut self.sessions });
@@ -153,11 +158,14 @@ impl<M: OrderMachine> Sessioned<M> {
         self.machine.apply(&LogRecord { stamp, command }, &mut numbering)
     }
 
-    /// If a record of this time fires turns: the time up to which they are applied before it.
+    /// If a record of this time fires turns, or may go on with their phase changes: the time up to
+    /// which turns were applied before those.
     #[must_use]
     #[inline]
     pub fn turned_before(&self, now: Nanos) -> Option<Nanos> {
-        (self.turns.due <= now).then_some(self.turns.done)
+        let [before, at] = self.turns.last_pass;
+        let goes_on = || self.machine.changing_since().filter(|since| *since <= at).map(|_| before);
+        (self.turns.due <= now).then_some(self.turns.done).or_else(goes_on)
     }
 
     /// The phase that a symbol's calendar has at this time; without a calendar, Continuous.

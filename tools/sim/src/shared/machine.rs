@@ -264,6 +264,10 @@ impl OrderMachine for SimBook {
         self.book.ended_later()
     }
 
+    fn changing_since(&self) -> Option<Nanos> {
+        self.book.changing_since()
+    }
+
     fn take_halted(&mut self) -> Option<SymbolId> {
         self.book.take_halted()
     }
