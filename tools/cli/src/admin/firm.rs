@@ -16,6 +16,15 @@ pub(crate) enum MemberVerb {
     /// Admit, change or remove a firm.
     #[command(subcommand)]
     Firm(FirmVerb),
+    /// Choose whether one of several firms holds at most three times what is free of a table for
+    /// which it has no share.
+    DefaultShares {
+        /// on, or off to let it fill the table.
+        #[arg(value_parser = ["on", "off"])]
+        state: String,
+        #[command(flatten)]
+        change: ChangeArgs,
+    },
     /// List the clients' keys, from any node.
     Keys(ReadArgs),
     /// Add or revoke a client's key, for the whole cluster.
@@ -74,6 +83,41 @@ pub(crate) struct FirmArgs {
     /// Self-trade prevention between all its accounts; "" leaves it to each instrument.
     #[arg(long, value_name = "NAME")]
     stp: Option<String>,
+    #[command(flatten)]
+    #[serde(skip_serializing_if = "ShareArgs::is_empty")]
+    shares: ShareArgs,
+}
+
+#[derive(Debug, Default, PartialEq, clap::Args, serde::Serialize)]
+struct ShareArgs {
+    /// Most sessions, connected or not; 0 removes the share.
+    #[arg(long = "sessions-share", id = "sessions_share", value_name = "N")]
+    sessions: Option<u32>,
+    /// Most sessions with a connection; 0 removes the share.
+    #[arg(long = "connections-share", id = "connections_share", value_name = "N")]
+    connections: Option<u32>,
+    /// Most live orders; 0 removes the share.
+    #[arg(long = "orders-share", id = "orders_share", value_name = "N")]
+    orders: Option<u32>,
+    /// Most price levels that it opens where levels or pages are crowded; 0 removes the share.
+    #[arg(long = "levels-share", id = "levels_share", value_name = "N")]
+    levels: Option<u32>,
+    /// Most counted positions, of the firm and of its accounts; 0 removes the share.
+    #[arg(long = "positions-share", id = "positions_share", value_name = "N")]
+    positions: Option<u32>,
+    /// Most accounts; 0 removes the share.
+    #[arg(long = "accounts-share", id = "accounts_share", value_name = "N")]
+    accounts: Option<u32>,
+    /// Most rows of the register for its accounts, keys and FIX sessions; 0 removes the share.
+    #[arg(long = "rows-share", id = "rows_share", value_name = "N")]
+    rows: Option<u32>,
+}
+
+impl ShareArgs {
+    /// A node of an earlier release refuses the field `shares`, so it is sent only if it is needed.
+    fn is_empty(&self) -> bool {
+        *self == Self::default()
+    }
 }
 
 #[derive(Debug, clap::Subcommand)]
@@ -136,6 +180,11 @@ pub(super) fn run(verb: &MemberVerb) -> Result<Outcome> {
     };
     match verb {
         MemberVerb::Firms(args) => args.read("firms", print_register::firms),
+        MemberVerb::DefaultShares { state, change } => send(
+            change,
+            "PATCH /admin/venue",
+            json!({ "venue": { "default_shares": state == "on" } }),
+        ),
         MemberVerb::Keys(args) => args.read("keys", print_register::keys),
         MemberVerb::Firm(FirmVerb::Admit { firm, change }) => post(change, "firms", json!(firm)),
         MemberVerb::Firm(FirmVerb::Change {
