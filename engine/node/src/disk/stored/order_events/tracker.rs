@@ -247,7 +247,9 @@ impl Tracker {
 fn cancel_code(reason: u8, is_own_request: bool) -> &'static [u8; 4] {
     use CancelReason as Why;
     match Why::from_code(reason) {
-        Some(Why::Requested | Why::ReplacedToFilled | Why::MassAction) if is_own_request => b"CAME",
+        Some(Why::Requested | Why::ReplacedToFilled) if is_own_request => b"CAME",
+        // Only the order's own session asks for it, but its steps may lie in later records.
+        Some(Why::MassAction) => b"CAME",
         Some(Why::Expired | Why::ImmediateOrCancel | Why::FillOrKill) => b"EXPI",
         _ => b"CAMO",
     }
