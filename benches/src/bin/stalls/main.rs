@@ -1,0 +1,160 @@
+//! `stalls`: how long one firm's requests, or an operator's, keep a quiet client waiting.
+//!
+//! A private node with the feed on holds a large book. A quiet client sends one order at a time in
+//! an instrument of its own, while one costly thing after the other happens (rows.rs). A row's
+//! figure is the most CPU time that the hot thread used during one of that client's waits.
+//!
+//! A row passes if it is at most [`LIMIT_MS`], and if above [`GOAL_MS`] it is at most
+//! [`GROWTH_MAX`] times its figure at a tenth of the orders. A cluster's hot thread polls while it
+//! waits for the other nodes, so with `--nodes` the verdict is only that no election happens.
+#![forbid(unsafe_code)]
+
+mod desk;
+mod quiet;
+mod rows;
+mod venue;
+
+use anyhow::{Context, Result, ensure};
+use clap::{Parser, ValueEnum};
+use rows::{ROWS, Row};
+use serde_json::json;
+use std::path::PathBuf;
+use std::process::ExitCode;
+use venue::{Size, Venue};
+
+const LIMIT_MS: f64 = 2.0;
+const GOAL_MS: f64 = 0.5;
+const GROWTH_MAX: f64 = 1.5;
+
+/// Measures how long costly requests keep a quiet client waiting.
+#[derive(Debug, Parser)]
+#[command(name = "stalls")]
+struct Args {
+    /// Resting orders. Every row also runs with a tenth of them.
+    #[arg(long, default_value_t = 1_000_000, value_parser = 1_000..=8_000_000)]
+    orders: i64,
+    /// The instruments that they rest in.
+    #[arg(long, default_value_t = 2_000, value_parser = 2..=15_000)]
+    instruments: i64,
+    /// How the orders are spread.
+    #[arg(long, value_delimiter = ',', default_value = "even,skewed")]
+    books: Vec<Shape>,
+    /// Only these rows.
+    #[arg(long, value_delimiter = ',')]
+    #[arg(value_parser = ROWS.iter().map(|row| row.name).collect::<Vec<_>>())]
+    rows: Vec<String>,
+    /// The nodes of a cluster with the default timings, or 1 for a single node.
+    #[arg(long, default_value_t = 1)]
+    nodes: u8,
+    /// How often a row above 0.5 ms is run. The least counts: a stall of the node's own comes each
+    /// time, one of the host does not.
+    #[arg(long, default_value_t = 3, value_parser = 1..=100)]
+    tries: i64,
+    /// Where the nodes keep their files. On a disk, the figures include polling for its writes.
+    #[arg(long, default_value = "/dev/shm")]
+    dir: PathBuf,
+    /// Prints one JSON object in place of the table.
+    #[arg(long)]
+    json: bool,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
+enum Shape {
+    /// The same number in every instrument.
+    Even,
+    /// A fifth of them in one instrument.
+    Skewed,
+}
+
+/// What one row has shown at one size.
+#[derive(Clone, Copy, Debug)]
+struct Figure {
+    cpu_ms: f64,
+    tries: i64,
+    elections: u64,
+}
+
+fn main() -> ExitCode {
+    gavel_benches::node::main("stalls", run)
+}
+
+fn run() -> Result<bool> {
+    let args = Args::parse();
+    ensure!(args.nodes >= 1, "--nodes is at least 1");
+    let is_picked = |row: &&Row| args.rows.is_empty() || args.rows.iter().any(|it| it == row.name);
+    let rows: Vec<&Row> = ROWS.iter().filter(is_picked).collect();
+    let (mut passes, mut results) = (true, Vec::new());
+    for shape in &args.books {
+        let book = format!("{shape:?}").to_lowercase();
+        let [tenth, full] = [args.orders / 10, args.orders].map(|orders| orders as u64);
+        let tenths = measure(&args, &rows, *shape, tenth)?;
+        let fulls = measure(&args, &rows, *shape, full)?;
+        if !args.json {
+            println!("\n{book} book: the hot thread's CPU time in the longest wait (ms)");
+            println!("{:<18}{tenth:>9}{full:>9}  {:<9}", "orders", "verdict");
+        }
+        for (row, (tenth, full)) in rows.iter().zip(tenths.into_iter().zip(fulls)) {
+            let verdict = verdict(args.nodes, tenth, full);
+            passes &= verdict == "ok";
+            let (name, [small, large]) = (row.name, [tenth.cpu_ms, full.cpu_ms]);
+            if !args.json {
+                println!("{name:<18}{small:>9.2}{large:>9.2}  {verdict:<9}{}", row.about);
+            }
+            results.push(json!({
+                "book": book, "row": name, "cpu_ms": large, "cpu_ms_at_a_tenth": small,
+                "tries": full.tries, "elections": tenth.elections + full.elections,
+                "verdict": verdict,
+            }));
+        }
+    }
+    let Args { orders, instruments, nodes, .. } = args;
+    match args.json {
+        true => println!(
+            "{}",
+            json!({
+                "orders": orders, "instruments": instruments, "nodes": nodes, "rows": results,
+                "passes": passes,
+            })
+        ),
+        false => println!("\n{}", if passes { "every row passes" } else { "some rows FAIL" }),
+    }
+    Ok(passes)
+}
+
+fn verdict(nodes: u8, tenth: Figure, full: Figure) -> &'static str {
+    match full.cpu_ms {
+        _ if tenth.elections + full.elections > 0 => "ELECTION",
+        _ if nodes > 1 => "ok",
+        ms if ms.max(tenth.cpu_ms) > LIMIT_MS => "SLOW",
+        ms if ms > GOAL_MS && ms > GROWTH_MAX * tenth.cpu_ms => "GROWS",
+        _ => "ok",
+    }
+}
+
+/// Runs the rows on a venue of one size.
+fn measure(args: &Args, rows: &[&Row], shape: Shape, orders: u64) -> Result<Vec<Figure>> {
+    let instruments = args.instruments as u32;
+    let even = orders.div_ceil(instruments.into());
+    let large = if shape == Shape::Skewed { even.max(orders / 5) } else { even };
+    let start = || Venue::start(&args.dir, args.nodes, Size { orders, instruments, large });
+    let (mut venue, mut figures) = (start()?, Vec::new());
+    for row in rows {
+        eprintln!("{shape:?}, {orders} orders: {}", row.name);
+        let mut figure = Figure { cpu_ms: f64::INFINITY, tries: 0, elections: 0 };
+        let tries = if row.is_repeatable && args.nodes == 1 { args.tries } else { 1 };
+        while figure.tries < tries && figure.cpu_ms > GOAL_MS {
+            let outcome = (row.run)(&mut venue);
+            // An election also ends the row's connections, so it explains an error.
+            figure.elections = venue.elections();
+            if figure.elections > 0 {
+                (figure.cpu_ms, venue) = (f64::NAN, start()?);
+                break;
+            }
+            figure.cpu_ms =
+                figure.cpu_ms.min(outcome.with_context(|| format!("row {}", row.name))?);
+            figure.tries += 1;
+        }
+        figures.push(figure);
+    }
+    Ok(figures)
+}

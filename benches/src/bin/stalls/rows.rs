@@ -1,0 +1,88 @@
+//! The costly things: single requests, work that concerns a whole book, and floods.
+//!
+//! Each row prepares what it needs, and then returns the quiet client's figure for the thing
+//! itself.
+
+mod books;
+mod floods;
+mod requests;
+
+use crate::venue::Venue;
+use anyhow::Result;
+
+pub(crate) struct Row {
+    pub(crate) name: &'static str,
+    pub(crate) about: &'static str,
+    /// Returns the hot thread's CPU time during the longest wait (ms).
+    pub(crate) run: fn(&mut Venue) -> Result<f64>,
+    /// False if a second run on the same venue would find less to do.
+    pub(crate) is_repeatable: bool,
+}
+
+const fn row(name: &'static str, about: &'static str, run: fn(&mut Venue) -> Result<f64>) -> Row {
+    Row { name, about, run, is_repeatable: true }
+}
+
+/// Rows that leave the book as it is come first, and those that change the venue for good last.
+pub(crate) const ROWS: &[Row] = &[
+    row("idle", "nothing else happens", floods::idle),
+    row("orders", "a flood of orders and their cancels", floods::orders),
+    row(
+        "chosen-ids",
+        "the same with ClOrdIDs that differ only in their high bits",
+        floods::chosen_ids,
+    ),
+    row("depth", "a flood of queries for 64 levels", floods::depth),
+    row("status", "a flood of queries for an order", floods::status),
+    row("mass-cancels", "a flood of mass cancels that end one order each", floods::mass_cancels),
+    row("lists", "a flood of requests for all instruments", floods::lists),
+    row(
+        "retransmissions",
+        "eight sessions ask for their reports again and again",
+        floods::retransmissions,
+    ),
+    row("logons", "sessions log on and go, 32 at a time", floods::logons),
+    row("memos", "a flood of memos", floods::memos),
+    row(
+        "first-orders",
+        "60 accounts with a position limit enter their first order",
+        requests::first_orders,
+    ),
+    row("feed-session", "the feed begins a new session", books::feed_session),
+    row("rename", "the large instrument gets another name", books::rename),
+    row(
+        "empty-delisting",
+        "300 instruments without orders are delisted",
+        requests::empty_delisting,
+    ),
+    row("iceberg", "icebergs with 1,000 peaks are bought", requests::iceberg),
+    row("fill-or-kill", "orders that all offers together cannot fill", requests::fill_or_kill),
+    row(
+        "all-or-none",
+        "orders beside 5,324 all-or-none orders that cannot trade",
+        requests::all_or_none,
+    ),
+    row("sweep", "one order buys all offers of the large instrument", requests::sweep),
+    row(
+        "stops",
+        "one trade elects half as many stops as that instrument has orders",
+        requests::stops,
+    ),
+    row(
+        "imbalances",
+        "orders into an auction of 2,000 crossed levels and an iceberg",
+        requests::imbalances,
+    ),
+    row("uncross", "that auction ends", books::uncross),
+    row("symbol-cancel", "a mass cancel of the large instrument", books::symbol_cancel),
+    row("delisting", "the large instrument is delisted", books::delisting),
+    row("mass-cancel", "a mass cancel of all orders", books::mass_cancel),
+    row("kill-switch", "the kill switch of the venue", books::kill_switch),
+    row("disconnect", "cancel on disconnect ends all orders", books::disconnect),
+    row("expiry", "all orders expire at one instant", books::expiry),
+    row("close", "all instruments are closed", books::close),
+    Row {
+        is_repeatable: false,
+        ..row("limit", "the account of all orders gets its first limit", requests::limit)
+    },
+];

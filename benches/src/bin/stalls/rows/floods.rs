@@ -1,0 +1,150 @@
+//! One client sends one kind of request as fast as the node takes it.
+
+use crate::desk::{Desk, Heard, Line, frame, frames};
+use crate::venue::{EMPTY, LARGE, Market, Used, Venue, enter};
+use anyhow::{Result, anyhow};
+use gavel_client::Application;
+use gavel_lab::pause::pause;
+use gavel_types::limits::{MD_DEPTH_MAX, MEMO_BYTES};
+use gavel_types::{
+    CancelOrder, ClOrdId, InstrumentQuery, MarketDataQuery, MdReqId, Memo, Nanos, OrderId,
+    OrderStatusQuery, ReportNo, Side, SymbolId,
+};
+use gavel_wire::client::{RetransmitRequest, encode_memo, encode_retransmit_request};
+use std::iter::repeat_n;
+use std::time::{Duration, Instant};
+
+/// How long a flood lasts.
+const FLOOD: Duration = Duration::from_millis(400);
+/// The requests of one piece of a flood. Two pieces are under way at a time.
+const PIECE: usize = 10_000;
+
+/// Sends `piece` again and again. Each raises `counter` by `answers`.
+fn flood(desk: &Desk, piece: &[u8], counter: fn(&Heard) -> u64, answers: usize) -> Result<()> {
+    let (began, mut target) = (Instant::now(), counter(&desk.heard()));
+    while began.elapsed() < FLOOD {
+        desk.send(piece)?;
+        desk.wait(counter, target)?;
+        target += answers as u64;
+    }
+    desk.wait(counter, target)
+}
+
+/// A flood by a new session, whose piece and its number of answers `make` returns.
+fn of(venue: &mut Venue, make: impl FnOnce(&Market) -> (Vec<u8>, usize)) -> Result<f64> {
+    let (market, quiet) = venue.with_book(Used::None)?;
+    let (desk, (piece, answers)) = (Desk::open(market.node, false)?, make(market));
+    quiet.during(|| flood(&desk, &piece, |heard| heard.all, answers))
+}
+
+pub(super) fn idle(venue: &mut Venue) -> Result<f64> {
+    venue.with_book(Used::None)?.1.during(|| {
+        pause(FLOOD);
+        Ok(())
+    })
+}
+
+/// Orders with ids that `id_of` gives, and then their cancels.
+fn orders_and_cancels(market: &Market, id_of: fn(u64) -> u64) -> (Vec<u8>, usize) {
+    let symbols = market.symbols().collect::<Vec<_>>();
+    let each = (1..=PIECE / 2).map(|n| (id_of(n as u64), symbols[n % symbols.len()]));
+    let new = |(id, symbol)| crate::venue::order(id, symbol, Side::Buy, 1, -20).into();
+    let cancel = |(id, symbol): (u64, SymbolId)| {
+        Application::Cancel(CancelOrder {
+            cl_ord_id: ClOrdId(!id),
+            orig_cl_ord_id: ClOrdId(id),
+            order_id: OrderId(0),
+            symbol,
+            side: Side::Buy,
+            reserved: [0; 3],
+        })
+    };
+    (frames(each.clone().map(new).chain(each.map(cancel))), PIECE)
+}
+
+pub(super) fn orders(venue: &mut Venue) -> Result<f64> {
+    of(venue, |market| orders_and_cancels(market, |n| n))
+}
+
+pub(super) fn chosen_ids(venue: &mut Venue) -> Result<f64> {
+    of(venue, |market| orders_and_cancels(market, |n| n << 50))
+}
+
+pub(super) fn depth(venue: &mut Venue) -> Result<f64> {
+    let (md_req_id, depth) = (MdReqId(1), MD_DEPTH_MAX as u8);
+    let query = MarketDataQuery { md_req_id, symbol: LARGE, depth, reserved: [0; 3] };
+    of(venue, |_| (frames(repeat_n(Application::MarketData(query), PIECE)), PIECE))
+}
+
+pub(super) fn status(venue: &mut Venue) -> Result<f64> {
+    let (cl_ord_id, order_id, side) = (ClOrdId(1), OrderId(0), Side::Buy);
+    let query = OrderStatusQuery { cl_ord_id, order_id, symbol: LARGE, side, reserved: [0; 3] };
+    of(venue, |_| (frames(repeat_n(Application::OrderStatus(query), PIECE)), PIECE))
+}
+
+/// The holder sends them, because it has many other orders.
+pub(super) fn mass_cancels(venue: &mut Venue) -> Result<f64> {
+    const PAIRS: usize = 1_000;
+    let (market, quiet) = venue.with_book(Used::None)?;
+    let pair = |_| [market.order(EMPTY, Side::Buy, 1, 0).into(), market.mass_cancel(Some(EMPTY))];
+    let piece = frames((0..PAIRS).flat_map(pair));
+    quiet.during(|| flood(&market.holder, &piece, |heard| heard.receipts, PAIRS))
+}
+
+pub(super) fn lists(venue: &mut Venue) -> Result<f64> {
+    const LISTS: usize = 50;
+    let (market, quiet) = venue.with_book(Used::None)?;
+    let query = InstrumentQuery { request_id: 1, symbol: None, subscribes: None };
+    let piece = frames(repeat_n(Application::MarketData(query.logged()), LISTS));
+    // Earlier rows may have listed more instruments, so a list has at least so many messages.
+    let (desk, answers) = (Desk::open(market.node, false)?, LISTS * market.symbols().count());
+    quiet.during(|| flood(&desk, &piece, |heard| heard.all, answers))
+}
+
+pub(super) fn memos(venue: &mut Venue) -> Result<f64> {
+    let memo = Memo { bytes: [7; MEMO_BYTES] };
+    of(venue, |_| (frame(|out| encode_memo(&memo, out)).repeat(PIECE), PIECE))
+}
+
+/// Runs `round` on so many threads, again and again for the time of a flood.
+fn together(threads: usize, round: impl Fn(usize) -> Result<()> + Sync) -> Result<()> {
+    let (began, round) = (Instant::now(), &round);
+    let repeat = |nth| {
+        while began.elapsed() < FLOOD {
+            round(nth)?;
+        }
+        Ok(())
+    };
+    std::thread::scope(|scope| {
+        let all: Vec<_> = (0..threads).map(|nth| scope.spawn(move || repeat(nth))).collect();
+        all.into_iter().try_for_each(|it| it.join().map_err(|_| anyhow!("a client failed"))?)
+    })
+}
+
+pub(super) fn retransmissions(venue: &mut Venue) -> Result<f64> {
+    const SESSIONS: usize = 8;
+    let (market, quiet) = venue.with_book(Used::None)?;
+    let open = |_| {
+        let desk = Desk::open(market.node, false)?;
+        enter(&desk, (0..PIECE / 2).map(|_| market.order(EMPTY, Side::Buy, 1, 0)))?;
+        desk.ask(&frames([market.mass_cancel(None)]), |heard| heard.receipts, 1)?;
+        Ok(desk)
+    };
+    let desks = (0..SESSIONS).map(open).collect::<Result<Vec<_>>>()?;
+    quiet.during(|| {
+        together(SESSIONS, |nth| {
+            let (uuid, timestamp) = (desks[nth].uuid, Nanos(1));
+            let request =
+                RetransmitRequest { uuid, timestamp, from: ReportNo(1), count: PIECE as u64 };
+            let bytes = frame(|out| encode_retransmit_request(&request, out));
+            desks[nth].ask(&bytes, |heard| heard.sequences, 1)
+        })
+    })
+}
+
+pub(super) fn logons(venue: &mut Venue) -> Result<f64> {
+    const CLIENTS: usize = 32;
+    let (market, quiet) = venue.with_book(Used::None)?;
+    let node = market.node;
+    quiet.during(|| together(CLIENTS, |_| Line::open(node, false).map(drop)))
+}

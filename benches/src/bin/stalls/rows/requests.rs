@@ -1,0 +1,136 @@
+//! Single requests that could read, or trade with, very many orders.
+
+use crate::desk::frames;
+use crate::venue::{ACCOUNT, LARGE, LEVELS, Market, QTY, SPREAD_CENTS, Used, Venue, enter, price};
+use anyhow::Result;
+use gavel_client::{Application, Order, RiskLimits, RiskParty, Steer};
+use gavel_types::Side::{Buy, Sell};
+use gavel_types::{Account, ClOrdId, Qty, TimeInForce, TradingPhase};
+use serde_json::{Value, json};
+
+/// A price beyond every order of the book, in cents from the middle.
+const BEYOND_CENTS: i64 = SPREAD_CENTS + LEVELS;
+
+/// Sends orders, of which the venue may refuse some.
+fn offer(market: &Market, orders: impl IntoIterator<Item = Order>) -> Result<()> {
+    let orders: Vec<Application> = orders.into_iter().map(Into::into).collect();
+    let count = orders.len() as u64;
+    market.holder.ask(&frames(orders), |heard| heard.accepted + heard.refused, count)
+}
+
+/// Enters orders, and waits for so many trades among the holder's orders.
+fn trade(market: &Market, orders: impl IntoIterator<Item = Order>, trades: u64) -> Result<()> {
+    let fills = market.holder.heard().fills + 2 * trades;
+    enter(&market.holder, orders)?;
+    market.holder.wait(|heard| heard.fills, fills)
+}
+
+/// One lot trades within the spread.
+fn print(market: &Market, cents: i64) -> Result<()> {
+    trade(market, [Sell, Buy].map(|side| market.order(LARGE, side, 1, cents)), 1)
+}
+
+fn iceberg_among_bids(market: &Market) -> Result<()> {
+    enter(&market.holder, [market.order(LARGE, Buy, 1_000, -BEYOND_CENTS).display_qty(Qty(100))])
+}
+
+fn position_limit(market: &Market, account: Account) -> Application {
+    let limits = RiskLimits { position_max: Qty(1_000_000_000), ..RiskLimits::default() };
+    Steer(market.id()).risk(RiskParty::Account(account), &limits)
+}
+
+pub(super) fn first_orders(venue: &mut Venue) -> Result<f64> {
+    let (market, quiet) = venue.with_book(Used::None)?;
+    let accounts: Vec<_> = (0..60).map(|_| Account(ACCOUNT.0 + market.id() as u32)).collect();
+    market.steer(accounts.iter().map(|account| position_limit(market, *account)))?;
+    let first = |account: &Account| {
+        market.order(LARGE, Buy, 1, 0).account(*account).time_in_force(TimeInForce::Ioc)
+    };
+    quiet.during(|| enter(&market.holder, accounts.iter().map(first)))
+}
+
+pub(super) fn limit(venue: &mut Venue) -> Result<f64> {
+    let (market, quiet) = venue.with_book(Used::Large)?;
+    quiet.during(|| {
+        market.steer([position_limit(market, ACCOUNT)])?;
+        enter(&market.holder, [market.order(LARGE, Buy, 1, 0).account(ACCOUNT)])
+    })
+}
+
+pub(super) fn empty_delisting(venue: &mut Venue) -> Result<f64> {
+    let (market, quiet) = venue.with_book(Used::None)?;
+    let apply = |key: &str, value: &str| {
+        let one = |n| json!({ "name": format!("OPT{n}"), "tick": "0.01", key: value });
+        let all: Vec<Value> = (0..300).map(one).collect();
+        market.admin("PATCH /admin/venue", &json!({ "instrument": all })).map(drop)
+    };
+    apply("state", "listed")?;
+    quiet.during(|| apply("state", "delisted"))
+}
+
+pub(super) fn iceberg(venue: &mut Venue) -> Result<f64> {
+    const PEAKS: u64 = 1_000;
+    let (market, quiet) = venue.with_book(Used::None)?;
+    let pair = |_| {
+        [
+            market.order(LARGE, Sell, PEAKS, 0).display_qty(Qty(1)),
+            market.order(LARGE, Buy, PEAKS, 0),
+        ]
+    };
+    quiet.during(|| (0..20).try_for_each(|nth| trade(market, pair(nth), PEAKS)))
+}
+
+pub(super) fn fill_or_kill(venue: &mut Venue) -> Result<f64> {
+    let (market, quiet) = venue.with_book(Used::Large)?;
+    iceberg_among_bids(market)?;
+    let qty = 2 * QTY * market.size.large;
+    let orders = (0..80).map(|_| market.order(LARGE, Buy, qty, BEYOND_CENTS).fill_or_kill());
+    quiet.during(|| offer(market, orders))
+}
+
+pub(super) fn all_or_none(venue: &mut Venue) -> Result<f64> {
+    let (market, quiet) = venue.with_book(Used::Large)?;
+    for (count, side, qty, cents) in
+        [(5_000, Sell, 1_000_000, 0), (260, Sell, 100, 1), (64, Buy, 150, 5)]
+    {
+        offer(market, (0..count).map(|_| market.order(LARGE, side, qty, cents).all_or_none()))?;
+    }
+    quiet.during(|| (0..20).try_for_each(|_| offer(market, [market.order(LARGE, Sell, 1, 5)])))
+}
+
+pub(super) fn sweep(venue: &mut Venue) -> Result<f64> {
+    let (market, quiet) = venue.with_book(Used::Large)?;
+    let offers = market.size.large / 2;
+    quiet.during(|| trade(market, [market.order(LARGE, Buy, offers * QTY, BEYOND_CENTS)], offers))
+}
+
+pub(super) fn stops(venue: &mut Venue) -> Result<f64> {
+    let (market, quiet) = venue.with_book(Used::Large)?;
+    print(market, -5)?;
+    let stop = |_| Order::stop_limit(ClOrdId(market.id()), LARGE, Buy, Qty(1), price(5), price(-5));
+    let stops = market.size.large / 2;
+    enter(&market.holder, (0..stops).map(stop))?;
+    let elected = market.holder.heard().triggered + stops;
+    quiet.during(|| print(market, 5).and_then(|()| market.holder.wait(|it| it.triggered, elected)))
+}
+
+/// Begins an auction in the large instrument, in which a quarter of its book will trade or more.
+pub(super) fn begin_auction(market: &Market) -> Result<()> {
+    market.steer([market.phase(LARGE, TradingPhase::OpeningAuction)])?;
+    iceberg_among_bids(market)?;
+    enter(&market.holder, crossing(market, market.size.large / 2))
+}
+
+/// Bids among the book's offers, and offers among its bids.
+fn crossing(market: &Market, count: u64) -> impl Iterator<Item = Order> {
+    (0..count as i64).map(|n| match (n % 2 == 0, BEYOND_CENTS - n / 2 % LEVELS) {
+        (true, cents) => market.order(LARGE, Buy, QTY, cents),
+        (false, cents) => market.order(LARGE, Sell, QTY, -cents),
+    })
+}
+
+pub(super) fn imbalances(venue: &mut Venue) -> Result<f64> {
+    let (market, quiet) = venue.with_book(Used::Large)?;
+    begin_auction(market)?;
+    quiet.during(|| (0..20).try_for_each(|_| enter(&market.holder, crossing(market, 150))))
+}
