@@ -6,10 +6,11 @@
 //! outdates it. Nothing is remembered before version 5 of the rules.
 //! Limits: subjects share [`SUBJECTS`] counters; two that collide merely outdate each other.
 
+use gavel_contract::{BadState, StateSink, StateSource};
 use gavel_types::{
     Body, KillScope, OperatorAction, OperatorCommand, RiskScope, Table, VenueCommand, VenueStep,
 };
-use zerocopy::{FromBytes, Immutable, IntoBytes};
+use zerocopy::IntoBytes;
 
 const SUBJECTS: usize = 2_048;
 
@@ -23,8 +24,7 @@ enum Subject {
 }
 
 /// Each field is the number of the last audit entry that changed its subject.
-#[derive(Clone, Debug, FromBytes, IntoBytes, Immutable)]
-#[repr(C)]
+#[derive(Clone, Debug)]
 pub(super) struct Revisions {
     /// Anything.
     pub(super) any: u64,
@@ -37,6 +37,24 @@ impl Revisions {
     /// Takes everything as changed at this revision.
     pub(super) fn at(revision: u64) -> Self {
         Self { any: revision, entries: revision, subjects: [revision; SUBJECTS] }
+    }
+
+    /// Writes the table. While all subjects have one revision, it writes that once.
+    pub(super) fn save(&self, out: &mut impl StateSink) {
+        let is_uniform = self.subjects.iter().all(|it| *it == self.subjects[0]);
+        out.put([self.any, self.entries, is_uniform.into()].as_bytes());
+        out.put(self.subjects[..if is_uniform { 1 } else { SUBJECTS }].as_bytes());
+    }
+
+    pub(super) fn restore(&mut self, from: &mut impl StateSource) -> Result<(), BadState> {
+        let mut head = [0_u64; 3];
+        from.take(head.as_mut_bytes())?;
+        (self.any, self.entries) = (head[0], head[1]);
+        let saved = if head[2] == 1 { 1 } else { SUBJECTS };
+        from.take(self.subjects[..saved].as_mut_bytes())?;
+        let first = self.subjects[0];
+        self.subjects[saved..].fill(first);
+        Ok(())
     }
 
     /// True if something that these steps depend on has changed after `revision`.

@@ -43,7 +43,7 @@ impl<M: OrderMachine> Sessioned<M> {
         out.put(&staged.note);
         self.register.trail.save(out);
         if self.has_shares() {
-            out.put(self.register.revisions.as_bytes());
+            self.register.revisions.save(out);
             out.put(self.turns.last_pass.as_bytes());
         }
     }
@@ -79,7 +79,7 @@ impl<M: OrderMachine> Sessioned<M> {
         from.take(&mut staged.note)?;
         register.trail.restore(from)?;
         if has_shares {
-            from.take(register.revisions.as_mut_bytes())?;
+            register.revisions.restore(from)?;
             from.take(self.turns.last_pass.as_mut_bytes())?;
         }
         register.count_firms();
