@@ -200,8 +200,8 @@ impl Book {
         self.pause(Task::Work(book))
     }
 
-    /// Charges the budget for an order that is about to go in. A parked one has paid already, so that
-    /// every budget lets it trade once more.
+    /// Charges the budget for an order that is about to go in. A parked one has paid already, so
+    /// that every budget lets it trade once more.
     fn charge_for(&mut self, book: BookIndex, action: Action) {
         let slot = match action {
             Action::Elect(slot) => slot,

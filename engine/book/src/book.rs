@@ -6,6 +6,8 @@
 //! Not here: the rules themselves (one file each), the snapshot format (state.rs), adding and
 //! removing orders (lifecycle.rs).
 
+mod order_machine;
+
 use crate::aon_match::AonMatch;
 use crate::aon_retry::AonRetry;
 use crate::bounds::Bounds;
@@ -13,7 +15,6 @@ use crate::cl_ord_ids::ClOrdIds;
 use crate::digest::StateDigest;
 use crate::ended::Ended;
 use crate::levels::Levels;
-use crate::mass::MassCancel;
 use crate::matching::Sweep;
 use crate::moves::Handover;
 use crate::orders::Orders;
@@ -29,16 +30,14 @@ use crate::timers::Timers;
 use alloc::vec::Vec;
 use core::cell::Cell;
 use gavel_contract::{
-    Additions, Amendment, AuditedOrder, BadState, BookPlan, Conventions, Indicative, Machine,
-    MoveRefusal, MoveRow, OrderMachine, Outbox, StateSink, StateSource, StepResult, SymbolState,
+    AuditedOrder, BadState, BookPlan, Conventions, Machine, Outbox, StateSink, StateSource,
+    StepResult,
 };
 use gavel_types::limits::BURST;
 use gavel_types::{
-    Account, Body, CancelReason, DefineSymbol, Event, ExecId, FirmId, LogRecord, Nanos, OrderId,
-    Regime, ReplaceOrder, RulesVersion, SessionSlot, Stamp, SteeringResult, SymbolId, TrdMatchId,
-    VenueLimits,
+    Body, DefineSymbol, LogRecord, Nanos, OrderId, Regime, RulesVersion, SessionSlot, Stamp,
+    SymbolId, VenueLimits,
 };
-use zerocopy::IntoBytes;
 
 /// The unfinished work of the current record.
 #[derive(Clone, Copy, Debug)]
@@ -455,148 +454,5 @@ impl Machine for Book {
             + self.timers.memory_bytes()
             + self.risk.memory_bytes()
             + self.work.memory_bytes()
-    }
-}
-
-impl OrderMachine for Book {
-    const HAS_VENUE: bool = true;
-
-    fn begin_session(&mut self, session: SessionSlot) {
-        self.ended.begin(session);
-        self.drop_answers(session);
-    }
-
-    fn show_past(&self, out: &mut impl StateSink) {
-        self.ended_rows().for_each(|row| out.put(row.as_bytes()));
-    }
-
-    fn day_orders(&self, before: Nanos) -> Vec<(SymbolId, u64)> {
-        self.day_orders_before(before)
-    }
-
-    fn live_orders(&self, session: SessionSlot) -> u32 {
-        if session.0 < self.session_orders.sessions_max() {
-            self.session_orders.count(session)
-        } else {
-            0
-        }
-    }
-
-    fn cancel_session(
-        &mut self,
-        stamp: Stamp,
-        session: SessionSlot,
-        why: CancelReason,
-        out: &mut impl Outbox,
-    ) -> StepResult {
-        assert!(self.paused.is_none(), "a paused record is finished before another one enters");
-        self.recount();
-        let mut emit = Emit::resume(out, &stamp);
-        self.begin_call(stamp.index);
-        let step = self.begin_mass_cancel(MassCancel::of_session(session, why));
-        self.run(step, &mut emit)
-    }
-
-    #[inline]
-    fn owes_answer(&self, session: SessionSlot) -> bool {
-        self.work.owed.get(session.0 as usize).is_some_and(|owed| *owed > 0)
-    }
-
-    #[inline]
-    fn changing_since(&self) -> Option<Nanos> {
-        self.work.changes().map(|(change, _)| change.asked_at).min()
-    }
-
-    fn ended_later(&self) -> Option<u32> {
-        self.work.ended_later().filter(|_| !self.risk.is_recounting())
-    }
-
-    fn move_symbol(
-        &mut self,
-        stamp: Stamp,
-        row: &MoveRow,
-        out: &mut impl Outbox,
-    ) -> Result<StepResult, MoveRefusal> {
-        self.begin_call(stamp.index);
-        self.move_step(row).map(|step| self.run(step, &mut Emit::resume(out, &stamp)))
-    }
-
-    fn check_amendment(
-        &self,
-        amendment: &Amendment,
-        additions: &mut Additions,
-    ) -> Result<(), SteeringResult> {
-        self.vet(amendment, additions)
-    }
-
-    fn amend(&mut self, stamp: Stamp, amendment: &Amendment, out: &mut impl Outbox) -> StepResult {
-        assert!(self.paused.is_none(), "a paused record is finished before another one enters");
-        let mut emit = Emit::begin(out, &stamp);
-        emit.rules = self.regime.rules;
-        self.begin_call(stamp.index);
-        let step = self.apply_amendment(amendment, &mut emit);
-        self.run(step, &mut emit)
-    }
-
-    fn all_live_orders(&self) -> u32 {
-        self.orders.live()
-    }
-
-    #[inline(always)]
-    fn firm_of(&self, account: Account) -> FirmId {
-        self.risk.firms.of(account)
-    }
-
-    fn nth_symbol(&self, nth: usize) -> Option<SymbolId> {
-        self.books.get(nth).map(|book| book.rules.symbol)
-    }
-
-    fn symbol_state(&self, symbol: SymbolId) -> Option<SymbolState> {
-        let settings = self.symbol_settings(symbol)?;
-        Some(SymbolState { definition: settings.definition, phase: settings.phase.phase })
-    }
-
-    fn made_for(&self) -> VenueLimits {
-        self.made_for
-    }
-
-    fn next_resting(&self, symbol: SymbolId, after: OrderId) -> Option<Event> {
-        self.resting_after(self.book_of(symbol)?, after)
-    }
-
-    fn indicative(&self, symbol: SymbolId) -> Option<Indicative> {
-        self.indicative_of(self.book_of(symbol)?)
-    }
-
-    #[inline]
-    fn take_halted(&mut self) -> Option<SymbolId> {
-        self.halted.take()
-    }
-
-    fn last_trade(&self) -> TrdMatchId {
-        TrdMatchId(self.counters.trd_match)
-    }
-
-    fn take_exec_id(&mut self) -> ExecId {
-        self.counters.exec()
-    }
-
-    fn account_of(&self, session: SessionSlot, replace: &ReplaceOrder) -> Option<Account> {
-        let slot = self.named(session, replace.order_id, replace.orig_cl_ord_id)?;
-        Some(self.orders.order(slot).account)
-    }
-
-    fn has_controls(&self, session: SessionSlot) -> bool {
-        self.risk.sessions.get(session.0 as usize).is_some_and(crate::risk::Party::has_controls)
-    }
-
-    fn govern(&mut self, regime: &Regime) -> Result<(), BadState> {
-        self.take_regime(regime)
-    }
-
-    fn forget_session(&mut self, session: SessionSlot) {
-        assert!(self.session_orders.count(session) == 0, "whoever is forgotten has no live order");
-        self.risk.forget_session(session);
-        self.drop_answers(session);
     }
 }

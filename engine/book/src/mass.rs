@@ -1,8 +1,8 @@
 //! Mass cancels: OrderMassActionRequest, cancel-on-disconnect, kill switches.
 //!
-//! Inputs -> outputs: a scope -> a Canceled for every order in it, then the answer to whoever asked.
-//! Invariants: a mass cancel *condemns* the orders in its scope that are live when it begins, and no
-//! later one. A condemned order does not trade: its symbol is *cleaned* of it first. A refused
+//! Inputs -> outputs: a scope -> a Canceled for every order in it, then the asker's answer.
+//! Invariants: a mass cancel *condemns* the orders in its scope that are live when it begins, and
+//! no later one. A condemned order does not trade: its symbol is *cleaned* of it first. A refused
 //! request changes nothing but the count of reports.
 //! Limits: a mass cancel reads the orders of its session and symbol, as far as it names them.
 //! Not here: deciding to cancel on disconnect (the session layer), kill switch state (steering.rs).

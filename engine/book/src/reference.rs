@@ -56,7 +56,7 @@ use order::Order;
 use past::Memory;
 use risk::{Likeness, Party};
 use steps::Work;
-use symbols::Symbol;
+use symbols::{Symbol, symbol_of, ten_to};
 
 /// The naive implementation of the matching state machine.
 #[derive(Debug)]
@@ -286,17 +286,6 @@ impl ReferenceBook {
     }
 }
 
-/// The symbol of a request that enters, changes or cancels one order.
-fn symbol_of(body: &Body<'_>) -> Option<SymbolId> {
-    match body {
-        Body::NewOrder(asked) => Some(asked.symbol),
-        Body::Cancel(asked) => Some(asked.symbol),
-        Body::Replace(asked) => Some(asked.symbol),
-        Body::Reduce(asked) => Some(asked.symbol),
-        _ => None,
-    }
-}
-
 impl Machine for ReferenceBook {
     fn apply(&mut self, record: &LogRecord, out: &mut impl Outbox) -> StepResult {
         assert!(self.pending.is_empty(), "a paused record is finished before another one enters");
@@ -508,9 +497,4 @@ impl OrderMachine for ReferenceBook {
 /// Returns `Err(reason)` unless `holds`.
 fn ensure<R>(holds: bool, reason: R) -> Result<(), R> {
     if holds { Ok(()) } else { Err(reason) }
-}
-
-/// 10^scale, for a scale of at most 18.
-fn ten_to(scale: u8) -> u128 {
-    10_u128.pow(scale.into())
 }

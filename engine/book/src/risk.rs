@@ -6,6 +6,11 @@
 //! plus [`ACCOUNT_SWITCHES_MAX`] more for kill switches.
 //! Not here: the callers of the checks (entry.rs, replace.rs), cancelling orders (mass.rs).
 
+mod checks;
+mod limits;
+
+pub(crate) use limits::Limits;
+
 use crate::firms::Firms;
 use crate::orders::{Order, Slot};
 use crate::positions::Positions;
@@ -13,70 +18,16 @@ use crate::recent::{Fields, Recent, Sender};
 use crate::symbol::BookIndex;
 use alloc::vec;
 use alloc::vec::Vec;
+use checks::{check_parties, check_prices};
 use gavel_simd::prefetch_whole;
 use gavel_types::limits::{ACCOUNT_SWITCHES_MAX, firm_accounts_max};
-use gavel_types::{
-    Account, Nanos, OrderRejectReason, Price, Qty, SessionSlot, SetRisk, Side, VenueLimits,
-};
+use gavel_types::{Account, Nanos, OrderRejectReason, Price, Qty, SessionSlot, Side, VenueLimits};
 
 /// Units per token, so that a bucket that refills at n tokens a second gains n units a nanosecond.
 const TOKEN: u64 = 1_000_000_000;
 
 /// Nanoseconds of a millisecond.
 const MS: u64 = 1_000_000;
-
-/// The risk limits of one session or account; 0 means unlimited.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub(crate) struct Limits {
-    pub(crate) qty_max: u64,
-    pub(crate) notional_max: u64,
-    pub(crate) position_max: u64,
-    pub(crate) collar: i64,
-    pub(crate) orders_max: u32,
-    pub(crate) rate_per_s: u32,
-    pub(crate) rate_burst: u32,
-    pub(crate) duplicate_ms: u32,
-}
-
-impl Limits {
-    pub(crate) fn of(asked: &SetRisk) -> Self {
-        Self {
-            qty_max: asked.qty_max.0,
-            notional_max: asked.notional_max,
-            position_max: asked.position_max.0,
-            collar: asked.collar.0,
-            orders_max: asked.orders_max,
-            rate_per_s: asked.rate_per_s,
-            rate_burst: asked.rate_burst,
-            duplicate_ms: asked.duplicate_ms,
-        }
-    }
-
-    /// These limits, with the tighter of both on quantity, value and price.
-    pub(crate) fn tightened(self, other: &Self) -> Self {
-        // Less one, the 0 that means "unlimited" is the largest number.
-        let tighter = |a: u64, b: u64| a.wrapping_sub(1).min(b.wrapping_sub(1)).wrapping_add(1);
-        Self {
-            qty_max: tighter(self.qty_max, other.qty_max),
-            notional_max: tighter(self.notional_max, other.notional_max),
-            collar: tighter(self.collar as u64, other.collar as u64) as i64,
-            ..self
-        }
-    }
-
-    /// True if price * quantity is above the limit on value. `units` is 10^`qty_scale`.
-    #[inline(always)]
-    pub(crate) fn is_exceeded(&self, notional: u128, units: u128) -> bool {
-        self.notional_max != 0 && notional > u128::from(self.notional_max) * units
-    }
-
-    /// True if a price is outside the collar around the market's.
-    #[inline(always)]
-    pub(crate) fn is_far(&self, price: Price, market: Option<Price>) -> bool {
-        let far = |market: Price| price.0.abs_diff(market.0) > self.collar as u64;
-        self.collar != 0 && price != Price::NULL && market.is_some_and(far)
-    }
-}
 
 /// The fields that the duplicate check compares, before version 5 of the rules.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -514,57 +465,4 @@ impl Risk {
             + self.firms.memory_bytes()
             + self.recent.memory_bytes()
     }
-}
-
-/// Checks kill switches, rates, quantity, notional value and the number of open orders.
-#[inline(always)]
-fn check_parties(
-    is_killed: bool,
-    both: [&Party; 2],
-    units: [u64; 2],
-    wish: &Wish,
-) -> Result<(), OrderRejectReason> {
-    use OrderRejectReason as No;
-    let [session, account] = both;
-    // Always test both parties: that is cheaper than a mispredicted branch.
-    let either = |holds: fn(&Party, &Wish) -> bool| holds(session, wish) | holds(account, wish);
-    let refuse = |holds: bool, why| if holds { Err(why) } else { Ok(()) };
-    refuse(is_killed | session.is_killed | account.is_killed, No::Killed)?;
-    let lacks_token = |party: &Party, units| party.limits.rate_per_s != 0 && units < TOKEN;
-    refuse(lacks_token(session, units[0]) | lacks_token(account, units[1]), No::RiskRate)?;
-    refuse(either(|party, wish| is_above(wish.order.qty.0, party.limits.qty_max)), No::RiskQty)?;
-    let qty = u128::from(wish.order.leaves.0);
-    let notional = wish.valued_at.map_or(0, |price| price.0 as u128 * qty);
-    let is_too_much = |party: &Party| party.limits.is_exceeded(notional, wish.units);
-    refuse(is_too_much(session) | is_too_much(account), No::RiskNotional)?;
-    let is_full = |party: &Party, live: u32| is_above(u64::from(live) + 1, party.limits.orders_max);
-    let full = is_full(session, wish.session_live) | is_full(account, account.live);
-    refuse(wish.memory != Memory::None && full, No::RiskOpenOrders)
-}
-
-/// True if `limit` is not 0 and `value` exceeds it.
-#[inline]
-fn is_above(value: u64, limit: impl Into<u64>) -> bool {
-    let limit = limit.into();
-    limit != 0 && value > limit
-}
-
-/// Checks the price collar, and whether a new order duplicates an earlier one.
-#[inline(always)]
-fn check_prices(
-    both: [&Party; 2],
-    senders: [Sender; 2],
-    wish: &Wish,
-    recent: &Recent,
-) -> Result<(), OrderRejectReason> {
-    use OrderRejectReason as No;
-    if both.iter().any(|party| party.limits.is_far(wish.order.price, wish.market)) {
-        return Err(No::RiskCollar);
-    }
-    if both[0].is_duplicate(wish, (senders[0], recent))
-        || both[1].is_duplicate(wish, (senders[1], recent))
-    {
-        return Err(No::RiskDuplicate);
-    }
-    Ok(())
 }

@@ -146,8 +146,8 @@ impl SessionOrders {
         self.links.len() as u32 + session.0 * (self.head_mask + 1) + (book.0 & self.head_mask)
     }
 
-    /// The orders of a session in a symbol that follow `kept`, or all of them if that is NIL. Orders
-    /// of symbols that share the ring are among them.
+    /// The orders of a session in a symbol that follow `kept`, or all of them if that is NIL.
+    /// Orders of symbols that share the ring are among them.
     pub(crate) fn in_symbol(
         &self,
         (session, book): (SessionSlot, BookIndex),

@@ -1,6 +1,6 @@
 //! Long work in steps: a record's budget, and the Tick that goes on with what records have left.
 //!
-//! Inputs -> outputs: a Tick -> a step of expiries, one of mass cancels, and one of symbols' backlogs.
+//! Inputs -> outputs: a Tick -> a step each of expiries, mass cancels and symbols' backlogs.
 //! Invariants: a budget counts reports and *looks* at orders, which follow from the log alone, so
 //! every node ends a step at the same place. Before version 5 of the rules no budget runs out.
 //! Limits: the shares of a step in bounds.rs.

@@ -113,7 +113,7 @@ pub struct BookPlan {
     pub positions_max: u32,
     pub conventions: Conventions,
     /// The execution reports after which a record leaves its work to later records. Every node has
-    /// [`BookPlan::STEP_REPORTS`]; tests and the simulator take less, so that small books have steps.
+    /// [`BookPlan::STEP_REPORTS`]; tests take less, so that small books have steps.
     pub step_reports: u32,
 }
 

@@ -2,7 +2,9 @@
 
 use crate::moves::Custody;
 use gavel_contract::SymbolSpec;
-use gavel_types::{BandAction, DefineSymbol, Price, Qty, StpInstruction, SymbolId, TradingPhase};
+use gavel_types::{
+    BandAction, Body, DefineSymbol, Price, Qty, StpInstruction, SymbolId, TradingPhase,
+};
 
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Symbol {
@@ -187,4 +189,20 @@ impl Terms {
     pub(super) fn suit_the_orders_of(&self, other: &Self) -> bool {
         *self == Self { stp: self.stp, protection: self.protection, ..*other }
     }
+}
+
+/// The symbol of a request that enters, changes or cancels one order.
+pub(super) fn symbol_of(body: &Body<'_>) -> Option<SymbolId> {
+    match body {
+        Body::NewOrder(asked) => Some(asked.symbol),
+        Body::Cancel(asked) => Some(asked.symbol),
+        Body::Replace(asked) => Some(asked.symbol),
+        Body::Reduce(asked) => Some(asked.symbol),
+        _ => None,
+    }
+}
+
+/// 10^scale, for a scale of at most 18.
+pub(super) fn ten_to(scale: u8) -> u128 {
+    10_u128.pow(scale.into())
 }

@@ -77,7 +77,7 @@ pub(crate) fn save(book: &Book, out: &mut impl StateSink) {
     let extras = slots.iter().copied().filter(has_extra);
     let rows = extras.map(|slot| ExtraRow::of(slot, orders.extra(slot)));
     put_rows(out, Section::Extras, head2.extras, rows);
-    let lists = (0..book.session_orders.sessions_max()).map(SessionSlot).map(|session| Chain {
+    let lists = sessions_all().map(|session| Chain {
         first: book.session_orders.first(session),
         count: book.session_orders.count(session),
     });
@@ -93,8 +93,7 @@ pub(crate) fn save(book: &Book, out: &mut impl StateSink) {
     let positions = book.risk.positions.list().iter().map(position_row);
     put_rows(out, Section::Positions, head2.positions, positions);
     put_rows(out, Section::Ended, head2.ended, book.ended_rows());
-    let forgetful = forgetful().map(|session| session.0);
-    put_rows(out, Section::Forgetful, head2.forgetful, forgetful);
+    put_rows(out, Section::Forgetful, head2.forgetful, forgetful().map(|session| session.0));
     if head2.recent > 0 {
         put_rows(out, Section::Recent, head2.recent, recent_rows(book));
     }

@@ -6,7 +6,11 @@ use super::*;
 use crate::ended::EndedRow;
 use crate::orders::{Slot, flag};
 use crate::testing::limit;
-use gavel_contract::{BookPlan, Machine, OrderMachine, Outbox, StepResult, SymbolSpec};
+use alloc::vec;
+use alloc::vec::Vec;
+use gavel_contract::{
+    BookPlan, Machine, OrderMachine, Outbox, StateSink, StateSource, StepResult, SymbolSpec,
+};
 use gavel_types::limits::BURST;
 use gavel_types::{
     BandAction, CancelOrder, Command, DefineSymbol, Index, Kill, KillAction, KillScope, LogRecord,

@@ -11,12 +11,12 @@ use crate::numbering::Numbering;
 use crate::timers::Pause;
 use crate::{Sessioned, feed};
 use alloc::vec::Vec;
-use gavel_contract::{Additions, Amendment, Discard, OrderMachine, Outbox, StepResult};
+use gavel_contract::{Amendment, Discard, OrderMachine, Outbox, StepResult};
 use gavel_types::limits::BURST;
 use gavel_types::{
-    CancelReason, DefineSymbol, EventKind, FirmEntry, FirmId, KillScope, LogRecord, OperatorAction,
-    OperatorCommand, RiskLimits, SessionSlot, Stamp, StpInstruction, SymbolId, Table, TrdMatchId,
-    VenueCommand, VenueStep, planted,
+    CancelReason, EventKind, FirmEntry, FirmId, LogRecord, OperatorAction, OperatorCommand,
+    SessionSlot, Stamp, StpInstruction, SymbolId, Table, TrdMatchId, VenueCommand, VenueStep,
+    planted,
 };
 
 const STEPS_PER_CALL: usize = 16;

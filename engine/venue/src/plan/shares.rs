@@ -12,6 +12,9 @@ use gavel_admin::model::{FixSession, FixTerms, Shares, VenueSettings};
 use gavel_config::Flaw;
 use gavel_types::{Account, FirmId, ROW_BYTES, SharesEntry, Sharing};
 
+/// Counts what a firm holds of one table.
+type Count = fn(&InForce, FirmId) -> usize;
+
 /// Plans that the register has the number of connections that firms share, which is 0 if the
 /// sessions are fewer.
 #[must_use]
@@ -70,7 +73,7 @@ impl Planner<'_> {
     /// Refuses a change by which a firm gains accounts or rows beyond its share.
     pub(super) fn check_shares(&self) -> Result<(), Problem> {
         for (id, firm) in &self.after.firms {
-            let tables: [(_, _, fn(&InForce, FirmId) -> usize); 2] = [
+            let tables: [(_, _, Count); 2] = [
                 ("accounts", firm.shares.accounts, accounts_of),
                 ("rows", firm.shares.rows, rows_of),
             ];
