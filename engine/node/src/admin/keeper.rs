@@ -248,8 +248,12 @@ impl Keeper {
     /// Hands the keys in force to the authenticator, and logs what has changed in the node's files.
     fn take_files(&self, may_log: bool, is_fresh: bool) -> Result<(), Problem> {
         let service = &self.service;
-        let (start, venue, files) =
+        let (start, mut venue, files) =
             (&service.start, service.in_force(), lock(&service.files).clone());
+        if venue.settings.is_none() && service.has_shares() {
+            // At a first start, the copy is older than the record that has set the rules.
+            Arc::make_mut(&mut venue).has_shares = true;
+        }
         let planned = files.plan(start, &venue, is_fresh, service.clock.now().utc);
         let admitted = Arc::new(files.admitted(start, &venue, planned.as_ref().ok()));
         let former =

@@ -71,3 +71,12 @@ fn a_table_that_fills_is_a_metric_and_a_finding() {
     api.ok("PATCH /admin/venue", &json!({ "account": limited.collect::<Vec<_>>() }).to_string());
     assert_eq!(findings(&api), [format!("Nearly full: accounts ({} of {most}).", most * 3 / 4)]);
 }
+
+#[test]
+fn a_new_venue_has_default_shares() {
+    let (_place, _node, api) = start("");
+    api.ok("POST /admin/firms", r#"{"name":"alpha"}"#);
+    api.ok("POST /admin/firms", r#"{"name":"beta"}"#);
+    let findings = api.ok("GET /admin/status", "")["findings"].to_string();
+    assert!(!findings.contains("shares_unlimited"), "{findings}");
+}
