@@ -104,13 +104,13 @@ pub fn memory_bytes(plan: &Plan) -> u64 {
     2 * machine + (reports + history) as u64 + OTHER_BYTES
 }
 
-/// Memory of a book whose limits are `parts` / [`PART`] of those in `book`.
+/// Memory of a book whose limits are `parts` / [`PART`] of those in `book`. `symbols_max` stays
+/// whole, because one table grows with its product with `sessions_max`.
 fn book_bytes(book: &BookPlan, parts: u32) -> u64 {
     let part = |whole: u32| whole.div_ceil(PART) * parts;
     let small = BookPlan {
         orders_max: part(book.orders_max),
         sessions_max: part(book.sessions_max),
-        symbols_max: part(book.symbols_max),
         pages_max: part(book.pages_max),
         accounts_max: part(book.accounts_max),
         positions_max: part(book.positions_max),
