@@ -166,7 +166,9 @@ fn the_flow_stays_within_bands_that_would_halt_a_symbol() {
     venue.ask("POST /admin/symbols/3/phase", r#"{"phase": "continuous", "reference": "55"}"#);
     venue.ask("PATCH /admin/symbols/3/bands", r#"{"dynamic": "0.05", "action": "halt"}"#);
     venue.run(&venue.admin_flag()).assert_correct(&[2, 3, 4]);
-    venue.run("--symbol 2").assert_refused("gavel venue phase 2 continuous");
+    // A probe is rejected in any case, so it halts nothing.
+    venue.run("--symbol 2").assert_refused("outside its price band");
+    venue.run(&venue.admin_flag()).assert_correct(&[2, 3, 4]);
 }
 
 #[test]
