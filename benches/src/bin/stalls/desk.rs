@@ -107,6 +107,7 @@ impl Line {
                 Ok(ServerMessage::Sequenced(_)) if is_notice(frame.template) => heard.all += 1,
                 Ok(ServerMessage::Sequenced(report)) => heard.count(&report.body),
                 Ok(ServerMessage::Sequence { .. }) => heard.sequences += 1,
+                Ok(ServerMessage::Retransmission { .. }) => {}
                 Ok(
                     ServerMessage::NegotiationResponse { .. } | ServerMessage::EstablishmentAck(_),
                 ) => {
