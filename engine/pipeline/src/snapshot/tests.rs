@@ -81,7 +81,10 @@ fn a_state_of_any_length_round_trips_through_a_snapshot() {
 fn any_flipped_bit_in_a_snapshot_is_detected() {
     let disk = written(&machine(40));
     let bytes = disk.file_bytes(NAME).unwrap();
-    for bit in 0..bytes.len() * 8 {
+    // The state has a large table of zeros. Each try reads the whole file, so that is sampled.
+    let is_amid_zeros =
+        |at: usize| bytes[at.saturating_sub(64)..].iter().take(128).all(|it| *it == 0);
+    for bit in (0..bytes.len() * 8).filter(|bit| bit % 251 == 0 || !is_amid_zeros(bit / 8)) {
         let mut bad = bytes.clone();
         bad[bit / 8] ^= 1 << (bit % 8);
         disk.put_file(NAME, bad);
