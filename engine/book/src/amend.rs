@@ -29,15 +29,19 @@ impl Book {
         let known = |symbol| {
             need(self.book_of(symbol).is_some() || defined == Some(symbol), No::UnknownSymbol)
         };
+        let is_spare = |symbol| defined != Some(symbol) && self.is_spare(symbol);
         match amendment {
             Amendment::Define { definition, cancels } => {
                 match self.checked_rules(definition) {
                     Err(No::OrdersLive) if *cancels => {}
                     checked => _ = checked?,
                 }
-                additions.symbols += u32::from(known(definition.symbol).is_err());
                 additions.defined = Some(definition.symbol);
-                need(self.books.len() as u32 + additions.symbols <= limits.symbols_max, No::NoRoom)
+                let has_place = known(definition.symbol).is_ok() && !is_spare(definition.symbol);
+                need(has_place || self.claim_place(additions), No::NoRoom)
+            }
+            Amendment::Keep(symbol) => {
+                need(!is_spare(*symbol) || self.claim_place(additions), No::NoRoom)
             }
             Amendment::Bands(asked) => {
                 known(asked.symbol).and(need(are_bands(asked), No::ValueIncorrect))
@@ -66,7 +70,9 @@ impl Book {
                 additions.firm_accounts -= i64::from(self.risk.firms.of(*account) == *firm);
                 Ok(())
             }
-            Amendment::Unwind(_) | Amendment::End => Ok(()),
+            Amendment::Leave(_) | Amendment::Delist(_) | Amendment::Unwind(_) | Amendment::End => {
+                Ok(())
+            }
         }
     }
 
@@ -87,11 +93,11 @@ impl Book {
             _ => return Ok(()),
         };
         need(command.target != 0, No::ValueIncorrect)?;
-        if self.risk.account(Account(command.target)).is_some() {
+        if self.holds_place(Account(command.target)) {
             return Ok(());
         }
         additions.accounts += 1;
-        let accounts = self.risk.accounts.len() + additions.accounts as usize;
+        let accounts = self.accounts_held() + additions.accounts as usize;
         need(accounts <= self.regime.limits.accounts_max as usize + spare, No::NoRoom)
     }
 
@@ -114,6 +120,12 @@ impl Book {
                 return self.control_firm(&command);
             }
             Amendment::Control(command) => return self.operate(&command, emit),
+            Amendment::Keep(symbol) => self.set_delisted(symbol, false),
+            Amendment::Delist(symbol) => {
+                self.set_delisted(symbol, true);
+                self.book_of(symbol).into_iter().for_each(|book| self.end_symbols_positions(book));
+            }
+            Amendment::Leave(firm) => self.end_partys_positions(AccountIndex::of_firm(firm)),
             Amendment::Unwind(fill) => self.unwind(&fill),
             Amendment::End => {
                 self.recount();
@@ -144,6 +156,10 @@ impl Book {
     }
 
     fn reown(&mut self, account: Account, firm: FirmId) {
+        self.note_disowned(account, self.risk.firms.of(account));
+        if let Some(at) = self.risk.account(account) {
+            self.shares.reown(at, [self.risk.firms.of(account), firm]);
+        }
         for firm in [self.risk.firms.of(account), firm] {
             if self.risk.firms.firm(firm).is_tracked {
                 self.risk.mark_stale(AccountIndex::of_firm(firm));

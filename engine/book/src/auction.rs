@@ -187,9 +187,9 @@ impl Book {
         self.uncross_at = [id(next(bid)), id(next(ask))];
         self.mark_if_recounting([bid, ask]);
         let price = self.books[book.index()].rules.price(at_ticks);
-        let matched = Match { id: self.counters.trd_match(), price, qty };
         self.books[book.index()].last = price;
         self.count_positions([bid, ask], Slot::NIL);
+        let matched = Match { id: self.counters.trd_match(), price, qty };
         for slot in [bid, ask] {
             self.fill_collected(slot, matched, emit);
         }

@@ -74,6 +74,12 @@ impl Backlog {
         leaving.into_iter().chain(self.waiting().iter().map(|change| (change, 0)))
     }
 
+    /// Forgets the unfinished phase changes, for whose answers nobody waits.
+    pub(crate) fn drop_changes(&mut self) {
+        (self.leaving, self.waiting, self.waiting_count) =
+            (Leaving::NONE, [Change::NONE; CHANGES_MAX], 0);
+    }
+
     /// The sessions that wait for the answers to phase changes; NONE where there is none.
     pub(crate) fn askers(&mut self) -> impl Iterator<Item = &mut SessionSlot> {
         let changes = self.waiting.iter_mut().chain([&mut self.leaving.change]);

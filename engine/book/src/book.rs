@@ -22,8 +22,10 @@ use crate::pages::Pages;
 use crate::phases::Change;
 use crate::prefetch::PrefetchThresholds;
 use crate::reports::{Counters, Emit};
+use crate::reuse::Reusable;
 use crate::risk::Risk;
 use crate::session_orders::SessionOrders;
+use crate::shares::Shares;
 use crate::steps::{TickStage, Work};
 use crate::symbol::{BookIndex, Places, SymbolBook};
 use crate::timers::Timers;
@@ -104,6 +106,8 @@ pub struct Book {
     pub(crate) ended: Ended,
     pub(crate) timers: Timers,
     pub(crate) risk: Risk,
+    pub(crate) shares: Shares,
+    pub(crate) reusable: Reusable,
     pub(crate) work: Work,
     pub(crate) receipt: Option<crate::Receipt>,
     /// The number of the mass cancel that the receipt waits for.
@@ -165,6 +169,8 @@ impl Book {
             timers: Timers::new(plan.orders_max, symbols_max),
             risk: Risk::new(&limits),
             work: Work::new(&limits),
+            shares: Shares::new(plan.levels_max, plan.accounts_max),
+            reusable: Reusable::new(symbols_max, plan.accounts_max, plan.symbols.len()),
             receipt: None,
             receipt_waits: None,
             uncross_at: [OrderId(0); 2],
@@ -329,10 +335,12 @@ impl Book {
         emit.rules = self.regime.rules;
         let body = parse(record);
         if session != SessionSlot::NONE {
-            // A request for a busy symbol has done its share of that symbol's work.
-            let is_behind =
-                !self.is_calm && self.traded_in(&body).is_some_and(|it| self.is_busy(it));
-            self.grant(if is_behind { 0 } else { self.bounds.step });
+            self.grant(match self.traded_in(&body) {
+                // A request for a busy symbol has done its share of that symbol's work.
+                Some(book) if self.is_busy(book) => 0,
+                Some(_) => self.bounds.step,
+                None => self.bounds.bulk_step,
+            });
         }
         match body {
             Body::NewOrder(asked) => self.enter(session, asked, emit),
@@ -453,6 +461,8 @@ impl Machine for Book {
             + self.ended.memory_bytes()
             + self.timers.memory_bytes()
             + self.risk.memory_bytes()
+            + self.shares.memory_bytes()
+            + self.reusable.memory_bytes()
             + self.work.memory_bytes()
     }
 }

@@ -11,8 +11,10 @@ pub(crate) const ANY: u64 = 1 << 56;
 /// The bounds in force.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Bounds {
-    /// The execution reports of a record's own step.
+    /// The execution reports of the step of a request for one order.
     pub(crate) step: u64,
+    /// Those of any other record. Its orders lie far apart in memory, so each takes longer.
+    pub(crate) bulk_step: u64,
     /// Those of each of a Tick's three steps.
     pub(crate) tick_step: u64,
     /// Those that a request makes for the backlog of its symbol, before its own.
@@ -44,10 +46,11 @@ impl Bounds {
         let since_5 = |bound| if rules >= RulesVersion::BOUNDED { bound } else { ANY };
         Self {
             step: since_5(step),
-            tick_step: since_5(step.div_ceil(4)),
+            bulk_step: since_5(step.div_ceil(4)),
+            tick_step: since_5(step.div_ceil(16)),
             aid_step: since_5(step.div_ceil(32)),
             sweep_max: since_5(100 * step),
-            recount_step: since_5(8 * step),
+            recount_step: since_5(4 * step),
             slices_max: since_5(10_000),
             // A trade makes two reports, and these trades must fit in one step.
             meetings_max: since_5(step / 2),

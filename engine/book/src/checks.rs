@@ -9,13 +9,13 @@
 use crate::book::Book;
 use crate::bounds::ANY;
 use crate::orders::{Order, Slot, flag};
-use crate::positions::Position;
-use crate::recent::{Fields, Sender};
+use crate::positions::{Key, Position};
+use crate::recent::{Fields, Hashed, Sender};
 use crate::risk::{AccountIndex, Limits, Memory, Party, Wish};
 use crate::symbol::SymbolBook;
 use gavel_types::{
-    Account, CancelRejectReason, NewOrder, OrderRejectReason, Price, Qty, ReplaceOrder,
-    RulesVersion, Side, TradingPhase,
+    CancelRejectReason, NewOrder, OrderRejectReason, Price, Qty, ReplaceOrder, RulesVersion, Side,
+    TradingPhase,
 };
 
 /// What is left to decide after the risk checks.
@@ -90,13 +90,12 @@ impl Book {
     #[inline(always)]
     fn check_order(&mut self, order: &Order, request: Request) -> Result<bool, OrderRejectReason> {
         let Order { account, book, side, .. } = *order;
-        let of = if account == Account(0) { None } else { self.risk.account(account) };
-        let position = of.and_then(|of| self.risk.positions.find(of, book));
-        if self.risk.is_involved || of.is_some() != position.is_some() {
+        let position = self.risk.positions.find(Key::of_account(account, book));
+        let (of, held) = position.map(|it| (it.account, it.held(side))).unzip();
+        if self.risk.is_involved || of.is_none() && self.risk.account(account).is_some() {
             let Request { stop_px, replaced, is_new, then } = request;
             return self.check_in_full(order, stop_px, replaced, (is_new, then));
         }
-        let held = position.map(|position| self.risk.positions.position(position).held(side));
         self.risk.check(&self.wish(order, request), of, held)?;
         Ok(of.is_some())
     }
@@ -127,8 +126,8 @@ impl Book {
             self.metered = None;
             self.recount_slots(ANY);
         }
-        let mut room = self.risk.positions.room();
-        let [of_account, of_firm] = parties.map(|of| self.held(of?, order, &mut room));
+        let mut new = 0;
+        let [of_account, of_firm] = parties.map(|of| self.held(of?, order, &mut new));
         match firm {
             Some(firm) => self.risk.check_with_firm(&wish, (account, of_account), (firm, of_firm)),
             None => self.risk.check(&wish, account, of_account),
@@ -140,15 +139,19 @@ impl Book {
     }
 
     /// What a party would hold if all its orders on this order's side filled. A position that is
-    /// not counted yet takes one of `room`, and is `None` without.
-    fn held(&self, of: AccountIndex, order: &Order, room: &mut u32) -> Option<i128> {
+    /// not counted yet adds one to `new`, and is `None` without room or without a limit.
+    fn held(&self, of: AccountIndex, order: &Order, new: &mut u32) -> Option<i128> {
         let Order { book, side, .. } = *order;
-        if let Some(position) = self.risk.positions.find(of, book) {
-            return Some(self.risk.positions.position(position).held(side));
+        let key = self.risk.key(of, book);
+        if let Some(position) = self.risk.positions.find(key) {
+            return Some(position.held(side));
         }
-        *room = room.checked_sub(1)?;
+        *new += self.has_position_room(of, *new).then_some(1)?;
+        if self.risk.party(of).limits.position_max == 0 {
+            return None;
+        }
         let open = self.uncounted_open(of, book, Slot::NIL);
-        Some(Position { account: of, book, net: 0, open }.held(side))
+        Some(Position { key, account: of, book, net: 0, open, since: 0 }.held(side))
     }
 
     /// True if a stop or a kill switch covers the order.
@@ -202,10 +205,12 @@ impl Book {
         let Some(own) = known(order.price).or(known(stop_px)) else {
             return best().or_else(|| book.market());
         };
-        let is_passive = book.phase == TradingPhase::Continuous
-            && stop_px == Price::NULL
-            && !book.other(order.side).reaches(book.rules.ticks(own));
-        if is_passive || order.side == Side::Buy || !self.is_bounded() {
+        let is_passive = || {
+            book.phase == TradingPhase::Continuous
+                && stop_px == Price::NULL
+                && !book.other(order.side).reaches(book.rules.ticks(own))
+        };
+        if order.side == Side::Buy || is_passive() || !self.is_bounded() {
             return Some(own);
         }
         let trades_now = book.phase == TradingPhase::Continuous;
@@ -214,9 +219,14 @@ impl Book {
     }
 
     #[inline(always)]
-    fn fields(&self, order: &Order, stop_px: Price) -> Fields {
+    fn fields(&self, order: &Order, stop_px: Price) -> Hashed {
         let symbol = self.books[order.book.index()].rules.symbol;
-        Fields::new(symbol, order.side, [order.price, stop_px], order.leaves)
+        self.risk.recent.hashed(Fields::new(
+            symbol,
+            order.side,
+            [order.price, stop_px],
+            order.leaves,
+        ))
     }
 
     #[inline(always)]

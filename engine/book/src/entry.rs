@@ -176,7 +176,9 @@ impl Book {
             order.flags |= self.check_new(order, asked, Then::CheckMore)?;
         }
         self.check_post_only(order)?;
-        if self.orders.is_full() || !self.has_place(order, asked.stop_px) {
+        if self.orders.is_full()
+            || !self.has_place(order, asked.stop_px) && !self.fills_at_once(order, asked)
+        {
             return Err(No::BookFull);
         }
         self.check_reach(order, asked)
@@ -218,21 +220,32 @@ impl Book {
     #[inline]
     pub(crate) fn has_place(&self, order: &Order, stop_px: Price) -> bool {
         if order.is(flag::WAITS) {
-            return self.has_level_at(order.book, waiting(order.side), stop_px, 0);
+            return self.has_level_for(order, waiting(order.side), stop_px, 0);
         }
         let all_or_none = u64::from(self.books[order.book.index()].all_or_none);
         let is_crowded = order.is(flag::ALL_OR_NONE) && all_or_none >= self.bounds.all_or_none_max;
         !order.may_rest() || !is_crowded && self.has_level(order, 0)
     }
 
+    /// Makes an order that finds no level fill-or-kill. True if it then fills, and so needs none.
+    #[cold]
+    fn fills_at_once(&self, order: &mut Order, asked: &NewOrder) -> bool {
+        let may_trade = self.is_bounded()
+            && !order.is(flag::WAITS | flag::ALL_OR_NONE | flag::ICEBERG)
+            && order.time_in_force != TimeInForce::Gtd
+            && self.is_continuous(order.book);
+        order.time_in_force = TimeInForce::Fok;
+        may_trade && self.would_trade(order) && self.check_reach(order, asked).is_ok()
+    }
+
     /// True if the order's price level exists, or can be added once `freed` levels of its side are
     /// removed.
     #[inline]
     pub(crate) fn has_level(&self, order: &Order, freed: u32) -> bool {
-        self.has_level_at(order.book, resting(order.side), order.price, freed)
+        self.has_level_for(order, resting(order.side), order.price, freed)
     }
 
-    /// Like `has_level`, for any ladder and price.
+    /// Like `has_level`, for any ladder and price, and whatever the firm's share.
     #[inline]
     pub(crate) fn has_level_at(
         &self,

@@ -146,8 +146,7 @@ impl Book {
         }
         let ticks = book.legal(asked.qty, asked.price)?;
         let vacancy = self.cl_ord_ids.vacancy_at_home(session, asked.cl_ord_id)?;
-        let has_room =
-            book.side(asked.side).has_room(&self.pages, self.regime.limits.levels_max, 0);
+        let has_room = self.is_roomy(book.side(asked.side));
         if self.orders.is_full() || !has_room {
             return None;
         }
@@ -268,7 +267,8 @@ impl Book {
         self.session_orders.prefetch(maker);
         self.cl_ord_ids.prefetch(order.session, order.cl_ord_id);
         let is_tracked = (flags | order.flags) & flag::RISK_TRACKED != 0;
-        if is_tracked {
+        // Both orders are counted as live, so a position that either lacks would be listed.
+        if is_tracked && (self.risk.is_involved || !self.risk.positions.uncounted.is_empty()) {
             cold_path();
             self.count_positions([slot, maker], slot);
         }
@@ -364,7 +364,7 @@ impl Book {
         let moves = is_meant
             && old.is_plain()
             && book.is_quiet()
-            && book.side(old.side).has_room(&self.pages, self.regime.limits.levels_max, 0)
+            && self.is_roomy(book.side(old.side))
             && asked.qty.0 > filled
             && (asked.price != old.price || !self.keeps_place(slot, old, asked));
         if !moves {

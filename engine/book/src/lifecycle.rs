@@ -114,6 +114,7 @@ impl Book {
     /// Appends an order to its level's queue, and publishes it unless it is an untriggered stop.
     #[inline]
     pub(crate) fn rest_and_publish(&mut self, slot: Slot, emit: &mut Emit<'_, impl Outbox>) {
+        self.charge(slot);
         self.add_to_level(slot);
         self.publish_order(slot, EventKind::Add, self.orders.order(slot).leaves, emit);
     }
@@ -167,6 +168,9 @@ impl Book {
             }
         }
         let (order, id, emptied) = self.levels.unlink(&mut self.orders, slot);
+        if order.is(flag::EXTRA) {
+            self.discharge(slot);
+        }
         if order.is(flag::ALL_OR_NONE | flag::ICEBERG) {
             self.levels.change_parts(id, self.parts_of(slot), Parts::default());
             let book = &mut self.books[order.book.index()];

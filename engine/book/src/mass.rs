@@ -13,6 +13,7 @@ use crate::reports::{Emit, Steered};
 use crate::steps::{ACTIONS_PER_PAUSE, LOOKS_PER_REPORT, MASS_CANCELS_MAX};
 use crate::symbol::BookIndex;
 use gavel_contract::Outbox;
+use gavel_types::limits::firm_accounts_max;
 use gavel_types::{
     Account, CancelReason, ClOrdId, CommandKind, FirmId, Kill, KillScope, MassAction,
     MassActionRejectReason, MassActionScope, MassActionType, SessionSlot, SteeringResult, SymbolId,
@@ -218,7 +219,7 @@ impl Book {
     /// NIL, and the looks that it took: one, and one for each further session that has orders.
     fn next_in_walk(&self, mass: &MassCancel, book: BookIndex, walk: &mut Walk) -> (Slot, u64) {
         let lists = &self.session_orders;
-        let end = if mass.session == SessionSlot::NONE { lists.sessions_max() } else { 0 };
+        let end = if mass.session == SessionSlot::NONE { lists.used } else { 0 };
         let mut looks = 0;
         loop {
             looks += 1;
@@ -249,7 +250,30 @@ impl Book {
             && (mass.session == SessionSlot::NONE || mass.session == order.session)
             && (mass.side == 0 || mass.side == order.side.code())
             && (!mass.has_account || mass.account == order.account)
-            && (mass.firm == FirmId::NONE || mass.firm == self.risk.firms.of(order.account))
+            && (mass.firm == FirmId::NONE
+                || mass.firm == self.risk.firms.of(order.account)
+                || self.work.disowned.binary_search(&(order.account, mass.firm)).is_ok())
+    }
+
+    /// Keeps an account's orders condemned, if its firm loses it during a mass cancel.
+    pub(crate) fn note_disowned(&mut self, account: Account, firm: FirmId) {
+        let most = firm_accounts_max(self.regime.limits.accounts_max) as usize;
+        if self.is_cancelling(firm)
+            && self.work.disowned.len() < most
+            && let Err(at) = self.work.disowned.binary_search(&(account, firm))
+        {
+            self.work.disowned.insert(at, (account, firm));
+        }
+    }
+
+    /// True if a mass cancel of this firm's orders is under way.
+    pub(crate) fn is_cancelling(&self, firm: FirmId) -> bool {
+        firm != FirmId::NONE && self.work.cancels.iter().rev().any(|mass| mass.firm == firm)
+    }
+
+    /// True if a session waits for the answer to a mass action that names this symbol.
+    pub(crate) fn is_named_by_mass_action(&self, book: BookIndex) -> bool {
+        self.work.cancels.iter().any(|it| it.book == book && it.why == CancelReason::MassAction)
     }
 
     /// True if any mass cancel is still to cancel the order.
@@ -283,6 +307,9 @@ impl Book {
         let MassCancel { serial, request_id, answer_to: session, affected, account, side, .. } =
             mass;
         self.work.has_cursors &= !self.work.cancels.is_empty();
+        if mass.firm != FirmId::NONE && !self.is_cancelling(mass.firm) {
+            self.work.disowned.retain(|(_, firm)| *firm != mass.firm);
+        }
         self.work.owe(session, -1);
         self.work.finished(serial, affected);
         self.count_cancelled(serial, affected);

@@ -50,6 +50,8 @@ pub(crate) struct Sweep {
     pub(crate) rests_at_last: bool,
     /// The trades and prevented self-trades so far.
     meetings: u32,
+    /// True if it began in an earlier record. Other symbols may have taken the last pages since.
+    was_parked: bool,
 }
 
 /// What is kept of a sweep from one record to the next.
@@ -78,7 +80,8 @@ impl Parked {
 impl Sweep {
     /// Starts a sweep for a limit order, which may have made some trades already.
     pub(crate) fn begin(slot: Slot, terms: Terms, meetings: u32) -> Self {
-        Self { slot, terms, at: Slot::NIL, traded_at: Price::NULL, rests_at_last: false, meetings }
+        let (at, traded_at) = (Slot::NIL, Price::NULL);
+        Self { slot, terms, at, traded_at, rests_at_last: false, meetings, was_parked: false }
     }
 
     pub(crate) fn parked(&self) -> Parked {
@@ -91,7 +94,8 @@ impl Sweep {
     /// Goes on with a parked sweep, at the prices that it began with.
     pub(crate) fn resume(slot: Slot, terms: Terms, parked: &Parked) -> Self {
         let Parked { prices, traded_at, meetings, rests_at_last, .. } = *parked;
-        Self { traded_at, rests_at_last, ..Self::begin(slot, terms.with_prices(prices), meetings) }
+        let begun = Self::begin(slot, terms.with_prices(prices), meetings);
+        Self { traded_at, rests_at_last, was_parked: true, ..begun }
     }
 }
 
@@ -386,7 +390,8 @@ impl Book {
                 self.orders.order_mut(slot).price = order.price;
             }
         }
-        if self.orders.order(slot).may_rest() {
+        let order = *self.orders.order(slot);
+        if order.may_rest() && (!sweep.was_parked || self.has_level(&order, 0)) {
             return self.come_to_rest(slot, emit);
         }
         if !emit.has_room(1) {
@@ -395,10 +400,12 @@ impl Book {
         self.end_rest(slot, emit)
     }
 
-    /// Cancels the remainder of an order that may not rest.
+    /// Cancels the remainder of an order that may not rest, or finds no level.
     pub(crate) fn end_rest(&mut self, slot: Slot, emit: &mut Emit<'_, impl Outbox>) -> Step {
         let order = *self.orders.order(slot);
-        self.cancel_aggressor(slot, CancelReason::ImmediateOrCancel, order.cl_ord_id, emit);
+        let why =
+            if order.may_rest() { CancelReason::BookFull } else { CancelReason::ImmediateOrCancel };
+        self.cancel_aggressor(slot, why, order.cl_ord_id, emit);
         self.finish_symbol(order.book)
     }
 

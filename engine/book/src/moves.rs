@@ -132,6 +132,7 @@ impl Book {
         mut task: Handover,
         emit: &mut Emit<'_, impl Outbox>,
     ) -> Step {
+        self.publish_replaced(emit);
         let (book, opens) = (task.book, matches!(task.step, MoveStep::Thaw | MoveStep::Open));
         for _ in 0..BURST {
             if !emit.has_room(2) {
@@ -153,9 +154,8 @@ impl Book {
                     Stage::Orders(next)
                 }
                 Stage::Positions(account) if account.index() < self.risk.accounts.len() => {
-                    if let Some(position) = self.risk.positions.find(account, book) {
-                        self.risk.positions.set_net(position, 0);
-                    }
+                    let key = self.risk.key(account, book);
+                    self.risk.positions.find_mut(key).into_iter().for_each(|it| it.net = 0);
                     Stage::Positions(AccountIndex(account.0 + 1))
                 }
                 Stage::Positions(_) => Stage::History(SessionSlot(0)),

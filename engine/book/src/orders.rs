@@ -124,6 +124,8 @@ pub(crate) struct Extra {
     pub(crate) smp_id: u64,
     /// Entry sequence number: orders with equal ExpireTime expire in this order.
     pub(crate) entry: u64,
+    /// The firm to which the order is charged while it is queued (shares.rs), if any.
+    pub(crate) charged: gavel_types::FirmId,
 }
 
 impl Extra {
@@ -134,6 +136,7 @@ impl Extra {
         expire_time: Nanos(0),
         smp_id: 0,
         entry: 0,
+        charged: gavel_types::FirmId::NONE,
     };
 }
 

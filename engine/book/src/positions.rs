@@ -6,18 +6,19 @@
 //! Not here: which accounts are tracked (risk.rs), when a position begins to be counted
 //! (tracking.rs).
 
+use crate::Holder;
 use crate::risk::AccountIndex;
 use crate::symbol::BookIndex;
 use crate::uncounted::Uncounted;
 use alloc::vec;
 use alloc::vec::Vec;
 use gavel_simd::prefetch_whole;
-use gavel_types::{Qty, Side};
+use gavel_types::{Account, FirmId, Qty, Side};
 
 /// The index of a position in the list.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[repr(transparent)]
-pub(crate) struct PositionIndex(u32);
+struct PositionIndex(u32);
 
 impl PositionIndex {
     /// Stands for "not tracked".
@@ -29,15 +30,50 @@ impl PositionIndex {
     }
 }
 
+/// Names a position by its book and its holder's own number. An order thus finds its position, and
+/// through that its account's index, in one search.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) struct Key(u64);
+
+impl Key {
+    /// The bit that tells a firm from an account. No book index has it.
+    const OF_FIRM: u64 = 1 << 31;
+
+    #[inline(always)]
+    pub(crate) const fn of_account(account: Account, book: BookIndex) -> Self {
+        Self((account.0 as u64) << 32 | book.0 as u64)
+    }
+
+    pub(crate) const fn of_firm(firm: FirmId, book: BookIndex) -> Self {
+        Self((firm.0 as u64) << 32 | Self::OF_FIRM | book.0 as u64)
+    }
+
+    pub(crate) fn holder(self) -> Holder {
+        let id = (self.0 >> 32) as u32;
+        match self.0 & Self::OF_FIRM {
+            0 => Holder::Account(Account(id)),
+            _ => Holder::Firm(FirmId(id)),
+        }
+    }
+
+    #[inline(always)]
+    pub(crate) fn hash(self) -> usize {
+        (self.0.wrapping_mul(0x9E37_79B9_7F4A_7C15) >> 32) as usize
+    }
+}
+
 /// One account's position in one symbol.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Position {
+    pub(crate) key: Key,
     pub(crate) account: AccountIndex,
     pub(crate) book: BookIndex,
     /// Quantity bought minus quantity sold.
     pub(crate) net: i128,
     /// Open quantity of the account's live orders: buys, then sells.
     pub(crate) open: [u64; 2],
+    /// The last TrdMatchID before it was counted; 0 before version 5 of the rules.
+    pub(crate) since: u64,
 }
 
 impl Position {
@@ -47,6 +83,18 @@ impl Position {
     pub(crate) fn held(&self, side: Side) -> i128 {
         let net = if side == Side::Buy { self.net } else { -self.net };
         net + i128::from(self.open[of(side)])
+    }
+
+    /// Records that an order's open quantity changed from `from` to `to`.
+    #[inline(always)]
+    pub(crate) fn opened(&mut self, side: Side, from: Qty, to: Qty) {
+        self.open[of(side)] = self.open[of(side)] - from.0 + to.0;
+    }
+
+    /// Adds a fill to the net position.
+    #[inline(always)]
+    pub(crate) fn add_net(&mut self, side: Side, qty: Qty) {
+        self.net += if side == Side::Buy { i128::from(qty.0) } else { -i128::from(qty.0) };
     }
 }
 
@@ -59,12 +107,6 @@ pub(crate) struct Positions {
     /// The current limit on positions, at most the allocated capacity.
     limit: u32,
     pub(crate) uncounted: Uncounted,
-}
-
-#[inline(always)]
-pub(crate) fn hash(account: AccountIndex, book: BookIndex) -> usize {
-    let key = u64::from(account.0) << 32 | u64::from(book.0);
-    (key.wrapping_mul(0x9E37_79B9_7F4A_7C15) >> 32) as usize
 }
 
 const fn of(side: Side) -> usize {
@@ -87,35 +129,42 @@ impl Positions {
         self.limit = positions_max;
     }
 
-    /// Prefetches the position in the first hash table entry probed for this account and book.
+    /// Prefetches the position in the first hash table entry probed for this key.
     #[inline(always)]
-    pub(crate) fn prefetch(&self, account: AccountIndex, book: BookIndex) {
-        let place = self.places[self.home(account, book)];
+    pub(crate) fn prefetch(&self, key: Key) {
+        let place = self.places[self.home(key)];
         prefetch_whole(&self.list, place.index().min(self.list.len()));
     }
 
     #[inline(always)]
-    fn home(&self, account: AccountIndex, book: BookIndex) -> usize {
-        hash(account, book) & (self.places.len() - 1)
+    fn home(&self, key: Key) -> usize {
+        key.hash() & (self.places.len() - 1)
     }
 
-    fn seek(&self, account: AccountIndex, book: BookIndex) -> usize {
-        let mask = self.places.len() - 1;
-        let mut at = self.home(account, book);
-        while let Some(position) = self.list.get(self.places[at].index()) {
-            if (position.account, position.book) == (account, book) {
-                break;
+    /// The key's entry in the hash table, or else the empty one that it would take, and what that
+    /// entry holds.
+    #[inline(always)]
+    fn seek(&self, key: Key) -> (usize, PositionIndex) {
+        let mut at = self.home(key);
+        loop {
+            let place = self.places[at];
+            if self.list.get(place.index()).is_none_or(|position| position.key == key) {
+                return (at, place);
             }
-            at = (at + 1) & mask;
+            at = (at + 1) & (self.places.len() - 1);
         }
-        at
     }
 
-    /// The index of an account's position in a book, if it is tracked.
-    #[inline]
-    pub(crate) fn find(&self, account: AccountIndex, book: BookIndex) -> Option<PositionIndex> {
-        let place = self.places[self.seek(account, book)];
-        (place != PositionIndex::NONE).then_some(place)
+    /// A position, if it is counted.
+    #[inline(always)]
+    pub(crate) fn find(&self, key: Key) -> Option<&Position> {
+        self.list.get(self.seek(key).1.index())
+    }
+
+    #[inline(always)]
+    pub(crate) fn find_mut(&mut self, key: Key) -> Option<&mut Position> {
+        let (_, place) = self.seek(key);
+        self.list.get_mut(place.index())
     }
 
     /// True if no more positions can be tracked.
@@ -128,80 +177,67 @@ impl Positions {
         self.limit.saturating_sub(self.list.len() as u32)
     }
 
-    /// Starts to track a position and returns its index.
+    /// Ends a position; false if it is not tracked. The last position takes its index.
+    pub(crate) fn remove(&mut self, key: Key) -> bool {
+        let (mask, (mut hole, place)) = (self.places.len() - 1, self.seek(key));
+        if place == PositionIndex::NONE {
+            return false;
+        }
+        // Later entries of the hash table move up, so that no search is cut short.
+        let mut at = (hole + 1) & mask;
+        while let Some(other) = self.list.get(self.places[at].index()) {
+            let distance = at.wrapping_sub(self.home(other.key)) & mask;
+            if distance >= at.wrapping_sub(hole) & mask {
+                (self.places[hole], hole) = (self.places[at], at);
+            }
+            at = (at + 1) & mask;
+        }
+        self.places[hole] = PositionIndex::NONE;
+        if let Some(last) = self.list[place.index() + 1..].last() {
+            let (at, _) = self.seek(last.key);
+            self.places[at] = place;
+        }
+        let ended = self.list.swap_remove(place.index());
+        self.uncounted.change(key, |open| *open = ended.open);
+        true
+    }
+
+    /// Starts to track a position.
     ///
     /// # Panics
     /// If the position is already tracked or the table is full. Callers check both first.
-    pub(crate) fn begin(&mut self, position: Position) -> PositionIndex {
+    pub(crate) fn begin(&mut self, position: Position) {
         assert!(!self.is_full(), "room is looked for before");
-        let at = self.seek(position.account, position.book);
-        assert!(self.places[at] == PositionIndex::NONE, "a position is counted once");
-        let place = PositionIndex(self.list.len() as u32);
-        self.places[at] = place;
+        let (at, place) = self.seek(position.key);
+        assert!(place == PositionIndex::NONE, "a position is counted once");
+        self.places[at] = PositionIndex(self.list.len() as u32);
         self.list.push(position);
-        self.uncounted.change((position.account, position.book), |open| *open = [0; 2]);
-        place
+        self.uncounted.change(position.key, |open| *open = [0; 2]);
     }
 
     /// Records that an order's open quantity changed from `from` to `to`.
-    #[inline]
-    pub(crate) fn opened(
-        &mut self,
-        account: AccountIndex,
-        book: BookIndex,
-        side: Side,
-        from: Qty,
-        to: Qty,
-    ) {
-        let at = self.seek(account, book);
-        let change = |open: &mut [u64; 2]| open[of(side)] = open[of(side)] - from.0 + to.0;
-        match self.list.get_mut(self.places[at].index()) {
-            Some(position) => change(&mut position.open),
-            None => self.uncounted.change((account, book), change),
+    pub(crate) fn opened(&mut self, key: Key, side: Side, from: Qty, to: Qty) {
+        match self.find_mut(key) {
+            Some(position) => position.opened(side, from, to),
+            None => {
+                self.uncounted.change(key, |open| open[of(side)] = open[of(side)] - from.0 + to.0)
+            }
         }
-    }
-
-    /// Moves a traded quantity from the open quantity to the net position.
-    #[inline]
-    pub(crate) fn traded(&mut self, account: AccountIndex, book: BookIndex, side: Side, qty: Qty) {
-        let at = self.seek(account, book);
-        if let Some(position) = self.list.get_mut(self.places[at].index()) {
-            position.open[of(side)] -= qty.0;
-            position.net += match side {
-                Side::Buy => i128::from(qty.0),
-                Side::Sell => -i128::from(qty.0),
-            };
-        } else {
-            self.uncounted.change((account, book), |open| open[of(side)] -= qty.0);
-        }
-    }
-
-    #[inline(always)]
-    pub(crate) fn position(&self, position: PositionIndex) -> &Position {
-        &self.list[position.index()]
     }
 
     /// Sets the open quantities of some parties to 0, before their live orders are counted again.
     pub(crate) fn forget_open(&mut self, is_meant: impl Fn(AccountIndex) -> bool) {
         let meant = self.list.iter_mut().filter(|position| is_meant(position.account));
         meant.for_each(|position| position.open = [0; 2]);
-        self.uncounted.forget(is_meant);
     }
 
     /// Adds a fill to a net position, if that is counted.
-    pub(crate) fn add_net(&mut self, account: AccountIndex, book: BookIndex, side: Side, qty: Qty) {
-        if let Some(position) = self.find(account, book) {
-            self.list[position.index()].net +=
-                i128::from(qty.0) * if side == Side::Buy { 1 } else { -1 };
-        }
+    pub(crate) fn add_net(&mut self, key: Key, side: Side, qty: Qty) {
+        self.find_mut(key).into_iter().for_each(|position| position.add_net(side, qty));
     }
 
-    pub(crate) fn net(&self, position: PositionIndex) -> i128 {
-        self.list[position.index()].net
-    }
-
-    pub(crate) fn set_net(&mut self, position: PositionIndex, net: i128) {
-        self.list[position.index()].net = net;
+    pub(crate) fn list_mut(&mut self) -> &mut [Position] {
+        &mut self.list
     }
 
     pub(crate) fn list(&self) -> &[Position] {

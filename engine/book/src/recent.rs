@@ -61,6 +61,13 @@ impl Fields {
     }
 }
 
+/// An order's fields with their hash, which serves for all its senders.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Hashed {
+    fields: Fields,
+    hash: u64,
+}
+
 /// A remembered order. It is also a row of a snapshot.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, FromBytes, IntoBytes, Immutable, KnownLayout)]
 #[repr(C)]
@@ -112,15 +119,16 @@ impl Recent {
     }
 
     #[inline(always)]
-    fn bucket(&self, sender: u64, Fields(words): &Fields) -> usize {
-        let fold = |one: u64, other: u64| {
-            let product = u128::from(one) * u128::from(other);
-            product as u64 ^ (product >> 64) as u64
-        };
-        let [first, second] = self.secret;
-        let order =
+    pub(crate) fn hashed(&self, fields: Fields) -> Hashed {
+        let (Fields(words), [first, second]) = (fields, self.secret);
+        let hash =
             fold(words[0] ^ first, words[2] ^ second) ^ fold(words[1] ^ second, words[3] ^ first);
-        fold(order ^ sender, second) as usize & (self.buckets.len() - 1)
+        Hashed { fields, hash }
+    }
+
+    #[inline(always)]
+    fn bucket(&self, sender: u64, order: &Hashed) -> usize {
+        fold(order.hash ^ sender, self.secret[1]) as usize & (self.buckets.len() - 1)
     }
 
     #[inline(always)]
@@ -134,15 +142,15 @@ impl Recent {
     pub(crate) fn has(
         &self,
         (sender, after): (Sender, u64),
-        fields: &Fields,
+        order: &Hashed,
         now: Nanos,
         within_ns: u64,
     ) -> bool {
         let (sender, after) = (sender.word(), after.max(self.last_dropped()));
-        let mut number = self.buckets[self.bucket(sender, fields)];
+        let mut number = self.buckets[self.bucket(sender, order)];
         while number > after && now.since(self.entry(number).at) < within_ns {
             let entry = self.entry(number);
-            if entry.sender == sender && entry.fields == *fields {
+            if entry.sender == sender && entry.fields == order.fields {
                 return true;
             }
             number = entry.link;
@@ -151,12 +159,12 @@ impl Recent {
     }
 
     #[inline(always)]
-    pub(crate) fn add(&mut self, sender: Sender, fields: &Fields, at: Nanos) {
+    pub(crate) fn add(&mut self, sender: Sender, order: &Hashed, at: Nanos) {
         self.newest += 1;
         let (sender, place) = (sender.word(), self.newest as usize & (self.entries.len() - 1));
-        let bucket = self.bucket(sender, fields);
+        let bucket = self.bucket(sender, order);
         let link = core::mem::replace(&mut self.buckets[bucket], self.newest);
-        self.entries[place] = Entry { fields: *fields, sender, at, link };
+        self.entries[place] = Entry { fields: order.fields, sender, at, link };
     }
 
     /// The entries as rows of a snapshot, oldest first, each with its number.
@@ -177,13 +185,20 @@ impl Recent {
             let place = self.newest as usize & (self.entries.len() - 1);
             self.entries[place].sender = u64::MAX;
         }
-        row.into_iter().for_each(|(sender, row)| self.add(sender, &row.fields, row.at));
+        row.into_iter()
+            .for_each(|(sender, row)| self.add(sender, &self.hashed(row.fields), row.at));
         true
     }
 
     pub(crate) fn memory_bytes(&self) -> usize {
         size_of_val(&self.entries[..]) + size_of_val(&self.buckets[..])
     }
+}
+
+#[inline(always)]
+fn fold(one: u64, other: u64) -> u64 {
+    let product = u128::from(one) * u128::from(other);
+    product as u64 ^ (product >> 64) as u64
 }
 
 fn secret_of(key: u64) -> [u64; 2] {

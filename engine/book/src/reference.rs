@@ -19,6 +19,7 @@ mod mass;
 mod matching;
 mod moves;
 mod order;
+mod order_machine;
 mod past;
 mod phases;
 mod reach;
@@ -27,6 +28,7 @@ mod reports;
 mod risk;
 mod room;
 mod self_trade;
+mod shares;
 mod state;
 mod steering;
 mod steps;
@@ -41,17 +43,12 @@ use crate::digest::{LiveOrder, StateDigest};
 use crate::recent::Sender;
 use alloc::collections::{BTreeMap, VecDeque};
 use alloc::vec::Vec;
-use gavel_contract::{
-    Additions, Amendment, BadState, BookPlan, Machine, MoveRefusal, MoveRow, OrderMachine, Outbox,
-    StateSink, StateSource, StepResult, SymbolState,
-};
+use gavel_contract::{BadState, BookPlan, Machine, Outbox, StateSink, StateSource, StepResult};
 use gavel_types::{
-    Account, Body, CancelReason, Command, CommandKind, Event, EventKind, ExecId, FirmId, Index,
-    LogRecord, Nanos, OrderId, Price, Qty, Regime, ReplaceOrder, Report, ReportKind, RulesVersion,
-    SessionSlot, Side, Stamp, SteeringResult, StpInstruction, SymbolId, Term, TimeInForce,
-    TrdMatchId, VenueLimits, exec_inst,
+    Account, Body, Command, CommandKind, Event, EventKind, FirmId, Index, LogRecord, Nanos, Price,
+    Qty, Report, ReportKind, RulesVersion, SessionSlot, Side, Stamp, StpInstruction, SymbolId,
+    Term, VenueLimits, exec_inst,
 };
-use mass::MassCancel;
 use order::Order;
 use past::Memory;
 use risk::{Likeness, Party};
@@ -96,6 +93,7 @@ pub struct ReferenceBook {
     /// The order history of each session that has one.
     past: BTreeMap<SessionSlot, Memory>,
     work: Work,
+    shares: shares::Shares,
     /// The venue's kill switch.
     killed: bool,
     /// Order entry is stopped for the venue.
@@ -139,6 +137,7 @@ impl ReferenceBook {
             stopped: false,
             filled: VecDeque::new(),
             past: BTreeMap::new(),
+            shares: shares::Shares::default(),
             work: Work::default(),
             killed: false,
             entries: 0,
@@ -343,154 +342,6 @@ impl Machine for ReferenceBook {
             + self.positions.len() * size_of::<((Account, SymbolId), i128)>()
             + (self.free_slots.capacity() + self.generations.capacity()) * size_of::<u32>()
             + self.pending.capacity() * size_of::<Report>()
-    }
-}
-
-impl OrderMachine for ReferenceBook {
-    const HAS_VENUE: bool = true;
-
-    fn begin_session(&mut self, session: SessionSlot) {
-        self.past.remove(&session);
-        self.askers().filter(|to| **to == session).for_each(|to| *to = SessionSlot::NONE);
-    }
-
-    fn show_past(&self, out: &mut impl StateSink) {
-        self.show_ended(out);
-    }
-
-    fn day_orders(&self, before: Nanos) -> Vec<(SymbolId, u64)> {
-        // The fast book stores entry times in units of 2^30 ns, so compare at that resolution.
-        let seconds = |time: Nanos| time.0 >> 30;
-        let is_meant = |o: &&Order| {
-            o.time_in_force == TimeInForce::Day && seconds(o.entered_at) < seconds(before)
-        };
-        let mut counts = BTreeMap::new();
-        for order in self.live.iter().filter(is_meant) {
-            *counts.entry(order.symbol).or_default() += 1;
-        }
-        counts.into_iter().collect()
-    }
-
-    fn live_orders(&self, session: SessionSlot) -> u32 {
-        self.live.iter().filter(|order| order.session == session).count() as u32
-    }
-
-    fn cancel_session(
-        &mut self,
-        stamp: Stamp,
-        session: SessionSlot,
-        why: CancelReason,
-        out: &mut impl Outbox,
-    ) -> StepResult {
-        assert!(self.pending.is_empty(), "a paused record is finished before another one enters");
-        // This call is part of a record that has already advanced the time.
-        self.stamp = stamp;
-        self.begin_call();
-        self.begin_mass_cancel(MassCancel { session: Some(session), ..MassCancel::of_all(why) });
-        self.deliver(out)
-    }
-
-    fn owes_answer(&self, session: SessionSlot) -> bool {
-        let mut changes = self.work.backlogs.values().flat_map(|backlog| {
-            backlog.waiting.iter().chain(backlog.leaving.as_ref().map(|it| &it.change))
-        });
-        self.work.cancels.iter().any(|mass| mass.answer_to == session)
-            || changes.any(|it| it.answer_to == session)
-    }
-
-    fn move_symbol(
-        &mut self,
-        stamp: Stamp,
-        row: &MoveRow,
-        out: &mut impl Outbox,
-    ) -> Result<StepResult, MoveRefusal> {
-        self.stamp = stamp;
-        self.begin_call();
-        self.move_step(row).map(|()| self.deliver(out))
-    }
-
-    fn check_amendment(
-        &self,
-        amendment: &Amendment,
-        additions: &mut Additions,
-    ) -> Result<(), SteeringResult> {
-        self.vet(amendment, additions)
-    }
-
-    fn amend(&mut self, stamp: Stamp, amendment: &Amendment, out: &mut impl Outbox) -> StepResult {
-        self.stamp = stamp;
-        self.begin_call();
-        self.apply_amendment(amendment);
-        self.deliver(out)
-    }
-
-    fn all_live_orders(&self) -> u32 {
-        self.live.len() as u32
-    }
-
-    fn firm_of(&self, account: Account) -> FirmId {
-        self.firm(account)
-    }
-
-    fn nth_symbol(&self, nth: usize) -> Option<SymbolId> {
-        self.defined.get(nth).copied()
-    }
-
-    fn symbol_state(&self, symbol: SymbolId) -> Option<SymbolState> {
-        let known = self.symbols.get(&symbol)?;
-        Some(SymbolState {
-            definition: known.terms.definition(symbol),
-            phase: self.coming_phase(symbol),
-        })
-    }
-
-    fn made_for(&self) -> VenueLimits {
-        self.made_for
-    }
-
-    fn next_resting(&self, symbol: SymbolId, after: OrderId) -> Option<Event> {
-        let mut rest = self.displayed(symbol).skip_while(|it| after.0 != 0 && it.order_id != after);
-        rest.nth(usize::from(after.0 != 0))
-    }
-
-    fn take_halted(&mut self) -> Option<SymbolId> {
-        self.halted.take()
-    }
-
-    fn last_trade(&self) -> TrdMatchId {
-        TrdMatchId(self.matches)
-    }
-
-    fn take_exec_id(&mut self) -> ExecId {
-        self.exec_id()
-    }
-
-    fn account_of(&self, session: SessionSlot, replace: &ReplaceOrder) -> Option<Account> {
-        self.named(session, replace.order_id, replace.orig_cl_ord_id)
-            .map(|at| self.live[at].account)
-    }
-
-    fn has_controls(&self, session: SessionSlot) -> bool {
-        self.sessions
-            .get(&session)
-            .is_some_and(|it| it.killed || it.stopped || it.limits != Default::default())
-    }
-
-    fn govern(&mut self, regime: &Regime) -> Result<(), BadState> {
-        let limits = if regime.has_limits() { regime.limits } else { self.plan.limits() };
-        let can_sum = self.symbols.values().all(|known| known.terms.are_correct(limits.orders_max));
-        if !limits.fit_in(&self.made_for) || !can_sum {
-            return Err(BadState::new("the limits do not go with the book"));
-        }
-        self.resize(&limits);
-        self.take_rules(regime.rules);
-        self.grant(1);
-        Ok(())
-    }
-
-    fn forget_session(&mut self, session: SessionSlot) {
-        self.sessions.remove(&session);
-        self.askers().filter(|to| **to == session).for_each(|to| *to = SessionSlot::NONE);
     }
 }
 

@@ -31,7 +31,8 @@ impl Book {
         self.ended.keep(regime.rules >= RulesVersion::TRADING_DAYS, self.counters.exec > 0);
         self.bounds = Bounds::of(regime.rules, self.step_reports);
         self.regime = Regime { limits, rules: regime.rules };
-        self.grant(self.bounds.step);
+        self.bound_fast_path();
+        self.grant(self.bounds.bulk_step);
         Ok(())
     }
 }

@@ -270,7 +270,7 @@ impl Book {
                 Price(0) => self.orders.extra(slot).stop_px,
                 changed => changed,
             };
-            self.has_level_at(new.book, waiting(new.side), stop_px, freed)
+            self.has_level_for(new, waiting(new.side), stop_px, freed)
         } else {
             !new.may_rest() || self.has_level(new, freed)
         };

@@ -11,10 +11,11 @@ mod limits;
 
 pub(crate) use limits::Limits;
 
+use crate::Holder;
 use crate::firms::Firms;
 use crate::orders::{Order, Slot};
-use crate::positions::Positions;
-use crate::recent::{Fields, Recent, Sender};
+use crate::positions::{Key, Positions};
+use crate::recent::{Hashed, Recent, Sender};
 use crate::symbol::BookIndex;
 use alloc::vec;
 use alloc::vec::Vec;
@@ -174,7 +175,7 @@ pub(crate) struct Wish {
     /// The order as it would be, with its whole open quantity in `leaves`.
     pub(crate) order: Order,
     pub(crate) stop_px: Price,
-    pub(crate) fields: Fields,
+    pub(crate) fields: Hashed,
     pub(crate) memory: Memory,
     pub(crate) is_symbol_killed: bool,
     /// The open quantity of the order being replaced; 0 for a new order.
@@ -302,6 +303,13 @@ impl Risk {
             Some(firm) => firms.firm(firm).party.is_stale,
             None => accounts[of.index()].1.is_stale,
         });
+        // An account that has lost its place is no longer tracked, and has nothing open either.
+        let mut uncounted = core::mem::take(&mut self.positions.uncounted);
+        uncounted.forget(|holder| match holder {
+            Holder::Firm(firm) => self.firms.firm(firm).party.is_stale,
+            Holder::Account(id) => self.account(id).is_none_or(|of| self.party(of).is_stale),
+        });
+        self.positions.uncounted = uncounted;
         (self.recounted, self.is_involved) = (Slot(0), true);
     }
 
@@ -322,6 +330,12 @@ impl Risk {
     pub(crate) fn parties_of(&self, account: Account) -> [Option<AccountIndex>; 2] {
         let firm = if self.firms.tracks_any { self.firms.tracked(account) } else { None };
         [self.account(account), firm.map(AccountIndex::of_firm)]
+    }
+
+    /// The key of a tracked party's position in a book.
+    pub(crate) fn key(&self, of: AccountIndex, book: BookIndex) -> Key {
+        let of_account = || Key::of_account(self.accounts[of.index()].0, book);
+        of.firm().map_or_else(of_account, |firm| Key::of_firm(firm, book))
     }
 
     pub(crate) fn party(&self, of: AccountIndex) -> &Party {
@@ -378,7 +392,7 @@ impl Risk {
     pub(crate) fn prefetch(&self, account: Account, book: BookIndex) {
         let place = self.by_account[self.home(account)];
         prefetch_whole(&self.accounts, place.index().min(self.accounts.len()));
-        self.positions.prefetch(place, book);
+        self.positions.prefetch(Key::of_account(account, book));
     }
 
     #[inline(always)]
@@ -419,6 +433,23 @@ impl Risk {
         self.by_account[at] = AccountIndex(self.accounts.len() as u32);
         self.accounts.push((account, UNLIMITED));
         true
+    }
+
+    /// Gives a tracked account's place to one that is not tracked. Later entries of the hash table
+    /// move up, so that no search is cut short.
+    pub(crate) fn rename(&mut self, place: AccountIndex, account: Account) {
+        let (mask, mut hole) =
+            (self.by_account.len() - 1, self.seek(self.accounts[place.index()].0));
+        let mut at = (hole + 1) & mask;
+        while let Some((other, _)) = self.accounts.get(self.by_account[at].index()) {
+            if at.wrapping_sub(self.home(*other)) & mask >= at.wrapping_sub(hole) & mask {
+                (self.by_account[hole], hole) = (self.by_account[at], at);
+            }
+            at = (at + 1) & mask;
+        }
+        self.by_account[hole] = AccountIndex::NONE;
+        let at = self.seek(account);
+        (self.by_account[at], self.accounts[place.index()]) = (place, (account, UNLIMITED));
     }
 
     pub(crate) fn limit_session(&mut self, session: u32, limits: Limits, now: Nanos) {

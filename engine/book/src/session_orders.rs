@@ -70,6 +70,8 @@ pub(crate) struct SessionOrders {
     rings: Vec<Ring>,
     /// A session's number of heads, which is a power of two, less one.
     head_mask: u32,
+    /// No session from this slot on has had an order.
+    pub(crate) used: u32,
 }
 
 impl SessionOrders {
@@ -85,6 +87,7 @@ impl SessionOrders {
                 .map(|at| Ring { before: at, after: at })
                 .collect(),
             head_mask: heads - 1,
+            used: 0,
         }
     }
 
@@ -110,7 +113,7 @@ impl SessionOrders {
         *link = Link { before, after: Slot::NIL, entered };
         match self.links.get_mut(before.index()) {
             Some(link) => link.after = slot,
-            None => list.first = slot,
+            None => (list.first, self.used) = (slot, self.used.max(session.0 + 1)),
         }
         list.last = slot;
         list.count += 1;

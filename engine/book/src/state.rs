@@ -175,7 +175,9 @@ layout! {
         is_killed: u8,
         /// A `Custody` code; 0 before version 3 of the rules.
         custody: u8,
-        reserved: [u8; 6],
+        /// 1 if a new symbol may take its place; 0 before version 5 of the rules.
+        is_delisted: u8,
+        reserved: [u8; 5],
     }
 }
 
@@ -213,7 +215,8 @@ layout! {
         smp_id: u64,
         entry: u64,
         slot: u32,
-        reserved: u32,
+        /// The firm to which the order is charged; 0 before version 5 of the rules.
+        charged: u32,
     }
 }
 
@@ -301,6 +304,8 @@ enum Section {
     Backlogs = 22,
     Deferrals = 23,
     Listed = 24,
+    Disowned = 25,
+    PositionsSince = 26,
 }
 
 impl SectionHead {
@@ -310,7 +315,7 @@ impl SectionHead {
 }
 
 impl SymbolRow {
-    fn of(book: &SymbolBook) -> Self {
+    fn of(book: &SymbolBook, is_delisted: bool) -> Self {
         let SymbolBook { rules, bands: Bands { low, high, dynamic, action }, .. } = book;
         Self {
             symbol: rules.symbol,
@@ -331,7 +336,8 @@ impl SymbolRow {
             dynamic: *dynamic,
             is_killed: book.is_killed.into(),
             custody: book.custody as u8,
-            reserved: [0; 6],
+            is_delisted: is_delisted.into(),
+            reserved: [0; 5],
         }
     }
 }
@@ -436,7 +442,7 @@ impl ExtraRow {
             smp_id: extra.smp_id,
             entry: extra.entry,
             slot: slot.0,
-            reserved: 0,
+            charged: extra.charged.0,
         }
     }
 }

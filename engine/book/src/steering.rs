@@ -12,7 +12,7 @@ use crate::mass::MassCancel;
 use crate::moves::Custody;
 use crate::reports::{Emit, Steered};
 use crate::risk::Limits;
-use crate::symbol::{Bands, BookIndex, Rules, SymbolBook};
+use crate::symbol::{Bands, Rules, SymbolBook};
 use gavel_contract::{Outbox, SymbolSpec};
 use gavel_types::limits::ACCOUNT_SWITCHES_MAX;
 use gavel_types::{
@@ -29,6 +29,7 @@ impl Book {
     ) -> Step {
         let (command, request_id) = (CommandKind::DefineSymbol, asked.request_id);
         let result = self.define(asked).err().unwrap_or(SteeringResult::Done);
+        self.publish_replaced(emit);
         emit.steered(Steered { session, command, request_id }, result, 0);
         Step::Done
     }
@@ -71,7 +72,7 @@ impl Book {
         let may_widen = self.regime.rules >= RulesVersion::REGISTER;
         let keeps_orders = |old: &Rules| rules.is_alike(old) || may_widen && rules.widens(old);
         match self.book_of(asked.symbol).map(|place| &self.books[place.index()]) {
-            None if self.books.len() >= limits.symbols_max as usize => Err(No::NoRoom),
+            None if !self.has_symbol_room() => Err(No::NoRoom),
             Some(book) if book.live > 0 && !keeps_orders(&book.rules) => Err(No::OrdersLive),
             _ => Ok(rules),
         }
@@ -83,10 +84,15 @@ impl Book {
         self.add_symbol(rules, TradingPhase::Continuous);
     }
 
-    /// Adds a symbol. The caller has checked `symbols_max`.
+    /// Adds a symbol. The caller has checked that there is room.
     pub(crate) fn add_symbol(&mut self, rules: Rules, phase: TradingPhase) {
-        self.places.insert(rules.symbol, BookIndex(self.books.len() as u32));
-        self.books.push(SymbolBook::new(rules, phase, BookIndex(self.books.len() as u32)));
+        let place = self.take_place();
+        self.places.insert(rules.symbol, place);
+        let new = SymbolBook::new(rules, phase, place);
+        match self.books.get_mut(place.index()) {
+            Some(former) => *former = new,
+            None => self.books.push(new),
+        }
     }
 
     pub(crate) fn set_bands(
@@ -139,6 +145,7 @@ impl Book {
             RiskScope::Account => {
                 let account = self.track_account(Account(asked.target), 0)?;
                 self.risk.limit_account(account, limits, self.now);
+                self.note_controls(account);
             }
         }
         self.risk.is_armed = true;
@@ -174,6 +181,7 @@ impl Book {
                 let spare = if has_spare && is_on { ACCOUNT_SWITCHES_MAX } else { 0 };
                 let account = self.track_account(Account(asked.target), spare)?;
                 self.risk.accounts[account.index()].1.is_killed = is_on;
+                self.note_controls(account);
             }
             KillScope::Session => {
                 if asked.target >= self.regime.limits.sessions_max {

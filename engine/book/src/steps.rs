@@ -12,6 +12,7 @@ use crate::backlog::Backlog;
 use crate::book::{Book, Step, Task};
 use crate::bounds::ANY;
 use crate::mass::MassCancel;
+use crate::orders::Slot;
 use crate::phases::Change;
 use crate::reports::Emit;
 use crate::symbol::BookIndex;
@@ -19,7 +20,8 @@ use alloc::collections::VecDeque;
 use alloc::vec;
 use alloc::vec::Vec;
 use gavel_contract::Outbox;
-use gavel_types::{Index, SessionSlot, VenueLimits};
+use gavel_types::limits::firm_accounts_max;
+use gavel_types::{Account, FirmId, Index, SessionSlot, VenueLimits};
 
 /// The looks that cost as much of a budget as one execution report.
 pub(crate) const LOOKS_PER_REPORT: u64 = 8;
@@ -37,6 +39,8 @@ pub(crate) struct Work {
     pub(crate) serial: u64,
     /// The unfinished mass cancels, oldest first.
     pub(crate) cancels: VecDeque<MassCancel>,
+    /// The accounts that a firm has lost during a mass cancel of its orders, ascending.
+    pub(crate) disowned: Vec<(Account, FirmId)>,
     /// The number of the mass cancel that a Tick served last.
     pub(crate) served: u64,
     /// False only if no mass cancel has passed over an order.
@@ -84,6 +88,7 @@ impl Work {
         Self {
             serial: 0,
             cancels: VecDeque::with_capacity(MASS_CANCELS_MAX + 1),
+            disowned: Vec::with_capacity(firm_accounts_max(limits.accounts_max) as usize),
             served: 0,
             has_cursors: false,
             backlogs: vec![Backlog::EMPTY; limits.symbols_max as usize],
@@ -102,6 +107,15 @@ impl Work {
     /// True if a Tick would have something to do.
     pub(crate) fn is_pending(&self) -> bool {
         self.is_overdue || !self.cancels.is_empty() || !self.listed.is_empty()
+    }
+
+    /// True if deferred orders wait for the cleaning of their symbol. Mass cancels then get no
+    /// step: each that is answered may be sent again, and the symbol would never be clean.
+    fn holds_up_orders(&self) -> bool {
+        let mut backlogs = self.listed.iter().map(|book| &self.backlogs[book.index()]);
+        self.cancels.back().is_some_and(|newest| {
+            backlogs.any(|it| it.head != Slot::NIL && it.cleaned < newest.serial)
+        })
     }
 
     /// Notes that a session waits for one answer more, or one less.
@@ -143,6 +157,7 @@ impl Work {
 
     pub(crate) fn memory_bytes(&self) -> usize {
         self.cancels.capacity() * size_of::<MassCancel>()
+            + self.disowned.capacity() * size_of::<(Account, FirmId)>()
             + self.listed.capacity() * size_of::<BookIndex>()
             + size_of_val(&self.backlogs[..])
             + size_of_val(&self.deferrals[..])
@@ -151,12 +166,12 @@ impl Work {
 }
 
 impl Book {
-    /// Gives a record the budget of one step, at the first of its calls.
+    /// Gives a record its budget, at the first of its calls.
     pub(crate) fn begin_call(&mut self, index: Index) {
         self.begin_metering();
         if self.work.record.0 != index {
             self.work.record = (index, self.work.serial);
-            self.grant(self.bounds.step);
+            self.grant(self.bounds.bulk_step);
         } else if self.work.is_unlimited {
             self.metered = None;
         }
@@ -231,6 +246,9 @@ impl Book {
     pub(crate) fn tick(&mut self, stage: TickStage, emit: &mut Emit<'_, impl Outbox>) -> Step {
         let next = match stage {
             TickStage::Expiries if !self.expire(emit) => return self.pause(Task::Tick(stage)),
+            TickStage::Expiries if self.work.holds_up_orders() => {
+                return self.tick_stage(TickStage::Symbols);
+            }
             TickStage::Expiries => return self.tick_stage(TickStage::MassCancels),
             TickStage::MassCancels if !self.has_budget() || self.work.cancels.is_empty() => {
                 return self.tick_stage(TickStage::Symbols);

@@ -373,18 +373,29 @@ impl SymbolBook {
     }
 }
 
-/// A hash table from symbol id to book index.
+/// A hash table from symbol id to book index. Symbol ids are often consecutive, so the id itself is
+/// a good hash. Symbols that collide are chained: probing would walk through whole runs of ids.
 #[derive(Debug)]
 pub(crate) struct Places {
-    /// The length is a power of two. An entry with `BookIndex::NONE` is empty.
-    slots: Vec<(SymbolId, BookIndex)>,
+    /// The first entry of each chain. The length is a power of two.
+    slots: Vec<Place>,
+    /// By book index: the entry that follows that symbol's in its chain.
+    next: Vec<Place>,
     mask: usize,
 }
+
+type Place = (SymbolId, BookIndex);
+
+const NO_PLACE: Place = (SymbolId(0), BookIndex::NONE);
 
 impl Places {
     pub(crate) fn new(symbols_max: u32) -> Self {
         let slots = (symbols_max as usize * 2).max(2).next_power_of_two();
-        Self { slots: vec![(SymbolId(0), BookIndex::NONE); slots], mask: slots - 1 }
+        Self {
+            slots: vec![NO_PLACE; slots],
+            next: vec![NO_PLACE; symbols_max as usize],
+            mask: slots - 1,
+        }
     }
 
     #[inline]
@@ -399,29 +410,45 @@ impl Places {
     #[cold]
     #[inline]
     fn find_beyond(&self, symbol: SymbolId) -> Option<BookIndex> {
-        let (known, place) = self.slots[self.seek(symbol)];
-        (place != BookIndex::NONE && known == symbol).then_some(place)
+        let (_, place) = self.before(symbol).map_or(NO_PLACE, |before| self.next[before.index()]);
+        (place != BookIndex::NONE).then_some(place)
     }
 
-    /// Adds a new symbol. At least half of the entries stay empty, so a probe always ends.
+    /// Adds a new symbol at the end of its chain.
     pub(crate) fn insert(&mut self, symbol: SymbolId, place: BookIndex) {
-        let at = self.seek(symbol);
-        assert!(self.slots[at].1 == BookIndex::NONE, "a symbol has one book");
-        self.slots[at] = (symbol, place);
+        let entry = self.entry(symbol);
+        assert!(*entry == NO_PLACE, "a symbol has one book");
+        *entry = (symbol, place);
     }
 
-    #[inline]
-    fn seek(&self, symbol: SymbolId) -> usize {
-        // Symbol ids are often consecutive, so the id itself is a good hash.
-        let mut at = symbol.0 as usize & self.mask;
-        while self.slots[at].1 != BookIndex::NONE && self.slots[at].0 != symbol {
-            at = (at + 1) & self.mask;
+    /// Removes a symbol that the table has.
+    pub(crate) fn remove(&mut self, symbol: SymbolId) {
+        let (_, place) = *self.entry(symbol);
+        let next = self.next[place.index()];
+        *self.entry(symbol) = next;
+        self.next[place.index()] = NO_PLACE;
+    }
+
+    /// The symbol's entry, or else the empty one at the end of its chain.
+    fn entry(&mut self, symbol: SymbolId) -> &mut Place {
+        match self.before(symbol) {
+            Some(before) => &mut self.next[before.index()],
+            None => &mut self.slots[symbol.0 as usize & self.mask],
         }
-        at
+    }
+
+    /// The book of the last other symbol that precedes this one, or the end, in its chain.
+    #[inline]
+    fn before(&self, symbol: SymbolId) -> Option<BookIndex> {
+        let (mut before, mut entry) = (None, self.slots[symbol.0 as usize & self.mask]);
+        while entry.1 != BookIndex::NONE && entry.0 != symbol {
+            (before, entry) = (Some(entry.1), self.next[entry.1.index()]);
+        }
+        before
     }
 
     pub(crate) fn memory_bytes(&self) -> usize {
-        self.slots.capacity() * size_of::<(SymbolId, BookIndex)>()
+        (self.slots.capacity() + self.next.capacity()) * size_of::<Place>()
     }
 }
 
@@ -458,5 +485,9 @@ mod tests {
             [0, 1, 2, 3].map(|place| Some(BookIndex(place)))
         );
         assert_eq!(places.find(SymbolId(24)), None);
+        [8, 0].into_iter().for_each(|id| places.remove(SymbolId(id)));
+        places.insert(SymbolId(24), BookIndex(0));
+        let found = [0, 8, 16, 24].map(|id| places.find(SymbolId(id)).map(|place| place.0));
+        assert_eq!(found, [None, None, Some(2), Some(0)]);
     }
 }

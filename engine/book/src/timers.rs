@@ -17,11 +17,13 @@ use gavel_types::Nanos;
 /// The due time when no order expires.
 pub(crate) const NEVER: Nanos = Nanos(u64::MAX);
 
+/// ExpireTime, and the entry number that breaks ties.
+type Key = (Nanos, u64);
+
 /// An order's node in its symbol's heap.
 #[derive(Clone, Copy, Debug)]
 struct Timer {
-    /// ExpireTime, and the entry number that breaks ties.
-    key: (Nanos, u64),
+    key: Key,
     parent: Slot,
     left: Slot,
     right: Slot,
@@ -40,7 +42,8 @@ pub(crate) struct Timers {
     /// By symbol: the root of its heap, and whether its timers are suspended.
     heaps: Vec<(Slot, bool)>,
     /// Entry n is the earlier of entries 2n and 2n + 1. The second half has the symbols' roots.
-    winners: Vec<Slot>,
+    /// Each has its key, so that a match reads no timer.
+    winners: Vec<(Key, Slot)>,
     /// The earliest ExpireTime, cached because every record reads it.
     due: Nanos,
 }
@@ -51,7 +54,7 @@ impl Timers {
         Self {
             timers: vec![UNSET; orders_max as usize],
             heaps: vec![(Slot::NIL, false); symbols],
-            winners: vec![Slot::NIL; 2 * symbols],
+            winners: vec![(UNSET.key, Slot::NIL); 2 * symbols],
             due: NEVER,
         }
     }
@@ -64,16 +67,16 @@ impl Timers {
 
     /// The order that expires first, if its time has come by `now`.
     pub(crate) fn first_due(&self, now: Nanos) -> Option<Slot> {
-        self.if_due(self.winners[1], now)
+        Self::if_due(self.winners[1], now)
     }
 
     /// The order of a symbol that expires first, if its time has come by `now`.
     pub(crate) fn first_due_in(&self, book: BookIndex, now: Nanos) -> Option<Slot> {
-        self.if_due(self.winners[self.heaps.len() + book.index()], now)
+        Self::if_due(self.winners[self.heaps.len() + book.index()], now)
     }
 
-    fn if_due(&self, slot: Slot, now: Nanos) -> Option<Slot> {
-        (slot != Slot::NIL && self.timer(slot).key.0 <= now).then_some(slot)
+    fn if_due(((due, _), slot): (Key, Slot), now: Nanos) -> Option<Slot> {
+        (slot != Slot::NIL && due <= now).then_some(slot)
     }
 
     /// True if the order has a timer.
@@ -144,14 +147,12 @@ impl Timers {
         let mut at = self.heaps.len() + book.index();
         let heap = &mut self.heaps[book.index()];
         heap.0 = root;
-        self.winners[at] = if heap.1 { Slot::NIL } else { root };
-        while at > 1 {
-            let (one, other) = (self.winners[at], self.winners[at ^ 1]);
-            at /= 2;
-            self.winners[at] =
-                if self.timer(one).key <= self.timer(other).key { one } else { other };
+        let first = if heap.1 { Slot::NIL } else { root };
+        let mut winner = (self.timer(first).key, first);
+        while core::mem::replace(&mut self.winners[at], winner) != winner && at > 1 {
+            (winner, at) = (winner.min(self.winners[at ^ 1]), at / 2);
         }
-        self.due = self.timer(self.winners[1]).key.0;
+        self.due = self.winners[1].0.0;
     }
 
     /// Returns the number of timers.

@@ -11,7 +11,7 @@
 
 use crate::book::Book;
 use crate::orders::{Order, Slot, flag};
-use crate::positions::{Position, PositionIndex};
+use crate::positions::{Key, Position};
 use crate::risk::{AccountIndex, Party};
 use crate::symbol::BookIndex;
 use gavel_contract::BustedFill;
@@ -34,7 +34,7 @@ impl Book {
         if let Some(at) = self.risk.account(account) {
             return Ok(at);
         }
-        if !self.risk.name(account, spare) {
+        if !self.name_account(account, spare) {
             return Err(SteeringResult::NoRoom);
         }
         let at = self.risk.account(account).expect("it was named");
@@ -85,7 +85,7 @@ impl Book {
                 let (open, party) = (self.orders.open(slot), self.risk.party_mut(of));
                 if party.is_stale {
                     party.live += 1;
-                    self.risk.positions.opened(of, book, side, Qty(0), open);
+                    self.risk.positions.opened(self.risk.key(of, book), side, Qty(0), open);
                 }
             }
         }
@@ -113,68 +113,65 @@ impl Book {
         }
     }
 
-    /// Adds `by` to the live orders of an order's tracked parties, and updates their open quantity.
-    #[inline]
-    pub(crate) fn count_live(&mut self, slot: Slot, by: i32, (from, to): (Qty, Qty)) {
-        if self.risk.is_involved {
-            return self.count_with_firm(slot, by, (from, to));
-        }
+    /// The position of an order's account, if that is counted and all that the order counts in.
+    #[inline(always)]
+    fn only_position(&mut self, slot: Slot) -> Option<(&mut Position, Side)> {
         let Order { account, book, side, .. } = *self.orders.order(slot);
-        let account = self.risk.account(account).expect("without firms, its account is tracked");
+        if self.risk.is_involved {
+            return None;
+        }
+        Some((self.risk.positions.find_mut(Key::of_account(account, book))?, side))
+    }
+
+    /// Adds `by` to the live orders of an order's tracked parties, and updates their open quantity.
+    #[inline(always)]
+    pub(crate) fn count_live(&mut self, slot: Slot, by: i32, (from, to): (Qty, Qty)) {
+        let Some((position, side)) = self.only_position(slot) else {
+            return self.count_in_full(slot, by, (from, to));
+        };
+        position.opened(side, from, to);
+        let account = position.account;
         let live = &mut self.risk.accounts[account.index()].1.live;
         *live = live.wrapping_add_signed(by);
-        self.risk.positions.opened(account, book, side, from, to);
     }
 
     /// Updates the positions of an order's tracked parties when its open quantity changes.
     pub(crate) fn opened(&mut self, slot: Slot, from: Qty, to: Qty) {
-        if self.risk.is_involved {
-            return self.count_with_firm(slot, 0, (from, to));
+        match self.only_position(slot) {
+            Some((position, side)) => position.opened(side, from, to),
+            None => self.count_in_full(slot, 0, (from, to)),
         }
-        let order = self.orders.order(slot);
-        let account =
-            self.risk.account(order.account).expect("without firms, its account is tracked");
-        self.risk.positions.opened(account, order.book, order.side, from, to);
     }
 
     #[cold]
     #[inline(never)]
-    fn count_with_firm(&mut self, slot: Slot, by: i32, (from, to): (Qty, Qty)) {
+    fn count_in_full(&mut self, slot: Slot, by: i32, (from, to): (Qty, Qty)) {
         let Order { account, book, side, .. } = *self.orders.order(slot);
         for of in self.risk.parties_of(account).into_iter().flatten() {
             if self.risk.counts(of, slot) {
                 let live = &mut self.risk.party_mut(of).live;
                 *live = live.wrapping_add_signed(by);
-                self.risk.positions.opened(of, book, side, from, to);
+                self.risk.positions.opened(self.risk.key(of, book), side, from, to);
             }
         }
     }
 
     /// A tracked party's position in a symbol. Starts to count it if it is new and there is room.
     /// `aggressor` is an order at no level whose open quantity also counts, or NIL.
-    #[inline]
     pub(crate) fn position_of(
         &mut self,
         of: AccountIndex,
         book: BookIndex,
         aggressor: Slot,
-    ) -> Option<PositionIndex> {
-        let known = self.risk.positions.find(of, book);
-        if known.is_some() || self.risk.positions.is_full() {
-            return known;
+    ) -> Option<&mut Position> {
+        let key = self.risk.key(of, book);
+        if self.risk.positions.find(key).is_none() && self.has_position_room(of, 0) {
+            let open = self.uncounted_open(of, book, aggressor);
+            self.count_holding(of, 1);
+            let since = if self.is_bounded() { self.counters.trd_match } else { 0 };
+            self.risk.positions.begin(Position { key, account: of, book, net: 0, open, since });
         }
-        Some(self.begin_position(of, book, aggressor))
-    }
-
-    #[cold]
-    fn begin_position(
-        &mut self,
-        of: AccountIndex,
-        book: BookIndex,
-        aggressor: Slot,
-    ) -> PositionIndex {
-        let open = self.uncounted_open(of, book, aggressor);
-        self.risk.positions.begin(Position { account: of, book, net: 0, open })
+        self.risk.positions.find_mut(key)
     }
 
     /// A party's open buys and sells in a symbol where its position is not counted.
@@ -184,7 +181,7 @@ impl Book {
         book: BookIndex,
         aggressor: Slot,
     ) -> [u64; 2] {
-        if let Some(open) = self.risk.positions.uncounted.open(of, book) {
+        if let Some(open) = self.risk.positions.uncounted.open(self.risk.key(of, book)) {
             return open;
         }
         let mut open = [0; 2];
@@ -214,19 +211,10 @@ impl Book {
     }
 
     /// Starts to count the positions of an account and its firm, as far as they are tracked.
-    #[inline]
     pub(crate) fn count_position(&mut self, account: Account, book: BookIndex, aggressor: Slot) {
-        self.risk.account(account).and_then(|of| self.position_of(of, book, aggressor));
-        if self.risk.firms.tracks_any {
-            self.count_firm_position(account, book, aggressor);
+        for of in self.risk.parties_of(account).into_iter().flatten() {
+            self.position_of(of, book, aggressor);
         }
-    }
-
-    #[cold]
-    #[inline(never)]
-    fn count_firm_position(&mut self, account: Account, book: BookIndex, aggressor: Slot) {
-        let [_, firm] = self.risk.parties_of(account);
-        firm.and_then(|of| self.position_of(of, book, aggressor));
     }
 
     /// Adds a trade to the positions of the two orders' tracked parties.
@@ -242,22 +230,23 @@ impl Book {
     /// already updated.
     #[inline]
     pub(crate) fn count_trade(&mut self, slot: Slot, qty: Qty) {
-        if self.risk.is_involved {
-            return self.count_trade_with_firm(slot, qty);
-        }
-        let Order { account, book, side, .. } = *self.orders.order(slot);
-        self.risk.account(account).inspect(|of| self.risk.positions.traded(*of, book, side, qty));
+        let Some((position, side)) = self.only_position(slot) else {
+            return self.count_trade_in_full(slot, qty);
+        };
+        position.opened(side, qty, Qty(0));
+        position.add_net(side, qty);
     }
 
     #[cold]
     #[inline(never)]
-    fn count_trade_with_firm(&mut self, slot: Slot, qty: Qty) {
+    fn count_trade_in_full(&mut self, slot: Slot, qty: Qty) {
         let Order { account, book, side, .. } = *self.orders.order(slot);
         for of in self.risk.parties_of(account).into_iter().flatten() {
-            match self.risk.counts(of, slot) {
-                true => self.risk.positions.traded(of, book, side, qty),
-                false => self.risk.positions.add_net(of, book, side, qty),
+            let key = self.risk.key(of, book);
+            if self.risk.counts(of, slot) {
+                self.risk.positions.opened(key, side, qty, Qty(0));
             }
+            self.risk.positions.add_net(key, side, qty);
         }
     }
 
@@ -267,8 +256,10 @@ impl Book {
         let firm =
             self.risk.firms.firm(fill.firm).is_tracked.then(|| AccountIndex::of_firm(fill.firm));
         for of in self.risk.account(fill.account).into_iter().chain(firm) {
-            if fill.trade.0 > self.risk.party(of).since {
-                self.risk.positions.add_net(of, book, fill.side.opposite(), fill.qty);
+            let (key, since) = (self.risk.key(of, book), self.risk.party(of).since);
+            let position = self.risk.positions.find_mut(key);
+            if let Some(position) = position.filter(|it| fill.trade.0 > since.max(it.since)) {
+                position.add_net(fill.side.opposite(), fill.qty);
             }
         }
     }

@@ -6,22 +6,24 @@
 //! last order does.
 //! Limits: as many entries as positions. Once more were needed, the table answers nothing more.
 
-use crate::risk::AccountIndex;
+use crate::Holder;
+use crate::positions::Key;
 use crate::symbol::BookIndex;
 use alloc::vec;
 use alloc::vec::Vec;
+use gavel_types::Account;
 
 #[derive(Clone, Copy, Debug)]
 struct Entry {
-    key: (AccountIndex, BookIndex),
+    key: Key,
     /// Buys, then sells; both 0 in an empty entry.
     open: [u64; 2],
 }
 
-const EMPTY: Entry = Entry { key: (AccountIndex(0), BookIndex(0)), open: [0; 2] };
+const EMPTY: Entry = Entry { key: Key::of_account(Account(0), BookIndex(0)), open: [0; 2] };
 
 /// A hash table with linear probing; its length is a power of two, and at most half is used.
-#[derive(Debug)]
+#[derive(Debug, Default)]
 pub(crate) struct Uncounted {
     entries: Vec<Entry>,
     len: usize,
@@ -35,17 +37,19 @@ impl Uncounted {
     }
 
     /// A party's open buys and sells in a symbol; `None` if the table has overflowed.
-    pub(crate) fn open(&self, of: AccountIndex, book: BookIndex) -> Option<[u64; 2]> {
-        (!self.has_overflowed).then(|| self.entries[self.seek((of, book))].open)
+    pub(crate) fn open(&self, key: Key) -> Option<[u64; 2]> {
+        (!self.has_overflowed).then(|| self.entries[self.seek(key)].open)
+    }
+
+    /// True if no live order of a tracked party lacks a counted position.
+    #[inline(always)]
+    pub(crate) fn is_empty(&self) -> bool {
+        self.len == 0
     }
 
     /// Changes a party's open buys and sells in a symbol.
     #[cold]
-    pub(crate) fn change(
-        &mut self,
-        key: (AccountIndex, BookIndex),
-        change: impl FnOnce(&mut [u64; 2]),
-    ) {
+    pub(crate) fn change(&mut self, key: Key, change: impl FnOnce(&mut [u64; 2])) {
         if self.has_overflowed {
             return;
         }
@@ -65,9 +69,9 @@ impl Uncounted {
     }
 
     /// Forgets the entries of the parties that `is_meant` picks.
-    pub(crate) fn forget(&mut self, is_meant: impl Fn(AccountIndex) -> bool) {
-        for at in 0..if self.len == 0 { 0 } else { self.entries.len() } {
-            while self.entries[at].open != EMPTY.open && is_meant(self.entries[at].key.0) {
+    pub(crate) fn forget(&mut self, is_meant: impl Fn(Holder) -> bool) {
+        for at in 0..if self.len == 0 || self.has_overflowed { 0 } else { self.entries.len() } {
+            while self.entries[at].open != EMPTY.open && is_meant(self.entries[at].key.holder()) {
                 self.remove(at);
             }
         }
@@ -89,11 +93,11 @@ impl Uncounted {
         self.len -= 1;
     }
 
-    fn home(&self, (of, book): (AccountIndex, BookIndex)) -> usize {
-        crate::positions::hash(of, book) & (self.entries.len() - 1)
+    fn home(&self, key: Key) -> usize {
+        key.hash() & (self.entries.len() - 1)
     }
 
-    fn seek(&self, key: (AccountIndex, BookIndex)) -> usize {
+    fn seek(&self, key: Key) -> usize {
         let mut at = self.home(key);
         while self.entries[at].open != EMPTY.open && self.entries[at].key != key {
             at = (at + 1) & (self.entries.len() - 1);
@@ -120,17 +124,17 @@ mod tests {
             let (mut table, mut map, mut most) = (Uncounted::new(8), BTreeMap::new(), 0);
             for (of, book, qty) in changes {
                 if qty == 3 {
-                    table.forget(|it| it.0 == of);
+                    table.forget(|it| it == Holder::Account(Account(of)));
                     map.retain(|key: &(u32, u32), _| key.0 != of);
                 } else {
-                    table.change((AccountIndex(of), BookIndex(book)), |open| open[1] = qty);
+                    table.change(Key::of_account(Account(of), BookIndex(book)), |open| open[1] = qty);
                     map.insert((of, book), qty);
                     map.retain(|_, qty| *qty != 0);
                 }
                 most = map.len().max(most);
                 for (of, book) in (0..12).map(|n| (n / 3, n % 3)) {
                     let open = (most <= 8).then(|| [0, map.get(&(of, book)).copied().unwrap_or(0)]);
-                    prop_assert_eq!(table.open(AccountIndex(of), BookIndex(book)), open);
+                    prop_assert_eq!(table.open(Key::of_account(Account(of), BookIndex(book))), open);
                 }
             }
         }

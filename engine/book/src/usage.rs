@@ -23,9 +23,9 @@ impl Book {
             orders: self.orders.live(),
             pages: self.pages.capacity() - self.pages.free_count(),
             positions: self.risk.positions.list().len() as u32,
-            accounts: self.risk.accounts.len() as u32,
+            accounts: self.accounts_held() as u32,
             firm_accounts: self.risk.firms.owned,
-            symbols: self.books.len() as u32,
+            symbols: self.symbols_held() as u32,
         }
     }
 

@@ -48,6 +48,7 @@ impl Book {
         assert_eq!(self.timers.verify(), expiring.count(), "only live orders expire");
         self.verify_owners();
         self.verify_accounts();
+        self.verify_shares();
         self.verify_free(levels);
     }
 

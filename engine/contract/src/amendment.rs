@@ -25,6 +25,12 @@ pub enum Amendment {
     Own(Account, FirmId),
     /// The account belongs to no firm, unless another firm has taken it.
     Disown(Account, FirmId),
+    /// The firm has left the venue: its counted positions end.
+    Leave(FirmId),
+    /// The symbol is delisted: its counted positions end, and a new symbol may take its place.
+    Delist(SymbolId),
+    /// The symbol keeps its place, even if it was delisted.
+    Keep(SymbolId),
     /// Takes one side of a busted trade out of the positions that counted it.
     Unwind(BustedFill),
     /// Ends a change. Every change that has other amendments needs it.
@@ -45,8 +51,11 @@ pub struct BustedFill {
 /// What the amendments of one change that were checked so far will add to a machine.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Additions {
+    /// Symbols that need a place: new ones, and delisted ones that keep theirs.
     pub symbols: u32,
-    /// Accounts that get limits or a kill switch for the first time.
+    /// The delisted symbols that the search for those places has passed.
+    pub delisted_passed: u32,
+    /// Accounts that get limits or a kill switch, and have none.
     pub accounts: u32,
     /// Accounts that firms gain, less those that they lose.
     pub firm_accounts: i64,

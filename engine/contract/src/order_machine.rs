@@ -7,7 +7,7 @@ use crate::{
 use alloc::vec::Vec;
 use gavel_types::{
     Account, CancelReason, Event, ExecId, FirmId, Nanos, OrderId, Price, Qty, Regime, ReplaceOrder,
-    SessionSlot, Side, Stamp, SteeringResult, SymbolId, TrdMatchId, VenueLimits,
+    SessionSlot, SharesEntry, Side, Stamp, SteeringResult, SymbolId, TrdMatchId, VenueLimits,
 };
 
 /// What an auction would do now.
@@ -119,6 +119,12 @@ pub trait OrderMachine: Machine {
         StepResult::Done
     }
 
+    /// Replaces all firms' shares of levels and positions. They follow from the register, so the
+    /// machine does not save them.
+    fn set_shares(&mut self, has_default: bool, set: impl Iterator<Item = (FirmId, SharesEntry)>) {
+        let _ = (has_default, set);
+    }
+
     /// The number of live orders of all sessions.
     fn all_live_orders(&self) -> u32 {
         0
@@ -136,7 +142,8 @@ pub trait OrderMachine: Machine {
         FirmId::NONE
     }
 
-    /// The n-th symbol, in the order of definition.
+    /// The n-th symbol, in the order of definition. One that has taken a delisted symbol's place
+    /// has that symbol's number.
     fn nth_symbol(&self, nth: usize) -> Option<SymbolId> {
         let _ = nth;
         None

@@ -25,7 +25,7 @@ impl<M: OrderMachine> Sessioned<M> {
         let had_shares = self.has_shares();
         self.note_who_is_away(stamp, start);
         if self.has_shares() && !had_shares {
-            self.upgrade_register();
+            self.upgrade_register(stamp);
         }
         self.take_shares();
         self.by_conn.clear();
@@ -189,7 +189,8 @@ impl<M: OrderMachine> Sessioned<M> {
             return Err((EstablishmentRejectCode::Credentials, None));
         }
         let refuse = |code| Err((code, Some(slot)));
-        if session.conn.is_some() {
+        // Clients match answers by their order, so no request may pass one that is under way.
+        if session.conn.is_some() || self.machine.owes_answer(slot) {
             return refuse(EstablishmentRejectCode::AlreadyEstablished);
         }
         if !self.fits_connections(session, ask.role) {

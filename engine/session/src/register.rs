@@ -18,6 +18,7 @@ mod audit;
 mod check;
 mod commit;
 mod draft;
+mod endings;
 mod notices;
 mod revisions;
 mod rows;

@@ -158,7 +158,7 @@ row! {
         connections: u32,
         /// Live orders.
         orders: u32,
-        /// Price levels that it has opened where levels or pages were crowded.
+        /// Orders that it has queued where levels or pages were crowded.
         levels: u32,
         /// Counted positions, of the firm and of its accounts.
         positions: u32,

@@ -14,7 +14,7 @@ use gavel_contract::{
 };
 use gavel_types::{
     Account, CancelReason, Event, ExecId, FirmId, Nanos, OrderId, Regime, ReplaceOrder,
-    SessionSlot, Stamp, SteeringResult, SymbolId, TrdMatchId, VenueLimits,
+    SessionSlot, SharesEntry, Stamp, SteeringResult, SymbolId, TrdMatchId, VenueLimits,
 };
 use zerocopy::IntoBytes;
 
@@ -96,6 +96,10 @@ impl OrderMachine for Book {
         self.begin_call(stamp.index);
         let step = self.apply_amendment(amendment, &mut emit);
         self.run(step, &mut emit)
+    }
+
+    fn set_shares(&mut self, has_default: bool, set: impl Iterator<Item = (FirmId, SharesEntry)>) {
+        self.take_shares(has_default, set);
     }
 
     fn all_live_orders(&self) -> u32 {

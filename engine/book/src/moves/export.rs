@@ -85,7 +85,7 @@ impl Export {
                 Stage::Positions(at) if at.index() < book.risk.accounts.len() => {
                     let (positions, account) =
                         (&book.risk.positions, book.risk.accounts[at.index()].0);
-                    let net = positions.find(at, place).map_or(0, |it| positions.net(it));
+                    let net = positions.find(book.risk.key(at, place)).map_or(0, |it| it.net);
                     if net != 0 {
                         let row = PositionRow { account, net: net.to_le_bytes() };
                         put(MoveStep::Position, SessionSlot::NONE, 0, row.as_bytes());

@@ -25,10 +25,7 @@ impl Book {
             require(self.is_idle(place), No::OrdersLive)?;
             self.books[place.index()].rules = rules;
         } else {
-            require(
-                self.books.len() < limits.symbols_max as usize,
-                No::NoRoom("book.symbols_max"),
-            )?;
+            require(self.has_symbol_room(), No::NoRoom("book.symbols_max"))?;
             self.add_symbol(rules, TradingPhase::Closed);
         }
         Ok(())
@@ -48,7 +45,7 @@ impl Book {
                 require(net.unsigned_abs() <= NET_MAX, No::Damaged)?;
                 let at = self.risk.account(account).ok_or(No::AccountLimits(account.0))?;
                 let position = self.position_of(at, book, Slot::NIL);
-                self.risk.positions.set_net(position.ok_or(No::NoRoom("book.positions_max"))?, net);
+                position.ok_or(No::NoRoom("book.positions_max"))?.net = net;
             }
             MoveStep::Order => self.import_order(book, row.owner, &read(row)?)?,
             MoveStep::Queue => {

@@ -27,18 +27,21 @@ impl ReferenceBook {
         let known = |symbol| {
             ensure(self.symbols.contains_key(&symbol) || defined == Some(symbol), No::UnknownSymbol)
         };
+        let is_spare = |symbol| defined != Some(symbol) && self.spare_symbols().contains(&symbol);
         let is_firm = |firm: u32| ensure((1..=FIRMS_MAX).contains(&firm), No::ValueIncorrect);
         match *amendment {
             Amendment::Define { definition, cancels } => {
                 let terms = Terms::asked(&definition);
                 ensure(terms.are_correct(self.plan.orders_max), No::ValueIncorrect)?;
                 ensure(cancels || self.keeps_orders(definition.symbol, &terms), No::OrdersLive)?;
-                more.symbols += u32::from(known(definition.symbol).is_err());
+                more.symbols +=
+                    u32::from(known(definition.symbol).is_err() || is_spare(definition.symbol));
                 more.defined = Some(definition.symbol);
-                ensure(
-                    self.symbols.len() as u32 + more.symbols <= self.plan.symbols_max,
-                    No::NoRoom,
-                )
+                ensure(self.has_places(more.symbols), No::NoRoom)
+            }
+            Amendment::Keep(symbol) => {
+                more.symbols += u32::from(is_spare(symbol));
+                ensure(self.has_places(more.symbols), No::NoRoom)
             }
             Amendment::Bands(asked) => {
                 known(asked.symbol)?;
@@ -68,7 +71,9 @@ impl ReferenceBook {
                 more.firm_accounts -= i64::from(self.firm(account) == firm);
                 Ok(())
             }
-            Amendment::Unwind(_) | Amendment::End => Ok(()),
+            Amendment::Leave(_) | Amendment::Delist(_) | Amendment::Unwind(_) | Amendment::End => {
+                Ok(())
+            }
         }
     }
 
@@ -88,19 +93,23 @@ impl ReferenceBook {
             return Ok(());
         }
         ensure(target != 0, No::ValueIncorrect)?;
-        if self.accounts.contains_key(&Account(target)) {
+        let released = self.spare_accounts();
+        if self.accounts.contains_key(&Account(target)) && !released.contains(&Account(target)) {
             return Ok(());
         }
         more.accounts += 1;
         let spare = if action == Action::Kill { ACCOUNT_SWITCHES_MAX } else { 0 };
         ensure(
-            self.accounts.len() + more.accounts as usize <= self.plan.accounts_max as usize + spare,
+            self.accounts.len() - released.len() + more.accounts as usize
+                <= self.plan.accounts_max as usize + spare,
             No::NoRoom,
         )
     }
 
     pub(super) fn apply_amendment(&mut self, amendment: &Amendment) {
-        if self.vet(amendment, &mut Additions::default()).is_err() {
+        // A command refuses itself, and needs less room than the check of a change counts.
+        let is_command = matches!(amendment, Amendment::Control(_));
+        if !is_command && self.vet(amendment, &mut Additions::default()).is_err() {
             return;
         }
         match *amendment {
@@ -111,9 +120,19 @@ impl ReferenceBook {
             Amendment::FirmControl(command) => self.control_firm(&command),
             Amendment::Firm(firm, StpInstruction::Default) => _ = self.preventions.remove(&firm),
             Amendment::Firm(firm, stp) => _ = self.preventions.insert(firm, stp),
-            Amendment::Own(account, firm) => _ = self.owners.insert(account, firm),
-            Amendment::Disown(account, firm) => {
-                self.owners.retain(|it, of| (*it, *of) != (account, firm))
+            Amendment::Own(account, firm) => {
+                self.note_disowned(account);
+                self.owners.insert(account, firm);
+            }
+            Amendment::Disown(account, firm) if self.firm(account) == firm => {
+                self.note_disowned(account);
+                self.owners.remove(&account);
+            }
+            Amendment::Disown(..) => {}
+            Amendment::Keep(symbol) => _ = self.shares.delisted.remove(&symbol),
+            Amendment::Delist(symbol) => self.delist(symbol),
+            Amendment::Leave(firm) => {
+                self.positions.retain(|(holder, _), _| *holder != Holder::Firm(firm))
             }
             Amendment::Unwind(fill) => self.unwind(&fill),
             Amendment::End => {}
@@ -207,7 +226,8 @@ impl ReferenceBook {
     /// "A bust takes the trade out of the positions that counted it."
     fn unwind(&mut self, fill: &BustedFill) {
         for holder in [Holder::Account(fill.account), Holder::Firm(fill.firm)] {
-            let has_counted = self.party(holder).is_some_and(|party| party.since < fill.trade.0);
+            let has_counted = self.party(holder).is_some_and(|party| party.since < fill.trade.0)
+                && self.shares.since.get(&(holder, fill.symbol)) < Some(&fill.trade.0);
             if let Some(net) =
                 self.positions.get_mut(&(holder, fill.symbol)).filter(|_| has_counted)
             {

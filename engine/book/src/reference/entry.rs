@@ -34,7 +34,7 @@ impl ReferenceBook {
     /// A stop order waits; any other rests in a call phase, and else matches as an aggressor.
     pub(super) fn go_in(&mut self, order: Order) {
         if order.is_stop() {
-            self.live.push(order);
+            self.queue(order);
         } else if self.symbol(order.symbol).phase.is_collecting() {
             self.rest(order);
         } else {
@@ -80,7 +80,7 @@ impl ReferenceBook {
             .filter(|o| o.symbol == order.symbol && o.rests() && o.is_all_or_none());
         Ladder::wanted_by(order).is_none_or(|(ladder, price)| {
             (!order.is_all_or_none() || others.count() < self.bound(256))
-                && self.has_room(ladder, price, None)
+                && self.has_room_for(order, (ladder, price), None)
         })
     }
 
@@ -91,7 +91,18 @@ impl ReferenceBook {
         if order.is_passive() {
             self.keep_passive(order, symbol)?;
         }
-        ensure(!self.free_slots.is_empty() && self.has_place(order), No::BookFull)?;
+        ensure(!self.free_slots.is_empty(), No::BookFull)?;
+        if !self.has_place(order) {
+            // "An order that finds no level enters as fill-or-kill, if it fills."
+            let is_plain = !order.is_stop()
+                && !order.is_all_or_none()
+                && order.display_qty == 0
+                && order.expire_time.is_none();
+            let whole = Order { time_in_force: TimeInForce::Fok, ..order.clone() };
+            let may_trade = self.is_bounded() && is_plain && symbol.is_continuous();
+            ensure(may_trade && self.check_reach(&whole).is_ok(), No::BookFull)?;
+            *order = whole;
+        }
         if order.is_stop() {
             let refuses = self.plan.conventions.refuse_stop_beyond_last;
             return ensure(!(refuses && self.is_elected(order)), No::InvalidPriceIncrement);

@@ -7,9 +7,10 @@ use super::ReferenceBook;
 use super::order::Order;
 use super::past::{Meant, Past};
 use super::reports::state;
-use super::steps::REPORT;
+use super::steps::{REPORT, Work};
 use crate::ORDER_STATUS_REQUEST_TEMPLATE;
 use alloc::collections::BTreeSet;
+use gavel_types::limits::firm_accounts_max;
 use gavel_types::{
     Account, BusinessReject, BusinessRejectReason, CancelReason, ClOrdId, CommandKind, ExecStatus,
     FirmId, MassAction, MassActionRejectReason, MassActionReport, MassActionResponse,
@@ -116,7 +117,9 @@ impl ReferenceBook {
         while self.has_budget() {
             let mass = self.work.cancels[at];
             let Some(order) = self.next_in_walk(&mass, mass.symbol, mass.walk) else {
-                self.work.cancels.remove(at);
+                let Work { cancels, disowned, .. } = &mut self.work;
+                cancels.remove(at);
+                disowned.retain(|(_, firm)| cancels.iter().any(|it| it.firm == Some(*firm)));
                 self.work.looks += REPORT;
                 if mass.why == CancelReason::MassAction && mass.answer_to != SessionSlot::NONE {
                     return self.answer_mass_action(&mass, MassActionRejectReason::None);
@@ -187,8 +190,20 @@ impl ReferenceBook {
             && mass.session.is_none_or(|it| it == order.session)
             && mass.symbol.is_none_or(|it| it == order.symbol)
             && mass.account.is_none_or(|it| it == order.account)
-            && mass.firm.is_none_or(|it| it == self.firm(order.account))
+            && mass.firm.is_none_or(|it| {
+                it == self.firm(order.account) || self.work.disowned.contains(&(order.account, it))
+            })
             && (mass.side == 0 || mass.side == order.side.code())
+    }
+
+    /// "A firm's mass cancel also condemns the orders of accounts that the firm loses meanwhile."
+    pub(super) fn note_disowned(&mut self, account: Account) {
+        let firm = self.firm(account);
+        let has_room =
+            self.work.disowned.len() < firm_accounts_max(self.plan.accounts_max) as usize;
+        if has_room && self.work.cancels.iter().any(|it| it.firm == Some(firm)) {
+            self.work.disowned.insert((account, firm));
+        }
     }
 
     pub(super) fn is_condemned(&self, order: &Order) -> bool {

@@ -18,11 +18,16 @@ impl ReferenceBook {
             return self.aggress_whole(order);
         }
         let bounds = self.bounds(&order);
-        self.sweep(order, (bounds, 0));
+        self.sweep(order, (bounds, 0), false);
     }
 
     /// Goes on with an aggressor that has had so many `meetings`.
-    pub(super) fn sweep(&mut self, mut order: Order, (bounds, mut meetings): (Bounds, usize)) {
+    pub(super) fn sweep(
+        &mut self,
+        mut order: Order,
+        (bounds, mut meetings): (Bounds, usize),
+        was_parked: bool,
+    ) {
         while order.open() > 0 {
             let Some(at) = self.met_by(&order, &bounds) else { break };
             if !self.has_budget() && order.time_in_force != TimeInForce::Fok {
@@ -47,6 +52,9 @@ impl ReferenceBook {
                 let qty = order.open().min(self.live[at].displayed);
                 self.trade(&mut order, at, qty);
             }
+        }
+        if was_parked && order.open() > 0 && !self.has_place(&order) {
+            return self.canceled(&order, CancelReason::BookFull, order.cl_ord_id);
         }
         self.finish(order);
     }
@@ -140,7 +148,7 @@ impl ReferenceBook {
         let price = self.symbol(order.symbol).last.expect("it traded");
         let (ord_type, price_of) = (OrdType::Limit, Some(price));
         let limit = Order { ord_type, price: price_of, min_qty: 0, ..order.clone() };
-        self.has_room(Ladder::of_orders(&limit), price, None).then_some(limit)
+        self.has_room_for(&limit, (Ladder::of_orders(&limit), price), None).then_some(limit)
     }
 
     fn rest_and_look(&mut self, order: Order) {
@@ -152,7 +160,7 @@ impl ReferenceBook {
     /// Appends the order to the queue at its price.
     pub(super) fn rest(&mut self, mut order: Order) {
         order.display_anew();
-        self.live.push(order);
+        self.queue(order);
     }
 
     /// The index in `live` of a live order.

@@ -32,7 +32,7 @@ impl ReferenceBook {
         let id = row.symbol;
         if row.step == MoveStep::Definition {
             let terms = Terms::asked(&read::<DefinitionRow>(row)?.command(id));
-            let has_room = self.symbols.len() < self.plan.symbols_max as usize;
+            let has_room = self.has_places(1);
             ensure(
                 terms.are_correct(self.plan.orders_max),
                 No::NoRoom("qty_max times book.orders_max"),
@@ -41,8 +41,10 @@ impl ReferenceBook {
             let backlog = self.backlog(id);
             let has_changes = backlog.leaving.is_some() || !backlog.waiting.is_empty();
             ensure(self.live.iter().all(|o| o.symbol != id) && !has_changes, No::OrdersLive)?;
-            self.defined.extend(Some(id).filter(|id| !self.symbols.contains_key(id)));
-            self.symbols.entry(id).or_insert(Symbol::defined(terms)).terms = terms;
+            match self.symbols.get_mut(&id) {
+                Some(known) => known.terms = terms,
+                None => self.add_symbol(id, Symbol::defined(terms)),
+            }
         }
         let symbol = *self.symbols.get(&id).ok_or(No::UnknownSymbol)?;
         if matches!(row.step, MoveStep::Freeze | MoveStep::Seal | MoveStep::Release) {
@@ -138,7 +140,7 @@ impl ReferenceBook {
             MoveStep::Position => {
                 let PositionRow { account, net } = read(row)?;
                 ensure(self.accounts.contains_key(&account), No::AccountLimits(account.0))?;
-                self.begin_position(account, row.symbol);
+                self.begin_position(account, row.symbol, self.matches);
                 let position = self.positions.get_mut(&(Holder::Account(account), row.symbol));
                 *position.ok_or(No::NoRoom("book.positions_max"))? = i128::from_le_bytes(net);
             }

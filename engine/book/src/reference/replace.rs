@@ -149,7 +149,7 @@ impl ReferenceBook {
             ensure(self.best_in_reach(new).is_none(), No::PostOnly)?;
         }
         if let Some((ladder, price)) = Ladder::wanted_by(new) {
-            ensure(self.has_room(ladder, price, Some(old.id)), No::BookFull)?;
+            ensure(self.has_room_for(new, (ladder, price), Some(old.id)), No::BookFull)?;
         }
         Ok(())
     }

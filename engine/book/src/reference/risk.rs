@@ -124,7 +124,7 @@ impl ReferenceBook {
     /// Check 9: runs the risk checks and takes tokens. For a replace, `order` has the new terms.
     pub(super) fn pass_risk(&mut self, order: &Order, is_new: bool) -> Result<(), No> {
         if !self.is_bounded() {
-            self.begin_position(order.account, order.symbol);
+            self.begin_position(order.account, order.symbol, self.matches);
         }
         ensure(!self.is_blocked(order), No::Killed)?;
         let firm = self.firm(order.account);
@@ -147,7 +147,7 @@ impl ReferenceBook {
         if !self.is_bounded() {
             return;
         }
-        self.begin_position(order.account, order.symbol);
+        self.begin_position(order.account, order.symbol, self.matches);
         for (sender, party) in self.senders(order) {
             if is_new && party.limits.duplicate_ms != 0 {
                 self.recent.push_back((Some(sender), likeness_of(order), self.now));
@@ -305,8 +305,7 @@ impl ReferenceBook {
         let is_new = |it: &Holder| {
             self.party(*it).is_some() && !self.positions.contains_key(&(*it, order.symbol))
         };
-        let has_room =
-            self.positions.len() + before.filter(is_new).count() < self.plan.positions_max as usize;
+        let has_room = self.has_position_room(holder, before.filter(is_new).count() as u32);
         let Some(net) = self.positions.get(&key).copied().or(has_room.then_some(0)) else {
             return false;
         };
@@ -322,12 +321,16 @@ impl ReferenceBook {
     }
 
     /// Starts to track the positions of an account and its firm at 0, each if it is tracked and
-    /// there is room.
-    pub(super) fn begin_position(&mut self, account: Account, symbol: SymbolId) {
+    /// there is room. They hold the trades after `since`.
+    pub(super) fn begin_position(&mut self, account: Account, symbol: SymbolId, since: u64) {
         for holder in self.holders(account) {
-            let has_room = self.positions.len() < self.plan.positions_max as usize;
-            if has_room && self.party(holder).is_some() {
-                self.positions.entry((holder, symbol)).or_insert(0);
+            let is_new =
+                self.party(holder).is_some() && !self.positions.contains_key(&(holder, symbol));
+            if is_new && self.has_position_room(holder, 0) {
+                self.positions.insert((holder, symbol), 0);
+                self.shares
+                    .since
+                    .insert((holder, symbol), if self.is_bounded() { since } else { 0 });
             }
         }
     }
@@ -335,7 +338,7 @@ impl ReferenceBook {
     /// Adds a trade to the positions of the account and its firm, starting to track them if
     /// necessary.
     pub(super) fn count_trade(&mut self, order: &Order, qty: u64) {
-        self.begin_position(order.account, order.symbol);
+        self.begin_position(order.account, order.symbol, self.matches - 1);
         for holder in self.holders(order.account) {
             if let Some(net) = self.positions.get_mut(&(holder, order.symbol)) {
                 *net += i128::from(qty) * if order.side == Side::Buy { 1 } else { -1 };

@@ -76,6 +76,7 @@ impl ReferenceBook {
             order_words(order).into_iter().for_each(&mut put);
             work::deferral_words(order.deferral).into_iter().for_each(&mut put);
         }
+        self.share_words().into_iter().for_each(&mut put);
     }
 
     fn firm_words(&self) -> Vec<u64> {

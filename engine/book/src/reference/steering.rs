@@ -28,10 +28,8 @@ impl ReferenceBook {
         if let Some(known) = self.symbols.get_mut(&asked.symbol) {
             known.terms = terms;
         } else {
-            let room = self.symbols.len() < self.plan.symbols_max as usize;
-            ensure(room, Outcome::NoRoom)?;
-            self.symbols.insert(asked.symbol, Symbol::defined(terms));
-            self.defined.push(asked.symbol);
+            ensure(self.has_places(1), Outcome::NoRoom)?;
+            self.add_symbol(asked.symbol, Symbol::defined(terms));
         }
         Ok(())
     }
@@ -92,8 +90,7 @@ impl ReferenceBook {
     fn account_named(&mut self, account: Account, spare: usize) -> Result<&mut Party, Outcome> {
         ensure(account != Account(0), Outcome::ValueIncorrect)?;
         let is_known = self.accounts.contains_key(&account);
-        let has_room = self.accounts.len() < self.plan.accounts_max as usize + spare;
-        ensure(is_known || has_room, Outcome::NoRoom)?;
+        ensure(is_known || self.make_account_room(spare), Outcome::NoRoom)?;
         let since = if self.rules >= RulesVersion::REGISTER { self.matches } else { 0 };
         Ok(self.accounts.entry(account).or_insert(Party { since, ..Party::new(self.now) }))
     }

@@ -7,9 +7,11 @@ use super::mass::{MassCancel, Walk};
 use super::order::Order;
 use super::phases::{Change, Leaving};
 use super::reach::Bounds;
-use alloc::collections::{BTreeMap, VecDeque};
+use alloc::collections::{BTreeMap, BTreeSet, VecDeque};
 use alloc::vec::Vec;
-use gavel_types::{CancelReason, Index, OrderId, SessionSlot, SymbolId, TimeInForce};
+use gavel_types::{
+    Account, CancelReason, FirmId, Index, OrderId, SessionSlot, SymbolId, TimeInForce,
+};
 
 /// "Eight looks cost as much as one execution report."
 pub(super) const REPORT: u64 = 8;
@@ -20,6 +22,8 @@ pub(super) struct Work {
     /// The number of the newest mass cancel or phase change.
     pub(super) serial: u64,
     pub(super) cancels: Vec<MassCancel>,
+    /// The accounts that a firm has lost during a mass cancel of its orders.
+    pub(super) disowned: BTreeSet<(Account, FirmId)>,
     /// The number of the mass cancel that a Tick served last.
     pub(super) served: u64,
     pub(super) backlogs: BTreeMap<SymbolId, Backlog>,
@@ -63,10 +67,10 @@ enum Action {
 }
 
 impl ReferenceBook {
-    /// "A record begins with the budget of one step."
+    /// "A record begins with a quarter of a step."
     pub(super) fn begin_call(&mut self) {
         if self.work.record.replace(self.stamp.index) != Some(self.stamp.index) {
-            self.grant(1);
+            self.grant(4);
         }
     }
 
@@ -101,24 +105,30 @@ impl ReferenceBook {
     pub(super) fn prepare_request(&mut self, symbol: Option<SymbolId>) {
         self.grant(32);
         symbol.into_iter().for_each(|symbol| self.work_on(symbol));
-        self.grant(1);
+        self.grant(if symbol.is_some() { 1 } else { 4 });
         if symbol.is_some_and(|symbol| self.is_busy(symbol)) {
             self.work.stop = Some(0);
         }
     }
 
-    /// "A Tick does a quarter of a step each for expiries, mass cancels and symbols."
+    /// "A Tick does a sixteenth of a step each for expiries, mass cancels and symbols."
     pub(super) fn tick(&mut self) {
-        self.grant(4);
+        self.grant(16);
         self.expire();
-        self.grant(4);
-        while self.has_budget() && !self.work.cancels.is_empty() {
+        self.grant(16);
+        let is_held_up = |symbol: &SymbolId| {
+            let cleaned = self.backlog(*symbol).cleaned;
+            !self.deferred(*symbol).is_empty()
+                && self.work.cancels.iter().any(|it| it.serial > cleaned)
+        };
+        let must_wait = self.work.listed.iter().any(is_held_up);
+        while !must_wait && self.has_budget() && !self.work.cancels.is_empty() {
             let serials = || self.work.cancels.iter().map(|mass| mass.serial);
             let next = serials().find(|serial| *serial > self.work.served).or(serials().next());
             self.work.served = next.expect("there is one");
             self.mass_cancel(self.work.served);
         }
-        self.grant(4);
+        self.grant(16);
         while self.has_budget() {
             let Some(symbol) = self.work.listed.pop_front() else { break };
             self.work.looks += 1;
@@ -240,7 +250,7 @@ impl ReferenceBook {
         };
         match (objection, deferral.parked) {
             (Some(why), _) => self.canceled(&order, why, order.cl_ord_id),
-            (None, Some(sweep)) => self.sweep(order, sweep),
+            (None, Some(sweep)) => self.sweep(order, sweep, true),
             (None, None) => self.go_in(order),
         }
     }

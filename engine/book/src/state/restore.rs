@@ -150,6 +150,9 @@ fn take_symbols(book: &mut Book, head: &Head, from: &mut impl StateSource) -> Re
                 Some(planned) => *planned = symbol,
                 None => book.books.push(symbol),
             }
+            book.set_delisted(row.symbol, row.is_delisted == 1);
+            let is_kept = book.reusable.is_delisted(row.symbol) == (row.is_delisted == 1);
+            check(is_kept, "a configured symbol is marked to give up its place")?;
             taken += 1;
         }
         Ok(())
@@ -181,7 +184,7 @@ fn symbol_of(book: &Book, row: &SymbolRow, place: BookIndex) -> Option<SymbolBoo
     let are_prices = row.reference >= Price(1) && row.last >= Price(1);
     let are_bands = low >= Price(0) && high >= low && dynamic >= Price(0);
     // The encoding is canonical, so a valid row must re-encode to the same bytes.
-    let is_same = SymbolRow::of(&symbol) == *row;
+    let is_same = SymbolRow::of(&symbol, row.is_delisted == 1) == *row;
     (are_prices && are_bands && is_same).then_some(symbol)
 }
 

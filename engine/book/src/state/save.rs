@@ -65,8 +65,7 @@ pub(crate) fn save(book: &Book, out: &mut impl StateSink) {
     out.put(head2.as_bytes());
     work.iter().for_each(|work| out.put(work.as_bytes()));
 
-    let symbols = book.books.iter().map(SymbolRow::of);
-    put_rows(out, Section::Symbols, head.symbols, symbols);
+    put_rows(out, Section::Symbols, head.symbols, symbol_rows(book));
     let generations = orders.nodes(head.used).iter().map(|node| node.generation);
     put_rows(out, Section::Generations, head.used, generations);
     // The free list continues with the never-used slots, which are not saved.
@@ -98,6 +97,10 @@ pub(crate) fn save(book: &Book, out: &mut impl StateSink) {
         put_rows(out, Section::Recent, head2.recent, recent_rows(book));
     }
     work.iter().for_each(|work| work.save_sections(book, out));
+}
+
+fn symbol_rows(book: &Book) -> impl Iterator<Item = SymbolRow> + '_ {
+    book.books.iter().map(|it| SymbolRow::of(it, book.reusable.is_delisted(it.rules.symbol)))
 }
 
 /// The remembered orders that can still make a later one a duplicate.

@@ -1,10 +1,12 @@
-//! The part of a snapshot that holds the work which records have left to later ones.
+//! The part of a snapshot that version 5 of the rules adds: above all, the work that is left.
 //!
 //! ```text
 //! SectionHead mass cancels  a MassCancel each, oldest first
 //! SectionHead backlogs      a BacklogRow for each symbol that has one, in the order of the symbols
 //! SectionHead deferrals     a Deferral for each deferred order, in the order of their rows
 //! SectionHead listed        the symbols that Ticks serve, in their turn
+//! SectionHead disowned      each account that a firm lost during its mass cancel, and that firm
+//! SectionHead since         for each position, the last TrdMatchID before it was counted
 //! ```
 //!
 //! Invariants: every order, symbol and session that a restored row names exists.
@@ -19,7 +21,7 @@ use crate::steps::MASS_CANCELS_MAX;
 use crate::symbol::BookIndex;
 use alloc::vec::Vec;
 use gavel_contract::{BadState, StateSink, StateSource};
-use gavel_types::{Price, SessionSlot};
+use gavel_types::{Account, FirmId, Price, SessionSlot};
 use zerocopy::{FromBytes, FromZeros, Immutable, IntoBytes, TryFromBytes};
 
 /// No real log can reach a larger number of mass cancels and phase changes.
@@ -35,6 +37,8 @@ pub(super) struct WorkHead {
     backlogs: u32,
     pub(super) deferred: u32,
     listed: u32,
+    disowned: u32,
+    reserved: u32,
 }
 
 #[derive(Clone, Copy, Debug, TryFromBytes, IntoBytes, Immutable)]
@@ -52,13 +56,16 @@ impl WorkHead {
     /// `None` for a book that has nothing to save here.
     pub(super) fn of(book: &Book) -> Option<Self> {
         let work = &book.work;
-        (work.serial != 0 || work.is_pending()).then(|| Self {
+        let has_since = book.risk.positions.list().iter().any(|it| it.since != 0);
+        (work.serial != 0 || work.is_pending() || has_since).then(|| Self {
             serial: work.serial,
             served: work.served,
             cancels: work.cancels.len() as u32,
             backlogs: backlog_rows(book).count() as u32,
             deferred: deferred(book).count() as u32,
             listed: work.listed.len() as u32,
+            disowned: work.disowned.len() as u32,
+            reserved: 0,
         })
     }
 
@@ -68,6 +75,10 @@ impl WorkHead {
         let deferrals = deferred(book).map(|slot| book.deferral(slot).0);
         put_rows(out, Section::Deferrals, self.deferred, deferrals);
         put_rows(out, Section::Listed, self.listed, book.work.listed.iter().copied());
+        let disowned = book.work.disowned.iter().map(|(account, firm)| [account.0, firm.0]);
+        put_rows(out, Section::Disowned, self.disowned, disowned);
+        let since = book.risk.positions.list().iter().map(|position| position.since);
+        put_rows(out, Section::PositionsSince, since.len() as u32, since);
     }
 
     pub(super) fn take(head: &Head, from: &mut impl StateSource) -> Result<Self, BadState> {
@@ -76,7 +87,8 @@ impl WorkHead {
         let fits = work.served <= work.serial
             && work.serial <= SERIAL_MAX
             && work.cancels as usize <= MASS_CANCELS_MAX
-            && work.deferred <= head.live;
+            && work.deferred <= head.live
+            && work.reserved == 0;
         check(fits, "a counter is out of range").map(|()| work)
     }
 
@@ -127,6 +139,24 @@ impl WorkHead {
                 book.work.listed.push_back(BookIndex(*row));
                 Ok(())
             })
+        })?;
+        self.take_parties(book, from)
+    }
+
+    fn take_parties(&self, book: &mut Book, from: &mut impl StateSource) -> Result<(), BadState> {
+        take_rows(from, Section::Disowned, self.disowned, |rows: &[[u32; 2]]| {
+            rows.iter().try_for_each(|&[account, firm]| {
+                let (row, before) = ((Account(account), FirmId(firm)), book.work.disowned.len());
+                book.note_disowned(row.0, row.1);
+                let is_next = book.work.disowned.get(before) == Some(&row);
+                check(is_next, "an account is not one that a firm has lost during its mass cancel")
+            })
+        })?;
+        let positions = book.risk.positions.list_mut();
+        let (count, mut positions) = (positions.len() as u32, positions.iter_mut());
+        take_rows(from, Section::PositionsSince, count, |rows: &[u64]| {
+            rows.iter().zip(positions.by_ref()).for_each(|(row, position)| position.since = *row);
+            Ok(())
         })
     }
 }
@@ -194,7 +224,8 @@ fn take_backlog(
         let node = (slot.0 < book.orders.capacity()).then(|| book.orders.node(slot));
         node.is_some_and(|node| node.is_at_level() && node.order.book == place)
     };
-    let is_priced = matches!(leaving.stage, Stage::Vet | Stage::Trade);
+    // An uncross that has filled every order may outlast the definition that gave its price.
+    let is_priced = matches!(leaving.stage, Stage::Vet | Stage::Trade) && symbol.live > 0;
     let is_price = |price| price == Price::NULL || symbol.rules.is_legal_price(price);
     let is_aggressor = || !book.orders.order(head).is(flag::WAITS | flag::ALL_OR_NONE);
     let is_sound = usize::from(backlog.waiting_count) <= CHANGES_MAX

@@ -44,9 +44,10 @@ fn a_full_side_takes_orders_at_its_prices_only<M: Subject>() {
     venue.run(enter(0, limit(2, Side::Buy, 5, 90)));
     venue.run(enter(1, limit(1, Side::Sell, 5, 110)));
     for price in [95, 80, 105, 110, 120] {
-        // Even an order at 110, which would fill completely: the check looks only at its own side.
-        assert!(is_book_full(&venue.run(enter(0, limit(3, Side::Buy, 5, price)))));
+        // At 110 and 120 the order would trade, and its last lot would need a level.
+        assert!(is_book_full(&venue.run(enter(0, limit(3, Side::Buy, 6, price)))));
     }
+    assert_eq!(venue.run(enter(0, limit(7, Side::Buy, 1, 110))).len(), 3, "it fills at once");
     assert_eq!(venue.run(enter(0, limit(3, Side::Buy, 5, 90))).len(), 1);
     // Orders that never rest need no level.
     assert_eq!(venue.run(enter(0, ioc(4, Side::Buy, 1, 120))).len(), 3);

@@ -103,7 +103,8 @@ pub(super) fn refusal(why: ChangeRefusal, venue: &InForce) -> Problem {
         ),
         ChangeRefusal::NotListed(symbol) => ("not_listed", not_listed(&venue.label(symbol))),
         ChangeRefusal::Refused { step: Define | Redefine, why: NoRoom, .. } => {
-            ("no_room", "The table of symbols is full. Raise book.symbols_max and restart.".into())
+            let cure = "Delist instruments, or raise book.symbols_max and restart";
+            ("no_room", format!("The table of symbols is full. {cure}."))
         }
         ChangeRefusal::Refused { step: Control | Put, why: NoRoom, .. } => (
             "no_room",

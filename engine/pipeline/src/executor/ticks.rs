@@ -14,7 +14,7 @@ use gavel_types::{Index, Nanos};
 
 /// Most steps whose reports or messages may wait in the rings. More than one, so that matching goes
 /// on while the disk writes.
-pub(super) const STEPS_IN_RINGS: usize = 4;
+pub(super) const STEPS_IN_RINGS: usize = 16;
 
 /// Counts of reports and of the feed's messages since the start.
 #[derive(Clone, Copy, Debug, Default)]

@@ -3,6 +3,7 @@
 //! Inputs -> outputs: the steps of a change and the present state -> a [`ChangeRefusal`], or none.
 //! Invariants: the check changes nothing, and a dry run makes the same one as a Commit.
 
+use super::endings::kept_by;
 use super::{accounts_in, turns_in};
 use crate::Sessioned;
 use crate::moves::MoveState;
@@ -139,6 +140,9 @@ impl<M: OrderMachine> Sessioned<M> {
         if table == Table::Instrument {
             let listing = row.read::<InstrumentEntry>().map_or(Listing::Listed, |it| it.listing);
             tally.listing = Some((SymbolId(row.id as u32), listing));
+            kept_by(row)
+                .into_iter()
+                .try_for_each(|it| self.check_amendment(row, &Amendment::Keep(it), tally))?;
         }
         if table == Table::Accounts {
             let firm = FirmId(row.id as u32);

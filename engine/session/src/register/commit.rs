@@ -130,13 +130,17 @@ impl<M: OrderMachine> Sessioned<M> {
         out: &mut impl Outbox,
     ) -> StepResult {
         let stamp = record.stamp;
-        let mut applying =
-            match self.register.staged.applying.map_or_else(|| self.admit_change(commit), Ok) {
-                Ok(applying) => applying,
-                Err(refusal) => {
-                    return self.conclude(record.stamp, commit, Err(refusal));
-                }
-            };
+        let mut applying = match self
+            .register
+            .staged
+            .applying
+            .map_or_else(|| self.admit_change(stamp, commit), Ok)
+        {
+            Ok(applying) => applying,
+            Err(refusal) => {
+                return self.conclude(record.stamp, commit, Err(refusal));
+            }
+        };
         let mut pause = Pause::Waiting(*record);
         for _ in 0..STEPS_PER_CALL {
             if self.tell(stamp, out) == StepResult::Paused || out.free() < BURST {
@@ -157,7 +161,11 @@ impl<M: OrderMachine> Sessioned<M> {
         StepResult::Paused
     }
 
-    fn admit_change(&self, commit: &VenueCommand) -> Result<Applying, ChangeRefusal> {
+    fn admit_change(
+        &mut self,
+        stamp: Stamp,
+        commit: &VenueCommand,
+    ) -> Result<Applying, ChangeRefusal> {
         let (staged, [revision, steps]) =
             (&self.register.staged, commit.read::<[u64; 2]>().unwrap_or_default());
         if (staged.request_id, staged.logged) != (commit.id, steps) {
@@ -169,6 +177,7 @@ impl<M: OrderMachine> Sessioned<M> {
         if !planted!(self, ChangeUnchecked) {
             self.check_change(&staged.steps)?;
         }
+        self.keep_places(stamp);
         let live_before = self.machine.all_live_orders();
         Ok(Applying { next: 0, parts: 0, live_before, changed: None, has_ended: false })
     }
@@ -230,6 +239,7 @@ impl<M: OrderMachine> Sessioned<M> {
         if of_shares {
             self.take_shares();
         }
+        self.give_back(stamp);
         if of_keys {
             self.review_sessions();
         }

@@ -36,7 +36,10 @@ impl Rows {
     }
 
     /// The rows of every entry of a table.
-    pub(super) fn table(&self, table: Table) -> impl ExactSizeIterator<Item = &VenueCommand> {
+    pub(super) fn table(
+        &self,
+        table: Table,
+    ) -> impl ExactSizeIterator<Item = &VenueCommand> + Clone {
         let code = table.code();
         self.within(self.rank(|row| row.table < code)..self.rank(|row| row.table <= code))
     }
@@ -114,7 +117,7 @@ impl Rows {
         ((self.slab[place].table, self.slab[place].id) == key).then_some(place)
     }
 
-    fn within(&self, ranks: Range<usize>) -> impl ExactSizeIterator<Item = &VenueCommand> {
+    fn within(&self, ranks: Range<usize>) -> impl ExactSizeIterator<Item = &VenueCommand> + Clone {
         ranks.map(|rank| &self.slab[self.place(rank).expect("a search gives only ranks of rows")])
     }
 

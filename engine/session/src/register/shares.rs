@@ -1,4 +1,4 @@
-//! Holds each firm to its share of the live orders.
+//! Holds each firm to its share of the live orders, and tells the inner machine the other shares.
 //!
 //! Inputs -> outputs: a firm's new order -> it goes on, or is rejected as BookFull.
 //! Invariants: everything here follows from the register and the sessions, so it is not saved.
@@ -85,6 +85,7 @@ impl<M: OrderMachine> Sessioned<M> {
         own.checked_from = if has_default { Share::crowded_from(orders_max) } else { u32::MAX };
         let rows = self.register.rows.table(Table::Shares).filter(|row| row.id <= FIRMS_MAX.into());
         let set = rows.filter_map(|row| Some((FirmId(row.id as u32), row.read::<SharesEntry>()?)));
+        self.machine.set_shares(has_default, set.clone());
         for (firm, entry) in set.filter(|(_, entry)| entry.orders != 0) {
             own.firms[firm.0 as usize].0 = entry.orders;
             own.checked_from = own.checked_from.min(entry.orders);

@@ -9,7 +9,7 @@ use super::check::is_valid;
 use super::revisions::Revisions;
 use crate::Sessioned;
 use gavel_contract::{BadState, OrderMachine, StateSink, StateSource};
-use gavel_types::{Nanos, Table, VenueCommand, VenueStep};
+use gavel_types::{Nanos, Stamp, Table, VenueCommand, VenueStep};
 use zerocopy::{FromBytes, FromZeros, Immutable, IntoBytes, TryFromBytes};
 
 #[derive(FromBytes, IntoBytes, Immutable)]
@@ -49,7 +49,8 @@ impl<M: OrderMachine> Sessioned<M> {
     }
 
     /// Derives what version 5 of the rules adds to the state of an older venue.
-    pub(crate) fn upgrade_register(&mut self) {
+    pub(crate) fn upgrade_register(&mut self, stamp: Stamp) {
+        self.give_back_all(stamp);
         *self.register.revisions = Revisions::at(self.register.revision());
         (0..self.sessions.len()).for_each(|slot| self.join_firm(slot));
     }

@@ -33,6 +33,8 @@ pub(crate) struct Turns {
     pass: Option<usize>,
     /// During a pass: what is due, by calendar.
     by_calendar: Vec<Due>,
+    /// During a pass: what is due for the symbol that it is at.
+    of_symbol: Due,
 }
 
 /// The sum of a calendar's due turns.
@@ -47,7 +49,14 @@ struct Due {
 impl Turns {
     pub(crate) fn new() -> Self {
         let by_calendar = vec![Due::default(); CALENDARS_MAX as usize + 1];
-        Self { due: NEVER, done: Nanos(0), last_pass: [Nanos(0); 2], pass: None, by_calendar }
+        Self {
+            due: NEVER,
+            done: Nanos(0),
+            last_pass: [Nanos(0); 2],
+            pass: None,
+            by_calendar,
+            of_symbol: Due::default(),
+        }
     }
 
     /// Takes all turns up to `done` as applied, and finds the next.
@@ -120,7 +129,11 @@ impl<M: OrderMachine> Sessioned<M> {
             return StepResult::Done;
         };
         self.turns.pass = Some(step + 1);
-        let due = self.turns.by_calendar[self.register.calendar_of(symbol).0 as usize];
+        if step % 2 == 0 {
+            let calendar = self.register.calendar_of(symbol);
+            self.turns.of_symbol = self.turns.by_calendar[calendar.0 as usize];
+        }
+        let due = self.turns.of_symbol;
         let ends_day = due.ends_day && !(planted!(self, MissedDayGoesOn) && due.phase.is_some());
         let phase =
             if step % 2 == 0 { ends_day.then_some(TradingPhase::Closed) } else { due.phase };
@@ -142,10 +155,12 @@ impl<M: OrderMachine> Sessioned<M> {
         };
         let asked =
             SetPhase { request_id: 0, reference: Price::NULL, symbol, phase, reserved: [0; 3] };
-        let stays = before == TradingPhase::Halt && !planted!(self, CalendarEndsHalt)
-            || before == TradingPhase::Closed && !opens
-            || self.register.listing(symbol) != Listing::Listed;
-        if stays && phase != TradingPhase::Closed || self.moves.defer(&asked) || before == phase {
+        let stays = || {
+            before == TradingPhase::Halt && !planted!(self, CalendarEndsHalt)
+                || before == TradingPhase::Closed && !opens
+                || self.register.listing(symbol) != Listing::Listed
+        };
+        if phase != TradingPhase::Closed && stays() || self.moves.defer(&asked) || before == phase {
             return StepResult::Done;
         }
         self.notices.changed = Some(symbol);

@@ -1,7 +1,10 @@
 //! Random orders between random changes: the fast book and the naive one agree, through restarts.
 
-use crate::cluster::{ADMIN, Cluster, OTHER, SYMBOL, zeroed};
+use crate::cluster::{ADMIN, Cluster, OTHER, SYMBOL, plan, zeroed};
+use crate::endings::{delist, list};
+use crate::shares::sharing;
 use crate::venue::{FIRMS, SECOND, bust, days, entry, firm, order, with_firms};
+use gavel_contract::BookPlan;
 use gavel_session::register::Draft;
 use gavel_types::*;
 use gavel_wire::client::Application;
@@ -100,8 +103,34 @@ fn step(random: &mut Random, venue: &Cluster, draft: &mut Draft) {
     };
 }
 
-fn run(seed: u64) {
-    let (mut random, mut venue) = (Random::new(seed), with_firms());
+/// Lists or delists a contract, or sets a firm's shares.
+fn step_of_tables(random: &mut Random, venue: &Cluster, draft: &mut Draft) {
+    let (id, firm) = (random.between(3, 6) as u32, FirmId(random.between(1, 2) as u32));
+    let [orders, levels, positions] = [40, 4, 3].map(|most| random.below(most) as u32);
+    match random.below(4) {
+        0 | 1 => list(draft, &venue.definition(SYMBOL), id),
+        2 => delist(draft, id),
+        _ => draft.shares(firm, &SharesEntry { orders, levels, positions, ..zeroed() }),
+    };
+}
+
+/// With `is_tight`, the firms share tables that are often full.
+fn run(seed: u64, is_tight: bool) {
+    let (orders_max, levels_max, pages_max) = (24, 3, 4 + seed as u32 % 8);
+    let (symbols_max, accounts_max, positions_max) = (4, 2, 6);
+    let plan = plan(&[SYMBOL, OTHER]);
+    let tight = BookPlan {
+        orders_max,
+        levels_max,
+        pages_max,
+        symbols_max,
+        accounts_max,
+        positions_max,
+        step_reports: 1 << (seed % 4 * 2),
+        ..plan
+    };
+    let (mut random, mut venue) =
+        (Random::new(seed), if is_tight { sharing(tight) } else { with_firms() });
     venue.must(|draft| {
         draft.schedule(CalendarId(1), &days(9)).instrument(OTHER, &entry("B", 1, Listing::Listed))
     });
@@ -111,7 +140,10 @@ fn run(seed: u64) {
         venue.now.0 += random.below(SECOND);
         if random.one_in(8) {
             let mut written = Draft::default();
-            (0..random.between(1, 3)).for_each(|_| step(&mut random, &venue, &mut written));
+            for _ in 0..random.between(1, 3) {
+                let step = if is_tight && random.one_in(2) { step_of_tables } else { step };
+                step(&mut random, &venue, &mut written);
+            }
             let _ = venue.change(|draft| {
                 *draft = written;
                 draft
@@ -120,7 +152,14 @@ fn run(seed: u64) {
         } else if random.one_in(100) {
             venue.restart();
         } else {
-            venue.send(one_of(&mut random, &[1, 2, ADMIN]), request(&mut random, name));
+            let mut request = request(&mut random, name);
+            if let Application::NewOrder(order) = &mut request
+                && is_tight
+                && random.one_in(3)
+            {
+                order.symbol = SymbolId(random.between(3, 6) as u32);
+            }
+            venue.send(one_of(&mut random, &[1, 2, ADMIN]), request);
         }
     }
     venue.restart();
@@ -132,6 +171,11 @@ proptest! {
     ))]
     #[test]
     fn both_books_agree_under_random_changes(seed: u64) {
-        run(seed);
+        run(seed, false);
+    }
+
+    #[test]
+    fn both_books_agree_while_firms_share_full_tables(seed: u64) {
+        run(seed, true);
     }
 }

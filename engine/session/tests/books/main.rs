@@ -6,6 +6,7 @@ mod calendars;
 mod changes;
 mod changes_property;
 mod cluster;
+mod endings;
 mod feed;
 mod feed_steps;
 mod firms;

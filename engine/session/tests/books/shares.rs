@@ -143,3 +143,57 @@ fn one_firms_orders_leave_room_for_the_others_whichever_sessions_have_them() {
     venue.must(|draft| draft.shares(FirmId(1), &SharesEntry { orders: 50, ..zeroed() }));
     assert_eq!(bids(&mut venue, 1, [5; 30]), 2);
 }
+
+#[test]
+fn one_firms_far_bids_leave_levels_for_the_others_however_it_keeps_them() {
+    let mut venue = sharing(BookPlan { levels_max: 64, ..plan(&[SYMBOL, OTHER]) });
+    assert_eq!(bids(&mut venue, 1, 1..=70), 60);
+    assert_eq!(bids(&mut venue, 1, [60]), 1, "a level that exists needs no room");
+    venue.restart();
+    assert_eq!(bids(&mut venue, 1, [61]), 0);
+    assert_eq!(bids(&mut venue, 2, 100..110), 3);
+    venue.must(|draft| draft.firm_control(FirmId(1), OperatorAction::MassCancel, zeroed()));
+    venue.must(|draft| draft.shares(FirmId(1), &SharesEntry { levels: 2, ..zeroed() }));
+    assert_eq!(bids(&mut venue, 1, 1..=70), 45 + 2);
+}
+
+#[test]
+fn one_firms_scattered_bids_leave_pages_for_the_others() {
+    let mut plan = BookPlan { pages_max: 32, ..plan(&[SYMBOL, OTHER]) };
+    plan.symbols[0].price_max = Price(4_000);
+    let mut venue = sharing(plan);
+    assert!((24..30).contains(&bids(&mut venue, 1, (1..40).map(|page| 64 * page))));
+    assert_eq!(bids(&mut venue, 2, [3_000]), 1);
+}
+
+#[test]
+fn an_order_that_fills_at_once_needs_no_level() {
+    let mut venue = admit_firms(Cluster::new(BookPlan { levels_max: 4, ..plan(&[SYMBOL, OTHER]) }));
+    assert_eq!(bids(&mut venue, 1, 1..=5), 4);
+    venue.enter(1, order(1, Side::Sell, 9, 0));
+    let too_large = NewOrder { qty: Qty(11), ..order(1, Side::Buy, 9, 0) };
+    assert_eq!(venue.try_order(2, too_large), ["2: BookFull"]);
+    assert_eq!(
+        venue.try_order(2, order(1, Side::Buy, 9, 0)),
+        ["2: new", "2: trade 10", "1: trade 10"]
+    );
+}
+
+#[test]
+fn one_firms_positions_leave_room_for_the_others() {
+    let symbols: Vec<_> = (1..=12).map(SymbolId).collect();
+    let mut venue = sharing(BookPlan { positions_max: 8, ..plan(&symbols) });
+    let limits = RiskLimits { position_max: Qty(100), ..zeroed() };
+    let counted = [1, 2].map(|firm: u8| {
+        venue.must(|draft| {
+            draft.firm_control(FirmId(firm.into()), OperatorAction::SetLimits, limits)
+        });
+        venue.restart();
+        let passes = |symbol: &&SymbolId| {
+            let bid = NewOrder { symbol: **symbol, ..order(symbol.0.into(), Side::Buy, 5, 0) };
+            venue.try_order(firm, bid) != [format!("{firm}: RiskPosition")]
+        };
+        symbols.iter().filter(passes).count()
+    });
+    assert_eq!(counted, [6, 2]);
+}

@@ -124,3 +124,14 @@ fn rules_4_refuse_the_steps_that_they_do_not_have() {
     ];
     assert!(refusals.iter().all(|it| matches!(it, Err(ChangeRefusal::Invalid { .. }))));
 }
+
+#[test]
+fn a_session_is_not_established_again_before_its_mass_cancel_is_answered() {
+    let plan = gavel_contract::BookPlan { step_reports: 4, ..crate::cluster::plan(&[SYMBOL]) };
+    let mut venue = crate::venue::admit_firms(crate::cluster::Cluster::new(plan));
+    (1..=5).for_each(|name| _ = venue.enter(1, order(name, Side::Buy, 5, 0)));
+    venue.send(1, crate::cluster::cancel_all(MassActionScope::AllOrders));
+    assert!(!venue.reconnect(1, 1, false));
+    (0..5).for_each(|_| venue.apply(Command::tick()));
+    assert!(venue.reconnect(1, 1, false));
+}

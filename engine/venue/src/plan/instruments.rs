@@ -179,6 +179,9 @@ impl Planner<'_> {
             let fate = if cancels && orders > 0 { "are cancelled" } else { "stay" };
             change += &format!(" Its resting orders ({orders}) {fate}.");
         }
+        if is_delisted && self.before.has_shares {
+            change += " Its counted positions end.";
+        }
         self.say(change);
         Ok(())
     }

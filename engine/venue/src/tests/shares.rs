@@ -46,3 +46,41 @@ fn a_firm_gains_no_account_or_row_beyond_its_share_and_can_still_be_shut_out() {
     venue.apply("[[fix_session]]\nname = 'A'\ndisabled = false").unwrap();
     assert!(!venue.shown().contains("disabled"));
 }
+
+#[test]
+fn a_venue_that_lists_and_delists_for_ever_fills_no_table_and_gives_no_id_twice() {
+    use gavel_admin::model::{Instrument, Listing, Scalar, VenueFile};
+    const BATCH: usize = 2_000;
+    let mut venue = Venue::founded(&format!("symbols_max = {}\n", 2 * BATCH), "");
+    let first = venue.in_force().symbols.len();
+    let change = |venue: &mut Venue, ids: std::ops::Range<usize>, state| {
+        let (tick, state) = (Some(Scalar("1".into())), Some(state));
+        let named = |nth| Instrument {
+            name: Some(Scalar(format!("H{nth}"))),
+            tick: tick.clone(),
+            state,
+            ..Instrument::default()
+        };
+        let file = VenueFile { instrument: ids.map(named).collect(), ..VenueFile::default() };
+        let planned = plan(&venue.in_force(), &VenueChange::Apply(file), venue.context()).unwrap();
+        venue.commit(&planned);
+        planned.changes.len()
+    };
+    let mut rows = Vec::new();
+    for ids in (0..12).map(|day| day * BATCH..(day + 1) * BATCH) {
+        change(&mut venue, ids.clone(), Listing::Listed);
+        change(&mut venue, ids, Listing::Delisted);
+        rows.push(venue.machine.register().rows());
+    }
+    assert_eq!(rows[10], rows[11], "the register has stopped growing");
+    let (now, last) = (venue.in_force(), 12 * BATCH - 1);
+    assert_eq!(now.symbol(&format!("H{last}")).unwrap().0 as usize, first + last + 1);
+    assert!(now.symbol("H0").is_err() && now.is_former(now.symbol("H10000").unwrap()));
+    assert_eq!(
+        change(&mut venue, 10_000..10_001, Listing::Delisted),
+        0,
+        "an old file changes nothing"
+    );
+    change(&mut venue, 10_000..10_001, Listing::Listed);
+    assert_eq!(venue.phase("H10000"), TradingPhase::Continuous);
+}

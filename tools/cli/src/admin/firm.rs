@@ -99,7 +99,7 @@ struct ShareArgs {
     /// Most live orders; 0 removes the share.
     #[arg(long = "orders-share", id = "orders_share", value_name = "N")]
     orders: Option<u32>,
-    /// Most price levels that it opens where levels or pages are crowded; 0 removes the share.
+    /// Most orders that it rests where levels or pages are crowded; 0 removes the share.
     #[arg(long = "levels-share", id = "levels_share", value_name = "N")]
     levels: Option<u32>,
     /// Most counted positions, of the firm and of its accounts; 0 removes the share.

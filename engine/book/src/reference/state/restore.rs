@@ -50,8 +50,32 @@ impl ReferenceBook {
             let order = self.take_order(from)?;
             self.live.push(order);
         }
+        self.take_shares(from)?;
         self.check_slots()?;
         self.check_prices()
+    }
+
+    fn take_shares(&mut self, from: &mut impl StateSource) -> Result<(), BadState> {
+        for _ in 0..word(from)? {
+            let id = SymbolId(small(from)?);
+            let is_next = self.symbols.contains_key(&id) && self.shares.delisted.last() < Some(&id);
+            check(is_next, "a delisted symbol is unknown or out of sequence")?;
+            self.shares.delisted.insert(id);
+        }
+        for order in &self.live {
+            let firm = FirmId(small(from)?);
+            check(firm.0 <= FIRMS_MAX, "an order is charged to an unknown firm")?;
+            self.shares.charges.extend((firm != FirmId::NONE).then_some((order.id, firm)));
+        }
+        for key in self.positions.keys() {
+            self.shares.since.insert(*key, word(from)?);
+        }
+        for _ in 0..word(from)? {
+            let lost = (Account(small(from)?), FirmId(small(from)?));
+            check(self.work.disowned.last() < Some(&lost), "a lost account is out of sequence")?;
+            self.work.disowned.insert(lost);
+        }
+        Ok(())
     }
 
     fn take_slots(&mut self, from: &mut impl StateSource) -> Result<(), BadState> {

@@ -167,7 +167,7 @@ impl Dice {
             position_max: Qty(some(100)),
             collar: Price(some(20) as i64),
             orders_max: some(20) as u32,
-            rate_per_s: some(1_000_000) as u32,
+            rate_per_s: some(100_000) as u32,
             rate_burst: some(10) as u32,
             duplicate_ms: some(2) as u32,
             target: self.below(5) as u32,

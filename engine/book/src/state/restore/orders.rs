@@ -158,6 +158,7 @@ fn take_extras(
             let extra = extra_of(book, (head, head2), row);
             let extra = extra.map_err(|bad| bad.of(SLOT, row.slot.into()))?;
             *book.orders.extra_mut(slot) = extra;
+            book.shares.charge(extra.charged);
             if extra.expire_time != Nanos(0) {
                 book.timers.insert(book.orders.order(slot).book, slot, &extra);
             }
@@ -209,8 +210,9 @@ fn extra_of(
         (row.smp_id != 0) == order.is(flag::SMP_ID),
         "an order's SMPID does not match its flags",
     )?;
-    check(row.reserved == 0, "a reserved byte is not zero")?;
+    check(row.charged <= gavel_types::limits::FIRMS_MAX, "an order is charged to an unknown firm")?;
     Ok(Extra {
+        charged: gavel_types::FirmId(row.charged),
         display: row.display,
         hidden: row.hidden,
         stop_px: row.stop_px,

@@ -51,6 +51,7 @@ pub(super) fn take(
             )?;
             let at = book.risk.account(account).ok_or(bad)?;
             book.risk.accounts[at.index()].1 = party;
+            book.note_controls(at);
         }
         Ok(())
     })?;
@@ -138,14 +139,16 @@ fn begin(book: &mut Book, row: &PositionRow) -> Result<(), BadState> {
         None => account.index() < book.risk.accounts.len(),
     };
     let is_known = is_tracked && symbol.index() < book.books.len();
+    let key = is_known.then(|| book.risk.key(account, symbol));
     let positions = &mut book.risk.positions;
-    let is_new = is_known && positions.find(account, symbol).is_none() && !positions.is_full();
-    check(
-        is_new,
-        "a position is repeated, beyond positions_max, or of an unknown account or symbol",
+    let key = key.filter(|key| positions.find(*key).is_none() && !positions.is_full()).ok_or(
+        BadState::new(
+            "a position is repeated, beyond positions_max, or of an unknown account or symbol",
+        ),
     )?;
     let net = i128::from(row.net_high) << 64 | i128::from(row.net_low);
     check(net.unsigned_abs() <= NET_MAX, "a position's net quantity is out of range")?;
-    positions.begin(Position { account, book: symbol, net, open: [0; 2] });
+    positions.begin(Position { key, account, book: symbol, net, open: [0; 2], since: 0 });
+    book.count_holding(account, 1);
     Ok(())
 }

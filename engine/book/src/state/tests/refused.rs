@@ -119,8 +119,11 @@ refuses! {
         a_negative_static_band: |parts| parts.symbols[0].low = Price(-1);
         a_negative_dynamic_band: |parts| parts.symbols[0].dynamic = Price(-1);
         a_symbol_kill_flag_of_2: |parts| parts.symbols[2].is_killed = 2;
-        a_reserved_byte_of_a_symbol: |parts| parts.symbols[2].reserved[5] = 1;
+        a_reserved_byte_of_a_symbol: |parts| parts.symbols[2].reserved[4] = 1;
         an_unknown_custody: |parts| parts.symbols[2].custody = 4;
+    }
+    "a configured symbol is marked to give up its place" {
+        a_configured_symbol_that_gives_up_its_place: |parts| parts.symbols[0].is_delisted = 1;
     }
     "live, free and retired order slots do not add up to the used ones" {
         a_lost_slot: |parts| parts.head.live -= 1;
@@ -258,8 +261,8 @@ refuses! {
         no_smp_id: |parts| parts.extras[2].smp_id = 0;
         a_stray_smp_id: |parts| parts.extras[0].smp_id = 9;
     }
-    "a reserved byte is not zero" {
-        a_reserved_word_of_an_extra: |parts| parts.extras[2].reserved = 1;
+    "an order is charged to an unknown firm" {
+        a_charge_to_an_unknown_firm: |parts| parts.extras[2].charged = u32::MAX;
     }
 }
 

@@ -106,7 +106,11 @@ fn limits_are_checked<M: Subject>() {
         (account(0), "ValueIncorrect"),
         (account(7), "Done"),
         (account(8), "Done"),
+        (SetRisk { qty_max: Qty(1), ..account(7) }, "Done"),
+        (SetRisk { qty_max: Qty(1), ..account(6) }, "Done"),
         (account(9), "NoRoom"),
+        // An account without limits gives up its place.
+        (account(6), "Done"),
         (SetRisk { position_max: Qty(1), rate_burst: 5, ..account(8) }, "Done"),
         (SetRisk { rate_per_s: 1, rate_burst: 5, ..account(8) }, "Done"),
     ];

@@ -38,8 +38,8 @@ fn the_other_symbol_trades<M: Subject>(desk: &mut Desk<M>) {
     assert_eq!(desk.machine.due(), Nanos(0), "the work goes on");
 }
 
-fn cancel_all<M: Subject>(desk: &mut Desk<M>, session: u32) -> Vec<String> {
-    let request = MassAction {
+fn of_all_orders() -> MassAction {
+    MassAction {
         cl_ord_id: ClOrdId(99),
         symbol: SymbolId(0),
         account: Account(0),
@@ -47,8 +47,11 @@ fn cancel_all<M: Subject>(desk: &mut Desk<M>, session: u32) -> Vec<String> {
         scope: MassActionScope::AllOrders,
         side: 0,
         reserved: [0; 5],
-    };
-    desk.run(Command::mass_action(SessionSlot(session), SeqNo(1), &request))
+    }
+}
+
+fn cancel_all<M: Subject>(desk: &mut Desk<M>, session: u32) -> Vec<String> {
+    desk.run(Command::mass_action(SessionSlot(session), SeqNo(1), &of_all_orders()))
 }
 
 fn a_long_sweep_goes_on_in_ticks_and_later_orders_wait_their_turn<M: Subject>() {
@@ -76,7 +79,7 @@ fn a_sweep_ends_after_a_hundred_steps_of_trades<M: Subject>() {
 fn an_order_that_is_being_cancelled_does_not_trade<M: Subject>() {
     let mut desk = offered::<M>(20, |order| order);
     let mut lines = cancel_all(&mut desk, B);
-    assert_eq!(lines.len(), 4);
+    assert_eq!(lines.len(), 1);
     assert!(desk.machine.owes_answer(SessionSlot(B)));
     let other = ReplaceOrder { side: Side::Sell, ..replace_of(30, 20, 1, 101) };
     lines.extend(desk.replace(B, other));
@@ -93,11 +96,8 @@ fn an_order_that_is_being_cancelled_does_not_trade<M: Subject>() {
 fn a_kill_switch_ends_a_sweep_that_is_under_way<M: Subject>() {
     let mut desk = offered::<M>(9, |order| order);
     desk.enter(A, buy(1, 8, 100));
-    assert_eq!(
-        desk.kill(KillScope::Session, A, KillAction::Suspend),
-        ["A canceled 1 Killed", "J steered Done 1"]
-    );
-    assert_eq!(finish(&mut desk), [""; 0]);
+    assert_eq!(desk.kill(KillScope::Session, A, KillAction::Suspend), ["A canceled 1 Killed"]);
+    assert_eq!(finish(&mut desk), ["J steered Done 1"]);
 }
 
 fn an_order_that_is_due_does_not_trade<M: Subject>() {
@@ -127,8 +127,12 @@ fn a_close_refuses_orders_at_once_and_spares_those_of_the_next_day<M: Subject>()
 fn an_uncross_in_steps_has_one_price_and_loses_no_order<M: Subject>() {
     let mut desk = offered::<M>(12, |order| order);
     desk.phase(TradingPhase::OpeningAuction, None);
+    finish(&mut desk);
     desk.rest(&[(A, buy(1, 12, 100)), (C, sell(1, 1, 101))]);
     let mut lines = desk.phase(TradingPhase::Continuous, None);
+    while count(&lines, "trade") == 0 {
+        lines.extend(desk.run(Command::tick()));
+    }
     lines.extend(desk.cancel(B, cancel_of(30, 12, Side::Sell)));
     assert_eq!(lines.last().unwrap(), "B refused 30 ExchangeClosed");
     lines.extend(desk.cancel(C, cancel_of(2, 1, Side::Sell)));
@@ -163,7 +167,43 @@ fn under_old_rules_every_record_finishes_its_work<M: Subject>() {
     assert_eq!(cancel_all(&mut desk, B).last().unwrap(), "B mass Completed 20");
 }
 
+fn a_sweep_that_has_lost_its_pages_meanwhile_does_not_rest<M: Subject>() {
+    let mut desk = Desk::<M>::of(BookPlan { step_reports: 4, pages_max: 3, ..plan() });
+    (1..=20).for_each(|name| desk.rest(&[(B, sell(name, 1, 100))]));
+    desk.rest(&[(B, sell(21, 1, 101))]);
+    desk.enter(A, buy(1, 25, 100));
+    let other = NewOrder { symbol: SymbolId(2), ..buy(1, 10, 500) };
+    assert_eq!(desk.enter(C, other), ["C new 1 10@500"]);
+    let lines = finish(&mut desk);
+    assert_eq!((count(&lines, "A trade"), count(&lines, "A canceled 1 BookFull")), (18, 1));
+}
+
+fn mass_cancels_that_follow_each_other_do_not_keep_a_symbol_busy<M: Subject>() {
+    let mut desk = Desk::<M>::of(BookPlan { step_reports: 4, orders_max: 1_000, ..plan() });
+    let senders = [B, 3, 4];
+    for name in 1..=200 {
+        senders.into_iter().for_each(|session| desk.rest(&[(session, sell(name, 1, 100))]));
+    }
+    let of_bids = MassAction { side: Side::Buy.code(), ..of_all_orders() };
+    let mut lines = Vec::new();
+    for round in 0..2_000 {
+        for (session, _) in senders.into_iter().zip([0, 20, 40]).filter(|it| round >= it.1) {
+            if !desk.machine.owes_answer(SessionSlot(session)) {
+                desk.run(Command::mass_action(SessionSlot(session), SeqNo(1), &of_bids));
+            }
+        }
+        if round == 50 {
+            lines = desk.enter(A, buy(1, 1, 100));
+        }
+        lines.extend(desk.run(Command::tick()));
+    }
+    assert_eq!(count(&lines, "A trade"), 1);
+    assert!(count(&lines, "mass Completed") > 30, "the requests are answered too");
+}
+
 examples!(
+    a_sweep_that_has_lost_its_pages_meanwhile_does_not_rest,
+    mass_cancels_that_follow_each_other_do_not_keep_a_symbol_busy,
     a_long_sweep_goes_on_in_ticks_and_later_orders_wait_their_turn,
     a_sweep_ends_after_a_hundred_steps_of_trades,
     an_order_that_is_being_cancelled_does_not_trade,

@@ -1,0 +1,74 @@
+//! Tells the inner machine which instruments and firms have ended, so that it reuses their room.
+//!
+//! Inputs -> outputs: the steps of a change -> Keep, Delist and Leave amendments.
+//! Invariants: a symbol that a change defines or lists keeps its place throughout that change.
+//! Nothing is given back before version 5 of the rules.
+
+use crate::Sessioned;
+use gavel_contract::{Amendment, Discard, OrderMachine, StepResult};
+use gavel_types::{
+    FirmEntry, FirmId, InstrumentEntry, Listing, Stamp, SymbolId, Table, VenueCommand, VenueStep,
+};
+
+impl<M: OrderMachine> Sessioned<M> {
+    /// Before the staged change applies, keeps the places of the symbols that it needs.
+    pub(super) fn keep_places(&mut self, stamp: Stamp) {
+        if self.has_shares() {
+            for symbol in self.register.staged.steps.iter().filter_map(kept_by) {
+                tell(&mut self.machine, stamp, &Amendment::Keep(symbol));
+            }
+        }
+    }
+
+    /// Gives back what the staged change, which is applied, has ended.
+    pub(super) fn give_back(&mut self, stamp: Stamp) {
+        if !self.has_shares() {
+            return;
+        }
+        for step in &self.register.staged.steps {
+            let is_of = |table: Table| step.table == table.code();
+            let (symbol, firm) = (SymbolId(step.id as u32), FirmId(step.id as u32));
+            if (is_of(Table::Instrument) || kept_by(step).is_some())
+                && self.register.listing(symbol) == Listing::Delisted
+            {
+                tell(&mut self.machine, stamp, &Amendment::Delist(symbol));
+            } else if is_of(Table::Firm) && self.register.firm(firm).is_some_and(|it| it.has_left) {
+                tell(&mut self.machine, stamp, &Amendment::Leave(firm));
+            }
+        }
+    }
+
+    /// Gives back what had ended under older rules.
+    pub(super) fn give_back_all(&mut self, stamp: Stamp) {
+        let rows = &self.register.rows;
+        for row in rows.table(Table::Instrument).filter(|row| kept_by(row).is_none()) {
+            tell(&mut self.machine, stamp, &Amendment::Delist(SymbolId(row.id as u32)));
+        }
+        for row in rows
+            .table(Table::Firm)
+            .filter(|row| row.read().is_some_and(|it: FirmEntry| it.has_left))
+        {
+            tell(&mut self.machine, stamp, &Amendment::Leave(FirmId(row.id as u32)));
+        }
+    }
+}
+
+/// The symbol that a step defines, or leaves in any state but delisted.
+pub(super) fn kept_by(step: &VenueCommand) -> Option<SymbolId> {
+    let is_entry = step.table == Table::Instrument.code();
+    let keeps = match step.step {
+        VenueStep::Define | VenueStep::Redefine => true,
+        VenueStep::Put => {
+            is_entry
+                && step.read().is_some_and(|it: InstrumentEntry| it.listing != Listing::Delisted)
+        }
+        VenueStep::Remove => is_entry,
+        _ => false,
+    };
+    keeps.then_some(SymbolId(step.id as u32))
+}
+
+fn tell(machine: &mut impl OrderMachine, stamp: Stamp, amendment: &Amendment) {
+    let progress = machine.amend(stamp, amendment, &mut Discard);
+    assert!(progress == StepResult::Done, "giving room back changes no order");
+}
