@@ -6,6 +6,7 @@ use crate::model::{DEPTH_MAX, Operation};
 use crate::problem::Problem;
 use crate::route::{BOOK, CSV, Handler, JSON_LINES, ORDER, Route, Values};
 use schemars::generate::SchemaSettings;
+use schemars::transform::RecursiveTransform;
 use schemars::{Schema, SchemaGenerator};
 use serde_json::{Value, json};
 
@@ -27,7 +28,7 @@ const CHANGE_ERRORS: &[(&str, &str)] = &[
 pub(crate) fn document(routes: &[Route]) -> Value {
     let mut settings = SchemaSettings::draft2020_12();
     settings.definitions_path = "/components/schemas".into();
-    let mut schemas = settings.into_generator();
+    let mut schemas = settings.with_transform(RecursiveTransform(bound_u32)).into_generator();
     let mut paths = json!({});
     for route in routes {
         let (method, path) = route.method_and_path();
@@ -46,6 +47,13 @@ pub(crate) fn document(routes: &[Route]) -> Value {
             },
         },
     })
+}
+
+/// States the largest `u32`, which the format `uint32` does not say to a validator.
+fn bound_u32(schema: &mut Schema) {
+    if schema.get("format").is_some_and(|format| format == "uint32") {
+        schema.ensure_object().entry("maximum").or_insert(u32::MAX.into());
+    }
 }
 
 fn operation(route: &Route, schemas: &mut SchemaGenerator) -> Value {

@@ -123,7 +123,6 @@ documents! {
     #[serde(deny_unknown_fields)]
     pub struct Verify {
         /// How long to wait for all members' digests; by default 30, at most 3,600.
-        #[schemars(range(max = u32::MAX))]
         pub wait_seconds: Option<u32>,
     }
 

@@ -27,20 +27,16 @@ documents! {
     #[serde(deny_unknown_fields)]
     pub struct SymbolMove {
         /// The symbol's id.
-        #[schemars(range(max = u32::MAX))]
         pub symbol: u32,
         /// The move's number, which must exceed the symbol's last move number in both clusters.
-        #[schemars(range(max = u32::MAX))]
         pub number: u32,
         /// The step to take. A step that is out of order changes nothing.
         pub step: MoveAction,
         /// For freeze: the source unfreezes the symbol by itself after this time.
         #[serde(default)]
-        #[schemars(range(max = u32::MAX))]
         pub timeout_ms: u32,
         /// For export: which page, from 0.
         #[serde(default)]
-        #[schemars(range(max = u32::MAX))]
         pub page: u32,
         /// For import: a page as export gave it.
         pub copy: Option<SymbolCopy>,

@@ -18,7 +18,6 @@ documents! {
         #[serde(alias = "account")]
         Member {
             /// The account (tag 1).
-            #[schemars(range(max = u32::MAX))]
             target: std::num::NonZeroU32,
         },
         /// The orders of all accounts of a firm.
@@ -42,7 +41,7 @@ documents! {
     #[serde(untagged)]
     pub enum Target {
         /// An id or a slot.
-        Number(#[schemars(range(max = u32::MAX))] u32),
+        Number(u32),
         /// A name or a UUID.
         Name(String),
     }
@@ -64,16 +63,12 @@ documents! {
         #[schemars(pattern(DECIMAL))]
         pub collar: Option<String>,
         /// Most live orders.
-        #[schemars(range(max = u32::MAX))]
         pub orders_max: u32,
         /// Orders and replaces a second.
-        #[schemars(range(max = u32::MAX))]
         pub rate_per_s: u32,
         /// Largest burst of orders and replaces; at least 1 if a rate is set.
-        #[schemars(range(max = u32::MAX))]
         pub rate_burst: u32,
         /// The same order again within this time is rejected.
-        #[schemars(range(max = u32::MAX))]
         pub duplicate_ms: u32,
     }
 

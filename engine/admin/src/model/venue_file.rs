@@ -76,7 +76,6 @@ entries! {
     /// An instrument. Prices and quantities are decimals in its own units.
     Instrument {
         /// SecurityID (tag 48); a new instrument without one gets the next.
-        #[schemars(range(max = u32::MAX))]
         id: u32,
         /// At most 32 bytes, and unique.
         name: Scalar,
@@ -160,16 +159,12 @@ entries! {
         /// Its new name.
         rename: String,
         /// All its accounts (tag 1).
-        #[schemars(inner(range(max = u32::MAX)))]
         accounts: Vec<u32>,
         /// Accounts that it gains.
-        #[schemars(inner(range(max = u32::MAX)))]
         add_accounts: Vec<u32>,
         /// Accounts that it loses.
-        #[schemars(inner(range(max = u32::MAX)))]
         remove_accounts: Vec<u32>,
         /// The account of orders that name none; at first its first account. 0 refuses them.
-        #[schemars(range(max = u32::MAX))]
         default_account: u32,
         /// Self-trade prevention between all its accounts; empty to leave it to each instrument.
         stp: String,
@@ -186,32 +181,24 @@ entries! {
     /// The most that a firm may hold of the tables that all firms use; 0 removes a share.
     Shares {
         /// Sessions, connected or not. FIX sessions count, and are never refused.
-        #[schemars(range(max = u32::MAX))]
         sessions: u32,
         /// Sessions with a connection.
-        #[schemars(range(max = u32::MAX))]
         connections: u32,
         /// Live orders.
-        #[schemars(range(max = u32::MAX))]
         orders: u32,
-        /// Price levels that it opens while their ladder, or the pages, are three quarters full.
-        #[schemars(range(max = u32::MAX))]
+        /// Orders that it rests while their side, or the pages, are three quarters full.
         levels: u32,
         /// Counted positions, of the firm and of its accounts.
-        #[schemars(range(max = u32::MAX))]
         positions: u32,
         /// Accounts that it owns.
-        #[schemars(range(max = u32::MAX))]
         accounts: u32,
         /// Rows of the register that its accounts, keys and FIX sessions take.
-        #[schemars(range(max = u32::MAX))]
         rows: u32,
     }
 
     /// The limits of one account.
     AccountLimits {
         /// The account (tag 1).
-        #[schemars(range(max = u32::MAX))]
         id: u32,
         /// Its limits.
         limits: LimitChange,
@@ -231,16 +218,12 @@ entries! {
         /// Furthest price from the last trade.
         collar: Scalar,
         /// Most live orders.
-        #[schemars(range(max = u32::MAX))]
         orders_max: u32,
         /// Orders and replaces a second.
-        #[schemars(range(max = u32::MAX))]
         rate_per_s: u32,
         /// Largest burst of orders and replaces; at least 1 if a rate is set.
-        #[schemars(range(max = u32::MAX))]
         rate_burst: u32,
         /// The same order again within this time is rejected.
-        #[schemars(range(max = u32::MAX))]
         duplicate_ms: u32,
     }
 
@@ -291,7 +274,6 @@ entries! {
         /// When its orders are cancelled: never (by default), disconnect, logout or both.
         cancel_on_disconnect: String,
         /// How long it has to log on again before that (ms); by default 2,000.
-        #[schemars(range(max = u32::MAX))]
         cancel_after_ms: u32,
         /// Makes it a drop copy of its firm: fills (with busts), or all execution reports.
         drop_copy: String,
