@@ -56,8 +56,9 @@ impl World {
     pub(super) fn new(setup: &Setup, roles: &[Role], mutation: Option<Mutation>) -> Self {
         let checkers = setup.checkers.clone();
         let mut random = Random::new(setup.seed);
-        let mut plan =
-            crate::node::Profile::named("calm").expect("a profile's name").plan(&mut random);
+        let mut plan = crate::node::Profile::named("calm")
+            .expect("a profile's name")
+            .plan(setup.seed, &mut random);
         plan.reports.bytes_max = 0;
         let (cluster, wires) =
             (cluster_plan(&crate::venue::PROFILES[0], 0), Net::new(random.word()));

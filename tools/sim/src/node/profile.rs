@@ -244,9 +244,16 @@ impl Profile {
         self.commands < 1_000
     }
 
+    /// A simulated book is small, so two seeds in three have short steps. A single client's book is
+    /// compared with one that gets no Ticks, so its work must end within its records.
+    fn step_reports(&self, seed: u64) -> u32 {
+        let nth = if self.clients == 1 { 0 } else { seed % 3 };
+        [BookPlan::STEP_REPORTS, 4, 32][nth as usize]
+    }
+
     /// Draws the node's limits.
     #[must_use]
-    pub fn plan(&self, random: &mut Random) -> Plan {
+    pub fn plan(&self, seed: u64, random: &mut Random) -> Plan {
         let mut depth = |least: u64, doublings: u64| {
             let doublings = if self.is_tight { 0 } else { random.below(doublings + 1) };
             (least << doublings) as usize
@@ -265,6 +272,7 @@ impl Profile {
             book: BookPlan {
                 symbols: (1..=SYMBOLS).map(symbol).collect(),
                 levels_max: 64,
+                step_reports: self.step_reports(seed),
                 sessions_max: self.sessions_max(),
                 ..BookPlan::for_orders(orders_max)
             },

@@ -107,7 +107,7 @@ impl World {
         let Setup { seed, reduction, checkers } = setup.clone();
         assert!(profile.clients <= CLIENTS_MAX, "clients have sessions of their own");
         let mut random = Random::new(seed);
-        let plan = profile.plan(&mut random);
+        let plan = profile.plan(seed, &mut random);
         let limits = NetLimits {
             connections: plan.session.connections_max as usize,
             socket_bytes: profile.socket_bytes(&mut random),

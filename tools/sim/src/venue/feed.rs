@@ -16,7 +16,9 @@ use gavel_contract::{Discard, FeedPlan, ForEachMessage, Lines, Machine, OrderMac
 use gavel_pipeline::{FeedHistory, Rerequest};
 use gavel_session::Sessioned;
 use gavel_types::limits::FEED_BURST;
-use gavel_types::{FeedChannel, FeedMessage, FeedSession, LogRecord, Nanos, Random, Side};
+use gavel_types::{
+    FeedChannel, FeedMessage, FeedSession, Listing, LogRecord, Nanos, Random, Side, SymbolId,
+};
 use gavel_wire::feed::mold::{self, END_OF_SESSION, PacketWriter};
 use std::cell::RefCell;
 use std::rc::Rc;
@@ -126,10 +128,13 @@ impl Audience {
     /// Compares the displayed orders of all instruments; the instruments' names are not compared.
     fn compare(&self, record: &LogRecord) -> Verdict {
         let book = self.reference.machine();
-        let displayed = (0..).map_while(|nth| book.nth_symbol(nth)).map(|symbol| {
-            let shown = book.displayed(symbol).filter(|order| order.flags == 0);
-            shown.map(|it| (it.side, it.price, it.qty)).collect()
-        });
+        // The feed deletes a delisted instrument's orders before their mass cancel has ended.
+        let is_listed = |it: &SymbolId| self.reference.register().listing(*it) != Listing::Delisted;
+        let displayed =
+            (0..).map_while(|nth| book.nth_symbol(nth)).filter(is_listed).map(|symbol| {
+                let shown = book.displayed(symbol).filter(|order| order.flags == 0);
+                shown.map(|it| (it.side, it.price, it.qty)).collect()
+            });
         let told = self.channels.iter().flat_map(|Channel { books, .. }| {
             books.listed().map(move |(_, instrument)| {
                 let levels = Side::ALL.iter().flat_map(|side| instrument.levels(*side));
@@ -145,11 +150,18 @@ impl Audience {
             all.sort_unstable();
             all
         };
-        match sorted(&mut { displayed }) == sorted(&mut { told }) {
+        let (displayed, told) = (sorted(&mut { displayed }), sorted(&mut { told }));
+        let differs = |one: &[Vec<_>], other: &[Vec<_>]| -> Vec<_> {
+            one.iter().filter(|it| !other.contains(it)).cloned().collect()
+        };
+        match displayed == told {
             true => Ok(()),
-            false => {
-                fail(format!("after record {} the feed shows other orders", record.stamp.index))
-            }
+            false => fail(format!(
+                "after record {} the feed shows {:?} in place of {:?}",
+                record.stamp.index,
+                differs(&told, &displayed),
+                differs(&displayed, &told)
+            )),
         }
     }
 

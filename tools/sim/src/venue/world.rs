@@ -143,7 +143,7 @@ impl World {
         let Setup { seed, reduction, checkers } = setup.clone();
         let mut random = Random::new(seed);
         let node = crate::node::Profile::named("calm").expect("a profile of that name");
-        let mut plan = node.plan(&mut random);
+        let mut plan = node.plan(seed, &mut random);
         plan.snapshot.every_records *= 3;
         let scrubs = planted != Some(Planted::Replicator(Mutation::NeverScrubs));
         plan.snapshot.scrub_bytes_per_s = u64::from(scrubs) << 22;

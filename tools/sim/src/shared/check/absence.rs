@@ -7,7 +7,8 @@
 //! - Accepted Establish: the session's timer stops.
 //! - Disconnect: the timer starts, if the session's type covers the cause.
 //! - AdminStart: the timer restarts, if it ran or the session was connected with type 1 or 3.
-//! - Tick: the orders of sessions that are due are cancelled, and no others.
+//! - Tick: the orders of sessions that are due are condemned. They are cancelled within
+//!   [`TICKS_MAX`] Ticks, and no others. Until then they trade only in an uncross.
 //! - Negotiate into a used slot: a Tick must have found the old session expired, or all slots must
 //!   be taken and the old session be disconnected and without live orders.
 //!
@@ -16,8 +17,8 @@
 
 use super::{Verdict, Violation};
 use gavel_types::{
-    Body, CancelReason, ConnId, DisconnectCause, EstablishSession, LogRecord, Nanos, Report,
-    ReportBody, SessionSlot,
+    Body, CancelReason, ConnId, DisconnectCause, EstablishSession, ExecTrade, LogRecord, Nanos,
+    Report, ReportBody, SessionSlot, TrdMatchId,
 };
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -27,6 +28,8 @@ const CHECKER: &str = "absence";
 const LINGER_NS: u64 = 60_000_000_000;
 /// How late a Tick may be, since agents are paused and clocks step.
 const LATE_NS: u64 = 20_000_000_000;
+/// The Ticks within which condemned orders end, however short the steps.
+const TICKS_MAX: u64 = 5_000;
 
 #[derive(Clone, Copy, Debug, Default)]
 struct Known {
@@ -52,8 +55,11 @@ pub struct Absence {
     /// The time of the record that is being applied.
     time: Nanos,
     asked: Option<EstablishSession>,
-    /// The sessions whose orders the current record must cancel.
-    ending: BTreeSet<u32>,
+    /// The live orders that were condemned: OrderID -> the count of Ticks then, and the time.
+    condemned: BTreeMap<u64, (u64, Nanos)>,
+    ticks: u64,
+    /// The last trade that had an aggressor.
+    aggressed: Option<TrdMatchId>,
     violation: Option<Violation>,
 }
 
@@ -68,7 +74,6 @@ impl Absence {
     pub fn on_record(&mut self, record: &LogRecord) {
         self.time = record.stamp.time;
         self.asked = None;
-        self.ending.clear();
         let now = record.stamp.time;
         match record.command.parse() {
             Ok(Body::AdminStart(start)) => {
@@ -99,10 +104,12 @@ impl Absence {
                 }
             }
             Ok(Body::Tick) => {
+                self.ticks += 1;
                 for (slot, known) in &mut self.sessions {
-                    if known.due.is_some_and(|due| due <= now) {
-                        known.due = None;
-                        self.ending.insert(*slot);
+                    if known.due.take_if(|due| *due <= now).is_some() {
+                        for (order, _) in self.live.iter().filter(|(_, owner)| *owner == slot) {
+                            self.condemned.entry(*order).or_insert((self.ticks, now));
+                        }
                     }
                 }
             }
@@ -129,14 +136,12 @@ impl Absence {
             Ok(ReportBody::New(exec)) if exec.order.leaves_qty.0 > 0 => {
                 self.live.insert(exec.order.order_id.0, slot.0);
             }
-            Ok(ReportBody::Trade(exec)) if exec.order.leaves_qty.0 == 0 => {
-                self.live.remove(&exec.order.order_id.0);
-            }
+            Ok(ReportBody::Trade(exec)) => self.on_trade(exec),
             Ok(ReportBody::Canceled(exec)) => {
                 self.live.remove(&exec.order.order_id.0);
                 let why = CancelReason::from_code(exec.order.detail);
                 let for_absence = why == Some(CancelReason::CancelOnDisconnect);
-                if for_absence && !self.ending.contains(&slot.0) {
+                if self.condemned.remove(&exec.order.order_id.0).is_none() && for_absence {
                     let order = exec.order.order_id;
                     let known = self.sessions.get(&slot.0);
                     self.fail(format!(
@@ -147,6 +152,20 @@ impl Absence {
                 }
             }
             _ => {}
+        }
+    }
+
+    fn on_trade(&mut self, exec: &ExecTrade) {
+        let order = exec.order.order_id;
+        if exec.order.detail == b'Y' {
+            self.aggressed = Some(exec.trd_match_id);
+        }
+        if self.aggressed == Some(exec.trd_match_id) && self.condemned.contains_key(&order.0) {
+            self.fail(format!("order {order} trades although its session was due"));
+        }
+        if exec.order.leaves_qty.0 == 0 {
+            self.live.remove(&order.0);
+            self.condemned.remove(&order.0);
         }
     }
 
@@ -182,15 +201,19 @@ impl Absence {
         if matches!(record.command.parse(), Ok(Body::Tick)) {
             self.forget();
         }
-        if let Some(slot) = self.ending.iter().copied().find(|slot| self.has_live(*slot)) {
-            let stamp = record.stamp;
-            self.fail(format!("session {slot} was due at {stamp:?}, and has live orders after it"));
+        if let Some((order, _)) =
+            self.condemned.iter().find(|(_, it)| it.0 + TICKS_MAX < self.ticks)
+        {
+            self.fail(format!("order {order} is live {TICKS_MAX} Ticks after its session was due"));
         }
         self.violation.take().map_or(Ok(()), Err)
     }
 
-    /// Final check at this log time: no session timer is long overdue.
+    /// Final check at this log time: no session timer or cancel is long overdue.
     pub fn finish(&self, now: Nanos) -> Verdict {
+        if let Some((order, _)) = self.condemned.iter().find(|(_, it)| now.since(it.1) > LATE_NS) {
+            return Err(Violation::new(CHECKER, format!("order {order} outlives its session")));
+        }
         let late =
             |known: &Known| known.due.is_some_and(|due| due.0.saturating_add(LATE_NS) < now.0);
         match self.sessions.iter().find(|(_, known)| late(known)) {
@@ -341,11 +364,15 @@ mod tests {
     }
 
     #[test]
-    fn orders_end_at_the_tick_that_is_due_and_at_no_other() {
+    fn orders_end_from_the_tick_that_is_due_and_not_before() {
         assert_eq!(apply(&mut lost(), 12 * S, Command::tick(), &[canceled()]), Ok(()));
         assert_eq!(apply(&mut lost(), 11 * S, Command::tick(), &[]), Ok(()));
         assert!(apply(&mut lost(), 11 * S, Command::tick(), &[canceled()]).is_err(), "too early");
-        assert!(apply(&mut lost(), 12 * S, Command::tick(), &[]).is_err(), "none is left");
+        let mut idle = lost();
+        let ticks = (0..2 * TICKS_MAX)
+            .position(|_| apply(&mut idle, 12 * S, Command::tick(), &[]).is_err());
+        assert_eq!(ticks, Some(TICKS_MAX as usize + 1), "none is left");
+        assert!(idle.finish(Nanos(12 * S + LATE_NS + 1)).is_err(), "the work has stopped");
         assert!(lost().finish(Nanos(11 * S)).is_ok());
         assert!(lost().finish(Nanos(12 * S + LATE_NS + 1)).is_err(), "nobody ticks");
     }
