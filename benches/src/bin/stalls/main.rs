@@ -139,7 +139,6 @@ fn measure(args: &Args, rows: &[&Row], shape: Shape, orders: u64) -> Result<Vec<
     let start = || Venue::start(&args.dir, args.nodes, Size { orders, instruments, large });
     let (mut venue, mut figures) = (start()?, Vec::new());
     for row in rows {
-        eprintln!("{shape:?}, {orders} orders: {}", row.name);
         let mut figure = Figure { cpu_ms: f64::INFINITY, tries: 0, elections: 0 };
         let tries = if row.is_repeatable && args.nodes == 1 { args.tries } else { 1 };
         while figure.tries < tries && figure.cpu_ms > GOAL_MS {
@@ -154,6 +153,7 @@ fn measure(args: &Args, rows: &[&Row], shape: Shape, orders: u64) -> Result<Vec<
                 figure.cpu_ms.min(outcome.with_context(|| format!("row {}", row.name))?);
             figure.tries += 1;
         }
+        eprintln!("{shape:?}, {orders} orders, {}: {:.2} ms", row.name, figure.cpu_ms);
         figures.push(figure);
     }
     Ok(figures)

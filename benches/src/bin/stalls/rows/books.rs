@@ -68,7 +68,7 @@ pub(super) fn kill_switch(venue: &mut Venue) -> Result<f64> {
     let switch = |action| market.steer([Steer(market.id()).kill(KillParty::Venue, action)]);
     let cancelled = market.holder.heard().cancelled + market.size.orders;
     let figure = quiet.during(|| {
-        switch(KillAction::HaltTrading)?;
+        switch(KillAction::Suspend)?;
         market.holder.wait(|heard| heard.cancelled, cancelled)
     })?;
     switch(KillAction::Reinstate).map(|()| figure)
@@ -87,11 +87,11 @@ pub(super) fn disconnect(venue: &mut Venue) -> Result<f64> {
 }
 
 pub(super) fn expiry(venue: &mut Venue) -> Result<f64> {
-    // A first book shows how long it takes to enter one.
+    // A first book shows how long it takes to enter one. Orders with an expiry take longer.
     let (began, (market, _)) = (Instant::now(), venue.without_book()?);
     market.fill(&market.holder, Used::All, |order| order)?;
     let (lead, (market, quiet)) =
-        (2 * began.elapsed() + Duration::from_secs(1), venue.without_book()?);
+        (4 * began.elapsed() + Duration::from_secs(1), venue.without_book()?);
     let end = SystemTime::now() + lead;
     let expire_time = Nanos(end.duration_since(UNIX_EPOCH)?.as_nanos() as u64);
     let expiring = |order: Order| order.time_in_force(TimeInForce::Gtd).expire_time(expire_time);
