@@ -75,7 +75,7 @@ pub const BUGS: &[Bug] = &[
     bug("cut-without-archive", "venue-local", Mutation::TailNotArchived),
     bug("rule-before-commit", "venue-local", Mutation::RuleBeforeCommit),
     bug("exposure-unwritten", "venue-local", Mutation::ExposureUnwritten),
-    bug("starts-inherited", "venue-cascades", Mutation::StartsInherited),
+    bug("starts-inherited", "venue-members", Mutation::StartsInherited),
     bug("executor-trusted", "venue-diverge", Mutation::ExecutorTrusted),
     bug("minority-trusted", "venue-diverge", Mutation::MinorityTrusted),
     bug("rebuilt-unfenced", "venue-diverge", Mutation::RebuiltUnfenced),

@@ -29,7 +29,7 @@ const FIRST_SEEDS: &[(&str, u64)] = &[
     ("promoted-empty", 7),
     ("read-before-applied", 5),
     ("session-exposed", 2),
-    ("starts-inherited", 166),
+    ("starts-inherited", 102),
     ("vote-not-synced", 2),
 ];
 
