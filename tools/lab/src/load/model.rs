@@ -125,6 +125,10 @@ fn run<M: OrderMachine>(plan: &Plan, book: M, transcript: &Transcript) -> Uninte
     for (slot, one) in all {
         let command = one.message.command(SessionSlot(slot), one.seq);
         digest_all(&apply(&mut machine, command), &mut hashes);
+        // A large mass cancel ends in steps, for each of which a node writes a Tick.
+        while machine.due() == Nanos(0) {
+            digest_all(&apply(&mut machine, Command::tick()), &mut hashes);
+        }
     }
     Uninterrupted { book_digest: machine.book_digest(), reports: hashes }
 }
