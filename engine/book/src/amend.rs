@@ -70,9 +70,11 @@ impl Book {
                 additions.firm_accounts -= i64::from(self.risk.firms.of(*account) == *firm);
                 Ok(())
             }
-            Amendment::Leave(_) | Amendment::Delist(_) | Amendment::Unwind(_) | Amendment::End => {
-                Ok(())
-            }
+            Amendment::Leave(_)
+            | Amendment::Close(_)
+            | Amendment::Delist(_)
+            | Amendment::Unwind(_)
+            | Amendment::End => Ok(()),
         }
     }
 
@@ -126,6 +128,9 @@ impl Book {
                 self.book_of(symbol).into_iter().for_each(|book| self.end_symbols_positions(book));
             }
             Amendment::Leave(firm) => self.end_partys_positions(AccountIndex::of_firm(firm)),
+            Amendment::Close(account) => {
+                self.risk.account(account).into_iter().for_each(|of| self.end_partys_positions(of));
+            }
             Amendment::Unwind(fill) => self.unwind(&fill),
             Amendment::End => {
                 self.recount();
@@ -162,7 +167,7 @@ impl Book {
         }
         for firm in [self.risk.firms.of(account), firm] {
             if self.risk.firms.firm(firm).is_tracked {
-                self.risk.mark_stale(AccountIndex::of_firm(firm));
+                self.recount_for(account, AccountIndex::of_firm(firm));
             }
         }
         let firms = &mut self.risk.firms;

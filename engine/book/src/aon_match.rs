@@ -86,7 +86,8 @@ impl Book {
                 break;
             }
             let ticks = self.levels.level(self.orders.node(at).level).ticks;
-            if !terms.reaches(ticks) || !terms.is_within_risk(ticks) {
+            let is_met = !self.orders.order(at).is_too_large_for(Qty(wanted));
+            if !terms.reaches(ticks) || is_met && !terms.is_within_risk(ticks) {
                 break;
             }
             self.note_effort(1 + length as u64 / 16);
@@ -116,7 +117,7 @@ impl Book {
         let node = self.orders.node(slot);
         let qty = node.order.leaves.0;
         let is_whole = node.order.is(flag::ALL_OR_NONE);
-        let is_too_large = is_whole && qty > wanted;
+        let is_too_large = node.order.is_too_large_for(Qty(wanted));
         let ticks = self.levels.level(node.level).ticks;
         let may = !is_too_large && terms.is_within_dynamic(ticks) && !self.prevents(terms, slot);
         may.then_some(Offer { qty, is_whole })

@@ -17,7 +17,7 @@ use crate::reports::Emit;
 use crate::steps::{ACTIONS_PER_PAUSE, LOOKS_PER_REPORT};
 use crate::symbol::BookIndex;
 use gavel_contract::Outbox;
-use gavel_types::{CancelReason, Price, SessionSlot, TimeInForce};
+use gavel_types::{CancelReason, Price, SessionSlot, TimeInForce, TradingPhase};
 use zerocopy::{Immutable, IntoBytes, TryFromBytes};
 
 /// The most phase changes that wait in one symbol. For one more, the symbol's work is finished.
@@ -65,6 +65,11 @@ impl Backlog {
     /// The phase changes that wait.
     pub(crate) fn waiting(&self) -> &[Change] {
         &self.waiting[..self.waiting_count.into()]
+    }
+
+    /// True if a halt waits. No order begins or goes on to trade meanwhile.
+    fn is_halting(&self) -> bool {
+        self.waiting().iter().any(|change| change.phase == TradingPhase::Halt)
     }
 
     /// Each unfinished phase change, and the orders that it has ended.
@@ -165,7 +170,8 @@ impl Book {
         if backlog.leaving.stage != Stage::None {
             return Some(Action::Leave);
         }
-        if let Some(slot) = self.elected(book).filter(|_| !backlog.parked.is_parked) {
+        let may_elect = !backlog.parked.is_parked && !backlog.is_halting();
+        if let Some(slot) = self.elected(book).filter(|_| may_elect) {
             return Some(Action::Elect(slot));
         }
         let first = Some(backlog.head).filter(|head| *head != Slot::NIL);
@@ -240,10 +246,13 @@ impl Book {
         let is_continuous = self.is_continuous(order.book);
         let is_collected = self.books[order.book.index()].phase.is_collecting()
             && (order.may_rest() || order.is(flag::WAITS));
+        let is_halting = self.backlog(order.book).is_halting();
+        let would_trade =
+            || !order.is(flag::WAITS) && (order.price == Price::NULL || self.would_trade(&order));
         let objection = if parked.is_parked {
-            (!is_continuous).then_some(CancelReason::PriceBand)
+            (!is_continuous || is_halting).then_some(CancelReason::PriceBand)
         } else if !is_continuous && !is_collected
-            || is_continuous && deferral.is_passive() && self.would_trade(&order)
+            || is_continuous && (deferral.is_passive() || is_halting) && would_trade()
         {
             Some(CancelReason::PriceBand)
         } else if order.is(flag::WAITS) {

@@ -11,8 +11,8 @@ use crate::bounds::ANY;
 use crate::orders::{Order, Slot, flag};
 use crate::positions::{Key, Position};
 use crate::recent::{Fields, Hashed, Sender};
-use crate::risk::{AccountIndex, Limits, Memory, Party, Wish};
-use crate::symbol::SymbolBook;
+use crate::risk::{AccountIndex, Likeness, Limits, Memory, Party, Wish};
+use crate::symbol::{SymbolBook, resting};
 use gavel_types::{
     CancelRejectReason, NewOrder, OrderRejectReason, Price, Qty, ReplaceOrder, RulesVersion, Side,
     TradingPhase,
@@ -77,10 +77,12 @@ impl Book {
         let Some(stop_px) = new_stop_px else { return };
         let fields = self.fields(order, stop_px);
         let firm = self.risk.firms.of(order.account);
+        let last = Some((Likeness::of(order, stop_px), self.now));
         for sender in
             [Sender::Session(order.session), Sender::Account(order.account), Sender::Firm(firm)]
         {
             if self.risk.party_of(sender).is_some_and(|party| party.limits.duplicate_ms != 0) {
+                self.risk.sender_mut(sender).last = last;
                 self.risk.recent.add(sender, &fields, self.now);
             }
         }
@@ -119,13 +121,7 @@ impl Book {
         if self.is_blocked(order) {
             return Err(OrderRejectReason::Killed);
         }
-        let needs_counts =
-            |party: &Party| party.limits.orders_max != 0 || party.limits.position_max != 0;
-        let mut tracked = parties.into_iter().flatten().map(|of| self.risk.party(of));
-        if tracked.any(|party| party.is_stale && needs_counts(party)) {
-            self.metered = None;
-            self.recount_slots(ANY);
-        }
+        self.finish_recount_for(parties);
         let mut new = 0;
         let [of_account, of_firm] = parties.map(|of| self.held(of?, order, &mut new));
         match firm {
@@ -136,6 +132,32 @@ impl Book {
             self.note_accepted(order, is_new.then_some(stop_px));
         }
         Ok(parties != [None; 2])
+    }
+
+    /// Finishes a recount at once, if a limit of one of these parties needs its counts.
+    fn finish_recount_for(&mut self, parties: [Option<AccountIndex>; 2]) {
+        let needs_counts =
+            |party: &Party| party.limits.orders_max != 0 || party.limits.position_max != 0;
+        let mut tracked = parties.into_iter().flatten().map(|of| self.risk.party(of));
+        if tracked.any(|party| party.is_stale && needs_counts(party)) {
+            self.metered = None;
+            self.recount_slots(ANY);
+        }
+    }
+
+    /// True if the live orders on this live order's side could pass a limit on position.
+    pub(crate) fn exceeds_position(&mut self, order: &Order) -> bool {
+        if !self.risk.is_armed || !self.is_bounded() {
+            return false;
+        }
+        let parties = self.risk.parties_of(order.account);
+        self.finish_recount_for(parties);
+        parties.into_iter().flatten().any(|of| {
+            let (most, key) =
+                (self.risk.party(of).limits.position_max, self.risk.key(of, order.book));
+            let counted = self.risk.positions.find(key).map(|it| it.held(order.side));
+            most != 0 && counted.unwrap_or(order.leaves.0.into()) > i128::from(most)
+        })
     }
 
     /// What a party would hold if all its orders on this order's side filled. A position that is
@@ -199,6 +221,9 @@ impl Book {
         let book: &SymbolBook = &self.books[order.book.index()];
         let known = |price: Price| (price != Price::NULL).then_some(price);
         let best = || {
+            if book.all_or_none != 0 && self.is_bounded() {
+                return self.best_for(order);
+            }
             let other = book.other(order.side).first();
             other.map(|level| book.rules.price(self.levels.level(level).ticks))
         };
@@ -216,6 +241,17 @@ impl Book {
         let trades_now = book.phase == TradingPhase::Continuous;
         let expected = known(stop_px).or_else(|| if trades_now { best() } else { book.market() });
         expected.max(Some(own))
+    }
+
+    /// The other side's best price, apart from all-or-none orders that are too large for this one.
+    #[cold]
+    fn best_for(&self, order: &Order) -> Option<Price> {
+        let mut slot = self.first_in(order.book, resting(order.side.opposite()));
+        while slot != Slot::NIL && self.orders.order(slot).is_too_large_for(order.leaves) {
+            self.note_effort(1);
+            slot = self.following(slot);
+        }
+        (slot != Slot::NIL).then(|| self.orders.order(slot).price)
     }
 
     #[inline(always)]

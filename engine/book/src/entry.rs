@@ -50,7 +50,7 @@ impl Book {
         match self.admit(session, asked) {
             Ok((vacancy, order)) => {
                 let is_behind = self.is_busy(order.book);
-                self.note_accepted(&order, Some(asked.stop_px));
+                self.note_accepted(&Order { price: asked.price, ..order }, Some(asked.stop_px));
                 let slot = self.insert_live(vacancy, &order);
                 if order.is(flag::EXTRA) {
                     self.insert_extra(slot, &extra_of(asked));
@@ -194,6 +194,13 @@ impl Book {
         order.price = slid.ok_or(OrderRejectReason::PostOnly)?;
         if self.exceeds_value(order, order.leaves, order.price) {
             return Err(OrderRejectReason::RiskNotional);
+        }
+        let book = &self.books[order.book.index()];
+        if self.is_bounded() && !book.is_within_band(order.price) {
+            return Err(OrderRejectReason::PriceExceedsBand);
+        }
+        if self.limits_of(order).is_far(order.price, book.market()) {
+            return Err(OrderRejectReason::RiskCollar);
         }
         Ok(())
     }

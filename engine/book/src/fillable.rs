@@ -8,8 +8,8 @@
 use crate::book::Book;
 #[cfg(doc)]
 use crate::bounds::Bounds;
-use crate::levels::LevelId;
-use crate::orders::{Slot, flag};
+use crate::levels::{Level, LevelId};
+use crate::orders::Slot;
 use crate::terms::Terms;
 use gavel_types::{Qty, StpInstruction};
 
@@ -42,7 +42,11 @@ impl Book {
         let levels = || {
             let levels = book.other(terms.side).levels(&self.pages).take(most as usize);
             let levels = levels.map(|id| (id, self.levels.level(id)));
-            levels.take_while(|(_, level)| terms.reaches(level.ticks) && terms.allows(level.ticks))
+            // A level beyond the order's risk limits may hold only orders that it passes over.
+            let may_pass = |ticks| book.all_or_none != 0 && terms.is_within_dynamic(ticks);
+            levels.take_while(move |(_, Level { ticks, .. })| {
+                terms.reaches(*ticks) && (terms.allows(*ticks) || may_pass(*ticks))
+            })
         };
         let price = |ticks| book.rules.price(ticks).0 as u128;
         let mut totals = start;
@@ -77,8 +81,11 @@ impl Book {
             }
             walk.meetings += 1;
             let order = self.orders.order(slot);
-            if order.is(flag::ALL_OR_NONE) && order.leaves.0 > walk.wanted {
+            if order.is_too_large_for(Qty(walk.wanted)) {
                 continue;
+            }
+            if !terms.is_within_risk(self.levels.level(id).ticks) {
+                return false;
             }
             if self.prevents(terms, slot) {
                 if terms.stp == StpInstruction::CancelResting {

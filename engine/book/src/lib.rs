@@ -36,6 +36,7 @@ mod backlog;
 mod book;
 mod bounds;
 mod cancel;
+mod carried;
 mod checks;
 mod cl_ord_ids;
 mod depth;

@@ -190,7 +190,7 @@ impl Book {
             if !terms.reaches(self.levels.level(node.level).ticks) {
                 break;
             }
-            if !node.order.is(flag::ALL_OR_NONE) || node.order.leaves <= leaves {
+            if !node.order.is_too_large_for(leaves) {
                 sweep.at = slot;
                 return Some(slot);
             }

@@ -8,6 +8,7 @@
 //! Not here: queues (levels.rs), ClOrdIDs (cl_ord_ids.rs), the orders of a session
 //! (session_orders.rs).
 
+use crate::carried::Carried;
 use crate::levels::LevelId;
 use crate::meter::Meter;
 use crate::symbol::BookIndex;
@@ -99,6 +100,12 @@ impl Order {
     #[inline]
     pub(crate) fn is_plain(&self) -> bool {
         self.flags & !flag::RISK_TRACKED == 0
+    }
+
+    /// True for an all-or-none order that an aggressor of this quantity passes over.
+    #[inline]
+    pub(crate) fn is_too_large_for(&self, qty: Qty) -> bool {
+        self.is(flag::ALL_OR_NONE) && self.leaves > qty
     }
 
     /// True if the order's unfilled remainder may rest in the book.
@@ -215,6 +222,7 @@ pub(crate) struct Orders {
     live: u32,
     /// The number of retired slots.
     retired: u32,
+    pub(crate) carried: Carried,
     pub(crate) meter: Meter,
 }
 
@@ -239,6 +247,7 @@ impl Orders {
             extras,
             live: 0,
             retired: 0,
+            carried: Carried::new(),
             meter: Meter::default(),
         }
     }
@@ -269,6 +278,7 @@ impl Orders {
         self.live += 1;
         (node.order, node.level, node.prev, node.next) =
             (*order, LevelId::NIL, Slot::NIL, Slot::NIL);
+        self.carried.add(order.account);
         slot
     }
 
@@ -424,7 +434,7 @@ impl Orders {
     }
 
     pub(crate) fn memory_bytes(&self) -> usize {
-        self.nodes.capacity() * size_of::<Node>() + self.extras.capacity() * size_of::<Extra>()
+        size_of_val(&self.nodes[..]) + size_of_val(&self.extras[..]) + Carried::BYTES
     }
 
     /// Free slots in the order in which they will be taken.

@@ -33,7 +33,7 @@ pub(crate) struct Change {
     pub(crate) reference: Price,
     /// The session that gets the SteeringReport, or NONE.
     pub(crate) answer_to: SessionSlot,
-    phase: TradingPhase,
+    pub(crate) phase: TradingPhase,
     /// True if trading hours ask for it.
     is_by_hours: bool,
     reserved: [u8; 2],
@@ -283,8 +283,9 @@ impl Book {
             };
         };
         leaving.at = self.next_of_symbol(slot);
-        if !order.is(flag::ALL_OR_NONE) && self.exceeds_value(&order, self.orders.open(slot), price)
-        {
+        // Above its own price a sale is valued whole, since it may have traded its other part.
+        let qty = if price > order.price { order.qty } else { self.orders.open(slot) };
+        if !order.is(flag::ALL_OR_NONE) && self.exceeds_value(&order, qty, price) {
             self.cancel_resting(slot, CancelReason::PriceBand, order.cl_ord_id, emit);
             leaving.has_cancelled = true;
         }

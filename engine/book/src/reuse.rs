@@ -109,6 +109,7 @@ impl Book {
         let former = former.expect("room is looked for before");
         let place = self.book_of(former).expect("a delisted symbol has a book");
         self.end_symbols_positions(place);
+        self.risk.forget_last_orders(place);
         let backlog = *self.backlog(place);
         backlog.changes().for_each(|(change, ended)| self.work.finished(change.serial, ended));
         self.backlog_mut(place).drop_changes();
@@ -154,10 +155,12 @@ impl Book {
         {
             return self.risk.name(account, spare);
         }
-        let former = self.reusable.released.pop_front().and_then(|it| self.risk.account(it));
-        let at = former.expect("an account that holds no place is released");
+        let former = self.reusable.released.pop_front();
+        let former = former.expect("an account that holds no place is released");
+        let at = self.risk.account(former).expect("a released account is tracked");
         self.end_partys_positions(at);
         self.risk.rename(at, account);
+        self.recount_for(former, at);
         true
     }
 

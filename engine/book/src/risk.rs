@@ -8,207 +8,23 @@
 
 mod checks;
 mod limits;
+mod party;
 
 pub(crate) use limits::Limits;
+pub(crate) use party::{Likeness, Memory, Party, UNLIMITED, Wish};
 
 use crate::Holder;
 use crate::firms::Firms;
-use crate::orders::{Order, Slot};
+use crate::orders::Slot;
 use crate::positions::{Key, Positions};
-use crate::recent::{Hashed, Recent, Sender};
+use crate::recent::{Recent, Sender};
 use crate::symbol::BookIndex;
 use alloc::vec;
 use alloc::vec::Vec;
 use checks::{check_parties, check_prices};
 use gavel_simd::prefetch_whole;
 use gavel_types::limits::{ACCOUNT_SWITCHES_MAX, firm_accounts_max};
-use gavel_types::{Account, Nanos, OrderRejectReason, Price, Qty, SessionSlot, Side, VenueLimits};
-
-/// Units per token, so that a bucket that refills at n tokens a second gains n units a nanosecond.
-const TOKEN: u64 = 1_000_000_000;
-
-/// Nanoseconds of a millisecond.
-const MS: u64 = 1_000_000;
-
-/// The fields that the duplicate check compares, before version 5 of the rules.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) struct Likeness {
-    pub(crate) book: BookIndex,
-    pub(crate) side: Side,
-    pub(crate) price: Price,
-    pub(crate) stop_px: Price,
-    pub(crate) qty: Qty,
-}
-
-/// The risk state of a session or an account.
-#[derive(Clone, Copy, Debug)]
-pub(crate) struct Party {
-    pub(crate) limits: Limits,
-    pub(crate) is_killed: bool,
-    pub(crate) is_stopped: bool,
-    /// The token bucket's content at `filled_at`, in units.
-    pub(crate) units: u64,
-    pub(crate) filled_at: Nanos,
-    /// The last new order that passed, and its time; kept only if the duplicate check is on, and
-    /// only before version 5 of the rules.
-    pub(crate) last: Option<(Likeness, Nanos)>,
-    /// The number of the newest entry of [`Recent`] when the limits were set.
-    pub(crate) limited_after: u64,
-    /// Live orders; not counted here for sessions.
-    pub(crate) live: u32,
-    /// True while a recount is under way for the party: its live orders and open quantities are
-    /// those of the slots below [`Risk::recounted`].
-    pub(crate) is_stale: bool,
-    /// The last TrdMatchID before the party was tracked: its positions hold the later trades.
-    pub(crate) since: u64,
-}
-
-pub(crate) const UNLIMITED: Party = Party {
-    limits: Limits {
-        qty_max: 0,
-        notional_max: 0,
-        position_max: 0,
-        collar: 0,
-        orders_max: 0,
-        rate_per_s: 0,
-        rate_burst: 0,
-        duplicate_ms: 0,
-    },
-    is_killed: false,
-    is_stopped: false,
-    units: 0,
-    filled_at: Nanos(0),
-    last: None,
-    limited_after: 0,
-    live: 0,
-    is_stale: false,
-    since: 0,
-};
-
-impl Party {
-    /// True if the party differs from the default, and so must be saved in a snapshot.
-    pub(crate) fn is_somebody(&self) -> bool {
-        self.has_controls() || self.filled_at != Nanos(0)
-    }
-
-    pub(crate) fn has_controls(&self) -> bool {
-        self.is_killed || self.is_stopped || self.limits != Limits::default()
-    }
-
-    /// True if the token bucket is within its capacity, and a rate limit has a non-zero burst.
-    pub(crate) fn is_bucket_sound(&self) -> bool {
-        let has_burst = self.limits.rate_per_s == 0 || self.limits.rate_burst > 0;
-        has_burst && self.units <= u64::from(self.limits.rate_burst) * TOKEN
-    }
-
-    /// Sets new limits, fills the token bucket and forgets the party's orders up to the entry
-    /// `newest` of [`Recent`].
-    pub(crate) fn limit(&mut self, limits: Limits, now: Nanos, newest: u64) {
-        self.limited_after = newest;
-        self.limits = limits;
-        self.units = u64::from(limits.rate_burst) * TOKEN;
-        self.filled_at = now;
-        self.last = None;
-    }
-
-    /// The token bucket's content at `now`. Saturating is safe: an overflow means a full bucket.
-    #[inline]
-    fn units_at(&self, now: Nanos) -> u64 {
-        let gained = now.since(self.filled_at).saturating_mul(self.limits.rate_per_s.into());
-        let full = u64::from(self.limits.rate_burst) * TOKEN;
-        self.units.saturating_add(gained).min(full)
-    }
-
-    /// Charges a request that passed all checks. `units` is the bucket's content before it.
-    #[inline(always)]
-    fn pass(&mut self, wish: &Wish, units: u64, (sender, recent): (Sender, &mut Recent)) {
-        if self.limits.rate_per_s != 0 {
-            self.units = units - TOKEN;
-            self.filled_at = wish.now;
-        }
-        match wish.memory {
-            _ if self.limits.duplicate_ms == 0 => {}
-            Memory::Recent => recent.add(sender, &wish.fields, wish.now),
-            Memory::Last => self.last = Some((wish.likeness(), wish.now)),
-            Memory::None | Memory::Read => {}
-        }
-    }
-
-    /// The time within which the same order again is a duplicate (ns).
-    #[inline(always)]
-    pub(crate) fn duplicate_ns(&self) -> u64 {
-        u64::from(self.limits.duplicate_ms) * MS
-    }
-
-    #[inline(always)]
-    fn is_duplicate(&self, wish: &Wish, (sender, recent): (Sender, &Recent)) -> bool {
-        let within = self.duplicate_ns();
-        let is_last = |(last, at)| last == wish.likeness() && wish.now.since(at) < within;
-        match wish.memory {
-            _ if within == 0 => false,
-            Memory::Recent | Memory::Read => {
-                recent.has((sender, self.limited_after), &wish.fields, wish.now, within)
-            }
-            Memory::Last => self.last.is_some_and(is_last),
-            Memory::None => false,
-        }
-    }
-}
-
-/// What the duplicate check does with a request.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Memory {
-    /// Nothing: the request is a replace.
-    None,
-    /// It compares the order with each party's last, and makes it the last.
-    Last,
-    /// It looks for the order among the recent ones.
-    Read,
-    /// It does so, and adds the order to them.
-    Recent,
-}
-
-/// The order or replace that a risk check examines.
-#[derive(Clone, Copy, Debug)]
-pub(crate) struct Wish {
-    pub(crate) now: Nanos,
-    /// The order as it would be, with its whole open quantity in `leaves`.
-    pub(crate) order: Order,
-    pub(crate) stop_px: Price,
-    pub(crate) fields: Hashed,
-    pub(crate) memory: Memory,
-    pub(crate) is_symbol_killed: bool,
-    /// The open quantity of the order being replaced; 0 for a new order.
-    pub(crate) replaced: Qty,
-    /// The price at which the notional value is computed, if one is known.
-    pub(crate) valued_at: Option<Price>,
-    /// 10 to the power of the symbol's `qty_scale`.
-    pub(crate) units: u128,
-    /// The centre of the price collar: the last trade price, else the reference price.
-    pub(crate) market: Option<Price>,
-    /// Live orders of the session.
-    pub(crate) session_live: u32,
-}
-
-impl Wish {
-    #[inline(always)]
-    fn likeness(&self) -> Likeness {
-        let Order { book, side, price, leaves, .. } = self.order;
-        Likeness { book, side, price, stop_px: self.stop_px, qty: leaves }
-    }
-
-    /// Checks a position limit. `held` is as [`crate::positions::Position::held`] gives it.
-    #[inline(always)]
-    fn check_position(&self, party: &Party, held: Option<i128>) -> Result<(), OrderRejectReason> {
-        let (limit, more) = (party.limits.position_max, i128::from(self.order.leaves.0));
-        let fits = |held| held - i128::from(self.replaced.0) + more <= i128::from(limit);
-        if limit == 0 || held.is_some_and(fits) {
-            Ok(())
-        } else {
-            Err(OrderRejectReason::RiskPosition)
-        }
-    }
-}
+use gavel_types::{Account, Nanos, OrderRejectReason, SessionSlot, VenueLimits};
 
 /// The index of a tracked account: one for which limits or a kill switch were set. Tracked firms
 /// have indices too (firms.rs).
@@ -353,6 +169,15 @@ impl Risk {
         }
     }
 
+    /// The risk state that [`Risk::party_of`] has found.
+    pub(crate) fn sender_mut(&mut self, sender: Sender) -> &mut Party {
+        match sender {
+            Sender::Session(session) => &mut self.sessions[session.0 as usize],
+            Sender::Account(id) => self.party_mut(self.account(id).expect("it is tracked")),
+            Sender::Firm(firm) => &mut self.firms.firm_mut(firm).party,
+        }
+    }
+
     pub(crate) fn party_mut(&mut self, of: AccountIndex) -> &mut Party {
         match of.firm() {
             Some(firm) => &mut self.firms.firm_mut(firm).party,
@@ -422,6 +247,13 @@ impl Risk {
     /// Resets a session slot's risk state, so that the next session does not inherit it.
     pub(crate) fn forget_session(&mut self, session: SessionSlot) {
         self.sessions[session.0 as usize] = UNLIMITED;
+    }
+
+    /// Forgets the parties' last orders in a book whose place another symbol takes.
+    pub(crate) fn forget_last_orders(&mut self, book: BookIndex) {
+        let forget = |party: &mut Party| _ = party.last.take_if(|last| last.0.book == book);
+        self.sessions.iter_mut().for_each(forget);
+        self.parties_mut().for_each(forget);
     }
 
     /// Starts to track an account; false if `accounts_max + spare` accounts are tracked already.

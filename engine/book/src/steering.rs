@@ -48,9 +48,6 @@ impl Book {
             return self.define_symbol(SessionSlot::NONE, asked, emit);
         };
         self.lift_budget();
-        if self.is_busy(book) {
-            return self.first_then(Task::Work(book), Task::Redefine(*asked));
-        }
         _ = self.begin_mass_cancel(MassCancel::of_symbol(book));
         self.first_then(Task::MassCancel(self.work.cancels.len() - 1), Task::Redefine(*asked))
     }

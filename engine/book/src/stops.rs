@@ -39,13 +39,13 @@ impl Book {
     }
 
     /// The reason to cancel a triggered or deferred order instead of matching it, if there is one.
-    pub(crate) fn objection(&self, slot: Slot) -> Option<CancelReason> {
-        let order = self.orders.order(slot);
+    pub(crate) fn objection(&mut self, slot: Slot) -> Option<CancelReason> {
+        let order = &{ *self.orders.order(slot) };
         let other = self.books[order.book.index()].side(order.side.opposite());
         if order.price == Price::NULL && other.first().is_none() {
             return Some(CancelReason::NoLiquidity);
         }
-        if self.exceeds_limits(order) {
+        if self.exceeds_limits(order) || self.exceeds_position(order) {
             return Some(CancelReason::PriceBand);
         }
         if order.time_in_force == TimeInForce::Fok {

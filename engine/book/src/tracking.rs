@@ -5,8 +5,9 @@
 //! Invariants: unless a recount is under way, an order has RISK_TRACKED exactly if its account or
 //! its firm is tracked. No outcome depends on how far a recount has come.
 //! Limits: `accounts_max`, `positions_max`. Tracking a new party, or moving a tracked firm's
-//! accounts, begins a recount: a scan of all order slots, a step in each Tick. An order of that
-//! party under a limit on live orders or position finishes the scan at once.
+//! accounts, begins a recount, unless the account has no orders: a scan of all order slots, a step
+//! in each Tick. An order of that party under a limit on live orders or position finishes the scan
+//! at once.
 //! Not here: the checks (risk.rs).
 
 use crate::book::Book;
@@ -42,8 +43,15 @@ impl Book {
         if self.regime.rules >= RulesVersion::REGISTER {
             self.risk.party_mut(at).since = self.counters.trd_match;
         }
-        self.risk.mark_stale(at);
+        self.recount_for(account, at);
         Ok(at)
+    }
+
+    /// Marks a party as stale because it gains or loses an account, unless that has no orders.
+    pub(crate) fn recount_for(&mut self, account: Account, party: AccountIndex) {
+        if self.orders.carried.may_have_orders(account) {
+            self.risk.mark_stale(party);
+        }
     }
 
     /// A firm's risk state. Starts to track it if necessary; [`Book::recount`] must follow.

@@ -27,6 +27,8 @@ pub enum Amendment {
     Disown(Account, FirmId),
     /// The firm has left the venue: its counted positions end.
     Leave(FirmId),
+    /// The account's firm has left the venue: the account's counted positions end too.
+    Close(Account),
     /// The symbol is delisted: its counted positions end, and a new symbol may take its place.
     Delist(SymbolId),
     /// The symbol keeps its place, even if it was delisted.

@@ -52,6 +52,9 @@ impl ReferenceBook {
         for at in self.resting(order.symbol, order.side.opposite()).into_iter().take(most) {
             let other = &self.live[at];
             let price = other.resting_price();
+            if other.is_all_or_none() && other.displayed > wanted {
+                continue;
+            }
             if !bounds.is_within_risk(price) {
                 break;
             }
@@ -63,9 +66,6 @@ impl ReferenceBook {
             }
             let met =
                 Met { id: other.id, qty: other.displayed, is_all_or_none: other.is_all_or_none() };
-            if met.is_all_or_none && met.qty > wanted {
-                continue;
-            }
             if let Some(mut gifts) = closes(&row, &met, wanted) {
                 let given: u64 = gifts.iter().map(|&(_, qty)| qty).sum();
                 gifts.push((met.id, wanted - given));

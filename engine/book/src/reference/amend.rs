@@ -71,9 +71,11 @@ impl ReferenceBook {
                 more.firm_accounts -= i64::from(self.firm(account) == firm);
                 Ok(())
             }
-            Amendment::Leave(_) | Amendment::Delist(_) | Amendment::Unwind(_) | Amendment::End => {
-                Ok(())
-            }
+            Amendment::Leave(_)
+            | Amendment::Close(_)
+            | Amendment::Delist(_)
+            | Amendment::Unwind(_)
+            | Amendment::End => Ok(()),
         }
     }
 
@@ -134,20 +136,20 @@ impl ReferenceBook {
             Amendment::Leave(firm) => {
                 self.positions.retain(|(holder, _), _| *holder != Holder::Firm(firm))
             }
+            Amendment::Close(account) => {
+                self.positions.retain(|(holder, _), _| *holder != Holder::Account(account))
+            }
             Amendment::Unwind(fill) => self.unwind(&fill),
             Amendment::End => {}
         }
     }
 
-    /// "A definition may say that it cancels the symbol's orders first if they cannot stay. That,
-    /// and the symbol's backlog before it, has no budget."
+    /// "A definition may say that it cancels the symbol's orders first if they cannot stay. That has
+    /// no budget."
     fn redefine(&mut self, definition: &DefineSymbol, cancels: bool) {
         let (symbol, terms) = (definition.symbol, Terms::asked(definition));
         if cancels && !self.keeps_orders(symbol, &terms) {
             self.work.stop = None;
-            self.work_on(symbol);
-        }
-        if cancels && !self.keeps_orders(symbol, &terms) {
             self.begin_mass_cancel(MassCancel {
                 symbol: Some(symbol),
                 ..MassCancel::of_all(CancelReason::Killed)

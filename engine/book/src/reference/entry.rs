@@ -6,6 +6,7 @@
 
 use super::kinds::fields_go_together;
 use super::order::Order;
+use super::risk::is_within_collar;
 use super::room::Ladder;
 use super::symbols::Symbol;
 use super::{ReferenceBook, ensure, ten_to};
@@ -16,10 +17,11 @@ use gavel_types::{
 impl ReferenceBook {
     pub(super) fn new_order(&mut self, session: SessionSlot, asked: &NewOrder) {
         let mut order = Order::asked(session, asked, (self.entries + 1, self.now));
+        let as_asked = order.clone();
         if let Err(reason) = self.check_new(&mut order) {
             return self.rejected(&order, reason);
         }
-        self.note_accepted(&order, true);
+        self.note_accepted(&as_asked, true);
         let slot = self.free_slots.pop().expect("room was checked");
         let generation = u64::from(self.generations[slot as usize]);
         order.id = OrderId(generation << 32 | u64::from(slot));
@@ -124,7 +126,11 @@ impl ReferenceBook {
         };
         let slid = less_good.map(Price).filter(|&price| symbol.is_legal(price));
         order.price = Some(slid.ok_or(No::PostOnly)?);
-        ensure(!self.exceeds_value(order, order.resting_price()), No::RiskNotional)
+        ensure(!self.exceeds_value(order, order.open(), order.resting_price()), No::RiskNotional)?;
+        let is_in_band = !self.is_bounded() || symbol.is_within_static_band(order.price);
+        ensure(is_in_band, No::PriceExceedsBand)?;
+        let limits = self.limits_of(order);
+        ensure(limits.iter().all(|it| is_within_collar(order, symbol, it.collar)), No::RiskCollar)
     }
 
     /// Best price of the other side, if the order would trade there at once.

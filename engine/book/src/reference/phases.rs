@@ -168,7 +168,9 @@ impl ReferenceBook {
         leaving.stage = match (leaving.stage, next) {
             (Stage::Price, _) => self.find_price(symbol, &mut leaving),
             (Stage::Vet, Some(sale)) => {
-                if !sale.is_all_or_none() && self.exceeds_value(&sale, leaving.price) {
+                let is_above = leaving.price > sale.resting_price();
+                let qty = if is_above { sale.qty } else { sale.open() };
+                if !sale.is_all_or_none() && self.exceeds_value(&sale, qty, leaving.price) {
                     self.live.remove(self.place(sale.id));
                     self.canceled(&sale, CancelReason::PriceBand, sale.cl_ord_id);
                     leaving.ended += 1;

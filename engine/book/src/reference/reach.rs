@@ -96,10 +96,7 @@ impl ReferenceBook {
         let mut walk = self.resting(order.symbol, order.side.opposite()).into_iter().peekable();
         while let Some(&first) = walk.peek() {
             let price = self.live[first].resting_price();
-            if !bounds.is_within_limit(price)
-                || !bounds.is_within_band(price)
-                || !bounds.is_within_risk(price)
-            {
+            if !bounds.is_within_limit(price) || !bounds.is_within_band(price) {
                 break;
             }
             let mut level = Vec::new();
@@ -133,6 +130,9 @@ impl ReferenceBook {
             found.meetings += 1;
             if other.is_all_or_none() && other.open() > wanted {
                 continue;
+            }
+            if !self.bounds(order).is_within_risk(price) {
+                return false;
             }
             match self.prevention(order, other) {
                 Some(StpInstruction::CancelResting) => continue,

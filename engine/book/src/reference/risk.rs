@@ -151,6 +151,13 @@ impl ReferenceBook {
         for (sender, party) in self.senders(order) {
             if is_new && party.limits.duplicate_ms != 0 {
                 self.recent.push_back((Some(sender), likeness_of(order), self.now));
+                let party = match sender {
+                    Sender::Session(id) => self.sessions.get_mut(&id),
+                    Sender::Account(id) => self.accounts.get_mut(&id),
+                    Sender::Firm(id) => self.firms.get_mut(&id),
+                };
+                party.expect("a sender has a state").last_order =
+                    Some((likeness_of(order), self.now));
             }
         }
         let too_many = self.recent.len().saturating_sub(recent_max(self.plan.orders_max) as usize);
@@ -179,22 +186,30 @@ impl ReferenceBook {
         senders.map(|(_, party)| party.limits).collect()
     }
 
-    /// True if the order's open quantity at `price` is worth more than one of its limits allows.
-    pub(super) fn exceeds_value(&self, order: &Order, price: Price) -> bool {
-        let value = u128::from(price.0.unsigned_abs()) * u128::from(order.open());
+    /// True if so much of the order at `price` is worth more than one of its limits allows.
+    pub(super) fn exceeds_value(&self, order: &Order, qty: u64, price: Price) -> bool {
+        let value = u128::from(price.0.unsigned_abs()) * u128::from(qty);
         let scale = ten_to(self.symbol(order.symbol).terms.qty_scale);
         let mut limits = self.limits_of(order).into_iter().map(|it| u128::from(it.notional_max));
         limits.any(|most| most != 0 && value > most * scale)
     }
 
-    /// True if a triggered order is beyond a limit on its quantity, value or price.
+    /// True if a triggered order is beyond a limit on its quantity, value, price or position.
     pub(super) fn exceeds_limits(&self, order: &Order) -> bool {
         let symbol = self.symbol(order.symbol);
         let is_beyond = |it: &Limits| {
             it.qty_max != 0 && order.qty > it.qty_max || !is_within_collar(order, symbol, it.collar)
         };
+        let is_too_long = |holder: Holder| {
+            let most = self.party(holder).map_or(0, |party| party.limits.position_max);
+            match self.positions.contains_key(&(holder, order.symbol)) {
+                true => !self.is_within_position(order, holder, most),
+                false => most != 0 && order.open() > most,
+            }
+        };
         self.limits_of(order).iter().any(is_beyond)
-            || self.valued_at(order).is_some_and(|price| self.exceeds_value(order, price))
+            || self.valued_at(order).is_some_and(|it| self.exceeds_value(order, order.open(), it))
+            || self.is_bounded() && self.holders(order.account).into_iter().any(is_too_long)
     }
 
     pub(super) fn party(&self, holder: Holder) -> Option<&Party> {
@@ -273,17 +288,19 @@ impl ReferenceBook {
         let within_ns = u64::from(party.limits.duplicate_ms) * 1_000_000;
         let is_same =
             |(other, at): (Likeness, Nanos)| other == *likeness && self.now.since(at) < within_ns;
-        match self.is_bounded() {
-            true => self.recent.iter().any(|it| it.0 == Some(sender) && is_same((it.1, it.2))),
-            false => party.last_order.is_some_and(is_same),
-        }
+        party.last_order.is_some_and(is_same)
+            || self.recent.iter().any(|it| it.0 == Some(sender) && is_same((it.1, it.2)))
     }
 
     /// The price at which an order is valued, if one is known: "StopPx, else the other side's best,
     /// else the last trade's, else the reference". A sale is valued no lower than it would trade.
     fn valued_at(&self, order: &Order) -> Option<Price> {
         let symbol = self.symbol(order.symbol);
-        let best = self.best(order.symbol, order.side.opposite());
+        let others = self.resting(order.symbol, order.side.opposite()).into_iter();
+        let is_passed_over =
+            |it: &&Order| self.is_bounded() && it.is_all_or_none() && it.open() > order.open();
+        let best = others.map(|at| &self.live[at]).find(|it| !is_passed_over(it));
+        let best = best.map(Order::resting_price);
         let Some(own) = order.price.or(order.stop_px) else {
             return best.or(symbol.last_or_reference());
         };
@@ -347,7 +364,7 @@ impl ReferenceBook {
     }
 }
 
-fn is_within_collar(order: &Order, symbol: &Symbol, collar: i64) -> bool {
+pub(super) fn is_within_collar(order: &Order, symbol: &Symbol, collar: i64) -> bool {
     let (Some(price), Some(middle)) = (order.price, symbol.last_or_reference()) else {
         return true;
     };

@@ -140,6 +140,10 @@ impl ReferenceBook {
             let former = self.spare_symbols()[0];
             self.symbols.remove(&former);
             self.shares.delisted.remove(&former);
+            let parties = self.sessions.values_mut().chain(self.accounts.values_mut());
+            for party in parties.chain(self.firms.values_mut()) {
+                party.last_order.take_if(|(last, _)| last.symbol == former);
+            }
             self.positions.retain(|(_, of), _| *of != former);
             let Work { cancels, listed, backlogs, .. } = &mut self.work;
             if let Some(Backlog { cleaned, cleaning, .. }) = backlogs.remove(&former) {

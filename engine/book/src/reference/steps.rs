@@ -10,7 +10,7 @@ use super::reach::Bounds;
 use alloc::collections::{BTreeMap, BTreeSet, VecDeque};
 use alloc::vec::Vec;
 use gavel_types::{
-    Account, CancelReason, FirmId, Index, OrderId, SessionSlot, SymbolId, TimeInForce,
+    Account, CancelReason, FirmId, Index, OrderId, SessionSlot, SymbolId, TimeInForce, TradingPhase,
 };
 
 /// "Eight looks cost as much as one execution report."
@@ -154,6 +154,11 @@ impl ReferenceBook {
         (0..self.live.len()).filter(|&at| is_meant(&self.live[at])).collect()
     }
 
+    /// "While a halt waits, no stop is elected, and a deferred order that would trade is Canceled."
+    fn is_halting(&self, symbol: SymbolId) -> bool {
+        self.backlog(symbol).waiting.iter().any(|it| it.phase == TradingPhase::Halt)
+    }
+
     /// The first of the list in RULES.md that the symbol has to do.
     fn next_action(&self, symbol: SymbolId) -> Option<Action> {
         let backlog = self.backlog(symbol);
@@ -168,7 +173,9 @@ impl ReferenceBook {
             .or_else(|| self.first_due(Some(symbol)).map(|order| Action::Expire(order.id)))
             .or(backlog.leaving.as_ref().map(|_| Action::Leave))
             .or(first.filter(|it| it.1.parked.is_some()).map(|it| Action::Admit(it.0)))
-            .or_else(|| self.elected(symbol).map(Action::Elect))
+            .or_else(|| {
+                self.elected(symbol).filter(|_| !self.is_halting(symbol)).map(Action::Elect)
+            })
             .or(first.filter(before_change).map(|it| Action::Admit(it.0)))
             .or(change.map(|_| Action::Change))
     }
@@ -239,7 +246,11 @@ impl ReferenceBook {
         let symbol = *self.symbol(order.symbol);
         let may_be_collected = deferral.parked.is_none() && (order.may_rest() || order.is_stop());
         let would_trade = symbol.is_continuous() && self.best_in_reach(&order).is_some();
-        let objection = if !symbol.takes(may_be_collected) || deferral.is_passive && would_trade {
+        let takes = would_trade || order.price.is_none() || deferral.parked.is_some();
+        let objection = if !symbol.takes(may_be_collected)
+            || deferral.is_passive && would_trade
+            || self.is_halting(order.symbol) && takes && !order.is_stop()
+        {
             Some(CancelReason::PriceBand)
         } else if deferral.parked.is_some() {
             None

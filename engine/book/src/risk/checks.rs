@@ -4,7 +4,7 @@
 //! Invariants: a check changes nothing.
 //! Not here: positions, and the charge for a request that passes (risk.rs).
 
-use super::{Memory, Party, TOKEN, Wish};
+use super::party::{Memory, Party, TOKEN, Wish};
 use crate::recent::{Recent, Sender};
 use gavel_types::OrderRejectReason;
 

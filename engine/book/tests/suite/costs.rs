@@ -3,6 +3,7 @@
 //! The book itself asserts, under the feature `verify`, that no record reads more than its bound.
 //! This search makes books that are larger than that bound, and keeps the heaps that cost most.
 
+use crate::rules::limits_of;
 use crate::support::{limit, spec};
 use gavel_book::Book;
 use gavel_contract::{BookPlan, Machine, OrderMachine};
@@ -162,6 +163,21 @@ fn no_record_reads_more_than_its_bound_in_the_costliest_books() {
     let worst = (1..=4).map(|seed| search(seed, 6)).max();
     println!("the costliest record read {worst:?}");
     assert!(worst > Some(1_000), "the search finds costly records");
+}
+
+#[test]
+fn the_first_limit_of_an_account_without_orders_reads_no_order() {
+    let plan = BookPlan { symbols: vec![spec(1, 1, 1)], ..BookPlan::for_orders(10_000) };
+    let mut search = Search { book: Book::new(&plan), index: 0, now: Nanos(1), worst: 0 };
+    let order = NewOrder { account: Account(1), ..limit(0, Side::Buy, 1, 50) };
+    (0..HEAP_ORDERS).for_each(|_| search.enter(SessionSlot(0), &order));
+    for (account, has_orders) in [(2, false), (1, true)] {
+        let asked = SetRisk { orders_max: 5, ..limits_of(RiskScope::Account, account) };
+        let before = search.book.reads();
+        search.apply(Command::set_risk(STEERING, SeqNo(1), &asked));
+        assert_eq!(search.book.is_recounting(), has_orders);
+        assert_eq!(search.book.reads() > before, has_orders);
+    }
 }
 
 /// Searches from fresh seeds for a given time: `cargo xtask fuzz --seconds N costs`.

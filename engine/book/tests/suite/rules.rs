@@ -426,7 +426,7 @@ fn bands_of(low: i64, high: Option<i64>, dynamic: i64, action: BandAction) -> Se
 }
 
 /// A SetRisk request with no limits, for tests to fill in.
-fn limits_of(scope: RiskScope, target: u32) -> SetRisk {
+pub(crate) fn limits_of(scope: RiskScope, target: u32) -> SetRisk {
     SetRisk {
         request_id: 1,
         qty_max: Qty(0),

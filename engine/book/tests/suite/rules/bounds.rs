@@ -120,6 +120,62 @@ fn the_duplicate_check_remembers_64_orders_in_a_small_venue<M: Subject>() {
     }
 }
 
+fn a_partys_last_order_is_remembered_whatever_others_send<M: Subject>() {
+    let mut desk = limited::<M>(SetRisk { duplicate_ms: 9, ..of_a() });
+    desk.risk(SetRisk { duplicate_ms: 9, ..limits_of(RiskScope::Session, B) });
+    desk.rest(&[(A, buy(1, 5, 10))]);
+    (1..=70).for_each(|n| _ = desk.enter(B, ioc(buy(n, n, 10))));
+    assert_eq!(desk.enter(A, buy(2, 5, 10)), ["A rejected 2 RiskDuplicate"]);
+}
+
+fn a_sliding_order_is_a_duplicate_by_the_price_that_it_asked_for<M: Subject>() {
+    let mut desk = limited::<M>(SetRisk { duplicate_ms: 9, ..of_a() });
+    desk.rest(&[(B, sell(1, 5, 10))]);
+    assert_eq!(desk.enter(A, sliding(buy(1, 7, 12))).len(), 1);
+    desk.rest(&[(A, buy(2, 7, 9))]);
+    assert_eq!(desk.enter(A, sliding(buy(3, 7, 12))), ["A rejected 3 RiskDuplicate"]);
+}
+
+fn an_order_does_not_slide_out_of_its_band_or_collar<M: Subject>() {
+    let mut desk = limited::<M>(SetRisk { collar: Price(5), ..of_a() });
+    desk.phase(TradingPhase::Continuous, Some(10));
+    desk.rest(&[(B, buy(1, 5, 15))]);
+    assert_eq!(desk.enter(A, sliding(sell(1, 5, 10))), ["A rejected 1 RiskCollar"]);
+    desk.bands(bands_of(5, Some(15), 0, BandAction::Halt));
+    assert_eq!(desk.enter(C, sliding(sell(1, 5, 10))), ["C rejected 1 PriceExceedsBand"]);
+    desk.rest(&[(C, buy(2, 5, 10))]);
+}
+
+fn an_all_or_none_bid_that_a_sale_passes_over_does_not_count_for_its_value<M: Subject>() {
+    let mut desk = limited::<M>(SetRisk { notional_max: 100, ..of_a() });
+    desk.rest(&[(B, whole(buy(1, 500, 900))), (C, buy(1, 50, 10))]);
+    let sales = [sell(1, 1, 10), market(sell(2, 1, 0)), fok(sell(3, 1, 10)), whole(sell(4, 1, 10))];
+    for (sale, name) in sales.into_iter().zip(1..) {
+        assert_eq!(desk.enter(A, sale)[1], format!("A trade {name} 1@10 left 0 Y"));
+    }
+    desk.rest(&[(B, whole(buy(2, 2, 800)))]);
+    assert_eq!(desk.enter(A, sell(5, 2, 10)), ["A rejected 5 RiskNotional"]);
+}
+
+fn an_auction_values_a_partly_filled_sale_whole<M: Subject>() {
+    let mut desk = limited::<M>(SetRisk { notional_max: 1_000, ..of_a() });
+    desk.rest(&[(A, sell(1, 100, 10))]);
+    assert_eq!(desk.enter(B, buy(1, 90, 10)).len(), 3);
+    desk.phase(TradingPhase::ClosingAuction, None);
+    desk.rest(&[(B, buy(2, 50, 100)), (C, sell(1, 20, 100))]);
+    assert_eq!(desk.phase(TradingPhase::Continuous, None)[0], "A canceled 1 PriceBand");
+}
+
+fn a_stop_order_beyond_the_position_limit_does_not_trade<M: Subject>() {
+    let of_7 = |most| SetRisk { position_max: Qty(most), ..limits_of(RiskScope::Account, 7) };
+    for (most, outcome) in [(100, "A trade 1 100@10 left 0 Y"), (99, "A canceled 1 PriceBand")] {
+        let mut desk = limited::<M>(of_7(100));
+        desk.rest(&[(B, sell(1, 900, 10)), (A, of_account(stop(buy(1, 100, 0), 10), 7))]);
+        desk.risk(of_7(most));
+        assert_eq!(desk.enter(C, buy(1, 1, 10))[4], outcome);
+    }
+}
+
 fn an_iceberg_has_at_most_10_000_slices<M: Subject>() {
     let mut desk = Desk::<M>::new();
     desk.define(DefineSymbol { qty_max: Qty(1_000_000), ..definition() });
@@ -157,6 +213,12 @@ examples!(
     a_refused_order_takes_no_position_and_is_no_original,
     a_duplicate_is_found_behind_other_orders,
     the_duplicate_check_remembers_64_orders_in_a_small_venue,
+    a_partys_last_order_is_remembered_whatever_others_send,
+    a_sliding_order_is_a_duplicate_by_the_price_that_it_asked_for,
+    an_order_does_not_slide_out_of_its_band_or_collar,
+    an_all_or_none_bid_that_a_sale_passes_over_does_not_count_for_its_value,
+    an_auction_values_a_partly_filled_sale_whole,
+    a_stop_order_beyond_the_position_limit_does_not_trade,
     an_iceberg_has_at_most_10_000_slices,
     a_fill_or_kill_order_fills_within_half_a_step_of_meetings,
     a_symbol_holds_256_all_or_none_orders,

@@ -201,7 +201,20 @@ fn mass_cancels_that_follow_each_other_do_not_keep_a_symbol_busy<M: Subject>() {
     assert!(count(&lines, "mass Completed") > 30, "the requests are answered too");
 }
 
+fn nothing_trades_behind_a_halt<M: Subject>() {
+    let mut desk = offered::<M>(30, |order| order);
+    desk.rest(&[(C, stop(buy(9, 1, 0), 100))]);
+    desk.enter(A, buy(1, 25, 100));
+    desk.enter(C, buy(1, 1, 100));
+    desk.enter(C, buy(2, 1, 99));
+    let mut lines = desk.phase(TradingPhase::Halt, None);
+    lines.extend(finish(&mut desk));
+    assert_eq!(lines[..2], ["A canceled 1 PriceBand", "C canceled 1 PriceBand"]);
+    assert_eq!((count(&lines, "trade"), count(&lines, "canceled")), (0, 2), "{lines:?}");
+}
+
 examples!(
+    nothing_trades_behind_a_halt,
     a_sweep_that_has_lost_its_pages_meanwhile_does_not_rest,
     mass_cancels_that_follow_each_other_do_not_keep_a_symbol_busy,
     a_long_sweep_goes_on_in_ticks_and_later_orders_wait_their_turn,

@@ -1,0 +1,208 @@
+//! The risk state of one session, account or firm, and the request that is checked against it.
+//!
+//! Not here: the table of all parties (risk.rs), the order of the checks (checks.rs).
+
+use super::Limits;
+use crate::orders::Order;
+use crate::recent::{Hashed, Recent, Sender};
+use crate::symbol::BookIndex;
+use gavel_types::{Nanos, OrderRejectReason, Price, Qty, Side};
+
+/// Units per token, so that a bucket that refills at n tokens a second gains n units a nanosecond.
+pub(super) const TOKEN: u64 = 1_000_000_000;
+
+/// Nanoseconds of a millisecond.
+const MS: u64 = 1_000_000;
+
+/// The fields of a party's last order that the duplicate check compares.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) struct Likeness {
+    pub(crate) book: BookIndex,
+    pub(crate) side: Side,
+    pub(crate) price: Price,
+    pub(crate) stop_px: Price,
+    pub(crate) qty: Qty,
+}
+
+impl Likeness {
+    #[inline(always)]
+    pub(crate) fn of(order: &Order, stop_px: Price) -> Self {
+        let Order { book, side, price, leaves, .. } = *order;
+        Self { book, side, price, stop_px, qty: leaves }
+    }
+}
+
+/// The risk state of a session or an account.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Party {
+    pub(crate) limits: Limits,
+    pub(crate) is_killed: bool,
+    pub(crate) is_stopped: bool,
+    /// The token bucket's content at `filled_at`, in units.
+    pub(crate) units: u64,
+    pub(crate) filled_at: Nanos,
+    /// The last new order that passed, and its time; kept only if the duplicate check is on. No
+    /// other party's orders can push it out, as they can its entries in [`Recent`].
+    pub(crate) last: Option<(Likeness, Nanos)>,
+    /// The number of the newest entry of [`Recent`] when the limits were set.
+    pub(crate) limited_after: u64,
+    /// Live orders; not counted here for sessions.
+    pub(crate) live: u32,
+    /// True while a recount is under way for the party: its live orders and open quantities are
+    /// those of the slots below [`super::Risk::recounted`].
+    pub(crate) is_stale: bool,
+    /// The last TrdMatchID before the party was tracked: its positions hold the later trades.
+    pub(crate) since: u64,
+}
+
+pub(crate) const UNLIMITED: Party = Party {
+    limits: Limits {
+        qty_max: 0,
+        notional_max: 0,
+        position_max: 0,
+        collar: 0,
+        orders_max: 0,
+        rate_per_s: 0,
+        rate_burst: 0,
+        duplicate_ms: 0,
+    },
+    is_killed: false,
+    is_stopped: false,
+    units: 0,
+    filled_at: Nanos(0),
+    last: None,
+    limited_after: 0,
+    live: 0,
+    is_stale: false,
+    since: 0,
+};
+
+impl Party {
+    /// True if the party differs from the default, and so must be saved in a snapshot.
+    pub(crate) fn is_somebody(&self) -> bool {
+        self.has_controls() || self.filled_at != Nanos(0)
+    }
+
+    pub(crate) fn has_controls(&self) -> bool {
+        self.is_killed || self.is_stopped || self.limits != Limits::default()
+    }
+
+    /// True if the token bucket is within its capacity, and a rate limit has a non-zero burst.
+    pub(crate) fn is_bucket_sound(&self) -> bool {
+        let has_burst = self.limits.rate_per_s == 0 || self.limits.rate_burst > 0;
+        has_burst && self.units <= u64::from(self.limits.rate_burst) * TOKEN
+    }
+
+    /// Sets new limits, fills the token bucket and forgets the party's orders up to the entry
+    /// `newest` of [`Recent`].
+    pub(crate) fn limit(&mut self, limits: Limits, now: Nanos, newest: u64) {
+        self.limited_after = newest;
+        self.limits = limits;
+        self.units = u64::from(limits.rate_burst) * TOKEN;
+        self.filled_at = now;
+        self.last = None;
+    }
+
+    /// The token bucket's content at `now`. Saturating is safe: an overflow means a full bucket.
+    #[inline]
+    pub(super) fn units_at(&self, now: Nanos) -> u64 {
+        let gained = now.since(self.filled_at).saturating_mul(self.limits.rate_per_s.into());
+        let full = u64::from(self.limits.rate_burst) * TOKEN;
+        self.units.saturating_add(gained).min(full)
+    }
+
+    /// Charges a request that passed all checks. `units` is the bucket's content before it.
+    #[inline(always)]
+    pub(super) fn pass(
+        &mut self,
+        wish: &Wish,
+        units: u64,
+        (sender, recent): (Sender, &mut Recent),
+    ) {
+        if self.limits.rate_per_s != 0 {
+            self.units = units - TOKEN;
+            self.filled_at = wish.now;
+        }
+        match wish.memory {
+            _ if self.limits.duplicate_ms == 0 => {}
+            Memory::None | Memory::Read => {}
+            memory => {
+                self.last = Some((Likeness::of(&wish.order, wish.stop_px), wish.now));
+                if memory == Memory::Recent {
+                    recent.add(sender, &wish.fields, wish.now);
+                }
+            }
+        }
+    }
+
+    /// The time within which the same order again is a duplicate (ns).
+    #[inline(always)]
+    pub(crate) fn duplicate_ns(&self) -> u64 {
+        u64::from(self.limits.duplicate_ms) * MS
+    }
+
+    #[inline(always)]
+    pub(super) fn is_duplicate(&self, wish: &Wish, (sender, recent): (Sender, &Recent)) -> bool {
+        let within = self.duplicate_ns();
+        let is_last = |(last, at): &(Likeness, Nanos)| {
+            *last == Likeness::of(&wish.order, wish.stop_px) && wish.now.since(*at) < within
+        };
+        within != 0
+            && wish.memory != Memory::None
+            && (self.last.as_ref().is_some_and(is_last)
+                || recent.has((sender, self.limited_after), &wish.fields, wish.now, within))
+    }
+}
+
+/// What the duplicate check does with a request.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Memory {
+    /// Nothing: the request is a replace.
+    None,
+    /// It compares the order with each party's last, and makes it the last.
+    Last,
+    /// It looks for the order among the recent ones too, and remembers nothing.
+    Read,
+    /// It does so, and makes the order the last and a recent one.
+    Recent,
+}
+
+/// The order or replace that a risk check examines.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Wish {
+    pub(crate) now: Nanos,
+    /// The order as it would be, with its whole open quantity in `leaves`.
+    pub(crate) order: Order,
+    pub(crate) stop_px: Price,
+    pub(crate) fields: Hashed,
+    pub(crate) memory: Memory,
+    pub(crate) is_symbol_killed: bool,
+    /// The open quantity of the order being replaced; 0 for a new order.
+    pub(crate) replaced: Qty,
+    /// The price at which the notional value is computed, if one is known.
+    pub(crate) valued_at: Option<Price>,
+    /// 10 to the power of the symbol's `qty_scale`.
+    pub(crate) units: u128,
+    /// The centre of the price collar: the last trade price, else the reference price.
+    pub(crate) market: Option<Price>,
+    /// Live orders of the session.
+    pub(crate) session_live: u32,
+}
+
+impl Wish {
+    /// Checks a position limit. `held` is as [`crate::positions::Position::held`] gives it.
+    #[inline(always)]
+    pub(super) fn check_position(
+        &self,
+        party: &Party,
+        held: Option<i128>,
+    ) -> Result<(), OrderRejectReason> {
+        let (limit, more) = (party.limits.position_max, i128::from(self.order.leaves.0));
+        let fits = |held| held - i128::from(self.replaced.0) + more <= i128::from(limit);
+        if limit == 0 || held.is_some_and(fits) {
+            Ok(())
+        } else {
+            Err(OrderRejectReason::RiskPosition)
+        }
+    }
+}
