@@ -22,7 +22,9 @@ pub use shares::shared_connections;
 use crate::state::ClientKey;
 use crate::state::InForce;
 use gavel_admin::Problem;
-use gavel_admin::model::{Instrument, Key, VenueChange, VenueFile, VenueSettings};
+use gavel_admin::model::{
+    FixSession, Instrument, Key, Listing, VenueChange, VenueFile, VenueSettings,
+};
 use gavel_config::Flaw;
 use gavel_session::register::Draft;
 use gavel_types::{CalendarId, KeyRole, Nanos, SymbolId};
@@ -49,6 +51,8 @@ pub struct Context {
 #[derive(Clone, Debug, Default)]
 pub struct Plan {
     pub draft: Draft,
+    /// Mass cancels to commit before `draft`, which would otherwise end many orders in one record.
+    pub clearing: Draft,
     /// Each difference in a sentence; empty if the venue is as requested.
     pub changes: Vec<String>,
     /// The change sets limits or bands, or takes a key or an account from a firm that has controls.
@@ -93,6 +97,40 @@ struct Place {
 /// # Errors
 /// The first thing that is wrong, with a pointer to its entry.
 pub fn plan(venue: &InForce, change: &VenueChange, context: Context) -> Result<Plan, Problem> {
+    planned(venue, change, context).map(|planner| planner.plan)
+}
+
+/// Plans a change that only revokes a key, suspends an instrument or disables FIX sessions, and
+/// returns the state after it too. `None` for any other change, and if it changes nothing.
+#[must_use]
+pub fn plan_stop(
+    venue: &InForce,
+    change: &VenueChange,
+    context: Context,
+) -> Option<(Plan, InForce)> {
+    let disables = |it: &FixSession| {
+        *it == FixSession { name: it.name.clone(), disabled: Some(true), ..FixSession::default() }
+    };
+    let is_stop = match change {
+        VenueChange::Revoke(_) => true,
+        VenueChange::Instrument(_, given) => {
+            **given == Instrument { state: Some(Listing::Suspended), ..Instrument::default() }
+        }
+        VenueChange::Amend(file) => {
+            let fix_session = file.fix_session.iter().filter(|it| disables(it)).cloned().collect();
+            *file == VenueFile { fix_session, ..VenueFile::default() }
+        }
+        _ => false,
+    };
+    let planner = is_stop.then(|| planned(venue, change, context).ok()).flatten()?;
+    (!planner.plan.changes.is_empty()).then_some((planner.plan, planner.after))
+}
+
+fn planned<'a>(
+    venue: &'a InForce,
+    change: &VenueChange,
+    context: Context,
+) -> Result<Planner<'a>, Problem> {
     let single;
     let (file, expects) = match change {
         VenueChange::Apply(file) => (file, Expects::Either),
@@ -110,7 +148,7 @@ pub fn plan(venue: &InForce, change: &VenueChange, context: Context) -> Result<P
         VenueChange::FixNumbers(name, numbers) => {
             let mut planner = Planner::new(venue, context, Expects::Existing);
             planner.set_fix_numbers(name, *numbers)?;
-            return Ok(planner.plan);
+            return Ok(planner);
         }
         VenueChange::Revoke(word) => {
             let key = vec![Key {
@@ -143,7 +181,7 @@ pub fn plan(venue: &InForce, change: &VenueChange, context: Context) -> Result<P
     planner.default_shares(&settings)?;
     planner.check_shares()?;
     planner.note_rights();
-    Ok(planner.plan)
+    Ok(planner)
 }
 
 /// Plans the entry of a symbol that another cluster is about to move here: its name, its calendar
@@ -186,7 +224,8 @@ impl<'a> Planner<'a> {
         let is_gateway = |it: &ClientKey| it.is_gateway;
         for key in after.valid_keys() {
             let old = before.keys.get(&key.key.identity.key_id);
-            self.plan.grants_admin |= is_admin(key) && !old.is_some_and(is_admin);
+            self.plan.grants_admin |= is_admin(key)
+                && !old.is_some_and(|old| is_admin(old) && old.key.sessions == key.key.sessions);
             self.plan.grants_admin |= is_gateway(key) && !old.is_some_and(is_gateway);
             self.plan.touches_risk |=
                 old.is_some_and(|old| old.firm != key.firm && is_controlled(old.firm));

@@ -239,7 +239,8 @@ impl InForce {
 
     /// True for a delisted instrument that has given its place in the book to a new one. The
     /// register keeps only its name.
-    pub(crate) fn is_former(&self, symbol: SymbolId) -> bool {
+    #[must_use]
+    pub fn is_former(&self, symbol: SymbolId) -> bool {
         self.listing(symbol) == Listing::Delisted && !self.symbols.contains_key(&symbol)
     }
 

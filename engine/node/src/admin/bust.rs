@@ -27,12 +27,15 @@ impl Service {
         let trade = self.find_unbusted(TrdMatchId(id))?;
         let now = self.clock.now().utc;
         let draft = self.ask(move |machine| draft(machine, &trade, now))??;
-        let summary = format!(
+        let mut summary = format!(
             "Trade {id} is busted: {} {} at {}.",
             Amount::new(trade.qty.0, trade.qty_scale),
             trade.symbol_name.as_str(),
             trade.price.decimal()
         );
+        if self.start.settings.feed.is_some() && self.in_force().is_former(trade.symbol) {
+            summary += " The feed no longer knows its instrument: tell the subscribers yourself.";
+        }
         if dry_run {
             return Ok(Applied::new(true, summary));
         }

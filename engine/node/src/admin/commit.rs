@@ -16,9 +16,17 @@ use gavel_types::limits::{CHANGE_STEPS_MAX, NOTE_BYTES_MAX, REGISTER_ROWS_MAX};
 use gavel_types::{SteeringResult, SymbolId, VenueStep};
 use gavel_venue::InForce;
 use std::hash::{BuildHasher, BuildHasherDefault, DefaultHasher};
+use std::time::Duration;
 
 /// The bytes of a note that are kept free for the line that counts the changes left out.
 const REST_BYTES: usize = 64;
+
+/// How long the next change waits for the steps of the last, so that this one's count is whole.
+const FINISH_ALONE: Duration = Duration::from_millis(200);
+
+/// What an answer says of a change whose steps are not known to be done.
+pub(super) const UNFINISHED: &str =
+    " It is committed, and its work goes on in steps: `gavel venue symbols` shows what is left.";
 
 impl Service {
     /// True if the matching rules in force have the register.
@@ -74,7 +82,27 @@ impl Service {
             let is_own = receipt.request_id == request_id && receipt.stamp.term.0 == view.term;
             (is_own && self.commit.read().index >= receipt.stamp.index).then_some(Some(receipt))
         });
-        committed.flatten().ok_or_else(not_committed)
+        let receipt = committed.flatten().ok_or_else(not_committed)?;
+        Ok(self.finish_within(FINISH_ALONE, receipt))
+    }
+
+    /// Waits for the steps that a committed change has left to later records. Returns the orders
+    /// that it has ended; `None` if it takes too long, or another change has come meanwhile. The
+    /// caller holds no lock, so that a stop waits for no such work.
+    pub(super) fn finish(&self, receipt: ChangeReceipt) -> Option<u64> {
+        let receipt = self.finish_within(CHANGE_TIMEOUT, receipt);
+        receipt.is_finished.then_some(receipt.cancelled.into())
+    }
+
+    fn finish_within(&self, timeout: Duration, receipt: ChangeReceipt) -> ChangeReceipt {
+        let newer = || {
+            let newest = self.monitor().readers.executor.last.counts.change;
+            match newest.filter(|it| it.stamp == receipt.stamp && !receipt.is_finished) {
+                Some(own) => own.is_finished.then_some(own),
+                None => Some(receipt),
+            }
+        };
+        wait_closely(timeout, newer).unwrap_or(receipt)
     }
 }
 

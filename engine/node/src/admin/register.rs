@@ -6,7 +6,7 @@
 //! Limits: [`ATTEMPTS_MAX`].
 //! Not here: what a request means (gavel-venue).
 
-use super::commit::{old_rules, refusal};
+use super::commit::{UNFINISHED, old_rules, refusal};
 use super::keeper::context;
 use super::service::Service;
 use gavel_admin::access::Role;
@@ -18,9 +18,13 @@ use gavel_types::{FirmId, SymbolId};
 use gavel_venue::{InForce, Plan};
 use std::sync::Arc;
 use std::sync::atomic::Ordering::Relaxed;
+use std::time::Duration;
 
 /// Most times that one change is planned.
 const ATTEMPTS_MAX: usize = 5;
+
+/// How long a revocation, a suspension or a disabling waits for the shadow.
+const STOP_WAIT: Duration = Duration::from_millis(200);
 
 impl Service {
     /// The last copy of the committed state. It never waits; at a standby it may be a moment old.
@@ -82,16 +86,12 @@ impl Service {
         let mut attempts = 1..;
         let planning = lock(&self.planning);
         loop {
-            let venue = self.read_register(Consistency::Linearizable)?;
-            if venue.settings.is_none() {
-                return Err(Problem::conflict(
-                    "busy",
-                    "The venue is not founded yet. See `gavel status`.",
-                ));
-            }
-            let has_feed = self.start.settings.feed.is_some();
-            let context = gavel_venue::Context { has_feed, ..context(self.clock.now().utc) };
-            let plan = gavel_venue::plan(&venue, change, context)?;
+            let attempt = attempts.next();
+            let unread = attempt.filter(|it| *it == 1).and_then(|_| self.plan_unread(change));
+            let (venue, plan, after) = match unread {
+                Some((venue, plan, after)) => (venue, plan, Some(after)),
+                None => self.plan_change(change).map(|(venue, plan)| (venue, plan, None))?,
+            };
             if plan.touches_risk {
                 caller.require(Role::Risk)?;
             }
@@ -100,31 +100,79 @@ impl Service {
             }
             let summary = summary(&plan, change);
             let mut applied = Applied::new(!plan.changes.is_empty(), &summary);
-            let outcome = if !applied.changed {
-                Ok(())
-            } else if dry_run {
-                let steps = plan.draft.steps().to_vec();
-                self.ask(move |machine| machine.check_change(&steps))?
-            } else {
-                let note = Note { changes: plan.changes.clone(), ..caller.note(summary) };
-                let receipt = self.commit(&plan.draft, Some(venue.revision), &note)?;
-                (applied.index, applied.cancelled) =
-                    (Some(receipt.stamp.index.0), Some(receipt.cancelled.into()));
-                receipt.outcome
-            };
-            match outcome {
-                Err(ChangeRefusal::Outdated) if attempts.next() < Some(ATTEMPTS_MAX) => continue,
+            if !applied.changed || dry_run {
+                self.check_plan(&plan, &venue)?;
+                return Ok(Applied { changes: Some(plan.changes), ..applied });
+            }
+            let cleared = self.clear_first(&plan, &venue, caller)?;
+            let note = Note { changes: plan.changes.clone(), ..caller.note(summary) };
+            let receipt = self.commit(&plan.draft, Some(venue.revision), &note)?;
+            match receipt.outcome {
+                Err(ChangeRefusal::Outdated) if attempt < Some(ATTEMPTS_MAX) => continue,
                 Err(why) => return Err(refusal(why, &venue)),
                 Ok(()) => {}
             }
-            drop(planning);
-            if applied.index.is_some() {
-                // The change is committed whatever comes of this: the keeper goes on by itself.
-                let _ = self.read_in_force(Consistency::Stale).and_then(|_| self.keep(None));
-                self.disconnect_fix(&plan.withdrawn_fix)?;
+            let is_read = after.is_none();
+            if let Some(mut after) = after {
+                after.revision = receipt.revision;
+                self.take_in_force(Arc::new(after));
             }
+            drop(planning);
+            applied.index = Some(receipt.stamp.index.0);
+            applied.cancelled = self.finish(receipt).map(|ended| ended + cleared);
+            applied.summary.extend(applied.cancelled.is_none().then_some(UNFINISHED));
+            // The change is committed whatever comes of this: the keeper goes on by itself.
+            if !is_read || self.read_in_force(Consistency::Stale).is_ok() {
+                let _ = self.keep(None);
+            }
+            self.disconnect_fix(&plan.withdrawn_fix)?;
             return Ok(Applied { changes: Some(plan.changes), ..applied });
         }
+    }
+
+    fn context(&self) -> gavel_venue::Context {
+        let has_feed = self.start.settings.feed.is_some();
+        gavel_venue::Context { has_feed, ..context(self.clock.now().utc) }
+    }
+
+    /// Plans a change for a new copy of the committed state.
+    fn plan_change(&self, change: &VenueChange) -> Result<(Arc<InForce>, Plan), Problem> {
+        let venue = self.read_register(Consistency::Linearizable)?;
+        if venue.settings.is_none() {
+            let detail = "The venue is not founded yet. See `gavel status`.";
+            return Err(Problem::conflict("busy", detail));
+        }
+        gavel_venue::plan(&venue, change, self.context()).map(|plan| (venue, plan))
+    }
+
+    /// Plans a stop for the last copy, if the shadow is too far behind to make a new one. The
+    /// machine refuses the plan if that copy is out of date. Also returns the state after it.
+    fn plan_unread(&self, change: &VenueChange) -> Option<(Arc<InForce>, Plan, InForce)> {
+        let venue = self.in_force();
+        let (plan, after) = gavel_venue::plan_stop(&venue, change, self.context())?;
+        self.ask_within(STOP_WAIT, |_, _| ()).err().map(|_| (venue, plan, after))
+    }
+
+    /// Asks the machine whether it would take a plan.
+    fn check_plan(&self, plan: &Plan, venue: &InForce) -> Result<(), Problem> {
+        if plan.changes.is_empty() {
+            return Ok(());
+        }
+        let steps = plan.draft.steps().to_vec();
+        self.ask(move |machine| machine.check_change(&steps))?.map_err(|why| refusal(why, venue))
+    }
+
+    /// Cancels in steps the many orders that a plan's new definitions would cancel in one record.
+    /// Returns their number.
+    fn clear_first(&self, plan: &Plan, venue: &InForce, caller: &Caller) -> Result<u64, Problem> {
+        if plan.clearing.steps().is_empty() {
+            return Ok(0);
+        }
+        self.check_plan(plan, venue)?;
+        let note = caller.note("The orders that new definitions do not fit are cancelled.");
+        let receipt = self.commit(&plan.clearing, None, &note)?;
+        receipt.outcome.map_err(|why| refusal(why, venue))?;
+        Ok(self.finish(receipt).unwrap_or(0))
     }
 }
 

@@ -139,8 +139,12 @@ impl Service {
     fn describe_keys(&self, keys: Vec<SessionKey>) -> Result<String, Problem> {
         let (venue, is_primary, mut files) =
             (self.in_force(), self.is_primary(), lock(&self.files).clone());
-        let kept: BTreeSet<_> = keys.iter().map(|key| key.identity.key_id).collect();
-        let gone = files.keys.iter().filter(|key| !kept.contains(&key.identity.key_id));
+        let before = std::mem::replace(&mut files.keys, keys);
+        let planned = files.plan(&self.start, &venue, is_primary, self.clock.now().utc)?;
+        let listed = files.keys.iter().map(|key| key.identity.key_id);
+        let valid = planned.after.valid_keys().map(|it| it.key.identity.key_id);
+        let kept: BTreeSet<_> = listed.chain(valid).collect();
+        let gone = before.iter().filter(|key| !kept.contains(&key.identity.key_id));
         let gone: Vec<_> = gone.map(|key| format!("{:?}", key.name)).collect();
         let mut summary = String::new();
         if !gone.is_empty() {
@@ -150,9 +154,8 @@ impl Service {
                 gone.join(", ")
             );
         }
-        files.keys = keys;
-        let planned = files.plan(&self.start, &venue, is_primary, self.clock.now().utc)?;
-        summary.extend(planned.ignored.iter().map(|why| format!(" {why}")));
+        let differences = gavel_venue::Seed::key_differences(&planned.after, &files.keys);
+        summary.extend(planned.ignored.iter().chain(&differences).map(|why| format!(" {why}")));
         summary += match (&self.cluster.replicator, self.has_register(), is_primary) {
             (None, ..) => "",
             (_, false, _) => " The clients' keys hold for this node only.",

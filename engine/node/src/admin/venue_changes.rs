@@ -4,7 +4,7 @@
 //! whatever the acknowledgement rule; one command is under way at a time. None waits for the
 //! shadow, or is made for a revision.
 
-use super::commit::{not_committed, refusal};
+use super::commit::{UNFINISHED, not_committed, refusal};
 use super::service::Service;
 use super::tables;
 use super::wait::{CHANGE_TIMEOUT, wait};
@@ -39,7 +39,8 @@ struct Resolved {
 /// A command that is committed.
 struct Done {
     index: u64,
-    cancelled: u32,
+    /// `None` while its work goes on.
+    cancelled: Option<u64>,
 }
 
 impl Service {
@@ -69,7 +70,8 @@ impl Service {
         if !dry_run && !is_void {
             let done =
                 self.submit(action, &found, RiskLimits::default(), &caller.note(&summary))?;
-            (index, cancelled) = (Some(done.index), Some(done.cancelled.into()));
+            (index, cancelled) = (Some(done.index), done.cancelled);
+            summary.extend(cancelled.is_none().then_some(UNFINISHED));
         }
         let changed = changed || (cancels && cancelled != Some(0));
         let cancelled = cancelled.filter(|_| cancels);
@@ -180,7 +182,7 @@ impl Service {
             };
             let receipt = self.commit(&draft, None, note)?;
             receipt.outcome.map_err(|why| refusal(why, &self.in_force()))?;
-            Done { index: receipt.stamp.index.0, cancelled: receipt.cancelled }
+            Done { index: receipt.stamp.index.0, cancelled: self.finish(receipt) }
         } else {
             self.submit_alone(action, found, limits)?
         };
@@ -223,7 +225,7 @@ impl Service {
         let receipt = committed.flatten().ok_or_else(not_committed)?;
         match receipt.result {
             SteeringResult::Done => {
-                Ok(Done { index: receipt.stamp.index.0, cancelled: receipt.cancelled })
+                Ok(Done { index: receipt.stamp.index.0, cancelled: Some(receipt.cancelled.into()) })
             }
             SteeringResult::NoRoom => Err(Problem::conflict(
                 "no_room",

@@ -31,7 +31,10 @@ pub(crate) fn prepare(args: Args, mut notes: Vec<String>) -> Result<Start, Confi
             let path = origin.path(written, &mut notes)?;
             let text = origin.text(&path)?;
             let keys = parse_keys(&path.display().to_string(), &text, credentials::is_public_key)?;
-            if keys.is_empty() {
+            // The register may have keys, unless this is the first start of a single node.
+            let is_new =
+                std::fs::read_dir(&settings.data_dir).map_or(true, |mut it| it.next().is_none());
+            if keys.is_empty() && is_new && settings.cluster.is_none() {
                 let what = format!(
                     "names {}, where there is no key, so no client could open a session",
                     path.display()

@@ -30,6 +30,8 @@ pub struct ChangeReceipt {
     pub outcome: Result<(), ChangeRefusal>,
     /// The live orders that the change ended: cancelled, expired, or filled by an uncross.
     pub cancelled: u32,
+    /// False while later records have steps of the change to do; `cancelled` is incomplete then.
+    pub is_finished: bool,
     /// The register's revision after the Commit.
     pub revision: u64,
 }
@@ -90,13 +92,14 @@ impl Staged {
 }
 
 impl<M: OrderMachine> Sessioned<M> {
-    /// The outcome of the last Commit, once the steps that it has left to later records are done.
-    /// It counts the orders that those have ended too.
+    /// The outcome of the last Commit. Once the steps that it has left to later records are done,
+    /// it counts the orders that those have ended too.
     #[must_use]
     pub fn change_receipt(&self) -> Option<ChangeReceipt> {
         let receipt = self.register.receipt?;
-        let later = if receipt.outcome.is_ok() { self.machine.ended_later()? } else { 0 };
-        Some(ChangeReceipt { cancelled: receipt.cancelled + later, ..receipt })
+        let later = if receipt.outcome.is_ok() { self.machine.ended_later() } else { Some(0) };
+        let cancelled = receipt.cancelled + later.unwrap_or(0);
+        Some(ChangeReceipt { cancelled, is_finished: later.is_some(), ..receipt })
     }
 
     /// Drops a change that has no Commit yet.
@@ -216,6 +219,7 @@ impl<M: OrderMachine> Sessioned<M> {
             stamp,
             outcome: outcome.map(drop),
             cancelled: outcome.unwrap_or(0),
+            is_finished: false,
             revision: self.register.revision(),
         });
         self.drop_staged();
@@ -242,6 +246,7 @@ impl<M: OrderMachine> Sessioned<M> {
         self.give_back(stamp);
         if of_keys {
             self.review_sessions();
+            self.release_removed_sessions(stamp);
         }
         if of_turns {
             self.turns.go_on(&self.register, stamp.time);
@@ -330,7 +335,7 @@ impl<M: OrderMachine> Sessioned<M> {
     /// Applies a Put or a Remove.
     fn store(&mut self, stamp: Stamp, row: &VenueCommand) {
         let Some(table) = Table::from_code(row.table) else { return };
-        let rows_max = self.rows_max();
+        let (rows_max, has_shares) = (self.rows_max(), self.has_shares());
         let (firm, Self { machine, register, .. }) = (FirmId(row.id as u32), self);
         let mut amend = |amendment| {
             let progress = machine.amend(stamp, &amendment, &mut Discard);
@@ -338,7 +343,11 @@ impl<M: OrderMachine> Sessioned<M> {
         };
         if row.part == 0 {
             let former = register.rows.entry(table, row.id).filter(|_| table == Table::Accounts);
-            former.flat_map(accounts_in).for_each(|it| amend(Amendment::Disown(it, firm)));
+            let has_left = has_shares && register.firm(firm).is_some_and(|it| it.has_left);
+            for account in former.flat_map(accounts_in) {
+                amend(Amendment::Disown(account, firm));
+                has_left.then(|| amend(Amendment::Close(account)));
+            }
             register.rows.remove(table, row.id);
         }
         let is_stored = row.step == VenueStep::Put && register.rows.append(table, row, rows_max);

@@ -7,7 +7,8 @@
 use crate::Sessioned;
 use gavel_contract::{Amendment, Discard, OrderMachine, StepResult};
 use gavel_types::{
-    FirmEntry, FirmId, InstrumentEntry, Listing, Stamp, SymbolId, Table, VenueCommand, VenueStep,
+    FirmEntry, FirmId, InstrumentEntry, Listing, OperatorAction, RiskLimits, SessionControl,
+    SessionUuid, Stamp, SymbolId, Table, VenueCommand, VenueStep,
 };
 
 impl<M: OrderMachine> Sessioned<M> {
@@ -34,6 +35,24 @@ impl<M: OrderMachine> Sessioned<M> {
                 tell(&mut self.machine, stamp, &Amendment::Delist(symbol));
             } else if is_of(Table::Firm) && self.register.firm(firm).is_some_and(|it| it.has_left) {
                 tell(&mut self.machine, stamp, &Amendment::Leave(firm));
+            }
+        }
+    }
+
+    /// Ends the limits and switches of the FIX sessions that the staged change has removed, since
+    /// those would keep their slots.
+    pub(super) fn release_removed_sessions(&mut self, stamp: Stamp) {
+        use OperatorAction::{Release, SetLimits, Start};
+        for nth in 0..if self.has_shares() { self.register.staged.steps.len() } else { 0 } {
+            let step = self.register.staged.steps[nth];
+            let (session, limits) = (SessionUuid::of_fix(step.id), RiskLimits::default());
+            if step.table != Table::Fix.code() || self.register.fix_session(&session).is_some() {
+                continue;
+            }
+            for action in [SetLimits, Release, Start] {
+                let control = SessionControl { limits, session, action, reserved: [0; 7] };
+                let progress = self.control_session(stamp, &control, &mut Discard);
+                assert!(progress == StepResult::Done, "ending a control changes no order");
             }
         }
     }

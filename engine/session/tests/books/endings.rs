@@ -140,3 +140,30 @@ fn the_orders_of_a_firms_accounts_end_although_it_loses_those_before_the_last_st
     (0..30).for_each(|_| venue.apply(Command::tick()));
     assert_eq!(venue.fast.machine().all_live_orders(), 0);
 }
+
+#[test]
+fn the_accounts_of_a_firm_that_leaves_go_to_the_next_without_a_position() {
+    let mut venue = admit_firms(Cluster::new(plan(&[SYMBOL])));
+    let limits = RiskLimits { position_max: Qty(10), ..zeroed() };
+    venue.must(|draft| draft.control((KillScope::Account, 10), SetLimits, limits));
+    venue.enter(2, order(1, Side::Sell, 5, 0));
+    venue.enter(1, order(1, Side::Buy, 5, 0));
+    let left = FirmEntry { has_left: true, ..firm(1, StpInstruction::Default) };
+    venue.must(|draft| draft.firm(FirmId(1), &left).accounts(FirmId(1), &[]));
+    venue.must(|draft| draft.accounts(FirmId(2), &[Account(10), Account(20)]));
+    assert_eq!(venue.try_order(2, order(2, Side::Buy, 5, 10)), ["2: new"]);
+}
+
+#[test]
+fn a_definition_that_cancels_lets_no_backlog_trade_first() {
+    let mut venue = admit_firms(Cluster::new(BookPlan { step_reports: 4, ..plan(&[SYMBOL]) }));
+    (1..=20).for_each(|name| _ = venue.try_order(1, order(name, Side::Sell, 5, 0)));
+    venue.try_order(2, NewOrder { qty: Qty(200), ..order(1, Side::Buy, 5, 0) });
+    let wider = DefineSymbol { lot: Qty(5), ..venue.definition(SYMBOL) };
+    venue.commit(&Draft::default().define(&wider, true).commands(7, None, b"")).unwrap();
+    let heard = venue.heard();
+    assert!(
+        heard.len() > 10 && heard.iter().all(|it| it.ends_with("canceled Killed")),
+        "{heard:?}"
+    );
+}

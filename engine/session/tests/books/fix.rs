@@ -103,3 +103,14 @@ fn a_fix_session_is_told_of_its_own_busts_and_of_no_others() {
     venue.must(|draft| draft.bust(TrdMatchId(1), &trade, &[SESSION, zeroed()].map(side)));
     assert_eq!(heard(&mut venue), ["bust of 1 Buy"]);
 }
+
+#[test]
+fn a_removed_fix_session_keeps_no_slot_for_its_limits() {
+    let mut venue = with_gateways();
+    let limits = RiskLimits { qty_max: Qty(5), ..zeroed() };
+    venue.must(|draft| draft.session_control(SESSION, OperatorAction::SetLimits, limits));
+    venue.must(|draft| draft.session_control(SESSION, OperatorAction::Kill, zeroed()));
+    assert!(venue.fast.slot(&SESSION).is_some());
+    venue.must(|draft| draft.remove(Table::Fix, 5));
+    assert_eq!(venue.fast.slot(&SESSION), None);
+}

@@ -108,6 +108,10 @@ impl Planner<'_> {
         if had != new.accounts {
             self.plan.draft.accounts(id, &new.accounts);
         }
+        let is_stopping = new.controls.is_killed && !listed("", &new.accounts, had).is_empty();
+        if is_stopping {
+            self.plan.draft.firm_control(id, OperatorAction::MassCancel, RiskLimits::default());
+        }
         let plain = |it| Firm { accounts: None, limits: None, shares: None, ..show::firm(it) };
         let mut parts = vec![differences(old.map(plain).as_ref(), &plain(&new))];
         parts.extend([listed("gains", &new.accounts, had), listed("loses", had, &new.accounts)]);
@@ -115,7 +119,8 @@ impl Planner<'_> {
         if old.is_none() || !parts.is_empty() {
             let verb = if old.is_some() { "changes" } else { "is admitted" };
             let colon = if parts.is_empty() { "" } else { ": " };
-            let orders = if leaves { " Its resting orders are cancelled." } else { "" };
+            let orders =
+                if leaves || is_stopping { " Its resting orders are cancelled." } else { "" };
             self.say(format!("Firm {} {verb}{colon}{}.{orders}", new.name, parts.join(", ")));
         }
         let old_limits = old.map(|old| old.controls.limits).unwrap_or_default();

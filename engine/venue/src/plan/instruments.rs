@@ -28,6 +28,9 @@ const QTY_MAX: u64 = 1_000_000_000;
 /// Most names that the register keeps of instruments that have given up their place in the book.
 const FORMER_MAX: usize = 16_384;
 
+/// Most orders that a new definition cancels in its own record.
+const CANCELS_AT_ONCE_MAX: u32 = 1_024;
+
 impl Planner<'_> {
     pub(super) fn instruments(&mut self, given: &[Instrument]) -> Result<(), Problem> {
         let known = self.before.symbols.keys().chain(self.before.entries.keys()).map(|id| id.0);
@@ -40,7 +43,11 @@ impl Planner<'_> {
             let place = Place::new("instrument", nth, label);
             let is_former = known.is_some_and(|id| self.before.is_former(id));
             let is_defined = known.is_some_and(|id| self.before.symbols.contains_key(&id));
-            self.expect(&place, is_defined || is_former)?;
+            // A former instrument has no definition, so it is added again under its name.
+            let returns = is_former && one.id.is_none() && self.expects == super::Expects::New;
+            self.expect(&place, is_defined || is_former && !returns)?;
+            let listed = Instrument { state: one.state.or(Some(Listing::Listed)), ..one.clone() };
+            let one = if returns { &listed } else { one };
             let symbol = known.unwrap_or_else(|| {
                 last_id = last_id.saturating_add(1);
                 SymbolId(last_id)
@@ -156,6 +163,10 @@ impl Planner<'_> {
         }
         if old.is_none() || definition != base.definition {
             self.plan.draft.define(&definition, may_cancel);
+            if cancels && orders > CANCELS_AT_ONCE_MAX && self.before.has_shares {
+                let (all, none) = ((KillScope::Symbol, symbol.0), RiskLimits::default());
+                self.plan.clearing.control(all, OperatorAction::MassCancel, none);
+            }
         }
         if entry != old_entry || old.is_none() {
             self.put_entry(symbol, entry.clone());
@@ -299,7 +310,11 @@ fn definition(
 ) -> Result<DefineSymbol, Flaw> {
     let tick = parse_price("tick", &given.tick)?.or(old.map(|it| it.tick));
     let tick = tick.ok_or_else(|| {
-        Flaw::new("tick", "is missing", "A new instrument needs its smallest price step")
+        Flaw::new(
+            "tick",
+            "is missing",
+            "A new instrument needs its smallest price step, as does one that has lost its place",
+        )
     })?;
     let (min, max) = old.map_or((tick, PRICE_MAX), |it| (it.price_min, it.price_max));
     let step = if old.is_some_and(|it| it.tick == tick) { 1 } else { tick.0.max(1) };

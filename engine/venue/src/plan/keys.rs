@@ -185,6 +185,12 @@ impl Planner<'_> {
             let what = format!("cannot change: the key's sessions hold the reports of {firm}");
             return Err(Flaw::new("firm", what, NEW_KEY));
         }
+        let was_admin =
+            self.before.keys.get(&id).is_some_and(|it| it.key.identity.role == KeyRole::Admin);
+        if was_admin && had != key.firm && self.before.keys_in_use.contains(&id) {
+            let what = "cannot change: an admin key's sessions may hold the reports of any firm";
+            return Err(Flaw::new("firm", what, NEW_KEY));
+        }
         if key.is_gateway && key.firm != FirmId::NONE {
             let fix = "Leave it out: each FIX session has its own firm";
             return Err(Flaw::new("firm", "is given for a gateway's key", fix));

@@ -110,6 +110,22 @@ impl Seed {
         [!has_symbols, is_founded && !has_hours, is_founded && !has_keys]
     }
 
+    /// Says how a key file and the valid keys without a firm differ, if they do.
+    #[must_use]
+    pub fn key_differences(venue: &InForce, file: &[SessionKey]) -> Vec<String> {
+        let valid: BTreeSet<_> = venue.valid_keys().map(|it| it.key.public_key).collect();
+        let listed: BTreeSet<_> = file.iter().map(|it| it.public_key).collect();
+        let own = venue.valid_keys().filter(|it| it.firm == FirmId::NONE).map(|it| &it.key);
+        let names = |keys: Vec<&SessionKey>, what: &str| {
+            let names: Vec<_> = keys.iter().map(|key| format!("{:?}", key.name)).collect();
+            (!names.is_empty()).then(|| format!("{what}: {}.", names.join(", ")))
+        };
+        let unlisted = own.filter(|it| !listed.contains(&it.public_key)).collect();
+        let invalid = file.iter().filter(|it| !valid.contains(&it.public_key)).collect();
+        let unlisted = names(unlisted, "Not in the file, and valid until `gavel venue key revoke`");
+        unlisted.into_iter().chain(names(invalid, "In the file, and not valid")).collect()
+    }
+
     /// True if a symbol is listed, under the name that the files give it.
     #[must_use]
     pub fn has_entry_of(&self, venue: &InForce, symbol: SymbolId) -> bool {
@@ -281,11 +297,13 @@ impl Planner<'_> {
             }
             return Vec::new();
         };
-        for key in self
-            .before
-            .valid_keys()
-            .filter(|it| is_from_file(it) && !has.contains_key(&it.key.identity.key_id))
-        {
+        // After a restore, the register may have an earlier public key of an entry.
+        let is_gone = |key: &&ClientKey| {
+            let id = key.key.identity.key_id;
+            let has_name = had.get(&id).is_some_and(|it| it.name.as_ref() == Some(&key.key.name));
+            (is_from_file(key) || has_name) && !has.contains_key(&id)
+        };
+        for key in self.before.valid_keys().filter(is_gone) {
             new.withdrawn.insert(key.key.identity.key_id);
             self.put_key(ClientKey { is_revoked: true, ..key.clone() });
         }
@@ -317,6 +335,14 @@ impl Planner<'_> {
                     "Key {} of the file is ignored: key {} {why}.",
                     key.name, old.key.identity.key_id
                 ));
+                continue;
+            }
+            // A file that was read earlier may be older than what the register has got since.
+            let in_force = self.before.keys.get(&id).map(|it| show::key(it, None));
+            let is_known = [had.get(&id), has.get(&id)].contains(&in_force.as_ref());
+            if !is_fresh && in_force.is_some() && !is_known {
+                let name = &key.name;
+                ignored.push(format!("Key {name} of the file is ignored: it has changed since."));
                 continue;
             }
             let firm = self.after.keys.get(&id).map_or(FirmId::NONE, |old| old.firm);

@@ -110,9 +110,9 @@ fn accounts_of(venue: &InForce, firm: FirmId) -> usize {
     venue.firms.get(&firm).map_or(0, |it| it.accounts.len())
 }
 
-/// The rows of a firm's accounts, keys and FIX sessions. Revoking and disabling add none.
+/// The rows of a firm's accounts, valid keys and FIX sessions. Disabling adds none.
 fn rows_of(venue: &InForce, firm: FirmId) -> usize {
-    let keys = venue.keys.values().filter(|it| it.firm == firm).map(|it| it.text().len());
+    let keys = venue.valid_keys().filter(|it| it.firm == firm).map(|it| it.text().len());
     let sessions = venue.fix.values().filter(|it| it.firm == firm).map(|it| {
         let definition = FixSession { disabled: None, ..it.terms.definition.clone() };
         serde_json::json!(FixTerms { definition, ..it.terms.clone() }).to_string().len()

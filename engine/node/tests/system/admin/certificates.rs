@@ -70,9 +70,12 @@ fn every_revocation_list_counts_however_it_is_appended_or_the_reload_fails() {
     fs::write(place.path().join("ca.cnf"), read(&place, "ca.cnf").replace("crlnumber", "x"))
         .unwrap();
     openssl(&place, "ca -config ca.cnf -gencrl -crldays 1 -out old.crl");
-    for (list, said) in
-        [(&ann[..200], "cut off"), (&ann[30..], "cut off"), (&read(&place, "old.crl"), "version 1")]
-    {
+    for (list, said) in [
+        (&ann[..200], "cut off"),
+        (&ann[30..], "cut off"),
+        (&read(&place, "old.crl"), "version 1"),
+        (&ann.replace("X509 CRL", "CRL"), "must begin with"),
+    ] {
         let (status, answer) = reload(&place, &ops, &format!("{ca}{list}"));
         assert!(status == 409 && answer.contains("client_ca") && answer.contains(said), "{answer}");
     }

@@ -1,6 +1,7 @@
 //! Stops in a busy venue, controls before a logon, and the findings about shared tables.
 
 use super::{Api, start};
+use crate::support::{Client, Config, say};
 use serde_json::json;
 use std::sync::atomic::{AtomicBool, AtomicU32, Ordering::Relaxed};
 
@@ -79,4 +80,31 @@ fn a_new_venue_has_default_shares() {
     api.ok("POST /admin/firms", r#"{"name":"beta"}"#);
     let findings = api.ok("GET /admin/status", "")["findings"].to_string();
     assert!(!findings.contains("shares_unlimited"), "{findings}");
+}
+
+#[test]
+fn a_new_definition_cancels_many_orders_in_many_records() {
+    const ORDERS: u64 = 3_000;
+    let (_place, node, api) = start("");
+    let mut client = Client::begin(node.address, 1);
+    for first in (1..=ORDERS).step_by(100) {
+        client.send(&(first..first + 100).flat_map(say::bid).collect::<Vec<u8>>());
+        (first..first + 100).for_each(|number| drop(client.hear_report(number)));
+    }
+    let answer = api.ok("PATCH /admin/instruments/GVL1", r#"{"lot":"5","cancel_orders":true}"#);
+    assert_eq!(answer["cancelled"], ORDERS);
+    let record = |number| client.hear_report(number).report().stamp.index;
+    let mut records: Vec<_> = (ORDERS + 1..=2 * ORDERS).map(record).collect();
+    records.dedup();
+    assert!(records.len() > 10, "{records:?}");
+}
+
+#[test]
+fn a_node_starts_on_a_key_file_that_has_lost_its_last_key() {
+    let (place, node, _api) = start("");
+    node.stop();
+    std::fs::write(place.path().join("keys.toml"), "# none\n").unwrap();
+    let sessions = format!("keys = {:?}", place.path().join("keys.toml"));
+    place.configure(&Config { sessions, ..Config::default() }.text());
+    place.start().assert_runs();
 }

@@ -1,0 +1,135 @@
+//! Withdrawals and stops that must hold, whatever files, restores and other changes do.
+
+use super::*;
+use crate::plan_stop;
+use gavel_admin::model::{Instrument, Listing, Scalar, VenueFile};
+use gavel_types::*;
+
+const WITH_KEYS: &str = "[sessions]\nkeys = 'keys.toml'\n";
+
+fn negotiate(venue: &mut Venue, key_id: u64, role: KeyRole) {
+    let (uuid, conn, reserved) = (SessionUuid([7; 16]), ConnId(1), [0; 7]);
+    let ask = NegotiateSession { uuid, conn, timestamp: NOON, key_id, role, reserved };
+    venue.log(Command::negotiate(SessionSlot::NONE, SeqNo(0), &ask));
+}
+
+fn document(text: &str) -> VenueFile {
+    toml::from_str(text).unwrap()
+}
+
+#[test]
+fn a_standbys_file_does_not_undo_a_later_change_of_a_key() {
+    let with_role = |role| format!("{}role = '{role}'\n", key(1, "ops"));
+    let mut venue = Venue::founded(WITH_KEYS, &with_role("trade"));
+    venue.apply("[[key]]\nid = 1\nrole = 'read'").unwrap();
+    let taken_over = venue.reload(&with_role("admin"), false);
+    assert_eq!(taken_over.ignored, ["Key ops of the file is ignored: it has changed since."]);
+    assert_eq!(venue.in_force().keys[&1].key.identity.role, KeyRole::Read);
+    venue.reload(&with_role("trade"), true);
+    assert_eq!(venue.in_force().keys[&1].key.identity.role, KeyRole::Trade);
+}
+
+#[test]
+fn after_a_restore_the_file_is_compared_with_the_register_and_its_entries_can_be_withdrawn() {
+    let mut venue = Venue::founded(WITH_KEYS, &(key(1, "a") + &key(2, "b") + &key(3, "c")));
+    let text = key(1, "a") + &key(9, "c").replace("id = 9", "id = 3");
+    let file = parse_keys("keys.toml", &text, |_| true).unwrap();
+    venue.last = Seed::new(&venue.settings, &file).presumed(&venue.in_force());
+    let differences = Seed::key_differences(&venue.in_force(), &file);
+    assert!(differences[0].ends_with(r#": "b", "c"."#) && differences[1].ends_with(r#": "c"."#));
+    venue.reload(&key(1, "a"), true);
+    assert_eq!(venue.valid_keys(), ["a", "b"]);
+}
+
+#[test]
+fn an_admin_key_takes_no_sessions_into_a_firm_and_only_an_admin_unties_it() {
+    let mut venue = Venue::founded("", "");
+    let tied = format!("role = 'admin'\nsessions = ['{}']", "07".repeat(16));
+    venue.apply(&format!("[[firm]]\nname = 'a'\n{}{tied}", key(1, "ops"))).unwrap();
+    negotiate(&mut venue, 1, KeyRole::Admin);
+    let error = venue.apply("[[key]]\nid = 1\nfirm = 'a'\nrole = 'trade'").unwrap_err();
+    assert!(error.contains("reports of any firm"), "{error}");
+    let untie = VenueChange::Apply(document("[[key]]\nid = 1\nsessions = []"));
+    assert!(plan(&venue.in_force(), &untie, venue.context()).unwrap().grants_admin);
+}
+
+#[test]
+fn revoked_keys_do_not_count_against_a_share_of_rows() {
+    let mut venue = Venue::founded("", "");
+    venue.apply("[[firm]]\nname = 'a'\nshares = { rows = 2 }").unwrap();
+    for id in 1..=3 {
+        venue.apply(&format!("{}firm = 'a'", key(id, &format!("k{id}")))).unwrap();
+        venue.apply(&format!("[[key]]\nid = {id}\nrevoked = true")).unwrap();
+    }
+    assert!(venue.valid_keys().is_empty());
+}
+
+#[test]
+fn an_account_that_joins_a_killed_firm_loses_its_orders() {
+    use gavel_contract::OrderMachine;
+    let mut venue = Venue::founded("", "");
+    venue.apply("[[firm]]\nname = 'a'\naccounts = [1]").unwrap();
+    negotiate(&mut venue, 0, KeyRole::Trade);
+    let order = NewOrder {
+        cl_ord_id: ClOrdId(1),
+        price: Price(1_000_000_000),
+        qty: Qty(1),
+        min_qty: Qty(0),
+        display_qty: Qty(0),
+        stop_px: Price::NULL,
+        expire_time: Nanos(0),
+        stp_id: 0,
+        symbol: SymbolId(1),
+        account: Account(2),
+        side: Side::Buy,
+        ord_type: OrdType::Limit,
+        time_in_force: TimeInForce::Gtc,
+        stp: StpInstruction::Default,
+        exec_inst: 0,
+        reserved: [0; 3],
+        budget: 0,
+    };
+    venue.log(Command::new_order(SessionSlot(0), SeqNo(1), &order));
+    let mut kill = Plan::default();
+    kill.draft.firm_control(FirmId(1), OperatorAction::Kill, RiskLimits::default());
+    venue.commit(&kill);
+    assert_eq!(venue.machine.machine().all_live_orders(), 1);
+    let changes = venue.apply("[[firm]]\nname = 'a'\nadd_accounts = [2]").unwrap();
+    assert!(changes[0].ends_with("Its resting orders are cancelled."), "{changes:?}");
+    assert_eq!(venue.machine.machine().all_live_orders(), 0);
+}
+
+#[test]
+fn only_revoking_suspending_and_disabling_are_planned_as_stops() {
+    let mut venue = Venue::founded("", "");
+    venue.apply(&(key(1, "k") + "[[fix_session]]\nname = 'A'\ncertificate = 'c'")).unwrap();
+    let state = |state| {
+        let given = Instrument { state: Some(state), ..Instrument::default() };
+        VenueChange::Instrument("GVL1".into(), Box::new(given))
+    };
+    let fix = |more| VenueChange::Amend(document(&format!("[[fix_session]]\nname = 'A'\n{more}")));
+    for (change, is_stop) in [
+        (VenueChange::Revoke("k".into()), true),
+        (state(Listing::Suspended), true),
+        (state(Listing::Delisted), false),
+        (fix("disabled = true"), true),
+        (fix("disabled = true\ncertificate = 'd'"), false),
+    ] {
+        let planned = plan_stop(&venue.in_force(), &change, venue.context());
+        assert_eq!(planned.is_some(), is_stop, "{change:?}");
+    }
+}
+
+#[test]
+fn an_instrument_that_has_lost_its_place_can_be_added_again() {
+    let mut venue = Venue::founded("symbols_max = 5\n", "");
+    for name in ["X", "Y"] {
+        venue.apply(&format!("[[instrument]]\nname = '{name}'\ntick = '1'")).unwrap();
+        venue.apply(&format!("[[instrument]]\nname = '{name}'\nstate = 'delisted'")).unwrap();
+    }
+    let (name, tick) = (Some(Scalar("X".into())), Some(Scalar("1".into())));
+    let instrument = vec![Instrument { name, tick, ..Instrument::default() }];
+    let add = VenueChange::Add(VenueFile { instrument, ..VenueFile::default() });
+    venue.commit(&plan(&venue.in_force(), &add, venue.context()).unwrap());
+    assert_eq!(venue.phase("X"), TradingPhase::Continuous);
+}
