@@ -7,6 +7,7 @@
 
 use crate::model::{Audit, AuditRecord};
 use crate::primitives::{lock, sha256_hex, to_json, unix_seconds};
+use gavel_text::{MASK, names_secret, parser_message};
 use std::collections::VecDeque;
 use std::fs::{self, File, OpenOptions};
 use std::io::{self, BufRead, BufReader, Write};
@@ -82,7 +83,7 @@ impl AuditTrail {
                 page.pop_front();
             }
             if Some(record.seq) > after && page.len() < PAGE_RECORDS_MAX {
-                page.push_back(record);
+                page.push_back(without_old_secrets(record));
             }
         }
         let is_rewritten = last_seq == expected.0 && previous.is_some_and(|it| it != expected.1);
@@ -120,6 +121,14 @@ impl AuditTrail {
     }
 }
 
+/// Earlier builds stored the body of a refused request as it came, even with a password in it.
+fn without_old_secrets(mut record: AuditRecord) -> AuditRecord {
+    if record.status >= 400 && names_secret(&record.body) && !record.body.contains(MASK) {
+        (record.body, record.result) = (MASK.into(), parser_message(&record.result, &record.body));
+    }
+    record
+}
+
 fn hash(record: &AuditRecord) -> String {
     sha256_hex(&to_json(&AuditRecord { hash: String::new(), ..record.clone() }))
 }
@@ -130,6 +139,15 @@ mod tests {
 
     fn append(trail: &AuditTrail, actor: &str) {
         trail.append(&mut AuditRecord { actor: actor.into(), ..AuditRecord::default() }).unwrap();
+    }
+
+    #[test]
+    fn a_password_that_an_earlier_build_stored_is_not_shown() {
+        let dir = tempfile::tempdir().unwrap();
+        let (trail, body) = (AuditTrail::new(dir.path()), r#"{"password":"word"}"#.into());
+        trail.append(&mut AuditRecord { body, status: 400, ..AuditRecord::default() }).unwrap();
+        let audit = trail.read(None);
+        assert_eq!((audit.records[0].body.as_str(), audit.broken_at), (MASK, None));
     }
 
     #[test]

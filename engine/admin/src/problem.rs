@@ -53,7 +53,8 @@ impl Problem {
     /// 404: what the request names does not exist.
     #[must_use]
     pub fn not_found(detail: impl AsRef<str>) -> Self {
-        Self::new(404, "not_found", detail)
+        // The name that is not found may be a secret in the wrong place.
+        Self::new(404, "not_found", gavel_text::without_secrets(detail.as_ref()))
     }
 
     /// 409: the node's state does not allow the request. Nothing was changed.

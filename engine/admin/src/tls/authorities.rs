@@ -47,6 +47,10 @@ impl Revoked {
         if lists.len() < marks("BEGIN").max(marks("END")) {
             return Err("a revocation list is damaged or cut off".into());
         }
+        let begins_list = |line: &str| line.contains("-----BEGIN") && line.contains("CRL");
+        if lists.len() < pem.lines().filter(|line| begins_list(line)).count() {
+            return Err("a revocation list must begin with -----BEGIN X509 CRL-----".into());
+        }
         let checked = WebPkiClientVerifier::builder_with_provider(roots.into(), provider());
         checked.with_crls(lists.clone()).build().map_err(|error| match error {
             VerifierBuilderError::InvalidCrl(
