@@ -144,8 +144,8 @@ impl ReferenceBook {
         }
     }
 
-    /// "A definition may say that it cancels the symbol's orders first if they cannot stay. That has
-    /// no budget."
+    /// "A definition may say that it cancels the symbol's orders first if they cannot stay. That
+    /// has no budget."
     fn redefine(&mut self, definition: &DefineSymbol, cancels: bool) {
         let (symbol, terms) = (definition.symbol, Terms::asked(definition));
         if cancels && !self.keeps_orders(symbol, &terms) {
