@@ -67,11 +67,6 @@ impl Backlog {
         &self.waiting[..self.waiting_count.into()]
     }
 
-    /// True if a halt waits. No order begins or goes on to trade meanwhile.
-    fn is_halting(&self) -> bool {
-        self.waiting().iter().any(|change| change.phase == TradingPhase::Halt)
-    }
-
     /// Each unfinished phase change, and the orders that it has ended.
     pub(crate) fn changes(&self) -> impl Iterator<Item = (&Change, u32)> {
         let leaving = Some(&self.leaving).filter(|it| it.stage != Stage::None);
@@ -156,6 +151,12 @@ impl Book {
         &mut self.work.backlogs[book.index()]
     }
 
+    /// True if a halt waits. No order begins or goes on to trade meanwhile.
+    fn is_halting(&self, book: BookIndex) -> bool {
+        self.work.awaits_halt
+            || self.backlog(book).waiting().iter().any(|change| change.phase == TradingPhase::Halt)
+    }
+
     fn next_action(&self, book: BookIndex) -> Option<Action> {
         let backlog = self.backlog(book);
         if backlog.leaving.is_uncrossing() {
@@ -170,7 +171,7 @@ impl Book {
         if backlog.leaving.stage != Stage::None {
             return Some(Action::Leave);
         }
-        let may_elect = !backlog.parked.is_parked && !backlog.is_halting();
+        let may_elect = !backlog.parked.is_parked && !self.is_halting(book);
         if let Some(slot) = self.elected(book).filter(|_| may_elect) {
             return Some(Action::Elect(slot));
         }
@@ -246,7 +247,7 @@ impl Book {
         let is_continuous = self.is_continuous(order.book);
         let is_collected = self.books[order.book.index()].phase.is_collecting()
             && (order.may_rest() || order.is(flag::WAITS));
-        let is_halting = self.backlog(order.book).is_halting();
+        let is_halting = self.is_halting(order.book);
         let would_trade =
             || !order.is(flag::WAITS) && (order.price == Price::NULL || self.would_trade(&order));
         let objection = if parked.is_parked {

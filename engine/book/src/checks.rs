@@ -11,7 +11,7 @@ use crate::bounds::ANY;
 use crate::orders::{Order, Slot, flag};
 use crate::positions::{Key, Position};
 use crate::recent::{Fields, Hashed, Sender};
-use crate::risk::{AccountIndex, Likeness, Limits, Memory, Party, Wish};
+use crate::risk::{AccountIndex, Limits, Memory, Party, Wish};
 use crate::symbol::{SymbolBook, resting};
 use gavel_types::{
     CancelRejectReason, NewOrder, OrderRejectReason, Price, Qty, ReplaceOrder, RulesVersion, Side,
@@ -77,12 +77,11 @@ impl Book {
         let Some(stop_px) = new_stop_px else { return };
         let fields = self.fields(order, stop_px);
         let firm = self.risk.firms.of(order.account);
-        let last = Some((Likeness::of(order, stop_px), self.now));
         for sender in
             [Sender::Session(order.session), Sender::Account(order.account), Sender::Firm(firm)]
         {
             if self.risk.party_of(sender).is_some_and(|party| party.limits.duplicate_ms != 0) {
-                self.risk.sender_mut(sender).last = last;
+                self.risk.sender_mut(sender).last = (fields.fields, self.now);
                 self.risk.recent.add(sender, &fields, self.now);
             }
         }
@@ -271,7 +270,6 @@ impl Book {
         Wish {
             now: self.now,
             order: *order,
-            stop_px,
             fields: self.fields(order, stop_px),
             memory: match (is_new, self.is_bounded(), then) {
                 (false, ..) => Memory::None,

@@ -107,6 +107,10 @@ impl Book {
     /// The order that a session entered in a symbol after `kept`, or first if that is NIL. NIL if
     /// there is none.
     pub(crate) fn next_in_symbol(&self, of: (SessionSlot, BookIndex), kept: Slot) -> Slot {
+        // The ring may be shared with a symbol of many orders.
+        if self.books[of.1.index()].live == 0 {
+            return Slot::NIL;
+        }
         let mut ring = self.session_orders.in_symbol(of, kept);
         ring.find(|slot| self.orders.order(*slot).book == of.1).unwrap_or(Slot::NIL)
     }

@@ -155,6 +155,7 @@ impl Book {
     /// Puts a phase change behind its symbol's work, and goes on with that work.
     pub(crate) fn queue_change(&mut self, book: BookIndex, change: Change) -> Step {
         let count = self.backlog(book).waiting().len();
+        self.work.awaits_halt = count == CHANGES_MAX && change.phase == TradingPhase::Halt;
         if count == CHANGES_MAX {
             self.lift_budget();
             return self.first_then(Task::Work(book), Task::Change(book, change));

@@ -49,6 +49,16 @@ impl Sender {
 pub(crate) struct Fields([u64; 4]);
 
 impl Fields {
+    /// The fields of no order.
+    pub(crate) const NONE: Self = Self([0; 4]);
+
+    /// The arguments of [`Fields::new`]; `None` for [`Fields::NONE`].
+    pub(crate) fn parts(self) -> Option<(SymbolId, Side, [Price; 2], Qty)> {
+        let Self([price, stop_px, qty, place]) = self;
+        let prices = [price, stop_px].map(|it| Price(it as i64));
+        Some((SymbolId((place >> 8) as u32), Side::from_code(place as u8)?, prices, Qty(qty)))
+    }
+
     #[inline(always)]
     pub(crate) fn new(
         symbol: SymbolId,
@@ -64,7 +74,7 @@ impl Fields {
 /// An order's fields with their hash, which serves for all its senders.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Hashed {
-    fields: Fields,
+    pub(crate) fields: Fields,
     hash: u64,
 }
 

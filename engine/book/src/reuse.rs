@@ -109,7 +109,7 @@ impl Book {
         let former = former.expect("room is looked for before");
         let place = self.book_of(former).expect("a delisted symbol has a book");
         self.end_symbols_positions(place);
-        self.risk.forget_last_orders(place);
+        self.risk.forget_last_orders(former);
         let backlog = *self.backlog(place);
         backlog.changes().for_each(|(change, ended)| self.work.finished(change.serial, ended));
         self.backlog_mut(place).drop_changes();

@@ -11,7 +11,7 @@ mod limits;
 mod party;
 
 pub(crate) use limits::Limits;
-pub(crate) use party::{Likeness, Memory, Party, UNLIMITED, Wish};
+pub(crate) use party::{Memory, NO_ORDER, Party, UNLIMITED, Wish};
 
 use crate::Holder;
 use crate::firms::Firms;
@@ -24,7 +24,7 @@ use alloc::vec::Vec;
 use checks::{check_parties, check_prices};
 use gavel_simd::prefetch_whole;
 use gavel_types::limits::{ACCOUNT_SWITCHES_MAX, firm_accounts_max};
-use gavel_types::{Account, Nanos, OrderRejectReason, SessionSlot, VenueLimits};
+use gavel_types::{Account, Nanos, OrderRejectReason, SessionSlot, SymbolId, VenueLimits};
 
 /// The index of a tracked account: one for which limits or a kill switch were set. Tracked firms
 /// have indices too (firms.rs).
@@ -249,9 +249,13 @@ impl Risk {
         self.sessions[session.0 as usize] = UNLIMITED;
     }
 
-    /// Forgets the parties' last orders in a book whose place another symbol takes.
-    pub(crate) fn forget_last_orders(&mut self, book: BookIndex) {
-        let forget = |party: &mut Party| _ = party.last.take_if(|last| last.0.book == book);
+    /// Forgets the parties' last orders in a symbol that loses its place.
+    pub(crate) fn forget_last_orders(&mut self, symbol: SymbolId) {
+        let forget = |party: &mut Party| {
+            if party.last.0.parts().is_some_and(|last| last.0 == symbol) {
+                party.last = NO_ORDER;
+            }
+        };
         self.sessions.iter_mut().for_each(forget);
         self.parties_mut().for_each(forget);
     }

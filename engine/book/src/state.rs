@@ -50,8 +50,9 @@ pub(crate) use save::save;
 use crate::book::Book;
 use crate::firms::Firm;
 use crate::orders::{Extra, Slot};
-use crate::risk::{Likeness, Limits, Party, UNLIMITED};
-use crate::symbol::{Bands, BookIndex, SymbolBook};
+use crate::recent::Fields;
+use crate::risk::{Limits, NO_ORDER, Party, UNLIMITED};
+use crate::symbol::{Bands, SymbolBook};
 use gavel_contract::BadState;
 use gavel_types::{Account, ClOrdId, Nanos, Price, Qty, SessionSlot, Side, SymbolId};
 use sections::{put_rows, take_rows};
@@ -358,7 +359,7 @@ impl SymbolRow1 {
 }
 
 impl PartyRow {
-    fn of(name: u32, party: &Party) -> Self {
+    fn of(name: u32, party: &Party, book: &Book) -> Self {
         let limits = party.limits;
         let mut row = Self {
             qty_max: limits.qty_max,
@@ -376,28 +377,24 @@ impl PartyRow {
             is_stopped: party.is_stopped.into(),
             ..Self::new_zeroed()
         };
-        if let Some((last, at)) = party.last {
-            (row.last_price, row.last_stop_px) = (last.price, last.stop_px);
-            (row.last_qty, row.last_at, row.last_symbol) = (last.qty, at, last.book.0);
-            (row.last_side, row.has_last) = (last.side.code(), 1);
+        if let Some((symbol, side, prices, qty)) = party.last.0.parts() {
+            let place = book.book_of(symbol).expect("a last order is forgotten with its symbol");
+            [row.last_price, row.last_stop_px] = prices;
+            (row.last_qty, row.last_at, row.last_symbol) = (qty, party.last.1, place.0);
+            (row.last_side, row.has_last) = (side.code(), 1);
         }
         row
     }
 
     /// Decodes the row, with a live order count of 0; `None` if the row is invalid.
-    fn party(&self, books: u32) -> Option<Party> {
+    fn party(&self, book: &Book) -> Option<Party> {
         let last = if self.has_last == 1 {
-            let side = Side::from_code(self.last_side)?;
-            let likeness = Likeness {
-                book: BookIndex(self.last_symbol),
-                side,
-                price: self.last_price,
-                stop_px: self.last_stop_px,
-                qty: self.last_qty,
-            };
-            Some((likeness, self.last_at))
+            let symbol = book.books.get(self.last_symbol as usize)?.rules.symbol;
+            let (side, prices) =
+                (Side::from_code(self.last_side)?, [self.last_price, self.last_stop_px]);
+            (Fields::new(symbol, side, prices, self.last_qty), self.last_at)
         } else {
-            None
+            NO_ORDER
         };
         let limits = Limits {
             qty_max: self.qty_max,
@@ -412,16 +409,15 @@ impl PartyRow {
         let (is_killed, is_stopped) = (self.is_killed == 1, self.is_stopped == 1);
         let (units, filled_at) = (self.units, self.filled_at);
         let party = Party { limits, is_killed, is_stopped, units, filled_at, last, ..UNLIMITED };
-        let is_known = last.is_none_or(|(last, _)| last.book.0 < books);
         // The encoding is canonical, so a valid row must re-encode to the same bytes.
-        let is_same = Self::of(self.party, &party) == *self;
-        (is_known && is_same && limits.collar >= 0 && party.is_bucket_sound()).then_some(party)
+        let is_same = Self::of(self.party, &party, book) == *self;
+        (is_same && limits.collar >= 0 && party.is_bucket_sound()).then_some(party)
     }
 }
 
 impl FirmRow {
-    fn of(id: u32, firm: &Firm) -> Self {
-        let (party, since) = (PartyRow::of(id, &firm.party), firm.party.since);
+    fn of(id: u32, firm: &Firm, book: &Book) -> Self {
+        let (party, since) = (PartyRow::of(id, &firm.party, book), firm.party.since);
         Self {
             party,
             since,

@@ -55,6 +55,8 @@ pub(crate) struct Work {
     pub(crate) owed: Vec<u32>,
     /// True if orders were due and had not expired when the last call ended.
     pub(crate) is_overdue: bool,
+    /// True while a halt's own record works for a place among its symbol's phase changes.
+    pub(crate) awaits_halt: bool,
     /// The record that the budget is for, and `serial` when it began.
     record: (Index, u64),
     looks: u64,
@@ -96,6 +98,7 @@ impl Work {
             deferrals: vec![0; limits.orders_max as usize],
             owed: vec![0; limits.sessions_max as usize],
             is_overdue: false,
+            awaits_halt: false,
             record: (Index(u64::MAX), 0),
             looks: 0,
             stop: 0,

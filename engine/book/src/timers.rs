@@ -41,6 +41,8 @@ pub(crate) struct Timers {
     timers: Vec<Timer>,
     /// By symbol: the root of its heap, and whether its timers are suspended.
     heaps: Vec<(Slot, bool)>,
+    /// By symbol: the timer that was set last, or NIL.
+    newest: Vec<Slot>,
     /// Entry n is the earlier of entries 2n and 2n + 1. The second half has the symbols' roots.
     /// Each has its key, so that a match reads no timer.
     winners: Vec<(Key, Slot)>,
@@ -54,6 +56,7 @@ impl Timers {
         Self {
             timers: vec![UNSET; orders_max as usize],
             heaps: vec![(Slot::NIL, false); symbols],
+            newest: vec![Slot::NIL; symbols],
             winners: vec![(UNSET.key, Slot::NIL); 2 * symbols],
             due: NEVER,
         }
@@ -89,6 +92,12 @@ impl Timers {
         assert!(!self.has(slot), "an order expires once");
         let key = (extra.expire_time, extra.entry);
         self.timers[slot.index()] = Timer { key, rank: 1, ..UNSET };
+        // Timers set in the order of expiry form a chain, where each ends in constant time.
+        let newest = core::mem::replace(&mut self.newest[book.index()], slot);
+        if self.timer(newest).left == Slot::NIL && self.timer(newest).key < key {
+            (self.timers[newest.index()].left, self.timers[slot.index()].parent) = (slot, newest);
+            return;
+        }
         let root = self.merge(self.heaps[book.index()].0, slot, Slot::NIL);
         self.crown(book, root);
     }
@@ -98,6 +107,9 @@ impl Timers {
         assert!(self.has(slot), "only a timer that was set is removed");
         let Timer { mut parent, left, right, .. } = self.timers[slot.index()];
         self.timers[slot.index()] = UNSET;
+        if self.newest[book.index()] == slot {
+            self.newest[book.index()] = Slot::NIL;
+        }
         let heir = self.merge(left, right, parent);
         let Some(above) = self.timers.get_mut(parent.index()) else {
             return self.crown(book, heir);
@@ -180,6 +192,7 @@ impl Timers {
     pub(crate) fn memory_bytes(&self) -> usize {
         size_of_val(&self.timers[..])
             + size_of_val(&self.heaps[..])
+            + size_of_val(&self.newest[..])
             + size_of_val(&self.winners[..])
     }
 }

@@ -88,8 +88,9 @@ impl ReferenceBook {
             return self.steered(answer_to, request_id, CommandKind::SetPhase, (result, 0));
         }
         if self.backlog(symbol).waiting.len() == 4 {
-            self.work.stop = None;
+            (self.work.stop, self.work.awaits_halt) = (None, phase == TradingPhase::Halt);
             self.work_on(symbol);
+            self.work.awaits_halt = false;
         }
         let change = Change {
             serial: self.next_serial(),

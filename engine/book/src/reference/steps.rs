@@ -33,6 +33,8 @@ pub(super) struct Work {
     pub(super) looks: u64,
     /// The reports and looks, in looks, at which the budget is used up; `None` if it has no end.
     pub(super) stop: Option<u128>,
+    /// A halt's own record works for a place among its symbol's changes.
+    pub(super) awaits_halt: bool,
 }
 
 /// What a symbol has left to do, apart from its deferred orders.
@@ -156,7 +158,8 @@ impl ReferenceBook {
 
     /// "While a halt waits, no stop is elected, and a deferred order that would trade is Canceled."
     fn is_halting(&self, symbol: SymbolId) -> bool {
-        self.backlog(symbol).waiting.iter().any(|it| it.phase == TradingPhase::Halt)
+        self.work.awaits_halt
+            || self.backlog(symbol).waiting.iter().any(|it| it.phase == TradingPhase::Halt)
     }
 
     /// The first of the list in RULES.md that the symbol has to do.

@@ -4,33 +4,14 @@
 
 use super::Limits;
 use crate::orders::Order;
-use crate::recent::{Hashed, Recent, Sender};
-use crate::symbol::BookIndex;
-use gavel_types::{Nanos, OrderRejectReason, Price, Qty, Side};
+use crate::recent::{Fields, Hashed, Recent, Sender};
+use gavel_types::{Nanos, OrderRejectReason, Price, Qty};
 
 /// Units per token, so that a bucket that refills at n tokens a second gains n units a nanosecond.
 pub(super) const TOKEN: u64 = 1_000_000_000;
 
 /// Nanoseconds of a millisecond.
 const MS: u64 = 1_000_000;
-
-/// The fields of a party's last order that the duplicate check compares.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) struct Likeness {
-    pub(crate) book: BookIndex,
-    pub(crate) side: Side,
-    pub(crate) price: Price,
-    pub(crate) stop_px: Price,
-    pub(crate) qty: Qty,
-}
-
-impl Likeness {
-    #[inline(always)]
-    pub(crate) fn of(order: &Order, stop_px: Price) -> Self {
-        let Order { book, side, price, leaves, .. } = *order;
-        Self { book, side, price, stop_px, qty: leaves }
-    }
-}
 
 /// The risk state of a session or an account.
 #[derive(Clone, Copy, Debug)]
@@ -43,7 +24,7 @@ pub(crate) struct Party {
     pub(crate) filled_at: Nanos,
     /// The last new order that passed, and its time; kept only if the duplicate check is on. No
     /// other party's orders can push it out, as they can its entries in [`Recent`].
-    pub(crate) last: Option<(Likeness, Nanos)>,
+    pub(crate) last: (Fields, Nanos),
     /// The number of the newest entry of [`Recent`] when the limits were set.
     pub(crate) limited_after: u64,
     /// Live orders; not counted here for sessions.
@@ -54,6 +35,9 @@ pub(crate) struct Party {
     /// The last TrdMatchID before the party was tracked: its positions hold the later trades.
     pub(crate) since: u64,
 }
+
+/// Stands for a last order that is not known, and so may be of any time.
+pub(crate) const NO_ORDER: (Fields, Nanos) = (Fields::NONE, Nanos(u64::MAX));
 
 pub(crate) const UNLIMITED: Party = Party {
     limits: Limits {
@@ -70,7 +54,7 @@ pub(crate) const UNLIMITED: Party = Party {
     is_stopped: false,
     units: 0,
     filled_at: Nanos(0),
-    last: None,
+    last: NO_ORDER,
     limited_after: 0,
     live: 0,
     is_stale: false,
@@ -100,7 +84,7 @@ impl Party {
         self.limits = limits;
         self.units = u64::from(limits.rate_burst) * TOKEN;
         self.filled_at = now;
-        self.last = None;
+        self.last = NO_ORDER;
     }
 
     /// The token bucket's content at `now`. Saturating is safe: an overflow means a full bucket.
@@ -127,7 +111,7 @@ impl Party {
             _ if self.limits.duplicate_ms == 0 => {}
             Memory::None | Memory::Read => {}
             memory => {
-                self.last = Some((Likeness::of(&wish.order, wish.stop_px), wish.now));
+                self.last = (wish.fields.fields, wish.now);
                 if memory == Memory::Recent {
                     recent.add(sender, &wish.fields, wish.now);
                 }
@@ -144,12 +128,11 @@ impl Party {
     #[inline(always)]
     pub(super) fn is_duplicate(&self, wish: &Wish, (sender, recent): (Sender, &Recent)) -> bool {
         let within = self.duplicate_ns();
-        let is_last = |(last, at): &(Likeness, Nanos)| {
-            *last == Likeness::of(&wish.order, wish.stop_px) && wish.now.since(*at) < within
-        };
-        within != 0
+        let (last, at) = &self.last;
+        // If the party's last order is too old, so are all its recent ones.
+        wish.now.since(*at) < within
             && wish.memory != Memory::None
-            && (self.last.as_ref().is_some_and(is_last)
+            && (*last == wish.fields.fields
                 || recent.has((sender, self.limited_after), &wish.fields, wish.now, within))
     }
 }
@@ -173,7 +156,6 @@ pub(crate) struct Wish {
     pub(crate) now: Nanos,
     /// The order as it would be, with its whole open quantity in `leaves`.
     pub(crate) order: Order,
-    pub(crate) stop_px: Price,
     pub(crate) fields: Hashed,
     pub(crate) memory: Memory,
     pub(crate) is_symbol_killed: bool,

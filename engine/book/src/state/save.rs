@@ -42,7 +42,7 @@ pub(crate) fn save(book: &Book, out: &mut impl StateSink) {
     let parties = book.risk.sessions.iter().zip(0..);
     let sessions: Vec<PartyRow> = parties
         .filter(|(party, _)| party.is_somebody())
-        .map(|(party, slot)| PartyRow::of(slot, party))
+        .map(|(party, slot)| PartyRow::of(slot, party, book))
         .collect();
     let sessions_all = || (0..book.session_orders.sessions_max()).map(SessionSlot);
     let ended: usize = sessions_all().map(|session| book.ended.known(session).count()).sum();
@@ -84,7 +84,7 @@ pub(crate) fn save(book: &Book, out: &mut impl StateSink) {
     put_rows(out, Section::Entered, head.live, slots.iter().map(|slot| slot.0));
     put_rows(out, Section::Sessions, head2.sessions, sessions.into_iter());
     let accounts = book.risk.accounts.iter();
-    let accounts = accounts.map(|(account, party)| PartyRow::of(account.0, party));
+    let accounts = accounts.map(|(account, party)| PartyRow::of(account.0, party, book));
     put_rows(out, Section::Accounts, head2.accounts, accounts);
     if has_firms(book) {
         save_firms(book, out);
@@ -117,7 +117,7 @@ fn recent_rows(book: &Book) -> impl Iterator<Item = Entry> + '_ {
 fn firm_rows(book: &Book) -> impl Iterator<Item = FirmRow> + '_ {
     let firms = (0..).zip(&book.risk.firms.list);
     let firms = firms.filter(|(_, firm)| firm.is_tracked || firm.stp != StpInstruction::Default);
-    firms.map(|(id, firm)| FirmRow::of(id, firm))
+    firms.map(|(id, firm)| FirmRow::of(id, firm, book))
 }
 
 /// False if the sections of firms would say nothing. The state is then one that builds without

@@ -23,12 +23,11 @@ pub(super) fn take(
     book.risk.is_armed = head.is_armed == 1;
     book.risk.is_venue_killed = head.is_venue_killed == 1;
     book.risk.is_venue_stopped = head.is_venue_stopped == 1;
-    let books = book.books.len() as u32;
     let bad = BadState::new("the risk limits of a session or account are invalid");
     let mut next = 0;
     take_rows(from, Section::Sessions, head.sessions, |rows: &[PartyRow]| {
         for row in rows {
-            let party = row.party(books).ok_or(bad)?;
+            let party = row.party(book).ok_or(bad)?;
             let is_known = row.party >= next && row.party < book.regime.limits.sessions_max;
             check(is_known, "a session with risk limits is unknown or out of sequence")?;
             check(
@@ -42,7 +41,7 @@ pub(super) fn take(
     })?;
     take_rows(from, Section::Accounts, head.accounts, |rows: &[PartyRow]| {
         for row in rows {
-            let party = row.party(books).ok_or(bad)?;
+            let party = row.party(book).ok_or(bad)?;
             let account = Account(row.party);
             let is_new = account != Account(0) && book.risk.account(account).is_none();
             check(
@@ -93,24 +92,24 @@ pub(super) fn take_recent(
 
 fn take_firms(book: &mut Book, from: &mut impl StateSource) -> Result<(), BadState> {
     let bad = BadState::new("a firm or one of its accounts is invalid");
-    let (mut head, books, risk) =
-        (FirmsHead::new_zeroed(), book.books.len() as u32, &mut book.risk);
+    let (mut head, risk) = (FirmsHead::new_zeroed(), &mut book.risk);
     from.take(head.as_mut_bytes())?;
     let (count, mut accounts) = (risk.accounts.len() as u32, risk.accounts.iter_mut());
     take_rows(from, Section::Since, count, |rows: &[u64]| {
         rows.iter().zip(accounts.by_ref()).for_each(|(since, (_, party))| party.since = *since);
         Ok(())
     })?;
-    let (firms, mut last) = (&mut risk.firms, 0);
+    let mut last = 0;
     take_rows(from, Section::Firms, head.firms, |rows: &[FirmRow]| {
         for row in rows {
             let (id, is_tracked) = (FirmId(row.party.party), row.is_tracked == 1);
-            let party = Party { since: row.since, ..row.party.party(books).ok_or(bad)? };
+            let party = Party { since: row.since, ..row.party.party(book).ok_or(bad)? };
             let firm =
                 Firm { party, is_tracked, stp: StpInstruction::from_code(row.stp).ok_or(bad)? };
-            let is_sound = is_firm(id) && id.0 > last && FirmRow::of(id.0, &firm) == *row;
-            let is_needed = if is_tracked { risk.is_armed } else { !party.is_somebody() };
+            let is_sound = is_firm(id) && id.0 > last && FirmRow::of(id.0, &firm, book) == *row;
+            let is_needed = if is_tracked { book.risk.is_armed } else { !party.is_somebody() };
             (is_sound && is_needed).then_some(()).ok_or(bad)?;
+            let firms = &mut book.risk.firms;
             *firms.firm_mut(id) = firm;
             firms.set_stp(id, firm.stp);
             (firms.tracks_any, last) = (firms.tracks_any || is_tracked, id.0);
@@ -126,7 +125,7 @@ fn take_firms(book: &mut Book, from: &mut impl StateSource) -> Result<(), BadSta
         rows.iter().try_for_each(|&[account, firm]| {
             let is_next = core::mem::replace(&mut last, account) < account;
             (is_next && is_firm(FirmId(firm)))
-                .then(|| firms.own(Account(account), FirmId(firm)))
+                .then(|| book.risk.firms.own(Account(account), FirmId(firm)))
                 .ok_or(bad)
         })
     })

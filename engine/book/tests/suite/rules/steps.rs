@@ -213,7 +213,16 @@ fn nothing_trades_behind_a_halt<M: Subject>() {
     assert_eq!((count(&lines, "trade"), count(&lines, "canceled")), (0, 2), "{lines:?}");
 }
 
+fn a_halt_behind_four_changes_of_phase_lets_nothing_trade<M: Subject>() {
+    let mut desk = offered::<M>(40, |order| order);
+    desk.enter(A, buy(1, 40, 100));
+    (0..4).for_each(|_| _ = desk.phase(TradingPhase::Continuous, None));
+    let lines = desk.phase(TradingPhase::Halt, None);
+    assert_eq!((lines[0].as_str(), count(&lines, "trade")), ("A canceled 1 PriceBand", 0));
+}
+
 examples!(
+    a_halt_behind_four_changes_of_phase_lets_nothing_trade,
     nothing_trades_behind_a_halt,
     a_sweep_that_has_lost_its_pages_meanwhile_does_not_rest,
     mass_cancels_that_follow_each_other_do_not_keep_a_symbol_busy,
