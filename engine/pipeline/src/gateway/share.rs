@@ -19,7 +19,7 @@ use gavel_types::{Body, Command, ConnId, InstrumentQuery, Nanos};
 /// The quantum while commands are cheap. A plain order weighs 1.
 pub(super) const QUANTUM_MAX: usize = 256;
 /// The weight of a logon, a retransmission or a change of a setting, beyond that of its frame.
-pub(super) const SESSION_WEIGHT: usize = 15;
+pub(super) const SESSION_WEIGHT: usize = 47;
 /// The weight of a request that may end many orders, beyond that of its frame.
 const MASS_WEIGHT: usize = 63;
 /// The levels a side of a depth query that weigh as much as an order.

@@ -21,7 +21,7 @@ use gavel_wire::feed::Body;
 use zerocopy::{FromBytes, Immutable, IntoBytes};
 
 /// The orders that one record may read for the feed.
-pub(super) const STEPS_PER_RECORD: usize = 256;
+pub(super) const STEPS_PER_RECORD: usize = 64;
 /// The steps that the announcement of an instrument counts as.
 pub(super) const STEPS_PER_ANNOUNCEMENT: usize = 4;
 

@@ -122,6 +122,7 @@ impl<M: OrderMachine> Sessioned<M> {
         let (state, entry) = (self.machine.symbol_state(symbol)?, self.register.instrument(symbol));
         let (definition, has_left) =
             (state.definition, matches!(self.move_state(symbol).0, Released | Discarded));
+        let listing = entry.as_ref().map_or(Listing::Listed, |it| it.listing);
         Some(InstrumentNotice {
             tick: definition.tick,
             price_min: definition.price_min,
@@ -133,7 +134,7 @@ impl<M: OrderMachine> Sessioned<M> {
             qty_scale: definition.qty_scale,
             stp: definition.stp,
             phase: state.phase,
-            listing: if has_left { Listing::Delisted } else { self.register.listing(symbol) },
+            listing: if has_left { Listing::Delisted } else { listing },
             name: Name::cut(entry.as_ref().map_or("", |it| it.name.as_str())),
         })
     }

@@ -130,7 +130,11 @@ impl Venue {
         });
         if self.nodes[0].feed().session != FeedSession::NONE {
             assert!(2 * volume == fills.sum::<u64>() || command.kind == CommandKind::Feed.code());
-            self.compare(&record);
+            match self.nodes[0].tick_at() {
+                // A walk through the book goes on in the next record.
+                Nanos(0) => reports.extend(self.apply(Command::tick(), time)),
+                _ => self.compare(&record),
+            }
         }
         reports
     }
