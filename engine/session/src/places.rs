@@ -3,15 +3,15 @@
 //!
 //! Inputs -> outputs: a Negotiate -> whether a slot is free after eviction.
 //! Invariants: a session with a connection or a live order is never evicted; none is evicted unless
-//! that makes room; reserved slots go to operators only.
+//! that makes room; reserved slots go to operators and FIX gateways only.
 //! Limits: scans every session, but only when the slots are crowded or the firm has a fixed share.
 //! Not here: expiry by timer (timers.rs).
 
 use super::{AWAITED_NS, Session, Sessioned};
 use gavel_contract::{BadState, OrderMachine};
 use gavel_types::{
-    Identity, KeyRole, Nanos, NegotiateSession, Regime, RulesVersion, SessionSlot, Share,
-    VenueLimits,
+    Identity, KeyRole, Nanos, NegotiateSession, Regime, RulesVersion, SessionSlot, SessionUuid,
+    Share, VenueLimits,
 };
 
 impl<M: OrderMachine> Sessioned<M> {
@@ -63,7 +63,7 @@ impl<M: OrderMachine> Sessioned<M> {
         let idle = self.idle(now).take(needed).count();
         let leave = if idle >= needed {
             needed
-        } else if !who.is_operator(&ask.uuid) {
+        } else if !who.is_operator(&ask.uuid) && !self.admits_gateway(ask, needed - idle) {
             return false;
         } else if known < self.places_now() {
             0
@@ -78,6 +78,16 @@ impl<M: OrderMachine> Sessioned<M> {
             self.forget(slot);
         }
         true
+    }
+
+    /// True if a FIX gateway, which serves nobody without its own session, may be the `nth` user of
+    /// the operators' slots. Gateways get half of them.
+    fn admits_gateway(&self, ask: &NegotiateSession, nth: usize) -> bool {
+        let has_key = self.register.key(ask.key_id).map_or(ask.key_id == 0, |it| it.is_gateway);
+        self.has_shares()
+            && has_key
+            && ask.uuid.0.starts_with(&SessionUuid::GATEWAY)
+            && nth <= (self.places_now() - self.sessions_max as usize) / 2
     }
 
     /// True if the key's firm may have another session, after evicting an idle one of its own if

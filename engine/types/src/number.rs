@@ -146,6 +146,9 @@ impl SessionUuid {
     /// 6f706572-6174-8f72-...
     pub const OPERATOR: [u8; 8] = *b"operat\x8fr";
 
+    /// The first half of the id of the session in which a FIX gateway reads the instruments.
+    pub const GATEWAY: [u8; 8] = *b"GAVELGWY";
+
     /// True if the id has the operator prefix.
     #[must_use]
     pub fn says_operator(&self) -> bool {

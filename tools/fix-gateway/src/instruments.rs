@@ -66,7 +66,8 @@ pub(crate) fn follow(gateway: &Arc<Gateway>) {
     let (mut known, mut trouble, mut nth) = (HashMap::new(), Trouble::default(), 0);
     await_keys(gateway, &mut trouble);
     loop {
-        let mut session = SessionUuid(*b"GAVELGWY\0\0\0\0\0\0\0\0");
+        let mut session = SessionUuid::default();
+        session.0[..8].copy_from_slice(&SessionUuid::GATEWAY);
         session.0[15] = nth;
         let ended = subscribe(gateway, session, &mut known, &mut trouble);
         gateway.listing.has_primary.store(false, SeqCst);

@@ -13,8 +13,9 @@ use alloc::vec::Vec;
 use gavel_contract::{OrderMachine, Outbox, StepResult};
 use gavel_types::limits::FIRMS_MAX;
 use gavel_types::{
-    ExecRejected, FirmId, LogRecord, NewOrder, OrdStatus, OrdType, OrderId, OrderRejectReason,
-    OrderState, Qty, Report, SessionSlot, Share, SharesEntry, Table, TimeInForce,
+    Command, ExecRejected, FirmId, LogRecord, NewOrder, OrdStatus, OrdType, OrderId,
+    OrderRejectReason, OrderState, Qty, Report, SessionSlot, Share, SharesEntry, Table,
+    TimeInForce,
 };
 
 const NONE: SessionSlot = SessionSlot::NONE;
@@ -117,6 +118,7 @@ impl<M: OrderMachine> Sessioned<M> {
         is_immediate || share.admits(live, free) || share.admits(held(), free)
     }
 
+    /// Rejects an order beyond its firm's share. A market order enters as IOC instead.
     #[cold]
     pub(crate) fn reject_for_share(
         &mut self,
@@ -124,7 +126,19 @@ impl<M: OrderMachine> Sessioned<M> {
         asked: &NewOrder,
         out: &mut impl Outbox,
     ) -> StepResult {
-        let NewOrder { cl_ord_id, price, qty, symbol, side, .. } = *asked;
+        let NewOrder { cl_ord_id, price, qty, symbol, side, time_in_force, .. } = *asked;
+        if asked.ord_type == OrdType::Market
+            && matches!(time_in_force, TimeInForce::Day | TimeInForce::Gtc)
+        {
+            let order = NewOrder { time_in_force: TimeInForce::Ioc, ..*asked };
+            let Command { session, client_seq, .. } = record.command;
+            let record =
+                LogRecord { command: Command::new_order(session, client_seq, &order), ..*record };
+            return match self.is_for_own_account(&record, &order) {
+                true => self.pass_on(&record, out),
+                false => self.enter_for_other(&record, &order, out),
+            };
+        }
         let order = OrderState {
             order_id: OrderId(0),
             cl_ord_id,

@@ -139,6 +139,9 @@ fn one_firms_orders_leave_room_for_the_others_whichever_sessions_have_them() {
     assert_eq!(bids(&mut venue, 1, [5]), 0);
     let at_once = NewOrder { time_in_force: TimeInForce::Ioc, ..order(1, Side::Buy, 5, 0) };
     assert_eq!(venue.try_order(1, at_once), ["1: new", "1: canceled ImmediateOrCancel"]);
+    let market =
+        NewOrder { ord_type: OrdType::Market, price: Price::NULL, ..order(1, Side::Buy, 5, 0) };
+    assert_eq!(venue.try_order(1, market), ["1: NoLiquidity"]);
     assert_eq!(bids(&mut venue, 2, [5; 30]), 12);
     venue.must(|draft| draft.shares(FirmId(1), &SharesEntry { orders: 50, ..zeroed() }));
     assert_eq!(bids(&mut venue, 1, [5; 30]), 2);
@@ -196,4 +199,21 @@ fn one_firms_positions_leave_room_for_the_others() {
         symbols.iter().filter(passes).count()
     });
     assert_eq!(counted, [6, 2]);
+}
+
+#[test]
+fn gateways_find_half_of_the_operators_slots_in_a_full_table() {
+    let plan = BookPlan { sessions_max: 24, ..plan(&[SYMBOL, OTHER]) };
+    let mut venue = admit_firms(Cluster::with_slots(plan, 16));
+    venue.must(|draft| draft.key(70, &KeyEntry { is_gateway: true, ..zeroed() }, ""));
+    assert_eq!(scripts(&mut venue, 1, 10..40, true), 14);
+    let mut gets_in = |key_id, nth: u8| {
+        let mut uuid = SessionUuid([nth; 16]);
+        uuid.0[..8].copy_from_slice(&SessionUuid::GATEWAY);
+        let ask = NegotiateSession { uuid, conn: ConnId(u64::from(nth) + 500), key_id, ..zeroed() };
+        venue.apply(Command::negotiate(SessionSlot::NONE, SeqNo(0), &ask));
+        venue.fast.slot(&uuid).is_some()
+    };
+    assert!(!gets_in(1, 0), "a firm's key is no gateway's");
+    assert_eq!((1..=8).filter(|nth| gets_in(70, *nth)).count(), 4);
 }
