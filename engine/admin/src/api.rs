@@ -16,9 +16,12 @@ use std::sync::{Arc, Mutex};
 use std::time::Instant;
 use tokio::sync::Semaphore;
 
-/// Most reads that run at one time. As many slow reads run beside them, one change, one stop and
-/// one kill switch.
+/// Most reads that run at one time. As many slow reads run beside them, one change, and stops.
 pub(crate) const READERS_MAX: usize = 4;
+
+/// Most stops that run at once, and most kill switches beside them. One that waits for the shadow
+/// or for its steps must not hold up the next.
+pub(crate) const STOPS_MAX: usize = 8;
 
 pub(crate) struct Api {
     pub(crate) node: Arc<dyn Node>,
@@ -40,7 +43,8 @@ pub(crate) struct Api {
 impl Api {
     pub(crate) fn new(node: Arc<dyn Node>, changes: Arc<Changes>) -> Self {
         let [readers, slow_readers, writer, stops, urgent, large_body] =
-            [READERS_MAX, READERS_MAX, 1, 1, 1, 1].map(|n| Arc::new(Semaphore::new(n)));
+            [READERS_MAX, READERS_MAX, 1, STOPS_MAX, STOPS_MAX, 1]
+                .map(|n| Arc::new(Semaphore::new(n)));
         let target = Arc::clone(&node);
         let begin = Arc::new(move |change: &Change, caller: &Caller, dry_run| {
             target.begin(change, caller, dry_run)

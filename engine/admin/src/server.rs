@@ -5,7 +5,7 @@
 //! Limits: the constants below.
 
 use crate::access::{self, Access, Remote, User};
-use crate::api::{Api, READERS_MAX};
+use crate::api::{Api, READERS_MAX, STOPS_MAX};
 use crate::call::{Call, Reply};
 use crate::changes::{Changes, Until};
 use crate::node::Node;
@@ -63,7 +63,7 @@ pub fn serve(
     let runtime = tokio::runtime::Builder::new_current_thread()
         .enable_all()
         .thread_name("gavel-admin")
-        .max_blocking_threads(2 * READERS_MAX + 3)
+        .max_blocking_threads(2 * READERS_MAX + 1 + 2 * STOPS_MAX)
         .thread_keep_alive(Duration::from_secs(u32::MAX.into()))
         .build()?;
     listener.set_nonblocking(true)?;

@@ -189,8 +189,9 @@ row! {
         /// The key is a FIX gateway's: it opens the sessions of [`Table::Fix`]. In any other
         /// session it may only read.
         is_gateway: bool,
-        /// Must be zero.
-        reserved: u8,
+        /// An operator has revoked the key by name, so no key file brings it back.
+        /// False before version 5 of the rules.
+        is_final: bool,
     }
 }
 row! {

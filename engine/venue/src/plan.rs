@@ -22,9 +22,7 @@ pub use shares::shared_connections;
 use crate::state::ClientKey;
 use crate::state::InForce;
 use gavel_admin::Problem;
-use gavel_admin::model::{
-    FixSession, Instrument, Key, Listing, VenueChange, VenueFile, VenueSettings,
-};
+use gavel_admin::model::{FixSession, Instrument, Listing, VenueChange, VenueFile, VenueSettings};
 use gavel_config::Flaw;
 use gavel_session::register::Draft;
 use gavel_types::{CalendarId, KeyRole, Nanos, SymbolId};
@@ -122,7 +120,11 @@ pub fn plan_stop(
         }
         _ => false,
     };
-    let planner = is_stop.then(|| planned(venue, change, context).ok()).flatten()?;
+    let mut planner = is_stop.then(|| planned(venue, change, context).ok()).flatten()?;
+    // The copy's counts of orders may be old.
+    for change in &mut planner.plan.changes {
+        change.truncate(change.find(instruments::RESTING).unwrap_or(change.len()));
+    }
     (!planner.plan.changes.is_empty()).then_some((planner.plan, planner.after))
 }
 
@@ -151,13 +153,9 @@ fn planned<'a>(
             return Ok(planner);
         }
         VenueChange::Revoke(word) => {
-            let key = vec![Key {
-                id: Some(keys::find(venue, word)?),
-                revoked: Some(true),
-                ..Key::default()
-            }];
-            single = VenueFile { key, ..VenueFile::default() };
-            (&single, Expects::Existing)
+            let mut planner = Planner::new(venue, context, Expects::Existing);
+            planner.revoke(keys::find(venue, word)?);
+            return Ok(planner);
         }
     };
     let mut planner = Planner::new(venue, context, expects);

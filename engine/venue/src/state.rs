@@ -9,8 +9,8 @@ use gavel_session::Sessioned;
 use gavel_session::moves::MoveState;
 use gavel_session::register::Register;
 use gavel_types::{
-    Account, CalendarId, FirmId, Identity, RiskLimits, SessionUuid, SettingsEntry, SharesEntry,
-    StpInstruction, SymbolId, Table, Turn,
+    Account, CalendarId, FirmId, Identity, Nanos, RiskLimits, SessionUuid, SettingsEntry,
+    SharesEntry, StpInstruction, SymbolId, Table, Turn,
 };
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -19,6 +19,8 @@ use std::collections::{BTreeMap, BTreeSet};
 pub struct InForce {
     /// The register's revision.
     pub revision: u64,
+    /// The log time of that revision.
+    pub revised_at: Nanos,
     /// The matching rules in force have the register.
     pub has_register: bool,
     /// They have shares, too.
@@ -77,6 +79,8 @@ pub struct ClientKey {
     pub firm: FirmId,
     pub is_revoked: bool,
     pub is_gateway: bool,
+    /// As [`gavel_types::KeyEntry::is_final`].
+    pub is_final: bool,
 }
 
 /// A FIX session of the register.
@@ -127,6 +131,8 @@ impl InForce {
         let sessions = machine.sessions().iter().filter(|it| it.is_negotiated());
         let mut venue = Self {
             revision: register.revision(),
+            revised_at: (register.audit(register.revision().saturating_sub(1)).last())
+                .map_or(Nanos(0), |it| it.stamp.time),
             // Until its first AdminStart record, a machine has the build's rules, not the log's.
             has_register: machine.has_register() && machine.regime().has_limits(),
             has_shares: machine.has_shares() && machine.regime().has_limits(),
@@ -410,6 +416,7 @@ fn key(register: &Register, key_id: u64) -> Option<ClientKey> {
         firm: stored.firm,
         is_revoked: stored.is_revoked,
         is_gateway: stored.is_gateway,
+        is_final: stored.is_final,
     })
 }
 

@@ -52,7 +52,7 @@ documents! {
 
     /// What a FIX gateway needs of the register.
     pub struct FixTable {
-        /// The register's revision.
+        /// A number that rises with each change of the register, and that no restore repeats.
         pub revision: u64,
         /// Clients must sign with a key; otherwise they must not.
         pub requires_keys: bool,

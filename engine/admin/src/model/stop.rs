@@ -1,5 +1,5 @@
-//! Which changes are *stops*: those that take a right away or undo a trade. They wait only for
-//! other stops.
+//! Which changes are *stops*: those that take a right away or undo a trade. They do not queue
+//! behind other changes.
 
 use super::{Change, Instrument, Listing, Phase, VenueChange, VenueFile};
 

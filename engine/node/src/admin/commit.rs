@@ -25,8 +25,8 @@ const REST_BYTES: usize = 64;
 const FINISH_ALONE: Duration = Duration::from_millis(200);
 
 /// What an answer says of a change whose steps are not known to be done.
-pub(super) const UNFINISHED: &str =
-    " It is committed, and its work goes on in steps: `gavel venue symbols` shows what is left.";
+pub(super) const UNFINISHED: &str = " It is committed, and may not be finished: earlier orders can still \
+    trade, unless they are being cancelled or their instrument is halted.";
 
 impl Service {
     /// True if the matching rules in force have the register.

@@ -72,13 +72,15 @@ impl Service {
             self.read_register(Consistency::Linearizable)?;
             return Err(Problem::conflict("busy", "The venue is not founded yet."));
         }
-        let sessions = (known != Some(venue.revision)).then(|| {
+        // After a restore the register counts the lost revisions again, but at later times.
+        let revision = venue.revision + venue.revised_at.0 / 1_000;
+        let sessions = (known != Some(revision)).then(|| {
             let sessions = venue.fix.iter().map(|(id, it)| {
                 (*id, FixTerms { definition: venue.fix_definition(it), ..it.terms.clone() })
             });
             sessions.collect()
         });
-        Ok(FixTable { revision: venue.revision, requires_keys: venue.requires_keys(), sessions })
+        Ok(FixTable { revision, requires_keys: venue.requires_keys(), sessions })
     }
 
     /// A revision after which no entry of the register has changed. Logons wait for it, so the

@@ -20,13 +20,14 @@ use super::wait::{CHANGE_TIMEOUT, wait_briefly};
 use crate::disk::seed_file;
 use crate::events::event;
 use crate::start::Start;
+use crate::start::credentials::read_keys;
 use gavel_admin::model::Note;
 use gavel_admin::{Problem, lock};
 use gavel_book::Book;
 use gavel_contract::{Clock, SessionKey};
 use gavel_io::credentials::is_public_key;
 use gavel_session::Sessioned;
-use gavel_session::register::Draft;
+use gavel_session::register::{ChangeReceipt, Draft};
 use gavel_types::Nanos;
 use gavel_venue::{Context, InForce, Plan, Seed, SeedPlan};
 use std::collections::BTreeMap;
@@ -78,6 +79,8 @@ struct Keeper {
     renewed: Nanos,
     /// The last audit entry that was searched for admin URLs.
     scanned: u64,
+    /// The node was the primary in the last round.
+    was_primary: bool,
 }
 
 pub(super) fn context(now: Nanos) -> Context {
@@ -131,7 +134,9 @@ pub(super) fn start(
     requests: Receiver<Request>,
 ) -> std::io::Result<()> {
     let (service, scanned) = (Arc::clone(service), service.in_force().revision);
-    let mut keeper = Keeper { service, authenticator, url, seen: None, renewed: Nanos(0), scanned };
+    let (renewed, was_primary) = (Nanos(0), service.cluster.replicator.is_none());
+    let mut keeper =
+        Keeper { service, authenticator, url, seen: None, renewed, scanned, was_primary };
     if keeper.service.cluster.replicator.is_none() {
         // The start's first record sets the rules. The shadow does not run yet.
         wait_briefly(|| keeper.service.has_register().then_some(()));
@@ -181,6 +186,9 @@ impl Keeper {
         {
             (self.renewed, self.seen) = (Nanos(0), None);
         }
+        if !std::mem::replace(&mut self.was_primary, service.is_primary()) && self.was_primary {
+            self.adopt_key_file(&venue, is_reload);
+        }
         if done.is_none() && self.seen == state {
             return;
         }
@@ -195,6 +203,20 @@ impl Keeper {
         self.seen = state.filter(|_| !outcome.as_ref().is_err_and(is_passing));
         self.report(&outcome);
         done.inspect(|done| _ = done.send(outcome));
+    }
+
+    /// At a takeover, counts the key file as taken if the register has all its changes already. The
+    /// former primary has logged those, and the next edit is relative to them.
+    fn adopt_key_file(&self, venue: &InForce, is_reload: bool) {
+        let start = &self.service.start;
+        let path = start.settings.keys.as_deref().filter(|_| !is_reload);
+        let Some(Ok(keys)) = path.map(read_keys) else { return };
+        let mut files = lock(&self.service.files);
+        let read = Files { keys, ..files.clone() };
+        let planned = read.plan(start, venue, false, self.service.clock.now().utc);
+        if planned.is_ok_and(|it| it.plan.draft.steps().is_empty() && it.ignored.is_empty()) {
+            *files = read;
+        }
     }
 
     /// Copies the committed state if the executor has seen a change since the last copy.
@@ -264,12 +286,13 @@ impl Keeper {
         let SeedPlan { plan, taken, ignored, mut after } = planned?;
         let is_pending = !plan.draft.steps().is_empty();
         if is_pending && may_log {
-            after.revision = self.log(
+            let receipt = self.log(
                 &plan,
                 &venue,
                 "configuration",
                 "The node's files are taken into the register.",
             )?;
+            (after.revision, after.revised_at) = (receipt.revision, receipt.stamp.time);
             after.has_register = true;
             service.take_in_force(Arc::new(after));
         }
@@ -309,13 +332,13 @@ impl Keeper {
         venue: &InForce,
         request: &str,
         summary: &str,
-    ) -> Result<u64, Problem> {
+    ) -> Result<ChangeReceipt, Problem> {
         let node = self.service.monitor().replication(&self.service.start).node;
         let (user, changes) = (trail::node_name(node), plan.changes.clone());
         let note =
             Note { user, request: request.into(), reason: None, summary: summary.into(), changes };
         let receipt = self.service.commit(&plan.draft, Some(venue.revision), &note)?;
-        receipt.outcome.map(|()| receipt.revision).map_err(|why| refusal(why, venue))
+        receipt.outcome.map(|()| receipt).map_err(|why| refusal(why, venue))
     }
 
     /// Makes a lasting failure a finding.

@@ -1,8 +1,8 @@
 //! Reads and changes of instruments, calendars, firms and keys.
 //!
-//! Invariants: changes are planned one at a time, for the committed state. One is planned again if
-//! something that it depends on has changed meanwhile. When it is answered, this node's names and
-//! keys follow it.
+//! Invariants: changes are planned one at a time, for the committed state; only a stop goes ahead
+//! while the shadow is behind. One is planned again if something that it depends on has changed
+//! meanwhile. When it is answered, this node's names and keys follow it.
 //! Limits: [`ATTEMPTS_MAX`].
 //! Not here: what a request means (gavel-venue).
 
@@ -83,14 +83,16 @@ impl Service {
         if self.in_force().settings.is_none() {
             self.keep(None)?;
         }
-        let mut attempts = 1..;
-        let planning = lock(&self.planning);
+        let (mut attempts, mut planning) = (1.., None);
         loop {
             let attempt = attempts.next();
-            let unread = attempt.filter(|it| *it == 1).and_then(|_| self.plan_unread(change));
-            let (venue, plan, after) = match unread {
+            let unread = (attempt < Some(ATTEMPTS_MAX - 1)).then(|| self.plan_unread(change));
+            let (venue, plan, after) = match unread.flatten() {
                 Some((venue, plan, after)) => (venue, plan, Some(after)),
-                None => self.plan_change(change).map(|(venue, plan)| (venue, plan, None))?,
+                None => {
+                    planning.get_or_insert_with(|| lock(&self.planning));
+                    self.plan_change(change).map(|(venue, plan)| (venue, plan, None))?
+                }
             };
             if plan.touches_risk {
                 caller.require(Role::Risk)?;
@@ -114,7 +116,7 @@ impl Service {
             }
             let is_read = after.is_none();
             if let Some(mut after) = after {
-                after.revision = receipt.revision;
+                (after.revision, after.revised_at) = (receipt.revision, receipt.stamp.time);
                 self.take_in_force(Arc::new(after));
             }
             drop(planning);

@@ -142,7 +142,9 @@ impl Service {
         let before = std::mem::replace(&mut files.keys, keys);
         let planned = files.plan(&self.start, &venue, is_primary, self.clock.now().utc)?;
         let listed = files.keys.iter().map(|key| key.identity.key_id);
-        let valid = planned.after.valid_keys().map(|it| it.key.identity.key_id);
+        // A standby's plan is not logged, so it withdraws nothing.
+        let after = if is_primary || !self.has_register() { &planned.after } else { &*venue };
+        let valid = after.valid_keys().map(|it| it.key.identity.key_id);
         let kept: BTreeSet<_> = listed.chain(valid).collect();
         let gone = before.iter().filter(|key| !kept.contains(&key.identity.key_id));
         let gone: Vec<_> = gone.map(|key| format!("{:?}", key.name)).collect();
@@ -154,7 +156,7 @@ impl Service {
                 gone.join(", ")
             );
         }
-        let differences = gavel_venue::Seed::key_differences(&planned.after, &files.keys);
+        let differences = gavel_venue::Seed::key_differences(after, &files.keys);
         summary.extend(planned.ignored.iter().chain(&differences).map(|why| format!(" {why}")));
         summary += match (&self.cluster.replicator, self.has_register(), is_primary) {
             (None, ..) => "",

@@ -3,7 +3,7 @@
 //! Invariants: a request is laid over the committed settings, so what it leaves out stays. Success
 //! is reported only once the committed settings show the change.
 
-use super::commit::{not_listed, refusal};
+use super::commit::{UNFINISHED, not_listed, refusal};
 use super::queries::Query;
 use super::reads::price;
 use super::service::Service;
@@ -174,6 +174,7 @@ impl Service {
         dry_run: bool,
     ) -> Result<Applied, Problem> {
         let (symbol, changed, mut index) = (after.definition.symbol, before != Some(after), None);
+        let mut is_finished = true;
         if changed && !dry_run {
             if self.has_register() {
                 let asked = self.document(&after);
@@ -181,9 +182,9 @@ impl Service {
                     changes: vec![serde_json::json!(asked).to_string()],
                     ..caller.note(summary(&asked))
                 };
-                self.commit(draft, None, &note)?
-                    .outcome
-                    .map_err(|why| refusal(why, &self.in_force()))?;
+                let receipt = self.commit(draft, None, &note)?;
+                receipt.outcome.map_err(|why| refusal(why, &self.in_force()))?;
+                is_finished = self.finish(receipt).is_some();
             } else {
                 self.log_in_session(command)?;
             }
@@ -198,11 +199,8 @@ impl Service {
             index = Some(answer.index.0);
         }
         let settings = self.document(&after);
-        Ok(Applied {
-            index,
-            symbol: Some(settings.clone()),
-            ..Applied::new(changed, summary(&settings))
-        })
+        let summary = summary(&settings) + if is_finished { "" } else { UNFINISHED };
+        Ok(Applied { index, symbol: Some(settings), ..Applied::new(changed, summary) })
     }
 
     fn document(&self, settings: &SymbolSettings) -> model::SymbolSettings {

@@ -31,6 +31,9 @@ const FORMER_MAX: usize = 16_384;
 /// Most orders that a new definition cancels in its own record.
 const CANCELS_AT_ONCE_MAX: u32 = 1_024;
 
+/// The start of the sentence that counts an instrument's orders.
+pub(super) const RESTING: &str = " Its resting orders";
+
 impl Planner<'_> {
     pub(super) fn instruments(&mut self, given: &[Instrument]) -> Result<(), Problem> {
         let known = self.before.symbols.keys().chain(self.before.entries.keys()).map(|id| id.0);
@@ -186,9 +189,11 @@ impl Planner<'_> {
         if was_on != Some(FeedChannel::of(&definition, &entry.name)) {
             change += &channel_words(&definition, &entry.name);
         }
-        if old.is_some() {
+        if base.phase.phase.is_collecting() && phase == Some(TradingPhase::Halt) {
+            change += " Its auction is uncrossed, and the orders that do not trade stay.";
+        } else if old.is_some() {
             let fate = if cancels && orders > 0 { "are cancelled" } else { "stay" };
-            change += &format!(" Its resting orders ({orders}) {fate}.");
+            change += &format!("{RESTING} ({orders}) {fate}.");
         }
         if is_delisted && self.before.has_shares {
             change += " Its counted positions end.";

@@ -89,6 +89,12 @@ impl Planner<'_> {
         self.check_key_names(&places)
     }
 
+    /// Revokes a key for good, even if a key file has withdrawn it before.
+    pub(super) fn revoke(&mut self, id: u64) {
+        let is_final = self.before.has_shares;
+        self.put_key(ClientKey { is_revoked: true, is_final, ..self.before.keys[&id].clone() });
+    }
+
     /// Refuses a new name that another valid key has.
     fn check_key_names(&self, named: &BTreeMap<u64, Place>) -> Result<(), Problem> {
         let is_new = |it: &&ClientKey| {
@@ -136,7 +142,13 @@ impl Planner<'_> {
             let identity = Identity { key_id, role: KeyRole::Trade };
             let key =
                 SessionKey { name: String::new(), identity, public_key, sessions: Vec::new() };
-            ClientKey { key, firm: FirmId::NONE, is_revoked: false, is_gateway: false }
+            ClientKey {
+                key,
+                firm: FirmId::NONE,
+                is_revoked: false,
+                is_gateway: false,
+                is_final: false,
+            }
         });
         if public_key != new.key.public_key {
             let what = format!("is not that of key {key_id}, {:?}", new.key.name);
@@ -208,6 +220,7 @@ impl Planner<'_> {
             firm,
             is_revoked,
             is_gateway,
+            is_final,
         } = new.clone();
         let old = self.after.keys.get(&identity.key_id);
         if old == Some(&new) {
@@ -220,11 +233,14 @@ impl Planner<'_> {
                 "Key {name} is revoked. Its connections end; its resting orders stay, except by \
                  cancel-on-disconnect."
             ),
+            Some(old) if is_final && !old.is_final => {
+                format!("Key {name} was revoked already, and no key file can bring it back now.")
+            }
             Some(_) => format!("Key {name} changes: {fields}."),
             None => format!("Key {name} is added: {fields}."),
         });
         let entry =
-            KeyEntry { public_key, firm, role: identity.role, is_revoked, is_gateway, reserved: 0 };
+            KeyEntry { public_key, firm, role: identity.role, is_revoked, is_gateway, is_final };
         self.plan.draft.key(identity.key_id, &entry, &new.text());
         self.after.keys.insert(identity.key_id, new);
     }

@@ -113,7 +113,7 @@ impl Seed {
     /// Says how a key file and the valid keys without a firm differ, if they do.
     #[must_use]
     pub fn key_differences(venue: &InForce, file: &[SessionKey]) -> Vec<String> {
-        let valid: BTreeSet<_> = venue.valid_keys().map(|it| it.key.public_key).collect();
+        let valid: BTreeMap<_, _> = venue.valid_keys().map(|it| (it.key.public_key, it)).collect();
         let listed: BTreeSet<_> = file.iter().map(|it| it.public_key).collect();
         let own = venue.valid_keys().filter(|it| it.firm == FirmId::NONE).map(|it| &it.key);
         let names = |keys: Vec<&SessionKey>, what: &str| {
@@ -121,9 +121,21 @@ impl Seed {
             (!names.is_empty()).then(|| format!("{what}: {}.", names.join(", ")))
         };
         let unlisted = own.filter(|it| !listed.contains(&it.public_key)).collect();
-        let invalid = file.iter().filter(|it| !valid.contains(&it.public_key)).collect();
+        let invalid = file.iter().filter(|it| !valid.contains_key(&it.public_key)).collect();
+        let is_other = |it: &&SessionKey| {
+            let rights = |key: &SessionKey| (key.identity.role, key.sessions.clone());
+            valid
+                .get(&it.public_key)
+                .is_some_and(|own| rights(&own.key) != rights(&unowned(it).key))
+        };
+        let other = file.iter().filter(is_other).collect();
         let unlisted = names(unlisted, "Not in the file, and valid until `gavel venue key revoke`");
-        unlisted.into_iter().chain(names(invalid, "In the file, and not valid")).collect()
+        let other = names(other, "Valid with another role or other sessions than the file says");
+        unlisted
+            .into_iter()
+            .chain(other)
+            .chain(names(invalid, "In the file, and not valid"))
+            .collect()
     }
 
     /// True if a symbol is listed, under the name that the files give it.
@@ -174,7 +186,7 @@ impl Seed {
 fn unowned(key: &SessionKey) -> ClientKey {
     let mut key = key.clone();
     let is_gateway = key.sessions.pop_if(|it| *it == gavel_config::ALL_FIX_SESSIONS).is_some();
-    ClientKey { key, firm: FirmId::NONE, is_revoked: false, is_gateway }
+    ClientKey { key, firm: FirmId::NONE, is_revoked: false, is_gateway, is_final: false }
 }
 
 impl Planner<'_> {
@@ -313,6 +325,7 @@ impl Planner<'_> {
         let (mut ignored, mut returned) = (Vec::new(), BTreeSet::new());
         for key in keys.iter().filter(|it| is_changed(&it.identity.key_id)) {
             let id = key.identity.key_id;
+            let ignore = |why: &str| format!("Key {} of the file is ignored: {why}.", key.name);
             let stored = |id: &u64| {
                 self.before
                     .keys
@@ -321,7 +334,9 @@ impl Planner<'_> {
                     .or(self.after.keys.get(id))
             };
             let may_replace = |old: &ClientKey| match old.is_revoked {
-                true => is_fresh && new.withdrawn.contains(&old.key.identity.key_id),
+                true => {
+                    is_fresh && !old.is_final && new.withdrawn.contains(&old.key.identity.key_id)
+                }
                 false => {
                     is_from_file(old) && is_changed(&old.key.identity.key_id)
                         || old.key.identity.key_id == id && old.key.public_key == key.public_key
@@ -331,18 +346,14 @@ impl Planner<'_> {
             if let Some(old) = involved.filter_map(stored).find(|old| !may_replace(old)) {
                 let why =
                     if old.is_revoked { "is revoked" } else { "has its id or its public key" };
-                ignored.push(format!(
-                    "Key {} of the file is ignored: key {} {why}.",
-                    key.name, old.key.identity.key_id
-                ));
+                ignored.push(ignore(&format!("key {} {why}", old.key.identity.key_id)));
                 continue;
             }
             // A file that was read earlier may be older than what the register has got since.
             let in_force = self.before.keys.get(&id).map(|it| show::key(it, None));
             let is_known = [had.get(&id), has.get(&id)].contains(&in_force.as_ref());
             if !is_fresh && in_force.is_some() && !is_known {
-                let name = &key.name;
-                ignored.push(format!("Key {name} of the file is ignored: it has changed since."));
+                ignored.push(ignore("it has changed since"));
                 continue;
             }
             let firm = self.after.keys.get(&id).map_or(FirmId::NONE, |old| old.firm);

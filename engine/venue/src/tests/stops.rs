@@ -133,3 +133,18 @@ fn an_instrument_that_has_lost_its_place_can_be_added_again() {
     venue.commit(&plan(&venue.in_force(), &add, venue.context()).unwrap());
     assert_eq!(venue.phase("X"), TradingPhase::Continuous);
 }
+
+#[test]
+fn a_key_that_a_file_has_withdrawn_can_be_revoked_for_good() {
+    let both = key(1, "a") + &key(2, "b");
+    let mut venue = Venue::founded(WITH_KEYS, &both);
+    venue.reload(&key(1, "a"), true);
+    venue.commit(
+        &plan(&venue.in_force(), &VenueChange::Revoke("b".into()), venue.context()).unwrap(),
+    );
+    assert_eq!(
+        venue.reload(&both, true).ignored,
+        ["Key b of the file is ignored: key 2 is revoked."]
+    );
+    assert_eq!(venue.valid_keys(), ["a"]);
+}

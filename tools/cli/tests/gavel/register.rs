@@ -107,6 +107,46 @@ fn an_instrument_is_one_thing_however_it_was_listed() {
     assert!(said.contains("symbol 7 was added to the configuration after the log began"), "{said}");
 }
 
+/// The data directory and the address of the member that leads, apart from `but`.
+fn primary<'a>(
+    venue: &Venue,
+    members: &'a [(String, SocketAddr)],
+    but: Option<SocketAddr>,
+) -> &'a (String, SocketAddr) {
+    let mut found = None;
+    wait("a node is the primary", || {
+        let mut others = members.iter().filter(|(_, addr)| Some(*addr) != but);
+        found = others.find(|(data, _)| {
+            venue.attempt(&format!("venue firm admit probe --dry-run --admin {data}")).0 == 0
+        });
+        found.is_some()
+    });
+    found.unwrap()
+}
+
+#[test]
+fn a_key_that_the_former_primary_took_from_the_file_is_withdrawn_by_the_next() {
+    let venue = Venue::new();
+    let (kept, added) = (make_key(&venue, "kept", 1), make_key(&venue, "added", 2));
+    fs::write(venue.path("keys.toml"), &kept).unwrap();
+    let keys = format!("[sessions]\nkeys = {:?}\n", venue.path("keys.toml"));
+    fs::write(venue.path("venue.toml"), CONFIG.replace("[sessions]\n", &keys)).unwrap();
+    let mut cluster = venue.cluster(Path::new(GAVEL));
+    let members: Vec<_> =
+        cluster.nodes().map(|(id, addr, _)| (format!("nodes/node-{id}"), addr)).collect();
+    let (data, addr) = primary(&venue, &members, None);
+    fs::write(venue.path("keys.toml"), format!("{kept}{added}")).unwrap();
+    venue.json(0, &format!("node config reload --admin {data}"));
+    cluster.kill(*addr).unwrap();
+    let (data, addr) = primary(&venue, &members, Some(*addr));
+    wait("the new primary has taken the file", || {
+        fs::read_to_string(venue.path(data).join("taken.json")).is_ok_and(|it| it.contains("added"))
+    });
+    fs::write(venue.path("keys.toml"), &kept).unwrap();
+    venue.json(0, &format!("node config reload --admin {data}"));
+    assert_eq!(trades(&venue, *addr, "added", "buy 1 @ 5\n"), None);
+}
+
 #[test]
 fn a_key_that_is_revoked_at_the_primary_stays_revoked_after_a_failover() {
     let venue = Venue::new();
@@ -117,17 +157,7 @@ fn a_key_that_is_revoked_at_the_primary_stays_revoked_after_a_failover() {
     let mut cluster = venue.cluster(Path::new(GAVEL));
     let members: Vec<_> =
         cluster.nodes().map(|(id, addr, _)| (format!("nodes/node-{id}"), addr)).collect();
-    let primary = |but: Option<SocketAddr>| {
-        let mut found = None;
-        wait("a node is the primary", || {
-            let mut others = members.iter().filter(|(_, addr)| Some(*addr) != but);
-            found = others.find(|(data, _)| {
-                venue.attempt(&format!("venue firm admit probe --dry-run --admin {data}")).0 == 0
-            });
-            found.is_some()
-        });
-        found.unwrap()
-    };
+    let primary = |but| primary(&venue, &members, but);
     let (data, addr) = primary(None);
     fs::write(venue.path("keys.toml"), &fresh).unwrap();
     venue.json(0, &format!("node config reload --admin {data}"));

@@ -418,6 +418,6 @@ fn key_entry(firm: FirmId, is_revoked: bool) -> KeyEntry {
         role: KeyRole::Trade,
         is_revoked,
         is_gateway: false,
-        reserved: 0,
+        is_final: false,
     }
 }

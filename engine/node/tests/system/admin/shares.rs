@@ -108,3 +108,18 @@ fn a_node_starts_on_a_key_file_that_has_lost_its_last_key() {
     place.configure(&Config { sessions, ..Config::default() }.text());
     place.start().assert_runs();
 }
+
+#[test]
+fn a_gateways_copy_of_another_history_is_not_taken_for_current() {
+    let [(_, lost), (api, _)] = ["A", "B"].map(|name| {
+        let running = start("");
+        let body = json!({ "name": name, "certificate": "c" }).to_string();
+        running.2.ok("POST /admin/fix/sessions", &body);
+        let revision = running.2.ok("GET /admin/fix/table", "")["revision"].take();
+        (running, revision)
+    });
+    let table = api.2.ok(&format!("GET /admin/fix/table?known={lost}"), "");
+    assert_eq!(table["sessions"].as_array().map(Vec::len), Some(1));
+    let known = &table["revision"];
+    assert!(api.2.ok(&format!("GET /admin/fix/table?known={known}"), "")["sessions"].is_null());
+}
