@@ -228,8 +228,12 @@ impl Market {
     /// Sends a request to the admin API, which must succeed.
     pub(crate) fn admin(&self, request: &str, body: &Value) -> Result<Value> {
         let body = if body.is_null() { String::new() } else { body.to_string() };
-        let response = self.admin.send(request, &[], &body).map_err(|error| anyhow!(error))?;
-        response.json().with_context(|| request.to_owned())
+        // Where three nodes share two CPUs, a shadow falls far behind while the book is filled.
+        until("the shadow", || {
+            let response = self.admin.send(request, &[], &body).map_err(|error| anyhow!(error))?;
+            let is_answered = response.status != 503 || !response.body.contains("shadow_behind");
+            is_answered.then(|| response.json().with_context(|| request.to_owned())).transpose()
+        })
     }
 
     /// The session of the ITCH channel, and the number of its next message.

@@ -108,6 +108,8 @@ pub(super) fn close(venue: &mut Venue) -> Result<f64> {
     let follow = |calendar: &str| -> Vec<Value> {
         market.symbols().map(|it| json!({ "id": it.0, "calendar": calendar })).collect()
     };
+    // This waits for the shadow, so that the change below does not.
+    market.admin("GET /admin/calendars", &Value::Null)?;
     let end_s = SystemTime::now().duration_since(UNIX_EPOCH)?.as_secs() + CLOSE_LEAD_S;
     let clock = |s: u64| format!("{:02}:{:02}:{:02}", s / 3_600 % 24, s / 60 % 60, s % 60);
     let weekdays = ["mon", "tue", "wed", "thu", "fri", "sat", "sun"];
