@@ -83,7 +83,7 @@ impl Service {
         if self.in_force().settings.is_none() {
             self.keep(None)?;
         }
-        let (mut attempts, mut planning) = (1.., None);
+        let (mut attempts, mut planning, mut cleared) = (1.., None, Some(0));
         loop {
             let attempt = attempts.next();
             let unread = (attempt < Some(ATTEMPTS_MAX - 1)).then(|| self.plan_unread(change));
@@ -106,7 +106,12 @@ impl Service {
                 self.check_plan(&plan, &venue)?;
                 return Ok(Applied { changes: Some(plan.changes), ..applied });
             }
-            let cleared = self.clear_first(&plan, &venue, caller)?;
+            if !plan.clearing.steps().is_empty() {
+                // No stop waits for these steps. One that comes between outdates the plan.
+                planning = None;
+                let more = self.clear_first(&plan, &venue, caller)?;
+                cleared = cleared.zip(more).map(|(earlier, more)| earlier + more);
+            }
             let note = Note { changes: plan.changes.clone(), ..caller.note(summary) };
             let receipt = self.commit(&plan.draft, Some(venue.revision), &note)?;
             match receipt.outcome {
@@ -121,7 +126,7 @@ impl Service {
             }
             drop(planning);
             applied.index = Some(receipt.stamp.index.0);
-            applied.cancelled = self.finish(receipt).map(|ended| ended + cleared);
+            applied.cancelled = self.finish(receipt).zip(cleared).map(|(own, more)| own + more);
             applied.summary.extend(applied.cancelled.is_none().then_some(UNFINISHED));
             // The change is committed whatever comes of this: the keeper goes on by itself.
             if !is_read || self.read_in_force(Consistency::Stale).is_ok() {
@@ -165,16 +170,18 @@ impl Service {
     }
 
     /// Cancels in steps the many orders that a plan's new definitions would cancel in one record.
-    /// Returns their number.
-    fn clear_first(&self, plan: &Plan, venue: &InForce, caller: &Caller) -> Result<u64, Problem> {
-        if plan.clearing.steps().is_empty() {
-            return Ok(0);
-        }
+    /// Returns their number, as [`Self::finish`] does.
+    fn clear_first(
+        &self,
+        plan: &Plan,
+        venue: &InForce,
+        caller: &Caller,
+    ) -> Result<Option<u64>, Problem> {
         self.check_plan(plan, venue)?;
         let note = caller.note("The orders that new definitions do not fit are cancelled.");
         let receipt = self.commit(&plan.clearing, None, &note)?;
         receipt.outcome.map_err(|why| refusal(why, venue))?;
-        Ok(self.finish(receipt).unwrap_or(0))
+        Ok(self.finish(receipt))
     }
 }
 

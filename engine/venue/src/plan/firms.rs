@@ -108,7 +108,8 @@ impl Planner<'_> {
         if had != new.accounts {
             self.plan.draft.accounts(id, &new.accounts);
         }
-        let is_stopping = new.controls.is_killed && !listed("", &new.accounts, had).is_empty();
+        let gains = new.accounts.iter().any(|it| had.binary_search(it).is_err());
+        let is_stopping = gains && new.controls.is_killed;
         if is_stopping {
             self.plan.draft.firm_control(id, OperatorAction::MassCancel, RiskLimits::default());
         }
