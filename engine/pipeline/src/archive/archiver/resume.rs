@@ -19,12 +19,14 @@ const TRIES: usize = 2;
 const TERMS_APART: u64 = 1 << 20;
 
 /// The progress of the search for the record after a head.
-#[derive(Clone, Copy, Debug, Default)]
+#[derive(Debug, Default)]
 pub(super) struct Search {
     /// The number of that head's file.
     head: u64,
-    /// How often reading has failed.
-    failures: usize,
+    /// The point at which reading last began.
+    began: Option<LogPoint>,
+    /// The points from which reading has failed, once for each failure.
+    failed: Vec<LogPoint>,
     /// When the record was first found to be gone.
     lost_since: Option<Nanos>,
 }
@@ -44,8 +46,9 @@ impl<R: LogReader, F: FileStore, C: Codec, A: ArchiveFolder> Archiver<R, F, C, A
         let known = self.cursor.into_iter().chain(snapshots.iter().map(|header| header.point));
         let points = known.chain(noted).chain([LogPoint::ORIGIN]).filter(is_there);
         let leads_on = |index| index <= last.index && Some(index) > self.reseeded_at;
+        let failures = |point: &_| self.search.failed.iter().filter(|it| *it == point).count();
         let mut points = points.filter(|point| leads_on(point.last.index));
-        let Some(point) = points.nth(self.search.failures / TRIES) else {
+        let Some(point) = points.find(|point| failures(point) < TRIES) else {
             return self.bridge(&head, &snapshots, now);
         };
         self.compare(point.last, last)?;
@@ -59,6 +62,7 @@ impl<R: LogReader, F: FileStore, C: Codec, A: ArchiveFolder> Archiver<R, F, C, A
             _ => Some(head),
         };
         self.source.seek(point);
+        self.search.began = Some(point);
         (self.head, self.cursor, self.is_placed) = (added, Some(point), added.is_some());
         Ok(())
     }
@@ -68,12 +72,12 @@ impl<R: LogReader, F: FileStore, C: Codec, A: ArchiveFolder> Archiver<R, F, C, A
         self.forget_head();
         Trouble::Lost(match dry {
             Dry::Reseeded => {
-                (self.reseeded_at, self.search.failures) =
-                    (Some(self.source.point().last.index), 0);
+                self.reseeded_at = Some(self.source.point().last.index);
+                self.search.failed.clear();
                 "a snapshot from another node has replaced this node's log".into()
             }
             Dry::Unreadable(refusal) => {
-                self.search.failures = self.search.failures.saturating_add(1);
+                self.search.failed.extend(self.search.began.or(self.cursor));
                 format!("the log cannot be read: {refusal}")
             }
         })
