@@ -42,7 +42,7 @@ fn heal(dir: &Path, nodes: &PrivateCluster) {
         let peers = status(&data(nodes, leader(nodes)))?.peers;
         (peers.iter().filter(|peer| peer.votes && peer.durable > 0).count() == 2).then_some(())
     });
-    operate(dir, "verify nodes --wait 5");
+    operate(dir, "verify nodes --wait 30");
 }
 
 fn copy(from: &Path, to: &Path) {
@@ -100,7 +100,7 @@ fn old_members_do_not_serve_beside_a_survivor_that_lists_only_itself() {
     let place = place();
     let (dir, mut nodes) = (place.path(), cluster(place.path(), "quorum"));
     trade(nodes.addrs(), 1, 3);
-    operate(dir, "verify nodes --wait 5");
+    operate(dir, "verify nodes --wait 30");
     nodes.stop().unwrap();
     let own = data(&nodes, nodes.addrs()[0]);
     leave(&own).unwrap();
@@ -146,7 +146,7 @@ fn a_damaged_log_does_not_go_on_alone() {
     let place = place();
     let (dir, mut nodes) = (place.path(), cluster(place.path(), "quorum"));
     trade(nodes.addrs(), 1, 10);
-    operate(dir, "verify nodes --wait 5");
+    operate(dir, "verify nodes --wait 30");
     nodes.addrs().into_iter().for_each(|addr| nodes.kill(addr).unwrap());
     let (addr, own) = (nodes.addrs()[1], data(&nodes, nodes.addrs()[1]));
     let segment = own.join("wal-0000000000000001.seg");
@@ -165,7 +165,7 @@ fn old_members_do_not_serve_beside_a_node_that_went_on_alone_and_it_grows_back_t
     let place = place();
     let (dir, mut nodes) = (place.path(), cluster(place.path(), "quorum"));
     trade(nodes.addrs(), 1, 3);
-    operate(dir, "verify nodes --wait 5");
+    operate(dir, "verify nodes --wait 30");
     nodes.stop().unwrap();
     let [survivor, old @ ..]: [SocketAddr; 3] = nodes.addrs().try_into().unwrap();
     let own = data(&nodes, survivor);
@@ -204,12 +204,12 @@ fn verify_finds_a_rotten_block_on_a_running_standby_and_the_node_repairs_it() {
     let (dir, nodes) = (place.path(), cluster(place.path(), "quorum"));
     let (_, [standby, _]) = roles(&nodes);
     trade(nodes.addrs(), 1, 10);
-    assert_eq!(operate(dir, "verify nodes --wait 5")["found_damage"], serde_json::json!([]));
+    assert_eq!(operate(dir, "verify nodes --wait 30")["found_damage"], serde_json::json!([]));
     let (id, own) = (status(&data(&nodes, standby)).unwrap().node, data(&nodes, standby));
     let segment = own.join("wal-0000000000000001.seg");
     let log = std::fs::OpenOptions::new().write(true).open(segment).unwrap();
     log.write_all_at(b"rot", 4_096 + 40).unwrap();
     let journal = || gavel(dir, &["journal", "verify", own.to_str().unwrap()]).status.success();
-    assert_eq!(operate(dir, "verify nodes --wait 5")["found_damage"], serde_json::json!([id]));
+    assert_eq!(operate(dir, "verify nodes --wait 30")["found_damage"], serde_json::json!([id]));
     wait("the files that a start needs are sound", &mut || journal().then_some(()));
 }

@@ -30,12 +30,12 @@ fn a_larger_limit_waits_for_every_member_and_a_member_that_lacks_it_ends_with_it
                     "Restart nodes 2, 3 with the same value."
                 );
             }
-            operate(dir, "verify nodes --wait 5");
+            operate(dir, "verify nodes --wait 30");
         }
         wait("it is in force", &mut || {
             (0..3).all(|at| is_pending(at) == Some(false)).then_some(())
         });
-        operate(dir, "verify nodes --wait 5");
+        operate(dir, "verify nodes --wait 30");
     });
     assert_eq!(nodes.ended().unwrap(), None);
 

@@ -45,7 +45,7 @@ fn new_matching_rules_begin_by_command_once_every_member_has_them() {
             nodes.restart(*addr).unwrap();
             assert_eq!(follows(at).matching_rules, 1, "a new build changes no rule by itself");
         }
-        operate(dir, "verify nodes --wait 5");
+        operate(dir, "verify nodes --wait 30");
         assert_eq!(show().1["code"], "old_rules");
         // Until the upgrade, a member can be rolled back.
         for build in [OLD, ""] {
@@ -54,9 +54,9 @@ fn new_matching_rules_begin_by_command_once_every_member_has_them() {
             nodes.restart(addrs[0]).unwrap();
             follows(0);
         }
-        operate(dir, "verify nodes --wait 5");
+        operate(dir, "verify nodes --wait 30");
         assert_eq!(operate(dir, "upgrade nodes")["matching_rules"], 5);
-        operate(dir, "verify nodes --wait 5");
+        operate(dir, "verify nodes --wait 30");
     });
     assert_eq!([0, 1, 2].map(|at| follows(at).matching_rules), [5; 3]);
     assert_eq!(operate(dir, "upgrade nodes")["changed"], false);

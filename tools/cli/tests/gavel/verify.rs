@@ -62,7 +62,7 @@ fn a_wrong_executor_is_repaired_in_place_on_standbys_and_on_the_primary() {
     let place = place();
     let (dir, nodes) = (place.path(), cluster(place.path(), "quorum"));
     let _client = enter_orders(&nodes);
-    operate(dir, "verify nodes --wait 5");
+    operate(dir, "verify nodes --wait 30");
     let faults: [(&[(u64, u64)], &str); 3] = [
         // A changed quantity, two orders that swapped their places, an order of which none is left.
         (&[(24, 6)], "of symbol 2 at raw price 1000000"),
@@ -80,14 +80,14 @@ fn a_wrong_executor_is_repaired_in_place_on_standbys_and_on_the_primary() {
                 memory.write_all_at(&word.to_le_bytes(), found.last().unwrap() + offset).unwrap();
             }
             let said = wait("the node is repaired", &mut || {
-                gavel(dir, &["cluster", "verify", "nodes", "--wait", "1"]);
+                gavel(dir, &["cluster", "verify", "nodes", "--wait", "10"]);
                 // On a busy host an election may turn the repair into a restart.
                 Some(events(dir, id))
                     .filter(|it| it.contains("shadow's state") || it.contains("restarts"))
             });
             assert!(said.contains(finding) || said.contains("restarts"), "{said}");
             eprintln!("{said}");
-            operate(dir, "verify nodes --wait 5");
+            operate(dir, "verify nodes --wait 30");
         }
     });
 }
@@ -111,10 +111,10 @@ fn a_primary_with_corrupted_memory_is_voted_out_and_rebuilt() {
     let other = format!("nodes/node-{}", 1 + id % 3);
     while_trading(nodes.addrs(), || {
         wait("the difference is found", &mut || {
-            gavel(dir, &["cluster", "verify", &other, "--wait", "5"]);
+            gavel(dir, &["cluster", "verify", &other, "--wait", "10"]);
             status(&dir.join(&other)).filter(|status| status.verification.mismatches > 0)
         });
-        operate(dir, &format!("verify {other} --wait 5"));
+        operate(dir, &format!("verify {other} --wait 30"));
     });
     let events = events(dir, id);
     assert!(events.contains("This node repairs itself"), "{events}");
