@@ -11,6 +11,7 @@ use gavel_benches::matching::{Prepared, log_of};
 use gavel_benches::workload::{Shape, generate};
 use gavel_contract::{Lane, PEER_FRAME_BYTES_MAX, PeerEvent, Peers};
 use gavel_io::peers::{ClusterKey, PeerNet, PeerOptions};
+use gavel_io::ports::free_address;
 use gavel_types::{NodeId, SeqNo};
 use std::io::{self, Write};
 use std::net::{SocketAddr, TcpListener, TcpStream};
@@ -37,8 +38,7 @@ fn main() -> Result<()> {
     let args = Args::parse();
     let mut log = log_of(&Prepared::new(&generate(Shape::Moves, 1, args.records))?);
     log.iter_mut().for_each(|record| record.command.client_seq = SeqNo(record.stamp.index.0));
-    let free = || TcpListener::bind("127.0.0.1:0")?.local_addr();
-    let (first, second) = (free()?, free()?);
+    let (first, second) = (free_address()?, free_address()?);
     let (mut sender, mut receiver) = (member(1, first, second)?, member(2, second, first)?);
     let (mut bare, mut stream) = (Vec::new(), Vec::new());
     let rate = |took: Duration| log.len() as f64 / took.as_secs_f64();

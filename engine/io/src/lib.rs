@@ -26,6 +26,7 @@ mod mapping;
 pub mod memory;
 pub mod memory_holder;
 pub mod peers;
+pub mod ports;
 pub mod signals;
 pub mod storage;
 pub mod transport;

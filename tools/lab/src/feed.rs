@@ -6,9 +6,10 @@ use gavel_admin::client::Client;
 use gavel_admin::model;
 use gavel_client::feed::FeedConfig;
 use gavel_config::FeedSettings;
+use gavel_io::ports::free_address;
 use gavel_types::FeedChannel;
 use std::io::Write;
-use std::net::{IpAddr, Ipv4Addr, SocketAddrV4, TcpListener, UdpSocket};
+use std::net::{IpAddr, Ipv4Addr, SocketAddrV4, UdpSocket};
 use std::path::Path;
 use toml::{Table, Value};
 
@@ -106,17 +107,9 @@ pub fn enable(configuration: &mut Table) -> Result<&mut Table> {
 pub(crate) struct Localizer {
     /// The lines that the first node got.
     lines: Table,
-    /// Ports that are chosen for something else, and not bound yet.
-    taken: Vec<u16>,
-    /// The sockets stay bound until all ports are chosen, so that none is chosen twice.
-    held: Vec<(TcpListener, UdpSocket)>,
 }
 
 impl Localizer {
-    pub(crate) fn besides(taken: Vec<u16>) -> Self {
-        Self { taken, ..Self::default() }
-    }
-
     /// The configuration `base` for a node at `host`. If it has the feed on, the feed stays on that
     /// host's network, on ports of its own: those of the file `earlier`, or else free ones.
     pub(crate) fn localize(&mut self, base: &str, host: IpAddr, earlier: &Path) -> Result<String> {
@@ -133,13 +126,14 @@ impl Localizer {
         let feed = enable(&mut table)?;
         for (key, group) in LINES {
             if !self.lines.contains_key(key) {
-                let free = Value::from(vec![format!("239.195.0.{group}:{}", self.free_port()?)]);
+                let free =
+                    Value::from(vec![format!("239.195.0.{group}:{}", free_address()?.port())]);
                 self.lines.insert(key.into(), feed.get(key).cloned().or(kept(key)).unwrap_or(free));
             }
         }
         feed.extend(self.lines.clone());
         for key in SERVERS {
-            let free = format!("{host}:{}", self.free_port()?);
+            let free = format!("{host}:{}", free_address()?.port());
             feed.insert(key.into(), kept(key).unwrap_or(free.into()));
         }
         feed.remove("interface_b");
@@ -149,20 +143,6 @@ impl Localizer {
             vec![format!("{host}/{}", if host.is_loopback() { 8 } else { 24 })].into(),
         );
         Ok(table.to_string())
-    }
-
-    /// A port that is free for TCP and for UDP.
-    fn free_port(&mut self) -> Result<u16> {
-        loop {
-            let listener = TcpListener::bind("127.0.0.1:0")?;
-            let address = listener.local_addr()?;
-            if !self.taken.contains(&address.port())
-                && let Ok(socket) = UdpSocket::bind(address)
-            {
-                self.held.push((listener, socket));
-                return Ok(address.port());
-            }
-        }
     }
 }
 

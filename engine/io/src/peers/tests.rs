@@ -8,7 +8,7 @@ use std::time::Instant;
 const LOCAL: &str = "127.0.0.1:0";
 
 fn free_address() -> SocketAddr {
-    std::net::TcpListener::bind(LOCAL).unwrap().local_addr().unwrap()
+    crate::ports::free_address().unwrap()
 }
 
 fn options(id: u8, at: [SocketAddr; 2], key: u8) -> PeerOptions {
@@ -187,7 +187,7 @@ fn a_congested_stream_carries_more_than_its_buffers_hold_of_plain_frames() {
 
 #[test]
 fn a_port_that_closes_just_after_it_took_a_probe_is_reported_as_refused() {
-    let dying = std::net::TcpListener::bind(LOCAL).unwrap();
+    let dying = std::net::TcpListener::bind(free_address()).unwrap();
     let at = [free_address(), dying.local_addr().unwrap()];
     let mut one = PeerNet::new(&options(1, at, 7)).unwrap();
     one.probe(NodeId(2));

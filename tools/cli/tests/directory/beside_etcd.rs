@@ -5,14 +5,12 @@ use gavel_directory::random_calls::RandomCalls;
 use gavel_directory_client::etcd::*;
 use gavel_directory_client::{Api, Call, Directory, Reply, symbols};
 use gavel_types::{SessionUuid, SymbolId};
-use std::net::TcpListener;
 use std::path::Path;
 use std::process::{Command, Stdio};
 use std::time::Duration;
 
 pub(crate) fn etcd(dir: &Path) -> (Running, Directory, std::net::SocketAddr) {
-    let held = [0; 2].map(|_| TcpListener::bind("127.0.0.3:0").unwrap());
-    let [clients, peers] = held.map(|it| it.local_addr().unwrap());
+    let [clients, peers] = [(); 2].map(|()| gavel_io::ports::free_address().unwrap());
     let mut command = Command::new("etcd");
     command.arg("--data-dir").arg(dir.join("etcd")).stderr(Stdio::null());
     command.args(["listen", "advertise"].map(|it| format!("--{it}-client-urls=http://{clients}")));

@@ -6,16 +6,14 @@ use gavel_client::{Client, Event};
 use gavel_lab::node::{PrivateNode, Setup};
 use gavel_node::control::{Request, ask};
 use serde_json::Value;
-use std::net::{SocketAddr, TcpListener};
+use std::net::SocketAddr;
 use std::path::Path;
 use std::sync::mpsc::{RecvTimeoutError, channel};
 use std::time::Duration;
 
 /// Starts a node that no other node's configuration lists. Returns it and its command-line options.
 fn newcomer(dir: &Path, id: u8) -> (PrivateNode, String) {
-    // An address of its own: no other test's connection takes these ports meanwhile.
-    let ports = [0, 1].map(|_| TcpListener::bind((format!("127.0.7.{id}"), 0)).unwrap());
-    let [address, orders] = ports.map(|port| port.local_addr().unwrap());
+    let [address, orders] = [(); 2].map(|()| gavel_io::ports::free_address().unwrap());
     let entry = format!("peers = [{{ id = {id}, address = '{address}', orders = '{orders}' }},");
     let text = std::fs::read_to_string(dir.join("nodes/node-1.toml")).unwrap();
     let text = text.replace("node = 1", &format!("node = {id}")).replace("peers = [", &entry);

@@ -8,7 +8,6 @@ use gavel_lab::cluster::PrivateCluster;
 use gavel_lab::node::{PrivateNode, Setup};
 use gavel_node::control::{Answer, Request, ask};
 use std::fs;
-use std::net::TcpListener;
 use std::path::Path;
 
 fn findings(data: &Path) -> Option<Vec<String>> {
@@ -29,8 +28,7 @@ fn members_with_host_names_form_a_cluster_and_redirect_clients() {
     let dir = place.path();
     fs::create_dir(dir.join("nodes")).unwrap();
     assert!(gavel(dir, &["cluster", "key", "cluster.key"]).status.success());
-    let free = [(); 6].map(|()| TcpListener::bind("127.0.0.1:0").unwrap());
-    let at = free.map(|port| port.local_addr().unwrap());
+    let at = [(); 6].map(|()| gavel_io::ports::free_address().unwrap());
     let entry = |id: usize| {
         let (address, orders) = (at[id + 2].port(), at[id - 1].port());
         format!("{{ id = {id}, address = 'localhost:{address}', orders = 'localhost:{orders}' }}")

@@ -2,10 +2,11 @@
 
 use crate::feed::Localizer;
 use anyhow::{Context, Result, bail};
+use gavel_io::ports::free_address;
 use std::fmt::Write;
 use std::fs::{self, OpenOptions};
 use std::io::Write as _;
-use std::net::{SocketAddr, TcpListener, UdpSocket};
+use std::net::SocketAddr;
 use std::os::unix::fs::OpenOptionsExt;
 use std::path::{Path, PathBuf};
 
@@ -19,8 +20,7 @@ pub(super) fn localize(
     dir: &Path,
     nodes: &[(SocketAddr, SocketAddr)],
 ) -> Result<Vec<String>> {
-    let taken = nodes.iter().flat_map(|(peers, orders)| [peers.port(), orders.port()]);
-    let mut localizer = Localizer::besides(taken.collect());
+    let mut localizer = Localizer::default();
     let own = |(id, (_, orders)): (u8, &(_, SocketAddr))| {
         localizer.localize(base, orders.ip(), &config_of(dir, id))
     };
@@ -67,17 +67,8 @@ pub(crate) fn addresses(dir: &Path, nodes: u8) -> Result<Vec<(SocketAddr, Socket
         }
         return Ok(known);
     }
-    // The sockets stay bound until all ports are chosen, so that none is chosen twice.
-    let mut held = Vec::new();
-    let mut chosen = Vec::new();
-    for _ in 0..nodes {
-        let (peers, orders) =
-            (TcpListener::bind("127.0.0.1:0")?, TcpListener::bind("127.0.0.1:0")?);
-        let at = peers.local_addr()?;
-        let datagrams = UdpSocket::bind(at)?;
-        chosen.push((at, orders.local_addr()?));
-        held.push((peers, orders, datagrams));
-    }
+    let pair = |_| Ok((free_address()?, free_address()?));
+    let chosen: Vec<_> = (0..nodes).map(pair).collect::<Result<_>>()?;
     let text: String = chosen.iter().map(|(peers, orders)| format!("{peers} {orders}\n")).collect();
     fs::write(&path, text).with_context(|| format!("writing {}", path.display()))?;
     Ok(chosen)
