@@ -59,7 +59,10 @@ impl Book {
                 need(is_firm(FirmId(command.target)), No::ValueIncorrect)
                     .and(check_limits(&OperatorCommand { scope: KillScope::Account, ..*command }))
             }
-            Amendment::Firm(firm, _) => need(is_firm(*firm), No::ValueIncorrect),
+            Amendment::CountAccount(account) => self.check_account(*account, 0, additions),
+            Amendment::Firm(firm, _) | Amendment::CountFirm(firm) => {
+                need(is_firm(*firm), No::ValueIncorrect)
+            }
             Amendment::Own(account, firm) => {
                 need(is_firm(*firm) && *account != Account(0), No::ValueIncorrect)?;
                 additions.firm_accounts += 1;
@@ -94,8 +97,18 @@ impl Book {
             (KillScope::Account, OperatorAction::Release | OperatorAction::SetLimits) => 0,
             _ => return Ok(()),
         };
-        need(command.target != 0, No::ValueIncorrect)?;
-        if self.holds_place(Account(command.target)) {
+        self.check_account(Account(command.target), spare, additions)
+    }
+
+    /// Checks that an account can be tracked. `spare` accounts may exceed `accounts_max`.
+    fn check_account(
+        &self,
+        account: Account,
+        spare: usize,
+        additions: &mut Additions,
+    ) -> Result<(), No> {
+        need(account != Account(0), No::ValueIncorrect)?;
+        if self.holds_place(account) {
             return Ok(());
         }
         additions.accounts += 1;
@@ -122,6 +135,13 @@ impl Book {
                 return self.control_firm(&command);
             }
             Amendment::Control(command) => return self.operate(&command, emit),
+            Amendment::CountAccount(account) if !is_refused() => {
+                if let Ok(at) = self.track_account(account, 0) {
+                    self.note_controls(at);
+                    self.risk.is_armed = true;
+                }
+            }
+            Amendment::CountFirm(firm) if is_firm(firm) => _ = self.track_firm(firm),
             Amendment::Keep(symbol) => self.set_delisted(symbol, false),
             Amendment::Delist(symbol) => {
                 self.set_delisted(symbol, true);
@@ -155,6 +175,8 @@ impl Book {
             Amendment::Own(..)
             | Amendment::Disown(..)
             | Amendment::Firm(..)
+            | Amendment::CountAccount(_)
+            | Amendment::CountFirm(_)
             | Amendment::FirmControl(_) => {}
         }
         Step::Done

@@ -7,7 +7,7 @@
 //! Limits: `accounts_max`, `positions_max`. Tracking a new party, or moving a tracked firm's
 //! accounts, begins a recount, unless the account has no orders: a scan of all order slots, a step
 //! in each Tick. An order of that party under a limit on live orders or position finishes the scan
-//! at once.
+//! at once; so the admin API has the party counted before it logs such a limit.
 //! Not here: the checks (risk.rs).
 
 use crate::book::Book;

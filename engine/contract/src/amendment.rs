@@ -19,6 +19,10 @@ pub enum Amendment {
     Control(OperatorCommand),
     /// As `Control`, for the firm that is the command's target.
     FirmControl(OperatorCommand),
+    /// The account is tracked from now on, and its controls stay as they are.
+    CountAccount(Account),
+    /// As `CountAccount`, for a firm.
+    CountFirm(FirmId),
     /// Sets a firm's self-trade prevention.
     Firm(FirmId, StpInstruction),
     /// The account belongs to this firm from now on.

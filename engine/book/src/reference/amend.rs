@@ -60,7 +60,8 @@ impl ReferenceBook {
                 self.check_control(&command, more)
             }
             Amendment::FirmControl(command) => is_firm(command.target).and(check_limits(&command)),
-            Amendment::Firm(firm, _) => is_firm(firm.0),
+            Amendment::CountAccount(account) => self.check_account(account, 0, more),
+            Amendment::Firm(firm, _) | Amendment::CountFirm(firm) => is_firm(firm.0),
             Amendment::Own(account, firm) => {
                 is_firm(firm.0).and(ensure(account != Account(0), No::ValueIncorrect))?;
                 more.firm_accounts += 1;
@@ -94,13 +95,22 @@ impl ReferenceBook {
         if scope != KillScope::Account || action == Action::MassCancel {
             return Ok(());
         }
-        ensure(target != 0, No::ValueIncorrect)?;
+        let spare = if action == Action::Kill { ACCOUNT_SWITCHES_MAX } else { 0 };
+        self.check_account(Account(target), spare, more)
+    }
+
+    fn check_account(
+        &self,
+        account: Account,
+        spare: usize,
+        more: &mut Additions,
+    ) -> Result<(), No> {
+        ensure(account != Account(0), No::ValueIncorrect)?;
         let released = self.spare_accounts();
-        if self.accounts.contains_key(&Account(target)) && !released.contains(&Account(target)) {
+        if self.accounts.contains_key(&account) && !released.contains(&account) {
             return Ok(());
         }
         more.accounts += 1;
-        let spare = if action == Action::Kill { ACCOUNT_SWITCHES_MAX } else { 0 };
         ensure(
             self.accounts.len() - released.len() + more.accounts as usize
                 <= self.plan.accounts_max as usize + spare,
@@ -120,6 +130,8 @@ impl ReferenceBook {
             Amendment::Phase(asked) => self.set_phase((SessionSlot::NONE, false), &asked),
             Amendment::Control(command) => self.operate(&command),
             Amendment::FirmControl(command) => self.control_firm(&command),
+            Amendment::CountAccount(account) => _ = self.account_named(account, 0),
+            Amendment::CountFirm(firm) => self.track_firm(firm),
             Amendment::Firm(firm, StpInstruction::Default) => _ = self.preventions.remove(&firm),
             Amendment::Firm(firm, stp) => _ = self.preventions.insert(firm, stp),
             Amendment::Own(account, firm) => {
@@ -195,6 +207,10 @@ impl ReferenceBook {
         }
     }
 
+    fn track_firm(&mut self, firm: FirmId) {
+        self.firms.entry(firm).or_insert(Party { since: self.matches, ..Party::new(self.now) });
+    }
+
     fn control_firm(&mut self, command: &OperatorCommand) {
         let (firm, now) = (FirmId(command.target), self.now);
         let limits = Limits::asked(&risk_of(command, RiskScope::Account));
@@ -204,7 +220,7 @@ impl ReferenceBook {
             Action::Start | Action::Release | Action::MassCancel => false,
         };
         if begins {
-            self.firms.entry(firm).or_insert(Party { since: self.matches, ..Party::new(now) });
+            self.track_firm(firm);
         }
         if let Some(party) = self.firms.get_mut(&firm) {
             match command.action {

@@ -87,7 +87,11 @@ impl ReferenceBook {
     }
 
     /// The account's risk state, created if missing. `spare` accounts may exceed `accounts_max`.
-    fn account_named(&mut self, account: Account, spare: usize) -> Result<&mut Party, Outcome> {
+    pub(super) fn account_named(
+        &mut self,
+        account: Account,
+        spare: usize,
+    ) -> Result<&mut Party, Outcome> {
         ensure(account != Account(0), Outcome::ValueIncorrect)?;
         let is_known = self.accounts.contains_key(&account);
         ensure(is_known || self.make_account_room(spare), Outcome::NoRoom)?;

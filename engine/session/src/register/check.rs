@@ -12,7 +12,7 @@ use gavel_types::limits::{
     CALENDARS_MAX, CHANGE_STEPS_MAX, FIRMS_MAX, REGISTER_ROWS_MAX, STOP_ROWS_MAX,
 };
 use gavel_types::{
-    BustEntry, BustSide, FirmEntry, FirmId, FixEntry, InstrumentEntry, KeyEntry, Listing,
+    Account, BustEntry, BustSide, FirmEntry, FirmId, FixEntry, InstrumentEntry, KeyEntry, Listing,
     SettingsEntry, SteeringResult, SymbolId, Table, TradingPhase, TrdMatchId, VenueCommand,
     VenueStep,
 };
@@ -80,6 +80,9 @@ impl<M: OrderMachine> Sessioned<M> {
                 }
                 VenueStep::SessionControl if self.has_shares() && steps.len() == 1 => {
                     self.check_session_control(step)?;
+                }
+                VenueStep::CountAccount | VenueStep::CountFirm if !self.has_shares() => {
+                    return Err(invalid(step));
                 }
                 _ => self.check_command(step, &mut tally)?,
             }
@@ -217,6 +220,8 @@ pub(super) fn amendment_of(step: &VenueCommand) -> Option<Amendment> {
         VenueStep::Phase => Amendment::Phase(step.read()?),
         VenueStep::Control => Amendment::Control(step.read()?),
         VenueStep::FirmControl => Amendment::FirmControl(step.read()?),
+        VenueStep::CountAccount => Amendment::CountAccount(Account(step.id.try_into().ok()?)),
+        VenueStep::CountFirm => Amendment::CountFirm(FirmId(step.id.try_into().ok()?)),
         _ => return None,
     })
 }

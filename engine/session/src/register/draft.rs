@@ -187,6 +187,16 @@ impl Draft {
         self
     }
 
+    /// Begins to count an account's orders and positions.
+    pub fn count_account(&mut self, account: Account) -> &mut Self {
+        self.step(VenueStep::CountAccount, account.0.into(), &[])
+    }
+
+    /// Begins to count a firm's orders and positions.
+    pub fn count_firm(&mut self, firm: FirmId) -> &mut Self {
+        self.step(VenueStep::CountFirm, firm.0.into(), &[])
+    }
+
     /// As [`Draft::control`], for a session that need not exist yet. It must be the only step.
     pub fn session_control(
         &mut self,

@@ -72,6 +72,8 @@ fn step(random: &mut Random, venue: &Cluster, draft: &mut Draft) {
     let any = one_of(random, OperatorAction::ALL);
     let action = one_of(random, &[any, Release, Start, SetLimits]);
     match random.below(11) {
+        0 if random.one_in(4) => draft.count_firm(of),
+        2 if random.one_in(4) => draft.count_account(Account(one_of(random, &ACCOUNTS))),
         0 | 1 => draft.firm_control(of, action, limits(random)),
         2 => draft.control((KillScope::Account, one_of(random, &ACCOUNTS)), action, limits(random)),
         3 => draft.control(

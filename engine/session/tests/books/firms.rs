@@ -50,6 +50,26 @@ fn a_firms_limits_cover_all_its_accounts_and_no_other() {
 }
 
 #[test]
+fn counting_a_party_begins_its_positions_and_leaves_its_controls() {
+    let mut venue = with_firms();
+    venue.must(|draft| draft.control((KillScope::Account, 11), OperatorAction::Kill, zeroed()));
+    venue.must(|draft| {
+        draft.count_firm(FIRST).count_account(Account(11)).count_account(Account(20))
+    });
+    venue.restart();
+    assert_eq!(venue.try_order(1, order(1, Buy, 5, 11)), ["1: Killed"]);
+    venue.enter(1, order(2, Buy, 5, 10));
+    venue.enter(2, order(1, Sell, 5, 20));
+    let limits = RiskLimits { position_max: Qty(15), ..zeroed() };
+    venue.must(|draft| draft.firm_control(FIRST, OperatorAction::SetLimits, limits));
+    venue.must(|draft| draft.control((KillScope::Account, 20), OperatorAction::SetLimits, limits));
+    venue.heard();
+    assert_eq!(venue.try_order(1, order(3, Buy, 5, 10)), ["1: RiskPosition"]);
+    assert_eq!(venue.try_order(2, order(2, Sell, 5, 20)), ["2: RiskPosition"]);
+    assert!(venue.change(|draft| draft.count_account(Account(0))).is_err());
+}
+
+#[test]
 fn a_firms_kill_switch_cancels_its_orders_and_holds_until_it_is_released() {
     let mut venue = with_firms();
     venue.connect(3, 77, 0);

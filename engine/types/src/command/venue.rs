@@ -44,6 +44,10 @@ code! {
         Revise = 26,
         /// A [`crate::SessionControl`]. It must be its change's only step.
         SessionControl = 27,
+        /// Begins to count the orders and positions of account `id`, ahead of its first limit.
+        CountAccount = 28,
+        /// As `CountAccount`, for firm `id`.
+        CountFirm = 29,
     }
 }
 
