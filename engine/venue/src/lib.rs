@@ -16,6 +16,7 @@
 
 mod amount;
 mod calendar;
+mod counting;
 mod feed_day;
 pub mod file;
 pub mod fix;

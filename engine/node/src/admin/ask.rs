@@ -1,7 +1,7 @@
 //! Reads of the committed state off the hot path: closures that run on the shadow's thread.
 //!
 //! Invariants: a closure runs between two duty cycles, once the shadow has applied every record
-//! that this node knew to be committed at the call.
+//! that this node knew to be committed at the call; only a stop takes an older state.
 //! Limits: [`CHANGE_TIMEOUT`]. The shadow does not answer while it writes a snapshot.
 //! Not here: confirming with the primary that this node is current (`catch_up` in reads.rs).
 
@@ -18,6 +18,9 @@ use std::sync::mpsc::{Receiver, RecvTimeoutError, Sender, channel};
 use std::sync::{Arc, OnceLock};
 use std::thread::{self, Thread};
 use std::time::{Duration, Instant};
+
+/// How long an operator's stop waits for the shadow to catch up.
+pub(super) const STOP_WAIT: Duration = Duration::from_millis(200);
 
 /// The shadow's machine and stores, all after the same record.
 pub(super) trait Committed {
@@ -121,9 +124,29 @@ impl Service {
         timeout: Duration,
         read: impl FnOnce(&mut dyn Committed) -> T + Send + 'static,
     ) -> Result<T, Problem> {
+        self.ask_after(self.commit.read().index, timeout, read)
+    }
+
+    /// As [`Service::ask_with_trades`]; but a shadow that has not caught up within [`STOP_WAIT`]
+    /// answers from where it is.
+    pub(super) fn ask_at_once<T: Send + 'static>(
+        &self,
+        read: impl Fn(&Sessioned<Book>, Option<&StoredTrades>) -> T + Clone + Send + 'static,
+    ) -> Result<T, Problem> {
+        self.ask_within(STOP_WAIT, read.clone()).or_else(|_| {
+            self.ask_after(Index(0), CHANGE_TIMEOUT, move |it| read(it.machine(), it.trades()))
+        })
+    }
+
+    fn ask_after<T: Send + 'static>(
+        &self,
+        index: Index,
+        timeout: Duration,
+        read: impl FnOnce(&mut dyn Committed) -> T + Send + 'static,
+    ) -> Result<T, Problem> {
         let (answer, answered) = channel();
         let question = Question {
-            index: self.commit.read().index,
+            index,
             deadline: Instant::now() + timeout,
             read: Box::new(move |state| _ = answer.send(read(state))),
         };

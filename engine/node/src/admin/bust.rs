@@ -14,7 +14,7 @@ use gavel_admin::model::{Applied, Consistency, Note};
 use gavel_admin::{Caller, Problem};
 use gavel_book::Book;
 use gavel_contract::Clock;
-use gavel_pipeline::trades::{Collector, Cursor, Trade};
+use gavel_pipeline::trades::{Collector, Cursor, StoredTrades, Trade};
 use gavel_session::Sessioned;
 use gavel_session::register::{ChangeRefusal, Draft};
 use gavel_types::limits::REGISTER_ROWS_MAX;
@@ -26,7 +26,7 @@ impl Service {
         self.catch_up(Consistency::Linearizable)?;
         let trade = self.find_unbusted(TrdMatchId(id))?;
         let now = self.clock.now().utc;
-        let draft = self.ask(move |machine| draft(machine, &trade, now))??;
+        let draft = self.ask_at_once(move |machine, _| draft(machine, &trade, now))??;
         let mut summary = format!(
             "Trade {id} is busted: {} {} at {}.",
             Amount::new(trade.qty.0, trade.qty_scale),
@@ -67,7 +67,13 @@ impl Service {
     }
 
     fn find_unbusted(&self, id: TrdMatchId) -> Result<Trade, Problem> {
-        let mut store = self.trade_store(self.ask_with_trades(|_, stored| stored.cloned())?)?;
+        let early = self.find_stored(id, self.ask_at_once(|_, stored| stored.cloned())?);
+        // A shadow that is behind may not have reached the trade.
+        early.or_else(|_| self.find_stored(id, self.ask_with_trades(|_, stored| stored.cloned())?))
+    }
+
+    fn find_stored(&self, id: TrdMatchId, stored: Option<StoredTrades>) -> Result<Trade, Problem> {
+        let mut store = self.trade_store(stored)?;
         if store.stored.busted_by(id).is_some() {
             return Err(busted_already(id));
         }

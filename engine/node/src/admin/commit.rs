@@ -86,6 +86,23 @@ impl Service {
         Ok(self.finish_within(FINISH_ALONE, receipt))
     }
 
+    /// Has the resting orders counted that the draft's limits need, in a venue with so many
+    /// `orders`. What the machine refuses here, it refuses in the draft too.
+    pub(super) fn count_first(
+        &self,
+        draft: &Draft,
+        orders: u64,
+        note: &Note,
+    ) -> Result<(), Problem> {
+        let counting = self.in_force().counting(draft, orders);
+        if !counting.steps().is_empty() {
+            let summary = "Resting orders are counted, ahead of a first limit.".into();
+            let note = Note { summary, changes: Vec::new(), ..note.clone() };
+            self.finish(self.commit(&counting, None, &note)?);
+        }
+        Ok(())
+    }
+
     /// Waits for the steps that a committed change has left to later records. Returns the orders
     /// that it has ended; `None` if it takes too long, or another change has come meanwhile. The
     /// caller holds no lock, so that a stop waits for no such work.

@@ -6,6 +6,7 @@
 //! Limits: [`ATTEMPTS_MAX`].
 //! Not here: what a request means (gavel-venue).
 
+use super::ask::STOP_WAIT;
 use super::commit::{UNFINISHED, old_rules, refusal};
 use super::keeper::context;
 use super::service::Service;
@@ -16,15 +17,18 @@ use gavel_contract::Clock;
 use gavel_session::register::ChangeRefusal;
 use gavel_types::{FirmId, SymbolId};
 use gavel_venue::{InForce, Plan};
-use std::sync::Arc;
 use std::sync::atomic::Ordering::Relaxed;
-use std::time::Duration;
+use std::sync::{Arc, MutexGuard};
 
 /// Most times that one change is planned.
 const ATTEMPTS_MAX: usize = 5;
 
-/// How long a revocation, a suspension or a disabling waits for the shadow.
-const STOP_WAIT: Duration = Duration::from_millis(200);
+/// A stop that was planned without the shadow.
+struct Unread<'a> {
+    /// The state after it, for which the next such stop is planned.
+    after: InForce,
+    turn: MutexGuard<'a, ()>,
+}
 
 impl Service {
     /// The last copy of the committed state. It never waits; at a standby it may be a moment old.
@@ -87,8 +91,8 @@ impl Service {
         loop {
             let attempt = attempts.next();
             let unread = (attempt < Some(ATTEMPTS_MAX - 1)).then(|| self.plan_unread(change));
-            let (venue, plan, after) = match unread.flatten() {
-                Some((venue, plan, after)) => (venue, plan, Some(after)),
+            let (venue, plan, unread) = match unread.flatten() {
+                Some((venue, plan, unread)) => (venue, plan, Some(unread)),
                 None => {
                     planning.get_or_insert_with(|| lock(&self.planning));
                     self.plan_change(change).map(|(venue, plan)| (venue, plan, None))?
@@ -103,6 +107,7 @@ impl Service {
             let summary = summary(&plan, change);
             let mut applied = Applied::new(!plan.changes.is_empty(), &summary);
             if !applied.changed || dry_run {
+                drop(unread);
                 self.check_plan(&plan, &venue)?;
                 return Ok(Applied { changes: Some(plan.changes), ..applied });
             }
@@ -113,14 +118,15 @@ impl Service {
                 cleared = cleared.zip(more).map(|(earlier, more)| earlier + more);
             }
             let note = Note { changes: plan.changes.clone(), ..caller.note(summary) };
+            self.count_first(&plan.draft, venue.orders(), &note)?;
             let receipt = self.commit(&plan.draft, Some(venue.revision), &note)?;
             match receipt.outcome {
                 Err(ChangeRefusal::Outdated) if attempt < Some(ATTEMPTS_MAX) => continue,
                 Err(why) => return Err(refusal(why, &venue)),
                 Ok(()) => {}
             }
-            let is_read = after.is_none();
-            if let Some(mut after) = after {
+            let is_read = unread.is_none();
+            if let Some(Unread { mut after, turn: _turn }) = unread {
                 (after.revision, after.revised_at) = (receipt.revision, receipt.stamp.time);
                 self.take_in_force(Arc::new(after));
             }
@@ -153,11 +159,13 @@ impl Service {
     }
 
     /// Plans a stop for the last copy, if the shadow is too far behind to make a new one. The
-    /// machine refuses the plan if that copy is out of date. Also returns the state after it.
-    fn plan_unread(&self, change: &VenueChange) -> Option<(Arc<InForce>, Plan, InForce)> {
-        let venue = self.in_force();
+    /// machine refuses the plan if that copy is out of date.
+    fn plan_unread(&self, change: &VenueChange) -> Option<(Arc<InForce>, Plan, Unread<'_>)> {
+        gavel_venue::plan_stop(&self.in_force(), change, self.context())?;
+        self.ask_within(STOP_WAIT, |_, _| ()).err()?;
+        let (turn, venue) = (lock(&self.stopping), self.in_force());
         let (plan, after) = gavel_venue::plan_stop(&venue, change, self.context())?;
-        self.ask_within(STOP_WAIT, |_, _| ()).err().map(|_| (venue, plan, after))
+        Some((venue, plan, Unread { after, turn }))
     }
 
     /// Asks the machine whether it would take a plan.

@@ -38,6 +38,8 @@ pub(crate) struct Service {
     pub(super) commands: Mutex<Writer<Command>>,
     /// Held from the plan of a change to its commit, so that two plans do not outdate each other.
     pub(super) planning: Mutex<()>,
+    /// The same for stops that do not wait for the shadow, as a holder of `planning` may.
+    pub(super) stopping: Mutex<()>,
     pub(super) asker: Asker,
     pub(super) cluster: Arc<Cluster>,
     /// The session in which symbols are changed, once there is one.
@@ -84,6 +86,7 @@ impl Service {
             start: start.clone(),
             commands: Mutex::new(std::mem::replace(&mut handles.control, gavel_link::ring(1).0)),
             planning: Mutex::default(),
+            stopping: Mutex::default(),
             asker,
             clock,
             queries,

@@ -34,6 +34,8 @@ struct Resolved {
     is_stopped: Option<bool>,
     /// Live orders; they are not counted by account.
     orders: Option<u64>,
+    /// The live orders of the whole venue.
+    venue_orders: u64,
 }
 
 /// A command that is committed.
@@ -180,6 +182,7 @@ impl Service {
                 None if found.is_firm => draft.firm_control(FirmId(found.target), action, limits),
                 None => draft.control((found.scope, found.target), action, limits),
             };
+            self.count_first(&draft, found.venue_orders, note)?;
             let receipt = self.commit(&draft, None, note)?;
             receipt.outcome.map_err(|why| refusal(why, &self.in_force()))?;
             Done { index: receipt.stamp.index.0, cancelled: self.finish(receipt) }
@@ -242,12 +245,9 @@ impl Service {
 
     fn resolve(&self, venue: &Venue, scope: &Scope) -> Result<Resolved, Problem> {
         let (mut label, is_firm) = (scope.to_string(), matches!(scope, Scope::Firm { .. }));
-        let mut session = None;
+        let (mut session, all) = (None, venue.symbols.iter().map(|symbol| symbol.orders).sum());
         let (scope, target, is_killed, is_stopped, orders) = match scope {
-            Scope::Venue {} => {
-                let orders = venue.symbols.iter().map(|symbol| symbol.orders).sum();
-                (KillScope::Venue, 0, venue.killed, Some(venue.stopped), Some(orders))
-            }
+            Scope::Venue {} => (KillScope::Venue, 0, venue.killed, Some(venue.stopped), Some(all)),
             Scope::Firm { target } => {
                 self.require_register()?;
                 let own = venue.blocked_firms.iter().find(|firm| firm.name == *target);
@@ -292,6 +292,7 @@ impl Service {
             is_killed,
             is_stopped,
             orders: orders.map(u64::from),
+            venue_orders: u64::from(all),
         })
     }
 }

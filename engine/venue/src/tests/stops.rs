@@ -148,3 +148,21 @@ fn a_key_that_a_file_has_withdrawn_can_be_revoked_for_good() {
     );
     assert_eq!(venue.valid_keys(), ["a"]);
 }
+
+#[test]
+fn in_a_large_venue_a_party_is_counted_before_its_first_limit_that_needs_counts() {
+    let mut venue = Venue::founded("", "");
+    venue.apply("[[firm]]\nname = 'a'\n[[account]]\nid = 1\nlimits = { qty_max = 5 }").unwrap();
+    let account = |id, limit| format!("[[account]]\nid = {id}\nlimits = {{ {limit} = 9 }}\n");
+    let text = "[[firm]]\nname = 'a'\nlimits = { orders_max = 9 }\n".to_owned()
+        + &account(1, "position_max")
+        + &account(2, "position_max")
+        + &account(3, "qty_max");
+    let (before, change) = (venue.in_force(), VenueChange::Apply(document(&text)));
+    let draft = plan(&before, &change, venue.context()).unwrap().draft;
+    let counted = |orders| -> Vec<_> {
+        before.counting(&draft, orders).steps().iter().map(|it| (it.step, it.id)).collect()
+    };
+    assert_eq!(counted(1_000_000), [(VenueStep::CountFirm, 1), (VenueStep::CountAccount, 2)]);
+    assert_eq!(counted(100), []);
+}

@@ -8,6 +8,7 @@ mod foreign;
 mod requests;
 mod roles;
 mod shares;
+mod stops;
 mod symbols;
 mod trades;
 mod venue;

@@ -1,0 +1,62 @@
+//! An operator's stops while the shadow stands still.
+
+use super::start;
+use serde_json::json;
+use std::ptr::null_mut;
+
+/// A public key of Ed25519: its base point.
+const PUBLIC_KEY: &str = "5866666666666666666666666666666666666666666666666666666666666666";
+
+/// Stops a child's shadow until the calling thread ends. False if tracing is not allowed.
+fn hold_shadow(process: u32) -> bool {
+    let mut tasks = std::fs::read_dir(format!("/proc/{process}/task")).unwrap().flatten();
+    let is_shadow = |task: &std::fs::DirEntry| {
+        std::fs::read_to_string(task.path().join("comm")).is_ok_and(|it| it == "gavel-shadow\n")
+    };
+    let thread = tasks.find(is_shadow).unwrap().file_name();
+    let (thread, none): (libc::pid_t, *mut u8) =
+        (thread.to_str().unwrap().parse().unwrap(), null_mut());
+    // SAFETY: neither request reads or writes memory.
+    let trace = |request| unsafe { libc::ptrace(request, thread, none, none) } == 0;
+    // SAFETY: the status may be null.
+    let is_stopped = || unsafe { libc::waitpid(thread, null_mut(), libc::__WALL) } == thread;
+    trace(libc::PTRACE_SEIZE) && trace(libc::PTRACE_INTERRUPT) && is_stopped()
+}
+
+#[test]
+fn stops_get_through_side_by_side_while_the_shadow_stands_still() {
+    let (_place, node, api) = start("");
+    api.ok("POST /admin/firms", r#"{"name":"a"}"#);
+    api.ok("POST /admin/keys", &json!({ "name": "k", "public_key": PUBLIC_KEY }).to_string());
+    let sessions = ["A", "B", "C", "D", "E"].map(|name| {
+        api.ok(
+            "POST /admin/fix/sessions",
+            &json!({ "name": name, "certificate": name }).to_string(),
+        );
+        format!("PATCH /admin/fix/sessions/{name}")
+    });
+    let mut stops = vec![
+        ("POST /admin/kill_switch", r#"{"scope":"firm","target":"a"}"#),
+        ("DELETE /admin/keys/k", ""),
+        ("PATCH /admin/instruments/GVL1", r#"{"state":"suspended"}"#),
+    ];
+    stops.extend(sessions.iter().map(|request| (request.as_str(), r#"{"disabled":true}"#)));
+    let (api, process) = (&api, node.id());
+    let stop_all = || {
+        hold_shadow(process).then(|| {
+            std::thread::scope(|scope| {
+                let ask = |&(request, body)| scope.spawn(move || api.ok(request, body));
+                let asked: Vec<_> = stops.iter().map(ask).collect();
+                asked
+                    .into_iter()
+                    .map(|it| it.join().unwrap()["changed"] == true)
+                    .collect::<Vec<_>>()
+            })
+        })
+    };
+    let Some(changed) = std::thread::scope(|scope| scope.spawn(stop_all).join().unwrap()) else {
+        return eprintln!("SKIPPED: a child cannot be traced");
+    };
+    assert_eq!(changed, [true; 8]);
+    assert_eq!(api.ok("GET /admin/keys", "")["keys"][0]["revoked"], true);
+}
