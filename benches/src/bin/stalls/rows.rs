@@ -81,6 +81,11 @@ pub(crate) const ROWS: &[Row] = &[
     row("disconnect", "cancel on disconnect ends all orders", books::disconnect),
     row("expiry", "all orders expire at one instant", books::expiry),
     row("close", "all instruments are closed", books::close),
+    row(
+        "steered-limit",
+        "an account gets its first limit through the order port, and sends an order",
+        requests::steered_limit,
+    ),
     Row {
         is_repeatable: false,
         ..row("limit", "the account of all orders gets its first limit", requests::limit)

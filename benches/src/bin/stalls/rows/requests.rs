@@ -1,12 +1,15 @@
 //! Single requests that could read, or trade with, very many orders.
 
-use crate::desk::frames;
-use crate::venue::{ACCOUNT, LARGE, LEVELS, Market, QTY, SPREAD_CENTS, Used, Venue, enter, price};
-use anyhow::Result;
+use crate::desk::{Desk, frames};
+use crate::venue::{
+    ACCOUNT, LARGE, LEVELS, Market, QTY, SPREAD_CENTS, Used, Venue, enter, order, price,
+};
+use anyhow::{Result, anyhow};
 use gavel_client::{Application, Order, RiskLimits, RiskParty, Steer};
 use gavel_types::Side::{Buy, Sell};
 use gavel_types::{Account, ClOrdId, Qty, TimeInForce, TradingPhase};
 use serde_json::{Value, json};
+use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
 
 /// A price beyond every order of the book, in cents from the middle.
 const BEYOND_CENTS: i64 = SPREAD_CENTS + LEVELS;
@@ -49,12 +52,34 @@ pub(super) fn first_orders(venue: &mut Venue) -> Result<f64> {
     quiet.during(|| enter(&market.holder, accounts.iter().map(first)))
 }
 
+/// The account goes on sending orders while the operator's request is under way.
 pub(super) fn limit(venue: &mut Venue) -> Result<f64> {
     let (market, quiet) = venue.with_book(Used::Large)?;
+    let (desk, is_set) = (Desk::open(market.node, false)?, &AtomicBool::new(false));
+    let send = move || {
+        let order = order(1, LARGE, Buy, 1, 0).account(ACCOUNT).time_in_force(TimeInForce::Ioc);
+        let mut is_last = false;
+        while !std::mem::replace(&mut is_last, is_set.load(Relaxed)) {
+            enter(&desk, [order])?;
+        }
+        anyhow::Ok(())
+    };
     quiet.during(|| {
-        market.steer([position_limit(market, ACCOUNT)])?;
-        enter(&market.holder, [market.order(LARGE, Buy, 1, 0).account(ACCOUNT)])
+        std::thread::scope(|scope| {
+            let (sender, request) = (scope.spawn(send), format!("PUT /admin/limits/{ACCOUNT}"));
+            let set = market.admin(&request, &json!({ "position_max": 1_000_000_000 }));
+            is_set.store(true, Relaxed);
+            set.and(sender.join().map_err(|_| anyhow!("the account's client failed"))?)
+        })
     })
+}
+
+pub(super) fn steered_limit(venue: &mut Venue) -> Result<f64> {
+    let (market, quiet) = venue.with_book(Used::Large)?;
+    let account = Account(ACCOUNT.0 + market.id() as u32);
+    let rest = || enter(&market.holder, [market.order(LARGE, Buy, 1, 0).account(account)]);
+    rest()?;
+    quiet.during(|| market.steer([position_limit(market, account)]).and_then(|()| rest()))
 }
 
 pub(super) fn empty_delisting(venue: &mut Venue) -> Result<f64> {
