@@ -47,8 +47,11 @@ impl Book {
                 known(asked.symbol).and(need(are_bands(asked), No::ValueIncorrect))
             }
             Amendment::Phase(asked) => {
-                known(asked.symbol).and(need(asked.reference >= Price(1), No::ValueIncorrect))
+                known(asked.symbol).and(need(asked.reference >= Price(1), No::ValueIncorrect))?;
+                let book = self.book_of(asked.symbol);
+                need(book.is_none_or(|book| self.takes_change(book, asked.phase)), No::NoRoom)
             }
+            Amendment::Turn { symbol, .. } => known(*symbol),
             Amendment::Control(command) if command.scope == KillScope::Symbol => {
                 use OperatorAction::{Kill, MassCancel, Release};
                 known(SymbolId(command.target))?;
@@ -59,7 +62,7 @@ impl Book {
                 need(is_firm(FirmId(command.target)), No::ValueIncorrect)
                     .and(check_limits(&OperatorCommand { scope: KillScope::Account, ..*command }))
             }
-            Amendment::CountAccount(account) => self.check_account(*account, 0, additions),
+            Amendment::CountAccount(account) => need(*account != Account(0), No::ValueIncorrect),
             Amendment::Firm(firm, _) | Amendment::CountFirm(firm) => {
                 need(is_firm(*firm), No::ValueIncorrect)
             }
@@ -97,18 +100,8 @@ impl Book {
             (KillScope::Account, OperatorAction::Release | OperatorAction::SetLimits) => 0,
             _ => return Ok(()),
         };
-        self.check_account(Account(command.target), spare, additions)
-    }
-
-    /// Checks that an account can be tracked. `spare` accounts may exceed `accounts_max`.
-    fn check_account(
-        &self,
-        account: Account,
-        spare: usize,
-        additions: &mut Additions,
-    ) -> Result<(), No> {
-        need(account != Account(0), No::ValueIncorrect)?;
-        if self.holds_place(account) {
+        need(command.target != 0, No::ValueIncorrect)?;
+        if self.holds_place(Account(command.target)) {
             return Ok(());
         }
         additions.accounts += 1;
@@ -135,12 +128,7 @@ impl Book {
                 return self.control_firm(&command);
             }
             Amendment::Control(command) => return self.operate(&command, emit),
-            Amendment::CountAccount(account) if !is_refused() => {
-                if let Ok(at) = self.track_account(account, 0) {
-                    self.note_controls(at);
-                    self.risk.is_armed = true;
-                }
-            }
+            Amendment::CountAccount(account) => self.count_account(account),
             Amendment::CountFirm(firm) if is_firm(firm) => _ = self.track_firm(firm),
             Amendment::Keep(symbol) => self.set_delisted(symbol, false),
             Amendment::Delist(symbol) => {
@@ -172,14 +160,28 @@ impl Book {
                 self.recount();
                 return self.set_phase((none, false), &asked, emit);
             }
+            Amendment::Turn { symbol, phase, ends_halt } => {
+                self.recount();
+                return self.turn(symbol, phase, ends_halt);
+            }
             Amendment::Own(..)
             | Amendment::Disown(..)
             | Amendment::Firm(..)
-            | Amendment::CountAccount(_)
             | Amendment::CountFirm(_)
             | Amendment::FirmControl(_) => {}
         }
         Step::Done
+    }
+
+    /// Tracks an account if a place is free. Taking another's place would end its positions, which
+    /// the change that follows may need.
+    fn count_account(&mut self, account: Account) {
+        if self.risk.accounts.len() < self.regime.limits.accounts_max as usize
+            && let Ok(at) = self.track_account(account, 0)
+        {
+            self.note_controls(at);
+            self.risk.is_armed = true;
+        }
     }
 
     fn reown(&mut self, account: Account, firm: FirmId) {

@@ -21,7 +21,9 @@ use gavel_types::{CancelReason, Price, SessionSlot, TimeInForce, TradingPhase};
 use zerocopy::{Immutable, IntoBytes, TryFromBytes};
 
 /// The most phase changes that wait in one symbol. For one more, the symbol's work is finished.
-pub(crate) const CHANGES_MAX: usize = 4;
+pub(crate) const CHANGES_MAX: usize = 8;
+/// With so many waiting, only a halt, a close and a calendar's turn are taken.
+pub(crate) const ASKED_CHANGES_MAX: usize = 4;
 
 /// What a symbol has left to do. It is also a row of a snapshot, so unused parts are as in
 /// [`Backlog::EMPTY`].

@@ -7,7 +7,7 @@
 //! Limits: a change goes in stages, of which each call does one trade or looks at one order.
 //! Not here: the auction's price (auction.rs), when a change has its turn (backlog.rs).
 
-use crate::backlog::CHANGES_MAX;
+use crate::backlog::{ASKED_CHANGES_MAX, CHANGES_MAX};
 use crate::book::{Book, Step, Task};
 use crate::orders::{Slot, flag};
 use crate::reports::{Emit, Steered};
@@ -36,7 +36,9 @@ pub(crate) struct Change {
     pub(crate) phase: TradingPhase,
     /// True if trading hours ask for it.
     is_by_hours: bool,
-    reserved: [u8; 2],
+    /// True if a calendar asks for it, and it must not end a halt.
+    spares_halt: bool,
+    reserved: u8,
 }
 
 impl Change {
@@ -48,12 +50,15 @@ impl Change {
         answer_to: SessionSlot::NONE,
         phase: TradingPhase::Closed,
         is_by_hours: false,
-        reserved: [0; 2],
+        spares_halt: false,
+        reserved: 0,
     };
 
-    /// True if trading hours leave a symbol in this phase alone: they open only closed symbols.
+    /// True if the change leaves a symbol in this phase alone. Trading hours open only closed
+    /// symbols.
     fn passes_over(&self, phase: TradingPhase) -> bool {
         self.is_by_hours && self.phase != TradingPhase::Closed && phase != TradingPhase::Closed
+            || self.spares_halt && phase == TradingPhase::Halt
     }
 
     /// The phase that follows `phase`. Trading hours never lift a halt.
@@ -143,6 +148,7 @@ impl Book {
         let result = match self.book_of(asked.symbol) {
             None => SteeringResult::UnknownSymbol,
             Some(_) if reference < Price(1) => SteeringResult::ValueIncorrect,
+            Some(book) if !is_by_hours && !self.takes_change(book, phase) => SteeringResult::NoRoom,
             Some(book) => {
                 let change = Change { request_id, reference, phase, is_by_hours, ..Change::NONE };
                 return self.queue_change(book, Change { answer_to: session, ..change });
@@ -150,6 +156,18 @@ impl Book {
         };
         emit.steered(Steered { session, command: CommandKind::SetPhase, request_id }, result, 0);
         Step::Done
+    }
+
+    /// True if an operator's change to this phase may wait behind those that wait already.
+    pub(crate) fn takes_change(&self, book: BookIndex, phase: TradingPhase) -> bool {
+        matches!(phase, TradingPhase::Halt | TradingPhase::Closed)
+            || self.backlog(book).waiting().len() < ASKED_CHANGES_MAX
+    }
+
+    /// Asks for a phase change for a calendar.
+    pub(crate) fn turn(&mut self, symbol: SymbolId, phase: TradingPhase, ends_halt: bool) -> Step {
+        let change = Change { phase, spares_halt: !ends_halt, ..Change::NONE };
+        self.book_of(symbol).map_or(Step::Done, |book| self.queue_change(book, change))
     }
 
     /// Puts a phase change behind its symbol's work, and goes on with that work.

@@ -16,10 +16,17 @@ pub enum Amendment {
     },
     Bands(SetBands),
     Phase(SetPhase),
+    /// A calendar's change of phase. Unless it `ends_halt`, it passes over a symbol that is halted
+    /// when the change has its turn.
+    Turn {
+        symbol: SymbolId,
+        phase: TradingPhase,
+        ends_halt: bool,
+    },
     Control(OperatorCommand),
     /// As `Control`, for the firm that is the command's target.
     FirmControl(OperatorCommand),
-    /// The account is tracked from now on, and its controls stay as they are.
+    /// The account is tracked from now on, if a place is free. Its controls stay as they are.
     CountAccount(Account),
     /// As `CountAccount`, for a firm.
     CountFirm(FirmId),

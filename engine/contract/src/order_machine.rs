@@ -78,6 +78,12 @@ pub trait OrderMachine: Machine {
         Some(0)
     }
 
+    /// True while orders wait behind the symbol's work, as even one that cannot rest then does.
+    fn has_deferred(&self, symbol: SymbolId) -> bool {
+        let _ = symbol;
+        false
+    }
+
     /// When the oldest phase change that is not finished was asked for, if there is one.
     fn changing_since(&self) -> Option<Nanos> {
         None

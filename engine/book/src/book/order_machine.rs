@@ -62,6 +62,10 @@ impl OrderMachine for Book {
         self.work.owed.get(session.0 as usize).is_some_and(|owed| *owed > 0)
     }
 
+    fn has_deferred(&self, symbol: SymbolId) -> bool {
+        !self.is_calm && self.book_of(symbol).is_some_and(|it| self.deferred(it).next().is_some())
+    }
+
     #[inline]
     fn changing_since(&self) -> Option<Nanos> {
         self.work.changes().map(|(change, _)| change.asked_at).min()

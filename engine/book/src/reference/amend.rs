@@ -51,8 +51,10 @@ impl ReferenceBook {
                 )
             }
             Amendment::Phase(asked) => {
-                known(asked.symbol).and(ensure(asked.reference > Price(0), No::ValueIncorrect))
+                known(asked.symbol).and(ensure(asked.reference > Price(0), No::ValueIncorrect))?;
+                ensure(self.takes_change(&asked), No::NoRoom)
             }
+            Amendment::Turn { symbol, .. } => known(symbol),
             Amendment::Control(command) => {
                 if command.scope == KillScope::Symbol {
                     known(SymbolId(command.target))?;
@@ -60,7 +62,7 @@ impl ReferenceBook {
                 self.check_control(&command, more)
             }
             Amendment::FirmControl(command) => is_firm(command.target).and(check_limits(&command)),
-            Amendment::CountAccount(account) => self.check_account(account, 0, more),
+            Amendment::CountAccount(account) => ensure(account != Account(0), No::ValueIncorrect),
             Amendment::Firm(firm, _) | Amendment::CountFirm(firm) => is_firm(firm.0),
             Amendment::Own(account, firm) => {
                 is_firm(firm.0).and(ensure(account != Account(0), No::ValueIncorrect))?;
@@ -95,22 +97,13 @@ impl ReferenceBook {
         if scope != KillScope::Account || action == Action::MassCancel {
             return Ok(());
         }
-        let spare = if action == Action::Kill { ACCOUNT_SWITCHES_MAX } else { 0 };
-        self.check_account(Account(target), spare, more)
-    }
-
-    fn check_account(
-        &self,
-        account: Account,
-        spare: usize,
-        more: &mut Additions,
-    ) -> Result<(), No> {
-        ensure(account != Account(0), No::ValueIncorrect)?;
+        ensure(target != 0, No::ValueIncorrect)?;
         let released = self.spare_accounts();
-        if self.accounts.contains_key(&account) && !released.contains(&account) {
+        if self.accounts.contains_key(&Account(target)) && !released.contains(&Account(target)) {
             return Ok(());
         }
         more.accounts += 1;
+        let spare = if action == Action::Kill { ACCOUNT_SWITCHES_MAX } else { 0 };
         ensure(
             self.accounts.len() - released.len() + more.accounts as usize
                 <= self.plan.accounts_max as usize + spare,
@@ -128,8 +121,11 @@ impl ReferenceBook {
             Amendment::Define { definition, cancels } => self.redefine(&definition, cancels),
             Amendment::Bands(asked) => _ = self.try_bands(&asked),
             Amendment::Phase(asked) => self.set_phase((SessionSlot::NONE, false), &asked),
+            Amendment::Turn { symbol, phase, ends_halt } => self.turn(symbol, phase, ends_halt),
             Amendment::Control(command) => self.operate(&command),
             Amendment::FirmControl(command) => self.control_firm(&command),
+            Amendment::CountAccount(_)
+                if self.accounts.len() >= self.plan.accounts_max as usize => {}
             Amendment::CountAccount(account) => _ = self.account_named(account, 0),
             Amendment::CountFirm(firm) => self.track_firm(firm),
             Amendment::Firm(firm, StpInstruction::Default) => _ = self.preventions.remove(&firm),

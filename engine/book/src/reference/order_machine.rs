@@ -67,6 +67,10 @@ impl OrderMachine for ReferenceBook {
             || changes.any(|it| it.answer_to == session)
     }
 
+    fn has_deferred(&self, symbol: SymbolId) -> bool {
+        self.live.iter().any(|order| order.symbol == symbol && order.deferral.is_some())
+    }
+
     fn move_symbol(
         &mut self,
         stamp: Stamp,

@@ -20,6 +20,7 @@ pub(super) struct Change {
     pub(super) phase: TradingPhase,
     pub(super) reference: Price,
     pub(super) by_hours: bool,
+    pub(super) spares_halt: bool,
 }
 
 /// A phase change that is under way.
@@ -52,9 +53,11 @@ impl Stage {
 }
 
 impl Change {
-    /// "Trading hours open Closed symbols only."
+    /// "Trading hours open Closed symbols only", and "a calendar's turn passes over a symbol that
+    /// is halted by then."
     fn passes_over(&self, phase: TradingPhase) -> bool {
         self.by_hours && ![self.phase, phase].contains(&TradingPhase::Closed)
+            || self.spares_halt && phase == TradingPhase::Halt
     }
 
     /// "At a day's end a symbol in Halt stays in Halt."
@@ -82,24 +85,45 @@ impl ReferenceBook {
         let SetPhase { request_id, reference, symbol, phase, .. } = *asked;
         let refusal = match self.symbols.contains_key(&symbol) {
             false => Some(SteeringResult::UnknownSymbol),
-            true => (reference < Price(1)).then_some(SteeringResult::ValueIncorrect),
+            true if reference < Price(1) => Some(SteeringResult::ValueIncorrect),
+            true => (!by_hours && !self.takes_change(asked)).then_some(SteeringResult::NoRoom),
         };
         if let Some(result) = refusal {
             return self.steered(answer_to, request_id, CommandKind::SetPhase, (result, 0));
         }
-        if self.backlog(symbol).waiting.len() == 4 {
-            (self.work.stop, self.work.awaits_halt) = (None, phase == TradingPhase::Halt);
+        let (serial, spares_halt) = (0, false);
+        self.queue_change(
+            symbol,
+            Change { serial, request_id, answer_to, phase, reference, by_hours, spares_halt },
+        );
+    }
+
+    /// "While four changes of phase wait, another is refused, unless it is a halt or a close."
+    pub(super) fn takes_change(&self, asked: &SetPhase) -> bool {
+        [TradingPhase::Halt, TradingPhase::Closed].contains(&asked.phase)
+            || self.backlog(asked.symbol).waiting.len() < 4
+    }
+
+    pub(super) fn turn(&mut self, symbol: SymbolId, phase: TradingPhase, ends_halt: bool) {
+        let change = Change {
+            serial: 0,
+            request_id: 0,
+            answer_to: SessionSlot::NONE,
+            phase,
+            reference: Price::NULL,
+            by_hours: false,
+            spares_halt: !ends_halt,
+        };
+        self.queue_change(symbol, change);
+    }
+
+    fn queue_change(&mut self, symbol: SymbolId, change: Change) {
+        if self.backlog(symbol).waiting.len() == 8 {
+            (self.work.stop, self.work.awaits_halt) = (None, change.phase == TradingPhase::Halt);
             self.work_on(symbol);
             self.work.awaits_halt = false;
         }
-        let change = Change {
-            serial: self.next_serial(),
-            request_id,
-            answer_to,
-            phase,
-            reference,
-            by_hours,
-        };
+        let change = Change { serial: self.next_serial(), ..change };
         self.backlog_mut(symbol).waiting.push_back(change);
         self.work_on(symbol);
     }

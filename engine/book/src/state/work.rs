@@ -50,7 +50,7 @@ struct BacklogRow {
 }
 
 // These sizes are part of the format.
-const _: () = assert!(size_of::<MassCancel>() == 56 && size_of::<BacklogRow>() == 328);
+const _: () = assert!(size_of::<MassCancel>() == 56 && size_of::<BacklogRow>() == 488);
 
 impl WorkHead {
     /// `None` for a book that has nothing to save here.

@@ -98,7 +98,7 @@ impl<M: OrderMachine> Sessioned<M> {
             .orders_max
     }
 
-    /// True if the order could stay in the book, and its session's firm has used up its share.
+    /// True if the order could rest or be deferred, and its session's firm has used up its share.
     #[inline(always)]
     pub(crate) fn exceeds_share(&self, record: &LogRecord, order: &NewOrder) -> bool {
         self.machine.all_live_orders() >= self.order_shares.checked_from
@@ -112,7 +112,8 @@ impl<M: OrderMachine> Sessioned<M> {
         let share =
             Share::of(own.firms[firm.0 as usize].0, own.has_default && firm != FirmId::NONE);
         let is_immediate = matches!(order.ord_type, OrdType::Limit | OrdType::Market)
-            && matches!(order.time_in_force, TimeInForce::Ioc | TimeInForce::Fok);
+            && matches!(order.time_in_force, TimeInForce::Ioc | TimeInForce::Fok)
+            && !self.machine.has_deferred(order.symbol);
         let free = self.orders_max().saturating_sub(live);
         let held = || own.sessions(firm).map(|slot| self.machine.live_orders(slot)).sum();
         is_immediate || share.admits(live, free) || share.admits(held(), free)
@@ -129,6 +130,7 @@ impl<M: OrderMachine> Sessioned<M> {
         let NewOrder { cl_ord_id, price, qty, symbol, side, time_in_force, .. } = *asked;
         if asked.ord_type == OrdType::Market
             && matches!(time_in_force, TimeInForce::Day | TimeInForce::Gtc)
+            && !self.machine.has_deferred(symbol)
         {
             let order = NewOrder { time_in_force: TimeInForce::Ioc, ..*asked };
             let Command { session, client_seq, .. } = record.command;

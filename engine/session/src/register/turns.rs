@@ -165,7 +165,8 @@ impl<M: OrderMachine> Sessioned<M> {
         }
         self.notices.changed = Some(symbol);
         if phase != TradingPhase::Closed {
-            return self.amend(stamp, &Amendment::Phase(asked), out);
+            let ends_halt = planted!(self, CalendarEndsHalt);
+            return self.amend(stamp, &Amendment::Turn { symbol, phase, ends_halt }, out);
         }
         // Without a session, SetPhase ends a halted symbol's day and leaves it halted.
         let command = Command::set_phase(SessionSlot::NONE, SeqNo(0), &asked);
@@ -210,8 +211,6 @@ impl<M: OrderMachine> Sessioned<M> {
         if !moves || !is_here || self.register.listing(symbol) != Listing::Listed {
             return StepResult::Done;
         }
-        let asked =
-            SetPhase { request_id: 0, reference: Price::NULL, symbol, phase, reserved: [0; 3] };
-        self.amend(stamp, &Amendment::Phase(asked), out)
+        self.amend(stamp, &Amendment::Turn { symbol, phase, ends_halt }, out)
     }
 }

@@ -1,15 +1,18 @@
 //! Calendars' turns.
 
-use crate::cluster::{ADMIN, Cluster, OTHER, SYMBOL, phase};
-use crate::venue::{SECOND, days, entry, order, with_firms};
-use gavel_contract::Machine;
+use crate::cluster::{ADMIN, Cluster, OTHER, SYMBOL, phase, plan, zeroed};
+use crate::venue::{SECOND, admit_firms, days, entry, order, with_firms};
+use gavel_contract::{BookPlan, Machine};
 use gavel_types::Side::{Buy, Sell};
 use gavel_types::TradingPhase::*;
 use gavel_types::*;
 use gavel_wire::client::Application;
 
 fn venue() -> Cluster {
-    let mut venue = with_firms();
+    with_calendar(with_firms())
+}
+
+fn with_calendar(mut venue: Cluster) -> Cluster {
     venue.must(|draft| {
         draft.schedule(CalendarId(1), &days(9)).instrument(SYMBOL, &entry("A", 1, Listing::Listed));
         draft.align(SYMBOL, false)
@@ -60,6 +63,25 @@ fn a_halt_stays_and_a_symbol_that_an_operator_closed_waits_for_the_next_day() {
     assert_eq!([120, 180, 255].map(|it| at(&mut venue, it)), [Halt; 3]);
     venue.must(|draft| draft.align(SYMBOL, true));
     assert_eq!(venue.phase(SYMBOL), Continuous);
+}
+
+#[test]
+fn a_turn_that_waits_behind_a_sweep_does_not_end_the_halt_that_the_sweep_causes() {
+    for second in [70, 125] {
+        let plan = BookPlan { step_reports: 4, ..plan(&[SYMBOL]) };
+        let mut venue = with_calendar(admit_firms(Cluster::new(plan)));
+        at(&mut venue, 55);
+        let (dynamic, action) = (Price(2), BandAction::Halt);
+        let bands = SetBands { high: Price::NULL, dynamic, action, symbol: SYMBOL, ..zeroed() };
+        venue.must(|draft| draft.bands(&bands).phase(SYMBOL, Continuous, Some(Price(5))));
+        (1..=21)
+            .for_each(|name| _ = venue.enter(1, order(name, Sell, 5 + name as i64 / 21 * 9, 0)));
+        venue.enter(2, NewOrder { qty: Qty(210), ..order(1, Buy, 14, 0) });
+        assert_ne!(at(&mut venue, second), Halt, "the sweep is under way");
+        venue.restart();
+        (0..100).for_each(|_| venue.apply(Command::tick()));
+        assert_eq!(venue.phase(SYMBOL), Halt);
+    }
 }
 
 #[test]

@@ -114,6 +114,22 @@ fn an_account_without_controls_gives_its_place_to_one_that_needs_it() {
 }
 
 #[test]
+fn counting_an_account_takes_no_other_accounts_place() {
+    let mut venue = small();
+    let limit = |venue: &mut Cluster, account, most| {
+        let limits = RiskLimits { position_max: Qty(most), ..zeroed() };
+        venue.must(|draft| draft.control((KillScope::Account, account), SetLimits, limits));
+    };
+    [20, 21].into_iter().for_each(|account| limit(&mut venue, account, 10));
+    venue.enter(1, order(1, Side::Sell, 5, 0));
+    venue.enter(2, order(1, Side::Buy, 5, 20));
+    [20, 21].into_iter().for_each(|account| limit(&mut venue, account, 0));
+    venue.must(|draft| draft.count_account(Account(22)));
+    limit(&mut venue, 20, 10);
+    assert_eq!(venue.try_order(2, order(2, Side::Buy, 5, 20)), ["2: RiskPosition"]);
+}
+
+#[test]
 fn a_bust_leaves_a_position_alone_that_was_begun_after_its_trade() {
     let mut venue = small();
     venue.enter(2, order(1, Side::Sell, 5, 0));

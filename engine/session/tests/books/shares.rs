@@ -148,6 +148,22 @@ fn one_firms_orders_leave_room_for_the_others_whichever_sessions_have_them() {
 }
 
 #[test]
+fn orders_that_wait_behind_a_sweep_count_against_the_share_although_they_cannot_rest() {
+    let mut venue = sharing(BookPlan { orders_max: 256, step_reports: 4, ..plan(&[SYMBOL]) });
+    venue.must(|draft| draft.shares(FirmId(2), &SharesEntry { orders: 3, ..zeroed() }));
+    assert_eq!(bids(&mut venue, 1, [5; 60]), 60);
+    venue.enter(2, NewOrder { qty: Qty(600), ..order(1, Side::Sell, 5, 0) });
+    venue.heard();
+    for name in 2..12 {
+        let (sale, time_in_force) = (order(name, Side::Sell, 9, 0), TimeInForce::Ioc);
+        let market = NewOrder { ord_type: OrdType::Market, price: Price::NULL, ..sale };
+        let sent = if name % 2 == 0 { NewOrder { time_in_force, ..sale } } else { market };
+        let heard = venue.try_order(2, sent);
+        assert_eq!(heard.last().unwrap(), if name < 4 { "2: new" } else { "2: BookFull" });
+    }
+}
+
+#[test]
 fn one_firms_far_bids_leave_levels_for_the_others_however_it_keeps_them() {
     let mut venue = sharing(BookPlan { levels_max: 64, ..plan(&[SYMBOL, OTHER]) });
     assert_eq!(bids(&mut venue, 1, 1..=70), 60);

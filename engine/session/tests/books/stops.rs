@@ -119,6 +119,7 @@ fn rules_4_refuse_the_steps_that_they_do_not_have() {
     venue.start(RulesVersion::REGISTER);
     let refusals = [
         venue.change(|draft| draft.fix_rights(FIX, &zeroed())),
+        venue.change(|draft| draft.count_firm(FirmId(1))),
         venue.change(|draft| draft.session_control(SessionUuid([1; 16]), Kill, zeroed())),
         venue.change(|draft| draft.shares(FirmId(1), &SharesEntry { orders: 1, ..zeroed() })),
     ];

@@ -260,6 +260,10 @@ impl OrderMachine for SimBook {
         self.book.owes_answer(session)
     }
 
+    fn has_deferred(&self, symbol: SymbolId) -> bool {
+        self.book.has_deferred(symbol)
+    }
+
     fn ended_later(&self) -> Option<u32> {
         self.book.ended_later()
     }

@@ -97,8 +97,8 @@ impl ReferenceBook {
     }
 }
 
-fn change_words(change: &Change) -> [u64; 6] {
-    let Change { serial, request_id, answer_to, phase, reference, by_hours } = *change;
+fn change_words(change: &Change) -> [u64; 7] {
+    let Change { serial, request_id, answer_to, phase, reference, by_hours, spares_halt } = *change;
     [
         serial,
         request_id,
@@ -106,6 +106,7 @@ fn change_words(change: &Change) -> [u64; 6] {
         phase.code().into(),
         reference.0 as u64,
         by_hours.into(),
+        spares_halt.into(),
     ]
 }
 
@@ -117,6 +118,7 @@ fn take_change(from: &mut impl StateSource) -> Result<Change, BadState> {
         phase: code(word(from)?, TradingPhase::from_code)?,
         reference: price(from)?,
         by_hours: flag(from)?,
+        spares_halt: flag(from)?,
     })
 }
 

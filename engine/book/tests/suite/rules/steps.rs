@@ -213,16 +213,28 @@ fn nothing_trades_behind_a_halt<M: Subject>() {
     assert_eq!((count(&lines, "trade"), count(&lines, "canceled")), (0, 2), "{lines:?}");
 }
 
-fn a_halt_behind_four_changes_of_phase_lets_nothing_trade<M: Subject>() {
+fn a_fifth_change_of_phase_is_refused_and_a_halt_still_waits_its_turn<M: Subject>() {
+    let mut desk = offered::<M>(40, day);
+    desk.enter(A, buy(1, 30, 100));
+    (0..4).for_each(|_| _ = desk.phase(TradingPhase::Continuous, None));
+    assert_eq!(desk.phase(TradingPhase::PreOpen, None), ["J steered NoRoom 0"]);
+    let lines = [TradingPhase::Closed, TradingPhase::Halt].map(|to| desk.phase(to, None)).concat();
+    assert!(lines.len() < 6, "{lines:?}");
+    assert_eq!(count(&finish(&mut desk), "trade"), 0);
+    assert!(desk.live().is_empty());
+}
+
+fn a_halt_behind_eight_changes_of_phase_lets_nothing_trade<M: Subject>() {
     let mut desk = offered::<M>(40, |order| order);
     desk.enter(A, buy(1, 40, 100));
-    (0..4).for_each(|_| _ = desk.phase(TradingPhase::Continuous, None));
+    (0..8).for_each(|_| _ = desk.phase(TradingPhase::Closed, None));
     let lines = desk.phase(TradingPhase::Halt, None);
     assert_eq!((lines[0].as_str(), count(&lines, "trade")), ("A canceled 1 PriceBand", 0));
 }
 
 examples!(
-    a_halt_behind_four_changes_of_phase_lets_nothing_trade,
+    a_fifth_change_of_phase_is_refused_and_a_halt_still_waits_its_turn,
+    a_halt_behind_eight_changes_of_phase_lets_nothing_trade,
     nothing_trades_behind_a_halt,
     a_sweep_that_has_lost_its_pages_meanwhile_does_not_rest,
     mass_cancels_that_follow_each_other_do_not_keep_a_symbol_busy,
