@@ -19,8 +19,8 @@ use tokio::sync::Semaphore;
 /// Most reads that run at one time. As many slow reads run beside them, one change, and stops.
 pub(crate) const READERS_MAX: usize = 4;
 
-/// Most stops that run at once, and most kill switches beside them. One that waits for the shadow
-/// or for its steps must not hold up the next.
+/// Most stops that run at once in each of three lanes: kill switches, stops that may wait for the
+/// shadow, and the others.
 pub(crate) const STOPS_MAX: usize = 8;
 
 pub(crate) struct Api {
@@ -30,6 +30,7 @@ pub(crate) struct Api {
     pub(crate) slow_readers: Arc<Semaphore>,
     pub(crate) writer: Arc<Semaphore>,
     pub(crate) stops: Arc<Semaphore>,
+    pub(crate) slow_stops: Arc<Semaphore>,
     pub(crate) urgent: Arc<Semaphore>,
     pub(crate) large_body: Arc<Semaphore>,
     pub(crate) tickets: Mutex<Tickets>,
@@ -42,8 +43,8 @@ pub(crate) struct Api {
 
 impl Api {
     pub(crate) fn new(node: Arc<dyn Node>, changes: Arc<Changes>) -> Self {
-        let [readers, slow_readers, writer, stops, urgent, large_body] =
-            [READERS_MAX, READERS_MAX, 1, STOPS_MAX, STOPS_MAX, 1]
+        let [readers, slow_readers, writer, stops, slow_stops, urgent, large_body] =
+            [READERS_MAX, READERS_MAX, 1, STOPS_MAX, STOPS_MAX, STOPS_MAX, 1]
                 .map(|n| Arc::new(Semaphore::new(n)));
         let target = Arc::clone(&node);
         let begin = Arc::new(move |change: &Change, caller: &Caller, dry_run| {
@@ -56,6 +57,7 @@ impl Api {
             slow_readers,
             writer,
             stops,
+            slow_stops,
             urgent,
             large_body,
             tickets: Mutex::default(),

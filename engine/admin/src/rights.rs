@@ -10,8 +10,8 @@ const WHO: &str = "| a [user of the admin API](../reference/admin-api.md#access)
 /// The parts of a change of the venue that need more than its route's role. The node checks them
 /// when it has planned the change.
 const ADMIN_ONLY: &str = "through the operator's routes, set limits or bands, take a key or an \
-    account from a firm that has limits or a switch, give a key the role `admin` or `gateway`, turn \
-    keys off, and open a drop copy of the whole venue";
+    account from a firm that has limits or a switch, remove a FIX session that has some, give a key \
+    the role `admin` or `gateway`, turn keys off, and open a drop copy of the whole venue";
 
 fn includes(role: Role, other: Role) -> bool {
     User::new("", role, None).require(other).is_ok()

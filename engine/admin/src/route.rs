@@ -5,6 +5,7 @@ use crate::api::Api;
 use crate::call::{Call, JSON, Reply};
 use crate::changes::Parse;
 use crate::health::ProbeKind;
+use crate::model::Change;
 use crate::model::{Applied, Probe};
 use crate::problem::Problem;
 use schemars::{JsonSchema, Schema, SchemaGenerator};
@@ -159,10 +160,11 @@ impl Route {
         self.request.split_once(' ').expect("a route is a method and a path")
     }
 
-    /// True if the call is a stop. This runs on the connections' thread, so it reads no large body.
-    pub(crate) fn is_stop(&self, call: &Call) -> bool {
-        let Handler::Change(parse) = self.handler else { return false };
-        call.body.len() <= STOP_BYTES_MAX && parse(call).is_ok_and(|change| change.is_stop())
+    /// The call's change, if it is a stop. This runs on the connections' thread, so it reads no
+    /// large body.
+    pub(crate) fn stop(&self, call: &Call) -> Option<Change> {
+        let Handler::Change(parse) = self.handler else { return None };
+        (call.body.len() <= STOP_BYTES_MAX).then(|| parse(call).ok())?.filter(Change::is_stop)
     }
 
     pub(crate) fn is_change(&self) -> bool {

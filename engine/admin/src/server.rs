@@ -63,7 +63,7 @@ pub fn serve(
     let runtime = tokio::runtime::Builder::new_current_thread()
         .enable_all()
         .thread_name("gavel-admin")
-        .max_blocking_threads(2 * READERS_MAX + 1 + 2 * STOPS_MAX)
+        .max_blocking_threads(2 * READERS_MAX + 1 + 3 * STOPS_MAX)
         .thread_keep_alive(Duration::from_secs(u32::MAX.into()))
         .build()?;
     listener.set_nonblocking(true)?;
@@ -175,8 +175,11 @@ async fn handle(
     let (mut call, large) = read(&api, &access, (route, &connection), request).await?;
     let gate = match (route.is_change(), route.is_urgent) {
         (true, true) => &api.urgent,
-        (true, false) if route.is_stop(&call) => &api.stops,
-        (true, false) => &api.writer,
+        (true, false) => match route.stop(&call) {
+            Some(stop) if stop.is_quick_stop() => &api.stops,
+            Some(_) => &api.slow_stops,
+            None => &api.writer,
+        },
         (false, _) if route.is_slow => &api.slow_readers,
         (false, _) => &api.readers,
     };

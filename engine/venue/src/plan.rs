@@ -22,7 +22,7 @@ pub use shares::shared_connections;
 use crate::state::ClientKey;
 use crate::state::InForce;
 use gavel_admin::Problem;
-use gavel_admin::model::{FixSession, Instrument, Listing, VenueChange, VenueFile, VenueSettings};
+use gavel_admin::model::{Instrument, VenueChange, VenueFile, VenueSettings};
 use gavel_config::Flaw;
 use gavel_session::register::Draft;
 use gavel_types::{CalendarId, KeyRole, Nanos, SymbolId};
@@ -53,7 +53,8 @@ pub struct Plan {
     pub clearing: Draft,
     /// Each difference in a sentence; empty if the venue is as requested.
     pub changes: Vec<String>,
-    /// The change sets limits or bands, or takes a key or an account from a firm that has controls.
+    /// The change sets limits or bands, or takes a key or an account from a firm that has controls,
+    /// or removes a FIX session that has some.
     pub touches_risk: bool,
     /// The change lets somebody administer the venue through the order port, act for every FIX
     /// session, or read the drop copy of the whole venue.
@@ -98,29 +99,15 @@ pub fn plan(venue: &InForce, change: &VenueChange, context: Context) -> Result<P
     planned(venue, change, context).map(|planner| planner.plan)
 }
 
-/// Plans a change that only revokes a key, suspends an instrument or disables FIX sessions, and
-/// returns the state after it too. `None` for any other change, and if it changes nothing.
+/// Plans a [quick stop](VenueChange::is_quick_stop), and returns the state after it too.
+/// `None` for any other change, and if it changes nothing.
 #[must_use]
 pub fn plan_stop(
     venue: &InForce,
     change: &VenueChange,
     context: Context,
 ) -> Option<(Plan, InForce)> {
-    let disables = |it: &FixSession| {
-        *it == FixSession { name: it.name.clone(), disabled: Some(true), ..FixSession::default() }
-    };
-    let is_stop = match change {
-        VenueChange::Revoke(_) => true,
-        VenueChange::Instrument(_, given) => {
-            **given == Instrument { state: Some(Listing::Suspended), ..Instrument::default() }
-        }
-        VenueChange::Amend(file) => {
-            let fix_session = file.fix_session.iter().filter(|it| disables(it)).cloned().collect();
-            *file == VenueFile { fix_session, ..VenueFile::default() }
-        }
-        _ => false,
-    };
-    let mut planner = is_stop.then(|| planned(venue, change, context).ok()).flatten()?;
+    let mut planner = change.is_quick_stop().then(|| planned(venue, change, context).ok())??;
     // The copy's counts of orders may be old.
     for change in &mut planner.plan.changes {
         change.truncate(change.find(instruments::RESTING).unwrap_or(change.len()));

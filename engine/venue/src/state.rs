@@ -91,6 +91,8 @@ pub struct FixInForce {
     pub firm: FirmId,
     pub(crate) is_connected: bool,
     pub(crate) orders: u32,
+    /// The session has limits, a stop or a kill switch.
+    pub(crate) is_controlled: bool,
 }
 
 /// The text that the register keeps with a key, as JSON.
@@ -432,6 +434,8 @@ fn fix_session(machine: &Sessioned<Book>, id: u64) -> Option<(u64, FixInForce)> 
         firm: entry.firm,
         is_connected: slot.is_some_and(|it| machine.sessions()[it.0 as usize].conn.is_some()),
         orders: slot.map_or(0, |it| machine.machine().live_orders(it)),
+        is_controlled: slot
+            .is_some_and(|it| machine.machine().session_controls(it) != Controls::default()),
     };
     Some((id, session))
 }

@@ -1,22 +1,60 @@
 //! Which changes are *stops*: those that take a right away or undo a trade. They do not queue
-//! behind other changes.
+//! behind other changes. Nor do the commands that lift one: a later stop would overtake such a
+//! command, and then be undone by it.
 
-use super::{Change, Instrument, Listing, Phase, VenueChange, VenueFile};
+use super::{Change, Firm, FixSession, Instrument, Listing, VenueChange, VenueFile};
 
 impl Change {
-    /// True if the change stops, revokes, suspends, disables or busts something.
+    /// True if the change stops, revokes, suspends, disables or busts something, sets a phase or a
+    /// firm's limits, or lifts a switch.
     #[must_use]
     pub fn is_stop(&self) -> bool {
         match self {
-            Self::StopOrders(_) | Self::Kill(_) | Self::MassCancel(_) => true,
-            Self::Disconnect(_) | Self::Bust(_) => true,
-            Self::SetPhase(_, change) => matches!(change.phase, Phase::Halt | Phase::Closed),
-            Self::Venue(change) => match &**change {
-                VenueChange::Revoke(_) => true,
+            Self::Bust(_) => true,
+            Self::Venue(change) if !change.is_quick_stop() => match &**change {
                 VenueChange::Instrument(_, instrument) => stops_trading(instrument),
                 VenueChange::Apply(file) | VenueChange::Amend(file) => has_stop(file),
-                VenueChange::Add(_) | VenueChange::FixNumbers(..) => false,
+                _ => false,
             },
+            _ => self.is_quick_stop(),
+        }
+    }
+
+    /// True for a stop that does not wait for the shadow.
+    #[must_use]
+    pub fn is_quick_stop(&self) -> bool {
+        match self {
+            Self::StopOrders(_) | Self::Kill(_) | Self::MassCancel(_) | Self::Disconnect(_) => true,
+            Self::SetPhase(..) | Self::StartOrders(_) | Self::Release(_) => true,
+            Self::Venue(change) => change.is_quick_stop(),
+            _ => false,
+        }
+    }
+}
+
+impl VenueChange {
+    /// True if the change only revokes a key, suspends an instrument, disables FIX sessions or
+    /// sets firms' limits.
+    #[must_use]
+    pub fn is_quick_stop(&self) -> bool {
+        let disables = |it: &&FixSession| {
+            let (name, disabled) = (it.name.clone(), Some(true));
+            **it == FixSession { name, disabled, ..FixSession::default() }
+        };
+        let limits = |it: &&Firm| {
+            let (name, limits) = (it.name.clone(), it.limits.clone());
+            limits.is_some() && **it == Firm { name, limits, ..Firm::default() }
+        };
+        match self {
+            Self::Revoke(_) => true,
+            Self::Instrument(_, given) => {
+                **given == Instrument { state: Some(Listing::Suspended), ..Instrument::default() }
+            }
+            Self::Amend(file) => {
+                let fix_session = file.fix_session.iter().filter(disables).cloned().collect();
+                let firm = file.firm.iter().filter(limits).cloned().collect();
+                *file == VenueFile { fix_session, firm, ..VenueFile::default() }
+            }
             _ => false,
         }
     }

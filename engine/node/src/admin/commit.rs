@@ -161,6 +161,10 @@ pub(super) fn refusal(why: ChangeRefusal, venue: &InForce) -> Problem {
              firm, revoke its key or disable it; or raise sessions.sessions_max and restart."
                 .into(),
         ),
+        ChangeRefusal::Refused { step: VenueStep::Phase, why: NoRoom, .. } => (
+            "busy",
+            "Four changes of phase wait behind the instrument's work. Try again, or halt it.".into(),
+        ),
         ChangeRefusal::Refused { id, why: OrdersLive, .. } => {
             let symbol = venue.label(SymbolId(id as u32));
             (

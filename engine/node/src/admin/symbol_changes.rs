@@ -190,7 +190,8 @@ impl Service {
             }
             let answer = self.query(Query::Symbol(symbol), Consistency::Linearizable)?;
             let now = answer.symbol.map(|(settings, _)| settings).filter(is_in_force);
-            after = now.ok_or_else(|| {
+            // A change that still waits for its turn may have a later one behind it.
+            after = now.or((!is_finished).then_some(after)).ok_or_else(|| {
                 Problem::unconfirmed(format!(
                     "The command is logged, but an order or another change came between, and it is \
                      not in force. See `gavel venue symbol {symbol}`."

@@ -93,6 +93,7 @@ impl Planner<'_> {
             );
             return Err(Problem::conflict("orders_live", detail));
         }
+        self.plan.touches_risk |= self.before.has_shares && self.before.fix[&id].is_controlled;
         self.plan.draft.remove(Table::Fix, id);
         self.say(format!("FIX session {name} is removed."));
         Ok(())
@@ -154,7 +155,7 @@ impl Planner<'_> {
         let reset_since_ns = kept.map_or(self.context.now.0, |it| it.terms.reset_since_ns);
         let numbers = old.and_then(|it| it.terms.numbers);
         let terms = FixTerms { definition, reset_since_ns, numbers };
-        Ok(FixInForce { terms, firm, is_connected: false, orders: 0 })
+        Ok(FixInForce { terms, firm, is_connected: false, orders: 0, is_controlled: false })
     }
 
     fn check_fix_firm(&self, firm: FirmId, old: &FixSession, new: &FixSession) -> Result<(), Flaw> {

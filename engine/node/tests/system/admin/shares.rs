@@ -1,7 +1,7 @@
 //! Stops in a busy venue, controls before a logon, and the findings about shared tables.
 
 use super::{Api, start};
-use crate::support::{Client, Config, say};
+use crate::support::{Client, Config, Node, say};
 use serde_json::json;
 use std::sync::atomic::{AtomicBool, AtomicU32, Ordering::Relaxed};
 
@@ -82,15 +82,32 @@ fn a_new_venue_has_default_shares() {
     assert!(!findings.contains("shares_unlimited"), "{findings}");
 }
 
+fn rest_orders(node: &Node, orders: u64) -> Client {
+    let mut client = Client::begin(node.address, 1);
+    for first in (1..=orders).step_by(100) {
+        client.send(&(first..first + 100).flat_map(say::bid).collect::<Vec<u8>>());
+        (first..first + 100).for_each(|number| drop(client.hear_report(number)));
+    }
+    client
+}
+
+#[test]
+fn in_a_large_venue_the_orders_are_counted_ahead_of_a_first_limit() {
+    let (_place, node, api) = start("");
+    let _client = rest_orders(&node, 9_000);
+    api.ok("PUT /admin/limits/7", r#"{"orders_max":5}"#);
+    api.ok("POST /admin/firms", r#"{"name":"a","accounts":[8],"limits":{"position_max":5}}"#);
+    api.ok("PATCH /admin/firms/a", r#"{"limits":{"position_max":6}}"#);
+    let trail = api.ok("GET /admin/venue/audit", "").to_string();
+    assert_eq!(trail.matches("ahead of a first limit").count(), 2, "{trail}");
+    assert_eq!(api.ok("GET /admin/limits/7", "")["limits"]["orders_max"], 5);
+}
+
 #[test]
 fn a_new_definition_cancels_many_orders_in_many_records() {
     const ORDERS: u64 = 3_000;
     let (_place, node, api) = start("");
-    let mut client = Client::begin(node.address, 1);
-    for first in (1..=ORDERS).step_by(100) {
-        client.send(&(first..first + 100).flat_map(say::bid).collect::<Vec<u8>>());
-        (first..first + 100).for_each(|number| drop(client.hear_report(number)));
-    }
+    let mut client = rest_orders(&node, ORDERS);
     let answer = api.ok("PATCH /admin/instruments/GVL1", r#"{"lot":"5","cancel_orders":true}"#);
     assert_eq!(answer["cancelled"], ORDERS);
     let record = |number| client.hear_report(number).report().stamp.index;

@@ -1,7 +1,9 @@
 //! An operator's stops while the shadow stands still.
 
-use super::start;
+use super::{start, url};
 use serde_json::json;
+use std::io::Write;
+use std::net::TcpStream;
 use std::ptr::null_mut;
 
 /// A public key of Ed25519: its base point.
@@ -25,7 +27,7 @@ fn hold_shadow(process: u32) -> bool {
 
 #[test]
 fn stops_get_through_side_by_side_while_the_shadow_stands_still() {
-    let (_place, node, api) = start("");
+    let (place, node, api) = start("");
     api.ok("POST /admin/firms", r#"{"name":"a"}"#);
     api.ok("POST /admin/keys", &json!({ "name": "k", "public_key": PUBLIC_KEY }).to_string());
     let sessions = ["A", "B", "C", "D", "E"].map(|name| {
@@ -38,25 +40,38 @@ fn stops_get_through_side_by_side_while_the_shadow_stands_still() {
     let mut stops = vec![
         ("POST /admin/kill_switch", r#"{"scope":"firm","target":"a"}"#),
         ("DELETE /admin/keys/k", ""),
+        ("PATCH /admin/firms/a/limits", r#"{"qty_max":5}"#),
         ("PATCH /admin/instruments/GVL1", r#"{"state":"suspended"}"#),
     ];
     stops.extend(sessions.iter().map(|request| (request.as_str(), r#"{"disabled":true}"#)));
     let (api, process) = (&api, node.id());
+    // As many busts as a lane has places wait for the shadow.
+    let send_bust = |_| {
+        let mut socket = TcpStream::connect(url(&place).trim_start_matches("http://")).unwrap();
+        let request = "POST /admin/trades/1/bust?reason=x HTTP/1.0\r\nContent-Length: 0\r\n\r\n";
+        socket.write_all(request.as_bytes()).map(|()| socket).unwrap()
+    };
     let stop_all = || {
         hold_shadow(process).then(|| {
-            std::thread::scope(|scope| {
+            let busts: Vec<_> = (0..8).map(send_bust).collect();
+            let changed = std::thread::scope(|scope| {
                 let ask = |&(request, body)| scope.spawn(move || api.ok(request, body));
                 let asked: Vec<_> = stops.iter().map(ask).collect();
                 asked
                     .into_iter()
                     .map(|it| it.join().unwrap()["changed"] == true)
                     .collect::<Vec<_>>()
-            })
+            });
+            for bust in busts {
+                bust.set_nonblocking(true).unwrap();
+                assert!(bust.peek(&mut [0]).is_err(), "the stops have overtaken the busts");
+            }
+            changed
         })
     };
     let Some(changed) = std::thread::scope(|scope| scope.spawn(stop_all).join().unwrap()) else {
         return eprintln!("SKIPPED: a child cannot be traced");
     };
-    assert_eq!(changed, [true; 8]);
+    assert_eq!(changed, [true; 9]);
     assert_eq!(api.ok("GET /admin/keys", "")["keys"][0]["revoked"], true);
 }
