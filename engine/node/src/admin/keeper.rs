@@ -33,7 +33,7 @@ use gavel_venue::{Context, InForce, Plan, Seed, SeedPlan};
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::sync::mpsc::{Receiver, Sender, channel};
-use std::time::Duration;
+use std::time::{Duration, SystemTime};
 
 /// The interval at which the keeper looks for a change.
 const EVERY: Duration = Duration::from_millis(100);
@@ -81,6 +81,8 @@ struct Keeper {
     scanned: u64,
     /// The node was the primary in the last round.
     was_primary: bool,
+    /// The key file's time and the revision when the two were last compared.
+    followed: Option<(SystemTime, u64)>,
 }
 
 pub(super) fn context(now: Nanos) -> Context {
@@ -135,8 +137,16 @@ pub(super) fn start(
 ) -> std::io::Result<()> {
     let (service, scanned) = (Arc::clone(service), service.in_force().revision);
     let (renewed, was_primary) = (Nanos(0), service.cluster.replicator.is_none());
-    let mut keeper =
-        Keeper { service, authenticator, url, seen: None, renewed, scanned, was_primary };
+    let mut keeper = Keeper {
+        service,
+        authenticator,
+        url,
+        seen: None,
+        renewed,
+        scanned,
+        was_primary,
+        followed: None,
+    };
     if keeper.service.cluster.replicator.is_none() {
         // The start's first record sets the rules. The shadow does not run yet.
         wait_briefly(|| keeper.service.has_register().then_some(()));
@@ -186,8 +196,8 @@ impl Keeper {
         {
             (self.renewed, self.seen) = (Nanos(0), None);
         }
-        if !std::mem::replace(&mut self.was_primary, service.is_primary()) && self.was_primary {
-            self.adopt_key_file(&venue, is_reload);
+        if !std::mem::replace(&mut self.was_primary, service.is_primary()) && !is_reload {
+            self.follow_key_file(&venue);
         }
         if done.is_none() && self.seen == state {
             return;
@@ -205,18 +215,20 @@ impl Keeper {
         done.inspect(|done| _ = done.send(outcome));
     }
 
-    /// At a takeover, counts the key file as taken if the register has all its changes already. The
-    /// former primary has logged those, and the next edit is relative to them.
-    fn adopt_key_file(&self, venue: &InForce, is_reload: bool) {
-        let start = &self.service.start;
-        let path = start.settings.keys.as_deref().filter(|_| !is_reload);
-        let Some(Ok(keys)) = path.map(read_keys) else { return };
-        let mut files = lock(&self.service.files);
-        let read = Files { keys, ..files.clone() };
-        let planned = read.plan(start, venue, false, self.service.clock.now().utc);
-        if planned.is_ok_and(|it| it.plan.draft.steps().is_empty() && it.ignored.is_empty()) {
-            *files = read;
+    /// At a standby, counts what the primary has logged of the key file as taken. The next edit is
+    /// relative to that, whichever node is the primary by then.
+    fn follow_key_file(&mut self, venue: &InForce) {
+        let settings = &self.service.start.settings;
+        let Some(path) = settings.keys.as_deref() else { return };
+        let Ok(changed) = std::fs::metadata(path).and_then(|it| it.modified()) else { return };
+        let followed = Some((changed, venue.revision));
+        if venue.settings.is_none() || std::mem::replace(&mut self.followed, followed) == followed {
+            return;
         }
+        let Ok(file) = read_keys(path) else { return };
+        let Files { keys, last, .. } = &mut *lock(&self.service.files);
+        last.follow_keys(keys, &file, venue);
+        seed_file::store(&settings.data_dir, last);
     }
 
     /// Copies the committed state if the executor has seen a change since the last copy.

@@ -104,7 +104,7 @@ impl Service {
             if plan.grants_admin {
                 caller.require(Role::Admin)?;
             }
-            let summary = summary(&plan, change);
+            let summary = summary(&plan, change, &venue);
             let mut applied = Applied::new(!plan.changes.is_empty(), &summary);
             if !applied.changed || dry_run {
                 drop(unread);
@@ -193,7 +193,7 @@ impl Service {
     }
 }
 
-fn summary(plan: &Plan, change: &VenueChange) -> String {
+fn summary(plan: &Plan, change: &VenueChange, venue: &InForce) -> String {
     let mut summary = match &plan.changes[..] {
         [] => "The venue is as requested.".into(),
         [only] => only.clone(),
@@ -205,6 +205,10 @@ fn summary(plan: &Plan, change: &VenueChange) -> String {
     };
     if is_whole && plan.left_out > 0 {
         summary += &format!(" Entries that are left out stay as they are: {}.", plan.left_out);
+    }
+    if matches!(change, VenueChange::Revoke(_)) && plan.changes.is_empty() && !venue.has_shares {
+        summary += " If a key file has withdrawn the key, that file can bring it back: revoke it \
+                    again after `gavel cluster upgrade`.";
     }
     summary
 }

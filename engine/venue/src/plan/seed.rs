@@ -138,6 +138,31 @@ impl Seed {
             .collect()
     }
 
+    /// Counts those entries of a key file as taken that the register agrees with, because another
+    /// node has logged them. `read` is the file as this node last read it, and gets them too.
+    pub fn follow_keys(
+        &mut self,
+        read: &mut Vec<SessionKey>,
+        file: &[SessionKey],
+        venue: &InForce,
+    ) {
+        let Some(taken) = &mut self.keys else { return };
+        let id = |key: &SessionKey| key.identity.key_id;
+        let listed: BTreeSet<_> = file.iter().map(id).collect();
+        let is_gone =
+            |id| !listed.contains(&id) && venue.keys.get(&id).is_some_and(|it| it.is_revoked);
+        let is_logged = |key: &&SessionKey| {
+            let own = unowned(key);
+            let stored = venue.keys.get(&id(key));
+            stored.is_some_and(|it| (&it.key, it.is_gateway) == (&own.key, own.is_gateway))
+        };
+        let logged: BTreeMap<_, _> = file.iter().filter(is_logged).map(|it| (id(it), it)).collect();
+        taken.retain(|id, _| !is_gone(*id));
+        taken.extend(logged.iter().map(|(id, key)| (*id, show::key(&unowned(key), None))));
+        read.retain(|key| !is_gone(id(key)) && !logged.contains_key(&id(key)));
+        read.extend(logged.into_values().cloned());
+    }
+
     /// True if a symbol is listed, under the name that the files give it.
     #[must_use]
     pub fn has_entry_of(&self, venue: &InForce, symbol: SymbolId) -> bool {

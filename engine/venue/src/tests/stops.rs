@@ -100,9 +100,11 @@ fn an_account_that_joins_a_killed_firm_loses_its_orders() {
 }
 
 #[test]
-fn only_revoking_suspending_and_disabling_are_planned_as_stops() {
+fn only_revoking_suspending_disabling_and_a_firms_limits_are_planned_as_stops() {
     let mut venue = Venue::founded("", "");
     venue.apply(&(key(1, "k") + "[[fix_session]]\nname = 'A'\ncertificate = 'c'")).unwrap();
+    venue.apply("[[firm]]\nname = 'a'").unwrap();
+    let firm = |more| VenueChange::Amend(document(&format!("[[firm]]\nname = 'a'\n{more}")));
     let state = |state| {
         let given = Instrument { state: Some(state), ..Instrument::default() };
         VenueChange::Instrument("GVL1".into(), Box::new(given))
@@ -112,6 +114,8 @@ fn only_revoking_suspending_and_disabling_are_planned_as_stops() {
         (VenueChange::Revoke("k".into()), true),
         (state(Listing::Suspended), true),
         (state(Listing::Delisted), false),
+        (firm("limits = { qty_max = 5 }"), true),
+        (firm("limits = { qty_max = 5 }\naccounts = [1]"), false),
         (fix("disabled = true"), true),
         (fix("disabled = true\ncertificate = 'd'"), false),
     ] {
@@ -165,4 +169,39 @@ fn in_a_large_venue_a_party_is_counted_before_its_first_limit_that_needs_counts(
     };
     assert_eq!(counted(1_000_000), [(VenueStep::CountFirm, 1), (VenueStep::CountAccount, 2)]);
     assert_eq!(counted(100), []);
+}
+
+#[test]
+fn a_standby_takes_each_entry_that_the_primary_has_logged_and_later_withdraws_it() {
+    let first = key(1, "a") + &key(2, "b");
+    let second = key(5, "a").replace("id = 5", "id = 1") + &key(3, "c") + &key(4, "d");
+    let parsed = |text: &str| parse_keys("keys.toml", text, |_| true).unwrap();
+    let mut venue = Venue::founded(WITH_KEYS, &first);
+    let (mut standbys, mut read) = (venue.last.clone(), parsed(&first));
+    venue.reload(&second, true);
+    venue.apply("[[key]]\nid = 4\nrevoked = true").unwrap();
+    standbys.follow_keys(&mut read, &parsed(&(second.clone() + &key(7, "e"))), &venue.in_force());
+    assert_eq!(read, parsed(&second), "what is not logged is not taken");
+    venue.last = standbys;
+    let taken_over = venue.reload(&key(6, "a").replace("id = 6", "id = 1"), false);
+    assert_eq!((taken_over.ignored.len(), venue.valid_keys()), (0, vec!["a".to_owned()]));
+    assert_eq!(venue.in_force().keys[&1].key.public_key, parsed(&key(6, "a"))[0].public_key);
+}
+
+#[test]
+fn removing_a_fix_session_under_a_kill_switch_needs_the_role_risk() {
+    let mut venue = Venue::founded("", "");
+    venue.apply("[[fix_session]]\nname = 'A'\ncertificate = 'c'").unwrap();
+    let remove = VenueChange::Amend(document("[[fix_session]]\nname = 'A'\nremoved = true"));
+    let touches_risk =
+        |venue: &Venue| plan(&venue.in_force(), &remove, venue.context()).unwrap().touches_risk;
+    assert!(!touches_risk(&venue));
+    let (id, mut kill) = (*venue.in_force().fix.keys().next().unwrap(), Plan::default());
+    kill.draft.session_control(
+        SessionUuid::of_fix(id),
+        OperatorAction::Kill,
+        RiskLimits::default(),
+    );
+    venue.commit(&kill);
+    assert!(touches_risk(&venue));
 }
