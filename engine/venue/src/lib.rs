@@ -30,8 +30,8 @@ mod units;
 pub use amount::Amount;
 pub use feed_day::feed_day;
 pub use plan::{
-    COUNTING, Context, NAME_BYTES_MAX, Plan, Seed, SeedPlan, arrival, closed, plan, plan_stop,
-    renewal, shared_connections,
+    COUNTING, Context, NAME_BYTES_MAX, Plan, Seed, SeedPlan, arrival, closed, plan, plan_ahead,
+    plan_stop, renewal, shared_connections,
 };
 pub use show::{calendars, firms, keys, shares, show};
 pub use state::{ClientKey, FixInForce, InForce};

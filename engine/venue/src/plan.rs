@@ -25,7 +25,7 @@ use gavel_admin::Problem;
 use gavel_admin::model::{Instrument, VenueChange, VenueFile, VenueSettings};
 use gavel_config::Flaw;
 use gavel_session::register::Draft;
-use gavel_types::{CalendarId, KeyRole, Nanos, SymbolId};
+use gavel_types::{CalendarId, DefineSymbol, KeyRole, Nanos, SymbolId, VenueStep};
 use serde_json::Value;
 
 /// Most bytes of a new name.
@@ -99,6 +99,28 @@ pub fn plan(venue: &InForce, change: &VenueChange, context: Context) -> Result<P
     planned(venue, change, context).map(|planner| planner.plan)
 }
 
+/// As [`plan`], and returns the state after the change too. That state's phases, bands, accounts'
+/// limits and counts of orders may be out of date.
+///
+/// # Errors
+/// As [`plan`].
+pub fn plan_ahead(
+    venue: &InForce,
+    change: &VenueChange,
+    context: Context,
+) -> Result<(Plan, InForce), Problem> {
+    let Planner { plan, mut after, .. } = planned(venue, change, context)?;
+    let steps = plan.draft.steps().iter();
+    let defining = steps.filter(|it| matches!(it.step, VenueStep::Define | VenueStep::Redefine));
+    for definition in defining.filter_map(|it| it.read::<DefineSymbol>()) {
+        let (settings, _) =
+            after.symbols.entry(definition.symbol).or_insert((closed(definition), 0));
+        settings.definition = definition;
+    }
+    after.index_names();
+    Ok((plan, after))
+}
+
 /// Plans a [quick stop](VenueChange::is_quick_stop), and returns the state after it too.
 /// `None` for any other change, and if it changes nothing.
 #[must_use]
@@ -107,12 +129,13 @@ pub fn plan_stop(
     change: &VenueChange,
     context: Context,
 ) -> Option<(Plan, InForce)> {
-    let mut planner = change.is_quick_stop().then(|| planned(venue, change, context).ok())??;
+    let (mut plan, after) =
+        change.is_quick_stop().then(|| plan_ahead(venue, change, context).ok())??;
     // The copy's counts of orders may be old.
-    for change in &mut planner.plan.changes {
+    for change in &mut plan.changes {
         change.truncate(change.find(instruments::RESTING).unwrap_or(change.len()));
     }
-    (!planner.plan.changes.is_empty()).then_some((planner.plan, planner.after))
+    (!plan.changes.is_empty()).then_some((plan, after))
 }
 
 fn planned<'a>(

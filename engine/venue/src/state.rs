@@ -81,6 +81,16 @@ pub struct ClientKey {
     pub is_gateway: bool,
     /// As [`gavel_types::KeyEntry::is_final`].
     pub is_final: bool,
+    pub(crate) origin: KeyOrigin,
+}
+
+/// The last change of a key, apart from its revocation. Earlier releases have not recorded it.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub(crate) struct KeyOrigin {
+    /// Its time, in seconds of UTC.
+    pub(crate) at_s: u64,
+    /// A node's key file has made it.
+    pub(crate) is_file: bool,
 }
 
 /// A FIX session of the register.
@@ -102,13 +112,18 @@ struct KeyText {
     name: String,
     #[serde(skip_serializing_if = "Vec::is_empty")]
     sessions: Vec<String>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    at: Option<u64>,
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    file: bool,
 }
 
 impl ClientKey {
     /// The text that the register keeps with the key.
     pub(crate) fn text(&self) -> String {
         let sessions = self.key.sessions.iter().map(ToString::to_string).collect();
-        let text = KeyText { name: self.key.name.clone(), sessions };
+        let (at, file) = (Some(self.origin.at_s).filter(|it| *it != 0), self.origin.is_file);
+        let text = KeyText { name: self.key.name.clone(), sessions, at, file };
         serde_json::to_string(&text).expect("it is only text")
     }
 }
@@ -316,6 +331,11 @@ impl InForce {
         }
     }
 
+    /// Replaces a firm's limits and switches by newer ones.
+    pub fn take_controls(&mut self, firm: FirmId, controls: Controls) {
+        self.firms.entry(firm).and_modify(|it| it.controls = controls);
+    }
+
     /// A firm's accounts, limits and self-trade prevention, as text to compare.
     #[must_use]
     pub fn firm_terms(&self, name: &str) -> Option<String> {
@@ -419,6 +439,7 @@ fn key(register: &Register, key_id: u64) -> Option<ClientKey> {
         is_revoked: stored.is_revoked,
         is_gateway: stored.is_gateway,
         is_final: stored.is_final,
+        origin: KeyOrigin { at_s: text.at.unwrap_or(0), is_file: text.file },
     })
 }
 

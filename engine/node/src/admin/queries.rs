@@ -5,13 +5,13 @@
 
 use super::export::{self, Exported, Exporter};
 use gavel_admin::model::DEPTH_MAX;
-use gavel_book::{Book, SymbolSettings};
+use gavel_book::{Book, Controls, SymbolSettings};
 use gavel_link::{Reader, Writer, ring};
 use gavel_session::moves::{MoveReceipt, MoveState};
 use gavel_session::{Session, Sessioned};
 use gavel_types::{
-    ClOrdId, DefineSymbol, Index, MdLevel, OrderState, Price, Qty, SessionSlot, SessionUuid, Side,
-    SteeringResult, SymbolId,
+    ClOrdId, DefineSymbol, FirmId, Index, MdLevel, OrderState, Price, Qty, SessionSlot,
+    SessionUuid, Side, SteeringResult, SymbolId,
 };
 
 #[derive(Clone, Copy)]
@@ -20,6 +20,7 @@ pub(super) enum Query {
     Order(Owner, ClOrdId),
     Session(SessionUuid),
     Symbol(SymbolId),
+    Firm(FirmId),
     /// Checks a definition without applying it.
     Define(DefineSymbol),
     Move(SymbolId),
@@ -44,6 +45,7 @@ pub(super) struct Answer {
     pub(super) order: Option<OrderState>,
     pub(super) session: Option<(SessionSlot, Session)>,
     pub(super) symbol: Option<(SymbolSettings, MoveState)>,
+    pub(super) firm: Option<Controls>,
     pub(super) definition: SteeringResult,
     /// `None` if the matching rules in force do not support symbol moves.
     pub(super) symbol_move: Option<((MoveState, u32), MoveReceipt)>,
@@ -87,6 +89,7 @@ impl Responder {
             order: None,
             session: None,
             symbol: None,
+            firm: None,
             definition: SteeringResult::Done,
             symbol_move: None,
         };
@@ -118,6 +121,7 @@ impl Responder {
                 let settings = machine.machine().symbol_settings(symbol);
                 answer.symbol = settings.map(|settings| (settings, machine.move_state(symbol).0));
             }
+            Query::Firm(firm) => answer.firm = Some(machine.machine().firm_controls(firm).0),
             Query::Define(new) => answer.definition = machine.machine().check_definition(&new),
             Query::Move(symbol) => {
                 // Until its first AdminStart record, a machine has the build's matching rules, not

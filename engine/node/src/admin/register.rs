@@ -9,6 +9,7 @@
 use super::ask::STOP_WAIT;
 use super::commit::{UNFINISHED, old_rules, refusal};
 use super::keeper::context;
+use super::queries::Query;
 use super::service::Service;
 use gavel_admin::access::Role;
 use gavel_admin::model::{Applied, Consistency, Note, VenueChange};
@@ -23,11 +24,13 @@ use std::sync::{Arc, MutexGuard};
 /// Most times that one change is planned.
 const ATTEMPTS_MAX: usize = 5;
 
-/// A stop that was planned without the shadow.
-struct Unread<'a> {
-    /// The state after it, for which the next such stop is planned.
+/// A change, the copy of the state that it was planned for, and the state after it.
+struct Planned<'a> {
+    venue: Arc<InForce>,
+    plan: Plan,
     after: InForce,
-    turn: MutexGuard<'a, ()>,
+    /// Held by a stop that was planned without the shadow.
+    turn: Option<MutexGuard<'a, ()>>,
 }
 
 impl Service {
@@ -72,9 +75,7 @@ impl Service {
 
     /// As [`Self::symbol_id`], for a firm.
     pub(super) fn firm_id(&self, name: &str) -> Result<FirmId, Problem> {
-        let again =
-            |unknown| self.read_in_force(Consistency::Stale).map_err(|_| unknown)?.firm(name);
-        self.in_force().firm(name).or_else(again)
+        self.in_force().firm(name).or_else(|_| self.read_in_force(Consistency::Stale)?.firm(name))
     }
 
     pub(super) fn change_venue(
@@ -91,11 +92,11 @@ impl Service {
         loop {
             let attempt = attempts.next();
             let unread = (attempt < Some(ATTEMPTS_MAX - 1)).then(|| self.plan_unread(change));
-            let (venue, plan, unread) = match unread.flatten() {
-                Some((venue, plan, unread)) => (venue, plan, Some(unread)),
+            let Planned { venue, plan, mut after, turn } = match unread.flatten() {
+                Some(planned) => planned,
                 None => {
                     planning.get_or_insert_with(|| lock(&self.planning));
-                    self.plan_change(change).map(|(venue, plan)| (venue, plan, None))?
+                    self.plan_change(change)?
                 }
             };
             if plan.touches_risk {
@@ -107,7 +108,7 @@ impl Service {
             let summary = summary(&plan, change, &venue);
             let mut applied = Applied::new(!plan.changes.is_empty(), &summary);
             if !applied.changed || dry_run {
-                drop(unread);
+                drop(turn);
                 self.check_plan(&plan, &venue)?;
                 return Ok(Applied { changes: Some(plan.changes), ..applied });
             }
@@ -125,19 +126,18 @@ impl Service {
                 Err(why) => return Err(refusal(why, &venue)),
                 Ok(()) => {}
             }
-            let is_read = unread.is_none();
-            if let Some(Unread { mut after, turn: _turn }) = unread {
-                (after.revision, after.revised_at) = (receipt.revision, receipt.stamp.time);
-                self.take_in_force(Arc::new(after));
-            }
-            drop(planning);
+            (after.revision, after.revised_at) = (receipt.revision, receipt.stamp.time);
+            self.take_in_force(Arc::new(after));
+            let is_read = turn.is_none();
+            drop((turn, planning));
             applied.index = Some(receipt.stamp.index.0);
             applied.cancelled = self.finish(receipt).zip(cleared).map(|(own, more)| own + more);
             applied.summary.extend(applied.cancelled.is_none().then_some(UNFINISHED));
             // The change is committed whatever comes of this: the keeper goes on by itself.
-            if !is_read || self.read_in_force(Consistency::Stale).is_ok() {
-                let _ = self.keep(None);
+            if is_read {
+                let _ = self.read_in_force(Consistency::Stale);
             }
+            let _ = self.keep(None);
             self.disconnect_fix(&plan.withdrawn_fix)?;
             return Ok(Applied { changes: Some(plan.changes), ..applied });
         }
@@ -149,23 +149,30 @@ impl Service {
     }
 
     /// Plans a change for a new copy of the committed state.
-    fn plan_change(&self, change: &VenueChange) -> Result<(Arc<InForce>, Plan), Problem> {
+    fn plan_change(&self, change: &VenueChange) -> Result<Planned<'_>, Problem> {
         let venue = self.read_register(Consistency::Linearizable)?;
         if venue.settings.is_none() {
             let detail = "The venue is not founded yet. See `gavel status`.";
             return Err(Problem::conflict("busy", detail));
         }
-        gavel_venue::plan(&venue, change, self.context()).map(|plan| (venue, plan))
+        let (plan, after) = gavel_venue::plan_ahead(&venue, change, self.context())?;
+        Ok(Planned { venue, plan, after, turn: None })
     }
 
     /// Plans a stop for the last copy, if the shadow is too far behind to make a new one. The
     /// machine refuses the plan if that copy is out of date.
-    fn plan_unread(&self, change: &VenueChange) -> Option<(Arc<InForce>, Plan, Unread<'_>)> {
-        gavel_venue::plan_stop(&self.in_force(), change, self.context())?;
-        self.ask_within(STOP_WAIT, |_, _| ()).err()?;
-        let (turn, venue) = (lock(&self.stopping), self.in_force());
+    fn plan_unread(&self, change: &VenueChange) -> Option<Planned<'_>> {
+        change.is_quick_stop().then(|| self.ask_within(STOP_WAIT, |_, _| ()).err())??;
+        let (turn, mut venue) = (Some(lock(&self.stopping)), self.in_force());
+        // A copy that was made by planning lacks the limits that another primary has set.
+        let firms = if let VenueChange::Amend(file) = change { &file.firm[..] } else { &[] };
+        for name in firms.iter().filter_map(|it| it.name.as_deref()) {
+            let firm = venue.firm(name).ok()?;
+            let controls = self.query(Query::Firm(firm), Consistency::Linearizable).ok()?.firm?;
+            Arc::make_mut(&mut venue).take_controls(firm, controls);
+        }
         let (plan, after) = gavel_venue::plan_stop(&venue, change, self.context())?;
-        Some((venue, plan, Unread { after, turn }))
+        Some(Planned { venue, plan, after, turn })
     }
 
     /// Asks the machine whether it would take a plan.

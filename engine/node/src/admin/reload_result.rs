@@ -55,7 +55,7 @@ pub(crate) fn outcome() -> Result<(), Problem> {
 /// The finding of a reload that has failed, until one succeeds.
 pub(crate) fn finding() -> Option<Finding> {
     let summary = format!("The last reload failed: {}", lock(&FAILURE).as_ref()?);
-    let action = "What that file withdraws is still valid, and the next start would refuse it.";
+    let action = "What that file withdraws is still valid, and the next start may refuse it.";
     Some(Finding::new(Severity::Warning, "reload_failed", summary, action))
 }
 

@@ -171,6 +171,8 @@ impl Service {
     pub(crate) fn reload_keys(&self, path: &Path, keys: Vec<SessionKey>) {
         let (count, path) = (keys.len(), path.display());
         let kept = self.keep(Some(keys.clone()));
+        let venue = self.in_force();
+        let outlasting = Seed::outlasting(&venue, &keys);
         // A calendar can fail the keeper's round with this code too, without a fault in the file.
         let is_invalid = kept.as_ref().is_err_and(|why| why.code == "invalid_value");
         if is_invalid && let Err(why) = self.describe_keys(keys) {
@@ -183,6 +185,12 @@ impl Service {
                     "the keys of {path} hold at this node, and are not logged: {why}"
                 );
             }
+            _ if !outlasting.is_empty() && self.has_register() && self.is_primary() => event!(
+                ReloadFailed,
+                "the changes of {path} are taken, but the keys {outlasting:?} of another version of \
+                 that file are still valid as they were. Correct the file, or use `gavel venue key \
+                 revoke` or `gavel venue apply`"
+            ),
             _ => event!(
                 Reloaded,
                 "{count} keys are read from {path}. Connections whose key is gone or may do less \

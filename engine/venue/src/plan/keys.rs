@@ -5,7 +5,7 @@
 
 use super::{Place, Planner, check_name, differences};
 use crate::show;
-use crate::state::{ClientKey, InForce};
+use crate::state::{ClientKey, InForce, KeyOrigin};
 use gavel_admin::Problem;
 use gavel_admin::model::Key;
 use gavel_config::{Flaw, parse_public_key, parse_role, parse_sessions};
@@ -13,6 +13,7 @@ use gavel_contract::SessionKey;
 use gavel_types::{FirmId, Identity, KeyEntry, KeyRole};
 use std::collections::{BTreeMap, BTreeSet};
 
+pub(super) const SECOND_NS: u64 = 1_000_000_000;
 const NEW_KEY: &str = "Make a new key with gaveld --make-key, add it, and revoke the old one";
 
 /// The key that a word means: a name, an id, or `id:ID`. A valid key's name comes before a revoked
@@ -148,6 +149,7 @@ impl Planner<'_> {
                 is_revoked: false,
                 is_gateway: false,
                 is_final: false,
+                origin: KeyOrigin::default(),
             }
         });
         if public_key != new.key.public_key {
@@ -215,16 +217,27 @@ impl Planner<'_> {
 
     /// Stores a key and says what changes, unless nothing does.
     pub(super) fn put_key(&mut self, new: ClientKey) {
+        self.put_key_from(new, false);
+    }
+
+    /// As [`Self::put_key`]; `is_file` says that a key file asks for it.
+    pub(super) fn put_key_from(&mut self, mut new: ClientKey, is_file: bool) {
         let ClientKey {
             key: SessionKey { name, identity, public_key, .. },
             firm,
             is_revoked,
             is_gateway,
             is_final,
+            ..
         } = new.clone();
         let old = self.after.keys.get(&identity.key_id);
+        new.origin = old.map(|it| it.origin).unwrap_or_default();
         if old == Some(&new) {
             return;
+        }
+        // A revocation keeps the key's text, so that it needs no further row.
+        if !is_revoked {
+            new.origin = KeyOrigin { at_s: self.context.now.0 / SECOND_NS, is_file };
         }
         let document = |it: &ClientKey| show::key(it, self.after.firm_name(it.firm));
         let fields = differences(old.map(document).as_ref(), &document(&new));

@@ -7,10 +7,11 @@
 
 use super::calendars::phase_at;
 use super::instruments::stands_for_id;
+use super::keys::SECOND_NS;
 use super::{Context, Expects, Place, Plan, Planner};
 use crate::calendar::of_hours;
 use crate::show;
-use crate::state::{ClientKey, Entry, InForce};
+use crate::state::{ClientKey, Entry, InForce, KeyOrigin};
 use gavel_admin::Problem;
 use gavel_admin::model::{Calendar, Key, Listing};
 use gavel_config::Settings;
@@ -34,6 +35,9 @@ pub struct Seed {
     keys: Option<BTreeMap<u64, Key>>,
     /// The keys that this node's file has had, and has withdrawn.
     withdrawn: BTreeSet<u64>,
+    /// When the key file was written, in seconds of UTC, if that is known.
+    #[serde(skip)]
+    written_s: Option<u64>,
 }
 
 /// The change that a node's files call for.
@@ -80,6 +84,25 @@ impl Seed {
         let document = |key: &SessionKey| (key.identity.key_id, show::key(&unowned(key), None));
         seed.keys = settings.keys.as_ref().map(|_| keys.iter().map(document).collect());
         seed
+    }
+
+    /// Notes when the key file was written.
+    #[must_use]
+    pub fn written_at(self, time: Nanos) -> Self {
+        Self { written_s: Some(time.0 / SECOND_NS), ..self }
+    }
+
+    /// The names of the valid keys that a key file has made, and that this one lacks or gives
+    /// other rights.
+    #[must_use]
+    pub fn outlasting<'a>(venue: &'a InForce, file: &[SessionKey]) -> Vec<&'a str> {
+        let listed: BTreeMap<_, _> = file.iter().map(|it| (it.public_key, unowned(it))).collect();
+        let rights =
+            |it: &ClientKey| (it.key.identity.role, it.is_gateway, it.key.sessions.clone());
+        let differs =
+            |it: &&ClientKey| listed.get(&it.key.public_key).map(rights) != Some(rights(it));
+        let filed = venue.valid_keys().filter(|it| it.origin.is_file);
+        filed.filter(differs).map(|it| it.key.name.as_str()).collect()
     }
 
     /// The calendar that the files give a symbol.
@@ -211,7 +234,20 @@ impl Seed {
 fn unowned(key: &SessionKey) -> ClientKey {
     let mut key = key.clone();
     let is_gateway = key.sessions.pop_if(|it| *it == gavel_config::ALL_FIX_SESSIONS).is_some();
-    ClientKey { key, firm: FirmId::NONE, is_revoked: false, is_gateway, is_final: false }
+    ClientKey {
+        key,
+        firm: FirmId::NONE,
+        is_revoked: false,
+        is_gateway,
+        is_final: false,
+        origin: KeyOrigin::default(),
+    }
+}
+
+/// True if the register's key may be newer than a file's change from one entry to another.
+fn is_newer(stored: &ClientKey, (had, has, written_s): (Option<&Key>, &Key, Option<u64>)) -> bool {
+    let (in_force, is_later) = (show::key(stored, None), |it| it < stored.origin.at_s);
+    in_force != *has && (Some(&in_force) != had || written_s.is_some_and(is_later))
 }
 
 impl Planner<'_> {
@@ -363,7 +399,8 @@ impl Planner<'_> {
                     is_fresh && !old.is_final && new.withdrawn.contains(&old.key.identity.key_id)
                 }
                 false => {
-                    is_from_file(old) && is_changed(&old.key.identity.key_id)
+                    (is_from_file(old) || is_fresh && old.origin.is_file)
+                        && is_changed(&old.key.identity.key_id)
                         || old.key.identity.key_id == id && old.key.public_key == key.public_key
                 }
             };
@@ -374,15 +411,13 @@ impl Planner<'_> {
                 ignored.push(ignore(&format!("key {} {why}", old.key.identity.key_id)));
                 continue;
             }
-            // A file that was read earlier may be older than what the register has got since.
-            let in_force = self.before.keys.get(&id).map(|it| show::key(it, None));
-            let is_known = [had.get(&id), has.get(&id)].contains(&in_force.as_ref());
-            if !is_fresh && in_force.is_some() && !is_known {
+            let entries = (had.get(&id), &has[&id], new.written_s);
+            if !is_fresh && self.before.keys.get(&id).is_some_and(|it| is_newer(it, entries)) {
                 ignored.push(ignore("it has changed since"));
                 continue;
             }
             let firm = self.after.keys.get(&id).map_or(FirmId::NONE, |old| old.firm);
-            self.put_key(ClientKey { firm, ..unowned(key) });
+            self.put_key_from(ClientKey { firm, ..unowned(key) }, true);
             returned.insert(id);
         }
         new.withdrawn.retain(|id| !returned.contains(id));

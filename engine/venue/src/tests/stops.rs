@@ -205,3 +205,50 @@ fn removing_a_fix_session_under_a_kill_switch_needs_the_role_risk() {
     venue.commit(&kill);
     assert!(touches_risk(&venue));
 }
+
+#[test]
+fn what_a_change_adds_can_be_stopped_in_the_state_that_was_planned_ahead() {
+    let venue = Venue::founded("", "");
+    let text =
+        format!("[[instrument]]\nname = 'X'\ntick = '1'\n[[firm]]\nname = 'a'\n{}", key(1, "k"));
+    let change = VenueChange::Apply(document(&text));
+    let (_, after) = crate::plan_ahead(&venue.in_force(), &change, venue.context()).unwrap();
+    let suspended = Instrument { state: Some(Listing::Suspended), ..Instrument::default() };
+    for stop in
+        [VenueChange::Instrument("X".into(), suspended.into()), VenueChange::Revoke("k".into())]
+    {
+        let (plan, _) = plan_stop(&after, &stop, venue.context()).unwrap();
+        assert!(plan.draft.steps().iter().all(|it| it.step != VenueStep::Define));
+    }
+    assert_eq!(after.firm("a").unwrap(), FirmId(1));
+}
+
+#[test]
+fn a_takeover_ignores_a_file_that_is_older_than_a_change_which_was_taken_back() {
+    let with_role = |role| format!("{}role = '{role}'\n", key(1, "ops"));
+    let mut venue = Venue::founded(WITH_KEYS, &with_role("trade"));
+    let (standbys, written) = (venue.last.clone(), venue.now);
+    venue.pass(1);
+    venue.reload(&with_role("admin"), true);
+    venue.reload(&with_role("trade"), true);
+    let keys = parse_keys("keys.toml", &with_role("admin"), |_| true).unwrap();
+    let ignored = |written| {
+        let seed = Seed::new(&venue.settings, &keys).written_at(written);
+        let from = (&venue.in_force(), &standbys);
+        seed.plan(from, (&keys, false), NOON, venue.context()).unwrap().ignored.len()
+    };
+    assert_eq!([written, Nanos(venue.now.0 + HOUR_NS)].map(ignored), [1, 0]);
+}
+
+#[test]
+fn a_key_of_another_nodes_file_is_replaced_by_a_reload_or_named_as_still_valid() {
+    let rotated = |public| key(public, "a").replace(&format!("id = {public}"), "id = 1");
+    let mut venue = Venue::founded(WITH_KEYS, &key(1, "a"));
+    let standbys = venue.last.clone();
+    venue.reload(&(rotated(5) + &key(3, "c")), true);
+    venue.apply(&key(4, "by-hand")).unwrap();
+    venue.last = standbys;
+    assert!(venue.reload(&rotated(6), true).ignored.is_empty());
+    let file = parse_keys("keys.toml", &rotated(6), |_| true).unwrap();
+    assert_eq!(Seed::outlasting(&venue.in_force(), &file), ["c"]);
+}

@@ -145,6 +145,10 @@ fn a_key_that_the_former_primary_took_from_the_file_is_withdrawn_by_the_next() {
     fs::write(venue.path("keys.toml"), &kept).unwrap();
     venue.json(0, &format!("node config reload --admin {data}"));
     assert_eq!(trades(&venue, *addr, "added", "buy 1 @ 5\n"), None);
+    // A rotation to a revoked public key is ignored, so the key that it replaces stays valid.
+    venue.json(0, &format!("venue key revoke added --admin {data}"));
+    fs::write(venue.path("keys.toml"), added.replace("id = 2", "id = 1")).unwrap();
+    venue.refuses(1, &format!("node config reload --admin {data}"), "are still valid");
 }
 
 #[test]

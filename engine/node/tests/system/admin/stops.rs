@@ -26,6 +26,24 @@ fn hold_shadow(process: u32) -> bool {
 }
 
 #[test]
+fn changes_of_a_firms_limits_add_up_while_the_shadow_stands_still() {
+    let (_place, node, api) = start("");
+    api.ok("POST /admin/firms", r#"{"name":"a","limits":{"qty_max":9}}"#);
+    let set_both = || {
+        hold_shadow(node.id()).then(|| {
+            api.ok("PATCH /admin/firms/a/limits", r#"{"qty_max":5}"#);
+            api.ok("PATCH /admin/instruments/GVL1", r#"{"state":"suspended"}"#);
+            api.ok("PATCH /admin/firms/a/limits", r#"{"orders_max":7}"#);
+        })
+    };
+    if std::thread::scope(|scope| scope.spawn(set_both).join().unwrap()).is_none() {
+        return eprintln!("SKIPPED: a child cannot be traced");
+    }
+    let limits = api.ok("GET /admin/venue", "")["firm"][0]["limits"].take();
+    assert_eq!((&limits["qty_max"], &limits["orders_max"]), (&json!(5), &json!(7)));
+}
+
+#[test]
 fn stops_get_through_side_by_side_while_the_shadow_stands_still() {
     let (place, node, api) = start("");
     api.ok("POST /admin/firms", r#"{"name":"a"}"#);
