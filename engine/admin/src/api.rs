@@ -29,6 +29,8 @@ pub(crate) struct Api {
     pub(crate) readers: Arc<Semaphore>,
     pub(crate) slow_readers: Arc<Semaphore>,
     pub(crate) writer: Arc<Semaphore>,
+    /// For limits and bands. They need no shadow, and each is laid over what the last has set.
+    pub(crate) limits: Arc<Semaphore>,
     pub(crate) stops: Arc<Semaphore>,
     pub(crate) slow_stops: Arc<Semaphore>,
     pub(crate) urgent: Arc<Semaphore>,
@@ -43,8 +45,8 @@ pub(crate) struct Api {
 
 impl Api {
     pub(crate) fn new(node: Arc<dyn Node>, changes: Arc<Changes>) -> Self {
-        let [readers, slow_readers, writer, stops, slow_stops, urgent, large_body] =
-            [READERS_MAX, READERS_MAX, 1, STOPS_MAX, STOPS_MAX, STOPS_MAX, 1]
+        let [readers, slow_readers, writer, limits, stops, slow_stops, urgent, large_body] =
+            [READERS_MAX, READERS_MAX, 1, 1, STOPS_MAX, STOPS_MAX, STOPS_MAX, 1]
                 .map(|n| Arc::new(Semaphore::new(n)));
         let target = Arc::clone(&node);
         let begin = Arc::new(move |change: &Change, caller: &Caller, dry_run| {
@@ -56,6 +58,7 @@ impl Api {
             readers,
             slow_readers,
             writer,
+            limits,
             stops,
             slow_stops,
             urgent,

@@ -160,11 +160,11 @@ impl Route {
         self.request.split_once(' ').expect("a route is a method and a path")
     }
 
-    /// The call's change, if it is a stop. This runs on the connections' thread, so it reads no
+    /// The call's change, to choose its lane. This runs on the connections' thread, so it reads no
     /// large body.
-    pub(crate) fn stop(&self, call: &Call) -> Option<Change> {
+    pub(crate) fn small_change(&self, call: &Call) -> Option<Change> {
         let Handler::Change(parse) = self.handler else { return None };
-        (call.body.len() <= STOP_BYTES_MAX).then(|| parse(call).ok())?.filter(Change::is_stop)
+        (call.body.len() <= STOP_BYTES_MAX).then(|| parse(call).ok())?
     }
 
     pub(crate) fn is_change(&self) -> bool {

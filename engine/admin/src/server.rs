@@ -8,6 +8,7 @@ use crate::access::{self, Access, Remote, User};
 use crate::api::{Api, READERS_MAX, STOPS_MAX};
 use crate::call::{Call, Reply};
 use crate::changes::{Changes, Until};
+use crate::model::Change;
 use crate::node::Node;
 use crate::primitives::lock;
 use crate::problem::Problem;
@@ -63,7 +64,7 @@ pub fn serve(
     let runtime = tokio::runtime::Builder::new_current_thread()
         .enable_all()
         .thread_name("gavel-admin")
-        .max_blocking_threads(2 * READERS_MAX + 1 + 3 * STOPS_MAX)
+        .max_blocking_threads(2 * READERS_MAX + 2 + 3 * STOPS_MAX)
         .thread_keep_alive(Duration::from_secs(u32::MAX.into()))
         .build()?;
     listener.set_nonblocking(true)?;
@@ -175,10 +176,11 @@ async fn handle(
     let (mut call, large) = read(&api, &access, (route, &connection), request).await?;
     let gate = match (route.is_change(), route.is_urgent) {
         (true, true) => &api.urgent,
-        (true, false) => match route.stop(&call) {
-            Some(stop) if stop.is_quick_stop() => &api.stops,
-            Some(_) => &api.slow_stops,
-            None => &api.writer,
+        (true, false) => match route.small_change(&call) {
+            Some(change) if change.is_quick_stop() => &api.stops,
+            Some(change) if change.is_stop() => &api.slow_stops,
+            Some(Change::SetLimits(..) | Change::SetBands(..)) => &api.limits,
+            _ => &api.writer,
         },
         (false, _) if route.is_slow => &api.slow_readers,
         (false, _) => &api.readers,

@@ -58,20 +58,26 @@ fn stops_get_through_side_by_side_while_the_shadow_stands_still() {
     let mut stops = vec![
         ("POST /admin/kill_switch", r#"{"scope":"firm","target":"a"}"#),
         ("DELETE /admin/keys/k", ""),
+        ("PUT /admin/limits/7", r#"{"qty_max":5}"#),
         ("PATCH /admin/firms/a/limits", r#"{"qty_max":5}"#),
         ("PATCH /admin/instruments/GVL1", r#"{"state":"suspended"}"#),
     ];
     stops.extend(sessions.iter().map(|request| (request.as_str(), r#"{"disabled":true}"#)));
     let (api, process) = (&api, node.id());
-    // As many busts as a lane has places wait for the shadow.
-    let send_bust = |_| {
+    // As many busts as a lane has places, and another change, wait for the shadow.
+    let send_slow = |nth| {
         let mut socket = TcpStream::connect(url(&place).trim_start_matches("http://")).unwrap();
-        let request = "POST /admin/trades/1/bust?reason=x HTTP/1.0\r\nContent-Length: 0\r\n\r\n";
+        let line = if nth < 8 {
+            "POST /admin/trades/1/bust?reason=x"
+        } else {
+            "DELETE /admin/calendars/x"
+        };
+        let request = format!("{line} HTTP/1.0\r\nContent-Length: 0\r\n\r\n");
         socket.write_all(request.as_bytes()).map(|()| socket).unwrap()
     };
     let stop_all = || {
         hold_shadow(process).then(|| {
-            let busts: Vec<_> = (0..8).map(send_bust).collect();
+            let slow: Vec<_> = (0..9).map(send_slow).collect();
             let changed = std::thread::scope(|scope| {
                 let ask = |&(request, body)| scope.spawn(move || api.ok(request, body));
                 let asked: Vec<_> = stops.iter().map(ask).collect();
@@ -80,9 +86,9 @@ fn stops_get_through_side_by_side_while_the_shadow_stands_still() {
                     .map(|it| it.join().unwrap()["changed"] == true)
                     .collect::<Vec<_>>()
             });
-            for bust in busts {
-                bust.set_nonblocking(true).unwrap();
-                assert!(bust.peek(&mut [0]).is_err(), "the stops have overtaken the busts");
+            for socket in slow {
+                socket.set_nonblocking(true).unwrap();
+                assert!(socket.peek(&mut [0]).is_err(), "the stops have overtaken it");
             }
             changed
         })
@@ -90,6 +96,6 @@ fn stops_get_through_side_by_side_while_the_shadow_stands_still() {
     let Some(changed) = std::thread::scope(|scope| scope.spawn(stop_all).join().unwrap()) else {
         return eprintln!("SKIPPED: a child cannot be traced");
     };
-    assert_eq!(changed, [true; 9]);
+    assert_eq!(changed, [true; 10]);
     assert_eq!(api.ok("GET /admin/keys", "")["keys"][0]["revoked"], true);
 }
