@@ -33,7 +33,7 @@ use gavel_venue::{Context, InForce, Plan, Seed, SeedPlan};
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::sync::mpsc::{Receiver, Sender, channel};
-use std::time::{Duration, UNIX_EPOCH};
+use std::time::{Duration, SystemTime};
 
 /// The interval at which the keeper looks for a change.
 const EVERY: Duration = Duration::from_millis(100);
@@ -55,8 +55,6 @@ pub(super) struct Request {
 #[derive(Clone)]
 pub(super) struct Files {
     pub(super) keys: Vec<SessionKey>,
-    /// When the file of those keys was written.
-    written: Option<Nanos>,
     last: Seed,
     /// The time of the last record that recovery found.
     since: Nanos,
@@ -84,17 +82,11 @@ struct Keeper {
     /// The node was the primary in the last round.
     was_primary: bool,
     /// The key file's time and the revision when the two were last compared.
-    followed: Option<(Nanos, u64)>,
+    followed: Option<(SystemTime, u64)>,
 }
 
 pub(super) fn context(now: Nanos) -> Context {
     Context { now, is_key: is_public_key, has_feed: false }
-}
-
-/// When the key file was last written.
-fn key_file_time(start: &Start) -> Option<Nanos> {
-    let written = std::fs::metadata(start.settings.keys.as_deref()?).ok()?.modified().ok()?;
-    Some(Nanos(written.duration_since(UNIX_EPOCH).ok()?.as_nanos() as u64))
 }
 
 impl Found {
@@ -102,7 +94,7 @@ impl Found {
         let venue = InForce::of(machine, &start.settings.plan.book.symbols);
         let presumed = || Seed::new(&start.settings, &start.keys).presumed(&venue);
         let last = seed_file::read(&start.settings.data_dir).unwrap_or_else(presumed);
-        let files = Files { keys: start.keys.clone(), written: key_file_time(start), last, since };
+        let files = Files { keys: start.keys.clone(), last, since };
         let planned = files.plan(start, &venue, start.settings.cluster.is_none(), now);
         let admitted = Arc::new(files.admitted(start, &venue, planned.as_ref().ok()));
         Self { venue, files, admin_urls: trail::admin_urls(machine.register(), 0), admitted }
@@ -122,7 +114,7 @@ impl Files {
         is_fresh: bool,
         now: Nanos,
     ) -> Result<SeedPlan, Problem> {
-        let seed = Seed::new(&start.settings, &self.keys).written_at(self.written.unwrap_or(now));
+        let seed = Seed::new(&start.settings, &self.keys);
         seed.plan((venue, &self.last), (&self.keys, is_fresh), self.since, context(now))
     }
 
@@ -190,8 +182,7 @@ impl Keeper {
         let (keys, done) = request.map(|it| (it.keys, it.done)).unzip();
         let is_reload = keys.as_ref().is_some_and(Option::is_some);
         if let Some(keys) = keys.flatten() {
-            let mut files = lock(&self.service.files);
-            (files.keys, files.written) = (keys, key_file_time(&self.service.start));
+            lock(&self.service.files).keys = keys;
         }
         let service = Arc::clone(&self.service);
         if service.examiner.diagnosis.facts().is_stopping {
@@ -229,7 +220,8 @@ impl Keeper {
     fn follow_key_file(&mut self, venue: &InForce) {
         let settings = &self.service.start.settings;
         let Some(path) = settings.keys.as_deref() else { return };
-        let followed = key_file_time(&self.service.start).map(|time| (time, venue.revision));
+        let Ok(changed) = std::fs::metadata(path).and_then(|it| it.modified()) else { return };
+        let followed = Some((changed, venue.revision));
         if venue.settings.is_none() || std::mem::replace(&mut self.followed, followed) == followed {
             return;
         }

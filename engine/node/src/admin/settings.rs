@@ -188,8 +188,8 @@ impl Service {
             _ if !outlasting.is_empty() && self.has_register() && self.is_primary() => event!(
                 ReloadFailed,
                 "the changes of {path} are taken, but the keys {outlasting:?} of another version of \
-                 that file are still valid as they were. Correct the file, or use `gavel venue key \
-                 revoke` or `gavel venue apply`"
+                 that file are still valid as they were. If this file is the right one, revoke \
+                 them (`gavel venue key revoke`), and list their successors under new ids"
             ),
             _ => event!(
                 Reloaded,

@@ -13,7 +13,7 @@ use gavel_contract::SessionKey;
 use gavel_types::{FirmId, Identity, KeyEntry, KeyRole};
 use std::collections::{BTreeMap, BTreeSet};
 
-pub(super) const SECOND_NS: u64 = 1_000_000_000;
+const SECOND_NS: u64 = 1_000_000_000;
 const NEW_KEY: &str = "Make a new key with gaveld --make-key, add it, and revoke the old one";
 
 /// The key that a word means: a name, an id, or `id:ID`. A valid key's name comes before a revoked
@@ -222,14 +222,8 @@ impl Planner<'_> {
 
     /// As [`Self::put_key`]; `is_file` says that a key file asks for it.
     pub(super) fn put_key_from(&mut self, mut new: ClientKey, is_file: bool) {
-        let ClientKey {
-            key: SessionKey { name, identity, public_key, .. },
-            firm,
-            is_revoked,
-            is_gateway,
-            is_final,
-            ..
-        } = new.clone();
+        let ClientKey { key: SessionKey { name, identity, .. }, is_revoked, is_final, .. } =
+            new.clone();
         let old = self.after.keys.get(&identity.key_id);
         new.origin = old.map(|it| it.origin).unwrap_or_default();
         if old == Some(&new) {
@@ -252,9 +246,14 @@ impl Planner<'_> {
             Some(_) => format!("Key {name} changes: {fields}."),
             None => format!("Key {name} is added: {fields}."),
         });
-        let entry =
-            KeyEntry { public_key, firm, role: identity.role, is_revoked, is_gateway, is_final };
-        self.plan.draft.key(identity.key_id, &entry, &new.text());
-        self.after.keys.insert(identity.key_id, new);
+        self.store_key(new);
+    }
+
+    pub(super) fn store_key(&mut self, new: ClientKey) {
+        let ClientKey { firm, is_revoked, is_gateway, is_final, .. } = new;
+        let (public_key, Identity { key_id, role }) = (new.key.public_key, new.key.identity);
+        let entry = KeyEntry { public_key, firm, role, is_revoked, is_gateway, is_final };
+        self.plan.draft.key(key_id, &entry, &new.text());
+        self.after.keys.insert(key_id, new);
     }
 }

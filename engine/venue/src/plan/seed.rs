@@ -7,7 +7,6 @@
 
 use super::calendars::phase_at;
 use super::instruments::stands_for_id;
-use super::keys::SECOND_NS;
 use super::{Context, Expects, Place, Plan, Planner};
 use crate::calendar::of_hours;
 use crate::show;
@@ -16,6 +15,7 @@ use gavel_admin::Problem;
 use gavel_admin::model::{Calendar, Key, Listing};
 use gavel_config::Settings;
 use gavel_contract::{SessionKey, SymbolSpec, TradingHours};
+use gavel_types::limits::REGISTER_ROWS_MAX;
 use gavel_types::{FirmId, Name, Nanos, SettingsEntry, Sharing, SymbolId, TradingPhase};
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -35,9 +35,8 @@ pub struct Seed {
     keys: Option<BTreeMap<u64, Key>>,
     /// The keys that this node's file has had, and has withdrawn.
     withdrawn: BTreeSet<u64>,
-    /// When the key file was written, in seconds of UTC, if that is known.
-    #[serde(skip)]
-    written_s: Option<u64>,
+    /// By key: the time of its last change in the register, when that last agreed with the file.
+    agreed: BTreeMap<u64, u64>,
 }
 
 /// The change that a node's files call for.
@@ -84,12 +83,6 @@ impl Seed {
         let document = |key: &SessionKey| (key.identity.key_id, show::key(&unowned(key), None));
         seed.keys = settings.keys.as_ref().map(|_| keys.iter().map(document).collect());
         seed
-    }
-
-    /// Notes when the key file was written.
-    #[must_use]
-    pub fn written_at(self, time: Nanos) -> Self {
-        Self { written_s: Some(time.0 / SECOND_NS), ..self }
     }
 
     /// The names of the valid keys that a key file has made, and that this one lacks or gives
@@ -184,6 +177,20 @@ impl Seed {
         taken.extend(logged.iter().map(|(id, key)| (*id, show::key(&unowned(key), None))));
         read.retain(|key| !is_gone(id(key)) && !logged.contains_key(&id(key)));
         read.extend(logged.into_values().cloned());
+        self.note_agreement(venue);
+    }
+
+    /// The register's keys that are as the file says.
+    fn agreeing<'a>(&self, venue: &'a InForce) -> impl Iterator<Item = &'a ClientKey> {
+        let entry = |it: &ClientKey| self.keys.as_ref()?.get(&it.key.identity.key_id);
+        venue.valid_keys().filter(move |it| entry(it) == Some(&show::key(it, None)))
+    }
+
+    fn note_agreement(&mut self, venue: &InForce) {
+        let agreeing = self.agreeing(venue).map(|it| (it.key.identity.key_id, it.origin.at_s));
+        let agreeing: Vec<_> = agreeing.collect();
+        self.agreed.retain(|id, _| self.keys.as_ref().is_some_and(|keys| keys.contains_key(id)));
+        self.agreed.extend(agreeing);
     }
 
     /// True if a symbol is listed, under the name that the files give it.
@@ -222,10 +229,13 @@ impl Seed {
             planner.plan.draft.settings(planner.after.settings.insert(settings));
             planner.say("The venue is founded.".into());
         }
-        let mut taken = Self { withdrawn: last.withdrawn.clone(), ..self.clone() };
+        let (withdrawn, agreed) = (last.withdrawn.clone(), last.agreed.clone());
+        let mut taken = Self { withdrawn, agreed, ..self.clone() };
         planner.seed_hours(last, self, since)?;
         let mut ignored = planner.seed_names(last, self);
         ignored.extend(planner.seed_keys(last, &mut taken, (keys, is_fresh)));
+        planner.claim_keys(&taken);
+        taken.note_agreement(&planner.after);
         planner.after.index_names();
         Ok(SeedPlan { plan: planner.plan, taken, ignored, after: planner.after })
     }
@@ -245,9 +255,11 @@ fn unowned(key: &SessionKey) -> ClientKey {
 }
 
 /// True if the register's key may be newer than a file's change from one entry to another.
-fn is_newer(stored: &ClientKey, (had, has, written_s): (Option<&Key>, &Key, Option<u64>)) -> bool {
-    let (in_force, is_later) = (show::key(stored, None), |it| it < stored.origin.at_s);
-    in_force != *has && (Some(&in_force) != had || written_s.is_some_and(is_later))
+/// `agreed_s` tells a change that was taken back from none.
+fn is_newer(stored: &ClientKey, (had, has, agreed_s): (Option<&Key>, &Key, Option<&u64>)) -> bool {
+    let in_force = show::key(stored, None);
+    let has_changed = agreed_s.is_some_and(|it| *it != stored.origin.at_s);
+    in_force != *has && (Some(&in_force) != had || has_changed)
 }
 
 impl Planner<'_> {
@@ -349,6 +361,19 @@ impl Planner<'_> {
         ignored
     }
 
+    /// Notes of the keys that an earlier release has logged, and that are as the file says, that
+    /// they are the file's. Its reloads then fail if they outlast it.
+    fn claim_keys(&mut self, seed: &Seed) {
+        // The longer texts may need rows, which withdrawals must not wait for.
+        let may_claim = self.before.has_shares && self.before.rows < REGISTER_ROWS_MAX / 2;
+        let unclaimed = seed.agreeing(&self.after).filter(|it| it.origin == KeyOrigin::default());
+        let unclaimed: Vec<_> = unclaimed.filter(|_| may_claim).cloned().collect();
+        for key in unclaimed {
+            self.say(format!("Key {} is noted as the key file's.", key.key.name));
+            self.store_key(ClientKey { origin: KeyOrigin { at_s: 0, is_file: true }, ..key });
+        }
+    }
+
     fn seed_keys(
         &mut self,
         last: &Seed,
@@ -411,7 +436,7 @@ impl Planner<'_> {
                 ignored.push(ignore(&format!("key {} {why}", old.key.identity.key_id)));
                 continue;
             }
-            let entries = (had.get(&id), &has[&id], new.written_s);
+            let entries = (had.get(&id), &has[&id], last.agreed.get(&id));
             if !is_fresh && self.before.keys.get(&id).is_some_and(|it| is_newer(it, entries)) {
                 ignored.push(ignore("it has changed since"));
                 continue;

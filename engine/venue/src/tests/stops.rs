@@ -227,17 +227,26 @@ fn what_a_change_adds_can_be_stopped_in_the_state_that_was_planned_ahead() {
 fn a_takeover_ignores_a_file_that_is_older_than_a_change_which_was_taken_back() {
     let with_role = |role| format!("{}role = '{role}'\n", key(1, "ops"));
     let mut venue = Venue::founded(WITH_KEYS, &with_role("trade"));
-    let (standbys, written) = (venue.last.clone(), venue.now);
+    let missed_both = venue.last.clone();
     venue.pass(1);
     venue.reload(&with_role("admin"), true);
     venue.reload(&with_role("trade"), true);
-    let keys = parse_keys("keys.toml", &with_role("admin"), |_| true).unwrap();
-    let ignored = |written| {
-        let seed = Seed::new(&venue.settings, &keys).written_at(written);
-        let from = (&venue.in_force(), &standbys);
-        seed.plan(from, (&keys, false), NOON, venue.context()).unwrap().ignored.len()
-    };
-    assert_eq!([written, Nanos(venue.now.0 + HOUR_NS)].map(ignored), [1, 0]);
+    let saw_both = std::mem::replace(&mut venue.last, missed_both);
+    assert_eq!(venue.reload(&with_role("admin"), false).ignored.len(), 1);
+    venue.last = saw_both;
+    assert!(venue.reload(&with_role("admin"), false).ignored.is_empty());
+}
+
+#[test]
+fn the_keys_of_an_earlier_release_become_the_files_if_they_are_as_it_says() {
+    let mut venue = Venue::founded(WITH_KEYS, &key(1, "a"));
+    let (mut earlier, entry) = (Plan::default(), venue.machine.register().key(1).unwrap());
+    earlier.draft.key(1, &entry, r#"{"name":"a"}"#);
+    venue.commit(&earlier);
+    assert!(Seed::outlasting(&venue.in_force(), &[]).is_empty());
+    assert_eq!(venue.reload(&key(1, "a"), false).plan.changes.len(), 1);
+    assert_eq!(Seed::outlasting(&venue.in_force(), &[]), ["a"]);
+    assert!(venue.reload(&key(1, "a"), false).plan.changes.is_empty());
 }
 
 #[test]
