@@ -87,8 +87,8 @@ pub struct ClientKey {
 /// The last change of a key, apart from its revocation. Earlier releases have not recorded it.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(crate) struct KeyOrigin {
-    /// Its time, in seconds of UTC.
-    pub(crate) at_s: u64,
+    /// One more than the revision that it was planned for.
+    pub(crate) revision: u64,
     /// A node's key file has made it.
     pub(crate) is_file: bool,
 }
@@ -122,7 +122,7 @@ impl ClientKey {
     /// The text that the register keeps with the key.
     pub(crate) fn text(&self) -> String {
         let sessions = self.key.sessions.iter().map(ToString::to_string).collect();
-        let (at, file) = (Some(self.origin.at_s).filter(|it| *it != 0), self.origin.is_file);
+        let (at, file) = (Some(self.origin.revision).filter(|it| *it != 0), self.origin.is_file);
         let text = KeyText { name: self.key.name.clone(), sessions, at, file };
         serde_json::to_string(&text).expect("it is only text")
     }
@@ -439,7 +439,7 @@ fn key(register: &Register, key_id: u64) -> Option<ClientKey> {
         is_revoked: stored.is_revoked,
         is_gateway: stored.is_gateway,
         is_final: stored.is_final,
-        origin: KeyOrigin { at_s: text.at.unwrap_or(0), is_file: text.file },
+        origin: KeyOrigin { revision: text.at.unwrap_or(0), is_file: text.file },
     })
 }
 

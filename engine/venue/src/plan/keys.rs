@@ -13,7 +13,6 @@ use gavel_contract::SessionKey;
 use gavel_types::{FirmId, Identity, KeyEntry, KeyRole};
 use std::collections::{BTreeMap, BTreeSet};
 
-const SECOND_NS: u64 = 1_000_000_000;
 const NEW_KEY: &str = "Make a new key with gaveld --make-key, add it, and revoke the old one";
 
 /// The key that a word means: a name, an id, or `id:ID`. A valid key's name comes before a revoked
@@ -231,7 +230,7 @@ impl Planner<'_> {
         }
         // A revocation keeps the key's text, so that it needs no further row.
         if !is_revoked {
-            new.origin = KeyOrigin { at_s: self.context.now.0 / SECOND_NS, is_file };
+            new.origin = KeyOrigin { revision: self.before.revision + 1, is_file };
         }
         let document = |it: &ClientKey| show::key(it, self.after.firm_name(it.firm));
         let fields = differences(old.map(document).as_ref(), &document(&new));

@@ -35,7 +35,7 @@ pub struct Seed {
     keys: Option<BTreeMap<u64, Key>>,
     /// The keys that this node's file has had, and has withdrawn.
     withdrawn: BTreeSet<u64>,
-    /// By key: the time of its last change in the register, when that last agreed with the file.
+    /// By key: the revision of its last change in the register, when that last agreed with the file.
     agreed: BTreeMap<u64, u64>,
 }
 
@@ -176,8 +176,8 @@ impl Seed {
         taken.retain(|id, _| !is_gone(*id));
         taken.extend(logged.iter().map(|(id, key)| (*id, show::key(&unowned(key), None))));
         read.retain(|key| !is_gone(id(key)) && !logged.contains_key(&id(key)));
+        self.agreed.extend(logged.keys().map(|id| (*id, venue.keys[id].origin.revision)));
         read.extend(logged.into_values().cloned());
-        self.note_agreement(venue);
     }
 
     /// The register's keys that are as the file says.
@@ -187,7 +187,7 @@ impl Seed {
     }
 
     fn note_agreement(&mut self, venue: &InForce) {
-        let agreeing = self.agreeing(venue).map(|it| (it.key.identity.key_id, it.origin.at_s));
+        let agreeing = self.agreeing(venue).map(|it| (it.key.identity.key_id, it.origin.revision));
         let agreeing: Vec<_> = agreeing.collect();
         self.agreed.retain(|id, _| self.keys.as_ref().is_some_and(|keys| keys.contains_key(id)));
         self.agreed.extend(agreeing);
@@ -255,10 +255,10 @@ fn unowned(key: &SessionKey) -> ClientKey {
 }
 
 /// True if the register's key may be newer than a file's change from one entry to another.
-/// `agreed_s` tells a change that was taken back from none.
-fn is_newer(stored: &ClientKey, (had, has, agreed_s): (Option<&Key>, &Key, Option<&u64>)) -> bool {
+/// `agreed` tells a change that was taken back from none.
+fn is_newer(stored: &ClientKey, (had, has, agreed): (Option<&Key>, &Key, Option<&u64>)) -> bool {
     let in_force = show::key(stored, None);
-    let has_changed = agreed_s.is_some_and(|it| *it != stored.origin.at_s);
+    let has_changed = agreed.is_some_and(|it| *it != stored.origin.revision);
     in_force != *has && (Some(&in_force) != had || has_changed)
 }
 
@@ -370,7 +370,7 @@ impl Planner<'_> {
         let unclaimed: Vec<_> = unclaimed.filter(|_| may_claim).cloned().collect();
         for key in unclaimed {
             self.say(format!("Key {} is noted as the key file's.", key.key.name));
-            self.store_key(ClientKey { origin: KeyOrigin { at_s: 0, is_file: true }, ..key });
+            self.store_key(ClientKey { origin: KeyOrigin { revision: 0, is_file: true }, ..key });
         }
     }
 

@@ -228,10 +228,12 @@ fn a_takeover_ignores_a_file_that_is_older_than_a_change_which_was_taken_back() 
     let with_role = |role| format!("{}role = '{role}'\n", key(1, "ops"));
     let mut venue = Venue::founded(WITH_KEYS, &with_role("trade"));
     let missed_both = venue.last.clone();
-    venue.pass(1);
     venue.reload(&with_role("admin"), true);
     venue.reload(&with_role("trade"), true);
     let saw_both = std::mem::replace(&mut venue.last, missed_both);
+    let file = parse_keys("keys.toml", &with_role("admin"), |_| true).unwrap();
+    let caught_up = venue.in_force();
+    venue.last.follow_keys(&mut file.clone(), &file, &caught_up);
     assert_eq!(venue.reload(&with_role("admin"), false).ignored.len(), 1);
     venue.last = saw_both;
     assert!(venue.reload(&with_role("admin"), false).ignored.is_empty());
