@@ -35,7 +35,7 @@ pub struct Seed {
     keys: Option<BTreeMap<u64, Key>>,
     /// The keys that this node's file has had, and has withdrawn.
     withdrawn: BTreeSet<u64>,
-    /// By key: the revision of its last change in the register, when that last agreed with the file.
+    /// By key: the revision of its last change, when register and file last agreed.
     agreed: BTreeMap<u64, u64>,
 }
 
