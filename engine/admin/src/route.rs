@@ -5,8 +5,7 @@ use crate::api::Api;
 use crate::call::{Call, JSON, Reply};
 use crate::changes::Parse;
 use crate::health::ProbeKind;
-use crate::model::Change;
-use crate::model::{Applied, Probe};
+use crate::model::{Applied, Change, Probe};
 use crate::problem::Problem;
 use schemars::{JsonSchema, Schema, SchemaGenerator};
 

@@ -178,7 +178,7 @@ async fn handle(
         (true, true) => &api.urgent,
         (true, false) => match route.small_change(&call) {
             Some(change) if change.is_quick_stop() => &api.stops,
-            Some(change) if change.is_stop() => &api.slow_stops,
+            Some(change) if change.is_slow_stop() => &api.slow_stops,
             Some(Change::SetLimits(..) | Change::SetBands(..)) => &api.limits,
             _ => &api.writer,
         },

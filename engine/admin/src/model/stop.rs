@@ -5,10 +5,9 @@
 use super::{Change, Firm, FixSession, Instrument, Listing, VenueChange, VenueFile};
 
 impl Change {
-    /// True if the change stops, revokes, suspends, disables or busts something, sets a phase or a
-    /// firm's limits, or lifts a switch.
+    /// True for a stop that needs the shadow: a bust, a delisting, a removal, or a stop in a file.
     #[must_use]
-    pub fn is_stop(&self) -> bool {
+    pub fn is_slow_stop(&self) -> bool {
         match self {
             Self::Bust(_) => true,
             Self::Venue(change) if !change.is_quick_stop() => match &**change {
@@ -16,11 +15,11 @@ impl Change {
                 VenueChange::Apply(file) | VenueChange::Amend(file) => has_stop(file),
                 _ => false,
             },
-            _ => self.is_quick_stop(),
+            _ => false,
         }
     }
 
-    /// True for a stop that does not wait for the shadow.
+    /// True for a stop that does not wait for the shadow, and for a command that lifts one.
     #[must_use]
     pub fn is_quick_stop(&self) -> bool {
         match self {
