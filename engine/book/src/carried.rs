@@ -1,34 +1,113 @@
-//! The accounts that orders have carried. A limit for any other account needs no recount.
+//! The accounts that orders have carried, so that a recount reads only the orders that it concerns.
 //!
-//! Invariants: an account with a live order is in the set. Others may be in it too, which costs a
-//! recount and changes no outcome, so the set is not saved.
+//! An account's *mark* is the low 16 bits of its id.
+//!
+//! Invariants: a live order's slot has its account's mark, and that mark is in the set. A mark that
+//! is shared or out of date costs time and changes no outcome, so none is saved.
 //! Not here: the recount (tracking.rs).
 
+use crate::orders::Slot;
 use alloc::boxed::Box;
 use alloc::vec;
+use alloc::vec::Vec;
 use gavel_types::Account;
 
-/// Accounts whose ids agree in their low 16 bits share a mark. A mark is a byte, which is quicker
-/// to set than a bit.
 const MARKS: usize = 1 << u16::BITS;
+/// The slots whose marks are compared at once, in about the time in which one order is read.
+const RUN_SLOTS: usize = 64;
 
 #[derive(Debug)]
-pub(crate) struct Carried(Box<[bool; MARKS]>);
+pub(crate) struct Carried {
+    /// By mark: true if an order has had it. A byte is quicker to set than a bit.
+    set: Box<[bool; MARKS]>,
+    /// By slot: the mark of its last order.
+    slots: Vec<u16>,
+}
+
+/// The marks that a recount looks for: those whose every bit agrees with that of an added account.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Sought {
+    may_be_one: u16,
+    may_be_zero: u16,
+}
+
+impl Sought {
+    pub(crate) const NONE: Self = Self { may_be_one: 0, may_be_zero: 0 };
+    pub(crate) const ALL: Self = Self { may_be_one: u16::MAX, may_be_zero: u16::MAX };
+
+    pub(crate) fn add(&mut self, account: Account) {
+        self.may_be_one |= account.0 as u16;
+        self.may_be_zero |= !(account.0 as u16);
+    }
+
+    #[inline]
+    fn has(self, mark: u16) -> bool {
+        (mark & !self.may_be_one) | (!mark & !self.may_be_zero) == 0
+    }
+}
 
 impl Carried {
-    pub(crate) const BYTES: usize = MARKS;
-
-    pub(crate) fn new() -> Self {
-        Self(vec![false; MARKS].try_into().expect("the lengths are equal"))
+    pub(crate) fn new(orders_max: u32) -> Self {
+        let set = vec![false; MARKS].try_into().expect("the lengths are equal");
+        // Not 0, so that the pages are mapped before the first order.
+        Self { set, slots: vec![u16::MAX; orders_max as usize] }
     }
 
     #[inline(always)]
-    pub(crate) fn add(&mut self, account: Account) {
-        self.0[usize::from(account.0 as u16)] = true;
+    pub(crate) fn add(&mut self, slot: Slot, account: Account) {
+        self.set[usize::from(account.0 as u16)] = true;
+        self.slots[slot.index()] = account.0 as u16;
     }
 
     /// False only if the account has no live order.
     pub(crate) fn may_have_orders(&self, account: Account) -> bool {
-        self.0[usize::from(account.0 as u16)]
+        self.set[usize::from(account.0 as u16)]
+    }
+
+    /// How many slots from `first` on a recount can pass over; 0 if it must read that one.
+    #[inline]
+    pub(crate) fn unsought(&self, first: Slot, sought: Sought) -> u32 {
+        let rest = &self.slots[first.index()..];
+        if sought.has(rest[0]) {
+            return 0;
+        }
+        let run =
+            rest.first_chunk::<RUN_SLOTS>().filter(|_| first.index().is_multiple_of(RUN_SLOTS));
+        // Without an early exit, the compiler compares many marks in one instruction.
+        match run.map(|marks| marks.iter().fold(false, |any, mark| any | sought.has(*mark))) {
+            Some(false) => RUN_SLOTS as u32,
+            _ => 1,
+        }
+    }
+
+    pub(crate) fn memory_bytes(&self) -> usize {
+        MARKS + size_of_val(&self.slots[..])
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use proptest::prelude::*;
+
+    const SLOTS: u32 = 300;
+
+    proptest! {
+        #[test]
+        fn no_order_of_an_added_account_is_passed_over(
+            orders in prop::collection::btree_map(0..SLOTS, any::<u32>(), 1..8),
+            added in 1..4_usize,
+        ) {
+            let (mut carried, mut sought) = (Carried::new(SLOTS), Sought::NONE);
+            orders.iter().for_each(|(slot, id)| carried.add(Slot(*slot), Account(*id)));
+            orders.values().take(added).for_each(|id| sought.add(Account(*id)));
+            let (mut at, mut read) = (0, Vec::new());
+            while at < SLOTS {
+                let passed = carried.unsought(Slot(at), sought);
+                read.extend((passed == 0).then_some(at));
+                at += passed.max(1);
+            }
+            prop_assert!(orders.keys().take(added).all(|slot| read.contains(slot)));
+        }
     }
 }

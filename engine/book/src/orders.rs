@@ -247,7 +247,7 @@ impl Orders {
             extras,
             live: 0,
             retired: 0,
-            carried: Carried::new(),
+            carried: Carried::new(orders_max),
             meter: Meter::default(),
         }
     }
@@ -278,7 +278,7 @@ impl Orders {
         self.live += 1;
         (node.order, node.level, node.prev, node.next) =
             (*order, LevelId::NIL, Slot::NIL, Slot::NIL);
-        self.carried.add(order.account);
+        self.carried.add(slot, order.account);
         slot
     }
 
@@ -434,7 +434,7 @@ impl Orders {
     }
 
     pub(crate) fn memory_bytes(&self) -> usize {
-        size_of_val(&self.nodes[..]) + size_of_val(&self.extras[..]) + Carried::BYTES
+        size_of_val(&self.nodes[..]) + size_of_val(&self.extras[..]) + self.carried.memory_bytes()
     }
 
     /// Free slots in the order in which they will be taken.

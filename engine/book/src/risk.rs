@@ -14,6 +14,7 @@ pub(crate) use limits::Limits;
 pub(crate) use party::{Memory, NO_ORDER, Party, UNLIMITED, Wish};
 
 use crate::Holder;
+use crate::carried::Sought;
 use crate::firms::Firms;
 use crate::orders::Slot;
 use crate::positions::{Key, Positions};
@@ -64,6 +65,8 @@ pub(crate) struct Risk {
     pub(crate) needs_recount: bool,
     /// The next slot of the recount that is under way, else [`Slot::NIL`].
     pub(crate) recounted: Slot,
+    /// The accounts whose orders that recount reads.
+    pub(crate) sought: Sought,
     /// True if an order may have more to count than its account: a firm is tracked, or a recount is
     /// under way.
     pub(crate) is_involved: bool,
@@ -87,6 +90,7 @@ impl Risk {
             recent: Recent::new(limits.orders_max),
             needs_recount: false,
             recounted: Slot::NIL,
+            sought: Sought::NONE,
             is_involved: false,
         }
     }
@@ -98,6 +102,10 @@ impl Risk {
     /// Notes that a party's counts are out of date; [`crate::Book::recount`] must follow.
     pub(crate) fn mark_stale(&mut self, of: AccountIndex) {
         (self.party_mut(of).is_stale, self.needs_recount) = (true, true);
+        match of.firm() {
+            Some(_) => self.sought = Sought::ALL,
+            None => self.sought.add(self.accounts[of.index()].0),
+        }
     }
 
     /// True if the order in a slot is in the counts of one of its tracked parties.
@@ -131,6 +139,7 @@ impl Risk {
 
     pub(crate) fn end_recount(&mut self) {
         self.parties_mut().for_each(|party| party.is_stale = false);
+        self.sought = Sought::NONE;
         (self.recounted, self.is_involved) = (Slot::NIL, self.firms.tracks_any);
     }
 

@@ -5,9 +5,10 @@
 //! Invariants: unless a recount is under way, an order has RISK_TRACKED exactly if its account or
 //! its firm is tracked. No outcome depends on how far a recount has come.
 //! Limits: `accounts_max`, `positions_max`. Tracking a new party, or moving a tracked firm's
-//! accounts, begins a recount, unless the account has no orders: a scan of all order slots, a step
-//! in each Tick. An order of that party under a limit on live orders or position finishes the scan
-//! at once; so the admin API has the party counted before it logs such a limit.
+//! accounts, begins a recount, unless the account has no orders: a scan of the order slots, a step
+//! in each Tick. For an account it reads only that account's orders, for a firm all. An order of
+//! the party under a limit on live orders or position finishes the scan at once; so the admin API
+//! has the party counted before it logs such a limit.
 //! Not here: the checks (risk.rs).
 
 use crate::book::Book;
@@ -51,18 +52,19 @@ impl Book {
     pub(crate) fn recount_for(&mut self, account: Account, party: AccountIndex) {
         if self.orders.carried.may_have_orders(account) {
             self.risk.mark_stale(party);
+            self.risk.sought.add(account);
         }
     }
 
     /// A firm's risk state. Starts to track it if necessary; [`Book::recount`] must follow.
     pub(crate) fn track_firm(&mut self, firm: FirmId) -> &mut Party {
         (self.risk.is_armed, self.risk.firms.tracks_any) = (true, true);
-        let firm = self.risk.firms.firm_mut(firm);
-        if !firm.is_tracked {
-            (firm.is_tracked, firm.party.since) = (true, self.counters.trd_match);
-            (firm.party.is_stale, self.risk.needs_recount) = (true, true);
+        let own = self.risk.firms.firm_mut(firm);
+        if !own.is_tracked {
+            (own.is_tracked, own.party.since) = (true, self.counters.trd_match);
+            self.risk.mark_stale(AccountIndex::of_firm(firm));
         }
-        &mut firm.party
+        &mut self.risk.firms.firm_mut(firm).party
     }
 
     /// Begins to count the live orders of the parties that have become stale, if there are any.
@@ -78,29 +80,37 @@ impl Book {
         self.recount_slots(self.bounds.recount_step);
     }
 
-    /// Marks and counts the orders of the next slots of a recount.
+    /// Takes a recount further by so many slots. A run of other accounts' slots counts as one.
     pub(crate) fn recount_slots(&mut self, slots: u64) {
         if !self.risk.is_recounting() {
             return;
         }
-        let (first, used) = (self.risk.recounted.0, self.orders.used());
-        let end = (u64::from(first) + slots).min(used.into()) as u32;
-        for slot in (first..end).map(Slot) {
-            let node = self.orders.node(slot);
-            let Order { book, side, .. } = node.order;
-            let parties = if node.is_live() { self.mark(slot) } else { [None; 2] };
-            for of in parties.into_iter().flatten() {
-                let (open, party) = (self.orders.open(slot), self.risk.party_mut(of));
-                if party.is_stale {
-                    party.live += 1;
-                    self.risk.positions.opened(self.risk.key(of, book), side, Qty(0), open);
-                }
+        let (mut at, used, mut spent) = (self.risk.recounted.0, self.orders.used(), 0);
+        while at < used && spent < slots {
+            let passed = self.orders.carried.unsought(Slot(at), self.risk.sought);
+            if passed == 0 {
+                self.recount_order(Slot(at));
             }
+            (at, spent) = (at + passed.max(1), spent + 1);
         }
-        self.note_effort(u64::from(end - first) / SLOTS_PER_READ);
-        self.risk.recounted = Slot(end);
-        if end == used {
+        self.note_effort(spent / SLOTS_PER_READ);
+        self.risk.recounted = Slot(at);
+        if at >= used {
             self.risk.end_recount();
+        }
+    }
+
+    /// Marks the order in a slot, if it is live, and counts it for its stale parties.
+    fn recount_order(&mut self, slot: Slot) {
+        let node = self.orders.node(slot);
+        let Order { book, side, .. } = node.order;
+        let parties = if node.is_live() { self.mark(slot) } else { [None; 2] };
+        for of in parties.into_iter().flatten() {
+            let (open, party) = (self.orders.open(slot), self.risk.party_mut(of));
+            if party.is_stale {
+                party.live += 1;
+                self.risk.positions.opened(self.risk.key(of, book), side, Qty(0), open);
+            }
         }
     }
 

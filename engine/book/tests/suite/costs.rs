@@ -180,6 +180,21 @@ fn the_first_limit_of_an_account_without_orders_reads_no_order() {
     }
 }
 
+#[test]
+fn the_first_limit_of_an_account_reads_only_its_own_orders() {
+    let plan = BookPlan { symbols: vec![spec(1, 1, 1)], ..BookPlan::for_orders(10_000) };
+    let mut search = Search { book: Book::new(&plan), index: 0, now: Nanos(1), worst: 0 };
+    let order = |account| NewOrder { account: Account(account), ..limit(0, Side::Buy, 1, 50) };
+    for n in 0..HEAP_ORDERS {
+        search.enter(SessionSlot(0), &order(if n % 2_000 == 7 { 2 } else { 1 }));
+    }
+    let asked = SetRisk { orders_max: 5, ..limits_of(RiskScope::Account, 2) };
+    search.apply(Command::set_risk(STEERING, SeqNo(1), &asked));
+    (0..2).for_each(|_| search.enter(SessionSlot(0), &order(2)));
+    assert_eq!(u64::from(search.book.live_orders(SessionSlot(0))), HEAP_ORDERS + 1);
+    assert!(search.worst < 100, "a record read {}", search.worst);
+}
+
 /// Searches from fresh seeds for a given time: `cargo xtask fuzz --seconds N costs`.
 #[test]
 fn fuzz_costs_are_bounded() {

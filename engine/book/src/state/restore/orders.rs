@@ -39,7 +39,7 @@ pub(super) fn take(
             let order =
                 order_of(book, row, is_deferred).map_err(|bad| bad.of(SLOT, row.slot.into()))?;
             *book.orders.order_mut(Slot(row.slot)) = order;
-            book.orders.carried.add(order.account);
+            book.orders.carried.add(Slot(row.slot), order.account);
             if is_deferred {
                 book.link_deferred(Slot(row.slot), Deferral(0), false);
             }

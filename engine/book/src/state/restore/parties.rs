@@ -62,6 +62,7 @@ pub(super) fn take(
     })?;
     if !book.risk.accounts.is_empty() || book.risk.firms.tracks_any {
         book.risk.parties_mut().for_each(|party| party.is_stale = true);
+        book.risk.sought = crate::carried::Sought::ALL;
         book.risk.begin_recount();
         book.recount_slots(crate::bounds::ANY);
     }
