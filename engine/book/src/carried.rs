@@ -2,26 +2,25 @@
 //!
 //! An account's *mark* is the low 16 bits of its id.
 //!
-//! Invariants: a live order's slot has its account's mark, and that mark is in the set. A mark that
+//! Invariants: a live order's slot has its account's mark, and that mark is noted. A mark that
 //! is shared or out of date costs time and changes no outcome, so none is saved.
 //! Not here: the recount (tracking.rs).
 
 use crate::orders::Slot;
-use alloc::boxed::Box;
 use alloc::vec;
 use alloc::vec::Vec;
 use gavel_types::Account;
 
 const MARKS: usize = 1 << u16::BITS;
+const NOTED: u16 = 0;
 /// The slots whose marks are compared at once, in about the time in which one order is read.
 const RUN_SLOTS: usize = 64;
 
 #[derive(Debug)]
 pub(crate) struct Carried {
-    /// By mark: true if an order has had it. A byte is quicker to set than a bit.
-    set: Box<[bool; MARKS]>,
-    /// By slot: the mark of its last order.
-    slots: Vec<u16>,
+    /// For each mark, [`NOTED`] if an order has had it; then, for each slot, the mark of its last
+    /// order. With two vectors, an order takes eight instructions more.
+    table: Vec<u16>,
 }
 
 /// The marks that a recount looks for: those whose every bit agrees with that of an added account.
@@ -48,26 +47,26 @@ impl Sought {
 
 impl Carried {
     pub(crate) fn new(orders_max: u32) -> Self {
-        let set = vec![false; MARKS].try_into().expect("the lengths are equal");
         // Not 0, so that the pages are mapped before the first order.
-        Self { set, slots: vec![u16::MAX; orders_max as usize] }
+        Self { table: vec![!NOTED; MARKS + orders_max as usize] }
     }
 
     #[inline(always)]
     pub(crate) fn add(&mut self, slot: Slot, account: Account) {
-        self.set[usize::from(account.0 as u16)] = true;
-        self.slots[slot.index()] = account.0 as u16;
+        let (marks, slots) = self.table.split_at_mut(MARKS);
+        marks[usize::from(account.0 as u16)] = NOTED;
+        slots[slot.index()] = account.0 as u16;
     }
 
     /// False only if the account has no live order.
     pub(crate) fn may_have_orders(&self, account: Account) -> bool {
-        self.set[usize::from(account.0 as u16)]
+        self.table[usize::from(account.0 as u16)] == NOTED
     }
 
     /// How many slots from `first` on a recount can pass over; 0 if it must read that one.
     #[inline]
     pub(crate) fn unsought(&self, first: Slot, sought: Sought) -> u32 {
-        let rest = &self.slots[first.index()..];
+        let rest = &self.table[MARKS + first.index()..];
         if sought.has(rest[0]) {
             return 0;
         }
@@ -81,7 +80,7 @@ impl Carried {
     }
 
     pub(crate) fn memory_bytes(&self) -> usize {
-        MARKS + size_of_val(&self.slots[..])
+        size_of_val(&self.table[..])
     }
 }
 

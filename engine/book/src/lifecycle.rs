@@ -32,6 +32,7 @@ impl Book {
     pub(crate) fn index_live(&mut self, slot: Slot, order: &Order) {
         self.session_orders.append((order.session, order.book), slot, about(self.now));
         self.books[order.book.index()].live += 1;
+        self.orders.carried.add(slot, order.account);
         if order.is(flag::RISK_TRACKED) {
             let open = self.orders.open(slot);
             self.count_live(slot, 1, (Qty(0), open));

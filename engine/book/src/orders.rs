@@ -278,7 +278,6 @@ impl Orders {
         self.live += 1;
         (node.order, node.level, node.prev, node.next) =
             (*order, LevelId::NIL, Slot::NIL, Slot::NIL);
-        self.carried.add(slot, order.account);
         slot
     }
 
