@@ -30,6 +30,16 @@ fn a_standbys_file_does_not_undo_a_later_change_of_a_key() {
 }
 
 #[test]
+fn a_standbys_file_that_was_never_edited_changes_no_key() {
+    let mut venue = Venue::founded(WITH_KEYS, &key(1, "old"));
+    let standbys = venue.last.clone();
+    venue.reload(&key(2, "new"), true);
+    venue.last = standbys;
+    venue.reload(&key(1, "old"), false);
+    assert_eq!(venue.valid_keys(), ["new"]);
+}
+
+#[test]
 fn after_a_restore_the_file_is_compared_with_the_register_and_its_entries_can_be_withdrawn() {
     let mut venue = Venue::founded(WITH_KEYS, &(key(1, "a") + &key(2, "b") + &key(3, "c")));
     let text = key(1, "a") + &key(9, "c").replace("id = 9", "id = 3");
