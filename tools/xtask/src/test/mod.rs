@@ -45,6 +45,9 @@ pub(crate) fn run(workspace: &Workspace, args: &TestArgs) -> Result<bool> {
         passed = run_doc_tests(workspace, args, &mut notes)?;
     }
     print_report(workspace, &report);
+    if !report.failures().is_empty() {
+        eprintln!("test: what failed\n{}", report.failures());
+    }
     let word = if passed { "passed" } else { "FAILED" };
     let (seconds, skipped) = (start.elapsed().as_secs_f64(), report.skipped());
     eprintln!("test: {word} in {seconds:.1} s; {skipped} tests SKIPPED ({})", notes.join("; "));

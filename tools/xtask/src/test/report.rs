@@ -1,12 +1,15 @@
-//! What a test run's output says beyond pass or fail: which tests were slow, and which skipped.
+//! What a test run's output says beyond pass or fail: what failed, what was slow, what skipped.
 //!
 //! A test that lacks a program, a right or data prints a line `SKIPPED: reason` and returns, so the
 //! test runner counts it as passed.
-//! Limits: [`SLOWEST_SHOWN`].
+//! Limits: [`SLOWEST_SHOWN`], [`FAILURES_SHOWN`], [`FAILURE_LINES`].
 
 use std::collections::{BTreeMap, BTreeSet};
 
 const SLOWEST_SHOWN: usize = 10;
+const FAILURES_SHOWN: usize = 5;
+/// The lines of a failed test's output that are shown, from its panic on.
+const FAILURE_LINES: usize = 6;
 
 /// nextest's report, within the target directory (.config/nextest.toml).
 pub(super) const JUNIT: &str = "nextest/default/junit.xml";
@@ -17,6 +20,8 @@ pub(super) struct Report {
     times: Vec<(f64, String)>,
     /// The names of the tests that skipped, by reason.
     skips: BTreeMap<String, BTreeSet<String>>,
+    /// Each failed test's name, and the first lines of its panic.
+    failures: Vec<(String, Vec<String>)>,
     /// The test whose output `cargo test --show-output` is printing.
     printing: Option<String>,
     is_in_successes: bool,
@@ -27,9 +32,12 @@ impl Report {
         let mut report = Self::default();
         for element in xml.split("<testcase ").skip(1) {
             let Some((seconds, name)) = time_and_name(element) else { continue };
-            for line in element.split(['\n', '<', '>']) {
-                let line = line.replace("&quot;", "\"").replace("&apos;", "'");
-                report.note_output(&name, &line);
+            let lines = element.split(['\n', '<', '>']).map(unescaped);
+            lines.clone().for_each(|line| report.note_output(&name, &line));
+            if let Some((_, rest)) = element.split_once("<failure") {
+                let text = rest.split_once('>').map_or("", |it| it.1).split('<').next();
+                let lines = text.unwrap_or_default().lines().take(FAILURE_LINES);
+                report.failures.push((name.clone(), lines.map(unescaped).collect()));
             }
             report.times.push((seconds, name));
         }
@@ -69,6 +77,12 @@ impl Report {
         self.skips.iter().map(reason).collect()
     }
 
+    /// Why the first tests failed.
+    pub(super) fn failures(&self) -> String {
+        let shown = self.failures.iter().take(FAILURES_SHOWN);
+        shown.map(|(test, lines)| format!("  {test}\n      {}\n", lines.join("\n      "))).collect()
+    }
+
     /// The slowest tests, slowest first.
     pub(super) fn slowest(&self) -> String {
         let mut times = Vec::from_iter(&self.times);
@@ -76,6 +90,12 @@ impl Report {
         let rows = times.iter().take(SLOWEST_SHOWN);
         rows.map(|(seconds, name)| format!("{seconds:>9.1} s  {name}\n")).collect()
     }
+}
+
+fn unescaped(xml: &str) -> String {
+    let entities =
+        [("&quot;", "\""), ("&apos;", "'"), ("&lt;", "<"), ("&gt;", ">"), ("&amp;", "&")];
+    entities.iter().fold(xml.to_owned(), |text, (entity, plain)| text.replace(entity, plain))
 }
 
 /// Reads the attributes of a `testcase` element.
@@ -107,6 +127,14 @@ mod tests {
         assert_eq!(table.lines().count(), SLOWEST_SHOWN);
         assert_eq!(table.lines().next(), Some("     12.2 s  gavel-book tests::t12"));
         assert_eq!(Report::from_junit("<testsuites/>").slowest(), "");
+    }
+
+    #[test]
+    fn a_failed_test_is_named_with_its_panic() {
+        let failure = "<failure type=\"test failure\">panicked at a.rs:1:\n1 &lt; 2</failure>";
+        let report = Report::from_junit(&(testcase(1, "") + &testcase(2, failure)));
+        let expected = "  gavel-book tests::t2\n      panicked at a.rs:1:\n      1 < 2\n";
+        assert_eq!(report.failures(), expected);
     }
 
     #[test]
