@@ -81,6 +81,20 @@ impl Register {
         }
     }
 
+    /// An empty register with the room that [`Self::copy_entries`] needs.
+    #[must_use]
+    pub fn for_copy() -> Self {
+        let mut rows = Rows::new(REGISTER_ROWS_MAX + STOP_ROWS_MAX);
+        rows.touch();
+        Self { rows, ..Self::new(false) }
+    }
+
+    /// Takes over the entries and the revision of another register, without allocating.
+    pub fn copy_entries(&mut self, other: &Self) {
+        self.rows.copy_from(&other.rows);
+        self.trail.last = other.trail.last;
+    }
+
     /// Rises with every change and every administrative request: the number of the newest audit
     /// entry.
     #[must_use]

@@ -147,33 +147,50 @@ impl InForce {
         let configured = configured.iter().filter(|_| register.settings().is_none());
         let sessions = machine.sessions().iter().filter(|it| it.is_negotiated());
         let mut venue = Self {
-            revision: register.revision(),
             revised_at: (register.audit(register.revision().saturating_sub(1)).last())
                 .map_or(Nanos(0), |it| it.stamp.time),
             // Until its first AdminStart record, a machine has the build's rules, not the log's.
             has_register: machine.has_register() && machine.regime().has_limits(),
             has_shares: machine.has_shares() && machine.regime().has_limits(),
-            rows: register.rows(),
-            settings: register.settings(),
-            keys: register
-                .ids(Table::Key)
-                .filter_map(|id| Some((id, key(register, id)?)))
-                .collect(),
             keys_in_use: sessions.map(|it| it.key_id).collect(),
-            fix: register.ids(Table::Fix).filter_map(|id| fix_session(machine, id)).collect(),
             orders_max: machine.regime().limits.orders_max,
             symbols: symbols.collect(),
-            entries: register.ids(Table::Instrument).filter_map(|id| entry(register, id)).collect(),
-            calendars: register.ids(Table::Calendar).map(|id| calendar(register, id)).collect(),
-            firms: register.ids(Table::Firm).filter_map(|id| firm(machine, id)).collect(),
             account_limits: accounts.map(|(id, controls)| (id, controls.limits)).collect(),
             configured: configured.map(|spec| (spec.symbol, spec.name.clone())).collect(),
             ..Self::default()
         };
         let has_moved = |id: &SymbolId| machine.move_state(*id).0 != MoveState::Open;
         venue.moved = venue.symbols.keys().copied().filter(has_moved).collect();
-        venue.index_names();
+        venue.take_entries(register);
+        for (id, firm) in &mut venue.firms {
+            (firm.controls, firm.orders) = book.firm_controls(*id);
+        }
+        for (id, session) in &mut venue.fix {
+            let Some(slot) = machine.slot(&SessionUuid::of_fix(*id)) else { continue };
+            session.is_connected = machine.sessions()[slot.0 as usize].conn.is_some();
+            session.orders = book.live_orders(slot);
+            session.is_controlled = book.session_controls(slot) != Controls::default();
+        }
         venue
+    }
+
+    /// Replaces the register's entries by newer ones. What this copy has of the book and of the
+    /// sessions stays as old as it is.
+    pub fn take_entries(&mut self, register: &Register) {
+        let ids = |table| register.ids(table);
+        (self.revision, self.rows) = (register.revision(), register.rows());
+        self.settings = register.settings();
+        self.keys = ids(Table::Key).filter_map(|id| Some((id, key(register, id)?))).collect();
+        self.fix = ids(Table::Fix).filter_map(|id| fix_session(register, id, self)).collect();
+        self.entries = ids(Table::Instrument).filter_map(|id| entry(register, id)).collect();
+        self.calendars = ids(Table::Calendar).map(|id| calendar(register, id)).collect();
+        self.firms = ids(Table::Firm).filter_map(|id| firm(register, id, self)).collect();
+        self.index_names();
+    }
+
+    /// Replaces a symbol's settings by newer ones.
+    pub fn take_symbol(&mut self, symbol: SymbolId, settings: SymbolSettings) {
+        self.symbols.entry(symbol).or_insert((settings, 0)).0 = settings;
     }
 
     pub(crate) fn index_names(&mut self) {
@@ -405,11 +422,12 @@ fn calendar(register: &Register, id: u64) -> (CalendarId, (Calendar, Vec<Turn>))
     (id, (calendar, register.schedule(id).collect()))
 }
 
-fn firm(machine: &Sessioned<Book>, id: u64) -> Option<(FirmId, FirmInForce)> {
+/// A firm's entry, with the limits and the orders that it has in `older`.
+fn firm(register: &Register, id: u64, older: &InForce) -> Option<(FirmId, FirmInForce)> {
     let id = FirmId(id as u32);
-    let (stored, (controls, orders)) =
-        (machine.register().firm(id)?, machine.machine().firm_controls(id));
-    let mut accounts: Vec<_> = machine.register().accounts(id).collect();
+    let (stored, older) = (register.firm(id)?, older.firms.get(&id));
+    let (controls, orders) = older.map(|it| (it.controls, it.orders)).unwrap_or_default();
+    let mut accounts: Vec<_> = register.accounts(id).collect();
     accounts.sort_unstable();
     let firm = FirmInForce {
         name: stored.name.as_str().into(),
@@ -418,7 +436,7 @@ fn firm(machine: &Sessioned<Book>, id: u64) -> Option<(FirmId, FirmInForce)> {
         has_left: stored.has_left,
         accounts,
         controls,
-        shares: machine.register().shares(id),
+        shares: register.shares(id),
         orders,
     };
     Some((id, firm))
@@ -443,9 +461,9 @@ fn key(register: &Register, key_id: u64) -> Option<ClientKey> {
     })
 }
 
-fn fix_session(machine: &Sessioned<Book>, id: u64) -> Option<(u64, FixInForce)> {
-    let (register, uuid) = (machine.register(), SessionUuid::of_fix(id));
-    let slot = machine.slot(&uuid);
+/// A FIX session's entry, with the state that it has in `older`.
+fn fix_session(register: &Register, id: u64, older: &InForce) -> Option<(u64, FixInForce)> {
+    let (uuid, older) = (SessionUuid::of_fix(id), older.fix.get(&id));
     let mut terms: FixTerms = serde_json::from_str(&register.fix_text(id)).ok()?;
     let entry = register.fix_session(&uuid)?;
     // Disabling a session leaves its text as it is.
@@ -453,10 +471,9 @@ fn fix_session(machine: &Sessioned<Book>, id: u64) -> Option<(u64, FixInForce)> 
     let session = FixInForce {
         terms,
         firm: entry.firm,
-        is_connected: slot.is_some_and(|it| machine.sessions()[it.0 as usize].conn.is_some()),
-        orders: slot.map_or(0, |it| machine.machine().live_orders(it)),
-        is_controlled: slot
-            .is_some_and(|it| machine.machine().session_controls(it) != Controls::default()),
+        is_connected: older.is_some_and(|it| it.is_connected),
+        orders: older.map_or(0, |it| it.orders),
+        is_controlled: older.is_some_and(|it| it.is_controlled),
     };
     Some((id, session))
 }

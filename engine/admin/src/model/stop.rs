@@ -5,7 +5,8 @@
 use super::{Change, Firm, FixSession, Instrument, Listing, VenueChange, VenueFile};
 
 impl Change {
-    /// True for a stop that needs the shadow: a bust, a delisting, a removal, or a stop in a file.
+    /// True for a stop that needs the shadow: a bust, a removal, a stop in a file, or a delisting
+    /// that has no consent to cancel orders.
     #[must_use]
     pub fn is_slow_stop(&self) -> bool {
         match self {
@@ -32,8 +33,8 @@ impl Change {
 }
 
 impl VenueChange {
-    /// True if the change only revokes a key, suspends an instrument, disables FIX sessions or
-    /// sets firms' limits.
+    /// True if the change only revokes a key, suspends an instrument, delists one with its orders,
+    /// disables FIX sessions or sets firms' limits.
     #[must_use]
     pub fn is_quick_stop(&self) -> bool {
         let disables = |it: &&FixSession| {
@@ -47,7 +48,11 @@ impl VenueChange {
         match self {
             Self::Revoke(_) => true,
             Self::Instrument(_, given) => {
-                **given == Instrument { state: Some(Listing::Suspended), ..Instrument::default() }
+                let only = |state, cancel_orders| {
+                    let state = Some(state);
+                    **given == Instrument { state, cancel_orders, ..Instrument::default() }
+                };
+                only(Listing::Suspended, None) || only(Listing::Delisted, Some(true))
             }
             Self::Amend(file) => {
                 let fix_session = file.fix_session.iter().filter(disables).cloned().collect();

@@ -8,11 +8,13 @@ use gavel_admin::model::DEPTH_MAX;
 use gavel_book::{Book, Controls, SymbolSettings};
 use gavel_link::{Reader, Writer, ring};
 use gavel_session::moves::{MoveReceipt, MoveState};
+use gavel_session::register::Register;
 use gavel_session::{Session, Sessioned};
 use gavel_types::{
     ClOrdId, DefineSymbol, FirmId, Index, MdLevel, OrderState, Price, Qty, SessionSlot,
     SessionUuid, Side, SteeringResult, SymbolId,
 };
+use std::sync::{Arc, Mutex};
 
 #[derive(Clone, Copy)]
 pub(super) enum Query {
@@ -21,6 +23,8 @@ pub(super) enum Query {
     Session(SessionUuid),
     Symbol(SymbolId),
     Firm(FirmId),
+    /// Fills the register in [`Queries::copy`].
+    Register,
     /// Checks a definition without applying it.
     Define(DefineSymbol),
     Move(SymbolId),
@@ -51,10 +55,14 @@ pub(super) struct Answer {
     pub(super) symbol_move: Option<((MoveState, u32), MoveReceipt)>,
 }
 
+/// The place for a copy of the register. The asker allocates it; the executor never waits for it.
+type SharedCopy = Arc<Mutex<Option<Register>>>;
+
 /// Answers queries on the executor's thread.
 pub(super) struct Responder {
     queries: Reader<(u64, Query)>,
     answers: Writer<Answer>,
+    copy: SharedCopy,
     pub(super) exporter: Exporter,
 }
 
@@ -63,14 +71,17 @@ pub(super) struct Queries {
     pub(super) queries: Writer<(u64, Query)>,
     pub(super) answers: Reader<Answer>,
     pub(super) exported: Reader<Exported>,
+    pub(super) copy: SharedCopy,
     pub(super) asked: u64,
 }
 
 pub(super) fn links() -> (Responder, Queries) {
     let (queries, answers) = (ring(1), ring(1));
     let (exporter, exported) = export::links();
-    let responder = Responder { queries: queries.1, answers: answers.0, exporter };
-    (responder, Queries { queries: queries.0, answers: answers.1, exported, asked: 0 })
+    let copy = SharedCopy::default();
+    let responder =
+        Responder { queries: queries.1, answers: answers.0, copy: Arc::clone(&copy), exporter };
+    (responder, Queries { queries: queries.0, answers: answers.1, exported, copy, asked: 0 })
 }
 
 impl Responder {
@@ -122,6 +133,11 @@ impl Responder {
                 answer.symbol = settings.map(|settings| (settings, machine.move_state(symbol).0));
             }
             Query::Firm(firm) => answer.firm = Some(machine.machine().firm_controls(firm).0),
+            Query::Register => {
+                if let Ok(Some(copy)) = self.copy.try_lock().as_deref_mut() {
+                    copy.copy_entries(machine.register());
+                }
+            }
             Query::Define(new) => answer.definition = machine.machine().check_definition(&new),
             Query::Move(symbol) => {
                 // Until its first AdminStart record, a machine has the build's matching rules, not

@@ -15,7 +15,7 @@ use gavel_admin::access::Role;
 use gavel_admin::model::{Applied, Consistency, Note, VenueChange};
 use gavel_admin::{Caller, Problem, lock};
 use gavel_contract::Clock;
-use gavel_session::register::ChangeRefusal;
+use gavel_session::register::{ChangeRefusal, Register};
 use gavel_types::{FirmId, SymbolId};
 use gavel_venue::{InForce, Plan};
 use std::sync::atomic::Ordering::Relaxed;
@@ -159,12 +159,19 @@ impl Service {
         Ok(Planned { venue, plan, after, turn: None })
     }
 
-    /// Plans a stop for the last copy, if the shadow is too far behind to make a new one. The
-    /// machine refuses the plan if that copy is out of date.
+    /// Plans a stop without the shadow, if that is too far behind to make a new copy. What the stop
+    /// overwrites is read from the executor, because another primary may have changed it.
     fn plan_unread(&self, change: &VenueChange) -> Option<Planned<'_>> {
         change.is_quick_stop().then(|| self.ask_within(STOP_WAIT, |_, _| ()).err())??;
         let (turn, mut venue) = (Some(lock(&self.stopping)), self.in_force());
-        // A copy that was made by planning lacks the limits that another primary has set.
+        if self.monitor().readers.executor.last.counts.changed_at > venue.revision {
+            Arc::make_mut(&mut venue).take_entries(&self.executors_register()?);
+        }
+        if let VenueChange::Instrument(word, _) = change {
+            let symbol = venue.symbol(word).ok()?;
+            let answer = self.query(Query::Symbol(symbol), Consistency::Linearizable).ok()?;
+            Arc::make_mut(&mut venue).take_symbol(symbol, answer.symbol?.0);
+        }
         let firms = if let VenueChange::Amend(file) = change { &file.firm[..] } else { &[] };
         for name in firms.iter().filter_map(|it| it.name.as_deref()) {
             let firm = venue.firm(name).ok()?;
@@ -173,6 +180,14 @@ impl Service {
         }
         let (plan, after) = gavel_venue::plan_stop(&venue, change, self.context())?;
         Some(Planned { venue, plan, after, turn })
+    }
+
+    /// A copy of the committed register's entries. The caller holds `stopping`.
+    fn executors_register(&self) -> Option<Register> {
+        let copy = Arc::clone(&lock(&self.queries).copy);
+        *lock(&copy) = Some(Register::for_copy());
+        let answer = self.query(Query::Register, Consistency::Linearizable);
+        lock(&copy).take().filter(|_| answer.is_ok())
     }
 
     /// Asks the machine whether it would take a plan.

@@ -9,7 +9,7 @@
 use alloc::vec;
 use alloc::vec::Vec;
 use core::ops::Range;
-use gavel_types::{Table, VenueCommand};
+use gavel_types::{Table, VenueCommand, VenueStep};
 
 /// Rows, each kept as the Put step that stored it.
 #[derive(Clone, Debug)]
@@ -25,6 +25,20 @@ impl Rows {
     pub(super) fn new(capacity: usize) -> Self {
         let (slab, free) = (Vec::with_capacity(capacity), Vec::with_capacity(capacity));
         Self { slab, sorted: vec![0; capacity], gap: 0..capacity, free }
+    }
+
+    /// Maps all the memory, so that [`Self::copy_from`] meets no page fault.
+    pub(super) fn touch(&mut self) {
+        self.sorted.fill(u32::MAX);
+        self.slab.resize(self.sorted.len(), VenueCommand::new(VenueStep::Put, 1, &[]));
+    }
+
+    /// Takes over the rows of a table that is no larger, without allocating.
+    pub(super) fn copy_from(&mut self, other: &Self) {
+        self.slab.clone_from(&other.slab);
+        self.sorted.clone_from(&other.sorted);
+        self.free.clone_from(&other.free);
+        self.gap = other.gap.clone();
     }
 
     pub(super) fn len(&self) -> usize {
@@ -141,7 +155,6 @@ impl Rows {
 mod tests {
     use super::*;
     use alloc::collections::BTreeMap;
-    use gavel_types::VenueStep;
     use proptest::prelude::*;
 
     proptest! {

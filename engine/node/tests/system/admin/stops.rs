@@ -1,10 +1,16 @@
 //! An operator's stops while the shadow stands still.
 
-use super::{start, url};
+use super::{Api, configure, eventually, start, url};
+use crate::support::{Config, Node, Place};
 use serde_json::json;
+use std::fs::Permissions;
 use std::io::Write;
 use std::net::TcpStream;
+use std::os::unix::fs::PermissionsExt;
 use std::ptr::null_mut;
+
+/// Timings under which a busy host causes no election.
+const PATIENT: &str = "election_ms = 1500\nelection_ms_max = 3000\nlease_ms = 1000";
 
 /// A public key of Ed25519: its base point.
 const PUBLIC_KEY: &str = "5866666666666666666666666666666666666666666666666666666666666666";
@@ -41,6 +47,70 @@ fn changes_of_a_firms_limits_add_up_while_the_shadow_stands_still() {
     }
     let limits = api.ok("GET /admin/venue", "")["firm"][0]["limits"].take();
     assert_eq!((&limits["qty_max"], &limits["orders_max"]), (&json!(5), &json!(7)));
+}
+
+/// Three members, of which the first is the primary.
+fn cluster() -> [(Place, Node, Api); 3] {
+    let places = [(); 3].map(|()| Place::new(&Config::default()));
+    let key = places[0].path().join("cluster.key");
+    std::fs::write(&key, "5a".repeat(32)).unwrap();
+    std::fs::set_permissions(&key, Permissions::from_mode(0o600)).unwrap();
+    let free = || gavel_io::ports::free_address().unwrap();
+    let peer = |id| format!("{{ id = {id}, address = '{}', orders = '{}' }}", free(), free());
+    let (peers, mut ids) = ([1, 2, 3].map(peer).join(","), 1..);
+    let members = places.map(|place| {
+        let own = format!("node = {}\nkey = {key:?}\npeers = [{peers}]", ids.next().unwrap());
+        configure(&place, &format!("[cluster]\nname = 'c'\n{PATIENT}\n{own}"));
+        let (node, api) = (place.start(), Api::of(&place));
+        (place, node, api)
+    });
+    hand_over(&members, 1);
+    members
+}
+
+/// Makes the member with this id the primary, and waits until it takes changes.
+fn hand_over(members: &[(Place, Node, Api); 3], to: usize) {
+    eventually("the member leads", || {
+        for (.., api) in members {
+            api.status("POST /admin/transfer_leadership", &json!({ "to": to }).to_string());
+        }
+        members[to - 1].2.status("PUT /admin/limits/9", r#"{"qty_max":5}"#) == 200
+    });
+}
+
+#[test]
+fn stops_get_through_at_a_new_primary_whose_shadow_has_missed_changes() {
+    let members = cluster();
+    let [(.., old), (_, node, new), _] = &members;
+    old.ok("POST /admin/firms", r#"{"name":"first"}"#);
+    let stop_all = || {
+        hold_shadow(node.id()).then(|| {
+            old.ok("POST /admin/firms", r#"{"name":"a","limits":{"qty_max":9}}"#);
+            old.ok(
+                "POST /admin/keys",
+                &json!({ "name": "k", "public_key": PUBLIC_KEY }).to_string(),
+            );
+            old.ok("POST /admin/instruments", r#"{"name":"NEW","tick":"0.5"}"#);
+            old.ok("PATCH /admin/instruments/GVL1", r#"{"name":"RENAMED"}"#);
+            hand_over(&members, 2);
+            new.ok("DELETE /admin/keys/k", "");
+            new.ok("PATCH /admin/firms/a/limits", r#"{"orders_max":7}"#);
+            new.ok("PATCH /admin/instruments/1", r#"{"state":"suspended"}"#);
+            new.ok("PATCH /admin/instruments/NEW", r#"{"state":"delisted","cancel_orders":true}"#);
+        })
+    };
+    if std::thread::scope(|scope| scope.spawn(stop_all).join().unwrap()).is_none() {
+        return eprintln!("SKIPPED: a child cannot be traced");
+    }
+    assert_eq!(new.ok("GET /admin/keys", "")["keys"][0]["revoked"], true);
+    let venue = new.ok("GET /admin/venue", "");
+    let named = |table: &str, name| {
+        venue[table].as_array().unwrap().iter().find(|it| it["name"] == name).unwrap()
+    };
+    let limits = &named("firm", "a")["limits"];
+    assert_eq!((&limits["qty_max"], &limits["orders_max"]), (&json!(9), &json!(7)));
+    assert_eq!(named("instrument", "RENAMED")["state"], "suspended");
+    assert_eq!(named("instrument", "NEW")["state"], "delisted");
 }
 
 #[test]
