@@ -24,6 +24,8 @@ use zerocopy::{Immutable, IntoBytes, TryFromBytes};
 pub(crate) const CHANGES_MAX: usize = 8;
 /// With so many waiting, only a halt, a close and a calendar's turn are taken.
 pub(crate) const ASKED_CHANGES_MAX: usize = 4;
+/// With so many waiting, no session's request is taken: the rest is for operators and calendars.
+pub(crate) const STEERED_CHANGES_MAX: usize = 6;
 
 /// What a symbol has left to do. It is also a row of a snapshot, so unused parts are as in
 /// [`Backlog::EMPTY`].

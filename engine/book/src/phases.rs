@@ -7,7 +7,7 @@
 //! Limits: a change goes in stages, of which each call does one trade or looks at one order.
 //! Not here: the auction's price (auction.rs), when a change has its turn (backlog.rs).
 
-use crate::backlog::{ASKED_CHANGES_MAX, CHANGES_MAX};
+use crate::backlog::{ASKED_CHANGES_MAX, CHANGES_MAX, STEERED_CHANGES_MAX};
 use crate::book::{Book, Step, Task};
 use crate::orders::{Slot, flag};
 use crate::reports::{Emit, Steered};
@@ -149,6 +149,12 @@ impl Book {
             None => SteeringResult::UnknownSymbol,
             Some(_) if reference < Price(1) => SteeringResult::ValueIncorrect,
             Some(book) if !is_by_hours && !self.takes_change(book, phase) => SteeringResult::NoRoom,
+            Some(book)
+                if session != SessionSlot::NONE
+                    && self.backlog(book).waiting().len() >= STEERED_CHANGES_MAX =>
+            {
+                SteeringResult::NoRoom
+            }
             Some(book) => {
                 let change = Change { request_id, reference, phase, is_by_hours, ..Change::NONE };
                 return self.queue_change(book, Change { answer_to: session, ..change });

@@ -86,6 +86,9 @@ impl ReferenceBook {
         let refusal = match self.symbols.contains_key(&symbol) {
             false => Some(SteeringResult::UnknownSymbol),
             true if reference < Price(1) => Some(SteeringResult::ValueIncorrect),
+            true if answer_to != SessionSlot::NONE && self.backlog(symbol).waiting.len() >= 6 => {
+                Some(SteeringResult::NoRoom)
+            }
             true => (!by_hours && !self.takes_change(asked)).then_some(SteeringResult::NoRoom),
         };
         if let Some(result) = refusal {

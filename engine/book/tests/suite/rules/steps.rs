@@ -227,8 +227,15 @@ fn a_fifth_change_of_phase_is_refused_and_a_halt_still_waits_its_turn<M: Subject
 fn a_halt_behind_eight_changes_of_phase_lets_nothing_trade<M: Subject>() {
     let mut desk = offered::<M>(40, |order| order);
     desk.enter(A, buy(1, 40, 100));
-    (0..8).for_each(|_| _ = desk.phase(TradingPhase::Closed, None));
-    let lines = desk.phase(TradingPhase::Halt, None);
+    (0..6).for_each(|_| _ = desk.phase(TradingPhase::Closed, None));
+    assert_eq!(desk.phase(TradingPhase::Closed, None), ["J steered NoRoom 0"]);
+    let mut by_the_venue = |phase| {
+        let (symbol, reference) = (SymbolId(1), Price::NULL);
+        let asked = SetPhase { request_id: 1, reference, symbol, phase, reserved: [0; 3] };
+        desk.run(Command::set_phase(SessionSlot::NONE, SeqNo(0), &asked))
+    };
+    (0..2).for_each(|_| _ = by_the_venue(TradingPhase::Closed));
+    let lines = by_the_venue(TradingPhase::Halt);
     assert_eq!((lines[0].as_str(), count(&lines, "trade")), ("A canceled 1 PriceBand", 0));
 }
 
