@@ -144,6 +144,16 @@ impl Examiner {
                 "Correct the cause. A calendar whose turns have run out opens no instrument.";
             Finding::new(Severity::Warning, "register_not_kept", summary, action)
         }));
+        if let [first, others @ ..] = &facts.outlasting_keys[..] {
+            let summary = format!(
+                "The key {first:?} and {} more are valid as another version of the key file has \
+                 made them. This node's file lacks them, or gives them other rights.",
+                others.len()
+            );
+            let action = "`gavel node config reload` names them. If this node's file is the right \
+                          one, revoke them. Otherwise correct the file.";
+            status.findings.push(Finding::new(Severity::Warning, "keys_differ", summary, action));
+        }
         status.bypass = bypass::figures();
         status.archive = facts.archive;
         status.feed = self.feed_figures();

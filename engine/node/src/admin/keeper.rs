@@ -256,6 +256,7 @@ impl Keeper {
     fn keep(&mut self, is_fresh: bool) -> Result<(), Problem> {
         let may_log = self.service.has_register() && self.service.is_primary();
         let taken = self.take_files(may_log, is_fresh);
+        self.note_outlasting_keys(may_log);
         let has_failed = self.service.examiner.diagnosis.facts().venue_error.is_some();
         if self.renewed == Nanos(0) || has_failed {
             let renewed = self.renew(may_log).and_then(|()| self.service.forget_busts(may_log));
@@ -266,6 +267,17 @@ impl Keeper {
         }
         taken?;
         if may_log { self.announce().and_then(|()| self.share_connections()) } else { Ok(()) }
+    }
+
+    fn note_outlasting_keys(&self, may_log: bool) {
+        let (service, venue) = (&self.service, self.service.in_force());
+        let mut names = Seed::outlasting(&venue, &lock(&service.files).keys);
+        names.retain(|_| may_log && service.start.settings.keys.is_some());
+        let (diagnosis, names) = (&service.examiner.diagnosis, names.into_iter().map(String::from));
+        let names = Vec::from_iter(names);
+        if diagnosis.facts().outlasting_keys != names {
+            diagnosis.note(|facts| facts.outlasting_keys = names);
+        }
     }
 
     /// Logs how many connections the firms share, if this node has fewer of them than sessions.

@@ -182,14 +182,16 @@ impl Service {
             Err(why) if !is_invalid => {
                 event!(
                     ReloadFailed,
-                    "the keys of {path} hold at this node, and are not logged: {why}"
+                    "the changes of {path} are not logged. This node refuses the keys that the \
+                     file has lost, but a lowered role does not hold yet: {why}"
                 );
             }
             _ if !outlasting.is_empty() && self.has_register() && self.is_primary() => event!(
                 ReloadFailed,
                 "the changes of {path} are taken, but the keys {outlasting:?} of another version of \
                  that file are still valid as they were. If this file is the right one, revoke \
-                 them (`gavel venue key revoke`), and list their successors under new ids"
+                 them (`gavel venue key revoke`), and list their successors under new ids. \
+                 Otherwise correct this file"
             ),
             _ => event!(
                 Reloaded,

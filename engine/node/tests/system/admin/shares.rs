@@ -127,6 +127,35 @@ fn a_node_starts_on_a_key_file_that_has_lost_its_last_key() {
 }
 
 #[test]
+fn a_key_that_outlasts_a_missed_version_of_the_key_file_is_a_finding() {
+    let (place, node, _api) = start("");
+    node.stop();
+    let start_with = |id: u8| {
+        let public = ed25519_dalek::SigningKey::from_bytes(&[id; 32]).verifying_key().to_bytes();
+        let (file, public) = (place.path().join("keys.toml"), public.map(|it| format!("{it:02x}")));
+        let key = format!("[[key]]\nid = {id}\nname = 'k{id}'\npublic_key = '{}'", public.concat());
+        std::fs::write(&file, key).unwrap();
+        place.configure(
+            &Config { sessions: format!("keys = {file:?}"), ..Config::default() }.text(),
+        );
+        (place.start(), Api::of(&place))
+    };
+    let differs = |api: &Api| api.ok("GET /admin/status", "").to_string().contains("keys_differ");
+    let (node, _) = start_with(1);
+    node.stop();
+    let taken = std::fs::read(place.data().join("taken.json")).unwrap();
+    let (node, api) = start_with(2);
+    assert!(!differs(&api));
+    node.stop();
+    // The node forgets the second version, as one that was down never learns of it.
+    std::fs::write(place.data().join("taken.json"), taken).unwrap();
+    let (_node, api) = start_with(3);
+    assert!(differs(&api));
+    api.ok("DELETE /admin/keys/k2", "");
+    assert!(!differs(&api));
+}
+
+#[test]
 fn a_gateways_copy_of_another_history_is_not_taken_for_current() {
     let [(_, lost), (api, _)] = ["A", "B"].map(|name| {
         let running = start("");
