@@ -145,13 +145,13 @@ impl Examiner {
             Finding::new(Severity::Warning, "register_not_kept", summary, action)
         }));
         if let [first, others @ ..] = &facts.outlasting_keys[..] {
+            let more = if others.is_empty() { "" } else { " So are others." };
             let summary = format!(
-                "The key {first:?} and {} more are valid as another version of the key file has \
-                 made them. This node's file lacks them, or gives them other rights.",
-                others.len()
+                "The key {first:?} is valid, but this node's key file lacks it or gives it other \
+                 rights.{more}"
             );
-            let action = "`gavel node config reload` names them. If this node's file is the right \
-                          one, revoke them. Otherwise correct the file.";
+            let action = "`gavel node config reload` names each such key. If this node's file is \
+                          the right one, revoke them. Otherwise correct the file.";
             status.findings.push(Finding::new(Severity::Warning, "keys_differ", summary, action));
         }
         status.bypass = bypass::figures();

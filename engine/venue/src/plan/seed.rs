@@ -37,6 +37,9 @@ pub struct Seed {
     withdrawn: BTreeSet<u64>,
     /// By key: the revision of its last change, when register and file last agreed.
     agreed: BTreeMap<u64, u64>,
+    /// The keys without a firm that an earlier release has logged, and that the node found without
+    /// a last seed, as after a restore. Any of them may come from an older version of the file.
+    inherited: BTreeSet<u64>,
 }
 
 /// The change that a node's files call for.
@@ -204,7 +207,10 @@ impl Seed {
     /// at all, those of the files count as new, so that a venue is not left open by mistake.
     #[must_use]
     pub fn presumed(&self, venue: &InForce) -> Self {
-        Self { keys: self.keys.clone().filter(|_| !venue.keys.is_empty()), ..self.clone() }
+        let keys = self.keys.clone().filter(|_| !venue.keys.is_empty());
+        let unowned = unclaimed(venue).filter(|it| keys.is_some() && it.firm == FirmId::NONE);
+        let inherited = unowned.map(|it| it.key.identity.key_id).collect();
+        Self { keys, inherited, ..self.clone() }
     }
 
     /// Founds the venue, or else plans what has changed since `last`. `keys` are those that this
@@ -234,11 +240,18 @@ impl Seed {
         planner.seed_hours(last, self, since)?;
         let mut ignored = planner.seed_names(last, self);
         ignored.extend(planner.seed_keys(last, &mut taken, (keys, is_fresh)));
-        planner.claim_keys(&taken);
+        planner.claim_keys(&taken, &last.inherited);
+        let left = unclaimed(&planner.after).map(|it| it.key.identity.key_id);
+        taken.inherited = left.filter(|id| last.inherited.contains(id)).collect();
         taken.note_agreement(&planner.after);
         planner.after.index_names();
         Ok(SeedPlan { plan: planner.plan, taken, ignored, after: planner.after })
     }
+}
+
+/// The valid keys whose origin no release has recorded.
+fn unclaimed(venue: &InForce) -> impl Iterator<Item = &ClientKey> {
+    venue.valid_keys().filter(|it| it.origin == KeyOrigin::default())
 }
 
 fn unowned(key: &SessionKey) -> ClientKey {
@@ -361,14 +374,16 @@ impl Planner<'_> {
         ignored
     }
 
-    /// Notes of the keys that an earlier release has logged, and that are as the file says, that
-    /// they are the file's. Its reloads then fail if they outlast it.
-    fn claim_keys(&mut self, seed: &Seed) {
+    /// Marks the keys of an earlier release as the file's, if they are as the file says or are
+    /// `inherited`. The file's reloads then fail if they outlast it.
+    fn claim_keys(&mut self, seed: &Seed, inherited: &BTreeSet<u64>) {
         // The longer texts may need rows, which withdrawals must not wait for.
         let may_claim = self.before.has_shares && self.before.rows < REGISTER_ROWS_MAX / 2;
-        let unclaimed = seed.agreeing(&self.after).filter(|it| it.origin == KeyOrigin::default());
-        let unclaimed: Vec<_> = unclaimed.filter(|_| may_claim).cloned().collect();
-        for key in unclaimed {
+        let id = |it: &ClientKey| it.key.identity.key_id;
+        let filed: BTreeSet<_> = seed.agreeing(&self.after).map(id).collect();
+        let is_filed = |it: &&ClientKey| filed.contains(&id(it)) || inherited.contains(&id(it));
+        let claimed = unclaimed(&self.after).filter(is_filed).filter(|_| may_claim);
+        for key in claimed.cloned().collect::<Vec<_>>() {
             self.say(format!("Key {} is noted as the key file's.", key.key.name));
             self.store_key(ClientKey { origin: KeyOrigin { revision: 0, is_file: true }, ..key });
         }

@@ -262,6 +262,21 @@ fn the_keys_of_an_earlier_release_become_the_files_if_they_are_as_it_says() {
 }
 
 #[test]
+fn a_withdrawn_key_that_a_backup_of_an_earlier_release_brings_back_is_named() {
+    let mut venue = Venue::founded(WITH_KEYS, &(key(1, "a") + &key(2, "b")));
+    let mut earlier = Plan::default();
+    for (id, text) in [(1, r#"{"name":"a"}"#), (2, r#"{"name":"b"}"#)] {
+        earlier.draft.key(id, &venue.machine.register().key(id).unwrap(), text);
+    }
+    venue.commit(&earlier);
+    let file = parse_keys("keys.toml", &key(1, "a"), |_| true).unwrap();
+    venue.last = Seed::new(&venue.settings, &file).presumed(&venue.in_force());
+    venue.reload(&key(1, "a"), false);
+    assert_eq!(Seed::outlasting(&venue.in_force(), &file), ["b"]);
+    assert!(venue.reload(&key(1, "a"), true).plan.changes.is_empty());
+}
+
+#[test]
 fn a_key_of_another_nodes_file_is_replaced_by_a_reload_or_named_as_still_valid() {
     let rotated = |public| key(public, "a").replace(&format!("id = {public}"), "id = 1");
     let mut venue = Venue::founded(WITH_KEYS, &key(1, "a"));
