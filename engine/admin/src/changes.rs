@@ -109,7 +109,8 @@ impl Changes {
         };
         let record = audit_record(call, &body(false))?;
         let (request, reason) = (record.request.clone(), record.reason.clone());
-        let caller = &Caller { user: call.user().clone(), request, reason };
+        let caller =
+            &Caller { user: call.user().clone(), request, reason, received: call.received };
         let change = admit(call, role).and(parsed).and_then(check);
         if dry_run {
             return Ok(Outcome::Applied(Applied {

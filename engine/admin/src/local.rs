@@ -50,6 +50,7 @@ impl LocalRequest {
             query,
             headers: axum::http::HeaderMap::new(),
             body: self.body.to_string().into(),
+            received: std::time::Instant::now(),
         };
         match changes.submit(&call, (role, parse), &Ok, begin, Until::Accepted)? {
             Outcome::Applied(applied) => Ok(applied),

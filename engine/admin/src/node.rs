@@ -10,6 +10,7 @@ use crate::model::{Export, ExportPage, Exposure, ListQuery, Market, TradeQuery};
 use crate::model::{FillsFrom, FixFills, FixSessions, FixTable, ReportPage, ReportsFrom};
 use crate::problem::Problem;
 use std::sync::Arc;
+use std::time::Instant;
 
 /// Who asks for a change, and why.
 #[derive(Clone, Debug)]
@@ -17,13 +18,20 @@ pub struct Caller {
     pub(crate) user: access::User,
     pub(crate) request: String,
     pub(crate) reason: Option<String>,
+    pub(crate) received: Instant,
 }
 
 impl Caller {
+    /// When the request arrived, before it waited for its turn.
+    #[must_use]
+    pub fn received(&self) -> Instant {
+        self.received
+    }
+
     /// The note to log with the caller's change.
     #[must_use]
     pub fn note(&self, summary: impl Into<String>) -> Note {
-        let Self { user, request, reason } = self.clone();
+        let Self { user, request, reason, .. } = self.clone();
         Note { user: user.name, request, reason, summary: summary.into(), changes: Vec::new() }
     }
 

@@ -227,7 +227,7 @@ async fn read(
     (route, connection): (&Route, &Connection),
     request: Request,
 ) -> Result<(Call, Option<OwnedSemaphorePermit>), Problem> {
-    let (mut head, body) = request.into_parts();
+    let ((mut head, body), received) = (request.into_parts(), Instant::now());
     access::check_origin(&head.headers, head.method == Method::GET)?;
     let user = identify(access, route, &head.headers, connection)?;
     if user.is_some() {
@@ -259,6 +259,7 @@ async fn read(
         query: query.into_owned().collect(),
         headers: head.headers,
         body,
+        received,
     };
     Ok((call, large))
 }

@@ -121,21 +121,23 @@ pub fn plan_ahead(
     Ok((plan, after))
 }
 
-/// Plans a [quick stop](VenueChange::is_quick_stop), and returns the state after it too.
-/// `None` for any other change, and if it changes nothing.
-#[must_use]
+/// Plans a [quick stop](VenueChange::is_quick_stop), and returns the state after it too. It needs
+/// only the register's entries and the settings that it overwrites to be current.
+///
+/// # Errors
+/// As [`plan`].
 pub fn plan_stop(
     venue: &InForce,
     change: &VenueChange,
     context: Context,
-) -> Option<(Plan, InForce)> {
-    let (mut plan, after) =
-        change.is_quick_stop().then(|| plan_ahead(venue, change, context).ok())??;
+) -> Result<(Plan, InForce), Problem> {
+    assert!(change.is_quick_stop(), "any other change needs the whole state");
+    let (mut plan, after) = plan_ahead(venue, change, context)?;
     // The copy's counts of orders may be old.
     for change in &mut plan.changes {
         change.truncate(change.find(instruments::RESTING).unwrap_or(change.len()));
     }
-    (!plan.changes.is_empty()).then_some((plan, after))
+    Ok((plan, after))
 }
 
 fn planned<'a>(

@@ -336,6 +336,12 @@ impl InForce {
         self.firms.get(&firm).map(|firm| firm.name.as_str())
     }
 
+    /// True for a firm that was removed.
+    #[must_use]
+    pub fn has_left(&self, firm: FirmId) -> bool {
+        self.firms.get(&firm).is_some_and(|firm| firm.has_left)
+    }
+
     /// A warning for an account that is probably mistyped, or is blocked with its firm.
     #[must_use]
     pub fn remark_on(&self, account: Account) -> Option<String> {

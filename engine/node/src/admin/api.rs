@@ -12,7 +12,7 @@ use gavel_admin::model::{
 use gavel_admin::model::{Calendars, Firms, Keys, VenueAudit, VenueFile};
 use gavel_admin::model::{Export, ExportPage, Exposure, ListQuery, Market, TradeQuery};
 use gavel_admin::model::{FillsFrom, FixFills, FixSessions, FixTable, ReportPage, ReportsFrom};
-use gavel_admin::{Caller, Node, Problem, Progress};
+use gavel_admin::{Caller, Node, Problem, Progress, lock};
 use gavel_contract::Clock;
 use gavel_pipeline::Handles;
 use gavel_types::{Nanos, OperatorAction};
@@ -143,6 +143,9 @@ impl Node for Service {
     fn begin(&self, change: &Change, caller: &Caller, dry_run: bool) -> Result<Progress, Problem> {
         if self.examiner.diagnosis.facts().is_stopping {
             return Err(Problem::conflict("stopping", "The node is shutting down."));
+        }
+        if !dry_run {
+            lock(&self.stops).note(change, &self.in_force(), caller.received());
         }
         let applied = match change {
             Change::StopOrders(scope) => self.control(OperatorAction::Stop, scope, caller, dry_run),

@@ -35,6 +35,7 @@ mod market;
 mod monitor;
 mod move_settings;
 mod observers;
+mod overtaking;
 mod probe;
 mod queries;
 mod reads;

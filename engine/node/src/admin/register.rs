@@ -91,13 +91,11 @@ impl Service {
         let (mut attempts, mut planning, mut cleared) = (1.., None, Some(0));
         loop {
             let attempt = attempts.next();
-            let unread = (attempt < Some(ATTEMPTS_MAX - 1)).then(|| self.plan_unread(change));
-            let Planned { venue, plan, mut after, turn } = match unread.flatten() {
-                Some(planned) => planned,
-                None => {
-                    planning.get_or_insert_with(|| lock(&self.planning));
-                    self.plan_change(change)?
-                }
+            let Planned { venue, plan, mut after, turn } = if self.goes_ahead(change) {
+                self.plan_unread(change)?
+            } else {
+                planning.get_or_insert_with(|| lock(&self.planning));
+                self.plan_change(change)?
             };
             if plan.touches_risk {
                 caller.require(Role::Risk)?;
@@ -105,11 +103,16 @@ impl Service {
             if plan.grants_admin {
                 caller.require(Role::Admin)?;
             }
-            let summary = summary(&plan, change, &venue);
+            if !change.is_quick_stop() {
+                lock(&self.stops).check(&plan.draft, &after, caller.received())?;
+            }
+            let (summary, is_read) = (summary(&plan, change, &venue), turn.is_none());
             let mut applied = Applied::new(!plan.changes.is_empty(), &summary);
             if !applied.changed || dry_run {
                 drop(turn);
-                self.check_plan(&plan, &venue)?;
+                if is_read {
+                    self.check_plan(&plan, &venue)?;
+                }
                 return Ok(Applied { changes: Some(plan.changes), ..applied });
             }
             if !plan.clearing.steps().is_empty() {
@@ -128,19 +131,30 @@ impl Service {
             }
             (after.revision, after.revised_at) = (receipt.revision, receipt.stamp.time);
             self.take_in_force(Arc::new(after));
-            let is_read = turn.is_none();
             drop((turn, planning));
             applied.index = Some(receipt.stamp.index.0);
             applied.cancelled = self.finish(receipt).zip(cleared).map(|(own, more)| own + more);
             applied.summary.extend(applied.cancelled.is_none().then_some(UNFINISHED));
-            // The change is committed whatever comes of this: the keeper goes on by itself.
-            if is_read {
-                let _ = self.read_in_force(Consistency::Stale);
-            }
-            let _ = self.keep(None);
+            self.follow(change, is_read);
             self.disconnect_fix(&plan.withdrawn_fix)?;
             return Ok(Applied { changes: Some(plan.changes), ..applied });
         }
+    }
+
+    /// Waits until this node's names and keys follow a committed change. If that takes too long,
+    /// the keeper goes on by itself.
+    fn follow(&self, change: &VenueChange, is_read: bool) {
+        if is_read {
+            let _ = self.read_in_force(Consistency::Stale);
+        }
+        if is_read || matches!(change, VenueChange::Revoke(_)) {
+            let _ = self.keep(None);
+        }
+    }
+
+    /// True for a quick stop while the shadow is too far behind to make a new copy.
+    fn goes_ahead(&self, change: &VenueChange) -> bool {
+        change.is_quick_stop() && self.ask_within(STOP_WAIT, |_, _| ()).is_err()
     }
 
     fn context(&self) -> gavel_venue::Context {
@@ -151,43 +165,41 @@ impl Service {
     /// Plans a change for a new copy of the committed state.
     fn plan_change(&self, change: &VenueChange) -> Result<Planned<'_>, Problem> {
         let venue = self.read_register(Consistency::Linearizable)?;
-        if venue.settings.is_none() {
-            let detail = "The venue is not founded yet. See `gavel status`.";
-            return Err(Problem::conflict("busy", detail));
-        }
+        require_founded(&venue)?;
         let (plan, after) = gavel_venue::plan_ahead(&venue, change, self.context())?;
         Ok(Planned { venue, plan, after, turn: None })
     }
 
-    /// Plans a stop without the shadow, if that is too far behind to make a new copy. What the stop
-    /// overwrites is read from the executor, because another primary may have changed it.
-    fn plan_unread(&self, change: &VenueChange) -> Option<Planned<'_>> {
-        change.is_quick_stop().then(|| self.ask_within(STOP_WAIT, |_, _| ()).err())??;
-        let (turn, mut venue) = (Some(lock(&self.stopping)), self.in_force());
-        if self.monitor().readers.executor.last.counts.changed_at > venue.revision {
-            Arc::make_mut(&mut venue).take_entries(&self.executors_register()?);
-        }
+    /// Plans a quick stop without the shadow. The register, and what the stop overwrites, are read
+    /// from the executor, because another primary may have changed them.
+    fn plan_unread(&self, change: &VenueChange) -> Result<Planned<'_>, Problem> {
+        self.catch_up(Consistency::Linearizable)?;
+        let turn = Some(lock(&self.stopping));
+        let mut venue = InForce::clone(&self.in_force());
+        venue.take_entries(&self.executors_register()?);
+        require_founded(&venue)?;
+        let ask = |query| self.query(query, Consistency::Linearizable);
         if let VenueChange::Instrument(word, _) = change {
-            let symbol = venue.symbol(word).ok()?;
-            let answer = self.query(Query::Symbol(symbol), Consistency::Linearizable).ok()?;
-            Arc::make_mut(&mut venue).take_symbol(symbol, answer.symbol?.0);
+            let symbol = venue.symbol(word)?;
+            if let Some((settings, _)) = ask(Query::Symbol(symbol))?.symbol {
+                venue.take_symbol(symbol, settings);
+            }
         }
-        let firms = if let VenueChange::Amend(file) = change { &file.firm[..] } else { &[] };
-        for name in firms.iter().filter_map(|it| it.name.as_deref()) {
-            let firm = venue.firm(name).ok()?;
-            let controls = self.query(Query::Firm(firm), Consistency::Linearizable).ok()?.firm?;
-            Arc::make_mut(&mut venue).take_controls(firm, controls);
+        for name in firms_of(change) {
+            let firm = venue.firm(name)?;
+            venue.take_controls(firm, ask(Query::Firm(firm))?.firm.unwrap_or_default());
         }
         let (plan, after) = gavel_venue::plan_stop(&venue, change, self.context())?;
-        Some(Planned { venue, plan, after, turn })
+        Ok(Planned { venue: Arc::new(venue), plan, after, turn })
     }
 
     /// A copy of the committed register's entries. The caller holds `stopping`.
-    fn executors_register(&self) -> Option<Register> {
+    fn executors_register(&self) -> Result<Register, Problem> {
         let copy = Arc::clone(&lock(&self.queries).copy);
         *lock(&copy) = Some(Register::for_copy());
         let answer = self.query(Query::Register, Consistency::Linearizable);
-        lock(&copy).take().filter(|_| answer.is_ok())
+        let register = lock(&copy).take().expect("only the holder of `stopping` takes it");
+        answer.map(|_| register)
     }
 
     /// Asks the machine whether it would take a plan.
@@ -213,6 +225,17 @@ impl Service {
         receipt.outcome.map_err(|why| refusal(why, venue))?;
         Ok(self.finish(receipt))
     }
+}
+
+/// The names of the firms that a quick stop limits.
+pub(super) fn firms_of(change: &VenueChange) -> impl Iterator<Item = &str> {
+    let firms = if let VenueChange::Amend(file) = change { &file.firm[..] } else { &[] };
+    firms.iter().filter_map(|it| it.name.as_deref())
+}
+
+fn require_founded(venue: &InForce) -> Result<(), Problem> {
+    let detail = "The venue is not founded yet. See `gavel status`.";
+    venue.settings.map(drop).ok_or_else(|| Problem::conflict("busy", detail))
 }
 
 fn summary(plan: &Plan, change: &VenueChange, venue: &InForce) -> String {

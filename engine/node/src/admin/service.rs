@@ -11,6 +11,7 @@ use super::host;
 use super::keeper::{self, Files, Found};
 use super::market::Volumes;
 use super::monitor::Monitor;
+use super::overtaking::Stops;
 use super::queries::Queries;
 use crate::start::Start;
 use crate::start::admin_files::AdminFiles;
@@ -40,6 +41,7 @@ pub(crate) struct Service {
     pub(super) planning: Mutex<()>,
     /// The same for stops that do not wait for the shadow, as a holder of `planning` may.
     pub(super) stopping: Mutex<()>,
+    pub(super) stops: Mutex<Stops>,
     pub(super) asker: Asker,
     pub(super) cluster: Arc<Cluster>,
     /// The session in which symbols are changed, once there is one.
@@ -87,6 +89,7 @@ impl Service {
             commands: Mutex::new(std::mem::replace(&mut handles.control, gavel_link::ring(1).0)),
             planning: Mutex::default(),
             stopping: Mutex::default(),
+            stops: Mutex::default(),
             asker,
             clock,
             queries,

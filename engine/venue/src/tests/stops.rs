@@ -129,8 +129,8 @@ fn only_revoking_suspending_disabling_and_a_firms_limits_are_planned_as_stops() 
         (fix("disabled = true"), true),
         (fix("disabled = true\ncertificate = 'd'"), false),
     ] {
-        let planned = plan_stop(&venue.in_force(), &change, venue.context());
-        assert_eq!(planned.is_some(), is_stop, "{change:?}");
+        assert_eq!(change.is_quick_stop(), is_stop, "{change:?}");
+        assert!(!is_stop || plan_stop(&venue.in_force(), &change, venue.context()).is_ok());
     }
 }
 

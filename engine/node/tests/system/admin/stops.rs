@@ -169,3 +169,72 @@ fn stops_get_through_side_by_side_while_the_shadow_stands_still() {
     assert_eq!(changed, [true; 10]);
     assert_eq!(api.ok("GET /admin/keys", "")["keys"][0]["revoked"], true);
 }
+
+#[test]
+fn a_stop_that_is_repeated_mistaken_or_only_tried_is_answered_while_the_shadow_stands_still() {
+    let (_place, node, api) = start("");
+    api.ok("POST /admin/keys", &json!({ "name": "k", "public_key": PUBLIC_KEY }).to_string());
+    let suspend = |path: &str| {
+        let request = format!("PATCH /admin/instruments/{path}");
+        let (status, answer) = api.send(&request, &[], r#"{"state":"suspended"}"#);
+        (status, answer["changed"].as_bool())
+    };
+    let ask_all = || {
+        hold_shadow(node.id()).then(|| {
+            let revocations =
+                ["k", "k", "x"].map(|it| api.status(&format!("DELETE /admin/keys/{it}"), ""));
+            (["GVL1?dry_run=true", "GVL1", "GVL1", "NONE"].map(suspend), revocations)
+        })
+    };
+    let Some(answers) = std::thread::scope(|scope| scope.spawn(ask_all).join().unwrap()) else {
+        return eprintln!("SKIPPED: a child cannot be traced");
+    };
+    let suspensions = [(200, Some(true)), (200, Some(true)), (200, Some(false)), (404, None)];
+    assert_eq!(answers, (suspensions, [200, 200, 404]));
+}
+
+#[test]
+fn a_change_that_has_waited_for_the_shadow_does_not_undo_a_later_stop() {
+    let (place, node, api) = start("");
+    api.ok("POST /admin/firms", r#"{"name":"a"}"#);
+    api.ok("POST /admin/fix/sessions", r#"{"name":"A","certificate":"c"}"#);
+    let (gvl1, gvl2) = ("PATCH /admin/instruments/GVL1", "PATCH /admin/instruments/GVL2");
+    let (listed, suspended) = (r#"{"state":"listed"}"#, r#"{"state":"suspended"}"#);
+    let (fix, firm) = ("PATCH /admin/fix/sessions/A", "PATCH /admin/firms/a");
+    let stops = [
+        (gvl1, suspended),
+        (fix, r#"{"disabled":true}"#),
+        ("PATCH /admin/firms/a/limits", r#"{"qty_max":5}"#),
+    ];
+    stops.iter().chain([&(gvl2, suspended)]).for_each(|(request, body)| _ = api.ok(request, body));
+    let waiting = [
+        (gvl1, listed),
+        (fix, r#"{"disabled":false}"#),
+        (firm, r#"{"accounts":[1],"limits":{"qty_max":9}}"#),
+        (gvl2, listed),
+    ];
+    let send = |(request, body): (&str, &str)| {
+        let mut socket = TcpStream::connect(url(&place).trim_start_matches("http://")).unwrap();
+        write!(socket, "{request} HTTP/1.0\r\nContent-Length: {}\r\n\r\n{body}", body.len())
+            .unwrap();
+        socket
+    };
+    let overtake = || {
+        hold_shadow(node.id()).then(|| {
+            let sockets = waiting.map(send);
+            // The server has read the waiting requests long before a stop gives up on the shadow.
+            api.ok("PATCH /admin/instruments/GVL3", suspended);
+            stops.iter().for_each(|(request, body)| _ = api.ok(request, body));
+            sockets
+        })
+    };
+    let Some(sockets) = std::thread::scope(|scope| scope.spawn(overtake).join().unwrap()) else {
+        return eprintln!("SKIPPED: a child cannot be traced");
+    };
+    let answers = sockets.map(|socket| std::io::read_to_string(socket).unwrap());
+    let are_refused = answers.each_ref().map(|it| it.contains(r#""overtaken""#));
+    assert_eq!(are_refused, [true, true, true, false], "{answers:?}");
+    assert_eq!(api.ok("GET /admin/symbols/GVL1", "")["phase"], "halt");
+    assert_eq!(api.ok("GET /admin/symbols/GVL2", "")["phase"], "continuous");
+    assert_eq!(api.ok(gvl1, listed)["changed"], true);
+}

@@ -1,0 +1,107 @@
+//! Keeps a change that has waited for the shadow from undoing a later one that has not.
+//!
+//! An operator asks to resume an instrument, gets no answer, and suspends it again. The suspension
+//! is answered at once. The first request must then not list the instrument.
+//!
+//! Limits: [`KEPT`].
+
+use super::register::firms_of;
+use gavel_admin::Problem;
+use gavel_admin::model::{Change, Listing, VenueChange};
+use gavel_session::register::Draft;
+use gavel_types::{FirmId, KillScope, OperatorCommand, SymbolId, Table, VenueCommand, VenueStep};
+use gavel_venue::InForce;
+use std::collections::{BTreeSet, VecDeque};
+use std::time::{Duration, Instant};
+
+/// How long a stop is remembered. It is far longer than any client waits for an answer.
+const KEPT: Duration = Duration::from_secs(600);
+
+/// What a change that does not wait for the shadow sets, by its id.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+enum Subject {
+    /// An instrument's listing or phase.
+    Trading(u64),
+    Bands(u64),
+    FixSession(u64),
+    FirmLimits(u64),
+    AccountLimits(u64),
+}
+
+/// The recent changes that do not wait for the shadow, oldest first, with the times at which they
+/// began and were received.
+#[derive(Default)]
+pub(super) struct Stops(VecDeque<(Instant, Instant, Subject)>);
+
+impl Stops {
+    /// Remembers a change before it is made, also one that turns out to change nothing.
+    pub(super) fn note(&mut self, change: &Change, venue: &InForce, received: Instant) {
+        while self.0.front().is_some_and(|(began, ..)| began.elapsed() > KEPT) {
+            self.0.pop_front();
+        }
+        let began = Instant::now();
+        self.0.extend(named(change, venue).into_iter().map(|it| (began, received, it)));
+    }
+
+    /// Refuses a draft that would overwrite what a later request has set.
+    pub(super) fn check(
+        &self,
+        draft: &Draft,
+        after: &InForce,
+        received: Instant,
+    ) -> Result<(), Problem> {
+        let recent = self.0.iter().rev().take_while(|(began, ..)| *began > received);
+        let later: BTreeSet<_> = recent.filter(|it| it.1 > received).map(|it| it.2).collect();
+        let mut written = draft.steps().iter().filter_map(|step| overwritten(step, after));
+        if written.all(|subject| !later.contains(&subject)) {
+            return Ok(());
+        }
+        let detail = "While this change waited, a later request stopped or limited the same thing. \
+                      Nothing is changed. Send it again if it is still wanted.";
+        Err(Problem::conflict("overtaken", detail))
+    }
+}
+
+/// What a change sets, if it does not wait for the shadow.
+fn named(change: &Change, venue: &InForce) -> Vec<Subject> {
+    let symbol = |word: &str| venue.symbol(word).ok().map(|it| u64::from(it.0));
+    let subject = match change {
+        Change::SetPhase(word, _) => symbol(word).map(Subject::Trading),
+        Change::SetBands(word, _) => symbol(word).map(Subject::Bands),
+        Change::SetLimits(account, _) => account.parse().ok().map(Subject::AccountLimits),
+        Change::Venue(stop) if stop.is_quick_stop() => match &**stop {
+            VenueChange::Instrument(word, _) => symbol(word).map(Subject::Trading),
+            VenueChange::Amend(file) => {
+                let firms = firms_of(stop).filter_map(|name| venue.firm(name).ok());
+                let names = file.fix_session.iter().filter_map(|it| it.name.as_deref());
+                let sessions = names.filter_map(|name| venue.fix_session(name).ok());
+                return (firms.map(|it| Subject::FirmLimits(it.0.into())))
+                    .chain(sessions.map(|(id, _)| Subject::FixSession(id)))
+                    .collect();
+            }
+            _ => None,
+        },
+        _ => None,
+    };
+    Vec::from_iter(subject)
+}
+
+/// What a step may undo. A delisting, a disabling and a firm's removal undo no stop.
+fn overwritten(step: &VenueCommand, after: &InForce) -> Option<Subject> {
+    let (id, is_of) = (step.id, |table: Table| step.table == table.code());
+    let is_listed = || after.listing(SymbolId(id as u32)) == Listing::Listed;
+    let is_enabled = || after.fix.get(&id).is_some_and(|it| it.terms.definition.disabled.is_none());
+    let is_account =
+        || step.read().is_some_and(|it: OperatorCommand| it.scope == KillScope::Account);
+    let has_left = || after.has_left(FirmId(id as u32));
+    match step.step {
+        VenueStep::Align | VenueStep::Phase if is_listed() => Some(Subject::Trading(id)),
+        VenueStep::Put | VenueStep::Revise if is_of(Table::Fix) && is_enabled() => {
+            Some(Subject::FixSession(id))
+        }
+        VenueStep::Bands => Some(Subject::Bands(id)),
+        VenueStep::FirmControl if !has_left() => Some(Subject::FirmLimits(id)),
+        VenueStep::Control if is_account() => Some(Subject::AccountLimits(id)),
+        _ => None,
+    }
+}
