@@ -109,7 +109,10 @@ fn no_password_reaches_an_answer_a_trail_or_an_event_whoever_sends_it_in_whateve
     node.terminate();
     let said = (said + &node.wait().stderr).replace("\\u0000", "");
     assert!(said.contains("(hidden)") && said.contains("FIX session A is added"), "{said}");
-    assert!(!said.contains("417417417") && !said.contains("b2b2"), "{said}");
+    // The audit trail's SHA-256 digests hold any four hex digits now and then.
+    let words = said.split(|it: char| !it.is_ascii_hexdigit());
+    let mut words = words.filter(|it| it.len() != 64 || it.contains("b2b2b2b2"));
+    assert!(!said.contains("417417417") && !words.any(|it| it.contains("b2b2")), "{said}");
 }
 
 #[test]
