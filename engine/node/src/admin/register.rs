@@ -85,7 +85,7 @@ impl Service {
         dry_run: bool,
     ) -> Result<Applied, Problem> {
         self.require_register()?;
-        if self.in_force().settings.is_none() {
+        if self.in_force().settings.is_none() && !self.goes_ahead(change) {
             self.keep(None)?;
         }
         let (mut attempts, mut planning, mut cleared) = (1.., None, Some(0));
@@ -170,13 +170,14 @@ impl Service {
         Ok(Planned { venue, plan, after, turn: None })
     }
 
-    /// Plans a quick stop without the shadow. The register, and what the stop overwrites, are read
-    /// from the executor, because another primary may have changed them.
+    /// Plans a quick stop without the shadow. The register, the matching rules and what the stop
+    /// overwrites are read from the executor, because another primary may have changed them.
     fn plan_unread(&self, change: &VenueChange) -> Result<Planned<'_>, Problem> {
         self.catch_up(Consistency::Linearizable)?;
         let turn = Some(lock(&self.stopping));
         let mut venue = InForce::clone(&self.in_force());
         venue.take_entries(&self.executors_register()?);
+        (venue.has_register, venue.has_shares) = (self.has_register(), self.has_shares());
         require_founded(&venue)?;
         let ask = |query| self.query(query, Consistency::Linearizable);
         if let VenueChange::Instrument(word, _) = change {

@@ -15,15 +15,25 @@ const PATIENT: &str = "election_ms = 1500\nelection_ms_max = 3000\nlease_ms = 10
 /// A public key of Ed25519: its base point.
 const PUBLIC_KEY: &str = "5866666666666666666666666666666666666666666666666666666666666666";
 
-/// Stops a child's shadow until the calling thread ends. False if tracing is not allowed.
-fn hold_shadow(process: u32) -> bool {
-    let mut tasks = std::fs::read_dir(format!("/proc/{process}/task")).unwrap().flatten();
+fn shadow_of(process: u32) -> libc::pid_t {
     let is_shadow = |task: &std::fs::DirEntry| {
         std::fs::read_to_string(task.path().join("comm")).is_ok_and(|it| it == "gavel-shadow\n")
     };
-    let thread = tasks.find(is_shadow).unwrap().file_name();
-    let (thread, none): (libc::pid_t, *mut u8) =
-        (thread.to_str().unwrap().parse().unwrap(), null_mut());
+    let tasks = || std::fs::read_dir(format!("/proc/{process}/task")).unwrap().flatten();
+    eventually("the shadow runs", || tasks().any(|it| is_shadow(&it)));
+    tasks().find(is_shadow).unwrap().file_name().to_str().unwrap().parse().unwrap()
+}
+
+/// Lets a shadow go on that the calling thread holds.
+fn release_shadow(process: u32) {
+    let (thread, none) = (shadow_of(process), null_mut::<u8>());
+    // SAFETY: the request neither reads nor writes memory.
+    assert_eq!(unsafe { libc::ptrace(libc::PTRACE_DETACH, thread, none, none) }, 0);
+}
+
+/// Stops a child's shadow until the calling thread ends. False if tracing is not allowed.
+fn hold_shadow(process: u32) -> bool {
+    let (thread, none) = (shadow_of(process), null_mut::<u8>());
     // SAFETY: neither request reads or writes memory.
     let trace = |request| unsafe { libc::ptrace(request, thread, none, none) } == 0;
     // SAFETY: the status may be null.
@@ -49,8 +59,8 @@ fn changes_of_a_firms_limits_add_up_while_the_shadow_stands_still() {
     assert_eq!((&limits["qty_max"], &limits["orders_max"]), (&json!(5), &json!(7)));
 }
 
-/// Three members, of which the first is the primary.
-fn cluster() -> [(Place, Node, Api); 3] {
+/// Three members, of which the first is the primary. `started` gets each before the next starts.
+fn cluster(mut started: impl FnMut(&Node)) -> [(Place, Node, Api); 3] {
     let places = [(); 3].map(|()| Place::new(&Config::default()));
     let key = places[0].path().join("cluster.key");
     std::fs::write(&key, "5a".repeat(32)).unwrap();
@@ -62,6 +72,7 @@ fn cluster() -> [(Place, Node, Api); 3] {
         let own = format!("node = {}\nkey = {key:?}\npeers = [{peers}]", ids.next().unwrap());
         configure(&place, &format!("[cluster]\nname = 'c'\n{PATIENT}\n{own}"));
         let (node, api) = (place.start(), Api::of(&place));
+        started(&node);
         (place, node, api)
     });
     hand_over(&members, 1);
@@ -80,7 +91,7 @@ fn hand_over(members: &[(Place, Node, Api); 3], to: usize) {
 
 #[test]
 fn stops_get_through_at_a_new_primary_whose_shadow_has_missed_changes() {
-    let members = cluster();
+    let members = cluster(|_| ());
     let [(.., old), (_, node, new), _] = &members;
     old.ok("POST /admin/firms", r#"{"name":"first"}"#);
     let stop_all = || {
@@ -111,6 +122,28 @@ fn stops_get_through_at_a_new_primary_whose_shadow_has_missed_changes() {
     assert_eq!((&limits["qty_max"], &limits["orders_max"]), (&json!(9), &json!(7)));
     assert_eq!(named("instrument", "RENAMED")["state"], "suspended");
     assert_eq!(named("instrument", "NEW")["state"], "delisted");
+}
+
+#[test]
+fn stops_get_through_at_a_new_primary_whose_shadow_has_missed_the_founding() {
+    let (mut nth, mut is_held) = (1.., false);
+    let members = cluster(|node| is_held |= nth.next() == Some(2) && hold_shadow(node.id()));
+    if !is_held {
+        return eprintln!("SKIPPED: a child cannot be traced");
+    }
+    let [(.., old), (_, node, new), _] = &members;
+    old.ok("POST /admin/keys", &json!({ "name": "k", "public_key": PUBLIC_KEY }).to_string());
+    hand_over(&members, 2);
+    let statuses = [
+        new.status("DELETE /admin/keys/k", ""),
+        new.status("PATCH /admin/instruments/GVL1", r#"{"state":"suspended"}"#),
+    ];
+    release_shadow(node.id());
+    assert_eq!(statuses, [200, 200]);
+    assert_eq!(new.ok("GET /admin/keys", "")["keys"][0]["revoked"], true);
+    let venue = new.ok("GET /admin/venue", "");
+    assert_eq!(venue["instrument"].as_array().unwrap().len(), 4);
+    assert_eq!(venue["instrument"][0]["state"], "suspended");
 }
 
 #[test]

@@ -335,7 +335,9 @@ impl Drop for Node {
         let _ = self.child.kill();
         let _ = self.child.wait();
         if std::thread::panicking() {
-            eprintln!("the node said: {}", self.said());
+            // The node's folder may have been removed already, and a second panic would abort.
+            let said = std::fs::read_to_string(&self.stderr).unwrap_or_default();
+            eprintln!("the node said: {said}");
         }
     }
 }
