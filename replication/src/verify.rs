@@ -92,6 +92,7 @@ pub struct VerifyLinks {
     verdicts: Reader<Verdict>,
     snapshots_asked: CounterWriter<u64>,
     outvoted: Writer<Index>,
+    confirmed: CounterWriter<u64>,
     repairs_asked: CounterWriter<u64>,
     own_slices: Reader<SliceSums>,
     peer_slices: Writer<(NodeId, SliceSums)>,
@@ -109,6 +110,9 @@ pub struct VerifyEnds {
     pub snapshots_asked: Counter<u64>,
     /// Records at which a majority had another digest, for the operator.
     pub outvoted: Reader<Index>,
+    /// The last record at which a majority had the shadow's digest, in this process.
+    /// `u64::MAX` if no rounds are planned.
+    pub confirmed: Counter<u64>,
     /// How often the shadow was asked to repair the executor.
     pub repairs_asked: Counter<u64>,
     /// The slices of this node, once it is outvoted.
@@ -123,13 +127,14 @@ pub struct VerifyEnds {
 pub fn verify_links() -> (VerifyEnds, VerifyLinks) {
     let (slices, verdicts, asked, outvoted) = (ring(SLOTS), ring(SLOTS), counter(), ring(1));
     let (repairs, own, peer) = (counter(), ring(SLOTS), ring(16 * SLOTS));
-    let scrub = scrub::links();
+    let (scrub, confirmed) = (scrub::links(), counter());
     (
         VerifyEnds {
             slices: slices.0,
             verdicts: verdicts.0,
             snapshots_asked: asked.1,
             outvoted: outvoted.1,
+            confirmed: confirmed.1,
             repairs_asked: repairs.1,
             own_slices: own.0,
             peer_slices: peer.1,
@@ -140,6 +145,7 @@ pub fn verify_links() -> (VerifyEnds, VerifyLinks) {
             verdicts: verdicts.1,
             snapshots_asked: asked.0,
             outvoted: outvoted.0,
+            confirmed: confirmed.0,
             repairs_asked: repairs.0,
             own_slices: own.1,
             peer_slices: peer.0,
@@ -251,6 +257,10 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
                 }
             }
         }
+        let VerifyPlan { every_ns, every_records } = self.verify.plan;
+        let has_rounds = every_ns != 0 || every_records != 0;
+        let confirmed = if has_rounds { self.verify.repair.confirmed.0 } else { u64::MAX };
+        self.links.verify.confirmed.raise(confirmed);
         self.repair();
         if self.verify.logging.is_none() {
             while self.next_slice_done().is_some() {}

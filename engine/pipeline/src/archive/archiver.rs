@@ -22,12 +22,11 @@ use super::{
 };
 use crate::assemble::{Assembly, PortTypes};
 use crate::shadow::{ArchiverEnds, BLOCKS_PER_CYCLE};
-use crate::snapshot;
 use alloc::format;
 use alloc::vec::Vec;
 use gavel_contract::{Agent, Codec, FileStore, LogReader, Now, Plan, SegmentNo};
 use gavel_journal::LogPoint;
-use gavel_link::{CounterWriter, Flag, Watermark, flag, ring};
+use gavel_link::{Counter, CounterWriter, Flag, Watermark, flag, ring};
 use gavel_types::{Index, LogRecord, Nanos, Stamp, planted};
 use resume::Search;
 
@@ -59,8 +58,9 @@ pub struct Archiver<R, F, C, A> {
     pending_since: Nanos,
     retry_at: Nanos,
     ask_at: Nanos,
-    /// The node's newest snapshot when one was last looked for in vain.
-    snapshot_seen: Option<Index>,
+    /// The node's newest snapshot and its last confirmed record, when a snapshot was last looked
+    /// for in vain.
+    snapshot_seen: Option<(Index, Index)>,
     status: ArchiveStatus,
     reported: ArchiveStatus,
     links: Links,
@@ -73,6 +73,8 @@ struct Links {
     asks: CounterWriter,
     /// The node's newest snapshot.
     snapshot: Watermark,
+    /// The last record at which a majority had this node's digest; None on a single node.
+    confirmed: Option<Counter>,
     drain: Flag,
     status: gavel_link::Writer<ArchiveStatus>,
 }
@@ -90,7 +92,7 @@ impl<R: LogReader, F: FileStore, C: Codec, A: ArchiveFolder> Archiver<R, F, C, A
     ) -> (Self, ArchiveHandles) {
         assert!(plan.file_records <= FILE_RECORDS_MAX, "a reader has room for a file");
         let segment_bytes = node_plan.journal.segment_bytes;
-        let ArchiverEnds { fed, needed, asks } =
+        let ArchiverEnds { fed, needed, asks, confirmed } =
             node.shadow.feed_archive(plan.feed_slots, plan.hold_bytes / segment_bytes);
         let ((status_in, status), (drain_in, drain)) = (ring(STATUS_SLOTS), flag());
         let snapshot = node.handles.snapshot.clone();
@@ -113,7 +115,7 @@ impl<R: LogReader, F: FileStore, C: Codec, A: ArchiveFolder> Archiver<R, F, C, A
             snapshot_seen: None,
             status: ArchiveStatus::default(),
             reported: ArchiveStatus::default(),
-            links: Links { needed, asks, snapshot, drain, status: status_in },
+            links: Links { needed, asks, snapshot, confirmed, drain, status: status_in },
         };
         (archiver, ArchiveHandles { status, drain: drain_in })
     }
@@ -237,6 +239,7 @@ impl<R: LogReader, F: FileStore, C: Codec, A: ArchiveFolder> Archiver<R, F, C, A
     }
 
     /// Archives one of the node's snapshots if one is due, or asks for one. True if it wrote.
+    /// A member's state may be wrong, so its snapshot waits until a majority has confirmed it.
     fn add_snapshot(&mut self, head: &Head, now: Now) -> Result<bool, Trouble> {
         let (last, plan) = (head.header.last, self.plan);
         let is_stale = |of: &Stamp| {
@@ -247,9 +250,10 @@ impl<R: LogReader, F: FileStore, C: Codec, A: ArchiveFolder> Archiver<R, F, C, A
         if !is_stale(&head.header.snapshot) || newest > last.index {
             return Ok(false);
         }
-        if self.snapshot_seen.replace(newest) != Some(newest)
-            && let Ok(header) = snapshot::header(&mut self.files, newest)
-            && !is_stale(&header.stamp())
+        let confirmed = self.links.confirmed.as_ref().map_or(newest, |it| Index(it.read()));
+        let usable = Index(head.header.snapshot.index.0 + 1)..=confirmed.min(newest);
+        if self.snapshot_seen.replace((newest, confirmed)) != Some((newest, confirmed))
+            && let Some(header) = self.snapshots()?.iter().find(|it| usable.contains(&it.index()))
         {
             let of = (FileKind::Snapshot, header.stamp());
             // After a failure the next snapshot is taken: this one may be the cause.
@@ -260,8 +264,9 @@ impl<R: LogReader, F: FileStore, C: Codec, A: ArchiveFolder> Archiver<R, F, C, A
             }
             return Ok(true);
         }
-        self.files.uncache(gavel_contract::FileName::Snapshot(newest));
-        self.ask_for_snapshot(now.mono);
+        if newest <= confirmed {
+            self.ask_for_snapshot(now.mono);
+        }
         Ok(false)
     }
 

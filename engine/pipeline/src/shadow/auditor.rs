@@ -36,6 +36,8 @@ pub(crate) struct Auditor {
     /// How often the replicator asked for a snapshot, for a member that is rebuilt.
     pub(super) snapshots_asked: Counter<u64>,
     outvoted: Reader<Index>,
+    /// As [`VerifyEnds::confirmed`].
+    pub(super) confirmed: Counter<u64>,
     /// Recovery applied the log up to this index, so the executor reported no markers up to it.
     recovered: Index,
     pending: VecDeque<Pending>,
@@ -65,6 +67,7 @@ impl Auditor {
             verdicts: ends.verdicts,
             snapshots_asked: ends.snapshots_asked,
             outvoted: ends.outvoted,
+            confirmed: ends.confirmed,
             recovered,
             pending: VecDeque::new(),
             next_slice: 0,

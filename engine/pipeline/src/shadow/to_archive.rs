@@ -21,6 +21,8 @@ pub(crate) struct ArchiverEnds {
     pub(crate) fed: Fed,
     pub(crate) needed: CounterWriter<SegmentNo>,
     pub(crate) asks: CounterWriter,
+    /// The last record at which a majority had the shadow's digest; None on a single node.
+    pub(crate) confirmed: Option<Counter>,
 }
 
 impl ToArchive {
@@ -49,6 +51,7 @@ impl<M, R, F, C> Shadow<M, R, F, C> {
             fed: Fed { records, blocks, durable, commit, marks },
             needed: needed_in,
             asks,
+            confirmed: self.context.auditor.as_ref().map(|it| it.confirmed.clone()),
         }
     }
 }

@@ -130,7 +130,7 @@ impl<R: LogReader, F: FileStore, C: Codec, A: ArchiveFolder> Archiver<R, F, C, A
     }
 
     /// The headers of the node's snapshots, newest first.
-    fn snapshots(&mut self) -> Result<Vec<snapshot::Header>, Trouble> {
+    pub(super) fn snapshots(&mut self) -> Result<Vec<snapshot::Header>, Trouble> {
         let indexes = snapshot::list(&mut self.files)?;
         let header = |index: Index| {
             let header = snapshot::header(&mut self.files, index);
