@@ -107,15 +107,22 @@ impl Book {
             let value = u128::from(limits.notional_max) * book.rules.units();
             cap = i64::try_from(value / u128::from(order.leaves.0)).unwrap_or(cap);
         }
-        match (
-            book.market().filter(|_| limits.collar != 0 && order.price == Price::NULL),
-            order.side,
-        ) {
-            (Some(market), Side::Buy) => cap = cap.min(market.0.saturating_add(limits.collar)),
-            (Some(market), Side::Sell) => floor = ticks_up(book, market.0 - limits.collar),
-            (None, _) => {}
+        if limits.collar != 0
+            && order.price == Price::NULL
+            && let Some(market) = book.market().or_else(|| self.best_against(book, order.side))
+        {
+            match order.side {
+                Side::Buy => cap = cap.min(market.0.saturating_add(limits.collar)),
+                Side::Sell => floor = ticks_up(book, market.0 - limits.collar),
+            }
         }
         (floor, book.rules.ticks(Price(cap)))
+    }
+
+    /// The best price of the side against which an order of `side` trades.
+    fn best_against(&self, book: &SymbolBook, side: Side) -> Option<Price> {
+        let level = book.side(side.opposite()).first()?;
+        Some(book.rules.price(self.levels.level(level).ticks))
     }
 
     /// A market order's limit in ticks: the opposite best price moved by the protection, if any.
@@ -125,11 +132,10 @@ impl Book {
             Side::Sell => 0,
         };
         let protection = book.rules.protection;
-        let Some(best) = book.side(side.opposite()).first() else { return none };
         if protection == 0 {
             return none;
         }
-        let best = book.rules.price(self.levels.level(best).ticks).0;
+        let Some(Price(best)) = self.best_against(book, side) else { return none };
         match side {
             Side::Buy => book.rules.ticks(Price(best.saturating_add(protection))),
             Side::Sell => ticks_up(book, best - protection),

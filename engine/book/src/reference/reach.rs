@@ -73,8 +73,9 @@ impl ReferenceBook {
                 let value = u128::from(limits.notional_max) * ten_to(symbol.terms.qty_scale);
                 risk.1 = risk.1.min((value / u128::from(order.open())) as i128);
             }
-            let market =
-                symbol.last_or_reference().filter(|_| limits.collar != 0 && order.price.is_none());
+            let best = || self.best(order.symbol, order.side.opposite());
+            let market = symbol.last_or_reference().or_else(best);
+            let market = market.filter(|_| limits.collar != 0 && order.price.is_none());
             match market.map(|market| (i128::from(market.0), i128::from(limits.collar))) {
                 Some((market, collar)) if order.side == Side::Buy => {
                     risk.1 = risk.1.min(market + collar)
