@@ -23,6 +23,10 @@ use std::collections::{BTreeMap, BTreeSet};
 /// id of their first symbol appended.
 const HOURS: &str = "hours";
 
+/// What a member says that takes over without the key file that it had before.
+const KEYS_STAY: &str = "This node has no sessions.keys any more. Authentication stays on until a \
+                         venue file sets requires_keys = false.";
+
 /// What a node's own files say about the venue. The node keeps the last one that it took.
 #[derive(Clone, Debug, Default, PartialEq, serde::Serialize, serde::Deserialize)]
 #[serde(default)]
@@ -275,6 +279,20 @@ fn is_newer(stored: &ClientKey, (had, has, agreed): (Option<&Key>, &Key, Option<
     in_force != *has && (Some(&in_force) != had || has_changed)
 }
 
+/// Gives a file's key the register's values in the fields that the file's edit has not touched,
+/// because the file may be out of date in those.
+fn keep_unedited(key: &mut ClientKey, stored: &ClientKey, (had, has): (&Key, &Key)) {
+    if had.public_key == has.public_key {
+        key.key.public_key = stored.key.public_key;
+    }
+    if had.role == has.role {
+        (key.key.identity.role, key.is_gateway) = (stored.key.identity.role, stored.is_gateway);
+    }
+    if had.sessions == has.sessions {
+        key.key.sessions.clone_from(&stored.key.sessions);
+    }
+}
+
 impl Planner<'_> {
     fn seed_hours(&mut self, last: &Seed, new: &Seed, since: Nanos) -> Result<(), Problem> {
         for (name, calendar) in &new.calendars {
@@ -402,13 +420,13 @@ impl Planner<'_> {
         };
         let Some(has) = &new.keys else {
             // A venue that has firms, or keys of its own, does not depend on the file.
-            if last.keys.is_some()
+            let depends = last.keys.is_some()
                 && self.before.firms.is_empty()
-                && self.before.valid_keys().all(is_from_file)
-            {
+                && self.before.valid_keys().all(is_from_file);
+            if depends && is_fresh {
                 self.require_keys(false);
             }
-            return Vec::new();
+            return Vec::from_iter((depends && !is_fresh).then(|| KEYS_STAY.into()));
         };
         // After a restore, the register may have an earlier public key of an entry.
         let is_gone = |key: &&ClientKey| {
@@ -457,7 +475,12 @@ impl Planner<'_> {
                 continue;
             }
             let firm = self.after.keys.get(&id).map_or(FirmId::NONE, |old| old.firm);
-            self.put_key_from(ClientKey { firm, ..unowned(key) }, true);
+            let mut key = ClientKey { firm, ..unowned(key) };
+            let valid = self.before.keys.get(&id).filter(|it| !it.is_revoked);
+            if let Some((valid, had)) = valid.zip(had.get(&id)) {
+                keep_unedited(&mut key, valid, (had, &has[&id]));
+            }
+            self.put_key_from(key, true);
             returned.insert(id);
         }
         new.withdrawn.retain(|id| !returned.contains(id));

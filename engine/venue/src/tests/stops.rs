@@ -288,3 +288,29 @@ fn a_key_of_another_nodes_file_is_replaced_by_a_reload_or_named_as_still_valid()
     let file = parse_keys("keys.toml", &rotated(6), |_| true).unwrap();
     assert_eq!(Seed::outlasting(&venue.in_force(), &file), ["c"]);
 }
+
+#[test]
+fn an_edit_of_an_old_key_file_brings_back_no_replaced_key_and_no_lost_right() {
+    let (old, new) = (key(1, "a") + "role = 'admin'\n", key(9, "a").replace("id = 9", "id = 1"));
+    for (edited, role) in
+        [(old.replace("admin", "read"), KeyRole::Read), (old.replace("'a'", "'b'"), KeyRole::Trade)]
+    {
+        let mut venue = Venue::founded(WITH_KEYS, &old);
+        let standbys = venue.last.clone();
+        venue.reload(&new, true);
+        venue.last = standbys;
+        venue.reload(&edited, true);
+        let key = &venue.in_force().keys[&1].key;
+        assert_eq!((key.public_key, key.identity.role), ([9; 32], role), "{edited}");
+    }
+}
+
+#[test]
+fn a_standby_that_has_lost_its_key_file_does_not_turn_authentication_off() {
+    for is_fresh in [false, true] {
+        let mut venue = Venue::founded(WITH_KEYS, &key(1, "a"));
+        venue.settings.keys = None;
+        let ignored = venue.reload("", is_fresh).ignored;
+        assert_eq!((venue.in_force().requires_keys(), ignored.is_empty()), (!is_fresh, is_fresh));
+    }
+}
