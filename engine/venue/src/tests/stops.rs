@@ -314,3 +314,14 @@ fn a_standby_that_has_lost_its_key_file_does_not_turn_authentication_off() {
         assert_eq!((venue.in_force().requires_keys(), ignored.is_empty()), (!is_fresh, is_fresh));
     }
 }
+
+#[test]
+fn a_replaced_key_does_not_return_from_an_old_file_under_another_id() {
+    let mut venue = Venue::founded(WITH_KEYS, &key(1, "a"));
+    let standbys = venue.last.clone();
+    venue.reload(&key(9, "a").replace("id = 9", "id = 1"), true);
+    venue.last = standbys;
+    let ignored = venue.reload(&key(1, "a").replace("id = 1", "id = 5"), true).ignored;
+    assert_eq!(ignored, ["Key a of the file is ignored: its public key was replaced as key 1."]);
+    assert!(venue.valid_keys().is_empty());
+}

@@ -1,0 +1,256 @@
+//! Compares a node's key file with the register's keys, and plans the file's changes.
+//!
+//! Invariants: a revoked key returns only if this node's file withdrew it, and an operator has just
+//! put it back. Only the fields of an entry that were edited are taken.
+
+use super::{Planner, Seed};
+use crate::show;
+use crate::state::{ClientKey, InForce, KeyOrigin};
+use gavel_admin::model::Key;
+use gavel_contract::SessionKey;
+use gavel_types::FirmId;
+use gavel_types::limits::REGISTER_ROWS_MAX;
+use std::collections::{BTreeMap, BTreeSet};
+
+/// What a member says that takes over without the key file that it had before.
+const KEYS_STAY: &str = "This node has no sessions.keys any more. Authentication stays on until a \
+                         venue file sets requires_keys = false.";
+
+impl Seed {
+    /// The names of the valid keys that a key file has made, and that this one lacks or gives
+    /// other rights.
+    #[must_use]
+    pub fn outlasting<'a>(venue: &'a InForce, file: &[SessionKey]) -> Vec<&'a str> {
+        let listed: BTreeMap<_, _> = file.iter().map(|it| (it.public_key, unowned(it))).collect();
+        let rights =
+            |it: &ClientKey| (it.key.identity.role, it.is_gateway, it.key.sessions.clone());
+        let differs =
+            |it: &&ClientKey| listed.get(&it.key.public_key).map(rights) != Some(rights(it));
+        let filed = venue.valid_keys().filter(|it| it.origin.is_file);
+        filed.filter(differs).map(|it| it.key.name.as_str()).collect()
+    }
+
+    /// Says how a key file and the valid keys without a firm differ, if they do.
+    #[must_use]
+    pub fn key_differences(venue: &InForce, file: &[SessionKey]) -> Vec<String> {
+        let valid: BTreeMap<_, _> = venue.valid_keys().map(|it| (it.key.public_key, it)).collect();
+        let listed: BTreeSet<_> = file.iter().map(|it| it.public_key).collect();
+        let own = venue.valid_keys().filter(|it| it.firm == FirmId::NONE).map(|it| &it.key);
+        let names = |keys: Vec<&SessionKey>, what: &str| {
+            let names: Vec<_> = keys.iter().map(|key| format!("{:?}", key.name)).collect();
+            (!names.is_empty()).then(|| format!("{what}: {}.", names.join(", ")))
+        };
+        let unlisted = own.filter(|it| !listed.contains(&it.public_key)).collect();
+        let invalid = file.iter().filter(|it| !valid.contains_key(&it.public_key)).collect();
+        let is_other = |it: &&SessionKey| {
+            let rights = |key: &SessionKey| (key.identity.role, key.sessions.clone());
+            valid
+                .get(&it.public_key)
+                .is_some_and(|own| rights(&own.key) != rights(&unowned(it).key))
+        };
+        let other = file.iter().filter(is_other).collect();
+        let unlisted = names(unlisted, "Not in the file, and valid until `gavel venue key revoke`");
+        let other = names(other, "Valid with another role or other sessions than the file says");
+        unlisted
+            .into_iter()
+            .chain(other)
+            .chain(names(invalid, "In the file, and not valid"))
+            .collect()
+    }
+
+    /// Counts those entries of a key file as taken that the register agrees with, because another
+    /// node has logged them. `read` is the file as this node last read it, and gets them too.
+    pub fn follow_keys(
+        &mut self,
+        read: &mut Vec<SessionKey>,
+        file: &[SessionKey],
+        venue: &InForce,
+    ) {
+        let Some(taken) = &mut self.keys else { return };
+        let id = |key: &SessionKey| key.identity.key_id;
+        let listed: BTreeSet<_> = file.iter().map(id).collect();
+        let is_gone =
+            |id| !listed.contains(&id) && venue.keys.get(&id).is_some_and(|it| it.is_revoked);
+        let is_logged = |key: &&SessionKey| {
+            let own = unowned(key);
+            let stored = venue.keys.get(&id(key));
+            stored.is_some_and(|it| (&it.key, it.is_gateway) == (&own.key, own.is_gateway))
+        };
+        let logged: BTreeMap<_, _> = file.iter().filter(is_logged).map(|it| (id(it), it)).collect();
+        taken.retain(|id, _| !is_gone(*id));
+        taken.extend(logged.iter().map(|(id, key)| (*id, show::key(&unowned(key), None))));
+        read.retain(|key| !is_gone(id(key)) && !logged.contains_key(&id(key)));
+        self.agreed.extend(logged.keys().map(|id| (*id, venue.keys[id].origin.revision)));
+        read.extend(logged.into_values().cloned());
+    }
+
+    /// The register's keys that are as the file says.
+    fn agreeing<'a>(&self, venue: &'a InForce) -> impl Iterator<Item = &'a ClientKey> {
+        let entry = |it: &ClientKey| self.keys.as_ref()?.get(&it.key.identity.key_id);
+        venue.valid_keys().filter(move |it| entry(it) == Some(&show::key(it, None)))
+    }
+
+    /// The file's public keys that the register has replaced since the two agreed, with their ids.
+    fn replaced(&self, venue: &InForce) -> BTreeMap<&Option<String>, u64> {
+        let is_replaced = |(id, entry): &(&u64, &Key)| {
+            venue.keys.get(id).zip(self.agreed.get(id)).is_some_and(|(stored, agreed)| {
+                stored.origin.revision > *agreed
+                    && show::key(stored, None).public_key != entry.public_key
+            })
+        };
+        let entries = self.keys.iter().flatten().filter(is_replaced);
+        entries.map(|(id, entry)| (&entry.public_key, *id)).collect()
+    }
+
+    pub(super) fn note_agreement(&mut self, venue: &InForce) {
+        let agreeing = self.agreeing(venue).map(|it| (it.key.identity.key_id, it.origin.revision));
+        let agreeing: Vec<_> = agreeing.collect();
+        self.agreed.retain(|id, _| self.keys.as_ref().is_some_and(|keys| keys.contains_key(id)));
+        self.agreed.extend(agreeing);
+    }
+}
+
+/// The valid keys whose origin no release has recorded.
+pub(super) fn unclaimed(venue: &InForce) -> impl Iterator<Item = &ClientKey> {
+    venue.valid_keys().filter(|it| it.origin == KeyOrigin::default())
+}
+
+pub(super) fn unowned(key: &SessionKey) -> ClientKey {
+    let mut key = key.clone();
+    let is_gateway = key.sessions.pop_if(|it| *it == gavel_config::ALL_FIX_SESSIONS).is_some();
+    ClientKey {
+        key,
+        firm: FirmId::NONE,
+        is_revoked: false,
+        is_gateway,
+        is_final: false,
+        origin: KeyOrigin::default(),
+    }
+}
+
+/// True if the register's key may be newer than a file's change from one entry to another.
+/// `agreed` tells a change that was taken back from none.
+fn is_newer(stored: &ClientKey, (had, has, agreed): (Option<&Key>, &Key, Option<&u64>)) -> bool {
+    let in_force = show::key(stored, None);
+    let has_changed = agreed.is_some_and(|it| *it != stored.origin.revision);
+    in_force != *has && (Some(&in_force) != had || has_changed)
+}
+
+/// Gives a file's key the register's values in the fields that the file's edit has not touched,
+/// because the file may be out of date in those.
+fn keep_unedited(key: &mut ClientKey, stored: &ClientKey, (had, has): (&Key, &Key)) {
+    if had.public_key == has.public_key {
+        key.key.public_key = stored.key.public_key;
+    }
+    if had.role == has.role {
+        (key.key.identity.role, key.is_gateway) = (stored.key.identity.role, stored.is_gateway);
+    }
+    if had.sessions == has.sessions {
+        key.key.sessions.clone_from(&stored.key.sessions);
+    }
+}
+
+impl Planner<'_> {
+    /// Marks the keys of an earlier release as the file's, if they are as the file says or are
+    /// `inherited`. The file's reloads then fail if they outlast it.
+    pub(super) fn claim_keys(&mut self, seed: &Seed, inherited: &BTreeSet<u64>) {
+        // The longer texts may need rows, which withdrawals must not wait for.
+        let may_claim = self.before.has_shares && self.before.rows < REGISTER_ROWS_MAX / 2;
+        let id = |it: &ClientKey| it.key.identity.key_id;
+        let filed: BTreeSet<_> = seed.agreeing(&self.after).map(id).collect();
+        let is_filed = |it: &&ClientKey| filed.contains(&id(it)) || inherited.contains(&id(it));
+        let claimed = unclaimed(&self.after).filter(is_filed).filter(|_| may_claim);
+        for key in claimed.cloned().collect::<Vec<_>>() {
+            self.say(format!("Key {} is noted as the key file's.", key.key.name));
+            self.store_key(ClientKey { origin: KeyOrigin { revision: 0, is_file: true }, ..key });
+        }
+    }
+
+    pub(super) fn seed_keys(
+        &mut self,
+        last: &Seed,
+        new: &mut Seed,
+        (keys, is_fresh): (&[SessionKey], bool),
+    ) -> Vec<String> {
+        let had = last.keys.clone().unwrap_or_default();
+        let is_from_file = |key: &ClientKey| {
+            had.get(&key.key.identity.key_id)
+                .is_some_and(|it| it.public_key == show::key(key, None).public_key)
+        };
+        let Some(has) = &new.keys else {
+            // A venue that has firms, or keys of its own, does not depend on the file.
+            let depends = last.keys.is_some()
+                && self.before.firms.is_empty()
+                && self.before.valid_keys().all(is_from_file);
+            if depends && is_fresh {
+                self.require_keys(false);
+            }
+            return Vec::from_iter((depends && !is_fresh).then(|| KEYS_STAY.into()));
+        };
+        // After a restore, the register may have an earlier public key of an entry.
+        let is_gone = |key: &&ClientKey| {
+            let id = key.key.identity.key_id;
+            let has_name = had.get(&id).is_some_and(|it| it.name.as_ref() == Some(&key.key.name));
+            (is_from_file(key) || has_name) && !has.contains_key(&id)
+        };
+        for key in self.before.valid_keys().filter(is_gone) {
+            new.withdrawn.insert(key.key.identity.key_id);
+            self.put_key(ClientKey { is_revoked: true, ..key.clone() });
+        }
+        let is_changed = |id: &u64| has.contains_key(id) && had.get(id) != has.get(id);
+        let owners: BTreeMap<_, _> =
+            self.after.keys.iter().map(|(id, it)| (it.key.public_key, *id)).collect();
+        let replaced = last.replaced(self.before);
+        let (mut ignored, mut returned) = (Vec::new(), BTreeSet::new());
+        for key in keys.iter().filter(|it| is_changed(&it.identity.key_id)) {
+            let id = key.identity.key_id;
+            let ignore = |why: &str| format!("Key {} of the file is ignored: {why}.", key.name);
+            if let Some(former) = replaced.get(&has[&id].public_key).filter(|it| **it != id) {
+                ignored.push(ignore(&format!("its public key was replaced as key {former}")));
+                continue;
+            }
+            let stored = |id: &u64| {
+                self.before
+                    .keys
+                    .get(id)
+                    .filter(|it| !it.is_revoked && has.contains_key(id))
+                    .or(self.after.keys.get(id))
+            };
+            let may_replace = |old: &ClientKey| match old.is_revoked {
+                true => {
+                    is_fresh && !old.is_final && new.withdrawn.contains(&old.key.identity.key_id)
+                }
+                false => {
+                    (is_from_file(old) || is_fresh && old.origin.is_file)
+                        && is_changed(&old.key.identity.key_id)
+                        || old.key.identity.key_id == id && old.key.public_key == key.public_key
+                }
+            };
+            let involved = [Some(&id), owners.get(&key.public_key)].into_iter().flatten();
+            if let Some(old) = involved.filter_map(stored).find(|old| !may_replace(old)) {
+                let why =
+                    if old.is_revoked { "is revoked" } else { "has its id or its public key" };
+                ignored.push(ignore(&format!("key {} {why}", old.key.identity.key_id)));
+                continue;
+            }
+            let entries = (had.get(&id), &has[&id], last.agreed.get(&id));
+            if !is_fresh && self.before.keys.get(&id).is_some_and(|it| is_newer(it, entries)) {
+                ignored.push(ignore("it has changed since"));
+                continue;
+            }
+            let firm = self.after.keys.get(&id).map_or(FirmId::NONE, |old| old.firm);
+            let mut key = ClientKey { firm, ..unowned(key) };
+            let valid = self.before.keys.get(&id).filter(|it| !it.is_revoked);
+            if let Some((valid, had)) = valid.zip(had.get(&id)) {
+                keep_unedited(&mut key, valid, (had, &has[&id]));
+            }
+            self.put_key_from(key, true);
+            returned.insert(id);
+        }
+        new.withdrawn.retain(|id| !returned.contains(id));
+        if last.keys.is_none() {
+            self.require_keys(true);
+        }
+        ignored
+    }
+}
