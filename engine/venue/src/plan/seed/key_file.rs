@@ -102,6 +102,12 @@ impl Seed {
         entries.map(|(id, entry)| (&entry.public_key, *id)).collect()
     }
 
+    /// True if the file has this key's public key under its id.
+    fn has_public_key_of(&self, key: &ClientKey) -> bool {
+        let entry = self.keys.as_ref().and_then(|keys| keys.get(&key.key.identity.key_id));
+        entry.is_some_and(|it| it.public_key == show::key(key, None).public_key)
+    }
+
     pub(super) fn note_agreement(&mut self, venue: &InForce) {
         let agreeing = self.agreeing(venue).map(|it| (it.key.identity.key_id, it.origin.revision));
         let agreeing: Vec<_> = agreeing.collect();
@@ -166,6 +172,18 @@ impl Planner<'_> {
         }
     }
 
+    /// Turns authentication off if an operator has removed `sessions.keys`. A venue that has firms,
+    /// or keys of its own, does not depend on that file.
+    fn without_key_file(&mut self, last: &Seed, is_fresh: bool) -> Vec<String> {
+        let depends = last.keys.is_some()
+            && self.before.firms.is_empty()
+            && self.before.valid_keys().all(|key| last.has_public_key_of(key));
+        if depends && is_fresh {
+            self.require_keys(false);
+        }
+        Vec::from_iter((depends && !is_fresh).then(|| KEYS_STAY.into()))
+    }
+
     pub(super) fn seed_keys(
         &mut self,
         last: &Seed,
@@ -173,20 +191,8 @@ impl Planner<'_> {
         (keys, is_fresh): (&[SessionKey], bool),
     ) -> Vec<String> {
         let had = last.keys.clone().unwrap_or_default();
-        let is_from_file = |key: &ClientKey| {
-            had.get(&key.key.identity.key_id)
-                .is_some_and(|it| it.public_key == show::key(key, None).public_key)
-        };
-        let Some(has) = &new.keys else {
-            // A venue that has firms, or keys of its own, does not depend on the file.
-            let depends = last.keys.is_some()
-                && self.before.firms.is_empty()
-                && self.before.valid_keys().all(is_from_file);
-            if depends && is_fresh {
-                self.require_keys(false);
-            }
-            return Vec::from_iter((depends && !is_fresh).then(|| KEYS_STAY.into()));
-        };
+        let is_from_file = |key: &ClientKey| last.has_public_key_of(key);
+        let Some(has) = &new.keys else { return self.without_key_file(last, is_fresh) };
         // After a restore, the register may have an earlier public key of an entry.
         let is_gone = |key: &&ClientKey| {
             let id = key.key.identity.key_id;
