@@ -48,6 +48,8 @@ impl std::fmt::Debug for Logon {
 pub enum BadLogon {
     #[error("the first bytes are not a FIX message with the right BodyLength and CheckSum")]
     Garbled,
+    #[error("the first message's fields are not all tag=value with an SOH after each")]
+    Fields,
     #[error("the first message is longer than {} bytes", crate::MESSAGE_BYTES_MAX)]
     TooLong,
     #[error("BeginString is not FIX.4.2, FIX.4.4 or FIXT.1.1")]
@@ -71,7 +73,7 @@ impl Logon {
             Split::TooLong => return Err(BadLogon::TooLong),
         };
         let mut fields = Vec::new();
-        let message = Message::read(&bytes[..length], &mut fields).ok_or(BadLogon::Garbled)?;
+        let message = Message::read(&bytes[..length], &mut fields).ok_or(BadLogon::Fields)?;
         Self::of(&message, now).map(Some)
     }
 

@@ -1,11 +1,8 @@
 //! Messages as lines of a log.
 
-use super::{Message, SOH, Split, split};
+use super::{Message, SECRET_TAGS, SOH, Split, split};
 
-/// Passwords, and the data fields in which some versions carry them.
-const SECRET_TAGS: [i32; 6] = [91, 96, 554, 925, 1402, 1404];
-
-/// BodyLength, CheckSum and the lengths of those data fields, which tell something of a password.
+/// BodyLength, CheckSum and the lengths of secret data fields, which tell something of a password.
 const TELLING_TAGS: [i32; 6] = [9, 10, 90, 95, 1401, 1403];
 
 /// Calls `line` for each message in `bytes`, with `|` for SOH, passwords masked, and other bytes

@@ -1,6 +1,6 @@
 //! The fields of one message.
 
-use super::{MESSAGE_BYTES_MAX, SOH, dictionary, integer};
+use super::{MESSAGE_BYTES_MAX, SECRET_TAGS, SOH, dictionary, integer};
 
 /// A field's tag, and where it lies in its message.
 #[derive(Clone, Copy, Debug)]
@@ -49,7 +49,22 @@ impl<'a> Message<'a> {
         }
         let is_framed = matches!(fields[..], [_, _, kind, .., sum]
             if kind.tag == 35 && kind.value < kind.end && sum.tag == 10);
-        is_framed.then_some(Self { bytes, fields })
+        is_framed.then_some(Self { bytes, fields }).filter(|it| !it.has_stray_secret())
+    }
+
+    /// True for a Logon or a UserRequest that lacks the SOH before a password. The password is
+    /// then part of another field's value, which a log or an answer would repeat.
+    fn has_stray_secret(&self) -> bool {
+        let has_secret = |value: &[u8]| {
+            // An `=` at the end of a value is the padding of Base64.
+            let value = &value[..value.iter().rposition(|byte| *byte != b'=').unwrap_or(0)];
+            let is_tag = |text: &[u8], tag: &i32| text.ends_with(format!("{tag}=").as_bytes());
+            let mut pieces = value.split_inclusive(|byte| *byte == b'=');
+            pieces.any(|piece| SECRET_TAGS.iter().any(|tag| is_tag(piece, tag)))
+        };
+        let mut plain = self.fields.iter().filter(|field| !SECRET_TAGS.contains(&field.tag));
+        matches!(self.kind(), [b'A'] | [b'A', b'0'..=b'9', ..] | [b'B', b'E', ..])
+            && plain.any(|field| has_secret(self.value(field)))
     }
 
     pub(crate) fn value(&self, field: &Field) -> &'a [u8] {

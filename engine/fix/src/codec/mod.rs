@@ -26,6 +26,9 @@ pub const MESSAGE_BYTES_MAX: usize = 8_192;
 /// The byte that ends a field.
 pub(crate) const SOH: u8 = 1;
 
+/// Passwords, and the data fields in which some versions carry them.
+const SECRET_TAGS: [i32; 6] = [91, 96, 554, 925, 1402, 1404];
+
 /// The decimals of a price.
 pub(crate) const PRICE_SCALE: u8 = 9;
 

@@ -80,6 +80,27 @@ fn the_log_has_no_password_and_no_control_character() {
 }
 
 #[test]
+fn a_password_without_its_soh_is_neither_logged_nor_repeated() {
+    let rig = Rig::logged_on(Version::Fix44);
+    let fields = ["35=A", "49=FIRM", "56=GAVEL", "34=1", "57=DESK", "98=0", "108=30", "553=me"];
+    for (kind, secret) in [("35=A", "554=x"), ("35=A", "925=x=="), ("35=BE", "96=x")] {
+        for nth in 0..fields.len() {
+            let mut fields = fields.map(String::from);
+            fields[0] = kind.into();
+            fields[nth].push_str(secret);
+            let bytes = frame(Version::Fix44, &format!("{}|", fields.join("|")));
+            assert_eq!(Logon::read(&bytes, rig.now()), Err(BadLogon::Fields), "{fields:?}");
+            let mut lines = Vec::new();
+            for_log(&bytes, |line| lines.push(line.to_owned()));
+            assert_eq!(lines, [format!("({} garbled bytes)", bytes.len())]);
+        }
+    }
+    for valid in ["A|98=0|108=30|553=bWU96=", "A|98=0|108=30|554=a554=b"] {
+        assert!(Logon::read(&rig.message(1, valid), rig.now()).is_ok(), "{valid}");
+    }
+}
+
+#[test]
 fn a_logon_has_its_password_and_is_refused_aloud_only_where_that_is_harmless() {
     let rig = Rig::logged_on(Version::Fix42);
     let read = |fields| Logon::read(&rig.message(1, fields), rig.now()).map(Option::unwrap);
