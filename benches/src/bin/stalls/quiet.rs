@@ -6,22 +6,21 @@
 use crate::desk::{Line, frames};
 use crate::venue::{QUIET, order};
 use anyhow::{Context, Result, anyhow};
-use gavel_io::cpu;
+use gavel_io::cpu::{self, Policy};
 use gavel_lab::pause::pause;
 use gavel_types::{Side, TimeInForce};
-use rustix::process::{Pid, setpriority_process};
-use rustix::thread::{CpuSet, gettid, sched_setaffinity};
+use rustix::process::Pid;
+use rustix::thread::{CpuSet, sched_setaffinity};
 use std::fs::{self, File};
 use std::io::Write;
 use std::net::SocketAddr;
 use std::os::unix::fs::FileExt;
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::mpsc;
+use std::sync::{Once, mpsc};
 use std::time::Duration;
 
 /// The pause between an answer and the next order.
 const PAUSE: Duration = Duration::from_micros(200);
-const HIGHEST_PRIORITY: i32 = -20;
 
 pub(crate) struct Quiet {
     line: Line,
@@ -54,9 +53,13 @@ impl Quiet {
         std::thread::scope(|scope| {
             let client = scope.spawn(move || {
                 cpu::pin_current(self.cpu).map_err(|fault| anyhow!("{fault}"))?;
-                cpu::shorten_slice();
-                // This needs root. Without it, the figures may include a wait for the CPU.
-                let _ = setpriority_process(Some(gettid()), HIGHEST_PRIORITY);
+                // In the ordinary class, the client may wait up to a tick of the scheduler for the
+                // CPU while its answer is there, whatever its priority.
+                if let Err(fault) = cpu::set_policy(Policy::Fifo(1)) {
+                    static WARNING: Once = Once::new();
+                    WARNING.call_once(|| eprintln!("The figures will be too high: {fault}"));
+                    cpu::shorten_slice();
+                }
                 self.wait_ns()?;
                 begun.send(())?;
                 let mut longest_ns = 0;
