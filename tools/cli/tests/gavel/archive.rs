@@ -1,8 +1,11 @@
 //! The order archive of a real node, and the verbs that read it.
 
 use crate::gavel;
-use crate::venue::{CONFIG, Venue, fill_a_segment, trade, trade_with, wait};
+use crate::rule::leader;
+use crate::venue::{CONFIG, GAVEL, Venue, fill_a_segment, trade, trade_with, wait};
+
 use gavel_lab::Signal;
+use gavel_lab::cluster::{ClusterSetup, PrivateCluster};
 use serde_json::{Value, json};
 use std::fs;
 use std::path::PathBuf;
@@ -170,4 +173,23 @@ fn an_outage_beyond_the_bound_is_a_gap_that_every_reader_names() {
     venue.json(0, "data archive verify archive --data data --replay --accept-gaps");
     venue.json(0, &format!("data orders archive --from {next} --out rest.csv"));
     venue.json(1, "data orders archive --from 1 --out early.csv");
+}
+
+#[test]
+fn a_cluster_archives_snapshots_with_verification_and_without() {
+    for verify_s in [0, 1] {
+        let venue = venue("delay_s = 1\nsnapshot_records = 1000\n");
+        let (dir, config) = (Some(venue.path("nodes")), Some(venue.path("venue.toml")));
+        let setup = ClusterSetup { nodes: 3, ack: "quorum".into(), dir, config };
+        let keys = format!("verify_s = {verify_s}\n");
+        let nodes =
+            PrivateCluster::start_with(GAVEL.as_ref(), &setup, None, &keys)
+                .unwrap();
+        trade(leader(&nodes), &"sell 1 @ 99 ioc\n".repeat(1_100));
+        wait("a snapshot is archived", || {
+            let listed = venue.attempt("data archive ls archive").1;
+            let mut rows = listed["rows"].as_array().into_iter().flatten();
+            rows.any(|row| row["kind"] == "snapshot" && row["last"].as_u64() >= Some(1_000))
+        });
+    }
 }
