@@ -82,6 +82,8 @@ pub struct ClientKey {
     /// As [`gavel_types::KeyEntry::is_final`].
     pub is_final: bool,
     pub(crate) origin: KeyOrigin,
+    /// The fingerprints of the public keys that this id had before, oldest first.
+    pub(crate) replaced: Vec<u64>,
 }
 
 /// The last change of a key, apart from its revocation. Earlier releases have not recorded it.
@@ -116,6 +118,8 @@ struct KeyText {
     at: Option<u64>,
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     file: bool,
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    replaced: Vec<u64>,
 }
 
 impl ClientKey {
@@ -123,7 +127,8 @@ impl ClientKey {
     pub(crate) fn text(&self) -> String {
         let sessions = self.key.sessions.iter().map(ToString::to_string).collect();
         let (at, file) = (Some(self.origin.revision).filter(|it| *it != 0), self.origin.is_file);
-        let text = KeyText { name: self.key.name.clone(), sessions, at, file };
+        let (name, replaced) = (self.key.name.clone(), self.replaced.clone());
+        let text = KeyText { name, sessions, at, file, replaced };
         serde_json::to_string(&text).expect("it is only text")
     }
 }
@@ -464,6 +469,7 @@ fn key(register: &Register, key_id: u64) -> Option<ClientKey> {
         is_gateway: stored.is_gateway,
         is_final: stored.is_final,
         origin: KeyOrigin { revision: text.at.unwrap_or(0), is_file: text.file },
+        replaced: text.replaced,
     })
 }
 

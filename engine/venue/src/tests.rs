@@ -112,6 +112,8 @@ impl Venue {
     }
 }
 
+const WITH_KEYS: &str = "[sessions]\nkeys = 'keys.toml'\n";
+
 fn key(id: u8, name: &str) -> String {
     format!(
         "[[key]]\nid = {id}\nname = '{name}'\npublic_key = '{}'\n",
@@ -459,5 +461,6 @@ fn only_an_admin_opens_a_drop_copy_of_the_whole_venue_and_a_new_credential_withd
     }
 }
 
+mod replaced_keys;
 mod shares;
 mod stops;

@@ -1,6 +1,7 @@
 //! Plans the addition, change and revocation of clients' keys.
 //!
 //! Invariants: a revoked key keeps its id and its public key, and no request makes it valid again.
+//! The register also remembers the public keys that a key file has replaced under one id.
 //! A firm's key stays with that firm while it has sessions, since those hold the firm's reports.
 
 use super::{Place, Planner, check_name, differences};
@@ -10,10 +11,28 @@ use gavel_admin::Problem;
 use gavel_admin::model::Key;
 use gavel_config::{Flaw, parse_public_key, parse_role, parse_sessions};
 use gavel_contract::SessionKey;
+use gavel_types::limits::REGISTER_ROWS_MAX;
 use gavel_types::{FirmId, Identity, KeyEntry, KeyRole};
 use std::collections::{BTreeMap, BTreeSet};
 
 const NEW_KEY: &str = "Make a new key with gaveld --make-key, add it, and revoke the old one";
+
+/// Most replaced public keys that the register remembers for one id. The oldest is forgotten first.
+const REPLACED_MAX: usize = 64;
+
+/// The first eight bytes of a public key, by which the register remembers a replaced one.
+pub(super) fn fingerprint(public_key: &[u8; 32]) -> u64 {
+    u64::from_be_bytes(std::array::from_fn(|at| public_key[at]))
+}
+
+/// By fingerprint: the id under which a public key was replaced. A key that an id has now is left
+/// out.
+pub(super) fn replaced(venue: &InForce) -> BTreeMap<u64, u64> {
+    let all = venue.keys.iter().flat_map(|(id, key)| key.replaced.iter().map(|it| (*it, *id)));
+    let mut replaced: BTreeMap<_, _> = all.collect();
+    venue.keys.values().for_each(|it| _ = replaced.remove(&fingerprint(&it.key.public_key)));
+    replaced
+}
 
 /// The key that a word means: a name, an id, or `id:ID`. A valid key's name comes before a revoked
 /// one's.
@@ -51,7 +70,7 @@ impl Planner<'_> {
             .chain(given.iter().filter_map(|it| it.id))
             .max()
             .unwrap_or(0);
-        let mut places = BTreeMap::new();
+        let (mut places, replaced) = (BTreeMap::new(), replaced(self.before));
         for (nth, one) in given.iter().enumerate() {
             let place =
                 Place::new("key", nth, one.name.clone().or(one.id.map(|id| id.to_string())));
@@ -83,6 +102,10 @@ impl Planner<'_> {
                     what,
                     "Give every client its own key",
                 )));
+            }
+            if let Some(former) = replaced.get(&fingerprint(&key.key.public_key)) {
+                let what = format!("was replaced as key {former}");
+                return Err(place.refuse(Flaw::new("public_key", what, NEW_KEY)));
             }
             self.put_key(key);
         }
@@ -149,6 +172,7 @@ impl Planner<'_> {
                 is_gateway: false,
                 is_final: false,
                 origin: KeyOrigin::default(),
+                replaced: Vec::new(),
             }
         });
         if public_key != new.key.public_key {
@@ -225,6 +249,7 @@ impl Planner<'_> {
             new.clone();
         let old = self.after.keys.get(&identity.key_id);
         new.origin = old.map(|it| it.origin).unwrap_or_default();
+        new.replaced = old.map(|it| self.replaced_with(it, &new.key)).unwrap_or_default();
         if old == Some(&new) {
             return;
         }
@@ -246,6 +271,23 @@ impl Planner<'_> {
             None => format!("Key {name} is added: {fields}."),
         });
         self.store_key(new);
+    }
+
+    /// The replaced public keys of an id, after `new` has taken the place of `old`.
+    fn replaced_with(&self, old: &ClientKey, new: &SessionKey) -> Vec<u64> {
+        let mut replaced = old.replaced.clone();
+        if old.key.public_key != new.public_key && self.has_spare_rows() {
+            replaced.retain(|it| *it != fingerprint(&new.public_key));
+            replaced.push(fingerprint(&old.key.public_key));
+            replaced.drain(..replaced.len().saturating_sub(REPLACED_MAX));
+        }
+        replaced
+    }
+
+    /// True if every key's text may grow by two rows. Without that room, a longer text could make a
+    /// withdrawal fail.
+    pub(super) fn has_spare_rows(&self) -> bool {
+        self.before.rows + 2 * self.before.keys.len() < REGISTER_ROWS_MAX / 8 * 7
     }
 
     pub(super) fn store_key(&mut self, new: ClientKey) {

@@ -37,6 +37,8 @@ pub struct Seed {
     keys: Option<BTreeMap<u64, Key>>,
     /// The keys that this node's file has had, and has withdrawn.
     withdrawn: BTreeSet<u64>,
+    /// The fingerprints of the public keys that this node's file has had, and has replaced.
+    replaced: BTreeSet<u64>,
     /// By key: the revision of its last change, when register and file last agreed.
     agreed: BTreeMap<u64, u64>,
     /// The keys without a firm that an earlier release has logged, and that the node found without
@@ -158,7 +160,7 @@ impl Seed {
             planner.say("The venue is founded.".into());
         }
         let (withdrawn, agreed) = (last.withdrawn.clone(), last.agreed.clone());
-        let mut taken = Self { withdrawn, agreed, ..self.clone() };
+        let mut taken = Self { withdrawn, agreed, replaced: last.replaced.clone(), ..self.clone() };
         planner.seed_hours(last, self, since)?;
         let mut ignored = planner.seed_names(last, self);
         ignored.extend(planner.seed_keys(last, &mut taken, (keys, is_fresh)));

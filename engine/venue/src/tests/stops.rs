@@ -5,8 +5,6 @@ use crate::plan_stop;
 use gavel_admin::model::{Instrument, Listing, Scalar, VenueFile};
 use gavel_types::*;
 
-const WITH_KEYS: &str = "[sessions]\nkeys = 'keys.toml'\n";
-
 fn negotiate(venue: &mut Venue, key_id: u64, role: KeyRole) {
     let (uuid, conn, reserved) = (SessionUuid([7; 16]), ConnId(1), [0; 7]);
     let ask = NegotiateSession { uuid, conn, timestamp: NOON, key_id, role, reserved };
@@ -290,19 +288,15 @@ fn a_key_of_another_nodes_file_is_replaced_by_a_reload_or_named_as_still_valid()
 }
 
 #[test]
-fn an_edit_of_an_old_key_file_brings_back_no_replaced_key_and_no_lost_right() {
-    let (old, new) = (key(1, "a") + "role = 'admin'\n", key(9, "a").replace("id = 9", "id = 1"));
-    for (edited, role) in
-        [(old.replace("admin", "read"), KeyRole::Read), (old.replace("'a'", "'b'"), KeyRole::Trade)]
-    {
-        let mut venue = Venue::founded(WITH_KEYS, &old);
-        let standbys = venue.last.clone();
-        venue.reload(&new, true);
-        venue.last = standbys;
-        venue.reload(&edited, true);
-        let key = &venue.in_force().keys[&1].key;
-        assert_eq!((key.public_key, key.identity.role), ([9; 32], role), "{edited}");
-    }
+fn an_edit_of_an_old_key_file_brings_back_no_lost_right() {
+    let old = key(1, "a") + "role = 'admin'\n";
+    let mut venue = Venue::founded(WITH_KEYS, &old);
+    let standbys = venue.last.clone();
+    venue.reload(&key(1, "a"), true);
+    venue.last = standbys;
+    venue.reload(&old.replace("'a'", "'b'"), true);
+    assert_eq!(venue.valid_keys(), ["b"]);
+    assert_eq!(venue.in_force().keys[&1].key.identity.role, KeyRole::Trade);
 }
 
 #[test]
@@ -313,15 +307,4 @@ fn a_standby_that_has_lost_its_key_file_does_not_turn_authentication_off() {
         let ignored = venue.reload("", is_fresh).ignored;
         assert_eq!((venue.in_force().requires_keys(), ignored.is_empty()), (!is_fresh, is_fresh));
     }
-}
-
-#[test]
-fn a_replaced_key_does_not_return_from_an_old_file_under_another_id() {
-    let mut venue = Venue::founded(WITH_KEYS, &key(1, "a"));
-    let standbys = venue.last.clone();
-    venue.reload(&key(9, "a").replace("id = 9", "id = 1"), true);
-    venue.last = standbys;
-    let ignored = venue.reload(&key(1, "a").replace("id = 1", "id = 5"), true).ignored;
-    assert_eq!(ignored, ["Key a of the file is ignored: its public key was replaced as key 1."]);
-    assert!(venue.valid_keys().is_empty());
 }

@@ -182,9 +182,7 @@ fn a_cluster_archives_snapshots_with_verification_and_without() {
         let (dir, config) = (Some(venue.path("nodes")), Some(venue.path("venue.toml")));
         let setup = ClusterSetup { nodes: 3, ack: "quorum".into(), dir, config };
         let keys = format!("verify_s = {verify_s}\n");
-        let nodes =
-            PrivateCluster::start_with(GAVEL.as_ref(), &setup, None, &keys)
-                .unwrap();
+        let nodes = PrivateCluster::start_with(GAVEL.as_ref(), &setup, None, &keys).unwrap();
         trade(leader(&nodes), &"sell 1 @ 99 ioc\n".repeat(1_100));
         wait("a snapshot is archived", || {
             let listed = venue.attempt("data archive ls archive").1;

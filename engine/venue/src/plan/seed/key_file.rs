@@ -1,15 +1,15 @@
 //! Compares a node's key file with the register's keys, and plans the file's changes.
 //!
-//! Invariants: a revoked key returns only if this node's file withdrew it, and an operator has just
-//! put it back. Only the fields of an entry that were edited are taken.
+//! Invariants: a revoked or replaced key returns only if this node's file withdrew it, and an
+//! operator has just put it back. Only the fields of an entry that were edited are taken.
 
 use super::{Planner, Seed};
+use crate::plan::keys::{fingerprint, replaced};
 use crate::show;
 use crate::state::{ClientKey, InForce, KeyOrigin};
 use gavel_admin::model::Key;
 use gavel_contract::SessionKey;
 use gavel_types::FirmId;
-use gavel_types::limits::REGISTER_ROWS_MAX;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// What a member says that takes over without the key file that it had before.
@@ -90,22 +90,18 @@ impl Seed {
         venue.valid_keys().filter(move |it| entry(it) == Some(&show::key(it, None)))
     }
 
-    /// The file's public keys that the register has replaced since the two agreed, with their ids.
-    fn replaced(&self, venue: &InForce) -> BTreeMap<&Option<String>, u64> {
-        let is_replaced = |(id, entry): &(&u64, &Key)| {
-            venue.keys.get(id).zip(self.agreed.get(id)).is_some_and(|(stored, agreed)| {
-                stored.origin.revision > *agreed
-                    && show::key(stored, None).public_key != entry.public_key
-            })
-        };
-        let entries = self.keys.iter().flatten().filter(is_replaced);
-        entries.map(|(id, entry)| (&entry.public_key, *id)).collect()
-    }
-
     /// True if the file has this key's public key under its id.
     fn has_public_key_of(&self, key: &ClientKey) -> bool {
         let entry = self.keys.as_ref().and_then(|keys| keys.get(&key.key.identity.key_id));
         entry.is_some_and(|it| it.public_key == show::key(key, None).public_key)
+    }
+
+    /// Notes the public keys that were in the last file, and that this one replaces.
+    fn note_replaced(&mut self, last: &Self, before: &InForce, after: &InForce) {
+        let filed = before.valid_keys().filter(|it| last.has_public_key_of(it));
+        self.replaced.extend(filed.map(|it| fingerprint(&it.key.public_key)));
+        let replaced = replaced(after);
+        self.replaced.retain(|it| replaced.contains_key(it));
     }
 
     pub(super) fn note_agreement(&mut self, venue: &InForce) {
@@ -131,6 +127,7 @@ pub(super) fn unowned(key: &SessionKey) -> ClientKey {
         is_gateway,
         is_final: false,
         origin: KeyOrigin::default(),
+        replaced: Vec::new(),
     }
 }
 
@@ -160,8 +157,7 @@ impl Planner<'_> {
     /// Marks the keys of an earlier release as the file's, if they are as the file says or are
     /// `inherited`. The file's reloads then fail if they outlast it.
     pub(super) fn claim_keys(&mut self, seed: &Seed, inherited: &BTreeSet<u64>) {
-        // The longer texts may need rows, which withdrawals must not wait for.
-        let may_claim = self.before.has_shares && self.before.rows < REGISTER_ROWS_MAX / 2;
+        let may_claim = self.before.has_shares && self.has_spare_rows();
         let id = |it: &ClientKey| it.key.identity.key_id;
         let filed: BTreeSet<_> = seed.agreeing(&self.after).map(id).collect();
         let is_filed = |it: &&ClientKey| filed.contains(&id(it)) || inherited.contains(&id(it));
@@ -206,12 +202,13 @@ impl Planner<'_> {
         let is_changed = |id: &u64| has.contains_key(id) && had.get(id) != has.get(id);
         let owners: BTreeMap<_, _> =
             self.after.keys.iter().map(|(id, it)| (it.key.public_key, *id)).collect();
-        let replaced = last.replaced(self.before);
+        let mut replaced = replaced(self.before);
+        replaced.retain(|it, _| !(is_fresh && last.replaced.contains(it)));
         let (mut ignored, mut returned) = (Vec::new(), BTreeSet::new());
         for key in keys.iter().filter(|it| is_changed(&it.identity.key_id)) {
             let id = key.identity.key_id;
             let ignore = |why: &str| format!("Key {} of the file is ignored: {why}.", key.name);
-            if let Some(former) = replaced.get(&has[&id].public_key).filter(|it| **it != id) {
+            if let Some(former) = replaced.get(&fingerprint(&key.public_key)) {
                 ignored.push(ignore(&format!("its public key was replaced as key {former}")));
                 continue;
             }
@@ -254,6 +251,7 @@ impl Planner<'_> {
             returned.insert(id);
         }
         new.withdrawn.retain(|id| !returned.contains(id));
+        new.note_replaced(last, self.before, &self.after);
         if last.keys.is_none() {
             self.require_keys(true);
         }
