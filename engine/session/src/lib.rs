@@ -117,8 +117,6 @@ pub enum Mutation {
     FeedShowsAllOrNone,
     /// The feed does not delete a replaced order that trades.
     FeedKeepsReplaced,
-    /// The feed's session goes on after a restore, and reuses its numbers.
-    FeedOutlivesHistory,
 }
 
 /// The replicated state of one session.

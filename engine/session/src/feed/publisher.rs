@@ -187,7 +187,7 @@ impl Publisher {
     pub(super) fn on_record(&mut self, stamp: Stamp, is_tick: bool) {
         self.steps_left = if is_tick { STEPS_PER_RECORD } else { 0 };
         let is_new_history = stamp.term.0.abs_diff(self.stamp.term.0) >= HISTORY_TERMS;
-        if is_new_history && !planted!(self, FeedOutlivesHistory) {
+        if is_new_history {
             let FeedStatus { session, midnight, .. } = self.status;
             let (ends, day) = (session, session.day());
             self.asked = Some(FeedCommand { ends, midnight, day, reserved: [0; 4] });

@@ -2,7 +2,7 @@
 
 use gavel_sim::shared::mutation::Mutation;
 use gavel_sim::shared::outcome::ASSERTION;
-use gavel_sim::{Bug, Trial, directory, fix};
+use gavel_sim::{Bug, Trial, directory, fix, venue};
 
 /// Runs up to 100 seeds from `first`, and returns the first checker that finds the bug.
 fn find(bug: Bug, first: u64) -> &'static str {
@@ -16,21 +16,27 @@ fn find(bug: Bug, first: u64) -> &'static str {
 
 /// The first seed that finds a bug, if it is late. A stale entry only makes the search longer.
 const FIRST_SEEDS: &[(&str, u64)] = &[
-    ("apply-before-commit", 2),
-    ("archive-gap-short", 8),
-    ("archive-holds-nothing", 29),
+    ("archive-gap-short", 12),
+    ("archive-holds-nothing", 43),
+    ("commit-untold", 6),
     ("compacts-own-revision", 3),
-    ("executor-trusted", 2),
-    ("file-sync-retried", 3),
+    ("file-sync-retried", 4),
     ("fix-avg-px-forgotten", 3),
-    ("fix-memo-counts-as-order", 24),
+    ("fix-gap-fill-overtakes", 3),
+    ("fix-memo-counts-as-order", 5),
     ("fix-takeover-ignored", 13),
     ("lease-unchecked", 3),
-    ("promoted-empty", 7),
+    ("majority-of-few", 5),
+    ("majority-unchecked", 4),
+    ("never-scrubs", 4),
+    ("one-copy-less", 3),
+    ("own-lease-waited", 4),
+    ("promoted-empty", 3),
     ("read-before-applied", 5),
-    ("session-exposed", 2),
-    ("starts-inherited", 102),
-    ("vote-not-synced", 2),
+    ("reads-join-late", 4),
+    ("silence-supports", 25),
+    ("starts-inherited", 41),
+    ("transfer-unheld", 12),
 ];
 
 fn find_from_known_seed(bug: Bug) -> &'static str {
@@ -97,41 +103,35 @@ fn every_bug_of_a_fix_session_is_found() {
     fix::BUGS.iter().for_each(|bug| _ = find_from_known_seed(Bug::Fix(bug)));
 }
 
-#[test]
-fn bugs_of_the_replicator_and_the_core_are_found() {
-    let names = "roster-unconfirmed promoted-empty executor-trusted minority-trusted \
-        reads-miss-released stall-ignored session-exposed peers-forgotten terms-reused \
-        older-history-serves opens-with-own-limits lease-unchecked apply-before-commit \
-        bound-not-enforced orphan-applied starts-inherited core-vote-twice";
-    for name in names.split_whitespace() {
-        find_from_known_seed(Bug::named(name).unwrap());
+/// The checkers that may find a bug of a venue; empty if any may.
+fn checkers_of(bug: &venue::Bug) -> &'static [&'static str] {
+    match bug.name {
+        name if name.starts_with("archive-") => &["order-archive", "liveness"],
+        name if name.starts_with("feed-") => &["feed"],
+        _ if bug.profile == "venue-disks" => &["kept", "recovery", "liveness"],
+        _ => &[],
+    }
+}
+
+/// Plants every second bug of the venue's table, so that two tests share the work.
+fn find_venue_bugs(first: usize) {
+    for bug in venue::BUGS.iter().skip(first).step_by(2) {
+        let (checker, allowed) = (find_from_known_seed(Bug::Venue(bug)), checkers_of(bug));
+        assert!(allowed.is_empty() || allowed.contains(&checker), "{}: {checker}", bug.name);
     }
 }
 
 #[test]
-fn bugs_of_the_archiver_are_found() {
-    for name in
-        ["name-unsynced", "repeats-block", "history-unchecked", "holds-nothing", "gap-short"]
-    {
-        let bug = Bug::named(&format!("archive-{name}")).unwrap();
-        let checker = find_from_known_seed(bug);
-        assert!(["order-archive", "liveness"].contains(&checker), "{name}: {checker}");
-    }
+fn every_even_bug_of_a_venue_is_found() {
+    find_venue_bugs(0);
 }
 
 #[test]
-fn bugs_of_the_feed_are_found() {
-    for name in ["feed-ahead-of-commit", "feed-shows-all-or-none", "feed-keeps-replaced"] {
-        assert_eq!(find_from_known_seed(Bug::named(name).unwrap()), "feed", "{name}");
-    }
+fn every_odd_bug_of_a_venue_is_found() {
+    find_venue_bugs(1);
 }
 
 #[test]
-fn bugs_of_a_members_storage_are_found() {
-    let names = "cluster-lying-disk vote-not-synced vote-forgotten generation-forgotten damage-cut \
-        mark-ignored";
-    for name in names.split_whitespace() {
-        let checker = find_from_known_seed(Bug::named(name).unwrap());
-        assert!(["kept", "recovery", "liveness"].contains(&checker), "{name}: {checker}");
-    }
+fn a_bug_of_the_consensus_core_is_found() {
+    find_from_known_seed(Bug::named("core-vote-twice").unwrap());
 }
