@@ -306,6 +306,13 @@ mod tests {
     }
 
     #[test]
+    fn the_default_timings_are_those_that_the_simulator_tries() {
+        let text = format!("[cluster]\nname = 'v'\nnode = 2\n{PEERS}");
+        let cluster = Settings::parse("my.toml", &text).unwrap().cluster.unwrap();
+        assert_eq!(cluster.plan.timing, gavel_contract::ClusterTiming::default());
+    }
+
+    #[test]
     fn an_invalid_cluster_section_is_refused_with_its_line_and_advice() {
         let head = "[cluster]\nname = 'venue'\nnode = 1\n";
         let cases = [

@@ -63,17 +63,17 @@ pub struct ClusterTiming {
 }
 
 impl Default for ClusterTiming {
-    /// Timings for hosts at one site.
+    /// A node's timings if its configuration sets none. They suit hosts at one site.
     fn default() -> Self {
         Self {
-            election_ns: 150_000_000,
+            election_ns: 85_000_000,
             election_max_ns: 600_000_000,
-            heartbeat_ns: 15_000_000,
-            lease_ns: 120_000_000,
+            heartbeat_ns: 10_000_000,
+            lease_ns: 35_000_000,
             guard_ns: 1_000_000,
             drift_ppm: 1_000,
             restart_wait_ns: 0,
-            clock_offset_max_ns: 0,
+            clock_offset_max_ns: 500_000_000,
         }
     }
 }

@@ -60,6 +60,8 @@ pub(super) enum Class {
     Operators,
     /// No fault: the venue has a feed, and the firms send orders of every kind.
     Feed,
+    /// No fault: elections, heartbeats and leases have a node's default timings.
+    Shipped,
 }
 
 /// A scheduled event. The numbers are indexes into the list of members.

@@ -184,6 +184,19 @@ pub const PROFILES: &[Profile] = &[
         rule: CopyRule::QUORUM,
         faults: &[Class::Single, Class::Correlated, Class::Operators, Class::Feed, Class::Upgrade],
     },
+    Profile {
+        name: "venue-shipped",
+        about: "any faults together, one disk lost at a time, with a node's default timings",
+        voters: 3,
+        rule: CopyRule::QUORUM,
+        faults: &[
+            Class::Single,
+            Class::Correlated,
+            Class::ClientLoss,
+            Class::DiskLoss,
+            Class::Shipped,
+        ],
+    },
 ];
 
 impl Profile {

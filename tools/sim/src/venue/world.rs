@@ -100,19 +100,21 @@ pub(super) struct World {
     pub(super) is_checked: bool,
 }
 
-/// The cluster's plan. Timeouts are longer than in production, so that heartbeats cost few steps.
+/// The cluster's plan. In most profiles timeouts are longer than a node's defaults, so that
+/// heartbeats cost few steps.
 pub(crate) fn cluster_plan(profile: &Profile, retain_bytes: u64) -> ClusterPlan {
+    let patient = ClusterTiming {
+        election_ns: 300 * MS,
+        election_max_ns: 900 * MS,
+        heartbeat_ns: 50 * MS,
+        lease_ns: 250 * MS,
+        clock_offset_max_ns: 1_000 * MS,
+        ..ClusterTiming::default()
+    };
     ClusterPlan {
         node: NodeId(0),
         members: Vec::new(),
-        timing: ClusterTiming {
-            election_ns: 300 * MS,
-            election_max_ns: 900 * MS,
-            heartbeat_ns: 50 * MS,
-            lease_ns: 250 * MS,
-            clock_offset_max_ns: 1_000 * MS,
-            ..ClusterTiming::default()
-        },
+        timing: if profile.has(Class::Shipped) { ClusterTiming::default() } else { patient },
         ack: profile.rule,
         bounds: AckBounds { records: 40, age_ns: 150 * MS },
         window_records: 2_048,

@@ -53,5 +53,6 @@ profiles! {
     operators_local: ["change applied", "met local"],
     feed: ["itch Executed", "itch Cross", "wide Broken", "re-request Answered"],
     feed_local: ["itch Added", "met local"],
-    feed_upgrade: ["itch Added", "upgrade_rules"]
+    feed_upgrade: ["itch Added", "upgrade_rules"],
+    shipped: ["met quorum"]
 }
