@@ -113,17 +113,9 @@ fn the_counter_counts() {
     assert_eq!(allocations(|| ()), 0);
 }
 
+/// With GAVEL_LONG set, as in `cargo xtask ci --long`, it runs ten million.
 #[test]
 fn a_million_commands_take_no_memory() {
-    many(1_000_000 / COMMANDS);
-}
-
-/// `GAVEL_LONG=1 cargo test --release -p gavel-book --test no_alloc`
-#[test]
-fn ten_million_commands_take_no_memory() {
-    if std::env::var_os("GAVEL_LONG").is_none() {
-        println!("SKIPPED: GAVEL_LONG is not set");
-        return;
-    }
-    many(10_000_000 / COMMANDS);
+    let millions = if std::env::var_os("GAVEL_LONG").is_some() { 10 } else { 1 };
+    many(millions * 1_000_000 / COMMANDS);
 }

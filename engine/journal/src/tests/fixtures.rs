@@ -2,12 +2,11 @@
 //! produce the same bytes.
 //!
 //! `testdata/v1`, `testdata/v2` and so on hold a directory of segments for each case, and a text
-//! file with the expected result of reading it. Only the test `write_fixtures` writes them, on
-//! request, and it never replaces a case: changed bytes need a new version with its own directory.
-//! For a new case:
+//! file with the expected result of reading it. A stored case is never replaced: changed bytes
+//! need a new version with its own directory. This command stores a new case:
 //!
 //! ```text
-//! GAVEL_WRITE_FIXTURES=1 cargo test -p gavel-journal write_fixtures
+//! GAVEL_WRITE_FIXTURES=1 cargo test -p gavel-journal logs_of_every_released_version
 //! ```
 
 use super::{Rig, records_of, scan_from};
@@ -196,6 +195,19 @@ impl Case {
         listed.iter().map(|info| (name(info.segment), self.disk.bytes(info.segment))).collect()
     }
 
+    /// Writes the case into `testdata`, unless it is there.
+    fn store_if_new(&self) {
+        let place = folder(self.version).join(self.name);
+        if place.exists() {
+            return;
+        }
+        std::fs::create_dir_all(&place).expect("a folder");
+        for (name, bytes) in self.segments() {
+            std::fs::write(place.join(name), bytes).expect("a segment");
+        }
+        std::fs::write(place.with_extension("txt"), self.text()).expect("a text");
+    }
+
     /// Loads the case from `testdata`.
     fn stored(name: &'static str, version: u16) -> Self {
         let disk = MemoryDisk::new(SEGMENT);
@@ -223,6 +235,9 @@ fn stored_text(name: &str, version: u16) -> String {
 #[test]
 fn logs_of_every_released_version_are_read() {
     for case in cases() {
+        if std::env::var_os("GAVEL_WRITE_FIXTURES").is_some() {
+            case.store_if_new();
+        }
         let stored = Case::stored(case.name, case.version);
         assert_eq!(stored.text(), stored_text(case.name, case.version), "{}", case.name);
     }
@@ -254,25 +269,4 @@ fn a_torn_case_is_torn_and_a_recycled_one_holds_old_blocks() {
     let (_, bytes) = recycled.segments().pop().expect("segments");
     assert!(matches!(crate::format::probe(&bytes), crate::format::Probe::Header(fields)
         if fields.name.block_seq == 1));
-}
-
-#[test]
-fn write_fixtures() {
-    if std::env::var_os("GAVEL_WRITE_FIXTURES").is_none() {
-        println!("SKIPPED: GAVEL_WRITE_FIXTURES is not set");
-        return;
-    }
-    for case in cases() {
-        let place = folder(case.version).join(case.name);
-        if place.exists() {
-            println!("{} is there, and stays as it is", place.display());
-            continue;
-        }
-        std::fs::create_dir_all(&place).expect("a folder");
-        for (name, bytes) in case.segments() {
-            std::fs::write(place.join(name), bytes).expect("a segment");
-        }
-        let text = folder(case.version).join(format!("{}.txt", case.name));
-        std::fs::write(text, case.text()).expect("a text");
-    }
 }

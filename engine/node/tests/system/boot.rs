@@ -181,8 +181,12 @@ fn an_unusable_data_directory_is_refused() {
     std::fs::create_dir(place.data()).unwrap();
     std::fs::set_permissions(place.data(), Permissions::from_mode(0o500)).unwrap();
     if File::create(place.data().join("probe")).is_ok() {
-        println!("SKIPPED in part: this user may write to a directory that is read-only");
+        // Root may write anywhere, unless it gives that capability up.
         std::fs::remove_file(place.data().join("probe")).unwrap();
+        let mut setpriv = Command::new("setpriv");
+        setpriv.args(["--bounding-set=-dac_override", "--inh-caps=-dac_override"]);
+        place.arguments(setpriv.arg(env!("CARGO_BIN_EXE_gaveld")), &place.data());
+        run(setpriv).assert(3, &[&name, "ermission denied"]);
     } else {
         place.run(&[]).assert(3, &[&name, "ermission denied"]);
     }

@@ -72,6 +72,7 @@ fn a_wrong_executor_is_repaired_in_place_on_standbys_and_on_the_primary() {
     let mut victims: Vec<_> = nodes.nodes().collect();
     victims.sort_by_cached_key(|node| node.1 == leader(&nodes));
     while_trading(nodes.addrs(), || {
+        let mut in_place = 0;
         for ((id, _, process), (words, finding)) in victims.into_iter().zip(faults) {
             let Ok((memory, found)) = find_order(process) else {
                 return eprintln!("SKIPPED: a child's memory cannot be written");
@@ -86,9 +87,11 @@ fn a_wrong_executor_is_repaired_in_place_on_standbys_and_on_the_primary() {
                     .filter(|it| it.contains("shadow's state") || it.contains("restarts"))
             });
             assert!(said.contains(finding) || said.contains("restarts"), "{said}");
+            in_place += usize::from(said.contains(finding) && said.contains("shadow's state"));
             eprintln!("{said}");
             operate(dir, "verify nodes --wait 30");
         }
+        assert!(in_place > 0, "all three nodes restarted");
     });
 }
 

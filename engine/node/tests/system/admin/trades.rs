@@ -169,9 +169,17 @@ fn a_trade_keeps_the_names_firms_and_day_of_its_time() {
 
 #[test]
 fn a_closing_auction_belongs_to_its_day_although_the_next_begins_with_its_end() {
+    let days = [4, 8, 16].into_iter().find_map(days_of_trades_around_a_close);
+    let days = days.expect("four orders are entered within 16 s");
+    assert_eq!(days[0], days[1]);
+}
+
+/// The days of a trade and of the closing auction after it, on a day that ends in `seconds`. None
+/// if the day ended before the orders were in.
+fn days_of_trades_around_a_close(seconds: u64) -> Option<Vec<String>> {
     let (_place, node, api) = start(SYMBOL);
     let mut client = Client::begin(node.address, 1);
-    let soon = std::time::UNIX_EPOCH.elapsed().unwrap().as_secs() + 4;
+    let soon = std::time::UNIX_EPOCH.elapsed().unwrap().as_secs() + seconds;
     let ends = format!("{}:{}:{}", soon / 3_600 % 24, soon / 60 % 60, soon % 60);
     let weekdays = ["mon", "tue", "wed", "thu", "fri", "sat", "sun"];
     let calendar = json!([{ "name": "c", "weekdays": weekdays, "ends": ends }]);
@@ -184,9 +192,9 @@ fn a_closing_auction_belongs_to_its_day_although_the_next_begins_with_its_end() 
         order(&mut client, id, side, 100, 1);
     }
     if std::time::UNIX_EPOCH.elapsed().unwrap().as_secs() >= soon {
-        return println!("SKIPPED: the machine was too slow to trade before the day's end");
+        return None;
     }
     let days = || rows(&api, "trades?day=all", "day");
     super::eventually("the auction ends", || days().len() == 2);
-    assert_eq!(days()[0], days()[1]);
+    Some(days())
 }
