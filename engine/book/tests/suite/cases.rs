@@ -180,11 +180,11 @@ fn cases_of(text: &str) -> Vec<Vec<&str>> {
 }
 
 fn the_cases_hold<M: Subject>() {
-    let Some(folder) = std::env::var_os("GAVEL_DATA") else {
-        println!("SKIPPED: GAVEL_DATA is not set");
+    let folder = std::env::var_os("GAVEL_DATA").map(|it| PathBuf::from(it).join("cases/matching"));
+    let Some(folder) = folder.filter(|it| it.is_dir()) else {
+        println!("SKIPPED: GAVEL_DATA has no cases/matching");
         return;
     };
-    let folder = PathBuf::from(folder).join("cases/matching");
     let files = std::fs::read_dir(&folder).expect("GAVEL_DATA has cases/matching");
     let (mut held, mut skipped) = (0, 0);
     for file in files.map(|file| file.unwrap().path()) {

@@ -122,11 +122,11 @@ impl<M: Subject> Replay<M> {
 
 /// Runs the first `lines` of the day; None if there is no recorded day.
 fn replay<M: Subject>(lines: usize) -> Option<Replay<M>> {
-    let Some(folder) = std::env::var_os("GAVEL_DATA") else {
-        println!("SKIPPED: GAVEL_DATA is not set");
+    let folder = std::env::var_os("GAVEL_DATA").map(|it| PathBuf::from(it).join("data/lobster"));
+    let Some(folder) = folder.filter(|it| it.is_dir()) else {
+        println!("SKIPPED: GAVEL_DATA has no data/lobster");
         return None;
     };
-    let folder = PathBuf::from(folder).join("data/lobster");
     let rows = folder.join("AMZN_2012-06-21_34200000_57600000_orderbook_5.csv.zst");
     let rows: Vec<String> = lines_of(&rows).collect();
     let mut replay = Replay::<M>::new();

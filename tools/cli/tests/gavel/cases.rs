@@ -94,11 +94,12 @@ fn our_own_cases_need_every_token() {
 
 #[test]
 fn the_shared_cases_agree() {
-    let Some(shared) = std::env::var_os("GAVEL_DATA") else {
-        eprintln!("SKIPPED: GAVEL_DATA names no folder with cases/matching");
+    let folder = std::env::var_os("GAVEL_DATA").map(|it| Path::new(&it).join("cases/matching"));
+    let Some(folder) = folder.filter(|it| it.is_dir()) else {
+        eprintln!("SKIPPED: GAVEL_DATA has no cases/matching");
         return;
     };
-    all_agree(&Path::new(&shared).join("cases/matching"), 40);
+    all_agree(&folder, 40);
 }
 
 #[test]

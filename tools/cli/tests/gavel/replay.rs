@@ -91,6 +91,46 @@ fn a_day_is_rebuilt_whatever_is_in_flight_and_whenever_the_node_dies() {
     assert_eq!(fills.collect::<Vec<_>>(), round.repeat(150));
 }
 
+#[test]
+fn a_generated_day_goes_through_a_failover_the_feed_and_the_export() {
+    let dir = place();
+    let generator = concat!(env!("CARGO_MANIFEST_DIR"), "/../drills/generate_day.py");
+    let mut python = std::process::Command::new("python3");
+    assert!(
+        python.args([generator, "--commands=4000"]).arg(dir.path()).status().unwrap().success()
+    );
+    let line = "lab replay script.csv --book book.csv --levels 5 --config small.toml --nodes 3 \
+        --kill-at 50 --trades-out trades.csv --itch-out day.itch";
+    let (status, report) = gavel_json(dir.path(), &Vec::from_iter(line.split_whitespace()));
+    assert_eq!(status, 0, "{report}");
+    assert_eq!((field(&report, "kills"), field(&report, "book_ok")), (1, 4_000));
+
+    let read = |name| std::fs::read(dir.path().join(name)).unwrap();
+    let [script, trades] =
+        ["script.csv", "trades.csv"].map(|it| String::from_utf8(read(it)).unwrap());
+    assert_eq!(report["digest"], digest(&script));
+    let fills =
+        script.lines().filter_map(|line| line.split(',').nth(6)).flat_map(|it| it.split('|'));
+    let wanted = Vec::from_iter(fills.map(|fill| fill.split(':').nth(1).unwrap().to_owned()));
+    assert!(wanted.len() > 400, "{} fills", wanted.len());
+    let exported = trades.lines().skip(1).map(|row| row.split(',').nth(4).unwrap());
+    assert_eq!(Vec::from_iter(exported), wanted);
+    assert_eq!(executed_quantities(&read("day.itch")), wanted);
+}
+
+/// The quantity of each Order Executed message in an ITCH file.
+fn executed_quantities(mut file: &[u8]) -> Vec<String> {
+    let mut quantities = Vec::new();
+    while let Some((length, rest)) = file.split_first_chunk() {
+        let message;
+        (message, file) = rest.split_at(u16::from_be_bytes(*length).into());
+        if message.first() == Some(&b'E') {
+            quantities.push(u32::from_be_bytes(message[19..23].try_into().unwrap()).to_string());
+        }
+    }
+    quantities
+}
+
 /// A node that gets no AF_XDP sockets does not start, and the replay then fails.
 #[test]
 fn a_day_goes_on_through_af_xdp_when_the_primary_of_three_appliances_dies() {
@@ -169,11 +209,11 @@ fn a_replay_that_cannot_run_gives_status_2_and_the_reason() {
 
 #[test]
 fn the_start_of_the_recorded_day_matches_the_exchange() {
-    let Some(data) = std::env::var_os("GAVEL_DATA") else {
-        println!("SKIPPED: GAVEL_DATA names no folder with recorded days");
+    let folder = std::env::var_os("GAVEL_DATA").map(|it| Path::new(&it).join("data/lobster"));
+    let Some(folder) = folder.filter(|it| it.is_dir()) else {
+        println!("SKIPPED: GAVEL_DATA has no data/lobster");
         return;
     };
-    let folder = Path::new(&data).join("data/lobster");
     let find = |end: &str| {
         let mut files = std::fs::read_dir(&folder).unwrap().map(|entry| entry.unwrap().path());
         files.find(|path| path.to_string_lossy().ends_with(end)).unwrap()
