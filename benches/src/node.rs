@@ -1,8 +1,8 @@
 //! The private node of a benchmark, and the `main` that lets a benchmark run as that node.
 
 use anyhow::{Context, Result};
+use gavel_command::outcome::Outcome;
 use gavel_lab::node::{PrivateNode, Setup};
-use gavel_lab::outcome::Outcome;
 use std::path::Path;
 use std::process::ExitCode;
 

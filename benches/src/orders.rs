@@ -2,8 +2,8 @@
 
 use anyhow::{Context, Result};
 use gavel_client::{Client, ClientConfig, Event, Order};
+use gavel_command::pause::pause;
 use gavel_lab::load::{Answer, OpenLoop, Schedule, Sessions};
-use gavel_lab::pause::pause;
 use gavel_types::{
     CancelOrder, ClOrdId, OrderId, Price, Qty, SessionUuid, Side, SymbolId, TimeInForce,
 };

@@ -139,7 +139,7 @@ fn wait_for_rest() -> Result<()> {
     };
     for _ in 0..REST_LOOKS_MAX {
         let before = ticks()?;
-        gavel_lab::pause::pause(REST_LOOK);
+        gavel_command::pause::pause(REST_LOOK);
         let after = ticks()?;
         if 4 * (after.0 - before.0) >= 3 * (after.1 - before.1) {
             break;

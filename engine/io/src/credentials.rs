@@ -75,19 +75,32 @@ pub fn is_public_key(bytes: &[u8; 32]) -> bool {
 /// If the file is there already or cannot be written, or the system gives no randomness.
 pub fn make_key(path: &Path) -> io::Result<[u8; 32]> {
     let seed = random()?;
-    let public_key = SigningKey::from_bytes(&seed).verifying_key().to_bytes();
+    write_secret(path, "Secret key of a Gavel client (Ed25519). Keep it.", &seed)?;
+    Ok(SigningKey::from_bytes(&seed).verifying_key().to_bytes())
+}
+
+/// Makes the key that a cluster's nodes share, and writes it as [`make_key`] does.
+///
+/// # Errors
+/// As [`make_key`].
+pub fn make_cluster_key(path: &Path) -> io::Result<()> {
+    let comment = "Key of a Gavel cluster: the same file on every node, and nowhere else.";
+    write_secret(path, comment, &*random()?)
+}
+
+fn write_secret(path: &Path, comment: &str, secret: &[u8; 32]) -> io::Result<()> {
     let mut file = OpenOptions::new().write(true).create_new(true).mode(0o600).open(path)?;
-    let mut text =
-        Zeroizing::new(String::from("# Secret key of a Gavel client (Ed25519). Keep it.\n"));
-    for byte in seed.iter() {
+    let mut text = Zeroizing::new(format!("# {comment}\n"));
+    // With its room reserved, the text leaves no copy of the secret behind as it grows.
+    text.reserve(2 * secret.len() + 1);
+    for byte in secret {
         let digits = b"0123456789abcdef";
         text.push(char::from(digits[usize::from(byte >> 4)]));
         text.push(char::from(digits[usize::from(byte & 15)]));
     }
     text.push('\n');
     file.write_all(text.as_bytes())?;
-    file.sync_all()?;
-    Ok(public_key)
+    file.sync_all()
 }
 
 /// True if a secret's file of this mode is open to other users. systemd hands a credential over

@@ -38,6 +38,6 @@ pub use admin::archived_trades::ArchivedTrades;
 pub use admin::diagnosis;
 pub use admin::trail::document as audit_entry;
 pub use control::{members, verification};
-pub use disk::{alone, backup, stored};
+pub use disk::{alone, backup, digest, stored};
 pub use run::{boot, hosted};
 pub use start::{directory_files, preflight};

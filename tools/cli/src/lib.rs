@@ -33,7 +33,8 @@ mod trade;
 
 use args::{Args, Verb};
 use clap::{CommandFactory, FromArgMatches};
-use gavel_lab::{outcome, pause, progress, session};
+use gavel_command::{outcome, pause, progress, session};
+use gavel_node::backup::Damaged;
 use outcome::Outcome;
 use std::ffi::OsString;
 use std::process::ExitCode;
@@ -45,6 +46,7 @@ pub fn run(args: impl IntoIterator<Item = OsString>) -> ExitCode {
     if !asks_for_help && let Some(status) = gavel_lab::run_as_node(&args) {
         return status;
     }
+    gavel_lab::end_with_parent();
     closed_pipe::ends_quietly();
     let parsed = Args::command()
         .try_get_matches_from(args)
@@ -82,7 +84,7 @@ pub fn run(args: impl IntoIterator<Item = OsString>) -> ExitCode {
         if json {
             println!("{}", serde_json::json!({ "error": format!("{error:#}") }));
         }
-        Outcome::of(&error)
+        if error.is::<Damaged>() { Outcome::Disagrees } else { Outcome::of(&error) }
     })
     .into()
 }

@@ -15,4 +15,6 @@ pub mod replay;
 mod runner;
 pub mod up;
 
-use gavel_lab::{cluster, digest, hosts, load, outcome, pause, progress, session};
+use gavel_command::{outcome, pause, progress, session};
+use gavel_lab::{cluster, hosts, load};
+use gavel_node::digest;

@@ -8,9 +8,9 @@
 
 mod files;
 
-pub use files::make_key;
 pub(crate) use files::{addresses, section};
 use files::{config_of, localize};
+use gavel_io::credentials::make_cluster_key;
 
 use crate::Signal;
 use crate::feed::Localizer;
@@ -144,7 +144,7 @@ impl PrivateCluster {
         );
         let key = dir.join("cluster.key");
         if !key.exists() {
-            make_key(&key)?;
+            make_cluster_key(&key).context("making the cluster's key")?;
         }
         let addresses = match &hosts {
             Some(hosts) => hosts.addresses(),

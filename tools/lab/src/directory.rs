@@ -3,10 +3,11 @@
 //! Invariants: no process outlives its [`PrivateDirectory`]; a folder keeps its addresses from one
 //! run to the next.
 
-use crate::cluster::{addresses, make_key, section, status_of};
+use crate::cluster::{addresses, section, status_of};
 use crate::node::{PrivateNode, READY_MAX, Setup};
 use anyhow::{Context, Result, ensure};
 use gavel_directory_client::{ClientError, Config, Directory, Error};
+use gavel_io::credentials::make_cluster_key;
 use std::ffi::OsString;
 use std::fs;
 use std::net::SocketAddr;
@@ -42,7 +43,7 @@ impl PrivateDirectory {
         fs::create_dir_all(dir).with_context(|| format!("{} cannot be made", dir.display()))?;
         let (key, addresses) = (dir.join("cluster.key"), choose_addresses(setup)?);
         if !key.exists() {
-            make_key(&key)?;
+            make_cluster_key(&key).context("making the cluster's key")?;
         }
         let mut line = vec![binary.into(), "directory".into(), "serve".into()];
         line.extend(setup.flags.iter().map(OsString::from));
@@ -74,7 +75,7 @@ impl PrivateDirectory {
             let began = Instant::now();
             while is_founding && voters(node) < nodes.len() {
                 ensure!(began.elapsed() < READY_MAX, "not all nodes have become voters");
-                crate::pause::pause(Duration::from_millis(2));
+                gavel_command::pause::pause(Duration::from_millis(2));
             }
         }
         Ok(Self { nodes })

@@ -6,10 +6,10 @@
 
 use crate::Signal;
 use crate::cluster::PrivateCluster;
-use crate::pause::pause;
 use crate::program::child_command;
-use crate::session::joined;
 use anyhow::{Context, Result, bail, ensure};
+use gavel_command::pause::pause;
+use gavel_command::session::joined;
 use rustix::process::{Pid, kill_process};
 use std::ffi::OsString;
 use std::fs::{self, File};

@@ -1,5 +1,4 @@
-//! The laboratory: private nodes, clusters and hosts, generated order flow, and its checks. It also
-//! holds what all command-line tools share: exit statuses, progress bars and addresses.
+//! The laboratory: private nodes, clusters and hosts, generated order flow, and its checks.
 //!
 //! Inputs -> outputs: a setup -> child processes on real TCP and a real disk; a seed -> orders,
 //! their latencies, and the differences between their reports and a reference run.
@@ -8,7 +7,6 @@
 #![forbid(unsafe_code)]
 
 pub mod cluster;
-pub mod digest;
 pub mod directory;
 pub mod disk;
 pub mod feed;
@@ -16,11 +14,7 @@ pub mod gateways;
 pub mod hosts;
 pub mod load;
 pub mod node;
-pub mod outcome;
-pub mod pause;
 mod program;
-pub mod progress;
-pub mod session;
 
 pub use program::{end_with_parent, run_as_node};
 pub use rustix::process::Signal;

@@ -6,9 +6,9 @@
 //! Limits: [`READY_MAX`] from start to serving.
 //! Not here: the command line that each kind of binary needs (program.rs).
 
-use crate::pause::pause;
 use crate::{Signal, program};
 use anyhow::{Context, Result, bail, ensure};
+use gavel_command::pause::pause;
 use gavel_contract::LogReader;
 use gavel_io::storage::SegmentReader;
 use rustix::process::{Pid, kill_process};

@@ -4,7 +4,7 @@
 //! careless client does.
 
 use anyhow::{Result, bail, ensure};
-use gavel_lab::session::new_uuid;
+use gavel_command::session::new_uuid;
 use gavel_types::{FlowType, Nanos, SeqNo, SessionUuid};
 use gavel_wire::client::{self, Application, Credentials, Establish, LastReport, Negotiate};
 use gavel_wire::frame::{MAX_CLIENT_FRAME_BYTES, split_server};

@@ -6,8 +6,8 @@
 use crate::desk::{Line, frames};
 use crate::venue::{QUIET, order};
 use anyhow::{Context, Result, anyhow};
+use gavel_command::pause::pause;
 use gavel_io::cpu::{self, Policy};
-use gavel_lab::pause::pause;
 use gavel_types::{Side, TimeInForce};
 use rustix::process::Pid;
 use rustix::thread::{CpuSet, sched_setaffinity};

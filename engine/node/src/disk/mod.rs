@@ -5,6 +5,7 @@
 pub mod alone;
 pub(crate) mod archive_folder;
 pub mod backup;
+pub mod digest;
 pub(crate) mod disk_full;
 pub(crate) mod fail_stop;
 pub(crate) mod kind;

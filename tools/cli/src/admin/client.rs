@@ -21,7 +21,12 @@ pub(super) struct Node {
 
 impl UserArgs {
     pub(crate) fn credentials(&self) -> Result<Credentials> {
-        gavel_lab::session::read_credentials([&self.token_file, &self.ca, &self.cert, &self.key])
+        gavel_command::session::read_credentials([
+            &self.token_file,
+            &self.ca,
+            &self.cert,
+            &self.key,
+        ])
     }
 }
 

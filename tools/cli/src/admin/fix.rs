@@ -206,10 +206,7 @@ fn hash(file: &Path) -> Result<String> {
 pub(crate) fn run(verb: &FixVerb) -> Result<Outcome> {
     let path = |name: &str| format!("/admin/fix/sessions/{}", encode(name));
     match verb {
-        FixVerb::Serve(args) => {
-            gavel_lab::end_with_parent();
-            gavel_fix_gateway::serve(args).map(|()| Outcome::Agrees)
-        }
+        FixVerb::Serve(args) => gavel_fix_gateway::serve(args).map(|()| Outcome::Agrees),
         FixVerb::Reload { process } => {
             println!("{}", gavel_fix_gateway::request_reload(*process)?);
             Ok(Outcome::Agrees)

@@ -10,7 +10,7 @@ mod members;
 
 use crate::admin::{self, cluster::ClusterAdminVerb};
 use crate::outcome::Outcome;
-use anyhow::Result;
+use anyhow::{Context, Result};
 use gavel_drills::up::{self, UpArgs};
 use std::path::PathBuf;
 
@@ -47,7 +47,8 @@ pub(crate) fn run(verb: &ClusterVerb) -> Result<Outcome> {
         ClusterVerb::Members(verb) => members::run(verb),
         ClusterVerb::Alone(args) => alone::run(args),
         ClusterVerb::Key { file } => {
-            gavel_lab::cluster::make_key(file)?;
+            gavel_io::credentials::make_cluster_key(file)
+                .with_context(|| format!("{} cannot be made", file.display()))?;
             println!("The key is in {}: copy it to every node of the cluster.", file.display());
             Ok(Outcome::Agrees)
         }

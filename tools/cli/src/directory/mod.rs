@@ -9,10 +9,10 @@ use crate::outcome::Outcome;
 use anyhow::Result;
 pub(crate) use connection::Connection;
 use connection::resolve;
+use gavel_command::pause::stop_flag;
+use gavel_command::session::joined;
 use gavel_directory_server::QuotaFlags;
 use gavel_drills::directory::{QuotaArgs, up};
-use gavel_lab::pause::stop_flag;
-use gavel_lab::session::joined;
 use std::ffi::OsString;
 use std::process::ExitCode;
 
@@ -73,7 +73,6 @@ pub(crate) struct ServeArgs {
 }
 
 pub(crate) fn serve(args: &ServeArgs) -> ExitCode {
-    gavel_lab::end_with_parent();
     let mut line =
         vec!["gavel".into(), "--admin=off".into(), "--config".into(), args.config.clone()];
     for (flag, value) in

@@ -12,7 +12,7 @@ use crate::admin::{self, ChangeArgs, Connection};
 use crate::journal::period::Period;
 use crate::outcome::Outcome;
 use anyhow::{Result, ensure};
-use gavel_lab::feed::{FeedArgs, parse_channel};
+use gavel_command::feed::{FeedArgs, parse_channel};
 use gavel_types::FeedChannel;
 use output::Output;
 use std::path::PathBuf;

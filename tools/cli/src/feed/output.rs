@@ -4,7 +4,7 @@ use super::{ReadArgs, words};
 use crate::outcome::Outcome;
 use anyhow::{Context, Result, ensure};
 use gavel_client::feed::{Body, Books, Contradiction, SessionName, decode};
-use gavel_lab::feed::write_message;
+use gavel_command::feed::write_message;
 use gavel_types::FeedChannel;
 use gavel_types::SystemEventCode::StartOfSystemHours;
 use serde_json::json;

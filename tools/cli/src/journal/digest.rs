@@ -3,11 +3,15 @@
 use super::DigestArgs;
 use crate::outcome::Outcome;
 use anyhow::Result;
-use gavel_lab::digest::digest;
+use gavel_node::digest::digest;
 use gavel_node::stored;
 
 pub(super) fn run(args: &DigestArgs) -> Result<Outcome> {
-    let digest = digest(&args.dir, &stored::configuration(&args.dir, args.config.as_deref())?.1)?;
+    let (_, settings) = stored::configuration(&args.dir, args.config.as_deref())?;
+    let bar = crate::progress::count("records");
+    let digest = digest(&args.dir, &settings, || bar.inc(1));
+    bar.finish_and_clear();
+    let digest = digest?;
     if args.json {
         println!("{}", serde_json::to_string(&digest)?);
         return Ok(Outcome::Agrees);

@@ -5,7 +5,7 @@ use super::blotter::{Blotter, Tone};
 use crate::admin::{self, UserArgs};
 use anyhow::{Result, ensure};
 use gavel_client::feed::{Body, Books, FeedEvent, Instrument, Subscriber};
-use gavel_lab::feed::reported;
+use gavel_command::feed::reported;
 use gavel_types::{FeedChannel, MdLevel, Side, SymbolId, TrdMatchId};
 use std::net::SocketAddr;
 use std::time::{Duration, Instant};

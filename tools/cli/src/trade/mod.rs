@@ -18,7 +18,7 @@ use anyhow::{Context, Result, ensure};
 use blotter::{BOOK_REQUEST, Blotter, Tone};
 use command::{Command, HELP};
 use gavel_client::{Application, Client, ClientConfig, Event, Follow};
-use gavel_lab::feed::{FeedArgs, parse_channel};
+use gavel_command::feed::{FeedArgs, parse_channel};
 use gavel_text::Lines;
 use gavel_types::limits::MD_DEPTH_MAX;
 use gavel_types::{Account, FeedChannel, MarketDataQuery, MdReqId, SessionUuid};

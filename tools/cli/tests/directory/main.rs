@@ -57,7 +57,7 @@ fn until<T>(what: &str, mut look: impl FnMut() -> Option<T>) -> T {
             return found;
         }
         assert!(began.elapsed() < TIMEOUT, "timed out: {what}");
-        gavel_lab::pause::pause(Duration::from_millis(5));
+        gavel_command::pause::pause(Duration::from_millis(5));
     }
 }
 

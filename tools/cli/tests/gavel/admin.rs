@@ -39,7 +39,7 @@ impl Cluster {
                 return (node, answer);
             }
             assert!(began.elapsed() < Duration::from_secs(90), "{line} at {node}: {answer}");
-            gavel_lab::pause::pause(Duration::from_millis(20));
+            gavel_command::pause::pause(Duration::from_millis(20));
         }
         unreachable!("no nodes")
     }

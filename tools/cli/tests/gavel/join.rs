@@ -3,10 +3,10 @@
 use crate::rule::REST;
 use crate::{SMALL_MEMORY, gavel, gavel_json, place};
 use gavel_client::{Client, ClientConfig, Limit};
+use gavel_command::pause::pause;
 use gavel_lab::Signal;
 use gavel_lab::cluster::{ClusterSetup, PrivateCluster};
 use gavel_lab::node::{PrivateNode, Setup};
-use gavel_lab::pause::pause;
 use gavel_node::control::{Answer, Request, ask};
 use gavel_types::{ClOrdId, Price, Qty, SessionUuid, Side, SymbolId, TimeInForce};
 use serde_json::Value;

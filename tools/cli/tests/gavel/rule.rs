@@ -86,7 +86,7 @@ pub(crate) fn wait<T>(what: &str, look: &mut dyn FnMut() -> Option<T>) -> T {
             return seen;
         }
         assert!(began.elapsed() < WITHIN, "{what}");
-        gavel_lab::pause::pause(REST);
+        gavel_command::pause::pause(REST);
     }
 }
 

@@ -22,7 +22,7 @@ pub(crate) fn run_until_snapshot(dir: &Path, config: &str) {
     node.process.signal(gavel_lab::Signal::USR1).unwrap();
     while snapshots(dir).is_empty() {
         assert!(began.elapsed() < Duration::from_secs(60), "the node writes a snapshot");
-        gavel_lab::pause::pause(Duration::from_millis(1));
+        gavel_command::pause::pause(Duration::from_millis(1));
     }
 }
 

@@ -106,6 +106,6 @@ pub(crate) fn wait(what: &str, mut is_so: impl FnMut() -> bool) {
     let began = Instant::now();
     while !is_so() {
         assert!(began.elapsed() < WITHIN, "{what}");
-        gavel_lab::pause::pause(Duration::from_millis(20));
+        gavel_command::pause::pause(Duration::from_millis(20));
     }
 }

@@ -103,7 +103,7 @@ fn drill(args: &FeedArgs) -> Result<FeedReport> {
     }
     let lost = runner.count_lost()?;
     let primary = runner.primary()?;
-    let feed = runner.cluster.with_admin(primary, gavel_lab::feed::ask)?;
+    let feed = runner.cluster.with_admin(primary, gavel_command::feed::ask)?;
     end.store(feed.channels.first().context("the feed is on")?.next_made, Relaxed);
     let heard =
         subscribers.into_iter().map(|it| it.join().ok().context("a subscriber ended early")?);

@@ -5,7 +5,7 @@
 use anyhow::{Context, Result, anyhow, ensure};
 use gavel_admin::client::Client;
 use gavel_client::feed::{FeedConfig, FeedCounts, FeedEvent, Subscriber};
-use gavel_lab::feed;
+use gavel_command::feed;
 use std::fs::File;
 use std::io::{BufWriter, Write};
 use std::path::Path;
@@ -43,7 +43,7 @@ pub(super) fn create(path: &Path) -> Result<File> {
 pub(super) fn configure(configuration: &mut toml::Table) -> Result<()> {
     let hour = SystemTime::UNIX_EPOCH.elapsed()?.as_secs() / 3_600 % 24;
     let offset = (10 + 11 + 24 - hour as i64) % 24 - 11;
-    let section = feed::enable(configuration)?;
+    let section = gavel_lab::feed::enable(configuration)?;
     section.insert("zone".into(), format!("{offset:+03}:00").into());
     section.insert("requests_per_s".into(), 1_000_000.into());
     Ok(())

@@ -23,12 +23,11 @@ pub use trades::Exported;
 
 use crate::cluster::{ClusterSetup, NODES, PrivateCluster};
 use crate::outcome::{self, Broken, Outcome};
-use crate::progress;
-use crate::session;
+use crate::{progress, session};
 use anyhow::{Context, Result, bail, ensure};
 use gavel_admin::client::{Client as Admin, Credentials};
 use gavel_client::{Application, Client, ClientConfig, Event};
-use gavel_lab::feed;
+use gavel_command::feed;
 use gavel_lab::hosts::Network;
 use gavel_text::Source;
 use gavel_types::{FeedChannel, SymbolId};

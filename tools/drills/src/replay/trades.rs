@@ -7,7 +7,7 @@ use crate::cluster::PrivateCluster;
 use anyhow::{Context, Result, anyhow};
 use gavel_admin::client::{Client, Credentials};
 use gavel_admin::{Problem, URL_FILE};
-use gavel_lab::pause::pause;
+use gavel_command::pause::pause;
 use sha2::{Digest, Sha256};
 use std::fs::File;
 use std::io::{Write, sink};

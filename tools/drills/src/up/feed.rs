@@ -2,9 +2,9 @@
 
 use crate::pause::pause;
 use anyhow::{Result, ensure};
+use gavel_command::feed;
 use gavel_config::Settings;
 use gavel_lab::cluster::PrivateCluster;
-use gavel_lab::feed;
 use gavel_types::FeedChannel;
 use std::path::Path;
 use std::time::{Duration, Instant};
@@ -19,7 +19,7 @@ pub(crate) fn configuration(path: Option<&Path>) -> Result<NamedTempFile> {
     // Validate the file before changing it, so that errors have the user's own line numbers.
     Settings::parse(&path.unwrap_or(Path::new("")).display().to_string(), &text)?;
     let (mut table, file) = (text.parse()?, NamedTempFile::new()?);
-    feed::enable(&mut table)?;
+    gavel_lab::feed::enable(&mut table)?;
     std::fs::write(&file, table.to_string())?;
     Ok(file)
 }

@@ -4,10 +4,8 @@ use crate::feed::Localizer;
 use anyhow::{Context, Result, bail};
 use gavel_io::ports::free_address;
 use std::fmt::Write;
-use std::fs::{self, OpenOptions};
-use std::io::Write as _;
+use std::fs;
 use std::net::SocketAddr;
-use std::os::unix::fs::OpenOptionsExt;
 use std::path::{Path, PathBuf};
 
 pub(super) fn config_of(dir: &Path, id: u8) -> PathBuf {
@@ -25,26 +23,6 @@ pub(super) fn localize(
         localizer.localize(base, orders.ip(), &config_of(dir, id))
     };
     (1..).zip(nodes).map(own).collect()
-}
-
-/// Writes a new cluster key to a file that only its owner can read.
-///
-/// # Errors
-/// If the file is there already, or cannot be written.
-pub fn make_key(path: &Path) -> Result<()> {
-    let mut bytes = [0; 32];
-    std::io::Read::read_exact(&mut fs::File::open("/dev/urandom")?, &mut bytes)
-        .context("cannot read random bytes from the system")?;
-    let mut options = OpenOptions::new();
-    let file = options.write(true).create_new(true).mode(0o600).open(path);
-    let mut file = file.with_context(|| format!("{} cannot be made", path.display()))?;
-    let digits = crate::session::hex(&bytes);
-    writeln!(
-        file,
-        "# Key of a Gavel cluster: the same file on every node, and nowhere else.\n{digits}"
-    )
-    .and_then(|()| file.sync_all())
-    .with_context(|| format!("{} cannot be written", path.display()))
 }
 
 /// The peer and order addresses of the nodes in `dir`: those of the last run, or else free ports.

@@ -10,8 +10,8 @@
 
 use super::ledger::{Answered, Counts, Ledger};
 use super::report_digest::ReportDigest;
-use crate::session;
 use gavel_book::reference::ReferenceBook;
+use gavel_command::session;
 use gavel_contract::{Conventions, Machine, OrderMachine, Plan};
 use gavel_session::Sessioned;
 use gavel_types::{

@@ -8,8 +8,8 @@ use crate::metrics::Counters;
 use anyhow::{Context, Result, anyhow, ensure};
 use gavel_admin::client::{Client, Response};
 use gavel_admin::model::{Feed, Sessions, Symbol, SymbolSettings};
+use gavel_command::session;
 use gavel_lab::load::{CENTRE, LOTS_MAX, REACH_STEPS};
-use gavel_lab::session;
 use gavel_types::{Price, Qty, SessionUuid, SymbolId};
 use serde_json::Value;
 use std::collections::BTreeMap;
@@ -71,7 +71,7 @@ impl Admin {
 
     /// The feed of each node that answers.
     pub(super) fn feeds(&self) -> Vec<Feed> {
-        self.0.iter().filter_map(|(_, client)| gavel_lab::feed::ask(client).ok()).collect()
+        self.0.iter().filter_map(|(_, client)| gavel_command::feed::ask(client).ok()).collect()
     }
 
     /// The counters of the node that is the primary now.

@@ -16,10 +16,10 @@ use crate::venue::configuration;
 use admin::Admin;
 use anyhow::{Context, Result, bail, ensure};
 use gavel_client::feed::FeedConfig;
+use gavel_command::session;
 use gavel_config::Settings;
 use gavel_contract::{Plan, SymbolSpec};
 use gavel_lab::load::Access;
-use gavel_lab::session;
 use gavel_types::{FeedChannel, Price, Qty, StpInstruction, SymbolId};
 use scout::Scout;
 use std::collections::BTreeSet;
@@ -82,7 +82,7 @@ impl Deployed {
     pub(crate) fn feed(&self) -> Result<Vec<FeedConfig>> {
         let nodes = self.admin.as_ref().context("--feed with --connect needs --admin")?.feeds();
         let [itch, wide] =
-            FeedChannel::BOTH.map(|channel| gavel_lab::feed::reported(&nodes, channel));
+            FeedChannel::BOTH.map(|channel| gavel_command::feed::reported(&nodes, channel));
         Ok([itch.context("--feed")?].into_iter().chain(wide).collect())
     }
 

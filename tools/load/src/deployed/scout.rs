@@ -12,10 +12,10 @@ use anyhow::{Result, bail, ensure};
 use gavel_client::{
     Application, Client, ClientError, DisconnectReason, Event, Order, SequencedBody, is_answer,
 };
+use gavel_command::outcome::judge;
+use gavel_command::pause::pause;
+use gavel_command::session;
 use gavel_lab::load::{Access, CENTRE, LOTS_MAX};
-use gavel_lab::outcome::judge;
-use gavel_lab::pause::pause;
-use gavel_lab::session;
 use gavel_types::OrderRejectReason::{
     self, ExchangeClosed, IncorrectQuantity, PriceExceedsBand, TooLateToEnter,
 };

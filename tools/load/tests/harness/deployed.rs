@@ -2,9 +2,9 @@
 
 use super::{Run, folder};
 use gavel_admin::client::{Client, Credentials};
+use gavel_command::pause::pause;
+use gavel_command::session::{hex, joined};
 use gavel_lab::cluster::{ClusterSetup, PrivateCluster};
-use gavel_lab::pause::pause;
-use gavel_lab::session::{hex, joined};
 use rustix::process::{Pid, Signal, kill_process};
 use serde_json::Value;
 use std::fs;

@@ -107,6 +107,7 @@ const ROOMS: &[Room] = &[
     room("tools/client", Layer::Tool, ANYTHING),
     room("tools/directory-client", Layer::Tool, ANYTHING),
     room("tools/fix-gateway", Layer::Tool, ANYTHING),
+    room("tools/command", Layer::Tool, &["types", "text", "admin", "client"]),
     room("tools/cli", Layer::Tool, ANYTHING),
     room("tools/lab", Layer::Tool, ANYTHING),
     room("tools/drills", Layer::Tool, ANYTHING),

@@ -5,7 +5,7 @@ use crate::desk::Desk;
 use crate::venue::{LARGE, Used, Venue};
 use anyhow::{Context, Result, ensure};
 use gavel_client::{KillParty, Order, Steer};
-use gavel_lab::pause::pause;
+use gavel_command::pause::pause;
 use gavel_types::{KillAction, Nanos, TimeInForce, TradingPhase};
 use serde_json::{Value, json};
 use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};

@@ -4,7 +4,7 @@ use crate::desk::{Desk, Heard, Line, frame, frames};
 use crate::venue::{EMPTY, LARGE, Market, Used, Venue, enter};
 use anyhow::{Result, anyhow};
 use gavel_client::Application;
-use gavel_lab::pause::pause;
+use gavel_command::pause::pause;
 use gavel_types::limits::{MD_DEPTH_MAX, MEMO_BYTES};
 use gavel_types::{
     CancelOrder, ClOrdId, InstrumentQuery, MarketDataQuery, MdReqId, Memo, Nanos, OrderId,

@@ -6,7 +6,7 @@
 //! Limits: memory for one state machine, as configured.
 //! Not here: repair.
 
-use crate::progress;
+use super::{alone, stored};
 use anyhow::{Result, bail, ensure};
 use gavel_book::Book;
 use gavel_config::Settings;
@@ -16,7 +16,6 @@ use gavel_io::codec::Zstd;
 use gavel_io::files::DataFiles;
 use gavel_io::storage::{LogDirectory, SegmentReader};
 use gavel_journal::recovery::{self, Breach, LogPoint, Refusal};
-use gavel_node::{alone, stored};
 use gavel_pipeline::{Given, snapshot};
 use gavel_session::Sessioned;
 use gavel_types::{Body, LogRecord};
@@ -62,11 +61,12 @@ fn empty(settings: &Settings) -> Sessioned<Book> {
     Sessioned::new(&settings.plan.session, Book::new(&settings.plan.book))
 }
 
-/// Restores the newest valid snapshot in `dir`, and replays the log after it.
+/// Restores the newest valid snapshot in `dir`, and replays the log after it. `on_record` is called
+/// for each record.
 ///
 /// # Errors
 /// If `dir` holds no log, a node is using it, or recovery refuses it.
-pub fn digest(dir: &Path, settings: &Settings) -> Result<LogDigest> {
+pub fn digest(dir: &Path, settings: &Settings, mut on_record: impl FnMut()) -> Result<LogDigest> {
     // Opening a directory that does not exist would create it.
     ensure!(dir.join("meta").is_file(), "{} is not a node's data directory", dir.display());
     // Only the owner can take the lock; root reads a service's directory without it.
@@ -91,10 +91,9 @@ pub fn digest(dir: &Path, settings: &Settings) -> Result<LogDigest> {
     let mut reader = SegmentReader::new(dir);
     let segment_bytes =
         stored::usual_bytes(&reader.segments()?).unwrap_or(settings.plan.journal.segment_bytes);
-    let bar = progress::count("records");
     let mut differs = None;
     let mut apply = |record: &LogRecord| {
-        bar.inc(1);
+        on_record();
         if differs.is_none() {
             let admitted = given.admit(record, &mut machine);
             // An older log that does not record its limits is replayed under the configured ones.
@@ -110,7 +109,6 @@ pub fn digest(dir: &Path, settings: &Settings) -> Result<LogDigest> {
             stored::read_records(&mut reader, segment_bytes, &point, Some(&vote.mark), &mut apply)
         }
     };
-    bar.finish_and_clear();
     if let Some((stamp, difference)) = differs {
         let (dir, index) = (dir.display(), stamp.index);
         bail!("{dir}: record {index} of the log {difference} (--config names its file)");

@@ -72,8 +72,7 @@ impl Outcome {
     /// The outcome of a verb that failed with this error.
     #[must_use]
     pub fn of(error: &anyhow::Error) -> Self {
-        let disagrees = error.is::<Broken>() || error.is::<gavel_node::backup::Damaged>();
-        if disagrees { Self::Disagrees } else { Self::CouldNotRun }
+        if error.is::<Broken>() { Self::Disagrees } else { Self::CouldNotRun }
     }
 
     /// [`Outcome::Agrees`] if `agrees`, else [`Outcome::Disagrees`].
