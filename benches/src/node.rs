@@ -14,7 +14,7 @@ pub fn main(name: &str, measure: fn() -> Result<bool>) -> ExitCode {
             eprintln!("{name}: {error:#}");
             Outcome::CouldNotRun
         };
-        measure().map_or_else(failed, Outcome::agrees_if).into()
+        measure().map_or_else(failed, Outcome::success_if).into()
     })
 }
 

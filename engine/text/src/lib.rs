@@ -43,6 +43,23 @@ pub const PIPE_BYTES_MAX: u64 = 1 << 30;
 /// Most characters of the input that an error message quotes.
 const SHOWN_MAX: usize = 80;
 
+/// Escapes line breaks, terminal control characters and bidirectional overrides. The escapes are
+/// JSON's, so a line of JSON keeps its value.
+#[must_use]
+pub fn printable(text: &str) -> String {
+    let mut shown = String::with_capacity(text.len());
+    for c in text.chars() {
+        if c == '\n' {
+            shown.push_str("\\n");
+        } else if c.is_control() || matches!(c, '\u{2028}'..='\u{202e}' | '\u{2066}'..='\u{2069}') {
+            shown.push_str(&format!("\\u{:04x}", u32::from(c)));
+        } else {
+            shown.push(c);
+        }
+    }
+    shown
+}
+
 /// Quotes a text for an error message, truncating it if it is long, and hiding what looks like a
 /// secret.
 pub fn shown(text: &str) -> String {

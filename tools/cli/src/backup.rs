@@ -7,7 +7,7 @@ use crate::outcome::Outcome;
 use crate::progress;
 use anyhow::{Context, Result};
 use gavel_node::backup::{self, Manifest};
-use gavel_node::events::printable;
+use gavel_text::printable;
 use std::path::PathBuf;
 use std::time::Instant;
 
@@ -59,7 +59,7 @@ pub(crate) fn backup(args: &BackupArgs) -> Result<Outcome> {
     if !is_accepted {
         eprintln!("gavel: back up another member, or accept this backup with --allow-stale");
     }
-    Ok(Outcome::agrees_if(is_accepted))
+    Ok(Outcome::success_if(is_accepted))
 }
 
 /// Runs `gavel data restore`.
@@ -67,14 +67,14 @@ pub(crate) fn restore(args: &RestoreArgs) -> Result<Outcome> {
     let Some(data) = &args.data_dir else {
         let scratch = tempfile::tempdir().context("no temporary directory: set TMPDIR")?;
         report("checked", args.json, || backup::check(&args.backup_dir, scratch.path()))?;
-        return Ok(Outcome::Agrees);
+        return Ok(Outcome::Success);
     };
     let done = format!("restored to {}", data.display());
     report(&done, args.json, || backup::restore(&args.backup_dir, data))?;
     if !args.json {
         println!("Start the node. In a cluster, start all others with empty data directories.");
     }
-    Ok(Outcome::Agrees)
+    Ok(Outcome::Success)
 }
 
 fn report(done: &str, json: bool, work: impl FnOnce() -> Result<Manifest>) -> Result<Manifest> {

@@ -65,7 +65,7 @@ impl Listed {
     /// A symbol's name, fit for a terminal.
     pub(crate) fn name(&self, symbol: SymbolId) -> Option<String> {
         let name = self.find(symbol).map(|it| it.name.as_str()).filter(|name| !name.is_empty());
-        name.map(|name| gavel_node::events::printable(name).to_string())
+        name.map(|name| gavel_text::printable(name).to_string())
     }
 
     /// The symbol that a word means, as in the admin API. An id need not be listed.

@@ -1,7 +1,6 @@
 //! `gavel`: the operator's command line, with its verbs grouped by noun (args.rs).
 //!
-//! Inputs -> outputs: a command line -> a verb's work and its exit status: 0 agrees, 1 disagrees or
-//! falls short, 2 could not run.
+//! Inputs -> outputs: a command line -> a verb's work and its exit status ([`Outcome`]).
 //! Invariants: with `--json`, standard output is exactly one line of JSON and everything else goes
 //! to standard error. If standard output is closed, the process exits quietly with status 141.
 //! Not here: the code of `gavel lab` and of the `up` verbs (gavel-drills), private nodes
@@ -84,7 +83,7 @@ pub fn run(args: impl IntoIterator<Item = OsString>) -> ExitCode {
         if json {
             println!("{}", serde_json::json!({ "error": format!("{error:#}") }));
         }
-        if error.is::<Damaged>() { Outcome::Disagrees } else { Outcome::of(&error) }
+        if error.is::<Damaged>() { Outcome::Failure } else { Outcome::of(&error) }
     })
     .into()
 }

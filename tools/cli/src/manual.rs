@@ -55,7 +55,7 @@ pub(crate) fn completions(args: &CompletionsArgs) -> Result<Outcome> {
     // The generated bash script splits file names at spaces and inserts them unquoted. With that
     // code removed, bash completes file names itself, and quotes them.
     print!("{}", String::from_utf8(script)?.replace(r#"$(compgen -f "${cur}")"#, ""));
-    Ok(Outcome::Agrees)
+    Ok(Outcome::Success)
 }
 
 /// Writes a page for every program and verb.
@@ -64,5 +64,5 @@ pub(crate) fn pages(ManArgs { dir }: &ManArgs) -> Result<Outcome> {
     std::fs::create_dir_all(dir)
         .and_then(|()| Program::value_variants().iter().try_for_each(write))
         .with_context(|| format!("cannot write manual pages to {}", dir.display()))?;
-    Ok(Outcome::Agrees)
+    Ok(Outcome::Success)
 }

@@ -6,7 +6,8 @@
 
 use crate::outcome::Outcome;
 use anyhow::{Context, Result};
-use gavel_node::events::{Event, Kind, printable, recorder};
+use gavel_node::events::{Event, Kind, recorder};
+use gavel_text::printable;
 use std::path::PathBuf;
 
 /// Options of `gavel node postmortem`.
@@ -27,7 +28,7 @@ pub(crate) fn run(args: &PostmortemArgs) -> Result<Outcome> {
     })?;
     if args.json {
         println!("{}", serde_json::to_string(&recording)?);
-        return Ok(Outcome::Agrees);
+        return Ok(Outcome::Success);
     }
     for (at, event) in recording.events.iter().enumerate() {
         let Event { time, level, id, message, pid, .. } = event;
@@ -39,7 +40,7 @@ pub(crate) fn run(args: &PostmortemArgs) -> Result<Outcome> {
             println!("-- process {pid} recorded no exit: it was killed, or its host went down");
         }
     }
-    Ok(Outcome::Agrees)
+    Ok(Outcome::Success)
 }
 
 fn ends_a_run(event: &Event) -> bool {

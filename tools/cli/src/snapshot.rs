@@ -112,7 +112,7 @@ pub(crate) fn run(verb: &SnapshotVerb) -> Result<Outcome> {
     } else {
         found.snapshots.iter().for_each(print);
     }
-    Ok(Outcome::agrees_if(found.good))
+    Ok(Outcome::success_if(found.good))
 }
 
 /// Inspects the snapshots in `path`, and with `settings` also restores them.

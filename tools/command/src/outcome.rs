@@ -60,11 +60,11 @@ fn in_the_way(reason: &DisconnectReason) -> Option<&'static str> {
 /// Exit status of `gavel`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Outcome {
-    /// Status 0: every check passed.
-    Agrees,
+    /// Status 0: the work is done, and every check has passed.
+    Success,
     /// Status 1: a check failed, or a figure fell short.
-    Disagrees,
-    /// Status 2: nothing could be checked.
+    Failure,
+    /// Status 2: the work could not be done.
     CouldNotRun,
 }
 
@@ -72,21 +72,21 @@ impl Outcome {
     /// The outcome of a verb that failed with this error.
     #[must_use]
     pub fn of(error: &anyhow::Error) -> Self {
-        if error.is::<Broken>() { Self::Disagrees } else { Self::CouldNotRun }
+        if error.is::<Broken>() { Self::Failure } else { Self::CouldNotRun }
     }
 
-    /// [`Outcome::Agrees`] if `agrees`, else [`Outcome::Disagrees`].
+    /// [`Outcome::Success`] if `has_passed`, else [`Outcome::Failure`].
     #[must_use]
-    pub fn agrees_if(agrees: bool) -> Self {
-        if agrees { Self::Agrees } else { Self::Disagrees }
+    pub fn success_if(has_passed: bool) -> Self {
+        if has_passed { Self::Success } else { Self::Failure }
     }
 }
 
 impl From<Outcome> for ExitCode {
     fn from(outcome: Outcome) -> Self {
         Self::from(match outcome {
-            Outcome::Agrees => 0,
-            Outcome::Disagrees => 1,
+            Outcome::Success => 0,
+            Outcome::Failure => 1,
             Outcome::CouldNotRun => 2,
         })
     }
@@ -99,8 +99,8 @@ mod tests {
     #[test]
     fn a_violated_guarantee_is_status_1_and_an_unreachable_node_status_2() {
         let fatal = ClientError::Fatal(DisconnectReason::Protocol("a rule"));
-        assert_eq!(Outcome::of(&judge(fatal).context("polling")), Outcome::Disagrees);
-        assert_eq!(Outcome::of(&Broken::RolledBack.into()), Outcome::Disagrees);
+        assert_eq!(Outcome::of(&judge(fatal).context("polling")), Outcome::Failure);
+        assert_eq!(Outcome::of(&Broken::RolledBack.into()), Outcome::Failure);
         let (attempts, last) = (3, DisconnectReason::PeerClosed);
         let gone = ClientError::GaveUp { attempts, last };
         assert_eq!(Outcome::of(&judge(gone)), Outcome::CouldNotRun);

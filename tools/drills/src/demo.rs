@@ -124,7 +124,7 @@ pub fn run(args: &DemoArgs) -> Result<Outcome> {
     for fault in faults {
         eprintln!("gavel: {fault}");
     }
-    Ok(Outcome::agrees_if(report.agrees()))
+    Ok(Outcome::success_if(report.agrees()))
 }
 
 fn print_story(report: &DemoReport) {

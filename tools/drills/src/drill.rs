@@ -156,7 +156,7 @@ pub fn run(verb: &DrillVerb) -> Result<Outcome> {
     } else {
         report.print_table();
     }
-    Ok(Outcome::agrees_if(report.agrees()))
+    Ok(Outcome::success_if(report.agrees()))
 }
 
 fn failover(args: &DrillArgs) -> Result<DrillReport> {

@@ -99,7 +99,7 @@ pub fn run(args: &UpArgs) -> Result<Outcome> {
     }
     gateways.stop()?;
     cluster.stop()?;
-    Ok(Outcome::Agrees)
+    Ok(Outcome::Success)
 }
 
 fn publish(path: &Path, cluster: &PrivateCluster, gateways: &PrivateGateways) -> Result<()> {

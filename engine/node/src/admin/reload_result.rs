@@ -144,7 +144,7 @@ fn read(file: &Path) -> Option<(u64, Vec<String>)> {
 }
 
 fn answer(file: &Path, count: u64, failures: &[String]) {
-    let lines = failures.iter().map(|why| events::printable(why) + "\n");
+    let lines = failures.iter().map(|why| gavel_text::printable(why) + "\n");
     let (text, half) =
         (format!("{count}\n{}", lines.collect::<String>()), file.with_extension("tmp"));
     // If the write fails, `gaveld --reload` times out.

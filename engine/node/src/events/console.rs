@@ -2,6 +2,7 @@
 
 use super::entry::Event;
 use super::kinds::Level;
+use gavel_text::printable;
 use std::io::{self, Write};
 use std::os::unix::fs::MetadataExt;
 
@@ -66,21 +67,4 @@ impl Line {
             Self::Err(text) => io::stderr().write_all(text.as_bytes()),
         }
     }
-}
-
-/// Escapes line breaks, terminal control characters and bidirectional overrides. The escapes are
-/// JSON's, so a line of JSON keeps its value.
-#[must_use]
-pub fn printable(text: &str) -> String {
-    let mut shown = String::with_capacity(text.len());
-    for c in text.chars() {
-        if c == '\n' {
-            shown.push_str("\\n");
-        } else if c.is_control() || matches!(c, '\u{2028}'..='\u{202e}' | '\u{2066}'..='\u{2069}') {
-            shown.push_str(&format!("\\u{:04x}", u32::from(c)));
-        } else {
-            shown.push(c);
-        }
-    }
-    shown
 }

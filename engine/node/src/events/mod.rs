@@ -13,7 +13,6 @@ pub mod recorder;
 mod sink;
 
 pub(crate) use console::LogFormat;
-pub use console::printable;
 use console::{Console, Line};
 pub use entry::Event;
 pub use kinds::{Kind, Level};

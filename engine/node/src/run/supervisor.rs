@@ -106,7 +106,7 @@ impl Supervisor {
 
 /// Shows in `systemctl status` why the node exits.
 pub(crate) fn failed(why: &str) {
-    notify(&[NotifyState::Status(&crate::events::printable(why))]);
+    notify(&[NotifyState::Status(&gavel_text::printable(why))]);
 }
 
 fn notify(state: &[NotifyState<'_>]) {

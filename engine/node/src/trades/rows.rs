@@ -4,9 +4,9 @@
 //! terminal. Every JSON value is a string or null, so JavaScript rounds nothing.
 
 use super::Amount;
-use crate::events::printable;
 use gavel_admin::model::RowFormat;
 use gavel_pipeline::trades::Trade;
+use gavel_text::printable;
 use gavel_types::{Account, Nanos, Side, TradingDay};
 use std::borrow::Cow;
 use std::fmt::{Display, Write};

@@ -6,7 +6,7 @@ use super::print::{Lines, table};
 use crate::outcome::Outcome;
 use anyhow::{Result, anyhow};
 use gavel_admin::model::Feed;
-use gavel_node::events::printable;
+use gavel_text::printable;
 use serde::Deserialize;
 use serde_json::{Value, json};
 

@@ -206,10 +206,10 @@ fn hash(file: &Path) -> Result<String> {
 pub(crate) fn run(verb: &FixVerb) -> Result<Outcome> {
     let path = |name: &str| format!("/admin/fix/sessions/{}", encode(name));
     match verb {
-        FixVerb::Serve(args) => gavel_fix_gateway::serve(args).map(|()| Outcome::Agrees),
+        FixVerb::Serve(args) => gavel_fix_gateway::serve(args).map(|()| Outcome::Success),
         FixVerb::Reload { process } => {
             println!("{}", gavel_fix_gateway::request_reload(*process)?);
-            Ok(Outcome::Agrees)
+            Ok(Outcome::Success)
         }
         FixVerb::Sessions { gateway: None, read } => read.read("fix/sessions", sessions),
         FixVerb::Sessions { gateway: Some(address), read } => at_gateway(address, &read.connection),
@@ -247,7 +247,7 @@ pub(crate) fn run(verb: &FixVerb) -> Result<Outcome> {
         }
         FixVerb::HashPassword { file } => {
             println!("{}", hash(file.as_deref().unwrap_or(Path::new("-")))?);
-            Ok(Outcome::Agrees)
+            Ok(Outcome::Success)
         }
     }
 }
@@ -322,5 +322,5 @@ fn at_gateway(address: &str, connection: &Connection) -> Result<Outcome> {
     let rows = answer["sessions"].as_array().into_iter().flatten().map(|it| cells(it, fields));
     let lines = table(&fields.to_uppercase(), rows).join("\n");
     println!("{}", if connection.json { answer.to_string() } else { lines });
-    Ok(Outcome::Agrees)
+    Ok(Outcome::Success)
 }

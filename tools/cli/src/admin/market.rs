@@ -7,7 +7,7 @@ use super::screen::Line;
 use crossterm::style::Stylize;
 use gavel_admin::client::encode;
 use gavel_admin::model::{Depth, Exposure, FirmExposure, Market, MarketLine, Quote};
-use gavel_node::events::printable;
+use gavel_text::printable;
 use serde::de::DeserializeOwned;
 
 const INSTRUMENTS_SHOWN: usize = 8;

@@ -27,7 +27,7 @@ use crate::outcome::Outcome;
 use anyhow::Result;
 use client::Node;
 use gavel_admin::Problem;
-use gavel_node::events::printable;
+use gavel_text::printable;
 use serde_json::{Value, json};
 use std::io::IsTerminal;
 
@@ -90,7 +90,7 @@ fn call(connection: &Connection, ask: impl FnOnce(&Node) -> Result<Answer>) -> R
     }
     let verdicts = [&answer["healthy"], &answer["valid"], &answer["verification"]["agree"]];
     let is_wrong = verdicts.iter().any(|it| **it == false) || answer["broken_at"].is_u64();
-    Ok(Outcome::agrees_if(!is_wrong))
+    Ok(Outcome::success_if(!is_wrong))
 }
 
 fn refused(problem: &Problem, is_json: bool) -> Outcome {
@@ -102,6 +102,6 @@ fn refused(problem: &Problem, is_json: bool) -> Outcome {
     }
     match problem.status {
         400..=403 | 502 => Outcome::CouldNotRun,
-        _ => Outcome::Disagrees,
+        _ => Outcome::Failure,
     }
 }

@@ -7,7 +7,7 @@ use anyhow::Result;
 use gavel_admin::model::{
     Applied, Audit, ConfigCheck, Configuration, Difference, Scope, Session, Status,
 };
-use gavel_node::events::printable;
+use gavel_text::printable;
 use serde::Deserialize;
 use serde_json::Value;
 

@@ -2,7 +2,7 @@
 
 use super::print::{Lines, cells, table};
 use gavel_admin::model::{Calendars, Firms, VenueAudit, VenueFile};
-use gavel_node::events::printable;
+use gavel_text::printable;
 use serde::Deserialize;
 use serde_json::Value;
 

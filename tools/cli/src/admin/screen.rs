@@ -2,7 +2,7 @@
 
 use crossterm::style::{Color, StyledContent, Stylize};
 use gavel_admin::model::{Replication, Session, Severity, Status};
-use gavel_node::events::printable;
+use gavel_text::printable;
 use gavel_types::Term;
 use indicatif::{HumanBytes, HumanCount};
 

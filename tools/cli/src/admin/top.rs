@@ -36,7 +36,7 @@ pub(super) fn run(mut node: Node) -> Result<Outcome> {
     let ended = watch(&node, &is_over);
     terminal::disable_raw_mode()?;
     execute!(stdout(), Show, EnableLineWrap, LeaveAlternateScreen)?;
-    ended.map(|()| Outcome::Agrees)
+    ended.map(|()| Outcome::Success)
 }
 
 fn watch(node: &Node, is_over: &AtomicBool) -> Result<()> {

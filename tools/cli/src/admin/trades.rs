@@ -14,7 +14,7 @@ use anyhow::{Error, Result, anyhow, ensure};
 use gavel_admin::Problem;
 use gavel_admin::client::{Page, encode};
 use gavel_admin::model::{Consistency, Export, RowFormat, TradeQuery};
-use gavel_node::events::printable;
+use gavel_text::printable;
 use serde_json::json;
 use std::io::Write;
 use std::path::PathBuf;
@@ -227,7 +227,7 @@ impl<'a> Reader<'a> {
                 Err(error) if self.args.json && self.pages > 0 => {
                     eprintln!("gavel: {}", printable(&format!("{error:#}")));
                     println!("],\"error\":{}}}", json!(format!("{error:#}")));
-                    return Ok(Outcome::Disagrees);
+                    return Ok(Outcome::Failure);
                 }
                 Err(error) => return Ok(refused(&error.downcast()?, self.args.json)),
             };
@@ -241,9 +241,9 @@ impl<'a> Reader<'a> {
                 (None, None) if self.args.json => {
                     let (cursor, missing) = (json!(page.cursor), json!(self.missing));
                     println!("],\"cursor\":{cursor},\"missing\":{missing}}}");
-                    return Ok(Outcome::Agrees);
+                    return Ok(Outcome::Success);
                 }
-                (None, None) => return Ok(Outcome::Agrees),
+                (None, None) => return Ok(Outcome::Success),
             };
         }
     }

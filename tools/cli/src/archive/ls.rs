@@ -40,14 +40,14 @@ pub(super) fn run(which: &Which, span: Span, by_file: bool) -> Result<Outcome> {
     })?;
     if which.json {
         println!("{}", json!({ "rows": rows.iter().map(Row::json).collect::<Value>() }));
-        return Ok(Outcome::Agrees);
+        return Ok(Outcome::Success);
     }
     println!("{:<16}{:>11}  {:<32}holds", "files", "size", "until");
     for row in &rows {
         let hash = by_file.then(|| format!("  {}", head_text(&row.last)));
         println!("{}{}", row.line(), hash.unwrap_or_default());
     }
-    Ok(Outcome::Agrees)
+    Ok(Outcome::Success)
 }
 
 impl Row {

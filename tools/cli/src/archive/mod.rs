@@ -72,7 +72,7 @@ fn prune(which: &Which, before: When, is_dry: bool) -> Result<Outcome> {
         let (bytes, time) = (HumanBytes(bytes), time(pruned.start.time));
         println!("{did} {files} files, {bytes}; every record after {after} ({time}) stays");
     }
-    Ok(Outcome::Agrees)
+    Ok(Outcome::Success)
 }
 
 /// Why a gap's records are missing.

@@ -32,7 +32,7 @@ pub(crate) fn run(
     }
     let Some(field) = field else {
         trades.write(export, |text| print!("{text}"))?;
-        return Ok(Outcome::Agrees);
+        return Ok(Outcome::Success);
     };
     let mut separator = "";
     print!("{{\"{field}\":[");
@@ -43,5 +43,5 @@ pub(crate) fn run(
         Ok(()) => println!("],\"cursor\":{},\"missing\":{}}}", json!(cursor), json!(missing)),
         Err(error) => println!("],\"error\":{}}}", json!(format!("{error:#}"))),
     }
-    Ok(Outcome::agrees_if(written.is_ok()))
+    Ok(Outcome::success_if(written.is_ok()))
 }

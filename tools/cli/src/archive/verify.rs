@@ -5,9 +5,9 @@ use crate::journal::time;
 use crate::outcome::Outcome;
 use crate::progress;
 use anyhow::Result;
-use gavel_node::events::printable;
 use gavel_node::stored::{Expected, StoredArchive, Verified, head_text};
 use gavel_pipeline::archive::Header;
+use gavel_text::printable;
 use indicatif::HumanBytes;
 use serde_json::{Value, json};
 use std::path::PathBuf;
@@ -73,7 +73,7 @@ fn show(args: &VerifyArgs, found: &Verified, compared: Option<u64>) -> Outcome {
             "problems": found.problems, "problem_count": problem_count,
         });
         println!("{all}");
-        return Outcome::agrees_if(is_good);
+        return Outcome::success_if(is_good);
     }
     println!("intact   {files} files, {}, {records} records", HumanBytes(bytes));
     if first_file > 1 {
@@ -91,5 +91,5 @@ fn show(args: &VerifyArgs, found: &Verified, compared: Option<u64>) -> Outcome {
         println!("Without --head or --data, files that were cut off the end are not noticed.");
     }
     println!("{problem_count} problems, {gap_count} gaps");
-    Outcome::agrees_if(is_good)
+    Outcome::success_if(is_good)
 }

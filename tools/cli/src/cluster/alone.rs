@@ -41,11 +41,11 @@ pub(super) fn run(args: &AloneArgs) -> Result<Outcome> {
     decide(&args.dir, &typed, SystemClock::new().now()).map_err(|why| anyhow!(why))?;
     if args.json {
         println!("{}", serde_json::json!({ "cluster": asked.cluster, "stopped": asked.others }));
-        return Ok(Outcome::Agrees);
+        return Ok(Outcome::Success);
     }
     println!("This node has left the cluster {:?}. {}", asked.cluster, next_step(&args.dir));
     println!("Never start the others again: what only they had is lost.");
-    Ok(Outcome::Agrees)
+    Ok(Outcome::Success)
 }
 
 fn ask(asked: &Question) -> Result<String> {

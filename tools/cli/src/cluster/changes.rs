@@ -13,7 +13,7 @@ use gavel_contract::CopyRule;
 use gavel_node::control::{
     Answer, Effect, Envelope, Request, Status, TRY_AGAIN, await_effect, send, usual_timeout,
 };
-use gavel_node::events::printable;
+use gavel_text::printable;
 use gavel_types::SetAck;
 use serde_json::{Value, json};
 use std::path::{Path, PathBuf};
@@ -117,7 +117,7 @@ impl Socket<'_> {
             true => println!("{answer}"),
             false => println!("{text}"),
         }
-        Outcome::agrees_if(agrees)
+        Outcome::success_if(agrees)
     }
 }
 

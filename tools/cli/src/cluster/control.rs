@@ -7,7 +7,7 @@ use crate::outcome::Outcome;
 use anyhow::{Context, Result, ensure};
 use gavel_admin::model::Finding;
 use gavel_node::control::{Answer, Request, SOCKET, Status, ask};
-use gavel_node::events::printable;
+use gavel_text::printable;
 use gavel_types::Term;
 use std::path::{Path, PathBuf};
 
@@ -93,7 +93,7 @@ pub(super) fn status(args: &StatusArgs) -> Result<Outcome> {
         };
         let nodes: Vec<_> = members.iter().zip(&found).filter_map(document).collect();
         println!("{}", serde_json::json!({ "serves": serves, "nodes": nodes }));
-        return Ok(Outcome::agrees_if(serves));
+        return Ok(Outcome::success_if(serves));
     }
     println!(
         "node  role           term   leader  ack               last record      durable    \
@@ -118,7 +118,7 @@ pub(super) fn status(args: &StatusArgs) -> Result<Outcome> {
     {
         println!("The rule {} holds since record {} of the log.", status.ack, status.ack_since);
     }
-    Ok(Outcome::agrees_if(serves))
+    Ok(Outcome::success_if(serves))
 }
 
 fn print_node(status: &Status, findings: &[Finding]) {

@@ -23,7 +23,7 @@ use gavel_admin::model::{MoveAction, MoveStatus, SymbolMove};
 use gavel_directory_client::etcd::{Compare, Op, PutRequest, TxnRequest};
 use gavel_directory_client::moves::Move;
 use gavel_directory_client::{Config, Directory};
-use gavel_node::events::printable;
+use gavel_text::printable;
 use gavel_types::SymbolId;
 use primary::Primaries;
 use serde_json::json;
@@ -69,7 +69,7 @@ pub(super) fn run(connection: &Connection, args: &MoveArgs) -> Result<Outcome> {
             };
             eprintln!("gavel: symbol {symbol} stays where it is: {}", printable(&problem.detail));
             connection.print(&json!({"error": problem.detail, "code": problem.code}), []);
-            return Ok(Outcome::Disagrees);
+            return Ok(Outcome::Failure);
         }
     };
     let mut document = json!({"symbol": symbol, "cluster": cluster, "moved": moved.is_some()});
@@ -80,7 +80,7 @@ pub(super) fn run(connection: &Connection, args: &MoveArgs) -> Result<Outcome> {
         line += &format!(": moved with {orders} live orders in {frozen_ms:.0} ms");
     }
     connection.print(&document, [line]);
-    Ok(Outcome::Agrees)
+    Ok(Outcome::Success)
 }
 
 struct Mover {

@@ -67,8 +67,8 @@ pub(super) fn run(args: &ShardsArgs) -> Result<Outcome> {
             let value = kv.as_ref().map(|kv| String::from_utf8_lossy(&kv.value).into_owned());
             let version = kv.map_or(0, |kv| kv.version);
             connection.print(&json!({"value": value, "version": version}), value);
-            return Ok(Outcome::agrees_if(version > 0));
+            return Ok(Outcome::success_if(version > 0));
         }
     }
-    Ok(Outcome::Agrees)
+    Ok(Outcome::Success)
 }

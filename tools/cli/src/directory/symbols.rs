@@ -66,7 +66,7 @@ pub(super) fn run(args: &SymbolsArgs) -> Result<Outcome> {
             args.connection.print(&json!({"symbol": symbol, "cluster": cluster}), [line]);
         }
     }
-    Ok(Outcome::Agrees)
+    Ok(Outcome::Success)
 }
 
 #[derive(Debug, clap::Args)]
@@ -102,7 +102,7 @@ pub(super) fn register(args: &RegisterArgs) -> Result<Outcome> {
             });
         }
     });
-    Ok(Outcome::Agrees)
+    Ok(Outcome::Success)
 }
 
 fn keep_listed(

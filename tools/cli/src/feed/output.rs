@@ -152,6 +152,6 @@ impl<'a> Output<'a> {
                 .iter()
                 .for_each(|(path, count)| println!("wrote {count} messages to {}", path.display()));
         }
-        Ok(Outcome::agrees_if(self.flaws.is_empty()))
+        Ok(Outcome::success_if(self.flaws.is_empty()))
     }
 }

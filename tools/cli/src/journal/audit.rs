@@ -9,9 +9,9 @@ use anyhow::Result;
 use gavel_admin::model::VenueAuditEntry;
 use gavel_book::Book;
 use gavel_contract::{Discard, Machine, Plan, SymbolSpec};
-use gavel_node::events::printable;
 use gavel_node::stored::{Player, Span};
 use gavel_session::Sessioned;
+use gavel_text::printable;
 use gavel_types::LogRecord;
 use gavel_types::limits::AUDIT_ENTRIES_KEPT;
 use gavel_venue::InForce;
@@ -53,7 +53,7 @@ pub(crate) fn run(AuditArgs { source, period }: &AuditArgs) -> Result<Outcome> {
             json!({ "entries": entries, "to": played.end.last.index.0, "missing": missing })
         );
     }
-    Ok(Outcome::agrees_if(missing.is_empty()))
+    Ok(Outcome::success_if(missing.is_empty()))
 }
 
 impl Player for Trail {

@@ -62,7 +62,7 @@ pub(super) fn run(args: &CatArgs) -> Result<Outcome> {
         let last = next.map_or("nothing".to_owned(), |next| format!("record {}", next - 1));
         eprintln!("gavel: no record{of} is in the requested range; the log ends with {last}");
     }
-    Ok(Outcome::Agrees)
+    Ok(Outcome::Success)
 }
 
 fn archived(args: &CatArgs) -> Result<Outcome> {
@@ -74,7 +74,7 @@ fn archived(args: &CatArgs) -> Result<Outcome> {
             eprintln!("gavel: records {} to {} are a gap", header.gap.first, header.gap.last)
         }
     });
-    printer.close().and(read).map(|()| Outcome::Agrees)
+    printer.close().and(read).map(|()| Outcome::Success)
 }
 
 /// Prints the records that match the range and the session.

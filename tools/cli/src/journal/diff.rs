@@ -67,7 +67,7 @@ pub(super) fn run(args: &DiffArgs) -> Result<Outcome> {
             }
         }
     }
-    Ok(Outcome::agrees_if(difference.is_none()))
+    Ok(Outcome::success_if(difference.is_none()))
 }
 
 fn compare([a, b]: &[StoredLog; 2]) -> Result<Comparison> {

@@ -14,7 +14,7 @@ pub(super) fn run(args: &DigestArgs) -> Result<Outcome> {
     let digest = digest?;
     if args.json {
         println!("{}", serde_json::to_string(&digest)?);
-        return Ok(Outcome::Agrees);
+        return Ok(Outcome::Success);
     }
     println!("book digest  {}", digest.book_digest);
     println!("node digest  {}", digest.node_digest);
@@ -30,5 +30,5 @@ pub(super) fn run(args: &DigestArgs) -> Result<Outcome> {
     if digest.undecided > 0 {
         println!("undecided    the last {} records may still be cut off", digest.undecided);
     }
-    Ok(Outcome::Agrees)
+    Ok(Outcome::Success)
 }

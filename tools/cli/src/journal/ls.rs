@@ -68,10 +68,10 @@ pub(super) fn run(which: &Which) -> Result<Outcome> {
             "segments": lines,
         });
         println!("{line}");
-        return Ok(Outcome::Agrees);
+        return Ok(Outcome::Success);
     }
     print(&survey, &ways, &lines);
-    Ok(Outcome::Agrees)
+    Ok(Outcome::Success)
 }
 
 fn hold(survey: &Survey) -> Result<BTreeMap<SegmentNo, Held>> {

@@ -34,7 +34,7 @@ pub(crate) fn run(OrdersArgs { source, period, out }: &OrdersArgs) -> Result<Out
         None => std::io::stdout().as_fd().try_clone_to_owned()?.into(),
     };
     let (played, events) = match export(&history, span, file) {
-        Err(error) if is_closed_pipe(&error) => return Ok(Outcome::Agrees),
+        Err(error) if is_closed_pipe(&error) => return Ok(Outcome::Success),
         exported => exported.inspect_err(|_| {
             // Half an export could pass for a whole one.
             let _ = out.as_ref().map(std::fs::remove_file);
@@ -50,7 +50,7 @@ pub(crate) fn run(OrdersArgs { source, period, out }: &OrdersArgs) -> Result<Out
     } else if let Some(path) = out {
         println!("wrote {events} events, up to record {last}, to {}", path.display());
     }
-    Ok(Outcome::agrees_if(missing.is_empty()))
+    Ok(Outcome::success_if(missing.is_empty()))
 }
 
 fn is_closed_pipe(error: &anyhow::Error) -> bool {

@@ -54,7 +54,7 @@ pub(super) fn run(source: &Source) -> Result<Outcome> {
         orphans.iter().for_each(print);
         println!("Requests that were cut off: {}; lost: {lost}.", orphans.len());
     }
-    Ok(Outcome::agrees_if(is_whole))
+    Ok(Outcome::success_if(is_whole))
 }
 
 /// The clients' requests among the records of one archive.

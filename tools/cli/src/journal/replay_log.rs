@@ -10,12 +10,12 @@ use crate::{ladder, progress};
 use anyhow::{Context, Result, bail, ensure};
 use gavel_book::{Book, LiveOrder};
 use gavel_contract::{OrderMachine, Plan, SymbolState};
-use gavel_node::events::printable;
 use gavel_node::stored::{History, Moment, Played, Replayed, Span};
 use gavel_node::trades::Amount;
 use gavel_pipeline::archive::Gap;
 use gavel_pipeline::trades::SymbolNames;
 use gavel_session::Sessioned;
+use gavel_text::printable;
 use gavel_types::{MdLevel, Price, Qty, Side, SymbolId};
 use gavel_venue::InForce;
 use serde_json::{Value, json};
@@ -75,7 +75,7 @@ pub(crate) fn run(args: &ReplayLogArgs) -> Result<Outcome> {
             "node_digest": node, "book": book,
         });
         println!("{state}");
-        return Ok(Outcome::Agrees);
+        return Ok(Outcome::Success);
     }
     println!("after record {}, term {}, {time}", last.index, last.term);
     println!("book digest  {books}\nnode digest  {node}");
@@ -85,7 +85,7 @@ pub(crate) fn run(args: &ReplayLogArgs) -> Result<Outcome> {
         ladder::print(&bids, &asks, scale);
     }
     listed.into_iter().for_each(print_orders);
-    Ok(Outcome::Agrees)
+    Ok(Outcome::Success)
 }
 
 fn replay(history: &History, until: Option<Moment>) -> Result<Played> {

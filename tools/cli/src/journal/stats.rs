@@ -83,7 +83,7 @@ pub(super) fn run(which: &Which) -> Result<Outcome> {
         line["records_per_second"] = json!(per_second);
         line["refusal"] = json!(end.err().map(ToString::to_string));
         println!("{line}");
-        return Ok(Outcome::Agrees);
+        return Ok(Outcome::Success);
     }
     if let Err(refusal) = end {
         eprintln!("gavel: no start from {}: {refusal}", ways[0].name());
@@ -91,7 +91,7 @@ pub(super) fn run(which: &Which) -> Result<Outcome> {
     print(&counts, survey.segments.len(), file_bytes);
     println!("rate       {per_second:.0} records a second over {seconds:.3} s");
     println!("           {} in the busiest second", counts.busiest_second);
-    Ok(Outcome::Agrees)
+    Ok(Outcome::Success)
 }
 
 impl Gathered {

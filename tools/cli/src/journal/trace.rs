@@ -16,11 +16,11 @@ use gavel_book::Book;
 use gavel_contract::{FileName, FileStore, ForEach, Machine, OrderMachine, Plan};
 use gavel_io::codec::Zstd;
 use gavel_io::files::DataFiles;
-use gavel_node::events::printable;
 use gavel_node::stored::{History, Moment, Player};
 use gavel_pipeline::trades::SymbolNames;
 use gavel_pipeline::{scan_reports, snapshot};
 use gavel_session::Sessioned;
+use gavel_text::printable;
 use gavel_types::{Index, LogRecord, Name, OrderId, SessionSlot, Stamp};
 use serde_json::{Value, json};
 use std::collections::BTreeSet;
@@ -105,7 +105,7 @@ pub(crate) fn run(args: &TraceArgs) -> Result<Outcome> {
             println!("{omitted} more steps are not shown: narrow the search with --session");
         }
     }
-    Ok(Outcome::agrees_if(!steps.is_empty() && missing.is_empty()))
+    Ok(Outcome::success_if(!steps.is_empty() && missing.is_empty()))
 }
 
 impl Player for Search<'_> {

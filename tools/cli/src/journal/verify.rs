@@ -83,7 +83,7 @@ pub(super) fn run(which: &Which) -> Result<Outcome> {
         print(&survey, &ways, &blocks, &damaged);
         println!("{}", if agrees { "agrees" } else { "DAMAGED" });
     }
-    Ok(Outcome::agrees_if(agrees))
+    Ok(Outcome::success_if(agrees))
 }
 
 fn look(survey: &Survey, ways: &[Way]) -> Result<(Blocks, Vec<Damaged>)> {

@@ -111,7 +111,7 @@ pub(crate) fn run(args: &SteerArgs) -> Result<Outcome> {
             println!("{ACCOUNT_NOTE}");
         }
     }
-    Ok(Outcome::agrees_if(answer.done))
+    Ok(Outcome::success_if(answer.done))
 }
 
 fn ask(args: &SteerArgs) -> Result<Answer> {

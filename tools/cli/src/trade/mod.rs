@@ -100,7 +100,7 @@ struct Desk<'a> {
 pub(crate) fn run(args: &TradeArgs) -> Result<Outcome> {
     let mut desk = Desk::connect(args)?;
     let ended = match desk.is_script {
-        false => screen::run(&mut desk).map(|()| Outcome::Agrees),
+        false => screen::run(&mut desk).map(|()| Outcome::Success),
         true => run_script(&mut desk),
     };
     desk.leave();
@@ -230,7 +230,7 @@ fn run_script(desk: &mut Desk<'_>) -> Result<Outcome> {
             break;
         }
     }
-    Ok(Outcome::agrees_if(!is_refused))
+    Ok(Outcome::success_if(!is_refused))
 }
 
 fn run_line(desk: &mut Desk<'_>, line: &str) -> Result<Option<Command>> {

@@ -10,7 +10,7 @@ use crossterm::event::{self, Event, KeyCode, KeyEvent, KeyModifiers};
 use crossterm::style::{Print, StyledContent, Stylize};
 use crossterm::terminal::{self, EnterAlternateScreen, LeaveAlternateScreen};
 use crossterm::{execute, queue};
-use gavel_node::events::printable;
+use gavel_text::printable;
 use gavel_types::{OrderState, Side};
 use signal_hook::consts::{SIGINT, SIGTERM};
 use std::io::{self, Write};

@@ -56,7 +56,7 @@ pub fn run(args: &CasesArgs) -> Result<Outcome> {
         } else {
             print!("{}", conventions::as_text());
         }
-        return Ok(Outcome::Agrees);
+        return Ok(Outcome::Success);
     }
     let tally = run_files(&args.files, &args.with)?;
     if args.json {
@@ -68,7 +68,7 @@ pub fn run(args: &CasesArgs) -> Result<Outcome> {
         eprintln!("gavel: every case was skipped: nothing was judged");
         return Ok(Outcome::CouldNotRun);
     }
-    Ok(Outcome::agrees_if(tally.failed == 0))
+    Ok(Outcome::success_if(tally.failed == 0))
 }
 
 /// Runs all cases of all files. If `with` names conventions, only those are tried.

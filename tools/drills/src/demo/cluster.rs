@@ -65,7 +65,7 @@ pub(super) fn run(args: &ClusterDemoArgs) -> Result<Outcome> {
     (1..).zip(&digests).for_each(|(id, digest)| println!("book, node {id}  {digest}"));
     let wrong = counts.missing + counts.gaps + counts.duplicates + counts.faults;
     let is_one = digests.windows(2).all(|two| two[0] == two[1]);
-    Ok(Outcome::agrees_if(wrong == 0 && different.is_empty() && is_one))
+    Ok(Outcome::success_if(wrong == 0 && different.is_empty() && is_one))
 }
 
 fn name(cluster: &PrivateCluster, addr: std::net::SocketAddr) -> String {

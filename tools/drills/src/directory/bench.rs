@@ -97,7 +97,7 @@ pub fn run(args: &BenchArgs, config: &Config) -> Result<(Value, Outcome)> {
         "max_us": latency_us.max(),
         "longest_gap_us": tallies.iter().map(|it| it.gap.as_micros() as u64).max(),
     });
-    Ok((figures, Outcome::agrees_if(failed == 0)))
+    Ok((figures, Outcome::success_if(failed == 0)))
 }
 
 /// Runs the clients of connection number `at`.

@@ -59,7 +59,7 @@ pub fn run(args: &ScaleArgs, config: &Config) -> Result<(Value, Outcome)> {
     let mut found = check.join().map_err(|_| anyhow!("the check panicked"))??;
     found["bystander_us"] =
         json!({"p99": latency_us.value_at_quantile(0.99), "max": latency_us.max()});
-    let outcome = Outcome::agrees_if(found["wrong"] == 0);
+    let outcome = Outcome::success_if(found["wrong"] == 0);
     Ok((found, outcome))
 }
 

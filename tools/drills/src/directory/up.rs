@@ -103,7 +103,7 @@ pub fn run(args: &UpArgs) -> Result<Outcome> {
     watched?;
     let nodes = all.iter_mut().flat_map(|it| &mut it.nodes);
     nodes.filter(|node| node.process().is_some()).try_for_each(|node| node.stop())?;
-    Ok(Outcome::Agrees)
+    Ok(Outcome::Success)
 }
 
 /// The lines of the ready file. One port serves everything.

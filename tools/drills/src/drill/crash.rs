@@ -128,7 +128,7 @@ pub(crate) fn run(args: &CrashArgs) -> Result<Outcome> {
     if !met {
         eprintln!("gavel: the storm met no rotation, no snapshot, or no start from one");
     }
-    Ok(Outcome::agrees_if(report.agrees() && met))
+    Ok(Outcome::success_if(report.agrees() && met))
 }
 
 fn print_table(report: &CrashReport) {

@@ -78,7 +78,7 @@ pub(super) fn run(args: &FeedArgs) -> Result<Outcome> {
         let fields = document.as_object().into_iter().flatten();
         fields.for_each(|(name, value)| println!("{name:<14}{value}"));
     }
-    Ok(Outcome::agrees_if(report.books_bad + report.messages_bad == 0 && report.lost == 0))
+    Ok(Outcome::success_if(report.books_bad + report.messages_bad == 0 && report.lost == 0))
 }
 
 fn drill(args: &FeedArgs) -> Result<FeedReport> {

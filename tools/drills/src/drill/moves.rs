@@ -93,7 +93,7 @@ pub(super) fn run(args: &MoveDrillArgs) -> Result<Outcome> {
             .flatten()
             .for_each(|(name, value)| println!("{name:<16}{value}"));
     }
-    Ok(Outcome::agrees_if(verdict.agrees()))
+    Ok(Outcome::success_if(verdict.agrees()))
 }
 
 fn until(what: &str, mut holds: impl FnMut() -> bool) -> Result<()> {

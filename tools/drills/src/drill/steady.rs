@@ -79,7 +79,7 @@ pub(super) fn run(args: &SteadyArgs) -> Result<Outcome> {
     } else {
         report.print();
     }
-    Ok(Outcome::agrees_if(report.false_failovers + lost + report.duplicated == 0))
+    Ok(Outcome::success_if(report.false_failovers + lost + report.duplicated == 0))
 }
 
 fn trade(runner: &mut Runner, seconds: u64) -> Result<()> {

@@ -133,7 +133,7 @@ pub(super) fn run(args: &StormArgs) -> Result<Outcome> {
         true => println!("{}", serde_json::to_string(&report)?),
         false => report.print(),
     }
-    Ok(Outcome::agrees_if(report.violation.is_none()))
+    Ok(Outcome::success_if(report.violation.is_none()))
 }
 
 impl StormReport {

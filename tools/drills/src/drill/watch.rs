@@ -87,7 +87,7 @@ pub(super) fn run(args: &WatchArgs) -> Result<Outcome> {
     if let Some(status) = failure {
         eprintln!("gavel: the command failed ({status})");
     }
-    Ok(Outcome::agrees_if(failure.is_none() && lost + duplicated + rolled_back == 0))
+    Ok(Outcome::success_if(failure.is_none() && lost + duplicated + rolled_back == 0))
 }
 
 fn connect(args: &WatchArgs) -> Result<Fleet> {

@@ -104,7 +104,7 @@ pub fn run(args: &ReplayArgs) -> Result<Outcome> {
     for example in &tally.examples {
         eprintln!("gavel: {example}");
     }
-    Ok(Outcome::agrees_if(tally.agrees() && report.exported.is_none_or(|it| it.trades_same)))
+    Ok(Outcome::success_if(tally.agrees() && report.exported.is_none_or(|it| it.trades_same)))
 }
 
 fn print_table(report: &ReplayReport) {

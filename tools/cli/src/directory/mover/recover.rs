@@ -11,7 +11,7 @@ use crate::pause::pause;
 use anyhow::Result;
 use gavel_directory_client::Directory;
 use gavel_directory_client::moves::Move;
-use gavel_node::events::printable;
+use gavel_text::printable;
 use gavel_types::SymbolId;
 use serde_json::json;
 use std::collections::BTreeMap;
@@ -50,7 +50,7 @@ pub(in crate::directory) fn run(connection: &Connection, args: &RecoverArgs) -> 
     }
     failure?;
     print(connection, &settled);
-    Ok(Outcome::Agrees)
+    Ok(Outcome::Success)
 }
 
 fn print(connection: &Connection, settled: &BTreeMap<u32, String>) {

@@ -73,5 +73,5 @@ pub(in crate::drill) fn serve(data: &Path) -> Result<Outcome> {
         line?;
         println!("{}", read().unwrap_or_default());
     }
-    Ok(Outcome::Agrees)
+    Ok(Outcome::Success)
 }
