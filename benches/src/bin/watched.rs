@@ -7,7 +7,7 @@
 
 use anyhow::{Context, Result, anyhow, ensure};
 use clap::Parser;
-use gavel_admin::client::{Client, Credentials};
+use gavel_api::client::{Client, Credentials};
 use gavel_benches::figures::median;
 use gavel_benches::node;
 use gavel_benches::orders::Flow;
@@ -114,7 +114,7 @@ fn turn(args: &Args, mode: &str) -> Result<Turn> {
 /// Makes one untimed request, because the first also runs the tuning check (as one does every five
 /// minutes).
 fn connect(node: &PrivateNode) -> Result<Client> {
-    let url = fs::read_to_string(node.data().join(gavel_admin::URL_FILE))?;
+    let url = fs::read_to_string(node.data().join(gavel_api::URL_FILE))?;
     let client = Client::new(&url, &Credentials::default()).map_err(|error| anyhow!(error))?;
     look(&client).map(|()| client)
 }

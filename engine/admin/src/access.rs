@@ -5,13 +5,12 @@
 //! is served (against DNS rebinding); a request from another origin is never served (against CSRF).
 //! Not here: reading token files (the node), verifying certificates (tls.rs).
 
-use crate::primitives::sha256_hex;
-use crate::problem::Problem;
-use crate::tls::{ClientChain, ServerTls};
 use axum::http::HeaderMap;
-use axum::http::uri::Authority;
 use base64::Engine;
-use std::net::{IpAddr, SocketAddr};
+pub use gavel_api::is_loopback;
+use gavel_api::tls::{ClientChain, ServerTls};
+use gavel_api::{Problem, sha256_hex};
+use std::net::SocketAddr;
 
 /// What a user may do.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -165,16 +164,6 @@ pub(crate) fn check_origin(headers: &HeaderMap, is_get: bool) -> Result<(), Prob
 /// A header's value; one that is not ASCII reads as empty, not as absent.
 fn header<'a>(headers: &'a HeaderMap, name: &str) -> Option<&'a str> {
     headers.get(name).map(|value| value.to_str().unwrap_or_default())
-}
-
-/// True if `HOST[:PORT]` names this machine without the help of DNS.
-#[must_use]
-pub fn is_loopback(authority: &str) -> bool {
-    authority.parse::<Authority>().is_ok_and(|authority| {
-        let host = authority.host().trim_matches(['[', ']']);
-        host.eq_ignore_ascii_case("localhost")
-            || host.parse::<IpAddr>().is_ok_and(|ip| ip.is_loopback())
-    })
 }
 
 fn token(headers: &HeaderMap) -> Option<String> {

@@ -5,8 +5,8 @@
 //! kept in a file of their own, so that a cut end stays a break in the chain after a restart.
 //! Limits: at [`FILE_BYTES_MAX`] the file replaces the previous one, so two are kept.
 
-use crate::model::{Audit, AuditRecord};
-use crate::primitives::{lock, sha256_hex, to_json, unix_seconds};
+use gavel_api::model::{Audit, AuditRecord};
+use gavel_api::{lock, sha256_hex, to_json, unix_seconds};
 use gavel_text::{MASK, names_secret, parser_message};
 use std::collections::VecDeque;
 use std::fs::{self, File, OpenOptions};

@@ -1,16 +1,14 @@
 //! A request that has been read and authenticated, and its reply.
 
 use crate::access::User;
-use crate::primitives::{sha256_hex, to_json};
-use crate::problem::Problem;
 use axum::body::{Body, Bytes};
 use axum::http::{HeaderMap, Response};
+use gavel_api::{JSON, Problem, sha256_hex, to_json};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 use serde_json::{Map, Value};
 use std::time::Instant;
 
-pub(crate) const JSON: &str = "application/json";
 pub(crate) const PROBLEM_JSON: &str = "application/problem+json";
 
 /// Most JSON values in a body. Each takes far more memory than its text.
@@ -102,7 +100,7 @@ impl Call {
 
 fn wrong_json(error: &serde_json::Error, body: &str) -> Problem {
     let error = gavel_text::parser_message(&error.to_string(), body);
-    if error.starts_with(crate::model::INEXACT) {
+    if error.starts_with(gavel_api::model::INEXACT) {
         return Problem::invalid(format!("In the JSON body, {error}."));
     }
     Problem::malformed(format!("The JSON body is wrong: {error}. See /openapi.json."))

@@ -12,12 +12,11 @@
 use crate::access::Role;
 use crate::audit::AuditTrail;
 use crate::call::Call;
-use crate::model::{Applied, AuditRecord, Change, Operation, OperationState};
 use crate::node::{Caller, Progress};
-use crate::primitives::lock;
-use crate::problem::Problem;
 use crate::redact;
-use crate::refusals::Shares;
+use crate::shares::Shares;
+use gavel_api::model::{Applied, AuditRecord, Change, Operation, OperationState};
+use gavel_api::{Problem, lock};
 use std::path::Path;
 use std::sync::{Arc, Mutex, mpsc};
 use std::time::{Duration, Instant};

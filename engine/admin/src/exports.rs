@@ -6,13 +6,13 @@
 
 use crate::api::Api;
 use crate::call::{Call, Reply, ok};
-use crate::client::{CURSOR_HEADER, MISSING_HEADER};
-use crate::model::{
-    Change, Consistency, Export, LIST_ROWS_MAX, ListQuery, PAGE_ROWS_MAX, RowFormat, TradeQuery,
-};
-use crate::problem::Problem;
 use crate::reads::consistency;
 use crate::route::{JSON_LINES, Parameter, Values};
+use gavel_api::Problem;
+use gavel_api::client::{CURSOR_HEADER, MISSING_HEADER};
+use gavel_api::model::{
+    Change, Consistency, Export, LIST_ROWS_MAX, ListQuery, PAGE_ROWS_MAX, RowFormat, TradeQuery,
+};
 
 const TRADE_ROWS_USUAL: usize = 10_000;
 const LIST_ROWS_USUAL: usize = 20;
@@ -149,7 +149,7 @@ fn list_query(call: &Call, known: &[Parameter]) -> Result<ListQuery, Problem> {
 }
 
 pub(crate) fn bust(call: &Call) -> Result<Change, Problem> {
-    call.json::<crate::model::Empty>()?;
+    call.json::<gavel_api::model::Empty>()?;
     let id = call.parameter.parse().map_err(|_| {
         Problem::not_found(format!("{:?} is no trade id: that is a number.", call.parameter))
     })?;

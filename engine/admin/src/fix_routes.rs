@@ -3,12 +3,11 @@
 use crate::api::Api;
 use crate::call::{Call, Reply, ok};
 use crate::exports::check;
-use crate::model::{Change, Empty, FillsFrom, FixSession, ReportsFrom, VenueChange, VenueFile};
-use crate::primitives::lock;
-use crate::problem::Problem;
 use crate::reads::consistency;
 use crate::route::{Parameter, Values};
 use crate::venue_routes::{change, name_in_path};
+use gavel_api::model::{Change, Empty, FillsFrom, FixSession, ReportsFrom, VenueChange, VenueFile};
+use gavel_api::{Problem, lock};
 
 const ANY: Values = Values::Between(0, u64::MAX);
 

@@ -5,8 +5,7 @@
 //! Limits: [`KEYS_MAX`] answers are kept, in memory.
 
 use crate::call::{Call, Reply};
-use crate::primitives::{lock, sha256_hex};
-use crate::problem::Problem;
+use gavel_api::{Problem, lock, sha256_hex};
 use std::collections::VecDeque;
 use std::sync::Mutex;
 

@@ -4,10 +4,10 @@
 use crate::access::{Role, User};
 use crate::call::Call;
 use crate::changes::{Begin, Changes, Outcome, Until};
-use crate::model::Applied;
-use crate::problem::Problem;
 use crate::route::Handler;
 use crate::routes::ROUTES;
+use gavel_api::Problem;
+use gavel_api::model::Applied;
 use std::sync::Arc;
 
 /// A change from a local caller. The channel that it came by has already authorised the caller; the

@@ -1,14 +1,14 @@
 //! What the API asks of the node behind it.
 
 use crate::access;
-use crate::model::{
+use gavel_api::Problem;
+use gavel_api::model::{
     Applied, Book, Change, ConfigCheck, Configuration, Consistency, Note, Order, Sessions,
     SnapshotFile, Status, SymbolSettings, Venue,
 };
-use crate::model::{Calendars, Firms, Keys, VenueAudit, VenueFile};
-use crate::model::{Export, ExportPage, Exposure, ListQuery, Market, TradeQuery};
-use crate::model::{FillsFrom, FixFills, FixSessions, FixTable, ReportPage, ReportsFrom};
-use crate::problem::Problem;
+use gavel_api::model::{Calendars, Firms, Keys, VenueAudit, VenueFile};
+use gavel_api::model::{Export, ExportPage, Exposure, ListQuery, Market, TradeQuery};
+use gavel_api::model::{FillsFrom, FixFills, FixSessions, FixTable, ReportPage, ReportsFrom};
 use std::sync::Arc;
 use std::time::Instant;
 
@@ -91,7 +91,7 @@ pub trait Node: Send + Sync {
     ///
     /// # Errors
     /// If `member` is neither, or the executor does not answer.
-    fn limits(&self, member: &str) -> Result<crate::model::MemberLimits, Problem>;
+    fn limits(&self, member: &str) -> Result<gavel_api::model::MemberLimits, Problem>;
 
     /// The best levels of a symbol, by name or id.
     ///

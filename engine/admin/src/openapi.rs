@@ -1,10 +1,10 @@
 //! The OpenAPI 3.1 document, made from the table of routes and the types that handlers use.
 
-use crate::call::{JSON, PROBLEM_JSON};
+use crate::call::PROBLEM_JSON;
 use crate::changes::TEXT_CHARS_MAX;
-use crate::model::{DEPTH_MAX, Operation};
-use crate::problem::Problem;
-use crate::route::{BOOK, CSV, Handler, JSON_LINES, ORDER, Route, Values};
+use crate::route::{BOOK, Handler, JSON_LINES, ORDER, Route, Values};
+use gavel_api::model::{DEPTH_MAX, Operation};
+use gavel_api::{CSV, JSON, Problem};
 use schemars::generate::SchemaSettings;
 use schemars::transform::RecursiveTransform;
 use schemars::{Schema, SchemaGenerator};

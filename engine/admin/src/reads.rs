@@ -3,12 +3,12 @@
 use crate::api::Api;
 use crate::call::{Call, Reply, ok};
 use crate::health::{self, ProbeKind};
-use crate::model::{
+use base64::Engine;
+use gavel_api::Problem;
+use gavel_api::model::{
     Audit, Configuration, Consistency, DEPTH_MAX, Limits, MemberLimits, Probe, Scope, SnapshotFile,
     StageLatency, Status, Symbol,
 };
-use crate::problem::Problem;
-use base64::Engine;
 use schemars::JsonSchema;
 use serde::Serialize;
 use sha2::{Digest, Sha256};

@@ -1,6 +1,6 @@
 //! A request's body as the audit trail may keep it. Viewers read that trail.
 
-use crate::model::PASSWORD_HASH_PREFIX;
+use gavel_api::model::PASSWORD_HASH_PREFIX;
 use gavel_text::{MASK, names_secret};
 
 /// A valid JSON text without its secrets. With `is_refused`, every value that looks like a key is

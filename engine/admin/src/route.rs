@@ -2,11 +2,11 @@
 
 use crate::access::Role::{self, Operator, Viewer};
 use crate::api::Api;
-use crate::call::{Call, JSON, Reply};
+use crate::call::{Call, Reply};
 use crate::changes::Parse;
 use crate::health::ProbeKind;
-use crate::model::{Applied, Change, Probe};
-use crate::problem::Problem;
+use gavel_api::model::{Applied, Change, Probe};
+use gavel_api::{JSON, Problem};
 use schemars::{JsonSchema, Schema, SchemaGenerator};
 
 pub(crate) const SESSIONS: &str = "GET /admin/sessions";
@@ -20,7 +20,6 @@ const LARGE_BODY_BYTES_MAX: usize = 4 << 20;
 /// Most bytes of a body that is searched for a stop.
 const STOP_BYTES_MAX: usize = 16 << 10;
 
-pub(crate) const CSV: &str = "text/csv";
 pub(crate) const JSON_LINES: &str = "application/x-ndjson";
 
 /// A parameter of a query: its name, its values and its meaning.

@@ -3,20 +3,20 @@
 use crate::access::Role::{Clearing, Gateway, Operator, Risk};
 use crate::call::{Call, ok};
 use crate::health::ProbeKind;
-use crate::model::{
+use crate::route::{BOOK, ORDER, Route, SESSIONS, SYMBOL, change, operation, probe, read};
+use crate::tickets::FixTickets;
+use crate::{exports, fix_routes, metrics, openapi, reads, venue_routes};
+use gavel_api::model::{
     AckRule, Audit, Bands, Book, Change, ConfigCheck, ConfigText, Configuration, Definition, Empty,
     Join, Leave, Limits, Maintenance, MemberLimits, Operation, Order, PhaseChange, Replication,
     RoleChange, Scope, Sessions, Status, SymbolMove, SymbolSettings, Target, Transfer, Verify,
 };
-use crate::model::{
+use gavel_api::model::{
     Calendar, Calendars, Firm, Firms, Instrument, Key, Keys, LimitChange, VenueAudit, VenueFile,
 };
-use crate::model::{Export, Exposure, Feed, Market};
-use crate::model::{FixFills, FixNumbers, FixSession, FixSessions, FixTable, ReportPage};
-use crate::problem::Problem;
-use crate::route::{BOOK, CSV, ORDER, Route, SESSIONS, SYMBOL, change, operation, probe, read};
-use crate::tickets::FixTickets;
-use crate::{exports, fix_routes, metrics, openapi, reads, venue_routes};
+use gavel_api::model::{Export, Exposure, Feed, Market};
+use gavel_api::model::{FixFills, FixNumbers, FixSession, FixSessions, FixTable, ReportPage};
+use gavel_api::{CSV, Problem};
 use schemars::JsonSchema;
 
 /// Most bytes of the venue's document.

@@ -5,28 +5,14 @@
 //! Limits: [`TICKETS_MAX`], [`TICKET_BYTES_MAX`].
 //! Not here: what a ticket is (gavel-fix-gateway).
 
-use crate::problem::Problem;
+use gavel_api::Problem;
+pub use gavel_api::model::FixTickets;
 use std::collections::{HashSet, VecDeque};
 use std::hash::{BuildHasher, RandomState};
 
 /// Most tickets that a node keeps: four times the most FIX sessions. The oldest go first.
 const TICKETS_MAX: usize = 32_768;
 const TICKET_BYTES_MAX: usize = 128;
-
-documents! {
-    /// Tickets for a node, or from it.
-    #[derive(Default)]
-    #[serde(default, deny_unknown_fields)]
-    pub struct FixTickets {
-        /// Tells this run of the node from its others. A gateway repeats the last that it got.
-        pub run: u32,
-        /// How many tickets the node has had in that run. A gateway repeats it too, and gets the
-        /// later ones.
-        pub count: u32,
-        /// Texts that only gateways can read.
-        pub tickets: Vec<String>,
-    }
-}
 
 pub(crate) struct Tickets {
     run: u32,

@@ -3,9 +3,9 @@
 use crate::access::Role;
 use crate::api::Api;
 use crate::call::{Call, Reply, ok};
-use crate::model::{Calendar, Change, Empty, Firm, VenueChange, VenueFile};
-use crate::problem::Problem;
 use crate::reads::consistency;
+use gavel_api::Problem;
+use gavel_api::model::{Calendar, Change, Empty, Firm, VenueChange, VenueFile};
 
 type Parsed = Result<Change, Problem>;
 

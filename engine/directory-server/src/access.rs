@@ -7,7 +7,7 @@
 
 use crate::roles::Role;
 use base64::prelude::{BASE64_STANDARD, Engine};
-use gavel_admin::tls::{ClientChain, Handshake};
+use gavel_api::tls::{ClientChain, Handshake};
 use gavel_directory::{Bytes, Error};
 use gavel_node::directory_files::Loaded;
 use hyper::HeaderMap;

@@ -4,8 +4,8 @@
 //! Not here: the findings about the cluster and the disk, and the events (gavel-node).
 
 use crate::hub::Hub;
-use gavel_admin::model::Severity::{Critical, Warning};
-use gavel_admin::model::{Finding, Severity};
+use gavel_api::model::Severity::{Critical, Warning};
+use gavel_api::model::{Finding, Severity};
 use gavel_contract::ReplicatedLog;
 use gavel_node::control::{Answer, Request};
 use gavel_node::members::Role;
@@ -89,7 +89,7 @@ fn own(hub: &Hub) -> Vec<Finding> {
                       docs/operating/directory.md.";
         add(Warning, UNPROTECTED, summary, action);
     }
-    let now = gavel_admin::unix_seconds(SystemTime::now());
+    let now = gavel_api::unix_seconds(SystemTime::now());
     if let Some(expiry) = access.files.tls.as_ref().and_then(|tls| tls.expiry_time)
         && expiry < now + CERTIFICATE_NOTICE_S
     {

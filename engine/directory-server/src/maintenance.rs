@@ -2,7 +2,7 @@
 
 use crate::hub::Hub;
 use crate::{findings, probes};
-use gavel_admin::model::Severity;
+use gavel_api::model::Severity;
 use gavel_contract::ReplicatedLog;
 use gavel_directory::Error;
 use gavel_directory::etcd::*;

@@ -1,8 +1,8 @@
 //! A directory node's metrics, in Prometheus' text format.
 
 use crate::hub::Hub;
-use gavel_admin::Text;
-use gavel_admin::histogram::{BOUNDS, Histogram};
+use gavel_api::Text;
+use gavel_api::histogram::{BOUNDS, Histogram};
 use gavel_contract::ReplicatedLog;
 use gavel_directory::Error;
 use gavel_directory::protocol::Reply;

@@ -6,7 +6,7 @@
 //! its first occurrence. So turns never fall.
 //! Limits: [`BREAKS_MAX`], [`DATES_MAX`], [`SCHEDULE_DAYS`].
 
-use gavel_admin::model::{Calendar, HalfDay, Scalar};
+use gavel_api::model::{Calendar, HalfDay, Scalar};
 use gavel_config::{Flaw, WEEKDAYS};
 use gavel_contract::TradingHours;
 use gavel_types::{Nanos, TradingDay, TradingPhase, Turn};

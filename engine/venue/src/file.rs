@@ -5,7 +5,7 @@
 //! Not here: checking the values (the node does, by plan.rs).
 
 use anyhow::{Context, Result, anyhow, bail, ensure};
-use gavel_admin::model::{Instrument, VenueFile};
+use gavel_api::model::{Instrument, VenueFile};
 use gavel_config::{from_toml, line_of};
 use gavel_text::{Lines, Marks, Row, Table, plain, shown, whole};
 use serde_json::{Map, Value};

@@ -6,7 +6,7 @@
 //! Source: RFC 8018 (PBKDF2).
 
 use crate::calendar::{date_of, resolve, time_of_day, weekdays, zone};
-use gavel_admin::model::{FixSession, FixTerms, PASSWORD_HASH_PREFIX};
+use gavel_api::model::{FixSession, FixTerms, PASSWORD_HASH_PREFIX};
 use gavel_types::{FirmId, Nanos, TradingDay};
 use jiff::SignedDuration;
 use jiff::civil::DateTime;

@@ -19,10 +19,9 @@ pub use instruments::closed;
 pub use seed::{Seed, SeedPlan};
 pub use shares::shared_connections;
 
-use crate::state::ClientKey;
-use crate::state::InForce;
-use gavel_admin::Problem;
-use gavel_admin::model::{Instrument, VenueChange, VenueFile, VenueSettings};
+use crate::state::{ClientKey, InForce};
+use gavel_api::Problem;
+use gavel_api::model::{Instrument, VenueChange, VenueFile, VenueSettings};
 use gavel_config::Flaw;
 use gavel_session::register::Draft;
 use gavel_types::{CalendarId, DefineSymbol, KeyRole, Nanos, SymbolId, VenueStep};

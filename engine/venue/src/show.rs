@@ -3,7 +3,7 @@
 use crate::calendar::{date_of, unless_empty};
 use crate::state::{ClientKey, FirmInForce, InForce};
 use crate::units::{instant, price, quantity};
-use gavel_admin::model::{
+use gavel_api::model::{
     self, AccountLimits, CalendarState, Calendars, Firm, FirmState, Firms, Instrument, Key, Keys,
     LimitChange, Listing, Shares, VenueFile, VenueSettings,
 };

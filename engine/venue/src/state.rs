@@ -1,7 +1,7 @@
 //! A copy of what is in force, which other threads may read while the machine goes on.
 
-use gavel_admin::Problem;
-use gavel_admin::model::{Calendar, FixSession, FixTerms, Listing};
+use gavel_api::Problem;
+use gavel_api::model::{Calendar, FixSession, FixTerms, Listing};
 use gavel_book::{Book, Controls, SymbolSettings};
 use gavel_config::parse_sessions;
 use gavel_contract::{OrderMachine, SessionKey, SymbolSpec};

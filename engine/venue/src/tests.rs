@@ -1,8 +1,8 @@
 //! Plans against the real machine: a file is planned, committed, and read back.
 
 use crate::{Context, InForce, Plan, Seed, SeedPlan, file, plan, renewal, show};
-use gavel_admin::Problem;
-use gavel_admin::model::VenueChange;
+use gavel_api::Problem;
+use gavel_api::model::VenueChange;
 use gavel_book::Book;
 use gavel_config::{Settings, parse_keys};
 use gavel_contract::{Discard, Machine, StepResult};

@@ -1,6 +1,6 @@
 //! Quantities in an instrument's own units, prices and instants, as text.
 
-use gavel_admin::model::Scalar;
+use gavel_api::model::Scalar;
 use gavel_config::{Flaw, parse_decimal};
 use gavel_text::{Marks, plain};
 use gavel_types::{Nanos, Price};

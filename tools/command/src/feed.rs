@@ -2,8 +2,8 @@
 
 use crate::session::resolve;
 use anyhow::{Context, Result, anyhow, ensure};
-use gavel_admin::client::Client;
-use gavel_admin::model;
+use gavel_api::client::Client;
+use gavel_api::model;
 use gavel_client::feed::FeedConfig;
 use gavel_types::FeedChannel;
 use std::io::Write;

@@ -1,8 +1,8 @@
 //! Session ids, keys and node addresses for the tools' clients.
 
 use anyhow::{Result, bail, ensure};
-use gavel_admin::client::Credentials;
-use gavel_admin::tls::Identity;
+use gavel_api::client::Credentials;
+use gavel_api::tls::Identity;
 use gavel_client::Key;
 use gavel_types::SessionUuid;
 use std::collections::hash_map::RandomState;

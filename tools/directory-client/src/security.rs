@@ -1,7 +1,7 @@
 //! What a client trusts and presents: TLS, a client certificate, a user's password.
 
 use crate::{ClientError, Result};
-use gavel_admin::tls::{self, Identity};
+use gavel_api::tls::{self, Identity};
 use gavel_directory::etcd::AuthRequest;
 use gavel_directory::protocol::Call;
 use std::collections::BTreeMap;

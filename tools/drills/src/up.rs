@@ -123,7 +123,7 @@ pub(crate) fn write_ready_file(path: &Path, lines: &str) -> Result<()> {
 }
 
 fn admin_url(cluster: &PrivateCluster, orders: std::net::SocketAddr) -> Result<String> {
-    let file = cluster.data(orders).context("no such node")?.join(gavel_admin::URL_FILE);
+    let file = cluster.data(orders).context("no such node")?.join(gavel_api::URL_FILE);
     let url = std::fs::read_to_string(&file).with_context(|| file.display().to_string())?;
     Ok(url.trim().into())
 }

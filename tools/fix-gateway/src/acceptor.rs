@@ -6,7 +6,7 @@
 
 use crate::admission::{Refusal, admit, refuse};
 use crate::gateway::{Gateway, Trouble, spawn};
-use gavel_admin::lock;
+use gavel_api::lock;
 use std::collections::BTreeMap;
 use std::net::{Shutdown, TcpListener, TcpStream};
 use std::sync::atomic::{AtomicUsize, Ordering::SeqCst};

@@ -5,7 +5,7 @@
 //! Limits: [`CHANGES_KEPT`].
 
 use crate::gateway::{Gateway, Trouble};
-use gavel_admin::lock;
+use gavel_api::lock;
 use gavel_client::{Client, ClientError, DisconnectReason, Event, NoticeBody};
 use gavel_fix::Instruments;
 use gavel_types::{AckRule, EstablishmentRejectCode, InstrumentNotice, SessionUuid, SymbolId};

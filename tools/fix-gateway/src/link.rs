@@ -7,7 +7,7 @@
 use crate::gateway::Gateway;
 use crate::register::Entry;
 use crate::sessions::Kept;
-use gavel_admin::model::FixSession;
+use gavel_api::model::FixSession;
 use gavel_client::{
     Checkpoint, Client, ClientConfig, ClientError, DisconnectReason, Event, LastReport,
 };

@@ -6,7 +6,7 @@
 //! Limits: [`WAITING_BYTES_MAX`].
 
 use crate::gateway::{Trouble, utc};
-use gavel_admin::lock;
+use gavel_api::lock;
 use gavel_types::Nanos;
 use std::fmt::Write as _;
 use std::fs::{self, OpenOptions};

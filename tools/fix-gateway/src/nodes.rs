@@ -3,8 +3,8 @@
 //! Invariants: the node that answered last is asked first, for [`DETOUR`]; then this host's.
 //! Limits: [`TIMEOUT`] for each node, or at first [`SOON`].
 
-use gavel_admin::client::{Client, Credentials};
-use gavel_admin::{Problem, URL_FILE, lock};
+use gavel_api::client::{Client, Credentials};
+use gavel_api::{Problem, URL_FILE, lock};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 use std::path::Path;

@@ -16,8 +16,8 @@
 use crate::gateway::Gateway;
 use crate::register::CONFIRM_WAIT;
 use crate::turns::{Claimant, Turns};
-use gavel_admin::lock;
-use gavel_admin::tickets::FixTickets;
+use gavel_api::lock;
+use gavel_api::model::FixTickets;
 use gavel_venue::fix::PasswordHash;
 use ring::{digest, hmac};
 use std::collections::HashMap;

@@ -6,8 +6,8 @@
 
 use crate::gateway::{Gateway, Trouble};
 use crate::passwords::hash_id;
-use gavel_admin::lock;
-use gavel_admin::model::{FixTable, FixTerms};
+use gavel_api::lock;
+use gavel_api::model::{FixTable, FixTerms};
 use gavel_venue::fix::{CompIds, comp_ids};
 use std::collections::HashMap;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering::SeqCst};

@@ -13,7 +13,7 @@ use crate::ServeArgs;
 use crate::gateway::{Gateway, event};
 use crate::settings::Settings;
 use anyhow::{Context, Result, bail, ensure};
-use gavel_admin::lock;
+use gavel_api::lock;
 use std::io::{self, Read, Write};
 use std::os::linux::net::SocketAddrExt;
 use std::os::unix::net::{SocketAddr, UnixListener, UnixStream};

@@ -2,7 +2,7 @@
 
 use anyhow::{Context, Result};
 use base64::Engine;
-use gavel_admin::model::{FixSession, FixSessionState, ReportPage};
+use gavel_api::model::{FixSession, FixSessionState, ReportPage};
 use gavel_fix::{Instruments, Now, Report, Session};
 use gavel_types::{Nanos, ReportNo, Stamp};
 use gavel_wire::frame::split_server;

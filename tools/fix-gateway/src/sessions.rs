@@ -4,7 +4,7 @@
 //! search of the log.
 //! Limits: [`TAKE_WAIT`], [`KEPT_FOR`].
 
-use gavel_admin::lock;
+use gavel_api::lock;
 use gavel_client::LastReport;
 use gavel_fix::Session;
 use std::collections::HashMap;

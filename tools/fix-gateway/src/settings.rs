@@ -6,8 +6,8 @@
 use crate::ServeArgs;
 use crate::passwords::Passwords;
 use anyhow::{Result, anyhow};
-use gavel_admin::client::{Client, Credentials};
-use gavel_admin::tls::{Identity, ServerTls, TlsFile};
+use gavel_api::client::{Client, Credentials};
+use gavel_api::tls::{Identity, ServerTls, TlsFile};
 use gavel_client::Key;
 use gavel_config::{ConfigError, expand, from_toml};
 use gavel_io::credentials::is_exposed;

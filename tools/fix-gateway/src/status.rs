@@ -6,8 +6,7 @@
 
 use crate::admission::Refusal;
 use crate::gateway::Gateway;
-use gavel_admin::access::is_loopback;
-use gavel_admin::{Text, lock};
+use gavel_api::{Text, is_loopback, lock};
 use gavel_fix::Status;
 use hyper::{Request, Response};
 use hyper_util::rt::TokioIo;

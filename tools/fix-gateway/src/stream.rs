@@ -1,6 +1,6 @@
 //! A firm's connection, with or without TLS. It blocks or not, as its socket does.
 
-use gavel_admin::tls::{self, ClientChain, Handshake, ServerTls};
+use gavel_api::tls::{self, ClientChain, Handshake, ServerTls};
 use std::io::{self, ErrorKind, Read, Write};
 use std::net::{Shutdown, TcpStream};
 use std::sync::Arc;

@@ -4,7 +4,7 @@
 //! first, and among equals the earliest. So guesses delay other guesses, and hardly a firm.
 //! Limits: [`REMEMBERED_FOR`].
 
-use gavel_admin::lock;
+use gavel_api::lock;
 use std::collections::{BTreeMap, HashMap};
 use std::net::IpAddr;
 use std::sync::Mutex;

@@ -8,7 +8,7 @@
 
 use crate::gateway::Gateway;
 use crate::link::Link;
-use gavel_admin::model::FixSessions;
+use gavel_api::model::FixSessions;
 use gavel_venue::fix::comp_ids;
 use std::hash::{BuildHasher, RandomState};
 use std::sync::Arc;

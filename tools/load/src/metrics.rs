@@ -2,7 +2,7 @@
 
 use crate::results::Stage;
 use anyhow::{Result, anyhow, ensure};
-use gavel_admin::client::Client;
+use gavel_api::client::Client;
 use std::collections::HashMap;
 
 /// The hops of an order, as the node's metrics name them.

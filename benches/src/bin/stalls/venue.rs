@@ -3,8 +3,8 @@
 use crate::desk::{Desk, PATIENCE, frames};
 use crate::quiet::Quiet;
 use anyhow::{Context, Result, anyhow, ensure};
-use gavel_admin::URL_FILE;
-use gavel_admin::client::{Client, Credentials};
+use gavel_api::URL_FILE;
+use gavel_api::client::{Client, Credentials};
 use gavel_client::{Application, MassCancel, Order, Steer};
 use gavel_command::pause::pause;
 use gavel_lab::cluster::{ClusterSetup, PrivateCluster};

@@ -1,8 +1,8 @@
 //! Findings about the order archive. They are warnings, because trading goes on.
 
 use super::findings::Findings;
-use crate::model::Archive;
-use crate::model::Severity::Warning;
+use gavel_api::model::Archive;
+use gavel_api::model::Severity::Warning;
 
 /// How long a gap stays a finding (seconds). The status and the metrics count it for good.
 const GAP_SECONDS: f64 = 86_400.0;
@@ -29,7 +29,7 @@ pub(super) fn check(found: &mut Findings, archive: &Archive, now: f64) {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::model::ArchiveGap;
+    use gavel_api::model::ArchiveGap;
 
     #[test]
     fn a_failure_explains_a_stall_and_a_gap_is_a_finding_for_a_day() {

@@ -1,8 +1,8 @@
 //! Findings about kernel bypass. They are warnings, because the kernel serves what AF_XDP does not.
 
 use super::findings::Findings;
-use crate::model::Bypass;
-use crate::model::Severity::Warning;
+use gavel_api::model::Bypass;
+use gavel_api::model::Severity::Warning;
 
 pub(super) fn check(found: &mut Findings, bypass: &Bypass) {
     let name = &bypass.interface;

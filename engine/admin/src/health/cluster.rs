@@ -1,8 +1,8 @@
 //! Findings about this node's place in its cluster, and about the other members.
 
 use super::findings::{Findings, name_nodes};
-use crate::model::Severity::{Critical, Warning};
-use crate::model::{Link, Replication};
+use gavel_api::model::Severity::{Critical, Warning};
+use gavel_api::model::{Link, Replication};
 
 /// A standby that lacks more records than this is not ready, however recent those records are.
 const LAG_ENTRIES_MAX: u64 = 100_000;

@@ -2,8 +2,8 @@
 //! can be chosen although the nodes reach each other.
 
 use super::findings::{Findings, name_nodes};
-use crate::model::Severity::{Critical, Warning};
-use crate::model::{Directories, Replication, Severity};
+use gavel_api::model::Severity::{Critical, Warning};
+use gavel_api::model::{Directories, Replication, Severity};
 
 pub(super) fn check(found: &mut Findings, view: &Replication) {
     let seen = &view.directories;
@@ -174,7 +174,7 @@ fn limits(found: &mut Findings, view: &Replication) {
 mod tests {
     use super::*;
     use crate::health::{ProbeKind, assess, failures};
-    use crate::model::{Peer, Status};
+    use gavel_api::model::{Peer, Status};
 
     /// The status of node 1 in a cluster of three. If node 1 leads, it sees node 2 as unreachable.
     fn assessed(leader: Option<u8>, directories: Directories) -> Status {

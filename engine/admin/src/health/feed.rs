@@ -1,8 +1,8 @@
 //! Findings about the market data feed at the primary. They are warnings, because trading goes on.
 
 use super::findings::Findings;
-use crate::model::Feed;
-use crate::model::Severity::Warning;
+use gavel_api::model::Feed;
+use gavel_api::model::Severity::Warning;
 
 pub(super) fn check(found: &mut Findings, feed: &Feed) {
     if let Some(obstacle) = &feed.obstacle {
@@ -21,7 +21,7 @@ pub(super) fn check(found: &mut Findings, feed: &Feed) {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::model::{FeedChannel, FeedOutlet};
+    use gavel_api::model::{FeedChannel, FeedOutlet};
 
     #[test]
     fn a_failing_line_and_a_missing_session_are_found() {

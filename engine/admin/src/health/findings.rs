@@ -1,6 +1,6 @@
 //! The list to which the health rules add their findings.
 
-use crate::model::{Finding, Severity};
+use gavel_api::model::{Finding, Severity};
 
 /// "node 2", or "nodes 2, 3".
 pub(super) fn name_nodes(nodes: &[u8]) -> String {

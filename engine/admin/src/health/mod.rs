@@ -21,9 +21,9 @@ mod tables;
 mod tests;
 mod venue;
 
-use crate::model::Severity::{Critical, Warning};
-use crate::model::{Finding, Replication, Status};
 use findings::Findings;
+use gavel_api::model::Severity::{Critical, Warning};
+use gavel_api::model::{Finding, Replication, Status};
 
 /// A health probe.
 #[derive(Clone, Copy, Debug)]

@@ -1,8 +1,8 @@
 //! Findings about the network between this node and its peers.
 
 use super::findings::Findings;
-use crate::model::Severity::Warning;
-use crate::model::{LinkTrouble, Replication};
+use gavel_api::model::Severity::Warning;
+use gavel_api::model::{LinkTrouble, Replication};
 
 pub(super) fn check(found: &mut Findings, view: &Replication) {
     for trouble in &view.link_troubles {

@@ -1,8 +1,8 @@
 //! Findings about the process and its host.
 
 use super::findings::Findings;
-use crate::model::Severity::{Critical, Warning};
-use crate::model::Status;
+use gavel_api::model::Severity::{Critical, Warning};
+use gavel_api::model::Status;
 
 /// A certificate is reported this long before it expires (s).
 const CERTIFICATE_NOTICE_S: f64 = 14.0 * 86_400.0;

@@ -1,8 +1,8 @@
 //! Findings about the data directory and its disk.
 
 use super::findings::Findings;
-use crate::model::Severity::{Critical, Warning};
-use crate::model::Status;
+use gavel_api::model::Severity::{Critical, Warning};
+use gavel_api::model::Status;
 
 /// A disk with less room than this (bytes), or than a twentieth of its size, is reported.
 const DISK_FREE_BYTES_MIN: u64 = 1 << 30;

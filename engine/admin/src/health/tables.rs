@@ -1,8 +1,8 @@
 //! Findings about the tables that all firms use: one rule for every table, and for every share.
 
 use super::findings::Findings;
-use crate::model::Severity::Warning;
-use crate::model::{SharedTable, TableUse, VenueSummary};
+use gavel_api::model::Severity::Warning;
+use gavel_api::model::{SharedTable, TableUse, VenueSummary};
 
 /// Most shares that a finding names.
 const NAMED_MAX: usize = 3;

@@ -1,7 +1,7 @@
 //! Tests of the health rules.
 
 use super::*;
-use crate::model::{AgentLoad, ClusterMember, Link, Peer};
+use gavel_api::model::{AgentLoad, ClusterMember, Link, Peer};
 
 /// Which of live, ready, healthy and primary pass after a change to a healthy single node.
 fn passes(change: impl FnOnce(&mut Status)) -> [bool; 4] {
@@ -108,7 +108,7 @@ fn a_primary_that_cannot_meet_its_rule_is_not_offered_to_clients() {
 #[test]
 fn a_peer_that_is_refused_is_named_with_the_cause_in_place_of_the_network() {
     let (address, cause, cure) = ("10.0.0.3".into(), "another key".into(), "Copy it".into());
-    let refused = crate::model::LinkTrouble::Refused { node: 3, address, cause, cure };
+    let refused = gavel_api::model::LinkTrouble::Refused { node: 3, address, cause, cure };
     let with = |view| Replication { link_troubles: vec![refused.clone()], ..view };
     assert_eq!(action(with(primary(Link::NoHandshake)), "peer_refused"), "Copy it.");
     assert!(action(with(primary(Link::NoHandshake)), "peer_down").contains("`peer_refused`"));
@@ -118,7 +118,7 @@ fn a_peer_that_is_refused_is_named_with_the_cause_in_place_of_the_network() {
 
 #[test]
 fn bypass_that_is_off_slow_partial_or_losing_frames_is_a_warning_with_its_cure() {
-    use crate::model::{Bypass, BypassedOrders};
+    use gavel_api::model::{Bypass, BypassedOrders};
     let found = |bypass| {
         let mut status = Status { bypass: vec![bypass], ..Status::default() };
         assess(&mut status, 1.0);
@@ -137,7 +137,7 @@ fn bypass_that_is_off_slow_partial_or_losing_frames_is_a_warning_with_its_cure()
 
 #[test]
 fn a_table_or_a_share_is_a_finding_from_three_quarters_on() {
-    use crate::model::{SharedTable, TableUse};
+    use gavel_api::model::{SharedTable, TableUse};
     let summaries = |used| {
         let of =
             |table, of: Option<&str>| TableUse { table, used, capacity: 8, of: of.map(Into::into) };

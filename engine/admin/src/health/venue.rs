@@ -1,8 +1,8 @@
 //! Findings about the venue: blocks on order entry, and halts.
 
 use super::findings::Findings;
-use crate::model::Severity::Warning;
-use crate::model::{Scope, Status};
+use gavel_api::model::Severity::Warning;
+use gavel_api::model::{Scope, Status};
 
 /// Most kill switches or halted symbols named in a finding.
 const NAMED_MAX: usize = 3;

@@ -1,7 +1,7 @@
 //! The metrics of the order archive. A node without one declares them without samples.
 
-use super::Text;
-use crate::model::Status;
+use gavel_api::Text;
+use gavel_api::model::Status;
 
 pub(super) fn write(page: &mut Text, Status { archive, .. }: &Status) {
     let archive = archive.as_ref();

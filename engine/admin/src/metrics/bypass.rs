@@ -1,7 +1,7 @@
 //! The metrics of kernel bypass. A node without `[xdp]` declares them without samples.
 
-use super::Text;
-use crate::model::{Bypass, Status};
+use gavel_api::Text;
+use gavel_api::model::{Bypass, Status};
 
 pub(super) fn write(page: &mut Text, Status { bypass, .. }: &Status) {
     let each = |page: &mut Text, value: fn(&Bypass) -> Option<u64>| {

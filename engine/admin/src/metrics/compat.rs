@@ -1,10 +1,10 @@
 //! `/metrics/compat`: ready-made rates and averages without labels, for monitoring systems that
 //! do not compute them.
 
-use super::text::Text;
+use super::reply;
 use crate::api::Api;
 use crate::call::{Call, Reply};
-use crate::problem::Problem;
+use gavel_api::{Problem, Text};
 
 pub(crate) fn compat(api: &Api, _: &Call) -> Result<Reply, Problem> {
     let status = api.node.status();
@@ -46,5 +46,5 @@ pub(crate) fn compat(api: &Api, _: &Call) -> Result<Reply, Problem> {
     page.gauge("node_health_status", "1 if nothing critical is wrong.").flag(status.healthy);
     page.gauge("last_heartbeat_time", "Newest message from a peer (Unix seconds); 0 if none.")
         .value(view.last_heartbeat_time.unwrap_or_default());
-    Ok(page.into_reply())
+    Ok(reply(page))
 }

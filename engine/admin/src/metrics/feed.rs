@@ -1,7 +1,7 @@
 //! The metrics of the market data feed. A node without one declares them without samples.
 
-use super::Text;
-use crate::model::{FeedChannel, FeedOutlet, Status};
+use gavel_api::Text;
+use gavel_api::model::{FeedChannel, FeedOutlet, Status};
 use std::collections::BTreeMap;
 
 pub(super) fn write(page: &mut Text, Status { feed, .. }: &Status) {

@@ -7,17 +7,19 @@ mod archive;
 mod bypass;
 mod compat;
 mod feed;
-mod text;
 
 pub(crate) use compat::compat;
 
 use crate::api::Api;
 use crate::call::{Call, Reply};
 use crate::health::{self, ProbeKind};
-use crate::model::{Peer, Replication, Scope, Status};
-use crate::problem::Problem;
+use gavel_api::model::{Peer, Replication, Scope, Status};
+use gavel_api::{Problem, Text};
 use std::collections::BTreeSet;
-pub use text::Text;
+
+fn reply(page: Text) -> Reply {
+    Reply::new(200, "text/plain; version=0.0.4; charset=utf-8", page.into_string().into())
+}
 
 pub(crate) fn standard(api: &Api, _: &Call) -> Result<Reply, Problem> {
     let status = api.node.status();
@@ -32,7 +34,7 @@ pub(crate) fn standard(api: &Api, _: &Call) -> Result<Reply, Problem> {
     for (reason, count) in ["unauthenticated", "forbidden"].into_iter().zip(&api.denied) {
         page.labelled(&[("reason", reason)], count.load(std::sync::atomic::Ordering::Relaxed));
     }
-    Ok(page.into_reply())
+    Ok(reply(page))
 }
 
 fn node(page: &mut Text, status: &Status) {

@@ -5,14 +5,15 @@ use super::wait::{CHANGE_TIMEOUT, wait};
 use super::{host, reload_result};
 use crate::events::event;
 use gavel_admin::access::Access;
-use gavel_admin::model::{
+use gavel_admin::{Caller, Node, Progress};
+use gavel_api::model::{
     Book, Change, ConfigCheck, Configuration, Consistency, Order, Sessions, SnapshotFile, Status,
     SymbolSettings, Venue,
 };
-use gavel_admin::model::{Calendars, Firms, Keys, VenueAudit, VenueFile};
-use gavel_admin::model::{Export, ExportPage, Exposure, ListQuery, Market, TradeQuery};
-use gavel_admin::model::{FillsFrom, FixFills, FixSessions, FixTable, ReportPage, ReportsFrom};
-use gavel_admin::{Caller, Node, Problem, Progress, lock};
+use gavel_api::model::{Calendars, Firms, Keys, VenueAudit, VenueFile};
+use gavel_api::model::{Export, ExportPage, Exposure, ListQuery, Market, TradeQuery};
+use gavel_api::model::{FillsFrom, FixFills, FixSessions, FixTable, ReportPage, ReportsFrom};
+use gavel_api::{Problem, lock};
 use gavel_contract::Clock;
 use gavel_pipeline::Handles;
 use gavel_types::{Nanos, OperatorAction};
@@ -60,7 +61,7 @@ impl Node for Service {
         self.venue()
     }
 
-    fn limits(&self, member: &str) -> Result<gavel_admin::model::MemberLimits, Problem> {
+    fn limits(&self, member: &str) -> Result<gavel_api::model::MemberLimits, Problem> {
         Ok(self.venue_expecting(member)?.limits(member)?.1)
     }
 

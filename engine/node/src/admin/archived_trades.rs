@@ -11,7 +11,7 @@ use crate::trades::selection::Selection;
 use crate::trades::totals::{Page, Position, Summary};
 use crate::trades::{Rows, TRADE_COLUMNS, parse_date};
 use anyhow::{Context, Result, anyhow, ensure};
-use gavel_admin::model::{Export, TradeQuery};
+use gavel_api::model::{Export, TradeQuery};
 use gavel_book::Book;
 use gavel_contract::{Discard, OrderMachine, Plan, StepResult};
 use gavel_pipeline::trades::{Collector, Cursor, SymbolNames, Trade};

@@ -7,7 +7,7 @@
 
 use super::service::Service;
 use super::wait::CHANGE_TIMEOUT;
-use gavel_admin::Problem;
+use gavel_api::Problem;
 use gavel_book::Book;
 use gavel_contract::{Agent, Codec, FileStore, LogReader, Now};
 use gavel_pipeline::trades::StoredTrades;

@@ -3,7 +3,7 @@
 use super::diagnosis::Diagnosis;
 use crate::events::event;
 use gavel_admin::Changes;
-use gavel_admin::model::AuditRecord;
+use gavel_api::model::AuditRecord;
 use std::path::Path;
 use std::sync::Arc;
 

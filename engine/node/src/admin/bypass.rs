@@ -1,6 +1,6 @@
 //! The state and the traffic of the process's AF_XDP devices, for the status.
 
-use gavel_admin::model::{Bypass, BypassedOrders};
+use gavel_api::model::{Bypass, BypassedOrders};
 use gavel_io::xdp::{Device, Redirect, State};
 use std::sync::OnceLock;
 

@@ -13,8 +13,9 @@ use crate::control::members::{self, Role};
 use crate::control::{
     Answer, Effect, Request, Status, Unfinished, await_effect, refusals, usual_timeout,
 };
-use gavel_admin::model::{Applied, Change, Join, Peer, Replication};
-use gavel_admin::{Problem, Progress, health};
+use gavel_admin::{Progress, health};
+use gavel_api::Problem;
+use gavel_api::model::{Applied, Change, Join, Peer, Replication};
 use gavel_contract::CopyRule;
 use gavel_replication::RuleRefusal;
 use gavel_types::{NodeId, SetAck};

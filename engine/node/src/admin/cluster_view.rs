@@ -6,7 +6,7 @@ use super::directories::{directories, ids, pending_limits, transfer};
 use super::observers::ReplicatorSample;
 use super::tables::snake_case;
 use crate::control::verification::{self, Verification};
-use gavel_admin::model::{ClusterMember, Link, Peer, Replication, StateHash};
+use gavel_api::model::{ClusterMember, Link, Peer, Replication, StateHash};
 use gavel_config::ClusterSettings;
 use gavel_contract::{Copies, MemberRole};
 use gavel_raft::Role;

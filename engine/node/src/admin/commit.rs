@@ -7,11 +7,10 @@
 
 use super::service::Service;
 use super::wait::{CHANGE_TIMEOUT, wait_closely};
-use gavel_admin::model::Note;
-use gavel_admin::{Problem, lock};
+use gavel_api::model::Note;
+use gavel_api::{Problem, lock};
 use gavel_contract::Clock;
-use gavel_session::register::ChangeRefusal;
-use gavel_session::register::{ChangeReceipt, Draft};
+use gavel_session::register::{ChangeReceipt, ChangeRefusal, Draft};
 use gavel_types::limits::{CHANGE_STEPS_MAX, NOTE_BYTES_MAX, REGISTER_ROWS_MAX};
 use gavel_types::{SteeringResult, SymbolId, VenueStep};
 use gavel_venue::InForce;

@@ -13,13 +13,13 @@
 //! Not here: the rules (gavel-admin, `health`); collecting the figures (examiner.rs).
 
 pub use gavel_admin::health::{ProbeKind, failures};
-pub use gavel_admin::model::{Finding, Severity, Status};
+pub use gavel_api::model::{Finding, Severity, Status};
 
 use super::episodes::Episodes;
 use crate::cluster::handle::ReplicatorHandle;
 use crate::cluster::transitions::Transitions;
 use crate::events::{self, event};
-use gavel_admin::lock;
+use gavel_api::lock;
 use std::sync::{Arc, Mutex, OnceLock};
 use std::thread::Thread;
 use std::time::{Duration, Instant};
@@ -50,7 +50,7 @@ pub(crate) struct Facts {
     pub(crate) damage_found: u64,
     pub(crate) clock_behind: Option<Duration>,
     pub(crate) clock_ahead: Option<Duration>,
-    pub(crate) archive: Option<gavel_admin::model::Archive>,
+    pub(crate) archive: Option<gavel_api::model::Archive>,
     /// The findings of a hosted service.
     pub(crate) of_service: Vec<Finding>,
 }
@@ -86,7 +86,7 @@ impl Diagnosis {
     }
 
     /// Replaces the archive's figures, which change too often to have the node examined each time.
-    pub(crate) fn note_archive(&self, archive: gavel_admin::model::Archive) {
+    pub(crate) fn note_archive(&self, archive: gavel_api::model::Archive) {
         lock(&self.facts).archive = Some(archive);
     }
 

@@ -1,7 +1,7 @@
 //! Converts the replicator's view of data directories, limits and snapshots for the status
 //! document.
 
-use gavel_admin::model::{Directories, PendingLimit, SnapshotTransfer};
+use gavel_api::model::{Directories, PendingLimit, SnapshotTransfer};
 use gavel_raft::NodeSet;
 use gavel_replication::{Fetching, LimitsStatus};
 

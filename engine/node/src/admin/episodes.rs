@@ -4,7 +4,7 @@
 //! again, at most once in [`DURATION_MIN`].
 
 use crate::events::Kind;
-use gavel_admin::model::{Finding, Severity};
+use gavel_api::model::{Finding, Severity};
 use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
 

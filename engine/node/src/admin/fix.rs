@@ -12,8 +12,8 @@ use super::trades::{lacks, named};
 use super::wait::{CHANGE_TIMEOUT, wait};
 use crate::trades::selection::{Days, Selection};
 use base64::Engine;
-use gavel_admin::Problem;
-use gavel_admin::model::{
+use gavel_api::Problem;
+use gavel_api::model::{
     Consistency, FillsFrom, FixFill, FixFills, FixSession, FixSessionState, FixSessions, FixTable,
     FixTerms, ReportPage, ReportsFrom,
 };

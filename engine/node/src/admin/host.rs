@@ -3,8 +3,8 @@
 //! Invariants: a figure that cannot be read is 0 or absent, never an error.
 //! Source: proc(5).
 
-use gavel_admin::model::{SnapshotFile, Storage};
-use gavel_admin::unix_seconds;
+use gavel_api::model::{SnapshotFile, Storage};
+use gavel_api::unix_seconds;
 use gavel_contract::FileName;
 use gavel_io::{files, gauges};
 use std::fs;

@@ -1,7 +1,7 @@
 //! The clients' keys that this node accepts, and why it refuses a logon.
 
 use crate::events::event;
-use gavel_admin::Refusals;
+use gavel_api::Refusals;
 use gavel_contract::SessionKey;
 use gavel_pipeline::{LogonFault, RefusedLogon};
 use gavel_venue::InForce;

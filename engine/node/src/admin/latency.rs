@@ -11,8 +11,8 @@
 //! Invariants: the stages of a sample add up to its total.
 //! Limits: [`SAMPLES_PER_TICK_MAX`]; time in the kernel's socket buffers is not seen.
 
-use gavel_admin::histogram::Histogram;
-use gavel_admin::model::StageLatency;
+use gavel_api::histogram::Histogram;
+use gavel_api::model::StageLatency;
 use gavel_io::clock::SystemClock;
 use gavel_link::{Reader, Writer, touched_ring};
 use gavel_types::{Index, Nanos};

@@ -6,7 +6,7 @@
 use crate::events::event;
 use crate::exit::{self, Failure};
 use crate::start::Start;
-use gavel_admin::URL_FILE;
+use gavel_api::URL_FILE;
 use gavel_config::AdminListen;
 use std::net::{Ipv4Addr, SocketAddr, TcpListener};
 use std::path::Path;

@@ -9,10 +9,10 @@ use super::tables::snake_case;
 use super::trades::{Store, current_days, find_symbol};
 use crate::trades::Amount;
 use crate::trades::selection::{Days, Selection};
-use gavel_admin::model::{
+use gavel_api::model::{
     Depth, Exposure, FirmExposure, FirmPosition, ListQuery, Market, MarketLine, Quote,
 };
-use gavel_admin::{Problem, lock};
+use gavel_api::{Problem, lock};
 use gavel_book::{Book, CountedPosition, Holder, SymbolSummary};
 use gavel_contract::{Clock, OrderMachine};
 use gavel_pipeline::trades::{Cursor, SymbolNames};

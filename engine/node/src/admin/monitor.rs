@@ -10,8 +10,8 @@ use super::observers::Readers;
 use super::tables::snake_case;
 use crate::events::event;
 use crate::start::Start;
-use gavel_admin::Refusals;
-use gavel_admin::model::{
+use gavel_api::Refusals;
+use gavel_api::model::{
     AgentLoad, Rates, Replication, Ring, SharedTable, Status, Storage, TableUse, Totals,
     VenueSummary,
 };
@@ -189,8 +189,7 @@ impl Monitor {
             return Replication { cluster: Some(cluster.name.clone()), ..Replication::default() };
         };
         let at = replicator.last.at;
-        let unix =
-            gavel_admin::unix_seconds(SystemTime::now()) - clock.mono().since(at) as f64 / 1e9;
+        let unix = gavel_api::unix_seconds(SystemTime::now()) - clock.mono().since(at) as f64 / 1e9;
         Replication { applied_index, ..self.cluster.report(cluster, sample, (at, unix)) }
     }
 

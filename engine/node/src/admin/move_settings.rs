@@ -7,8 +7,9 @@ use super::commit::refusal;
 use super::keeper::context;
 use super::service::Service;
 use super::tables::snake_case;
-use gavel_admin::model::{Calendar, Consistency, Instrument, Note, SymbolCopy, SymbolMove};
-use gavel_admin::{Caller, Problem, lock};
+use gavel_admin::Caller;
+use gavel_api::model::{Calendar, Consistency, Instrument, Note, SymbolCopy, SymbolMove};
+use gavel_api::{Problem, lock};
 use gavel_book::Holder;
 use gavel_contract::Clock;
 use gavel_types::{FirmId, SymbolId};
@@ -107,7 +108,7 @@ impl Service {
         };
         let entry = serde_json::from_str(text)
             .map_err(|_| Problem::invalid("copy has a damaged entry."))?;
-        let _planning = gavel_admin::lock(&self.planning);
+        let _planning = gavel_api::lock(&self.planning);
         let venue = self.read_register(Consistency::Stale)?;
         let plan = gavel_venue::arrival(
             &venue,

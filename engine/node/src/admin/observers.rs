@@ -6,7 +6,7 @@ use super::queries::{self, Queries, Responder};
 use super::tables::{self, Scanner, Tables};
 use crate::cluster::fail_stop::FailStop as Replicating;
 use crate::disk::fail_stop::FailStop as Journaling;
-use gavel_admin::histogram::{BATCH, Histogram};
+use gavel_api::histogram::{BATCH, Histogram};
 use gavel_book::{Book, Receipt};
 use gavel_contract::{Ingress, LogStore};
 use gavel_io::clock::SystemClock;

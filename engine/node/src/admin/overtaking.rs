@@ -6,8 +6,8 @@
 //! Limits: [`KEPT`].
 
 use super::register::firms_of;
-use gavel_admin::Problem;
-use gavel_admin::model::{Change, Listing, VenueChange};
+use gavel_api::Problem;
+use gavel_api::model::{Change, Listing, VenueChange};
 use gavel_session::register::Draft;
 use gavel_types::{FirmId, KillScope, OperatorCommand, SymbolId, Table, VenueCommand, VenueStep};
 use gavel_venue::InForce;

@@ -4,7 +4,7 @@
 //! allocating.
 
 use super::export::{self, Exported, Exporter};
-use gavel_admin::model::DEPTH_MAX;
+use gavel_api::model::DEPTH_MAX;
 use gavel_book::{Book, Controls, SymbolSettings};
 use gavel_link::{Reader, Writer, ring};
 use gavel_session::moves::{MoveReceipt, MoveState};

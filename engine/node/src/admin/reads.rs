@@ -15,8 +15,8 @@ use super::queries::{Answer, Owner, Queries, Query};
 use super::service::Service;
 use super::tables::snake_case;
 use super::wait::wait_briefly;
-use gavel_admin::model::{self, Consistency, Level, Sessions};
-use gavel_admin::{Problem, lock};
+use gavel_api::model::{self, Consistency, Level, Sessions};
+use gavel_api::{Problem, lock};
 use gavel_types::{ClOrdId, MdLevel, Price, SessionSlot, SessionUuid, SymbolId};
 use gavel_venue::InForce;
 

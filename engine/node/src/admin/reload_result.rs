@@ -14,8 +14,8 @@
 
 use crate::events::{self, Kind, event};
 use crate::exit;
-use gavel_admin::model::{Finding, Severity};
-use gavel_admin::{Problem, lock};
+use gavel_api::model::{Finding, Severity};
+use gavel_api::{Problem, lock};
 use std::fs;
 use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicU64, Ordering};

@@ -8,8 +8,8 @@
 use super::queries::Query;
 use super::service::Service;
 use super::wait::{CHANGE_TIMEOUT, wait};
-use gavel_admin::model::Consistency;
-use gavel_admin::{Problem, lock};
+use gavel_api::model::Consistency;
+use gavel_api::{Problem, lock};
 use gavel_contract::Clock;
 use gavel_session::AWAITED_NS;
 use gavel_types::{

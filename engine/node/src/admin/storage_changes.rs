@@ -3,8 +3,8 @@
 use super::service::Service;
 use super::wait::{CHANGE_TIMEOUT, OPERATION_TIMEOUT, wait};
 use crate::disk::backup;
-use gavel_admin::model::Applied;
-use gavel_admin::{Problem, unix_seconds};
+use gavel_api::model::Applied;
+use gavel_api::{Problem, unix_seconds};
 use std::sync::atomic::Ordering::Relaxed;
 use std::time::{Instant, SystemTime};
 

@@ -8,10 +8,11 @@ use super::queries::Query;
 use super::reads::price;
 use super::service::Service;
 use super::tables::snake_case;
-use gavel_admin::model::{
+use gavel_admin::Caller;
+use gavel_api::Problem;
+use gavel_api::model::{
     self, Applied, Bands, Consistency, Definition, Listing, Note, Phase, PhaseChange,
 };
-use gavel_admin::{Caller, Problem};
 use gavel_book::SymbolSettings;
 use gavel_config::{STP_NAMES, stp_name};
 use gavel_session::moves::MoveState;

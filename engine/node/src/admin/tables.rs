@@ -6,7 +6,7 @@
 
 use super::symbol_changes::definition;
 use super::usage::{Counts, Tally};
-use gavel_admin::model::{self, BlockedFirm, Limits, Member, Symbol, Venue};
+use gavel_api::model::{self, BlockedFirm, Limits, Member, Symbol, Venue};
 use gavel_book::{Book, Controls, SymbolSummary};
 use gavel_contract::OrderMachine;
 use gavel_link::{Reader, Writer, touched_ring};

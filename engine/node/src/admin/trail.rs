@@ -5,8 +5,8 @@
 
 use super::service::Service;
 use super::tables::snake_case;
-use gavel_admin::Problem;
-use gavel_admin::model::{Consistency, Note, VenueAudit, VenueAuditEntry};
+use gavel_api::Problem;
+use gavel_api::model::{Consistency, Note, VenueAudit, VenueAuditEntry};
 use gavel_session::register::{AuditCause, AuditEntry, Register};
 use gavel_types::{Body, Command, KillScope, Price, SymbolId};
 use gavel_venue::{InForce, instant};

@@ -2,7 +2,7 @@
 //!
 //! Not here: the scan itself (tables.rs); when a table is a finding (gavel-admin).
 
-use gavel_admin::model::{SharedTable, TableUse};
+use gavel_api::model::{SharedTable, TableUse};
 use gavel_book::{Book, Usage};
 use gavel_session::{Session, Sessioned};
 use gavel_types::limits::{AUDIT_BYTES_MAX, FIRMS_MAX, REGISTER_ROWS_MAX, firm_accounts_max};

@@ -8,8 +8,9 @@ use super::commit::{UNFINISHED, not_committed, refusal};
 use super::service::Service;
 use super::tables;
 use super::wait::{CHANGE_TIMEOUT, wait};
-use gavel_admin::model::{Applied, Limits, Note, Scope, Session, Target, Venue};
-use gavel_admin::{Caller, Problem, lock};
+use gavel_admin::Caller;
+use gavel_api::model::{Applied, Limits, Note, Scope, Session, Target, Venue};
+use gavel_api::{Problem, lock};
 use gavel_contract::Clock;
 use gavel_session::register::Draft;
 use gavel_types::{
@@ -57,7 +58,7 @@ impl Service {
         if action == OperatorAction::Release {
             // Releasing a kill switch that is not active is skipped, so first make sure that this
             // node's view of the switches is current.
-            self.catch_up(gavel_admin::model::Consistency::Linearizable)?;
+            self.catch_up(gavel_api::model::Consistency::Linearizable)?;
         }
         let venue = match scope {
             Scope::Session { target } => self.venue_expecting(&target.to_string())?,
@@ -94,7 +95,7 @@ impl Service {
         if limits == RiskLimits::default() {
             // Removing limits that do not exist is skipped, so first make sure that this node's
             // view of the limits is current.
-            self.catch_up(gavel_admin::model::Consistency::Linearizable)?;
+            self.catch_up(gavel_api::model::Consistency::Linearizable)?;
         }
         let venue = self.venue_expecting(member)?;
         let (scope, before) = venue.limits(member)?;

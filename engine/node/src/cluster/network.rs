@@ -6,7 +6,7 @@
 
 use crate::events::event;
 use crate::start::Start;
-use gavel_admin::model::LinkTrouble;
+use gavel_api::model::LinkTrouble;
 use gavel_io::peers::{ClusterKey, Lookup, PeerNet, PeerTrouble, PeerWatch, Refusal};
 use gavel_link::Writer;
 use gavel_replication::{Roster, Stage};

@@ -2,7 +2,7 @@
 
 use super::members::{Change, Member};
 use super::verification::{self, Verification};
-use gavel_admin::model::Finding;
+use gavel_api::model::Finding;
 use gavel_replication::{CopyRule, Impairment, MemberStatus, ROUNDS_OWED_MAX};
 use serde::{Deserialize, Serialize};
 

@@ -1,6 +1,6 @@
 //! The result of comparing the members' digests, from the replicator's status.
 
-pub use gavel_admin::model::{MemberDigest, Verification};
+pub use gavel_api::model::{MemberDigest, Verification};
 use gavel_raft::NodeSet;
 use gavel_replication::VerifyStatus;
 

@@ -15,7 +15,7 @@ mod snapshot;
 pub(crate) use snapshot::Snapshot;
 
 use crate::exit::Failure;
-use gavel_admin::model;
+use gavel_api::model;
 use gavel_config::FeedSettings;
 use gavel_io::cpu;
 use gavel_io::lines::{OutletCounts, UdpLines};

@@ -11,7 +11,7 @@ use crate::disk::ports::Node;
 use crate::disk::stored::head_text;
 use crate::events::event;
 use crate::exit::{Failure, no_thread};
-use gavel_admin::model::{Archive, ArchiveGap};
+use gavel_api::model::{Archive, ArchiveGap};
 use gavel_config::{ArchiveSettings, Settings};
 use gavel_contract::{Egress, Ingress, OrderMachine};
 use gavel_io::clock::SystemClock;

@@ -6,7 +6,7 @@
 //! Not here: the credential rules (gavel-pipeline), the signature algorithm (gavel-io).
 
 use crate::admin::keys::{Admitted, KeySender, log_refusal};
-use gavel_admin::Refusals;
+use gavel_api::Refusals;
 use gavel_contract::{Agent, Clock, Verifier};
 use gavel_io::clock::SystemClock;
 use gavel_io::cpu;

@@ -1,7 +1,7 @@
 //! Reads keys, tokens and certificates from the files that the configuration names.
 
 use super::origin::Origin;
-use gavel_admin::tls::{Identity, ServerTls};
+use gavel_api::tls::{Identity, ServerTls};
 use gavel_config::{AdminUser, ConfigError, parse_keys};
 use gavel_contract::SessionKey;
 use gavel_io::credentials;

@@ -6,7 +6,7 @@
 use super::credentials::{check_dates, read_file, read_tls, read_tokens};
 use super::inputs::Start;
 use super::origin::Origin;
-use gavel_admin::tls::{self, ServerTls};
+use gavel_api::tls::{self, ServerTls};
 use gavel_config::{ConfigError, DirectoryServerSettings, Settings, line_of};
 use gavel_io::peers::ClusterKey;
 

@@ -9,6 +9,6 @@ mod rows;
 pub(crate) mod selection;
 pub(crate) mod totals;
 
-pub use gavel_admin::model::RowFormat;
+pub use gavel_api::model::RowFormat;
 pub use gavel_venue::Amount;
 pub use rows::{Cell, Rows, TRADE_COLUMNS, csv_name, date, parse_date};

@@ -4,7 +4,7 @@
 //! terminal. Every JSON value is a string or null, so JavaScript rounds nothing.
 
 use super::Amount;
-use gavel_admin::model::RowFormat;
+use gavel_api::model::RowFormat;
 use gavel_pipeline::trades::Trade;
 use gavel_text::printable;
 use gavel_types::{Account, Nanos, Side, TradingDay};

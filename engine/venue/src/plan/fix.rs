@@ -10,8 +10,8 @@ use crate::fix::{
     RESET_AT_LOGON, VERSIONS, comp_ids, fix_id, withdraws,
 };
 use crate::state::FixInForce;
-use gavel_admin::Problem;
-use gavel_admin::model::{FixNumbers, FixSession, FixTerms};
+use gavel_api::Problem;
+use gavel_api::model::{FixNumbers, FixSession, FixTerms};
 use gavel_config::Flaw;
 use gavel_types::{Account, FirmId, FixEntry, KeyRole, SessionUuid, Table};
 use std::collections::{BTreeMap, BTreeSet};

@@ -7,8 +7,8 @@
 use super::{Place, Planner, check_name, differences};
 use crate::show;
 use crate::state::{ClientKey, InForce, KeyOrigin};
-use gavel_admin::Problem;
-use gavel_admin::model::Key;
+use gavel_api::Problem;
+use gavel_api::model::Key;
 use gavel_config::{Flaw, parse_public_key, parse_role, parse_sessions};
 use gavel_contract::SessionKey;
 use gavel_types::limits::REGISTER_ROWS_MAX;

@@ -7,8 +7,8 @@
 use super::{Place, Plan, Planner, differences};
 use crate::show;
 use crate::state::{FirmInForce, InForce};
-use gavel_admin::Problem;
-use gavel_admin::model::{FixSession, FixTerms, Shares, VenueSettings};
+use gavel_api::Problem;
+use gavel_api::model::{FixSession, FixTerms, Shares, VenueSettings};
 use gavel_config::Flaw;
 use gavel_types::{Account, FirmId, ROW_BYTES, SharesEntry, Sharing};
 

@@ -49,7 +49,7 @@ fn a_firm_gains_no_account_or_row_beyond_its_share_and_can_still_be_shut_out() {
 
 #[test]
 fn a_venue_that_lists_and_delists_for_ever_fills_no_table_and_gives_no_id_twice() {
-    use gavel_admin::model::{Instrument, Listing, Scalar, VenueFile};
+    use gavel_api::model::{Instrument, Listing, Scalar, VenueFile};
     const BATCH: usize = 2_000;
     let mut venue = Venue::founded(&format!("symbols_max = {}\n", 2 * BATCH), "");
     let first = venue.in_force().symbols.len();

@@ -2,7 +2,7 @@
 
 use super::*;
 use crate::plan_stop;
-use gavel_admin::model::{Instrument, Listing, Scalar, VenueFile};
+use gavel_api::model::{Instrument, Listing, Scalar, VenueFile};
 use gavel_types::*;
 
 fn negotiate(venue: &mut Venue, key_id: u64, role: KeyRole) {

@@ -1,6 +1,6 @@
 //! Flags that the verbs of the admin API share.
 
-use gavel_admin::model::{Scope, Target};
+use gavel_api::model::{Scope, Target};
 use std::num::NonZeroU32;
 use std::path::PathBuf;
 

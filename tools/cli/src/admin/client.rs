@@ -3,8 +3,8 @@
 use super::args::{ChangeArgs, Connection, UserArgs};
 use crate::pause::pause;
 use anyhow::{Context, Result, anyhow, ensure};
-use gavel_admin::client::{Client, Credentials, encode};
-use gavel_admin::{Problem, URL_FILE};
+use gavel_api::client::{Client, Credentials, encode};
+use gavel_api::{Problem, URL_FILE};
 use serde_json::Value;
 use std::path::Path;
 use std::time::Duration;
@@ -92,7 +92,7 @@ impl Node {
     }
 
     /// The error for a request that got no answer.
-    pub(super) fn silent(&self, error: &gavel_admin::client::Error) -> anyhow::Error {
+    pub(super) fn silent(&self, error: &gavel_api::client::Error) -> anyhow::Error {
         let cure = "Check that the node runs, --admin, and --ca if it uses TLS";
         anyhow!("no answer from {}: {error}. {cure}", self.url)
     }

@@ -5,7 +5,7 @@ use super::client::Node;
 use super::print::{Lines, table};
 use crate::outcome::Outcome;
 use anyhow::{Result, anyhow};
-use gavel_admin::model::Feed;
+use gavel_api::model::Feed;
 use gavel_text::printable;
 use serde::Deserialize;
 use serde_json::{Value, json};

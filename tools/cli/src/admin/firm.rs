@@ -4,8 +4,8 @@ use super::args::{ChangeArgs, LimitArgs, ReadArgs};
 use super::{call, post, print, print_register, send};
 use crate::outcome::Outcome;
 use anyhow::{Result, bail};
-use gavel_admin::Problem;
-use gavel_admin::client::encode;
+use gavel_api::Problem;
+use gavel_api::client::encode;
 use serde_json::{Value, json};
 use std::path::Path;
 

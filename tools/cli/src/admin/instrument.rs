@@ -5,7 +5,7 @@ use super::{post, print_register, send};
 use crate::outcome::Outcome;
 use anyhow::Result;
 use clap::builder::PossibleValuesParser;
-use gavel_admin::client::encode;
+use gavel_api::client::encode;
 use serde_json::{Value, json};
 
 #[derive(Debug, clap::Subcommand)]

@@ -5,8 +5,8 @@ use super::client::Node;
 use super::print::table;
 use super::screen::Line;
 use crossterm::style::Stylize;
-use gavel_admin::client::encode;
-use gavel_admin::model::{Depth, Exposure, FirmExposure, Market, MarketLine, Quote};
+use gavel_api::client::encode;
+use gavel_api::model::{Depth, Exposure, FirmExposure, Market, MarketLine, Quote};
 use gavel_text::printable;
 use serde::de::DeserializeOwned;
 

@@ -26,7 +26,7 @@ pub(crate) use args::{ChangeArgs, Connection, UserArgs};
 use crate::outcome::Outcome;
 use anyhow::Result;
 use client::Node;
-use gavel_admin::Problem;
+use gavel_api::Problem;
 use gavel_text::printable;
 use serde_json::{Value, json};
 use std::io::IsTerminal;

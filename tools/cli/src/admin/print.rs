@@ -4,7 +4,7 @@
 
 use super::screen;
 use anyhow::Result;
-use gavel_admin::model::{
+use gavel_api::model::{
     Applied, Audit, ConfigCheck, Configuration, Difference, Scope, Session, Status,
 };
 use gavel_text::printable;

@@ -1,7 +1,7 @@
 //! The API's answers about calendars, firms, keys and the log's audit trail, as lines of text.
 
 use super::print::{Lines, cells, table};
-use gavel_admin::model::{Calendars, Firms, VenueAudit, VenueFile};
+use gavel_api::model::{Calendars, Firms, VenueAudit, VenueFile};
 use gavel_text::printable;
 use serde::Deserialize;
 use serde_json::Value;

@@ -1,7 +1,7 @@
 //! A node's status as lines for a terminal of 80 columns, the most urgent first.
 
 use crossterm::style::{Color, StyledContent, Stylize};
-use gavel_admin::model::{Replication, Session, Severity, Status};
+use gavel_api::model::{Replication, Session, Severity, Status};
 use gavel_text::printable;
 use gavel_types::Term;
 use indicatif::{HumanBytes, HumanCount};

@@ -6,7 +6,7 @@ use super::{print, read, send};
 use crate::outcome::Outcome;
 use anyhow::Result;
 use clap::builder::PossibleValuesParser;
-use gavel_admin::client::encode;
+use gavel_api::client::encode;
 use serde_json::json;
 
 const PHASES: [&str; 6] =

@@ -11,7 +11,7 @@ use super::{Answer, call, post, print, read, send};
 use crate::outcome::Outcome;
 use crate::steer::{self, SteerArgs};
 use anyhow::Result;
-use gavel_admin::client::encode;
+use gavel_api::client::encode;
 use serde_json::json;
 
 #[derive(Debug, clap::Subcommand)]

@@ -5,7 +5,7 @@ use super::args::{ChangeArgs, ReadArgs};
 use super::{call, print, print_register, read};
 use crate::outcome::Outcome;
 use anyhow::Result;
-use gavel_admin::Problem;
+use gavel_api::Problem;
 use gavel_venue::file;
 use std::path::PathBuf;
 

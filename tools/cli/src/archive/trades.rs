@@ -3,7 +3,7 @@
 use crate::outcome::Outcome;
 use crate::progress;
 use anyhow::{Context, Result, ensure};
-use gavel_admin::model::{Export, TradeQuery};
+use gavel_api::model::{Export, TradeQuery};
 use gavel_node::ArchivedTrades;
 use gavel_node::stored::{History, StoredArchive};
 use serde_json::json;

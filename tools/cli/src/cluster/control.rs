@@ -5,7 +5,7 @@
 
 use crate::outcome::Outcome;
 use anyhow::{Context, Result, ensure};
-use gavel_admin::model::Finding;
+use gavel_api::model::Finding;
 use gavel_node::control::{Answer, Request, SOCKET, Status, ask};
 use gavel_text::printable;
 use gavel_types::Term;

@@ -6,7 +6,7 @@ use super::Source;
 use super::period::Period;
 use crate::outcome::Outcome;
 use anyhow::Result;
-use gavel_admin::model::VenueAuditEntry;
+use gavel_api::model::VenueAuditEntry;
 use gavel_book::Book;
 use gavel_contract::{Discard, Machine, Plan, SymbolSpec};
 use gavel_node::stored::{Player, Span};

@@ -1,7 +1,7 @@
 //! The verbs that mirror the admin API, against a real cluster and a real node.
 
 use crate::{gavel, gavel_json, place};
-use gavel_admin::client::{Client, Credentials};
+use gavel_api::client::{Client, Credentials};
 use gavel_lab::cluster::{ClusterSetup, PrivateCluster};
 use gavel_lab::node::{PrivateNode, Setup};
 use serde_json::Value;

@@ -3,8 +3,8 @@
 use crate::fix_firm::Firm;
 use crate::gavel;
 use crate::venue::{GAVEL, Venue, trade, wait};
-use gavel_admin::client::{Client, Credentials};
-use gavel_admin::tls::Identity;
+use gavel_api::client::{Client, Credentials};
+use gavel_api::tls::Identity;
 use gavel_lab::cluster::{ClusterSetup, PrivateCluster};
 use gavel_lab::gateways::PrivateGateways;
 use serde_json::Value;
@@ -178,7 +178,7 @@ fn sessions_log_on_with_their_credentials_have_their_firms_rights_and_obey_opera
     let (at, status) = (gateways.0[0].fix, gateways.0[0].metrics);
     let firm = |name, identity| {
         let mut firm = Firm::new(name);
-        firm.tls = Some(gavel_admin::tls::client(&ca.chain_pem, identity).unwrap().into());
+        firm.tls = Some(gavel_api::tls::client(&ca.chain_pem, identity).unwrap().into());
         firm
     };
     for (name, identity, more) in [

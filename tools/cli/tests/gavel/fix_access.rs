@@ -4,7 +4,7 @@ use crate::fix::{PASSWORD, certify, guarded, metrics, one_node, run};
 use crate::fix_firm::Firm;
 use crate::gavel;
 use crate::venue::{GAVEL, Venue, wait};
-use gavel_admin::client::{Client, Credentials};
+use gavel_api::client::{Client, Credentials};
 use gavel_lab::gateways::PrivateGateways;
 use std::fs;
 use std::path::Path;
@@ -79,7 +79,7 @@ fn a_reload_ends_the_session_of_a_revoked_certificate_or_fails_and_a_password_ne
     let (_cluster, gateways) = guarded(&venue);
     let (at, process) = (gateways.0[0].fix, gateways.0[0].process().to_string());
     let [mut a, mut b] = ["A", "B"].map(Firm::new);
-    a.tls = Some(gavel_admin::tls::client(&ca.chain_pem, Some(&own)).unwrap().into());
+    a.tls = Some(gavel_api::tls::client(&ca.chain_pem, Some(&own)).unwrap().into());
     b.tls.clone_from(&a.tls);
     b.log_on(at, "");
     let settings = "[ca]\ndefault_ca = own\n[own]\ndatabase = index\ncrlnumber = number\n\

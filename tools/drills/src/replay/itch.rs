@@ -3,7 +3,7 @@
 //! Invariants: each message of the session is written once, in order, or the replay fails.
 
 use anyhow::{Context, Result, anyhow, ensure};
-use gavel_admin::client::Client;
+use gavel_api::client::Client;
 use gavel_client::feed::{FeedConfig, FeedCounts, FeedEvent, Subscriber};
 use gavel_command::feed;
 use std::fs::File;

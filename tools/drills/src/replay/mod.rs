@@ -25,7 +25,7 @@ use crate::cluster::{ClusterSetup, NODES, PrivateCluster};
 use crate::outcome::{self, Broken, Outcome};
 use crate::{progress, session};
 use anyhow::{Context, Result, bail, ensure};
-use gavel_admin::client::{Client as Admin, Credentials};
+use gavel_api::client::{Client as Admin, Credentials};
 use gavel_client::{Application, Client, ClientConfig, Event};
 use gavel_command::feed;
 use gavel_lab::hosts::Network;

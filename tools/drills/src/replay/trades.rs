@@ -5,8 +5,8 @@
 
 use crate::cluster::PrivateCluster;
 use anyhow::{Context, Result, anyhow};
-use gavel_admin::client::{Client, Credentials};
-use gavel_admin::{Problem, URL_FILE};
+use gavel_api::client::{Client, Credentials};
+use gavel_api::{Problem, URL_FILE};
 use gavel_command::pause::pause;
 use sha2::{Digest, Sha256};
 use std::fs::File;

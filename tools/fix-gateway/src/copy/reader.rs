@@ -11,7 +11,7 @@ use super::source::Source;
 use super::{Item, Position};
 use crate::register::Entry;
 use crate::reports::Stored;
-use gavel_admin::model::{FixFill, FixFills};
+use gavel_api::model::{FixFill, FixFills};
 use gavel_fix::Report;
 use gavel_types::{
     Account, ClOrdId, ExecBust, ExecId, ExecTrade, Index, Nanos, OrdStatus, OrderId, OrderState,

@@ -7,7 +7,7 @@
 use super::port::{Over, Port};
 use super::{Item, Position};
 use crate::reports::Stored;
-use gavel_admin::model::ReportsFrom;
+use gavel_api::model::ReportsFrom;
 use gavel_fix::Report;
 use gavel_types::{ExecId, Nanos, OrderState, SessionUuid};
 use std::collections::{HashMap, HashSet, VecDeque};

@@ -1,7 +1,7 @@
 //! `gavel-load --connect` against venues that the tests start.
 
 use super::{Run, folder};
-use gavel_admin::client::{Client, Credentials};
+use gavel_api::client::{Client, Credentials};
 use gavel_command::pause::pause;
 use gavel_command::session::{hex, joined};
 use gavel_lab::cluster::{ClusterSetup, PrivateCluster};
@@ -50,7 +50,7 @@ impl Venue {
     }
 
     fn url(&self, node: SocketAddr) -> String {
-        let file = self.nodes.data(node).unwrap().join(gavel_admin::URL_FILE);
+        let file = self.nodes.data(node).unwrap().join(gavel_api::URL_FILE);
         eventually(|| fs::read_to_string(&file).ok().filter(|url| !url.is_empty())).trim().into()
     }
 

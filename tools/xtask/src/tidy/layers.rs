@@ -64,13 +64,14 @@ const NODE: &[&str] = &[
     "text",
     "config",
     "io",
+    "api",
     "admin",
     "venue",
     "tuning",
 ];
 const DIRECTORY_SERVER: &[&str] =
-    &["contract", "directory", "pipeline", "config", "io", "admin", "node"];
-const VENUE: &[&str] = &["types", "contract", "book", "session", "text", "config", "admin"];
+    &["contract", "directory", "pipeline", "config", "io", "api", "node"];
+const VENUE: &[&str] = &["types", "contract", "book", "session", "text", "config", "api"];
 const TUNING: &[&str] = &["types", "contract", "text", "config", "io"];
 /// Tools and benches may depend on every crate, including each other.
 const ANYTHING: &[&str] = &["*"];
@@ -96,7 +97,8 @@ const ROOMS: &[Room] = &[
     room("engine/text", Layer::Rim, &[]),
     room("engine/config", Layer::Rim, &["types", "contract", "text"]),
     room("engine/io", Layer::Rim, &["types", "contract", "text"]),
-    room("engine/admin", Layer::Rim, &["text"]),
+    room("engine/api", Layer::Rim, &["text"]),
+    room("engine/admin", Layer::Rim, &["text", "api"]),
     room("engine/venue", Layer::Rim, VENUE),
     room("engine/fix", Layer::Rim, &["types", "wire"]),
     room("engine/node", Layer::Node, NODE),
@@ -107,7 +109,7 @@ const ROOMS: &[Room] = &[
     room("tools/client", Layer::Tool, ANYTHING),
     room("tools/directory-client", Layer::Tool, ANYTHING),
     room("tools/fix-gateway", Layer::Tool, ANYTHING),
-    room("tools/command", Layer::Tool, &["types", "text", "admin", "client"]),
+    room("tools/command", Layer::Tool, &["types", "text", "api", "client"]),
     room("tools/cli", Layer::Tool, ANYTHING),
     room("tools/lab", Layer::Tool, ANYTHING),
     room("tools/drills", Layer::Tool, ANYTHING),

@@ -34,7 +34,7 @@ fn doubt(data: &Path) -> Option<String> {
         "joining" | "catching_up" => true,
         // On a leader these findings stop order entry, but its log is still current.
         "disk_full" | "rule_unmet" if status.role == "leader" => false,
-        _ => finding.severity == gavel_admin::model::Severity::Critical,
+        _ => finding.severity == gavel_api::model::Severity::Critical,
     });
     doubts.next().map(|finding| finding.summary)
 }

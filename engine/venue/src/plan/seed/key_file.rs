@@ -7,7 +7,7 @@ use super::{Planner, Seed};
 use crate::plan::keys::{fingerprint, replaced};
 use crate::show;
 use crate::state::{ClientKey, InForce, KeyOrigin};
-use gavel_admin::model::Key;
+use gavel_api::model::Key;
 use gavel_contract::SessionKey;
 use gavel_types::FirmId;
 use std::collections::{BTreeMap, BTreeSet};

@@ -2,9 +2,9 @@
 
 use crate::pause::pause;
 use anyhow::{Context, Result, anyhow, ensure};
-use gavel_admin::Problem;
-use gavel_admin::client::{Client, Credentials};
-use gavel_admin::model::{Applied, MoveStatus, SymbolMove};
+use gavel_api::Problem;
+use gavel_api::client::{Client, Credentials};
+use gavel_api::model::{Applied, MoveStatus, SymbolMove};
 use gavel_directory_client::Directory;
 use std::collections::{BTreeMap, VecDeque};
 use std::time::{Duration, Instant};

@@ -10,8 +10,8 @@ use crate::cluster::PrivateCluster;
 use crate::outcome::Outcome;
 use crate::pause::pause;
 use anyhow::{Context, Result, ensure};
-use gavel_admin::client::{Client, Credentials};
-use gavel_admin::model::{Book, Level};
+use gavel_api::client::{Client, Credentials};
+use gavel_api::model::{Book, Level};
 use std::io::{BufRead, BufReader, Write};
 use std::path::Path;
 use std::process::{Child, Stdio};
@@ -65,7 +65,7 @@ impl Reader {
 /// The child: prints the book for each line of input, or null.
 pub(in crate::drill) fn serve(data: &Path) -> Result<Outcome> {
     let read = || {
-        let url = std::fs::read_to_string(data.join(gavel_admin::URL_FILE)).ok()?;
+        let url = std::fs::read_to_string(data.join(gavel_api::URL_FILE)).ok()?;
         let client = Client::new(&url, &Credentials::default()).ok()?;
         client.send(&format!("GET /admin/book/{SYMBOL}"), &[], "").ok()?.json().ok()
     };

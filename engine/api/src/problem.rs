@@ -1,6 +1,6 @@
 //! Errors as problem details (RFC 9457).
 
-use axum::http::StatusCode;
+use http::StatusCode;
 
 /// Longest `detail` (characters): it may quote a request.
 const DETAIL_CHARS_MAX: usize = 2_048;

@@ -7,7 +7,7 @@ use std::fmt;
 /// The significant digits that a floating-point number is sure to keep.
 const EXACT_DIGITS: usize = 15;
 /// The error for a number with more digits than that.
-pub(crate) const INEXACT: &str = "the number has too many digits to be exact: put it in quotes";
+pub const INEXACT: &str = "the number has too many digits to be exact: put it in quotes";
 
 /// The text of a string, of a number, or of a date or time of TOML. It is written as a string.
 #[derive(Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord, serde::Serialize)]

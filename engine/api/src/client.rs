@@ -3,11 +3,10 @@
 //! Invariants: a token leaves the host only under TLS; no proxy is used and no redirect followed.
 //! Limits: one connection for each request, [`RESPONSE_BYTES_MAX`].
 
-use crate::access;
 use crate::problem::Problem;
 use crate::tls::{self, Identity, Stream};
-use axum::body::Body;
-use axum::http::{HeaderMap, Request, Uri};
+use http::{HeaderMap, Request, Uri};
+use http_body_util::{BodyExt, Limited};
 use hyper_util::rt::TokioIo;
 use serde_json::Value;
 use std::sync::Arc;
@@ -18,9 +17,9 @@ use tokio_rustls::TlsConnector;
 pub const RESPONSE_BYTES_MAX: usize = 64 << 20;
 
 /// The header of an export's page with the position up to which trades were read.
-pub(crate) const CURSOR_HEADER: &str = "gavel-cursor";
+pub const CURSOR_HEADER: &str = "gavel-cursor";
 /// The header of an export's page with the trades that the node lacks.
-pub(crate) const MISSING_HEADER: &str = "gavel-missing";
+pub const MISSING_HEADER: &str = "gavel-missing";
 
 /// Why a request has no response.
 pub type Error = Box<dyn std::error::Error + Send + Sync>;
@@ -106,7 +105,7 @@ impl Client {
             (Some("https"), None) => return Err("https needs the CA's certificate (--ca)".into()),
             (Some(_), _) => return Err("only http and https are supported".into()),
         };
-        if tls.is_none() && credentials.token.is_some() && !access::is_loopback(&host) {
+        if tls.is_none() && credentials.token.is_some() && !crate::is_loopback(&host) {
             return Err("a token is sent to another host only over https".into());
         }
         Ok(Self {
@@ -140,7 +139,7 @@ impl Client {
         if let Some(token) = &self.token {
             request = request.header("authorization", format!("Bearer {token}"));
         }
-        let request = request.header("content-type", crate::call::JSON).body(body.to_owned())?;
+        let request = request.header("content-type", crate::JSON).body(body.to_owned())?;
         let timed = async { tokio::time::timeout(self.timeout, self.exchange(request)).await };
         self.runtime.block_on(timed).map_err(|_| format!("no answer in {:?}", self.timeout))?
     }
@@ -158,7 +157,7 @@ impl Client {
         };
         let link = header("link");
         let next = link.and_then(|it| Some(it.strip_prefix('<')?.split_once('>')?.0.into()));
-        let is_csv = header("content-type").is_some_and(|it| it.starts_with(crate::route::CSV));
+        let is_csv = header("content-type").is_some_and(|it| it.starts_with(crate::CSV));
         let (missing, mut header) = (header(MISSING_HEADER), response.body);
         let rows =
             header.split_off(if is_csv { header.find('\n').map_or(0, |at| at + 1) } else { 0 });
@@ -177,7 +176,7 @@ impl Client {
             hyper::client::conn::http1::handshake(TokioIo::new(stream)).await?;
         tokio::spawn(connection);
         let (head, body) = sender.send_request(request).await?.into_parts();
-        let body = axum::body::to_bytes(Body::new(body), RESPONSE_BYTES_MAX).await?;
+        let body = Limited::new(body, RESPONSE_BYTES_MAX).collect().await?.to_bytes();
         let body = String::from_utf8_lossy(&body).into();
         Ok(Response { status: head.status.as_u16(), body, headers: head.headers })
     }

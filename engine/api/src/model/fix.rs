@@ -143,3 +143,18 @@ pub enum ReportsFrom {
     /// At the first report after this record.
     After(u64),
 }
+
+documents! {
+    /// Tickets for a node, or from it.
+    #[derive(Default)]
+    #[serde(default, deny_unknown_fields)]
+    pub struct FixTickets {
+        /// Tells this run of the node from its others. A gateway repeats the last that it got.
+        pub run: u32,
+        /// How many tickets the node has had in that run. A gateway repeats it too, and gets the
+        /// later ones.
+        pub count: u32,
+        /// Texts that only gateways can read.
+        pub tickets: Vec<String>,
+    }
+}

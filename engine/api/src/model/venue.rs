@@ -249,7 +249,9 @@ impl Venue {
 }
 
 impl MemberLimits {
-    pub(crate) fn new(member: String, limits: Limits) -> Self {
+    /// The limits with their version.
+    #[must_use]
+    pub fn new(member: String, limits: Limits) -> Self {
         let mut version = sha256_hex(&to_json(&limits));
         version.truncate(16);
         Self { member, version, limits }

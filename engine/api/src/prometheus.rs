@@ -1,6 +1,5 @@
 //! The Prometheus text format 0.0.4. Values are ready-made, so no registry is needed.
 
-use crate::call::Reply;
 use crate::histogram::Histogram;
 use std::fmt::{Display, Write};
 
@@ -68,10 +67,6 @@ impl Text {
     #[must_use]
     pub fn into_string(self) -> String {
         self.text
-    }
-
-    pub(super) fn into_reply(self) -> Reply {
-        Reply::new(200, "text/plain; version=0.0.4; charset=utf-8", self.text.into())
     }
 
     fn declare(&mut self, name: &'static str, kind: &str, help: &str) -> &mut Self {

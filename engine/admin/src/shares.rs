@@ -1,0 +1,44 @@
+//! Bounds the audit records of changes that a user's role forbids.
+//!
+//! Invariants: an attempt that gets no record is counted, and the next record gives the count.
+//! Limits: [`RECORDS_MAX`].
+
+use std::collections::HashMap;
+use std::time::{Duration, Instant};
+
+/// Most audit records of one user's forbidden changes in a row. One more is allowed after each
+/// [`RECORD_EVERY`], so such records need months to fill the trail's files.
+const RECORDS_MAX: u32 = 100;
+const RECORD_EVERY: Duration = Duration::from_secs(600);
+
+/// Each user's share of the audit trail for changes that its role forbids: when the share is whole
+/// again, and the attempts since its last record.
+#[derive(Default)]
+pub(crate) struct Shares(HashMap<String, (Instant, u64)>);
+
+impl Shares {
+    /// Takes a record from the user's share. Returns how many attempts before it have none.
+    pub(crate) fn take(&mut self, user: &str, now: Instant) -> Option<u64> {
+        let (whole_at, omitted) = self.0.entry(user.into()).or_insert((now, 0));
+        let next = now.max(*whole_at) + RECORD_EVERY;
+        if next > now + RECORDS_MAX * RECORD_EVERY {
+            *omitted += 1;
+            return None;
+        }
+        *whole_at = next;
+        Some(std::mem::take(omitted))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_user_who_has_used_up_a_share_takes_nothing_from_another() {
+        let (mut shares, now) = (Shares::default(), Instant::now());
+        assert_eq!((0..1_000).filter_map(|_| shares.take("eve", now)).count(), 100);
+        assert_eq!(shares.take("ann", now), Some(0));
+        assert_eq!([(); 2].map(|()| shares.take("eve", now + RECORD_EVERY)), [Some(900), None]);
+    }
+}

@@ -1,0 +1,33 @@
+//! The vocabulary of the admin API, and its client. The server is gavel-admin.
+//!
+//! Inputs -> outputs: documents <-> JSON; figures -> Prometheus text; certificates -> TLS.
+//! Invariants: a document's fields are a released interface: they are added, and never renamed.
+//! Not here: routes, roles and health rules (gavel-admin). Of Gavel's crates, this one uses
+//! gavel-text only.
+//! Source: RFC 9457 (errors), the Prometheus text format 0.0.4.
+#![forbid(unsafe_code)]
+
+#[macro_use]
+mod document;
+
+pub mod client;
+pub mod histogram;
+pub mod model;
+mod primitives;
+mod problem;
+mod prometheus;
+mod refusals;
+pub mod tls;
+
+pub use primitives::{is_loopback, lock, sha256_hex, to_json, unix_seconds};
+pub use problem::Problem;
+pub use prometheus::Text;
+pub use refusals::Refusals;
+
+/// The media type of documents.
+pub const JSON: &str = "application/json";
+/// The media type of an export in CSV.
+pub const CSV: &str = "text/csv";
+
+/// The file in a data directory that holds the URL of its node's admin API.
+pub const URL_FILE: &str = "admin.url";
