@@ -1,15 +1,17 @@
 //! A blocking client of the admin API, for `gavel`, tests and benchmarks.
 //!
 //! Invariants: a token leaves the host only under TLS; no proxy is used and no redirect followed.
-//! Limits: one connection for each request, [`RESPONSE_BYTES_MAX`].
+//! Limits: [`RESPONSE_BYTES_MAX`]. Each request has a connection of its own, except in nodes.rs.
 
+use crate::lock;
 use crate::problem::Problem;
 use crate::tls::{self, Identity, Stream};
-use http::{HeaderMap, Request, Uri};
+use http::{HeaderMap, Method, Request, Uri};
 use http_body_util::{BodyExt, Limited};
+use hyper::client::conn::http1::{self, SendRequest};
 use hyper_util::rt::TokioIo;
 use serde_json::Value;
-use std::sync::Arc;
+use std::sync::{Arc, Mutex};
 use std::time::Duration;
 use tokio_rustls::TlsConnector;
 
@@ -20,6 +22,9 @@ pub const RESPONSE_BYTES_MAX: usize = 64 << 20;
 pub const CURSOR_HEADER: &str = "gavel-cursor";
 /// The header of an export's page with the trades that the node lacks.
 pub const MISSING_HEADER: &str = "gavel-missing";
+
+/// Most connections to one node that are kept for later reads.
+const KEPT_MAX: usize = 8;
 
 /// Why a request has no response.
 pub type Error = Box<dyn std::error::Error + Send + Sync>;
@@ -85,6 +90,8 @@ pub struct Client {
     port: u16,
     token: Option<String>,
     tls: Option<TlsConnector>,
+    /// The open connections that no request uses; `None` if this client keeps none.
+    kept: Option<Mutex<Vec<SendRequest<String>>>>,
     runtime: tokio::runtime::Runtime,
 }
 
@@ -114,8 +121,14 @@ impl Client {
             port: uri.port_u16().unwrap_or(if uri.scheme().is_some() { port } else { 8080 }),
             token: credentials.token.clone(),
             tls,
+            kept: None,
             runtime: tokio::runtime::Builder::new_current_thread().enable_all().build()?,
         })
+    }
+
+    /// Makes this client keep its connections between reads.
+    pub(crate) fn keeping_connections(self, timeout: Duration) -> Self {
+        Self { timeout, kept: Some(Mutex::default()), ..self }
     }
 
     /// Sends a request, given as `METHOD /path?query`.
@@ -124,6 +137,17 @@ impl Client {
     /// If the node cannot be reached or does not answer in time.
     pub fn send(
         &self,
+        request: &str,
+        headers: &[(&str, &str)],
+        body: &str,
+    ) -> Result<Response, Error> {
+        self.send_within(self.timeout, request, headers, body)
+    }
+
+    /// As [`Self::send`], with another timeout.
+    pub(crate) fn send_within(
+        &self,
+        timeout: Duration,
         request: &str,
         headers: &[(&str, &str)],
         body: &str,
@@ -140,8 +164,8 @@ impl Client {
             request = request.header("authorization", format!("Bearer {token}"));
         }
         let request = request.header("content-type", crate::JSON).body(body.to_owned())?;
-        let timed = async { tokio::time::timeout(self.timeout, self.exchange(request)).await };
-        self.runtime.block_on(timed).map_err(|_| format!("no answer in {:?}", self.timeout))?
+        let timed = async { tokio::time::timeout(timeout, self.exchange(request)).await };
+        self.runtime.block_on(timed).map_err(|_| format!("no answer in {timeout:?}"))?
     }
 
     /// Fetches a page of an export, by its path and query.
@@ -164,7 +188,27 @@ impl Client {
         Ok(Page { header, rows, cursor, next, missing })
     }
 
+    /// Sends a request. The node may have closed a kept connection, so only a read, which is safe
+    /// to repeat on a new one, uses it.
     async fn exchange(&self, request: Request<String>) -> Result<Response, Error> {
+        let kept = self.kept.as_ref().filter(|_| request.method() == Method::GET);
+        let Some(kept) = kept else { return ask(&mut self.connect().await?, request).await };
+        let mut sender = lock(kept).pop();
+        let early = match &mut sender {
+            Some(sender) => ask(sender, request.clone()).await.ok(),
+            None => None,
+        };
+        let response = match early {
+            Some(response) => response,
+            None => ask(sender.insert(self.connect().await?), request).await?,
+        };
+        let mut kept = lock(kept);
+        let has_room = kept.len() < KEPT_MAX;
+        kept.extend(sender.filter(|_| has_room));
+        Ok(response)
+    }
+
+    async fn connect(&self) -> Result<SendRequest<String>, Error> {
         let host = self.host.trim_matches(['[', ']']);
         let stream = tokio::net::TcpStream::connect((host, self.port)).await?;
         stream.set_nodelay(true)?;
@@ -172,14 +216,21 @@ impl Client {
             None => Box::new(stream),
             Some(tls) => Box::new(tls.connect(host.to_owned().try_into()?, stream).await?),
         };
-        let (mut sender, connection) =
-            hyper::client::conn::http1::handshake(TokioIo::new(stream)).await?;
+        let (sender, connection) = http1::handshake(TokioIo::new(stream)).await?;
         tokio::spawn(connection);
-        let (head, body) = sender.send_request(request).await?.into_parts();
-        let body = Limited::new(body, RESPONSE_BYTES_MAX).collect().await?.to_bytes();
-        let body = String::from_utf8_lossy(&body).into();
-        Ok(Response { status: head.status.as_u16(), body, headers: head.headers })
+        Ok(sender)
     }
+}
+
+async fn ask(
+    sender: &mut SendRequest<String>,
+    request: Request<String>,
+) -> Result<Response, Error> {
+    sender.ready().await?;
+    let (head, body) = sender.send_request(request).await?.into_parts();
+    let body = Limited::new(body, RESPONSE_BYTES_MAX).collect().await?.to_bytes();
+    let body = String::from_utf8_lossy(&body).into();
+    Ok(Response { status: head.status.as_u16(), body, headers: head.headers })
 }
 
 /// Percent-encodes text for a path segment or a query value.

@@ -13,6 +13,7 @@ mod document;
 pub mod client;
 pub mod histogram;
 pub mod model;
+pub mod nodes;
 mod primitives;
 mod problem;
 mod prometheus;

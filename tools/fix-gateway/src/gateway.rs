@@ -3,12 +3,12 @@
 use crate::acceptor::Connections;
 use crate::instruments::Listing;
 use crate::message_log::MessageLog;
-use crate::nodes::Nodes;
 use crate::passwords::Passwords;
 use crate::register::Register;
 use crate::sessions::Sessions;
 use crate::settings::{Loaded, Settings};
 use crate::status::Counts;
+use gavel_api::nodes::Nodes;
 use gavel_api::tls::ServerTls;
 use gavel_api::{Refusals, lock};
 use gavel_client::{ClientConfig, Key};
@@ -18,7 +18,10 @@ use std::io::Write;
 use std::net::SocketAddr;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering::Relaxed};
 use std::sync::{Arc, Mutex};
-use std::time::{Instant, SystemTime, UNIX_EPOCH};
+use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
+
+/// Longest time for one request to a node's admin API.
+const ADMIN_TIMEOUT: Duration = Duration::from_secs(3);
 
 /// The keep-alive interval of binary sessions. After two of them, the primary frees the sessions
 /// of a gateway whose host has fallen silent.
@@ -54,7 +57,7 @@ impl Gateway {
             has_reload_failed: AtomicBool::default(),
             passwords: loaded.passwords,
             refusals: Mutex::default(),
-            nodes: Nodes::new(settings.keys.admin.clone(), loaded.credentials),
+            nodes: Nodes::new(settings.keys.admin.clone(), loaded.credentials, ADMIN_TIMEOUT),
             register: Register::default(),
             listing: Listing::default(),
             sessions: Sessions::default(),

@@ -22,7 +22,6 @@ mod gateway;
 mod instruments;
 mod link;
 mod message_log;
-mod nodes;
 mod passwords;
 mod rate;
 mod register;

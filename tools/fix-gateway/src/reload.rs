@@ -104,7 +104,7 @@ fn replace_files(gateway: &Gateway, args: &ServeArgs) -> Result<String> {
     if settings.keys.needs_restart(&gateway.settings.keys) {
         text += " Other changes of the configuration need a restart.";
     }
-    *lock(&gateway.nodes.credentials) = credentials;
+    gateway.nodes.set_credentials(credentials);
     *lock(&gateway.tls) = tls.map(Arc::new);
     gateway.reloads.fetch_add(1, SeqCst);
     Ok(text)

@@ -6,8 +6,9 @@ use super::{Terms, Tradable};
 use crate::args::Target;
 use crate::metrics::Counters;
 use anyhow::{Context, Result, anyhow, ensure};
-use gavel_api::client::{Client, Response};
+use gavel_api::Problem;
 use gavel_api::model::{Feed, Sessions, Symbol, SymbolSettings};
+use gavel_api::nodes::Nodes;
 use gavel_command::session;
 use gavel_lab::load::{CENTRE, LOTS_MAX, REACH_STEPS};
 use gavel_types::{Price, Qty, SessionUuid, SymbolId};
@@ -18,74 +19,53 @@ use std::time::Duration;
 /// Longest time for one request.
 const TIMEOUT: Duration = Duration::from_secs(5);
 
-/// The admin APIs of a venue's nodes, each with its URL.
-pub(super) struct Admin(Vec<(String, Client)>);
+/// The admin APIs of a venue's nodes.
+pub(super) struct Admin(Nodes);
 
 impl Admin {
     pub(super) fn new(target: &Target) -> Result<Self> {
         let Target { token_file, ca, cert, cert_key, .. } = target;
         let credentials = session::read_credentials([token_file, ca, cert, cert_key])?;
-        let client = |url: &String| {
-            let client = Client::new(url, &credentials);
-            let mut client = client.map_err(|error| anyhow!("--admin {url}: {error}"))?;
-            client.timeout = TIMEOUT;
-            Ok((url.clone(), client))
-        };
-        Ok(Self(target.admin.iter().map(client).collect::<Result<_>>()?))
-    }
-
-    /// The response of the first node that has one. A standby without a primary has none.
-    fn send(&self, path: &str) -> Result<Response> {
-        let mut failures = Vec::new();
-        for (url, client) in &self.0 {
-            match client.send(&format!("GET /admin/{path}"), &[], "") {
-                Ok(response) if response.status < 500 => return Ok(response),
-                Ok(response) => failures.push(format!("{url}: status {}", response.status)),
-                Err(error) => failures.push(format!("{url}: {error}")),
-            }
-        }
-        Err(anyhow!("no answer from --admin {}", failures.join("; ")))
+        let nodes = Nodes::new(target.admin.clone(), credentials, TIMEOUT);
+        nodes.each().try_for_each(|client| client.map(drop)).map_err(refused)?;
+        Ok(Self(nodes))
     }
 
     /// The venue's symbols by id. Fails if the API's venue does not know `own`, the caller's
     /// session.
     pub(super) fn symbols(&self, own: SessionUuid) -> Result<BTreeMap<u32, Symbol>> {
-        let Sessions { sessions } = serde_json::from_value(json(&self.send("sessions")?)?)?;
+        let Sessions { sessions } = self.0.read("sessions").map_err(refused)?;
         ensure!(
             sessions.iter().any(|session| session.id == own.to_string()),
             "--admin and --connect name different venues"
         );
-        let listed = json(&self.send("symbols")?)?["symbols"].take();
-        let listed: Vec<Symbol> = serde_json::from_value(listed)?;
+        let mut listed: Value = self.0.read("symbols").map_err(refused)?;
+        let listed: Vec<Symbol> = serde_json::from_value(listed["symbols"].take())?;
         Ok(listed.into_iter().map(|symbol| (symbol.id, symbol)).collect())
     }
 
     /// None from a node of version 0.2, which lacks the route.
     pub(super) fn settings(&self, symbol: SymbolId) -> Result<Option<SymbolSettings>> {
-        let response = self.send(&format!("symbols/{symbol}"))?;
-        if response.status == 404 {
-            return Ok(None);
+        match self.0.read(&format!("symbols/{symbol}")) {
+            Err(Problem { status: 404, .. }) => Ok(None),
+            settings => settings.map_err(refused),
         }
-        Ok(Some(serde_json::from_value(json(&response)?)?))
     }
 
     /// The feed of each node that answers.
     pub(super) fn feeds(&self) -> Vec<Feed> {
-        self.0.iter().filter_map(|(_, client)| gavel_command::feed::ask(client).ok()).collect()
+        let clients = self.0.each().flatten();
+        clients.filter_map(|client| gavel_command::feed::ask(&client).ok()).collect()
     }
 
     /// The counters of the node that is the primary now.
     pub(super) fn counters(&self) -> Result<Counters> {
-        let leads = |client: &&Client| {
-            client.send("GET /primary", &[], "").is_ok_and(|response| response.status == 200)
-        };
-        let primary = self.0.iter().map(|(_, client)| client).find(leads);
-        Counters::scrape(primary.context("--admin does not name the primary")?)
+        Counters::scrape(&*self.0.primary().context("--admin does not name the primary")?)
     }
 }
 
-fn json(response: &Response) -> Result<Value> {
-    response.json().map_err(|problem| anyhow!("--admin: {}", problem.detail))
+fn refused(problem: Problem) -> anyhow::Error {
+    anyhow!("--admin: {}", problem.detail)
 }
 
 /// The usable prices and quantities of a symbol with these settings, around `price` if given.

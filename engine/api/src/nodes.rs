@@ -1,0 +1,197 @@
+//! A client of several nodes of one venue. It reads from the first node that answers.
+//!
+//! Invariants: the node that answered last is asked first, for [`DETOUR`]; then the first of the
+//! list again. Connections are kept between reads.
+//! Limits: [`SOON`].
+
+use crate::client::{Client, Credentials};
+use crate::{Problem, URL_FILE, lock};
+use serde::Serialize;
+use serde::de::DeserializeOwned;
+use std::path::Path;
+use std::sync::{Arc, Mutex};
+use std::time::{Duration, Instant};
+
+/// How long [`Nodes::read_soon`] waits for one node before it asks the next.
+const SOON: Duration = Duration::from_millis(400);
+/// How long another node than the first of the list is preferred, after the first has failed.
+const DETOUR: Duration = Duration::from_secs(30);
+
+/// The admin APIs of a venue's nodes.
+pub struct Nodes {
+    /// Admin URLs and data directories.
+    places: Vec<String>,
+    /// Longest time for one request to one node.
+    timeout: Duration,
+    clients: Mutex<Clients>,
+    /// The place to ask first, and since when.
+    first: Mutex<(usize, Instant)>,
+}
+
+struct Clients {
+    credentials: Credentials,
+    /// For each place that has been asked: its URL at that time, and the client of that URL.
+    by_place: Vec<Option<(String, Arc<Client>)>>,
+}
+
+/// True if a place is a data directory and no URL.
+#[must_use]
+pub fn is_directory(place: &str) -> bool {
+    place.starts_with('.') || place.contains('/') && !place.contains("://")
+}
+
+impl Nodes {
+    /// `places` are admin URLs or data directories. `timeout` is for one request to one node.
+    ///
+    /// # Panics
+    /// If there is no place.
+    #[must_use]
+    pub fn new(places: Vec<String>, credentials: Credentials, timeout: Duration) -> Self {
+        assert!(!places.is_empty(), "a venue has a node");
+        let clients = Clients { credentials, by_place: vec![None; places.len()] }.into();
+        Self { places, timeout, clients, first: Mutex::new((0, Instant::now())) }
+    }
+
+    /// Uses other credentials from now on. The connections that were made with the former end.
+    pub fn set_credentials(&self, credentials: Credentials) {
+        *lock(&self.clients) = Clients { credentials, by_place: vec![None; self.places.len()] };
+    }
+
+    /// The client of each place, or the reason why there is none.
+    pub fn each(&self) -> impl Iterator<Item = Result<Arc<Client>, Problem>> {
+        (0..self.places.len()).map(|place| self.client(place))
+    }
+
+    /// The client of the node that says that it is the primary.
+    #[must_use]
+    pub fn primary(&self) -> Option<Arc<Client>> {
+        let leads = |client: &Arc<Client>| {
+            client.send("GET /primary", &[], "").is_ok_and(|response| response.status == 200)
+        };
+        self.each().flatten().find(leads)
+    }
+
+    /// The answer to `GET /admin/PATH`.
+    ///
+    /// # Errors
+    /// If no node gives one: a node's refusal rather than another's silence.
+    pub fn read<T: DeserializeOwned>(&self, path: &str) -> Result<T, Problem> {
+        self.read_within(self.timeout, path)
+    }
+
+    /// As [`Self::read`], for an answer that somebody waits for. A node that is cut off takes two
+    /// seconds to say so, and a dead host says nothing, so the other nodes are asked meanwhile.
+    ///
+    /// # Errors
+    /// As [`Self::read`].
+    pub fn read_soon<T: DeserializeOwned>(&self, path: &str) -> Result<T, Problem> {
+        let soon = (self.places.len() > 1).then(|| self.read_within(SOON, path));
+        soon.and_then(Result::ok).map_or_else(|| self.read(path), Ok)
+    }
+
+    /// The answer of the node at this place to `POST /admin/PATH`.
+    ///
+    /// # Errors
+    /// The node's refusal, or its silence.
+    pub fn post<T: DeserializeOwned>(
+        &self,
+        place: usize,
+        path: &str,
+        body: &impl Serialize,
+    ) -> Result<T, Problem> {
+        let body = serde_json::to_string(body).expect("a document has only strings as keys");
+        self.send(place, self.timeout, (&format!("POST /admin/{path}"), &body))
+    }
+
+    fn read_within<T: DeserializeOwned>(
+        &self,
+        timeout: Duration,
+        path: &str,
+    ) -> Result<T, Problem> {
+        let (first, since) = *lock(&self.first);
+        let first = if since.elapsed() < DETOUR { first } else { 0 };
+        let mut problems = Vec::new();
+        for at in (first..self.places.len()).chain(0..first) {
+            match self.send(at, timeout, (&format!("GET /admin/{path}"), "")) {
+                Ok(answer) => {
+                    if at != first {
+                        *lock(&self.first) = (at, Instant::now());
+                    }
+                    return Ok(answer);
+                }
+                Err(problem) => problems.push((at, problem)),
+            }
+        }
+        let best = problems.into_iter().min_by_key(|(at, problem)| (problem.status, *at));
+        Err(best.expect("a venue has a node").1)
+    }
+
+    fn send<T: DeserializeOwned>(
+        &self,
+        place: usize,
+        timeout: Duration,
+        (request, body): (&str, &str),
+    ) -> Result<T, Problem> {
+        let response = self.client(place)?.send_within(timeout, request, &[], body);
+        let response = response.map_err(|why| self.silent(place, &why))?;
+        if response.status != 200 {
+            response.json()?;
+        }
+        serde_json::from_str(&response.body).map_err(|why| self.silent(place, &why))
+    }
+
+    /// The client of a place. A data directory's URL is read each time, because a restart of its
+    /// node may change it.
+    fn client(&self, place: usize) -> Result<Arc<Client>, Problem> {
+        let url = match &self.places[place] {
+            folder if is_directory(folder) => gavel_text::read(&Path::new(folder).join(URL_FILE))
+                .map_err(|why| self.silent(place, &why))?,
+            url => url.clone(),
+        };
+        let Clients { credentials, by_place } = &mut *lock(&self.clients);
+        if let Some((_, client)) = by_place[place].as_ref().filter(|(known, _)| *known == url) {
+            return Ok(Arc::clone(client));
+        }
+        let client = Client::new(&url, credentials).map_err(|why| self.silent(place, &why))?;
+        let client = Arc::new(client.keeping_connections(self.timeout));
+        by_place[place] = Some((url, Arc::clone(&client)));
+        Ok(client)
+    }
+
+    fn silent(&self, place: usize, why: &dyn std::fmt::Display) -> Problem {
+        Problem::new(504, "no_answer", format!("No answer from {}: {why}.", self.places[place]))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use std::io::{BufRead, BufReader, Write};
+    use std::net::TcpListener;
+
+    /// A server that closes each connection after two answers. An answer is its connection's number.
+    fn server() -> String {
+        let listener = TcpListener::bind("127.0.0.1:0").unwrap();
+        let url = format!("http://{}", listener.local_addr().unwrap());
+        std::thread::spawn(move || {
+            for (nth, stream) in (1..=9).zip(listener.incoming().flatten()) {
+                let lines = BufReader::new(&stream).lines().map_while(Result::ok);
+                for _ in lines.filter(String::is_empty).take(2) {
+                    let answer = format!("HTTP/1.1 200 OK\r\ncontent-length: 1\r\n\r\n{nth}");
+                    (&stream).write_all(answer.as_bytes()).unwrap();
+                }
+            }
+        });
+        url
+    }
+
+    #[test]
+    fn reads_pass_a_stopped_node_and_keep_a_connection_until_it_ends_or_the_credentials_change() {
+        let places = vec!["./no-such-directory".into(), server()];
+        let nodes = Nodes::new(places, Credentials::default(), Duration::from_secs(60));
+        let connection = || nodes.read::<u8>("status").unwrap();
+        assert_eq!([connection(), connection(), connection()], [1, 1, 2]);
+        nodes.set_credentials(Credentials::default());
+        assert_eq!(connection(), 3);
+    }
+}
