@@ -1,6 +1,6 @@
 //! The venue's instruments, by name and by id.
 
-use crate::codec::{Message, integer};
+use crate::codec::{Message, integer, msg_type, tag};
 use gavel_types::{InstrumentNotice, SymbolId};
 use std::collections::{BTreeMap, HashMap};
 
@@ -63,9 +63,11 @@ impl Instruments {
     /// The instrument of a message: by Symbol (55), or else by SecurityID (48) of the exchange.
     /// `None` also if the two name different instruments.
     pub(crate) fn named_by(&self, message: &Message<'_>) -> Option<&Instrument> {
-        let (id, source) = (message.get(48), message.get(22));
-        let Some(name) = message.get(55).filter(|name| *name != b"[N/A]") else {
-            return self.by_digits(id.filter(|_| source.is_none_or(|source| source == b"8"))?);
+        let (id, source) = (message.get(tag::SECURITY_ID), message.get(tag::SECURITY_ID_SOURCE));
+        let Some(name) = message.get(tag::SYMBOL).filter(|name| *name != b"[N/A]") else {
+            return self.by_digits(
+                id.filter(|_| source.is_none_or(|source| source == msg_type::EXECUTION_REPORT))?,
+            );
         };
         let other = id.filter(|_| source == Some(b"8")).and_then(|id| self.by_digits(id));
         let agrees = |it: &&Instrument| other.is_none_or(|other| other.notice == it.notice);

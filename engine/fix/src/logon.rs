@@ -1,6 +1,8 @@
 //! The first message of a connection, which says whose session it is.
 
-use crate::codec::{Message, Put, Split, Version, put_frame, split, timestamp, validate};
+use crate::codec::{
+    Message, Put, Split, Tag, Version, msg_type, put_frame, split, tag, timestamp, validate,
+};
 use crate::{Now, SECOND_NS};
 use gavel_types::Nanos;
 
@@ -57,7 +59,7 @@ pub enum BadLogon {
     #[error("the first message is not a Logon")]
     NotLogon,
     #[error("tag {tag} of the Logon: {what}")]
-    Field { tag: i32, what: &'static str },
+    Field { tag: Tag, what: &'static str },
 }
 
 impl Logon {
@@ -79,13 +81,17 @@ impl Logon {
 
     pub(crate) fn of(message: &Message<'_>, now: Now) -> Result<Self, BadLogon> {
         let version = Version::of(message.begin_string()).ok_or(BadLogon::Version)?;
-        if message.kind() != b"A" {
+        if message.kind() != msg_type::LOGON {
             return Err(BadLogon::NotLogon);
         }
         let bad = |tag, what| BadLogon::Field { tag, what };
-        validate(version, message).map_err(|it| bad(it.tag.unwrap_or(35), it.reason.text()))?;
+        validate(version, message)
+            .map_err(|it| bad(it.tag.unwrap_or(tag::MSG_TYPE), it.reason.text()))?;
         if !is_on_time(message, now) {
-            return Err(bad(52, "more than two minutes from the gateway's clock (UTC)"));
+            return Err(bad(
+                tag::SENDING_TIME,
+                "more than two minutes from the gateway's clock (UTC)",
+            ));
         }
         let comp_id = |tag| {
             let text = message.get(tag).filter(|text| text.len() <= COMP_ID_BYTES_MAX);
@@ -93,20 +99,21 @@ impl Logon {
             let text = text.ok_or(bad(tag, "not 1 to 64 characters of printable ASCII"))?;
             Ok(String::from_utf8_lossy(text).into_owned())
         };
-        let number = message.integer(34).filter(|number| (1..=NUMBER_MAX).contains(number));
+        let number =
+            message.integer(tag::MSG_SEQ_NUM).filter(|number| (1..=NUMBER_MAX).contains(number));
         let mut route = Vec::new();
         message.put_return_route(&mut route);
         Ok(Self {
             version,
-            sender: comp_id(49)?,
-            target: comp_id(56)?,
-            password: message.get(554).or(message.get(96)).map(Vec::from),
+            sender: comp_id(tag::SENDER_COMP_ID)?,
+            target: comp_id(tag::TARGET_COMP_ID)?,
+            password: message.get(tag::PASSWORD).or(message.get(tag::RAW_DATA)).map(Vec::from),
             bytes: message.bytes.len(),
-            number: number.ok_or(bad(34, "out of range"))?,
-            sent: message.get(52).and_then(timestamp).unwrap_or_default(),
-            heartbeat_s: message.integer(108).unwrap_or(0),
-            resets: message.is_yes(141),
-            expects: message.integer(789),
+            number: number.ok_or(bad(tag::MSG_SEQ_NUM, "out of range"))?,
+            sent: message.get(tag::SENDING_TIME).and_then(timestamp).unwrap_or_default(),
+            heartbeat_s: message.integer(tag::HEART_BT_INT).unwrap_or(0),
+            resets: message.is_yes(tag::RESET_SEQ_NUM_FLAG),
+            expects: message.integer(tag::NEXT_EXPECTED_MSG_SEQ_NUM),
             objection: objection(version, message),
             route,
         })
@@ -120,22 +127,28 @@ impl Logon {
     pub fn refusal(&self, text: &str, now: Now) -> Vec<u8> {
         let (mut fields, mut out) = (Vec::new(), Vec::new());
         if self.resets {
-            fields.code(35, b'5').number(34, 1).words(49, &self.target).time(52, now.utc);
-            fields.words(56, &self.sender).extend_from_slice(&self.route);
-            put_frame(self.version, &[fields.words(58, text)], &mut out);
+            fields
+                .code(tag::MSG_TYPE, b'5')
+                .number(tag::MSG_SEQ_NUM, 1)
+                .words(tag::SENDER_COMP_ID, &self.target)
+                .time(tag::SENDING_TIME, now.utc);
+            fields.words(tag::TARGET_COMP_ID, &self.sender).extend_from_slice(&self.route);
+            put_frame(self.version, &[fields.words(tag::TEXT, text)], &mut out);
         }
         out
     }
 }
 
 fn objection(version: Version, message: &Message<'_>) -> Option<&'static str> {
-    if message.integer(98) != Some(0) {
+    if message.integer(tag::ENCRYPT_METHOD) != Some(0) {
         Some("EncryptMethod (98) must be 0")
-    } else if !matches!(message.integer(108), Some(1..=3_600)) {
+    } else if !matches!(message.integer(tag::HEART_BT_INT), Some(1..=3_600)) {
         Some("HeartBtInt (108) must be 1 to 3600")
-    } else if version == Version::Fixt11 && message.get(1137) != Some(b"9") {
+    } else if version == Version::Fixt11 && message.get(tag::DEFAULT_APPL_VER_ID) != Some(b"9") {
         Some("DefaultApplVerID (1137) must be 9")
-    } else if message.is_yes(141) && message.integer(34) != Some(1) {
+    } else if message.is_yes(tag::RESET_SEQ_NUM_FLAG)
+        && message.integer(tag::MSG_SEQ_NUM) != Some(1)
+    {
         Some("MsgSeqNum (34) must be 1 with ResetSeqNumFlag (141)")
     } else {
         None
@@ -144,6 +157,6 @@ fn objection(version: Version, message: &Message<'_>) -> Option<&'static str> {
 
 /// False if the message has a valid SendingTime that is too far from now.
 pub(crate) fn is_on_time(message: &Message<'_>, now: Now) -> bool {
-    let sent = message.get(52).and_then(timestamp);
+    let sent = message.get(tag::SENDING_TIME).and_then(timestamp);
     sent.is_none_or(|sent| sent.0.abs_diff(now.utc.0) <= CLOCK_ERROR_MAX_NS)
 }

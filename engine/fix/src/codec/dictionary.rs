@@ -4,7 +4,7 @@
 //! an order. A field that would change how an order trades and that Gavel lacks, such as a peg, is
 //! left out, so it is rejected and not ignored.
 
-use super::{Version, is_session_message};
+use super::{Tag, Version, is_session_message, msg_type};
 
 /// The format of a field's value.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -25,7 +25,7 @@ const SECURITY_TYPES: &str = "CS PS DR ETF ETN ETC MF WAR FUT OPT OOF OOP FWD FO
     FOR FXSPOT FXFWD CASH DIGITAL CORP CB CP CD FRN EUCORP EUSOV SOV GOVT MUNI TBOND TNOTE TBILL \
     TIPS UST USTB REPO MLEG NONE";
 
-pub(super) fn format(version: Version, tag: i32) -> Format {
+pub(super) fn format(version: Version, tag: Tag) -> Format {
     let by_version = |codes: [&'static str; 3]| Format::Code(codes[version as usize]);
     match tag {
         7 | 16 | 34 | 36 | 45 | 90 | 93 | 95 | 98 | 108 | 212 | 354 | 369 | 383 | 789 => {
@@ -55,7 +55,7 @@ pub(super) fn format(version: Version, tag: i32) -> Format {
 }
 
 /// The fields of the repeating group that this tag counts. The first one begins each entry.
-pub(super) fn group(tag: i32) -> Option<&'static [i32]> {
+pub(super) fn group(tag: Tag) -> Option<&'static [Tag]> {
     Some(match tag {
         146 => &[311, 312, 309, 305],
         384 => &[372, 385, 1130, 1406, 1131, 1410],
@@ -69,7 +69,7 @@ pub(super) fn group(tag: i32) -> Option<&'static [i32]> {
 }
 
 /// The field that gives the length of this data field, which may contain SOH.
-pub(super) fn length_tag(tag: i32) -> Option<i32> {
+pub(super) fn length_tag(tag: Tag) -> Option<i32> {
     match tag {
         89 => Some(93),
         91 | 96 | 213 | 349 | 351 | 355 | 1402 | 1404 => Some(tag - 1),
@@ -77,19 +77,19 @@ pub(super) fn length_tag(tag: i32) -> Option<i32> {
     }
 }
 
-pub(crate) fn is_header(tag: i32) -> bool {
+pub(crate) fn is_header(tag: Tag) -> bool {
     matches!(tag, 8 | 9 | 34 | 35 | 43 | 49 | 50 | 52 | 56 | 57 | 90 | 91 | 97 | 115 | 116 | 122)
         || matches!(tag, 128 | 129 | 142..=145 | 212 | 213 | 347 | 369 | 370 | 627)
         || matches!(tag, 1128 | 1129 | 1156)
 }
 
-pub(crate) fn is_trailer(tag: i32) -> bool {
+pub(crate) fn is_trailer(tag: Tag) -> bool {
     matches!(tag, 10 | 89 | 93)
 }
 
 /// True if the version has this tag. The fields of a logon and of self-trade prevention are taken
 /// in the versions that lack them, too.
-pub(super) fn has_tag(version: Version, kind: &[u8], tag: i32) -> bool {
+pub(super) fn has_tag(version: Version, kind: &[u8], tag: Tag) -> bool {
     let last = match version {
         Version::Fix42 => 446,
         Version::Fix44 => 956,
@@ -112,40 +112,42 @@ pub(super) fn has_message(version: Version, kind: &[u8]) -> bool {
 }
 
 /// The body fields that a message must have; `None` if the gateway does not read such messages.
-pub(super) fn required(version: Version, kind: &[u8]) -> Option<&'static [i32]> {
+pub(super) fn required(version: Version, kind: &[u8]) -> Option<&'static [Tag]> {
     use Version::{Fix42, Fix44, Fixt11};
     Some(match (kind, version) {
-        (b"0" | b"5", _) | (b"d", Fixt11) => &[],
-        (b"1", _) => &[112],
-        (b"2", _) => &[7, 16],
-        (b"3", _) => &[45],
-        (b"4", _) => &[36],
-        (b"A", Fixt11) => &[98, 108, 1137],
-        (b"A", _) => &[98, 108],
-        (b"D", Fix42) => &[11, 21, 55, 54, 60, 40],
-        (b"D", _) => &[11, 54, 60, 40],
-        (b"F", Fix42) => &[41, 11, 55, 54, 60],
-        (b"F", Fix44) => &[41, 11, 54, 60],
-        (b"F", Fixt11) => &[11, 54, 60],
-        (b"G", Fix42) => &[41, 11, 21, 55, 54, 60, 40],
-        (b"G", Fix44) => &[41, 11, 54, 60, 40],
-        (b"G", Fixt11) => &[11, 54, 60, 40],
-        (b"H", Fix42) => &[11, 55, 54],
-        (b"H", Fix44) => &[11, 54],
-        (b"H", Fixt11) => &[54],
-        (b"c", _) => &[320, 321],
-        (b"d", _) => &[320, 322],
-        (b"e", _) => &[324, 263],
-        (b"q", _) => &[11, 530, 60],
-        (b"x", _) => &[320, 559],
-        (b"AF", _) => &[584, 585],
-        (b"CA", _) => &[11, 1373, 1374, 60],
+        (msg_type::HEARTBEAT | msg_type::LOGOUT, _) | (msg_type::SECURITY_DEFINITION, Fixt11) => {
+            &[]
+        }
+        (msg_type::TEST_REQUEST, _) => &[112],
+        (msg_type::RESEND_REQUEST, _) => &[7, 16],
+        (msg_type::REJECT, _) => &[45],
+        (msg_type::SEQUENCE_RESET, _) => &[36],
+        (msg_type::LOGON, Fixt11) => &[98, 108, 1137],
+        (msg_type::LOGON, _) => &[98, 108],
+        (msg_type::NEW_ORDER_SINGLE, Fix42) => &[11, 21, 55, 54, 60, 40],
+        (msg_type::NEW_ORDER_SINGLE, _) => &[11, 54, 60, 40],
+        (msg_type::ORDER_CANCEL_REQUEST, Fix42) => &[41, 11, 55, 54, 60],
+        (msg_type::ORDER_CANCEL_REQUEST, Fix44) => &[41, 11, 54, 60],
+        (msg_type::ORDER_CANCEL_REQUEST, Fixt11) => &[11, 54, 60],
+        (msg_type::ORDER_CANCEL_REPLACE_REQUEST, Fix42) => &[41, 11, 21, 55, 54, 60, 40],
+        (msg_type::ORDER_CANCEL_REPLACE_REQUEST, Fix44) => &[41, 11, 54, 60, 40],
+        (msg_type::ORDER_CANCEL_REPLACE_REQUEST, Fixt11) => &[11, 54, 60, 40],
+        (msg_type::ORDER_STATUS_REQUEST, Fix42) => &[11, 55, 54],
+        (msg_type::ORDER_STATUS_REQUEST, Fix44) => &[11, 54],
+        (msg_type::ORDER_STATUS_REQUEST, Fixt11) => &[54],
+        (msg_type::SECURITY_DEFINITION_REQUEST, _) => &[320, 321],
+        (msg_type::SECURITY_DEFINITION, _) => &[320, 322],
+        (msg_type::SECURITY_STATUS_REQUEST, _) => &[324, 263],
+        (msg_type::ORDER_MASS_CANCEL_REQUEST, _) => &[11, 530, 60],
+        (msg_type::SECURITY_LIST_REQUEST, _) => &[320, 559],
+        (msg_type::ORDER_MASS_STATUS_REQUEST, _) => &[584, 585],
+        (msg_type::ORDER_MASS_ACTION_REQUEST, _) => &[11, 1373, 1374, 60],
         _ => return None,
     })
 }
 
 /// True if the body of a message may have this field.
-pub(super) fn allows(kind: &[u8], tag: i32) -> bool {
+pub(super) fn allows(kind: &[u8], tag: Tag) -> bool {
     let is_text = matches!(tag, 58 | 354 | 355);
     let is_instrument = matches!(tag, 15 | 22 | 48 | 55 | 65 | 106 | 107 | 167 | 200..=202)
         || matches!(tag, 205..=207 | 223 | 231 | 348..=351 | 454 | 460 | 461 | 541 | 762);
@@ -157,27 +159,35 @@ pub(super) fn allows(kind: &[u8], tag: i32) -> bool {
         || matches!(tag, 439 | 440 | 528 | 529 | 582 | 583 | 1028 | 1031 | 1724 | 1815);
     let names_security = is_text || is_instrument || matches!(tag, 263 | 336 | 625);
     match kind {
-        b"0" | b"1" => tag == 112,
-        b"2" => matches!(tag, 7 | 16),
-        b"3" => is_text || matches!(tag, 45 | 371..=373 | 1130 | 1131 | 1406),
-        b"4" => matches!(tag, 36 | 123),
-        b"5" => is_text || matches!(tag, 789 | 1409),
-        b"A" => {
+        msg_type::HEARTBEAT | msg_type::TEST_REQUEST => tag == 112,
+        msg_type::RESEND_REQUEST => matches!(tag, 7 | 16),
+        msg_type::REJECT => is_text || matches!(tag, 45 | 371..=373 | 1130 | 1131 | 1406),
+        msg_type::SEQUENCE_RESET => matches!(tag, 36 | 123),
+        msg_type::LOGOUT => is_text || matches!(tag, 789 | 1409),
+        msg_type::LOGON => {
             is_text
                 || matches!(tag, 95 | 96 | 98 | 108 | 141 | 383 | 384 | 464 | 553 | 554 | 789)
                 || matches!(tag, 1137 | 1407..=1409 | 1603..=1605)
         }
-        b"D" => names_order || is_term || describes,
-        b"G" => names_order || is_term || describes || matches!(tag, 37 | 41 | 586),
-        b"F" => names_order || describes || matches!(tag, 37 | 38 | 41 | 152 | 586),
-        b"H" => names_order || matches!(tag, 37 | 583 | 790),
-        b"q" => names_order || tag == 530,
-        b"CA" => names_order || matches!(tag, 1373 | 1374),
-        b"AF" => is_instrument || is_party || matches!(tag, 54 | 584 | 585),
-        b"c" => names_security || matches!(tag, 320 | 321),
-        b"d" => names_security || matches!(tag, 146 | 320 | 322 | 323 | 393),
-        b"e" => names_security || tag == 324,
-        b"x" => names_security || matches!(tag, 320 | 559),
+        msg_type::NEW_ORDER_SINGLE => names_order || is_term || describes,
+        msg_type::ORDER_CANCEL_REPLACE_REQUEST => {
+            names_order || is_term || describes || matches!(tag, 37 | 41 | 586)
+        }
+        msg_type::ORDER_CANCEL_REQUEST => {
+            names_order || describes || matches!(tag, 37 | 38 | 41 | 152 | 586)
+        }
+        msg_type::ORDER_STATUS_REQUEST => names_order || matches!(tag, 37 | 583 | 790),
+        msg_type::ORDER_MASS_CANCEL_REQUEST => names_order || tag == 530,
+        msg_type::ORDER_MASS_ACTION_REQUEST => names_order || matches!(tag, 1373 | 1374),
+        msg_type::ORDER_MASS_STATUS_REQUEST => {
+            is_instrument || is_party || matches!(tag, 54 | 584 | 585)
+        }
+        msg_type::SECURITY_DEFINITION_REQUEST => names_security || matches!(tag, 320 | 321),
+        msg_type::SECURITY_DEFINITION => {
+            names_security || matches!(tag, 146 | 320 | 322 | 323 | 393)
+        }
+        msg_type::SECURITY_STATUS_REQUEST => names_security || tag == 324,
+        msg_type::SECURITY_LIST_REQUEST => names_security || matches!(tag, 320 | 559),
         _ => false,
     }
 }

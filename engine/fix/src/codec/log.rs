@@ -1,9 +1,16 @@
 //! Messages as lines of a log.
 
-use super::{Message, SECRET_TAGS, SOH, Split, split};
+use super::{Message, SECRET_TAGS, SOH, Split, Tag, split, tag};
 
 /// BodyLength, CheckSum and the lengths of secret data fields, which tell something of a password.
-const TELLING_TAGS: [i32; 6] = [9, 10, 90, 95, 1401, 1403];
+const TELLING_TAGS: [Tag; 6] = [
+    tag::BODY_LENGTH,
+    tag::CHECK_SUM,
+    tag::SECURE_DATA_LEN,
+    tag::RAW_DATA_LENGTH,
+    tag::ENCRYPTED_PASSWORD_LEN,
+    tag::ENCRYPTED_NEW_PASSWORD_LEN,
+];
 
 /// Calls `line` for each message in `bytes`, with `|` for SOH, passwords masked, and other bytes
 /// than printable ASCII escaped.

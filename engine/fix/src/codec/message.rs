@@ -1,12 +1,12 @@
 //! The fields of one message.
 
-use super::{MESSAGE_BYTES_MAX, SECRET_TAGS, SOH, dictionary, integer};
+use super::{MESSAGE_BYTES_MAX, SECRET_TAGS, SOH, Tag, dictionary, integer, tag};
 
 /// A field's tag, and where it lies in its message.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Field {
     /// Negative and zero tags are kept, so that a Reject can name them.
-    pub(crate) tag: i32,
+    pub(crate) tag: Tag,
     start: u16,
     value: u16,
     end: u16,
@@ -48,7 +48,7 @@ impl<'a> Message<'a> {
             start = end + 1;
         }
         let is_framed = matches!(fields[..], [_, _, kind, .., sum]
-            if kind.tag == 35 && kind.value < kind.end && sum.tag == 10);
+            if kind.tag == tag::MSG_TYPE && kind.value < kind.end && sum.tag == tag::CHECK_SUM);
         is_framed.then_some(Self { bytes, fields }).filter(|it| !it.has_stray_secret())
     }
 
@@ -86,28 +86,34 @@ impl<'a> Message<'a> {
     }
 
     /// The value of the first field with this tag, unless it is empty.
-    pub(crate) fn get(&self, tag: i32) -> Option<&'a [u8]> {
+    pub(crate) fn get(&self, tag: Tag) -> Option<&'a [u8]> {
         let field = self.fields.iter().find(|field| field.tag == tag)?;
         Some(self.value(field)).filter(|value| !value.is_empty())
     }
 
-    pub(crate) fn integer(&self, tag: i32) -> Option<u64> {
+    pub(crate) fn integer(&self, tag: Tag) -> Option<u64> {
         integer(self.get(tag)?)
     }
 
     /// The first character of a field.
-    pub(crate) fn code(&self, tag: i32) -> Option<u8> {
+    pub(crate) fn code(&self, tag: Tag) -> Option<u8> {
         self.get(tag).map(|value| value[0])
     }
 
-    pub(crate) fn is_yes(&self, tag: i32) -> bool {
+    pub(crate) fn is_yes(&self, tag: Tag) -> bool {
         self.get(tag) == Some(b"Y")
     }
 
     /// Appends the header fields that route an answer back to the message's originator.
     pub(crate) fn put_return_route(&self, out: &mut Vec<u8>) {
         use super::Put;
-        const PAIRS: [(i32, i32); 5] = [(50, 57), (142, 143), (115, 128), (116, 129), (144, 145)];
+        const PAIRS: [(Tag, Tag); 5] = [
+            (tag::SENDER_SUB_ID, tag::TARGET_SUB_ID),
+            (tag::SENDER_LOCATION_ID, tag::TARGET_LOCATION_ID),
+            (tag::ON_BEHALF_OF_COMP_ID, tag::DELIVER_TO_COMP_ID),
+            (tag::ON_BEHALF_OF_SUB_ID, tag::DELIVER_TO_SUB_ID),
+            (tag::ON_BEHALF_OF_LOCATION_ID, tag::DELIVER_TO_LOCATION_ID),
+        ];
         let mut written = [false; 2 * PAIRS.len()];
         for field in self.fields.iter().filter(|field| field.value < field.end) {
             let Some(pair) = PAIRS.iter().position(|it| field.tag == it.0 || field.tag == it.1)
@@ -116,7 +122,7 @@ impl<'a> Message<'a> {
             };
             let (one, other) = PAIRS[pair];
             if !std::mem::replace(&mut written[2 * pair + usize::from(field.tag == one)], true) {
-                out.text((one + other - field.tag) as u32, self.value(field));
+                out.text(one + other - field.tag, self.value(field));
             }
         }
     }

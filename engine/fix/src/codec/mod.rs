@@ -8,6 +8,8 @@ mod dictionary;
 mod frame;
 mod log;
 mod message;
+pub(crate) mod msg_type;
+pub(crate) mod tag;
 mod validate;
 mod value;
 mod write;
@@ -23,11 +25,21 @@ pub(crate) use write::{Put, put_frame};
 /// The longest message that a firm may send.
 pub const MESSAGE_BYTES_MAX: usize = 8_192;
 
+/// The number of a field. It is signed, because a Reject names a negative tag as the firm sent it.
+pub(crate) type Tag = i32;
+
 /// The byte that ends a field.
 pub(crate) const SOH: u8 = 1;
 
 /// Passwords, and the data fields in which some versions carry them.
-const SECRET_TAGS: [i32; 6] = [91, 96, 554, 925, 1402, 1404];
+const SECRET_TAGS: [Tag; 6] = [
+    tag::SECURE_DATA,
+    tag::RAW_DATA,
+    tag::PASSWORD,
+    tag::NEW_PASSWORD,
+    tag::ENCRYPTED_PASSWORD,
+    tag::ENCRYPTED_NEW_PASSWORD,
+];
 
 /// The decimals of a price.
 pub(crate) const PRICE_SCALE: u8 = 9;

@@ -1,7 +1,7 @@
 //! Checks a message against the dictionary, for a session-level Reject.
 
 use super::dictionary::{self, Format, is_header, is_trailer};
-use super::{BadDecimal, Field, Message, Version, decimal, integer, timestamp};
+use super::{BadDecimal, Field, Message, Tag, Version, decimal, integer, msg_type, tag, timestamp};
 
 /// SessionRejectReason (373).
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -22,7 +22,7 @@ pub(crate) enum Reason {
 }
 
 impl Reason {
-    pub(crate) const fn at(self, tag: i32) -> Fault {
+    pub(crate) const fn at(self, tag: Tag) -> Fault {
         Fault { reason: self, tag: Some(tag) }
     }
 
@@ -62,11 +62,11 @@ impl From<Reason> for Fault {
 struct Tags([u64; 48]);
 
 impl Tags {
-    fn has(&self, tag: i32) -> bool {
+    fn has(&self, tag: Tag) -> bool {
         self.0[tag as usize / 64] & (1 << (tag % 64)) != 0
     }
 
-    fn insert(&mut self, tag: i32) {
+    fn insert(&mut self, tag: Tag) {
         self.0[tag as usize / 64] |= 1 << (tag % 64);
     }
 }
@@ -101,7 +101,10 @@ pub(crate) fn validate(version: Version, message: &Message<'_>) -> Result<(), Fa
         seen.insert(tag);
         rest = check_field(version, message, field, after)?;
     }
-    let mut wanted = [49, 56, 34, 52].iter().chain(required.unwrap_or_default());
+    let mut wanted =
+        [tag::SENDER_COMP_ID, tag::TARGET_COMP_ID, tag::MSG_SEQ_NUM, tag::SENDING_TIME]
+            .iter()
+            .chain(required.unwrap_or_default());
     wanted.find(|tag| !seen.has(**tag)).map_or(Ok(()), |tag| Err(Reason::Missing.at(*tag)))
 }
 
@@ -141,7 +144,10 @@ fn check_value(format: Format, value: &[u8]) -> Result<(), Reason> {
         Format::Integer => (integer(value).is_some(), Reason::Format),
         Format::Decimal => (decimal(value, 0) != Err(BadDecimal::Format), Reason::Format),
         Format::Time => (timestamp(value).is_some(), Reason::Format),
-        Format::Flag => (matches!(value, b"Y" | b"N"), Reason::Format),
+        Format::Flag => (
+            matches!(value, msg_type::MARKET_DATA_REQUEST_REJECT | msg_type::LIST_STATUS),
+            Reason::Format,
+        ),
         Format::Code(_) if value.len() > 1 => (false, Reason::Format),
         Format::Code(codes) => (codes.as_bytes().contains(&value[0]), Reason::Value),
         Format::Word(words) => (words.split(' ').any(|it| it.as_bytes() == value), Reason::Value),

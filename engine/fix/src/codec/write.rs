@@ -2,47 +2,47 @@
 
 use super::frame::checksum;
 use super::value::date;
-use super::{PRICE_SCALE, SOH, Version};
+use super::{PRICE_SCALE, SOH, Tag, Version, tag};
 use crate::SECOND_NS;
 use gavel_types::{Nanos, Price, Qty};
 
 /// Appends fields to a buffer.
 pub(crate) trait Put {
     /// Appends a value that has no SOH. An empty value is left out, since FIX forbids it.
-    fn text(&mut self, tag: u32, value: &[u8]) -> &mut Self;
-    fn number(&mut self, tag: u32, value: u64) -> &mut Self;
+    fn text(&mut self, tag: Tag, value: &[u8]) -> &mut Self;
+    fn number(&mut self, tag: Tag, value: u64) -> &mut Self;
     /// Appends `units` of 10^-`scale`, without trailing zeros.
-    fn decimal(&mut self, tag: u32, is_negative: bool, units: u64, scale: u8) -> &mut Self;
+    fn decimal(&mut self, tag: Tag, is_negative: bool, units: u64, scale: u8) -> &mut Self;
     /// Appends a UTCTimestamp with milliseconds.
-    fn time(&mut self, tag: u32, time: Nanos) -> &mut Self;
+    fn time(&mut self, tag: Tag, time: Nanos) -> &mut Self;
 
-    fn code(&mut self, tag: u32, value: u8) -> &mut Self {
+    fn code(&mut self, tag: Tag, value: u8) -> &mut Self {
         self.text(tag, &[value])
     }
 
-    fn flag(&mut self, tag: u32, is_yes: bool) -> &mut Self {
+    fn flag(&mut self, tag: Tag, is_yes: bool) -> &mut Self {
         self.code(tag, if is_yes { b'Y' } else { b'N' })
     }
 
     /// Appends any text, with spaces for its control characters.
-    fn words(&mut self, tag: u32, value: &str) -> &mut Self {
+    fn words(&mut self, tag: Tag, value: &str) -> &mut Self {
         if value.contains(char::is_control) {
             return self.text(tag, value.replace(char::is_control, " ").as_bytes());
         }
         self.text(tag, value.as_bytes())
     }
 
-    fn price(&mut self, tag: u32, price: Price) -> &mut Self {
+    fn price(&mut self, tag: Tag, price: Price) -> &mut Self {
         self.decimal(tag, price.0 < 0, price.0.unsigned_abs(), PRICE_SCALE)
     }
 
-    fn qty(&mut self, tag: u32, qty: Qty, scale: u8) -> &mut Self {
+    fn qty(&mut self, tag: Tag, qty: Qty, scale: u8) -> &mut Self {
         self.decimal(tag, false, qty.0, scale)
     }
 }
 
 impl Put for Vec<u8> {
-    fn text(&mut self, tag: u32, value: &[u8]) -> &mut Self {
+    fn text(&mut self, tag: Tag, value: &[u8]) -> &mut Self {
         if !value.is_empty() {
             put_tag(self, tag);
             self.extend_from_slice(value);
@@ -51,14 +51,14 @@ impl Put for Vec<u8> {
         self
     }
 
-    fn number(&mut self, tag: u32, value: u64) -> &mut Self {
+    fn number(&mut self, tag: Tag, value: u64) -> &mut Self {
         put_tag(self, tag);
         put_digits(self, value, 1);
         self.push(SOH);
         self
     }
 
-    fn decimal(&mut self, tag: u32, is_negative: bool, units: u64, scale: u8) -> &mut Self {
+    fn decimal(&mut self, tag: Tag, is_negative: bool, units: u64, scale: u8) -> &mut Self {
         put_tag(self, tag);
         if is_negative {
             self.push(b'-');
@@ -77,7 +77,7 @@ impl Put for Vec<u8> {
         self
     }
 
-    fn time(&mut self, tag: u32, time: Nanos) -> &mut Self {
+    fn time(&mut self, tag: Tag, time: Nanos) -> &mut Self {
         let seconds = time.0 / SECOND_NS;
         let (year, month, day) = date(seconds / 86_400);
         put_tag(self, tag);
@@ -95,8 +95,8 @@ impl Put for Vec<u8> {
     }
 }
 
-fn put_tag(out: &mut Vec<u8>, tag: u32) {
-    put_digits(out, tag.into(), 1);
+fn put_tag(out: &mut Vec<u8>, tag: Tag) {
+    put_digits(out, tag.unsigned_abs().into(), 1);
     out.push(b'=');
 }
 
@@ -114,10 +114,11 @@ fn put_digits(out: &mut Vec<u8>, mut value: u64, width: usize) {
 pub(crate) fn put_frame(version: Version, parts: &[&[u8]], out: &mut Vec<u8>) {
     let start = out.len();
     let length: usize = parts.iter().map(|part| part.len()).sum();
-    out.text(8, version.begin_string().as_bytes()).number(9, length as u64);
+    out.text(tag::BEGIN_STRING, version.begin_string().as_bytes())
+        .number(tag::BODY_LENGTH, length as u64);
     parts.iter().for_each(|part| out.extend_from_slice(part));
     let sum = checksum(&out[start..]);
-    put_tag(out, 10);
+    put_tag(out, tag::CHECK_SUM);
     put_digits(out, sum.into(), 3);
     out.push(SOH);
 }

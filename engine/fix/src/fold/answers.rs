@@ -3,7 +3,7 @@
 use super::orders::Order;
 use super::reasons::{self, OTHER};
 use super::record::Asked;
-use crate::codec::{Put, Version};
+use crate::codec::{Put, Version, msg_type, tag};
 use gavel_types::{
     CancelReject, MassActionReport, MassActionResponse, OrdStatus, OrderId, OrderRejectReason,
     Stamp,
@@ -22,13 +22,15 @@ impl Answer<'_> {
     /// Refuses the request. `code` is an OrdRejReason; `order` is the one that the request names.
     pub(super) fn refuse(self, code: u8, text: &[u8], order: Option<&Order>) -> &'static [u8] {
         match self.asked.kind {
-            b"F" | b"G" => {
+            msg_type::ORDER_CANCEL_REQUEST | msg_type::ORDER_CANCEL_REPLACE_REQUEST => {
                 let state = order.map(|order| (order.state.order_id, order.state.ord_status));
                 let is_unknown = code == OrderRejectReason::UnknownOrder.code();
                 let code = if is_unknown { 1 } else { OTHER };
                 self.refuse_change(state.unwrap_or((OrderId(0), OrdStatus::Rejected)), code, text)
             }
-            b"q" | b"CA" => self.mass(Err((code, text))),
+            msg_type::ORDER_MASS_CANCEL_REQUEST | msg_type::ORDER_MASS_ACTION_REQUEST => {
+                self.mass(Err((code, text)))
+            }
             _ => self.refuse_order(code, text),
         }
     }
@@ -39,23 +41,32 @@ impl Answer<'_> {
     }
 
     fn refuse_order(self, code: u8, text: &[u8]) -> &'static [u8] {
-        let is_status = self.asked.kind != b"D";
+        let is_status = self.asked.kind != msg_type::NEW_ORDER_SINGLE;
         let exec_id = if is_status { b"0".to_vec() } else { self.own_id() };
         let Self { version, stamp, asked, out } = self;
-        out.text(37, b"NONE").text(11, asked.cl_ord_id).text(17, &exec_id);
+        out.text(tag::ORDER_ID, b"NONE")
+            .text(tag::CL_ORD_ID, asked.cl_ord_id)
+            .text(tag::EXEC_ID, &exec_id);
         if version == Version::Fix42 {
-            out.code(20, if is_status { b'3' } else { b'0' }).number(32, 0).number(31, 0);
+            out.code(tag::EXEC_TRANS_TYPE, if is_status { b'3' } else { b'0' })
+                .number(tag::LAST_QTY, 0)
+                .number(tag::LAST_PX, 0);
         }
-        out.code(150, if is_status && version != Version::Fix42 { b'I' } else { b'8' });
-        out.code(39, b'8').number(103, reasons::ord_rej_reason(version, code));
+        out.code(tag::EXEC_TYPE, if is_status && version != Version::Fix42 { b'I' } else { b'8' });
+        out.code(tag::ORD_STATUS, b'8')
+            .number(tag::ORD_REJ_REASON, reasons::ord_rej_reason(version, code));
         out.extend_from_slice(asked.echo);
-        out.code(54, asked.side);
+        out.code(tag::SIDE, asked.side);
         if asked.qty.0 != 0 {
-            out.qty(38, asked.qty, asked.scale);
+            out.qty(tag::ORDER_QTY, asked.qty, asked.scale);
         }
-        out.number(151, 0).number(14, 0).number(6, 0).time(60, stamp.time).text(58, text);
+        out.number(tag::LEAVES_QTY, 0)
+            .number(tag::CUM_QTY, 0)
+            .number(tag::AVG_PX, 0)
+            .time(tag::TRANSACT_TIME, stamp.time)
+            .text(tag::TEXT, text);
         out.extend_from_slice(asked.extra);
-        b"8"
+        msg_type::EXECUTION_REPORT
     }
 
     pub(super) fn cancel_reject(self, reject: &CancelReject) -> &'static [u8] {
@@ -66,13 +77,19 @@ impl Answer<'_> {
     fn refuse_change(self, order: (OrderId, OrdStatus), code: u8, text: &[u8]) -> &'static [u8] {
         let Self { version, stamp, asked, out } = self;
         match order.0 {
-            OrderId(0) => out.text(37, b"NONE"),
-            OrderId(id) => out.number(37, id),
+            OrderId(0) => out.text(tag::ORDER_ID, b"NONE"),
+            OrderId(id) => out.number(tag::ORDER_ID, id),
         };
-        out.text(11, asked.cl_ord_id).text(41, asked.orig_cl_ord_id).code(39, order.1.code());
-        out.time(60, stamp.time).code(434, if asked.kind == b"F" { b'1' } else { b'2' });
-        out.number(102, reasons::cxl_rej_reason(version, code)).text(58, text);
-        b"9"
+        out.text(tag::CL_ORD_ID, asked.cl_ord_id)
+            .text(tag::ORIG_CL_ORD_ID, asked.orig_cl_ord_id)
+            .code(tag::ORD_STATUS, order.1.code());
+        out.time(tag::TRANSACT_TIME, stamp.time).code(
+            tag::CXL_REJ_RESPONSE_TO,
+            if asked.kind == msg_type::ORDER_CANCEL_REQUEST { b'1' } else { b'2' },
+        );
+        out.number(tag::CXL_REJ_REASON, reasons::cxl_rej_reason(version, code))
+            .text(tag::TEXT, text);
+        msg_type::ORDER_CANCEL_REJECT
     }
 
     pub(super) fn mass_action(self, report: &MassActionReport) -> &'static [u8] {
@@ -87,20 +104,25 @@ impl Answer<'_> {
     fn mass(self, outcome: Result<&MassActionReport, (u8, &[u8])>) -> &'static [u8] {
         let id = outcome.map_or_else(|_| self.own_id(), |it| it.report_id.to_string().into_bytes());
         let Self { version, stamp, asked, out } = self;
-        let is_cancel = asked.kind == b"q";
-        let (response_tag, reason_tag) = if is_cancel { (531, 532) } else { (1375, 1376) };
-        out.text(11, asked.cl_ord_id);
+        let is_cancel = asked.kind == msg_type::ORDER_MASS_CANCEL_REQUEST;
+        let (response_tag, reason_tag) = if is_cancel {
+            (tag::MASS_CANCEL_RESPONSE, tag::MASS_CANCEL_REJECT_REASON)
+        } else {
+            (tag::MASS_ACTION_RESPONSE, tag::MASS_ACTION_REJECT_REASON)
+        };
+        out.text(tag::CL_ORD_ID, asked.cl_ord_id);
         if is_cancel {
-            out.text(37, &id);
+            out.text(tag::ORDER_ID, &id);
         }
         if version == Version::Fixt11 {
-            out.text(1369, &id);
+            out.text(tag::MASS_ACTION_REPORT_ID, &id);
         }
         out.extend_from_slice(asked.echo);
         match outcome {
             Ok(report) => {
                 let response = if is_cancel { report.scope.code() } else { 1 };
-                out.number(response_tag, response.into()).number(533, report.total_affected.into())
+                out.number(response_tag, response.into())
+                    .number(tag::TOTAL_AFFECTED_ORDERS, report.total_affected.into())
             }
             Err((code, text)) => {
                 let reason = match OrderRejectReason::from_code(code) {
@@ -108,10 +130,14 @@ impl Answer<'_> {
                     Some(OrderRejectReason::UnsupportedOrderCharacteristic) => 0,
                     _ => 99,
                 };
-                out.number(response_tag, 0).number(reason_tag, reason).text(58, text)
+                out.number(response_tag, 0).number(reason_tag, reason).text(tag::TEXT, text)
             }
         };
-        out.time(60, stamp.time);
-        if is_cancel { b"r" } else { b"BZ" }
+        out.time(tag::TRANSACT_TIME, stamp.time);
+        if is_cancel {
+            msg_type::ORDER_MASS_CANCEL_REPORT
+        } else {
+            msg_type::ORDER_MASS_ACTION_REPORT
+        }
     }
 }

@@ -2,7 +2,7 @@
 
 use super::orders::Order;
 use super::reasons;
-use crate::codec::{Put, SOH, Version, integer};
+use crate::codec::{Put, SOH, Version, integer, tag};
 use gavel_types::{CancelReason, ExecBust, ExecId, ExecTrade, Nanos, OrdStatus, Price, Qty};
 
 /// What has happened to an order.
@@ -43,35 +43,37 @@ impl<'a> Execution<'a> {
     pub(crate) fn write(&self, version: Version, cl_ord_id: &[u8], out: &mut Vec<u8>) {
         let Order { state, terms, scale, echo, .. } = self.order;
         match state.order_id.0 {
-            0 => out.text(37, b"NONE"),
-            id => out.number(37, id),
+            0 => out.text(tag::ORDER_ID, b"NONE"),
+            id => out.number(tag::ORDER_ID, id),
         };
-        out.text(11, cl_ord_id).text(41, self.orig_cl_ord_id).number(17, self.exec_id.0);
+        out.text(tag::CL_ORD_ID, cl_ord_id)
+            .text(tag::ORIG_CL_ORD_ID, self.orig_cl_ord_id)
+            .number(tag::EXEC_ID, self.exec_id.0);
         self.write_type(version, out);
         // Account is the first of an order's echoed fields.
         if let Some(account) = self.account.filter(|_| !echo.starts_with(b"1=")) {
-            out.words(1, account);
+            out.words(tag::ACCOUNT, account);
         }
         out.extend_from_slice(echo);
-        out.code(54, state.side.code());
+        out.code(tag::SIDE, state.side.code());
         if state.qty.0 != 0 {
-            out.qty(38, state.qty, *scale);
+            out.qty(tag::ORDER_QTY, state.qty, *scale);
         }
         if terms.ord_type != 0 {
-            out.code(40, terms.ord_type).code(59, terms.time_in_force);
+            out.code(tag::ORD_TYPE, terms.ord_type).code(tag::TIME_IN_FORCE, terms.time_in_force);
         }
-        for (tag, price) in [(44, state.price), (99, terms.stop_px)] {
+        for (tag, price) in [(tag::PRICE, state.price), (tag::STOP_PX, terms.stop_px)] {
             if price != Price::NULL && price.0 != 0 {
                 out.price(tag, price);
             }
         }
         if terms.expire_time.0 != 0 {
-            out.time(126, terms.expire_time);
+            out.time(tag::EXPIRE_TIME, terms.expire_time);
         }
         self.write_fill(version, out);
         let leaves_qty = if self.order.is_live() { state.leaves_qty } else { Qty(0) };
-        out.qty(151, leaves_qty, *scale).qty(14, state.cum_qty, *scale);
-        out.price(6, self.order.avg_px()).time(60, self.time);
+        out.qty(tag::LEAVES_QTY, leaves_qty, *scale).qty(tag::CUM_QTY, state.cum_qty, *scale);
+        out.price(tag::AVG_PX, self.order.avg_px()).time(tag::TRANSACT_TIME, self.time);
         self.write_reason(version, out);
     }
 
@@ -83,16 +85,27 @@ impl<'a> Execution<'a> {
             if version == Version::Fix44 { (38, 26) } else { (85, 33) };
         for field in self.order.extra.split_inclusive(|byte| *byte == SOH) {
             let mut parts = field[..field.len() - 1].splitn(2, |byte| *byte == b'=');
-            let (tag, value) = (parts.next().and_then(integer), parts.next().unwrap_or_default());
+            let (tag, value) = (
+                parts.next().and_then(integer).and_then(|it| it.try_into().ok()),
+                parts.next().unwrap_or_default(),
+            );
             let is_one_of = |codes: &[u8]| matches!(value, [code] if codes.contains(code));
             let is_up_to = |last| integer(value).is_some_and(|it| (1..=last).contains(&it));
             let is_valid = match (version, tag.unwrap_or(0)) {
-                (Version::Fix42, 47) => is_one_of(b"ABCDEFHIJKLMNOPRSTUWXYZ"),
-                (Version::Fix42, tag) => matches!(tag, 76 | 109),
-                (_, 447) => is_one_of(b"123456789ABCDEFGHI"),
-                (_, 452) => is_up_to(last_role) && integer(value) != Some(23),
-                (_, 803) => is_up_to(last_sub_type),
-                (_, tag) => matches!(tag, 448 | 453 | 523 | 526 | 528 | 802),
+                (Version::Fix42, tag::RULE80_A) => is_one_of(b"ABCDEFHIJKLMNOPRSTUWXYZ"),
+                (Version::Fix42, tag) => matches!(tag, tag::EXEC_BROKER | tag::CLIENT_ID),
+                (_, tag::PARTY_ID_SOURCE) => is_one_of(b"123456789ABCDEFGHI"),
+                (_, tag::PARTY_ROLE) => is_up_to(last_role) && integer(value) != Some(23),
+                (_, tag::PARTY_SUB_ID_TYPE) => is_up_to(last_sub_type),
+                (_, tag) => matches!(
+                    tag,
+                    tag::PARTY_ID
+                        | tag::NO_PARTY_IDS
+                        | tag::PARTY_SUB_ID
+                        | tag::SECONDARY_CL_ORD_ID
+                        | tag::ORDER_CAPACITY
+                        | tag::NO_PARTY_SUB_IDS
+                ),
             };
             if is_valid {
                 out.extend_from_slice(field);
@@ -123,39 +136,40 @@ impl<'a> Execution<'a> {
                 Event::Status => b'3',
                 _ => b'0',
             };
-            out.code(20, transaction);
+            out.code(tag::EXEC_TRANS_TYPE, transaction);
         }
         let says_replaced = is_old && exec_type == b'5' && status == OrdStatus::New;
-        out.code(150, exec_type).code(39, if says_replaced { b'5' } else { status.code() });
+        out.code(tag::EXEC_TYPE, exec_type)
+            .code(tag::ORD_STATUS, if says_replaced { b'5' } else { status.code() });
     }
 
     fn write_fill(&self, version: Version, out: &mut Vec<u8>) {
         let (qty, price, trade) = match self.event {
             Event::Trade(exec) => (exec.last_qty, exec.last_px, exec.trd_match_id),
             Event::Bust(bust) => {
-                out.number(19, bust.exec_ref_id.0);
+                out.number(tag::EXEC_REF_ID, bust.exec_ref_id.0);
                 (bust.last_qty, bust.last_px, bust.trd_match_id)
             }
             _ => {
                 if version == Version::Fix42 {
-                    out.number(32, 0).number(31, 0);
+                    out.number(tag::LAST_QTY, 0).number(tag::LAST_PX, 0);
                 }
                 return;
             }
         };
-        out.qty(32, qty, self.order.scale).price(31, price);
+        out.qty(tag::LAST_QTY, qty, self.order.scale).price(tag::LAST_PX, price);
         if version == Version::Fix42 {
             return;
         }
-        out.number(527, trade.0);
+        out.number(tag::SECONDARY_EXEC_ID, trade.0);
         if version == Version::Fixt11 {
-            out.number(880, trade.0);
+            out.number(tag::TRD_MATCH_ID, trade.0);
         }
         if let Event::Trade(exec) = self.event {
             let is_aggressor = exec.order.detail == b'Y';
-            out.number(851, 1 + u64::from(is_aggressor));
+            out.number(tag::LAST_LIQUIDITY_IND, 1 + u64::from(is_aggressor));
             if version == Version::Fixt11 {
-                out.flag(1057, is_aggressor);
+                out.flag(tag::AGGRESSOR_INDICATOR, is_aggressor);
             }
         }
     }
@@ -164,26 +178,26 @@ impl<'a> Execution<'a> {
         let state = &self.order.state;
         let text = match self.event {
             Event::Rejected | Event::Status if state.ord_status == OrdStatus::Rejected => {
-                out.number(103, reasons::ord_rej_reason(version, state.detail));
+                out.number(tag::ORD_REJ_REASON, reasons::ord_rej_reason(version, state.detail));
                 reasons::order_rejected(state.detail)
             }
             Event::Canceled => {
                 let reason = CancelReason::from_code(state.detail);
                 if version == Version::Fixt11 && reason == Some(CancelReason::CancelOnDisconnect) {
-                    out.number(378, 12);
+                    out.number(tag::EXEC_RESTATEMENT_REASON, 12);
                 }
                 reason.map_or("", reasons::canceled)
             }
             Event::Triggered => {
                 match version {
-                    Version::Fix42 => out.number(378, 4),
-                    Version::Fix44 => out.number(378, 99),
+                    Version::Fix42 => out.number(tag::EXEC_RESTATEMENT_REASON, 4),
+                    Version::Fix44 => out.number(tag::EXEC_RESTATEMENT_REASON, 99),
                     Version::Fixt11 => out,
                 };
                 "Stop price reached"
             }
             Event::Restated => {
-                out.number(378, 5);
+                out.number(tag::EXEC_RESTATEMENT_REASON, 5);
                 "Restated by the venue"
             }
             _ if self.order.traded_qty != state.cum_qty => "AvgPx lacks earlier fills",
@@ -196,6 +210,6 @@ impl<'a> Execution<'a> {
             }
             _ => "",
         };
-        out.text(58, text.as_bytes());
+        out.text(tag::TEXT, text.as_bytes());
     }
 }

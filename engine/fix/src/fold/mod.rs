@@ -21,7 +21,7 @@ pub(crate) use history::History;
 pub(crate) use orders::{Order, Orders, number_of};
 pub(crate) use store::{Class, Store, Stored};
 
-use crate::codec::{Put, is_session_message};
+use crate::codec::{Put, is_session_message, msg_type, tag};
 use crate::{Config, Instruments, Report};
 use answers::Answer;
 use execution::Event;
@@ -153,7 +153,7 @@ impl Fold {
 
     fn greet(&mut self, config: &Config, time: Nanos, greeting: Greeting<'_>) {
         self.logon_time = greeting.logon_time;
-        self.has_left &= greeting.message.kind != b"A";
+        self.has_left &= greeting.message.kind != msg_type::LOGON;
         let mut owed = (Vec::new(), 0);
         if let Some(restart) = greeting.restart {
             if self.began.0 == 0 || !planted!(*config, ResetForgotten) {
@@ -173,7 +173,11 @@ impl Fold {
         if greeting.tells_of_loss {
             self.body.clear();
             let body = put_news(LOST_TEXT, &mut self.body);
-            self.store.push(time, Class::Report, Outgoing { kind: b"B", route: b"", body });
+            self.store.push(
+                time,
+                Class::Report,
+                Outgoing { kind: msg_type::NEWS, route: b"", body },
+            );
         }
     }
 
@@ -197,7 +201,11 @@ impl Fold {
             let route = asked.map_or(&order.route[..], |asked| asked.route);
             let is_status = matches!(execution.event, Event::Status);
             let class = if is_status { Class::Answer } else { Class::Report };
-            self.store.push(stamp.time, class, Outgoing { kind: b"8", route, body: &self.body });
+            self.store.push(
+                stamp.time,
+                class,
+                Outgoing { kind: msg_type::EXECUTION_REPORT, route, body: &self.body },
+            );
             return;
         }
         let Some(asked) = asked else { return };
@@ -224,14 +232,21 @@ impl Fold {
         self.body.clear();
         let kind =
             write(Answer { version: config.version, stamp, asked, out: &mut self.body }, order);
-        let class = if matches!(asked.kind, b"H" | b"AF") { Class::Answer } else { Class::Report };
+        let class = if matches!(
+            asked.kind,
+            msg_type::ORDER_STATUS_REQUEST | msg_type::ORDER_MASS_STATUS_REQUEST
+        ) {
+            Class::Answer
+        } else {
+            Class::Report
+        };
         self.store.push(stamp.time, class, Outgoing { kind, route: asked.route, body: &self.body });
     }
 
     fn status(&mut self, config: &Config, stamp: Stamp, asked: &Asked<'_>, id: OrderId) {
         let Some(order) = self.orders.by_id(id) else {
             // The order ended before the checkpoint from which this gateway began.
-            let nothing = Outgoing { kind: b"0", route: b"", body: b"" };
+            let nothing = Outgoing { kind: msg_type::HEARTBEAT, route: b"", body: b"" };
             return self.store.push(stamp.time, Class::Session, nothing);
         };
         let (event, exec_id, time) = (Event::Status, ExecId(0), stamp.time);
@@ -241,21 +256,26 @@ impl Fold {
         execution.write(config.version, name, &mut self.body);
         self.body.extend_from_slice(&order.extra);
         self.body.extend_from_slice(asked.extra);
-        let message = Outgoing { kind: b"8", route: asked.route, body: &self.body };
+        let message =
+            Outgoing { kind: msg_type::EXECUTION_REPORT, route: asked.route, body: &self.body };
         self.store.push(time, Class::Answer, message);
     }
 }
 
 fn class_of(message: &Outgoing<'_>) -> Class {
     match message.kind {
-        b"8" | b"9" | b"r" | b"BZ" | b"B" => Class::Report,
+        msg_type::EXECUTION_REPORT
+        | msg_type::ORDER_CANCEL_REJECT
+        | msg_type::ORDER_MASS_CANCEL_REPORT
+        | msg_type::ORDER_MASS_ACTION_REPORT
+        | msg_type::NEWS => Class::Report,
         // A Reject is the only answer that its message gets, so it is sent again.
-        kind if is_session_message(kind) && kind != b"3" => Class::Session,
+        kind if is_session_message(kind) && kind != msg_type::REJECT => Class::Session,
         _ => Class::Answer,
     }
 }
 
 /// Appends the body of a News message.
 pub(crate) fn put_news<'a>(text: &str, body: &'a mut Vec<u8>) -> &'a [u8] {
-    body.words(148, text).number(33, 1).words(58, text)
+    body.words(tag::HEADLINE, text).number(tag::NO_LINES_OF_TEXT, 1).words(tag::TEXT, text)
 }

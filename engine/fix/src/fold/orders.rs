@@ -5,7 +5,7 @@
 
 use super::execution::{Event, Execution};
 use super::record::{Asked, Item, Terms, item_as, item_of};
-use crate::codec::{Put, integer};
+use crate::codec::{Put, integer, tag};
 use crate::{Instruments, Report};
 use gavel_types::{
     ClOrdId, ExecBust, ExecId, Nanos, OrdStatus, OrderId, OrderState, Price, Qty, Side, SymbolId,
@@ -71,8 +71,8 @@ impl Order {
         let Some(asked) = asked else {
             let (instrument, mut echo) = (instruments.by_id(state.symbol), Vec::new());
             match instrument {
-                Some(instrument) => echo.words(55, &instrument.name),
-                None => echo.number(55, state.symbol.0.into()),
+                Some(instrument) => echo.words(tag::SYMBOL, &instrument.name),
+                None => echo.number(tag::SYMBOL, state.symbol.0.into()),
             };
             let scale = instrument.map_or(0, |it| it.notice.qty_scale);
             let name = state.cl_ord_id.to_string();

@@ -1,18 +1,19 @@
 //! Cancels, replaces and mass cancels.
 
 use super::entry::{Draft, Outcome, Refusal};
-use crate::codec::{Put, SOH};
+use crate::codec::{Put, SOH, Tag, tag};
 use crate::fold::{Order, number_of};
 use gavel_types::{
     Account, CancelOrder, ClOrdId, MassAction, MassActionScope, MassActionType, OrdType, OrderId,
     OrderRejectReason, Price, ReplaceOrder, Side, SymbolId, TimeInForce,
 };
 use gavel_wire::client::Application;
+use std::fmt::Display;
 
 impl<'a> Draft<'a> {
     /// The order that a request names: by the ClOrdID in field `tag`, or else by OrderID (37).
-    pub(super) fn target(&self, tag: i32) -> Result<(ClOrdId, OrderId), Refusal> {
-        let id = self.message.integer(37).filter(|id| (1..u64::MAX).contains(id));
+    pub(super) fn target(&self, tag: Tag) -> Result<(ClOrdId, OrderId), Refusal> {
+        let id = self.message.integer(tag::ORDER_ID).filter(|id| (1..u64::MAX).contains(id));
         match (self.message.get(tag), id) {
             (None | Some(b"NONE"), Some(id)) => Ok((ClOrdId(0), OrderId(id))),
             (Some(name), _) => Ok((number_of(name), OrderId(0))),
@@ -25,7 +26,7 @@ impl<'a> Draft<'a> {
     }
 
     fn names_symbol(&self) -> bool {
-        self.message.get(55).or(self.message.get(48)).is_some()
+        self.message.get(tag::SYMBOL).or(self.message.get(tag::SECURITY_ID)).is_some()
     }
 
     /// The instrument of a request about an order, which need not name one.
@@ -51,12 +52,14 @@ impl<'a> Draft<'a> {
 
     fn has_symbol_of(&self, order: &Order) -> bool {
         fields(&order.echo).any(|field| {
-            field.strip_prefix(b"55=").is_some_and(|name| Some(name) == self.message.get(55))
+            field
+                .strip_prefix(b"55=")
+                .is_some_and(|name| Some(name) == self.message.get(tag::SYMBOL))
         })
     }
 
     pub(super) fn cancel(&mut self) -> Result<Outcome, Refusal> {
-        let target @ (orig_cl_ord_id, order_id) = self.target(41)?;
+        let target @ (orig_cl_ord_id, order_id) = self.target(tag::ORIG_CL_ORD_ID)?;
         if !self.names_symbol() && !self.is_settled {
             return Ok(Outcome::Wait);
         }
@@ -71,7 +74,7 @@ impl<'a> Draft<'a> {
     }
 
     pub(super) fn replace(&mut self) -> Result<Outcome, Refusal> {
-        let target @ (orig_cl_ord_id, order_id) = self.target(41)?;
+        let target @ (orig_cl_ord_id, order_id) = self.target(tag::ORIG_CL_ORD_ID)?;
         let order = self.order(target);
         let live = order.filter(|order| order.is_live());
         // An earlier replace that is not confirmed may be changing the terms that are read here.
@@ -80,13 +83,13 @@ impl<'a> Draft<'a> {
             return Ok(Outcome::Wait);
         }
         let symbol = self.symbol_of(order)?;
-        let qty = self.qty_of(38)?.ok_or_else(|| Refusal::missing("OrderQty (38)"))?;
+        let qty = self.qty_of(tag::ORDER_QTY)?.ok_or_else(|| Refusal::missing("OrderQty (38)"))?;
         let (ord_type, mut time_in_force) = self.read_terms()?;
         let kept = live.and_then(|order| TimeInForce::from_code(order.terms.time_in_force));
-        if let Some(kept) = kept.filter(|_| self.message.get(59).is_none()) {
+        if let Some(kept) = kept.filter(|_| self.message.get(tag::TIME_IN_FORCE).is_none()) {
             (time_in_force, self.terms.time_in_force) = (kept, kept.code());
         }
-        self.echo.text(1, self.message.get(1).unwrap_or_default());
+        self.echo.text(tag::ACCOUNT, self.message.get(tag::ACCOUNT).unwrap_or_default());
         self.options()?;
         // The node keeps a StopPx of 0. It refuses any other once the order has been triggered.
         let mut stop_px = self.terms.stop_px;
@@ -117,21 +120,26 @@ impl<'a> Draft<'a> {
         kind: OrdType,
         time: TimeInForce,
     ) -> Result<(), Refusal> {
-        let refuse = |tag: &str| Err(Refusal::unsupported(format!("Tag {tag} cannot be replaced")));
+        let refuse =
+            |tag: &dyn Display| Err(Refusal::unsupported(format!("Tag {tag} cannot be replaced")));
         if kind.code() != order.terms.ord_type && !(order.is_triggered && kind == OrdType::Limit) {
-            return refuse("40");
+            return refuse(&tag::ORD_TYPE);
         }
         let expire_time = self.terms.expire_time;
         if time == TimeInForce::Gtd && expire_time.0 != 0 && expire_time != order.terms.expire_time
         {
-            return refuse(if self.message.get(126).is_some() { "126" } else { "432" });
+            return refuse(if self.message.get(tag::EXPIRE_TIME).is_some() {
+                &tag::EXPIRE_TIME
+            } else {
+                &tag::EXPIRE_DATE
+            });
         }
         let is_same = |field: &[u8]| match field.strip_prefix(b"1=") {
             Some(account) => self.is_for(order, account),
             None => fields(&order.echo).any(|own| own == field),
         };
         match fields(self.echo).find(|field| !is_same(field)) {
-            Some(field) => refuse(String::from_utf8_lossy(field).split('=').next().unwrap_or("")),
+            Some(field) => refuse(&String::from_utf8_lossy(field).split('=').next().unwrap_or("")),
             None => Ok(()),
         }
     }
@@ -147,24 +155,27 @@ impl<'a> Draft<'a> {
     /// OrderMassCancelRequest, and OrderMassActionRequest.
     pub(super) fn mass_cancel(&mut self) -> Result<Outcome, Refusal> {
         let message = self.message;
-        for tag in [530, 1373, 1374] {
-            self.echo.text(tag as u32, message.get(tag).unwrap_or_default());
+        for tag in [tag::MASS_CANCEL_REQUEST_TYPE, tag::MASS_ACTION_TYPE, tag::MASS_ACTION_SCOPE] {
+            self.echo.text(tag, message.get(tag).unwrap_or_default());
         }
-        let (scope, symbol) = match message.get(530).or(message.get(1374)) {
-            _ if message.get(1373).is_some_and(|action| action != b"3") => {
+        let (scope, symbol) = match message
+            .get(tag::MASS_CANCEL_REQUEST_TYPE)
+            .or(message.get(tag::MASS_ACTION_SCOPE))
+        {
+            _ if message.get(tag::MASS_ACTION_TYPE).is_some_and(|action| action != b"3") => {
                 return Err(Refusal::unsupported("MassActionType (1373) must be 3"));
             }
             Some(b"1") => (MassActionScope::Security, self.symbol()?),
             Some(b"7") => (MassActionScope::AllOrders, SymbolId(0)),
             _ => return Err(Refusal::unsupported("The scope must be 1 or 7")),
         };
-        let account = message.get(1).map(|text| self.account_of(text)).transpose()?;
+        let account = message.get(tag::ACCOUNT).map(|text| self.account_of(text)).transpose()?;
         if account == Some(Account(0)) {
             // To the node, 0 means every account.
             return Err(Refusal::unsupported("Account (1) cannot be 0 here"));
         }
-        let side = message.get(54).map(|_| self.side()).transpose()?;
-        self.echo.text(54, message.get(54).unwrap_or_default());
+        let side = message.get(tag::SIDE).map(|_| self.side()).transpose()?;
+        self.echo.text(tag::SIDE, message.get(tag::SIDE).unwrap_or_default());
         Ok(Outcome::Submit(Application::MassAction(MassAction {
             cl_ord_id: self.cl_ord_id(),
             symbol,

@@ -5,7 +5,8 @@
 
 use super::peer::{Buffers, Step, Turn};
 use crate::codec::{
-    BadDecimal, Message, PRICE_SCALE, Put, Reason, Version, decimal, integer, timestamp,
+    BadDecimal, Message, PRICE_SCALE, Put, Reason, Tag, Version, decimal, integer, msg_type, tag,
+    timestamp,
 };
 use crate::fold::reasons::{OTHER, STALE, UNKNOWN_ACCOUNT};
 use crate::fold::record::{Asked, Entry, Terms};
@@ -75,10 +76,22 @@ impl Turn<'_> {
     /// Deals with a valid message about orders.
     pub(super) fn on_request(&mut self, message: &Message<'_>, known: &Instruments) -> Step {
         let kind = message.kind();
-        let lacks_symbol = message.get(55).or(message.get(48)).is_none();
-        let lacks_order = message.get(41).or(message.get(37)).is_none();
-        if kind == b"D" && lacks_symbol || matches!(kind, b"F" | b"G") && lacks_order {
-            self.reject(message, Reason::Missing.at(if kind == b"D" { 55 } else { 41 }));
+        let lacks_symbol = message.get(tag::SYMBOL).or(message.get(tag::SECURITY_ID)).is_none();
+        let lacks_order = message.get(tag::ORIG_CL_ORD_ID).or(message.get(tag::ORDER_ID)).is_none();
+        if kind == msg_type::NEW_ORDER_SINGLE && lacks_symbol
+            || matches!(
+                kind,
+                msg_type::ORDER_CANCEL_REQUEST | msg_type::ORDER_CANCEL_REPLACE_REQUEST
+            ) && lacks_order
+        {
+            self.reject(
+                message,
+                Reason::Missing.at(if kind == msg_type::NEW_ORDER_SINGLE {
+                    tag::SYMBOL
+                } else {
+                    tag::ORIG_CL_ORD_ID
+                }),
+            );
             return Step::Done;
         }
         let mut buffers = std::mem::take(self.buffers);
@@ -92,7 +105,7 @@ impl Turn<'_> {
             orders: &self.history.fold.orders,
             instruments: known,
             is_settled: self.link.is_idle(),
-            may_be_repeat: message.is_yes(97) || self.is_from_before_reset(message),
+            may_be_repeat: message.is_yes(tag::POSS_RESEND) || self.is_from_before_reset(message),
             echo,
             qty: Qty(0),
             scale: 0,
@@ -106,8 +119,9 @@ impl Turn<'_> {
             Ok(outcome)
         });
         let Draft { qty, scale, terms, .. } = draft;
-        let [cl_ord_id, orig_cl_ord_id] = [11, 41].map(|tag| message.get(tag).unwrap_or_default());
-        let side = message.code(54).unwrap_or(b'7');
+        let [cl_ord_id, orig_cl_ord_id] =
+            [tag::CL_ORD_ID, tag::ORIG_CL_ORD_ID].map(|tag| message.get(tag).unwrap_or_default());
+        let side = message.code(tag::SIDE).unwrap_or(b'7');
         let asked =
             Asked { kind, cl_ord_id, orig_cl_ord_id, route, echo, extra, side, qty, scale, terms };
         let step = self.carry_out(asked, outcome);
@@ -118,21 +132,28 @@ impl Turn<'_> {
     /// When a message with PossDupFlag was first sent, by the gateway's clock. It follows from the
     /// message's age, so the error of the firm's clock does not count.
     fn first_sent(&self, message: &Message<'_>) -> Option<Nanos> {
-        let first = message.get(122).filter(|_| message.is_yes(43)).and_then(timestamp)?;
-        let age_ns = message.get(52).and_then(timestamp)?.since(first);
+        let first = message
+            .get(tag::ORIG_SENDING_TIME)
+            .filter(|_| message.is_yes(tag::POSS_DUP_FLAG))
+            .and_then(timestamp)?;
+        let age_ns = message.get(tag::SENDING_TIME).and_then(timestamp)?.since(first);
         Some(Nanos(self.now.utc.0.saturating_sub(age_ns)))
     }
 
     /// True if a resent message may be from before the numbers were last reset or set.
     fn is_from_before_reset(&self, message: &Message<'_>) -> bool {
-        let (began, stated) = (self.peer.began, message.get(122).and_then(timestamp));
+        let (began, stated) =
+            (self.peer.began, message.get(tag::ORIG_SENDING_TIME).and_then(timestamp));
         let is_before =
             |time: Nanos| time.since(began) < FIRST_SENT_ERROR_NS || stated < Some(began);
         self.first_sent(message).is_some_and(is_before)
     }
 
     fn check_size_and_age(&self, message: &Message<'_>, echo_bytes: usize) -> Result<(), Refusal> {
-        if [1, 11].iter().any(|tag| message.get(*tag).is_some_and(|it| it.len() > TEXT_BYTES_MAX)) {
+        if [tag::ACCOUNT, tag::CL_ORD_ID]
+            .iter()
+            .any(|tag| message.get(*tag).is_some_and(|it| it.len() > TEXT_BYTES_MAX))
+        {
             let text = format!("ClOrdID and Account may have {TEXT_BYTES_MAX} bytes");
             return Err(Refusal(OTHER, text));
         }
@@ -158,7 +179,8 @@ impl Turn<'_> {
                 self.link.push_application(application);
             }
             Ok(Outcome::Status(order)) => {
-                let extra = if asked.kind == b"H" { asked.extra } else { b"" };
+                let extra =
+                    if asked.kind == msg_type::ORDER_STATUS_REQUEST { asked.extra } else { b"" };
                 self.note(Entry::Status(Asked { echo: b"", extra, ..asked }, order));
             }
             Ok(Outcome::MassStatus(orders)) => self.mass_status(asked, &orders),
@@ -171,9 +193,23 @@ impl Turn<'_> {
 /// Appends the fields that answers repeat, and that not every version has.
 fn put_extra(version: Version, message: &Message<'_>, out: &mut Vec<u8>) {
     let is_repeated = |tag| match (message.kind(), version) {
-        (b"H" | b"AF", _) => matches!(tag, 584 | 790),
-        (_, Version::Fix42) => matches!(tag, 47 | 76 | 109),
-        _ => matches!(tag, 447 | 448 | 452 | 453 | 523 | 526 | 528 | 802 | 803 | 2376),
+        (msg_type::ORDER_STATUS_REQUEST | msg_type::ORDER_MASS_STATUS_REQUEST, _) => {
+            matches!(tag, tag::MASS_STATUS_REQ_ID | tag::ORD_STATUS_REQ_ID)
+        }
+        (_, Version::Fix42) => matches!(tag, tag::RULE80_A | tag::EXEC_BROKER | tag::CLIENT_ID),
+        _ => matches!(
+            tag,
+            tag::PARTY_ID_SOURCE
+                | tag::PARTY_ID
+                | tag::PARTY_ROLE
+                | tag::NO_PARTY_IDS
+                | tag::PARTY_SUB_ID
+                | tag::SECONDARY_CL_ORD_ID
+                | tag::ORDER_CAPACITY
+                | tag::NO_PARTY_SUB_IDS
+                | tag::PARTY_SUB_ID_TYPE
+                | tag::PARTY_ROLE_QUALIFIER
+        ),
     };
     let fields = message.fields.iter().filter(|field| is_repeated(field.tag));
     fields.for_each(|field| out.extend_from_slice(message.raw(field)));
@@ -182,7 +218,12 @@ fn put_extra(version: Version, message: &Message<'_>, out: &mut Vec<u8>) {
 impl Draft<'_> {
     fn read(&mut self) -> Result<Outcome, Refusal> {
         let kind = self.message.kind();
-        let may_repeat = matches!(kind, b"D" | b"F" | b"G") && self.may_be_repeat;
+        let may_repeat = matches!(
+            kind,
+            msg_type::NEW_ORDER_SINGLE
+                | msg_type::ORDER_CANCEL_REQUEST
+                | msg_type::ORDER_CANCEL_REPLACE_REQUEST
+        ) && self.may_be_repeat;
         if may_repeat && !planted!(*self.config, PossResendEntered) {
             if !self.is_settled {
                 return Ok(Outcome::Wait);
@@ -192,11 +233,11 @@ impl Draft<'_> {
             }
         }
         match kind {
-            b"D" => self.new_order(),
-            b"F" => self.cancel(),
-            b"G" => self.replace(),
-            b"H" => self.status(),
-            b"AF" => self.mass_status(),
+            msg_type::NEW_ORDER_SINGLE => self.new_order(),
+            msg_type::ORDER_CANCEL_REQUEST => self.cancel(),
+            msg_type::ORDER_CANCEL_REPLACE_REQUEST => self.replace(),
+            msg_type::ORDER_STATUS_REQUEST => self.status(),
+            msg_type::ORDER_MASS_STATUS_REQUEST => self.mass_status(),
             _ => self.mass_cancel(),
         }
     }
@@ -204,7 +245,7 @@ impl Draft<'_> {
     fn new_order(&mut self) -> Result<Outcome, Refusal> {
         let account = self.account();
         let symbol = self.symbol()?;
-        self.qty = self.qty_of(38)?.ok_or_else(|| Refusal::missing("OrderQty (38)"))?;
+        self.qty = self.qty_of(tag::ORDER_QTY)?.ok_or_else(|| Refusal::missing("OrderQty (38)"))?;
         let (ord_type, time_in_force) = self.read_terms()?;
         let stop_px = Some(self.terms.stop_px).filter(|price| price.0 != 0);
         if stop_px.is_none() && matches!(ord_type, OrdType::Stop | OrdType::StopLimit) {
@@ -219,13 +260,16 @@ impl Draft<'_> {
             display_qty,
             stop_px: stop_px.unwrap_or(Price::NULL),
             expire_time: self.terms.expire_time,
-            stp_id: self.message.get(2362).map_or(0, |text| number_of(text).0),
+            stp_id: self
+                .message
+                .get(tag::SELF_MATCH_PREVENTION_ID)
+                .map_or(0, |text| number_of(text).0),
             symbol,
             account: account?,
             side: self.side()?,
             ord_type,
             time_in_force,
-            stp: match self.message.integer(2964) {
+            stp: match self.message.integer(tag::SELF_MATCH_PREVENTION_INSTRUCTION) {
                 None => StpInstruction::Default,
                 Some(1) => StpInstruction::CancelAggressor,
                 Some(2) => StpInstruction::CancelResting,
@@ -239,14 +283,14 @@ impl Draft<'_> {
         };
         match check_form(ClientMessage::Application(Application::NewOrder(order))) {
             ClientMessage::Application(Application::Refused(refused)) => {
-                Err(Refusal::unsupported(match refused.ref_tag {
-                    126 if time_in_force == TimeInForce::Gtd => {
+                Err(Refusal::unsupported(match refused.ref_tag as Tag {
+                    tag::EXPIRE_TIME if time_in_force == TimeInForce::Gtd => {
                         "ExpireTime (126) is missing".into()
                     }
-                    126 if self.message.get(126).is_none() => {
+                    tag::EXPIRE_TIME if self.message.get(tag::EXPIRE_TIME).is_none() => {
                         "ExpireDate (432) needs TimeInForce (59) 6".into()
                     }
-                    1138 => "This kind of order cannot be an iceberg".into(),
+                    tag::DISPLAY_QTY => "This kind of order cannot be an iceberg".into(),
                     tag => format!("Tag {tag} does not go with this kind of order"),
                 }))
             }
@@ -255,13 +299,13 @@ impl Draft<'_> {
     }
 
     pub(super) fn cl_ord_id(&self) -> ClOrdId {
-        number_of(self.message.get(11).unwrap_or_default())
+        number_of(self.message.get(tag::CL_ORD_ID).unwrap_or_default())
     }
 
     /// Reads and repeats Account (1).
     pub(super) fn account(&mut self) -> Result<Account, Refusal> {
-        let Some(text) = self.message.get(1) else { return Ok(Account(0)) };
-        self.echo.text(1, text);
+        let Some(text) = self.message.get(tag::ACCOUNT) else { return Ok(Account(0)) };
+        self.echo.text(tag::ACCOUNT, text);
         self.account_of(text)
     }
 
@@ -277,41 +321,43 @@ impl Draft<'_> {
 
     /// Reads and repeats the instrument: Symbol (55), or else SecurityID (48).
     pub(super) fn symbol(&mut self) -> Result<SymbolId, Refusal> {
-        let name = self.message.get(55).filter(|name| *name != b"[N/A]");
+        let name = self.message.get(tag::SYMBOL).filter(|name| *name != b"[N/A]");
         let Some(instrument) = self.instruments.named_by(self.message) else {
-            self.echo.text(55, name.unwrap_or(b"[N/A]"));
-            let text = match name.and(self.message.get(48)) {
+            self.echo.text(tag::SYMBOL, name.unwrap_or(b"[N/A]"));
+            let text = match name.and(self.message.get(tag::SECURITY_ID)) {
                 Some(_) => "Symbol (55) is unknown, or SecurityID (48) is another instrument's",
                 None => "Unknown symbol",
             };
             return Err(Refusal::of(OrderRejectReason::UnknownSymbol, text));
         };
-        self.echo.text(55, instrument.name.as_bytes());
+        self.echo.text(tag::SYMBOL, instrument.name.as_bytes());
         if name.is_none() {
-            self.echo.number(48, instrument.notice.symbol.0.into()).code(22, b'8');
+            self.echo
+                .number(tag::SECURITY_ID, instrument.notice.symbol.0.into())
+                .code(tag::SECURITY_ID_SOURCE, b'8');
         }
         self.scale = instrument.notice.qty_scale;
         Ok(instrument.notice.symbol)
     }
 
     pub(super) fn side(&self) -> Result<Side, Refusal> {
-        let side = self.message.code(54).and_then(Side::from_code);
+        let side = self.message.code(tag::SIDE).and_then(Side::from_code);
         side.ok_or_else(|| Refusal::unsupported("Side (54) must be 1 or 2"))
     }
 
     /// Reads OrdType, TimeInForce, StopPx and ExpireTime.
     pub(super) fn read_terms(&mut self) -> Result<(OrdType, TimeInForce), Refusal> {
-        let ord_type = self.message.code(40).and_then(OrdType::from_code);
+        let ord_type = self.message.code(tag::ORD_TYPE).and_then(OrdType::from_code);
         let ord_type =
             ord_type.ok_or_else(|| Refusal::unsupported("OrdType (40) must be 1 to 4"))?;
-        let time = TimeInForce::from_code(self.message.code(59).unwrap_or(b'0'));
+        let time = TimeInForce::from_code(self.message.code(tag::TIME_IN_FORCE).unwrap_or(b'0'));
         let time =
             time.ok_or_else(|| Refusal::unsupported("TimeInForce (59) must be 0, 1, 3, 4 or 6"))?;
         let expire_time = self.expire_time()?;
         self.terms = Terms {
             ord_type: ord_type.code(),
             time_in_force: time.code(),
-            stop_px: self.price_of(99)?.unwrap_or(Price(0)),
+            stop_px: self.price_of(tag::STOP_PX)?.unwrap_or(Price(0)),
             expire_time: Nanos(expire_time.map_or(0, |it| it.0.clamp(1, i64::MAX as u64))),
         };
         Ok((ord_type, time))
@@ -319,7 +365,7 @@ impl Draft<'_> {
 
     /// ExpireTime (126), or else the last millisecond of ExpireDate (432) in UTC.
     fn expire_time(&self) -> Result<Option<Nanos>, Refusal> {
-        let (time, date) = (self.message.get(126), self.message.get(432));
+        let (time, date) = (self.message.get(tag::EXPIRE_TIME), self.message.get(tag::EXPIRE_DATE));
         let (None, Some(date)) = (time, date) else { return Ok(time.and_then(timestamp)) };
         let end = timestamp(&[date, b"-23:59:59.999".as_slice()].concat());
         end.map(Some).ok_or_else(|| Refusal::unsupported("ExpireDate (432) must be YYYYMMDD"))
@@ -327,7 +373,7 @@ impl Draft<'_> {
 
     /// Price (44). Some engines send 0 in an order that has none.
     pub(super) fn limit(&self, ord_type: OrdType) -> Result<Price, Refusal> {
-        match (ord_type, self.price_of(44)?) {
+        match (ord_type, self.price_of(tag::PRICE)?) {
             (OrdType::Limit | OrdType::StopLimit, price) => {
                 price.ok_or_else(|| Refusal::missing("Price (44)"))
             }
@@ -338,16 +384,16 @@ impl Draft<'_> {
 
     /// Reads and repeats ExecInst, MinQty, MaxFloor or DisplayQty, and CashOrderQty.
     pub(super) fn options(&mut self) -> Result<(u8, Qty, Qty, u64), Refusal> {
-        let (bits, text): (u8, &[u8]) = match self.message.get(18) {
+        let (bits, text): (u8, &[u8]) = match self.message.get(tag::EXEC_INST) {
             None => (0, b""),
             Some(b"6") => (exec_inst::POST_ONLY, b"6"),
             Some(b"6 P" | b"P 6") => (exec_inst::POST_ONLY_SLIDE, b"6 P"),
             Some(b"G") => (exec_inst::ALL_OR_NONE, b"G"),
             Some(_) => return Err(Refusal::unsupported("ExecInst (18) must be 6, G or \"6 P\"")),
         };
-        self.echo.text(18, text);
-        let min_qty = self.qty_of(110)?.unwrap_or_default();
-        let display_qty = match (self.qty_of(111)?, self.qty_of(1138)?) {
+        self.echo.text(tag::EXEC_INST, text);
+        let min_qty = self.qty_of(tag::MIN_QTY)?.unwrap_or_default();
+        let display_qty = match (self.qty_of(tag::MAX_FLOOR)?, self.qty_of(tag::DISPLAY_QTY)?) {
             (Some(one), Some(other)) if one != other => {
                 return Err(Refusal::unsupported("MaxFloor (111) and DisplayQty (1138) differ"));
             }
@@ -357,11 +403,12 @@ impl Draft<'_> {
             }
             (one, other) => one.or(other).unwrap_or_default(),
         };
-        let budget = self.units(152, PRICE_SCALE, 0..u64::MAX.into())?.unwrap_or(0) as u64;
+        let budget =
+            self.units(tag::CASH_ORDER_QTY, PRICE_SCALE, 0..u64::MAX.into())?.unwrap_or(0) as u64;
         for (tag, units, scale) in [
-            (110, min_qty.0, self.scale),
-            (111, display_qty.0, self.scale),
-            (152, budget, PRICE_SCALE),
+            (tag::MIN_QTY, min_qty.0, self.scale),
+            (tag::MAX_FLOOR, display_qty.0, self.scale),
+            (tag::CASH_ORDER_QTY, budget, PRICE_SCALE),
         ] {
             if units != 0 {
                 self.echo.decimal(tag, false, units, scale);
@@ -370,18 +417,18 @@ impl Draft<'_> {
         Ok((bits, min_qty, display_qty, budget))
     }
 
-    pub(super) fn qty_of(&self, tag: i32) -> Result<Option<Qty>, Refusal> {
+    pub(super) fn qty_of(&self, tag: Tag) -> Result<Option<Qty>, Refusal> {
         Ok(self.units(tag, self.scale, 0..u64::MAX.into())?.map(|units| Qty(units as u64)))
     }
 
-    fn price_of(&self, tag: i32) -> Result<Option<Price>, Refusal> {
+    fn price_of(&self, tag: Tag) -> Result<Option<Price>, Refusal> {
         let range = (i64::MIN + 1).into()..Price::NULL.0.into();
         Ok(self.units(tag, PRICE_SCALE, range)?.map(|units| Price(units as i64)))
     }
 
     fn units(
         &self,
-        tag: i32,
+        tag: Tag,
         scale: u8,
         range: std::ops::Range<i128>,
     ) -> Result<Option<i128>, Refusal> {
@@ -392,7 +439,9 @@ impl Draft<'_> {
             _ => format!("Tag {tag} is out of range"),
         };
         Err(match tag {
-            44 | 99 => Refusal::of(OrderRejectReason::InvalidPriceIncrement, text),
+            tag::PRICE | tag::STOP_PX => {
+                Refusal::of(OrderRejectReason::InvalidPriceIncrement, text)
+            }
             _ => Refusal::of(OrderRejectReason::IncorrectQuantity, text),
         })
     }

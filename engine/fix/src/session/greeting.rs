@@ -3,7 +3,7 @@
 use super::Close;
 use super::peer::{Gap, Turn};
 use crate::Logon;
-use crate::codec::{Put, Version};
+use crate::codec::{Put, Version, msg_type, tag};
 use crate::fold::record::{Entry, Greeting, Outgoing, POSS_RESEND, Restart};
 use crate::fold::{Class, Stored};
 use crate::logon::NUMBER_MAX;
@@ -28,7 +28,8 @@ impl Turn<'_> {
         let mut body = Vec::new();
         if let Some(text) = objection {
             (self.peer.next_in, self.peer.unproven) = (next_in, is_unproven.then_some(next_in));
-            let message = Outgoing { kind: b"5", route: b"", body: body.words(58, &text) };
+            let message =
+                Outgoing { kind: msg_type::LOGOUT, route: b"", body: body.words(tag::TEXT, &text) };
             self.note_greeting(logon, restart, message);
             let is_too_low = logon.objection.is_none() && logon.number < next_in;
             return self.on_refused(if is_too_low { Close::TooLow } else { Close::LogonRefused });
@@ -41,17 +42,21 @@ impl Turn<'_> {
         peer.was_reset_by_logon = logon.resets || self.config.resets_on_logon;
         peer.gap = Gap::default();
         peer.outflow.await_greeting(logon.expects.filter(|number| *number > 0));
-        body.number(98, 0).number(108, logon.heartbeat_s);
+        body.number(tag::ENCRYPT_METHOD, 0).number(tag::HEART_BT_INT, logon.heartbeat_s);
         if logon.resets {
-            body.flag(141, true);
+            body.flag(tag::RESET_SEQ_NUM_FLAG, true);
         }
         if logon.expects.is_some() && logon.version != Version::Fix42 {
-            body.number(789, peer.next_in);
+            body.number(tag::NEXT_EXPECTED_MSG_SEQ_NUM, peer.next_in);
         }
         if logon.version == Version::Fixt11 {
-            body.code(1137, b'9');
+            body.code(tag::DEFAULT_APPL_VER_ID, b'9');
         }
-        self.note_greeting(logon, restart, Outgoing { kind: b"A", route: b"", body: &body });
+        self.note_greeting(
+            logon,
+            restart,
+            Outgoing { kind: msg_type::LOGON, route: b"", body: &body },
+        );
         if logon.number > next_in {
             // A firm that uses NextExpectedMsgSeqNum resends without being asked.
             let is_told = logon.expects.is_some() && logon.version != Version::Fix42;

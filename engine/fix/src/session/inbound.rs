@@ -6,8 +6,8 @@ use super::Close;
 use super::greeting::too_low;
 use super::peer::{Step, Turn};
 use crate::codec::{
-    Field, MESSAGE_BYTES_MAX, Message, Put, Reason, Split, is_header, is_trailer, split, timestamp,
-    validate,
+    Field, MESSAGE_BYTES_MAX, Message, Put, Reason, Split, is_header, is_trailer, msg_type, split,
+    tag, timestamp, validate,
 };
 use crate::fold::number_of;
 use crate::fold::record::{Entry, Outgoing, POSS_RESEND};
@@ -102,12 +102,15 @@ impl Turn<'_> {
 
     fn receive(&mut self, message: &Message<'_>, known: &Instruments) -> Step {
         (self.peer.heard, self.peer.is_tested, self.peer.garbled) = (self.now.mono, false, 0);
-        let Some(number) = message.integer(34).filter(|number| *number <= NUMBER_MAX) else {
+        let Some(number) = message.integer(tag::MSG_SEQ_NUM).filter(|number| *number <= NUMBER_MAX)
+        else {
             self.leave(Close::Protocol, "MsgSeqNum (34) is missing or out of range");
             return Step::Done;
         };
         let kind = message.kind();
-        if self.peer.leaving.is_some() && !matches!(kind, b"5" | b"2") {
+        if self.peer.leaving.is_some()
+            && !matches!(kind, msg_type::LOGOUT | msg_type::RESEND_REQUEST)
+        {
             // The message keeps its number, and is asked for at the next Logon.
             return Step::Done;
         }
@@ -115,10 +118,14 @@ impl Turn<'_> {
             return Step::Done;
         }
         match kind {
-            b"5" => self.on_logout(number),
-            b"2" => self.on_resend_request(message, number),
-            b"A" if message.is_yes(141) => return self.on_reset_logon(message),
-            b"4" if !message.is_yes(123) => self.on_sequence_reset(message),
+            msg_type::LOGOUT => self.on_logout(number),
+            msg_type::RESEND_REQUEST => self.on_resend_request(message, number),
+            msg_type::LOGON if message.is_yes(tag::RESET_SEQ_NUM_FLAG) => {
+                return self.on_reset_logon(message);
+            }
+            msg_type::SEQUENCE_RESET if !message.is_yes(tag::GAP_FILL_FLAG) => {
+                self.on_sequence_reset(message)
+            }
             _ if number < self.peer.next_in => self.on_too_low(message, number),
             _ if number > self.peer.next_in => self.hold(number, message.bytes, true),
             _ => {
@@ -141,7 +148,9 @@ impl Turn<'_> {
         let differs = |tag, own: &str| message.get(tag).is_some_and(|it| it != own.as_bytes());
         let reason = if message.begin_string() != self.config.version.begin_string().as_bytes() {
             None
-        } else if differs(49, &self.config.sender) || differs(56, &self.config.target) {
+        } else if differs(tag::SENDER_COMP_ID, &self.config.sender)
+            || differs(tag::TARGET_COMP_ID, &self.config.target)
+        {
             Some(Reason::CompId)
         } else if !is_on_time(message, self.now) {
             Some(Reason::SendingTime)
@@ -178,15 +187,18 @@ impl Turn<'_> {
     /// would wait for each other.
     fn on_resend_request(&mut self, message: &Message<'_>, number: u64) {
         let is_ahead = number > self.peer.next_in;
-        if number < self.peer.next_in && message.is_yes(43) {
+        if number < self.peer.next_in && message.is_yes(tag::POSS_DUP_FLAG) {
             return;
         }
         let is_in_turn = self.consume(number);
         let range = validate(self.config.version, message).and_then(|()| {
-            match (message.integer(7).unwrap_or(0), message.integer(16).unwrap_or(0)) {
-                (0, _) => Err(Reason::Value.at(7)),
+            match (
+                message.integer(tag::BEGIN_SEQ_NO).unwrap_or(0),
+                message.integer(tag::END_SEQ_NO).unwrap_or(0),
+            ) {
+                (0, _) => Err(Reason::Value.at(tag::BEGIN_SEQ_NO)),
                 (from, 0) => Ok(from..u64::MAX),
-                (from, to) if to < from => Err(Reason::Value.at(16)),
+                (from, to) if to < from => Err(Reason::Value.at(tag::END_SEQ_NO)),
                 (from, to) => Ok(from..to.saturating_add(1)),
             }
         });
@@ -228,7 +240,10 @@ impl Turn<'_> {
 
     /// Expects NewSeqNo next, unless that would lower the number.
     fn move_to(&mut self, message: &Message<'_>) {
-        match message.integer(36).filter(|next| (self.peer.next_in..=NUMBER_MAX).contains(next)) {
+        match message
+            .integer(tag::NEW_SEQ_NO)
+            .filter(|next| (self.peer.next_in..=NUMBER_MAX).contains(next))
+        {
             Some(next) => {
                 self.peer.next_in = next;
                 self.note(Entry::Heard);
@@ -239,12 +254,12 @@ impl Turn<'_> {
 
     fn on_too_low(&mut self, message: &Message<'_>, number: u64) {
         let time = |tag| message.get(tag).and_then(timestamp);
-        if !message.is_yes(43) {
+        if !message.is_yes(tag::POSS_DUP_FLAG) {
             self.leave(Close::TooLow, &too_low(self.peer.next_in, number));
-        } else if message.kind() == b"4" {
-        } else if time(122).is_none() {
-            self.reject(message, Reason::Missing.at(122));
-        } else if time(122) > time(52) {
+        } else if message.kind() == msg_type::SEQUENCE_RESET {
+        } else if time(tag::ORIG_SENDING_TIME).is_none() {
+            self.reject(message, Reason::Missing.at(tag::ORIG_SENDING_TIME));
+        } else if time(tag::ORIG_SENDING_TIME) > time(tag::SENDING_TIME) {
             self.reject(message, Reason::SendingTime.into());
             self.leave(Close::Protocol, Reason::SendingTime.text());
         }
@@ -277,13 +292,19 @@ impl Turn<'_> {
         }
         match (message.kind(), self.config.service) {
             // Rejecting a reject could go on for ever.
-            (b"0" | b"3" | b"j", _) => self.note(Entry::Heard),
-            (b"1", _) => {
-                self.send(b"0", None, |body| _ = body.text(112, message.get(112).unwrap_or(b"")));
+            (msg_type::HEARTBEAT | msg_type::REJECT | msg_type::BUSINESS_MESSAGE_REJECT, _) => {
+                self.note(Entry::Heard)
             }
-            (b"4", _) => self.move_to(message),
-            (b"A", _) => self.leave(Close::Protocol, "The session is logged on already"),
-            (b"D" | b"d", Service::Echo) => self.echo(message),
+            (msg_type::TEST_REQUEST, _) => {
+                self.send(msg_type::HEARTBEAT, None, |body| {
+                    _ = body.text(tag::TEST_REQ_ID, message.get(tag::TEST_REQ_ID).unwrap_or(b""))
+                });
+            }
+            (msg_type::SEQUENCE_RESET, _) => self.move_to(message),
+            (msg_type::LOGON, _) => self.leave(Close::Protocol, "The session is logged on already"),
+            (msg_type::NEW_ORDER_SINGLE | msg_type::SECURITY_DEFINITION, Service::Echo) => {
+                self.echo(message)
+            }
             (_, Service::Orders) => {
                 let step = self.on_application(message, known);
                 self.peer.next_in -= u64::from(step == Step::Wait);
@@ -295,16 +316,28 @@ impl Turn<'_> {
     }
 
     fn on_application(&mut self, message: &Message<'_>, known: &Instruments) -> Step {
-        if matches!(message.kind(), b"AF" | b"c" | b"x") && self.refuses_list(message) {
+        if matches!(
+            message.kind(),
+            msg_type::ORDER_MASS_STATUS_REQUEST
+                | msg_type::SECURITY_DEFINITION_REQUEST
+                | msg_type::SECURITY_LIST_REQUEST
+        ) && self.refuses_list(message)
+        {
             return Step::Done;
         }
         match message.kind() {
-            b"D" | b"F" | b"G" | b"H" | b"q" | b"CA" | b"AF" => {
+            msg_type::NEW_ORDER_SINGLE
+            | msg_type::ORDER_CANCEL_REQUEST
+            | msg_type::ORDER_CANCEL_REPLACE_REQUEST
+            | msg_type::ORDER_STATUS_REQUEST
+            | msg_type::ORDER_MASS_CANCEL_REQUEST
+            | msg_type::ORDER_MASS_ACTION_REQUEST
+            | msg_type::ORDER_MASS_STATUS_REQUEST => {
                 return self.on_request(message, known);
             }
-            b"c" => self.on_definition_request(message, known),
-            b"e" => self.on_status_request(message, known),
-            b"x" => self.on_list_request(message, known),
+            msg_type::SECURITY_DEFINITION_REQUEST => self.on_definition_request(message, known),
+            msg_type::SECURITY_STATUS_REQUEST => self.on_status_request(message, known),
+            msg_type::SECURITY_LIST_REQUEST => self.on_list_request(message, known),
             _ => self.reject_type(message),
         }
         Step::Done
@@ -314,14 +347,16 @@ impl Turn<'_> {
         if self.peer.echoed.len() == ECHOED_MAX {
             self.peer.echoed.clear();
         }
-        let is_new = message.get(11).is_none_or(|name| self.peer.echoed.insert(number_of(name).0));
-        if !is_new && message.is_yes(97) {
+        let is_new = message
+            .get(tag::CL_ORD_ID)
+            .is_none_or(|name| self.peer.echoed.insert(number_of(name).0));
+        if !is_new && message.is_yes(tag::POSS_RESEND) {
             return self.note(Entry::Heard);
         }
         let is_body = |field: &&Field| !is_header(field.tag) && !is_trailer(field.tag);
         let fields = message.fields.iter().filter(is_body);
         let body: Vec<u8> = fields.flat_map(|field| message.raw(field)).copied().collect();
-        let route = if message.is_yes(97) { POSS_RESEND } else { b"" };
+        let route = if message.is_yes(tag::POSS_RESEND) { POSS_RESEND } else { b"" };
         self.note(Entry::Send(Outgoing { kind: message.kind(), route, body: &body }));
     }
 }

@@ -22,7 +22,7 @@ mod transmit;
 
 pub use status::{Close, Status};
 
-use crate::codec::Field;
+use crate::codec::{Field, msg_type};
 use crate::fold::History;
 use crate::fold::record::{Entry, Outgoing, POSS_RESEND, Record, is_checkpoint, is_last};
 use crate::{Config, Execution, Instruments, Logon, Now, Numbers, Report, Request, SECOND_NS};
@@ -380,7 +380,11 @@ impl Session {
         body.clear();
         execution.iter().for_each(|it| it.write_copy(turn.config.version, &mut body));
         let route = |it: &Execution<'_>| if it.poss_resend { POSS_RESEND } else { b"" };
-        let message = execution.map(|it| Outgoing { kind: b"8", route: route(it), body: &body });
+        let message = execution.map(|it| Outgoing {
+            kind: msg_type::EXECUTION_REPORT,
+            route: route(it),
+            body: &body,
+        });
         turn.note(Entry::Copy(cursor, message));
         (turn.peer.cursor, turn.buffers.body) = (cursor, body);
     }

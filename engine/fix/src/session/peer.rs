@@ -4,7 +4,7 @@ use super::link::Link;
 use super::securities::Subscriptions;
 use super::transmit::Outflow;
 use super::{Close, Status};
-use crate::codec::{Fault, Message, Put, Version};
+use crate::codec::{Fault, Message, Put, Version, msg_type, tag};
 use crate::fold::record::{Entry, Outgoing, Record};
 use crate::fold::{Fold, History, put_news};
 use crate::{Config, Logon, Now, Numbers, SECOND_NS, Service};
@@ -171,16 +171,16 @@ impl Turn<'_> {
         // FIX 4.2 has the reasons up to 11.
         let has_code = self.config.version != Version::Fix42 || fault.reason as u64 <= 11;
         self.counts.rejected += 1;
-        self.send(b"3", Some(message), |body| {
-            body.number(45, message.integer(34).unwrap_or(0));
+        self.send(msg_type::REJECT, Some(message), |body| {
+            body.number(tag::REF_SEQ_NUM, message.integer(tag::MSG_SEQ_NUM).unwrap_or(0));
             if let Some(tag) = fault.tag {
-                body.words(371, &tag.to_string());
+                body.words(tag::REF_TAG_ID, &tag.to_string());
             }
-            body.text(372, message.kind());
+            body.text(tag::REF_MSG_TYPE, message.kind());
             if has_code {
-                body.number(373, fault.reason as u64);
+                body.number(tag::SESSION_REJECT_REASON, fault.reason as u64);
             }
-            body.words(58, fault.reason.text());
+            body.words(tag::TEXT, fault.reason.text());
         });
     }
 
@@ -190,23 +190,31 @@ impl Turn<'_> {
         // The acceptance definitions expect this field, which the dictionary does not allow here.
         let names_version =
             (self.config.service, self.config.version) == (Service::Echo, Version::Fixt11);
-        self.send(b"j", Some(message), |body| {
-            body.number(45, message.integer(34).unwrap_or(0)).text(372, message.kind());
-            body.text(379, message.get(11).filter(|_| message.kind() != b"8").unwrap_or_default());
-            body.number(380, 3).words(58, "Unsupported Message Type");
-            body.text(1137, if names_version { b"9" } else { b"" });
+        self.send(msg_type::BUSINESS_MESSAGE_REJECT, Some(message), |body| {
+            body.number(tag::REF_SEQ_NUM, message.integer(tag::MSG_SEQ_NUM).unwrap_or(0))
+                .text(tag::REF_MSG_TYPE, message.kind());
+            body.text(
+                tag::BUSINESS_REJECT_REF_ID,
+                message
+                    .get(tag::CL_ORD_ID)
+                    .filter(|_| message.kind() != msg_type::EXECUTION_REPORT)
+                    .unwrap_or_default(),
+            );
+            body.number(tag::BUSINESS_REJECT_REASON, 3)
+                .words(tag::TEXT, "Unsupported Message Type");
+            body.text(tag::DEFAULT_APPL_VER_ID, if names_version { b"9" } else { b"" });
         });
     }
 
     /// Sends a News message.
     pub(super) fn tell(&mut self, text: &str) {
-        self.send(b"B", None, |body| _ = put_news(text, body));
+        self.send(msg_type::NEWS, None, |body| _ = put_news(text, body));
     }
 
     /// Sends a Logout, unless one was sent, and waits for the firm's.
     pub(super) fn leave(&mut self, close: Close, text: &str) {
         if self.peer.leaving.is_none() {
-            self.send(b"5", None, |body| _ = body.words(58, text));
+            self.send(msg_type::LOGOUT, None, |body| _ = body.words(tag::TEXT, text));
             self.begin_leaving(close);
         }
     }
@@ -222,7 +230,9 @@ impl Turn<'_> {
         self.peer.gap.progress = (self.now.mono, from);
         self.peer.gap.requests += 1;
         self.peer.gap.is_request_sent = false;
-        self.send(b"2", None, |body| _ = body.number(7, from).number(16, 0));
+        self.send(msg_type::RESEND_REQUEST, None, |body| {
+            _ = body.number(tag::BEGIN_SEQ_NO, from).number(tag::END_SEQ_NO, 0)
+        });
     }
 
     pub(super) fn on_timer(&mut self) {
@@ -242,9 +252,11 @@ impl Turn<'_> {
             self.leave(Close::Schedule, "End of the session: the next Logon begins at number 1");
         } else if silence >= patience && !peer.is_tested {
             peer.is_tested = true;
-            self.send(b"1", None, |body| _ = body.text(112, b"TEST"));
+            self.send(msg_type::TEST_REQUEST, None, |body| {
+                _ = body.text(tag::TEST_REQ_ID, b"TEST")
+            });
         } else if now.since(peer.spoke) >= peer.heartbeat_ns && !peer.is_tested {
-            self.send(b"0", None, |_| {});
+            self.send(msg_type::HEARTBEAT, None, |_| {});
         } else if peer.next_in <= peer.gap.until {
             self.watch_gap();
         }

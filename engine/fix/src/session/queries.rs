@@ -2,7 +2,7 @@
 
 use super::entry::{Draft, Outcome, Refusal};
 use super::peer::Turn;
-use crate::codec::{Message, Put};
+use crate::codec::{Message, Put, msg_type, tag};
 
 use crate::fold::record::{Asked, Entry};
 use gavel_types::{Nanos, OrderId, OrderRejectReason, OrderStatusQuery};
@@ -20,7 +20,7 @@ impl Draft<'_> {
             return Ok(Outcome::Wait);
         }
         let symbol = self.symbol();
-        let target @ (cl_ord_id, order_id) = self.target(11)?;
+        let target @ (cl_ord_id, order_id) = self.target(tag::CL_ORD_ID)?;
         if let Some(order) = self.order(target) {
             return Ok(Outcome::Status(order.state.order_id));
         }
@@ -36,15 +36,15 @@ impl Draft<'_> {
             return Ok(Outcome::Wait);
         }
         let message = self.message;
-        let symbol = match (message.get(585), self.symbol()) {
+        let symbol = match (message.get(tag::MASS_STATUS_REQ_TYPE), self.symbol()) {
             (Some(b"1"), symbol) => Some(symbol?),
             (Some(b"7"), _) => None,
             _ => return Err(Refusal::unsupported("MassStatusReqType (585) must be 1 or 7")),
         };
         let matching = self.orders.live().into_iter().filter(|order| {
             symbol.is_none_or(|symbol| symbol == order.state.symbol)
-                && message.code(54).is_none_or(|side| side == order.state.side.code())
-                && message.get(1).is_none_or(|account| self.is_for(order, account))
+                && message.code(tag::SIDE).is_none_or(|side| side == order.state.side.code())
+                && message.get(tag::ACCOUNT).is_none_or(|account| self.is_for(order, account))
         });
         Ok(Outcome::MassStatus(matching.map(|order| order.state.order_id).collect()))
     }
@@ -57,9 +57,11 @@ impl Turn<'_> {
             self.link.listed_until.since(self.now.mono) > LISTED_BURST * LISTED_COST_NS;
         if is_used_up {
             self.counts.rejected += 1;
-            self.send(b"j", Some(message), |body| {
-                body.number(45, message.integer(34).unwrap_or(0)).text(372, message.kind());
-                body.number(380, 0).words(58, "Too many requests for lists: ask again later");
+            self.send(msg_type::BUSINESS_MESSAGE_REJECT, Some(message), |body| {
+                body.number(tag::REF_SEQ_NUM, message.integer(tag::MSG_SEQ_NUM).unwrap_or(0))
+                    .text(tag::REF_MSG_TYPE, message.kind());
+                body.number(tag::BUSINESS_REJECT_REASON, 0)
+                    .words(tag::TEXT, "Too many requests for lists: ask again later");
             });
         }
         is_used_up
@@ -76,7 +78,9 @@ impl Turn<'_> {
         self.count_listed(orders.len());
         let extra = |is_last| {
             let mut extra = asked.extra.to_vec();
-            extra.number(911, orders.len() as u64).flag(912, is_last);
+            extra
+                .number(tag::TOT_NUM_REPORTS, orders.len() as u64)
+                .flag(tag::LAST_RPT_REQUESTED, is_last);
             extra
         };
         let (more, last) = (extra(false), extra(true));

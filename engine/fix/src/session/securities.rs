@@ -2,7 +2,7 @@
 
 use super::peer::Turn;
 use crate::Instruments;
-use crate::codec::{Message, Put, Version};
+use crate::codec::{Message, Put, Version, msg_type, tag};
 use crate::fold::record::Entry;
 use crate::instruments::Instrument;
 use gavel_types::{InstrumentNotice, Listing, SymbolId, TradingPhase};
@@ -29,25 +29,28 @@ impl Turn<'_> {
     /// SecurityDefinitionRequest: one instrument, or with type 3 and no symbol, all.
     pub(super) fn on_definition_request(&mut self, message: &Message<'_>, known: &Instruments) {
         let version = self.config.version;
-        let is_list = matches!(message.code(321), Some(b'3' | b'8')) && message.get(55).is_none();
+        let is_list = matches!(message.code(tag::SECURITY_REQUEST_TYPE), Some(b'3' | b'8'))
+            && message.get(tag::SYMBOL).is_none();
         let found: Vec<_> = match is_list {
             true => known.all().collect(),
             false => known.named_by(message).into_iter().collect(),
         };
-        let id = message.get(320).unwrap_or_default();
+        let id = message.get(tag::SECURITY_REQ_ID).unwrap_or_default();
         self.count_listed(found.len());
         let response = if is_list && version != Version::Fix44 { 4 } else { 1 };
         let define = |turn: &mut Self, instrument: Option<&Instrument>| {
             let response_id = turn.response_id();
-            turn.send(b"d", Some(message), |body| {
-                body.text(320, id).words(322, &response_id);
-                body.number(323, instrument.map_or(6, |_| response));
+            turn.send(msg_type::SECURITY_DEFINITION, Some(message), |body| {
+                body.text(tag::SECURITY_REQ_ID, id).words(tag::SECURITY_RESPONSE_ID, &response_id);
+                body.number(tag::SECURITY_RESPONSE_TYPE, instrument.map_or(6, |_| response));
                 if version == Version::Fix42 {
-                    body.number(393, found.len() as u64);
+                    body.number(tag::TOT_NO_RELATED_SYM, found.len() as u64);
                 }
                 match instrument {
-                    Some(instrument) => put_name(instrument, body).words(58, &rules(instrument)),
-                    None => body.text(55, message.get(55).unwrap_or_default()),
+                    Some(instrument) => {
+                        put_name(instrument, body).words(tag::TEXT, &rules(instrument))
+                    }
+                    None => body.text(tag::SYMBOL, message.get(tag::SYMBOL).unwrap_or_default()),
                 };
             });
         };
@@ -64,19 +67,22 @@ impl Turn<'_> {
 
     /// SecurityListRequest: all instruments, or one.
     pub(super) fn on_list_request(&mut self, message: &Message<'_>, known: &Instruments) {
-        let id = message.get(320).unwrap_or_default();
-        let (found, symbol): (Vec<_>, _) = match (message.code(559), known.named_by(message)) {
-            _ if message.code(263) == Some(b'2') => {
-                self.peer.subscriptions.list = None;
-                return self.note(Entry::Heard);
-            }
-            _ if id.len() > REQUEST_ID_BYTES_MAX => return self.list(Some(message), id, Err(1)),
-            (Some(b'4'), _) => (known.all().collect(), None),
-            (Some(b'0'), Some(one)) => (vec![one], Some(one.notice.symbol)),
-            (Some(b'0'), None) => return self.list(Some(message), id, Err(2)),
-            _ => return self.list(Some(message), id, Err(1)),
-        };
-        if message.code(263) == Some(b'1') {
+        let id = message.get(tag::SECURITY_REQ_ID).unwrap_or_default();
+        let (found, symbol): (Vec<_>, _) =
+            match (message.code(tag::SECURITY_LIST_REQUEST_TYPE), known.named_by(message)) {
+                _ if message.code(tag::SUBSCRIPTION_REQUEST_TYPE) == Some(b'2') => {
+                    self.peer.subscriptions.list = None;
+                    return self.note(Entry::Heard);
+                }
+                _ if id.len() > REQUEST_ID_BYTES_MAX => {
+                    return self.list(Some(message), id, Err(1));
+                }
+                (Some(b'4'), _) => (known.all().collect(), None),
+                (Some(b'0'), Some(one)) => (vec![one], Some(one.notice.symbol)),
+                (Some(b'0'), None) => return self.list(Some(message), id, Err(2)),
+                _ => return self.list(Some(message), id, Err(1)),
+            };
+        if message.code(tag::SUBSCRIPTION_REQUEST_TYPE) == Some(b'1') {
             self.peer.subscriptions.list = Some((id.into(), symbol));
         }
         self.count_listed(found.len());
@@ -97,10 +103,14 @@ impl Turn<'_> {
         content: Result<(&[&Instrument], usize, bool), u64>,
     ) {
         let (version, response_id) = (self.config.version, self.response_id());
-        self.send(b"y", to, |body| {
-            body.text(320, id).words(322, &response_id).number(560, content.err().unwrap_or(0));
+        self.send(msg_type::SECURITY_LIST, to, |body| {
+            body.text(tag::SECURITY_REQ_ID, id)
+                .words(tag::SECURITY_RESPONSE_ID, &response_id)
+                .number(tag::SECURITY_REQUEST_RESULT, content.err().unwrap_or(0));
             let Ok((part, total, is_last)) = content else { return };
-            body.number(393, total as u64).flag(893, is_last).number(146, part.len() as u64);
+            body.number(tag::TOT_NO_RELATED_SYM, total as u64)
+                .flag(tag::LAST_FRAGMENT, is_last)
+                .number(tag::NO_RELATED_SYM, part.len() as u64);
             for instrument in part {
                 let InstrumentNotice { tick, lot, qty_max, qty_scale, listing, .. } =
                     instrument.notice;
@@ -111,11 +121,21 @@ impl Turn<'_> {
                         Listing::Suspended => 9,
                         Listing::Delisted => 5,
                     };
-                    body.number(965, status).price(969, tick).qty(562, lot, qty_scale);
-                    body.qty(1140, qty_max, qty_scale).qty(561, lot, qty_scale);
+                    body.number(tag::SECURITY_STATUS, status)
+                        .price(tag::MIN_PRICE_INCREMENT, tick)
+                        .qty(tag::MIN_TRADE_VOL, lot, qty_scale);
+                    body.qty(tag::MAX_TRADE_VOL, qty_max, qty_scale).qty(
+                        tag::ROUND_LOT,
+                        lot,
+                        qty_scale,
+                    );
                 } else {
-                    body.qty(561, lot, qty_scale).qty(562, lot, qty_scale);
-                    body.words(58, &rules(instrument));
+                    body.qty(tag::ROUND_LOT, lot, qty_scale).qty(
+                        tag::MIN_TRADE_VOL,
+                        lot,
+                        qty_scale,
+                    );
+                    body.words(tag::TEXT, &rules(instrument));
                 }
             }
         });
@@ -123,17 +143,20 @@ impl Turn<'_> {
 
     /// SecurityStatusRequest.
     pub(super) fn on_status_request(&mut self, message: &Message<'_>, known: &Instruments) {
-        let id = message.get(324).unwrap_or_default();
+        let id = message.get(tag::SECURITY_STATUS_REQ_ID).unwrap_or_default();
         let Some(instrument) = known.named_by(message) else {
-            return self.send(b"f", Some(message), |body| {
-                body.text(324, id).text(55, message.get(55).unwrap_or(b"[N/A]")).number(326, 20);
+            return self.send(msg_type::SECURITY_STATUS, Some(message), |body| {
+                body.text(tag::SECURITY_STATUS_REQ_ID, id)
+                    .text(tag::SYMBOL, message.get(tag::SYMBOL).unwrap_or(b"[N/A]"))
+                    .number(tag::SECURITY_TRADING_STATUS, 20);
             });
         };
         let InstrumentNotice { symbol, phase, listing, .. } = instrument.notice;
         let subscriptions = &mut self.peer.subscriptions.status;
-        match message.code(263) {
+        match message.code(tag::SUBSCRIPTION_REQUEST_TYPE) {
             Some(b'1') if id.len() > REQUEST_ID_BYTES_MAX => {
-                return self.reject(message, crate::codec::Reason::Value.at(324));
+                return self
+                    .reject(message, crate::codec::Reason::Value.at(tag::SECURITY_STATUS_REQ_ID));
             }
             Some(b'1') => _ = subscriptions.insert(symbol, (id.into(), phase, listing)),
             Some(b'2') => {
@@ -159,10 +182,12 @@ impl Turn<'_> {
             (_, TradingPhase::ClosingAuction) => (5, 5, "ClosingAuction"),
         };
         let (is_old, time) = (self.config.version == Version::Fix42, self.now.utc);
-        self.send(b"f", to, |body| {
-            put_name(instrument, body.text(324, id)).flag(325, to.is_none());
-            body.number(326, if is_old { old_status } else { status }).time(60, time);
-            body.words(58, if is_old { "" } else { text });
+        self.send(msg_type::SECURITY_STATUS, to, |body| {
+            put_name(instrument, body.text(tag::SECURITY_STATUS_REQ_ID, id))
+                .flag(tag::UNSOLICITED_INDICATOR, to.is_none());
+            body.number(tag::SECURITY_TRADING_STATUS, if is_old { old_status } else { status })
+                .time(tag::TRANSACT_TIME, time);
+            body.words(tag::TEXT, if is_old { "" } else { text });
         });
     }
 
@@ -184,7 +209,9 @@ impl Turn<'_> {
 }
 
 fn put_name<'a>(instrument: &Instrument, body: &'a mut Vec<u8>) -> &'a mut Vec<u8> {
-    body.words(55, &instrument.name).number(48, instrument.notice.symbol.0.into()).code(22, b'8')
+    body.words(tag::SYMBOL, &instrument.name)
+        .number(tag::SECURITY_ID, instrument.notice.symbol.0.into())
+        .code(tag::SECURITY_ID_SOURCE, b'8')
 }
 
 /// The tick and the lot as text, for the messages that have no field for them.

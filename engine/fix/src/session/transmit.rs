@@ -7,7 +7,7 @@
 use super::Close;
 use super::peer::Turn;
 use crate::SECOND_NS;
-use crate::codec::{Put, put_frame};
+use crate::codec::{Put, msg_type, put_frame, tag};
 use crate::fold::record::{Entry, Outgoing};
 use crate::fold::{Class, Store, Stored};
 use gavel_types::{Nanos, planted};
@@ -104,7 +104,7 @@ impl<'a> Turn<'a> {
             }
             self.peer.outflow.next += 1;
             self.put(number, stored, false, out);
-            self.peer.outflow.has_said_logout = stored.message().kind == b"5";
+            self.peer.outflow.has_said_logout = stored.message().kind == msg_type::LOGOUT;
         }
     }
 
@@ -143,8 +143,11 @@ impl<'a> Turn<'a> {
             lost_until = if *class == Class::Lost { Some(next) } else { lost_until };
         }
         let mut body = Vec::new();
-        let message =
-            Outgoing { kind: b"4", route: b"", body: body.flag(123, true).number(36, next) };
+        let message = Outgoing {
+            kind: msg_type::SEQUENCE_RESET,
+            route: b"",
+            body: body.flag(tag::GAP_FILL_FLAG, true).number(tag::NEW_SEQ_NO, next),
+        };
         self.put_message((range.start, self.now.utc), (is_resend, false), message, out);
         if let Some(until) = lost_until.filter(|_| self.peer.leaving.is_none()) {
             let (first, last) = (range.start, until - 1);
@@ -170,14 +173,16 @@ impl<'a> Turn<'a> {
         let error_ns = if poss_dup { time.since(now) } else { time.0.abs_diff(now.0) };
         let time = if error_ns > STAMP_ERROR_MAX_NS { now } else { time };
         head.clear();
-        head.text(35, message.kind).number(34, number).text(49, self.config.target.as_bytes());
-        head.time(52, if poss_dup { time.max(now) } else { time });
-        head.text(56, self.config.sender.as_bytes());
+        head.text(tag::MSG_TYPE, message.kind)
+            .number(tag::MSG_SEQ_NUM, number)
+            .text(tag::SENDER_COMP_ID, self.config.target.as_bytes());
+        head.time(tag::SENDING_TIME, if poss_dup { time.max(now) } else { time });
+        head.text(tag::TARGET_COMP_ID, self.config.sender.as_bytes());
         if poss_dup {
-            head.flag(43, true).time(122, time);
+            head.flag(tag::POSS_DUP_FLAG, true).time(tag::ORIG_SENDING_TIME, time);
         }
         if poss_resend {
-            head.flag(97, true);
+            head.flag(tag::POSS_RESEND, true);
         }
         let route = if message.route.is_empty() { &self.peer.route } else { message.route };
         put_frame(self.config.version, &[head, route, message.body], out);

@@ -1,0 +1,30 @@
+//! The values of MsgType (35) that the gateway reads or writes, by their names in the FIX standard.
+
+pub(crate) const HEARTBEAT: &[u8] = b"0";
+pub(crate) const TEST_REQUEST: &[u8] = b"1";
+pub(crate) const RESEND_REQUEST: &[u8] = b"2";
+pub(crate) const REJECT: &[u8] = b"3";
+pub(crate) const SEQUENCE_RESET: &[u8] = b"4";
+pub(crate) const LOGOUT: &[u8] = b"5";
+pub(crate) const EXECUTION_REPORT: &[u8] = b"8";
+pub(crate) const ORDER_CANCEL_REJECT: &[u8] = b"9";
+pub(crate) const LOGON: &[u8] = b"A";
+pub(crate) const NEWS: &[u8] = b"B";
+pub(crate) const NEW_ORDER_SINGLE: &[u8] = b"D";
+pub(crate) const ORDER_CANCEL_REQUEST: &[u8] = b"F";
+pub(crate) const ORDER_CANCEL_REPLACE_REQUEST: &[u8] = b"G";
+pub(crate) const ORDER_STATUS_REQUEST: &[u8] = b"H";
+pub(crate) const LIST_STATUS: &[u8] = b"N";
+pub(crate) const MARKET_DATA_REQUEST_REJECT: &[u8] = b"Y";
+pub(crate) const SECURITY_DEFINITION_REQUEST: &[u8] = b"c";
+pub(crate) const SECURITY_DEFINITION: &[u8] = b"d";
+pub(crate) const SECURITY_STATUS_REQUEST: &[u8] = b"e";
+pub(crate) const SECURITY_STATUS: &[u8] = b"f";
+pub(crate) const BUSINESS_MESSAGE_REJECT: &[u8] = b"j";
+pub(crate) const ORDER_MASS_CANCEL_REQUEST: &[u8] = b"q";
+pub(crate) const ORDER_MASS_CANCEL_REPORT: &[u8] = b"r";
+pub(crate) const SECURITY_LIST_REQUEST: &[u8] = b"x";
+pub(crate) const SECURITY_LIST: &[u8] = b"y";
+pub(crate) const ORDER_MASS_STATUS_REQUEST: &[u8] = b"AF";
+pub(crate) const ORDER_MASS_ACTION_REPORT: &[u8] = b"BZ";
+pub(crate) const ORDER_MASS_ACTION_REQUEST: &[u8] = b"CA";
