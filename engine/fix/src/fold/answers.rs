@@ -17,7 +17,7 @@ pub(super) struct Answer<'a> {
     pub(super) out: &'a mut Vec<u8>,
 }
 
-/// Each method appends a body, and returns its MsgType.
+/// Each method appends the body of a message to `out`, and returns its MsgType.
 impl Answer<'_> {
     /// Refuses the request. `code` is an OrdRejReason; `order` is the one that the request names.
     pub(super) fn refuse(self, code: u8, text: &[u8], order: Option<&Order>) -> &'static [u8] {

@@ -8,7 +8,7 @@ use super::{Fold, Order, Store};
 use crate::Config;
 use gavel_types::{Nanos, Qty, planted};
 
-/// The first byte of a checkpoint. One with another format is passed over.
+/// The first byte of a checkpoint. A checkpoint of another format is ignored.
 const FORMAT: u8 = 1;
 
 struct Head {

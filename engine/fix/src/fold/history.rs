@@ -1,7 +1,7 @@
 //! Brings a fold up to date: from its last report, or from a checkpoint in the node's history.
 //!
-//! A gateway without a fold reads the newest reports, and four times as many whenever that was not
-//! enough. It is enough when they hold a checkpoint, and after it all that may be asked for again.
+//! A gateway without a fold reads the newest reports. It needs a checkpoint, and after it every
+//! message that the firm may ask for again. Until it has both, it goes back four times as far.
 //!
 //! Inputs -> outputs: the binary session's reports -> a [`Fold`], and where to read from.
 //! Limits: [`HELD_MAX`].
@@ -12,7 +12,8 @@ use crate::{Config, Instruments, Report, SECOND_NS};
 use gavel_types::{ReportNo, Stamp, planted};
 use std::collections::VecDeque;
 
-/// The most reports that may lie between the one that a checkpoint describes and the checkpoint.
+/// The most reports between the state that a checkpoint describes and the checkpoint's own place in
+/// the log.
 const HELD_MAX: usize = 1 << 18;
 
 /// A checkpoint is renewed after this time, or this many records of the whole venue, because the
@@ -37,16 +38,17 @@ struct Search {
 pub(crate) struct History {
     pub(crate) fold: Fold,
     reader: Reader,
-    /// `Some` while the fold is not exact.
+    /// The search for a checkpoint, while the fold lacks reports.
     search: Option<Search>,
     /// The number of the report that the fold takes next; 0 before the first connection.
     next: u64,
     /// The number of the first report that was made after the last Establish.
     end: u64,
-    /// The number of the first report of this pass; `None` once reading further back is over.
+    /// The report at which the current reading began; `None` once there is no need to go further
+    /// back.
     first: Option<u64>,
     pub(crate) replay: Option<ReportNo>,
-    /// The last checkpoint's report, or the first report seen.
+    /// The report that completed the last checkpoint, or else the first report that was read.
     checkpoint: Option<(u64, Stamp)>,
     /// The number of reports that the node no longer had, since the fold was last exact.
     lost: u64,
@@ -76,18 +78,19 @@ impl History {
         self.next == number.0
     }
 
-    /// A number above every one that the venue has used, for a fold that has lost its numbers.
-    /// Each message since a reset follows from a report of its own.
+    /// A safe outbound MsgSeqNum after lost history. Each message follows from a report of its own,
+    /// so the count of reports bounds the numbers that were used.
     pub(crate) fn safe_next_out(&self) -> u64 {
         self.next.max(self.fold.store.next().saturating_add(self.lacking()))
     }
 
-    /// The number of lost reports whose messages the fold's numbers leave out.
+    /// How many lost reports may have taken outbound numbers that the fold has not counted.
     fn lacking(&self) -> u64 {
         if self.fold.is_exact { 0 } else { self.lost }
     }
 
-    /// Returns false if the node has fewer reports than were folded, and begins anew.
+    /// Takes the number of the next report of a newly established session. If the node has fewer
+    /// reports than were folded, the fold begins anew and this returns false.
     pub(crate) fn on_established(&mut self, config: &Config, end: ReportNo) -> bool {
         let is_same = self.next <= end.0;
         self.end = end.0;
@@ -115,7 +118,8 @@ impl History {
         self.search = Some(Search { from: self.next, ..Search::default() });
     }
 
-    /// Returns true if reports that the fold needs are among those below `until`.
+    /// Takes the news that the reports below `until` are lost. Returns true if the fold needed
+    /// some.
     pub(crate) fn on_lost(&mut self, until: ReportNo) -> bool {
         if self.next == 0 || until.0 <= self.next {
             return false;
@@ -126,7 +130,8 @@ impl History {
         true
     }
 
-    /// Folds the report that [`Self::expects`]. Messages from number `unsent` on are to be kept.
+    /// Folds the next report. Stored messages from MsgSeqNum `unsent` on are kept, because they are
+    /// still to be sent.
     pub(crate) fn on_report(
         &mut self,
         config: &Config,
@@ -185,12 +190,13 @@ impl History {
             self.apply(config, *stamp, report, known);
         }
         if before.is_exact {
-            // A restart after a loss has given the same numbers, and all messages since.
+            // The numbers were reset after the loss, so the store already has every message since
+            // then.
             self.fold.store = before.store;
         }
     }
 
-    /// At the end of a pass, reads further back if the fold lacks something.
+    /// Once the fold has caught up, reads from further back if it lacks a checkpoint or messages.
     fn widen(&mut self, config: &Config) {
         let Some(first) = self.first.filter(|_| self.is_current()) else { return };
         let has_messages = self.fold.store.is_complete() || planted!(*config, SearchStopsEarly);

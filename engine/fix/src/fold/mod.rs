@@ -5,6 +5,7 @@
 //! Invariants: how many numbers a report takes depends only on the log. A request counts as
 //! received with its answer, so a memo whose order did not reach the log is asked for again.
 //! Not here: connections and timers. What a session decides reaches the fold through the log.
+//! Source: docs/internals/fix-sessions.md.
 
 mod answers;
 mod checkpoint;
@@ -40,8 +41,8 @@ pub(crate) struct Reader {
 }
 
 impl Reader {
-    /// Returns the record that this memo completes. Any memo ends the wait for an answer: the
-    /// request's order would have come first.
+    /// Returns the record that this memo completes. If a request is still waiting for its answer,
+    /// it is dropped: its order would have come before this memo, so it never reached the log.
     pub(crate) fn on_memo(&mut self, memo: &crate::report::Memo) -> Option<Record<'_>> {
         self.request.clear();
         let bytes = self.parts.push(memo)?;
@@ -52,7 +53,8 @@ impl Reader {
         Some(record)
     }
 
-    /// Calls `apply` with the request that a report answers, and the firm's number after it.
+    /// Calls `apply` with the inbound MsgSeqNum after the request that a report answers, and with
+    /// that request. A report that answers none gives `None`.
     pub(crate) fn on_report<T>(
         &mut self,
         report: &Report,
@@ -79,23 +81,24 @@ impl Reader {
 
 #[derive(Debug)]
 pub(crate) struct Fold {
-    /// The firm's next number; 0 if the history that had it is lost.
+    /// The next inbound MsgSeqNum; 0 if it was lost with the history.
     pub(crate) next_in: u64,
     /// When the numbers were last reset or set (UTC); 0 before the first Logon.
     pub(crate) began: Nanos,
     /// When the firm sent the last Logon that was answered (UTC).
     pub(crate) logon_time: Nanos,
-    /// The firm's last connection that was logged on has ended as [`Entry::Left`] says.
+    /// The last connection ended with an orderly Logout; see [`Entry::Left`].
     pub(crate) has_left: bool,
-    /// A drop copy's place in its source.
+    /// The position in its source up to which a drop copy has sent.
     pub(crate) cursor: [u8; 16],
     pub(crate) orders: Orders,
     pub(crate) store: Store,
-    /// False if reports are missing, so that the venue's numbers are not known.
+    /// False if reports are missing, so that the outbound MsgSeqNum is not known.
     pub(crate) is_exact: bool,
-    /// The number of the last answer to a Logon, until a session takes it.
+    /// The MsgSeqNum of the last answer to a Logon. The session takes it, and begins sending there.
     pub(crate) greeting: Option<u64>,
-    /// The reports that the firm may lack, and that a restart after a loss did not carry over.
+    /// After lost history: the reports that the firm may not have received, and that have no new
+    /// number yet.
     pub(crate) stranded: Vec<Stored>,
     body: Vec<u8>,
 }
@@ -220,7 +223,8 @@ impl Fold {
         });
     }
 
-    /// Numbers the answer that `write` makes. It is given the order that the request names.
+    /// Stores the answer that `write` makes under the next MsgSeqNum. `write` gets the order that
+    /// the request names.
     fn answer(
         &mut self,
         config: &Config,

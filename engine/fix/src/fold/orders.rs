@@ -31,7 +31,7 @@ pub(crate) struct Order {
     pub(crate) state: OrderState,
     /// ClOrdID (11).
     pub(crate) name: Box<[u8]>,
-    /// As in [`Asked`].
+    /// The fields that the order's reports repeat, as in [`Asked`].
     pub(crate) route: Box<[u8]>,
     pub(crate) echo: Box<[u8]>,
     pub(crate) extra: Box<[u8]>,
@@ -66,7 +66,8 @@ impl Item<'_> for i128 {
 }
 
 impl Order {
-    /// An order as it was asked for or, if that is unknown, as the node describes it.
+    /// Builds an order from its request. Without the request, it has only what the node's report
+    /// says.
     fn new(state: OrderState, asked: Option<&Asked<'_>>, instruments: &Instruments) -> Self {
         let Some(asked) = asked else {
             let (instrument, mut echo) = (instruments.by_id(state.symbol), Vec::new());
@@ -126,10 +127,11 @@ fn is_live(state: &OrderState) -> bool {
 pub(crate) struct Orders {
     by_id: HashMap<OrderId, Order>,
     by_name: HashMap<ClOrdId, OrderId>,
-    /// Former ClOrdIDs, oldest first. An order that has ended is forgotten with the first of its.
+    /// Former ClOrdIDs, oldest first. An order that has ended is forgotten when its oldest ClOrdID
+    /// is.
     retired: VecDeque<(ClOrdId, OrderId)>,
     live: usize,
-    /// The order of the last execution, if it is not kept.
+    /// The order of the last execution, if it is not in `by_id`: a rejected one, for example.
     passing: Option<Order>,
     /// OrigClOrdID (41) of the last execution.
     former_name: Box<[u8]>,

@@ -163,8 +163,8 @@ item_as! {
 /// One decision of a session.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Record<'a> {
-    /// The firm's next number once this record is in the log; for a request, once its answer is.
-    /// 0 if it is not known.
+    /// The next inbound MsgSeqNum once this record is in the log, or 0 if it is not known. For a
+    /// request it counts only once the answer is in the log too.
     pub(crate) next_in: u64,
     pub(crate) entry: Entry<'a>,
 }
@@ -174,9 +174,9 @@ item_of!(Record<'a>: next_in entry);
 pub(crate) enum Entry<'a> {
     /// A gateway begins to write. The random number tells its memos from those of any other.
     Claim(u64),
-    /// A message of the firm that needs no answer.
+    /// The firm has sent a message that needs no answer.
     Heard,
-    /// The firm has ended its connection by a Logout of its own, or by that of a scheduled reset.
+    /// The firm has logged out by itself, or has answered the Logout of a scheduled reset.
     Left,
     /// The firm has received this many reports.
     Delivered(u64),
@@ -230,7 +230,7 @@ entries! {
     10 Left;
 }
 
-/// The route of a message that the firm may have had under another number.
+/// The header field PossResend, for a message that the firm may have had under another number.
 pub(crate) const POSS_RESEND: &[u8] = b"97=Y\x01";
 
 /// A message for the firm, without its standard header.
@@ -247,7 +247,8 @@ item_of!(Outgoing<'a>: kind route body);
 /// The answer to a Logon.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Greeting<'a> {
-    /// A restart of the numbers is part of this record, so that no fill comes between.
+    /// A reset of the numbers. It is part of this record, so that no fill comes between it and the
+    /// Logon.
     pub(crate) restart: Option<Restart>,
     pub(crate) message: Outgoing<'a>,
     /// When the firm sent the Logon (UTC).
@@ -257,19 +258,19 @@ pub(crate) struct Greeting<'a> {
 }
 item_of!(Greeting<'a>: restart message logon_time tells_of_loss);
 
-/// A new run of the venue's numbers.
+/// A reset of the sequence numbers, or a jump to other ones.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Restart {
-    /// Schedules and operators' numbers up to this time are done with (UTC).
+    /// Scheduled resets and operators' numbers up to this time count as applied (UTC).
     pub(crate) at: Nanos,
-    /// The number of the Logon; `None` if only the firm's numbers change.
+    /// The MsgSeqNum of the answer to the Logon; `None` if only the inbound number changes.
     pub(crate) next_out: Option<u64>,
     /// The writer had lost the session's history, so the count of reports begins anew.
     pub(crate) is_after_loss: bool,
 }
 item_of!(Restart: at next_out is_after_loss);
 
-/// What the answer to a request needs, and the node's report lacks.
+/// The fields of a request that its answer must repeat, and that the node's report lacks.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(crate) struct Asked<'a> {
     /// MsgType (35) of the request.

@@ -1,4 +1,4 @@
-//! The messages that have a number, kept as they were written, for sending and resending.
+//! The outbound messages by MsgSeqNum, kept as they were written, for sending and resending.
 //!
 //! Invariants: numbers and counts depend on the log alone, and not on which messages are still
 //! kept. So gateways with different histories agree on them.
@@ -15,7 +15,7 @@ const UNDELIVERED_FACTOR: usize = 8;
 pub(crate) enum Class {
     /// A session message. A gap fill takes its place in a resend.
     Session,
-    /// It is sent again on request, and discarded by a reset.
+    /// An answer to a query. It is sent again on request, and discarded by a reset.
     Answer,
     /// News about an order. If the firm may lack it, a reset gives it a new number.
     Report,
@@ -140,8 +140,8 @@ impl Store {
         self.messages.push_back(stored);
     }
 
-    /// Begins again at number `next`. Returns the kept reports that the firm may lack, and how many
-    /// older ones it may lack besides.
+    /// Resets the store to MsgSeqNum `next`. Returns the stored reports that the firm may not have
+    /// received, and the count of such reports that are no longer stored.
     pub(crate) fn restart(&mut self, next: u64) -> (Vec<Stored>, u64) {
         let (reports, delivered) = (self.reports, self.delivered);
         let fresh = Self { is_whole: true, ..Self::at(next, reports, reports) };
@@ -152,7 +152,7 @@ impl Store {
         (owed, missing)
     }
 
-    /// Gives new numbers to what [`Self::restart`] returned.
+    /// Gives new numbers to the reports that [`Self::restart`] returned.
     pub(crate) fn carry(&mut self, time: Nanos, (owed, missing): (Vec<Stored>, u64)) {
         for _ in 0..missing {
             self.push(time, Class::Lost, Outgoing { kind: b"", route: b"", body: b"" });
@@ -160,8 +160,9 @@ impl Store {
         owed.into_iter().for_each(|it| self.append(Stored { time, is_repeat: true, ..it }));
     }
 
-    /// Drops the oldest messages beyond `bytes_max`. Those from number `unsent` on, and reports
-    /// that the firm may lack, go only beyond the larger limit.
+    /// Drops the oldest messages beyond `bytes_max`. Unsent messages, from number `unsent` on, and
+    /// reports that the firm may not have received go only beyond [`UNDELIVERED_FACTOR`] times that
+    /// size.
     pub(crate) fn trim(&mut self, bytes_max: usize, unsent: u64) {
         while self.bytes > bytes_max
             && let Some(oldest) = self.messages.front()

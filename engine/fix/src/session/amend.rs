@@ -29,7 +29,7 @@ impl<'a> Draft<'a> {
         self.message.get(tag::SYMBOL).or(self.message.get(tag::SECURITY_ID)).is_some()
     }
 
-    /// The instrument of a request about an order, which need not name one.
+    /// The instrument of a cancel or replace. If the request names none, it is the order's.
     fn symbol_of(&mut self, order: Option<&Order>) -> Result<SymbolId, Refusal> {
         let echoed = self.echo.len();
         let named = self.names_symbol().then(|| self.symbol());
@@ -91,7 +91,8 @@ impl<'a> Draft<'a> {
         }
         self.echo.text(tag::ACCOUNT, self.message.get(tag::ACCOUNT).unwrap_or_default());
         self.options()?;
-        // The node keeps a StopPx of 0. It refuses any other once the order has been triggered.
+        // To the node, a StopPx of 0 means unchanged. It refuses any other value once the order has
+        // been triggered.
         let mut stop_px = self.terms.stop_px;
         if let Some(order) = live.filter(|order| order.terms.ord_type != 0) {
             self.check_unchanged(order, ord_type, time_in_force)?;
@@ -144,7 +145,7 @@ impl<'a> Draft<'a> {
         }
     }
 
-    /// True if the order has named this account, by its name or by its number.
+    /// True if the order was entered for this account, whether by its name or by its number.
     pub(super) fn is_for(&self, order: &Order, account: &[u8]) -> bool {
         fields(&order.echo).filter_map(|field| field.strip_prefix(b"1=")).any(|own| {
             own == account
@@ -152,7 +153,7 @@ impl<'a> Draft<'a> {
         })
     }
 
-    /// OrderMassCancelRequest, and OrderMassActionRequest.
+    /// Reads an OrderMassCancelRequest or an OrderMassActionRequest.
     pub(super) fn mass_cancel(&mut self) -> Result<Outcome, Refusal> {
         let message = self.message;
         for tag in [tag::MASS_CANCEL_REQUEST_TYPE, tag::MASS_ACTION_TYPE, tag::MASS_ACTION_SCOPE] {
@@ -188,7 +189,7 @@ impl<'a> Draft<'a> {
     }
 }
 
-/// The fields of an echo, without their SOH.
+/// Splits the fields that an order's reports repeat, and drops the SOH of each.
 fn fields(echo: &[u8]) -> impl Iterator<Item = &[u8]> {
     echo.split(|byte| *byte == SOH).filter(|field| !field.is_empty())
 }

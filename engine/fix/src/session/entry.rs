@@ -23,23 +23,23 @@ use xxhash_rust::xxh3::xxh3_64;
 /// The longest ClOrdID and Account.
 const TEXT_BYTES_MAX: usize = 64;
 
-/// The most bytes of parties, routing and other fields that an order's reports repeat.
+/// The most bytes of party and routing fields that an order may have. Its reports repeat them.
 const ECHO_BYTES_MAX: usize = 1_024;
 
-/// How much later than it really was a resent message's first sending may be estimated.
+/// The largest error in our estimate of OrigSendingTime.
 const FIRST_SENT_ERROR_NS: u64 = 2 * crate::SECOND_NS;
 
-/// What is to be done with a request.
+/// The next step for a request that has been read.
 pub(super) enum Outcome {
     Submit(Application),
-    /// The fold knows the order, and answers with its status.
+    /// Answer with the status of this order, which the fold knows.
     Status(OrderId),
-    /// As `Status`, for each of these orders.
+    /// Answer with the status of each of these orders.
     MassStatus(Vec<OrderId>),
     Wait,
 }
 
-/// An OrdRejReason, and a text.
+/// The gateway's refusal of a request: an OrdRejReason and a text.
 pub(super) struct Refusal(pub(super) u8, pub(super) String);
 
 impl Refusal {
@@ -56,7 +56,7 @@ impl Refusal {
     }
 }
 
-/// A request that is being read. Its answer is to repeat what has been read.
+/// A request while its fields are read. Each field that the answer must repeat is added to `echo`.
 pub(super) struct Draft<'a> {
     pub(super) message: &'a Message<'a>,
     pub(super) config: &'a Config,
@@ -64,7 +64,7 @@ pub(super) struct Draft<'a> {
     pub(super) instruments: &'a Instruments,
     /// True if `orders` has the outcome of every earlier request.
     pub(super) is_settled: bool,
-    /// The request may have been carried out under another number.
+    /// The firm may have sent this request before, under another MsgSeqNum.
     may_be_repeat: bool,
     pub(super) echo: &'a mut Vec<u8>,
     pub(super) qty: Qty,
@@ -73,7 +73,7 @@ pub(super) struct Draft<'a> {
 }
 
 impl Turn<'_> {
-    /// Deals with a valid message about orders.
+    /// Processes a valid request about orders: a new order, a cancel, a replace, or a query.
     pub(super) fn on_request(&mut self, message: &Message<'_>, known: &Instruments) -> Step {
         let kind = message.kind();
         let lacks_symbol = message.get(tag::SYMBOL).or(message.get(tag::SECURITY_ID)).is_none();
@@ -129,8 +129,8 @@ impl Turn<'_> {
         step
     }
 
-    /// When a message with PossDupFlag was first sent, by the gateway's clock. It follows from the
-    /// message's age, so the error of the firm's clock does not count.
+    /// Estimates when a resent message was first sent, by the gateway's clock. Its age is
+    /// SendingTime minus OrigSendingTime, so an offset of the firm's clock cancels out.
     fn first_sent(&self, message: &Message<'_>) -> Option<Nanos> {
         let first = message
             .get(tag::ORIG_SENDING_TIME)
@@ -312,7 +312,7 @@ impl Draft<'_> {
     pub(super) fn account_of(&self, text: &[u8]) -> Result<Account, Refusal> {
         let named = str::from_utf8(text).ok().and_then(|text| self.config.accounts.get(text));
         let digits = || u32::try_from(integer(text)?).ok().filter(|number| *number < u32::MAX);
-        // A made-up number has the highest bit, and lacks the next.
+        // A hashed account number has the highest bit set and the next one clear.
         let made_up =
             || self.config.takes_any_account.then(|| (xxh3_64(text) as u32 >> 2) | 1 << 31);
         let account = named.copied().or_else(|| digits().or_else(made_up).map(Account));
@@ -371,7 +371,7 @@ impl Draft<'_> {
         end.map(Some).ok_or_else(|| Refusal::unsupported("ExpireDate (432) must be YYYYMMDD"))
     }
 
-    /// Price (44). Some engines send 0 in an order that has none.
+    /// Reads Price (44). Some engines send 0 in a market or stop order, which counts as no price.
     pub(super) fn limit(&self, ord_type: OrdType) -> Result<Price, Refusal> {
         match (ord_type, self.price_of(tag::PRICE)?) {
             (OrdType::Limit | OrdType::StopLimit, price) => {
@@ -397,7 +397,8 @@ impl Draft<'_> {
             (Some(one), Some(other)) if one != other => {
                 return Err(Refusal::unsupported("MaxFloor (111) and DisplayQty (1138) differ"));
             }
-            // In FIX this hides the whole order.
+            // In FIX, a displayed quantity of 0 asks for a hidden order, which Gavel does not
+            // offer.
             (Some(Qty(0)), _) | (_, Some(Qty(0))) => {
                 return Err(Refusal::unsupported("An order must display some of its quantity"));
             }

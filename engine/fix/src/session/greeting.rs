@@ -11,7 +11,7 @@ use gavel_types::{Account, ClOrdId, MassAction, MassActionScope, MassActionType,
 use gavel_wire::client::Application;
 
 impl Turn<'_> {
-    /// Answers a Logon. The fold has all that the log has.
+    /// Answers a Logon with a Logon or a Logout. The fold must have caught up with the log.
     pub(super) fn greet(&mut self, logon: &Logon) {
         let (due, restart) = self.numbers_for(logon);
         let next_in = if due == 0 { logon.number } else { due };
@@ -64,9 +64,9 @@ impl Turn<'_> {
         }
     }
 
-    /// A refused Logon must leave cancel on disconnect as the firm's last connection left it. But
-    /// answering has stopped the node's timer, and each further try would stop it again. So what
-    /// was to be cancelled is cancelled here, and this connection ends as that one did.
+    /// Ends the connection of a refused Logon. Answering it has stopped the node's timer for cancel
+    /// on disconnect, and repeated tries could keep the orders alive for ever. So the orders that
+    /// the timer would cancel are cancelled here.
     fn on_refused(&mut self, close: Close) {
         let (fold, config) = (&self.history.fold, self.config);
         let cancels =
@@ -95,7 +95,8 @@ impl Turn<'_> {
         self.note(Entry::Greeting(Greeting { restart, message, logon_time, tells_of_loss }));
     }
 
-    /// The number that the Logon should have (0 if any will do), and the restart that it causes.
+    /// The MsgSeqNum that the Logon should have, or 0 if any is accepted, and the reset of the
+    /// numbers that is due with it.
     fn numbers_for(&self, logon: &Logon) -> (u64, Option<Restart>) {
         let fold = &self.history.fold;
         let numbers = self.numbers.filter(|it| it.at > fold.began.max(self.reset_time));
@@ -114,10 +115,12 @@ impl Turn<'_> {
                 (known, restart(Some(safe_next_out)))
             }
             Some(numbers) => {
-                // What the operator has left open is as the schedule has it.
+                // A number that the operator has not set is 1 if a scheduled reset is due, and else
+                // stays.
                 let first = Some(1).filter(|_| self.reset_time > fold.began && fold.began.0 > 0);
                 let next_in = valid(numbers.next_in).or(first).unwrap_or(fold.next_in);
-                // A restart after a loss counts reports anew, so it cannot keep the old messages.
+                // After lost history, the old outbound numbers cannot go on, so they jump to a safe
+                // one.
                 let jumped = is_after_loss.then_some(safe_next_out);
                 (next_in, restart(valid(numbers.next_out).or(first).or(jumped)))
             }
@@ -128,7 +131,8 @@ impl Turn<'_> {
         }
     }
 
-    /// The answer to the Logon has this number. `stranded` is as in the fold.
+    /// Begins sending at `number`, the MsgSeqNum of the answer to the Logon. `stranded` are reports
+    /// from before lost history, which are sent again with PossResend.
     pub(super) fn on_greeted(&mut self, number: u64, stranded: &[Stored]) {
         self.peer.outflow.begin(number);
         for stored in stranded.iter().filter(|stored| stored.class == Class::Report) {

@@ -15,13 +15,14 @@ use crate::logon::{NUMBER_MAX, is_on_time};
 use crate::{Instruments, Logon, Service};
 use gavel_types::planted;
 
-/// The memory for messages behind a gap. Further ones are dropped, and come again with the resend.
+/// The most memory for messages that arrive out of sequence. Further ones are dropped, and the firm
+/// sends them again.
 const EARLY_BYTES_MAX: usize = 1 << 20;
 
-/// The memory that a message behind a gap takes besides its bytes.
+/// The bookkeeping that one such message is charged for, besides its bytes.
 const EARLY_OVERHEAD_BYTES: usize = 64;
 
-/// The most garbled stretches in a row.
+/// The firm is logged out after more garbled messages in a row than this.
 const GARBLED_MAX: u32 = 100;
 
 /// The most ClOrdIDs that the echo service remembers.
@@ -38,7 +39,7 @@ impl Turn<'_> {
         let mut read = 0;
         while self.peer.closed().is_none() {
             if !self.link.has_room() || self.take_early(fields, known) == Step::Wait {
-                // The firm is not silent while its bytes wait here.
+                // The firm's bytes wait for the log, so the heartbeat timeout must not run.
                 if read < bytes.len() {
                     self.peer.heard = self.now.mono;
                 }
@@ -74,7 +75,7 @@ impl Turn<'_> {
         }
     }
 
-    /// Deals with the messages whose gap has closed.
+    /// Processes the held messages that are now next in sequence.
     fn take_early(&mut self, fields: &mut Vec<Field>, known: &Instruments) -> Step {
         while let Some(first) = self.peer.gap.early.first_entry()
             && *first.key() <= self.peer.next_in
@@ -111,7 +112,7 @@ impl Turn<'_> {
         if self.peer.leaving.is_some()
             && !matches!(kind, msg_type::LOGOUT | msg_type::RESEND_REQUEST)
         {
-            // The message keeps its number, and is asked for at the next Logon.
+            // During a logout, the message is not counted, so the next Logon asks for it again.
             return Step::Done;
         }
         if self.peer.leaving.is_none() && !self.is_of_this_session(message, number) {
@@ -136,7 +137,7 @@ impl Turn<'_> {
         Step::Done
     }
 
-    /// Takes the message's number if it is the expected one; true if it was.
+    /// Advances the inbound MsgSeqNum if `number` is the expected one, and says whether it was.
     fn consume(&mut self, number: u64) -> bool {
         let is_in_turn = number == self.peer.next_in;
         self.peer.next_in += u64::from(is_in_turn);
@@ -230,7 +231,7 @@ impl Turn<'_> {
         Step::Done
     }
 
-    /// A SequenceReset that is no gap fill: its own number is ignored.
+    /// Handles a SequenceReset without GapFillFlag. Its own MsgSeqNum is ignored.
     fn on_sequence_reset(&mut self, message: &Message<'_>) {
         match validate(self.config.version, message) {
             Ok(()) => self.move_to(message),
@@ -238,7 +239,7 @@ impl Turn<'_> {
         }
     }
 
-    /// Expects NewSeqNo next, unless that would lower the number.
+    /// Sets the inbound MsgSeqNum to NewSeqNo, and rejects a value that would lower it.
     fn move_to(&mut self, message: &Message<'_>) {
         match message
             .integer(tag::NEW_SEQ_NO)
@@ -265,7 +266,8 @@ impl Turn<'_> {
         }
     }
 
-    /// Keeps a message that is ahead of its turn, and opens the gap before it.
+    /// Holds a message whose MsgSeqNum is too high. If the gap before it is new and `asks` is true,
+    /// sends a ResendRequest.
     pub(super) fn hold(&mut self, number: u64, bytes: &[u8], asks: bool) {
         let (next_in, gap) = (self.peer.next_in, &mut self.peer.gap);
         let (is_new, cost) = (gap.until < next_in, bytes.len() + EARLY_OVERHEAD_BYTES);
@@ -282,8 +284,8 @@ impl Turn<'_> {
         }
     }
 
-    /// Deals with the message that has the expected number. Each path writes a record, so that the
-    /// log has the number.
+    /// Processes the message that is next in sequence. Every path logs a record, so that the log
+    /// has the new inbound MsgSeqNum.
     fn in_turn(&mut self, message: &Message<'_>, known: &Instruments) -> Step {
         self.peer.next_in += 1;
         if let Err(fault) = validate(self.config.version, message) {

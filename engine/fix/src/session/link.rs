@@ -12,7 +12,7 @@ use std::collections::VecDeque;
 /// With this many unconfirmed requests, a session takes no further message of the firm.
 const UNCONFIRMED_MAX: usize = 2_048;
 
-/// Whose request a report answers.
+/// The gateway whose request a report answers.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Author {
     /// The report answers no request.
@@ -26,7 +26,7 @@ pub(super) enum Author {
 #[derive(Debug, Default)]
 pub(super) struct Link {
     queue: VecDeque<Request>,
-    /// How many of them were submitted on the current connection to the node.
+    /// How many requests of the queue were submitted on the current connection to the node.
     submitted: usize,
     pub(super) is_up: bool,
     /// When the session's allowance for lists is full again (monotone).

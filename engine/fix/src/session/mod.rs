@@ -37,7 +37,7 @@ const PRIMARY_WAIT_NS: u64 = 5 * SECOND_NS;
 /// How long a session tries to get its last requests into the log after a disconnect.
 const DRAIN_NS: u64 = 2 * SECOND_NS;
 
-/// With this many messages waiting for the firm, a drop copy takes no more.
+/// A drop copy stops reading its source while this many messages wait for the firm.
 const COPIES_UNSENT_MAX: u64 = 4_096;
 
 #[derive(Debug)]
@@ -59,11 +59,12 @@ pub struct Session {
     reset_time: Nanos,
     numbers: Option<Numbers>,
     is_visiting: bool,
-    /// The queue is given up, and is dropped with the connection to the node.
+    /// The unconfirmed requests were given up, so the connection to the node must end before the
+    /// session writes again.
     is_abandoned: bool,
-    /// A checkpoint is in the queue.
+    /// A checkpoint is among the unconfirmed requests.
     is_checkpointing: bool,
-    /// Since when the session waits for the node without getting a report (monotone).
+    /// When the session began to wait for a report of the node (monotone).
     waiting_since: Option<Nanos>,
     counts: Status,
     buffers: Buffers,
@@ -95,13 +96,13 @@ impl Session {
         self.config = config;
     }
 
-    /// Names the latest scheduled reset that is not in the future (UTC). If the session has not
-    /// been reset since, the firm is logged out, and its next Logon begins at number 1.
+    /// Sets the time of the latest scheduled reset that is not in the future (UTC). If the session
+    /// has not been reset since, the firm is logged out, and its next Logon begins at number 1.
     pub fn set_reset_time(&mut self, time: Nanos) {
         self.reset_time = time;
     }
 
-    /// Names the numbers that an operator has set. The log remembers whether they were applied.
+    /// Passes on the sequence numbers that an operator has set. They apply once, at the next Logon.
     pub fn set_numbers(&mut self, numbers: Numbers) {
         self.numbers = Some(numbers);
     }
@@ -126,13 +127,15 @@ impl Session {
         self.begin(now);
     }
 
-    /// Without a connection: catches up with the log, and renews the checkpoint if that is due.
+    /// Catches up with the log while no firm is connected, and writes a new checkpoint if one is
+    /// due.
     pub fn visit(&mut self, now: Now) {
         self.is_visiting = !self.is_connected();
         self.begin(now);
     }
 
-    /// Answers a waiting Logon, or begins a visit, once the fold has all that the log has.
+    /// Once the fold has caught up with the log, claims the session and answers a waiting Logon. A
+    /// [`Self::visit`] only claims it.
     fn begin(&mut self, now: Now) {
         if !self.is_current() || !self.link.is_idle() {
             return;
@@ -218,7 +221,8 @@ impl Session {
         leaving.into_iter().for_each(|it| it.awaits_reply = false);
     }
 
-    /// Why the connection is to be closed, once all that was transmitted is written.
+    /// The reason to close the connection, if there is one. The caller first writes the bytes that
+    /// it got from [`Self::transmit`].
     #[must_use]
     pub fn closed(&self) -> Option<Close> {
         match &self.connection {
@@ -234,7 +238,7 @@ impl Session {
         self.peer().and_then(|peer| peer.leaving).is_some_and(|it| it.close == Close::Logout)
     }
 
-    /// The firm's connection is gone.
+    /// Tells the session that the firm's connection has ended.
     pub fn disconnect(&mut self, now: Now) {
         self.connection = Connection::None;
         self.waiting_since = Some(now.mono);
@@ -254,14 +258,16 @@ impl Session {
         self.link.clear();
     }
 
-    /// True while the session needs its binary session. When this turns false, end that one.
+    /// True while the session needs its binary session at the node. When this turns false, the
+    /// caller ends the binary session.
     #[must_use]
     pub fn wants_link(&self) -> bool {
         let is_open = matches!(self.connection, Connection::Waiting(..) | Connection::Open(_));
         !self.is_abandoned && (is_open || self.is_visiting || !self.link.is_idle())
     }
 
-    /// The binary session is established, and `next_number` is the number of its next report.
+    /// Tells the session that its binary session is established. `next_number` is the number of the
+    /// next report that the node will make.
     pub fn on_established(&mut self, now: Now, next_number: ReportNo) {
         self.link.set_up(true);
         if !self.history.on_established(&self.config, next_number) {
@@ -270,18 +276,18 @@ impl Session {
         self.begin(now);
     }
 
-    /// The binary session's connection is gone.
+    /// Tells the session that its connection to the node has ended.
     pub fn on_link_lost(&mut self, _now: Now) {
         self.link.set_up(false);
         self.is_abandoned = false;
     }
 
-    /// The number from which the node is to deliver reports again, if that is needed.
+    /// The first report that the node should send again, if the fold lacks some.
     pub fn take_replay(&mut self) -> Option<ReportNo> {
         self.history.replay.take()
     }
 
-    /// The node no longer has the reports below `until`.
+    /// Tells the session that the node no longer has the reports below `until`.
     pub fn on_history_lost(&mut self, now: Now, until: ReportNo) {
         if self.history.on_lost(until) {
             self.on_discontinuity(Close::HistoryLost);
@@ -289,7 +295,8 @@ impl Session {
         }
     }
 
-    /// What this gateway had decided no longer follows from the log. A Logon may wait on.
+    /// Closes an open connection and drops the unconfirmed requests, because the log has gone
+    /// another way. A Logon that is not answered yet keeps waiting.
     fn on_discontinuity(&mut self, close: Close) {
         if self.peer().is_some() {
             self.close(close);
@@ -330,7 +337,8 @@ impl Session {
         if author == Author::This {
             self.on_confirmed(now, stamp, report);
             if self.peer().is_some_and(|peer| !peer.gap.early.is_empty()) {
-                // Messages from behind a gap may have waited for the log.
+                // Messages that arrived out of sequence may have been waiting for this
+                // confirmation.
                 self.on_bytes(now, &[], instruments);
             }
         }
@@ -360,12 +368,13 @@ impl Session {
         self.is_current().then(|| self.link.next_request())?
     }
 
-    /// An instrument has changed: tells the firm, if it has subscribed.
+    /// Tells the firm about a changed instrument, if it has subscribed to it.
     pub fn on_instrument(&mut self, now: Now, notice: &InstrumentNotice) {
         self.turn(now).into_iter().for_each(|mut turn| turn.on_instrument(notice));
     }
 
-    /// The cursor of a drop copy's last [`Self::copy`]; `None` while it can take no more.
+    /// The position in its source up to which a drop copy has sent. `None` while the session cannot
+    /// take another [`Self::copy`].
     #[must_use]
     pub fn copy_cursor(&self) -> Option<[u8; 16]> {
         let Status { is_logged_on, unsent, .. } = self.status();

@@ -11,30 +11,33 @@ use crate::{Config, Logon, Now, Numbers, SECOND_NS, Service};
 use gavel_types::Nanos;
 use std::collections::{BTreeMap, HashSet};
 
-/// After a Logout, a connection is closed when nothing was sent for the first time, and at the
-/// latest after the second.
+/// After a Logout, the connection is closed once nothing has been sent for this long.
 const LOGOUT_IDLE_NS: u64 = 2 * SECOND_NS;
+/// After a Logout, the connection is closed after this long in any case.
 const LOGOUT_NS: u64 = 10 * SECOND_NS;
 
-/// How often the same messages are asked for, one heartbeat interval apart.
+/// How many ResendRequests are sent for one gap, a heartbeat interval apart.
 const RESEND_REQUESTS_MAX: u32 = 3;
 
 #[derive(Debug)]
 pub(super) struct Peer {
-    /// The firm's next number, counting the records that the log has not confirmed.
+    /// The next inbound MsgSeqNum. It includes records that the log has not confirmed yet.
     pub(super) next_in: u64,
-    /// The value of `next_in` that rests on nothing but a Logon after lost history. The firm may
-    /// have given that Logon up, so the log calls the number unknown until a message follows it.
+    /// After lost history: the inbound MsgSeqNum that was taken from the firm's Logon. The firm may
+    /// have given that Logon up, so records call the number unknown until another message follows.
     pub(super) unproven: Option<u64>,
+    /// The inbound MsgSeqNum of the last record since the answer to a Logon.
+    recorded_in: u64,
     pub(super) heartbeat_ns: u64,
-    /// When the firm last sent a message, and was last sent one or had one made (monotone).
+    /// When the last message came from the firm, and when the last one was made or sent for it
+    /// (monotone).
     pub(super) heard: Nanos,
     pub(super) spoke: Nanos,
     /// A TestRequest is unanswered.
     pub(super) is_tested: bool,
-    /// Garbled stretches since the last message.
+    /// The garbled messages since the last valid one.
     pub(super) garbled: u32,
-    /// The header fields of the messages that have no route of their own.
+    /// The routing fields of the Logon, for outbound messages that have none of their own.
     pub(super) route: Vec<u8>,
     pub(super) gap: Gap,
     pub(super) outflow: Outflow,
@@ -52,10 +55,11 @@ pub(super) struct Peer {
     ended: Option<Close>,
 }
 
-/// The firm's messages that have come ahead of their turn.
+/// The firm's messages that arrived out of sequence, and the requests for those before them.
 #[derive(Debug, Default)]
 pub(super) struct Gap {
-    /// By number. An empty one was acted on when it came, and only takes its number.
+    /// The held messages by MsgSeqNum. An empty one was processed on arrival, and only its number
+    /// is left to count.
     pub(super) early: BTreeMap<u64, Box<[u8]>>,
     pub(super) bytes: usize,
     /// The highest number seen. The gap is open while the expected number is not above it.
@@ -66,7 +70,7 @@ pub(super) struct Gap {
     pub(super) is_request_sent: bool,
 }
 
-/// A Logout has been made.
+/// A logout that is under way.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Leaving {
     pub(super) close: Close,
@@ -79,6 +83,7 @@ impl Peer {
         Self {
             next_in: fold.next_in,
             unproven: None,
+            recorded_in: 0,
             heartbeat_ns: logon.heartbeat_s.saturating_mul(SECOND_NS),
             heard: now.mono,
             spoke: now.mono,
@@ -98,7 +103,13 @@ impl Peer {
         }
     }
 
-    fn record<'a>(&self, entry: Entry<'a>) -> Record<'a> {
+    fn record<'a>(&mut self, entry: Entry<'a>) -> Record<'a> {
+        let may_fall = matches!(entry, Entry::Greeting(_));
+        assert!(
+            may_fall || self.next_in >= self.recorded_in,
+            "only a Logon lowers the firm's number"
+        );
+        self.recorded_in = self.next_in;
         let next_in = if self.unproven == Some(self.next_in) { 0 } else { self.next_in };
         Record { next_in, entry }
     }
@@ -113,7 +124,7 @@ impl Peer {
     }
 }
 
-/// Memory that is used again for each message.
+/// Buffers that are reused for each message.
 #[derive(Debug, Default)]
 pub(super) struct Buffers {
     pub(super) body: Vec<u8>,
@@ -122,7 +133,7 @@ pub(super) struct Buffers {
     pub(super) extra: Vec<u8>,
 }
 
-/// One call of a session that has an open connection.
+/// The parts of a session with an open connection, borrowed for one call.
 pub(super) struct Turn<'a> {
     pub(super) now: Now,
     pub(super) config: &'a Config,
@@ -135,7 +146,7 @@ pub(super) struct Turn<'a> {
     pub(super) numbers: Option<Numbers>,
 }
 
-/// Whether a message was dealt with.
+/// Whether an inbound message was processed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Step {
     Done,
@@ -271,7 +282,7 @@ impl Turn<'_> {
         if gap.progress.1 != *next_in {
             (gap.progress, gap.requests) = ((self.now.mono, *next_in), 0);
         } else if !gap.is_request_sent {
-            // The firm's time begins when the request has left.
+            // The wait for the firm's answer begins when the ResendRequest has been sent.
             (gap.progress.0, gap.is_request_sent) = (self.now.mono, is_all_sent);
         } else if self.now.mono.since(gap.progress.0) < *heartbeat_ns {
         } else if gap.requests < RESEND_REQUESTS_MAX {

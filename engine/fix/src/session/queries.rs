@@ -8,8 +8,8 @@ use crate::fold::record::{Asked, Entry};
 use gavel_types::{Nanos, OrderId, OrderRejectReason, OrderStatusQuery};
 use gavel_wire::client::Application;
 
-/// Each order or instrument in an answer is a record of the log, so a session has an allowance:
-/// one for each millisecond, and this many saved up.
+/// Each order or instrument in an answer is a record of the log. So a session may list one each
+/// millisecond, with a burst of `LISTED_BURST`.
 const LISTED_COST_NS: u64 = 1_000_000;
 const LISTED_BURST: u64 = 10_000;
 
@@ -101,8 +101,8 @@ impl Turn<'_> {
         self.note(Entry::Status(Asked { extra: &last, ..asked }, *last_order));
     }
 
-    /// Writes records of an answer that do not yet count its request as received. A request whose
-    /// answer was cut short by a failover is thus asked for again.
+    /// Logs part of an answer without advancing the inbound MsgSeqNum. If a failover cuts the
+    /// answer short, the request is asked for again.
     pub(super) fn in_parts(&mut self, write: impl FnOnce(&mut Self)) {
         self.peer.next_in -= 1;
         write(self);

@@ -21,21 +21,22 @@ const RESENDS_MAX: usize = 16;
 /// OrigSendingTime. If that is further than this from the gateway's clock, it is the clock's.
 const STAMP_ERROR_MAX_NS: u64 = 10 * SECOND_NS;
 
-/// FIX acknowledges nothing. A message counts as received when the firm is still there this long
-/// after it was sent, and has not asked for it again.
+/// FIX has no acknowledgements. A message counts as received if the firm sends something this long
+/// afterwards, and has not asked for it again.
 const SETTLED_NS: u64 = 10 * SECOND_NS;
 
 #[derive(Debug, Default)]
 pub(super) struct Outflow {
-    /// The numbers of the answer to the Logon, and of the next message to send for the first time.
-    /// Both are 0 until that answer is in the log.
+    /// The MsgSeqNum of the answer to the Logon, and that of the next message to send for the first
+    /// time. Both are 0 until that answer is in the log.
     greeting: u64,
     next: u64,
     resends: VecDeque<Range<u64>>,
     pub(super) has_said_logout: bool,
-    /// The firm has asked for a resend that it may not have read before its Logout.
+    /// The firm asked for a resend during the logout, so it may lack messages that were sent.
     is_in_doubt: bool,
-    /// A time (monotone), and the number of reports that were sent by then.
+    /// The start of the current wait of [`SETTLED_NS`] (monotone), and the number of reports that
+    /// were sent by then.
     settling: Option<(Nanos, u64)>,
     /// The highest count of received reports that this connection has written into the log.
     delivered: u64,
@@ -50,7 +51,8 @@ impl Outflow {
 
     pub(super) fn begin(&mut self, greeting: u64) {
         (self.greeting, self.next) = (greeting, greeting);
-        // Only here is it known whether a fill has taken the number that the firm expects.
+        // A fill may have been numbered between the Logon and its answer, so only now is it known
+        // whether the firm lacks anything.
         self.resends.retain(|range| range.start < greeting);
     }
 
@@ -108,7 +110,8 @@ impl<'a> Turn<'a> {
         }
     }
 
-    /// Sends the first message of a range, or one gap fill, and puts the rest back.
+    /// Resends the first message of a range, or a gap fill in its place, and queues the rest of the
+    /// range again.
     fn resend_first(&mut self, range: Range<u64>, out: &mut Vec<u8>) {
         let is_planted = planted!(*self.config, GapFillOvertakes);
         let end =
@@ -129,8 +132,8 @@ impl<'a> Turn<'a> {
         }
     }
 
-    /// Sends a gap fill for the start of a range, and returns the number after it. The firm is told
-    /// if it stands for more than session messages.
+    /// Sends a gap fill for the start of a range, and returns the number after it. If it covers
+    /// lost application messages, a News message says so.
     fn fill_gap(&mut self, range: Range<u64>, is_resend: bool, out: &mut Vec<u8>) -> u64 {
         let store = self.store();
         let mut next = range.start.max(store.first()).min(range.end);
@@ -142,6 +145,7 @@ impl<'a> Turn<'a> {
             next += 1;
             lost_until = if *class == Class::Lost { Some(next) } else { lost_until };
         }
+        assert!(next > range.start, "a gap fill raises the venue's number");
         let mut body = Vec::new();
         let message = Outgoing {
             kind: msg_type::SEQUENCE_RESET,
@@ -190,7 +194,8 @@ impl<'a> Turn<'a> {
         self.counts.sent += 1;
     }
 
-    /// The firm has sent a message: what was sent long enough before counts as received.
+    /// Called for each inbound message: logs that the firm has received the reports that were sent
+    /// [`SETTLED_NS`] before.
     pub(super) fn mark_delivered(&mut self) {
         let (now, outflow) = (self.now.mono, &mut self.peer.outflow);
         if outflow.settling.is_some_and(|(since, _)| now.since(since) < SETTLED_NS) {
@@ -204,7 +209,7 @@ impl<'a> Turn<'a> {
         }
     }
 
-    /// The firm has sent Logout after it was logged on: all that was sent counts as received.
+    /// Called for the firm's Logout: logs that it has received all reports that were sent.
     pub(super) fn mark_farewell(&mut self) {
         let outflow = &self.peer.outflow;
         let was_logged_on = outflow.next > outflow.greeting + u64::from(outflow.has_said_logout);

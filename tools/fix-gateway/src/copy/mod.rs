@@ -26,9 +26,9 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering::SeqCst};
 use std::sync::mpsc::{Receiver, sync_channel};
 
-/// Most batches of items that the reader is ahead.
+/// The most batches by which the reader may be ahead of the connection.
 const BATCHES_MAX: usize = 4;
-/// Most items between two turns of the connection.
+/// The most items that are handled before the connection reads and writes again.
 const ITEMS_PER_TURN: usize = 2_048;
 /// The interval at which an idle drop copy logs how far it has read.
 const MARK_NS: u64 = 60_000_000_000;
@@ -59,15 +59,15 @@ impl Position {
 
 /// What the reader has found, in the order in which it is to be handled.
 enum Item {
-    /// A report that only tells of a session's orders.
+    /// A report that is not copied. It keeps the session's `Copier` up to date.
     Context(SessionUuid, Stamp, Report),
     /// A report to be copied, with its place and, if that is known, its account.
     Copy(SessionUuid, Stamp, Report, Position, u32),
-    /// The session's reports begin again at an earlier one, or are read no further.
+    /// The session's `Copier` is dropped, because its reports restart at an earlier one or end.
     Forget(SessionUuid),
-    /// Nothing more is to be copied up to here.
+    /// Everything up to this position has been copied.
     Reached(Position),
-    /// Reports are lost, in words.
+    /// The text of a News message about lost reports.
     Gap(String),
 }
 

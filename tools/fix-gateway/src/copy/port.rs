@@ -54,8 +54,8 @@ impl<'a> Port<'a> {
         self.batches.send(std::mem::take(&mut self.batch)).map_err(|_| Over)
     }
 
-    /// The cursor before the current day; in a venue without a calendar and with `wants_kept`,
-    /// before all that is kept.
+    /// The cursor at the start of the current day. In a venue without a calendar, `wants_kept`
+    /// gives the start of all stored trades.
     pub(super) fn day(&self, wants_kept: bool) -> Result<FixFills, Over> {
         let (name, day) = (encode(self.name), if wants_kept { "kept" } else { "current" });
         self.insist(|_| self.gateway.nodes.read(&format!("fix/sessions/{name}/fills?day={day}")))
@@ -70,7 +70,8 @@ impl<'a> Port<'a> {
         })
     }
 
-    /// A session's next reports. After an index, they may begin earlier.
+    /// Reads a page of a session's reports. A page that is asked for by log index may begin before
+    /// that index.
     pub(super) fn reports(&self, of: SessionUuid, from: ReportsFrom) -> Result<Vec<Stored>, Over> {
         let (query, first) = match from {
             ReportsFrom::Number(number) => (format!("from={number}"), number),
@@ -83,7 +84,7 @@ impl<'a> Port<'a> {
         })
     }
 
-    /// Repeats a request, which is told how long it has been tried.
+    /// Repeats a request until it succeeds. The closure gets the time since the first try.
     fn insist<T>(&self, ask: impl Fn(Duration) -> Result<T, Problem>) -> Result<T, Over> {
         let (began, stalled) = (Instant::now(), &self.gateway.counts.stalled_copies);
         let mut trouble = None;

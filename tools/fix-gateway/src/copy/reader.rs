@@ -24,7 +24,7 @@ use std::time::Duration;
 /// The pause after a page with fills. It doubles after each empty one, up to [`POLL_MAX`].
 const POLL_MIN: Duration = Duration::from_millis(10);
 const POLL_MAX: Duration = Duration::from_millis(100);
-/// Most sources that are kept of sessions that have ended or are not the firm's.
+/// The most sources that are kept for sessions that have ended or are not the firm's.
 const STRANGERS_MAX: usize = 1_024;
 /// Marks the key of a bust's position, and the ExecID of a bust that no session was told of.
 const BUST: u64 = 1 << 63;
@@ -35,7 +35,7 @@ struct Reader<'a> {
     wants_all: bool,
     /// Only reports after this position, and from this time on, are copied.
     start: (Position, Nanos),
-    /// The last record of the pages so far.
+    /// The last log record that the pages of fills have covered.
     until: u64,
     sources: HashMap<[u8; 16], Source>,
     /// With `wants_all`: the firm's sessions, each at or before its next execution report.
@@ -124,7 +124,7 @@ impl Reader<'_> {
         Ok(())
     }
 
-    /// Copies the execution reports before this place that are no fills, of all sessions.
+    /// Copies all sessions' execution reports before this position, except fills.
     fn copy_reports_before(&mut self, limit: Position) -> Result<(), Over> {
         let copied = self.start.0.max(Position::end_of(self.until));
         while let Some(&Reverse((place, id))) = self.heads.peek().filter(|it| it.0.0 < limit) {

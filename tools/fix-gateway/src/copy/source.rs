@@ -12,30 +12,32 @@ use gavel_fix::Report;
 use gavel_types::{ExecId, Nanos, OrderState, SessionUuid};
 use std::collections::{HashMap, HashSet, VecDeque};
 
-/// The reports that the first step back takes; each further one takes eight times as many.
+/// To find an order's first report, the reading first goes back this many reports, and then eight
+/// times as many at each further step.
 const LOOKBACK_MIN: u64 = 2_048;
-/// Most reports of one step back. A FIX session has a checkpoint within that many.
+/// The most reports that one step goes back. A FIX session has a checkpoint within that many.
 const LOOKBACK_MAX: u64 = 1 << 20;
-/// Most memos before an order: those of the longest FIX message.
+/// The most memos that precede one order; the longest FIX message needs so many.
 const MEMOS_MAX: u64 = 128;
 
 pub(super) struct Source {
     session: SessionUuid,
     from: ReportsFrom,
     queue: VecDeque<Stored>,
-    /// The node had no more, and is not asked again before [`Source::wake`].
+    /// The node had no further reports, and is not asked again before [`Source::wake`].
     is_dry: bool,
     /// The number of the session's next report at the last [`Source::wake`].
     end: Option<u64>,
     /// The number and the time of the first report that was read.
     first: Option<(u64, Nanos)>,
-    /// The length of the next step back; `None` if there is none.
+    /// How many reports the next step goes back; `None` if the reading cannot go back further.
     lookback: Option<u64>,
     /// The live orders whose first report was read.
     known: HashSet<u64>,
     /// The busts that were read, by the ExecIDs of their fills.
     busts: HashMap<u64, Stored>,
-    /// Numbers of reports that the node has lost in the middle, until they are taken.
+    /// The numbers of reports that the node has lost between two that it has, until the reader
+    /// takes them.
     pub(super) lost: Option<(u64, u64)>,
 }
 
@@ -92,7 +94,8 @@ impl Source {
         Ok(self.queue.front().copied())
     }
 
-    /// True if the memos that name a FIX order were read before this first report of it.
+    /// For an order's first report: true if the memos with its ClOrdID have been read, or it needs
+    /// none.
     fn has_memos_of(&self, number: u64) -> bool {
         let is_read = |(first, _)| first == 1 || first + MEMOS_MAX <= number;
         self.session.fix_id().is_none() || self.first.is_some_and(is_read)
@@ -114,8 +117,9 @@ impl Source {
         Some(stored)
     }
 
-    /// Passes the front report on as context. A bust is left out: its copy comes from the trades.
-    /// So is a binary client's memo, whose bytes must not be taken for a gateway's.
+    /// Passes the next report on as context. A bust is left out, because its copy comes from the
+    /// trade store. A binary client's memo is left out too, because its bytes are not a gateway's
+    /// record.
     pub(super) fn pass(&mut self, port: &mut Port<'_>) -> Result<(), Over> {
         match self.pop() {
             None | Some(Stored { report: Report::Bust(_), .. }) => Ok(()),
@@ -180,7 +184,7 @@ impl Source {
         }
     }
 
-    /// Begins again at an earlier report. Returns false if there is none to go to.
+    /// Restarts the reading at an earlier report. Returns false if it cannot go back further.
     fn step_back(&mut self, port: &mut Port<'_>) -> Result<bool, Over> {
         let Some(((first @ 2.., _), lookback)) = self.first.zip(self.lookback) else {
             return Ok(false);
