@@ -1,8 +1,8 @@
 //! What `gaveld` does for each of its flags.
 
-use crate::admin::reload_result;
 use crate::events::{self, event};
 use crate::exit::{self, Failure};
+use crate::observe::reload_result;
 use crate::run::{boot, supervisor, transport};
 pub use crate::start::Start;
 use crate::start::args::Args;

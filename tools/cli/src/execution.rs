@@ -1,7 +1,7 @@
 //! Describes an execution report in words, for `gavel data trace` and `gavel trade`.
 
 use gavel_client::SequencedBody;
-use gavel_node::trades::Amount;
+use gavel_node::history::Amount;
 use gavel_types::{
     CancelReason, ClOrdId, ExecTrade, OrderId, OrderRejectReason, OrderState, Price, Report,
     ReportBody, Side,

@@ -1,6 +1,6 @@
 //! A book drawn as a price ladder: asks above, bids below, prices in the middle.
 
-use gavel_node::trades::Amount;
+use gavel_node::history::Amount;
 use gavel_types::{MdLevel, Price, Side};
 
 /// One line of a ladder.

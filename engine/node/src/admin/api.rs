@@ -1,9 +1,9 @@
 //! Dispatches the calls of the admin API, and of the main thread, to the parts of [`Service`].
 
 use super::service::Service;
-use super::wait::{CHANGE_TIMEOUT, wait};
-use super::{host, reload_result};
 use crate::events::event;
+use crate::observe::{host, reload_result};
+use crate::wait::{CHANGE_TIMEOUT, wait};
 use gavel_admin::access::Access;
 use gavel_admin::{Caller, Node, Progress};
 use gavel_api::model::{

@@ -6,7 +6,7 @@
 //! Not here: confirming with the primary that this node is current (`catch_up` in reads.rs).
 
 use super::service::Service;
-use super::wait::CHANGE_TIMEOUT;
+use crate::wait::CHANGE_TIMEOUT;
 use gavel_api::Problem;
 use gavel_book::Book;
 use gavel_contract::{Agent, Codec, FileStore, LogReader, Now};

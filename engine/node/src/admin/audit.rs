@@ -1,7 +1,7 @@
 //! Shows each audit record in the event log, and a failure to store it as a finding.
 
-use super::diagnosis::Diagnosis;
 use crate::events::event;
+use crate::observe::diagnosis::Diagnosis;
 use gavel_admin::Changes;
 use gavel_api::model::AuditRecord;
 use std::path::Path;

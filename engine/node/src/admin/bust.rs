@@ -6,10 +6,10 @@
 
 use super::keeper::SHADOW_WAIT;
 use super::service::Service;
-use super::trades::lacks;
 use super::trail::node_name;
-use crate::trades::selection::Missing;
-use crate::trades::{Amount, date};
+use crate::history::request::lacks;
+use crate::history::selection::Missing;
+use crate::history::{Amount, date};
 use gavel_admin::Caller;
 use gavel_api::Problem;
 use gavel_api::model::{Applied, Consistency, Note};

@@ -5,14 +5,14 @@
 //! make a primary without a majority.
 //! Not here: when a change counts as in force (control/effect.rs).
 
-use super::examiner::Examiner;
-use super::wait::OPERATION_TIMEOUT;
 use crate::cluster::handle::ReplicatorHandle;
 use crate::cluster::preconditions::objection;
 use crate::control::members::{self, Role};
 use crate::control::{
     Answer, Effect, Request, Status, Unfinished, await_effect, refusals, usual_timeout,
 };
+use crate::observe::examiner::Examiner;
+use crate::wait::OPERATION_TIMEOUT;
 use gavel_admin::{Progress, health};
 use gavel_api::Problem;
 use gavel_api::model::{Applied, Change, Join, Peer, Replication};

@@ -6,7 +6,8 @@
 //! Limits: [`CHANGE_TIMEOUT`] for room in the log, and again for the commit.
 
 use super::service::Service;
-use super::wait::{CHANGE_TIMEOUT, wait_closely};
+use crate::observe::values::old_rules;
+use crate::wait::{CHANGE_TIMEOUT, wait_closely};
 use gavel_api::model::Note;
 use gavel_api::{Problem, lock};
 use gavel_contract::Clock;
@@ -190,12 +191,6 @@ pub(super) fn not_committed() -> Problem {
         "The command is not committed: the disk is full or the primary has changed. It may still \
          take effect. Check the state at the primary.",
     )
-}
-
-pub(super) fn old_rules() -> Problem {
-    let detail = "The cluster's matching rules have no register of instruments, calendars and \
-                  firms. Once every member runs this build, run `gavel cluster upgrade`.";
-    Problem::conflict("old_rules", detail)
 }
 
 /// The note as JSON, with as many of its changes as the audit trail keeps.

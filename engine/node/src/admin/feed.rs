@@ -1,14 +1,13 @@
-//! The feed's sessions, which the primary logs, and its figures and snapshots.
+//! The feed's sessions, which the primary logs, and its snapshots.
 //!
 //! Invariants: the primary's `[feed]` decides whether there is a session. A command names the
 //! session that it ends, so one that is logged twice does nothing the second time.
 
-use super::commit::{not_committed, old_rules};
-use super::examiner::Examiner;
+use super::commit::not_committed;
 use super::service::Service;
-use super::wait::{CHANGE_TIMEOUT, wait};
 use crate::feed::Snapshot;
-use gavel_api::model::{Applied, Feed};
+use crate::wait::{CHANGE_TIMEOUT, wait};
+use gavel_api::model::Applied;
 use gavel_api::{Problem, lock};
 use gavel_contract::Clock;
 use gavel_session::FeedStatus;
@@ -16,22 +15,6 @@ use gavel_types::{Command, FeedChannel, FeedCommand, FeedSession, Nanos};
 
 /// A session of the next day stays, although this node's clock says so much less (ns).
 const CLOCK_LAG_NS: u64 = 60_000_000_000;
-
-impl Examiner {
-    pub(super) fn feed_figures(&self) -> Option<Feed> {
-        let (figures, settings) = (self.feed.as_ref()?, &self.start.settings);
-        let sample = self.monitor().readers.executor.last.counts;
-        let members = settings.cluster.iter().flat_map(|cluster| cluster.member_addresses());
-        let mut orders: Vec<_> = members.map(|member| member.orders.to_string()).collect();
-        orders.extend(settings.cluster.is_none().then(|| figures.orders.to_string()));
-        Some(Feed {
-            enabled: true,
-            orders,
-            obstacle: (!sample.has_register).then(|| old_rules().detail),
-            channels: figures.channels(&sample.feed),
-        })
-    }
-}
 
 impl Service {
     /// Where the executor's feed stood at the last sample.

@@ -6,11 +6,11 @@
 //! Limits: [`PAGE_TRADES_MAX`], [`PAGE_CHUNKS_MAX`], [`PAGE_BYTES_MAX`], [`SHADOW_WAIT`].
 //! Not here: FIX itself. The node reads neither its messages nor its memos.
 
-use super::commit::old_rules;
 use super::service::Service;
-use super::trades::{lacks, named};
-use super::wait::{CHANGE_TIMEOUT, wait};
-use crate::trades::selection::{Days, Selection};
+use crate::history::request::{lacks, named};
+use crate::history::selection::{Days, Selection};
+use crate::observe::values::old_rules;
+use crate::wait::{CHANGE_TIMEOUT, wait};
 use base64::Engine;
 use gavel_api::Problem;
 use gavel_api::model::{

@@ -13,14 +13,14 @@
 //! Not here: what a change of the files means (gavel-venue).
 
 use super::commit::refusal;
-use super::keys::{Admitted, KeySender};
 use super::service::Service;
 use super::trail;
-use super::wait::{CHANGE_TIMEOUT, wait_briefly};
 use crate::disk::seed_file;
 use crate::events::event;
+use crate::keys::{Admitted, KeySender};
 use crate::start::Start;
 use crate::start::credentials::read_keys;
+use crate::wait::{CHANGE_TIMEOUT, wait_briefly};
 use gavel_api::model::Note;
 use gavel_api::{Problem, lock};
 use gavel_book::Book;

@@ -5,10 +5,11 @@
 //! Limits: [`COUNT_CHUNKS_MAX`], [`POSITIONS_SHOWN_MAX`].
 
 use super::service::Service;
-use super::tables::snake_case;
-use super::trades::{Store, current_days, find_symbol};
-use crate::trades::Amount;
-use crate::trades::selection::{Days, Selection};
+use super::trades::Store;
+use crate::history::Amount;
+use crate::history::request::{current_days, find_symbol};
+use crate::history::selection::{Days, Selection};
+use crate::observe::values::snake_case;
 use gavel_api::model::{
     Depth, Exposure, FirmExposure, FirmPosition, ListQuery, Market, MarketLine, Quote,
 };

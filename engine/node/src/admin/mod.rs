@@ -11,36 +11,20 @@
 //! Not here: HTTP, access, audit and the formats (gavel-admin).
 
 mod api;
-pub(crate) mod archived_trades;
 mod ask;
 mod audit;
 mod bust;
-pub(crate) mod bypass;
 mod cluster_changes;
-mod cluster_view;
 mod commit;
-pub mod diagnosis;
-mod directories;
-mod episodes;
-mod examiner;
-mod export;
 mod feed;
 mod fix;
-mod host;
 mod keeper;
-pub(crate) mod keys;
-mod latency;
 mod listen;
 mod market;
-mod monitor;
 mod move_settings;
-mod observers;
 mod overtaking;
-mod probe;
-mod queries;
 mod reads;
 mod register;
-pub(crate) mod reload_result;
 mod service;
 mod session;
 mod settings;
@@ -48,22 +32,18 @@ mod socket;
 mod storage_changes;
 mod symbol_changes;
 mod symbol_move;
-mod tables;
 mod trades;
 pub(crate) mod trail;
-mod usage;
 mod venue_changes;
-mod wait;
 
 pub(crate) use ask::answering;
-pub(crate) use examiner::Examiner;
 pub(crate) use keeper::Found;
 pub(crate) use listen::{Listener, listen};
-pub(crate) use monitor::Agents;
-pub(crate) use observers::probes;
 pub(crate) use service::Service;
 
 use crate::cluster::member::Member;
+use crate::keys::KeySender;
+use crate::observe::Examiner;
 use cluster_changes::Cluster;
 use gavel_admin::Node;
 use gavel_pipeline::Handles;
@@ -93,7 +73,7 @@ pub(crate) fn start(
     control: &Control,
     listener: Option<Listener>,
     handles: &mut Handles,
-    (asker, authenticator): (ask::Asker, keys::KeySender),
+    (asker, authenticator): (ask::Asker, KeySender),
     found: Found,
 ) -> std::io::Result<Arc<Service>> {
     let Cluster { examiner, replicator } = &*control.cluster;

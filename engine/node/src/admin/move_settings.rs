@@ -6,7 +6,7 @@
 use super::commit::refusal;
 use super::keeper::context;
 use super::service::Service;
-use super::tables::snake_case;
+use crate::observe::values::snake_case;
 use gavel_admin::Caller;
 use gavel_api::model::{Calendar, Consistency, Instrument, Note, SymbolCopy, SymbolMove};
 use gavel_api::{Problem, lock};

@@ -11,10 +11,10 @@
 //! Limits: two seconds for each step.
 //! Source: SAFETY 9.
 
-use super::queries::{Answer, Owner, Queries, Query};
 use super::service::Service;
-use super::tables::snake_case;
-use super::wait::wait_briefly;
+use crate::observe::queries::{Answer, Owner, Queries, Query};
+use crate::observe::values::{price, snake_case};
+use crate::wait::wait_briefly;
 use gavel_api::model::{self, Consistency, Level, Sessions};
 use gavel_api::{Problem, lock};
 use gavel_types::{ClOrdId, MdLevel, Price, SessionSlot, SessionUuid, SymbolId};
@@ -118,8 +118,4 @@ fn not_current() -> Problem {
     let detail = "This node cannot confirm that its state is current: it is cut off, behind or \
                   under repair. Ask another node, or accept its state with stale=true (--stale).";
     Problem::new(503, "not_current", detail)
-}
-
-pub(super) fn price(price: Price) -> String {
-    price.decimal().to_string()
 }

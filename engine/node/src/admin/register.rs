@@ -7,10 +7,11 @@
 //! Not here: what a request means (gavel-venue).
 
 use super::ask::STOP_WAIT;
-use super::commit::{UNFINISHED, old_rules, refusal};
+use super::commit::{UNFINISHED, refusal};
 use super::keeper::context;
-use super::queries::Query;
 use super::service::Service;
+use crate::observe::queries::Query;
+use crate::observe::values::old_rules;
 use gavel_admin::Caller;
 use gavel_admin::access::Role;
 use gavel_api::model::{Applied, Consistency, Note, VenueChange};

@@ -5,14 +5,14 @@
 
 use super::ask::Asker;
 use super::cluster_changes::{Cluster, not_primary};
-use super::examiner::Examiner;
-use super::export::Pages;
-use super::host;
 use super::keeper::{self, Files, Found};
 use super::market::Volumes;
-use super::monitor::Monitor;
 use super::overtaking::Stops;
-use super::queries::Queries;
+use crate::observe::examiner::Examiner;
+use crate::observe::export::Pages;
+use crate::observe::host;
+use crate::observe::monitor::Monitor;
+use crate::observe::queries::Queries;
 use crate::start::Start;
 use crate::start::admin_files::AdminFiles;
 use gavel_admin::health;

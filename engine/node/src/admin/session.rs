@@ -5,9 +5,9 @@
 //! It is used again only while it is not about to expire or be evicted, because its slot could then
 //! pass to a client before the command is logged.
 
-use super::queries::Query;
 use super::service::Service;
-use super::wait::{CHANGE_TIMEOUT, wait};
+use crate::observe::queries::Query;
+use crate::wait::{CHANGE_TIMEOUT, wait};
 use gavel_api::model::Consistency;
 use gavel_api::{Problem, lock};
 use gavel_contract::Clock;

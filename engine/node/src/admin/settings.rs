@@ -2,9 +2,9 @@
 //!
 //! Invariants: a reload that fails changes nothing.
 
-use super::reload_result;
 use super::service::Service;
 use crate::events::event;
+use crate::observe::reload_result;
 use crate::start::admin_files::{AdminFiles, check_exposure, load};
 use crate::start::credentials::read_keys;
 use crate::start::origin::Origin;

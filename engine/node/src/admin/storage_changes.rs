@@ -1,8 +1,8 @@
 //! Snapshots and backups on request.
 
 use super::service::Service;
-use super::wait::{CHANGE_TIMEOUT, OPERATION_TIMEOUT, wait};
 use crate::disk::backup;
+use crate::wait::{CHANGE_TIMEOUT, OPERATION_TIMEOUT, wait};
 use gavel_api::model::Applied;
 use gavel_api::{Problem, unix_seconds};
 use std::sync::atomic::Ordering::Relaxed;

@@ -4,17 +4,16 @@
 //! is reported only once the committed settings show the change.
 
 use super::commit::{UNFINISHED, not_listed, refusal};
-use super::queries::Query;
-use super::reads::price;
 use super::service::Service;
-use super::tables::snake_case;
+use crate::observe::queries::Query;
+use crate::observe::values::{definition, price, snake_case};
 use gavel_admin::Caller;
 use gavel_api::Problem;
 use gavel_api::model::{
     self, Applied, Bands, Consistency, Definition, Listing, Note, Phase, PhaseChange,
 };
 use gavel_book::SymbolSettings;
-use gavel_config::{STP_NAMES, stp_name};
+use gavel_config::STP_NAMES;
 use gavel_session::moves::MoveState;
 use gavel_session::register::Draft;
 use gavel_types::{
@@ -281,19 +280,6 @@ fn decimal(name: &str, text: &Option<String>) -> Result<Option<Price>, Problem> 
         // This value is reserved for "no price", so the order port cannot express it either.
         Some(Price::NULL) => Err(Problem::invalid(format!("{name} is too large."))),
         value => Ok(value),
-    }
-}
-
-pub(super) fn definition(rules: &DefineSymbol) -> Definition {
-    Definition {
-        tick: Some(price(rules.tick)),
-        price_min: Some(price(rules.price_min)),
-        price_max: Some(price(rules.price_max)),
-        lot: Some(rules.lot.0),
-        qty_max: Some(rules.qty_max.0),
-        qty_scale: Some(rules.qty_scale),
-        stp: Some(stp_name(rules.stp).into()),
-        protection: Some(price(rules.protection)),
     }
 }
 

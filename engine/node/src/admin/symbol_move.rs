@@ -5,11 +5,11 @@
 //! Limits: [`PAGE_COMMANDS`]; one export is kept until its last page is read or another begins.
 //! Not here: the order of steps across two clusters (`gavel directory symbols move`).
 
-use super::export::Pages;
-use super::queries::Query;
 use super::service::Service;
-use super::tables::snake_case;
-use super::wait::wait_briefly;
+use crate::observe::export::Pages;
+use crate::observe::queries::Query;
+use crate::observe::values::snake_case;
+use crate::wait::wait_briefly;
 use base64::prelude::{BASE64_STANDARD, Engine};
 use gavel_admin::Caller;
 use gavel_api::model::{Applied, Consistency, MoveAction, MoveStatus, SymbolCopy, SymbolMove};

@@ -8,27 +8,23 @@
 //! Limits: [`PAGE_CHUNKS_MAX`] for a page of trades. A page of sums reads all the selected trades.
 
 use super::service::Service;
-use crate::trades::selection::{Days, Missing, Scanned, Selection, Source};
-use crate::trades::totals::{Page, Position, Summary};
-use crate::trades::{Rows, TRADE_COLUMNS, parse_date};
+use crate::history::request::{lacks, named, select};
+use crate::history::selection::{Days, Missing, Scanned, Selection, Source};
+use crate::history::totals::{Page, Position, Summary};
+use crate::history::{Rows, TRADE_COLUMNS};
 use gavel_api::Problem;
 use gavel_api::model::{Export, ExportPage, TradeQuery};
-use gavel_book::Book;
-use gavel_contract::{Clock, OrderMachine};
+use gavel_contract::Clock;
 use gavel_io::codec::Zstd;
 use gavel_io::files::DataFiles;
-use gavel_pipeline::trades::{Collector, Cursor, StoredTrades, SymbolNames, Trade};
-use gavel_session::Sessioned;
-use gavel_types::{FirmId, Index, Nanos, SymbolId, Table};
-use gavel_venue::InForce;
+use gavel_pipeline::trades::{Cursor, StoredTrades, Trade};
+use gavel_types::Nanos;
 use std::ops::ControlFlow::{Break, Continue};
 use std::sync::Arc;
 
 /// Most chunks that one page of trades reads. A page of a rare symbol or firm may therefore be
 /// short.
 const PAGE_CHUNKS_MAX: usize = 512;
-/// Most gaps that an answer names.
-const GAPS_NAMED_MAX: usize = 4;
 
 pub(super) type Store = Source<DataFiles, Zstd>;
 
@@ -78,101 +74,6 @@ impl Service {
         let missing = (!scanned.missing.is_empty()).then(|| named(&scanned.missing));
         Ok(ExportPage { text, cursor: scanned.cursor.to_string(), next, missing })
     }
-}
-
-/// The refusal of a request that needs missing trades.
-pub(super) fn lacks(missing: &[Missing], cure: &str) -> Problem {
-    Problem::conflict("trades_missing", format!("This node lacks {}. {cure}", named(missing)))
-}
-
-pub(super) fn named(missing: &[Missing]) -> String {
-    let mut all: Vec<_> = missing.iter().take(GAPS_NAMED_MAX).map(Missing::to_string).collect();
-    if let rest @ 1.. = missing.len() - all.len() {
-        all.push(format!("and {rest} more ranges"));
-    }
-    all.join("; ")
-}
-
-/// The instruments of the book, and those of which only the register's entry is left.
-fn symbols(machine: &Sessioned<Book>) -> impl Iterator<Item = SymbolId> {
-    let entered = machine.register().ids(Table::Instrument).map(|id| SymbolId(id as u32));
-    let former = entered.filter(|symbol| !machine.machine().has_symbol(*symbol));
-    (0..).map_while(|nth| machine.machine().nth_symbol(nth)).chain(former)
-}
-
-/// The instrument with this name, or else with this id. `id:ID` also finds one that has left the
-/// register.
-pub(super) fn find_symbol(
-    machine: &Sessioned<Book>,
-    names: &SymbolNames,
-    name: &str,
-) -> Result<SymbolId, Problem> {
-    let named = |name: &str| symbols(machine).find(|it| names.of(machine, *it).as_str() == name);
-    let is_defined = |symbol: SymbolId| {
-        machine.machine().has_symbol(symbol) || machine.register().instrument(symbol).is_some()
-    };
-    let symbol = InForce::resolve(name, named, is_defined)?;
-    let was_defined = || name.starts_with("id:") && symbols(machine).any(|later| later > symbol);
-    if is_defined(symbol) || was_defined() {
-        Ok(symbol)
-    } else {
-        Err(InForce::unknown_symbol(name))
-    }
-}
-
-fn find_firm(machine: &Sessioned<Book>, name: &str) -> Result<FirmId, Problem> {
-    let register = machine.register();
-    let mut firms = register.ids(Table::Firm).map(|id| FirmId(id as u32));
-    let found = firms.find(|firm| register.firm(*firm).is_some_and(|it| it.name.as_str() == name));
-    found.ok_or_else(|| {
-        Problem::not_found(format!("There is no firm {name:?}. `gavel venue show` lists them."))
-    })
-}
-
-/// Each instrument's trading day at `now`, or only that of `symbol`.
-pub(super) fn current_days(
-    machine: &Sessioned<Book>,
-    symbol: Option<SymbolId>,
-    now: Nanos,
-) -> Days {
-    let mut days = Collector::default();
-    let wanted = symbols(machine).take_while(|_| symbol.is_none()).chain(symbol);
-    Days::Current(wanted.map(|symbol| (symbol, days.day(machine, symbol, now))).collect())
-}
-
-pub(super) fn select(
-    machine: &Sessioned<Book>,
-    names: &SymbolNames,
-    query: &TradeQuery,
-    now: Nanos,
-) -> Result<Selection, Problem> {
-    let after = query.after.as_ref().map_or(Ok(Cursor::START), |text| {
-        let cure = "Take it from the column `cursor`; 0 is the beginning";
-        text.parse().map_err(|_| Problem::invalid(format!("{text:?} is no cursor. {cure}.")))
-    })?;
-    let (applied, until) = (machine.applied(), query.until.map_or(machine.applied(), Index));
-    if let beyond = after.index.max(until)
-        && beyond > applied
-    {
-        let detail = format!(
-            "Record {beyond} is beyond this node's last, {applied}. The cursor is another venue's, \
-             this node is behind, or the venue was restored from an older backup."
-        );
-        return Err(Problem::conflict("cursor_ahead", detail));
-    }
-    let symbol = query.symbol.as_ref().map(|name| find_symbol(machine, names, name)).transpose()?;
-    let firm = query.firm.as_ref().map(|name| find_firm(machine, name)).transpose()?;
-    let has_calendars = machine.register().ids(Table::Calendar).next().is_some();
-    let days = match query.day.as_deref() {
-        None if query.after.is_some() => Days::All,
-        None | Some("current") if has_calendars => current_days(machine, symbol, now),
-        None | Some("current" | "all") => Days::All,
-        Some(text) => Days::On(parse_date(text).ok_or_else(|| {
-            Problem::invalid(format!("{text:?} is no day. Write YYYY-MM-DD, current or all."))
-        })?),
-    };
-    let has_bust_rows = query.has_bust_rows.unwrap_or(query.after.is_some());
-    Ok(Selection { days, symbol, firm, after, until, has_bust_rows, has_calendars })
 }
 
 /// A page's text, the end of its scan, and the key at which the next page of sums begins.

@@ -4,7 +4,7 @@
 //! Not here: the node's own trail of attempts, `audit.jsonl` (gavel-admin).
 
 use super::service::Service;
-use super::tables::snake_case;
+use crate::observe::values::snake_case;
 use gavel_api::Problem;
 use gavel_api::model::{Consistency, Note, VenueAudit, VenueAuditEntry};
 use gavel_session::register::{AuditCause, AuditEntry, Register};

@@ -6,8 +6,8 @@
 
 use super::commit::{UNFINISHED, not_committed, refusal};
 use super::service::Service;
-use super::tables;
-use super::wait::{CHANGE_TIMEOUT, wait};
+use crate::observe::tables;
+use crate::wait::{CHANGE_TIMEOUT, wait};
 use gavel_admin::Caller;
 use gavel_api::model::{Applied, Limits, Note, Scope, Session, Target, Venue};
 use gavel_api::{Problem, lock};

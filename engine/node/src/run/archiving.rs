@@ -5,12 +5,12 @@
 //! Limits: [`DRAIN_TIME`] at a stop.
 
 use super::background::{self, Priority};
-use crate::admin::diagnosis::Diagnosis;
 use crate::disk::archive_folder::{MEMO, OwnFolder};
 use crate::disk::ports::Node;
 use crate::disk::stored::head_text;
 use crate::events::event;
 use crate::exit::{Failure, no_thread};
+use crate::observe::diagnosis::Diagnosis;
 use gavel_api::model::{Archive, ArchiveGap};
 use gavel_config::{ArchiveSettings, Settings};
 use gavel_contract::{Egress, Ingress, OrderMachine};

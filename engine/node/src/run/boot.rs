@@ -16,8 +16,7 @@ use super::trace::Trace;
 use super::transport::{self, Transport};
 use super::watch::Watch;
 use super::{authenticator, messages, registration, reload, tile};
-use crate::admin::keys::KeySender;
-use crate::admin::{self, Agents, Examiner, Found, Listener};
+use crate::admin::{self, Found, Listener};
 use crate::disk::fail_stop::FailStop;
 use crate::disk::open;
 use crate::disk::ports::Node;
@@ -25,6 +24,8 @@ use crate::events::event;
 pub use crate::exit::Failure;
 use crate::exit::no_thread;
 use crate::feed;
+use crate::keys::KeySender;
+use crate::observe::{Agents, Examiner};
 use crate::start::ready_file::ReadyFile;
 use crate::start::{Start, preflight, tuning};
 use gavel_book::Book;
@@ -98,7 +99,7 @@ fn run(
     let Assembly { gateway, sequencer, journal, executor, egress, shadow, mut handles, .. } = node;
     let (start, (replicator, mut member)) = (life.start, member.unzip());
     let trace = start.trace.as_ref().map(|_| Trace::new(&life.clock));
-    let (probes, readers) = admin::probes(&life.clock, listener.is_some());
+    let (probes, readers) = crate::observe::probes(&life.clock, listener.is_some());
     let mut agents = vec![
         boxed(probes.gateway.attach(gateway), trace.as_ref()),
         boxed(probes.sequencer.attach(sequencer), trace.as_ref()),

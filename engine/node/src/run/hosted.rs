@@ -9,15 +9,15 @@ use super::idle::Idler;
 use super::life::{Life, Serving};
 use super::recover::{Recovered, Storage};
 use super::{messages, tile};
-use crate::admin::diagnosis::Diagnosis;
-use crate::admin::{self, Agents, Examiner};
 use crate::cluster::network;
-use crate::control;
 use crate::disk::fail_stop::FailStop;
 use crate::disk::{kind, open};
 use crate::events::{self, Kind, event};
 use crate::exit::{Failure, no_thread};
+use crate::observe::diagnosis::Diagnosis;
+use crate::observe::{Agents, Examiner};
 use crate::start::Start;
+use crate::{admin, control};
 use gavel_contract::{Agent, Now};
 use gavel_directory::Directory;
 use gavel_io::clock::SystemClock;
@@ -91,7 +91,7 @@ pub fn serve(start: &Start, service: StartService<'_>) -> Result<(), Failure> {
     let reads = replicator.0.read_index();
     let ReplicaParts { replica, sequencer, journal, shadow, mut handles } =
         node.into_replica(reads.clone());
-    let (probes, readers) = admin::probes(&clock, false);
+    let (probes, readers) = crate::observe::probes(&clock, false);
     let (probed, diagnosis) = ((readers, Agents::Hosted), Arc::clone(&watch.diagnosis));
     let examiner = Examiner::new(start, probed, &handles, Some(&member), &diagnosis);
     let operators = admin::control(examiner, Some(&member));

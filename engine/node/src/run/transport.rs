@@ -3,10 +3,10 @@
 //! Invariants: the kernel always listens too, so it serves whatever AF_XDP does not.
 //! Not here: the transports (gavel-io).
 
-use crate::admin::bypass;
 use crate::events::{self, Kind, event};
 use crate::exit::{self, Failure};
 use crate::feed;
+use crate::observe::bypass;
 use crate::start::Start;
 use gavel_config::Settings;
 use gavel_io::clock::SystemClock;

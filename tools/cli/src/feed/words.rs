@@ -2,7 +2,7 @@
 
 use crate::journal;
 use gavel_client::feed::{Body, Instrument, Message, Trade};
-use gavel_node::trades::Amount;
+use gavel_node::history::Amount;
 use gavel_text::printable;
 use gavel_types::{
     CrossType, FeedChannel, ImbalanceSide, Nanos, Price, Qty, Side, SystemEventCode, TradingState,

@@ -4,7 +4,7 @@ use super::Source;
 use super::period::Period;
 use crate::outcome::Outcome;
 use anyhow::{Context, Result, ensure};
-use gavel_node::stored::order_events::export;
+use gavel_node::history::order_events::export;
 use serde_json::json;
 use std::fs::File;
 use std::os::fd::AsFd;

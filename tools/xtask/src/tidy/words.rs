@@ -44,7 +44,7 @@ const SLEEPERS: &[(&str, &str)] = &[
     ("engine/io/src/peers/keeper/", "timers for dialling, handshakes and name lookups"),
     ("engine/io/src/storage/", "pacing, and a retry while the disk is full or a file is in use"),
     ("engine/io/src/xdp/loader.rs", "a retry while the kernel frees a queue"),
-    ("engine/node/src/admin/", "hot threads wake no other thread, so their results are polled"),
+    ("engine/node/src/wait.rs", "hot threads wake no other thread, so their results are polled"),
     ("engine/node/src/cluster/", "the replicator wakes no other thread, so its results are polled"),
     ("engine/node/src/control/effect.rs", "polls the status of another process"),
     ("engine/node/src/disk/backup/currency.rs", "polls the status of another process"),

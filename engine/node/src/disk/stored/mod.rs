@@ -8,7 +8,6 @@
 
 mod archive;
 mod history;
-pub mod order_events;
 mod records;
 
 pub use super::orphans::read as read_orphans;

@@ -44,16 +44,16 @@ pub(crate) struct Readers {
     pub(super) gateway: Feed<GatewaySample>,
     pub(super) sequencer: Feed<(Index, [Occupancy; 2])>,
     pub(super) journal: Feed<JournalSample>,
-    pub(super) executor: Feed<ExecutorSample>,
+    pub(crate) executor: Feed<ExecutorSample>,
     pub(super) egress: Feed<(ReportCounts, u64)>,
-    pub(super) replicator: Feed<Option<ReplicatorSample>>,
+    pub(crate) replicator: Feed<Option<ReplicatorSample>>,
     pub(super) latency: Latency,
-    pub(super) tables: Tables,
-    pub(super) queries: Arc<Mutex<Queries>>,
-    pub(super) disconnects: Writer<ConnId>,
+    pub(crate) tables: Tables,
+    pub(crate) queries: Arc<Mutex<Queries>>,
+    pub(crate) disconnects: Writer<ConnId>,
     /// Set to make the sequencer stop logging `[[hours]]`.
-    pub(super) is_founded: Arc<AtomicBool>,
-    pub(super) clock: SystemClock,
+    pub(crate) is_founded: Arc<AtomicBool>,
+    pub(crate) clock: SystemClock,
 }
 
 /// Creates all probes. Unless `is_on`, they still publish samples but do not time duty cycles or
@@ -149,8 +149,8 @@ impl Observer<Sequencer> for SequencerObserver {
 
 #[derive(Clone, Copy, Default)]
 pub(crate) struct JournalSample {
-    pub(super) counts: JournalCounts,
-    pub(super) durable: Index,
+    pub(crate) counts: JournalCounts,
+    pub(crate) durable: Index,
     pub(super) write_ns: Histogram,
     pub(super) batch_records: Histogram,
 }
@@ -203,17 +203,17 @@ impl<S: LogStore> Observer<Journaling<S>> for JournalObserver {
 
 #[derive(Clone, Copy, Default)]
 pub(crate) struct ExecutorSample {
-    pub(super) applied: Index,
-    pub(super) term: Term,
-    pub(super) receipt: Option<Receipt>,
-    pub(super) change: Option<ChangeReceipt>,
-    pub(super) has_register: bool,
-    pub(super) has_shares: bool,
+    pub(crate) applied: Index,
+    pub(crate) term: Term,
+    pub(crate) receipt: Option<Receipt>,
+    pub(crate) change: Option<ChangeReceipt>,
+    pub(crate) has_register: bool,
+    pub(crate) has_shares: bool,
     /// The revision at which the venue changed last.
-    pub(super) changed_at: u64,
-    pub(super) feed: gavel_session::FeedStatus,
-    pub(super) next_thaw: Option<(Nanos, MoveCommand)>,
-    pub(super) ring: Occupancy,
+    pub(crate) changed_at: u64,
+    pub(crate) feed: gavel_session::FeedStatus,
+    pub(crate) next_thaw: Option<(Nanos, MoveCommand)>,
+    pub(crate) ring: Occupancy,
 }
 
 pub(crate) struct ExecutorObserver {
@@ -286,8 +286,8 @@ impl<P: gavel_contract::Egress> Observer<Egress<P>> for EgressObserver {
 
 #[derive(Clone, Copy)]
 pub(crate) struct ReplicatorSample {
-    pub(super) status: MemberStatus,
-    pub(super) counts: ReplicatorCounts,
+    pub(crate) status: MemberStatus,
+    pub(crate) counts: ReplicatorCounts,
     pub(super) traffic: Traffic,
 }
 

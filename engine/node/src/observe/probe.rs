@@ -31,11 +31,11 @@ pub(crate) trait Observer<A> {
 }
 
 #[derive(Clone, Copy, Debug, Default)]
-pub(super) struct Sample<T> {
-    pub(super) at: Nanos,
+pub(crate) struct Sample<T> {
+    pub(crate) at: Nanos,
     /// Total length of the rounds in which the agent had work.
     pub(super) busy_ns: u64,
-    pub(super) counts: T,
+    pub(crate) counts: T,
 }
 
 /// An observer that is not attached to its agent yet.
@@ -46,9 +46,9 @@ pub(crate) struct Probe<O, T> {
 }
 
 /// The reading end of a probe.
-pub(super) struct Feed<T> {
+pub(crate) struct Feed<T> {
     samples: Reader<Sample<T>>,
-    pub(super) last: Sample<T>,
+    pub(crate) last: Sample<T>,
 }
 
 pub(super) fn probe<O, T: Default>(observer: O, is_on: bool) -> (Probe<O, T>, Feed<T>) {
@@ -57,7 +57,7 @@ pub(super) fn probe<O, T: Default>(observer: O, is_on: bool) -> (Probe<O, T>, Fe
 }
 
 impl<T> Feed<T> {
-    pub(super) fn drain(&mut self, mut each: impl FnMut(&Sample<T>)) {
+    pub(crate) fn drain(&mut self, mut each: impl FnMut(&Sample<T>)) {
         while let Some(sample) = self.samples.pop() {
             each(&sample);
             self.last = sample;

@@ -3,31 +3,31 @@
 use std::time::{Duration, Instant};
 
 /// Longest wait for a change that is answered at once.
-pub(super) const CHANGE_TIMEOUT: Duration = Duration::from_secs(10);
+pub(crate) const CHANGE_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// Longest wait for a snapshot or a new member.
-pub(super) const OPERATION_TIMEOUT: Duration = Duration::from_secs(3_600);
+pub(crate) const OPERATION_TIMEOUT: Duration = Duration::from_secs(3_600);
 
 /// Longest wait for each step of a read: longer than a failover.
 const READ_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// Polls every few milliseconds until there is a value or the time is up.
-pub(super) fn wait<T>(timeout: Duration, poll: impl FnMut() -> Option<T>) -> Option<T> {
+pub(crate) fn wait<T>(timeout: Duration, poll: impl FnMut() -> Option<T>) -> Option<T> {
     wait_with(timeout, |_| Duration::from_millis(5), poll)
 }
 
 /// Polls several times a millisecond, for a poll that empties a small ring.
-pub(super) fn wait_eagerly<T>(timeout: Duration, poll: impl FnMut() -> Option<T>) -> Option<T> {
+pub(crate) fn wait_eagerly<T>(timeout: Duration, poll: impl FnMut() -> Option<T>) -> Option<T> {
     wait_with(timeout, |_| Duration::from_micros(300), poll)
 }
 
 /// Polls quickly at first and then ever more slowly, for [`READ_TIMEOUT`] at most.
-pub(super) fn wait_briefly<T>(poll: impl FnMut() -> Option<T>) -> Option<T> {
+pub(crate) fn wait_briefly<T>(poll: impl FnMut() -> Option<T>) -> Option<T> {
     wait_closely(READ_TIMEOUT, poll)
 }
 
 /// Polls quickly at first and then ever more slowly.
-pub(super) fn wait_closely<T>(timeout: Duration, poll: impl FnMut() -> Option<T>) -> Option<T> {
+pub(crate) fn wait_closely<T>(timeout: Duration, poll: impl FnMut() -> Option<T>) -> Option<T> {
     wait_with(timeout, |waited| Duration::from_micros(50) + waited / 16, poll)
 }
 

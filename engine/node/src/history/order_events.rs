@@ -13,7 +13,7 @@ mod spool;
 mod text;
 mod tracker;
 
-use super::{History, Played, Span};
+use crate::disk::stored::{History, Played, Span};
 use anyhow::{Context, Result, anyhow};
 use gavel_book::OrderTerms;
 use gavel_types::{Index, Nanos, OrderState, Price, Qty, StpInstruction, TradingPhase, TrdMatchId};

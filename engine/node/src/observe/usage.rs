@@ -38,7 +38,7 @@ pub(super) struct Tally {
 }
 
 impl Counts {
-    pub(super) fn of(machine: &Sessioned<Book>) -> Self {
+    pub(crate) fn of(machine: &Sessioned<Book>) -> Self {
         let register = machine.register();
         let is_undecided = register.settings().is_some_and(|it| it.sharing == Sharing::Undecided);
         Self {
@@ -87,7 +87,7 @@ impl Tally {
     }
 
     /// The use of every table but the connections, which the gateway counts.
-    pub(super) fn tables(&self, counts: &Counts, venue: &InForce) -> Vec<TableUse> {
+    pub(crate) fn tables(&self, counts: &Counts, venue: &InForce) -> Vec<TableUse> {
         let Counts { limits, book, rows, audit: (day, bytes), .. } = *counts;
         let now = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
         let audit = if day >= TradingDay::utc(Nanos(now.as_nanos() as u64)) { bytes } else { 0 };

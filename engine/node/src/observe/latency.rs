@@ -65,7 +65,7 @@ pub(super) struct Stamper {
     next: u64,
 }
 
-pub(super) fn links(clock: &SystemClock) -> ([Stamper; HOPS], Latency) {
+pub(crate) fn links(clock: &SystemClock) -> ([Stamper; HOPS], Latency) {
     let sampling = Arc::new(Sampling { stride: 1.into(), offset: 0.into() });
     let mut hops = Vec::new();
     let stampers = std::array::from_fn(|_| {
@@ -81,7 +81,7 @@ pub(super) fn links(clock: &SystemClock) -> ([Stamper; HOPS], Latency) {
 impl Stamper {
     /// Records that the gateway has forwarded `commands` commands in total.
     #[inline]
-    pub(super) fn read(&mut self, commands: u64, now: Nanos) {
+    pub(crate) fn read(&mut self, commands: u64, now: Nanos) {
         if commands != self.position {
             self.stamp(commands, commands.wrapping_add(self.sampling.offset.load(Relaxed)), now);
         }
@@ -100,7 +100,7 @@ impl Stamper {
     }
 
     #[inline]
-    pub(super) fn reached(&mut self, index: Index, now: Nanos) {
+    pub(crate) fn reached(&mut self, index: Index, now: Nanos) {
         if index.0 != self.position {
             self.stamp(index.0, index.0, now);
         }
@@ -109,13 +109,13 @@ impl Stamper {
     /// Records that egress has sent the reports of this range of records. Records without a report
     /// are skipped.
     #[inline]
-    pub(super) fn sent(&mut self, (first, last): (Index, Index), now: Nanos) {
+    pub(crate) fn sent(&mut self, (first, last): (Index, Index), now: Nanos) {
         self.position = self.position.max(first.0 - 1);
         self.reached(last, now);
     }
 
     /// Loads the stride that the monitor has last set.
-    pub(super) fn refresh(&mut self) {
+    pub(crate) fn refresh(&mut self) {
         (self.stride, self.next) = (self.sampling.stride.load(Relaxed), 0);
     }
 
@@ -167,7 +167,7 @@ pub(super) struct Latency {
 
 impl Latency {
     /// Joins the stamps that have come in, and fits the stride to the load.
-    pub(super) fn tick(&mut self, applied: Index, now: Nanos) {
+    pub(crate) fn tick(&mut self, applied: Index, now: Nanos) {
         let records = applied.0 - self.applied.replace(applied).unwrap_or(applied).0;
         let mut stride = 1;
         while records / stride > SAMPLES_PER_TICK_MAX {
@@ -218,7 +218,7 @@ impl Latency {
         Some(durations)
     }
 
-    pub(super) fn report(&self) -> Vec<StageLatency> {
+    pub(crate) fn report(&self) -> Vec<StageLatency> {
         self.stages.iter().zip(STAGES).map(|(stage, name)| stage.report(name)).collect()
     }
 }

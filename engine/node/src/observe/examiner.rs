@@ -4,17 +4,18 @@
 //! Not here: figures that only the admin API has (service.rs); the health rules (gavel-admin).
 
 use super::diagnosis::Diagnosis;
-use super::keys::Admitted;
 use super::monitor::{Agents, Monitor, STALL};
 use super::observers::Readers;
-use super::wait::{CHANGE_TIMEOUT, wait, wait_eagerly};
+use super::values::old_rules;
 use super::{bypass, host, reload_result};
 use crate::cluster::member::Member;
 use crate::cluster::network;
+use crate::keys::Admitted;
 use crate::start::Start;
 use crate::start::admin_files::AdminFiles;
+use crate::wait::{CHANGE_TIMEOUT, wait, wait_eagerly};
 use gavel_admin::health;
-use gavel_api::model::{Finding, Link, Replication, Severity, Status, Venue};
+use gavel_api::model::{Feed, Finding, Link, Replication, Severity, Status, Venue};
 use gavel_api::{Problem, lock, unix_seconds};
 use gavel_io::clock::SystemClock;
 use gavel_io::peers::{AddressBook, DialResult};
@@ -27,22 +28,22 @@ use std::sync::{Arc, Mutex, MutexGuard};
 use std::time::SystemTime;
 
 pub(crate) struct Examiner {
-    pub(super) start: Start,
+    pub(crate) start: Start,
     /// The `[admin]` section in force.
-    pub(super) loaded: Mutex<Arc<AdminFiles>>,
+    pub(crate) loaded: Mutex<Arc<AdminFiles>>,
     /// The last copy of the committed state, and the keys that this node accepts.
-    pub(super) in_force: Mutex<Arc<InForce>>,
-    pub(super) admitted: Mutex<Arc<Admitted>>,
-    pub(super) is_in_maintenance: AtomicBool,
+    pub(crate) in_force: Mutex<Arc<InForce>>,
+    pub(crate) admitted: Mutex<Arc<Admitted>>,
+    pub(crate) is_in_maintenance: AtomicBool,
     /// False on a directory node, which has no tables of a venue.
-    pub(super) has_venue: bool,
+    pub(crate) has_venue: bool,
     clock: SystemClock,
     monitor: Mutex<Monitor>,
     /// The state of the connections to peers; `None` on a single node.
     peers: Option<Arc<AddressBook>>,
     commit: Watermark,
     shadowed: Watermark,
-    pub(super) diagnosis: Arc<Diagnosis>,
+    pub(crate) diagnosis: Arc<Diagnosis>,
     /// Set if this node publishes a feed.
     pub(crate) feed: Option<Arc<crate::feed::Figures>>,
 }
@@ -83,18 +84,18 @@ impl Examiner {
         status
     }
 
-    pub(super) fn loaded(&self) -> Arc<AdminFiles> {
+    pub(crate) fn loaded(&self) -> Arc<AdminFiles> {
         Arc::clone(&lock(&self.loaded))
     }
 
     /// Role, term and lag, from samples taken after this call began.
-    pub(super) fn replication(&self) -> Replication {
+    pub(crate) fn replication(&self) -> Replication {
         self.await_samples(false);
         self.monitor().replication(&self.start)
     }
 
     /// The tables of the venue, from a scan that begins after this call.
-    pub(super) fn venue(&self) -> Result<Arc<Venue>, Problem> {
+    pub(crate) fn venue(&self) -> Result<Arc<Venue>, Problem> {
         let asked = self.clock.mono();
         self.monitor().readers.tables.request_scan(asked);
         let scanned = wait_eagerly(CHANGE_TIMEOUT, || {
@@ -105,7 +106,7 @@ impl Examiner {
     }
 
     /// Locks the monitor and drains all pending samples into it.
-    pub(super) fn monitor(&self) -> MutexGuard<'_, Monitor> {
+    pub(crate) fn monitor(&self) -> MutexGuard<'_, Monitor> {
         let venue = Arc::clone(&lock(&self.in_force));
         let admitted = Arc::clone(&lock(&self.admitted));
         let mut monitor = lock(&self.monitor);
@@ -116,7 +117,7 @@ impl Examiner {
     /// Waits for the next samples, so that an answer reflects everything that happened before the
     /// request. If `with_tables`, also waits for a new count of sessions and orders. Returns the
     /// time at which the wait began.
-    pub(super) fn await_samples(&self, with_tables: bool) -> Nanos {
+    pub(crate) fn await_samples(&self, with_tables: bool) -> Nanos {
         let asked = self.clock.mono();
         if with_tables {
             self.monitor().readers.tables.request_scan(asked);
@@ -132,7 +133,7 @@ impl Examiner {
 
     /// The status before the health rules are applied. An agent not sampled since `asked` counts as
     /// stalled.
-    pub(super) fn figures(&self, asked: Nanos) -> Status {
+    pub(crate) fn figures(&self, asked: Nanos) -> Status {
         let mut status = self.monitor().status(&self.start, asked);
         let facts = self.diagnosis.facts();
         status.version = env!("CARGO_PKG_VERSION").into();
@@ -182,6 +183,20 @@ impl Examiner {
             member.link = dial.map_or(Link::Unknown, link);
         }
         status
+    }
+
+    fn feed_figures(&self) -> Option<Feed> {
+        let (figures, settings) = (self.feed.as_ref()?, &self.start.settings);
+        let sample = self.monitor().readers.executor.last.counts;
+        let members = settings.cluster.iter().flat_map(|cluster| cluster.member_addresses());
+        let mut orders: Vec<_> = members.map(|member| member.orders.to_string()).collect();
+        orders.extend(settings.cluster.is_none().then(|| figures.orders.to_string()));
+        Some(Feed {
+            enabled: true,
+            orders,
+            obstacle: (!sample.has_register).then(|| old_rules().detail),
+            channels: figures.channels(&sample.feed),
+        })
     }
 }
 

@@ -4,7 +4,7 @@
 
 use super::directories::{directories, ids, pending_limits, transfer};
 use super::observers::ReplicatorSample;
-use super::tables::snake_case;
+use super::values::snake_case;
 use crate::control::verification::{self, Verification};
 use gavel_api::model::{ClusterMember, Link, Peer, Replication, StateHash};
 use gavel_config::ClusterSettings;
@@ -33,7 +33,7 @@ pub(super) struct ClusterView {
 }
 
 impl ClusterView {
-    pub(super) fn take(&mut self, sample: &ReplicatorSample, at: Nanos, applied: Index) {
+    pub(crate) fn take(&mut self, sample: &ReplicatorSample, at: Nanos, applied: Index) {
         let ReplicatorSample { status, traffic, .. } = sample;
         let before = self.last.replace(status.last).unwrap_or(status.last);
         if status.role == Role::Leader {
@@ -53,7 +53,7 @@ impl ClusterView {
     }
 
     /// `at` is the sample's monotone time, and `unix` the same moment in Unix seconds.
-    pub(super) fn report(
+    pub(crate) fn report(
         &self,
         cluster: &ClusterSettings,
         sample: &ReplicatorSample,

@@ -4,8 +4,8 @@
 //! the rows of one scan may be from slightly different moments.
 //! Limits: one scan a second, and one when the API needs current tables.
 
-use super::symbol_changes::definition;
 use super::usage::{Counts, Tally};
+use super::values::{definition, snake_case};
 use gavel_api::model::{self, BlockedFirm, Limits, Member, Symbol, Venue};
 use gavel_book::{Book, Controls, SymbolSummary};
 use gavel_contract::OrderMachine;
@@ -63,15 +63,15 @@ pub(super) struct Scanner {
 }
 
 /// Assembles the scanner's rows into tables, on the monitor's side.
-pub(super) struct Tables {
+pub(crate) struct Tables {
     rows: Reader<Row>,
     /// Requests a scan that begins at this time or later.
     wanted: Arc<AtomicU64>,
     partial: Venue,
     tally: Tally,
     /// The last whole scan, and when it began.
-    pub(super) venue: Arc<Venue>,
-    pub(super) began: Nanos,
+    pub(crate) venue: Arc<Venue>,
+    pub(crate) began: Nanos,
 }
 
 pub(super) fn links() -> (Scanner, Tables) {
@@ -112,7 +112,7 @@ impl Scanner {
     }
 
     #[inline]
-    pub(super) fn is_awaited(&self) -> bool {
+    pub(crate) fn is_awaited(&self) -> bool {
         self.cursor.is_some() && self.wanted.load(Relaxed) > self.finished.0
     }
 
@@ -168,7 +168,7 @@ impl Tables {
     }
 
     /// Takes in the rows that have arrived.
-    pub(super) fn drain(&mut self, key_names: &BTreeMap<u64, String>, in_force: &InForce) {
+    pub(crate) fn drain(&mut self, key_names: &BTreeMap<u64, String>, in_force: &InForce) {
         while let Some(row) = self.rows.pop() {
             match row {
                 Row::Session { session, .. } if !session.is_negotiated() => {}
@@ -238,7 +238,7 @@ fn symbol(summary: &SymbolSummary, rules: &DefineSymbol, in_force: &InForce) -> 
     }
 }
 
-pub(super) fn limits(limits: &RiskLimits) -> Limits {
+pub(crate) fn limits(limits: &RiskLimits) -> Limits {
     let decimal = |units: u64| (units != 0).then(|| Decimal(units.into()).to_string());
     Limits {
         qty_max: limits.qty_max.0,
@@ -250,16 +250,4 @@ pub(super) fn limits(limits: &RiskLimits) -> Limits {
         rate_burst: limits.rate_burst,
         duplicate_ms: limits.duplicate_ms,
     }
-}
-
-/// The name of an enum's variant, as JSON and labels write it.
-pub(super) fn snake_case(variant: &dyn std::fmt::Debug) -> String {
-    let mut name = String::new();
-    for letter in format!("{variant:?}").chars() {
-        if letter.is_ascii_uppercase() && !name.is_empty() {
-            name.push('_');
-        }
-        name.push(letter.to_ascii_lowercase());
-    }
-    name
 }

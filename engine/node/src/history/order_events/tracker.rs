@@ -4,7 +4,7 @@
 use super::spool::Spool;
 use super::{BATCH_EVENTS, Batch, Detail, Event, LABELS_MAX, Reason};
 use crate::disk::stored::Player;
-use crate::trades::csv_name;
+use crate::history::csv_name;
 use anyhow::{Result, anyhow};
 use gavel_book::{Book, OrderTerms};
 use gavel_contract::{Machine, OrderMachine, Plan};

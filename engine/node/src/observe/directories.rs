@@ -5,7 +5,7 @@ use gavel_api::model::{Directories, PendingLimit, SnapshotTransfer};
 use gavel_raft::NodeSet;
 use gavel_replication::{Fetching, LimitsStatus};
 
-pub(super) fn ids(nodes: NodeSet) -> Vec<u8> {
+pub(crate) fn ids(nodes: NodeSet) -> Vec<u8> {
     nodes.iter().map(|node| node.0).collect()
 }
 
@@ -38,6 +38,6 @@ pub(super) fn pending_limits(limits: &LimitsStatus) -> Vec<PendingLimit> {
     raised.map(pending).collect()
 }
 
-pub(super) fn transfer(Fetching { from, index, failures }: Fetching) -> SnapshotTransfer {
+pub(crate) fn transfer(Fetching { from, index, failures }: Fetching) -> SnapshotTransfer {
     SnapshotTransfer { from: from.0, index: index.0, failures }
 }

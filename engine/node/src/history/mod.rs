@@ -1,14 +1,19 @@
-//! Trades for people and for clearing: selected from a store, summed, and written as text.
+//! The venue's past for people and for clearing: trades and order events, selected from a store or
+//! an archive, summed, and written as text.
 //!
 //! Inputs -> outputs: trades -> rows of CSV or JSON lines: the trades, positions, or summaries.
 //! Invariants: the text is a function of the trades, so every node writes the same bytes. Sums are
 //! exact, or an error.
-//! Not here: the store (gavel-pipeline); requests and their refusals (`admin`).
+//! Not here: the store (gavel-pipeline); reading the files of a log or an archive (`disk`).
 
+mod archived_trades;
+pub mod order_events;
+pub(crate) mod request;
 mod rows;
 pub(crate) mod selection;
 pub(crate) mod totals;
 
+pub use archived_trades::ArchivedTrades;
 pub use gavel_api::model::RowFormat;
 pub use gavel_venue::Amount;
 pub use rows::{Cell, Rows, TRADE_COLUMNS, csv_name, date, parse_date};

@@ -5,10 +5,10 @@
 
 use super::cluster_view::ClusterView;
 use super::host;
-use super::keys::{Admitted, log_refusal};
 use super::observers::Readers;
-use super::tables::snake_case;
+use super::values::snake_case;
 use crate::events::event;
+use crate::keys::{Admitted, log_refusal};
 use crate::start::Start;
 use gavel_api::Refusals;
 use gavel_api::model::{
@@ -41,8 +41,8 @@ pub(crate) enum Agents {
     Hosted,
 }
 
-pub(super) struct Monitor {
-    pub(super) readers: Readers,
+pub(crate) struct Monitor {
+    pub(crate) readers: Readers,
     /// The agents that have a probe, as indexes into [`AGENTS`].
     probed: std::ops::Range<usize>,
     applied: Watermark,
@@ -70,7 +70,7 @@ struct Reading {
 }
 
 impl Monitor {
-    pub(super) fn new(readers: Readers, agents: Agents, applied: Watermark) -> Self {
+    pub(crate) fn new(readers: Readers, agents: Agents, applied: Watermark) -> Self {
         let probed = match agents {
             Agents::Single => 0..AGENTS.len() - 1,
             Agents::Member => 0..AGENTS.len(),
@@ -85,7 +85,7 @@ impl Monitor {
         monitor
     }
 
-    pub(super) fn drain(&mut self, venue: &InForce, admitted: &Admitted) {
+    pub(crate) fn drain(&mut self, venue: &InForce, admitted: &Admitted) {
         let Self { readers, rings, cluster, applied, refusals, .. } = self;
         let mut note = |nth: usize, ring: Occupancy| {
             rings[nth] =
@@ -123,7 +123,7 @@ impl Monitor {
     }
 
     /// Called ten times a second.
-    pub(super) fn tick(&mut self, applied: Index, now: Nanos) {
+    pub(crate) fn tick(&mut self, applied: Index, now: Nanos) {
         self.readers.latency.tick(applied, now);
         // Compute rates with the time at which the counters were sampled, not the current time.
         let sampled = self.readers.egress.last.at;
@@ -135,12 +135,12 @@ impl Monitor {
     }
 
     /// True if every agent has been sampled at `time` or later.
-    pub(super) fn is_current(&self, time: Nanos) -> bool {
+    pub(crate) fn is_current(&self, time: Nanos) -> bool {
         self.agents()[self.probed.clone()].iter().all(|(at, _)| *at >= time)
     }
 
     /// An agent that was last sampled before `asked` counts as stalled.
-    pub(super) fn status(&self, start: &Start, asked: Nanos) -> Status {
+    pub(crate) fn status(&self, start: &Start, asked: Nanos) -> Status {
         let journal = &self.readers.journal.last.counts;
         let ring = |(name, (ring, full_samples)): (&str, (Occupancy, u64))| Ring {
             name: name.into(),
@@ -166,7 +166,7 @@ impl Monitor {
         }
     }
 
-    pub(super) fn replication(&self, start: &Start) -> Replication {
+    pub(crate) fn replication(&self, start: &Start) -> Replication {
         let Readers { replicator, executor, journal, sequencer, clock, .. } = &self.readers;
         let applied_index = executor.last.counts.applied.0;
         let Some(cluster) = &start.settings.cluster else {

@@ -17,7 +17,7 @@ use gavel_types::{
 use std::sync::{Arc, Mutex};
 
 #[derive(Clone, Copy)]
-pub(super) enum Query {
+pub(crate) enum Query {
     Book(SymbolId, u8),
     Order(Owner, ClOrdId),
     Session(SessionUuid),
@@ -35,24 +35,24 @@ pub(super) enum Query {
 }
 
 #[derive(Clone, Copy)]
-pub(super) enum Owner {
+pub(crate) enum Owner {
     Slot(SessionSlot),
     Uuid(SessionUuid),
 }
 
 #[derive(Clone, Copy)]
-pub(super) struct Answer {
-    pub(super) number: u64,
-    pub(super) index: Index,
+pub(crate) struct Answer {
+    pub(crate) number: u64,
+    pub(crate) index: Index,
     /// Bids and asks, each with its number of levels.
-    pub(super) sides: Option<[([MdLevel; DEPTH_MAX as usize], usize); 2]>,
-    pub(super) order: Option<OrderState>,
-    pub(super) session: Option<(SessionSlot, Session)>,
-    pub(super) symbol: Option<(SymbolSettings, MoveState)>,
-    pub(super) firm: Option<Controls>,
-    pub(super) definition: SteeringResult,
+    pub(crate) sides: Option<[([MdLevel; DEPTH_MAX as usize], usize); 2]>,
+    pub(crate) order: Option<OrderState>,
+    pub(crate) session: Option<(SessionSlot, Session)>,
+    pub(crate) symbol: Option<(SymbolSettings, MoveState)>,
+    pub(crate) firm: Option<Controls>,
+    pub(crate) definition: SteeringResult,
     /// `None` if the matching rules in force do not support symbol moves.
-    pub(super) symbol_move: Option<((MoveState, u32), MoveReceipt)>,
+    pub(crate) symbol_move: Option<((MoveState, u32), MoveReceipt)>,
 }
 
 /// The place for a copy of the register. The asker allocates it; the executor never waits for it.
@@ -67,12 +67,12 @@ pub(super) struct Responder {
 }
 
 /// The admin API's ends of the query and answer rings.
-pub(super) struct Queries {
-    pub(super) queries: Writer<(u64, Query)>,
-    pub(super) answers: Reader<Answer>,
-    pub(super) exported: Reader<Exported>,
-    pub(super) copy: SharedCopy,
-    pub(super) asked: u64,
+pub(crate) struct Queries {
+    pub(crate) queries: Writer<(u64, Query)>,
+    pub(crate) answers: Reader<Answer>,
+    pub(crate) exported: Reader<Exported>,
+    pub(crate) copy: SharedCopy,
+    pub(crate) asked: u64,
 }
 
 pub(super) fn links() -> (Responder, Queries) {
@@ -86,12 +86,12 @@ pub(super) fn links() -> (Responder, Queries) {
 
 impl Responder {
     #[inline]
-    pub(super) fn is_asked(&self) -> bool {
+    pub(crate) fn is_asked(&self) -> bool {
         self.queries.waiting() > 0 && self.answers.has_room(1)
     }
 
     #[cold]
-    pub(super) fn answer(&mut self, machine: &Sessioned<Book>) {
+    pub(crate) fn answer(&mut self, machine: &Sessioned<Book>) {
         let Some((number, query)) = self.queries.pop() else { return };
         let mut answer = Answer {
             number,

@@ -14,7 +14,7 @@ use std::time::SystemTime;
 /// USER_HZ, the unit of times in /proc.
 const TICKS_PER_S: f64 = 100.0;
 
-pub(super) fn cpu_seconds() -> f64 {
+pub(crate) fn cpu_seconds() -> f64 {
     let stat = fs::read_to_string("/proc/self/stat").unwrap_or_default();
     // The process's name may hold spaces. After it come 11 fields, then utime and stime.
     let fields = stat.rsplit(')').next().unwrap_or_default().split_whitespace();
@@ -28,13 +28,13 @@ pub(super) fn io_wait_ticks() -> (u64, u64) {
     (ticks.get(4).copied().unwrap_or(0), ticks.iter().sum())
 }
 
-pub(super) fn resident_bytes() -> u64 {
+pub(crate) fn resident_bytes() -> u64 {
     memory_bytes("/proc/self/status", &["VmRSS"])
 }
 
 /// Memory in huge pages. Reading it walks the page tables, which can delay a hot thread's page
 /// fault, so call this only at startup.
-pub(super) fn hugepage_bytes() -> u64 {
+pub(crate) fn hugepage_bytes() -> u64 {
     memory_bytes("/proc/self/smaps_rollup", &["AnonHugePages", "Private_Hugetlb"])
 }
 
@@ -48,7 +48,7 @@ fn memory_bytes(file: &str, names: &[&str]) -> u64 {
 }
 
 /// The number of log segments, and the snapshots, newest first.
-pub(super) fn list(data_dir: &Path) -> (u64, Vec<SnapshotFile>) {
+pub(crate) fn list(data_dir: &Path) -> (u64, Vec<SnapshotFile>) {
     let (mut segments, mut snapshots) = (0, Vec::new());
     for entry in fs::read_dir(data_dir).into_iter().flatten().flatten() {
         let name = entry.file_name().into_string().unwrap_or_default();

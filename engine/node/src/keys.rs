@@ -23,18 +23,18 @@ pub(crate) struct Admitted {
     /// The valid keys, by public key.
     pub(crate) keys: BTreeMap<[u8; 32], SessionKey>,
     /// The names of all keys, those that are revoked included, by id and by public key.
-    pub(super) names: BTreeMap<u64, String>,
+    pub(crate) names: BTreeMap<u64, String>,
     by_public_key: BTreeMap<[u8; 32], u64>,
 }
 
 impl Admitted {
-    pub(super) fn of(venue: &InForce) -> Self {
+    pub(crate) fn of(venue: &InForce) -> Self {
         let mut admitted = Self { is_required: venue.requires_keys(), ..Self::default() };
         venue.keys.values().for_each(|key| admitted.add(&key.key, !key.is_revoked));
         admitted
     }
 
-    pub(super) fn of_file(keys: &[SessionKey], is_required: bool) -> Self {
+    pub(crate) fn of_file(keys: &[SessionKey], is_required: bool) -> Self {
         let mut admitted = Self { is_required, ..Self::default() };
         keys.iter().for_each(|key| admitted.add(key, true));
         admitted
@@ -75,7 +75,7 @@ pub(crate) struct KeySender {
 impl KeySender {
     /// Returns once the gateway has been told which connections to close, or after
     /// [`WITHDRAW_WITHIN`].
-    pub(super) fn replace(&self, admitted: Arc<Admitted>) {
+    pub(crate) fn replace(&self, admitted: Arc<Admitted>) {
         // Errors are ignored: if the thread has exited, no session can be opened anyway.
         let (pending, done) = channel();
         let _ = self.keys.send((admitted, pending));
@@ -95,7 +95,7 @@ pub(crate) fn log_refusal(refusals: &mut Refusals, why: impl FnOnce() -> String)
 mod tests {
     #[test]
     fn the_manual_gives_each_role_of_a_key_the_rights_that_it_has() {
-        let page = include_str!("../../../../docs/concepts/security.md");
+        let page = include_str!("../../../docs/concepts/security.md");
         for name in ["read", "trade", "admin", "gateway"] {
             let (role, is_gateway) = gavel_config::parse_role(name).unwrap();
             let rights = [

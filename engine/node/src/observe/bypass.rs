@@ -11,7 +11,7 @@ pub(crate) fn watch(redirects: &[Redirect], devices: &[Device]) {
     DEVICES.get_or_init(|| redirects.iter().cloned().zip(devices.iter().cloned()).collect());
 }
 
-pub(super) fn figures() -> Vec<Bypass> {
+pub(crate) fn figures() -> Vec<Bypass> {
     let figures = |(redirect, device): &(Redirect, Device)| {
         let (State { mode, obstacle, drawback, has_recent_drops }, counts) =
             (device.state(), device.counts());

@@ -16,11 +16,11 @@ const _: () = assert!(RING_SLOTS > Export::ROWS_MAX);
 pub(super) type Exported = (u64, ControlFlow<Result<(), MoveRefusal>, ExportedRow>);
 
 /// An export that is being read.
-pub(super) struct Pages {
-    pub(super) of: (SymbolId, u32),
-    pub(super) settings: BTreeMap<String, String>,
-    pub(super) commands: Vec<MoveCommand>,
-    pub(super) orders: u64,
+pub(crate) struct Pages {
+    pub(crate) of: (SymbolId, u32),
+    pub(crate) settings: BTreeMap<String, String>,
+    pub(crate) commands: Vec<MoveCommand>,
+    pub(crate) orders: u64,
 }
 
 struct Job {
@@ -42,7 +42,7 @@ pub(super) fn links() -> (Exporter, Reader<Exported>) {
 
 impl Exporter {
     /// Starts an export, replacing any abandoned one.
-    pub(super) fn begin(&mut self, query: u64, symbol: SymbolId, number: u32) {
+    pub(crate) fn begin(&mut self, query: u64, symbol: SymbolId, number: u32) {
         self.job = Some(Job { query, symbol, number, cursor: Export::new(symbol) });
     }
 

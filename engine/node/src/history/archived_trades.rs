@@ -5,11 +5,11 @@
 //!
 //! Limits: the memory of one machine, of the busts, and of the sums.
 
-use super::trades::select;
+use super::request::select;
+use super::selection::Selection;
+use super::totals::{Page, Position, Summary};
+use super::{Rows, TRADE_COLUMNS, parse_date};
 use crate::disk::stored::{History, Moment, Played, Player, Span};
-use crate::trades::selection::Selection;
-use crate::trades::totals::{Page, Position, Summary};
-use crate::trades::{Rows, TRADE_COLUMNS, parse_date};
 use anyhow::{Context, Result, anyhow, ensure};
 use gavel_api::model::{Export, TradeQuery};
 use gavel_book::Book;

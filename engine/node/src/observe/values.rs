@@ -1,0 +1,42 @@
+//! Values and states of the engine as the admin API writes them.
+
+use gavel_api::Problem;
+use gavel_api::model::Definition;
+use gavel_config::stp_name;
+use gavel_types::{DefineSymbol, Price};
+
+/// The name of an enum's variant, as JSON and labels write it.
+pub(crate) fn snake_case(variant: &dyn std::fmt::Debug) -> String {
+    let mut name = String::new();
+    for letter in format!("{variant:?}").chars() {
+        if letter.is_ascii_uppercase() && !name.is_empty() {
+            name.push('_');
+        }
+        name.push(letter.to_ascii_lowercase());
+    }
+    name
+}
+
+pub(crate) fn price(price: Price) -> String {
+    price.decimal().to_string()
+}
+
+pub(crate) fn definition(rules: &DefineSymbol) -> Definition {
+    Definition {
+        tick: Some(price(rules.tick)),
+        price_min: Some(price(rules.price_min)),
+        price_max: Some(price(rules.price_max)),
+        lot: Some(rules.lot.0),
+        qty_max: Some(rules.qty_max.0),
+        qty_scale: Some(rules.qty_scale),
+        stp: Some(stp_name(rules.stp).into()),
+        protection: Some(price(rules.protection)),
+    }
+}
+
+/// The refusal of a request that needs the register, under matching rules without one.
+pub(crate) fn old_rules() -> Problem {
+    let detail = "The cluster's matching rules have no register of instruments, calendars and \
+                  firms. Once every member runs this build, run `gavel cluster upgrade`.";
+    Problem::conflict("old_rules", detail)
+}
