@@ -6,14 +6,18 @@
 //! |-----------|---------------------------------------------------------------------------|
 //! | `cli`     | what `gaveld` does for each flag                                          |
 //! | `run`     | the life cycle: open, recover, serve, stop; threads and signals           |
-//! | `admin`   | status, findings and operators' changes, for the API and the socket       |
-//! | `trades`  | trades, positions and summaries as CSV and JSON lines                     |
+//! | `admin`   | the handlers of the admin API and of the control socket                   |
+//! | `venue`   | the register: reads of its committed state, its changes, and its keeper   |
+//! | `observe` | probes on the hot threads; the status and the findings                    |
+//! | `history` | trades, positions, summaries and order events as CSV and JSON lines       |
+//! | `keys`    | the clients' keys that this node accepts                                  |
 //! | `feed`    | the feed's sockets, and its re-request and GLIMPSE servers                |
 //! | `cluster` | a member's replicator and peer network                                    |
 //! | `disk`    | the files of a data directory; backups; read-only access for tools        |
 //! | `control` | the control socket's messages, and its client                             |
 //! | `start`   | flags and files -> a checked `Start`; checks of the host                  |
 //! | `events`  | the event log                                                             |
+//! | `wait`    | polling with a deadline                                                   |
 //! | `exit`    | exit statuses, and `Failure`                                              |
 //!
 //! Inputs -> outputs: a command line -> a serving process and its exit status.
@@ -35,11 +39,12 @@ mod keys;
 mod observe;
 mod run;
 mod start;
+mod venue;
 mod wait;
 
-pub use admin::trail::document as audit_entry;
 pub use control::{members, verification};
 pub use disk::{alone, backup, digest, stored};
 pub use observe::diagnosis;
 pub use run::{boot, hosted};
 pub use start::{directory_files, preflight};
+pub use venue::trail::document as audit_entry;

@@ -23,7 +23,7 @@ use std::sync::atomic::Ordering::Relaxed;
 impl Service {
     /// The main thread calls this ten times a second, with the UTC that the log follows.
     pub(crate) fn tick(&self, handles: &mut Handles, utc: Nanos) {
-        self.monitor().tick(handles.applied.read().index, self.clock.mono());
+        self.examiner.monitor().tick(handles.applied.read().index, self.clock.mono());
         self.thaw_overdue(utc);
         if self.wants_snapshot.swap(false, Relaxed) {
             handles.snapshot_asked.add(1);
@@ -94,19 +94,19 @@ impl Node for Service {
     }
 
     fn venue_file(&self, how: Consistency) -> Result<VenueFile, Problem> {
-        Ok(gavel_venue::show(&*self.read_register(how)?))
+        Ok(gavel_venue::show(&*self.registrar.read_register(how)?))
     }
 
     fn calendars(&self, how: Consistency) -> Result<Calendars, Problem> {
-        Ok(gavel_venue::calendars(&*self.read_register(how)?, self.clock.now().utc))
+        Ok(gavel_venue::calendars(&*self.registrar.read_register(how)?, self.clock.now().utc))
     }
 
     fn firms(&self, how: Consistency) -> Result<Firms, Problem> {
-        Ok(gavel_venue::firms(&*self.read_register(how)?))
+        Ok(gavel_venue::firms(&*self.registrar.read_register(how)?))
     }
 
     fn keys(&self, how: Consistency) -> Result<Keys, Problem> {
-        Ok(gavel_venue::keys(&*self.read_register(how)?))
+        Ok(gavel_venue::keys(&*self.registrar.read_register(how)?))
     }
 
     fn fix_sessions(&self, how: Consistency) -> Result<FixSessions, Problem> {
@@ -146,7 +146,7 @@ impl Node for Service {
             return Err(Problem::conflict("stopping", "The node is shutting down."));
         }
         if !dry_run {
-            lock(&self.stops).note(change, &self.in_force(), caller.received());
+            lock(&self.stops).note(change, &self.registrar.in_force(), caller.received());
         }
         let applied = match change {
             Change::StopOrders(scope) => self.control(OperatorAction::Stop, scope, caller, dry_run),
@@ -175,7 +175,7 @@ impl Node for Service {
             | Change::Upgrade
             | Change::Verify(_) => return self.cluster.begin(change, dry_run),
             Change::Move(step) => self.move_symbol(step, caller, dry_run),
-            Change::FeedSession => self.next_feed_session(dry_run),
+            Change::FeedSession => self.registrar.next_feed_session(dry_run),
             Change::Snapshot => self.take_snapshot(dry_run),
             Change::Backup => self.back_up(dry_run),
             Change::Reload => {

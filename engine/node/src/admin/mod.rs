@@ -1,50 +1,31 @@
-//! The node's side of the admin API and of the control socket.
+//! The node's handlers of the admin API and of the control socket.
 //!
 //! ```text
-//! hot agents --probes: rings--> monitor --> Service --> gavel-admin (HTTP)
-//! sequencer  <--control ring--------------- Service
-//! replicator <--control ring-- Cluster <--- Service, and Control for the socket
+//! gavel-admin (HTTP) --> Service --> reads/, changes/ --> `observe`, `venue`
+//! the control socket --> Control --> Cluster --control ring--> replicator
 //! ```
 //!
-//! Invariants: hot threads publish on a timer, so a scrape costs them nothing; they never wait for
-//! this module, and drop samples when a ring is full.
-//! Not here: HTTP, access, audit and the formats (gavel-admin).
+//! Not here: HTTP, access and audit (gavel-admin); the documents (gavel-api).
 
 mod api;
-mod ask;
 mod audit;
-mod bust;
-mod cluster_changes;
-mod commit;
-mod feed;
-mod fix;
-mod keeper;
+mod changes;
+mod cluster;
 mod listen;
-mod market;
-mod move_settings;
 mod overtaking;
 mod reads;
-mod register;
 mod service;
-mod session;
-mod settings;
 mod socket;
-mod storage_changes;
-mod symbol_changes;
-mod symbol_move;
-mod trades;
-pub(crate) mod trail;
-mod venue_changes;
 
-pub(crate) use ask::answering;
-pub(crate) use keeper::Found;
 pub(crate) use listen::{Listener, listen};
 pub(crate) use service::Service;
 
 use crate::cluster::member::Member;
 use crate::keys::KeySender;
 use crate::observe::Examiner;
-use cluster_changes::Cluster;
+use crate::venue::ask::Asker;
+use crate::venue::files::Found;
+use cluster::Cluster;
 use gavel_admin::Node;
 use gavel_pipeline::Handles;
 use socket::Control;
@@ -73,18 +54,18 @@ pub(crate) fn start(
     control: &Control,
     listener: Option<Listener>,
     handles: &mut Handles,
-    (asker, authenticator): (ask::Asker, KeySender),
+    ends: (Asker, KeySender),
     found: Found,
 ) -> std::io::Result<Arc<Service>> {
     let Cluster { examiner, replicator } = &*control.cluster;
     if replicator.is_some() {
         control.serve();
     }
-    let (keeper, requests) = std::sync::mpsc::channel();
-    let service = Service::new(&examiner.start, &control.cluster, handles, (asker, keeper), found);
     let member = examiner.start.settings.cluster.as_ref().zip(listener.as_ref());
     let url = member.map(|(cluster, listener)| listener.url_at(&cluster.own().orders));
-    keeper::start(&service, authenticator, url, requests)?;
+    let node = (Arc::clone(examiner), replicator.clone());
+    let registrar = crate::venue::start(node, handles, ends, found, url)?;
+    let service = Arc::new(Service::new(&control.cluster, registrar, handles));
     if let Some(listener) = listener {
         control.cluster.resume_maintenance();
         gavel_admin::serve(listener.socket, service.clone(), Arc::clone(&control.changes))?;

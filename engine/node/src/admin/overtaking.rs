@@ -5,7 +5,6 @@
 //!
 //! Limits: [`KEPT`].
 
-use super::register::firms_of;
 use gavel_api::Problem;
 use gavel_api::model::{Change, Listing, VenueChange};
 use gavel_session::register::Draft;
@@ -104,4 +103,10 @@ fn overwritten(step: &VenueCommand, after: &InForce) -> Option<Subject> {
         VenueStep::Control if is_account() => Some(Subject::AccountLimits(id)),
         _ => None,
     }
+}
+
+/// The names of the firms that a quick stop limits.
+pub(super) fn firms_of(change: &VenueChange) -> impl Iterator<Item = &str> {
+    let firms = if let VenueChange::Amend(file) = change { &file.firm[..] } else { &[] };
+    firms.iter().filter_map(|it| it.name.as_deref())
 }

@@ -4,7 +4,7 @@
 //! Invariants: the caller is answered once the change is accepted, as every build of `gavel`
 //! expects. It then waits for the effect by control/effect.rs.
 
-use super::cluster_changes::{Cluster, socket_text};
+use super::cluster::{Cluster, socket_text};
 use crate::control::members::{Change, Role};
 use crate::control::{Answer, Envelope, Request, socket};
 use crate::events::event;

@@ -27,7 +27,7 @@ pub(crate) fn store(directory: &Path, seed: &Seed) {
         let _ = fs::remove_file(half);
         event!(
             HostLimit,
-            "{} cannot be written: {error}. After a restart, check `gavel venue keys`",
+            "{} cannot be written: {error}. After a restart, check `gavel venue key show`",
             path.display()
         );
     }

@@ -12,6 +12,7 @@ pub(crate) mod request;
 mod rows;
 pub(crate) mod selection;
 pub(crate) mod totals;
+pub(crate) mod volumes;
 
 pub use archived_trades::ArchivedTrades;
 pub use gavel_api::model::RowFormat;

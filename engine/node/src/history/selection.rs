@@ -5,6 +5,8 @@
 
 use super::date;
 use gavel_contract::{Codec, FileStore};
+use gavel_io::codec::Zstd;
+use gavel_io::files::DataFiles;
 use gavel_pipeline::trades::{Cursor, Filter, Gap, StoredTrades, Trade};
 use gavel_types::{FirmId, Index, SymbolId, TradingDay};
 use std::collections::BTreeMap;
@@ -49,6 +51,9 @@ pub(crate) struct Scanned {
     pub(crate) is_finished: bool,
     pub(crate) missing: Vec<Missing>,
 }
+
+/// A node's trade store.
+pub(crate) type Store = Source<DataFiles, Zstd>;
 
 /// A store, and the ports to its files.
 pub(crate) struct Source<F, C> {

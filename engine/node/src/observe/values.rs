@@ -1,7 +1,8 @@
 //! Values and states of the engine as the admin API writes them.
 
+use gavel_admin::health;
 use gavel_api::Problem;
-use gavel_api::model::Definition;
+use gavel_api::model::{Definition, Replication};
 use gavel_config::stp_name;
 use gavel_types::{DefineSymbol, Price};
 
@@ -39,4 +40,11 @@ pub(crate) fn old_rules() -> Problem {
     let detail = "The cluster's matching rules have no register of instruments, calendars and \
                   firms. Once every member runs this build, run `gavel cluster upgrade`.";
     Problem::conflict("old_rules", detail)
+}
+
+/// The refusal of a change at a node that is not the primary.
+pub(crate) fn not_primary(node: u8, leader: Option<u8>) -> Problem {
+    let whose = health::not_primary(&Replication { node, leader, ..Replication::default() });
+    let detail = format!("{whose} Send this request to the primary.");
+    Problem { leader, ..Problem::conflict("not_primary", detail) }
 }

@@ -16,7 +16,7 @@ use super::trace::Trace;
 use super::transport::{self, Transport};
 use super::watch::Watch;
 use super::{authenticator, messages, registration, reload, tile};
-use crate::admin::{self, Found, Listener};
+use crate::admin::{self, Listener};
 use crate::disk::fail_stop::FailStop;
 use crate::disk::open;
 use crate::disk::ports::Node;
@@ -28,6 +28,7 @@ use crate::keys::KeySender;
 use crate::observe::{Agents, Examiner};
 use crate::start::ready_file::ReadyFile;
 use crate::start::{Start, preflight, tuning};
+use crate::venue::files::Found;
 use gavel_book::Book;
 use gavel_config::HotAlloc;
 use gavel_contract::{Agent, Clock};
@@ -128,7 +129,7 @@ fn run(
     let probed = (readers, if member.is_some() { Agents::Member } else { Agents::Single });
     let mut examiner = Examiner::new(start, probed, &handles, member.as_ref(), &watch.diagnosis);
     examiner.feed = servers.as_ref().map(|it| Arc::clone(&it.figures));
-    let (shadow, asker) = admin::answering(shadow.paced());
+    let (shadow, asker) = crate::venue::ask::answering(shadow.paced());
     let control = admin::control(examiner, member.as_ref());
     let service =
         admin::start(&control, listener, &mut handles, (asker, keys), found).map_err(no_thread)?;
@@ -167,7 +168,7 @@ fn write_trace((trace, path): (Trace, &std::path::Path)) -> Result<(), Failure> 
 /// Starts the feed's recovery servers, which take their snapshots from the shadow.
 fn serve_feed(servers: feed::Servers, service: &Arc<admin::Service>) -> Result<(), Failure> {
     let service = Arc::clone(service);
-    servers.start(move |channel| service.feed_snapshot(channel)).map_err(no_thread)
+    servers.start(move |channel| service.registrar.feed_snapshot(channel)).map_err(no_thread)
 }
 
 /// Confines the calling thread to the topology's CPUs before it allocates the tiles' memory. Linux

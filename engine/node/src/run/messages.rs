@@ -57,9 +57,9 @@ fn day_orders(left: &[(SymbolId, u64)]) {
     event!(
         DayOrdersLeft,
         "Day orders of earlier days that are live: {orders}, in symbols {named}{more}. \
-         Without trading hours no day ends by itself. End them with `gavel venue steer phase \
-         --symbol {first} closed`, and open the symbol again with `gavel venue steer phase \
-         --symbol {first} continuous`; or write [[hours]] into the configuration"
+         Without trading hours no day ends by itself. End them with `gavel venue phase {first} \
+         closed`, and open the symbol again with `gavel venue phase {first} \
+         continuous`; or write [[hours]] into the configuration"
     );
 }
 

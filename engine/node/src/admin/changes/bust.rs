@@ -4,73 +4,56 @@
 //! second bust of a trade that has one. A bust is therefore made for no revision. The entries of
 //! earlier days go with the next bust, or when the register is half full.
 
-use super::keeper::SHADOW_WAIT;
-use super::service::Service;
-use super::trail::node_name;
+use crate::admin::service::Service;
 use crate::history::request::lacks;
 use crate::history::selection::Missing;
 use crate::history::{Amount, date};
+use crate::venue::busts::without_earlier_days;
 use gavel_admin::Caller;
 use gavel_api::Problem;
-use gavel_api::model::{Applied, Consistency, Note};
+use gavel_api::model::{Applied, Consistency};
 use gavel_book::Book;
 use gavel_contract::Clock;
 use gavel_pipeline::trades::{Collector, Cursor, StoredTrades, Trade};
 use gavel_session::Sessioned;
 use gavel_session::register::{ChangeRefusal, Draft};
-use gavel_types::limits::REGISTER_ROWS_MAX;
-use gavel_types::{Nanos, Table, TrdMatchId};
+use gavel_types::{Nanos, TrdMatchId};
 
 impl Service {
-    pub(super) fn bust(&self, id: u64, caller: &Caller, dry_run: bool) -> Result<Applied, Problem> {
-        self.require_register()?;
-        self.catch_up(Consistency::Linearizable)?;
+    pub(in crate::admin) fn bust(
+        &self,
+        id: u64,
+        caller: &Caller,
+        dry_run: bool,
+    ) -> Result<Applied, Problem> {
+        self.registrar.require_register()?;
+        self.registrar.catch_up(Consistency::Linearizable)?;
         let trade = self.find_unbusted(TrdMatchId(id))?;
         let now = self.clock.now().utc;
-        let draft = self.ask_at_once(move |machine, _| draft(machine, &trade, now))??;
+        let draft = self.registrar.ask_at_once(move |machine, _| draft(machine, &trade, now))??;
         let mut summary = format!(
             "Trade {id} is busted: {} {} at {}.",
             Amount::new(trade.qty.0, trade.qty_scale),
             trade.symbol_name.as_str(),
             trade.price.decimal()
         );
-        if self.start.settings.feed.is_some() && self.in_force().is_former(trade.symbol) {
+        if self.start.settings.feed.is_some() && self.registrar.in_force().is_former(trade.symbol) {
             summary += " The feed no longer knows its instrument: tell the subscribers yourself.";
         }
         if dry_run {
             return Ok(Applied::new(true, summary));
         }
-        let receipt = self.commit(&draft, None, &caller.note(&summary))?;
+        let receipt = self.registrar.commit(&draft, None, &caller.note(&summary))?;
         receipt.outcome.map_err(refused)?;
         Ok(Applied { index: Some(receipt.stamp.index.0), ..Applied::new(true, summary) })
     }
 
-    /// Removes the entries of earlier days' busts, if the register is half full.
-    pub(super) fn forget_busts(&self, may_log: bool) -> Result<(), Problem> {
-        if !may_log || self.in_force().rows < REGISTER_ROWS_MAX / 2 {
-            return Ok(());
-        }
-        let now = self.clock.now().utc;
-        // A shadow that is behind is a finding of its own. The next round asks again.
-        let ended =
-            self.ask_within(SHADOW_WAIT, move |machine, _| without_earlier_days(machine, now));
-        let Some(draft) = ended.ok().filter(|it| !it.steps().is_empty()) else { return Ok(()) };
-        let note = Note {
-            user: node_name(self.monitor().replication(&self.start).node),
-            request: "busts".into(),
-            summary: format!(
-                "Busts of earlier days that leave the register: {}.",
-                draft.steps().len()
-            ),
-            ..Note::default()
-        };
-        self.commit(&draft, None, &note).map(drop)
-    }
-
     fn find_unbusted(&self, id: TrdMatchId) -> Result<Trade, Problem> {
-        let early = self.find_stored(id, self.ask_at_once(|_, stored| stored.cloned())?);
+        let early = self.find_stored(id, self.registrar.ask_at_once(|_, stored| stored.cloned())?);
         // A shadow that is behind may not have reached the trade.
-        early.or_else(|_| self.find_stored(id, self.ask_with_trades(|_, stored| stored.cloned())?))
+        early.or_else(|_| {
+            self.find_stored(id, self.registrar.ask_with_trades(|_, stored| stored.cloned())?)
+        })
     }
 
     fn find_stored(&self, id: TrdMatchId, stored: Option<StoredTrades>) -> Result<Trade, Problem> {
@@ -111,19 +94,6 @@ fn draft(machine: &Sessioned<Book>, trade: &Trade, now: Nanos) -> Result<Draft, 
     draft.bust(trade.id, &trade.bust_entry(), &trade.sides);
     machine.check_change(draft.steps()).map_err(refused)?;
     Ok(draft)
-}
-
-/// A change that removes the entries of the busts of earlier days.
-fn without_earlier_days(machine: &Sessioned<Book>, now: Nanos) -> Draft {
-    let (register, mut days, mut draft) =
-        (machine.register(), Collector::default(), Draft::default());
-    for id in register.ids(Table::Bust) {
-        let entry = register.bust(TrdMatchId(id)).map(|(entry, _)| entry);
-        if entry.is_some_and(|entry| entry.day < days.day(machine, entry.symbol, now)) {
-            draft.remove(Table::Bust, id);
-        }
-    }
-    draft
 }
 
 fn busted_already(id: TrdMatchId) -> Problem {

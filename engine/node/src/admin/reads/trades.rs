@@ -7,9 +7,9 @@
 //! trades is refused, unless the caller accepts that; then it names them.
 //! Limits: [`PAGE_CHUNKS_MAX`] for a page of trades. A page of sums reads all the selected trades.
 
-use super::service::Service;
+use crate::admin::service::Service;
 use crate::history::request::{lacks, named, select};
-use crate::history::selection::{Days, Missing, Scanned, Selection, Source};
+use crate::history::selection::{Days, Missing, Scanned, Selection, Source, Store};
 use crate::history::totals::{Page, Position, Summary};
 use crate::history::{Rows, TRADE_COLUMNS};
 use gavel_api::Problem;
@@ -26,11 +26,12 @@ use std::sync::Arc;
 /// short.
 const PAGE_CHUNKS_MAX: usize = 512;
 
-pub(super) type Store = Source<DataFiles, Zstd>;
-
 impl Service {
     /// A reader of the files that `stored` indexes.
-    pub(super) fn trade_store(&self, stored: Option<StoredTrades>) -> Result<Store, Problem> {
+    pub(in crate::admin) fn trade_store(
+        &self,
+        stored: Option<StoredTrades>,
+    ) -> Result<Store, Problem> {
         let off = "This node keeps no trades: trades.store_mib is 0. Ask another node.";
         let stored = stored.ok_or_else(|| Problem::conflict("trades_missing", off))?;
         let codec =
@@ -38,15 +39,15 @@ impl Service {
         Ok(Source { stored, files: DataFiles::new(&self.start.settings.data_dir, 0), codec })
     }
 
-    pub(super) fn export_trades(
+    pub(in crate::admin) fn export_trades(
         &self,
         export: Export,
         query: &TradeQuery,
     ) -> Result<ExportPage, Problem> {
-        self.catch_up(query.consistency)?;
+        self.registrar.catch_up(query.consistency)?;
         let at = query.at_ns.map_or_else(|| self.clock.now().utc, Nanos);
         let (asked, names) = (query.clone(), Arc::clone(&self.symbol_names));
-        let (selection, stored) = self.ask_with_trades(move |machine, stored| {
+        let (selection, stored) = self.registrar.ask_with_trades(move |machine, stored| {
             (select(machine, &names, &asked, at), stored.cloned())
         })?;
         let (selection, mut store) = (selection?, self.trade_store(stored)?);

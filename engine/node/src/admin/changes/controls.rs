@@ -4,9 +4,9 @@
 //! whatever the acknowledgement rule; one command is under way at a time. None waits for the
 //! shadow, or is made for a revision.
 
-use super::commit::{UNFINISHED, not_committed, refusal};
-use super::service::Service;
+use crate::admin::service::Service;
 use crate::observe::tables;
+use crate::venue::commit::{UNFINISHED, not_committed, refusal};
 use crate::wait::{CHANGE_TIMEOUT, wait};
 use gavel_admin::Caller;
 use gavel_api::model::{Applied, Limits, Note, Scope, Session, Target, Venue};
@@ -47,7 +47,7 @@ struct Done {
 }
 
 impl Service {
-    pub(super) fn control(
+    pub(in crate::admin) fn control(
         &self,
         action: OperatorAction,
         scope: &Scope,
@@ -58,7 +58,7 @@ impl Service {
         if action == OperatorAction::Release {
             // Releasing a kill switch that is not active is skipped, so first make sure that this
             // node's view of the switches is current.
-            self.catch_up(gavel_api::model::Consistency::Linearizable)?;
+            self.registrar.catch_up(gavel_api::model::Consistency::Linearizable)?;
         }
         let venue = match scope {
             Scope::Session { target } => self.venue_expecting(&target.to_string())?,
@@ -83,7 +83,7 @@ impl Service {
         Ok(Applied { index, cancelled, ..Applied::new(changed, summary) })
     }
 
-    pub(super) fn set_limits(
+    pub(in crate::admin) fn set_limits(
         &self,
         member: &str,
         limits: &Limits,
@@ -95,7 +95,7 @@ impl Service {
         if limits == RiskLimits::default() {
             // Removing limits that do not exist is skipped, so first make sure that this node's
             // view of the limits is current.
-            self.catch_up(gavel_api::model::Consistency::Linearizable)?;
+            self.registrar.catch_up(gavel_api::model::Consistency::Linearizable)?;
         }
         let venue = self.venue_expecting(member)?;
         let (scope, before) = venue.limits(member)?;
@@ -118,12 +118,16 @@ impl Service {
         Ok(applied)
     }
 
-    pub(super) fn disconnect(&self, target: &Target, dry_run: bool) -> Result<Applied, Problem> {
-        self.require_primary()?;
+    pub(in crate::admin) fn disconnect(
+        &self,
+        target: &Target,
+        dry_run: bool,
+    ) -> Result<Applied, Problem> {
+        self.registrar.require_primary()?;
         let session = self.venue()?.session(target)?.clone();
         if let Some(connection) = session.connection.filter(|_| !dry_run) {
             {
-                let ring = &mut self.monitor().readers.disconnects;
+                let ring = &mut self.examiner.monitor().readers.disconnects;
                 if !ring.has_room(1) {
                     return Err(Problem::conflict("busy", "The gateway does not answer."));
                 }
@@ -141,9 +145,13 @@ impl Service {
 
     /// The venue's tables. If `word` is the UUID of a session that the register names and that has
     /// not logged on, they include that session.
-    pub(super) fn venue_expecting(&self, word: &str) -> Result<Arc<Venue>, Problem> {
+    pub(in crate::admin) fn venue_expecting(&self, word: &str) -> Result<Arc<Venue>, Problem> {
         let mut venue = self.venue()?;
-        let expected = self.in_force().expected_session(word).filter(|_| self.has_shares());
+        let expected = self
+            .registrar
+            .in_force()
+            .expected_session(word)
+            .filter(|_| self.registrar.has_shares());
         if let Some(id) = expected.map(|uuid| uuid.to_string())
             && venue.sessions.iter().all(|it| it.id != id)
         {
@@ -154,12 +162,12 @@ impl Service {
     }
 
     fn require_writable(&self) -> Result<(), Problem> {
-        self.require_primary()?;
-        if self.has_register() {
+        self.registrar.require_primary()?;
+        if self.registrar.has_register() {
             // Every build that follows these matching rules reads operators' commands.
             return Ok(());
         }
-        let sample = self.monitor().readers.replicator.last.counts;
+        let sample = self.examiner.monitor().readers.replicator.last.counts;
         let Some(node) = sample.and_then(|sample| sample.status.old_build) else { return Ok(()) };
         let detail = format!(
             "Node {node} runs a build that cannot read this command, or has only just connected. \
@@ -176,17 +184,17 @@ impl Service {
         limits: RiskLimits,
         note: &Note,
     ) -> Result<Done, Problem> {
-        let done = if self.has_register() {
+        let done = if self.registrar.has_register() {
             let mut draft = Draft::default();
             match found.session {
                 Some(session) => draft.session_control(session, action, limits),
                 None if found.is_firm => draft.firm_control(FirmId(found.target), action, limits),
                 None => draft.control((found.scope, found.target), action, limits),
             };
-            self.count_first(&draft, found.venue_orders, note)?;
-            let receipt = self.commit(&draft, None, note)?;
-            receipt.outcome.map_err(|why| refusal(why, &self.in_force()))?;
-            Done { index: receipt.stamp.index.0, cancelled: self.finish(receipt) }
+            self.registrar.count_first(&draft, found.venue_orders, note)?;
+            let receipt = self.registrar.commit(&draft, None, note)?;
+            receipt.outcome.map_err(|why| refusal(why, &self.registrar.in_force()))?;
+            Done { index: receipt.stamp.index.0, cancelled: self.registrar.finish(receipt) }
         } else {
             self.submit_alone(action, found, limits)?
         };
@@ -201,13 +209,13 @@ impl Service {
         found: &Resolved,
         limits: RiskLimits,
     ) -> Result<Done, Problem> {
-        let mut ring = lock(&self.commands);
+        let mut ring = lock(&self.registrar.commands);
         if !ring.has_room(1) {
             return Err(Problem::conflict("busy", "The log takes no records. See /healthz."));
         }
         let (request_id, Resolved { scope, target, .. }) = (self.clock.now().utc.0, found);
         let (scope, target, reserved) = (*scope, *target, [0; 2]);
-        let term = self.monitor().replication(&self.start).term;
+        let term = self.examiner.monitor().replication(&self.start).term;
         ring.push(Command::operator(&OperatorCommand {
             request_id,
             limits,
@@ -217,7 +225,7 @@ impl Service {
             reserved,
         }));
         let committed = wait(CHANGE_TIMEOUT, || {
-            let monitor = self.monitor();
+            let monitor = self.examiner.monitor();
             let view = monitor.replication(&self.start);
             if view.cluster.is_some() && view.term != term {
                 return Some(None);
@@ -241,7 +249,7 @@ impl Service {
 
     fn remark_on(&self, scope: &Scope) -> Option<String> {
         let Scope::Member { target } = scope else { return None };
-        self.in_force().remark_on(gavel_types::Account(target.get()))
+        self.registrar.in_force().remark_on(gavel_types::Account(target.get()))
     }
 
     fn resolve(&self, venue: &Venue, scope: &Scope) -> Result<Resolved, Problem> {
@@ -250,11 +258,17 @@ impl Service {
         let (scope, target, is_killed, is_stopped, orders) = match scope {
             Scope::Venue {} => (KillScope::Venue, 0, venue.killed, Some(venue.stopped), Some(all)),
             Scope::Firm { target } => {
-                self.require_register()?;
+                self.registrar.require_register()?;
                 let own = venue.blocked_firms.iter().find(|firm| firm.name == *target);
                 let (is_killed, is_stopped) =
                     own.map_or((false, false), |it| (it.killed, it.stopped));
-                (KillScope::Account, self.firm_id(target)?.0, is_killed, Some(is_stopped), None)
+                (
+                    KillScope::Account,
+                    self.registrar.firm_id(target)?.0,
+                    is_killed,
+                    Some(is_stopped),
+                    None,
+                )
             }
             Scope::Member { target } => {
                 let is_killed =
@@ -264,7 +278,7 @@ impl Service {
             Scope::Session { target } => {
                 let found = venue.session(target)?;
                 let uuid = gavel_config::parse_sessions(std::slice::from_ref(&found.id)).ok();
-                session = uuid.and_then(|mut it| it.pop()).filter(|_| self.has_shares());
+                session = uuid.and_then(|mut it| it.pop()).filter(|_| self.registrar.has_shares());
                 (
                     KillScope::Session,
                     found.slot,
@@ -276,11 +290,11 @@ impl Service {
             Scope::Symbol { target } => {
                 let id = match target {
                     Target::Number(id) => SymbolId(*id),
-                    Target::Name(word) => self.symbol_id(word)?,
+                    Target::Name(word) => self.registrar.symbol_id(word)?,
                 };
                 let found = venue.symbols.iter().find(|symbol| symbol.id == id.0);
                 let found = found.ok_or_else(|| InForce::unknown_symbol(&target.to_string()))?;
-                label = format!("symbol {}", self.in_force().label(id));
+                label = format!("symbol {}", self.registrar.in_force().label(id));
                 (KillScope::Symbol, found.id, found.killed, None, Some(found.orders))
             }
         };

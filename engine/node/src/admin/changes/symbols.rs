@@ -3,10 +3,10 @@
 //! Invariants: a request is laid over the committed settings, so what it leaves out stays. Success
 //! is reported only once the committed settings show the change.
 
-use super::commit::{UNFINISHED, not_listed, refusal};
-use super::service::Service;
+use crate::admin::service::Service;
 use crate::observe::queries::Query;
 use crate::observe::values::{definition, price, snake_case};
+use crate::venue::commit::{UNFINISHED, not_listed, refusal};
 use gavel_admin::Caller;
 use gavel_api::Problem;
 use gavel_api::model::{
@@ -26,25 +26,25 @@ use gavel_venue::{InForce, closed};
 const QTY_MAX: Qty = Qty(1_000_000_000);
 
 impl Service {
-    pub(super) fn read_symbol(
+    pub(in crate::admin) fn read_symbol(
         &self,
         name: &str,
         how: Consistency,
     ) -> Result<model::SymbolSettings, Problem> {
-        self.catch_up(how)?;
-        let symbol = self.symbol_id(name)?;
-        let found = self.query(Query::Symbol(symbol), how)?.symbol;
+        self.registrar.catch_up(how)?;
+        let symbol = self.registrar.symbol_id(name)?;
+        let found = self.registrar.query(Query::Symbol(symbol), how)?.symbol;
         Ok(self.document(&found.ok_or_else(|| InForce::unknown_symbol(name))?.0))
     }
 
-    pub(super) fn define_symbol(
+    pub(in crate::admin) fn define_symbol(
         &self,
         name: &str,
         new: &Definition,
         caller: &Caller,
         dry_run: bool,
     ) -> Result<Applied, Problem> {
-        let symbol = self.symbol_id(name).map_err(|mut unknown| {
+        let symbol = self.registrar.symbol_id(name).map_err(|mut unknown| {
             if unknown.status == 404 {
                 unknown.detail +=
                     " To add one, give it a number, or use `gavel venue instrument add`.";
@@ -54,7 +54,7 @@ impl Service {
         let before = self.settings_to_change(symbol)?;
         let base = before.map_or_else(|| new_symbol(symbol, new), Ok)?;
         let definition = overlay(base.definition, new)?;
-        check(self.query(Query::Define(definition), Consistency::Stale)?.definition)?;
+        check(self.registrar.query(Query::Define(definition), Consistency::Stale)?.definition)?;
         self.change_symbol(
             (before, SymbolSettings { definition, ..base }),
             (
@@ -67,14 +67,14 @@ impl Service {
         )
     }
 
-    pub(super) fn set_phase(
+    pub(in crate::admin) fn set_phase(
         &self,
         name: &str,
         new: &PhaseChange,
         caller: &Caller,
         dry_run: bool,
     ) -> Result<Applied, Problem> {
-        let before = self.settings_to_change(self.symbol_id(name)?)?;
+        let before = self.settings_to_change(self.registrar.symbol_id(name)?)?;
         let before = before.ok_or_else(|| InForce::unknown_symbol(name))?;
         let reference = decimal("reference", &new.reference)?;
         if reference == Some(Price(0)) {
@@ -88,7 +88,7 @@ impl Service {
             Phase::Halt => TradingPhase::Halt,
             Phase::Closed => TradingPhase::Closed,
         };
-        let (symbol, venue) = (before.definition.symbol, self.in_force());
+        let (symbol, venue) = (before.definition.symbol, self.registrar.in_force());
         match (venue.listing(symbol), phase) {
             (Listing::Listed, _)
             | (_, TradingPhase::Closed)
@@ -112,14 +112,14 @@ impl Service {
         )
     }
 
-    pub(super) fn set_bands(
+    pub(in crate::admin) fn set_bands(
         &self,
         name: &str,
         new: &Bands,
         caller: &Caller,
         dry_run: bool,
     ) -> Result<Applied, Problem> {
-        let before = self.settings_to_change(self.symbol_id(name)?)?;
+        let before = self.settings_to_change(self.registrar.symbol_id(name)?)?;
         let before = before.ok_or_else(|| InForce::unknown_symbol(name))?;
         let old = before.bands;
         let high =
@@ -150,9 +150,9 @@ impl Service {
 
     /// The committed settings of a symbol that may be changed here; `None` if it is not defined.
     fn settings_to_change(&self, symbol: SymbolId) -> Result<Option<SymbolSettings>, Problem> {
-        self.require_primary()?;
-        self.catch_up(Consistency::Linearizable)?;
-        match self.query(Query::Symbol(symbol), Consistency::Linearizable)?.symbol {
+        self.registrar.require_primary()?;
+        self.registrar.catch_up(Consistency::Linearizable)?;
+        match self.registrar.query(Query::Symbol(symbol), Consistency::Linearizable)?.symbol {
             None => Ok(None),
             Some((settings, MoveState::Open)) => Ok(Some(settings)),
             Some((_, state)) => {
@@ -176,25 +176,25 @@ impl Service {
         let (symbol, changed, mut index) = (after.definition.symbol, before != Some(after), None);
         let mut is_finished = true;
         if changed && !dry_run {
-            if self.has_register() {
+            if self.registrar.has_register() {
                 let asked = self.document(&after);
                 let note = Note {
                     changes: vec![serde_json::json!(asked).to_string()],
                     ..caller.note(summary(&asked))
                 };
-                let receipt = self.commit(draft, None, &note)?;
-                receipt.outcome.map_err(|why| refusal(why, &self.in_force()))?;
-                is_finished = self.finish(receipt).is_some();
+                let receipt = self.registrar.commit(draft, None, &note)?;
+                receipt.outcome.map_err(|why| refusal(why, &self.registrar.in_force()))?;
+                is_finished = self.registrar.finish(receipt).is_some();
             } else {
                 self.log_in_session(command)?;
             }
-            let answer = self.query(Query::Symbol(symbol), Consistency::Linearizable)?;
+            let answer = self.registrar.query(Query::Symbol(symbol), Consistency::Linearizable)?;
             let now = answer.symbol.map(|(settings, _)| settings).filter(is_in_force);
             // A change that still waits for its turn may have a later one behind it.
             after = now.or((!is_finished).then_some(after)).ok_or_else(|| {
                 Problem::unconfirmed(format!(
                     "The command is logged, but an order or another change came between, and it is \
-                     not in force. See `gavel venue symbol {symbol}`."
+                     not in force. See `gavel venue instrument show {symbol}`."
                 ))
             })?;
             index = Some(answer.index.0);
@@ -205,7 +205,10 @@ impl Service {
     }
 
     fn document(&self, settings: &SymbolSettings) -> model::SymbolSettings {
-        document(settings, self.in_force().name(settings.definition.symbol).map(String::from))
+        document(
+            settings,
+            self.registrar.in_force().name(settings.definition.symbol).map(String::from),
+        )
     }
 }
 

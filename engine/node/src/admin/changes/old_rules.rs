@@ -5,7 +5,7 @@
 //! It is used again only while it is not about to expire or be evicted, because its slot could then
 //! pass to a client before the command is logged.
 
-use super::service::Service;
+use crate::admin::service::Service;
 use crate::observe::queries::Query;
 use crate::wait::{CHANGE_TIMEOUT, wait};
 use gavel_api::model::Consistency;
@@ -25,7 +25,7 @@ const MARGIN_NS: u64 = 2_000_000_000;
 
 impl Service {
     /// Logs a command in the session, and waits until it is applied and committed.
-    pub(super) fn log_in_session(
+    pub(in crate::admin) fn log_in_session(
         &self,
         command: impl FnOnce(SessionSlot, SeqNo) -> Command,
     ) -> Result<(), Problem> {
@@ -37,8 +37,11 @@ impl Service {
         };
         self.push(command(slot, seq))?;
         let is_applied = || {
-            let (_, session) =
-                self.query(Query::Session(uuid), Consistency::Linearizable).ok()?.session?;
+            let (_, session) = self
+                .registrar
+                .query(Query::Session(uuid), Consistency::Linearizable)
+                .ok()?
+                .session?;
             (session.expected_seq > seq).then_some(())
         };
         wait(CHANGE_TIMEOUT, is_applied).ok_or_else(|| {
@@ -54,7 +57,8 @@ impl Service {
     fn reusable(&self, uuid: SessionUuid) -> Option<(SessionUuid, SessionSlot, SeqNo)> {
         let slots = self.start.settings.plan.session.sessions_max as usize;
         let has_room = self.venue().ok()?.sessions.len() + FREE_SLOTS_MIN <= slots;
-        let (slot, session) = self.query(Query::Session(uuid), Consistency::Stale).ok()?.session?;
+        let (slot, session) =
+            self.registrar.query(Query::Session(uuid), Consistency::Stale).ok()?.session?;
         let soon = Nanos(self.clock.now().utc.0 + MARGIN_NS);
         let is_protected = session.is_awaited && soon.since(session.away_since) < AWAITED_NS;
         let stays = (has_room || is_protected) && session.expire_at > soon;
@@ -75,7 +79,7 @@ impl Service {
         };
         self.push(Command::negotiate(SessionSlot::NONE, SeqNo(0), &body))?;
         let committed =
-            || self.query(Query::Session(uuid), Consistency::Linearizable).ok()?.session;
+            || self.registrar.query(Query::Session(uuid), Consistency::Linearizable).ok()?.session;
         let (slot, session) = wait(CHANGE_TIMEOUT, committed).ok_or_else(|| {
             let detail = "No session could be opened for the command: all slots are taken \
                           (sessions.sessions_max), the disk is full or the primary has changed.";
@@ -85,7 +89,7 @@ impl Service {
     }
 
     fn push(&self, command: Command) -> Result<(), Problem> {
-        let mut ring = lock(&self.commands);
+        let mut ring = lock(&self.registrar.commands);
         if !ring.has_room(1) {
             return Err(Problem::conflict("busy", "The log takes no records. See /healthz."));
         }

@@ -3,9 +3,9 @@
 //! Invariants: a closure runs between two duty cycles, once the shadow has applied every record
 //! that this node knew to be committed at the call; only a stop takes an older state.
 //! Limits: [`CHANGE_TIMEOUT`]. The shadow does not answer while it writes a snapshot.
-//! Not here: confirming with the primary that this node is current (`catch_up` in reads.rs).
+//! Not here: confirming with the primary that this node is current (current.rs).
 
-use super::service::Service;
+use super::registrar::Registrar;
 use crate::wait::CHANGE_TIMEOUT;
 use gavel_api::Problem;
 use gavel_book::Book;
@@ -20,10 +20,12 @@ use std::thread::{self, Thread};
 use std::time::{Duration, Instant};
 
 /// How long an operator's stop waits for the shadow to catch up.
-pub(super) const STOP_WAIT: Duration = Duration::from_millis(200);
+pub(crate) const STOP_WAIT: Duration = Duration::from_millis(200);
+/// The keeper's longest wait for the shadow; a reload may be waiting for the keeper.
+pub(crate) const SHADOW_WAIT: Duration = Duration::from_millis(500);
 
 /// The shadow's machine and stores, all after the same record.
-pub(super) trait Committed {
+pub(crate) trait Committed {
     fn machine(&self) -> &Sessioned<Book>;
     fn trades(&self) -> Option<&StoredTrades>;
     fn reports(&mut self, slot: SessionSlot, from: ReportsFrom) -> Option<StoredReports>;
@@ -91,26 +93,26 @@ impl<R: LogReader, F: FileStore, C: Codec> Agent for Answering<R, F, C> {
     }
 }
 
-impl Service {
+impl Registrar {
     /// Runs `read` on the committed state, at any node. For a linearizable read, call `catch_up`
     /// first.
-    pub(super) fn ask<T: Send + 'static>(
+    pub(crate) fn ask<T: Send + 'static>(
         &self,
         read: impl FnOnce(&Sessioned<Book>) -> T + Send + 'static,
     ) -> Result<T, Problem> {
         self.ask_with_trades(|machine, _| read(machine))
     }
 
-    /// As [`Service::ask`], with the stored trades up to the same record, unless none are kept.
-    pub(super) fn ask_with_trades<T: Send + 'static>(
+    /// As [`Registrar::ask`], with the stored trades up to the same record, unless none are kept.
+    pub(crate) fn ask_with_trades<T: Send + 'static>(
         &self,
         read: impl FnOnce(&Sessioned<Book>, Option<&StoredTrades>) -> T + Send + 'static,
     ) -> Result<T, Problem> {
         self.ask_within(CHANGE_TIMEOUT, read)
     }
 
-    /// As [`Service::ask_with_trades`], with another timeout.
-    pub(super) fn ask_within<T: Send + 'static>(
+    /// As [`Registrar::ask_with_trades`], with another timeout.
+    pub(crate) fn ask_within<T: Send + 'static>(
         &self,
         timeout: Duration,
         read: impl FnOnce(&Sessioned<Book>, Option<&StoredTrades>) -> T + Send + 'static,
@@ -118,8 +120,8 @@ impl Service {
         self.ask_stores(timeout, |state| read(state.machine(), state.trades()))
     }
 
-    /// As [`Service::ask_within`], with the stored reports too.
-    pub(super) fn ask_stores<T: Send + 'static>(
+    /// As [`Registrar::ask_within`], with the stored reports too.
+    pub(crate) fn ask_stores<T: Send + 'static>(
         &self,
         timeout: Duration,
         read: impl FnOnce(&mut dyn Committed) -> T + Send + 'static,
@@ -127,9 +129,9 @@ impl Service {
         self.ask_after(self.commit.read().index, timeout, read)
     }
 
-    /// As [`Service::ask_with_trades`]; but a shadow that has not caught up within [`STOP_WAIT`]
+    /// As [`Registrar::ask_with_trades`]; but a shadow that has not caught up within [`STOP_WAIT`]
     /// answers from where it is.
-    pub(super) fn ask_at_once<T: Send + 'static>(
+    pub(crate) fn ask_at_once<T: Send + 'static>(
         &self,
         read: impl Fn(&Sessioned<Book>, Option<&StoredTrades>) -> T + Clone + Send + 'static,
     ) -> Result<T, Problem> {

@@ -5,7 +5,7 @@
 //! Limits: [`PAGE_COMMANDS`]; one export is kept until its last page is read or another begins.
 //! Not here: the order of steps across two clusters (`gavel directory symbols move`).
 
-use super::service::Service;
+use crate::admin::service::Service;
 use crate::observe::export::Pages;
 use crate::observe::queries::Query;
 use crate::observe::values::snake_case;
@@ -26,15 +26,15 @@ use zerocopy::{IntoBytes, TryFromBytes};
 const PAGE_COMMANDS: usize = 8_192;
 
 impl Service {
-    pub(super) fn move_symbol(
+    pub(in crate::admin) fn move_symbol(
         &self,
         asked: &SymbolMove,
         caller: &Caller,
         dry_run: bool,
     ) -> Result<Applied, Problem> {
         // Trusting the last sample is safe if it says primary: a deposed primary commits nothing.
-        if !self.is_primary() {
-            self.require_primary()?;
+        if !self.registrar.is_primary() {
+            self.registrar.require_primary()?;
         }
         let (symbol, mut changed) = (SymbolId(asked.symbol), false);
         let (mut status, last) = self.move_status(symbol, Consistency::Linearizable)?;
@@ -69,13 +69,14 @@ impl Service {
     }
 
     /// Cancels a move whose freeze has timed out. A Thaw that comes too late changes nothing.
-    pub(super) fn thaw_overdue(&self, utc: gavel_types::Nanos) {
-        let Some((due, thaw)) = self.monitor().readers.executor.last.counts.next_thaw else {
+    pub(in crate::admin) fn thaw_overdue(&self, utc: gavel_types::Nanos) {
+        let Some((due, thaw)) = self.examiner.monitor().readers.executor.last.counts.next_thaw
+        else {
             return;
         };
         if due <= utc
-            && self.is_primary()
-            && let Ok(mut ring) = self.commands.try_lock()
+            && self.registrar.is_primary()
+            && let Ok(mut ring) = self.registrar.commands.try_lock()
             && ring.has_room(1)
         {
             ring.push(Command::move_symbol(&thaw));
@@ -87,7 +88,7 @@ impl Service {
         symbol: SymbolId,
         how: Consistency,
     ) -> Result<(MoveStatus, MoveReceipt), Problem> {
-        let found = self.query(Query::Move(symbol), how)?.symbol_move;
+        let found = self.registrar.query(Query::Move(symbol), how)?.symbol_move;
         let ((state, number), receipt) = found.ok_or_else(old_rules)?;
         Ok((MoveStatus { state: snake_case(&state), number, ..MoveStatus::default() }, receipt))
     }
@@ -101,7 +102,7 @@ impl Service {
     ) -> Result<(MoveStatus, MoveReceipt), Problem> {
         let unconfirmed =
             || Problem::unconfirmed("The step is not committed. It may still take effect.");
-        let mut ring = lock(&self.commands);
+        let mut ring = lock(&self.registrar.commands);
         // A clock-based id distinguishes this request from earlier ones that timed out and may
         // still be applied.
         let request_id = (self.clock.now().utc.0 / 1_000) as u32;
@@ -136,10 +137,10 @@ impl Service {
 
     fn export_all(&self, (symbol, number): (SymbolId, u32)) -> Result<Pages, Problem> {
         self.check_firm_positions(symbol)?;
-        let own = self.query(Query::Export(symbol, number), Consistency::Stale)?.number;
+        let own = self.registrar.query(Query::Export(symbol, number), Consistency::Stale)?.number;
         let mut rows = Vec::new();
         let outcome = loop {
-            let next = wait_briefly(|| lock(&self.queries).exported.pop());
+            let next = wait_briefly(|| lock(&self.registrar.queries).exported.pop());
             match next.ok_or_else(|| Problem::unconfirmed("The executor does not answer."))? {
                 (query, _) if query != own => {}
                 (_, ControlFlow::Continue(row)) => rows.push(row),

@@ -1,24 +1,19 @@
-//! Reads the audit trail that the log keeps.
+//! The notes of the audit trail that the log keeps: those that a node writes, and all in words.
 //!
-//! Limits: [`ENTRIES_MAX`] in an answer.
 //! Not here: the node's own trail of attempts, `audit.jsonl` (gavel-admin).
 
-use super::service::Service;
 use crate::observe::values::snake_case;
-use gavel_api::Problem;
-use gavel_api::model::{Consistency, Note, VenueAudit, VenueAuditEntry};
+use gavel_api::model::{Note, VenueAuditEntry};
 use gavel_session::register::{AuditCause, AuditEntry, Register};
 use gavel_types::{Body, Command, KillScope, Price, SymbolId};
 use gavel_venue::{InForce, instant};
 use std::collections::BTreeMap;
 
-const ENTRIES_MAX: usize = 1_000;
-
 /// The `request` of a note in which a node says where its admin API is.
 const ANNOUNCEMENT: &str = "admin address";
 
 /// The `user` of the changes that a node makes by itself.
-pub(super) fn node_name(node: u8) -> String {
+pub(crate) fn node_name(node: u8) -> String {
     if node == 0 { "the node".into() } else { format!("node {node}") }
 }
 
@@ -40,26 +35,6 @@ pub(super) fn admin_urls(register: &Register, after: u64) -> BTreeMap<u8, String
         (note.request == ANNOUNCEMENT).then_some((node, note.summary))
     };
     register.audit(after).filter_map(announced).collect()
-}
-
-impl Service {
-    pub(super) fn read_trail(
-        &self,
-        after: Option<u64>,
-        how: Consistency,
-    ) -> Result<VenueAudit, Problem> {
-        let venue = self.read_register(how)?;
-        let (entries, first, last) = self.ask(move |machine| {
-            let (register, last) = (machine.register(), machine.register().revision());
-            // Numbers have gaps where the trail was thinned, so the newest entries are counted.
-            let older = || register.audit(0).count().saturating_sub(ENTRIES_MAX);
-            let (after, skipped) = after.map_or_else(|| (0, older()), |after| (after, 0));
-            let first = register.audit(0).next().map_or(last + 1, |entry| entry.number);
-            (register.audit(after).skip(skipped).take(ENTRIES_MAX).collect::<Vec<_>>(), first, last)
-        })?;
-        let entries = entries.into_iter().map(|entry| document(entry, &venue)).collect();
-        Ok(VenueAudit { entries, first, last })
-    }
 }
 
 /// An entry in words, with the names that `venue` has.

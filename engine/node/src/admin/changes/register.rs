@@ -6,21 +6,19 @@
 //! Limits: [`ATTEMPTS_MAX`].
 //! Not here: what a request means (gavel-venue).
 
-use super::ask::STOP_WAIT;
-use super::commit::{UNFINISHED, refusal};
-use super::keeper::context;
-use super::service::Service;
+use crate::admin::overtaking::firms_of;
+use crate::admin::service::Service;
 use crate::observe::queries::Query;
-use crate::observe::values::old_rules;
+use crate::venue::ask::STOP_WAIT;
+use crate::venue::commit::{UNFINISHED, refusal};
+use crate::venue::files::context;
 use gavel_admin::Caller;
 use gavel_admin::access::Role;
 use gavel_api::model::{Applied, Consistency, Note, VenueChange};
 use gavel_api::{Problem, lock};
 use gavel_contract::Clock;
 use gavel_session::register::{ChangeRefusal, Register};
-use gavel_types::{FirmId, SymbolId};
 use gavel_venue::{InForce, Plan};
-use std::sync::atomic::Ordering::Relaxed;
 use std::sync::{Arc, MutexGuard};
 
 /// Most times that one change is planned.
@@ -36,59 +34,15 @@ struct Planned<'a> {
 }
 
 impl Service {
-    /// The last copy of the committed state. It never waits; at a standby it may be a moment old.
-    pub(super) fn in_force(&self) -> Arc<InForce> {
-        Arc::clone(&lock(&self.examiner.in_force))
-    }
-
-    /// Keeps a copy of the committed state, unless a newer one is kept.
-    pub(super) fn take_in_force(&self, venue: Arc<InForce>) {
-        if venue.settings.is_some() {
-            self.monitor().readers.is_founded.store(true, Relaxed);
-        }
-        let mut kept = lock(&self.examiner.in_force);
-        if venue.revision >= kept.revision {
-            *kept = venue;
-        }
-    }
-
-    /// A new copy of the committed state.
-    pub(super) fn read_in_force(&self, how: Consistency) -> Result<Arc<InForce>, Problem> {
-        self.catch_up(how)?;
-        let symbols = Arc::clone(&self.configured);
-        let venue = Arc::new(self.ask(move |machine| InForce::of(machine, &symbols))?);
-        self.take_in_force(Arc::clone(&venue));
-        Ok(venue)
-    }
-
-    /// As [`Self::read_in_force`], for what exists only under matching rules with the register.
-    pub(super) fn read_register(&self, how: Consistency) -> Result<Arc<InForce>, Problem> {
-        let venue = self.read_in_force(how)?;
-        if venue.has_register { Ok(venue) } else { Err(old_rules()) }
-    }
-
-    /// The symbol that a word means. Only a name that the last copy lacks waits for the shadow.
-    pub(super) fn symbol_id(&self, word: &str) -> Result<SymbolId, Problem> {
-        self.in_force().symbol(word).or_else(|unknown| match unknown.status {
-            404 => self.read_in_force(Consistency::Stale).map_err(|_| unknown)?.symbol(word),
-            _ => Err(unknown),
-        })
-    }
-
-    /// As [`Self::symbol_id`], for a firm.
-    pub(super) fn firm_id(&self, name: &str) -> Result<FirmId, Problem> {
-        self.in_force().firm(name).or_else(|_| self.read_in_force(Consistency::Stale)?.firm(name))
-    }
-
-    pub(super) fn change_venue(
+    pub(in crate::admin) fn change_venue(
         &self,
         change: &VenueChange,
         caller: &Caller,
         dry_run: bool,
     ) -> Result<Applied, Problem> {
-        self.require_register()?;
-        if self.in_force().settings.is_none() && !self.goes_ahead(change) {
-            self.keep(None)?;
+        self.registrar.require_register()?;
+        if self.registrar.in_force().settings.is_none() && !self.goes_ahead(change) {
+            self.registrar.keep(None)?;
         }
         let (mut attempts, mut planning, mut cleared) = (1.., None, Some(0));
         loop {
@@ -96,7 +50,7 @@ impl Service {
             let Planned { venue, plan, mut after, turn } = if self.goes_ahead(change) {
                 self.plan_unread(change)?
             } else {
-                planning.get_or_insert_with(|| lock(&self.planning));
+                planning.get_or_insert_with(|| lock(&self.registrar.planning));
                 self.plan_change(change)?
             };
             if plan.touches_risk {
@@ -124,18 +78,19 @@ impl Service {
                 cleared = cleared.zip(more).map(|(earlier, more)| earlier + more);
             }
             let note = Note { changes: plan.changes.clone(), ..caller.note(summary) };
-            self.count_first(&plan.draft, venue.orders(), &note)?;
-            let receipt = self.commit(&plan.draft, Some(venue.revision), &note)?;
+            self.registrar.count_first(&plan.draft, venue.orders(), &note)?;
+            let receipt = self.registrar.commit(&plan.draft, Some(venue.revision), &note)?;
             match receipt.outcome {
                 Err(ChangeRefusal::Outdated) if attempt < Some(ATTEMPTS_MAX) => continue,
                 Err(why) => return Err(refusal(why, &venue)),
                 Ok(()) => {}
             }
             (after.revision, after.revised_at) = (receipt.revision, receipt.stamp.time);
-            self.take_in_force(Arc::new(after));
+            self.registrar.take_in_force(Arc::new(after));
             drop((turn, planning));
             applied.index = Some(receipt.stamp.index.0);
-            applied.cancelled = self.finish(receipt).zip(cleared).map(|(own, more)| own + more);
+            applied.cancelled =
+                self.registrar.finish(receipt).zip(cleared).map(|(own, more)| own + more);
             applied.summary.extend(applied.cancelled.is_none().then_some(UNFINISHED));
             self.follow(change, is_read);
             self.disconnect_fix(&plan.withdrawn_fix)?;
@@ -147,16 +102,16 @@ impl Service {
     /// the keeper goes on by itself.
     fn follow(&self, change: &VenueChange, is_read: bool) {
         if is_read {
-            let _ = self.read_in_force(Consistency::Stale);
+            let _ = self.registrar.read_in_force(Consistency::Stale);
         }
         if is_read || matches!(change, VenueChange::Revoke(_)) {
-            let _ = self.keep(None);
+            let _ = self.registrar.keep(None);
         }
     }
 
     /// True for a quick stop while the shadow is too far behind to make a new copy.
     fn goes_ahead(&self, change: &VenueChange) -> bool {
-        change.is_quick_stop() && self.ask_within(STOP_WAIT, |_, _| ()).is_err()
+        change.is_quick_stop() && self.registrar.ask_within(STOP_WAIT, |_, _| ()).is_err()
     }
 
     fn context(&self) -> gavel_venue::Context {
@@ -166,7 +121,7 @@ impl Service {
 
     /// Plans a change for a new copy of the committed state.
     fn plan_change(&self, change: &VenueChange) -> Result<Planned<'_>, Problem> {
-        let venue = self.read_register(Consistency::Linearizable)?;
+        let venue = self.registrar.read_register(Consistency::Linearizable)?;
         require_founded(&venue)?;
         let (plan, after) = gavel_venue::plan_ahead(&venue, change, self.context())?;
         Ok(Planned { venue, plan, after, turn: None })
@@ -175,13 +130,14 @@ impl Service {
     /// Plans a quick stop without the shadow. The register, the matching rules and what the stop
     /// overwrites are read from the executor, because another primary may have changed them.
     fn plan_unread(&self, change: &VenueChange) -> Result<Planned<'_>, Problem> {
-        self.catch_up(Consistency::Linearizable)?;
+        self.registrar.catch_up(Consistency::Linearizable)?;
         let turn = Some(lock(&self.stopping));
-        let mut venue = InForce::clone(&self.in_force());
+        let mut venue = InForce::clone(&self.registrar.in_force());
         venue.take_entries(&self.executors_register()?);
-        (venue.has_register, venue.has_shares) = (self.has_register(), self.has_shares());
+        (venue.has_register, venue.has_shares) =
+            (self.registrar.has_register(), self.registrar.has_shares());
         require_founded(&venue)?;
-        let ask = |query| self.query(query, Consistency::Linearizable);
+        let ask = |query| self.registrar.query(query, Consistency::Linearizable);
         if let VenueChange::Instrument(word, _) = change {
             let symbol = venue.symbol(word)?;
             if let Some((settings, _)) = ask(Query::Symbol(symbol))?.symbol {
@@ -198,9 +154,9 @@ impl Service {
 
     /// A copy of the committed register's entries. The caller holds `stopping`.
     fn executors_register(&self) -> Result<Register, Problem> {
-        let copy = Arc::clone(&lock(&self.queries).copy);
+        let copy = Arc::clone(&lock(&self.registrar.queries).copy);
         *lock(&copy) = Some(Register::for_copy());
-        let answer = self.query(Query::Register, Consistency::Linearizable);
+        let answer = self.registrar.query(Query::Register, Consistency::Linearizable);
         let register = lock(&copy).take().expect("only the holder of `stopping` takes it");
         answer.map(|_| register)
     }
@@ -211,7 +167,9 @@ impl Service {
             return Ok(());
         }
         let steps = plan.draft.steps().to_vec();
-        self.ask(move |machine| machine.check_change(&steps))?.map_err(|why| refusal(why, venue))
+        self.registrar
+            .ask(move |machine| machine.check_change(&steps))?
+            .map_err(|why| refusal(why, venue))
     }
 
     /// Cancels in steps the many orders that a plan's new definitions would cancel in one record.
@@ -224,16 +182,10 @@ impl Service {
     ) -> Result<Option<u64>, Problem> {
         self.check_plan(plan, venue)?;
         let note = caller.note("The orders that new definitions do not fit are cancelled.");
-        let receipt = self.commit(&plan.clearing, None, &note)?;
+        let receipt = self.registrar.commit(&plan.clearing, None, &note)?;
         receipt.outcome.map_err(|why| refusal(why, venue))?;
-        Ok(self.finish(receipt))
+        Ok(self.registrar.finish(receipt))
     }
-}
-
-/// The names of the firms that a quick stop limits.
-pub(super) fn firms_of(change: &VenueChange) -> impl Iterator<Item = &str> {
-    let firms = if let VenueChange::Amend(file) = change { &file.firm[..] } else { &[] };
-    firms.iter().filter_map(|it| it.name.as_deref())
 }
 
 fn require_founded(venue: &InForce) -> Result<(), Problem> {

@@ -3,10 +3,10 @@
 //! Invariants: a symbol whose name and hours come from the configuration is described as builds
 //! without the register describe it, so it can move to them and from them.
 
-use super::commit::refusal;
-use super::keeper::context;
-use super::service::Service;
+use crate::admin::service::Service;
 use crate::observe::values::snake_case;
+use crate::venue::commit::refusal;
+use crate::venue::files::context;
 use gavel_admin::Caller;
 use gavel_api::model::{Calendar, Consistency, Instrument, Note, SymbolCopy, SymbolMove};
 use gavel_api::{Problem, lock};
@@ -26,12 +26,12 @@ const FIRM: &str = "firm ";
 
 impl Service {
     /// The settings of a symbol whose orders were entered with these keys.
-    pub(super) fn settings_of_move(
+    pub(in crate::admin) fn settings_of_move(
         &self,
         symbol: SymbolId,
         keys: &BTreeSet<u64>,
     ) -> impl Iterator<Item = (String, String)> {
-        let venue = self.in_force();
+        let venue = self.registrar.in_force();
         let is_named_by_file = Seed::new(&self.start.settings, &[]).has_entry_of(&venue, symbol);
         let calendar = venue.calendar_of(symbol).and_then(|it| it.name.clone());
         let mut names: Vec<_> = keys.iter().map(|id| format!("key {id}")).collect();
@@ -55,11 +55,11 @@ impl Service {
     }
 
     /// Refuses a move that would let a firm's position limit begin again at 0.
-    pub(super) fn check_firm_positions(&self, symbol: SymbolId) -> Result<(), Problem> {
-        if self.in_force().firm_name(FirmId(1)).is_none() {
+    pub(in crate::admin) fn check_firm_positions(&self, symbol: SymbolId) -> Result<(), Problem> {
+        if self.registrar.in_force().firm_name(FirmId(1)).is_none() {
             return Ok(());
         }
-        let limited = self.ask(move |machine| {
+        let limited = self.registrar.ask(move |machine| {
             let book = machine.machine();
             let mut held = book.counted_positions().filter(|it| it.symbol == symbol && it.net != 0);
             held.find_map(|position| match position.holder {
@@ -79,7 +79,7 @@ impl Service {
         })
     }
 
-    pub(super) fn compare_settings(
+    pub(in crate::admin) fn compare_settings(
         &self,
         symbol: SymbolId,
         copy: &SymbolCopy,
@@ -97,7 +97,7 @@ impl Service {
     }
 
     /// Gives an arriving symbol the name, the calendar and the state that it has at its source.
-    pub(super) fn take_entry(
+    pub(in crate::admin) fn take_entry(
         &self,
         asked: &SymbolMove,
         caller: &Caller,
@@ -108,8 +108,8 @@ impl Service {
         };
         let entry = serde_json::from_str(text)
             .map_err(|_| Problem::invalid("copy has a damaged entry."))?;
-        let _planning = gavel_api::lock(&self.planning);
-        let venue = self.read_register(Consistency::Stale)?;
+        let _planning = gavel_api::lock(&self.registrar.planning);
+        let venue = self.registrar.read_register(Consistency::Stale)?;
         let plan = gavel_venue::arrival(
             &venue,
             SymbolId(asked.symbol),
@@ -118,7 +118,7 @@ impl Service {
         )?;
         if let Some(change) = plan.changes.first().filter(|_| !dry_run) {
             let note = Note { changes: vec![text.clone()], ..caller.note(change) };
-            let receipt = self.commit(&plan.draft, Some(venue.revision), &note)?;
+            let receipt = self.registrar.commit(&plan.draft, Some(venue.revision), &note)?;
             receipt.outcome.map_err(|why| refusal(why, &venue))?;
         }
         Ok(())
@@ -126,13 +126,13 @@ impl Service {
 
     /// True if the symbol has the hours that the configuration gives it.
     fn follows_hours(&self, symbol: SymbolId) -> bool {
-        let (venue, seed) = (self.in_force(), Seed::new(&self.start.settings, &[]));
+        let (venue, seed) = (self.registrar.in_force(), Seed::new(&self.start.settings, &[]));
         venue.settings.is_none() || venue.calendar_of(symbol) == seed.calendar_of(symbol)
     }
 
     /// Something that the symbol or its clients depend on, as text to compare.
     fn setting(&self, symbol: SymbolId, name: &str) -> String {
-        let (settings, venue) = (&self.start.settings, self.in_force());
+        let (settings, venue) = (&self.start.settings, self.registrar.in_force());
         let json = |calendar: &Calendar| serde_json::json!(calendar).to_string();
         let found = match (name, name.strip_prefix(CALENDAR)) {
             ("conventions", _) => {
@@ -155,7 +155,8 @@ impl Service {
 
     /// The key that a setting `key ID` means, with its firm.
     fn describe_key(&self, name: &str) -> Option<String> {
-        let (admitted, venue) = (Arc::clone(&lock(&self.examiner.admitted)), self.in_force());
+        let (admitted, venue) =
+            (Arc::clone(&lock(&self.examiner.admitted)), self.registrar.in_force());
         if !admitted.is_required {
             return Some("not asked for".into());
         }

@@ -1,6 +1,6 @@
 //! Snapshots and backups on request.
 
-use super::service::Service;
+use crate::admin::service::Service;
 use crate::disk::backup;
 use crate::wait::{CHANGE_TIMEOUT, OPERATION_TIMEOUT, wait};
 use gavel_api::model::Applied;
@@ -9,8 +9,8 @@ use std::sync::atomic::Ordering::Relaxed;
 use std::time::{Instant, SystemTime};
 
 impl Service {
-    pub(super) fn take_snapshot(&self, dry_run: bool) -> Result<Applied, Problem> {
-        let (view, began) = (self.replication(), Instant::now());
+    pub(in crate::admin) fn take_snapshot(&self, dry_run: bool) -> Result<Applied, Problem> {
+        let (view, began) = (self.examiner.replication(), Instant::now());
         let wanted = view.commit_index.min(view.durable_index);
         let newest = || self.snapshot.read().index.0;
         let changed = newest() < wanted;
@@ -38,7 +38,7 @@ impl Service {
         Ok(Applied { index: Some(index), ..Applied::new(changed, summary) })
     }
 
-    pub(super) fn back_up(&self, dry_run: bool) -> Result<Applied, Problem> {
+    pub(in crate::admin) fn back_up(&self, dry_run: bool) -> Result<Applied, Problem> {
         let parent = self.loaded().settings.backup_dir.clone().ok_or_else(|| {
             Problem::conflict(
                 "not_configured",

@@ -5,7 +5,7 @@
 //! here waits for the shadow.
 //! Limits: [`CHANGE_TIMEOUT`] for room in the log, and again for the commit.
 
-use super::service::Service;
+use super::registrar::Registrar;
 use crate::observe::values::old_rules;
 use crate::wait::{CHANGE_TIMEOUT, wait_closely};
 use gavel_api::model::Note;
@@ -25,29 +25,29 @@ const REST_BYTES: usize = 64;
 const FINISH_ALONE: Duration = Duration::from_millis(200);
 
 /// What an answer says of a change whose steps are not known to be done.
-pub(super) const UNFINISHED: &str = " It is committed, and may not be finished: earlier orders can still \
+pub(crate) const UNFINISHED: &str = " It is committed, and may not be finished: earlier orders can still \
     trade, unless they are being cancelled or their instrument is halted.";
 
-impl Service {
+impl Registrar {
     /// True if the matching rules in force have the register.
-    pub(super) fn has_register(&self) -> bool {
+    pub(crate) fn has_register(&self) -> bool {
         self.monitor().readers.executor.last.counts.has_register
     }
 
     /// True if the matching rules in force have shares, and name a session by its id.
-    pub(super) fn has_shares(&self) -> bool {
+    pub(crate) fn has_shares(&self) -> bool {
         self.monitor().readers.executor.last.counts.has_shares
     }
 
     /// Refuses unless this node is the primary, under matching rules that have the register.
-    pub(super) fn require_register(&self) -> Result<(), Problem> {
+    pub(crate) fn require_register(&self) -> Result<(), Problem> {
         self.require_primary()?;
         if self.has_register() { Ok(()) } else { Err(old_rules()) }
     }
 
     /// Logs the draft, and waits until it is applied and committed. The receipt says whether the
     /// machine took it; with a `revision`, it does not if what it depends on has changed since.
-    pub(super) fn commit(
+    pub(crate) fn commit(
         &self,
         draft: &Draft,
         revision: Option<u64>,
@@ -88,7 +88,7 @@ impl Service {
 
     /// Has the resting orders counted that the draft's limits need, in a venue with so many
     /// `orders`. What the machine refuses here, it refuses in the draft too.
-    pub(super) fn count_first(
+    pub(crate) fn count_first(
         &self,
         draft: &Draft,
         orders: u64,
@@ -106,7 +106,7 @@ impl Service {
     /// Waits for the steps that a committed change has left to later records. Returns the orders
     /// that it has ended; `None` if it takes too long, or another change has come meanwhile. The
     /// caller holds no lock, so that a stop waits for no such work.
-    pub(super) fn finish(&self, receipt: ChangeReceipt) -> Option<u64> {
+    pub(crate) fn finish(&self, receipt: ChangeReceipt) -> Option<u64> {
         let receipt = self.finish_within(CHANGE_TIMEOUT, receipt);
         receipt.is_finished.then_some(receipt.cancelled.into())
     }
@@ -124,7 +124,7 @@ impl Service {
 }
 
 /// Explains why the machine has refused a change.
-pub(super) fn refusal(why: ChangeRefusal, venue: &InForce) -> Problem {
+pub(crate) fn refusal(why: ChangeRefusal, venue: &InForce) -> Problem {
     use SteeringResult::{NoRoom, OrdersLive};
     use VenueStep::{Control, Define, Put, Redefine};
     let (code, detail) = match why {
@@ -180,13 +180,13 @@ pub(super) fn refusal(why: ChangeRefusal, venue: &InForce) -> Problem {
 }
 
 /// Says why an instrument cannot have a phase.
-pub(super) fn not_listed(symbol: &str) -> String {
+pub(crate) fn not_listed(symbol: &str) -> String {
     format!(
         "Instrument {symbol} is suspended or delisted. Run `gavel venue instrument resume` first."
     )
 }
 
-pub(super) fn not_committed() -> Problem {
+pub(crate) fn not_committed() -> Problem {
     Problem::unconfirmed(
         "The command is not committed: the disk is full or the primary has changed. It may still \
          take effect. Check the state at the primary.",

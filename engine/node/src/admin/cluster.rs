@@ -12,8 +12,9 @@ use crate::control::{
     Answer, Effect, Request, Status, Unfinished, await_effect, refusals, usual_timeout,
 };
 use crate::observe::examiner::Examiner;
+use crate::observe::values::not_primary;
 use crate::wait::OPERATION_TIMEOUT;
-use gavel_admin::{Progress, health};
+use gavel_admin::Progress;
 use gavel_api::Problem;
 use gavel_api::model::{Applied, Change, Join, Peer, Replication};
 use gavel_contract::CopyRule;
@@ -321,12 +322,6 @@ impl Cluster {
 }
 
 /// The answer of a node that is not the primary. It names the one that is.
-pub(super) fn not_primary(node: u8, leader: Option<u8>) -> Problem {
-    let whose = health::not_primary(&Replication { node, leader, ..Replication::default() });
-    let detail = format!("{whose} Send this request to the primary.");
-    Problem { leader, ..Problem::conflict("not_primary", detail) }
-}
-
 /// Formats a problem as a control socket refusal. Older builds of `gavel` examine this text.
 pub(super) fn socket_text(problem: Problem) -> String {
     let why = problem.detail.strip_prefix("Refused: ").and_then(|why| why.strip_suffix('.'));

@@ -2,7 +2,7 @@
 //!
 //! Invariants: a reload that fails changes nothing.
 
-use super::service::Service;
+use crate::admin::service::Service;
 use crate::events::event;
 use crate::observe::reload_result;
 use crate::start::admin_files::{AdminFiles, check_exposure, load};
@@ -40,7 +40,7 @@ impl Service {
         keys
     }
 
-    pub(super) fn show_configuration(&self) -> Configuration {
+    pub(in crate::admin) fn show_configuration(&self) -> Configuration {
         let setting = |(key, (value, is_set)): (String, (String, bool))| {
             let setting = match self.start.flags.iter().find(|(name, _)| *name == key) {
                 Some((_, value)) => Setting { value: format!("{value:?}"), origin: "flag".into() },
@@ -60,10 +60,11 @@ impl Service {
     /// The keys whose value in the file is not in force, each with the verb that shows what is.
     fn overruled(&self) -> Vec<(&'static str, &'static str)> {
         // A round of the keeper renews the copy, and does not wait long for a shadow that is stuck.
-        let _ = self.keep(None);
-        let venue = self.in_force();
-        let keys = lock(&self.files).keys.clone();
-        let overruled = Seed::new(&self.start.settings, &keys).overruled(&venue, &self.configured);
+        let _ = self.registrar.keep(None);
+        let venue = self.registrar.in_force();
+        let keys = lock(&self.registrar.files).keys.clone();
+        let overruled =
+            Seed::new(&self.start.settings, &keys).overruled(&venue, &self.registrar.configured);
         let named = [("symbol", "show"), ("hours", "calendars"), ("sessions.keys", "keys")];
         named.into_iter().zip(overruled).filter_map(|(key, is_so)| is_so.then_some(key)).collect()
     }
@@ -79,7 +80,7 @@ impl Service {
 
     /// Validates a configuration. Opens no file that `text` names, so that a caller cannot probe
     /// the host with it.
-    pub(super) fn validate(&self, text: Option<&str>) -> ConfigCheck {
+    pub(in crate::admin) fn validate(&self, text: Option<&str>) -> ConfigCheck {
         let _one_at_a_time = lock(&PARSING);
         let source = text
             .map(|text| parse_budget::check("text", text).map(|()| ("text".into(), text.into())));
@@ -128,7 +129,7 @@ impl Service {
     }
 
     /// Reloads `[admin]`, even if the other reloadable files are invalid.
-    pub(super) fn reload_admin(&self) -> Result<(), Problem> {
+    pub(in crate::admin) fn reload_admin(&self) -> Result<(), Problem> {
         let _one_at_a_time = lock(&PARSING);
         let loaded = self.read_admin()?;
         *lock(&self.examiner.loaded) = Arc::new(loaded);
@@ -137,13 +138,17 @@ impl Service {
 
     /// Says what a reload does with these keys of the key file.
     fn describe_keys(&self, keys: Vec<SessionKey>) -> Result<String, Problem> {
-        let (venue, is_primary, mut files) =
-            (self.in_force(), self.is_primary(), lock(&self.files).clone());
+        let (venue, is_primary, mut files) = (
+            self.registrar.in_force(),
+            self.registrar.is_primary(),
+            lock(&self.registrar.files).clone(),
+        );
         let before = std::mem::replace(&mut files.keys, keys);
         let planned = files.plan(&self.start, &venue, is_primary, self.clock.now().utc)?;
         let listed = files.keys.iter().map(|key| key.identity.key_id);
         // A standby's plan is not logged, so it withdraws nothing.
-        let after = if is_primary || !self.has_register() { &planned.after } else { &*venue };
+        let after =
+            if is_primary || !self.registrar.has_register() { &planned.after } else { &*venue };
         let valid = after.valid_keys().map(|it| it.key.identity.key_id);
         let kept: BTreeSet<_> = listed.chain(valid).collect();
         let gone = before.iter().filter(|key| !kept.contains(&key.identity.key_id));
@@ -158,7 +163,7 @@ impl Service {
         }
         let differences = gavel_venue::Seed::key_differences(after, &files.keys);
         summary.extend(planned.ignored.iter().chain(&differences).map(|why| format!(" {why}")));
-        summary += match (&self.cluster.replicator, self.has_register(), is_primary) {
+        summary += match (&self.cluster.replicator, self.registrar.has_register(), is_primary) {
             (None, ..) => "",
             (_, false, _) => " The clients' keys hold for this node only.",
             (_, _, true) => " Changes of the clients' keys are logged, and hold on every member.",
@@ -170,8 +175,8 @@ impl Service {
     /// Has the keeper take the key file, and says in an event what has come of it.
     pub(crate) fn reload_keys(&self, path: &Path, keys: Vec<SessionKey>) {
         let (count, path) = (keys.len(), path.display());
-        let kept = self.keep(Some(keys.clone()));
-        let venue = self.in_force();
+        let kept = self.registrar.keep(Some(keys.clone()));
+        let venue = self.registrar.in_force();
         let outlasting = Seed::outlasting(&venue, &keys);
         // A calendar can fail the keeper's round with this code too, without a fault in the file.
         let is_invalid = kept.as_ref().is_err_and(|why| why.code == "invalid_value");
@@ -186,25 +191,34 @@ impl Service {
                      file has lost, but a lowered role does not hold yet: {why}"
                 );
             }
-            _ if !outlasting.is_empty() && self.has_register() && self.is_primary() => event!(
-                ReloadFailed,
-                "the changes of {path} are taken, but the keys {outlasting:?} of another version of \
+            _ if !outlasting.is_empty()
+                && self.registrar.has_register()
+                && self.registrar.is_primary() =>
+            {
+                event!(
+                    ReloadFailed,
+                    "the changes of {path} are taken, but the keys {outlasting:?} of another version of \
                  that file are still valid as they were. If this file is the right one, revoke \
                  them (`gavel venue key revoke`), and list their successors under new ids. \
                  Otherwise correct this file"
-            ),
+                )
+            }
             _ => event!(
                 Reloaded,
                 "{count} keys are read from {path}. Connections whose key is gone or may do less \
                  are ended. Other changes, except in [admin] and the cluster key, are read at the \
                  next start.{}",
-                if self.has_register() && !self.is_primary() { STANDBY } else { "" }
+                if self.registrar.has_register() && !self.registrar.is_primary() {
+                    STANDBY
+                } else {
+                    ""
+                }
             ),
         }
     }
 
     /// Checks every file that a reload reads, and says what it changes.
-    pub(super) fn check_reload(&self) -> Result<Applied, Problem> {
+    pub(in crate::admin) fn check_reload(&self) -> Result<Applied, Problem> {
         let (_one_at_a_time, own) = (lock(&PARSING), &self.start.settings);
         let keys = own.keys.as_deref().map(read_keys).transpose().map_err(not_reloaded)?;
         let cluster_key = own.cluster.as_ref().map(|cluster| ClusterKey::read(&cluster.key));

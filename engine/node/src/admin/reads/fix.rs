@@ -6,7 +6,7 @@
 //! Limits: [`PAGE_TRADES_MAX`], [`PAGE_CHUNKS_MAX`], [`PAGE_BYTES_MAX`], [`SHADOW_WAIT`].
 //! Not here: FIX itself. The node reads neither its messages nor its memos.
 
-use super::service::Service;
+use crate::admin::service::Service;
 use crate::history::request::{lacks, named};
 use crate::history::selection::{Days, Selection};
 use crate::observe::values::old_rules;
@@ -42,10 +42,13 @@ const REVISION_WAIT: Duration = Duration::from_millis(20);
 const DAY_NS: u64 = 86_400_000_000_000;
 
 impl Service {
-    pub(super) fn read_fix_sessions(&self, how: Consistency) -> Result<FixSessions, Problem> {
-        self.catch_up(how)?;
-        let (symbols, now) = (Arc::clone(&self.configured), self.clock.now().utc);
-        self.ask(move |machine| {
+    pub(in crate::admin) fn read_fix_sessions(
+        &self,
+        how: Consistency,
+    ) -> Result<FixSessions, Problem> {
+        self.registrar.catch_up(how)?;
+        let (symbols, now) = (Arc::clone(&self.registrar.configured), self.clock.now().utc);
+        self.registrar.ask(move |machine| {
             let venue = InForce::of(machine, &symbols);
             let known = machine.sessions().iter().filter_map(|it| it.uuid.fix_id());
             let ids: BTreeSet<_> = known.chain(venue.fix.keys().copied()).collect();
@@ -56,20 +59,20 @@ impl Service {
         })?
     }
 
-    pub(super) fn read_fix_table(
+    pub(in crate::admin) fn read_fix_table(
         &self,
         known: Option<u64>,
         how: Consistency,
     ) -> Result<FixTable, Problem> {
-        let mut venue = self.in_force();
+        let mut venue = self.registrar.in_force();
         if how != Consistency::Stale {
-            self.catch_up(how)?;
+            self.registrar.catch_up(how)?;
             if self.last_change().is_none_or(|it| it > venue.revision) {
-                venue = self.read_in_force(Consistency::Stale)?;
+                venue = self.registrar.read_in_force(Consistency::Stale)?;
             }
         }
         if venue.settings.is_none() {
-            self.read_register(Consistency::Linearizable)?;
+            self.registrar.read_register(Consistency::Linearizable)?;
             return Err(Problem::conflict("busy", "The venue is not founded yet."));
         }
         // After a restore the register counts the lost revisions again, but at later times.
@@ -86,16 +89,16 @@ impl Service {
     /// A revision after which no entry of the register has changed. Logons wait for it, so the
     /// executor's next sample stands in for a shadow that is behind or writes a snapshot.
     fn last_change(&self) -> Option<u64> {
-        let asked = self.ask_within(REVISION_WAIT, |machine, _| machine.changed_at().1);
+        let asked = self.registrar.ask_within(REVISION_WAIT, |machine, _| machine.changed_at().1);
         asked.ok().or_else(|| {
-            let (since, monitor) = (self.examiner.await_samples(false), self.monitor());
+            let (since, monitor) = (self.examiner.await_samples(false), self.examiner.monitor());
             monitor.is_current(since).then_some(monitor.readers.executor.last.counts.changed_at)
         })
     }
 
     /// Ends the connections that gateways have for these FIX sessions. A gateway checks the firm's
     /// credentials again before it sends anything on a new one.
-    pub(super) fn disconnect_fix(&self, ids: &[u64]) -> Result<(), Problem> {
+    pub(in crate::admin) fn disconnect_fix(&self, ids: &[u64]) -> Result<(), Problem> {
         if ids.is_empty() {
             return Ok(());
         }
@@ -115,7 +118,7 @@ impl Service {
         let open = connections().ok_or_else(late)?;
         for connection in &open {
             let push = || {
-                let ring = &mut self.monitor().readers.disconnects;
+                let ring = &mut self.examiner.monitor().readers.disconnects;
                 ring.has_room(1).then(|| ring.push(ConnId(*connection)))
             };
             wait(CHANGE_TIMEOUT, push).ok_or_else(late)?;
@@ -125,13 +128,19 @@ impl Service {
         wait(CHANGE_TIMEOUT, || are_closed().then_some(())).ok_or_else(late)
     }
 
-    pub(super) fn read_fills(&self, name: &str, from: &FillsFrom) -> Result<FixFills, Problem> {
-        let (id, firm) = self.in_force().fix_session(name).map(|(id, it)| (id, it.firm))?;
+    pub(in crate::admin) fn read_fills(
+        &self,
+        name: &str,
+        from: &FillsFrom,
+    ) -> Result<FixFills, Problem> {
+        let (id, firm) =
+            self.registrar.in_force().fix_session(name).map(|(id, it)| (id, it.firm))?;
         let now = self.clock.now().utc;
         // A drop copy without a firm covers the whole venue.
         let firm = (firm != FirmId::NONE).then_some(firm);
         let wants_day = matches!(from, FillsFrom::Day(_));
         let (until, (sessions, foreign), day, stored) = self
+            .registrar
             .ask_within(SHADOW_WAIT, move |machine, stored| {
                 // A gateway learns later that the session is disabled or removed.
                 machine
@@ -196,14 +205,18 @@ impl Service {
         })
     }
 
-    pub(super) fn read_reports(&self, id: &str, from: ReportsFrom) -> Result<ReportPage, Problem> {
+    pub(in crate::admin) fn read_reports(
+        &self,
+        id: &str,
+        from: ReportsFrom,
+    ) -> Result<ReportPage, Problem> {
         let uuid = u128::from_str_radix(&id.replace('-', ""), 16)
             .map_err(|_| Problem::not_found(format!("{id:?} is no UUID of a session.")))?;
         let mut from = match from {
             ReportsFrom::Number(number) => gavel_pipeline::ReportsFrom::Number(ReportNo(number)),
             ReportsFrom::After(index) => gavel_pipeline::ReportsFrom::After(Index(index)),
         };
-        let frames = self.ask_stores(SHADOW_WAIT, move |state| {
+        let frames = self.registrar.ask_stores(SHADOW_WAIT, move |state| {
             let (slot, mut frames) =
                 (state.machine().slot(&SessionUuid(uuid.to_be_bytes())), vec![]);
             while frames.len() < PAGE_BYTES_MAX

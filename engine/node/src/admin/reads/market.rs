@@ -2,13 +2,13 @@
 //!
 //! Invariants: everything is read from the shadow and the trade store, so it costs the hot threads
 //! nothing, and needs no other node. Volumes are counted only while somebody asks for them.
-//! Limits: [`COUNT_CHUNKS_MAX`], [`POSITIONS_SHOWN_MAX`].
+//! Limits: [`POSITIONS_SHOWN_MAX`].
 
-use super::service::Service;
-use super::trades::Store;
+use crate::admin::service::Service;
 use crate::history::Amount;
 use crate::history::request::{current_days, find_symbol};
-use crate::history::selection::{Days, Selection};
+use crate::history::selection::Days;
+use crate::history::volumes::Volume;
 use crate::observe::values::snake_case;
 use gavel_api::model::{
     Depth, Exposure, FirmExposure, FirmPosition, ListQuery, Market, MarketLine, Quote,
@@ -16,40 +16,20 @@ use gavel_api::model::{
 use gavel_api::{Problem, lock};
 use gavel_book::{Book, CountedPosition, Holder, SymbolSummary};
 use gavel_contract::{Clock, OrderMachine};
-use gavel_pipeline::trades::{Cursor, SymbolNames};
+use gavel_pipeline::trades::SymbolNames;
 use gavel_session::Sessioned;
 use gavel_types::{
-    FirmId, Index, Listing, MdLevel, Name, Price, Qty, Side, SymbolId, Table, TradingDay,
-    TradingPhase,
+    FirmId, Listing, MdLevel, Name, Price, Qty, Side, SymbolId, Table, TradingPhase,
 };
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
-use std::ops::ControlFlow::Continue;
 use std::sync::Arc;
 
-/// Most chunks of trades that one request adds to the volumes.
-const COUNT_CHUNKS_MAX: usize = 1_024;
 /// Most positions shown for a firm.
 const POSITIONS_SHOWN_MAX: usize = 3;
 /// Price levels shown of each side of a book.
 const DEPTH_LEVELS: usize = 10;
 const NO_LEVEL: MdLevel = MdLevel { price: Price(0), qty: Qty(0) };
-
-/// Each instrument's volume of its newest trading day, up to a cursor.
-#[derive(Default)]
-pub(super) struct Volumes {
-    cursor: Option<Cursor>,
-    by_symbol: BTreeMap<SymbolId, Volume>,
-    /// The latest day of which trades were missing.
-    short_day: Option<TradingDay>,
-}
-
-#[derive(Clone, Copy, Default)]
-struct Volume {
-    day: TradingDay,
-    qty: Amount,
-    trades: u64,
-}
 
 /// What the shadow copies of an instrument. It is formatted on the caller's thread.
 struct Line {
@@ -62,51 +42,12 @@ struct Line {
     last: Option<Price>,
 }
 
-impl Volumes {
-    /// Counts the trades and busts up to `until`. False if some of the current day are not counted.
-    fn count(&mut self, store: &mut Store, days: Days, until: Index) -> bool {
-        let oldest = match &days {
-            Days::Current(days) => days.values().min().copied(),
-            Days::All | Days::On(_) => None,
-        };
-        let (after, has_bust_rows) = (self.cursor.unwrap_or(Cursor::START), true);
-        let selection = Selection {
-            days,
-            symbol: None,
-            firm: None,
-            after,
-            until,
-            has_bust_rows,
-            has_calendars: true,
-        };
-        let scanned = selection.scan(store, COUNT_CHUNKS_MAX, |trade, is_bust| {
-            let volume = self.by_symbol.entry(trade.symbol).or_default();
-            if volume.day < trade.day {
-                *volume = Volume { day: trade.day, ..Volume::default() };
-            }
-            let qty = Amount::new(trade.qty.0, trade.qty_scale);
-            let counted = match is_bust {
-                true => volume.qty.minus(qty).zip(volume.trades.checked_sub(1)),
-                false => volume.qty.plus(qty).zip(Some(volume.trades + 1)),
-            };
-            match counted {
-                Some(counted) => (volume.qty, volume.trades) = counted,
-                None => self.short_day = self.short_day.max(Some(trade.day)),
-            }
-            Continue(())
-        });
-        self.cursor = Some(scanned.cursor);
-        self.short_day = scanned.missing.iter().map(|it| it.gap.days[1]).max().max(self.short_day);
-        scanned.is_finished && (self.short_day.is_none() || self.short_day < oldest)
-    }
-}
-
 impl Service {
-    pub(super) fn read_market(&self, query: &ListQuery) -> Result<Market, Problem> {
+    pub(in crate::admin) fn read_market(&self, query: &ListQuery) -> Result<Market, Problem> {
         let (now, names) = (self.clock.now().utc, Arc::clone(&self.symbol_names));
         let depth_of = query.depth_of.clone();
         let (index, mut lines, days, depth, stored) =
-            self.ask_with_trades(move |machine, stored| {
+            self.registrar.ask_with_trades(move |machine, stored| {
                 let lines: Vec<_> = (0..).map_while(|nth| line(machine, &names, nth)).collect();
                 let depth = depth_of.map(|name| depth(machine, &names, &name)).transpose();
                 (machine.applied(), lines, current_days(machine, None, now), depth, stored.cloned())
@@ -137,10 +78,10 @@ impl Service {
         })
     }
 
-    pub(super) fn read_exposure(&self, query: &ListQuery) -> Result<Exposure, Problem> {
+    pub(in crate::admin) fn read_exposure(&self, query: &ListQuery) -> Result<Exposure, Problem> {
         let names = Arc::clone(&self.symbol_names);
         let (index, mut firms) =
-            self.ask(move |machine| (machine.applied(), firms(machine, &names)))?;
+            self.registrar.ask(move |machine| (machine.applied(), firms(machine, &names)))?;
         firms.retain(|firm| query.matches(&firm.name));
         let is_blocked = |firm: &FirmExposure| firm.killed || firm.stopped;
         firms.sort_by(|a, b| {

@@ -4,7 +4,7 @@
 //! session that it ends, so one that is logged twice does nothing the second time.
 
 use super::commit::not_committed;
-use super::service::Service;
+use super::registrar::Registrar;
 use crate::feed::Snapshot;
 use crate::wait::{CHANGE_TIMEOUT, wait};
 use gavel_api::model::Applied;
@@ -16,7 +16,7 @@ use gavel_types::{Command, FeedChannel, FeedCommand, FeedSession, Nanos};
 /// A session of the next day stays, although this node's clock says so much less (ns).
 const CLOCK_LAG_NS: u64 = 60_000_000_000;
 
-impl Service {
+impl Registrar {
     /// Where the executor's feed stood at the last sample.
     fn feed_status(&self) -> FeedStatus {
         self.monitor().readers.executor.last.counts.feed
@@ -55,7 +55,7 @@ impl Service {
     }
 
     /// Ends the feed's session, and waits until the next one is committed.
-    pub(super) fn next_feed_session(&self, dry_run: bool) -> Result<Applied, Problem> {
+    pub(crate) fn next_feed_session(&self, dry_run: bool) -> Result<Applied, Problem> {
         let off = || Problem::conflict("not_configured", "The feed is off. Set feed.enabled.");
         let figures = self.examiner.feed.as_ref().ok_or_else(off)?;
         self.require_register()?;

@@ -1,0 +1,7 @@
+//! The handlers of the routes that read. They answer at any node, and log nothing.
+
+mod fix;
+mod market;
+mod orders;
+mod trades;
+mod trail;

@@ -1,0 +1,69 @@
+//! Reads of a book, an order or the sessions, on a primary or a standby.
+
+use crate::admin::service::Service;
+use crate::observe::queries::{Owner, Query};
+use crate::observe::values::{price, snake_case};
+use gavel_api::Problem;
+use gavel_api::model::{self, Consistency, Level, Sessions};
+use gavel_types::{ClOrdId, MdLevel, Price, SessionSlot, SessionUuid, SymbolId};
+use gavel_venue::InForce;
+
+impl Service {
+    pub(in crate::admin) fn read_book(
+        &self,
+        name: &str,
+        depth: u8,
+        how: Consistency,
+    ) -> Result<model::Book, Problem> {
+        self.registrar.catch_up(how)?;
+        let SymbolId(symbol) = self.registrar.symbol_id(name)?;
+        let answer = self.registrar.query(Query::Book(SymbolId(symbol), depth), how)?;
+        let level = |level: &MdLevel| Level { price: price(level.price), qty: level.qty.0 };
+        let sides = answer.sides.ok_or_else(|| InForce::unknown_symbol(name))?;
+        let [bids, asks] = sides.map(|(levels, count)| levels[..count].iter().map(level).collect());
+        let name = self.registrar.in_force().name(SymbolId(symbol)).map(String::from);
+        Ok(model::Book { index: answer.index.0, symbol, name, bids, asks })
+    }
+
+    pub(in crate::admin) fn read_order(
+        &self,
+        session: &str,
+        cl_ord_id: u64,
+        how: Consistency,
+    ) -> Result<model::Order, Problem> {
+        let unknown = || {
+            Problem::not_found(format!(
+                "No session {session:?} has an order {cl_ord_id} that is live or among its last {} \
+                 that ended. `gavel data trace` finds older ones.",
+                gavel_book::ENDED_MAX
+            ))
+        };
+        let digits = session.replace('-', "");
+        let owner = match u128::from_str_radix(&digits, 16) {
+            Ok(uuid) if digits.len() == 32 => Owner::Uuid(SessionUuid(uuid.to_be_bytes())),
+            _ => Owner::Slot(SessionSlot(session.parse().map_err(|_| unknown())?)),
+        };
+        self.registrar.catch_up(how)?;
+        let answer = self.registrar.query(Query::Order(owner, ClOrdId(cl_ord_id)), how)?;
+        let order = answer.order.ok_or_else(unknown)?;
+        Ok(model::Order {
+            index: answer.index.0,
+            order_id: order.order_id.0,
+            cl_ord_id: order.cl_ord_id.0,
+            symbol: order.symbol.0,
+            name: self.registrar.in_force().name(order.symbol).map(String::from),
+            side: snake_case(&order.side),
+            status: snake_case(&order.ord_status),
+            price: (order.price != Price::NULL).then(|| price(order.price)),
+            qty: order.qty.0,
+            leaves_qty: order.leaves_qty.0,
+            cum_qty: order.cum_qty.0,
+        })
+    }
+
+    pub(in crate::admin) fn read_sessions(&self, how: Consistency) -> Result<Sessions, Problem> {
+        self.registrar.catch_up(how)?;
+        let sessions = self.venue()?.sessions.clone();
+        self.registrar.query(Query::Position, how).map(|_| Sessions { sessions })
+    }
+}

@@ -1,0 +1,43 @@
+//! The venue's register at this node: reading its committed state, and logging changes of it.
+//!
+//! ```text
+//! the keeper, and the handlers of `admin` --> Registrar --control ring--> sequencer
+//!                                                       --closures------> shadow
+//!                                                       --queries-------> executor
+//! ```
+//!
+//! Invariants: nothing here needs the admin API. A node without one keeps its register the same way.
+//! Not here: what a change means (gavel-venue); requests and roles (`admin`).
+
+pub(crate) mod ask;
+pub(crate) mod busts;
+pub(crate) mod commit;
+mod copy;
+mod current;
+mod feed;
+pub(crate) mod files;
+mod keeper;
+mod registrar;
+pub(crate) mod trail;
+
+pub(crate) use registrar::Registrar;
+
+use crate::cluster::handle::ReplicatorHandle;
+use crate::keys::KeySender;
+use crate::observe::Examiner;
+use gavel_pipeline::Handles;
+use std::sync::Arc;
+
+/// Starts the keeper on the caller's CPUs. A member announces `admin_url` when it is the primary.
+pub(crate) fn start(
+    node: (Arc<Examiner>, Option<Arc<ReplicatorHandle>>),
+    handles: &mut Handles,
+    (asker, authenticator): (ask::Asker, KeySender),
+    found: files::Found,
+    admin_url: Option<String>,
+) -> std::io::Result<Arc<Registrar>> {
+    let (keeper, requests) = std::sync::mpsc::channel();
+    let registrar = Arc::new(Registrar::new(node, handles, (asker, keeper), found));
+    keeper::start(&registrar, authenticator, admin_url, requests)?;
+    Ok(registrar)
+}
