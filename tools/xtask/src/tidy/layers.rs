@@ -3,7 +3,7 @@
 //! Inputs -> outputs: packages -> findings.
 //! Invariants: a crate that is not in the table is refused, so that a new one gets its place first.
 
-use super::Finding;
+use super::{Finding, Tree};
 use crate::workspace::{Arrow, Package};
 
 /// One crate's entry in the layer table.
@@ -73,7 +73,40 @@ const DIRECTORY_SERVER: &[&str] =
     &["contract", "directory", "pipeline", "config", "io", "api", "node"];
 const VENUE: &[&str] = &["types", "contract", "book", "session", "text", "config", "api"];
 const TUNING: &[&str] = &["types", "contract", "text", "config", "io"];
-/// Tools and benches may depend on every crate, including each other.
+const DIRECTORY_CLIENT: &[&str] = &["types", "directory", "api", "client"];
+const FIX_GATEWAY: &[&str] =
+    &["types", "wire", "text", "config", "io", "api", "venue", "fix", "client"];
+/// `gavel` is also the node, the gateway and the laboratory. See [`ENTRY_POINTS`].
+const CLI: &[&str] = &[
+    "types",
+    "contract",
+    "book",
+    "journal",
+    "session",
+    "pipeline",
+    "text",
+    "config",
+    "io",
+    "api",
+    "venue",
+    "node",
+    "directory-server",
+    "tuning",
+    "client",
+    "directory-client",
+    "fix-gateway",
+    "command",
+    "lab",
+    "drills",
+    "load",
+];
+/// The crates that test or measure a venue, by their names in code.
+const LABORATORY: &[&str] = &["gavel_lab", "gavel_drills", "gavel_load"];
+/// The files of `gavel` that may name the laboratory: `gavel lab`, the two `up` verbs, the start of
+/// a private node, and the manual pages.
+const ENTRY_POINTS: &[&str] =
+    &["lab.rs", "cluster/mod.rs", "directory/mod.rs", "lib.rs", "manual.rs"];
+/// What tests or measures a venue may depend on every crate.
 const ANYTHING: &[&str] = &["*"];
 
 const fn room(folder: &'static str, layer: Layer, may_know: &'static [&'static str]) -> Room {
@@ -104,13 +137,13 @@ const ROOMS: &[Room] = &[
     room("engine/node", Layer::Node, NODE),
     room("engine/directory-server", Layer::Node, DIRECTORY_SERVER),
     room("tuning", Layer::Node, TUNING),
-    room("tools/xtask", Layer::Tool, ANYTHING),
+    room("tools/xtask", Layer::Tool, &[]),
     room("tools/sim", Layer::Tool, ANYTHING),
-    room("tools/client", Layer::Tool, ANYTHING),
-    room("tools/directory-client", Layer::Tool, ANYTHING),
-    room("tools/fix-gateway", Layer::Tool, ANYTHING),
+    room("tools/client", Layer::Tool, &["types", "wire", "text"]),
+    room("tools/directory-client", Layer::Tool, DIRECTORY_CLIENT),
+    room("tools/fix-gateway", Layer::Tool, FIX_GATEWAY),
     room("tools/command", Layer::Tool, &["types", "text", "api", "client"]),
-    room("tools/cli", Layer::Tool, ANYTHING),
+    room("tools/cli", Layer::Tool, CLI),
     room("tools/lab", Layer::Tool, ANYTHING),
     room("tools/drills", Layer::Tool, ANYTHING),
     room("tools/load", Layer::Tool, ANYTHING),
@@ -141,6 +174,24 @@ fn short(folder: &str) -> &str {
 /// Checks every package's entry and dependencies.
 pub(super) fn check(packages: &[Package]) -> Vec<Finding> {
     packages.iter().flat_map(check_package).collect()
+}
+
+/// Checks that the operator's verbs do not use the laboratory.
+pub(super) fn check_cli(tree: &Tree) -> Vec<Finding> {
+    let mut findings = Vec::new();
+    for file in tree.rust_files() {
+        if file.path.strip_prefix("tools/cli/src/").is_none_or(|it| ENTRY_POINTS.contains(&it)) {
+            continue;
+        }
+        for (nth, line) in (1..).zip(file.text.lines()) {
+            if let Some(name) = LABORATORY.iter().find(|name| line.contains(**name)) {
+                let what = format!("an operator's verb must not use {name}");
+                let mend = "move what it needs to tools/command, or into the engine";
+                findings.push(Finding::new("layers", &file.path, nth, what, mend));
+            }
+        }
+    }
+    findings
 }
 
 fn check_package(package: &Package) -> Vec<Finding> {
@@ -257,6 +308,15 @@ mod tests {
         refused("engine/node", "gavel-client", Arrow::Normal);
         refused("raft", "gavel-journal", Arrow::Normal);
         refused("tuning", "gavel-node", Arrow::Normal);
+        refused("tools/client", "gavel-io", Arrow::Normal);
+        refused("tools/fix-gateway", "gavel-admin", Arrow::Normal);
+    }
+
+    #[test]
+    fn only_the_entry_points_of_the_tool_name_the_laboratory() {
+        let text = "use gavel_lab::node;\n";
+        let tree = Tree::of(&[("tools/cli/src/lab.rs", text), ("tools/cli/src/backup.rs", text)]);
+        assert_one(&check_cli(&tree), "layers", "tools/cli/src/backup.rs", 1);
     }
 
     #[test]

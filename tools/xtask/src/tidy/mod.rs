@@ -69,6 +69,7 @@ pub(crate) fn run(workspace: &Workspace) -> Result<bool> {
     let packages = workspace.packages()?;
     let mut findings = Vec::new();
     findings.extend(layers::check(&packages));
+    findings.extend(layers::check_cli(&tree));
     findings.extend(roots::check(&tree, &packages));
     findings.extend(entrance::check(&tree));
     findings.extend(modules::check(&tree));

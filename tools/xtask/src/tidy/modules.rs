@@ -1,19 +1,22 @@
-//! Rules about the module tree: every file is compiled, and the top modules of some crates do not
+//! Rules about the module tree: every file is compiled, and in some crates the modules of no folder
 //! import each other in a circle.
 //!
-//! Limits: an import is a path that begins with `crate::`, or with enough `super::` to reach the
-//! crate's root. A name that the root re-exports is not followed.
+//! Limits: an import is a path that reaches the folder from `crate::`, or by `super::`. A name that
+//! the folder's own module defines or re-exports is not followed, and neither is a method call.
 
 use super::tree::module_folder;
 use super::{File, Finding, Tree};
 use crate::source::{Source, Token};
 use std::collections::{BTreeMap, BTreeSet};
 
-/// The source folders whose top modules form layers.
-const WITHOUT_CIRCLES: &[&str] = &["engine/node/src/", "engine/admin/src/"];
+/// The crates in whose folders the modules form layers.
+const WITHOUT_CIRCLES: &[&str] = &["engine/node/src/", "engine/admin/src/", "engine/api/src/"];
 
 pub(super) fn check(tree: &Tree) -> Vec<Finding> {
-    let circles = WITHOUT_CIRCLES.iter().filter_map(|folder| circle(tree, folder));
+    let layered = tree.rust_files().map(|file| file.path.as_str());
+    let layered = layered.filter(|path| WITHOUT_CIRCLES.iter().any(|it| path.starts_with(it)));
+    let folders: BTreeSet<_> = layered.filter_map(|it| Some(&it[..=it.rfind('/')?])).collect();
+    let circles = folders.into_iter().filter_map(|folder| circle(tree, folder));
     undeclared(tree).into_iter().chain(circles).collect()
 }
 
@@ -53,12 +56,13 @@ fn resolve(folder: &str, relative: &str) -> String {
 }
 
 fn circle(tree: &Tree, folder: &str) -> Option<Finding> {
+    let module = folder.split_once("src/").map_or("", |(_, module)| module);
     let mut imports = BTreeMap::<&str, BTreeSet<String>>::new();
     for file in tree.rust_files().filter(|file| !tree.is_test_file(file)) {
         let Some(path) = file.path.strip_prefix(folder) else { continue };
         let path = path.trim_end_matches(".rs").trim_end_matches("/mod");
         let (top, depth) = (path.split('/').next()?, path.split('/').count());
-        let others = imported(file, depth).into_iter().filter(|other| other != top);
+        let others = imported(file, module, depth).into_iter().filter(|other| other != top);
         imports.entry(top).or_default().extend(others);
     }
     // Removing each module that imports none of the rest leaves only circles and their users.
@@ -80,17 +84,20 @@ fn circle(tree: &Tree, folder: &str) -> Option<Finding> {
     }
 }
 
-/// The names below the crate's root that a file uses. `depth` is 1 for a top module.
-fn imported(file: &File, depth: usize) -> BTreeSet<String> {
+/// The names in `module`, such as `admin/reads/`, that a file uses. `depth` is 1 for a file that
+/// lies directly in that folder.
+fn imported(file: &File, module: &str, depth: usize) -> BTreeSet<String> {
     let source = Source::new(&file.text);
     let mut tokens = source.tokens();
     tokens.retain(|token| !source.in_test(token.line));
     let begins = |at: usize, words: &[&str]| {
         tokens[at..].iter().map(|token| token.text).take(words.len()).eq(words.iter().copied())
     };
-    let (by_crate, by_super) = (["crate", ":", ":"], ["super", ":", ":"].repeat(depth));
+    let segments = ["crate"].into_iter().chain(module.split_terminator('/'));
+    let by_crate: Vec<_> = segments.flat_map(|it| [it, ":", ":"]).collect();
+    let by_super = ["super", ":", ":"].repeat(depth);
     let mut names = BTreeSet::new();
-    for at in 0..tokens.len() {
+    for at in (0..tokens.len()).filter(|at| *at < 3 || !begins(at - 3, &by_super[..3])) {
         if let Some(prefix) = [&by_crate[..], &by_super].into_iter().find(|it| begins(at, it)) {
             names.extend(first_segments(&tokens[at + prefix.len()..]));
         }
@@ -149,5 +156,16 @@ mod tests {
         let found = circle_with("use crate::a::Z;\n");
         assert_eq!(found.as_deref(), Some("a circle of imports: a -> b -> c -> a"));
         assert_eq!(circle_with("#[cfg(test)]\nmod tests { use crate::a::Z; }\n"), None);
+    }
+
+    #[test]
+    fn a_circle_inside_a_folder_is_found() {
+        let tree = Tree::of(&[
+            ("engine/node/src/lib.rs", "mod a;\n"),
+            ("engine/node/src/a/mod.rs", "mod x;\nmod y;\n"),
+            ("engine/node/src/a/x.rs", "use super::y::Y;\n"),
+            ("engine/node/src/a/y.rs", "use crate::a::x::X;\n"),
+        ]);
+        assert_one(&check(&tree), "modules", "engine/node/src/a/", 0);
     }
 }
