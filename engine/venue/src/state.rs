@@ -267,7 +267,7 @@ impl InForce {
     #[must_use]
     pub fn unknown_symbol(word: &str) -> Problem {
         Problem::not_found(format!(
-            "There is no symbol {word:?}. `gavel venue symbols` lists them."
+            "There is no symbol {word:?}. `gavel venue instrument show` lists them."
         ))
     }
 
@@ -378,7 +378,7 @@ impl InForce {
     pub fn firm(&self, name: &str) -> Result<FirmId, Problem> {
         self.firms.iter().find(|(_, firm)| firm.name == name).map(|(id, _)| *id).ok_or_else(|| {
             Problem::not_found(format!(
-                "There is no firm {name:?}. `gavel venue firms` lists them."
+                "There is no firm {name:?}. `gavel venue firm show` lists them."
             ))
         })
     }

@@ -5,7 +5,14 @@ use std::ffi::OsString;
 
 /// Each former spelling, and the present one.
 pub(crate) const ALIASES: &[(&str, &str)] = &[
-    ("symbols", "venue symbols"),
+    ("venue symbols", "venue instrument show"),
+    ("venue instruments", "venue instrument show"),
+    ("venue symbol", "venue instrument show"),
+    ("venue calendars", "venue calendar show"),
+    ("venue firms", "venue firm show"),
+    ("venue keys", "venue key show"),
+    ("venue default-shares", "venue firm default-shares"),
+    ("symbols", "venue instrument show"),
     ("book", "venue book"),
     ("order", "venue order"),
     ("sessions", "venue sessions"),
@@ -65,6 +72,14 @@ mod tests {
 
     /// Every verb from before the verbs were grouped by noun, with all of its flags.
     const FORMER: &str = include_str!("../testdata/former-verbs.txt");
+
+    #[test]
+    fn the_help_of_venue_has_at_most_24_verbs() {
+        let mut gavel = Args::command();
+        gavel.build();
+        let verbs = gavel.find_subcommand("venue").unwrap().get_subcommands();
+        assert!(verbs.filter(|it| !it.is_hide_set()).count() <= 24);
+    }
 
     #[test]
     fn every_former_verb_parses_and_has_its_flags() {

@@ -45,7 +45,7 @@ fn in_the_way(reason: &DisconnectReason) -> Option<&'static str> {
         }
         DisconnectReason::NegotiationRejected(NegotiationRejectCode::Credentials)
         | DisconnectReason::EstablishmentRejected(EstablishmentRejectCode::Credentials) => Some(
-            "the node requires an authorised key: give --key one that `gavel venue keys` lists",
+            "the node requires an authorised key: give --key one that `gavel venue key show` lists",
         ),
         DisconnectReason::EstablishmentRejected(EstablishmentRejectCode::KeepaliveInterval) => {
             Some(

@@ -197,5 +197,6 @@ pub(crate) fn name_of(choice: &impl clap::ValueEnum) -> String {
 }
 
 fn symbol_id(text: &str) -> Result<u32, &'static str> {
-    text.parse().map_err(|_| "a symbol's id is expected; `gavel venue symbols` lists the ids")
+    text.parse()
+        .map_err(|_| "a symbol's id is expected; `gavel venue instrument show` lists the ids")
 }

@@ -33,7 +33,7 @@ pub(super) fn check(found: &mut Findings, venue: &VenueSummary) {
     }
     if venue.shares_undecided {
         let summary = "Firms have unlimited shares, so one of them can fill a table that all need.";
-        let action = "Run `gavel venue default-shares on`, or `off` to keep it so.";
+        let action = "Run `gavel venue firm default-shares on`, or `off` to keep it so.";
         found.add(Warning, "shares_unlimited", summary, action);
     }
 }

@@ -22,7 +22,7 @@ pub(super) fn check(found: &mut Findings, status: &Status) {
     if let Some(first) = venue.firms_stopped.first() {
         let summary = format!("Firms with order entry stopped: {}.", venue.firms_stopped.len());
         let action = format!(
-            "See `gavel venue firms`; resume with `gavel venue start-orders --firm {first}`."
+            "See `gavel venue firm show`; resume with `gavel venue start-orders --firm {first}`."
         );
         found.add(Warning, "firms_stopped", summary, &action);
     }

@@ -128,7 +128,7 @@ impl Planner<'_> {
         let found =
             if name.is_empty() { Some(CalendarId::NONE) } else { self.after.calendar_named(name) };
         found.ok_or_else(|| {
-            let fix = "Add it, or write \"\" for none; `gavel venue calendars` lists them";
+            let fix = "Add it, or write \"\" for none; `gavel venue calendar show` lists them";
             Flaw::new("calendar", format!("is {name:?}, which does not exist"), fix)
         })
     }

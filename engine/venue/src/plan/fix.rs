@@ -135,7 +135,7 @@ impl Planner<'_> {
             Some("") => FirmId::NONE,
             Some(name) => *firms.get(name).ok_or_else(|| {
                 let what = format!("is {name:?}, which does not exist");
-                Flaw::new("firm", what, "Admit it first; `gavel venue firms` lists them")
+                Flaw::new("firm", what, "Admit it first; `gavel venue firm show` lists them")
             })?,
         };
         let fixed = [

@@ -49,7 +49,9 @@ pub(super) fn find(venue: &InForce, word: &str) -> Result<u64, Problem> {
             Err(Problem::conflict("ambiguous", detail))
         }
         (named, id) => named.or(id).ok_or_else(|| {
-            Problem::not_found(format!("There is no key {word:?}. `gavel venue keys` lists them."))
+            Problem::not_found(format!(
+                "There is no key {word:?}. `gavel venue key show` lists them."
+            ))
         }),
     }
 }
@@ -206,7 +208,7 @@ impl Planner<'_> {
                 Flaw::new(
                     "firm",
                     format!("is {name:?}, which does not exist"),
-                    "Admit it first; `gavel venue firms` lists them",
+                    "Admit it first; `gavel venue firm show` lists them",
                 )
             })?,
         };

@@ -57,6 +57,7 @@ pub(crate) enum ClusterAdminVerb {
         change: ChangeArgs,
     },
     /// Add a member through the primary's admin API, and wait until it has caught up.
+    #[command(hide = true)]
     Join {
         /// Its id.
         node: u8,
@@ -73,6 +74,7 @@ pub(crate) enum ClusterAdminVerb {
         change: ChangeArgs,
     },
     /// Remove a member through the primary's admin API.
+    #[command(hide = true)]
     Leave {
         /// Its id.
         node: u8,

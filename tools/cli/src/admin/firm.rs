@@ -10,30 +10,19 @@ use serde_json::{Value, json};
 use std::path::Path;
 
 #[derive(Debug, clap::Subcommand)]
-pub(crate) enum MemberVerb {
-    /// List the firms with their accounts, keys and switches, from any node.
-    Firms(ReadArgs),
-    /// Admit, change or remove a firm.
+pub(crate) enum AccessVerb {
+    /// Show, admit, change or remove firms.
     #[command(subcommand)]
     Firm(FirmVerb),
-    /// Choose whether one of several firms holds at most three times what is free of a table for
-    /// which it has no share.
-    DefaultShares {
-        /// on, or off to let it fill the table.
-        #[arg(value_parser = ["on", "off"])]
-        state: String,
-        #[command(flatten)]
-        change: ChangeArgs,
-    },
-    /// List the clients' keys, from any node.
-    Keys(ReadArgs),
-    /// Add or revoke a client's key, for the whole cluster.
+    /// Show, add or revoke clients' keys, for the whole cluster.
     #[command(subcommand)]
     Key(KeyVerb),
 }
 
 #[derive(Debug, clap::Subcommand)]
 pub(crate) enum FirmVerb {
+    /// Show the firms with their accounts, keys and switches, from any node.
+    Show(ReadArgs),
     /// Admit a firm.
     #[command(alias = "add")]
     Admit {
@@ -65,6 +54,15 @@ pub(crate) enum FirmVerb {
         /// Cancel its resting orders, instead of refusing while it may have any.
         #[arg(long)]
         cancel_orders: bool,
+        #[command(flatten)]
+        change: ChangeArgs,
+    },
+    /// Choose whether one of several firms holds at most three times what is free of a table for
+    /// which it has no share.
+    DefaultShares {
+        /// on, or off to let it fill the table.
+        #[arg(value_parser = ["on", "off"])]
+        state: String,
         #[command(flatten)]
         change: ChangeArgs,
     },
@@ -122,6 +120,8 @@ impl ShareArgs {
 
 #[derive(Debug, clap::Subcommand)]
 pub(crate) enum KeyVerb {
+    /// Show the clients' keys, from any node.
+    Show(ReadArgs),
     /// Add a key. The venue's first key turns authentication on.
     Add {
         #[command(flatten)]
@@ -174,20 +174,20 @@ fn public_key(argument: &str) -> Result<String> {
     }
 }
 
-pub(super) fn run(verb: &MemberVerb) -> Result<Outcome> {
+pub(super) fn run(verb: &AccessVerb) -> Result<Outcome> {
     let amend = |change, name: &str, body| {
         send(change, &format!("PATCH /admin/firms/{}", encode(name)), body)
     };
     match verb {
-        MemberVerb::Firms(args) => args.read("firms", print_register::firms),
-        MemberVerb::DefaultShares { state, change } => send(
+        AccessVerb::Firm(FirmVerb::Show(args)) => args.read("firms", print_register::firms),
+        AccessVerb::Firm(FirmVerb::DefaultShares { state, change }) => send(
             change,
             "PATCH /admin/venue",
             json!({ "venue": { "default_shares": state == "on" } }),
         ),
-        MemberVerb::Keys(args) => args.read("keys", print_register::keys),
-        MemberVerb::Firm(FirmVerb::Admit { firm, change }) => post(change, "firms", json!(firm)),
-        MemberVerb::Firm(FirmVerb::Change {
+        AccessVerb::Key(KeyVerb::Show(args)) => args.read("keys", print_register::keys),
+        AccessVerb::Firm(FirmVerb::Admit { firm, change }) => post(change, "firms", json!(firm)),
+        AccessVerb::Firm(FirmVerb::Change {
             firm,
             rename,
             add_accounts,
@@ -200,11 +200,11 @@ pub(super) fn run(verb: &MemberVerb) -> Result<Outcome> {
                 (json!(add_accounts), json!(remove_accounts));
             amend(change, &firm.name, body)
         }
-        MemberVerb::Firm(FirmVerb::Remove { name, cancel_orders, change }) => {
+        AccessVerb::Firm(FirmVerb::Remove { name, cancel_orders, change }) => {
             amend(change, name, json!({ "removed": true, "cancel_orders": cancel_orders }))
         }
-        MemberVerb::Key(KeyVerb::Add { key, change }) => post(change, "keys", json!(key)),
-        MemberVerb::Key(KeyVerb::Revoke { name, change }) => {
+        AccessVerb::Key(KeyVerb::Add { key, change }) => post(change, "keys", json!(key)),
+        AccessVerb::Key(KeyVerb::Revoke { name, change }) => {
             send(change, &format!("DELETE /admin/keys/{}", encode(name)), json!({}))
         }
     }

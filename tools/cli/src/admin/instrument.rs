@@ -1,7 +1,7 @@
 //! The verbs of `gavel venue` for instruments and calendars. The node parses and checks the values.
 
 use super::args::{ChangeArgs, ReadArgs};
-use super::{post, print_register, send};
+use super::{post, print, print_register, read, send};
 use crate::outcome::Outcome;
 use anyhow::Result;
 use clap::builder::PossibleValuesParser;
@@ -10,18 +10,23 @@ use serde_json::{Value, json};
 
 #[derive(Debug, clap::Subcommand)]
 pub(crate) enum ListingVerb {
-    /// List, change, suspend, resume or delist an instrument, in its own units.
+    /// Show, add, change, suspend, resume or delist instruments, in their own units.
     #[command(subcommand)]
     Instrument(Box<InstrumentVerb>),
-    /// List the calendars with their next turns, from any node.
-    Calendars(ReadArgs),
-    /// Add, change or remove a calendar.
+    /// Show, add, change or remove calendars.
     #[command(subcommand)]
     Calendar(Box<CalendarVerb>),
 }
 
 #[derive(Debug, clap::Subcommand)]
 pub(crate) enum InstrumentVerb {
+    /// Show all instruments, or one with its definition, phase and price bands, from any node.
+    Show {
+        /// The instrument's name or id.
+        symbol: Option<String>,
+        #[command(flatten)]
+        read: ReadArgs,
+    },
     /// List a new instrument. It takes its calendar's phase; without a calendar it trades at once.
     #[command(alias = "list")]
     Add {
@@ -55,7 +60,7 @@ pub(crate) enum InstrumentVerb {
     Suspend(Named),
     /// Let a suspended or delisted instrument trade by its calendar again.
     Resume(Named),
-    /// Close an instrument for good.
+    /// Close an instrument, whatever its calendar says. `resume` lists it again.
     Delist {
         #[command(flatten)]
         target: Named,
@@ -108,6 +113,8 @@ pub(crate) struct InstrumentArgs {
 
 #[derive(Debug, clap::Subcommand)]
 pub(crate) enum CalendarVerb {
+    /// Show the calendars with their next turns, from any node.
+    Show(ReadArgs),
     /// Add a calendar, or change the values that are named. "" removes a time or a list.
     Set {
         /// Its name, at most 32 bytes.
@@ -166,8 +173,8 @@ pub(crate) struct CalendarArgs {
 pub(super) fn run(verb: &ListingVerb) -> Result<Outcome> {
     match verb {
         ListingVerb::Instrument(verb) => instrument(verb),
-        ListingVerb::Calendars(args) => args.read("calendars", print_register::calendars),
         ListingVerb::Calendar(verb) => match &**verb {
+            CalendarVerb::Show(args) => args.read("calendars", print_register::calendars),
             CalendarVerb::Set { name, values, change } => {
                 send(change, &format!("PATCH /admin/calendars/{}", encode(name)), calendar(values))
             }
@@ -180,6 +187,12 @@ pub(super) fn run(verb: &ListingVerb) -> Result<Outcome> {
 
 fn instrument(verb: &InstrumentVerb) -> Result<Outcome> {
     let (Named { symbol, change }, body) = match verb {
+        InstrumentVerb::Show { symbol: None, read: args } => {
+            return read(&args.connection, "symbols", print::symbols);
+        }
+        InstrumentVerb::Show { symbol: Some(symbol), read: args } => {
+            return args.read(&format!("symbols/{}", encode(symbol)), print::symbol);
+        }
         InstrumentVerb::Add { name, id, suspended, values, change } => {
             let mut body = json!(values);
             (body["name"], body["id"]) = (json!(name), json!(id));

@@ -1,8 +1,8 @@
-//! The verbs of `gavel venue` that show or change one symbol. The node parses and checks the
-//! values.
+//! The verbs of `gavel venue` that change one instrument's phase or bands, or define it in raw
+//! quantities. The node parses and checks the values.
 
-use super::args::{ChangeArgs, ReadArgs};
-use super::{print, read, send};
+use super::args::ChangeArgs;
+use super::send;
 use crate::outcome::Outcome;
 use anyhow::Result;
 use clap::builder::PossibleValuesParser;
@@ -14,25 +14,19 @@ const PHASES: [&str; 6] =
 
 #[derive(Debug, clap::Subcommand)]
 pub(crate) enum SymbolVerb {
-    /// Show a symbol's definition, phase and price bands, from any node.
-    Symbol {
-        /// The symbol's name or id.
-        symbol: String,
-        #[command(flatten)]
-        read: ReadArgs,
-    },
     /// Add a symbol, which is closed at first, or change one. Values that are not named stay.
+    #[command(hide = true)]
     Define {
-        /// The symbol's name or id; for a new one, its id.
+        /// The instrument's name or id; for a new one, its id.
         symbol: String,
         #[command(flatten)]
         definition: DefinitionArgs,
         #[command(flatten)]
         change: ChangeArgs,
     },
-    /// Move a symbol to a trading phase.
+    /// Move an instrument to a trading phase.
     Phase {
-        /// The symbol's name or id.
+        /// The instrument's name or id.
         symbol: String,
         /// The new phase.
         #[arg(value_parser = PHASES)]
@@ -43,9 +37,9 @@ pub(crate) enum SymbolVerb {
         #[command(flatten)]
         change: ChangeArgs,
     },
-    /// Change a symbol's price bands. Bands that are not named stay; 0 removes one.
+    /// Change an instrument's price bands. Bands that are not named stay; 0 removes one.
     Bands {
-        /// The symbol's name or id.
+        /// The instrument's name or id.
         symbol: String,
         #[command(flatten)]
         bands: BandArgs,
@@ -94,16 +88,13 @@ pub(crate) struct BandArgs {
     /// Greatest distance of a trade from the last trade's price.
     #[arg(long, value_name = "PRICE")]
     dynamic: Option<String>,
-    /// At a band: reject the order, or also halt the symbol.
+    /// At a band: reject the order, or also halt the instrument.
     #[arg(long, value_parser = ["reject", "halt"])]
     action: Option<String>,
 }
 
 pub(super) fn run(verb: &SymbolVerb) -> Result<Outcome> {
     match verb {
-        SymbolVerb::Symbol { symbol, read: ReadArgs { stale, connection } } => {
-            read(connection, &format!("symbols/{}?stale={stale}", encode(symbol)), print::symbol)
-        }
         SymbolVerb::Define { symbol, definition, change } => {
             send(change, &format!("PATCH /admin/symbols/{}", encode(symbol)), json!(definition))
         }

@@ -2,7 +2,7 @@
 
 use super::args::{ChangeArgs, Connection, LimitArgs, OrderEntryArgs, ReadArgs, ScopedArgs};
 use super::client::Node;
-use super::firm::{self, MemberVerb};
+use super::firm::{self, AccessVerb};
 use super::instrument::{self, ListingVerb};
 use super::symbol::{self, SymbolVerb};
 use super::trades::{self, TradeVerb};
@@ -21,13 +21,10 @@ pub(crate) enum VenueVerb {
     #[command(flatten)]
     Listing(ListingVerb),
     #[command(flatten)]
-    Member(MemberVerb),
-    /// List the symbols with their phases, live orders, ticks and lots.
-    #[command(visible_alias = "instruments")]
-    Symbols(Connection),
+    Access(AccessVerb),
     #[command(flatten)]
     Symbol(SymbolVerb),
-    /// Show the best price levels of a symbol, from any node.
+    /// Show the best price levels of an instrument, from any node.
     Book {
         /// Its name or id.
         symbol: String,
@@ -81,6 +78,7 @@ pub(crate) enum VenueVerb {
     MassCancel(ScopedArgs),
     /// Administer the venue through the order port: symbols, phases, price bands, risk limits,
     /// kill switches.
+    #[command(hide = true)]
     Steer(SteerArgs),
 }
 
@@ -99,8 +97,7 @@ pub(crate) fn run(verb: &VenueVerb) -> Result<Outcome> {
     match verb {
         V::File(verb) => venue_file::run(verb),
         V::Listing(verb) => instrument::run(verb),
-        V::Member(verb) => firm::run(verb),
-        V::Symbols(connection) => read(connection, "symbols", print::symbols),
+        V::Access(verb) => firm::run(verb),
         V::Symbol(verb) => symbol::run(verb),
         V::Book { symbol, depth, read: ReadArgs { stale, connection } } => {
             let path = format!("book/{}?depth={depth}&stale={stale}", encode(symbol));

@@ -5,7 +5,7 @@ pub(super) fn explained(reason: &str) -> &'static str {
     match reason {
         "UnknownSymbol" => ": the venue does not have the symbol that --symbol names",
         "ExchangeClosed" => {
-            ": the symbol does not trade now; gavel venue steer phase moves it to continuous"
+            ": the symbol does not trade now; gavel venue phase moves it to continuous"
         }
         "OrderExceedsLimit" => ": it exceeds a limit of the symbol (symbol.qty_max)",
         "IncorrectQuantity" => {
@@ -14,16 +14,14 @@ pub(super) fn explained(reason: &str) -> &'static str {
         "InvalidPriceIncrement" => {
             ": a price is a multiple of symbol.tick, from symbol.price_min to symbol.price_max"
         }
-        "PriceExceedsBand" => {
-            ": the symbol has price bands; gavel venue steer bands takes them away"
-        }
+        "PriceExceedsBand" => ": the symbol has price bands; gavel venue bands takes them away",
         "BookFull" => ": raise book.orders_max, book.levels_max or book.pages_max",
-        "Killed" => ": a kill switch is on; gavel venue steer kill takes it back (reinstate)",
+        "Killed" => ": a kill switch is on; gavel venue kill-switch off releases it",
         "ThrottleLimitExceeded" => {
             ": the node takes fewer messages a second (sessions.throttle_per_s)"
         }
         "NotAuthorized" => ": the node wants a key with the role trade (--key)",
-        _ if reason.starts_with("Risk") => ": risk limits are set; see gavel venue steer risk",
+        _ if reason.starts_with("Risk") => ": risk limits are set; see gavel venue limits",
         _ => "",
     }
 }
