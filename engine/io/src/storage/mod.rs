@@ -100,7 +100,7 @@ impl StoreOptions {
     /// latency with one busy thread and one client on two CPUs. The writer thread is about as fast
     /// until another process wants its CPU; RWF_DSYNC has a much longer tail. A SCHED_FIFO poller
     /// starves the kernel's workers, and so delays io_uring's completions. To measure on the target
-    /// host, run `modes` in benches or `examples/durable_modes.rs`.
+    /// host, run `modes` in benches.
     #[must_use]
     pub fn new(buffers: usize, buffer_bytes: usize, segment_bytes: u64) -> Self {
         Self {

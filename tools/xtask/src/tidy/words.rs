@@ -27,7 +27,6 @@ const NAMING: &[&str] = &["fn", "struct", "enum", "union", "trait", "mod", "type
 
 /// Files and folders that may put a thread to sleep, each with its reason.
 const SLEEPERS: &[(&str, &str)] = &[
-    ("engine/io/examples/durable_modes.rs", "a nap is one of the idle strategies that it measures"),
     ("tools/lab/src/pause.rs", "the pause of a driver that polls; its head says where and why"),
     ("engine/io/src/files.rs", "a bound on speed, if the operator set one; nothing to wait on"),
     (
