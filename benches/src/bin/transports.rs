@@ -11,7 +11,6 @@ use gavel_benches::orders::Flow;
 use gavel_io::cpu;
 use gavel_lab::hosts::{self, Hosts};
 use gavel_lab::node::{PrivateNode, Setup};
-use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
 use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 
@@ -57,8 +56,7 @@ fn main() -> ExitCode {
 fn measure(args: &Args) -> Result<()> {
     hosts::move_in()?;
     let [client_cpu, .., server_cpu] = cpu::allowed_cpus()[..] else { bail!("it needs two CPUs") };
-    let files = getrlimit(Resource::Nofile);
-    setrlimit(Resource::Nofile, Rlimit { current: files.maximum, ..files })?;
+    gavel_io::open_files::raise_limit();
     let (folder, mut hosts) = (node::folder(Some(&args.data), "transports-")?, Hosts::new(6)?);
     cpu::pin_current(server_cpu)?;
     let start = |(host, transport)| Side::start(&mut hosts, host, transport, folder.path());

@@ -21,7 +21,7 @@ pub fn unix_seconds(time: SystemTime) -> f64 {
 /// The SHA-256 of these bytes, as hex digits.
 #[must_use]
 pub fn sha256_hex(bytes: &[u8]) -> String {
-    Sha256::digest(bytes).iter().map(|byte| format!("{byte:02x}")).collect()
+    gavel_text::hex(&Sha256::digest(bytes))
 }
 
 /// A document as JSON.

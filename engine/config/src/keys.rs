@@ -77,7 +77,7 @@ pub fn parse_keys(
 #[must_use]
 pub fn key_entry(name: &str, public_key: &[u8; 32]) -> String {
     let name = if name.trim().is_empty() { "client" } else { name };
-    let digits: String = public_key.iter().map(|byte| format!("{byte:02x}")).collect();
+    let digits = gavel_text::hex(public_key);
     format!(
         "[[key]]\nid = 1\nname = {}\nrole = \"trade\"\npublic_key = \"{digits}\"\n",
         toml::Value::from(name)

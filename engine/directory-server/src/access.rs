@@ -26,8 +26,7 @@ fn sha256(bytes: &[u8]) -> Digest {
 
 /// What Authenticate gives a user, to send in place of the password.
 fn token_of(name: &str, password: &str) -> String {
-    let digest = sha256(format!("gavel directory token\0{name}\0{password}").as_bytes());
-    digest.iter().map(|byte| format!("{byte:02x}")).collect()
+    gavel_api::sha256_hex(format!("gavel directory token\0{name}\0{password}").as_bytes())
 }
 
 /// A value that only the two ends of one TLS connection know.

@@ -8,7 +8,6 @@ use crate::{binary, findings, forward, http, http2};
 use gavel_directory::protocol::PREFACE;
 use gavel_directory::service::Identity;
 use gavel_node::hosted::Hosted;
-use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
 use std::io;
 use std::net::SocketAddr;
 use std::panic::{set_hook, take_hook};
@@ -81,11 +80,7 @@ pub(crate) fn start(
     identity: Identity,
     joining_file: Option<PathBuf>,
 ) -> io::Result<Running> {
-    // Raise the limit on open files: the usual soft limit of 1,024 would leave further clients
-    // waiting.
-    let files = getrlimit(Resource::Nofile);
-    let _ = setrlimit(Resource::Nofile, Rlimit { current: files.maximum, ..files });
-    let files = getrlimit(Resource::Nofile).current.unwrap_or(u64::MAX) as usize;
+    let files = gavel_io::open_files::raise_limit() as usize;
     let connections_max = CONNECTIONS_MAX.min(files - OTHER_FILES.min(files / 2));
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
     let socket = if address.is_ipv4() { TcpSocket::new_v4() } else { TcpSocket::new_v6() }?;

@@ -208,12 +208,6 @@ impl MemoryDisk {
         self.lock().segment_mut(segment).clone()
     }
 
-    /// The bytes of a segment, or None if it does not exist.
-    #[must_use]
-    pub fn segment_bytes_of(&self, segment: SegmentNo) -> Option<Arc<Vec<u8>>> {
-        self.lock().segments.get(&segment).cloned()
-    }
-
     /// Puts a segment of any length and content in place.
     pub fn put_segment(&self, segment: SegmentNo, bytes: Vec<u8>) {
         self.lock().segments.insert(segment, Arc::new(bytes));

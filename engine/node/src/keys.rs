@@ -53,7 +53,7 @@ impl Admitted {
     ) -> String {
         let valid = self.keys.get(public_key).map(|key| &key.identity.key_id);
         let known = valid.or_else(|| self.by_public_key.get(public_key));
-        let digits = || public_key.iter().map(|byte| format!("{byte:02x}")).collect();
+        let digits = || gavel_text::hex(&public_key[..]);
         let key: String = known.map_or_else(digits, |id| format!("{id} ({:?})", self.names[id]));
         let why = match cause {
             LogonFault::UnknownKey if known.is_some() => "is revoked",

@@ -60,6 +60,13 @@ pub fn printable(text: &str) -> String {
     shown
 }
 
+/// Bytes as lower-case hex digits.
+#[must_use]
+pub fn hex(bytes: &[u8]) -> String {
+    let digits = bytes.iter().flat_map(|byte| [byte >> 4, byte & 15]);
+    digits.map(|digit| char::from(b"0123456789abcdef"[usize::from(digit)])).collect()
+}
+
 /// Quotes a text for an error message, truncating it if it is long, and hiding what looks like a
 /// secret.
 pub fn shown(text: &str) -> String {

@@ -181,6 +181,19 @@ impl core::fmt::Display for SessionUuid {
     }
 }
 
+impl core::str::FromStr for SessionUuid {
+    type Err = &'static str;
+
+    /// Reads 32 hex digits, with or without hyphens.
+    fn from_str(text: &str) -> Result<Self, Self::Err> {
+        let mut digits = text.chars().filter(|it| *it != '-');
+        let number =
+            (0..32).try_fold(0, |sum, _| Some(sum << 4 | u128::from(digits.next()?.to_digit(16)?)));
+        let number = number.filter(|_| digits.next().is_none());
+        number.map(|it| Self(it.to_be_bytes())).ok_or("a UUID has 32 hex digits")
+    }
+}
+
 impl Index {
     /// The record after this one.
     #[must_use]

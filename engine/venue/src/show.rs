@@ -183,7 +183,7 @@ pub(crate) fn key(
         name: Some(key.name.clone()),
         firm: firm.map(String::from),
         role: Some(role.into()),
-        public_key: Some(key.public_key.iter().map(|byte| format!("{byte:02x}")).collect()),
+        public_key: Some(gavel_text::hex(&key.public_key)),
         sessions: unless_empty(key.sessions.iter().map(ToString::to_string).collect()),
         revoked: is_revoked.then_some(true),
     }

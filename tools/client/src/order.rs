@@ -199,3 +199,16 @@ impl From<Order> for Application {
         Self::NewOrder(order.0)
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_sliding_order_asks_to_slide_and_for_nothing_else() {
+        let order = Order::limit(ClOrdId(1), SymbolId(1), Side::Buy, Qty(1), Price(1));
+        let message = Application::from(order.post_only_slide());
+        let Application::NewOrder(sent) = message else { panic!("{message:?}") };
+        assert_eq!(sent.exec_inst, exec_inst::POST_ONLY_SLIDE);
+    }
+}

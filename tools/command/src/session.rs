@@ -6,7 +6,6 @@ use gavel_api::tls::Identity;
 use gavel_client::Key;
 use gavel_types::SessionUuid;
 use std::collections::hash_map::RandomState;
-use std::fmt::Write;
 use std::hash::BuildHasher;
 use std::io::ErrorKind;
 use std::net::{SocketAddr, ToSocketAddrs};
@@ -71,14 +70,6 @@ pub fn read_credentials(files: [&Option<PathBuf>; 4]) -> Result<Credentials> {
         token: token?.map(|token| token.trim().into()),
         ca_pem: ca_pem?,
         identity: chain?.zip(key?).map(|(chain_pem, key_pem)| Identity { chain_pem, key_pem }),
-    })
-}
-
-/// Bytes as lower-case hex digits.
-pub fn hex(bytes: &[u8]) -> String {
-    bytes.iter().fold(String::new(), |mut hex, byte| {
-        let _ = write!(hex, "{byte:02x}");
-        hex
     })
 }
 

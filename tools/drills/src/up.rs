@@ -7,6 +7,7 @@ use crate::outcome::Outcome;
 use crate::pause::{pause, stop_flag};
 use anyhow::{Context, Result};
 use gavel_contract::{BadCopyRule, CopyRule};
+use gavel_io::replace::{Care, replace};
 use gavel_lab::cluster::{ClusterSetup, NODES, PrivateCluster};
 use gavel_lab::gateways::PrivateGateways;
 use std::fmt::Write;
@@ -116,9 +117,7 @@ fn publish(path: &Path, cluster: &PrivateCluster, gateways: &PrivateGateways) ->
 
 /// Writes the file by a rename, so that a reader never sees a part of it.
 pub(crate) fn write_ready_file(path: &Path, lines: &str) -> Result<()> {
-    let half = path.with_extension("half");
-    std::fs::write(&half, lines)
-        .and_then(|()| std::fs::rename(&half, path))
+    replace(path, lines.as_bytes(), Care::Visible)
         .with_context(|| format!("the ready file {} cannot be written", path.display()))
 }
 

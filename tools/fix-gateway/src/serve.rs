@@ -8,8 +8,8 @@ use crate::reload::{Requests, reload};
 use crate::settings::{DEFAULT_TOML, Settings};
 use crate::{acceptor, instruments, passwords, register, status, visitor};
 use anyhow::{Context, Result};
+use gavel_io::replace::{Care, replace};
 use gavel_io::unit_user;
-use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
 use sd_notify::NotifyState;
 use signal_hook::consts::{SIGHUP, SIGINT, SIGTERM};
 use std::net::SocketAddr;
@@ -167,11 +167,9 @@ fn bind(address: SocketAddr) -> std::io::Result<TcpListener> {
 }
 
 fn raise_file_limit(connections_max: usize) {
-    let files = getrlimit(Resource::Nofile);
-    // If the limit stays, the event below says so.
-    let _ = setrlimit(Resource::Nofile, Rlimit { current: files.maximum, ..files });
     let needed = (connections_max as u64 + 64) * FILES_PER_CONNECTION;
-    if let Some(limit) = getrlimit(Resource::Nofile).current.filter(|limit| *limit < needed) {
+    let limit = gavel_io::open_files::raise_limit();
+    if limit < needed {
         event(format_args!(
             "connections_max needs {needed} open files, and the limit is {limit}. Raise \
              LimitNOFILE (ulimit -n)."
@@ -181,9 +179,7 @@ fn raise_file_limit(connections_max: usize) {
 
 /// Writes the file by a rename, so that a reader never sees a part of it.
 fn publish(path: &Path, addresses: &str) -> Result<()> {
-    let half = path.with_extension("half");
-    std::fs::write(&half, format!("{addresses}\n"))
-        .and_then(|()| std::fs::rename(&half, path))
+    replace(path, format!("{addresses}\n").as_bytes(), Care::Visible)
         .with_context(|| format!("the ready file {} cannot be written", path.display()))
 }
 

@@ -6,6 +6,7 @@
 //! Limits: fixed when made.
 //! Not here: write completion (store.rs).
 
+use crate::mapping::Mapping;
 use gavel_contract::BufferId;
 use std::io;
 use std::ptr::NonNull;
@@ -14,14 +15,11 @@ use std::ptr::NonNull;
 pub(super) const ALIGNMENT_BYTES: usize = 4096;
 
 pub(super) struct Buffers {
-    base: NonNull<u8>,
+    /// `None` once it is leaked.
+    mapping: Option<Mapping>,
     buffer_bytes: usize,
     in_flight: Box<[bool]>,
-    leaked: bool,
 }
-
-// SAFETY: the mapping is owned by this value alone; the raw pointer is only a name for it.
-unsafe impl Send for Buffers {}
 
 impl Buffers {
     /// Maps `count` zeroed buffers and touches every page.
@@ -32,22 +30,8 @@ impl Buffers {
             "a buffer is a multiple of 4,096 bytes"
         );
         let bytes = count.checked_mul(buffer_bytes).expect("the buffers fit in the address space");
-        // SAFETY: a fresh anonymous mapping; no existing memory is named.
-        let base = unsafe {
-            libc::mmap(
-                std::ptr::null_mut(),
-                bytes,
-                libc::PROT_READ | libc::PROT_WRITE,
-                libc::MAP_PRIVATE | libc::MAP_ANONYMOUS | libc::MAP_POPULATE,
-                -1,
-                0,
-            )
-        };
-        if base == libc::MAP_FAILED {
-            return Err(io::Error::last_os_error());
-        }
-        let base = NonNull::new(base.cast()).expect("a mapping is not at address zero");
-        Ok(Self { base, buffer_bytes, in_flight: vec![false; count].into(), leaked: false })
+        let mapping = Some(Mapping::anonymous(bytes)?);
+        Ok(Self { mapping, buffer_bytes, in_flight: vec![false; count].into() })
     }
 
     pub(super) fn count(&self) -> usize {
@@ -61,8 +45,8 @@ impl Buffers {
     /// The buffer's first byte, for the kernel.
     pub(super) fn address(&self, id: BufferId) -> NonNull<u8> {
         assert!(id.0 < self.count(), "a buffer's number is below the count");
-        // SAFETY: the offset is below the mapping's length (asserted above).
-        unsafe { self.base.add(id.0 * self.buffer_bytes) }
+        let mapping = self.mapping.as_ref().expect("leaked buffers are not used");
+        NonNull::new(mapping.at(id.0 * self.buffer_bytes)).expect("no mapping is at address 0")
     }
 
     /// The buffer's bytes, for the journal.
@@ -90,18 +74,7 @@ impl Buffers {
 
     /// Prevents unmapping on drop, because a write in flight may still read the buffers.
     pub(super) fn leak(&mut self) {
-        self.leaked = true;
-    }
-}
-
-impl Drop for Buffers {
-    fn drop(&mut self) {
-        if self.leaked {
-            return;
-        }
-        let bytes = self.count() * self.buffer_bytes;
-        // SAFETY: our own mapping, whole, and no borrow of it outlives `self`.
-        unsafe { libc::munmap(self.base.as_ptr().cast(), bytes) };
+        std::mem::forget(self.mapping.take());
     }
 }
 

@@ -8,6 +8,7 @@ use crate::exit::{self, Failure};
 use crate::start::Start;
 use gavel_api::URL_FILE;
 use gavel_config::AdminListen;
+use gavel_io::replace::{Care, replace};
 use std::net::{Ipv4Addr, SocketAddr, TcpListener};
 use std::path::Path;
 use std::{fs, io};
@@ -74,13 +75,13 @@ impl Listener {
     }
 
     fn publish(&self, file: &Path) {
-        let (line, half) = (format!("{}\n", self.url), file.with_extension("tmp"));
+        let line = format!("{}\n", self.url);
         if fs::read_to_string(file).is_ok_and(|old| old == line) {
             return;
         }
-        if fs::write(&half, line).and_then(|()| fs::rename(&half, file)).is_err() {
+        if replace(file, line.as_bytes(), Care::Visible).is_err() {
             // A full disk is reported by the journal, and the URL is printed at startup anyway.
-            let _ = (fs::remove_file(half), fs::remove_file(file));
+            let _ = fs::remove_file(file);
         }
     }
 

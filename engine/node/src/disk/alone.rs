@@ -17,11 +17,12 @@ use super::stored::StoredLog;
 pub use super::votes::{is_member, vouched};
 use super::{kind, roster, stored_config, votes};
 use gavel_contract::Now;
+use gavel_io::replace::{Care, replace};
 use gavel_io::storage::LogDirectory;
 use gavel_journal::LogPoint;
 use gavel_replication::Stage;
 use std::fs::{self, File};
-use std::io::{self, Write};
+use std::io::{self};
 use std::path::Path;
 
 /// The file that records the operator's decision as text.
@@ -121,11 +122,7 @@ fn check_log(directory: &Path) -> Result<(), String> {
 /// Writes the decision file and then renames the vote, so that after a crash in between the node is
 /// still a member.
 fn keep(directory: &Path, text: &str) -> io::Result<()> {
-    let half = directory.join("alone.tmp");
-    let mut file = File::create(&half)?;
-    file.write_all(text.as_bytes())?;
-    file.sync_all()?;
-    fs::rename(&half, directory.join(DECISION))?;
+    replace(&directory.join(DECISION), text.as_bytes(), Care::Durable)?;
     fs::rename(directory.join(votes::NAME), directory.join(votes::FORMER))?;
     File::open(directory)?.sync_all()
 }

@@ -13,12 +13,13 @@
 
 use gavel_contract::{StoreFault, StoreFaultKind};
 use gavel_io::files::read_at;
+use gavel_io::replace::{Care, replace};
 use gavel_io::write_back::WriteBack;
 use gavel_pipeline::archive::{ArchiveFiles, ArchiveFolder, ChainHash, Hash};
 use rustix::fs::{CWD, RenameFlags, renameat_with};
 use sha2::Digest;
 use std::fs::{self, DirBuilder, File};
-use std::io::{self, ErrorKind, Write};
+use std::io::{self, ErrorKind};
 use std::os::unix::fs::{DirBuilderExt, OpenOptionsExt};
 use std::path::{Path, PathBuf};
 use std::time::SystemTime;
@@ -40,11 +41,6 @@ impl ChainHash for Sha256 {
     fn finish(self) -> Hash {
         self.0.finalize().into()
     }
-}
-
-/// A hash in lower-case hex digits.
-pub(crate) fn hex(hash: &Hash) -> String {
-    hash.iter().map(|byte| format!("{byte:02x}")).collect()
 }
 
 fn fault(doing: &str, path: &Path) -> impl FnOnce(io::Error) -> StoreFault {
@@ -213,7 +209,7 @@ impl ArchiveFolder for OwnFolder {
     }
 
     fn store_memo(&mut self, bytes: &[u8]) -> Result<(), StoreFault> {
-        replace(&self.memo, bytes).map_err(fault("writing", &self.memo))
+        replace(&self.memo, bytes, Care::Durable).map_err(fault("writing", &self.memo))
     }
 }
 
@@ -227,16 +223,6 @@ fn name_once(draft: &Path, path: &Path) -> io::Result<()> {
 
 fn sync(directory: &Path) -> io::Result<()> {
     File::open(directory)?.sync_all()
-}
-
-/// Replaces a small file as a whole, durably.
-pub(super) fn replace(path: &Path, bytes: &[u8]) -> io::Result<()> {
-    let half = path.with_extension("half");
-    let mut file = File::create(&half)?;
-    file.write_all(bytes)?;
-    file.sync_data()?;
-    fs::rename(half, path)?;
-    path.parent().map_or(Ok(()), sync)
 }
 
 #[cfg(test)]

@@ -11,10 +11,10 @@
 //! Not here: which records (replication), showing them (`gavel data journal orphans`).
 
 use gavel_contract::{StoreFault, StoreFaultKind, TailArchive};
+use gavel_io::replace::{Care, replace};
 use gavel_types::LogRecord;
-use std::fs::{self, File, OpenOptions};
-use std::io::{self, Write};
-use std::os::unix::fs::OpenOptionsExt;
+use std::fs::{self, File};
+use std::io::{self};
 use std::path::{Path, PathBuf};
 use std::sync::mpsc::{Receiver, SyncSender, sync_channel};
 use zerocopy::{FromBytes, IntoBytes};
@@ -69,20 +69,13 @@ fn keep(folder: &Path, records: &[LogRecord]) -> io::Result<()> {
         }
     }
     let name = format!("{:016x}-{:x}", first.stamp.index.0, first.stamp.term.0);
-    let half: PathBuf = folder.join(format!("{name}.tmp"));
     let mut head = [0; 16];
     head[..8].copy_from_slice(MAGIC);
     head[8..12].copy_from_slice(&VERSION.to_le_bytes());
     head[12..].copy_from_slice(&(records.len() as u32).to_le_bytes());
-    let mut options = OpenOptions::new();
-    let mut file = options.write(true).create(true).truncate(true).mode(0o600).open(&half)?;
     let crc = crc32c::crc32c_append(crc32c::crc32c(&head), records.as_bytes());
-    file.write_all(&head)?;
-    file.write_all(records.as_bytes())?;
-    file.write_all(&crc.to_le_bytes())?;
-    file.sync_all()?;
-    fs::rename(&half, folder.join(format!("{name}.gvo")))?;
-    File::open(folder)?.sync_all()
+    let bytes = [&head, records.as_bytes(), &crc.to_le_bytes()].concat();
+    replace(&folder.join(format!("{name}.gvo")), &bytes, Care::DurablePrivate)
 }
 
 /// The archives of a data directory, each with its records or the reason why it cannot be read.

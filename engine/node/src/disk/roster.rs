@@ -6,9 +6,10 @@
 //! Not here: what a roster means (gavel-replication).
 
 use gavel_config::ClusterSettings;
+use gavel_io::replace::{Care, replace};
 use gavel_replication::{ROSTER_BYTES_MAX, Roster, RosterEntry};
-use std::fs::{self, File};
-use std::io::{self, ErrorKind, Write};
+use std::fs::{self};
+use std::io::{self, ErrorKind};
 use std::path::Path;
 
 pub(crate) const NAME: &str = "members";
@@ -56,12 +57,9 @@ fn decode(bytes: &[u8]) -> Option<Roster> {
 
 pub(crate) fn write(data: &Path, roster: &Roster) -> io::Result<()> {
     let mut buffer = [0; ROSTER_BYTES_MAX];
-    let (body, partial) = (roster.encode(&mut buffer), data.join("members.tmp"));
-    let mut file = File::create(&partial)?;
-    file.write_all(&[MAGIC, body, &crc32c::crc32c(body).to_le_bytes()].concat())?;
-    file.sync_all()?;
-    fs::rename(&partial, data.join(NAME))?;
-    File::open(data)?.sync_all()
+    let body = roster.encode(&mut buffer);
+    let bytes = [MAGIC, body, &crc32c::crc32c(body).to_le_bytes()].concat();
+    replace(&data.join(NAME), &bytes, Care::Durable)
 }
 
 #[cfg(test)]

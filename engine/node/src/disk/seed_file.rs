@@ -3,9 +3,9 @@
 //! Invariants: a start does not need the file. Without it, the node's files count as taken.
 
 use crate::events::event;
+use gavel_io::replace::{Care, replace};
 use gavel_venue::Seed;
-use std::fs::{self, File};
-use std::io::Write;
+use std::fs::{self};
 use std::path::Path;
 
 const NAME: &str = "taken.json";
@@ -20,11 +20,7 @@ pub(crate) fn store(directory: &Path, seed: &Seed) {
     if fs::read(&path).is_ok_and(|kept| kept == bytes) {
         return;
     }
-    let half = path.with_extension("half");
-    let written = File::create(&half)
-        .and_then(|mut file| file.write_all(&bytes).and_then(|()| file.sync_data()));
-    if let Err(error) = written.and_then(|()| fs::rename(&half, &path)) {
-        let _ = fs::remove_file(half);
+    if let Err(error) = replace(&path, &bytes, Care::Durable) {
         event!(
             HostLimit,
             "{} cannot be written: {error}. After a restart, check `gavel venue key show`",

@@ -10,6 +10,7 @@
 use crate::exit::{self, Failure};
 use gavel_config::{ClusterSettings, Settings, changes};
 use gavel_contract::BookPlan;
+use gavel_io::replace::{Care, replace};
 use std::path::Path;
 
 pub(crate) const NAME: &str = "configuration.toml";
@@ -20,9 +21,8 @@ pub(crate) fn store(directory: &Path, text: &str) {
     if std::fs::read_to_string(&path).is_ok_and(|kept| kept == text) {
         return;
     }
-    let half = path.with_extension("half");
     // Ignore errors such as a full disk: a refused start then cannot name the changed keys.
-    let _ = std::fs::write(&half, text).and_then(|()| std::fs::rename(&half, &path));
+    let _ = replace(&path, text.as_bytes(), Care::Visible);
 }
 
 /// The `[cluster]` settings of the last start in this data directory, if it had any.

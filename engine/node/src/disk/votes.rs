@@ -7,6 +7,7 @@
 //! Not here: what a body means (replication).
 
 use gavel_contract::{StoreFault, StoreFaultKind, VoteStore};
+use gavel_io::replace::{Care, replace};
 use gavel_journal::format::DurableMark;
 use gavel_journal::vote::{
     self, VOTE_BODY_BYTES, VOTE_FILE_BYTES, VOTE_SLOT_BYTES, VoteRecord, slot_offset_bytes,
@@ -18,8 +19,8 @@ use gavel_replication::state::{hard_state, member_bytes, membership};
 use gavel_types::Term;
 use std::fs::{File, OpenOptions};
 use std::io;
-use std::os::unix::fs::{FileExt, OpenOptionsExt};
-use std::path::{Path, PathBuf};
+use std::os::unix::fs::FileExt;
+use std::path::Path;
 use std::sync::mpsc::{Receiver, SyncSender, sync_channel};
 
 /// The file's name in the data directory.
@@ -165,7 +166,8 @@ pub(crate) fn vote_of_restored(term: Term, generation: ClusterGeneration) -> Vec
 pub(crate) fn open(directory: &Path) -> Result<(VoteFile, Vote), StoreFault> {
     let path = directory.join(NAME);
     if !path.exists() {
-        make(&path, directory, &[0; VOTE_FILE_BYTES])
+        // A partial file would look like a lost vote.
+        replace(&path, &[0; VOTE_FILE_BYTES], Care::DurablePrivate)
             .map_err(|error| fault(&path, "making", &error))?;
     }
     let newest = read(&path)?;
@@ -204,18 +206,6 @@ pub(crate) fn read(path: &Path) -> Result<Vote, StoreFault> {
         mark: record.mark,
         body: record.body.to_vec(),
     }))
-}
-
-/// Creates the vote file under a temporary name and renames it: a partial file would look like a
-/// lost vote.
-fn make(path: &Path, directory: &Path, bytes: &[u8]) -> io::Result<()> {
-    let half: PathBuf = directory.join("vote.tmp");
-    let mut options = OpenOptions::new();
-    let file = options.write(true).create(true).truncate(true).mode(0o600).open(&half)?;
-    file.write_all_at(bytes, 0)?;
-    file.sync_all()?;
-    std::fs::rename(&half, path)?;
-    File::open(directory)?.sync_all()
 }
 
 fn write_all(

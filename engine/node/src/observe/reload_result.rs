@@ -16,6 +16,7 @@ use crate::events::{self, Kind, event};
 use crate::exit;
 use gavel_api::model::{Finding, Severity};
 use gavel_api::{Problem, lock};
+use gavel_io::replace::{Care, replace};
 use std::fs;
 use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -145,10 +146,9 @@ fn read(file: &Path) -> Option<(u64, Vec<String>)> {
 
 fn answer(file: &Path, count: u64, failures: &[String]) {
     let lines = failures.iter().map(|why| gavel_text::printable(why) + "\n");
-    let (text, half) =
-        (format!("{count}\n{}", lines.collect::<String>()), file.with_extension("tmp"));
+    let text = format!("{count}\n{}", lines.collect::<String>());
     // If the write fails, `gaveld --reload` times out.
-    let _ = fs::write(&half, text).and_then(|()| fs::rename(&half, file));
+    let _ = replace(file, text.as_bytes(), Care::Visible);
 }
 
 #[cfg(test)]

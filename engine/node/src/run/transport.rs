@@ -29,7 +29,7 @@ pub(crate) struct Transport {
 pub(crate) fn open(start: &Start, clock: &SystemClock) -> Result<Transport, Failure> {
     let Settings { listen, transport, plan, .. } = &start.settings;
     if plan.feed.is_some() {
-        tcp::raise_file_limit(*listen, plan.session.connections() + feed::FILES_MAX)
+        tcp::raise_file_limit(plan.session.connections() + feed::FILES_MAX)
             .map_err(|fault| Failure::new(exit::ADDRESS, format!("with the feed's, {fault}")))?;
     }
     let (mut ingress, mut egress) = tcp::listen(*listen, plan.session.connections(), clock)

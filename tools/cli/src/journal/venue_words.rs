@@ -8,8 +8,7 @@ use serde_json::{Value, json};
 
 /// The fields of one step: its kind, its id, and what can be read of its payload.
 pub(super) fn step(step: &VenueCommand) -> Value {
-    let mut fields =
-        payload(step).unwrap_or_else(|| json!({ "hex": crate::session::hex(used(step)) }));
+    let mut fields = payload(step).unwrap_or_else(|| json!({ "hex": gavel_text::hex(used(step)) }));
     (fields["step"], fields["id"]) = (format!("{:?}", step.step).into(), step.id.into());
     if let Some(table) = Table::from_code(step.table) {
         (fields["table"], fields["part"]) = (format!("{table:?}").into(), step.part.into());

@@ -227,9 +227,9 @@ pub(super) fn steered(body: &Body<'_>) -> (&'static str, Value) {
         Body::Operator(b) => ("operator", operator(b)),
         Body::Move(b) => ("move", symbol_move(b)),
         Body::Venue(b) => ("venue", super::venue_words::step(b)),
-        Body::Memo(b) => ("memo", json!({ "hex": crate::session::hex(&b.bytes) })),
+        Body::Memo(b) => ("memo", json!({ "hex": gavel_text::hex(&b.bytes) })),
         Body::Feed(b) => ("feed", json!({ "day": b.day, "midnight": b.midnight.0 })),
-        Body::Fragment(b) => ("fragment", json!({ "hex": crate::session::hex(&b[..]) })),
+        Body::Fragment(b) => ("fragment", json!({ "hex": gavel_text::hex(&b[..]) })),
         Body::Kill(b) => (
             "kill",
             json!({
@@ -247,7 +247,7 @@ fn symbol_move(b: &gavel_types::MoveCommand) -> Value {
         "number": b.number,
         "step": format!("{:?}", b.step),
         "owner": b.session.to_string(),
-        "hex": crate::session::hex(&b.payload),
+        "hex": gavel_text::hex(&b.payload),
     })
 }
 

@@ -55,7 +55,7 @@ pub(crate) struct TradeArgs {
     #[arg(long, value_name = "NUMBER", default_value_t = 0)]
     account: u32,
     /// Resume this session with its live orders, or begin it.
-    #[arg(long, value_name = "UUID", value_parser = uuid)]
+    #[arg(long, value_name = "UUID")]
     session: Option<SessionUuid>,
     /// Have the node cancel the session's orders when the connection ends.
     #[arg(long)]
@@ -77,12 +77,6 @@ pub(crate) struct TradeArgs {
     /// The channel that these addresses are of: itch or wide.
     #[arg(long, default_value = "itch", value_parser = parse_channel, requires = "feed")]
     channel: FeedChannel,
-}
-
-fn uuid(text: &str) -> Result<SessionUuid, &'static str> {
-    let digits = text.replace('-', "");
-    let number = u128::from_str_radix(&digits, 16).ok().filter(|_| digits.len() == 32);
-    number.map(|number| SessionUuid(number.to_be_bytes())).ok_or("a UUID has 32 hex digits")
 }
 
 /// The session, and the state of its orders.

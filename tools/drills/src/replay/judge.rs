@@ -10,7 +10,6 @@
 
 use super::refusal::explained;
 use super::script::{Line, NewLine, PRICE_UNIT, Side2};
-use crate::session;
 use gavel_client::{Application, MarketDataSnapshot, Order, Reduce, Sequenced, SequencedBody};
 use gavel_types::{
     CancelOrder, CancelReason, CancelRejectReason, ClOrdId, ExecCanceled, ExecTrade, Index,
@@ -143,7 +142,7 @@ impl Judge {
 
     /// sha256 over the fills of all X and M lines so far, in the order of the script.
     pub(super) fn digest(&self) -> String {
-        session::hex(&self.hash.clone().finalize())
+        gavel_text::hex(&self.hash.clone().finalize())
     }
 
     fn name(&mut self) -> u64 {

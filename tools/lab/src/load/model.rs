@@ -11,7 +11,6 @@
 use super::ledger::{Answered, Counts, Ledger};
 use super::report_digest::ReportDigest;
 use gavel_book::reference::ReferenceBook;
-use gavel_command::session;
 use gavel_contract::{Conventions, Machine, OrderMachine, Plan};
 use gavel_session::Sessioned;
 use gavel_types::{
@@ -81,7 +80,7 @@ impl Transcript {
             faults.push("a trade was not reported to both sides under one TrdMatchID".into());
         }
         let (counts, expected_digest) = (self.counts, expected.book_digest);
-        let reports_digest = session::hex(&all.finalize());
+        let reports_digest = gavel_text::hex(&all.finalize());
         Findings { counts, faults, streams_bad, expected_digest, reports_digest }
     }
 }

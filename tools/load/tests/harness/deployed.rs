@@ -3,8 +3,9 @@
 use super::{Run, folder};
 use gavel_api::client::{Client, Credentials};
 use gavel_command::pause::pause;
-use gavel_command::session::{hex, joined};
+use gavel_command::session::joined;
 use gavel_lab::cluster::{ClusterSetup, PrivateCluster};
+use gavel_text::hex;
 use rustix::process::{Pid, Signal, kill_process};
 use serde_json::Value;
 use std::fs;

@@ -82,7 +82,7 @@ pub fn listen(
 ) -> Result<(TcpIngress, TcpEgress), ListenFault> {
     assert!(connections_max > 0, "a transport has room for a connection");
     let system = |doing| move |error| ListenFault::System { address, doing, error };
-    raise_file_limit(address, connections_max)?;
+    raise_file_limit(connections_max)?;
     let listener = mio::net::TcpListener::bind(address).map_err(|error| match error.kind() {
         io::ErrorKind::AddrInUse => ListenFault::Taken { address },
         io::ErrorKind::AddrNotAvailable => ListenFault::NotOurs { address },
@@ -113,28 +113,14 @@ pub fn bypass(
     (ingress.stack, egress.stack) = (Some(stack.clone()), Some(stack));
 }
 
-/// Raises the soft limit on open files to what the connections need.
+/// Raises the limit on open files, and checks that it is enough for the connections.
 ///
 /// # Errors
 /// [`ListenFault`] if the hard limit is lower.
-pub fn raise_file_limit(address: SocketAddr, connections_max: u32) -> Result<(), ListenFault> {
-    let system = |doing| ListenFault::System { address, doing, error: io::Error::last_os_error() };
+pub fn raise_file_limit(connections_max: u32) -> Result<(), ListenFault> {
     let needed = u64::from(connections_max) + ingress::LINGERING_MAX as u64 + OTHER_FILES;
-    let mut limit = libc::rlimit { rlim_cur: 0, rlim_max: 0 };
-    // SAFETY: the kernel writes one rlimit, which is ours.
-    if unsafe { libc::getrlimit(libc::RLIMIT_NOFILE, &raw mut limit) } != 0 {
-        return Err(system("reading the limit on open files"));
+    match crate::open_files::raise_limit() {
+        limit if limit < needed => Err(ListenFault::TooFewFiles { connections_max, needed, limit }),
+        _ => Ok(()),
     }
-    if limit.rlim_cur >= needed {
-        return Ok(());
-    }
-    if limit.rlim_max < needed {
-        return Err(ListenFault::TooFewFiles { connections_max, needed, limit: limit.rlim_max });
-    }
-    limit.rlim_cur = needed;
-    // SAFETY: the kernel reads one rlimit, which is ours.
-    if unsafe { libc::setrlimit(libc::RLIMIT_NOFILE, &raw const limit) } != 0 {
-        return Err(system("raising the limit on open files"));
-    }
-    Ok(())
 }

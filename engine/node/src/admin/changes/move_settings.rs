@@ -162,7 +162,7 @@ impl Service {
         }
         let id: u64 = name.strip_prefix("key ")?.parse().ok()?;
         let key = admitted.keys.values().find(|it| it.identity.key_id == id)?;
-        let public: String = key.public_key.iter().map(|it| format!("{it:02x}")).collect();
+        let public = gavel_text::hex(&key.public_key);
         let sessions: BTreeSet<_> = key.sessions.iter().map(|it| format!(" {it}")).collect();
         let mut text =
             format!("{public} {}{}", snake_case(&key.identity.role), String::from_iter(sessions));

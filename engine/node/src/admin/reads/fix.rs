@@ -210,15 +210,15 @@ impl Service {
         id: &str,
         from: ReportsFrom,
     ) -> Result<ReportPage, Problem> {
-        let uuid = u128::from_str_radix(&id.replace('-', ""), 16)
+        let uuid: SessionUuid = id
+            .parse()
             .map_err(|_| Problem::not_found(format!("{id:?} is no UUID of a session.")))?;
         let mut from = match from {
             ReportsFrom::Number(number) => gavel_pipeline::ReportsFrom::Number(ReportNo(number)),
             ReportsFrom::After(index) => gavel_pipeline::ReportsFrom::After(Index(index)),
         };
         let frames = self.registrar.ask_stores(SHADOW_WAIT, move |state| {
-            let (slot, mut frames) =
-                (state.machine().slot(&SessionUuid(uuid.to_be_bytes())), vec![]);
+            let (slot, mut frames) = (state.machine().slot(&uuid), vec![]);
             while frames.len() < PAGE_BYTES_MAX
                 && let Some(chunk) = slot.and_then(|slot| state.reports(slot, from))
             {

@@ -5,7 +5,7 @@ use crate::observe::queries::{Owner, Query};
 use crate::observe::values::{price, snake_case};
 use gavel_api::Problem;
 use gavel_api::model::{self, Consistency, Level, Sessions};
-use gavel_types::{ClOrdId, MdLevel, Price, SessionSlot, SessionUuid, SymbolId};
+use gavel_types::{ClOrdId, MdLevel, Price, SessionSlot, SymbolId};
 use gavel_venue::InForce;
 
 impl Service {
@@ -38,9 +38,8 @@ impl Service {
                 gavel_book::ENDED_MAX
             ))
         };
-        let digits = session.replace('-', "");
-        let owner = match u128::from_str_radix(&digits, 16) {
-            Ok(uuid) if digits.len() == 32 => Owner::Uuid(SessionUuid(uuid.to_be_bytes())),
+        let owner = match session.parse() {
+            Ok(uuid) => Owner::Uuid(uuid),
             _ => Owner::Slot(SessionSlot(session.parse().map_err(|_| unknown())?)),
         };
         self.registrar.catch_up(how)?;

@@ -11,7 +11,7 @@ pub use verify::{Expected, Verified};
 
 use super::Replayed;
 use super::history::{Moment, Played, Player, Run, Span};
-use crate::disk::archive_folder::{Folder, hex};
+use crate::disk::archive_folder::Folder;
 use anyhow::{Context, Result, ensure};
 use gavel_book::Book;
 use gavel_config::Settings;
@@ -20,6 +20,7 @@ use gavel_io::codec::Zstd;
 use gavel_pipeline::Given;
 use gavel_pipeline::archive::{ArchiveFiles, FileKind, Head, Header, Reader};
 use gavel_session::Sessioned;
+use gavel_text::hex;
 use gavel_types::{Index, LogRecord};
 use std::ops::{ControlFlow, RangeInclusive};
 use std::path::Path;

@@ -4,9 +4,10 @@
 //! pruned beginning from a lost one is durable before a file is removed, and the oldest go first.
 
 use super::StoredArchive;
-use crate::disk::archive_folder::{FILES_PER_SUBFOLDER, Folder, replace};
+use crate::disk::archive_folder::{FILES_PER_SUBFOLDER, Folder};
 use crate::disk::stored::Moment;
 use anyhow::{Context, Result};
+use gavel_io::replace::{Care, replace};
 use gavel_types::Stamp;
 use std::fs;
 use std::io::ErrorKind;
@@ -46,7 +47,7 @@ impl StoredArchive {
         let first = self.first_after(files, start.index)?.min(snapshot.header.number);
         if !is_dry && first > *self.files.start() {
             let mark = self.folder.0.join(MARK);
-            let marked = replace(&mark, format!("{first}\n").as_bytes());
+            let marked = replace(&mark, format!("{first}\n").as_bytes(), Care::Durable);
             marked.with_context(|| format!("cannot write {}", mark.display()))?;
         }
         let mut pruned = Pruned { files: 0, bytes: 0, start };

@@ -3,11 +3,12 @@
 //! Limits: [`LISTED_MAX`] problems and gaps are listed; all are counted.
 
 use super::{Files, StoredArchive, head_text};
-use crate::disk::archive_folder::{MEMO, hex};
+use crate::disk::archive_folder::MEMO;
 use crate::disk::stored::Span;
 use crate::disk::stored::history::Run;
 use anyhow::{Context, Result, ensure};
 use gavel_pipeline::archive::{FileKind, HASH_BYTES, Head, Header, Memo};
+use gavel_text::hex;
 use gavel_types::Index;
 use std::path::Path;
 
