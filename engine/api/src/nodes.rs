@@ -169,7 +169,7 @@ mod tests {
     use std::io::{BufRead, BufReader, Write};
     use std::net::TcpListener;
 
-    /// A server that closes each connection after two answers. An answer is its connection's number.
+    /// A server that closes each connection after two answers. The answer counts connections.
     fn server() -> String {
         let listener = TcpListener::bind("127.0.0.1:0").unwrap();
         let url = format!("http://{}", listener.local_addr().unwrap());

@@ -4,6 +4,8 @@ use serde::de::{self, Deserialize, Deserializer, MapAccess, Visitor};
 use std::borrow::Cow;
 use std::fmt;
 
+/// A decimal number with at most nine decimals.
+pub(super) const DECIMAL: &str = r"^[0-9]{1,11}(\.[0-9]{1,9})?$";
 /// The significant digits that a floating-point number is sure to keep.
 const EXACT_DIGITS: usize = 15;
 /// The error for a number with more digits than that.

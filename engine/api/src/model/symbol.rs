@@ -1,6 +1,6 @@
 //! A symbol's definition, trading phase and price bands. Prices are decimal strings.
 
-use super::venue::DECIMAL;
+use super::scalar::DECIMAL;
 
 documents! {
     /// A symbol's definition. A field that is left out keeps its value. A new symbol needs `tick`

@@ -1,12 +1,10 @@
 //! Sessions, members, symbols and their risk controls.
 
+use super::scalar::DECIMAL;
 use super::symbol::Definition;
 use crate::primitives::{sha256_hex, to_json};
 use crate::problem::Problem;
 use std::fmt;
-
-/// A decimal number with at most nine decimals.
-pub(super) const DECIMAL: &str = r"^[0-9]{1,11}(\.[0-9]{1,9})?$";
 
 documents! {
     /// What a stop, a kill switch or a mass cancel applies to.

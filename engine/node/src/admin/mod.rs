@@ -23,7 +23,7 @@ pub(crate) use service::Service;
 use crate::cluster::member::Member;
 use crate::keys::KeySender;
 use crate::observe::Examiner;
-use crate::venue::ask::Asker;
+use crate::venue::answering::Asker;
 use crate::venue::files::Found;
 use cluster::Cluster;
 use gavel_admin::Node;

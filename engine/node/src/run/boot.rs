@@ -129,7 +129,7 @@ fn run(
     let probed = (readers, if member.is_some() { Agents::Member } else { Agents::Single });
     let mut examiner = Examiner::new(start, probed, &handles, member.as_ref(), &watch.diagnosis);
     examiner.feed = servers.as_ref().map(|it| Arc::clone(&it.figures));
-    let (shadow, asker) = crate::venue::ask::answering(shadow.paced());
+    let (shadow, asker) = crate::venue::answering::answering(shadow.paced());
     let control = admin::control(examiner, member.as_ref());
     let service =
         admin::start(&control, listener, &mut handles, (asker, keys), found).map_err(no_thread)?;

@@ -5,93 +5,21 @@
 //! Limits: [`CHANGE_TIMEOUT`]. The shadow does not answer while it writes a snapshot.
 //! Not here: confirming with the primary that this node is current (current.rs).
 
+use super::answering::{Committed, Question};
 use super::registrar::Registrar;
 use crate::wait::CHANGE_TIMEOUT;
 use gavel_api::Problem;
 use gavel_book::Book;
-use gavel_contract::{Agent, Codec, FileStore, LogReader, Now};
 use gavel_pipeline::trades::StoredTrades;
-use gavel_pipeline::{ReportsFrom, Shadow, StoredReports};
 use gavel_session::Sessioned;
-use gavel_types::{Index, SessionSlot};
-use std::sync::mpsc::{Receiver, RecvTimeoutError, Sender, channel};
-use std::sync::{Arc, OnceLock};
-use std::thread::{self, Thread};
+use gavel_types::Index;
+use std::sync::mpsc::{RecvTimeoutError, channel};
 use std::time::{Duration, Instant};
 
 /// How long an operator's stop waits for the shadow to catch up.
 pub(crate) const STOP_WAIT: Duration = Duration::from_millis(200);
 /// The keeper's longest wait for the shadow; a reload may be waiting for the keeper.
 pub(crate) const SHADOW_WAIT: Duration = Duration::from_millis(500);
-
-/// The shadow's machine and stores, all after the same record.
-pub(crate) trait Committed {
-    fn machine(&self) -> &Sessioned<Book>;
-    fn trades(&self) -> Option<&StoredTrades>;
-    fn reports(&mut self, slot: SessionSlot, from: ReportsFrom) -> Option<StoredReports>;
-}
-
-impl<R: LogReader, F: FileStore, C: Codec> Committed for Shadow<Book, R, F, C> {
-    fn machine(&self) -> &Sessioned<Book> {
-        Shadow::machine(self).expect("only a shadow that runs answers")
-    }
-
-    fn trades(&self) -> Option<&StoredTrades> {
-        Shadow::trades(self)
-    }
-
-    fn reports(&mut self, slot: SessionSlot, from: ReportsFrom) -> Option<StoredReports> {
-        Shadow::reports(self, slot, from)
-    }
-}
-
-type Read = Box<dyn FnOnce(&mut dyn Committed) + Send>;
-
-struct Question {
-    /// The record that the shadow must have applied.
-    index: Index,
-    /// When the caller stops waiting.
-    deadline: Instant,
-    read: Read,
-}
-
-/// The asking end.
-pub(crate) struct Asker {
-    questions: Sender<Question>,
-    /// The shadow's thread, once it runs.
-    thread: Arc<OnceLock<Thread>>,
-}
-
-/// The shadow, which answers questions between its duty cycles.
-pub(crate) struct Answering<R, F, C> {
-    shadow: Shadow<Book, R, F, C>,
-    questions: Receiver<Question>,
-    waiting: Vec<Question>,
-    thread: Arc<OnceLock<Thread>>,
-}
-
-pub(crate) fn answering<R, F, C>(shadow: Shadow<Book, R, F, C>) -> (Answering<R, F, C>, Asker) {
-    let ((sender, questions), thread) = (channel(), Arc::default());
-    let asker = Asker { questions: sender, thread: Arc::clone(&thread) };
-    (Answering { shadow, questions, waiting: Vec::new(), thread }, asker)
-}
-
-impl<R: LogReader, F: FileStore, C: Codec> Agent for Answering<R, F, C> {
-    fn name(&self) -> &'static str {
-        self.shadow.name()
-    }
-
-    fn duty_cycle(&mut self, now: Now) -> usize {
-        self.thread.get_or_init(thread::current);
-        self.waiting.extend(self.questions.try_iter());
-        self.waiting.retain(|it| !self.shadow.is_stopped() && Instant::now() < it.deadline);
-        self.shadow.hurry(!self.waiting.is_empty());
-        let work = self.shadow.duty_cycle(now);
-        let Some(applied) = self.shadow.machine().map(Sessioned::applied) else { return work };
-        let due = self.waiting.extract_if(.., |it| it.index <= applied);
-        work + due.map(|question| (question.read)(&mut self.shadow)).count()
-    }
-}
 
 impl Registrar {
     /// Runs `read` on the committed state, at any node. For a linearizable read, call `catch_up`

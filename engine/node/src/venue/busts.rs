@@ -1,4 +1,4 @@
-//! Takes the busts of earlier days out of the register, which needs a bust only while its day lasts.
+//! Takes the busts of earlier days out of the register, which needs a bust only during its day.
 
 use super::ask::SHADOW_WAIT;
 use super::registrar::Registrar;

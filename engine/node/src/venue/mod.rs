@@ -6,9 +6,10 @@
 //!                                                       --queries-------> executor
 //! ```
 //!
-//! Invariants: nothing here needs the admin API. A node without one keeps its register the same way.
+//! Invariants: nothing here needs the admin API. A node without one keeps its register too.
 //! Not here: what a change means (gavel-venue); requests and roles (`admin`).
 
+pub(crate) mod answering;
 pub(crate) mod ask;
 pub(crate) mod busts;
 pub(crate) mod commit;
@@ -32,7 +33,7 @@ use std::sync::Arc;
 pub(crate) fn start(
     node: (Arc<Examiner>, Option<Arc<ReplicatorHandle>>),
     handles: &mut Handles,
-    (asker, authenticator): (ask::Asker, KeySender),
+    (asker, authenticator): (answering::Asker, KeySender),
     found: files::Found,
     admin_url: Option<String>,
 ) -> std::io::Result<Arc<Registrar>> {

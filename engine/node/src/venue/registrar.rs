@@ -2,7 +2,7 @@
 //!
 //! Invariants: every wait has a deadline; the monitor is not locked while waiting.
 
-use super::ask::Asker;
+use super::answering::Asker;
 use super::files::{Files, Found};
 use crate::cluster::handle::ReplicatorHandle;
 use crate::observe::Examiner;

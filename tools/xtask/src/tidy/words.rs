@@ -27,7 +27,7 @@ const NAMING: &[&str] = &["fn", "struct", "enum", "union", "trait", "mod", "type
 
 /// Files and folders that may put a thread to sleep, each with its reason.
 const SLEEPERS: &[(&str, &str)] = &[
-    ("tools/lab/src/pause.rs", "the pause of a driver that polls; its head says where and why"),
+    ("tools/command/src/pause.rs", "the pause of a driver that polls; its head says where and why"),
     ("engine/io/src/files.rs", "a bound on speed, if the operator set one; nothing to wait on"),
     (
         "engine/io/tests/transports/conformance.rs",
@@ -44,6 +44,7 @@ const SLEEPERS: &[(&str, &str)] = &[
     ("engine/io/src/storage/", "pacing, and a retry while the disk is full or a file is in use"),
     ("engine/io/src/xdp/loader.rs", "a retry while the kernel frees a queue"),
     ("engine/node/src/wait.rs", "hot threads wake no other thread, so their results are polled"),
+    ("engine/node/src/observe/", "the period of the diagnosis, and polls of another process"),
     ("engine/node/src/cluster/", "the replicator wakes no other thread, so its results are polled"),
     ("engine/node/src/control/effect.rs", "polls the status of another process"),
     ("engine/node/src/disk/backup/currency.rs", "polls the status of another process"),

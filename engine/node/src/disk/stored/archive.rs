@@ -10,7 +10,7 @@ pub use prune::Pruned;
 pub use verify::{Expected, Verified};
 
 use super::Replayed;
-use super::history::{Moment, Played, Player, Run, Span};
+use super::replay::{Moment, Played, Player, Run, Span};
 use crate::disk::archive_folder::Folder;
 use anyhow::{Context, Result, ensure};
 use gavel_book::Book;

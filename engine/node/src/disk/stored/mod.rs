@@ -9,6 +9,7 @@
 mod archive;
 mod history;
 mod records;
+mod replay;
 
 pub use super::orphans::read as read_orphans;
 use super::{kind, stored_config, votes};
@@ -27,8 +28,9 @@ use gavel_journal::{LogPoint, Recovered};
 use gavel_pipeline::{Given, Vouched, snapshot};
 use gavel_session::Sessioned;
 use gavel_types::{Index, LogRecord, Report, Stamp};
-pub use history::{History, Moment, Played, Player, Span};
+pub use history::History;
 pub use records::read_records;
+pub use replay::{Moment, Played, Player, Span};
 use std::path::{Path, PathBuf};
 
 /// The hint in errors when a log does not match the configuration that a tool uses.

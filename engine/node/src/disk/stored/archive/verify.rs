@@ -5,7 +5,7 @@
 use super::{Files, StoredArchive, head_text};
 use crate::disk::archive_folder::MEMO;
 use crate::disk::stored::Span;
-use crate::disk::stored::history::Run;
+use crate::disk::stored::replay::Run;
 use anyhow::{Context, Result, ensure};
 use gavel_pipeline::archive::{FileKind, HASH_BYTES, Head, Header, Memo};
 use gavel_text::hex;
