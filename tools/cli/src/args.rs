@@ -17,7 +17,7 @@ use clap::{ArgMatches, Parser, Subcommand};
 #[derive(Debug, Parser)]
 #[command(name = "gavel", version)]
 #[command(after_help = "Also: `gavel completions SHELL`, and `gavel man DIR` for manual pages.\n\
-    Exit status: 0 success, 1 a check failed or a figure fell short, 2 could not run.")]
+    Exit status: 0 success, 1 failure or a missed figure, 2 could not run.")]
 pub(crate) struct Args {
     #[command(subcommand)]
     pub(crate) verb: Verb,
