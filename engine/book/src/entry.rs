@@ -229,8 +229,7 @@ impl Book {
         if order.is(flag::WAITS) {
             return self.has_level_for(order, waiting(order.side), stop_px, 0);
         }
-        let all_or_none = u64::from(self.books[order.book.index()].all_or_none);
-        let is_crowded = order.is(flag::ALL_OR_NONE) && all_or_none >= self.bounds.all_or_none_max;
+        let is_crowded = order.is(flag::ALL_OR_NONE) && !self.has_all_or_none_place(order);
         !order.may_rest() || !is_crowded && self.has_level(order, 0)
     }
 

@@ -3,6 +3,7 @@
 //! A ladder is *crowded* while it, or the table of pages, is three quarters full. An order that is
 //! queued in a crowded ladder is *charged* to its firm until it leaves its queue. A firm's charged
 //! orders are what it holds of the levels, so an order in any other ladder costs nothing.
+//! A symbol's places for all-or-none orders are shared in the same way.
 //!
 //! Inputs -> outputs: a firm's next level or position -> whether its share allows it.
 //! Invariants: a charged order has [`flag::EXTRA`], so it never takes the fast path. Only the
@@ -125,9 +126,34 @@ impl Book {
             .into_iter()
             .chain(are_pages_crowded.then_some(pages / PAGES_PER_KEY_MAX))
             .min()?;
+        Some((self.limited_firm(order)?, free))
+    }
+
+    /// The order's firm, unless its share of levels is unlimited.
+    fn limited_firm(&self, order: &Order) -> Option<FirmId> {
         let firm = self.risk.firms.of(order.account);
         (self.shares.share(firm, self.shares.levels[firm.0 as usize]) != Share::Unlimited)
-            .then_some((firm, free))
+            .then_some(firm)
+    }
+
+    /// As [`Book::crowding`], for the places of all-or-none orders in the order's symbol.
+    fn all_or_none_crowding(&self, order: &Order) -> Option<(FirmId, u32)> {
+        let used = self.books[order.book.index()].all_or_none;
+        let most = u32::try_from(self.bounds.all_or_none_max).ok()?;
+        if !order.is(flag::ALL_OR_NONE) || used < Share::crowded_from(most) {
+            return None;
+        }
+        Some((self.limited_firm(order)?, most.saturating_sub(used)))
+    }
+
+    /// True if the symbol has room for another all-or-none order, within the share of its firm.
+    #[cold]
+    pub(crate) fn has_all_or_none_place(&self, order: &Order) -> bool {
+        u64::from(self.books[order.book.index()].all_or_none) < self.bounds.all_or_none_max
+            && self.all_or_none_crowding(order).is_none_or(|(firm, free)| {
+                let held = self.shares.levels[firm.0 as usize];
+                self.shares.share(firm, held).admits(held.count, free)
+            })
     }
 
     /// As [`Book::has_level_at`], but a new level must also fit the share of the order's firm.
@@ -152,11 +178,14 @@ impl Book {
             || book.ladders[ladder.index()].find(&self.pages, book.rules.ticks(price)).is_some()
     }
 
-    /// Charges an order that is about to be queued, if its ladder is crowded.
+    /// Charges an order that is about to be queued, if it takes a place where places are crowded.
     #[inline]
     pub(crate) fn charge(&mut self, slot: Slot) {
         if self.shares.limits_levels
-            && let Some((firm, _)) = self.crowding(self.orders.order(slot), self.home_of(slot).1)
+            && let order = self.orders.order(slot)
+            && let Some((firm, _)) = self
+                .crowding(order, self.home_of(slot).1)
+                .or_else(|| self.all_or_none_crowding(order))
         {
             self.orders.order_mut(slot).flags |= flag::EXTRA;
             self.orders.extra_mut(slot).charged = firm;

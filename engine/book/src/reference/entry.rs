@@ -76,13 +76,8 @@ impl ReferenceBook {
 
     /// True if the order has room for its level, and among the symbol's all-or-none orders.
     pub(super) fn has_place(&self, order: &Order) -> bool {
-        let others = self
-            .live
-            .iter()
-            .filter(|o| o.symbol == order.symbol && o.rests() && o.is_all_or_none());
         Ladder::wanted_by(order).is_none_or(|(ladder, price)| {
-            (!order.is_all_or_none() || others.count() < self.bound(256))
-                && self.has_room_for(order, (ladder, price), None)
+            self.has_all_or_none_place(order) && self.has_room_for(order, (ladder, price), None)
         })
     }
 

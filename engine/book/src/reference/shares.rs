@@ -56,6 +56,25 @@ impl ReferenceBook {
         room(self.prices(ladder).len(), self.plan.levels_max).into_iter().chain(of_pages).min()
     }
 
+    /// True if the firm's share of levels lets it take one of the places that are left.
+    fn admits(&self, firm: FirmId, room: usize) -> bool {
+        let held = self.live.iter().filter(|o| self.charged(o) == Some(firm));
+        self.share(firm, |it| it.levels).admits(held.count() as u32, room as u32)
+    }
+
+    /// The places that an all-or-none order's symbol has left for such orders, if they are crowded.
+    fn crowded_all_or_none_room(&self, order: &Order) -> Option<usize> {
+        let is_alike = |o: &&Order| o.symbol == order.symbol && o.rests() && o.is_all_or_none();
+        let used = order.is_all_or_none().then(|| self.live.iter().filter(is_alike).count())?;
+        (used >= self.bound(192)).then(|| 256_usize.saturating_sub(used))
+    }
+
+    /// False for an all-or-none order that finds no place, or none within its firm's share.
+    pub(super) fn has_all_or_none_place(&self, order: &Order) -> bool {
+        let fits = |room| room > 0 && self.admits(self.firm(order.account), room);
+        self.crowded_all_or_none_room(order).is_none_or(fits)
+    }
+
     /// True if the ladder has a level at the price, or room for one within the firm's share.
     pub(super) fn has_room_for(
         &self,
@@ -65,11 +84,8 @@ impl ReferenceBook {
     ) -> bool {
         let firm = self.firm(order.account);
         let share = self.share(firm, |it| it.levels);
-        let fits = |room: usize| {
-            let held = self.live.iter().filter(|o| self.charged(o) == Some(firm));
-            share.admits(held.count() as u32, room.max(1) as u32)
-                || self.prices(ladder).contains(&price)
-        };
+        let fits =
+            |room: usize| self.admits(firm, room.max(1)) || self.prices(ladder).contains(&price);
         self.has_room(ladder, price, moved)
             && (share == Share::Unlimited || self.crowded_room(ladder).is_none_or(fits))
     }
@@ -78,7 +94,10 @@ impl ReferenceBook {
     pub(super) fn queue(&mut self, order: Order) {
         let (firm, wanted) = (self.firm(order.account), Ladder::wanted_by(&order));
         let is_charged = self.share(firm, |it| it.levels) != Share::Unlimited
-            && wanted.is_some_and(|(ladder, _)| self.crowded_room(ladder).is_some());
+            && wanted
+                .and_then(|(ladder, _)| self.crowded_room(ladder))
+                .or(self.crowded_all_or_none_room(&order))
+                .is_some();
         match is_charged {
             true => self.shares.charges.insert(order.id, firm),
             false => self.shares.charges.remove(&order.id),

@@ -148,6 +148,21 @@ fn one_firms_orders_leave_room_for_the_others_whichever_sessions_have_them() {
 }
 
 #[test]
+fn one_firm_cannot_take_all_places_of_all_or_none_orders() {
+    fn rests(venue: &mut Cluster, client: u8) -> bool {
+        let bid = order(venue.fast.applied().0, Side::Buy, 5, 0);
+        venue.try_order(client, NewOrder { exec_inst: exec_inst::ALL_OR_NONE, ..bid })[0]
+            .ends_with("new")
+    }
+    let mut venue = sharing(BookPlan { orders_max: 1_024, ..plan(&[SYMBOL]) });
+    assert_eq!((0..300).filter(|_| rests(&mut venue, 1)).count(), 240);
+    venue.restart();
+    assert!(!rests(&mut venue, 1));
+    assert_eq!((0..30).filter(|_| rests(&mut venue, 2)).count(), 12);
+    assert_eq!(bids(&mut venue, 1, [5, 6]), 2, "other orders are not concerned");
+}
+
+#[test]
 fn orders_that_wait_behind_a_sweep_count_against_the_share_although_they_cannot_rest() {
     let mut venue = sharing(BookPlan { orders_max: 256, step_reports: 4, ..plan(&[SYMBOL]) });
     venue.must(|draft| draft.shares(FirmId(2), &SharesEntry { orders: 3, ..zeroed() }));
