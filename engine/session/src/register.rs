@@ -148,6 +148,11 @@ impl Register {
         self.first(Table::Instrument, symbol.0.into())
     }
 
+    /// As [`Self::instrument`], with a guess of the entry's rank among the rows.
+    fn instrument_at(&self, symbol: SymbolId, guess: &mut usize) -> Option<InstrumentEntry> {
+        self.rows.first_at(Table::Instrument, symbol.0.into(), guess)?.read()
+    }
+
     #[must_use]
     pub fn listing(&self, symbol: SymbolId) -> Listing {
         self.instrument(symbol).map_or(Listing::Listed, |entry| entry.listing)
@@ -156,7 +161,12 @@ impl Register {
     /// The calendar of a symbol's entry; without an entry, the venue's.
     #[must_use]
     pub fn calendar_of(&self, symbol: SymbolId) -> CalendarId {
-        let own = self.instrument(symbol).map(|entry| entry.calendar);
+        self.calendar_at(symbol, &mut 0)
+    }
+
+    /// As [`Self::calendar_of`], with a guess of the entry's rank among the rows.
+    fn calendar_at(&self, symbol: SymbolId, guess: &mut usize) -> CalendarId {
+        let own = self.instrument_at(symbol, guess).map(|entry| entry.calendar);
         own.unwrap_or_else(|| self.settings().unwrap_or_default().calendar)
     }
 

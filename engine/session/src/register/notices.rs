@@ -15,6 +15,10 @@ use gavel_types::{
     Listing, LogRecord, Name, Report, SessionSlot, Side, Stamp, SymbolId, TrdMatchId, planted,
 };
 
+/// The instruments that a list tells between two pauses. Pauses count against the executor's duty
+/// cycle, so the reports of earlier records leave while a long list is made.
+const INSTRUMENTS_PER_CALL: usize = 16;
+
 /// The notices of the current record that are not made yet.
 #[derive(Debug)]
 pub(crate) struct Notices {
@@ -87,12 +91,14 @@ impl<M: OrderMachine> Sessioned<M> {
     ) -> StepResult {
         let (stamp, slot) = (record.stamp, record.command.session);
         let mut listed = self.notices.listed.take().unwrap_or(0);
-        while out.free() > 0 {
+        let mut next_row = 0;
+        for _ in 0..out.free().min(INSTRUMENTS_PER_CALL) {
             let symbol = match query.symbol {
                 Some(symbol) => Some(symbol).filter(|_| listed == 0),
                 None => self.machine.nth_symbol(listed),
             };
-            let Some(notice) = symbol.and_then(|symbol| self.instrument_notice(symbol)) else {
+            let Some(notice) = symbol.and_then(|symbol| self.notice_at(symbol, &mut next_row))
+            else {
                 let end = InstrumentsEnd { request_id: query.request_id, count: listed as u64 };
                 self.push(Report::instruments_end(stamp, slot, &end), out);
                 query.subscribes.into_iter().for_each(|is_on| self.subscribe(slot, is_on));
@@ -118,8 +124,14 @@ impl<M: OrderMachine> Sessioned<M> {
     /// An instrument as clients see it. One that has moved to another cluster counts as delisted.
     #[must_use]
     pub fn instrument_notice(&self, symbol: SymbolId) -> Option<InstrumentNotice> {
+        self.notice_at(symbol, &mut 0)
+    }
+
+    /// As [`Self::instrument_notice`], with a guess of the entry's rank among the register's rows.
+    fn notice_at(&self, symbol: SymbolId, guess: &mut usize) -> Option<InstrumentNotice> {
         use crate::moves::MoveState::{Discarded, Released};
-        let (state, entry) = (self.machine.symbol_state(symbol)?, self.register.instrument(symbol));
+        let state = self.machine.symbol_state(symbol)?;
+        let entry = self.register.instrument_at(symbol, guess);
         let (definition, has_left) =
             (state.definition, matches!(self.move_state(symbol).0, Released | Discarded));
         let listing = entry.as_ref().map_or(Listing::Listed, |it| it.listing);

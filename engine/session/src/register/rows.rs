@@ -72,6 +72,23 @@ impl Rows {
         self.place_of(table, id).map(|place| &self.slab[place])
     }
 
+    /// As [`Self::first`], but without a search if the row has the rank `guess`. Sets `guess` to
+    /// the rank of the next row, for a caller that goes through a table in order.
+    pub(super) fn first_at(
+        &self,
+        table: Table,
+        id: u64,
+        guess: &mut usize,
+    ) -> Option<&VenueCommand> {
+        let key = (table.code(), id);
+        let is_wanted = |row: &&VenueCommand| (row.table, row.id) == key && row.part == 0;
+        let at = |rank| self.place(rank).map(|place| &self.slab[place]).filter(is_wanted);
+        if at(*guess).is_none() {
+            *guess = self.rank(|row| (row.table, row.id) < key);
+        }
+        at(*guess).inspect(|_| *guess += 1)
+    }
+
     /// Replaces the payload of an entry's first row, if there is such an entry.
     pub(super) fn revise(&mut self, table: Table, row: &VenueCommand) {
         if let Some(place) = self.place_of(table, row.id) {
@@ -178,6 +195,9 @@ mod tests {
                 prop_assert!(rows.all().eq(map.values()));
                 prop_assert!(rows.table(table).eq(map.values().filter(|it| it.table == code)));
                 prop_assert_eq!(rows.first(table, id), map.get(&(code, id, 0)));
+                for mut guess in 0..14 {
+                    prop_assert_eq!(rows.first_at(table, id, &mut guess), rows.first(table, id));
+                }
             }
         }
     }

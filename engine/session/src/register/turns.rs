@@ -35,6 +35,8 @@ pub(crate) struct Turns {
     by_calendar: Vec<Due>,
     /// During a pass: what is due for the symbol that it is at.
     of_symbol: Due,
+    /// The likely rank of the next symbol's row in the register. A wrong one only costs a search.
+    next_row: usize,
 }
 
 /// The sum of a calendar's due turns.
@@ -56,6 +58,7 @@ impl Turns {
             pass: None,
             by_calendar,
             of_symbol: Due::default(),
+            next_row: 0,
         }
     }
 
@@ -130,7 +133,7 @@ impl<M: OrderMachine> Sessioned<M> {
         };
         self.turns.pass = Some(step + 1);
         if step % 2 == 0 {
-            let calendar = self.register.calendar_of(symbol);
+            let calendar = self.register.calendar_at(symbol, &mut self.turns.next_row);
             self.turns.of_symbol = self.turns.by_calendar[calendar.0 as usize];
         }
         let due = self.turns.of_symbol;
