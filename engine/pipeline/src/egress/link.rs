@@ -39,6 +39,8 @@ const _: () = assert!(LIVE_COPY_BYTES <= super::SCRATCH_BYTES);
 /// Most sends per connection in one turn, each at most one chunk of the pool. This keeps a fast
 /// reader from delaying the others.
 const SENDS_PER_TURN: usize = 4;
+/// Most sends in one turn of a retransmission, which always has full chunks to send.
+const RESENDS_PER_TURN: usize = 2;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum LinkState {
@@ -227,7 +229,8 @@ impl Link {
         if now < self.retry_at || is_barred {
             return Pumped::Full;
         }
-        for _ in 0..SENDS_PER_TURN {
+        let sends = if self.resend.is_some() { RESENDS_PER_TURN } else { SENDS_PER_TURN };
+        for _ in 0..sends {
             let mut send = |conn, bytes: &[u8]| match port.send(conn, bytes, deadline) {
                 Sent::Bytes(sent) => Step::Sent(sent),
                 Sent::Full | Sent::TooLate => Step::Stop(Pumped::Full),
