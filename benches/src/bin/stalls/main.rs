@@ -87,8 +87,14 @@ fn run() -> Result<bool> {
     for shape in &args.books {
         let book = format!("{shape:?}").to_lowercase();
         let [tenth, full] = [args.orders / 10, args.orders].map(|orders| orders as u64);
-        let tenths = measure(&args, &rows, *shape, tenth)?;
-        let fulls = measure(&args, &rows, *shape, full)?;
+        // Two clusters at once would take each other's CPUs, and cause elections.
+        let [tenths, fulls] = if args.nodes == 1 {
+            measure(&args, &rows, *shape, [tenth, full])?
+        } else {
+            let [tenths] = measure(&args, &rows, *shape, [tenth])?;
+            let [fulls] = measure(&args, &rows, *shape, [full])?;
+            [tenths, fulls]
+        };
         if !args.json {
             println!("\n{book} book: the hot thread's CPU time in the longest wait (ms)");
             println!("{:<18}{tenth:>9}{full:>9}  {:<9}", "orders", "verdict");
@@ -131,30 +137,41 @@ fn verdict(nodes: u8, tenth: Figure, full: Figure) -> &'static str {
     }
 }
 
-/// Runs the rows on a venue of one size.
-fn measure(args: &Args, rows: &[&Row], shape: Shape, orders: u64) -> Result<Vec<Figure>> {
-    let instruments = args.instruments as u32;
-    let even = orders.div_ceil(instruments.into());
-    let large = if shape == Shape::Skewed { even.max(orders / 5) } else { even };
-    let start = || Venue::start(&args.dir, args.nodes, Size { orders, instruments, large });
-    let (mut venue, mut figures) = (start()?, Vec::new());
-    for row in rows {
-        let mut figure = Figure { cpu_ms: f64::INFINITY, tries: 0, elections: 0 };
+/// Runs the rows on a venue of each size. The venues take turns at every try, because a shared
+/// host's speed changes from one minute to the next.
+fn measure<const N: usize>(
+    args: &Args,
+    rows: &[&Row],
+    shape: Shape,
+    sizes: [u64; N],
+) -> Result<[Vec<Figure>; N]> {
+    let start = |orders: u64| {
+        let instruments = args.instruments as u32;
+        let even = orders.div_ceil(instruments.into());
+        let large = if shape == Shape::Skewed { even.max(orders / 5) } else { even };
+        Venue::start(&args.dir, args.nodes, Size { orders, instruments, large })
+    };
+    let mut venues = sizes.into_iter().map(start).collect::<Result<Vec<_>>>()?;
+    let unmeasured = Figure { cpu_ms: f64::INFINITY, tries: 0, elections: 0 };
+    let mut figures = sizes.map(|_| vec![unmeasured; rows.len()]);
+    for (nth, row) in rows.iter().enumerate() {
         let tries = if row.is_repeatable && args.nodes == 1 { args.tries } else { 1 };
-        while figure.tries < tries && figure.cpu_ms > GOAL_MS {
-            let outcome = (row.run)(&mut venue);
+        for at in (0..tries).flat_map(|_| 0..N) {
+            let (venue, figure) = (&mut venues[at], &mut figures[at][nth]);
+            if figure.cpu_ms <= GOAL_MS {
+                continue;
+            }
+            let outcome = (row.run)(venue);
             // An election also ends the row's connections, so it explains an error.
             figure.elections = venue.elections();
             if figure.elections > 0 {
-                (figure.cpu_ms, venue) = (f64::NAN, start()?);
-                break;
+                (figure.cpu_ms, *venue) = (f64::NAN, start(sizes[at])?);
+                continue;
             }
-            figure.cpu_ms =
-                figure.cpu_ms.min(outcome.with_context(|| format!("row {}", row.name))?);
-            figure.tries += 1;
+            let cpu_ms = outcome.with_context(|| format!("row {}", row.name))?;
+            eprintln!("{shape:?}, {} orders, {}: {cpu_ms:.2} ms", sizes[at], row.name);
+            (figure.cpu_ms, figure.tries) = (figure.cpu_ms.min(cpu_ms), figure.tries + 1);
         }
-        eprintln!("{shape:?}, {orders} orders, {}: {:.2} ms", row.name, figure.cpu_ms);
-        figures.push(figure);
     }
     Ok(figures)
 }
