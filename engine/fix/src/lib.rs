@@ -18,6 +18,7 @@
 
 mod codec;
 mod config;
+#[path = "copy/copier.rs"]
 mod copier;
 mod fold;
 mod instruments;

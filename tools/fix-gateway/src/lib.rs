@@ -23,6 +23,7 @@ mod instruments;
 mod link;
 mod message_log;
 mod passwords;
+#[path = "../../../engine/fix/src/driver/rate.rs"]
 mod rate;
 mod register;
 mod reload;

@@ -14,7 +14,9 @@
 //! Not here: numbers and resends, which are those of any session (gavel-fix).
 
 mod port;
+#[path = "../../../../engine/fix/src/copy/reader.rs"]
 mod reader;
+#[path = "../../../../engine/fix/src/copy/source.rs"]
 mod source;
 
 use crate::gateway::{Gateway, event, spawn};
