@@ -33,7 +33,7 @@ pub struct Logon {
     pub(crate) resets: bool,
     /// NextExpectedMsgSeqNum (789).
     pub(crate) expects: Option<u64>,
-    /// Why no session can take this Logon, for a firm that is admitted.
+    /// What is wrong with this Logon. The firm is told only after it is admitted.
     pub(crate) objection: Option<&'static str>,
     pub(crate) route: Vec<u8>,
 }

@@ -25,7 +25,7 @@ const RETRY: Duration = Duration::from_millis(100);
 #[derive(Default)]
 pub(crate) struct Connections {
     count: AtomicUsize,
-    /// The connections that have not shown whose they are, in the order of their arrival, each
+    /// The connections that are not authenticated yet, in the order of their arrival, each
     /// with its deadline.
     unknown: Mutex<BTreeMap<u64, (Instant, Arc<TcpStream>)>>,
 }

@@ -39,7 +39,7 @@ impl Listing {
         self.is_complete.load(SeqCst)
     }
 
-    /// The changes after the first `seen`, which then counts all.
+    /// The changes after the first `seen` ones. Sets `seen` to the number of all changes.
     pub(crate) fn changes(&self, seen: &mut usize) -> Vec<InstrumentNotice> {
         let (count, newest) = &*lock(&self.changes);
         let new = count.saturating_sub(std::mem::replace(seen, *count));
@@ -59,7 +59,7 @@ impl Listing {
 
 /// Follows the instruments for as long as the process runs.
 pub(crate) fn follow(gateway: &Arc<Gateway>) {
-    // Instruments have their names once the venue is founded, and so has the register.
+    // Instruments have no names before the venue is founded, which the register shows.
     while gateway.register.version() == 0 {
         std::thread::sleep(RETRY);
     }

@@ -24,7 +24,7 @@ use std::collections::HashMap;
 use std::sync::{Condvar, Mutex};
 use std::time::Duration;
 
-/// The time for which a wrong password keeps its turn: at most 500 guesses a second are answered.
+/// The pause after a wrong password, so that at most 500 guesses a second are answered.
 const WRONG_PAUSE: Duration = Duration::from_millis(2);
 /// The longest and the shortest time between two exchanges with one node.
 const EVERY: Duration = Duration::from_secs(1);
@@ -52,7 +52,7 @@ impl Ticket {
     }
 }
 
-/// Names the text of a hash in its ticket.
+/// The number by which a ticket names its password hash.
 pub(crate) fn hash_id(hash: &str) -> u64 {
     let digest = digest::digest(&digest::SHA256, hash.as_bytes());
     u64::from_be_bytes(*digest.as_ref().first_chunk().expect("a digest has 32 bytes"))
@@ -60,7 +60,7 @@ pub(crate) fn hash_id(hash: &str) -> u64 {
 
 #[derive(Default)]
 struct Known {
-    /// Each hash's ticket, after the value of `news` at which it came.
+    /// For each password hash: the value that `news` had when its ticket came, and the ticket.
     tickets: HashMap<u64, (u64, Ticket)>,
     /// Counts the reasons for an exchange: new tickets, and Logons that found none.
     news: u64,
@@ -113,7 +113,7 @@ impl Passwords {
             }
         }
         let ticket = ticket()?;
-        // Only guesses are paced. Handing a turn from thread to thread would slow a takeover.
+        // Only a session with wrong passwords must queue, because queuing slows a takeover.
         let is_paced = self.by_ticket.is_guessed_at(who.1);
         let _turn = if is_paced { Some(self.by_ticket.take(who, has_ended)?) } else { None };
         if ticket.proof != proof {
@@ -142,7 +142,7 @@ impl Passwords {
         self.seal(hash, ticket.proof) == ticket
     }
 
-    /// Keeps a ticket unless it is known, or notes the lack of one, and begins an exchange.
+    /// Stores a new ticket and begins an exchange with the nodes. `None` only begins the exchange.
     fn announce(&self, ticket: Option<Ticket>) {
         let Known { tickets, news } = &mut *lock(&self.known);
         if ticket.is_some_and(|new| tickets.get(&new.id).is_some_and(|(_, it)| *it == new)) {

@@ -106,7 +106,7 @@ pub(crate) fn follow(gateway: &Arc<Gateway>) {
     let (register, mut revision, mut trouble) = (&gateway.register, None, Trouble::default());
     loop {
         let Refreshes { asked, tried, .. } = *lock(&register.refreshes);
-        // Only a current read shows that a node is cut off, and would tell of no more changes.
+        // A node that is cut off answers stale reads for ever, but fails a current read.
         let is_current = asked > tried || gateway.connections.count() > 0;
         let known = revision.map(|it: u64| format!("&known={it}")).unwrap_or_default();
         let table = gateway.nodes.read_soon(&format!("fix/table?stale={}{known}", !is_current));

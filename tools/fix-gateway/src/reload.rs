@@ -78,7 +78,7 @@ impl Requests {
                 Ok((user, _)) if user == 0 || user == own => reload(gateway, args),
                 _ => "Only root and the gateway's user may reload it.".into(),
             };
-            // The answer fits the socket's buffer. A caller that has gone has the event.
+            // The answer fits the socket's buffer. A caller that is gone can read the event.
             let _ = stream.write_all(answer.as_bytes());
         }
     }

@@ -73,7 +73,7 @@ impl Default for Keys {
 }
 
 impl Keys {
-    /// True if these keys differ from those in force in more than a reload takes.
+    /// True if these keys differ from those in force in a way that needs a restart.
     pub(crate) fn needs_restart(&self, in_force: &Self) -> bool {
         let Self { admin_token_file, admin_ca, tls_cert, tls_key, client_ca, .. } = self.clone();
         *self
@@ -191,7 +191,7 @@ impl Settings {
     fn log_dir(&self) -> Result<Option<PathBuf>> {
         let Some(dir) = self.path("log_dir", &self.keys.log_dir)? else { return Ok(None) };
         let nearest = dir.ancestors().find(|it| it.exists()).unwrap_or(Path::new("."));
-        // The dot makes a plain file fail.
+        // With the dot appended, the check fails if the path is a plain file.
         access(nearest.join("."), Access::WRITE_OK | Access::EXEC_OK).map_err(|why| {
             let what = format!("cannot be written at {}: {why}", nearest.display());
             self.refuse("log_dir", &what, "Name a folder that the gateway's user can write")
