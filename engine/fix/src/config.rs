@@ -99,4 +99,22 @@ pub enum Mutation {
     ResendWaitsForGap,
     /// An order with PossResend is entered again.
     PossResendEntered,
+    /// The link passes memos on after the other reports of a poll.
+    ReportsUnsorted,
+    /// After a new connection, the link lets the session write before it has the missed reports.
+    MissingIgnored,
+    /// A copy that is sent again after a reset lacks PossResend.
+    CopyUnflagged,
+    /// A new reader copies the fills of the last copy's record again.
+    CopyRepeatsFill,
+    /// The reader does not go back to an order's first report.
+    CopyLacksOrder,
+    /// A new reader skips the reports that follow the last copy in the same record.
+    CopySkipsRestOfRecord,
+    /// When a page of fills ends inside a record, the reader forgets what it has copied of it.
+    CopyRepeatsStartOfRecord,
+    /// The reader believes a node that lags when it says that a session has no more reports.
+    CopyTrustsLaggard,
+    /// The two sides of a bust are copied in the order of their fills, and not of their positions.
+    CopyBustsUnsorted,
 }

@@ -7,6 +7,7 @@
 //!
 //! A session writes what it decides into the log as memos. Every message to the firm, with its
 //! number, follows from the reports of one binary session, so any gateway can take over.
+//! [`driver`] serves a session between its firm and the primary, and [`copy`] feeds a drop copy.
 //!
 //! Inputs -> outputs: a firm's bytes, a node's reports and the time -> bytes and [`Request`]s.
 //! Invariants: a message is sent only after the report that it follows from. An order's MsgSeqNum
@@ -18,8 +19,8 @@
 
 mod codec;
 mod config;
-#[path = "copy/copier.rs"]
-mod copier;
+pub mod copy;
+pub mod driver;
 mod fold;
 mod instruments;
 mod logon;
@@ -32,7 +33,7 @@ pub use codec::{MESSAGE_BYTES_MAX, Version, for_log};
 #[cfg(feature = "mutate")]
 pub use config::Mutation;
 pub use config::{Config, Numbers, Service};
-pub use copier::Copier;
+pub use copy::Copier;
 pub use fold::Execution;
 pub use instruments::Instruments;
 pub use logon::{BadLogon, Logon};

@@ -8,13 +8,13 @@
 use crate::acceptor::Place;
 use crate::connection;
 use crate::gateway::{Gateway, event};
-use crate::message_log::Direction;
 use crate::register::{CONFIRM_WAIT, Entry};
 use crate::settings::Keys;
 use crate::stream::Stream;
 use gavel_api::lock;
 use gavel_api::model::{FixSession, FixTerms};
 use gavel_fix::Logon;
+use gavel_fix::driver::Direction;
 use gavel_types::FirmId;
 use gavel_venue::fix::{CompIds, fix_id};
 use std::net::{SocketAddr, TcpStream};

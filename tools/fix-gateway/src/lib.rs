@@ -10,8 +10,8 @@
 //! Invariants: the process keeps nothing that must survive it. No session waits for another one
 //! or for a disk once it has logged on, and for the admin API only briefly after a failover.
 //! Limits: docs/reference/limits.md.
-//! Not here: the rules of FIX, sequence numbers and takeovers (gavel-fix); what a session may do
-//! (the node).
+//! Not here: the rules of FIX, sequence numbers, takeovers, and what a connection or a drop copy
+//! decides (gavel-fix); what a session may do (the node).
 #![forbid(unsafe_code)]
 
 mod acceptor;
@@ -23,8 +23,6 @@ mod instruments;
 mod link;
 mod message_log;
 mod passwords;
-#[path = "../../../engine/fix/src/driver/rate.rs"]
-mod rate;
 mod register;
 mod reload;
 mod reports;

@@ -1,49 +1,72 @@
-//! Joins a FIX session to its binary session at the primary.
+//! The binary session of a FIX session: the SDK's client as a port of gavel-fix.
 //!
-//! Inputs -> outputs: the client's events -> calls of the session; its requests -> the client.
-//! Invariants: reports leave the node only when a quorum has their record. The session learns of
-//! every new connection before it submits anything on it.
+//! Inputs -> outputs: a session's entry in the register -> its settings and its [`Link`].
+//! Invariants: reports leave the node only when a quorum has their record.
 
 use crate::gateway::Gateway;
 use crate::register::Entry;
-use crate::sessions::Kept;
 use gavel_api::model::FixSession;
 use gavel_client::{
     Checkpoint, Client, ClientConfig, ClientError, DisconnectReason, Event, LastReport,
 };
-use gavel_fix::{Config, Now, Numbers, Report, Request, Service, Session, Version};
+use gavel_fix::driver::{self, BinarySession, Kept, Link};
+use gavel_fix::{Config, Instruments, Numbers, Report, Request, Service, Session, Version};
 use gavel_types::{
     Account, AckRule, EstablishmentRejectCode, Memo, NegotiationRejectCode, ReportNo, SeqNo,
-    SessionUuid, Stamp, TerminationCode,
+    SessionUuid, TerminationCode,
 };
 use gavel_venue::fix::{CANCEL_TYPES, DEFAULT_CANCEL_AFTER_MS, RESET_AT_LOGON, comp_ids};
+use std::io;
+use std::ops::Deref;
 use std::time::Duration;
 
 /// The longest wait of a session that has no firm's connection to serve.
 const TICK: Duration = Duration::from_millis(50);
 
-pub(crate) struct Link<'a> {
+pub(crate) struct Binary<'a> {
     gateway: &'a Gateway,
-    client_config: ClientConfig,
+    config: ClientConfig,
     pub(crate) client: Client,
-    pub(crate) session: Session,
-    /// The report from which the session wants to read, until the client can go there.
-    replay: Option<ReportNo>,
-    heard: Vec<(ReportNo, Heard)>,
-    /// An operator has ended the binary connection.
-    pub(crate) is_dismissed: bool,
-    /// A binary connection has begun. The firm's credentials may have been withdrawn before it.
-    pub(crate) is_new: bool,
-    /// The primary has last answered that another gateway has the session.
-    pub(crate) is_elsewhere: bool,
-    /// Why the binary session cannot go on.
-    pub(crate) fault: Option<String>,
 }
 
-enum Heard {
-    Report(Stamp, Report),
-    /// The node has lost the reports up to this number.
-    Lost(ReportNo),
+/// Begins to connect. `kept` is the session's state from its last connection here. Only the end of
+/// a firm's own connection cancels orders, never that of a visit.
+pub(crate) fn open<'a>(
+    gateway: &'a Gateway,
+    entry: &Entry,
+    kept: Option<Box<Kept>>,
+    is_visit: bool,
+) -> io::Result<Link<Binary<'a>>> {
+    let FixSession { cancel_on_disconnect, cancel_after_ms, .. } = &entry.terms.definition;
+    let cancels = CANCEL_TYPES.iter().position(|it| Some(*it) == cancel_on_disconnect.as_deref());
+    let cancels = cancels.filter(|_| !is_visit);
+    let window_ms = cancels.map(|_| cancel_after_ms.unwrap_or(DEFAULT_CANCEL_AFTER_MS));
+    let config = ClientConfig {
+        cod_type: cancels.unwrap_or(0) as u8,
+        cod_window_ms: window_ms.unwrap_or(0).into(),
+        ..gateway.client_config(SessionUuid::of_fix(entry.id))
+    };
+    let binary = |last| Ok(Binary { gateway, client: connect(&config, last)?, config });
+    let mut link = Link::new(config_of(gateway, entry), kept, binary)?;
+    configure(&mut link.session, gateway, entry);
+    Ok(link)
+}
+
+/// Serves the session until it needs the node no more, and then [closes](Link::close) the link.
+pub(crate) fn finish(mut link: Link<Binary<'_>>, is_logout: bool) -> Option<Box<Kept>> {
+    let gateway = link.binary.gateway;
+    while link.drain(gateway.now()) && link.binary.client.wait(TICK).is_ok() {}
+    link.close(gateway.now(), is_logout)
+}
+
+/// Gives the session its terms in the register.
+pub(crate) fn configure(session: &mut Session, gateway: &Gateway, entry: &Entry) {
+    session.configure(config_of(gateway, entry));
+    if let Some((numbers, at_ns)) = entry.terms.numbers {
+        let (at, next_in, next_out) =
+            (gavel_types::Nanos(at_ns), numbers.next_in, numbers.next_out);
+        session.set_numbers(Numbers { at, next_in, next_out });
+    }
 }
 
 /// The settings of gavel-fix for a definition.
@@ -70,7 +93,7 @@ fn config_of(gateway: &Gateway, entry: &Entry) -> Config {
     }
 }
 
-/// Why a binary session has ended, with the cure.
+/// Why a binary session has ended, and what the operator can do about it.
 pub(crate) fn explain(error: ClientError) -> String {
     use DisconnectReason::{EstablishmentRejected, NegotiationRejected};
     let ClientError::Fatal(reason) = error else { return error.to_string() };
@@ -94,9 +117,8 @@ pub(crate) fn explain(error: ClientError) -> String {
     .into()
 }
 
-fn connect(config: &ClientConfig, last: Option<LastReport>) -> std::io::Result<Client> {
-    let last = last.filter(|last| last.number.0 > 0);
-    let resume = last.map(|last| Checkpoint { next_seq: SeqNo(1), last });
+fn connect(config: &ClientConfig, last: LastReport) -> io::Result<Client> {
+    let resume = (last.number.0 > 0).then_some(Checkpoint { next_seq: SeqNo(1), last });
     let mut client = Client::connect(ClientConfig { resume, ..config.clone() })?;
     client.require_ack(AckRule::Quorum);
     client.read_notices();
@@ -104,119 +126,62 @@ fn connect(config: &ClientConfig, last: Option<LastReport>) -> std::io::Result<C
     Ok(client)
 }
 
-impl<'a> Link<'a> {
-    /// Begins to connect. `kept` is the session's state from its last connection here. Only the end
-    /// of a firm's own connection cancels orders, never that of a visit.
-    pub(crate) fn new(
-        gateway: &'a Gateway,
-        entry: &Entry,
-        kept: Option<Box<Kept>>,
-        is_visit: bool,
-    ) -> std::io::Result<Self> {
-        let FixSession { cancel_on_disconnect, cancel_after_ms, .. } = &entry.terms.definition;
-        let cancels =
-            CANCEL_TYPES.iter().position(|it| Some(*it) == cancel_on_disconnect.as_deref());
-        let cancels = cancels.filter(|_| !is_visit);
-        let window_ms = cancels.map(|_| cancel_after_ms.unwrap_or(DEFAULT_CANCEL_AFTER_MS));
-        let client_config = ClientConfig {
-            cod_type: cancels.unwrap_or(0) as u8,
-            cod_window_ms: window_ms.unwrap_or(0).into(),
-            ..gateway.client_config(SessionUuid::of_fix(entry.id))
-        };
-        let kept = kept.filter(|it| it.last.number.0 > 0);
-        let client = connect(&client_config, kept.as_ref().map(|it| it.last))?;
-        let session = kept.map_or_else(|| Session::new(config_of(gateway, entry)), |it| it.session);
-        let (replay, heard, fault, is_dismissed, is_elsewhere) =
-            (None, Vec::new(), None, false, false);
-        let mut link = Self {
-            gateway,
-            client_config,
-            client,
-            session,
-            replay,
-            heard,
-            is_dismissed,
-            is_new: false,
-            is_elsewhere,
-            fault,
-        };
-        link.configure(entry);
-        Ok(link)
-    }
+fn translate(event: Event<'_>) -> Option<driver::Event> {
+    use DisconnectReason::{AlreadyEstablished, Terminated};
+    Some(match event {
+        Event::Established(_) => driver::Event::Established,
+        Event::Report(it) => driver::Event::Report(it.number, it.stamp, Report::from(&it.body)),
+        Event::HistoryLost { from, until } => driver::Event::HistoryLost { from, until },
+        Event::Disconnected(Terminated(TerminationCode::OperatorRequest)) => {
+            driver::Event::Dismissed
+        }
+        Event::Disconnected(AlreadyEstablished) => driver::Event::Occupied,
+        Event::Disconnected(_) => driver::Event::Disconnected,
+        Event::RolledBack { .. } => driver::Event::Failed("the node's log is an older one".into()),
+        _ => return None,
+    })
+}
 
-    /// Replaces the binary connection, and with it the requests that the session has given up.
-    pub(crate) fn renew(&mut self, now: Now) -> std::io::Result<()> {
-        self.client = connect(&self.client_config, Some(self.client.checkpoint().last))?;
-        self.replay = None;
-        self.session.on_link_lost(now);
-        Ok(())
-    }
-
-    /// Gives the session its terms in the register.
-    pub(crate) fn configure(&mut self, entry: &Entry) {
-        self.session.configure(config_of(self.gateway, entry));
-        if let Some((numbers, at_ns)) = entry.terms.numbers {
-            let (at, next_in, next_out) =
-                (gavel_types::Nanos(at_ns), numbers.next_in, numbers.next_out);
-            self.session.set_numbers(Numbers { at, next_in, next_out });
+impl BinarySession for Binary<'_> {
+    fn poll(&mut self, sink: &mut impl FnMut(driver::Event)) {
+        let polled = self.client.poll(&mut |it| translate(it).into_iter().for_each(&mut *sink));
+        if let Err(why) = polled {
+            sink(driver::Event::Failed(explain(why)));
+        }
+        while let Some(it) = self.client.take_notice() {
+            sink(driver::Event::Report(it.number, it.stamp, Report::from(&it.body)));
         }
     }
 
-    /// Passes on what the node has sent. Returns true if there was anything.
-    pub(crate) fn poll(&mut self, now: Now) -> bool {
-        let Self { client, session, heard, .. } = self;
-        let (mut is_lost, mut is_new) = (false, false);
-        let polled = client.poll(&mut |event| match event {
-            Event::Report(it) => {
-                heard.push((it.number, Heard::Report(it.stamp, Report::from(&it.body))));
-            }
-            Event::HistoryLost { from, until } => heard.push((from, Heard::Lost(until))),
-            Event::Established(_) => (is_new, self.is_elsewhere) = (true, false),
-            Event::Disconnected(reason) => {
-                is_lost = true;
-                let dismissal = DisconnectReason::Terminated(TerminationCode::OperatorRequest);
-                self.is_dismissed |= reason == dismissal;
-                self.is_elsewhere |= reason == DisconnectReason::AlreadyEstablished;
-            }
-            Event::RolledBack { .. } => self.fault = Some("the node's log is an older one".into()),
-            _ => {}
-        });
-        self.fault = self.fault.take().or(polled.err().map(explain));
-        while let Some(it) = client.take_notice() {
-            heard.push((it.number, Heard::Report(it.stamp, Report::from(&it.body))));
-        }
-        heard.sort_by_key(|(number, _)| *number);
-        if is_lost {
-            self.replay = None;
-            session.on_link_lost(now);
-        }
-        self.is_new |= is_new;
-        if is_new && client.is_established() {
-            session.on_established(now, ReportNo(client.next_report().0 + client.missing()));
-        }
-        let (has_news, instruments) = (!heard.is_empty(), self.gateway.listing.instruments());
-        for (number, heard) in heard.drain(..) {
-            match heard {
-                Heard::Report(stamp, it) => {
-                    session.on_report(now, number, stamp, &it, &instruments)
-                }
-                Heard::Lost(until) => session.on_history_lost(now, until),
-            }
-        }
-        drop(instruments);
-        self.replay = session.take_replay().or(self.replay);
-        if self.replay.take_if(|from| client.replay_from(*from)).is_some() {
-            client.flush();
-        }
-        has_news || is_new || is_lost
+    fn is_established(&self) -> bool {
+        self.client.is_established()
     }
 
-    /// Sends the session's requests, as far as the client has room.
-    pub(crate) fn submit(&mut self) {
+    fn next_report(&self) -> ReportNo {
+        self.client.next_report()
+    }
+
+    fn missing(&self) -> u64 {
+        self.client.missing()
+    }
+
+    fn last_report(&self) -> LastReport {
+        self.client.checkpoint().last
+    }
+
+    fn replay_from(&mut self, from: ReportNo) -> bool {
+        let is_taken = self.client.replay_from(from);
+        if is_taken {
+            self.client.flush();
+        }
+        is_taken
+    }
+
+    fn submit(&mut self, mut requests: impl Iterator<Item = Request>) {
         let mut has_sent = false;
         while self.client.is_established()
             && self.client.room() > 0
-            && let Some(request) = self.session.next_request()
+            && let Some(request) = requests.next()
         {
             let submitted = match request {
                 Request::Memo(bytes) => self.client.submit_memo(&Memo { bytes }),
@@ -230,25 +195,16 @@ impl<'a> Link<'a> {
         }
     }
 
-    /// Serves the session until it needs the node no more, and ends the binary connection. Without
-    /// `is_logout` the node takes that for a lost connection. Returns the state that can be kept.
-    pub(crate) fn finish(mut self, is_logout: bool) -> Option<Box<Kept>> {
-        loop {
-            let now = self.gateway.now();
-            self.poll(now);
-            self.session.on_timer(now);
-            self.submit();
-            if self.fault.is_some() || !self.session.wants_link() || self.client.wait(TICK).is_err()
-            {
-                break;
-            }
-        }
-        let Self { gateway, client, mut session, fault, .. } = self;
-        let last = client.checkpoint().last;
-        if is_logout {
-            client.close();
-        }
-        session.on_link_lost(gateway.now());
-        fault.is_none().then(|| Box::new(Kept { session, last }))
+    fn reconnect(&mut self) -> io::Result<()> {
+        self.client = connect(&self.config, self.last_report())?;
+        Ok(())
+    }
+
+    fn close(self) {
+        self.client.close();
+    }
+
+    fn instruments(&self) -> impl Deref<Target = Instruments> {
+        self.gateway.listing.instruments()
     }
 }

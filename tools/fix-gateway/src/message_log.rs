@@ -7,6 +7,7 @@
 
 use crate::gateway::{Trouble, utc};
 use gavel_api::lock;
+use gavel_fix::driver::Direction;
 use gavel_types::Nanos;
 use std::fmt::Write as _;
 use std::fs::{self, OpenOptions};
@@ -20,12 +21,6 @@ use std::time::{Duration, UNIX_EPOCH};
 /// Most bytes of messages that wait for the disk.
 const WAITING_BYTES_MAX: usize = 64 << 20;
 const DAY_NS: u64 = 86_400_000_000_000;
-
-#[derive(Clone, Copy)]
-pub(crate) enum Direction {
-    In,
-    Out,
-}
 
 /// Messages that are not written yet.
 #[derive(Default)]

@@ -3,18 +3,11 @@
 use anyhow::{Context, Result};
 use base64::Engine;
 use gavel_api::model::{FixSession, FixSessionState, ReportPage};
+use gavel_fix::copy::Stored;
 use gavel_fix::{Instruments, Now, Report, Session};
-use gavel_types::{Nanos, ReportNo, Stamp};
+use gavel_types::{Nanos, ReportNo};
 use gavel_wire::frame::split_server;
 use gavel_wire::server::{self, ServerMessage};
-
-/// A report of a session.
-#[derive(Clone, Copy, Debug)]
-pub(crate) struct Stored {
-    pub(crate) number: u64,
-    pub(crate) stamp: Stamp,
-    pub(crate) report: Report,
-}
 
 /// A page's reports from number `from` on; `None` if the page is malformed.
 pub(crate) fn decode(page: &ReportPage, from: u64) -> Option<Vec<Stored>> {

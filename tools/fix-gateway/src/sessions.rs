@@ -5,8 +5,7 @@
 //! Limits: [`TAKE_WAIT`], [`KEPT_FOR`].
 
 use gavel_api::lock;
-use gavel_client::LastReport;
-use gavel_fix::Session;
+use gavel_fix::driver::Kept;
 use std::collections::HashMap;
 use std::sync::{Condvar, Mutex, PoisonError};
 use std::time::{Duration, Instant};
@@ -14,13 +13,6 @@ use std::time::{Duration, Instant};
 /// The longest time for which a Logon waits for the end of the session's last connection.
 const TAKE_WAIT: Duration = Duration::from_secs(3);
 const KEPT_FOR: Duration = Duration::from_secs(600);
-
-/// A session without a connection.
-pub(crate) struct Kept {
-    pub(crate) session: Session,
-    /// The last report that it has read. The node confirms that its log still has it.
-    pub(crate) last: LastReport,
-}
 
 /// A session as `/sessions` shows it.
 #[derive(Clone, Debug, serde::Serialize)]
@@ -55,7 +47,7 @@ pub(crate) struct Held<'a> {
 }
 
 impl Sessions {
-    /// `None` if another thread holds the session, and goes on doing so.
+    /// `None` if another thread still holds the session after [`TAKE_WAIT`].
     pub(crate) fn take(&self, id: u64) -> Option<Held<'_>> {
         let is_held =
             |slots: &mut HashMap<u64, Slot>| matches!(slots.get(&id), Some(Slot::Held(_)));

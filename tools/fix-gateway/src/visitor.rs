@@ -4,10 +4,10 @@
 //! session's numbers and orders, so one that is renewed outlasts any absence.
 //!
 //! Invariants: only a session that no gateway has had for [`AWAY_S`] is visited, which is longer
-//! than any cancel-on-disconnect waits. A visit counts as such a use, so gateways share the work.
+//! than any cancel-on-disconnect waits. A visit restarts that time, so only one gateway makes it.
 
 use crate::gateway::Gateway;
-use crate::link::Link;
+use crate::link;
 use gavel_api::model::FixSessions;
 use gavel_venue::fix::comp_ids;
 use std::hash::{BuildHasher, RandomState};
@@ -43,9 +43,9 @@ fn round(gateway: &Gateway) -> bool {
             continue;
         };
         let Some(mut held) = gateway.sessions.take(entry.id) else { continue };
-        let Ok(mut link) = Link::new(gateway, &entry, held.kept.take(), true) else { continue };
+        let Ok(mut link) = link::open(gateway, &entry, held.kept.take(), true) else { continue };
         link.session.visit(gateway.now());
-        held.kept = link.finish(false);
+        held.kept = link::finish(link, false);
         has_visited |= held.kept.is_some();
     }
     false

@@ -1,24 +1,20 @@
-//! Finds what a drop copy has to send, on a thread of its own.
+//! Finds what a drop copy has to send.
 //!
 //! Inputs -> outputs: pages of fills, and the reports of the firm's sessions -> items in the order
 //! of their positions.
 //! Invariants: each fill and bust of the trade store is copied, also if its session's reports are
-//! gone. Nothing at or before the starting position is.
+//! gone. Nothing at or before the starting position is copied.
 //! Limits: [`POLL_MIN`], [`POLL_MAX`], [`STRANGERS_MAX`].
 
-use super::port::{Over, Port};
+use super::exchange::Exchange;
+use super::port::{Fill, Fills, Over, Port, Stored};
 use super::source::Source;
-use super::{Item, Position};
-use crate::register::Entry;
-use crate::reports::Stored;
-use gavel_api::model::{FixFill, FixFills};
-use gavel_fix::Report;
-use gavel_types::{
-    Account, ClOrdId, ExecBust, ExecId, ExecTrade, Index, Nanos, OrdStatus, OrderId, OrderState,
-    Price, Qty, SessionUuid, Side, Stamp, SymbolId, Term, TrdMatchId,
-};
+use super::{Item, Position, Task};
+use crate::Report;
+use gavel_types::{ExecBust, ExecId, Index, Nanos, SessionUuid, Side, Stamp, Term, planted};
 use std::cmp::Reverse;
 use std::collections::{BinaryHeap, HashMap};
+use std::convert::Infallible;
 use std::time::Duration;
 
 /// The pause after a page with fills. It doubles after each empty one, up to [`POLL_MAX`].
@@ -29,93 +25,112 @@ const STRANGERS_MAX: usize = 1_024;
 /// Marks the key of a bust's position, and the ExecID of a bust that no session was told of.
 const BUST: u64 = 1 << 63;
 
-struct Reader<'a> {
-    port: Port<'a>,
-    /// Execution reports that are no fills are copied too.
-    wants_all: bool,
+struct Reader<P> {
+    exchange: Exchange<P>,
     /// Only reports after this position, and from this time on, are copied.
     start: (Position, Nanos),
-    /// The last log record that the pages of fills have covered.
-    until: u64,
+    /// The position up to which earlier pages of fills, or earlier connections, have copied
+    /// everything. It may lie inside a record.
+    covered: Position,
     sources: HashMap<[u8; 16], Source>,
-    /// With `wants_all`: the firm's sessions, each at or before its next execution report.
+    /// If all reports are copied: the firm's sessions, ordered by a position that is not after the
+    /// session's next execution report.
     heads: BinaryHeap<Reverse<(Position, [u8; 16])>>,
     has_copied: bool,
 }
 
-/// Reads from a drop copy's position on until its connection ends. Without a position, and with
-/// `wants_day`, it begins with the current day.
-pub(super) fn run(
-    port: Port<'_>,
-    entry: &Entry,
-    position: Position,
-    wants_day: bool,
-) -> Result<(), Over> {
-    let is_new = position == Position::default();
-    let whole =
-        if position.key == u64::MAX { position.index } else { position.index.saturating_sub(1) };
-    let (mut after, mut start) = (format!("{whole}_end"), (position, Nanos(0)));
-    if is_new || wants_day {
-        let day = port.day(is_new)?;
-        let index = day.cursor.split('_').next().and_then(|it| it.parse().ok()).unwrap_or(0_u64);
-        let before = Position::end_of(index.saturating_sub(1));
-        if is_new || before < position {
-            (after, start) = (day.cursor, (before, Nanos(day.day_begins_ns)));
+impl Task {
+    /// Reads for a drop copy until its connection ends.
+    pub async fn run(self, port: impl Port) {
+        let Err(Over) = self.follow(Exchange::new(port, self)).await;
+    }
+
+    async fn follow(self, mut exchange: Exchange<impl Port>) -> Result<Infallible, Over> {
+        let (mut after, start) = self.find_start(&mut exchange).await?;
+        let covered = match planted!(self, CopySkipsRestOfRecord) {
+            true => Position::end_of(start.0.index),
+            false => start.0,
+        };
+        let (sources, heads) = (HashMap::new(), BinaryHeap::new());
+        let mut reader = Reader { exchange, start, covered, sources, heads, has_copied: false };
+        let mut pause = POLL_MIN;
+        loop {
+            let mut page = reader.exchange.fills(&after).await?;
+            if !planted!(self, CopyBustsUnsorted) {
+                // A node may list the seller's bust before the buyer's, whose position is lower. A
+                // reader that resumed between the two would skip the buyer's.
+                page.fills.sort_by_key(position_of);
+            }
+            reader.read(&page).await?;
+            let has_copied = std::mem::take(&mut reader.has_copied);
+            pause = if has_copied { POLL_MIN } else { POLL_MAX.min(2 * pause) };
+            if page.finished {
+                reader.exchange.port.pause(pause).await;
+            }
+            after = page.cursor;
         }
     }
-    let wants_all = entry.terms.definition.drop_copy.as_deref() == Some("all");
-    let (sources, heads, until) = (HashMap::new(), BinaryHeap::new(), start.0.index);
-    let mut reader = Reader { port, wants_all, start, until, sources, heads, has_copied: false };
-    let mut pause = POLL_MIN;
-    loop {
-        let page = reader.port.fills(&after)?;
-        reader.read(&page)?;
-        pause =
-            if std::mem::take(&mut reader.has_copied) { POLL_MIN } else { POLL_MAX.min(2 * pause) };
-        if page.finished {
-            std::thread::sleep(pause);
+
+    /// The cursor of the first page of fills, and the reader's `start`. A new drop copy begins with
+    /// the current day, and so does one that wants the day again, unless it is further behind.
+    async fn find_start(
+        self,
+        exchange: &mut Exchange<impl Port>,
+    ) -> Result<(String, (Position, Nanos)), Over> {
+        let position = self.position;
+        let is_new = position == Position::default();
+        if is_new || self.wants_day {
+            let (cursor, begins) = exchange.day(is_new).await?;
+            let index = cursor.split('_').next().and_then(|it| it.parse().ok()).unwrap_or(0_u64);
+            let before = Position::end_of(index.saturating_sub(1));
+            if is_new || before < position {
+                return Ok((cursor, (before, begins)));
+            }
         }
-        after = page.cursor;
+        let whole = position.index.saturating_sub((position.key != u64::MAX).into());
+        Ok((format!("{whole}_end"), (position, Nanos(0))))
     }
 }
 
-impl Reader<'_> {
-    fn read(&mut self, page: &FixFills) -> Result<(), Over> {
-        page.missing.iter().try_for_each(|what| self.port.push(Item::Gap(what.clone())))?;
-        self.wake_sources(page)?;
+impl<P: Port> Reader<P> {
+    async fn read(&mut self, page: &Fills) -> Result<(), Over> {
+        if let Some(what) = &page.missing {
+            self.exchange.push(Item::Gap(what.clone())).await?;
+        }
+        self.wake_sources(page).await?;
+        let (task, end) = (self.exchange.task, Position::end_of(page.whole_until));
         for fill in &page.fills {
-            let key = match fill.bust {
-                true => BUST | u64::from(fill.nth) << 1 | u64::from(!fill.buy),
-                false => fill.exec_id,
-            };
-            let position = Position { index: fill.index, key };
-            if position > self.start.0 && (fill.bust || fill.time_ns >= self.start.1.0) {
-                self.copy_reports_before(position)?;
-                self.copy_fill(fill, position)?;
+            let position = position_of(fill);
+            let is_new = position > self.start.0 || planted!(task, CopyRepeatsFill);
+            if is_new && (fill.is_bust || fill.time >= self.start.1) {
+                self.copy_reports_before(position).await?;
+                self.copy_fill(fill, position).await?;
             }
         }
-        self.copy_reports_before(Position::end_of(page.whole_until))?;
-        self.until = self.until.max(page.whole_until);
+        self.copy_reports_before(end).await?;
+        let last_fill = page.fills.last().filter(|_| !planted!(task, CopyRepeatsStartOfRecord));
+        self.covered = self.covered.max(end).max(last_fill.map_or(end, position_of));
         if page.finished {
-            self.port.push(Item::Reached(Position::end_of(page.whole_until)))?;
+            self.exchange.push(Item::Reached(end)).await?;
         }
-        self.port.flush()
+        self.exchange.flush().await
     }
 
     /// Tells the sources which sessions have new reports, and drops those that are obsolete.
-    fn wake_sources(&mut self, page: &FixFills) -> Result<(), Over> {
+    async fn wake_sources(&mut self, page: &Fills) -> Result<(), Over> {
         let ends: HashMap<_, _> = page.sessions.iter().copied().collect();
         let is_crowded = self.sources.len() > ends.len() + STRANGERS_MAX;
         let is_obsolete = |id: &[u8; 16], source: &mut Source| {
             !source.wake(ends.get(id).copied()) || is_crowded && !ends.contains_key(id)
         };
         for (id, _) in self.sources.extract_if(is_obsolete) {
-            self.port.push(Item::Forget(SessionUuid(id)))?;
+            self.exchange.push(Item::Forget(SessionUuid(id))).await?;
         }
         self.heads.clear();
-        for (id, end) in page.sessions.iter().filter(|_| self.wants_all) {
+        for (id, end) in page.sessions.iter().filter(|_| self.exchange.task.wants_all) {
             self.sources.entry(*id).or_insert_with(|| {
-                let mut source = Source::after(SessionUuid(*id), self.until.saturating_sub(1));
+                let mut source =
+                    Source::after(SessionUuid(*id), self.covered.index.saturating_sub(1));
                 source.wake(Some(*end));
                 source
             });
@@ -125,24 +140,22 @@ impl Reader<'_> {
     }
 
     /// Copies all sessions' execution reports before this position, except fills.
-    fn copy_reports_before(&mut self, limit: Position) -> Result<(), Over> {
-        let copied = self.start.0.max(Position::end_of(self.until));
+    async fn copy_reports_before(&mut self, limit: Position) -> Result<(), Over> {
         while let Some(&Reverse((place, id))) = self.heads.peek().filter(|it| it.0.0 < limit) {
             self.heads.pop();
-            let (session, port) = (SessionUuid(id), &mut self.port);
+            let (session, exchange) = (SessionUuid(id), &mut self.exchange);
             let Some(source) = self.sources.get_mut(&id) else { continue };
-            let head = source.head(port)?;
+            let head = source.head(exchange).await?;
             if let Some((first, last)) = source.lost.take() {
-                port.push(Item::Gap(format!(
-                    "the reports {first} to {last} of session {session}"
-                )))?;
+                let what = format!("the reports {first} to {last} of session {session}");
+                exchange.push(Item::Gap(what)).await?;
             }
             let Some((position, Stored { stamp, report, .. })) = head else { continue };
-            let is_wanted = position > copied && stamp.time >= self.start.1;
+            let is_wanted = position > self.covered && stamp.time >= self.start.1;
             if position == place && (!is_wanted || matches!(report, Report::Trade(_))) {
-                source.pass(port)?;
-            } else if position == place && source.take(position, port)?.is_some() {
-                port.push(Item::Copy(session, stamp, report, position, 0))?;
+                source.pass(exchange).await?;
+            } else if position == place && source.take(position, exchange).await?.is_some() {
+                exchange.push(Item::Copy(session, stamp, report, position, 0)).await?;
                 self.has_copied = true;
             }
             self.heads.push(Reverse((position, id)));
@@ -150,66 +163,51 @@ impl Reader<'_> {
         Ok(())
     }
 
-    fn copy_fill(&mut self, fill: &FixFill, position: Position) -> Result<(), Over> {
-        let (session, time, port) =
-            (SessionUuid(fill.session), Nanos(fill.time_ns), &mut self.port);
+    async fn copy_fill(&mut self, fill: &Fill, position: Position) -> Result<(), Over> {
+        let (session, time, exchange) = (fill.session, fill.time, &mut self.exchange);
         let new = || Source::after(session, fill.index.saturating_sub(1));
-        let source = self.sources.entry(fill.session).or_insert_with(new);
+        let source = self.sources.entry(session.0).or_insert_with(new);
         let stamp = Stamp { index: Index(fill.index), term: Term(0), time };
-        let (stamp, report) = if fill.bust {
-            match source.take_bust((position, time), fill.exec_id, port)? {
+        let (stamp, report) = if fill.is_bust {
+            match source.take_bust((position, time), fill.trade.exec_id.0, exchange).await? {
                 Some(told) => (told.stamp, told.report),
-                None => (Stamp { time: crate::gateway::utc(), ..stamp }, bust_of(fill)),
+                None => (Stamp { time: exchange.port.now().utc, ..stamp }, bust_of(fill)),
             }
         } else {
-            (stamp, source.take(position, port)?.map_or_else(|| trade_of(fill), |it| it.report))
+            (
+                stamp,
+                source
+                    .take(position, exchange)
+                    .await?
+                    .map_or(Report::Trade(fill.trade), |it| it.report),
+            )
         };
         self.has_copied = true;
-        port.push(Item::Copy(session, stamp, report, position, fill.account))
+        exchange.push(Item::Copy(session, stamp, report, position, fill.account.0)).await
     }
 }
 
-/// The report of a fill, as far as the trade store knows it.
-fn trade_of(fill: &FixFill) -> Report {
-    let order = OrderState {
-        order_id: OrderId(fill.order_id),
-        cl_ord_id: ClOrdId(fill.cl_ord_id),
-        price: Price::NULL,
-        qty: Qty(fill.cum_qty + fill.leaves_qty),
-        leaves_qty: Qty(fill.leaves_qty),
-        cum_qty: Qty(fill.cum_qty),
-        symbol: SymbolId(fill.symbol),
-        side: if fill.buy { Side::Buy } else { Side::Sell },
-        ord_status: if fill.leaves_qty == 0 {
-            OrdStatus::Filled
-        } else {
-            OrdStatus::PartiallyFilled
-        },
-        detail: if fill.aggressor { b'Y' } else { b'N' },
-        reserved: 0,
+fn position_of(fill: &Fill) -> Position {
+    let key = match fill.is_bust {
+        true => BUST | u64::from(fill.nth) << 1 | u64::from(fill.trade.order.side != Side::Buy),
+        false => fill.trade.exec_id.0,
     };
-    Report::Trade(ExecTrade {
-        order,
-        exec_id: ExecId(fill.exec_id),
-        last_px: Price(fill.price),
-        last_qty: Qty(fill.qty),
-        trd_match_id: TrdMatchId(fill.trade_id),
-    })
+    Position { index: fill.index, key }
 }
 
 /// The report of a bust that the order's session was not told of.
-fn bust_of(fill: &FixFill) -> Report {
+fn bust_of(Fill { trade, account, .. }: &Fill) -> Report {
     Report::Bust(ExecBust {
-        order_id: OrderId(fill.order_id),
-        cl_ord_id: ClOrdId(fill.cl_ord_id),
-        exec_id: ExecId(BUST | fill.exec_id),
-        exec_ref_id: ExecId(fill.exec_id),
-        trd_match_id: TrdMatchId(fill.trade_id),
-        last_px: Price(fill.price),
-        last_qty: Qty(fill.qty),
-        symbol: SymbolId(fill.symbol),
-        account: Account(fill.account),
-        side: if fill.buy { Side::Buy } else { Side::Sell },
+        order_id: trade.order.order_id,
+        cl_ord_id: trade.order.cl_ord_id,
+        exec_id: ExecId(BUST | trade.exec_id.0),
+        exec_ref_id: trade.exec_id,
+        trd_match_id: trade.trd_match_id,
+        last_px: trade.last_px,
+        last_qty: trade.last_qty,
+        symbol: trade.order.symbol,
+        account: *account,
+        side: trade.order.side,
         reserved: [0; 7],
     })
 }

@@ -4,12 +4,11 @@
 //! Before an order's report is copied, the reading goes back to the order's first report, unless
 //! that is lost or further back than [`LOOKBACK_MAX`].
 
-use super::port::{Over, Port};
+use super::exchange::Exchange;
+use super::port::{Over, Port, ReportsFrom, Stored};
 use super::{Item, Position};
-use crate::reports::Stored;
-use gavel_api::model::ReportsFrom;
-use gavel_fix::Report;
-use gavel_types::{ExecId, Nanos, OrderState, SessionUuid};
+use crate::Report;
+use gavel_types::{ExecId, Nanos, OrderState, SessionUuid, planted};
 use std::collections::{HashMap, HashSet, VecDeque};
 
 /// To find an order's first report, the reading first goes back this many reports, and then eight
@@ -28,6 +27,8 @@ pub(super) struct Source {
     is_dry: bool,
     /// The number of the session's next report at the last [`Source::wake`].
     end: Option<u64>,
+    /// The number of the session's next report at the node that last had no further reports.
+    dry_end: Option<u64>,
     /// The number and the time of the first report that was read.
     first: Option<(u64, Nanos)>,
     /// How many reports the next step goes back; `None` if the reading cannot go back further.
@@ -36,8 +37,8 @@ pub(super) struct Source {
     known: HashSet<u64>,
     /// The busts that were read, by the ExecIDs of their fills.
     busts: HashMap<u64, Stored>,
-    /// The numbers of reports that the node has lost between two that it has, until the reader
-    /// takes them.
+    /// The first and the last number of a gap in the node's reports. The reader takes them, and
+    /// tells the firm.
     pub(super) lost: Option<(u64, u64)>,
 }
 
@@ -63,23 +64,29 @@ impl Source {
 
     fn new(session: SessionUuid, from: ReportsFrom, lookback: Option<u64>) -> Self {
         let (queue, known, busts) = Default::default();
-        let (is_dry, end, first, lost) = (false, None, None, None);
-        Self { session, from, queue, is_dry, end, first, lookback, known, busts, lost }
+        let (is_dry, end, dry_end, first, lost) = (false, None, None, None, None);
+        Self { session, from, queue, is_dry, end, dry_end, first, lookback, known, busts, lost }
     }
 
     /// Takes the number of the session's next report, if that is known. The node is asked for more
-    /// only if it has changed. Returns false if it has fallen: the id belongs to a new session.
+    /// only if it has changed. Returns false if it has fallen: the id belongs to a new session, or
+    /// the number is from a node that lags.
     pub(super) fn wake(&mut self, end: Option<u64>) -> bool {
         let before = std::mem::replace(&mut self.end, end);
-        let is_read = matches!(self.from, ReportsFrom::Number(next) if Some(next) >= end);
-        self.is_dry = end.is_some() && (is_read || self.is_dry && before == end);
+        self.is_dry &= end.is_some() && self.dry_end == end;
         end.is_none() || before <= end
     }
 
-    fn front(&mut self, port: &Port<'_>) -> Result<Option<Stored>, Over> {
-        if self.queue.is_empty() && !self.is_dry {
-            self.queue = port.reports(self.session, self.from)?.into();
+    /// True if every report that the session had at the last [`Source::wake`] has been fetched.
+    fn is_read(&self) -> bool {
+        matches!((self.from, self.end), (ReportsFrom::Number(next), Some(end)) if next >= end)
+    }
+
+    async fn front(&mut self, exchange: &mut Exchange<impl Port>) -> Result<Option<Stored>, Over> {
+        if self.queue.is_empty() && !self.is_dry && !self.is_read() {
+            self.queue = exchange.reports(self.session, self.from).await?.into();
             self.is_dry = self.queue.is_empty();
+            self.dry_end = exchange.confirmed_end(self.session);
             if let Some((first, last)) = self.queue.front().zip(self.queue.back()) {
                 if let ReportsFrom::Number(next) = self.from
                     && next < first.number
@@ -120,49 +127,57 @@ impl Source {
     /// Passes the next report on as context. A bust is left out, because its copy comes from the
     /// trade store. A binary client's memo is left out too, because its bytes are not a gateway's
     /// record.
-    pub(super) fn pass(&mut self, port: &mut Port<'_>) -> Result<(), Over> {
+    pub(super) async fn pass(&mut self, exchange: &mut Exchange<impl Port>) -> Result<(), Over> {
         match self.pop() {
             None | Some(Stored { report: Report::Bust(_), .. }) => Ok(()),
             Some(Stored { report: Report::Memo(_), .. }) if self.session.fix_id().is_none() => {
                 Ok(())
             }
-            Some(it) => port.push(Item::Context(self.session, it.stamp, it.report)),
+            Some(it) => exchange.push(Item::Context(self.session, it.stamp, it.report)).await,
         }
     }
 
     /// The next execution report and its place. The other reports before it are passed on.
-    pub(super) fn head(&mut self, port: &mut Port<'_>) -> Result<Option<(Position, Stored)>, Over> {
-        while let Some(front) = self.front(port)? {
+    pub(super) async fn head(
+        &mut self,
+        exchange: &mut Exchange<impl Port>,
+    ) -> Result<Option<(Position, Stored)>, Over> {
+        while let Some(front) = self.front(exchange).await? {
             if let Some((_, ExecId(key))) = execution(&front.report) {
                 return Ok(Some((Position { index: front.stamp.index.0, key }, front)));
             }
-            self.pass(port)?;
+            self.pass(exchange).await?;
         }
         Ok(None)
     }
 
     /// Passes on all reports before this place.
-    pub(super) fn skip_to(&mut self, position: Position, port: &mut Port<'_>) -> Result<(), Over> {
-        while self.head(port)?.is_some_and(|(head, _)| head < position) {
-            self.pass(port)?;
+    pub(super) async fn skip_to(
+        &mut self,
+        position: Position,
+        exchange: &mut Exchange<impl Port>,
+    ) -> Result<(), Over> {
+        while self.head(exchange).await?.is_some_and(|(head, _)| head < position) {
+            self.pass(exchange).await?;
         }
         Ok(())
     }
 
     /// Takes the execution report at this place, if the node has it.
-    pub(super) fn take(
+    pub(super) async fn take(
         &mut self,
         at: Position,
-        port: &mut Port<'_>,
+        exchange: &mut Exchange<impl Port>,
     ) -> Result<Option<Stored>, Over> {
         loop {
-            self.skip_to(at, port)?;
-            let head = self.head(port)?.filter(|(head, _)| *head == at);
+            self.skip_to(at, exchange).await?;
+            let head = self.head(exchange).await?.filter(|(head, _)| *head == at);
             let Some((_, Stored { number, report, .. })) = head else { return Ok(None) };
             let is_first = matches!(report, Report::New(_) | Report::Rejected(_));
             let is_known = is_first && self.has_memos_of(number)
                 || execution(&report).is_some_and(|(it, _)| self.known.contains(&it.order_id.0));
-            if is_known || !self.step_back(port)? {
+            let is_known = is_known || planted!(exchange.task, CopyLacksOrder);
+            if is_known || !self.step_back(exchange).await? {
                 return Ok(self.pop());
             }
         }
@@ -170,27 +185,28 @@ impl Source {
 
     /// Reads up to a bust of a fill that happened at `time`. Returns the session's report of
     /// it, if it got one.
-    pub(super) fn take_bust(
+    pub(super) async fn take_bust(
         &mut self,
         (at, time): (Position, Nanos),
         fill: u64,
-        port: &mut Port<'_>,
+        exchange: &mut Exchange<impl Port>,
     ) -> Result<Option<Stored>, Over> {
         loop {
-            self.skip_to(at, port)?;
-            if self.first.is_none_or(|(_, first)| first < time) || !self.step_back(port)? {
+            self.skip_to(at, exchange).await?;
+            if self.first.is_none_or(|(_, first)| first < time) || !self.step_back(exchange).await?
+            {
                 return Ok(self.busts.remove(&fill));
             }
         }
     }
 
     /// Restarts the reading at an earlier report. Returns false if it cannot go back further.
-    fn step_back(&mut self, port: &mut Port<'_>) -> Result<bool, Over> {
+    async fn step_back(&mut self, exchange: &mut Exchange<impl Port>) -> Result<bool, Over> {
         let Some(((first @ 2.., _), lookback)) = self.first.zip(self.lookback) else {
             return Ok(false);
         };
         let from = ReportsFrom::Number(first.saturating_sub(lookback).max(1));
         *self = Self::new(self.session, from, Some(lookback * 8).filter(|it| *it <= LOOKBACK_MAX));
-        port.push(Item::Forget(self.session)).map(|()| true)
+        exchange.push(Item::Forget(self.session)).await.map(|()| true)
     }
 }

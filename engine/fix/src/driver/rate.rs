@@ -3,17 +3,17 @@
 //! Invariants: a message over the limit is delayed and never refused, so no sequence number is
 //! spent on it. A session that has been quiet may send one second's messages at once.
 
+use crate::SECOND_NS;
 use gavel_types::Nanos;
 
-const SECOND_NS: u64 = 1_000_000_000;
 /// What precedes a message's CheckSum, and the bytes from there to its end.
 const TRAILER: &[u8] = b"\x0110=";
 const TRAILER_BYTES: usize = TRAILER.len() + 4;
 
-pub(crate) struct Rate {
-    /// 0 if there is no limit.
+pub(super) struct Rate {
+    /// The time that one message costs; 0 if there is no limit.
     interval_ns: u64,
-    /// When the messages read so far will have been paid for (monotone).
+    /// The time by which the rate allows all messages that were read so far (monotone).
     paid_at: Nanos,
 }
 
@@ -25,12 +25,12 @@ fn ends(bytes: &[u8]) -> impl Iterator<Item = usize> {
 }
 
 impl Rate {
-    pub(crate) fn new(per_s: u32) -> Self {
+    pub(super) fn new(per_s: u32) -> Self {
         Self { interval_ns: SECOND_NS.checked_div(per_s.into()).unwrap_or(0), paid_at: Nanos(0) }
     }
 
     /// The part of the input that may be read now.
-    pub(crate) fn allowed<'a>(&self, now: Nanos, input: &'a [u8]) -> &'a [u8] {
+    pub(super) fn allowed<'a>(&self, now: Nanos, input: &'a [u8]) -> &'a [u8] {
         let credit_ns = SECOND_NS.saturating_sub(self.paid_at.0.saturating_sub(now.0));
         match credit_ns.checked_div(self.interval_ns) {
             None => input,
@@ -40,7 +40,7 @@ impl Rate {
     }
 
     /// Counts the messages in bytes that were read.
-    pub(crate) fn charge(&mut self, now: Nanos, read: &[u8]) {
+    pub(super) fn charge(&mut self, now: Nanos, read: &[u8]) {
         if self.interval_ns > 0 && !read.is_empty() {
             let cost_ns = ends(read).count() as u64 * self.interval_ns;
             self.paid_at = Nanos(self.paid_at.max(now).0 + cost_ns);

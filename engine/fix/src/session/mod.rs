@@ -52,7 +52,7 @@ enum Connection {
 /// One FIX session.
 #[derive(Debug)]
 pub struct Session {
-    config: Config,
+    pub(crate) config: Config,
     history: History,
     link: Link,
     connection: Connection,

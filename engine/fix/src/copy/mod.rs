@@ -2,34 +2,31 @@
 //!
 //! ```text
 //! any node: trade store ---+                      +--> a Copier for each source session
-//!           report store --+--> reader's thread --+--> memos of the drop copy's own session
+//!           report store --+--> the reader -------+--> memos of the drop copy's own session
 //! ```
 //!
 //! The trade store decides which fills are copied. The reports of the sessions that traded add what
 //! it lacks, such as a FIX order's ClOrdID, and give the reports that are no fills.
 //!
-//! Invariants: a copy and its [`Position`] enter the log together, so any gateway goes on after the
-//! last one. What no node has any more is said in a News message.
-//! Limits: [`BATCHES_MAX`], [`ITEMS_PER_TURN`].
-//! Not here: numbers and resends, which are those of any session (gavel-fix).
+//! Invariants: a copy and its position enter the log together, so any gateway goes on after the
+//! last one. A News message names the reports that no node has any more.
+//! Limits: `ITEMS_PER_TURN`.
+//! Not here: numbers and resends, which are those of any session; threads and HTTP, which are
+//! behind the ports [`Reading`] and [`Port`].
 
+mod copier;
+mod exchange;
 mod port;
-#[path = "../../../../engine/fix/src/copy/reader.rs"]
 mod reader;
-#[path = "../../../../engine/fix/src/copy/source.rs"]
 mod source;
 
-use crate::gateway::{Gateway, event, spawn};
-use crate::register::Entry;
-use gavel_fix::{Copier, Instruments, Now, Report, Session};
-use gavel_types::{SessionUuid, Stamp};
-use std::collections::HashMap;
-use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, Ordering::SeqCst};
-use std::sync::mpsc::{Receiver, sync_channel};
+pub use copier::Copier;
+pub use port::{Fill, Fills, Over, Port, Reading, Refusal, ReportsFrom, Stored};
 
-/// The most batches by which the reader may be ahead of the connection.
-const BATCHES_MAX: usize = 4;
+use crate::{Instruments, Now, Report, Session};
+use gavel_types::{SessionUuid, Stamp, planted};
+use std::collections::HashMap;
+
 /// The most items that are handled before the connection reads and writes again.
 const ITEMS_PER_TURN: usize = 2_048;
 /// The interval at which an idle drop copy logs how far it has read.
@@ -73,15 +70,30 @@ enum Item {
     Gap(String),
 }
 
-/// The part of a drop copy that runs on its connection's thread.
-pub(crate) struct DropCopy {
-    gateway: Arc<Gateway>,
-    entry: Arc<Entry>,
+/// Some of what the reader has found, on its way to the connection.
+pub struct Batch(Vec<Item>);
+
+/// What a drop copy's reader is to read. [`Task::run`] reads it.
+#[derive(Clone, Copy, Debug)]
+pub struct Task {
+    /// The place of the last copy in the log; the default if there is none.
+    position: Position,
+    /// The current day is copied again.
+    wants_day: bool,
+    /// Execution reports that are no fills are copied too.
+    wants_all: bool,
+    #[cfg(feature = "mutate")]
+    mutation: Option<crate::Mutation>,
+}
+
+/// The part of a drop copy that runs in its connection's turns.
+pub struct DropCopy<R> {
+    reader: R,
+    wants_all: bool,
     account_names: HashMap<u32, String>,
-    /// `None` until the session is logged on.
-    batches: Option<Receiver<Vec<Item>>>,
+    /// The reader was started, which happens once the firm is logged on.
+    has_begun: bool,
     batch: std::vec::IntoIter<Item>,
-    is_over: Arc<AtomicBool>,
     copiers: HashMap<[u8; 16], Copier>,
     /// The place of the last copy before this connection. Earlier ones are flagged as PossResend.
     sent_before: Position,
@@ -90,38 +102,36 @@ pub(crate) struct DropCopy {
     marked_ns: u64,
 }
 
-impl DropCopy {
-    pub(crate) fn new(gateway: &Arc<Gateway>, entry: &Arc<Entry>) -> Self {
-        let accounts = entry.terms.definition.accounts.iter().flatten();
+impl<R: Reading> DropCopy<R> {
+    /// Without `wants_all`, only fills and busts are copied.
+    pub fn new(reader: R, session: &Session, wants_all: bool, now: Now) -> Self {
+        let accounts = session.config.accounts.iter();
         Self {
-            gateway: Arc::clone(gateway),
-            entry: Arc::clone(entry),
-            account_names: accounts.map(|(name, id)| (*id, name.clone())).collect(),
-            batches: None,
+            reader,
+            wants_all,
+            account_names: accounts.map(|(name, id)| (id.0, name.clone())).collect(),
+            has_begun: false,
             batch: Vec::new().into_iter(),
-            is_over: Arc::default(),
             copiers: HashMap::new(),
             sent_before: Position::default(),
             last: Position::default(),
-            marked_ns: gateway.now().mono.0,
+            marked_ns: now.mono.0,
         }
     }
 
     /// Gives the session as many copies as it has room for. Returns true if more are waiting.
-    pub(crate) fn pump(&mut self, session: &mut Session, now: Now) -> bool {
-        let gateway = Arc::clone(&self.gateway);
-        let instruments = gateway.listing.instruments();
+    pub fn pump(&mut self, session: &mut Session, now: Now, instruments: &Instruments) -> bool {
         for _ in 0..ITEMS_PER_TURN {
             let Some(cursor) = session.copy_cursor() else { return false };
-            let Some(batches) = &self.batches else {
+            if !self.has_begun {
                 self.begin(session, now, Position::of(cursor));
                 return false;
-            };
+            }
             match self.batch.next() {
-                Some(item) => self.handle(item, session, now, &instruments),
-                None => match batches.try_recv() {
-                    Ok(batch) => self.batch = batch.into_iter(),
-                    Err(_) => return false,
+                Some(item) => self.handle(item, session, now, instruments),
+                None => match self.reader.next_batch() {
+                    Some(Batch(items)) => self.batch = items.into_iter(),
+                    None => return false,
                 },
             }
         }
@@ -131,16 +141,15 @@ impl DropCopy {
     /// Starts the reader. A firm that resets its numbers can ask for no resend, so it gets the
     /// whole day again.
     fn begin(&mut self, session: &mut Session, now: Now, position: Position) {
-        let (sender, batches) = sync_channel(BATCHES_MAX);
-        (self.batches, self.sent_before) = (Some(batches), position);
-        let (entry, is_over) = (Arc::clone(&self.entry), Arc::clone(&self.is_over));
-        let wants_day = session.status().was_reset_by_logon;
-        let read = move |gateway: &Arc<Gateway>| {
-            let port = port::Port::new(gateway, &entry, sender, is_over);
-            // It ends only when its connection has.
-            let _ = reader::run(port, &entry, position, wants_day);
+        (self.has_begun, self.sent_before) = (true, position);
+        let task = Task {
+            position,
+            wants_day: session.status().was_reset_by_logon,
+            wants_all: self.wants_all,
+            #[cfg(feature = "mutate")]
+            mutation: session.config.mutation,
         };
-        if spawn(&self.gateway, "fix-drop-copy", read).is_err() {
+        if !self.reader.start(task) {
             session.logout(now, "The gateway has no thread for the drop copy");
         }
     }
@@ -156,7 +165,8 @@ impl DropCopy {
                 let Some(mut execution) = copier.read(stamp, &report, known) else { return };
                 execution.account =
                     self.account_names.get(&account).or(digits.as_ref()).map(|it| &**it);
-                execution.poss_resend = position <= self.sent_before;
+                execution.poss_resend =
+                    position <= self.sent_before && !planted!(session.config, CopyUnflagged);
                 (self.last, self.marked_ns) = (self.last.max(position), now.mono.0);
                 session.copy(now, self.last.cursor(), Some(&execution));
             }
@@ -167,16 +177,9 @@ impl DropCopy {
             }
             Item::Reached(_) => {}
             Item::Gap(what) => {
-                self.gateway.counts.copy_gaps.fetch_add(1, SeqCst);
-                event(format_args!("The drop copy {} lacks {what}.", self.entry.name()));
+                self.reader.on_gap(&what);
                 session.tell(now, &format!("This drop copy lacks {what}. Ask the venue for them"));
             }
         }
-    }
-}
-
-impl Drop for DropCopy {
-    fn drop(&mut self) {
-        self.is_over.store(true, SeqCst);
     }
 }

@@ -1,0 +1,115 @@
+//! The ports of a drop copy, and the pages that the nodes answer with.
+//!
+//! The reader's waits are futures. A gateway gives the reader a thread, on which they block. The
+//! simulator suspends the reader there, and resumes it in virtual time.
+
+use super::{Batch, Task};
+use crate::{Now, Report};
+use gavel_types::{Account, ExecTrade, Nanos, SessionUuid, Stamp};
+use std::time::Duration;
+
+/// The port through which a connection reaches its reader. Dropping it ends the reader.
+pub trait Reading {
+    /// Begins [`Task::run`] beside the connection. Returns false if that is not possible.
+    fn start(&mut self, task: Task) -> bool;
+    /// The oldest batch that the reader has sent and the connection has not taken.
+    fn next_batch(&mut self) -> Option<Batch>;
+    /// Tells the operator which reports no node has any more.
+    fn on_gap(&mut self, _what: &str) {}
+}
+
+/// The port through which a reader reaches the nodes, the clock and its connection.
+///
+/// A request goes to the `node` with that number, from 0. Without one it goes to any node that
+/// answers, which may be further behind than the node that answered last.
+pub trait Port {
+    fn node_count(&self) -> usize;
+    /// The cursor before the current day, and the time at which that day began. In a venue without
+    /// a calendar, `wants_kept` gives the start of all stored trades.
+    fn day(&mut self, wants_kept: bool) -> Result<(String, Nanos), Refusal>;
+    /// The fills after a cursor. A node refuses if it has not applied the cursor's record, and
+    /// without `is_partial` also if it lacks trades.
+    fn fills(
+        &mut self,
+        node: Option<usize>,
+        after: &str,
+        is_partial: bool,
+    ) -> Result<Fills, Refusal>;
+    /// Consecutive reports of a session; none if the node has no more.
+    fn reports(
+        &mut self,
+        node: Option<usize>,
+        of: SessionUuid,
+        from: ReportsFrom,
+    ) -> Result<Vec<Stored>, Refusal>;
+    /// Tells the operator why the reader is stalled or, with `None`, that the stall has ended.
+    fn on_stall(&mut self, _why: Option<&str>) {}
+
+    fn now(&self) -> Now;
+    fn pause(&mut self, time: Duration) -> impl Future<Output = ()>;
+    /// Hands a batch to the connection, and waits while the connection is behind.
+    fn send(&mut self, batch: Batch) -> impl Future<Output = Result<(), Over>>;
+    /// True once the connection has ended.
+    fn is_over(&self) -> bool;
+}
+
+/// The drop copy's connection has ended.
+#[derive(Debug)]
+pub struct Over;
+
+/// Why a request got no page.
+#[derive(Debug)]
+pub struct Refusal {
+    pub text: String,
+    /// The node lacks some of the trades that were asked for.
+    pub lacks_trades: bool,
+}
+
+/// A page of the fills and busts of a drop copy's firm, in the order of the log.
+#[derive(Debug)]
+pub struct Fills {
+    pub fills: Vec<Fill>,
+    /// Where the next page begins: `INDEX_NTH`, or `INDEX_end` after a whole record.
+    pub cursor: String,
+    /// Every fill up to and including this record is in this page or before it.
+    pub whole_until: u64,
+    /// The node has no more for now.
+    pub finished: bool,
+    /// A description of the trades that the node lacks.
+    pub missing: Option<String>,
+    /// The UUID and the next report number of each session of the firm.
+    pub sessions: Vec<([u8; 16], u64)>,
+}
+
+/// One side of a trade, or of its bust.
+#[derive(Clone, Copy, Debug)]
+pub struct Fill {
+    /// The record that made the trade or the bust.
+    pub index: u64,
+    /// The place of the trade or the bust among those of that record.
+    pub nth: u32,
+    pub is_bust: bool,
+    /// When the trade happened (UTC).
+    pub time: Nanos,
+    pub session: SessionUuid,
+    pub account: Account,
+    /// The report of the fill, as far as the trade store knows it.
+    pub trade: ExecTrade,
+}
+
+/// Where a page of a session's reports begins, unless the node has lost that report.
+#[derive(Clone, Copy, Debug)]
+pub enum ReportsFrom {
+    /// At the report with this number.
+    Number(u64),
+    /// At the first report after this record, or earlier.
+    After(u64),
+}
+
+/// A report from a node's store.
+#[derive(Clone, Copy, Debug)]
+pub struct Stored {
+    pub number: u64,
+    pub stamp: Stamp,
+    pub report: Report,
+}

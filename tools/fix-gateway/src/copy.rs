@@ -1,0 +1,209 @@
+//! The thread of a drop copy's reader, and its requests to the admin API.
+//!
+//! Limits: [`BATCHES_MAX`].
+//! Not here: what is read and copied, and when a request is repeated ([`gavel_fix::copy`]).
+
+use crate::gateway::{Gateway, Trouble, event, spawn};
+use crate::register::Entry;
+use crate::reports::decode;
+use gavel_api::Problem;
+use gavel_api::client::encode;
+use gavel_api::model::{FixFill, FixFills};
+use gavel_fix::Now;
+use gavel_fix::copy::{
+    Batch, Fill, Fills, Over, Port, Reading, Refusal, ReportsFrom, Stored, Task,
+};
+use gavel_types::{
+    Account, ClOrdId, ExecId, ExecTrade, Nanos, OrdStatus, OrderId, OrderState, Price, Qty,
+    SessionUuid, Side, SymbolId, TrdMatchId,
+};
+use serde::de::DeserializeOwned;
+use std::pin::pin;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering::SeqCst};
+use std::sync::mpsc::{Receiver, SyncSender, sync_channel};
+use std::task::{Context, Waker};
+use std::time::Duration;
+
+/// The most batches by which the reader may be ahead of the connection.
+const BATCHES_MAX: usize = 4;
+
+/// A connection's hold on its reader.
+pub(crate) struct ReaderThread {
+    gateway: Arc<Gateway>,
+    name: String,
+    /// `None` until the thread is started.
+    batches: Option<Receiver<Batch>>,
+    is_over: Arc<AtomicBool>,
+}
+
+impl ReaderThread {
+    pub(crate) fn new(gateway: &Arc<Gateway>, entry: &Entry) -> Self {
+        let (gateway, name) = (Arc::clone(gateway), entry.name().to_owned());
+        Self { gateway, name, batches: None, is_over: Arc::default() }
+    }
+}
+
+impl Reading for ReaderThread {
+    fn start(&mut self, task: Task) -> bool {
+        let (batches, receiver) = sync_channel(BATCHES_MAX);
+        self.batches = Some(receiver);
+        let (name, is_over) = (self.name.clone(), Arc::clone(&self.is_over));
+        let read = move |gateway: &Arc<Gateway>| {
+            let reader = pin!(task.run(AdminApi { gateway, name, batches, is_over, stall: None }));
+            let polled = reader.poll(&mut Context::from_waker(Waker::noop()));
+            assert!(polled.is_ready(), "the port blocks, so the reader is never suspended");
+        };
+        spawn(&self.gateway, "fix-drop-copy", read).is_ok()
+    }
+
+    fn next_batch(&mut self) -> Option<Batch> {
+        self.batches.as_ref()?.try_recv().ok()
+    }
+
+    fn on_gap(&mut self, what: &str) {
+        self.gateway.counts.copy_gaps.fetch_add(1, SeqCst);
+        event(format_args!("The drop copy {} lacks {what}.", self.name));
+    }
+}
+
+impl Drop for ReaderThread {
+    fn drop(&mut self) {
+        self.is_over.store(true, SeqCst);
+    }
+}
+
+struct AdminApi<'a> {
+    gateway: &'a Gateway,
+    name: String,
+    batches: SyncSender<Batch>,
+    is_over: Arc<AtomicBool>,
+    stall: Option<Trouble>,
+}
+
+impl AdminApi<'_> {
+    /// The answer to `GET /admin/PATH`, from this node or from any.
+    fn read<T: DeserializeOwned>(&self, node: Option<usize>, path: &str) -> Result<T, Problem> {
+        let Some(node) = node else { return self.gateway.nodes.read(path) };
+        let silent = |why: &dyn std::fmt::Display| {
+            let place = &self.gateway.settings.keys.admin[node];
+            Problem::new(504, "no_answer", format!("No answer from {place}: {why}."))
+        };
+        let client = self.gateway.nodes.each().nth(node).expect("the node is one of `admin`")?;
+        let response = client.send(&format!("GET /admin/{path}"), &[], "");
+        serde_json::from_value(response.map_err(|why| silent(&why))?.json()?)
+            .map_err(|why| silent(&why))
+    }
+
+    fn read_fills(&self, node: Option<usize>, query: &str) -> Result<FixFills, Refusal> {
+        self.read(node, &format!("fix/sessions/{}/fills?{query}", encode(&self.name)))
+            .map_err(refusal)
+    }
+}
+
+impl Port for AdminApi<'_> {
+    fn node_count(&self) -> usize {
+        self.gateway.settings.keys.admin.len()
+    }
+
+    fn day(&mut self, wants_kept: bool) -> Result<(String, Nanos), Refusal> {
+        let page = self.read_fills(None, if wants_kept { "day=kept" } else { "day=current" })?;
+        Ok((page.cursor, Nanos(page.day_begins_ns)))
+    }
+
+    fn fills(
+        &mut self,
+        node: Option<usize>,
+        after: &str,
+        is_partial: bool,
+    ) -> Result<Fills, Refusal> {
+        let partial = if is_partial { "&partial=true" } else { "" };
+        let FixFills { fills, cursor, whole_until, finished, missing, sessions, .. } =
+            self.read_fills(node, &format!("after={after}{partial}"))?;
+        let fills = fills.iter().map(fill_of).collect();
+        Ok(Fills { fills, cursor, whole_until, finished, missing, sessions })
+    }
+
+    fn reports(
+        &mut self,
+        node: Option<usize>,
+        of: SessionUuid,
+        from: ReportsFrom,
+    ) -> Result<Vec<Stored>, Refusal> {
+        let (query, first) = match from {
+            ReportsFrom::Number(number) => (format!("from={number}"), number),
+            ReportsFrom::After(index) => (format!("after={index}"), 0),
+        };
+        let page = self.read(node, &format!("session/{of}/reports?{query}")).map_err(refusal)?;
+        decode(&page, first)
+            .ok_or_else(|| refusal(Problem::malformed("A page of reports is malformed.")))
+    }
+
+    fn on_stall(&mut self, why: Option<&str>) {
+        let (name, stalled) = (&self.name, &self.gateway.counts.stalled_copies);
+        if let Some(why) = why {
+            stalled.fetch_add(self.stall.is_none().into(), SeqCst);
+            let what = format!("The drop copy {name} is stalled. {why}");
+            self.stall.get_or_insert_default().begin(what);
+        } else if let Some(mut stall) = self.stall.take() {
+            stalled.fetch_sub(1, SeqCst);
+            stall.end(&format!("The drop copy {name} waits no more."));
+        }
+    }
+
+    fn now(&self) -> Now {
+        self.gateway.now()
+    }
+
+    async fn pause(&mut self, time: Duration) {
+        std::thread::sleep(time);
+    }
+
+    async fn send(&mut self, batch: Batch) -> Result<(), Over> {
+        self.batches.send(batch).map_err(|_| Over)
+    }
+
+    fn is_over(&self) -> bool {
+        self.is_over.load(SeqCst)
+    }
+}
+
+fn refusal(problem: Problem) -> Refusal {
+    Refusal { text: problem.to_string(), lacks_trades: problem.code == "trades_missing" }
+}
+
+fn fill_of(fill: &FixFill) -> Fill {
+    let order = OrderState {
+        order_id: OrderId(fill.order_id),
+        cl_ord_id: ClOrdId(fill.cl_ord_id),
+        price: Price::NULL,
+        qty: Qty(fill.cum_qty + fill.leaves_qty),
+        leaves_qty: Qty(fill.leaves_qty),
+        cum_qty: Qty(fill.cum_qty),
+        symbol: SymbolId(fill.symbol),
+        side: if fill.buy { Side::Buy } else { Side::Sell },
+        ord_status: if fill.leaves_qty == 0 {
+            OrdStatus::Filled
+        } else {
+            OrdStatus::PartiallyFilled
+        },
+        detail: if fill.aggressor { b'Y' } else { b'N' },
+        reserved: 0,
+    };
+    let trade = ExecTrade {
+        order,
+        exec_id: ExecId(fill.exec_id),
+        last_px: Price(fill.price),
+        last_qty: Qty(fill.qty),
+        trd_match_id: TrdMatchId(fill.trade_id),
+    };
+    Fill {
+        index: fill.index,
+        nth: fill.nth,
+        is_bust: fill.bust,
+        time: Nanos(fill.time_ns),
+        session: SessionUuid(fill.session),
+        account: Account(fill.account),
+        trade,
+    }
+}
