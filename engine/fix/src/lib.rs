@@ -33,7 +33,6 @@ pub use codec::{MESSAGE_BYTES_MAX, Version, for_log};
 #[cfg(feature = "mutate")]
 pub use config::Mutation;
 pub use config::{Config, Numbers, Service};
-pub use copy::Copier;
 pub use fold::Execution;
 pub use instruments::Instruments;
 pub use logon::{BadLogon, Logon};

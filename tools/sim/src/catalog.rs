@@ -154,7 +154,7 @@ impl Bug {
             Self::Core(_) => traces::NAME,
             Self::Venue(bug) => bug.profile,
             Self::Directory((_, mutation)) => directory::profile_of(*mutation).name,
-            Self::Fix(_) => fix::PROFILES[0].name,
+            Self::Fix(bug) => fix::profile_of(bug),
         };
         Kind::named(name).expect("a bug's profile exists")
     }

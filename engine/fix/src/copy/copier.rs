@@ -11,7 +11,7 @@ use gavel_types::Stamp;
 /// names it first. Its AvgPx is that of the fills that were read, and its reports say so.
 /// Give it memos only if they are a FIX session's: those of other sessions are a client's own.
 #[derive(Debug, Default)]
-pub struct Copier {
+pub(crate) struct Copier {
     reader: Reader,
     checkpoint: Parts,
     has_checkpoint: bool,
@@ -20,7 +20,7 @@ pub struct Copier {
 
 impl Copier {
     /// Takes the session's next report; returns what a drop copy may send for it.
-    pub fn read(
+    pub(crate) fn read(
         &mut self,
         stamp: Stamp,
         report: &Report,

@@ -20,7 +20,7 @@ mod port;
 mod reader;
 mod source;
 
-pub use copier::Copier;
+pub(crate) use copier::Copier;
 pub use port::{Fill, Fills, Over, Port, Reading, Refusal, ReportsFrom, Stored};
 
 use crate::{Instruments, Now, Report, Session};

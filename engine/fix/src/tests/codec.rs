@@ -2,9 +2,8 @@
 
 use super::{Rig, START_NS, frame, time_text};
 use crate::codec::{BadDecimal, Message, Put, Split, decimal, split, timestamp, validate};
-use crate::{
-    BadLogon, Close, Copier, Logon, MESSAGE_BYTES_MAX, Report, SECOND_NS, Version, for_log,
-};
+use crate::copy::Copier;
+use crate::{BadLogon, Close, Logon, MESSAGE_BYTES_MAX, Report, SECOND_NS, Version, for_log};
 use gavel_types::{Nanos, Price, Side, Stamp};
 
 #[test]
@@ -219,7 +218,7 @@ fn fuzz_fix_session() {
 fn fuzz_fix_memos_of_a_copied_session() {
     let mut rig = Rig::logged_on(Version::Fix44);
     rig.send(SAMPLES[0]).send(SAMPLES[3]).node.other(Side::Sell, 20, 1_000);
-    let (reports, instruments) = (&rig.node.reports, &rig.node.instruments);
+    let (reports, instruments) = (&rig.node.reports[0], &rig.node.instruments);
     bolero::check!().with_type::<Vec<[u8; 3]>>().for_each(|changes| {
         let mut copier = Copier::default();
         for (nth, (_, mut report)) in reports.iter().copied().enumerate() {

@@ -12,7 +12,8 @@ mod recovery;
 mod services;
 
 use crate::codec::Put;
-use crate::{Close, Config, Logon, Now, SECOND_NS, Session, Version};
+use crate::{Close, Config, Instruments, Logon, Now, Report, Request, SECOND_NS, Session, Version};
+use gavel_contract::BookPlan;
 use gavel_types::{Nanos, ReportNo};
 use node::Node;
 use std::collections::VecDeque;
@@ -84,6 +85,8 @@ struct Rig {
     session: Session,
     /// The number of the next report that the gateway gets, while it is connected to the node.
     link: Option<u64>,
+    /// How many reports gateways were given.
+    delivered: u64,
     /// The node takes only this many more requests.
     requests_left: usize,
     /// The firm reads what is sent.
@@ -100,10 +103,11 @@ struct Rig {
 impl Rig {
     fn new(config: Config) -> Self {
         Self {
-            node: Node::new(),
+            node: Node::new(Nanos(START_NS), 1, BookPlan::for_orders(8_192)),
             session: Session::new(config.clone()),
             config,
             link: None,
+            delivered: 0,
             requests_left: usize::MAX,
             is_reading: true,
             is_checked: true,
@@ -130,6 +134,11 @@ impl Rig {
         let mut rig = Self::new(config);
         rig.logon("").expect("35=A|34=1|49=GAVEL|108=30");
         rig
+    }
+
+    /// The number of orders that the session has entered.
+    fn entered(&self) -> usize {
+        self.node.reports[0].iter().filter(|(_, report)| matches!(report, Report::New(_))).count()
     }
 
     fn now(&self) -> Now {
@@ -228,7 +237,7 @@ impl Rig {
         let (now, session, node) = (self.now(), &mut self.session, &mut self.node);
         let before = (self.link, node.index, self.unread.len(), self.received.len(), self.closed);
         if session.wants_link() != self.link.is_some() {
-            self.link = session.wants_link().then(|| node.reports.len() as u64 + 1);
+            self.link = session.wants_link().then(|| node.reports[0].len() as u64 + 1);
             match self.link {
                 Some(next) => session.on_established(now, ReportNo(next)),
                 None => session.on_link_lost(now),
@@ -237,13 +246,13 @@ impl Rig {
         let replay = session.take_replay();
         if let Some(next) = &mut self.link {
             *next = replay.map_or(*next, |from| from.0);
-            if *next < node.oldest {
-                session.on_history_lost(now, ReportNo(node.oldest));
-                *next = node.oldest;
+            if *next < node.oldest[0] {
+                session.on_history_lost(now, ReportNo(node.oldest[0]));
+                *next = node.oldest[0];
             }
-            while let Some((stamp, report)) = node.reports.get(*next as usize - 1) {
+            while let Some((stamp, report)) = node.reports[0].get(*next as usize - 1) {
                 session.on_report(now, ReportNo(*next), *stamp, report, &node.instruments);
-                (*next, node.delivered) = (*next + 1, node.delivered + 1);
+                (*next, self.delivered) = (*next + 1, self.delivered + 1);
             }
         }
         self.unread.drain(..session.on_bytes(now, &self.unread, &node.instruments));
@@ -253,7 +262,7 @@ impl Rig {
             && let Some(request) = session.next_request()
         {
             self.requests_left -= 1;
-            node.submit(&request);
+            node.submit(0, &request);
         }
         for message in Received::all(self.config.version, &out) {
             if self.is_checked {

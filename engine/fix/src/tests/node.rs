@@ -1,14 +1,16 @@
-//! The real machine, with one session for the gateway and one for a binary client.
+//! The real machine, with each session's reports in memory.
+//!
+//! The simulator includes this file too, so it takes the names of gavel-fix from its parent module.
 
-use super::START_NS;
-use crate::{Instruments, Report, Request};
+use super::{Instruments, Report, Request};
 use gavel_book::Book;
 use gavel_contract::{BookPlan, Machine, SessionPlan, StepResult, SymbolSpec};
 use gavel_session::Sessioned;
 use gavel_types::{
-    Account, ClOrdId, Command, ConnId, Index, InstrumentNotice, KeyRole, LogRecord, Memo, Name,
-    Nanos, NegotiateSession, NewOrder, OrdType, Price, Qty, SeqNo, SessionSlot, SessionUuid, Side,
-    Stamp, StpInstruction, SymbolId, Term, TimeInForce,
+    Account, AdminStart, ClOrdId, Command, ConnId, Index, InstrumentNotice, KeyRole, LogRecord,
+    Memo, Name, Nanos, NegotiateSession, NewOrder, OrdType, Price, Qty, Regime, RulesVersion,
+    SeqNo, SessionSlot, SessionUuid, Side, Stamp, StpInstruction, SymbolId, Term, TimeInForce,
+    VenueLimits,
 };
 use gavel_wire::client::{ClientMessage, check_form, decode, encode_application};
 use gavel_wire::frame::{MAX_CLIENT_FRAME_BYTES, split};
@@ -16,22 +18,21 @@ use gavel_wire::frame::{MAX_CLIENT_FRAME_BYTES, split};
 const CENT: i64 = 10_000_000;
 
 pub(super) struct Node {
-    machine: Sessioned<Book>,
+    pub(super) machine: Sessioned<Book>,
     pub(super) instruments: Instruments,
     pub(super) time: Nanos,
     pub(super) index: u64,
-    /// The reports of the gateway's session, and those of the binary client's.
-    pub(super) reports: Vec<(Stamp, Report)>,
-    pub(super) other_reports: Vec<(Stamp, Report)>,
-    /// The number of the oldest report that the gateway can get.
-    pub(super) oldest: u64,
-    /// How many reports gateways were given.
-    pub(super) delivered: u64,
+    term: u64,
+    /// The reports of each FIX session, and last those of a binary client.
+    pub(super) reports: Vec<Vec<(Stamp, Report)>>,
+    /// For each FIX session, the number of the oldest report that a gateway can get.
+    pub(super) oldest: Vec<u64>,
 }
 
 impl Node {
-    /// AMZN trades in whole shares, and BTC in thousandths.
-    pub(super) fn new() -> Self {
+    /// A node with this many FIX sessions and a binary client's. AMZN trades in whole shares, and
+    /// BTC in thousandths.
+    pub(super) fn new(time: Nanos, fix_sessions: usize, book: BookPlan) -> Self {
         let spec = |id, name: &str, qty_scale| SymbolSpec {
             symbol: SymbolId(id),
             name: name.into(),
@@ -45,10 +46,10 @@ impl Node {
             protection: Price(0),
         };
         let symbols = vec![spec(1, "AMZN", 0), spec(2, "BTC", 3)];
-        let book = Book::new(&BookPlan { symbols: symbols.clone(), ..BookPlan::for_orders(8_192) });
+        let book = Book::new(&BookPlan { symbols: symbols.clone(), ..book });
         let plan = SessionPlan {
-            sessions_max: 2,
-            connections_max: 2,
+            sessions_max: fix_sessions as u32 + 1,
+            connections_max: fix_sessions as u32 + 1,
             keepalive_min_ms: 100,
             keepalive_max_ms: 60_000,
             establish_timeout_ms: 10_000,
@@ -61,18 +62,21 @@ impl Node {
         let mut node = Self {
             machine: Sessioned::new(&plan, book),
             instruments: Instruments::default(),
-            time: Nanos(START_NS),
+            time,
             index: 0,
-            reports: Vec::new(),
-            other_reports: Vec::new(),
-            oldest: 1,
-            delivered: 0,
+            term: 0,
+            reports: vec![Vec::new(); fix_sessions + 1],
+            oldest: vec![1; fix_sessions],
         };
+        node.start();
         for spec in &symbols {
             node.instruments.insert(node.notice(spec.symbol, &spec.name));
+        }
+        for uuid in (1..=fix_sessions as u64).map(SessionUuid::of_fix).chain([SessionUuid([1; 16])])
+        {
             let ask = NegotiateSession {
-                uuid: SessionUuid([spec.symbol.0 as u8; 16]),
-                conn: ConnId(spec.symbol.0.into()),
+                uuid,
+                conn: ConnId(0),
                 timestamp: node.time,
                 key_id: 0,
                 role: KeyRole::Trade,
@@ -83,38 +87,48 @@ impl Node {
         node
     }
 
+    /// Begins a new term, as a new primary does.
+    pub(super) fn start(&mut self) {
+        self.term += 1;
+        let regime = Regime { limits: VenueLimits::default(), rules: RulesVersion::CURRENT };
+        let start =
+            AdminStart { incarnation: self.term, configuration: 0, idle_expiry_ms: 0, regime };
+        self.apply(Command::admin_start(SessionSlot::NONE, SeqNo(0), &start));
+    }
+
     pub(super) fn notice(&self, symbol: SymbolId, name: &str) -> InstrumentNotice {
         InstrumentNotice {
             name: Name::cut(name),
-            ..self.machine.instrument_notice(symbol).unwrap()
+            ..self.machine.instrument_notice(symbol).expect("the symbol is listed")
         }
     }
 
     pub(super) fn apply(&mut self, command: Command) {
         self.index += 1;
-        let stamp = Stamp { index: Index(self.index), term: Term(1), time: self.time };
+        let stamp = Stamp { index: Index(self.index), term: Term(self.term), time: self.time };
         let mut made = Vec::new();
         assert_eq!(self.machine.apply(&LogRecord { stamp, command }, &mut made), StepResult::Done);
         for report in made.iter().filter(|report| report.is_sequenced()) {
-            let to = [&mut self.reports, &mut self.other_reports];
-            to[report.session.0 as usize].push((stamp, report.parse().unwrap().into()));
+            let reports = &mut self.reports[report.session.0 as usize];
+            reports.push((stamp, report.parse().expect("a machine's report is valid").into()));
         }
     }
 
     /// The slot and the next number of a session.
-    pub(super) fn turn_of(&self, slot: u32) -> (SessionSlot, SeqNo) {
-        (SessionSlot(slot), self.machine.sessions()[slot as usize].expected_seq)
+    fn turn_of(&self, session: usize) -> (SessionSlot, SeqNo) {
+        (SessionSlot(session as u32), self.machine.sessions()[session].expected_seq)
     }
 
     /// Applies a request of the gateway, as it comes out of the binary protocol.
-    pub(super) fn submit(&mut self, request: &Request) {
-        let (slot, seq) = self.turn_of(0);
+    pub(super) fn submit(&mut self, session: usize, request: &Request) {
+        let (slot, seq) = self.turn_of(session);
         self.apply(match request {
             Request::Memo(bytes) => Command::memo(slot, seq, &Memo { bytes: *bytes }),
             Request::Application(message) => {
                 let mut bytes = [0; MAX_CLIENT_FRAME_BYTES];
-                encode_application(message, self.time, &mut bytes).unwrap();
-                let decoded = check_form(decode(&split(&bytes).unwrap().unwrap()).unwrap());
+                encode_application(message, self.time, &mut bytes).expect("a request fits a frame");
+                let frame = split(&bytes).ok().flatten().expect("the frame is whole");
+                let decoded = check_form(decode(&frame).expect("the frame is valid"));
                 assert_eq!(decoded, ClientMessage::Application(*message));
                 message.command(slot, seq)
             }
@@ -123,7 +137,7 @@ impl Node {
 
     /// The binary client enters a limit order for AMZN.
     pub(super) fn other(&mut self, side: Side, qty: u64, cents: i64) {
-        let (slot, seq) = self.turn_of(1);
+        let (slot, seq) = self.turn_of(self.reports.len() - 1);
         let order = NewOrder {
             cl_ord_id: ClOrdId(seq.0),
             price: Price(cents * CENT),
@@ -144,10 +158,5 @@ impl Node {
             budget: 0,
         };
         self.apply(Command::new_order(slot, seq, &order));
-    }
-
-    /// The number of orders that the gateway's session has entered.
-    pub(super) fn entered(&self) -> usize {
-        self.reports.iter().filter(|(_, report)| matches!(report, Report::New(_))).count()
     }
 }

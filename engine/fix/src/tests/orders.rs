@@ -104,7 +104,7 @@ fn bad_orders_are_rejected_with_their_reason(rig: &mut Rig) {
     rig.order(&format!("D|11={}|55=AMZN|54=1|38=1|40=2|44=1", "x".repeat(65)));
     rig.expect("150=8|58=ClOrdID and Account may have 64 bytes");
     rig.order("D|11=B|55=AMZN|54=1|38=1|40=2|44=1|211=1").expect("35=3|371=211|373=2");
-    assert_eq!(rig.node.entered(), 1);
+    assert_eq!(rig.entered(), 1);
 }
 
 fn replaces_and_cancels_follow_the_chain(rig: &mut Rig) {
@@ -172,7 +172,7 @@ fn mass_requests_cover_the_matching_orders(rig: &mut Rig) {
 fn a_bust_names_its_fill(rig: &mut Rig) {
     rig.node.other(Side::Sell, 2, 900);
     rig.order("D|11=A|1=HOUSE|55=AMZN|54=1|38=5|40=2|44=10").received.clear();
-    let (stamp, Report::Trade(fill)) = *rig.node.reports.last().unwrap() else { panic!() };
+    let (stamp, Report::Trade(fill)) = *rig.node.reports[0].last().unwrap() else { panic!() };
     let bust = ExecBust {
         order_id: fill.order.order_id,
         cl_ord_id: fill.order.cl_ord_id,
@@ -188,7 +188,7 @@ fn a_bust_names_its_fill(rig: &mut Rig) {
     };
     let of_another =
         ExecBust { order_id: gavel_types::OrderId(5), cl_ord_id: gavel_types::ClOrdId(6), ..bust };
-    rig.node.reports.extend([bust, of_another].map(|bust| (stamp, Report::Bust(bust))));
+    rig.node.reports[0].extend([bust, of_another].map(|bust| (stamp, Report::Bust(bust))));
     let all = format!("17=99|19={}|32=2|31=9|55=AMZN", fill.exec_id);
     rig.expect(&all).has("11=A|1=HOUSE|14=2|151=3").has(by(rig, ["20=1|150=1", "150=H", "150=H"]));
     rig.expect(&all).has("11=6|37=5");
@@ -199,14 +199,15 @@ fn answer(rig: &mut Rig, request: &str, report: Report) -> super::Received {
     rig.requests_left = 1;
     rig.order(request);
     assert!(matches!(rig.session.next_request(), Some(crate::Request::Application(_))));
-    rig.node.reports.push((rig.node.reports.last().unwrap().0, report));
+    let (stamp, _) = *rig.node.reports[0].last().unwrap();
+    rig.node.reports[0].push((stamp, report));
     rig.expect("49=GAVEL")
 }
 
 fn every_reason_of_the_node_has_a_code_and_a_text(rig: &mut Rig) {
     let (order, cancel) = ("D|11=A|55=AMZN|54=1|38=5|40=2|44=10", "F|11=B|41=A|55=AMZN|54=1");
     rig.order(order).expect("150=0");
-    let (stamp, Report::New(new)) = *rig.node.reports.last().unwrap() else { panic!() };
+    let (stamp, Report::New(new)) = *rig.node.reports[0].last().unwrap() else { panic!() };
     let state = |ord_status, detail| gavel_types::OrderState { ord_status, detail, ..new.order };
     for reason in OrderRejectReason::ALL {
         let exec =
@@ -237,7 +238,7 @@ fn every_reason_of_the_node_has_a_code_and_a_text(rig: &mut Rig) {
         let report =
             Report::Canceled(ExecCanceled { order, exec_id, request_cl_ord_id: order.cl_ord_id });
         if !report.is_answer() {
-            rig.node.reports.push((stamp, report));
+            rig.node.reports[0].push((stamp, report));
             rig.expect("150=4|151=0");
         }
     }
@@ -263,7 +264,7 @@ fn an_order_with_poss_resend_is_entered_only_if_it_is_unknown() {
     rig.write(&[rig.message(2, order), rig.message(3, order)].concat()).expect("150=0");
     rig.expect("150=F|39=2");
     rig.expect("150=I|11=A|39=2");
-    assert_eq!(rig.node.entered(), 1);
+    assert_eq!(rig.entered(), 1);
 }
 
 #[test]

@@ -29,7 +29,7 @@ fn churn(rig: &mut Rig, count: usize) {
 /// The gateway dies, and the node deletes all reports of the session.
 fn lose_history(rig: &mut Rig) {
     rig.kill_gateway();
-    rig.node.oldest = rig.node.reports.len() as u64 + 1;
+    rig.node.oldest[0] = rig.node.reports[0].len() as u64 + 1;
 }
 
 /// A session whose history is lost, and whose firm has sent nothing but a Logon since.
@@ -208,7 +208,7 @@ fn an_order_is_entered_once_wherever_its_gateway_dies() {
             rig.expect("35=2|7=2");
         }
         rig.send_as(2, &format!("D|43=Y|122=NOW|{order}"));
-        assert_eq!((rig.node.entered(), rig.session.status().next_in), (1, 4), "{logged}");
+        assert_eq!((rig.entered(), rig.session.status().next_in), (1, 4), "{logged}");
     }
 }
 
@@ -295,9 +295,9 @@ fn a_takeover_reads_a_bounded_history_and_knows_old_orders() {
     (0..60).for_each(|_| churn(&mut rig, 5));
     let next_out = rig.session.status().next_out;
     rig.kill_gateway();
-    rig.node.delivered = 0;
+    rig.delivered = 0;
     rig.logon("").expect(&format!("35=A|34={next_out}"));
-    assert!(rig.node.delivered * 4 < rig.node.reports.len() as u64, "{}", rig.node.delivered);
+    assert!(rig.delivered * 4 < rig.node.reports[0].len() as u64, "{}", rig.delivered);
     rig.node.other(Side::Sell, 1, 1_000);
     rig.expect("150=F|11=A|1=7|14=2|6=9.5|59=1");
     rig.send("2|7=1|16=3").expect("35=4|34=1|36=4");
@@ -378,7 +378,7 @@ fn a_cluster_that_refuses_memos_names_the_upgrade() {
     let reason = BusinessRejectReason::UnsupportedMessageType;
     let (ref_seq, ref_id, ref_tag, ref_template) = (SeqNo(1), 0, 0, 108);
     let reject = BusinessReject { ref_seq, ref_id, ref_tag, ref_template, reason, reserved: 0 };
-    rig.node.reports.push((Default::default(), Report::BusinessReject(reject)));
+    rig.node.reports[0].push((Default::default(), Report::BusinessReject(reject)));
     rig.expect_nothing();
     assert_eq!(rig.closed, Some(Close::NotUpgraded));
 }
@@ -400,7 +400,7 @@ fn an_engine_that_has_missed_a_reset_does_not_double_its_last_orders() {
             let unknown = ORDER.replace("11=A", "11=B");
             rig.send_as(3, &format!("{again}|{unknown}")).expect("150=8|103=8");
         }
-        assert_eq!(rig.node.entered(), 1);
+        assert_eq!(rig.entered(), 1);
     }
 }
 
@@ -431,7 +431,7 @@ fn a_reset_that_is_due_during_a_resend_does_not_make_the_resent_orders_stale() {
     rig.expect("35=2|7=1");
     rig.session.set_reset_time(Nanos(rig.node.time.0 + 1));
     rig.send_as(1, &format!("D|43=Y|122={first_sent}|{ORDER}"));
-    assert_eq!(rig.node.entered(), 1);
+    assert_eq!(rig.entered(), 1);
 }
 
 #[test]

@@ -1,7 +1,8 @@
 //! Instruments, session messages and the drop copy.
 
 use super::Rig;
-use crate::{Close, Config, Copier, Report, Service, Version};
+use crate::copy::Copier;
+use crate::{Close, Config, Report, Service, Version};
 use gavel_types::{InstrumentNotice, Listing, Name, Side, SymbolId, TradingPhase};
 
 pub(super) fn instruments_are_described(rig: &mut Rig) {
@@ -67,7 +68,7 @@ fn a_drop_copy_has_each_fill_once_with_its_exec_id_across_a_takeover() {
         Config { service: Service::DropCopy, ..Config::new(Version::Fix42, "RISK", "GAVEL") };
     let mut rig = Rig::logged_on_with(config);
     assert_eq!(rig.session.copy_cursor(), Some([0; 16]));
-    for (nth, reports) in [(1, &trader.node.reports), (2, &trader.node.other_reports)] {
+    for (nth, reports) in [(1, &trader.node.reports[0]), (2, &trader.node.reports[1])] {
         let mut copier = Copier::default();
         for (stamp, report) in reports {
             let execution = copier.read(*stamp, report, &trader.node.instruments);
@@ -84,7 +85,7 @@ fn a_drop_copy_has_each_fill_once_with_its_exec_id_across_a_takeover() {
     rig.send("2|7=2|16=3").expect(&format!("34=2|43=Y|97=|17={id}|11=ord-1|1=7|150=1|6=10|453="));
     rig.expect("34=3|97=Y|11=1|1=9|55=AMZN|54=2|150=2|32=2");
     rig.order("D|11=A|55=AMZN|54=1|38=5|40=2|44=10").expect("35=j|372=D|379=A|380=3");
-    assert_eq!(rig.node.entered(), 0);
+    assert_eq!(rig.entered(), 0);
 }
 
 #[test]
@@ -95,7 +96,7 @@ fn a_drop_copy_has_the_parties_that_its_version_allows() {
     let config = Config::new(Version::Fix44, "RISK", "GAVEL");
     let mut rig = Rig::logged_on_with(Config { service: Service::DropCopy, ..config });
     let mut copier = Copier::default();
-    for (stamp, report) in &trader.node.reports {
+    for (stamp, report) in &trader.node.reports[0] {
         let execution = copier.read(*stamp, report, &trader.node.instruments);
         rig.session.copy(rig.now(), [1; 16], execution.as_ref());
     }

@@ -16,18 +16,27 @@ use gavel_types::{OrderId, Price, Random, Stamp};
 use std::collections::{BTreeMap, HashMap, HashSet};
 
 /// Account (1) of every order.
-const ACCOUNT: &str = "HOUSE";
+pub(super) const ACCOUNT: &str = "HOUSE";
 
 /// Begins the ClOrdID of a large order that is left alone, so that its fills span checkpoints.
 const STAYS: &str = "S";
 
 /// What the firm and the node must agree on.
 #[derive(Clone, Debug, PartialEq, Eq)]
-struct Execution {
-    exec_id: u64,
+pub(super) struct Execution {
+    pub(super) exec_id: u64,
     order_id: u64,
+    /// LastQty of a fill, and 0 for any other execution.
+    pub(super) last_qty: u64,
     cum_qty: u64,
     avg_px: String,
+}
+
+impl Execution {
+    pub(super) fn of(message: &Message) -> Self {
+        let [exec_id, order_id, last_qty, cum_qty] = [17, 37, 32, 14].map(|it| message.number(it));
+        Self { exec_id, order_id, last_qty, cum_qty, avg_px: message.get(6).into() }
+    }
 }
 
 #[derive(Debug, Default)]
@@ -38,12 +47,13 @@ pub(super) struct Desk {
     /// The unanswered orders, cancels and replaces, by ClOrdID.
     open: BTreeMap<String, String>,
     answered: HashSet<String>,
-    /// Orders whose fate a reset has left open.
+    /// The orders that were unanswered at a reset. They are sent again with PossResend.
     doubtful: Vec<String>,
     /// ClOrdID and Side of the live orders, by OrderID.
     live: BTreeMap<u64, (String, String)>,
     executions: Vec<Execution>,
-    exec_ids: HashSet<u64>,
+    /// The ClOrdID of each execution, by ExecID.
+    pub(super) names: HashMap<u64, String>,
     is_told_of_loss: bool,
     /// The first execution with a wrong text, which is a violation unless the firm is told.
     wrong_text: Option<String>,
@@ -118,10 +128,11 @@ impl Desk {
             "8" if message.get(17).starts_with('R') => {
                 return wrong("once", "a gateway refuses a valid order");
             }
-            "8" if !self.exec_ids.insert(exec_id) && !is_repeat => {
+            "8" if self.names.contains_key(&exec_id) && !is_repeat => {
                 return wrong("delivery", "an execution arrives twice");
             }
-            "8" if self.exec_ids.len() == self.executions.len() => {}
+            "8" if self.names.contains_key(&exec_id) => {}
+            "8" if message.number(19) > 0 => turn.sights().see("a firm is told of a bust"),
             "9" if is_repeat && self.answered.contains(name) => {}
             kind => {
                 let is_answer = kind == "9" || matches!(message.get(150), "0" | "8");
@@ -153,9 +164,8 @@ impl Desk {
         if message.number(151) > 0 {
             self.live.insert(order_id, (name.to_owned(), message.get(54).to_owned()));
         }
-        let (exec_id, cum_qty, avg_px) =
-            (message.number(17), message.number(14), message.get(6).into());
-        self.executions.push(Execution { exec_id, order_id, cum_qty, avg_px });
+        self.names.insert(message.number(17), name.to_owned());
+        self.executions.push(Execution::of(message));
     }
 
     /// Compares what has arrived with the reports that the node has made for the session.
@@ -163,7 +173,7 @@ impl Desk {
         if self.is_told_of_loss {
             return Ok(());
         }
-        let made = executions(reports);
+        let made: Vec<_> = executions(reports).into_iter().map(|(_, it)| it).collect();
         let place = (0..made.len().max(self.executions.len()))
             .find(|n| made.get(*n) != self.executions.get(*n));
         if let Some((made, got)) = place.map(|n| (made.get(n), self.executions.get(n))) {
@@ -192,9 +202,10 @@ pub(super) fn check_not_doubled(reports: &[(Stamp, Report)]) -> Verdict {
     doubled.map_or(Ok(()), |it| Err(Violation::new("once", format!("entered twice: {it:?}"))))
 }
 
-fn executions(reports: &[(Stamp, Report)]) -> Vec<Execution> {
+/// The executions among a session's reports, each after the index of its record.
+pub(super) fn executions(reports: &[(Stamp, Report)]) -> Vec<(u64, Execution)> {
     let mut values: HashMap<OrderId, u64> = HashMap::new();
-    let execution = |(_, report): &(Stamp, Report)| {
+    let execution = |(stamp, report): &(Stamp, Report)| {
         let (order, exec_id) = match *report {
             Report::New(exec) => (exec.order, exec.exec_id),
             Report::Rejected(exec) => (exec.order, exec.exec_id),
@@ -210,7 +221,9 @@ fn executions(reports: &[(Stamp, Report)]) -> Vec<Execution> {
         let (value, cum_qty) = (values.get(&order.order_id).unwrap_or(&0), order.cum_qty.0);
         let avg_px = Price((value + cum_qty / 2).checked_div(cum_qty).unwrap_or(0).cast_signed());
         let avg_px = avg_px.decimal().to_string();
-        Some(Execution { exec_id: exec_id.0, order_id: order.order_id.0, cum_qty, avg_px })
+        let last_qty = if let Report::Trade(exec) = report { exec.last_qty.0 } else { 0 };
+        let (exec_id, order_id) = (exec_id.0, order.order_id.0);
+        Some((stamp.index.0, Execution { exec_id, order_id, last_qty, cum_qty, avg_px }))
     };
     reports.iter().filter_map(execution).collect()
 }

@@ -6,10 +6,11 @@
 //! | ledger | a number has the same content whichever gateway sends it |
 //! | liveness | a ResendRequest is served |
 
-use super::MS;
+use super::copies::Copies;
 use super::desk::Desk;
 use super::wire::{Message, Socket, arriving, frame};
 use super::world::Turn;
+use super::{DROP_COPY, MS};
 use crate::shared::check::{Verdict, Violation};
 use gavel_fix::Config;
 use gavel_types::Nanos;
@@ -33,6 +34,7 @@ pub(super) struct Engine {
     id: usize,
     config: Config,
     pub(super) desk: Desk,
+    pub(super) copies: Copies,
     state: State,
     pub(super) socket: Option<Socket>,
     unread: Vec<u8>,
@@ -54,7 +56,7 @@ pub(super) struct Engine {
     uses_next_expected: bool,
 }
 
-/// A UTCTimestamp. Runs are shorter than an hour, and begin at `START_UTC_NS` of the world.
+/// A UTCTimestamp. Runs are shorter than an hour, and begin at `START_UTC_NS`.
 fn time_text(time: Nanos) -> String {
     let ms = time.0 / MS;
     format!("20260621-12:{:02}:{:02}.{:03}", ms / 60_000 % 60, ms / 1_000 % 60, ms % 1_000)
@@ -66,6 +68,7 @@ impl Engine {
             id,
             config,
             desk,
+            copies: Copies::default(),
             state: State::Away { until: Nanos(0) },
             socket: None,
             unread: Vec::new(),
@@ -114,6 +117,7 @@ impl Engine {
         self.sent.clear();
         self.ledger.clear();
         self.desk.on_reset();
+        self.copies.was_reset = true;
     }
 
     pub(super) fn hang_up(&mut self, until: Nanos) {
@@ -300,6 +304,9 @@ impl Engine {
             match message.get(35) {
                 "4" => self.next_in = message.number(36),
                 "1" => self.send(turn.now.utc, &format!("0|112={}|", message.get(112))),
+                "8" | "9" | "B" if self.id == DROP_COPY => {
+                    self.copies.on_message(&message, turn)?
+                }
                 "8" | "9" | "B" => self.desk.on_message(&message, turn)?,
                 _ => {}
             }

@@ -1,47 +1,41 @@
-//! A gateway's process: it passes bytes, reports and the time to production's sessions.
+//! A gateway's process: it admits Logons, and gives production's connections their turns.
 
-use super::node::Node;
+use super::binary::Binary;
+use super::cluster::SharedCluster;
+use super::reader::Reader;
 use super::wire::{Socket, arriving};
 use super::world::Turn;
-use super::{DROP_COPY, SESSIONS};
-use gavel_fix::{Config, Copier, Logon, Now, Session};
-use gavel_types::{ConnId, Nanos, Random, ReportNo};
+use super::{DROP_COPY, SESSIONS, now_at};
+use gavel_fix::copy::DropCopy;
+use gavel_fix::driver::{Connection, Dismissal, Host, Kept, Link, Next};
+use gavel_fix::{Config, Logon, Now, Session};
+use gavel_types::{Nanos, Random};
+use std::io::{self, ErrorKind};
 
 pub(super) struct Gateway {
+    number: usize,
+    cluster: SharedCluster,
+    configs: [Config; SESSIONS],
     seats: [Seat; SESSIONS],
     /// Connections whose Logon has not been read: the session that each is for, and its bytes.
     accepted: Vec<(usize, Socket, Vec<u8>)>,
-    /// Until these times the process is dead, does not run, and cannot reach the node.
-    pub(super) dead_until: Nanos,
+    dead_until: Nanos,
     pub(super) paused_until: Nanos,
-    pub(super) cut_off_until: Nanos,
 }
 
-/// One session at one gateway.
+/// One session at one gateway. At most one of the fields is set.
+#[derive(Default)]
 struct Seat {
-    id: usize,
-    session: Session,
-    socket: Option<Socket>,
-    unread: Vec<u8>,
-    /// The connection to the node, and the number of the next report on it.
-    link: Option<(ConnId, u64)>,
-    /// A drop copy's reader, and how many reports of its source it has read.
-    copier: (Copier, usize),
+    connection: Option<Connection<Binary, Firm>>,
+    /// A link that has no firm, and whether the firm has logged out.
+    draining: Option<(Link<Binary>, bool)>,
+    kept: Option<Box<Kept>>,
 }
 
 impl Gateway {
-    pub(super) fn new(configs: &[Config; SESSIONS]) -> Self {
-        let seat = |id: usize| Seat {
-            id,
-            session: Session::new(configs[id].clone()),
-            socket: None,
-            unread: Vec::new(),
-            link: None,
-            copier: Default::default(),
-        };
-        let never = Nanos(0);
-        let (seats, accepted) = (std::array::from_fn(seat), Vec::new());
-        Self { seats, accepted, dead_until: never, paused_until: never, cut_off_until: never }
+    pub(super) fn new(number: usize, cluster: SharedCluster, configs: [Config; SESSIONS]) -> Self {
+        let (seats, accepted, dead_until, paused_until) = Default::default();
+        Self { number, cluster, configs, seats, accepted, dead_until, paused_until }
     }
 
     pub(super) fn accept(&mut self, session: usize, socket: &Socket, time: Nanos) {
@@ -52,156 +46,162 @@ impl Gateway {
         }
     }
 
-    /// Breaks every connection. If the host dies too, nobody is told.
-    pub(super) fn die(&mut self, is_silent: bool, node: &mut Node, random: &mut Random) {
-        let sockets = self.seats.iter().filter_map(|seat| seat.socket.as_ref());
+    /// Breaks every connection and forgets everything. If the host dies too, nobody is told.
+    pub(super) fn die(&mut self, is_silent: bool, until: Nanos, random: &mut Random) {
+        let sockets = self.seats.iter().flat_map(|it| &it.connection).map(|it| &it.host.socket);
         for socket in sockets.chain(self.accepted.iter().map(|it| &it.1)) {
             socket.borrow_mut().cut(is_silent, random);
         }
-        self.cut_links(is_silent, node, random);
+        self.cluster.borrow_mut().cut_lines(self.number, is_silent, random);
+        (self.seats, self.accepted, self.paused_until) = Default::default();
+        self.dead_until = until;
     }
 
-    /// Breaks the connections to the node, with some of the requests under way.
-    pub(super) fn cut_links(&mut self, is_silent: bool, node: &mut Node, random: &mut Random) {
-        for seat in &mut self.seats {
-            let Some((conn, _)) = &mut seat.link else { continue };
-            if let Some(link) = node.link(seat.id, std::mem::replace(conn, ConnId::NONE)) {
-                link.requests.truncate(random.index(link.requests.len() + 1));
-                link.is_closed |= !is_silent;
-            }
+    /// Changes the register so that the firm must leave, if it is connected here.
+    pub(super) fn dismiss(&mut self, id: usize, how: Dismissal) {
+        self.seats[id].connection.iter_mut().for_each(|it| it.host.dismissal = Some(how));
+    }
+
+    /// Renews the checkpoint of a session, unless this gateway holds it.
+    pub(super) fn visit(&mut self, id: usize, now: Now, random: &mut Random) {
+        if let Some(mut link) = self.link(id, false, random) {
+            link.session.visit(now);
+            self.seats[id].draining = Some((link, false));
         }
     }
 
-    pub(super) fn session(&mut self, id: usize) -> &mut Session {
-        &mut self.seats[id].session
+    /// A new link for a session; `None` while the session has one.
+    fn link(&mut self, id: usize, cancels: bool, random: &mut Random) -> Option<Link<Binary>> {
+        let Seat { connection: None, draining: None, kept } = &mut self.seats[id] else {
+            return None;
+        };
+        let (cluster, place) = (self.cluster.clone(), (self.number, id));
+        let connect = |last| Ok(Binary::new(cluster, place, cancels, last, random.split()));
+        Link::new(self.configs[id].clone(), kept.take(), connect).ok()
     }
 
     pub(super) fn turn(&mut self, turn: &mut Turn<'_>) {
-        let now = turn.now;
-        if now.utc < self.dead_until.max(self.paused_until) {
+        if turn.now.utc < self.dead_until.max(self.paused_until) {
             return;
         }
         for (id, socket, mut bytes) in std::mem::take(&mut self.accepted) {
             let mut wire = socket.borrow_mut();
             bytes.append(&mut wire.to_gateway);
-            let seat = &mut self.seats[id];
-            match Logon::read(&bytes, now) {
+            match Logon::read(&bytes, turn.now) {
                 _ if wire.is_closed => {}
                 Ok(None) if !wire.is_dead => self.accepted.push((id, socket.clone(), bytes)),
-                Ok(Some(logon)) if !seat.session.is_connected() => {
-                    (seat.unread, seat.socket) =
-                        (bytes.split_off(logon.bytes), Some(socket.clone()));
-                    seat.copier = Default::default();
-                    seat.session.set_reset_time(turn.reset_times[id]);
-                    seat.session.connect(now, logon, turn.random.word());
+                Ok(Some(logon)) => {
+                    let is_served = self.serve(id, socket.clone(), (logon, &bytes), turn);
+                    wire.is_closed = !is_served && !wire.is_dead;
                 }
                 _ => wire.is_closed = !wire.is_dead,
             }
         }
-        for seat in &mut self.seats {
-            if seat.socket.is_some() || seat.link.is_some() || seat.session.wants_link() {
-                seat.turn(now.utc >= self.cut_off_until, turn);
-            }
-        }
+        self.seats.iter_mut().enumerate().for_each(|(id, seat)| seat.turn(id, turn));
+    }
+
+    /// Begins a connection, unless the session has one. The second session cancels on disconnect.
+    fn serve(
+        &mut self,
+        id: usize,
+        socket: Socket,
+        (logon, bytes): (Logon, &[u8]),
+        turn: &mut Turn<'_>,
+    ) -> bool {
+        let Some(link) = self.link(id, id == 1, turn.random) else { return false };
+        let (cluster, mut random) = (self.cluster.clone(), turn.random.split());
+        let copy = (id == DROP_COPY).then(|| {
+            let reader = Reader::new(cluster.clone(), self.number, random.split());
+            DropCopy::new(reader, &link.session, cluster.borrow().stores.copies_all, turn.now)
+        });
+        let reset_time = turn.reset_times[id];
+        let firm = Firm { socket, cluster, copy, reset_time, dismissal: None, random };
+        let mut connection = Connection::new(link, firm, turn.random.pick(&[0, 0, 50]));
+        let rest = &bytes[logon.bytes..];
+        connection.begin(turn.now, logon, rest, turn.random.word());
+        self.seats[id].connection = Some(connection);
+        true
     }
 }
 
 impl Seat {
-    fn turn(&mut self, reaches_node: bool, turn: &mut Turn<'_>) {
-        let now = turn.now;
-        self.session.set_reset_time(turn.reset_times[self.id]);
-        self.read(turn);
-        self.keep_link(reaches_node, turn);
-        self.take_reports(turn);
-        self.session.on_timer(now);
-        if self.id == DROP_COPY {
-            self.copy(now, turn.node);
-        }
-        if let Some(link) = self.link.and_then(|(conn, _)| turn.node.link(self.id, conn)) {
-            link.requests.extend(std::iter::from_fn(|| self.session.next_request()));
-            link.heard = now.utc;
-        }
-        let Some(socket) = self.socket.clone() else { return };
-        let (mut wire, mut out) = (socket.borrow_mut(), Vec::new());
-        self.session.transmit(now, &mut out, turn.random.pick(&[0, 1, 2_000, 64_000]));
-        if !wire.is_dead {
-            wire.to_firm.append(&mut out);
-        }
-        if let Some(close) = self.session.closed() {
-            turn.see(self.id, &format!("closed: {}", close.name()));
+    fn turn(&mut self, id: usize, turn: &mut Turn<'_>) {
+        let next = self.connection.as_mut().map(|connection| {
+            connection.host.reset_time = turn.reset_times[id];
+            connection.turn(turn.now)
+        });
+        if let Some(Next::End(end)) = next
+            && let Some(connection) = self.connection.take()
+        {
+            turn.see(id, &format!("closed: {}", end.reason));
+            let (link, firm) = connection.finish(turn.now);
+            let mut wire = firm.socket.borrow_mut();
             wire.is_closed |= !wire.is_dead;
-            self.hang_up(now);
+            self.draining = Some((link, end.is_logout));
+        }
+        if let Some((link, is_logout)) = self.draining.take_if(|(link, _)| !link.drain(turn.now)) {
+            self.kept = link.close(turn.now, is_logout);
         }
     }
+}
 
-    fn read(&mut self, turn: &mut Turn<'_>) {
-        let Some(socket) = self.socket.clone() else { return };
-        let mut wire = socket.borrow_mut();
-        let waiting = wire.to_gateway.len();
-        let count = if wire.is_closed { waiting } else { arriving(waiting, turn.random) };
-        self.unread.extend(wire.to_gateway.drain(..count));
-        self.unread.drain(..self.session.on_bytes(turn.now, &self.unread, &turn.node.instruments));
-        if wire.is_closed {
-            self.hang_up(turn.now);
-        }
+/// The surroundings of one connection. Its socket takes every write, and may then block.
+struct Firm {
+    socket: Socket,
+    cluster: SharedCluster,
+    copy: Option<DropCopy<Reader>>,
+    reset_time: Nanos,
+    dismissal: Option<Dismissal>,
+    random: Random,
+}
+
+impl Host for Firm {
+    fn read(&mut self, into: &mut [u8]) -> io::Result<usize> {
+        let mut wire = self.socket.borrow_mut();
+        let waiting = wire.to_gateway.len().min(into.len());
+        let count = if wire.is_closed { waiting } else { arriving(waiting, &mut self.random) };
+        into[..count].copy_from_slice(wire.to_gateway.drain(..count).as_slice());
+        if count > 0 || wire.is_closed { Ok(count) } else { Err(ErrorKind::WouldBlock.into()) }
     }
 
-    fn hang_up(&mut self, now: Now) {
-        self.socket = None;
-        self.session.disconnect(now);
+    fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
+        let mut wire = self.socket.borrow_mut();
+        if !wire.is_dead {
+            wire.to_firm.extend_from_slice(bytes);
+        }
+        Ok(bytes.len())
     }
 
-    fn keep_link(&mut self, reaches_node: bool, turn: &mut Turn<'_>) {
-        if let Some((conn, _)) = self.link {
-            match turn.node.link(self.id, conn).filter(|_| reaches_node) {
-                Some(link) if !link.is_closed && self.session.wants_link() => return,
-                Some(link) => link.is_closed = true,
-                None => {}
-            }
-            self.link = None;
-            self.session.on_link_lost(turn.now);
-        } else if reaches_node
-            && self.session.wants_link()
-            && let Some(conn) = turn.node.establish(self.id)
-        {
-            let next = turn.node.reports[self.id].len() as u64 + 1;
-            self.link = Some((conn, next));
-            self.session.on_established(turn.now, ReportNo(next));
-        }
+    fn flush(&mut self) -> io::Result<()> {
+        if self.random.one_in(2) { Err(ErrorKind::WouldBlock.into()) } else { Ok(()) }
     }
 
-    fn take_reports(&mut self, turn: &mut Turn<'_>) {
-        let Some((_, next)) = &mut self.link else { return };
-        *next = self.session.take_replay().map_or(*next, |from| from.0);
-        let (reports, oldest) = (&turn.node.reports[self.id], turn.node.oldest[self.id]);
-        if *next < oldest {
-            self.session.on_history_lost(turn.now, ReportNo(oldest));
-            *next = oldest;
-        }
-        let waiting = &reports[*next as usize - 1..];
-        for (stamp, report) in &waiting[..arriving(waiting.len(), turn.random)] {
-            self.session.on_report(
-                turn.now,
-                ReportNo(*next),
-                *stamp,
-                report,
-                &turn.node.instruments,
-            );
-            *next += 1;
-        }
+    fn buffers_input(&self) -> bool {
+        false
     }
 
-    /// Copies the first session's reports. The cursor is how many of them were read.
-    fn copy(&mut self, now: Now, node: &Node) {
-        let (copier, read) = &mut self.copier;
-        while let Some((stamp, report)) = node.reports[0].get(*read)
-            && let Some(cursor) = self.session.copy_cursor()
-        {
-            *read += 1;
-            let execution = copier.read(*stamp, report, &node.instruments);
-            if execution.is_some() && *read as u128 > u128::from_le_bytes(cursor) {
-                self.session.copy(now, (*read as u128).to_le_bytes(), execution.as_ref());
-            }
-        }
+    fn is_stopping(&self) -> bool {
+        false
+    }
+
+    fn has_withdrawn_certificate(&mut self) -> bool {
+        false
+    }
+
+    fn confirm_register(&mut self, _: bool) -> Option<(bool, Now)> {
+        Some((true, now_at(self.cluster.borrow().node.time)))
+    }
+
+    fn follow_register(&mut self, _: &mut Session) -> Option<Dismissal> {
+        self.dismissal.take()
+    }
+
+    fn follow_schedule(&mut self, session: &mut Session, _: Now) {
+        session.set_reset_time(self.reset_time);
+    }
+
+    fn pump_copies(&mut self, session: &mut Session, now: Now) -> bool {
+        let instruments = &self.cluster.borrow().node.instruments;
+        self.copy.as_mut().is_some_and(|copy| copy.pump(session, now, instruments))
     }
 }

@@ -1,4 +1,5 @@
-//! Three FIX gateways with production's sessions, between firms' engines and production's machine.
+//! Three FIX gateways between firms' engines and production's machine. The gateways run
+//! production's sessions, connections, links and drop copies.
 //!
 //! The cluster is reduced to what the rule `quorum` promises: a request is in the log or is lost
 //! with all after it, and no report is taken back. The venue's world tests that promise.
@@ -6,17 +7,24 @@
 //! Inputs -> outputs: a seed, a profile, an optional planted bug -> the first broken invariant.
 //! Not here: sockets, TLS, passwords and the SDK, which tests of real processes cover.
 
+mod binary;
+mod cluster;
+mod copies;
 mod desk;
 mod engine;
 mod gateway;
+#[path = "../../../../engine/fix/src/tests/node.rs"]
 mod node;
+mod reader;
+mod stores;
 mod wire;
 mod world;
 
 pub(crate) use world::FAULTS;
 
 use crate::shared::outcome::{Outcome, Setup, violation_of};
-use gavel_fix::Mutation;
+use gavel_fix::{Instruments, Mutation, Now, Report, Request};
+use gavel_types::Nanos;
 
 /// The faults of a run with FIX gateways.
 #[derive(Debug)]
@@ -27,6 +35,8 @@ pub struct Profile {
     pub about: &'static str,
     /// The node drops old reports, so a firm may miss some if it is told.
     loses_history: bool,
+    /// The drop copy covers several sessions, and further faults are aimed at it.
+    harms_copies: bool,
 }
 
 pub const PROFILES: &[Profile] = &[
@@ -34,11 +44,19 @@ pub const PROFILES: &[Profile] = &[
         name: "fix",
         about: "three FIX gateways: deaths of gateways, primaries and hosts; pauses, resets",
         loses_history: false,
+        harms_copies: false,
     },
     Profile {
         name: "fix-history",
         about: "the same faults, and a node that has lost a session's older reports",
         loses_history: true,
+        harms_copies: false,
+    },
+    Profile {
+        name: "fix-copies",
+        about: "a drop copy of several sessions: takeovers, busts, nodes that lag or restart",
+        loses_history: false,
+        harms_copies: true,
     },
 ];
 
@@ -56,13 +74,36 @@ pub const BUGS: &[Bug] = &[
     ("fix-gap-fill-overtakes", Mutation::GapFillOvertakes),
     ("fix-resend-waits-for-gap", Mutation::ResendWaitsForGap),
     ("fix-poss-resend-entered", Mutation::PossResendEntered),
+    ("fix-link-reports-unsorted", Mutation::ReportsUnsorted),
+    ("fix-link-missing-ignored", Mutation::MissingIgnored),
+    ("fix-copy-unflagged", Mutation::CopyUnflagged),
+    ("fix-copy-repeats-fill", Mutation::CopyRepeatsFill),
+    ("fix-copy-lacks-order", Mutation::CopyLacksOrder),
+    ("fix-copy-skips-rest-of-record", Mutation::CopySkipsRestOfRecord),
+    ("fix-copy-repeats-start-of-record", Mutation::CopyRepeatsStartOfRecord),
+    ("fix-copy-trusts-laggard", Mutation::CopyTrustsLaggard),
+    ("fix-copy-busts-unsorted", Mutation::CopyBustsUnsorted),
 ];
 
-const MS: u64 = 1_000_000;
+/// The name of the profile in which the checkers find a bug.
+pub(crate) fn profile_of((name, _): &Bug) -> &'static str {
+    if name.starts_with("fix-copy-") { "fix-copies" } else { "fix" }
+}
 
-/// Two firms trade with each other, and the third session is a drop copy of the first.
+const MS: u64 = 1_000_000;
+/// 2026-06-21 12:00:00 UTC.
+const START_UTC_NS: u64 = 1_782_043_200_000 * MS;
+const GATEWAYS: usize = 3;
+
+/// Two firms trade with each other, and the third FIX session is a drop copy.
 const SESSIONS: usize = 3;
 const DROP_COPY: usize = 2;
+/// The node's session after the FIX sessions.
+const BINARY_CLIENT: usize = SESSIONS;
+
+fn now_at(utc: Nanos) -> Now {
+    Now { mono: Nanos(utc.0 - START_UTC_NS), utc }
+}
 
 pub(crate) fn run(setup: &Setup, profile: &Profile, mutation: Option<Mutation>) -> Outcome {
     let mut world = world::World::new(setup, profile, mutation);

@@ -1,20 +1,22 @@
 //! The scheduler of a run with FIX gateways: faults under load, a calm, and the final checks.
 
+use super::cluster::{Cluster, SharedCluster};
 use super::desk::{Desk, check_not_doubled};
 use super::engine::Engine;
 use super::gateway::Gateway;
-use super::node::Node;
+use super::stores::{NODES, Stores};
 use super::wire::Message;
-use super::{DROP_COPY, MS, Profile, SESSIONS};
+use super::{BINARY_CLIENT, DROP_COPY, GATEWAYS, MS, Profile, SESSIONS, START_UTC_NS, now_at};
 use crate::shared::check::{Checkers, Shared, Sights, Verdict, Violation};
 use crate::shared::fault_schedule::FaultSchedule;
 use crate::shared::outcome::{Outcome, Setup};
 use crate::shared::reduction::Reduction;
 use crate::shared::timeline::Happened;
+use gavel_fix::driver::Dismissal;
 use gavel_fix::{Config, Mutation, Now, Service, Version};
-use gavel_types::{Nanos, Random};
+use gavel_types::{Nanos, Random, Side};
 
-pub(crate) const FAULTS: [&str; 14] = [
+pub(crate) const FAULTS: [&str; 18] = [
     "gateway_crash",
     "primary_crash",
     "host_crash",
@@ -29,24 +31,27 @@ pub(crate) const FAULTS: [&str; 14] = [
     "reset_by_schedule",
     "idle_visit",
     "history_lost",
+    "copy_takeover",
+    "node_lag",
+    "node_restart",
+    "bust",
 ];
 
-/// 2026-06-21 12:00:00 UTC.
-const START_UTC_NS: u64 = 1_782_043_200_000 * MS;
 const ROUND_NS: u64 = 10 * MS;
 const STORM_NS: u64 = 60_000 * MS;
 /// The time after the last fault in which every firm must have got everything.
 const CALM_NS: u64 = 25_000 * MS;
-const GATEWAYS: usize = 3;
 
 pub(super) struct World {
-    node: Node,
+    cluster: SharedCluster,
     gateways: [Gateway; GATEWAYS],
     engines: Vec<Engine>,
-    configs: [Config; SESSIONS],
     /// Each session's last scheduled reset.
     reset_times: [Nanos; SESSIONS],
     loses_history: bool,
+    harms_copies: bool,
+    /// Set while the drop copy's gateway is to die once it has copies on their way to the log.
+    ambush: Option<Random>,
     rounds: u64,
     schedule: FaultSchedule,
     reduction: Reduction,
@@ -57,7 +62,6 @@ pub(super) struct World {
 /// What a gateway or a firm needs for its turn.
 pub(super) struct Turn<'a> {
     pub(super) now: Now,
-    pub(super) node: &'a mut Node,
     pub(super) random: &'a mut Random,
     pub(super) reset_times: [Nanos; SESSIONS],
     checkers: &'a mut Checkers,
@@ -92,13 +96,31 @@ impl World {
         let configs: [Config; SESSIONS] = std::array::from_fn(|id| Config {
             service: if id == DROP_COPY { Service::DropCopy } else { Service::Orders },
             takes_any_account: true,
-            // Eight times the smaller size holds all reports of a run.
-            resend_bytes: random.pick(&[64 << 10, 1 << 20]),
-            checkpoint_reports: random.pick(&[16, 64, 1_024]),
+            // Eight times the smaller size holds all reports of a trading session. A drop copy gets
+            // the whole day again after each reset.
+            resend_bytes: if id == DROP_COPY {
+                32 << 20
+            } else {
+                random.pick(&[64 << 10, 1 << 20])
+            },
+            // A checkpoint lacks the orders that have ended, so their busts would differ between
+            // gateways. With busts, trading sessions have the default, which no run reaches.
+            checkpoint_reports: match profile.harms_copies && id != DROP_COPY {
+                true => 16_384,
+                false => random.pick(&[16, 64, 1_024]),
+            },
             mutation,
             ..Config::new(random.pick(&Version::ALL), &format!("FIRM{id}"), "GAVEL")
         });
-        // Where history is lost, so is a drop copy's cursor.
+        let stores = match profile.harms_copies {
+            true => {
+                let copied: [&[usize]; 2] = [&[1, BINARY_CLIENT], &[0, 1, BINARY_CLIENT]];
+                Stores::new(random.pick(&copied), !random.one_in(3))
+            }
+            false => Stores::new(&[0], true),
+        };
+        let cluster = SharedCluster::new(Cluster::new(Nanos(START_UTC_NS), stores).into());
+        // A run that loses history has no drop copy, because the copy's cursor would be lost too.
         let count = if profile.loses_history { DROP_COPY } else { SESSIONS };
         let engine = |id: usize| {
             let uses_next_expected = configs[id].version != Version::Fix42 && random.one_in(3);
@@ -110,12 +132,13 @@ impl World {
             )
         };
         Self {
-            node: Node::new(Nanos(START_UTC_NS)),
-            gateways: std::array::from_fn(|_| Gateway::new(&configs)),
+            gateways: std::array::from_fn(|it| Gateway::new(it, cluster.clone(), configs.clone())),
             engines: (0..Reduction::of(setup.reduction.clients, count)).map(engine).collect(),
-            configs,
+            cluster,
             reset_times: [Nanos(0); SESSIONS],
             loses_history: profile.loses_history,
+            harms_copies: profile.harms_copies,
+            ambush: None,
             rounds: 0,
             schedule: FaultSchedule::new(setup.seed, &setup.reduction),
             reduction: setup.reduction.clone(),
@@ -139,8 +162,7 @@ impl World {
     }
 
     fn now(&self) -> Now {
-        let elapsed_ns = self.rounds * ROUND_NS;
-        Now { mono: Nanos(elapsed_ns), utc: Nanos(START_UTC_NS + elapsed_ns) }
+        now_at(Nanos(START_UTC_NS + self.rounds * ROUND_NS))
     }
 
     pub(super) fn run(&mut self) -> Verdict {
@@ -149,6 +171,7 @@ impl World {
             if self.now().mono.0 >= fault_at {
                 fault_at += self.inflict();
             }
+            self.spring_ambush();
             self.round(self.reduction.commands.is_none_or(|most| self.requests() < most))?;
         }
         loop {
@@ -163,13 +186,15 @@ impl World {
     }
 
     fn judge(&self) -> Verdict {
+        let cluster = &*self.cluster.borrow();
         for (id, engine) in self.engines.iter().enumerate() {
-            let reports = &self.node.reports[if id == DROP_COPY { 0 } else { id }];
+            let reports = &cluster.node.reports[id];
             check_not_doubled(reports)?;
-            engine
-                .desk
-                .judge(reports)
-                .map_err(|it| Violation { what: format!("firm {id}: {}", it.what), ..it })?;
+            let verdict = match id {
+                DROP_COPY => engine.copies.judge(cluster, [0, 1].map(|id| &self.engines[id].desk)),
+                _ => engine.desk.judge(reports),
+            };
+            verdict.map_err(|it| Violation { what: format!("firm {id}: {}", it.what), ..it })?;
             if !engine.is_in_step() {
                 return Err(Violation::new("liveness", format!("firm {id} is not logged on")));
             }
@@ -182,9 +207,15 @@ impl World {
         let (now, reset_times) = (self.now(), self.reset_times);
         let checkers = &mut *self.checkers.borrow_mut();
         checkers.timeline.at(self.rounds, now.mono);
-        self.node.turn(now.utc, &mut self.random);
-        let mut turn =
-            Turn { now, node: &mut self.node, random: &mut self.random, reset_times, checkers };
+        let (mut cluster, random) = (self.cluster.borrow_mut(), &mut self.random);
+        if self.harms_copies && may_trade && cluster.has_primary() && random.one_in(50) {
+            let (side, cents) =
+                (random.pick(&[Side::Buy, Side::Sell]), random.between(10_000, 10_009));
+            cluster.node.other(side, random.between(1, 60), cents.cast_signed());
+        }
+        cluster.turn(now.utc, random);
+        drop(cluster);
+        let mut turn = Turn { now, random, reset_times, checkers };
         self.gateways.iter_mut().for_each(|gateway| gateway.turn(&mut turn));
         for (id, engine) in self.engines.iter_mut().enumerate() {
             if let Some(socket) = engine.connect(now.utc) {
@@ -195,11 +226,25 @@ impl World {
         Ok(())
     }
 
+    /// Kills the drop copy's gateway, so that only some of its copies reach the log.
+    fn spring_ambush(&mut self) {
+        let (cluster, now) = (self.cluster.borrow(), self.now());
+        let line = cluster.lines[DROP_COPY].as_ref().filter(|line| line.requests.len() >= 6);
+        let Some(gateway) = line.map(|line| line.gateway) else { return };
+        drop(cluster);
+        if let Some(mut random) = self.ambush.take() {
+            self.gateways[gateway].die(false, now.utc, &mut random);
+        }
+    }
+
     /// Injects the next fault; returns the time until the one after it.
     fn inflict(&mut self) -> u64 {
         let (number, mut random) = self.schedule.next_fault();
         let history = 4 * u32::from(self.loses_history);
-        let kind = FAULTS[random.weighted(&[6, 3, 3, 3, 3, 5, 2, 3, 3, 1, 3, 2, 1, history])];
+        let [takeover, lag, restart, bust] = if self.harms_copies { [12, 6, 4, 6] } else { [0; 4] };
+        let weights =
+            [6, 3, 3, 3, 3, 5, 2, 3, 3, 1, 3, 2, 1, history, takeover, lag, restart, bust];
+        let kind = FAULTS[random.weighted(&weights)];
         let pause_ns = random.pick(&[30, 300, 1_500, 1_500, 4_000, 4_000]) * MS;
         let pause_ns = random.below(pause_ns) + if random.one_in(25) { 20_000 * MS } else { 0 };
         let (gateway, firm) = (random.index(GATEWAYS), random.index(self.engines.len()));
@@ -213,6 +258,7 @@ impl World {
             let longest_ns = random.pick(&[100, 2_000, 7_000]) * MS;
             let until = Nanos(self.now().utc.0 + random.below(longest_ns));
             self.harm_venue(kind, gateway, until, &mut random);
+            self.harm_stores(kind, until, &mut random);
             self.harm_firm(kind, (gateway, firm), until, &mut random);
         }
         pause_ns
@@ -222,18 +268,36 @@ impl World {
         let (now, gateway) = (self.now(), &mut self.gateways[at]);
         match kind {
             "gateway_crash" | "host_crash" => {
-                gateway.die(kind == "host_crash", &mut self.node, random);
-                *gateway = Gateway::new(&self.configs);
-                gateway.dead_until = until;
+                gateway.die(kind == "host_crash", until, random);
                 if kind == "host_crash" && random.one_in(2) {
-                    self.node.crash(Nanos(now.utc.0 + random.below(300 * MS)));
+                    self.cluster.borrow_mut().crash(Nanos(now.utc.0 + random.below(300 * MS)));
                 }
             }
-            "primary_crash" => self.node.crash(until),
+            "primary_crash" => self.cluster.borrow_mut().crash(until),
             "gateway_pause" => gateway.paused_until = until,
             "gateway_cut_off" => {
-                gateway.cut_links(random.one_in(2), &mut self.node, random);
-                gateway.cut_off_until = until;
+                let mut cluster = self.cluster.borrow_mut();
+                cluster.cut_lines(at, random.one_in(2), random);
+                cluster.cut_off_until[at] = until;
+            }
+            "copy_takeover" => self.ambush = Some(random.split()),
+            _ => {}
+        }
+    }
+
+    fn harm_stores(&mut self, kind: &str, until: Nanos, random: &mut Random) {
+        let cluster = &mut *self.cluster.borrow_mut();
+        if kind == "bust" && cluster.has_primary() {
+            cluster.stores.bust(&mut cluster.node, random);
+        }
+        let shadow = &mut cluster.stores.shadows[random.index(NODES)];
+        match kind {
+            "node_lag" => shadow.lags_until = until,
+            "node_restart" => {
+                // The node comes back with the state of a snapshot, and takes time to catch up.
+                shadow.applied = random.below(shadow.applied + 1);
+                shadow.down_until = Nanos(until.0 + 200 * MS);
+                shadow.lags_until = Nanos(until.0 + 1_000 * MS);
             }
             _ => {}
         }
@@ -262,12 +326,16 @@ impl World {
             "firm_garbles" => engine.garbles = true,
             "firm_logout" => engine.log_out(now.utc),
             "firm_asks_again" => engine.ask_again(now.utc, random.between(1, 400)),
-            "operator_logout" => self.gateways[at].session(id).logout(now, "Maintenance"),
-            "idle_visit" => self.gateways[at].session(id).visit(now),
+            "operator_logout" => {
+                let ways = [Dismissal::SendAway("Maintenance"), Dismissal::Expel("Maintenance")];
+                self.gateways.iter_mut().for_each(|it| it.dismiss(id, random.pick(&ways)));
+            }
+            "idle_visit" => self.gateways[at].visit(id, now, random),
             "history_lost" => {
-                let end = self.node.reports[id].len() as u64 + 1;
+                let node = &mut self.cluster.borrow_mut().node;
+                let end = node.reports[id].len() as u64 + 1;
                 let oldest = end.saturating_sub(random.pick(&[0, 5, 50, 200]));
-                self.node.oldest[id] = self.node.oldest[id].max(oldest);
+                node.oldest[id] = node.oldest[id].max(oldest);
             }
             _ => {}
         }

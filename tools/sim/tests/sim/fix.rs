@@ -21,3 +21,16 @@ fn lost_history_is_told_and_no_number_falls() {
         assert!(it.answers > 0)
     });
 }
+
+#[test]
+fn a_drop_copy_gets_every_report_in_order_across_takeovers_and_lagging_nodes() {
+    let wanted = [
+        "copy_takeover",
+        "node_lag",
+        "node_restart",
+        "an execution is copied",
+        "a bust is copied",
+        "a copy is repeated with PossResend",
+    ];
+    run_until_seen("fix-copies", 4, &wanted, |outcome| assert!(outcome.answers > 0));
+}

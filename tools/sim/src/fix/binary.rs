@@ -1,0 +1,143 @@
+//! A gateway's binary session in memory. It delivers and replays reports as the SDK's client does.
+
+use super::cluster::SharedCluster;
+use super::wire::arriving;
+use gavel_fix::driver::{BinarySession, Event};
+use gavel_fix::{Instruments, Report, Request};
+use gavel_types::{ConnId, Random, ReportNo};
+use gavel_wire::client::LastReport;
+use std::cell::Ref;
+use std::ops::Deref;
+
+pub(super) struct Binary {
+    cluster: SharedCluster,
+    gateway: usize,
+    session: usize,
+    /// The loss of the connection cancels the session's orders.
+    cancels: bool,
+    conn: Option<ConnId>,
+    last: LastReport,
+    /// The number of the report to deliver next; 0 if the next Establish decides it.
+    next: u64,
+    /// One more than the highest number that is known to exist.
+    end: u64,
+    random: Random,
+}
+
+impl Binary {
+    pub(super) fn new(
+        cluster: SharedCluster,
+        (gateway, session): (usize, usize),
+        cancels: bool,
+        last: LastReport,
+        random: Random,
+    ) -> Self {
+        let next = if last.number.0 == 0 { 0 } else { last.number.0 + 1 };
+        Self { cluster, gateway, session, cancels, conn: None, last, next, end: next, random }
+    }
+
+    fn establish(&mut self, sink: &mut impl FnMut(Event)) {
+        let cluster = &mut *self.cluster.borrow_mut();
+        if !cluster.has_primary() || !cluster.is_reachable_from(self.gateway) {
+            return;
+        }
+        self.conn = cluster.establish((self.gateway, self.session), self.cancels);
+        if self.conn.is_none() {
+            return sink(Event::Occupied);
+        }
+        self.end = cluster.node.reports[self.session].len() as u64 + 1;
+        self.next = if self.next == 0 { self.end } else { self.next };
+        sink(Event::Established);
+    }
+}
+
+impl BinarySession for Binary {
+    fn poll(&mut self, sink: &mut impl FnMut(Event)) {
+        if self.conn.is_none() {
+            return self.establish(sink);
+        }
+        let cluster = &mut *self.cluster.borrow_mut();
+        let time = cluster.node.time;
+        let is_up = cluster.line(self.session, self.conn).map(|it| it.heard = time).is_some();
+        let (reports, oldest) =
+            (&cluster.node.reports[self.session], cluster.node.oldest[self.session]);
+        if is_up && self.next < oldest {
+            sink(Event::HistoryLost { from: ReportNo(self.next), until: ReportNo(oldest) });
+            self.next = oldest;
+        }
+        // Some of the reports that were under way arrive in the same poll as the connection's end.
+        let made = if is_up { reports.len() } else { self.end as usize - 1 };
+        let (waiting, mut notices) = (&reports[self.next as usize - 1..made], Vec::new());
+        for &(stamp, report) in &waiting[..arriving(waiting.len(), &mut self.random)] {
+            let number = ReportNo(self.next);
+            match report {
+                Report::Memo(_) | Report::Bust(_) => {
+                    notices.push(Event::Report(number, stamp, report))
+                }
+                _ => sink(Event::Report(number, stamp, report)),
+            }
+            self.last = LastReport { term: stamp.term, index: stamp.index, number };
+            self.next += 1;
+        }
+        self.end = made as u64 + 1;
+        if !is_up {
+            self.conn = None;
+            sink(Event::Disconnected);
+        }
+        notices.into_iter().for_each(sink);
+    }
+
+    fn is_established(&self) -> bool {
+        self.conn.is_some()
+    }
+
+    fn next_report(&self) -> ReportNo {
+        ReportNo(self.next)
+    }
+
+    fn missing(&self) -> u64 {
+        self.end - self.next
+    }
+
+    fn last_report(&self) -> LastReport {
+        self.last
+    }
+
+    fn replay_from(&mut self, from: ReportNo) -> bool {
+        let may = self.missing() == 0;
+        if may {
+            self.next = self.next.min(from.0);
+        }
+        may
+    }
+
+    fn submit(&mut self, requests: impl Iterator<Item = Request>) {
+        let requests =
+            requests.take(self.conn.map_or(0, |_| self.random.pick(&[0, 3, 1_024, 1_024])));
+        match self.cluster.borrow_mut().line(self.session, self.conn) {
+            Some(line) => line.requests.extend(requests),
+            None => requests.for_each(drop),
+        }
+    }
+
+    fn reconnect(&mut self) -> std::io::Result<()> {
+        let (place, random) = ((self.gateway, self.session), self.random.split());
+        *self = Self::new(self.cluster.clone(), place, self.cancels, self.last, random);
+        Ok(())
+    }
+
+    /// The simulated node treats a logout as any other end of a connection.
+    fn close(self) {}
+
+    fn instruments(&self) -> impl Deref<Target = Instruments> {
+        Ref::map(self.cluster.borrow(), |cluster| &cluster.node.instruments)
+    }
+}
+
+impl Drop for Binary {
+    fn drop(&mut self) {
+        if let Some(line) = self.cluster.borrow_mut().line(self.session, self.conn) {
+            line.is_closed = true;
+        }
+    }
+}

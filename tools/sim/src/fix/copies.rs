@@ -1,0 +1,107 @@
+//! The application behind a drop copy's engine. It checks the copies against the node's reports.
+//!
+//! | checker | rule |
+//! |---|---|
+//! | drop-copy | every execution and bust arrives, in the log's order; a repeat has PossResend |
+//! | content | a copy has the ClOrdID, Account, CumQty and AvgPx of its original |
+//!
+//! A reset makes the gateway send the day again. If the connection ends during that, the manual
+//! allows the next connection to send the rest without PossResend. No other repeat may lack it.
+
+use super::cluster::Cluster;
+use super::desk::{ACCOUNT, Desk, Execution, executions};
+use super::wire::Message;
+use super::world::Turn;
+use crate::shared::check::{Verdict, Violation};
+use gavel_types::Side;
+use std::collections::HashMap;
+
+/// What a copy is of: the execution with this ExecID, or the bust of the fill with it.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+enum Original {
+    Execution(u64),
+    Bust(u64),
+}
+
+#[derive(Debug, Default)]
+pub(super) struct Copies {
+    /// The first copy of each original, in the order of arrival.
+    received: Vec<(Original, Message)>,
+    /// Each original's place in `received`.
+    places: HashMap<Original, usize>,
+    /// The place after that of the last copy that arrived.
+    next: usize,
+    /// The numbers have been reset at some time, which is the only reason for a repeat.
+    pub(super) was_reset: bool,
+}
+
+impl Copies {
+    pub(super) fn on_message(&mut self, message: &Message, turn: &mut Turn<'_>) -> Verdict {
+        let wrong = |what| Err(Violation::new("drop-copy", format!("{what}: {message}")));
+        let original = match (message.get(35), message.number(19)) {
+            ("8", 0) => Original::Execution(message.number(17)),
+            ("8", fill) => Original::Bust(fill),
+            _ => return wrong("a message is no copy, although no node has lost anything"),
+        };
+        let place = *self.places.entry(original).or_insert(self.received.len());
+        let sight = match original {
+            Original::Execution(_) if place == self.received.len() => "an execution is copied",
+            Original::Bust(_) if place == self.received.len() => "a bust is copied",
+            _ if !self.was_reset => return wrong("a copy arrives twice without a reset"),
+            _ if message.get(97) == "Y" => "a copy is repeated with PossResend",
+            _ if place == self.next => "a repeat of the day goes on without PossResend",
+            _ => return wrong("a copy arrives twice without PossResend"),
+        };
+        turn.sights().see(sight);
+        self.received.extend((place == self.received.len()).then(|| (original, message.clone())));
+        self.next = place + 1;
+        Ok(())
+    }
+
+    /// Compares the copies with the node's reports, and with what the trading desks have received.
+    pub(super) fn judge(&self, cluster: &Cluster, desks: [&Desk; 2]) -> Verdict {
+        let made = originals(cluster);
+        for place in 0..made.len().max(self.received.len()) {
+            let (made, got) =
+                (made.get(place).map(|it| it.1), self.received.get(place).map(|it| it.0));
+            if made != got {
+                let what = format!("copy {place} should be of {made:?}, and is of {got:?}");
+                return Err(Violation::new("drop-copy", what));
+            }
+        }
+        for ((.., execution), (_, copy)) in made.iter().zip(&self.received) {
+            let Some(execution) = execution else { continue };
+            let name = desks.iter().find_map(|desk| desk.names.get(&execution.exec_id));
+            let has_texts = name.is_none_or(|name| copy.get(11) == name && copy.get(1) == ACCOUNT);
+            if !has_texts || Execution::of(copy) != *execution {
+                let what = format!("{execution:?} with ClOrdID {name:?} is copied as {copy}");
+                return Err(Violation::new("content", what));
+            }
+        }
+        match self.received.len() - self.next {
+            0 => Ok(()),
+            left => {
+                Err(Violation::new("drop-copy", format!("a repeat of the day lacks {left} copies")))
+            }
+        }
+    }
+}
+
+/// All that the drop copy must get, sorted by record and by the place within the record.
+fn originals(
+    Cluster { node, stores, .. }: &Cluster,
+) -> Vec<((u64, u64), Original, Option<Execution>)> {
+    let made = stores.copied.iter().flat_map(|id| executions(&node.reports[*id]));
+    let made = made.filter(|(_, it)| stores.copies_all || it.last_qty > 0);
+    let made =
+        made.map(|(index, it)| ((index, it.exec_id), Original::Execution(it.exec_id), Some(it)));
+    let busts = stores.rows.iter().flatten().filter(|it| it.is_bust && stores.is_copied(node, it));
+    let busts = busts.map(|bust| {
+        // The machine reports a bust to the buyer first.
+        let place = (bust.index, u64::from(bust.trade.order.side != Side::Buy));
+        (place, Original::Bust(bust.trade.exec_id.0), None)
+    });
+    let mut all: Vec<_> = made.chain(busts).collect();
+    all.sort_by_key(|it| it.0);
+    all
+}

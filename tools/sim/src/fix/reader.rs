@@ -1,0 +1,125 @@
+//! Runs production's reader of a drop copy in virtual time, against the simulated nodes' stores.
+
+use super::cluster::{Cluster, SharedCluster};
+use super::stores::{self, NODES};
+use gavel_fix::Now;
+use gavel_fix::copy::{Batch, Fills, Over, Port, Reading, Refusal, ReportsFrom, Stored, Task};
+use gavel_types::{Nanos, Random, SessionUuid};
+use std::cell::RefCell;
+use std::future::poll_fn;
+use std::pin::Pin;
+use std::rc::Rc;
+use std::task::{Context, Poll, Waker};
+use std::time::Duration;
+
+/// Stands for the reader's thread. The reader runs whenever its connection asks for a batch.
+pub(super) struct Reader {
+    port: Nodes,
+    running: Option<Pin<Box<dyn Future<Output = ()>>>>,
+}
+
+impl Reader {
+    pub(super) fn new(cluster: SharedCluster, gateway: usize, random: Random) -> Self {
+        let port = Nodes { cluster, gateway, first: gateway, sent: Rc::default(), random };
+        Self { port, running: None }
+    }
+}
+
+impl Reading for Reader {
+    fn start(&mut self, task: Task) -> bool {
+        self.running = Some(Box::pin(task.run(self.port.clone())));
+        true
+    }
+
+    fn next_batch(&mut self) -> Option<Batch> {
+        let polled = self.running.as_mut()?.as_mut().poll(&mut Context::from_waker(Waker::noop()));
+        assert!(polled.is_pending(), "a reader runs as long as its connection");
+        self.port.sent.take()
+    }
+}
+
+#[derive(Clone)]
+struct Nodes {
+    cluster: SharedCluster,
+    gateway: usize,
+    /// The node that is asked first.
+    first: usize,
+    /// The batch that the connection has not taken yet.
+    sent: Rc<RefCell<Option<Batch>>>,
+    random: Random,
+}
+
+impl Nodes {
+    /// Asks one node, or all in turn. `answer` gets the last record that the node has applied. One
+    /// request in ten is lost, so the reader often changes nodes.
+    fn ask<T>(
+        &mut self,
+        only: Option<usize>,
+        answer: impl Fn(&Cluster, u64, &mut Random) -> Option<T>,
+    ) -> Result<T, Refusal> {
+        let cluster = &*self.cluster.borrow();
+        for node in (self.first..self.first + NODES).map(|it| it % NODES) {
+            let shadow = cluster.stores.shadows[node];
+            if only.is_none_or(|only| only == node)
+                && cluster.is_reachable_from(self.gateway)
+                && shadow.down_until <= cluster.node.time
+                && !self.random.one_in(10)
+                && let Some(answer) = answer(cluster, shadow.applied, &mut self.random)
+            {
+                self.first = if only.is_none() { node } else { self.first };
+                return Ok(answer);
+            }
+        }
+        Err(Refusal { text: "No node answers.".into(), lacks_trades: false })
+    }
+}
+
+impl Port for Nodes {
+    fn node_count(&self) -> usize {
+        NODES
+    }
+
+    /// A run lies within one day.
+    fn day(&mut self, _: bool) -> Result<(String, Nanos), Refusal> {
+        self.ask(None, |_, _, _| Some(("0_end".into(), Nanos(0))))
+    }
+
+    fn fills(&mut self, node: Option<usize>, after: &str, _: bool) -> Result<Fills, Refusal> {
+        self.ask(node, |it, applied, random| it.stores.fills(&it.node, applied, after, random))
+    }
+
+    fn reports(
+        &mut self,
+        node: Option<usize>,
+        of: SessionUuid,
+        from: ReportsFrom,
+    ) -> Result<Vec<Stored>, Refusal> {
+        self.ask(node, |it, applied, random| {
+            Some(stores::reports(&it.node, applied, (of, from), random))
+        })
+    }
+
+    fn now(&self) -> Now {
+        super::now_at(self.cluster.borrow().node.time)
+    }
+
+    async fn pause(&mut self, time: Duration) {
+        let end = self.now().mono.0 + time.as_nanos() as u64;
+        until(|| self.now().mono.0 >= end).await;
+    }
+
+    async fn send(&mut self, batch: Batch) -> Result<(), Over> {
+        until(|| self.sent.borrow().is_none()).await;
+        self.sent.replace(Some(batch));
+        Ok(())
+    }
+
+    /// The reader is dropped with its connection, so it never sees the end.
+    fn is_over(&self) -> bool {
+        false
+    }
+}
+
+fn until(is_done: impl Fn() -> bool) -> impl Future<Output = ()> {
+    poll_fn(move |_| if is_done() { Poll::Ready(()) } else { Poll::Pending })
+}
