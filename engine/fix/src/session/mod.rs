@@ -238,6 +238,12 @@ impl Session {
         self.peer().and_then(|peer| peer.leaving).is_some_and(|it| it.close == Close::Logout)
     }
 
+    /// Tells the session that the firm has closed its socket. A Logout that the session reads after
+    /// this does not prove that the firm has the reports that were sent meanwhile.
+    pub(crate) fn on_socket_closed(&mut self, now: Now) {
+        self.turn(now).into_iter().for_each(|turn| turn.peer.outflow.is_in_doubt = true);
+    }
+
     /// Tells the session that the firm's connection has ended.
     pub fn disconnect(&mut self, now: Now) {
         self.connection = Connection::None;

@@ -33,8 +33,9 @@ pub(super) struct Outflow {
     next: u64,
     resends: VecDeque<Range<u64>>,
     pub(super) has_said_logout: bool,
-    /// The firm asked for a resend during the logout, so it may lack messages that were sent.
-    is_in_doubt: bool,
+    /// The firm asked for a resend during the logout, or has closed its socket, so it may lack
+    /// messages that were sent.
+    pub(super) is_in_doubt: bool,
     /// The start of the current wait of [`SETTLED_NS`] (monotone), and the number of reports that
     /// were sent by then.
     settling: Option<(Nanos, u64)>,

@@ -171,6 +171,18 @@ fn a_scheduled_reset_happens_without_a_connection_and_only_once() {
 }
 
 #[test]
+fn a_fill_that_was_written_to_a_closed_socket_outlasts_a_late_logout_and_a_reset() {
+    let mut rig = with_order();
+    rig.node.other(Side::Sell, 2, 1_000);
+    rig.expect("150=F");
+    rig.session.on_socket_closed(rig.now());
+    rig.send("5").kill_gateway();
+    rig.number = 1;
+    rig.logon("|141=Y").expect("35=A|34=1");
+    rig.received.back().unwrap().has("97=Y|150=F|32=2");
+}
+
+#[test]
 fn a_reset_keeps_undelivered_fills_and_live_orders() {
     let mut rig = with_order();
     rig.send("5").node.other(Side::Sell, 2, 1_000);
