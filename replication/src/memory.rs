@@ -62,6 +62,8 @@ pub struct Net {
     pub now: Cell<u64>,
     /// The first violated invariant.
     pub broken: RefCell<Option<String>>,
+    /// What the next reading of a node's clocks returns, as if the node had stopped just after it.
+    pub stale_reading: Cell<Option<LeaseClocks>>,
     state: RefCell<State>,
 }
 
@@ -119,6 +121,7 @@ impl Net {
         Rc::new(Self {
             now: Cell::new(1_000_000_000),
             broken: RefCell::new(None),
+            stale_reading: Cell::new(None),
             state: RefCell::new(state),
         })
     }
@@ -250,8 +253,6 @@ pub struct Wire {
     pub net: Rc<Net>,
     /// Until when the node may answer clients.
     pub lease: Lease,
-    /// The clock values from when this process was stopped, which the next read returns.
-    pub stale: Rc<Cell<Option<LeaseClocks>>>,
     /// The term that is on this node's disk.
     pub kept_term: Rc<Cell<u64>>,
 }
@@ -344,6 +345,6 @@ impl Peers for Wire {
     }
 
     fn clocks(&self) -> LeaseClocks {
-        self.stale.take().unwrap_or_else(|| self.net.clocks(self.id))
+        self.net.stale_reading.take().unwrap_or_else(|| self.net.clocks(self.id))
     }
 }

@@ -194,8 +194,7 @@ impl Host {
             Archive { stored: Rc::default(), writing: vec![], random: self.random.split() };
         let (id, net, lease) =
             (self.id.into(), Rc::clone(&setting.wires), parts.links.lease.reader());
-        let wire =
-            Crashable(Wire { id, net, lease, stale: Rc::default(), kept_term }, crash.clone());
+        let wire = Crashable(Wire { id, net, lease, kept_term }, crash.clone());
         let start = parts.found.start(&life);
         let mut replicator = Replicator::new(&cluster, &start, parts.links, wire, votes, archive);
         replicator.announce_commits();

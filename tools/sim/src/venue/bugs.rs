@@ -70,6 +70,8 @@ pub const BUGS: &[Bug] = &[
     bug("lease-voided-late", "venue-quorum", Mutation::LeaseVoidedLate),
     bug("founds-alone", "venue-quorum", Mutation::FoundsAlone),
     bug("serves-alone", "venue-quorum", Mutation::ServesAlone),
+    bug("serves-too-few", "venue-calm", Mutation::ServesTooFew),
+    bug("truncation-not-awaited", "venue-quorum", Mutation::TruncationNotAwaited),
     bug("members-not-kept", "venue-quorum", Mutation::MembersNotKept),
     bug("one-copy-less", "venue-quorum", Mutation::OneCopyLess),
     bug("cut-without-archive", "venue-local", Mutation::TailNotArchived),

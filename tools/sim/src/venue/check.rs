@@ -8,6 +8,8 @@
 //! | archive | a released record is in the final log or in an archive |
 //! | order-archive | see archive/check.rs |
 //! | members | a change follows a roster that a majority stored; a new voter has the log |
+//! | founding | without faults, a new cluster serves only once all its founders vote |
+//! | catch-up | a member restarts for a snapshot only once its log is durably cut to it |
 //! | sessions | no session is answered while only one node has its Negotiate record |
 //! | versions | the version of the matching rules never falls |
 //! | history | no term is used in two histories, and no member leads an abandoned one |
@@ -28,6 +30,7 @@ use super::world::{MS, START_UTC_NS, World};
 use crate::shared::check::{Oracle, Verdict, Violation, uuid};
 use crate::shared::client::SimClient;
 use gavel_contract::CopyRule;
+use gavel_pipeline::RestartCause;
 use gavel_raft::limits::NODES_MAX;
 use gavel_raft::{ClusterGeneration, LogId, NodeSet, Raft, Role};
 use gavel_replication::{regime_of, rule_of};
@@ -184,8 +187,26 @@ impl World {
             }
             self.see("flagged one-lease");
         }
+        let lacks_voters = led.is_some_and(|(_, voters)| voters.len() < self.members.len());
+        if lacks_voters && self.profile.faults.is_empty() {
+            return fail("founding", format!("node {} serves before all founders vote", at + 1));
+        }
         self.check_sessions(at, released)?;
         if released > before.released { self.check_release(at, released) } else { Ok(()) }
+    }
+
+    /// Checks a process that is about to end.
+    pub(super) fn check_restart(&self, at: usize) -> Verdict {
+        let Some(process) = &self.members[at].process else { return Ok(()) };
+        let durable = process.node.handles.durable.read().generation;
+        let is_cut = durable > process.replicator.raft().log().generation();
+        if self.is_checked
+            && process.must_restart.cause() == Some(RestartCause::Snapshot)
+            && !is_cut
+        {
+            return fail("catch-up", format!("node {} restarts before its log is cut", at + 1));
+        }
+        Ok(())
     }
 
     fn check_sessions(&self, at: usize, released: Index) -> Verdict {

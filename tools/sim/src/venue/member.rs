@@ -65,7 +65,7 @@ pub(super) struct Process {
     pub(super) feed: Option<(Feed<SimLines>, [FeedHistory; 2])>,
     pub(super) control: ControlEnds,
     roster: RosterEnds,
-    must_restart: gavel_pipeline::RestartRequest,
+    pub(super) must_restart: gavel_pipeline::RestartRequest,
     /// Pending reads, each with a record that was released before it began.
     pub(super) reads: VecDeque<(ReadTicket, LogId)>,
     pub(super) lease: Lease,
@@ -253,7 +253,7 @@ impl Member {
         let archive = Archive { stored, writing: Vec::new(), random: self.random.split() };
         let (id, net, lease) =
             (self.id.0.into(), Rc::clone(&setting.wires), parts.links.lease.reader());
-        let wire = Wire { id, net, lease: lease.clone(), stale: Rc::default(), kept_term };
+        let wire = Wire { id, net, lease: lease.clone(), kept_term };
         let (mut start, wire) = (parts.found.start(&life), Crashable(wire, crash.clone()));
         if setting.planted == Some(Planted::DamageCut) {
             start.unsure = LogId::default();

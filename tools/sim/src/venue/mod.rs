@@ -26,6 +26,8 @@ pub(crate) mod ports;
 mod profile;
 mod reads;
 mod restore;
+#[cfg(test)]
+mod scenarios;
 mod settings;
 mod upgrade;
 mod variety;

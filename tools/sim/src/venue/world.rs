@@ -259,7 +259,7 @@ impl World {
     }
 
     /// A member's clocks. Each member's monotone clock has its own origin and drift.
-    fn now(&self, at: usize) -> Now {
+    pub(super) fn now(&self, at: usize) -> Now {
         let mono = self.setting.wires.clocks(at + 1).boot.0 + at as u64 * 1_000_000 * MS;
         // Only the lease clocks jump.
         let mono = mono.saturating_add_signed(-self.members[at].jumped_ns);
@@ -342,6 +342,7 @@ impl World {
                 self.take_answer(at);
             }
             if self.members[at].process.as_ref().is_some_and(|it| it.is_over(&self.setting)) {
+                self.check_restart(at)?;
                 let down_ns = self.random.below(100 * MS);
                 self.end(at, down_ns);
             }

@@ -1,0 +1,78 @@
+//! Tests of moments that random faults hardly ever hit, each in a venue without other faults.
+
+use super::PROFILES;
+use super::member::REPLICATOR;
+use super::world::{MS, World};
+use crate::shared::outcome::Setup;
+
+const SEEDS: u64 = 12;
+
+/// A new venue at the moment when it first serves, and its primary.
+fn founded(seed: u64) -> (World, usize) {
+    let calm = PROFILES.iter().find(|profile| profile.faults.is_empty()).unwrap();
+    let mut world = World::new(&Setup { seed, ..Setup::default() }, calm, None);
+    let primary = until(&mut world, primary_of);
+    (world, primary)
+}
+
+fn primary_of(world: &World) -> Option<usize> {
+    world.primary().map(|(at, _)| at)
+}
+
+#[track_caller]
+fn until<T>(world: &mut World, find: impl Fn(&World) -> Option<T>) -> T {
+    let deadline = world.time() + 20_000 * MS;
+    loop {
+        if let Some(found) = find(world) {
+            return found;
+        }
+        assert!(world.time() < deadline, "it never happened");
+        world.round().unwrap();
+    }
+}
+
+// Raft 5.4; SAFETY 11: the first order of a new cluster is as safe as any other.
+#[test]
+fn a_new_cluster_outlives_its_founder() {
+    for seed in 1..=SEEDS {
+        let (mut world, founder) = founded(seed);
+        world.end(founder, 0);
+        world.members[founder].starts_at = None;
+        let goal = world.history.committed.len() + 50;
+        until(&mut world, |world| (world.history.committed.len() > goal).then_some(()));
+    }
+}
+
+// Raft thesis 6.4; SAFETY 9.
+#[test]
+fn a_leader_whose_clock_stood_still_answers_no_read_by_its_lease() {
+    let (mut world, at) = founded(1);
+    let reads = world.members[at].process.as_ref().unwrap().replicator.read_index();
+    let (ticket, now) = (reads.ask(), world.now(at));
+    for _ in 0..100 {
+        world.members[at].turn(REPLICATOR, now, &world.setting);
+    }
+    assert!(world.holds_lease(at));
+    assert_eq!(reads.poll(ticket), None, "no peer has confirmed the read");
+    until(&mut world, |_| reads.poll(ticket));
+}
+
+// SAFETY 11: leases do not overlap, although the rest of that cycle runs with an old time.
+#[test]
+fn a_member_may_stop_in_a_cycle_just_after_reading_its_clocks() {
+    for seed in 1..=SEEDS {
+        let (mut world, _) = founded(seed);
+        for _ in 0..10 {
+            let at = world.random.index(world.members.len());
+            let (now, clocks) = (world.now(at), world.setting.wires.clocks(at + 1));
+            let wakes = world.time() + world.random.below(1_500 * MS);
+            world.members[at].paused_until = wakes;
+            until(&mut world, |world| (world.time() >= wakes).then_some(()));
+            world.setting.wires.stale_reading.set(Some(clocks));
+            world.members[at].turn(REPLICATOR, now, &world.setting);
+            world.setting.wires.stale_reading.set(None);
+            world.check_member(at).unwrap();
+            until(&mut world, primary_of);
+        }
+    }
+}
