@@ -1,10 +1,10 @@
 //! The directory's simulated clients, each with one call in flight. A client with a session retries
 //! its call at random nodes until it is answered.
 
+use super::MS;
 use super::check::{Held, Operation};
 use super::host::{Host, Link};
 use super::world::Turn;
-use super::{MS, linear};
 use gavel_directory::Error;
 use gavel_directory::etcd::{AtRevision, GrantRequest, LeaseId, PutRequest};
 use gavel_directory::protocol::{Call, HoldRequest, Reply, Request};
@@ -129,9 +129,7 @@ impl Client {
                 }
                 call => call,
             },
-            (_, Role::Register) => {
-                turn.history.registers.begin(linear::Client(self.session), turn.time, turn.random)
-            }
+            (_, Role::Register) => turn.history.registers.begin(self.session, turn.random),
             (_, Role::Sessionless) => {
                 Call::Put(PutRequest::new(self.calls.key(), unique.to_string()))
             }
@@ -149,7 +147,7 @@ impl Client {
 
     fn take(&mut self, at: usize, reply: &Reply, sent_at: u64, turn: &mut Turn<'_>) {
         let history = &mut *turn.history;
-        history.registers.end(linear::Client(self.session), turn.time, reply);
+        history.registers.end(self.session, reply);
         let renew = |id| Some(Call::KeepAlive(LeaseId { id, keys: false }));
         self.next = match (&history.operations[at].call, reply) {
             (_, Reply::Grant(it)) => {

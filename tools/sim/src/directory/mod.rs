@@ -7,7 +7,6 @@
 mod check;
 mod clients;
 mod host;
-pub mod linear;
 mod registers;
 mod watchers;
 mod world;

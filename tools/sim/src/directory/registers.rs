@@ -1,36 +1,82 @@
 //! Uses directory keys as registers, and checks the clients' history for linearizability.
 //!
-//! Unlike check.rs, this check ignores revisions: it sees only calls, replies and their times.
+//! Unlike check.rs, this check ignores revisions: it sees only calls and replies, in their order.
+//! The search is that of the crate `todc-utils`.
+//! Source: Herlihy and Wing 1990 (the definition, and that keys can be judged one by one).
 
-use super::linear::{CONFIGURATIONS_MAX, Client, Decision, History, OpId, check};
-use super::linear::{Register, RegisterAnswer, RegisterAsk, RegisterCall};
 use crate::shared::check::{Verdict, Violation};
 use gavel_directory::Bytes;
 use gavel_directory::etcd::{Compare, CompareTarget, Op, PutRequest, RangeRequest, TxnRequest};
 use gavel_directory::protocol::{Call, Reply};
-use gavel_types::{Nanos, Random};
+use gavel_types::Random;
 use std::collections::BTreeMap;
+use todc_utils::specifications::Specification;
+use todc_utils::{Action, History, WGLChecker};
 
-const KEYS: u64 = 3;
+const KEYS: usize = 3;
 
 /// Few values, so that a compare-and-swap often succeeds.
 const VALUES: u64 = 6;
 
+/// How many calls and replies a violation shows.
+const SHOWN_MAX: usize = 20;
+
+#[derive(Clone, Copy, Debug)]
+enum Ask {
+    Get,
+    Put(u64),
+    CompareAndSwap { expected: Option<u64>, new: u64 },
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Answer {
+    Holds(Option<u64>),
+    Done,
+    Swapped(bool),
+}
+
+/// A client's call, or with an answer the reply to it.
+type Event = (u64, Ask, Option<Answer>);
+
+/// What a register does when it is used by one client at a time.
+struct Register;
+
+impl Specification for Register {
+    type State = Option<u64>;
+    type Operation = Event;
+
+    fn init() -> Option<u64> {
+        None
+    }
+
+    fn apply(&(_, ask, answer): &Event, &held: &Option<u64>) -> (bool, Option<u64>) {
+        let (right, next) = match ask {
+            Ask::Get => (Answer::Holds(held), held),
+            Ask::Put(new) => (Answer::Done, Some(new)),
+            Ask::CompareAndSwap { expected, new } if expected == held => {
+                (Answer::Swapped(true), Some(new))
+            }
+            Ask::CompareAndSwap { .. } => (Answer::Swapped(false), held),
+        };
+        (answer.is_none_or(|answer| answer == right), next)
+    }
+}
+
 #[derive(Default)]
 pub(super) struct Registers {
-    history: History<Register>,
-    /// The operation that each client has in flight.
-    open: BTreeMap<Client, OpId>,
+    events: [Vec<Event>; KEYS],
+    /// The key and the operation that each client has in flight.
+    open: BTreeMap<u64, (usize, Ask)>,
 }
 
 impl Registers {
     /// Draws a client's next get, put or compare-and-swap, and records its start.
-    pub(super) fn begin(&mut self, client: Client, time: u64, random: &mut Random) -> Call {
-        let (number, new) = (random.below(KEYS), random.between(1, VALUES));
+    pub(super) fn begin(&mut self, client: u64, random: &mut Random) -> Call {
+        let (number, new) = (random.below(KEYS as u64) as usize, random.between(1, VALUES));
         let key = format!("r{number}");
         let put = PutRequest::new(&key, new.to_string());
         let (ask, call) = match random.below(4) {
-            0 => (RegisterAsk::Put(new), Call::Put(put)),
+            0 => (Ask::Put(new), Call::Put(put)),
             1 => {
                 let expected = Some(random.below(VALUES + 1)).filter(|value| *value > 0);
                 let holds = |value: u64| Compare {
@@ -40,34 +86,93 @@ impl Registers {
                 };
                 let compare = expected.map_or(Compare::created_at(&key, 0), holds);
                 let txn = TxnRequest::when(compare, [Op::Put(put)]);
-                (RegisterAsk::CompareAndSwap { expected, new }, Call::Txn(txn))
+                (Ask::CompareAndSwap { expected, new }, Call::Txn(txn))
             }
-            _ => (RegisterAsk::Get, Call::Range(RangeRequest::key(&key))),
+            _ => (Ask::Get, Call::Range(RangeRequest::key(&key))),
         };
-        let id = self.history.call(client, RegisterCall { key: number, ask }, Nanos(time));
-        self.open.insert(client, id);
+        self.events[number].push((client, ask, None));
+        self.open.insert(client, (number, ask));
         call
     }
 
     /// Records the reply to a client's operation, if it began one here.
-    pub(super) fn end(&mut self, client: Client, time: u64, reply: &Reply) {
-        let Some(id) = self.open.remove(&client) else { return };
+    pub(super) fn end(&mut self, client: u64, reply: &Reply) {
+        let Some((key, ask)) = self.open.remove(&client) else { return };
         // No client writes 0, so the search rejects a value that is not a number.
         let number = |value: &[u8]| String::from_utf8_lossy(value).parse().unwrap_or(0);
         let answer = match reply {
-            Reply::Range(it) => RegisterAnswer::Holds(it.kvs.first().map(|kv| number(&kv.value))),
-            Reply::Txn(it) => RegisterAnswer::Swapped(it.succeeded),
-            _ => RegisterAnswer::Done,
+            Reply::Range(it) => Answer::Holds(it.kvs.first().map(|kv| number(&kv.value))),
+            Reply::Txn(it) => Answer::Swapped(it.succeeded),
+            _ => Answer::Done,
         };
-        self.history.answer(id, answer, Nanos(time));
+        self.events[key].push((client, ask, Some(answer)));
     }
 
     pub(super) fn judge(&self) -> Verdict {
-        let what = match check(&self.history, CONFIGURATIONS_MAX) {
-            Decision::Linearizable { .. } => return Ok(()),
-            Decision::Violated(refutation) => refutation.to_string(),
-            Decision::Undecided { keys } => format!("the search gave up on the keys {keys:?}"),
+        let Some(key) = self.events.iter().position(|it| !is_linearizable(it)) else {
+            return Ok(());
         };
+        let events = &self.events[key];
+        let ends: Vec<_> = (0..events.len()).collect();
+        let wrong = ends.partition_point(|end| is_linearizable(&events[..=*end]));
+        let shown = &events[(wrong + 1).saturating_sub(SHOWN_MAX)..=wrong];
+        let what = format!("no order explains the last of these events of r{key}: {shown:?}");
         Err(Violation::new("registers", what))
+    }
+}
+
+/// True if some order of the operations respects real time and gives the same answers.
+///
+/// An operation without a reply ends last, with any answer. It may thus take effect at any time
+/// after its call, or so late that nobody sees it.
+fn is_linearizable(events: &[Event]) -> bool {
+    let (mut actions, mut last_call, mut open) = (Vec::new(), BTreeMap::new(), BTreeMap::new());
+    for (at, &event @ (client, _, answer)) in events.iter().enumerate() {
+        if answer.is_none() {
+            last_call.insert(client, at);
+            open.insert(at, Action::Response(event));
+            actions.push((at, Action::Call(event)));
+        } else {
+            open.remove(&last_call[&client]);
+            actions.push((last_call[&client], Action::Response(event)));
+        }
+    }
+    actions.extend(open);
+    actions.is_empty() || WGLChecker::<Register>::is_linearizable(History::from_actions(actions))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn done(client: u64, ask: Ask, answer: Answer) -> Vec<Event> {
+        vec![(client, ask, None), (client, ask, Some(answer))]
+    }
+
+    fn read(value: Option<u64>) -> Vec<Event> {
+        done(2, Ask::Get, Answer::Holds(value))
+    }
+
+    #[test]
+    fn a_stale_read_is_refused_and_shown_last() {
+        let events = [done(1, Ask::Put(1), Answer::Done), read(None), read(Some(1))].concat();
+        let registers = Registers { events: [vec![], events, vec![]], ..Registers::default() };
+        let shown = format!("{:?}", registers.judge().unwrap_err());
+        assert!(shown.contains("r1") && shown.contains("Some(Holds(None)))]"), "{shown}");
+    }
+
+    #[test]
+    fn a_write_without_a_reply_takes_effect_late_or_never_and_stays() {
+        let after = |a, b| [vec![(1, Ask::Put(1), None)], read(a), read(b)].concat();
+        assert!(is_linearizable(&after(None, None)) && is_linearizable(&after(None, Some(1))));
+        assert!(!is_linearizable(&after(Some(1), None)));
+    }
+
+    #[test]
+    fn only_one_of_two_equal_swaps_succeeds() {
+        let swap =
+            |won| done(1, Ask::CompareAndSwap { expected: None, new: 1 }, Answer::Swapped(won));
+        assert!(is_linearizable(&[swap(true), swap(false)].concat()));
+        assert!(!is_linearizable(&[swap(true), swap(true)].concat()));
     }
 }
