@@ -11,9 +11,8 @@ use gavel_book::Book;
 use gavel_contract::{BookPlan, Machine, Outbox, StepResult, SymbolSpec};
 use gavel_types::Random;
 use gavel_types::{
-    Account, CancelOrder, ClOrdId, Command, Index, LogRecord, Nanos, NewOrder, OrdType, OrderId,
-    Price, Qty, Report, ReportKind, SeqNo, SessionSlot, Side, Stamp, StpInstruction, SymbolId,
-    Term, TimeInForce,
+    CancelOrder, ClOrdId, Command, Index, LogRecord, Nanos, NewOrder, OrderId, Price, Qty, Report,
+    ReportKind, SeqNo, SessionSlot, Side, Stamp, StpInstruction, SymbolId, Term, TimeInForce,
 };
 use std::time::Instant;
 
@@ -80,23 +79,14 @@ fn order(name: u64, symbols: u32, random: &mut Random) -> NewOrder {
     let (side, ticks) =
         if random.below(2) == 0 { (Side::Buy, middle - away) } else { (Side::Sell, middle + away) };
     NewOrder {
-        cl_ord_id: ClOrdId(name),
-        price: Price(ticks * 1_000),
-        qty: Qty(1 + random.below(100)),
-        min_qty: Qty(0),
-        display_qty: Qty(0),
-        stop_px: Price::NULL,
-        expire_time: Nanos(0),
-        stp_id: 0,
-        symbol: SymbolId(symbol),
-        account: Account(0),
-        side,
-        ord_type: OrdType::Limit,
         time_in_force: TimeInForce::Gtc,
-        stp: StpInstruction::Default,
-        exec_inst: 0,
-        reserved: [0; 3],
-        budget: 0,
+        ..NewOrder::limit(
+            ClOrdId(name),
+            SymbolId(symbol),
+            side,
+            Qty(1 + random.below(100)),
+            Price(ticks * 1_000),
+        )
     }
 }
 

@@ -6,8 +6,8 @@ use crate::symbol::BookIndex;
 use alloc::vec;
 use gavel_contract::{BookPlan, SymbolSpec};
 use gavel_types::{
-    Account, ClOrdId, Nanos, NewOrder, OrdType, Price, Qty, SessionSlot, Side, StpInstruction,
-    SymbolId, TimeInForce,
+    Account, ClOrdId, NewOrder, Price, Qty, SessionSlot, Side, StpInstruction, SymbolId,
+    TimeInForce,
 };
 
 /// A plan with symbol 1 (tick and lot of 1), two sessions, and room for `orders_max` orders.
@@ -48,23 +48,8 @@ pub(crate) fn order(name: u64, side: Side, price: i64) -> Order {
 /// A Gtc limit order request in symbol 1 with a quantity of 10.
 pub(crate) fn limit(name: u64, side: Side, price: i64) -> NewOrder {
     NewOrder {
-        cl_ord_id: ClOrdId(name),
-        price: Price(price),
-        qty: Qty(10),
-        min_qty: Qty(0),
-        display_qty: Qty(0),
-        stop_px: Price::NULL,
-        expire_time: Nanos(0),
-        stp_id: 0,
-        symbol: SymbolId(1),
-        account: Account(0),
-        side,
-        ord_type: OrdType::Limit,
         time_in_force: TimeInForce::Gtc,
-        stp: StpInstruction::Default,
-        exec_inst: 0,
-        reserved: [0; 3],
-        budget: 0,
+        ..NewOrder::limit(ClOrdId(name), SymbolId(1), side, Qty(10), Price(price))
     }
 }
 

@@ -16,8 +16,8 @@ use gavel_types::limits::GAP_MAX;
 use gavel_types::{
     AdminStart, ClOrdId, Command, DisconnectCause, DisconnectSession, EstablishSession,
     EstablishmentRejectCode, FinishSending, LogRecord, NegotiateSession, NegotiationRejectCode,
-    NewOrder, OrdType, Price, Qty, Report, ReportBody, Side, SkipSequence, Stamp, StpInstruction,
-    SymbolId, TerminationCode, TimeInForce,
+    NewOrder, Price, Qty, Report, ReportBody, Side, SkipSequence, Stamp, SymbolId, TerminationCode,
+    TimeInForce,
 };
 
 struct Out {
@@ -181,23 +181,9 @@ fn order(slot: u32, seq: u64, reports: u64) -> Command {
 /// An order that expires at log time `expire_time`; never if that is 0.
 fn order_until(slot: u32, seq: u64, reports: u64, expire_time: u64) -> Command {
     let body = NewOrder {
-        cl_ord_id: ClOrdId(seq),
-        price: Price(1),
-        qty: Qty(reports),
-        min_qty: Qty(0),
-        display_qty: Qty(0),
-        stop_px: Price::NULL,
         expire_time: Nanos(expire_time),
-        stp_id: 0,
-        symbol: SymbolId(1),
-        account: gavel_types::Account(0),
-        side: Side::Buy,
-        ord_type: OrdType::Limit,
         time_in_force: TimeInForce::Gtc,
-        stp: StpInstruction::Default,
-        exec_inst: 0,
-        reserved: [0; 3],
-        budget: 0,
+        ..NewOrder::limit(ClOrdId(seq), SymbolId(1), Side::Buy, Qty(reports), Price(1))
     };
     Command::new_order(SessionSlot(slot), SeqNo(seq), &body)
 }

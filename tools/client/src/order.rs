@@ -48,25 +48,7 @@ pub struct Order(NewOrder);
 
 impl Order {
     fn new(cl_ord_id: ClOrdId, symbol: SymbolId, side: Side, qty: Qty, ord_type: OrdType) -> Self {
-        Self(NewOrder {
-            cl_ord_id,
-            price: Price::NULL,
-            qty,
-            min_qty: Qty(0),
-            display_qty: Qty(0),
-            stop_px: Price::NULL,
-            expire_time: Nanos(0),
-            stp_id: 0,
-            symbol,
-            account: Account(0),
-            side,
-            ord_type,
-            time_in_force: TimeInForce::Day,
-            stp: StpInstruction::Default,
-            exec_inst: 0,
-            reserved: [0; 3],
-            budget: 0,
-        })
+        Self(NewOrder { ord_type, ..NewOrder::limit(cl_ord_id, symbol, side, qty, Price::NULL) })
     }
 
     /// Trades at its price or better.

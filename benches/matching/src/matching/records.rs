@@ -7,8 +7,8 @@ use super::{SESSION, SYMBOL, Step};
 use crate::workload::{OpKind, OpSide};
 use gavel_types::{
     Account, CancelOrder, ClOrdId, Command, Index, LogRecord, MarketDataQuery, MdReqId, Nanos,
-    NewOrder, OrdType, OrderId, Price, Qty, ReduceOrder, ReplaceOrder, RiskScope, SeqNo, SetPhase,
-    SetRisk, Side, Stamp, StpInstruction, Term, TimeInForce, TradingPhase, exec_inst,
+    NewOrder, OrderId, Price, Qty, ReduceOrder, ReplaceOrder, RiskScope, SeqNo, SetPhase, SetRisk,
+    Side, Stamp, Term, TimeInForce, TradingPhase, exec_inst,
 };
 
 pub(super) struct Maker {
@@ -147,23 +147,9 @@ impl Maker {
             SESSION,
             SeqNo(0),
             &NewOrder {
-                cl_ord_id: ClOrdId(step.id),
-                price: Price(step.price),
-                qty: Qty(step.qty),
-                min_qty: Qty(0),
-                display_qty: Qty(0),
-                stop_px: Price::NULL,
-                expire_time: Nanos(0),
-                stp_id: 0,
-                symbol: SYMBOL,
                 account,
-                side,
-                ord_type: OrdType::Limit,
                 time_in_force,
-                stp: StpInstruction::Default,
-                exec_inst: 0,
-                reserved: [0; 3],
-                budget: 0,
+                ..NewOrder::limit(ClOrdId(step.id), SYMBOL, side, Qty(step.qty), Price(step.price))
             },
         )
     }

@@ -25,23 +25,8 @@ fn symbol() -> SymbolSpec {
 
 fn bid(name: u64, price: i64, time_in_force: TimeInForce) -> NewOrder {
     NewOrder {
-        cl_ord_id: ClOrdId(name),
-        price: Price(price),
-        qty: Qty(10),
-        min_qty: Qty(0),
-        display_qty: Qty(0),
-        stop_px: Price::NULL,
-        expire_time: Nanos(0),
-        stp_id: 0,
-        symbol: SymbolId(1),
-        account: Account(0),
-        side: Side::Buy,
-        ord_type: OrdType::Limit,
         time_in_force,
-        stp: StpInstruction::Default,
-        exec_inst: 0,
-        reserved: [0; 3],
-        budget: 0,
+        ..NewOrder::limit(ClOrdId(name), SymbolId(1), Side::Buy, Qty(10), Price(price))
     }
 }
 

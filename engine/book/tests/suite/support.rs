@@ -320,23 +320,9 @@ fn pair_law(aggressor: &ExecTrade, maker: &ExecTrade) {
 /// A Gtc limit order in symbol 1, for tests to adjust.
 pub(crate) fn limit(name: u64, side: Side, qty: u64, price: i64) -> NewOrder {
     NewOrder {
-        cl_ord_id: ClOrdId(name),
-        price: Price(price),
-        qty: Qty(qty),
-        min_qty: Qty(0),
-        display_qty: Qty(0),
-        stop_px: Price::NULL,
-        expire_time: Nanos(0),
-        stp_id: 0,
-        symbol: SymbolId(1),
-        account: Account(0),
-        side,
-        ord_type: OrdType::Limit,
         time_in_force: TimeInForce::Gtc,
         stp: StpInstruction::Allow,
-        exec_inst: 0,
-        reserved: [0; 3],
-        budget: 0,
+        ..NewOrder::limit(ClOrdId(name), SymbolId(1), side, Qty(qty), Price(price))
     }
 }
 

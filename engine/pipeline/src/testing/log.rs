@@ -16,9 +16,8 @@ use gavel_link::{
 };
 use gavel_session::Sessioned;
 use gavel_types::{
-    Account, ClOrdId, Command, ConnId, Index, KeyRole, LogRecord, Nanos, NegotiateSession,
-    NewOrder, OrdType, Price, Qty, SeqNo, SessionSlot, Side, Stamp, StpInstruction, SymbolId, Term,
-    TimeInForce,
+    ClOrdId, Command, ConnId, Index, KeyRole, LogRecord, Nanos, NegotiateSession, NewOrder, Price,
+    Qty, SeqNo, SessionSlot, Side, Stamp, SymbolId, Term,
 };
 
 const SEGMENT_BYTES: u64 = 32 << 10;
@@ -88,25 +87,13 @@ pub(crate) fn negotiate(n: u64) -> Command {
 
 /// An order that the test machine answers with `reports` reports.
 pub(crate) fn order(slot: u32, seq: u64, reports: u64) -> Command {
-    let body = NewOrder {
-        cl_ord_id: ClOrdId(u64::from(slot) << 32 | seq),
-        price: Price(1),
-        qty: Qty(reports),
-        min_qty: Qty(0),
-        display_qty: Qty(0),
-        stop_px: Price::NULL,
-        expire_time: Nanos(0),
-        stp_id: 0,
-        account: Account(0),
-        symbol: SymbolId(1),
-        side: Side::Buy,
-        ord_type: OrdType::Limit,
-        time_in_force: TimeInForce::Day,
-        stp: StpInstruction::Default,
-        exec_inst: 0,
-        reserved: [0; 3],
-        budget: 0,
-    };
+    let body = NewOrder::limit(
+        ClOrdId(u64::from(slot) << 32 | seq),
+        SymbolId(1),
+        Side::Buy,
+        Qty(reports),
+        Price(1),
+    );
     Command::new_order(SessionSlot(slot), SeqNo(seq), &body)
 }
 

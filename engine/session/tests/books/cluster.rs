@@ -43,25 +43,7 @@ pub(crate) fn plan(symbols: &[SymbolId]) -> BookPlan {
 }
 
 pub(crate) fn limit(name: u64, side: Side, price: i64) -> NewOrder {
-    NewOrder {
-        cl_ord_id: ClOrdId(name),
-        price: Price(price),
-        qty: Qty(10),
-        min_qty: Qty(0),
-        display_qty: Qty(0),
-        stop_px: Price::NULL,
-        expire_time: Nanos(0),
-        stp_id: 0,
-        symbol: SYMBOL,
-        account: Account(0),
-        side,
-        ord_type: OrdType::Limit,
-        time_in_force: TimeInForce::Day,
-        stp: StpInstruction::Default,
-        exec_inst: 0,
-        reserved: [0; 3],
-        budget: 0,
-    }
+    NewOrder::limit(ClOrdId(name), SYMBOL, side, Qty(10), Price(price))
 }
 
 pub(crate) fn limits(scope: RiskScope, target: u32) -> Application {

@@ -166,3 +166,35 @@ body! {
         bytes: [u8; MEMO_BYTES],
     }
 }
+
+impl NewOrder {
+    /// A Day limit order without an account, and with no other option.
+    #[must_use]
+    pub const fn limit(
+        cl_ord_id: ClOrdId,
+        symbol: SymbolId,
+        side: Side,
+        qty: Qty,
+        price: Price,
+    ) -> Self {
+        Self {
+            cl_ord_id,
+            price,
+            qty,
+            min_qty: Qty(0),
+            display_qty: Qty(0),
+            stop_px: Price::NULL,
+            expire_time: Nanos(0),
+            stp_id: 0,
+            symbol,
+            account: Account(0),
+            side,
+            ord_type: OrdType::Limit,
+            time_in_force: TimeInForce::Day,
+            stp: StpInstruction::Default,
+            exec_inst: 0,
+            reserved: [0; 3],
+            budget: 0,
+        }
+    }
+}

@@ -79,23 +79,9 @@ fn an_account_that_joins_a_killed_firm_loses_its_orders() {
     venue.apply("[[firm]]\nname = 'a'\naccounts = [1]").unwrap();
     negotiate(&mut venue, 0, KeyRole::Trade);
     let order = NewOrder {
-        cl_ord_id: ClOrdId(1),
-        price: Price(1_000_000_000),
-        qty: Qty(1),
-        min_qty: Qty(0),
-        display_qty: Qty(0),
-        stop_px: Price::NULL,
-        expire_time: Nanos(0),
-        stp_id: 0,
-        symbol: SymbolId(1),
         account: Account(2),
-        side: Side::Buy,
-        ord_type: OrdType::Limit,
         time_in_force: TimeInForce::Gtc,
-        stp: StpInstruction::Default,
-        exec_inst: 0,
-        reserved: [0; 3],
-        budget: 0,
+        ..NewOrder::limit(ClOrdId(1), SymbolId(1), Side::Buy, Qty(1), Price(1_000_000_000))
     };
     venue.log(Command::new_order(SessionSlot(0), SeqNo(1), &order));
     let mut kill = Plan::default();

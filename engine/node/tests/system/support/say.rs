@@ -3,9 +3,9 @@
 use super::uuid;
 use gavel_types::{
     Account, CancelOrder, ClOrdId, FlowType, Kill, KillAction, KillScope, MarketDataQuery,
-    MassAction, MassActionScope, MassActionType, MdReqId, Nanos, NewOrder, OrdType, OrderId,
-    OrderStatusQuery, Price, Qty, ReplaceOrder, ReportNo, SeqNo, Side, StpInstruction, SymbolId,
-    TerminationCode, TimeInForce,
+    MassAction, MassActionScope, MassActionType, MdReqId, Nanos, NewOrder, OrderId,
+    OrderStatusQuery, Price, Qty, ReplaceOrder, ReportNo, SeqNo, Side, SymbolId, TerminationCode,
+    TimeInForce,
 };
 use gavel_wire::client::{self, Credentials, Establish, LastReport, Negotiate, RetransmitRequest};
 use gavel_wire::frame::MAX_CLIENT_FRAME_BYTES;
@@ -105,23 +105,9 @@ pub(crate) fn order_for(
     qty: u64,
 ) -> Vec<u8> {
     let order = NewOrder {
-        cl_ord_id: ClOrdId(cl_ord_id),
-        price,
-        qty: Qty(qty),
-        min_qty: Qty(0),
-        display_qty: Qty(0),
-        stop_px: Price::NULL,
-        expire_time: Nanos(0),
-        stp_id: 0,
-        symbol: SYMBOL,
         account,
-        side,
-        ord_type: OrdType::Limit,
         time_in_force: TimeInForce::Gtc,
-        stp: StpInstruction::Default,
-        exec_inst: 0,
-        reserved: [0; 3],
-        budget: 0,
+        ..NewOrder::limit(ClOrdId(cl_ord_id), SYMBOL, side, Qty(qty), price)
     };
     frame(|out| client::encode_new_order(&order, TIMESTAMP, out))
 }
