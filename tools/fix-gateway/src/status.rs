@@ -62,9 +62,10 @@ fn metrics(gateway: &Gateway) -> String {
     let mut sessions = gateway.sessions.shown();
     sessions.retain(|it| it.logged_on);
     page.gauge("connections", "Open connections of firms.").value(gateway.connections.count());
-    page.gauge("connections_max", "Their limit.").value(gateway.settings.keys.connections_max);
+    page.gauge("connections_max", "The limit on connections.")
+        .value(gateway.settings.keys.connections_max);
     page.gauge("sessions", "Sessions that are logged on.").value(sessions.len());
-    page.gauge("sessions_without_primary", "Those of them that wait for a primary.")
+    page.gauge("sessions_without_primary", "Sessions that wait for a primary.")
         .value(sessions.iter().filter(|it| !it.has_primary).count());
     page.gauge("node_reachable", "1 if the primary and an admin API answer.")
         .flag(reaches_nodes(gateway));

@@ -25,6 +25,6 @@ pub(super) fn write(page: &mut Text, Status { bypass, .. }: &Status) {
     each(page, |it| Some(it.orders.as_ref()?.sent_bytes));
     page.gauge("gavel_bypass_connections", "Clients' connections through AF_XDP.");
     each(page, |it| Some(it.orders.as_ref()?.connections));
-    page.gauge("gavel_bypass_kernel_connections", "Connections from other hosts without it.");
+    page.gauge("gavel_bypass_kernel_connections", "Other hosts' connections without AF_XDP.");
     each(page, |it| Some(it.orders.as_ref()?.kernel_connections));
 }

@@ -7,6 +7,8 @@ mod archive;
 mod bypass;
 mod compat;
 mod feed;
+#[cfg(test)]
+mod manual;
 
 pub(crate) use compat::compat;
 
@@ -16,25 +18,30 @@ use crate::health::{self, ProbeKind};
 use gavel_api::model::{Peer, Replication, Scope, Status};
 use gavel_api::{Problem, Text};
 use std::collections::BTreeSet;
+use std::sync::atomic::Ordering::Relaxed;
 
 fn reply(page: Text) -> Reply {
     Reply::new(200, "text/plain; version=0.0.4; charset=utf-8", page.into_string().into())
 }
 
 pub(crate) fn standard(api: &Api, _: &Call) -> Result<Reply, Problem> {
-    let status = api.node.status();
+    let denied = api.denied.each_ref().map(|count| count.load(Relaxed));
+    Ok(reply(page(&api.node.status(), denied)))
+}
+
+fn page(status: &Status, denied: [u64; 2]) -> Text {
     let mut page = Text::default();
     for section in [node, orders, tables, bypass::write, pipeline, storage, raft, host] {
-        section(&mut page, &status);
+        section(&mut page, status);
     }
-    archive::write(&mut page, &status);
-    feed::write(&mut page, &status);
+    archive::write(&mut page, status);
+    feed::write(&mut page, status);
     peers(&mut page, &status.replication);
     page.counter("gavel_admin_denied_total", "Requests refused for their credentials or role.");
-    for (reason, count) in ["unauthenticated", "forbidden"].into_iter().zip(&api.denied) {
-        page.labelled(&[("reason", reason)], count.load(std::sync::atomic::Ordering::Relaxed));
+    for (reason, count) in ["unauthenticated", "forbidden"].into_iter().zip(denied) {
+        page.labelled(&[("reason", reason)], count);
     }
-    Ok(reply(page))
+    page
 }
 
 fn node(page: &mut Text, status: &Status) {
@@ -75,7 +82,7 @@ fn orders(page: &mut Text, Status { totals, venue, rates, .. }: &Status) {
     page.labelled(&[("state", "connected")], venue.sessions_connected);
     page.labelled(&[("state", "disconnected")], venue.sessions_disconnected);
     page.gauge("gavel_book_orders", "Live orders.").value(venue.orders);
-    page.gauge("gavel_book_orders_capacity", "Most live orders.").value(venue.orders_max);
+    page.gauge("gavel_book_orders_capacity", "The limit on live orders.").value(venue.orders_max);
     page.gauge("gavel_book_levels", "Price levels of all books.").value(venue.levels);
     page.gauge("gavel_message_capacity_used_ratio", "Share of admin.capacity_per_s in use.")
         .optional(rates.capacity_used_ratio);
@@ -89,18 +96,18 @@ fn tables(page: &mut Text, Status { venue, .. }: &Status) {
     for each in &venue.tables {
         page.labelled(&[("table", &each.table.name())], each.used);
     }
-    page.gauge("gavel_table_capacity", "All its places.");
+    page.gauge("gavel_table_capacity", "All places of a table that all firms use.");
     for each in &venue.tables {
         page.labelled(&[("table", &each.table.name())], each.capacity);
     }
 }
 
 fn pipeline(page: &mut Text, status: &Status) {
-    page.histogram("gavel_order_latency_seconds", "From read to sent, and by stage; sampled.");
+    page.histogram("gavel_order_latency_seconds", "Time from a request to its report; sampled.");
     for stage in &status.latency {
         page.buckets(&[("stage", &stage.stage)], &stage.histogram_ns, 1e9);
     }
-    page.gauge("gavel_order_latency_quantile_seconds", "Of the last 10 to 20 s; 0 when idle.");
+    page.gauge("gavel_order_latency_quantile_seconds", "Latency in the last 10 to 20 s, or 0.");
     for stage in &status.latency {
         for (q, us) in [("0.5", stage.p50_us), ("0.99", stage.p99_us), ("0.999", stage.p999_us)] {
             page.labelled(&[("stage", &stage.stage), ("q", q)], us / 1e6);
@@ -126,16 +133,19 @@ fn storage(page: &mut Text, Status { storage, .. }: &Status) {
         &storage.write_ns,
         1e9,
     );
-    page.histogram("gavel_wal_batch_records", "Records in a write.").buckets(
+    page.histogram("gavel_wal_batch_records", "Records in a write of the log.").buckets(
         &[],
         &storage.batch_records,
         1.0,
     );
-    page.counter("gavel_wal_durable_bytes_total", "Bytes written.").value(storage.written_bytes);
+    page.counter("gavel_wal_durable_bytes_total", "Bytes written to the log.")
+        .value(storage.written_bytes);
     page.gauge("gavel_intake_stopped", "1 while the disk is full.").flag(storage.intake_stopped);
     page.gauge("gavel_disk_free_bytes", "Room for the log.").value(storage.disk_free_bytes);
-    page.gauge("gavel_disk_size_bytes", "Size of its file system.").value(storage.disk_size_bytes);
-    page.gauge("gavel_disk_in_memory", "1 if it is tmpfs or ramfs.").flag(storage.in_memory);
+    page.gauge("gavel_disk_size_bytes", "Size of the log's file system.")
+        .value(storage.disk_size_bytes);
+    page.gauge("gavel_disk_in_memory", "1 if the log is on tmpfs or ramfs.")
+        .flag(storage.in_memory);
     page.gauge("gavel_raft_log_bytes", "Size of the log's segments.").value(storage.log_bytes);
     page.gauge("gavel_raft_log_entries", "Records after the snapshot.").value(storage.log_entries);
     page.gauge("gavel_snapshot_interval_entries", "Records between two snapshots; 0 if off.")
@@ -157,9 +167,10 @@ fn raft(page: &mut Text, Status { replication: view, totals, .. }: &Status) {
     for state in ["leader", "follower", "candidate", "pre-candidate"] {
         page.labelled(&[("state", state)], u8::from(state == role));
     }
-    page.gauge("gavel_raft_term", "The term.").value(view.term);
+    page.gauge("gavel_raft_term", "The current Raft term.").value(view.term);
     page.gauge("gavel_raft_term_generation", "The term's generation.").value(view.term >> 32);
-    page.gauge("gavel_raft_term_number", "Its number in the generation.").value(view.term as u32);
+    page.gauge("gavel_raft_term_number", "The term's number in its generation.")
+        .value(view.term as u32);
     page.gauge("gavel_raft_has_leader", "1 if a leader is known.").flag(view.has_leader());
     page.gauge("gavel_raft_voters", "Voting members.").value(view.voters);
     page.gauge("gavel_raft_voters_up", "Voters that the leader reaches.")
@@ -191,13 +202,19 @@ fn peers(page: &mut Text, view: &Replication) {
     each("gavel_replication_queue_entries", "Records that the peer has not received.", &|peer| {
         view.last_index.saturating_sub(peer.received_index) as f64
     });
-    each("gavel_replication_lag_entries", "Records not on its disk.", &|peer| {
+    each("gavel_replication_lag_entries", "Records that are not on the peer's disk.", &|peer| {
         peer.lag_entries as f64
     });
-    each("gavel_replication_lag_seconds", "Age of the oldest of them.", &|peer| peer.lag_seconds);
-    each("gavel_last_heartbeat_timestamp_seconds", "Its newest message; 0 if none.", &|peer| {
-        peer.last_heartbeat_time.unwrap_or_default()
-    });
+    each(
+        "gavel_replication_lag_seconds",
+        "Age of the oldest record not on the peer's disk.",
+        &|peer| peer.lag_seconds,
+    );
+    each(
+        "gavel_last_heartbeat_timestamp_seconds",
+        "When the peer was last heard, or 0.",
+        &|peer| peer.last_heartbeat_time.unwrap_or_default(),
+    );
     page.counter("gavel_replication_appends_total", "The peer's answers to appends.");
     for peer in &view.peers {
         for (result, count) in [("ok", peer.appends_ok), ("failed", peer.appends_failed)] {
@@ -209,7 +226,8 @@ fn peers(page: &mut Text, view: &Replication) {
 fn host(page: &mut Text, Status { host, totals, .. }: &Status) {
     page.counter("process_cpu_seconds_total", "User and system CPU time.").value(host.cpu_seconds);
     page.gauge("process_resident_memory_bytes", "Resident memory.").value(host.resident_bytes);
-    page.gauge("process_start_time_seconds", "When it began to serve.").value(host.start_time);
+    page.gauge("process_start_time_seconds", "When the node began to serve.")
+        .value(host.start_time);
     page.gauge("gavel_hugepage_bytes", "Memory in huge pages at start.").value(host.hugepage_bytes);
     page.gauge("gavel_clock_synchronized", "1 if the kernel's clock is synchronised.")
         .flag(host.clock_synchronized);
@@ -219,8 +237,11 @@ fn host(page: &mut Text, Status { host, totals, .. }: &Status) {
     }
     page.gauge("gavel_tuning_knobs_wrong", "Host settings that are not tuned.")
         .optional(host.tuning_knobs_wrong);
-    page.gauge("gavel_tls_certificate_expiry_timestamp_seconds", "Of the admin certificate.")
-        .optional(host.certificate_expiry_time);
-    page.counter("gavel_log_events_dropped_total", "Events that found no room.")
+    page.gauge(
+        "gavel_tls_certificate_expiry_timestamp_seconds",
+        "When the admin certificate expires.",
+    )
+    .optional(host.certificate_expiry_time);
+    page.counter("gavel_log_events_dropped_total", "Events lost because their queue was full.")
         .value(totals.events_dropped);
 }
