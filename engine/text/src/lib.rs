@@ -3,7 +3,7 @@
 //! Every file that a person hands to a node, a tool or the SDK is read here.
 //!
 //! Inputs -> outputs: a path (a file, a pipe, `-` for standard input) -> a whole text, secret keys,
-//! lines, rows of fields, numbers.
+//! lines, rows of fields, numbers. Times are read and written here too.
 //! Invariants: compression, encoding, line ends, separators and number formats do not change the
 //! result. Ambiguous input is refused with file, line and cause.
 //! Limits: [`FILE_BYTES_MAX`] of a whole text; [`LINE_BYTES_MAX`], [`TEXT_BYTES_MAX`] and
@@ -20,6 +20,8 @@ mod secret;
 mod source;
 #[cfg(feature = "tables")]
 mod table;
+#[cfg(feature = "times")]
+mod time;
 
 pub use encoding::{Error, FILE_BYTES_MAX, Flaw, decode, read, read_at_most};
 pub use lines::Lines;
@@ -30,6 +32,8 @@ pub use secret::secrets;
 pub use source::Source;
 #[cfg(feature = "tables")]
 pub use table::{Row, Table};
+#[cfg(feature = "times")]
+pub use time::{parse_utc, utc, utc_now};
 
 /// Longest line. The longest in a recorded trading day lists one order's fills, at 25 bytes each.
 pub const LINE_BYTES_MAX: usize = 1 << 20;

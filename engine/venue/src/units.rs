@@ -14,7 +14,7 @@ pub fn quantity(units: u64, scale: u8) -> String {
 /// An instant as RFC 3339, in UTC.
 #[must_use]
 pub fn instant(at: Nanos) -> String {
-    jiff::Timestamp::from_nanosecond(at.0.into()).expect("64 bits end in 2554").to_string()
+    gavel_text::utc(at.0).to_string()
 }
 
 /// The digits before and after a quantity's decimal point.

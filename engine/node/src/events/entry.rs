@@ -2,7 +2,6 @@
 
 use super::kinds::{Kind, Level};
 use serde::{Deserialize, Serialize};
-use std::time::SystemTime;
 
 /// One event, as it is written in JSON.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -23,9 +22,8 @@ pub struct Event {
 
 impl Event {
     pub(super) fn now(kind: Kind, message: &str) -> Self {
-        let time = SystemTime::now().max(SystemTime::UNIX_EPOCH);
         Self {
-            time: humantime::format_rfc3339_micros(time).to_string(),
+            time: format!("{:.6}", gavel_text::utc_now()),
             level: kind.level(),
             id: kind.id().into(),
             finding: None,

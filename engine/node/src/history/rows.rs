@@ -6,11 +6,10 @@
 use super::Amount;
 use gavel_api::model::RowFormat;
 use gavel_pipeline::trades::Trade;
-use gavel_text::printable;
-use gavel_types::{Account, Nanos, Side, TradingDay};
+use gavel_text::{parse_utc, printable, utc};
+use gavel_types::{Account, Side, TradingDay};
 use std::borrow::Cow;
 use std::fmt::{Display, Write};
-use std::time::{Duration, UNIX_EPOCH};
 
 /// The columns of [`Rows::trade`]. New ones are added at the end.
 pub const TRADE_COLUMNS: &[&str] = &[
@@ -107,7 +106,7 @@ impl Rows {
         let [buyer, seller] = &trade.sides;
         self.row(&[
             Plain(&trade.id),
-            Plain(&time(trade.time)),
+            Plain(&format_args!("{:.9}", utc(trade.time.0))),
             Name(trade.symbol_name.as_str()),
             Plain(&trade.price.decimal()),
             Plain(&Amount::new(trade.qty.0, trade.qty_scale)),
@@ -152,14 +151,10 @@ pub fn csv_name(name: &str) -> Cow<'_, str> {
     format!("\"{}\"", printable(name).split(';').map(as_text).collect::<Vec<_>>().join(";")).into()
 }
 
-fn time(at: Nanos) -> impl Display {
-    humantime::format_rfc3339_nanos(UNIX_EPOCH + Duration::from_nanos(at.0))
-}
-
 /// A trading day as YYYY-MM-DD.
 #[must_use]
 pub fn date(day: TradingDay) -> String {
-    let mut text = time(Nanos(u64::from(day.0) * 86_400_000_000_000)).to_string();
+    let mut text = utc(u64::from(day.0) * 86_400_000_000_000).to_string();
     text.truncate("YYYY-MM-DD".len());
     text
 }
@@ -167,8 +162,7 @@ pub fn date(day: TradingDay) -> String {
 /// The trading day that is written as YYYY-MM-DD.
 #[must_use]
 pub fn parse_date(text: &str) -> Option<TradingDay> {
-    let midnight = humantime::parse_rfc3339(&format!("{text}T00:00:00Z")).ok()?;
-    let days = midnight.duration_since(UNIX_EPOCH).ok()?.as_secs() / 86_400;
+    let days = parse_utc(&format!("{text}T00:00:00Z"))?.as_secs() / 86_400;
     days.try_into().ok().map(TradingDay)
 }
 

@@ -144,8 +144,7 @@ pub(super) fn audit(answer: &Value) -> Lines {
     let audit = Audit::deserialize(answer)?;
     let rows = audit.records.into_iter().map(|mut record| {
         record.result.extend(record.reason.map(|reason| format!(" Reason: {reason}")));
-        let time = std::time::UNIX_EPOCH + std::time::Duration::from_millis(record.time_ms);
-        let time = humantime::format_rfc3339_seconds(time).to_string();
+        let time = format!("{:.0}", gavel_text::utc(record.time_ms.saturating_mul(1_000_000)));
         vec![
             record.seq.to_string(),
             time,

@@ -4,7 +4,6 @@ use super::words;
 use anyhow::{Result, ensure};
 use gavel_node::stored::{Moment, Played, Span};
 use gavel_types::{Index, Nanos};
-use std::time::SystemTime;
 
 const SECOND_NS: u64 = 1_000_000_000;
 const DAY_NS: u64 = 86_400 * SECOND_NS;
@@ -40,9 +39,8 @@ impl std::str::FromStr for When {
 fn instant(text: &str) -> Option<u64> {
     let (date, time) = text.split_at_checked("YYYY-MM-DDT".len())?;
     let (local, offset) = time.split_at(time.find(['+', '-']).unwrap_or(time.len()));
-    let local = humantime::parse_rfc3339_weak(&format!("{date}{local}").to_uppercase()).ok()?;
-    let local =
-        u64::try_from(local.duration_since(SystemTime::UNIX_EPOCH).ok()?.as_nanos()).ok()?;
+    let local = gavel_text::parse_utc(&format!("{date}{local}").to_uppercase())?;
+    let local = u64::try_from(local.as_nanos()).ok()?;
     let Some((sign, amount)) = offset.split_at_checked(1) else { return Some(local) };
     let (hours, minutes) = amount.split_once(':')?;
     let part = |text: &str, end| text.parse::<u64>().ok().filter(|number| *number < end);

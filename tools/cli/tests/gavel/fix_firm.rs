@@ -4,7 +4,6 @@ use crate::venue::WITHIN;
 use std::io::{BufRead, BufReader, Read, Write};
 use std::net::{SocketAddr, TcpStream};
 use std::sync::Arc;
-use std::time::SystemTime;
 use tokio_rustls::rustls::{ClientConfig, ClientConnection, StreamOwned};
 
 trait Socket: Read + Write {}
@@ -39,7 +38,7 @@ pub(crate) struct Firm {
 }
 
 fn now() -> String {
-    let time = humantime::format_rfc3339_seconds(SystemTime::now()).to_string();
+    let time = format!("{:.0}", gavel_text::utc_now());
     time.replace(['-', 'Z'], "").replace('T', "-")
 }
 

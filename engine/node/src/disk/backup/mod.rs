@@ -76,7 +76,8 @@ pub fn create_under(data: &Path, config: Option<&Path>, to: &Path) -> Result<Man
 /// When the last backup of this data directory was made.
 #[must_use]
 pub fn last_made(data: &Path) -> Option<SystemTime> {
-    humantime::parse_rfc3339(fs::read_to_string(data.join(LAST_BACKUP)).ok()?.trim()).ok()
+    let text = fs::read_to_string(data.join(LAST_BACKUP)).ok()?;
+    Some(SystemTime::UNIX_EPOCH + gavel_text::parse_utc(text.trim())?)
 }
 
 /// True if `path` is a backup directory. A node started on one would begin an empty log.
@@ -99,7 +100,7 @@ fn attempt(
     to: &Path,
     stale: Option<String>,
 ) -> Result<Manifest> {
-    let created = humantime::format_rfc3339_millis(SystemTime::now()).to_string();
+    let created = format!("{:.3}", gavel_text::utc_now());
     let log = StoredLog::open(data)?;
     let (text, settings) = stored::configuration(data, config)?;
     let mut target = Target::new(to)?;

@@ -4,13 +4,12 @@
 //! and stored as whole words, and nothing allocates.
 
 use gavel_types::{Nanos, Price, Qty};
-use std::time::{Duration, SystemTime};
 
 const EIGHT_DIGITS: u64 = 100_000_000;
 const BILLION: u64 = 1_000_000_000;
 /// The character `0` in each byte.
 const ZEROS: u64 = u64::from_le_bytes([b'0'; 8]);
-/// A time up to the point before its nanoseconds.
+/// The length of a timestamp's text up to the decimal point.
 const SECOND_BYTES: usize = "2026-01-31T23:59:59.".len();
 
 /// The eight digits of a number below 10^8, one in each byte, the first in the lowest. Each step
@@ -31,8 +30,7 @@ impl Second {
     fn of(&mut self, second: u64) -> &[u8; SECOND_BYTES] {
         self.0.take_if(|(known, _)| *known != second);
         let (_, text) = self.0.get_or_insert_with(|| {
-            let at = SystemTime::UNIX_EPOCH + Duration::from_secs(second);
-            let text = humantime::format_rfc3339_nanos(at).to_string();
+            let text = format!("{:.9}", gavel_text::utc(second * 1_000_000_000));
             (second, *text.as_bytes().first_chunk().expect("a time has its date"))
         });
         text
@@ -46,7 +44,7 @@ pub(super) struct Line<'a> {
 }
 
 impl Line<'_> {
-    /// Text that has its commas already.
+    /// Appends finished columns, which have their commas already.
     #[inline]
     pub(super) fn raw(&mut self, text: &[u8]) {
         self.bytes[self.end..][..text.len()].copy_from_slice(text);
@@ -142,7 +140,7 @@ impl Line<'_> {
         self.last(digits(low), count.min(8));
     }
 
-    /// The last 1 to 8 of eight digits.
+    /// Appends the last 1 to 8 digits of a group of eight.
     #[inline]
     fn last(&mut self, digits: u64, count: usize) {
         let word = (digits | ZEROS) >> (8 * (8 - count));
@@ -178,8 +176,7 @@ mod tests {
             let qty = format!("{whole}.{}", fraction.trim_end_matches('0'));
             let written = shown(|line| line.qty(Qty(number), scale as u8));
             assert_eq!(written, format!("{},", qty.trim_end_matches('.')));
-            let at = SystemTime::UNIX_EPOCH + Duration::from_nanos(number);
-            let time = format!("{},", humantime::format_rfc3339_nanos(at));
+            let time = format!("{:.9},", gavel_text::utc(number));
             assert_eq!(shown(|line| line.time(Nanos(number), second)), time);
         }
     }
