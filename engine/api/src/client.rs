@@ -30,7 +30,7 @@ const KEPT_MAX: usize = 8;
 pub type Error = Box<dyn std::error::Error + Send + Sync>;
 
 /// What a client trusts and presents.
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub struct Credentials {
     /// A user's token.
     pub token: Option<String>,
@@ -86,6 +86,7 @@ pub struct Page {
 pub struct Client {
     /// Longest time for one request.
     pub timeout: Duration,
+    url: String,
     host: String,
     port: u16,
     token: Option<String>,
@@ -117,6 +118,7 @@ impl Client {
         }
         Ok(Self {
             timeout: Duration::from_secs(60),
+            url: url.trim().into(),
             host,
             port: uri.port_u16().unwrap_or(if uri.scheme().is_some() { port } else { 8080 }),
             token: credentials.token.clone(),
@@ -124,6 +126,12 @@ impl Client {
             kept: None,
             runtime: tokio::runtime::Builder::new_current_thread().enable_all().build()?,
         })
+    }
+
+    /// The URL that this client was made for.
+    #[must_use]
+    pub fn url(&self) -> &str {
+        &self.url
     }
 
     /// Makes this client keep its connections between reads.

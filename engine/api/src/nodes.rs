@@ -1,4 +1,5 @@
-//! A client of several nodes of one venue. It reads from the first node that answers.
+//! A client of several nodes of one venue. It reads from the first node that answers, and finds
+//! the primary for a change.
 //!
 //! Invariants: the node that answered last is asked first, for [`DETOUR`]; then the first of the
 //! list again. Connections are kept between reads.
@@ -40,6 +41,13 @@ pub fn is_directory(place: &str) -> bool {
     place.starts_with('.') || place.contains('/') && !place.contains("://")
 }
 
+/// True if a request failed because its node is silent, stopping or not the primary. Another node
+/// may take the request, or the same node later.
+#[must_use]
+pub fn is_unavailable(problem: &Problem) -> bool {
+    matches!(problem.status, 503 | 504) || matches!(&*problem.code, "not_primary" | "stopping")
+}
+
 impl Nodes {
     /// `places` are admin URLs or data directories. `timeout` is for one request to one node.
     ///
@@ -65,10 +73,16 @@ impl Nodes {
     /// The client of the node that says that it is the primary.
     #[must_use]
     pub fn primary(&self) -> Option<Arc<Client>> {
-        let leads = |client: &Arc<Client>| {
-            client.send("GET /primary", &[], "").is_ok_and(|response| response.status == 200)
-        };
-        self.each().flatten().find(leads)
+        self.probe().ok().and_then(|(client, is_primary)| is_primary.then_some(client))
+    }
+
+    /// The client of the primary, or else of the first node that answers. If there is only one
+    /// place, its client is returned without a request.
+    ///
+    /// # Errors
+    /// If no node answers.
+    pub fn primary_or_any(&self) -> Result<Arc<Client>, Problem> {
+        if self.places.len() == 1 { self.client(0) } else { self.probe().map(|(client, _)| client) }
     }
 
     /// The answer to `GET /admin/PATH`.
@@ -103,16 +117,52 @@ impl Nodes {
         self.send(place, self.timeout, (&format!("POST /admin/{path}"), &body))
     }
 
+    /// The primary's answer to `POST /admin/PATH`. The nodes are asked in turn, and a silent one
+    /// may have made the change, so the change must be safe to repeat.
+    ///
+    /// # Errors
+    /// The primary's refusal. If no node takes the request, [`is_unavailable`] holds for the error.
+    pub fn post_to_primary<T: DeserializeOwned>(
+        &self,
+        path: &str,
+        body: &impl Serialize,
+    ) -> Result<T, Problem> {
+        self.in_turn(|place| match self.post(place, path, body) {
+            Err(problem) if is_unavailable(&problem) => Err(problem),
+            answer => Ok(answer),
+        })?
+    }
+
+    /// Finds the primary (true), or else the first node that answers (false).
+    fn probe(&self) -> Result<(Arc<Client>, bool), Problem> {
+        let mut standby = None;
+        let primary = self.in_turn(|place| {
+            let client = self.client(place)?;
+            let answer = client.send("GET /primary", &[], "");
+            if answer.map_err(|why| self.silent(place, &why))?.status == 200 {
+                return Ok((client, true));
+            }
+            standby.get_or_insert((client, false));
+            Err(Problem::conflict("not_primary", "This node is not the primary."))
+        });
+        primary.or_else(|silence| standby.ok_or(silence))
+    }
+
     fn read_within<T: DeserializeOwned>(
         &self,
         timeout: Duration,
         path: &str,
     ) -> Result<T, Problem> {
+        self.in_turn(|place| self.send(place, timeout, (&format!("GET /admin/{path}"), "")))
+    }
+
+    /// Calls `ask` with each place until one call succeeds.
+    fn in_turn<T>(&self, mut ask: impl FnMut(usize) -> Result<T, Problem>) -> Result<T, Problem> {
         let (first, since) = *lock(&self.first);
         let first = if since.elapsed() < DETOUR { first } else { 0 };
         let mut problems = Vec::new();
         for at in (first..self.places.len()).chain(0..first) {
-            match self.send(at, timeout, (&format!("GET /admin/{path}"), "")) {
+            match ask(at) {
                 Ok(answer) => {
                     if at != first {
                         *lock(&self.first) = (at, Instant::now());

@@ -27,6 +27,7 @@ pub use tokio_rustls::TlsConnector as Connector;
 const KEYS: &str = "a key must be RSA of 2,048 to 4,096 bits, P-256, P-384 or Ed25519";
 
 /// A certificate chain and its private key.
+#[derive(Clone)]
 pub struct Identity {
     /// The certificate chain in PEM, leaf certificate first.
     pub chain_pem: String,

@@ -4,19 +4,23 @@ use super::args::{ChangeArgs, Connection, UserArgs};
 use crate::pause::pause;
 use anyhow::{Context, Result, anyhow, ensure};
 use gavel_api::client::{Client, Credentials, encode};
+use gavel_api::nodes::{Nodes, is_directory};
 use gavel_api::{Problem, URL_FILE};
 use serde_json::Value;
 use std::path::Path;
+use std::sync::Arc;
 use std::time::Duration;
 
 const DEFAULT_DIRECTORIES: [&str; 2] = ["gavel-data", "/var/lib/gavel"];
 const DEFAULT_ADDRESS: &str = "127.0.0.1:8080";
 /// Interval for polling a long operation.
 const POLL: Duration = Duration::from_millis(100);
+/// Longest time for one request, unless the verb has its own.
+pub(super) const TIMEOUT: Duration = Duration::from_secs(60);
+const CURE: &str = "Check that the node runs, --admin, and --ca if it uses TLS";
 
 pub(super) struct Node {
-    pub(super) url: String,
-    pub(super) client: Client,
+    pub(super) client: Arc<Client>,
 }
 
 impl UserArgs {
@@ -31,25 +35,9 @@ impl UserArgs {
 }
 
 impl Node {
-    /// Of several nodes, with commas between them: the primary, or else the first that answers.
-    pub(super) fn find(args: &Connection) -> Result<Self> {
-        let places = Self::places(args.admin.clone());
-        if let [place] = &places[..] {
-            return Self::at(place.clone(), &args.user);
-        }
-        let (mut standby, mut failure) = (None, anyhow!("--admin names no node"));
-        for place in places {
-            let probed = Self::at(place, &args.user).and_then(|node| {
-                let answer = node.client.send("GET /primary", &[], "");
-                Ok((answer.map_err(|error| node.silent(&error))?.status, node))
-            });
-            match probed {
-                Ok((200, node)) => return Ok(node),
-                Ok((_, node)) => standby = standby.or(Some(node)),
-                Err(error) => failure = error,
-            }
-        }
-        standby.ok_or(failure)
+    /// The node that `--admin` means.
+    pub(super) fn find(args: &Connection, timeout: Duration) -> Result<Self> {
+        Self::among(Self::places(args.admin.clone()), &args.user, timeout)
     }
 
     /// The places that `--admin` or `$GAVEL_ADMIN` lists. `None` stands for the default one.
@@ -63,20 +51,18 @@ impl Node {
         }
     }
 
-    /// The node at an admin URL or a data directory; without either, the default one.
-    pub(super) fn at(place: Option<String>, user: &UserArgs) -> Result<Self> {
-        let url = match place.or_else(|| std::env::var("GAVEL_ADMIN").ok()) {
-            Some(place) if Path::new(&place).is_dir() => url_of(Path::new(&place))?,
-            Some(url) => url,
-            None => {
-                let found = DEFAULT_DIRECTORIES.iter().find_map(|dir| url_of(Path::new(dir)).ok());
-                found.unwrap_or_else(|| DEFAULT_ADDRESS.into())
-            }
-        };
-        let client = Client::new(&url, &user.credentials()?).map_err(|error| {
-            anyhow!("{url:?} is no directory that exists, and no admin URL: {error}")
-        })?;
-        Ok(Self { url, client })
+    /// The primary among the nodes at these places, or else the first that answers.
+    pub(super) fn among(
+        places: Vec<Option<String>>,
+        user: &UserArgs,
+        timeout: Duration,
+    ) -> Result<Self> {
+        let mut failure = anyhow!("--admin names no node");
+        let url = |place| url_at(place).map_err(|error| failure = error).ok();
+        let urls: Vec<_> = places.into_iter().filter_map(url).collect();
+        ensure!(!urls.is_empty(), failure);
+        let found = Nodes::new(urls, user.credentials()?, timeout).primary_or_any();
+        Ok(Self { client: found.map_err(|why| anyhow!("{why} {CURE}"))? })
     }
 
     /// Sends one request. A refusal is an error of type [`Problem`].
@@ -93,8 +79,7 @@ impl Node {
 
     /// The error for a request that got no answer.
     pub(super) fn silent(&self, error: &gavel_api::client::Error) -> anyhow::Error {
-        let cure = "Check that the node runs, --admin, and --ca if it uses TLS";
-        anyhow!("no answer from {}: {error}. {cure}", self.url)
+        anyhow!("no answer from {}: {error}. {CURE}", self.client.url())
     }
 
     pub(super) fn read(&self, path: &str) -> Result<Value> {
@@ -125,6 +110,19 @@ impl Node {
             None => Ok(answer["result"].take()),
         }
     }
+}
+
+/// The admin URL for a place, which is a URL or a data directory. `None` means the default node.
+fn url_at(place: Option<String>) -> Result<String> {
+    let Some(place) = place else {
+        let found = DEFAULT_DIRECTORIES.iter().find_map(|dir| url_of(Path::new(dir)).ok());
+        return Ok(found.unwrap_or_else(|| DEFAULT_ADDRESS.into()));
+    };
+    if Path::new(&place).is_dir() {
+        return url_of(Path::new(&place));
+    }
+    ensure!(!is_directory(&place), "{place:?} is no directory that exists, and no admin URL");
+    Ok(place)
 }
 
 /// The admin URL of the node that runs on a data directory. Fails for a stopped node, whose port

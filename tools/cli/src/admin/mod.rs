@@ -25,7 +25,7 @@ pub(crate) use args::{ChangeArgs, Connection, UserArgs};
 
 use crate::outcome::Outcome;
 use anyhow::Result;
-use client::Node;
+use client::{Node, TIMEOUT};
 use gavel_api::Problem;
 use gavel_text::printable;
 use serde_json::{Value, json};
@@ -42,11 +42,11 @@ pub(crate) fn status(connection: &Connection) -> Result<Outcome> {
 /// Runs the live screen on a terminal, and otherwise prints it once.
 pub(crate) fn top(connection: &Connection) -> Result<Outcome> {
     if !connection.json && std::io::stdout().is_terminal() {
-        return top::run(Node::find(connection)?);
+        return top::run(&Node::find(connection, top::TIMEOUT)?);
     }
     let outcome = read(connection, "status", print::screen)?;
     if !connection.json && outcome != Outcome::CouldNotRun {
-        let lines = market::lines(&Node::find(connection)?, &mut 0);
+        let lines = market::lines(&Node::find(connection, TIMEOUT)?, &mut 0);
         lines.iter().for_each(|line| println!("{}", line.content()));
     }
     Ok(outcome)
@@ -79,7 +79,7 @@ fn send(change: &ChangeArgs, request: &str, body: Value) -> Result<Outcome> {
 /// Finds the node, runs `ask` against it, and prints the answer or the refusal.
 fn call(connection: &Connection, ask: impl FnOnce(&Node) -> Result<Answer>) -> Result<Outcome> {
     let is_json = connection.json;
-    let (answer, lines) = match ask(&Node::find(connection)?) {
+    let (answer, lines) = match ask(&Node::find(connection, TIMEOUT)?) {
         Ok(answer) => answer,
         Err(error) => return Ok(refused(&error.downcast()?, is_json)),
     };

@@ -24,16 +24,15 @@ use std::time::{Duration, Instant};
 const REFRESH: Duration = Duration::from_secs(1);
 /// The request timeout. It is longer than a node takes to report that one of its pipeline stages
 /// has stalled.
-const TIMEOUT: Duration = Duration::from_secs(4);
+pub(super) const TIMEOUT: Duration = Duration::from_secs(4);
 
-pub(super) fn run(mut node: Node) -> Result<Outcome> {
-    node.client.timeout = TIMEOUT;
+pub(super) fn run(node: &Node) -> Result<Outcome> {
     let is_over = Arc::new(AtomicBool::new(false));
     for signal in [SIGINT, SIGTERM] {
         signal_hook::flag::register(signal, Arc::clone(&is_over))?;
     }
     terminal::enable_raw_mode()?;
-    let ended = watch(&node, &is_over);
+    let ended = watch(node, &is_over);
     terminal::disable_raw_mode()?;
     execute!(stdout(), Show, EnableLineWrap, LeaveAlternateScreen)?;
     ended.map(|()| Outcome::Success)
@@ -51,7 +50,7 @@ fn watch(node: &Node, is_over: &AtomicBool) -> Result<()> {
             due = Instant::now() + REFRESH;
         }
         scroll = scroll.min(lines.len() - 1);
-        draw(&lines[scroll..], &node.url)?;
+        draw(&lines[scroll..], node.client.url())?;
         if event::poll(due.saturating_duration_since(Instant::now()))?
             && let Event::Key(key) = event::read()?
         {

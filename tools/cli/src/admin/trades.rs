@@ -301,8 +301,9 @@ impl<'a> Reader<'a> {
 
     /// A data directory is looked up each time, because a restarted node may have another port.
     fn ask(&self, path: &str) -> Result<Page> {
-        let mut node = Node::at(self.args.places().get(self.nth).cloned(), &self.args.user)?;
-        node.client.timeout = if self.follows.is_some() { FOLLOW_TIMEOUT } else { EXPORT_TIMEOUT };
+        let timeout = if self.follows.is_some() { FOLLOW_TIMEOUT } else { EXPORT_TIMEOUT };
+        let place = self.args.places().get(self.nth).cloned();
+        let node = Node::among(vec![place], &self.args.user, timeout)?;
         node.client.page(path).map_err(|error| match error.downcast::<Problem>() {
             Ok(problem) => anyhow!(*problem),
             Err(error) => node.silent(&error),

@@ -117,7 +117,7 @@ impl Mover {
     fn new(connection: &Connection, args: &MoverArgs) -> Result<Self> {
         let (config, credentials) = (connection.config()?, args.user.credentials()?);
         let (directory, timeout) = (connection.client()?, config.timeout);
-        let primaries = Primaries { directory, credentials, timeout, urls: [].into() };
+        let primaries = Primaries { directory, credentials, timeout, nodes: [].into() };
         Ok(Self { config, primaries, steps: 0, stop_at: args.stop_at })
     }
 

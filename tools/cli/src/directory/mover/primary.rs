@@ -1,12 +1,13 @@
 //! Sends the steps of a symbol's move between clusters to a cluster's primary.
 
 use crate::pause::pause;
-use anyhow::{Context, Result, anyhow, ensure};
+use anyhow::{Context, Result, ensure};
 use gavel_api::Problem;
-use gavel_api::client::{Client, Credentials};
+use gavel_api::client::Credentials;
 use gavel_api::model::{Applied, MoveStatus, SymbolMove};
+use gavel_api::nodes::{Nodes, is_directory, is_unavailable};
 use gavel_directory_client::Directory;
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
 
 const RETRY: Duration = Duration::from_millis(10);
@@ -15,9 +16,8 @@ pub(super) struct Primaries {
     pub(super) directory: Directory,
     pub(super) credentials: Credentials,
     pub(super) timeout: Duration,
-    /// For each cluster, the admin URLs that have not failed. The first is the one that answered
-    /// last.
-    pub(super) urls: BTreeMap<String, VecDeque<String>>,
+    /// The nodes of each cluster whose last step has succeeded.
+    pub(super) nodes: BTreeMap<String, Nodes>,
 }
 
 impl Primaries {
@@ -29,48 +29,34 @@ impl Primaries {
         step: &SymbolMove,
         dry_run: bool,
     ) -> Result<MoveStatus> {
-        let (began, urls) = (Instant::now(), self.urls.entry(cluster.into()).or_default());
-        let request = format!("POST /admin/symbol_move?dry_run={dry_run}");
-        let body = serde_json::to_string(step)?;
+        let (began, path) = (Instant::now(), format!("symbol_move?dry_run={dry_run}"));
         loop {
-            if urls.is_empty() {
-                urls.extend(self.directory.admin_urls_of(cluster)?);
-            }
-            let url = urls.front().with_context(|| {
-                format!("no node of cluster {cluster} has registered its admin API by [directory]")
-            })?;
-            let mut client =
-                Client::new(url, &self.credentials).map_err(|it| anyhow!("{url}: {it}"))?;
-            // Half of the timeout, so that a silent node leaves time for the others.
-            client.timeout = self.timeout / 2;
-            let failure = match client.send(&request, &[], &body).map(|response| response.json()) {
-                Ok(Ok(answer)) => {
-                    return serde_json::from_value::<Applied>(answer)?
-                        .symbol_move
-                        .context("an answer without a state");
+            let nodes = self.nodes.remove(cluster).map_or_else(|| self.look_up(cluster), Ok)?;
+            let problem = match nodes.post_to_primary::<Applied>(&path, step) {
+                Ok(applied) => {
+                    self.nodes.insert(cluster.into(), nodes);
+                    return applied.symbol_move.context("an answer without a state");
                 }
-                Ok(Err(it))
-                    if it.status == 503 || matches!(&*it.code, "not_primary" | "stopping") =>
-                {
-                    it.detail
-                }
-                Ok(Err(problem)) => {
-                    return Err(Problem {
-                        detail: format!("cluster {cluster}: {problem}"),
-                        ..problem
-                    }
-                    .into());
-                }
-                Err(error) => error.to_string(),
+                Err(problem) => problem,
             };
-            ensure!(
-                began.elapsed() < self.timeout,
-                "no primary of cluster {cluster} answers ({url}: {failure})"
-            );
-            urls.pop_front();
-            if urls.is_empty() {
-                pause(RETRY);
-            }
+            let detail = format!("cluster {cluster}: {problem}");
+            ensure!(is_unavailable(&problem), Problem { detail, ..problem });
+            let has_time = began.elapsed() < self.timeout;
+            ensure!(has_time, "no primary of cluster {cluster} answers ({problem})");
+            pause(RETRY);
         }
+    }
+
+    /// The nodes that the directory lists for a cluster.
+    fn look_up(&mut self, cluster: &str) -> Result<Nodes> {
+        let mut urls = self.directory.admin_urls_of(cluster)?;
+        // A value from the directory must not be taken for a path on this host.
+        urls.retain(|url| !is_directory(url));
+        ensure!(
+            !urls.is_empty(),
+            "no node of cluster {cluster} has registered its admin API by [directory]"
+        );
+        // A request gets half of the timeout, so that a silent node leaves time for the others.
+        Ok(Nodes::new(urls, self.credentials.clone(), self.timeout / 2))
     }
 }
