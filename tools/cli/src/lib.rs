@@ -22,6 +22,7 @@ mod instruments;
 mod journal;
 mod lab;
 mod ladder;
+mod limits;
 mod manual;
 mod postmortem;
 #[cfg(test)]

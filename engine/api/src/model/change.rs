@@ -1,8 +1,9 @@
 //! Requests that change something, and their results.
 
+use super::limits::Limits;
 use super::symbol::{Bands, Definition, PhaseChange, SymbolSettings};
 use super::symbol_move::{MoveStatus, SymbolMove};
-use super::venue::{Limits, Scope, Target};
+use super::venue::{Scope, Target};
 use super::venue_file::VenueChange;
 use super::verification::Verification;
 use crate::problem::Problem;

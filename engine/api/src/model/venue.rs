@@ -1,6 +1,6 @@
 //! Sessions, members, symbols and their risk controls.
 
-use super::scalar::DECIMAL;
+use super::limits::Limits;
 use super::symbol::Definition;
 use crate::primitives::{sha256_hex, to_json};
 use crate::problem::Problem;
@@ -42,32 +42,6 @@ documents! {
         Number(u32),
         /// A name or a UUID.
         Name(String),
-    }
-
-    /// Pre-trade risk limits. A limit that is 0, null or left out does not apply.
-    #[derive(Default)]
-    #[serde(default, deny_unknown_fields)]
-    pub struct Limits {
-        /// Largest quantity of one order.
-        #[schemars(range(max = u64::MAX))]
-        pub qty_max: u64,
-        /// Largest price times quantity of one order, as a decimal string.
-        #[schemars(pattern(DECIMAL))]
-        pub notional_max: Option<String>,
-        /// Largest position in one symbol. Members only.
-        #[schemars(range(max = u64::MAX))]
-        pub position_max: u64,
-        /// Furthest price from the last trade, as a decimal string.
-        #[schemars(pattern(DECIMAL))]
-        pub collar: Option<String>,
-        /// Most live orders.
-        pub orders_max: u32,
-        /// Orders and replaces a second.
-        pub rate_per_s: u32,
-        /// Largest burst of orders and replaces; at least 1 if a rate is set.
-        pub rate_burst: u32,
-        /// The same order again within this time is rejected.
-        pub duplicate_ms: u32,
     }
 
     /// The limits of a member or a session.

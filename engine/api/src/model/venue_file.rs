@@ -1,6 +1,7 @@
 //! The venue as a document: instruments, calendars, firms, keys and limits. `gavel venue show`
 //! prints it as TOML. What a request leaves out stays as it is.
 
+use super::limits::LimitChange;
 use super::scalar::Scalar;
 use super::symbol::BandAction;
 use std::collections::BTreeMap;
@@ -202,29 +203,6 @@ entries! {
         id: u32,
         /// Its limits.
         limits: LimitChange,
-    }
-
-    /// Pre-trade risk limits; 0 removes one. They hold in every instrument, so quantities are the
-    /// whole numbers that orders carry.
-    LimitChange {
-        /// Largest quantity of one order.
-        #[schemars(range(max = u64::MAX))]
-        qty_max: u64,
-        /// Largest price times quantity of one order.
-        notional_max: Scalar,
-        /// Largest position in one instrument.
-        #[schemars(range(max = u64::MAX))]
-        position_max: u64,
-        /// Furthest price from the last trade.
-        collar: Scalar,
-        /// Most live orders.
-        orders_max: u32,
-        /// Orders and replaces a second.
-        rate_per_s: u32,
-        /// Largest burst of orders and replaces; at least 1 if a rate is set.
-        rate_burst: u32,
-        /// The same order again within this time is rejected.
-        duplicate_ms: u32,
     }
 
     /// A client's key.

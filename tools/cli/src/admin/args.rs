@@ -92,35 +92,6 @@ pub(crate) struct ScopedArgs {
     pub(super) change: ChangeArgs,
 }
 
-#[derive(Debug, clap::Args, serde::Serialize)]
-#[group(requires = "whose")]
-pub(crate) struct LimitArgs {
-    /// Largest quantity of one order.
-    #[arg(long, value_name = "QTY")]
-    qty_max: Option<u64>,
-    /// Largest price times quantity of one order.
-    #[arg(long, value_name = "AMOUNT")]
-    notional_max: Option<String>,
-    /// Largest position in one symbol, counted from the first limit on (not for a session).
-    #[arg(long, value_name = "QTY")]
-    position_max: Option<u64>,
-    /// Furthest price from the last trade.
-    #[arg(long, value_name = "PRICE")]
-    collar: Option<String>,
-    /// Most live orders.
-    #[arg(long, value_name = "N")]
-    orders_max: Option<u32>,
-    /// Orders and replaces a second.
-    #[arg(long, value_name = "N")]
-    rate_per_s: Option<u32>,
-    /// Orders and replaces at once.
-    #[arg(long, value_name = "N")]
-    rate_burst: Option<u32>,
-    /// Reject the same order again within this time.
-    #[arg(long, value_name = "MS")]
-    duplicate_ms: Option<u32>,
-}
-
 impl OrderEntryArgs {
     pub(super) fn scope(&self) -> Scope {
         if let Some(target) = self.firm.clone() {

@@ -1,7 +1,8 @@
 //! The verbs of `gavel venue` for firms and clients' keys. The node checks the values.
 
-use super::args::{ChangeArgs, LimitArgs, ReadArgs};
+use super::args::{ChangeArgs, ReadArgs};
 use super::{call, post, print, print_register, send};
+use crate::limits::LimitArgs;
 use crate::outcome::Outcome;
 use anyhow::{Result, bail};
 use gavel_api::Problem;

@@ -1,6 +1,6 @@
 //! `gavel venue`: symbols, sessions, orders, limits and kill switches of a running venue.
 
-use super::args::{ChangeArgs, Connection, LimitArgs, OrderEntryArgs, ReadArgs, ScopedArgs};
+use super::args::{ChangeArgs, Connection, OrderEntryArgs, ReadArgs, ScopedArgs};
 use super::client::Node;
 use super::firm::{self, AccessVerb};
 use super::instrument::{self, ListingVerb};
@@ -8,6 +8,7 @@ use super::symbol::{self, SymbolVerb};
 use super::trades::{self, TradeVerb};
 use super::venue_file::{self, FileVerb};
 use super::{Answer, call, post, print, read, send};
+use crate::limits::LimitArgs;
 use crate::outcome::Outcome;
 use crate::steer::{self, SteerArgs};
 use anyhow::Result;

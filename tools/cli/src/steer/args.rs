@@ -4,15 +4,13 @@
 
 use super::define::DefineArgs;
 use crate::instruments::Listed;
+use crate::limits::LimitArgs;
 use anyhow::Result;
 use clap::builder::ArgGroup;
 use clap::{Args, Subcommand, ValueEnum};
-use gavel_client::{Application, Bands, KillParty, RiskLimits, RiskParty, Steer};
+use gavel_client::{Application, Bands, KillParty, RiskParty, Steer};
 use gavel_config::parse_decimal;
-use gavel_text::typed;
-use gavel_types::{
-    Account, BandAction, KillAction, Price, Qty, SessionSlot, SymbolId, TradingPhase,
-};
+use gavel_types::{Account, BandAction, KillAction, Price, SessionSlot, SymbolId, TradingPhase};
 use std::path::PathBuf;
 
 /// Arguments of `gavel venue steer`.
@@ -118,7 +116,7 @@ pub(crate) struct BandsArgs {
 
 /// The party that the limits apply to; exactly one field is set.
 #[derive(Clone, Debug, Args)]
-#[group(required = true, multiple = false)]
+#[group(id = "whose", required = true, multiple = false)]
 struct RiskWhose {
     /// For an account; applies to orders that name it.
     #[arg(long, value_name = "NUMBER", value_parser = clap::value_parser!(u32).range(1..))]
@@ -130,36 +128,14 @@ struct RiskWhose {
 
 /// PartyRiskLimitsRequest.
 #[derive(Clone, Debug, Args)]
+#[command(mut_arg("position_max", |it| it.conflicts_with("session")))]
+#[command(mut_arg("rate_per_s", |it| it.requires("rate_burst")))]
+#[command(mut_arg("rate_burst", |it| it.requires("rate_per_s")))]
 pub(crate) struct RiskArgs {
     #[command(flatten)]
     whose: RiskWhose,
-    /// Largest quantity of one order.
-    #[arg(long, value_name = "QTY", default_value_t = 0, value_parser = typed::<u64>)]
-    qty_max: u64,
-    /// Largest price times quantity of one order.
-    #[arg(long, value_name = "AMOUNT", default_value = "0", value_parser = parse_decimal)]
-    notional_max: Price,
-    /// Largest position in one symbol, counting live orders as filled (accounts only).
-    #[arg(long, value_name = "QTY", default_value_t = 0, value_parser = typed::<u64>)]
-    #[arg(conflicts_with = "session")]
-    position_max: u64,
-    /// Maximum distance of an order's price from the last trade.
-    #[arg(long, value_name = "PRICE", default_value = "0", value_parser = parse_decimal)]
-    collar: Price,
-    /// Maximum number of live orders.
-    #[arg(long, value_name = "COUNT", default_value_t = 0, value_parser = typed::<u32>)]
-    orders_max: u32,
-    /// Orders and replaces per second; requires --rate-burst.
-    #[arg(long, value_name = "COUNT", default_value_t = 0, value_parser = typed::<u32>)]
-    #[arg(requires = "rate_burst")]
-    rate_per_s: u32,
-    /// Orders and replaces in one burst; requires --rate-per-s.
-    #[arg(long, value_name = "COUNT", default_value_t = 0, value_parser = typed::<u32>)]
-    #[arg(requires = "rate_per_s")]
-    rate_burst: u32,
-    /// Reject an identical order within this many milliseconds.
-    #[arg(long, value_name = "MS", default_value_t = 0, value_parser = typed::<u32>)]
-    duplicate_ms: u32,
+    #[command(flatten)]
+    limits: LimitArgs,
 }
 
 /// The scope of a kill switch; exactly one field is set.
@@ -298,7 +274,7 @@ impl Request {
                 };
                 steer.bands(id, &bands)
             }
-            Self::Risk(args) => steer.risk(args.whose.party(), &args.limits()),
+            Self::Risk(args) => steer.risk(args.whose.party(), &args.limits.on_wire()?),
             Self::Kill(args) => {
                 let action = match args.action {
                     Switch::Suspend => KillAction::Suspend,
@@ -328,21 +304,6 @@ impl RiskWhose {
         match (self.account, self.session) {
             (Some(account), _) => RiskParty::Account(Account(account)),
             (None, slot) => RiskParty::Session(SessionSlot(slot.expect("clap wants one of them"))),
-        }
-    }
-}
-
-impl RiskArgs {
-    fn limits(&self) -> RiskLimits {
-        RiskLimits {
-            qty_max: Qty(self.qty_max),
-            notional_max: self.notional_max.0 as u64,
-            position_max: Qty(self.position_max),
-            collar: self.collar,
-            orders_max: self.orders_max,
-            rate_per_s: self.rate_per_s,
-            rate_burst: self.rate_burst,
-            duplicate_ms: self.duplicate_ms,
         }
     }
 }
@@ -378,8 +339,8 @@ impl From<Phase> for TradingPhase {
 mod tests {
     use super::*;
     use clap::{CommandFactory, Parser};
-    use gavel_client::SymbolRules;
-    use gavel_types::StpInstruction;
+    use gavel_client::{RiskLimits, SymbolRules};
+    use gavel_types::{Qty, StpInstruction};
 
     #[derive(Debug, Parser)]
     struct Line {
