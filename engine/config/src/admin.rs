@@ -121,5 +121,8 @@ pub fn effective_keys(text: &str) -> BTreeMap<String, (String, bool)> {
             }
         }
     }
+    if keys["book.sample_instruments"].0 == "false" && !keys["symbol"].1 {
+        keys.insert("symbol".into(), ("[]".into(), true));
+    }
     keys
 }

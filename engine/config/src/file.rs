@@ -141,6 +141,7 @@ section!(Book {
     pages_max: u32 = BookPlan::PAGES_MAX,
     accounts_max: u32 = BookPlan::ACCOUNTS_MAX,
     positions_max: u32 = BookPlan::POSITIONS_MAX,
+    sample_instruments: bool = true,
 });
 section!(Conventions {
     refuse_replace_to_filled: bool = false,

@@ -109,7 +109,7 @@ impl Settings {
     pub fn parse(file: &str, text: &str) -> Result<Self, ConfigError> {
         let mut raw: File =
             toml::from_str(text).map_err(|error| from_toml(file, text, &error, MANUAL))?;
-        if raw.symbol.is_empty() {
+        if raw.symbol.is_empty() && raw.book.sample_instruments {
             let manual: File = toml::from_str(DEFAULT_TOML)
                 .map_err(|error| from_toml(file, text, &error, MANUAL))?;
             raw.symbol = manual.symbol;

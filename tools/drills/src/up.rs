@@ -5,7 +5,9 @@ mod fix;
 
 use crate::outcome::Outcome;
 use crate::pause::{pause, stop_flag};
-use anyhow::{Context, Result};
+use crate::session::joined;
+use anyhow::{Context, Result, anyhow};
+use gavel_api::model::Symbol;
 use gavel_contract::{BadCopyRule, CopyRule};
 use gavel_io::replace::{Care, replace};
 use gavel_lab::cluster::{ClusterSetup, NODES, PrivateCluster};
@@ -13,7 +15,10 @@ use gavel_lab::gateways::PrivateGateways;
 use std::fmt::Write;
 use std::path::{Path, PathBuf};
 use std::sync::atomic::Ordering;
-use std::time::Duration;
+use std::time::{Duration, Instant};
+
+/// The longest wait for a primary before the next commands are printed.
+const PRIMARY_WITHIN: Duration = Duration::from_secs(10);
 
 /// Arguments of `gavel cluster up`.
 #[derive(Clone, Debug, clap::Args)]
@@ -30,7 +35,8 @@ pub struct UpArgs {
     /// Directory for the nodes' data; existing data is reused. By default a temporary directory.
     #[arg(long, value_name = "DIR")]
     pub dir: Option<PathBuf>,
-    /// The nodes' configuration file, without a [cluster] section.
+    /// The nodes' configuration file, without a [cluster] section. With book.sample_instruments =
+    /// false in it, the venue begins without instruments.
     #[arg(long, value_name = "FILE")]
     pub config: Option<PathBuf>,
     /// Also publish the market data feed, on loopback.
@@ -69,17 +75,8 @@ pub fn run(args: &UpArgs) -> Result<Outcome> {
         println!("node {id}  orders on {orders}  status page {admin}  process {process}");
     }
     let mut gateways = fix::start(args, &cluster)?;
-    let first = cluster.addrs()[0];
     println!("{nodes} nodes run; one of them leads, and the others follow it. Ctrl-C stops them.");
-    println!("Next, from another terminal:");
-    if feed::await_session(&cluster)? {
-        let admin = admin_url(&cluster, first)?;
-        println!("  gavel trade --connect {first} --admin {admin}");
-        println!("  gavel feed read --admin {admin}");
-    } else {
-        println!("  gavel trade --connect {first}");
-    }
-    println!("  gavel cluster status {}", cluster.dir().display());
+    print_next_commands(&cluster)?;
     println!("Kill one of the processes (kill -9), and the others go on.");
     if let Some(path) = &args.ready_file {
         publish(path, &cluster, &gateways)?;
@@ -101,6 +98,54 @@ pub fn run(args: &UpArgs) -> Result<Outcome> {
     gateways.stop()?;
     cluster.stop()?;
     Ok(Outcome::Success)
+}
+
+/// Prints commands to paste into a shell. They name all nodes, so they work after a failover too.
+fn print_next_commands(cluster: &PrivateCluster) -> Result<()> {
+    let (has_feed, orders) = (feed::await_session(cluster)?, cluster.addrs());
+    let urls: Result<Vec<_>> = orders.iter().map(|node| admin_url(cluster, *node)).collect();
+    let admin = urls?.join(",");
+    println!("Next, from another terminal:\n  export GAVEL_ADMIN={admin}");
+    let mut trade = format!("gavel trade --connect {}", joined(&orders));
+    // An admin API with users refuses to list the instruments. The commands then name none.
+    if let Ok(all) = instruments(cluster) {
+        if all.is_empty() {
+            println!("  gavel venue instrument add ACME --tick 0.01");
+        } else if let Some(first) = all.into_iter().find(|it| it.state != "delisted") {
+            let name = first.name.unwrap_or_else(|| first.id.to_string());
+            trade += &format!(" --symbol {}", shell_word(&name));
+        }
+    }
+    println!("  gavel venue instrument show");
+    if has_feed {
+        println!("  {trade} --admin {admin}\n  gavel feed read --admin {admin}");
+    } else {
+        println!("  {trade}");
+    }
+    let dir = std::path::absolute(cluster.dir())?;
+    println!("  gavel cluster status {}", shell_word(&dir.to_string_lossy()));
+    Ok(())
+}
+
+/// The venue's instruments, once the cluster has a primary.
+fn instruments(cluster: &PrivateCluster) -> Result<Vec<Symbol>> {
+    cluster.with_admin(cluster.addrs()[0], |client| {
+        let ask = |request| client.send(request, &[], "").map_err(|why| anyhow!(why));
+        let began = Instant::now();
+        // A node refuses to list the sessions until it has caught up with a primary.
+        while ask("GET /admin/sessions")?.status == 503 && began.elapsed() < PRIMARY_WITHIN {
+            pause(Duration::from_millis(10));
+        }
+        Ok(serde_json::from_value(ask("GET /admin/symbols")?.json()?["symbols"].take())?)
+    })
+}
+
+/// A text as one word of a shell's command, in quotes if it needs them.
+fn shell_word(text: &str) -> String {
+    if text.chars().all(|it| it.is_alphanumeric() || "/._-".contains(it)) {
+        return text.into();
+    }
+    format!("'{}'", gavel_text::printable(text).replace('\'', r"'\''"))
 }
 
 fn publish(path: &Path, cluster: &PrivateCluster, gateways: &PrivateGateways) -> Result<()> {

@@ -24,8 +24,9 @@ fn a_day_goes_on_when_its_primary_dies() {
     }
 }
 
-/// A running `gavel cluster up` and its output. Dropping it ends the process.
-struct Up(Child, Lines<BufReader<ChildStdout>>);
+/// A running `gavel cluster up` with its further output and the commands that it has proposed.
+/// Dropping it ends the process.
+struct Up(Child, Lines<BufReader<ChildStdout>>, Vec<String>);
 
 impl Drop for Up {
     fn drop(&mut self) {
@@ -41,9 +42,11 @@ fn up(dir: &Path, flags: &[&str]) -> Up {
     command.args(["--config", "small.toml", "--ready-file", "ready"]).args(flags);
     let mut process = command.spawn().unwrap();
     let said = BufReader::new(process.stdout.take().unwrap()).lines();
-    let mut up = Up(process, said);
+    let mut up = Up(process, said, Vec::new());
     // The last line that the command prints before it waits for Ctrl-C.
-    assert!(up.1.by_ref().map_while(Result::ok).any(|line| line.contains("Kill one")), "it runs");
+    let lines = up.1.by_ref().map_while(Result::ok).take_while(|line| !line.contains("Kill one"));
+    up.2 = lines.filter(|line| line.starts_with("  ")).collect();
+    assert!(!up.2.is_empty(), "it runs");
     up
 }
 
@@ -62,6 +65,29 @@ fn hands_over(dir: &Path) {
     assert_ne!(report["leader"], before, "{report}");
     let after = std::iter::repeat_with(leader).find_map(|node| node).unwrap();
     assert_eq!(report["leader"], after, "{report}");
+}
+
+#[test]
+fn the_printed_commands_lead_from_a_venue_without_instruments_to_a_trade() {
+    let place = place();
+    let dir = place.path().join("Ann's venue");
+    let small = std::fs::read_to_string(place.path().join("small.toml")).unwrap();
+    std::fs::create_dir(&dir).unwrap();
+    std::fs::write(dir.join("small.toml"), small + "sample_instruments = false\n").unwrap();
+    for proposed in ["instrument add ACME", "--symbol ACME"] {
+        let mut up = up(&dir, &[]);
+        let commands = up.2.join("\n");
+        assert!(commands.contains(proposed), "{commands}");
+        hands_over(&dir);
+        let gavel = r#"gavel() { printf 'buy 2 @ 5\nsell 2 @ 5\n' | "$0" "$@"; }"#;
+        let script = format!("{gavel}\n{commands}");
+        let ran = Command::new("sh").args(["-ec", &script, crate::venue::GAVEL]).output().unwrap();
+        let said = String::from_utf8([ran.stdout, ran.stderr].concat()).unwrap();
+        assert!(ran.status.success() && said.contains("sold 2 @ 5"), "{commands}\n{said}");
+        assert!(!said.contains("GVL"), "{said}");
+        Command::new("kill").args(["-INT", &up.0.id().to_string()]).status().unwrap();
+        assert!(up.0.wait().unwrap().success());
+    }
 }
 
 #[test]
