@@ -6,7 +6,7 @@ use crate::outcome;
 use anyhow::{Result, anyhow, ensure};
 use gavel_client::{Client, Event, Instruments, NoticeBody, Sequenced, SequencedBody};
 use gavel_types::{InstrumentNotice, SymbolId};
-use gavel_venue::InForce;
+use gavel_venue::{Amount, InForce};
 use std::time::Duration;
 
 /// The SecurityReqID of the request, which distinguishes its reject from those of orders.
@@ -55,6 +55,16 @@ impl Listed {
 
     pub(crate) fn find(&self, symbol: SymbolId) -> Option<&InstrumentNotice> {
         self.0.iter().flatten().find(|it| it.symbol == symbol)
+    }
+
+    /// The decimals of an instrument's quantities; 0 if the node has not listed it.
+    pub(crate) fn scale(&self, symbol: SymbolId) -> u8 {
+        self.find(symbol).map_or(0, |it| it.qty_scale)
+    }
+
+    /// A quantity in the instrument's own units.
+    pub(crate) fn amount(&self, symbol: SymbolId, qty: impl Into<i128>) -> Amount {
+        Amount::new(qty, self.scale(symbol))
     }
 
     /// A symbol's id, with its name if it has one.

@@ -14,6 +14,8 @@ documents! {
         pub symbol: u32,
         /// The symbol's name.
         pub name: Option<String>,
+        /// A quantity of 1 is 10^-qty_scale units of the instrument, as it is defined now.
+        pub qty_scale: Option<u8>,
         /// Best first.
         pub bids: Vec<Level>,
         /// Best first.
@@ -26,6 +28,8 @@ documents! {
         pub price: String,
         /// The displayed quantity.
         pub qty: u64,
+        /// `qty` in the instrument's own units.
+        pub qty_decimal: Option<String>,
     }
 
     /// An order as it stands, or as it ended.
@@ -52,6 +56,14 @@ documents! {
         pub leaves_qty: u64,
         /// Tag 14.
         pub cum_qty: u64,
+        /// A quantity of 1 is 10^-qty_scale units of the instrument, as it is defined now.
+        pub qty_scale: Option<u8>,
+        /// `qty` in the instrument's own units.
+        pub qty_decimal: Option<String>,
+        /// `leaves_qty` in the instrument's own units.
+        pub leaves_qty_decimal: Option<String>,
+        /// `cum_qty` in the instrument's own units.
+        pub cum_qty_decimal: Option<String>,
     }
 
     /// The sessions. Each session is read atomically, but the list as a whole is not.

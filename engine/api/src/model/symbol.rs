@@ -100,6 +100,10 @@ documents! {
         pub reference: Option<String>,
         /// The definition, with every field set.
         pub definition: Definition,
+        /// The lot in the instrument's own units.
+        pub lot_size: Option<String>,
+        /// `qty_max` in the instrument's own units.
+        pub qty_max_decimal: Option<String>,
         /// The bands; null where there is none.
         pub bands: Bands,
     }

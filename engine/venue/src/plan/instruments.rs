@@ -186,7 +186,7 @@ impl Planner<'_> {
         let verb = if old.is_some() { "changes" } else { "is added" };
         let mut change = format!("Instrument {} {verb}: {fields}.", self.after.label(symbol));
         change.extend(phase.map(|phase| format!(" Its phase is {}.", phase_name(phase))));
-        if was_on != Some(FeedChannel::of(&definition, &entry.name)) {
+        if self.context.has_feed && was_on != Some(FeedChannel::of(&definition, &entry.name)) {
             change += &channel_words(&definition, &entry.name);
         }
         if base.phase.phase.is_collecting() && phase == Some(TradingPhase::Halt) {

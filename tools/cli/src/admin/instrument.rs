@@ -60,7 +60,8 @@ pub(crate) enum InstrumentVerb {
     Suspend(Named),
     /// Let a suspended or delisted instrument trade by its calendar again.
     Resume(Named),
-    /// Close an instrument, whatever its calendar says. `resume` lists it again.
+    /// Close an instrument, whatever its calendar says. `resume` lists it again; `add` does if a
+    /// new instrument has taken its place in the book.
     Delist {
         #[command(flatten)]
         target: Named,

@@ -47,9 +47,11 @@ pub(super) fn applied(answer: &Value) -> Lines {
 }
 
 pub(super) fn symbol(answer: &Value) -> Lines {
+    let rules = &answer["definition"];
+    let rules = in_units(rules, "lot qty_max", &rules["qty_scale"]);
     let parts = [
         (answer, "id phase reference name"),
-        (&answer["definition"], "tick price_min price_max lot qty_max qty_scale stp protection"),
+        (&rules, "tick price_min price_max lot qty_max qty_scale stp protection"),
         (&answer["bands"], "low high dynamic action"),
     ];
     let lines = |(part, fields): (&Value, &str)| {
@@ -93,17 +95,21 @@ pub(super) fn sessions(answer: &Value) -> Lines {
 }
 
 pub(super) fn book(answer: &Value) -> Lines {
-    let levels = (0..).map(|at: usize| (&answer["bids"][at], &answer["asks"][at]));
+    let level = |side: &str, at: usize| in_units(&answer[side][at], "qty", &answer["qty_scale"]);
+    let levels = (0..).map(|at| (level("bids", at), level("asks", at)));
     let levels = levels.take_while(|(bid, ask)| !bid.is_null() || !ask.is_null());
-    let rows = levels.map(|(bid, ask)| [cells(bid, "qty price"), cells(ask, "price qty")].concat());
+    let rows =
+        levels.map(|(bid, ask)| [cells(&bid, "qty price"), cells(&ask, "price qty")].concat());
     let mut lines = table("QTY BID ASK QTY", rows);
-    lines.push(format!("As of record {}.", answer["index"]));
+    let name = answer["name"].as_str().map(|name| format!(" Instrument: {}.", printable(name)));
+    lines.push(format!("As of record {}.{}", answer["index"], name.unwrap_or_default()));
     Ok(lines)
 }
 
 pub(super) fn order(answer: &Value) -> Lines {
     let fields = "cl_ord_id order_id symbol side status price qty cum_qty leaves_qty index name";
-    Ok(table(&fields.to_uppercase(), std::iter::once(cells(answer, fields))))
+    let order = in_units(answer, "qty cum_qty leaves_qty", &answer["qty_scale"]);
+    Ok(table(&fields.to_uppercase(), std::iter::once(cells(&order, fields))))
 }
 
 pub(super) fn symbols(answer: &Value) -> Lines {
@@ -129,7 +135,14 @@ pub(super) fn limits(answer: &Value) -> Lines {
         let row = [name, cells(&member["limits"], fields)].concat();
         row.into_iter().map(|cell| if cell == "0" { "-".into() } else { cell }).collect()
     });
-    Ok(table(&format!("MEMBER {}", fields.to_uppercase()), rows))
+    let mut lines = table(&format!("MEMBER {}", fields.to_uppercase()), rows);
+    let has_quantity = |it: &Value| {
+        ["qty_max", "position_max"].iter().any(|field| it["limits"][field].as_u64() > Some(0))
+    };
+    if list("members").chain(list("firms")).any(has_quantity) {
+        lines.push("QTY_MAX and POSITION_MAX count each instrument's smallest units.".into());
+    }
+    Ok(lines)
 }
 
 pub(super) fn kill_switches(answer: &Value) -> Lines {
@@ -157,6 +170,18 @@ pub(super) fn audit(answer: &Value) -> Lines {
     let mut lines = table("SEQ TIME USER REQUEST STATUS RESULT", rows);
     lines.extend(audit.broken_at.map(|seq| format!("The hash chain is BROKEN at record {seq}.")));
     Ok(lines)
+}
+
+/// A copy of `object` with these quantities in the instrument's own units. They stay whole numbers
+/// if the node has sent no scale.
+fn in_units(object: &Value, fields: &str, scale: &Value) -> Value {
+    let (mut shown, scale) = (object.clone(), u8::deserialize(scale).unwrap_or(0));
+    for field in fields.split(' ') {
+        if let Some(qty) = object[field].as_u64() {
+            shown[field] = gavel_venue::quantity(qty, scale).into();
+        }
+    }
+    shown
 }
 
 pub(super) fn cells(object: &Value, fields: &str) -> Vec<String> {

@@ -38,7 +38,8 @@ pub(crate) use words::time;
 pub(crate) enum JournalVerb {
     /// List the segments: what is in each, and whether it is needed.
     Ls(Which),
-    /// Print records, one a line; also those of an archive.
+    /// Print records as they are stored, one a line: instruments by id, quantities in smallest
+    /// units. It also reads an archive.
     Cat(CatArgs),
     /// Check every block, and print what recovery would do. Exit status 1 if the log is damaged.
     Verify(Which),

@@ -12,7 +12,8 @@ use anyhow::Result;
 use gavel_config::Settings;
 use gavel_journal::LogPoint;
 use gavel_node::stored::{StoredLog, read_orphans};
-use gavel_types::{Index, LogRecord, SeqNo, SessionSlot};
+use gavel_pipeline::trades::SymbolNames;
+use gavel_types::{Index, LogRecord, SeqNo, SessionSlot, SymbolId};
 use serde_json::{Value, json};
 use std::collections::BTreeMap;
 
@@ -20,6 +21,8 @@ struct Orphan {
     record: LogRecord,
     /// The UUID and key id of the request's session.
     owner: Option<(String, u64)>,
+    /// The name of the request's instrument, and the scale of its quantities.
+    instrument: Option<(String, u8)>,
     /// The index at which the present log holds the same request.
     logged_at: Option<Index>,
 }
@@ -70,12 +73,20 @@ fn requests(log: &StoredLog, settings: &Settings, records: &[LogRecord]) -> Vec<
         let session = replayed.as_ref()?.machine.sessions().get(slot.0 as usize)?;
         session.is_negotiated().then(|| (session.uuid.to_string(), session.key_id))
     };
+    let names = SymbolNames::new(&settings.plan.book.symbols);
+    let instrument = |record: &LogRecord| {
+        let machine = &replayed.as_ref()?.machine;
+        let symbol = SymbolId(words::fields(record)["body"]["symbol"].as_u64()?.try_into().ok()?);
+        let scale = machine.machine().symbol_settings(symbol)?.definition.qty_scale;
+        Some((names.of(machine, symbol).as_str().to_owned(), scale))
+    };
     let is_request = |record: &&LogRecord| {
         record.command.session != SessionSlot::NONE && record.command.client_seq > SeqNo(0)
     };
     let orphan = |record: &LogRecord| Orphan {
         record: *record,
         owner: owner(record.command.session),
+        instrument: instrument(record),
         logged_at: None,
     };
     records.iter().filter(is_request).map(orphan).collect()
@@ -106,6 +117,8 @@ fn document(orphan: &Orphan) -> Value {
     let mut fields = Value::Object(words::fields(&orphan.record));
     fields["uuid"] = json!(orphan.owner.as_ref().map(|owner| &owner.0));
     fields["key_id"] = json!(orphan.owner.as_ref().map(|owner| owner.1));
+    fields["name"] = json!(orphan.instrument.as_ref().map(|(name, _)| name));
+    fields["qty_scale"] = json!(orphan.instrument.as_ref().map(|(_, scale)| scale));
     fields["logged_at"] = json!(orphan.logged_at.map(|index| index.0));
     fields
 }
@@ -119,5 +132,10 @@ fn print(orphan: &Orphan) {
         Some(index) => format!("not lost: the log has it as record {index}"),
         None => "LOST, and may have been acknowledged".into(),
     };
-    println!("{}\n           {owner}: {fate}", words::line(&orphan.record));
+    let about = orphan.instrument.as_ref().map_or(String::new(), |(name, scale)| {
+        let qty = words::fields(&orphan.record)["body"]["qty"].as_u64();
+        let qty = qty.map(|qty| gavel_venue::quantity(qty, *scale) + " ").unwrap_or_default();
+        format!(" ({qty}{})", gavel_text::printable(name))
+    });
+    println!("{}\n           {owner}: {fate}{about}", words::line(&orphan.record));
 }

@@ -78,7 +78,7 @@ impl std::fmt::Display for Answer {
 /// A hint for a refusal.
 fn explained(result: &str) -> &'static str {
     match result {
-        "UnknownSymbol" => ": it is delisted, or not there yet: add it with define-symbol first",
+        "UnknownSymbol" => ": it is delisted, or not there yet: see `gavel venue instrument`",
         "UnknownSession" => ": gavel data journal cat shows sessions by their numbers",
         "ValueIncorrect" => {
             ": a value is outside its range or contradicts another, or the symbol is suspended"
@@ -166,7 +166,7 @@ fn instruments(client: &mut Client, args: &SteerArgs) -> Result<Listed> {
         );
         ensure!(
             !is_known,
-            "symbol {symbol} exists, and this node cannot tell its values: name every value, or use `gavel venue define`"
+            "symbol {symbol} exists, and this node cannot tell its values: name every value"
         );
     }
     Ok(listed)

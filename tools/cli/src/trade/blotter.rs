@@ -41,6 +41,9 @@ pub(super) struct Blotter {
     pub(super) symbol: SymbolId,
     /// The instruments as they were when the session began.
     pub(super) listed: Listed,
+    /// The executions that a resumed session receives before the list of instruments, without
+    /// which their quantities cannot be shown. `None` once the list has come.
+    early: Option<Vec<(Nanos, Execution)>>,
     account: Account,
     /// Bids and asks, or why there are none.
     pub(super) book: Result<[Vec<MdLevel>; 2], String>,
@@ -65,6 +68,7 @@ impl Blotter {
         Self {
             symbol: SymbolId(0),
             listed: Listed::default(),
+            early: Some(Vec::new()),
             account,
             book: Err("waiting for the book".into()),
             orders: BTreeMap::new(),
@@ -80,6 +84,22 @@ impl Blotter {
         }
     }
 
+    /// Takes the list of instruments, and then the executions that have waited for it.
+    pub(super) fn on_listed(&mut self, listed: Listed) {
+        self.listed = listed;
+        for (time, execution) in self.early.take().into_iter().flatten() {
+            let (tone, text) = self.on_execution(&execution);
+            self.notices.push(Notice { time: Some(time), tone, text });
+        }
+        self.notices.sort_by_key(|notice| notice.time);
+    }
+
+    /// The words that end a report about another instrument than the chosen one, as ` in ACME`.
+    fn elsewhere(&self, symbol: SymbolId) -> String {
+        let name = self.listed.name(symbol).unwrap_or_else(|| format!("symbol {symbol}"));
+        if symbol == self.symbol { String::new() } else { format!(" in {name}") }
+    }
+
     pub(super) fn note(&mut self, tone: Tone, text: impl Into<String>) {
         self.notices.push(Notice { time: None, tone, text: text.into() });
     }
@@ -90,7 +110,7 @@ impl Blotter {
             let name = self.listed.name(order.symbol).map(|name| format!(" {name}"));
             format!(
                 "#{number} {} (symbol {}){}",
-                terms(order, 0),
+                terms(order, self.listed.scale(order.symbol)),
                 order.symbol,
                 name.unwrap_or_default()
             )
@@ -185,8 +205,10 @@ impl Blotter {
         let NoticeBody::Bust(bust) = notice.body else { return };
         let (sign, side) = if bust.side == Side::Buy { (1, "purchase") } else { (-1, "sale") };
         *self.positions.entry(bust.symbol).or_default() -= sign * i128::from(bust.last_qty.0);
-        let (trade, qty, price) = (bust.trd_match_id, bust.last_qty, bust.last_px.decimal());
-        let text = format!("trade {trade} is busted: the {side} of {qty} @ {price} is void");
+        let (trade, price) = (bust.trd_match_id, bust.last_px.decimal());
+        let qty = self.listed.amount(bust.symbol, bust.last_qty.0);
+        let place = self.elsewhere(bust.symbol);
+        let text = format!("trade {trade} is busted: the {side} of {qty} @ {price}{place} is void");
         self.notices.push(Notice { time: Some(notice.stamp.time), tone: Tone::Fill, text });
     }
 
@@ -213,9 +235,12 @@ impl Blotter {
             SequencedBody::MassAction(done) => {
                 (Tone::Plain, format!("orders canceled: {}", done.total_affected))
             }
-            body => match Execution::of(body) {
-                Some(execution) => self.on_execution(&execution),
-                None => return,
+            body => match (Execution::of(body), &mut self.early) {
+                (Some(execution), Some(early)) => {
+                    return early.push((report.stamp.time, execution));
+                }
+                (Some(execution), None) => self.on_execution(&execution),
+                (None, _) => return,
             },
         };
         self.notices.push(Notice { time: Some(report.stamp.time), tone, text });
@@ -246,7 +271,9 @@ impl Blotter {
             *self.positions.entry(trade.order.symbol).or_default() +=
                 sign * i128::from(trade.last_qty.0);
         }
-        let text = format!("#{number} {}", execution.words(0));
+        let symbol = execution.order.map_or(self.symbol, |order| order.symbol);
+        let words = execution.words(self.listed.scale(symbol));
+        let text = format!("#{number} {words}{}", self.elsewhere(symbol));
         match kind {
             "new" => (Tone::Plain, format!("{text} (OrderID {order_id})")),
             "trade" => (Tone::Fill, text),

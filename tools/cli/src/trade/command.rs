@@ -13,7 +13,8 @@ buy 10 @ 99.50 [day|gtc|ioc|fok] [post]   a limit order; sell likewise
 sell 10 @ market                          a market order
 replace 1 20 @ 99.60 [day|gtc]            order #1 gets this total and price
 cancel 1, cancel all                      one order, or all of this session
-buy 0.5 units @ 97000                     a quantity in the instrument's own units
+buy 0.5 units @ 97000                     in own units, as all answers are
+buy 50000000 @ 97000                      the same in smallest units (scale 8)
 symbol BTC-USD                            trade another symbol, by name or id
 book, orders, help, quit";
 

@@ -6,7 +6,7 @@ use crate::admin::{self, UserArgs};
 use anyhow::{Result, ensure};
 use gavel_client::feed::{Body, Books, FeedEvent, Instrument, Subscriber};
 use gavel_command::feed::reported;
-use gavel_types::{FeedChannel, MdLevel, Side, SymbolId, TrdMatchId};
+use gavel_types::{FeedChannel, MdLevel, Qty, Side, SymbolId, TrdMatchId};
 use std::net::SocketAddr;
 use std::time::{Duration, Instant};
 
@@ -103,12 +103,14 @@ impl Market {
                         is_symbol(*channel, (message.instrument, it), (symbol, &name))
                     })
                 };
+                let scale = || books.instrument(message.instrument).map_or(0, |it| it.qty_scale);
+                let amount = |qty: Qty| gavel_venue::quantity(qty.0, scale());
                 let text = match (trade, message.body) {
                     (Some(it), Body::Cross { .. }) => {
-                        format!("the auction trades {} @ {}", it.qty, it.price.decimal())
+                        format!("the auction trades {} @ {}", amount(it.qty), it.price.decimal())
                     }
                     (Some(it), _) => {
-                        format!("trade {}: {} @ {}", it.id, it.qty, it.price.decimal())
+                        format!("trade {}: {} @ {}", it.id, amount(it.qty), it.price.decimal())
                     }
                     (_, Body::Broken { trade }) => format!("trade {trade} is busted"),
                     _ => return,

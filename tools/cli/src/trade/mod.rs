@@ -127,8 +127,9 @@ impl<'a> Desk<'a> {
             "no session with {}: {why}. --connect names a running node's orders.listen",
             args.connect
         );
-        blotter.listed = Listed::ask(&mut client, ANSWER_WITHIN, &mut |it| blotter.on_event(&it))?;
-        blotter.symbol = blotter.listed.resolve(&args.symbol)?;
+        let listed = Listed::ask(&mut client, ANSWER_WITHIN, &mut |it| blotter.on_event(&it))?;
+        blotter.symbol = listed.resolve(&args.symbol)?;
+        blotter.on_listed(listed);
         let is_script = !(io::stdin().is_terminal() && io::stdout().is_terminal());
         let mut desk = Self { args, uuid, client, blotter, market, is_script };
         desk.ask_for_book()?;
@@ -234,8 +235,9 @@ fn run_line(desk: &mut Desk<'_>, line: &str) -> Result<Option<Command>> {
     if let Some(trade) = desk.blotter.last_trade.take() {
         desk.market.await_trade(&mut desk.blotter, trade)?;
     }
+    let scale = desk.blotter.listed.scale(desk.blotter.symbol);
     match (command, desk.blotter.book.clone()) {
-        (Command::Book, Ok([bids, asks])) => ladder::print(&bids, &asks, 0),
+        (Command::Book, Ok([bids, asks])) => ladder::print(&bids, &asks, scale),
         (Command::Book, Err(why)) => desk.blotter.note(Tone::Refusal, why),
         (Command::Orders, _) => desk.blotter.order_lines().for_each(|line| println!("{line}")),
         (Command::Help, _) => println!("{HELP}"),

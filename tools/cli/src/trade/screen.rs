@@ -141,6 +141,7 @@ impl Screen {
         let market = (free * 2 / 3).min(2 * usize::from(desk.args.levels) + 2);
         let blotter = &desk.blotter;
         let position = blotter.positions.get(&blotter.symbol).unwrap_or(&0);
+        let position = blotter.listed.amount(blotter.symbol, *position);
         frame.width = width / 2;
         let title = format!("Symbol {}, position {position}", blotter.listed.label(blotter.symbol));
         frame.panel(&title, market, book_lines(blotter, market.saturating_sub(2) / 2))?;
@@ -203,6 +204,7 @@ fn book_lines(blotter: &Blotter, depth: usize) -> Vec<Line> {
         Ok(sides) => sides.each_ref().map(|side| &side[..side.len().min(depth)]),
         Err(why) => return vec![why.clone().red()],
     };
+    let scale = blotter.listed.scale(blotter.symbol);
     let line = |rung: ladder::Rung| {
         let Some((side, price)) = rung.level else { return rung.text.dim() };
         let is_here = |order: &&OrderState| {
@@ -211,11 +213,11 @@ fn book_lines(blotter: &Blotter, depth: usize) -> Vec<Line> {
         let own = blotter.orders.values().filter(is_here).map(|order| order.leaves_qty.0);
         let line = match own.sum::<u64>() {
             0 => rung.text.stylize(),
-            own => format!("{} mine {own}", rung.text).bold(),
+            own => format!("{} mine {}", rung.text, gavel_venue::quantity(own, scale)).bold(),
         };
         if side == Side::Buy { line.green() } else { line.red() }
     };
-    let mut lines: Vec<Line> = ladder::rungs(bids, asks, 0).into_iter().map(line).collect();
+    let mut lines: Vec<Line> = ladder::rungs(bids, asks, scale).into_iter().map(line).collect();
     lines.splice(1..1, vec![String::new().stylize(); depth - asks.len()]);
     lines
 }

@@ -273,6 +273,8 @@ fn orders_that_a_replaced_primary_cut_off_are_listed_with_their_session() {
     assert_eq!(listed["lost"], 1, "{listed}");
     assert_eq!(listed["requests"][0]["logged_at"], kept.stamp.index.0);
     assert_eq!(listed["requests"][1]["body"]["qty"], 7);
+    let said = crate::gavel(&venue.path(""), &["journal", "orphans", "data"]).stdout;
+    assert!(String::from_utf8(said).unwrap().contains("acknowledged (7 ACME)"), "{listed}");
     assert!(listed["requests"][1]["uuid"].is_string(), "{listed}");
     std::fs::write(venue.path("data/orphans/b.gvo"), &bytes[1..]).unwrap();
     assert_eq!(venue.json(1, "journal orphans data")["lost"], 1);

@@ -108,7 +108,9 @@ fn an_instrument_that_itch_cannot_hold_is_on_the_wide_channel_and_a_trader_sees_
     let flags = ["--symbol", "BTC-PERPETUAL", "--admin", admin.to_str().unwrap()];
     let script = b"sell 1500 @ 250000.00001\nbuy 250 @ market\n";
     let (status, said) = trade_with(cluster.addrs()[0], &flags, script);
-    assert!(status == 0 && said.contains("market: trade 1: 250 @ 250000.00001\n"), "{said}");
+    assert!(status == 0 && said.contains("market: trade 1: 0.25 @ 250000.00001\n"), "{said}");
+    let added = venue.json(0, &format!("venue instrument add NEW --tick 1 --dry-run {NODES}"));
+    assert!(added["summary"].to_string().contains("on the channel itch"), "{added}");
     let (_, lines) = read(&venue, &format!("{NODES} --channel wide --from-start --count 7"));
     assert_eq!(lines[6], "BTC-PERPETUAL E order 6 sells 0.25 @ 250000.00001 (trade 1)");
     let (status, said) = read(&venue, "nodes/node-1 --symbol BTC-PERPETUAL");

@@ -32,6 +32,7 @@ mod snapshot;
 mod steer;
 mod trade;
 mod trades;
+mod units;
 mod upgrade;
 mod venue;
 mod verbs;

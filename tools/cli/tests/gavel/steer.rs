@@ -52,7 +52,7 @@ fn a_request_is_applied_or_refused_and_is_logged() {
     let output = gavel(dir.path(), &args);
     let text = String::from_utf8(output.stdout).unwrap();
     assert!(text.contains("phase 99: refused (UnknownSymbol)"), "{text}");
-    assert!(text.contains("define-symbol first"), "it says what to do: {text}");
+    assert!(text.contains("gavel venue instrument"), "it says what to do: {text}");
 
     drop(node);
     let range = ["--from", &index.to_string(), "--to", &index.to_string()];
@@ -85,7 +85,7 @@ fn a_standby_leads_to_the_primary_and_a_new_tick_keeps_the_scale() {
         .unwrap(),
     );
     let said = String::from_utf8(trade.output().unwrap().stdout).unwrap();
-    assert!(said.contains("50000000 @ 9.1") && said.contains("ExchangeClosed"), "{said}");
+    assert!(said.contains("buy 0.5 @ 9.1") && said.contains("ExchangeClosed"), "{said}");
 }
 
 #[test]

@@ -55,7 +55,7 @@ fn ensure_on_itch(args: &super::ReplayArgs, settings: &Settings) -> Result<()> {
     let specs = settings.plan.book.symbols.iter();
     for spec in specs.filter(|spec| spec.symbol.0 == args.symbol && args.itch_out.is_some()) {
         if let Some(why) = FeedChannel::obstacle(&spec.definition(), &spec.name) {
-            anyhow::bail!("--itch-out: ITCH cannot hold symbol {}: {why}", spec.symbol);
+            anyhow::bail!("--itch-out: ITCH cannot hold symbol {}: {why}", spec.name);
         }
     }
     Ok(())

@@ -65,7 +65,7 @@ impl Service {
         let keys = lock(&self.registrar.files).keys.clone();
         let overruled =
             Seed::new(&self.start.settings, &keys).overruled(&venue, &self.registrar.configured);
-        let named = [("symbol", "show"), ("hours", "calendars"), ("sessions.keys", "keys")];
+        let named = [("symbol", "show"), ("hours", "calendar show"), ("sessions.keys", "key show")];
         named.into_iter().zip(overruled).filter_map(|(key, is_so)| is_so.then_some(key)).collect()
     }
 

@@ -38,6 +38,7 @@ impl Service {
         }
         let (symbol, mut changed) = (SymbolId(asked.symbol), false);
         let (mut status, last) = self.move_status(symbol, Consistency::Linearizable)?;
+        let name = self.registrar.in_force().label(symbol);
         let one =
             |step| vec![MoveCommand::new(symbol, asked.number, step, asked.timeout_ms.into())];
         let commands = match asked.step {
@@ -61,10 +62,10 @@ impl Service {
             changed = match receipt.refused {
                 None => true,
                 Some((_, MoveRefusal::OutOfTurn)) => false,
-                Some((at, why)) => return Err(refusal(why, &commands[at])),
+                Some((at, why)) => return Err(refusal(why, &commands[at], &name)),
             };
         }
-        let summary = format!("Symbol {symbol} is {} (move {}).", status.state, status.number);
+        let summary = format!("Symbol {name} is {} (move {}).", status.state, status.number);
         Ok(Applied { symbol_move: Some(status), ..Applied::new(changed, summary) })
     }
 
@@ -147,8 +148,8 @@ impl Service {
                 (_, ControlFlow::Break(outcome)) => break outcome,
             }
         };
-        outcome
-            .map_err(|why| refusal(why, &MoveCommand::new(symbol, number, MoveStep::Freeze, 0)))?;
+        let freeze = MoveCommand::new(symbol, number, MoveStep::Freeze, 0);
+        outcome.map_err(|why| refusal(why, &freeze, &self.registrar.in_force().label(symbol)))?;
         let keys: BTreeSet<u64> = rows.iter().filter_map(|row| row.key_id).collect();
         let settings = self.settings_of_move(symbol, &keys).collect();
         let commands = commands_of(rows, number);
@@ -177,9 +178,9 @@ fn old_rules() -> Problem {
     Problem::conflict("old_rules", detail)
 }
 
-fn refusal(why: MoveRefusal, command: &MoveCommand) -> Problem {
+fn refusal(why: MoveRefusal, command: &MoveCommand, symbol: &str) -> Problem {
     use MoveRefusal as No;
-    let MoveCommand { symbol, session, .. } = command;
+    let session = command.session;
     let unlimited = "has risk limits at the source and none at the target. Set them there.";
     let (code, detail) = match why {
         No::Unsupported => return old_rules(),

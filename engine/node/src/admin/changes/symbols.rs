@@ -20,7 +20,7 @@ use gavel_types::{
     BandAction, Command, DefineSymbol, Price, Qty, SeqNo, SessionSlot, SetBands, SetPhase,
     SteeringResult, StpInstruction, SymbolId, TradingPhase,
 };
-use gavel_venue::{InForce, closed};
+use gavel_venue::{InForce, closed, quantity};
 
 /// The largest quantity of one order in a new symbol, unless the request names one.
 const QTY_MAX: Qty = Qty(1_000_000_000);
@@ -156,7 +156,7 @@ impl Service {
             None => Ok(None),
             Some((settings, MoveState::Open)) => Ok(Some(settings)),
             Some((_, state)) => {
-                let state = snake_case(&state);
+                let (symbol, state) = (self.registrar.in_force().label(symbol), snake_case(&state));
                 let detail = format!("Symbol {symbol} is {state} by a move between clusters.");
                 Err(Problem::conflict("symbol_moved", detail))
             }
@@ -192,6 +192,7 @@ impl Service {
             let now = answer.symbol.map(|(settings, _)| settings).filter(is_in_force);
             // A change that still waits for its turn may have a later one behind it.
             after = now.or((!is_finished).then_some(after)).ok_or_else(|| {
+                let symbol = self.registrar.in_force().label(symbol);
                 Problem::unconfirmed(format!(
                     "The command is logged, but an order or another change came between, and it is \
                      not in force. See `gavel venue instrument show {symbol}`."
@@ -295,6 +296,8 @@ fn document(settings: &SymbolSettings, name: Option<String>) -> model::SymbolSet
         phase: snake_case(&phase.phase),
         reference: if_set(phase.reference),
         definition: definition(rules),
+        lot_size: Some(quantity(rules.lot.0, rules.qty_scale)),
+        qty_max_decimal: Some(quantity(rules.qty_max.0, rules.qty_scale)),
         bands: Bands {
             low: if_set(bands.low),
             high: if_set(bands.high),

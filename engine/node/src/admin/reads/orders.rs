@@ -5,8 +5,8 @@ use crate::observe::queries::{Owner, Query};
 use crate::observe::values::{price, snake_case};
 use gavel_api::Problem;
 use gavel_api::model::{self, Consistency, Level, Sessions};
-use gavel_types::{ClOrdId, MdLevel, Price, SessionSlot, SymbolId};
-use gavel_venue::InForce;
+use gavel_types::{ClOrdId, MdLevel, Price, Qty, SessionSlot, SymbolId};
+use gavel_venue::{InForce, quantity};
 
 impl Service {
     pub(in crate::admin) fn read_book(
@@ -18,11 +18,16 @@ impl Service {
         self.registrar.catch_up(how)?;
         let SymbolId(symbol) = self.registrar.symbol_id(name)?;
         let answer = self.registrar.query(Query::Book(SymbolId(symbol), depth), how)?;
-        let level = |level: &MdLevel| Level { price: price(level.price), qty: level.qty.0 };
+        let qty_scale = self.qty_scale(SymbolId(symbol))?;
+        let level = |level: &MdLevel| Level {
+            price: price(level.price),
+            qty: level.qty.0,
+            qty_decimal: decimal(level.qty, qty_scale),
+        };
         let sides = answer.sides.ok_or_else(|| InForce::unknown_symbol(name))?;
         let [bids, asks] = sides.map(|(levels, count)| levels[..count].iter().map(level).collect());
         let name = self.registrar.in_force().name(SymbolId(symbol)).map(String::from);
-        Ok(model::Book { index: answer.index.0, symbol, name, bids, asks })
+        Ok(model::Book { index: answer.index.0, symbol, name, qty_scale, bids, asks })
     }
 
     pub(in crate::admin) fn read_order(
@@ -45,6 +50,7 @@ impl Service {
         self.registrar.catch_up(how)?;
         let answer = self.registrar.query(Query::Order(owner, ClOrdId(cl_ord_id)), how)?;
         let order = answer.order.ok_or_else(unknown)?;
+        let qty_scale = self.qty_scale(order.symbol)?;
         Ok(model::Order {
             index: answer.index.0,
             order_id: order.order_id.0,
@@ -57,6 +63,10 @@ impl Service {
             qty: order.qty.0,
             leaves_qty: order.leaves_qty.0,
             cum_qty: order.cum_qty.0,
+            qty_scale,
+            qty_decimal: decimal(order.qty, qty_scale),
+            leaves_qty_decimal: decimal(order.leaves_qty, qty_scale),
+            cum_qty_decimal: decimal(order.cum_qty, qty_scale),
         })
     }
 
@@ -65,4 +75,14 @@ impl Service {
         let sessions = self.venue()?.sessions.clone();
         self.registrar.query(Query::Position, how).map(|_| Sessions { sessions })
     }
+
+    /// The decimals of an instrument's quantities; `None` if the book no longer defines it.
+    fn qty_scale(&self, symbol: SymbolId) -> Result<Option<u8>, Problem> {
+        let found = self.registrar.query(Query::Symbol(symbol), Consistency::Stale)?.symbol;
+        Ok(found.map(|(settings, _)| settings.definition.qty_scale))
+    }
+}
+
+fn decimal(qty: Qty, scale: Option<u8>) -> Option<String> {
+    scale.map(|scale| quantity(qty.0, scale))
 }

@@ -1,0 +1,71 @@
+//! Answers for people have names and own units, while JSON and typed quantities have whole numbers.
+
+use crate::gavel;
+use crate::venue::{CONFIG, Venue, trade, trade_with};
+
+const ADD_COIN: &str = "venue instrument add BTC --tick 0.5 --lot 0.001 --qty-scale 8 --qty-max 40";
+
+/// What a verb prints about the node in `data`, with single spaces between its words.
+fn said(venue: &Venue, line: &str) -> String {
+    let words: Vec<_> = line.split(' ').chain(["--admin", "data"]).collect();
+    let ended = gavel(&venue.path(""), &words);
+    assert!(ended.status.success(), "{line}: {ended:?}");
+    String::from_utf8(ended.stdout).unwrap().split_whitespace().collect::<Vec<_>>().join(" ")
+}
+
+#[test]
+fn every_answer_shows_a_coin_in_its_own_units() {
+    let venue = Venue::new();
+    let node = venue.node("data");
+    let added = said(&venue, ADD_COIN);
+    assert!(!added.contains("channel"), "the venue has no feed: {added}");
+    let echo = trade(node.addr(), "symbol BTC\nsell 2 units @ 90\nbuy 50000000 @ 90\nbook\n");
+    for part in ["sell 2 @ 90 (", "buy 0.5 @ 90 (", "sold 0.5 @ 90, 1.5 left\n", "90.00  1.5\n"] {
+        assert!(echo.contains(part), "{part}: {echo}");
+    }
+    let session = echo.split_whitespace().last().unwrap();
+    let order = format!("venue order {session} 1");
+    said(&venue, "venue limits 7 --qty-max 500");
+    for (line, part) in [
+        ("venue book 2", "- - 90 1.5 As of"),
+        ("venue book 2", "Instrument: BTC."),
+        (&order, " 90 2 0.5 1.5 "),
+        ("venue instrument show BTC", " 0.001 40 8 "),
+        ("venue bands BTC --low 1", " 0.001 40 8 "),
+        ("venue phase BTC continuous", " 0.001 40 8 "),
+        ("venue limits", "smallest units"),
+        ("venue book BTC --json", r#""qty":150000000,"qty_decimal":"1.5""#),
+        (&format!("{order} --json"), r#""cum_qty":50000000,"cum_qty_decimal":"0.5""#),
+        ("venue instrument show BTC --json", r#""lot":100000,"#),
+        ("venue instrument show BTC --json", r#""lot_size":"0.001""#),
+    ] {
+        let said = said(&venue, line);
+        assert!(said.contains(part), "{line}: {said}");
+    }
+    let (_, echo) = trade_with(node.addr(), &["--session", session], b"orders\ncancel 1\n");
+    assert!(echo.starts_with("#1 sell 2 @ 90, 0.5 filled (symbol 2) BTC\n#1 canceled"), "{echo}");
+    assert!(echo.ends_with(" in BTC\n"), "{echo}");
+    said(&venue, "venue instrument delist BTC");
+    said(&venue, "venue instrument resume BTC");
+    trade(node.addr(), "symbol BTC\nbuy 1 units @ 90\n");
+}
+
+#[test]
+fn a_venue_without_the_samples_has_only_its_own_instruments() {
+    let venue = Venue::new();
+    let with_samples = &CONFIG[..CONFIG.find("[[symbol]]").unwrap()];
+    let without = with_samples.replace("[book]\n", "[book]\nsample_instruments = false\n");
+    std::fs::write(venue.path("venue.toml"), without).unwrap();
+    std::fs::write(venue.path("samples.toml"), with_samples).unwrap();
+    let mut node = venue.node("data");
+    for line in ["venue show", "venue instrument show", "node config show", "node take-snapshot"] {
+        assert!(!said(&venue, line).contains("GVL"), "{line}");
+    }
+    said(&venue, ADD_COIN);
+    trade(node.addr(), "buy 0.25 units @ 90 gtc\n");
+    node.kill().and_then(|()| node.restart()).and_then(|()| node.wait_ready()).unwrap();
+    assert!(said(&venue, "venue book BTC").contains("0.25 90"));
+    assert_eq!(venue.json(0, "data state data --book 1")["book"]["name"], "BTC");
+    let check = "node config validate samples.toml --admin data";
+    venue.refuses(1, check, "book.sample_instruments = false");
+}
