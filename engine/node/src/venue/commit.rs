@@ -6,14 +6,16 @@
 //! Limits: [`CHANGE_TIMEOUT`] for room in the log, and again for the commit.
 
 use super::registrar::Registrar;
+use crate::observe::observers::ExecutorSample;
 use crate::observe::values::old_rules;
 use crate::wait::{CHANGE_TIMEOUT, wait_closely};
 use gavel_api::model::Note;
 use gavel_api::{Problem, lock};
 use gavel_contract::Clock;
+use gavel_link::Writer;
 use gavel_session::register::{ChangeReceipt, ChangeRefusal, Draft};
 use gavel_types::limits::{CHANGE_STEPS_MAX, NOTE_BYTES_MAX, REGISTER_ROWS_MAX};
-use gavel_types::{SteeringResult, SymbolId, VenueStep};
+use gavel_types::{Command, Stamp, SteeringResult, SymbolId, VenueStep};
 use gavel_venue::InForce;
 use std::hash::{BuildHasher, BuildHasherDefault, DefaultHasher};
 use std::time::Duration;
@@ -21,7 +23,8 @@ use std::time::Duration;
 /// The bytes of a note that are kept free for the line that counts the changes left out.
 const REST_BYTES: usize = 64;
 
-/// How long the next change waits for the steps of the last, so that this one's count is whole.
+/// How long a change keeps the next one waiting while its own steps finish, so that its answer can
+/// count all the orders that it has ended.
 const FINISH_ALONE: Duration = Duration::from_millis(200);
 
 /// What an answer says of a change whose steps are not known to be done.
@@ -46,7 +49,8 @@ impl Registrar {
     }
 
     /// Logs the draft, and waits until it is applied and committed. The receipt says whether the
-    /// machine took it; with a `revision`, it does not if what it depends on has changed since.
+    /// machine accepted it. A draft with a `revision` is refused if something that it depends on
+    /// has changed since that revision.
     pub(crate) fn commit(
         &self,
         draft: &Draft,
@@ -62,10 +66,28 @@ impl Registrar {
             return Err(Problem::new(413, "too_large", detail));
         }
         let mut ring = lock(&self.commands);
-        let (request_id, term) =
-            (self.clock.now().utc.0, self.monitor().replication(&self.start).term);
+        let request_id = self.clock.now().utc.0;
         let author = BuildHasherDefault::<DefaultHasher>::default().hash_one(&note.user);
-        for command in draft.commands_by(author, request_id, revision, &encode(note)) {
+        let note = encode(note);
+        let commands = draft.commands_by(author, request_id, revision, &note);
+        let receipt = self.log(&mut ring, commands, |sample| {
+            sample.change.filter(|it| it.request_id == request_id).map(|it| (it.stamp, it))
+        })?;
+        Ok(self.finish_within(FINISH_ALONE, receipt))
+    }
+
+    /// Logs commands, and waits until the record of their receipt is committed in this term.
+    ///
+    /// A receipt is part of the executor's sample, and has no ring of its own. The keeper and the
+    /// status read that sample too, so neither shows the state before a change that is answered.
+    pub(crate) fn log<R>(
+        &self,
+        ring: &mut Writer<Command>,
+        commands: impl IntoIterator<Item = Command>,
+        receipt_in: impl Fn(&ExecutorSample) -> Option<(Stamp, R)>,
+    ) -> Result<R, Problem> {
+        let term = self.monitor().replication(&self.start).term;
+        for command in commands {
             // Without its last record, the change has no effect.
             wait_closely(CHANGE_TIMEOUT, || ring.has_room(1).then_some(())).ok_or_else(|| {
                 Problem::conflict("busy", "The log takes no records. See /healthz.")
@@ -78,16 +100,16 @@ impl Registrar {
             if view.cluster.is_some() && view.term != term {
                 return Some(None);
             }
-            let receipt = monitor.readers.executor.last.counts.change?;
-            let is_own = receipt.request_id == request_id && receipt.stamp.term.0 == view.term;
-            (is_own && self.commit.read().index >= receipt.stamp.index).then_some(Some(receipt))
+            let (stamp, receipt) = receipt_in(&monitor.readers.executor.last.counts)?;
+            let is_committed = stamp.term.0 == view.term && self.commit.read().index >= stamp.index;
+            is_committed.then_some(Some(receipt))
         });
-        let receipt = committed.flatten().ok_or_else(not_committed)?;
-        Ok(self.finish_within(FINISH_ALONE, receipt))
+        committed.flatten().ok_or_else(not_committed)
     }
 
-    /// Has the resting orders counted that the draft's limits need, in a venue with so many
-    /// `orders`. What the machine refuses here, it refuses in the draft too.
+    /// Makes the book count the resting orders of each party that gets its first limit from the
+    /// draft. `orders` is the venue's number of live orders. A refusal is ignored here, because the
+    /// machine then refuses the draft too.
     pub(crate) fn count_first(
         &self,
         draft: &Draft,

@@ -6,16 +6,15 @@
 
 use crate::admin::service::Service;
 use crate::observe::tables;
-use crate::venue::commit::{UNFINISHED, not_committed, refusal};
+use crate::venue::commit::{UNFINISHED, refusal};
 use crate::wait::{CHANGE_TIMEOUT, wait};
 use gavel_admin::Caller;
+use gavel_api::Problem;
 use gavel_api::model::{Applied, Limits, Note, Scope, Session, Target, Venue};
-use gavel_api::{Problem, lock};
-use gavel_contract::Clock;
 use gavel_session::register::Draft;
 use gavel_types::{
-    Command, ConnId, FirmId, KillScope, OperatorAction, OperatorCommand, Price, Qty, RiskLimits,
-    SessionSlot, SessionUuid, SteeringResult, SymbolId,
+    ConnId, FirmId, KillScope, OperatorAction, Price, Qty, RiskLimits, SessionSlot, SessionUuid,
+    SymbolId,
 };
 use gavel_venue::{COUNTING, InForce};
 use std::sync::Arc;
@@ -31,7 +30,7 @@ struct Resolved {
     /// Who or what it is, in words.
     label: String,
     is_killed: bool,
-    /// `None` where order entry cannot be stopped.
+    /// Whether order entry is stopped; `None` for a target whose order entry cannot be stopped.
     is_stopped: Option<bool>,
     /// Live orders; they are not counted by account.
     orders: Option<u64>,
@@ -42,7 +41,7 @@ struct Resolved {
 /// A command that is committed.
 struct Done {
     index: u64,
-    /// `None` while its work goes on.
+    /// The number of orders that the command has cancelled; `None` while its work goes on.
     cancelled: Option<u64>,
 }
 
@@ -101,7 +100,7 @@ impl Service {
         let (scope, before) = venue.limits(member)?;
         let found = self.resolve(&venue, &scope)?;
         if found.scope == KillScope::Session && limits.position_max != Qty(0) {
-            return Err(Problem::invalid("Only a member can have position_max, not a session."));
+            return Err(Problem::invalid("Only an account can have position_max, not a session."));
         }
         let changed = before.limits != tables::limits(&limits);
         let mut applied = Applied::new(changed, format!("The limits of {scope} are set."));
@@ -161,21 +160,6 @@ impl Service {
         Ok(venue)
     }
 
-    fn require_writable(&self) -> Result<(), Problem> {
-        self.registrar.require_primary()?;
-        if self.registrar.has_register() {
-            // Every build that follows these matching rules reads operators' commands.
-            return Ok(());
-        }
-        let sample = self.examiner.monitor().readers.replicator.last.counts;
-        let Some(node) = sample.and_then(|sample| sample.status.old_build) else { return Ok(()) };
-        let detail = format!(
-            "Node {node} runs a build that cannot read this command, or has only just connected. \
-             Try again, or use `gavel venue steer` until it is upgraded."
-        );
-        Err(Problem::conflict("old_build", detail))
-    }
-
     /// Logs a command and waits until it is applied and committed.
     fn submit(
         &self,
@@ -196,55 +180,11 @@ impl Service {
             receipt.outcome.map_err(|why| refusal(why, &self.registrar.in_force()))?;
             Done { index: receipt.stamp.index.0, cancelled: self.registrar.finish(receipt) }
         } else {
-            self.submit_alone(action, found, limits)?
+            let receipt = self.log_control((found.scope, found.target), action, limits)?;
+            Done { index: receipt.stamp.index.0, cancelled: Some(receipt.cancelled.into()) }
         };
         // Rescan the tables, so that the next status shows the change.
         self.venue().map(|_| done)
-    }
-
-    /// Logs a command as one record without a note, as matching rules without the register need.
-    fn submit_alone(
-        &self,
-        action: OperatorAction,
-        found: &Resolved,
-        limits: RiskLimits,
-    ) -> Result<Done, Problem> {
-        let mut ring = lock(&self.registrar.commands);
-        if !ring.has_room(1) {
-            return Err(Problem::conflict("busy", "The log takes no records. See /healthz."));
-        }
-        let (request_id, Resolved { scope, target, .. }) = (self.clock.now().utc.0, found);
-        let (scope, target, reserved) = (*scope, *target, [0; 2]);
-        let term = self.examiner.monitor().replication(&self.start).term;
-        ring.push(Command::operator(&OperatorCommand {
-            request_id,
-            limits,
-            target,
-            scope,
-            action,
-            reserved,
-        }));
-        let committed = wait(CHANGE_TIMEOUT, || {
-            let monitor = self.examiner.monitor();
-            let view = monitor.replication(&self.start);
-            if view.cluster.is_some() && view.term != term {
-                return Some(None);
-            }
-            let receipt = monitor.readers.executor.last.counts.receipt?;
-            let is_own = receipt.request_id == request_id && receipt.stamp.term.0 == view.term;
-            (is_own && view.commit_index >= receipt.stamp.index.0).then_some(Some(receipt))
-        });
-        let receipt = committed.flatten().ok_or_else(not_committed)?;
-        match receipt.result {
-            SteeringResult::Done => {
-                Ok(Done { index: receipt.stamp.index.0, cancelled: Some(receipt.cancelled.into()) })
-            }
-            SteeringResult::NoRoom => Err(Problem::conflict(
-                "no_room",
-                "The table of accounts is full. Raise book.accounts_max and restart.",
-            )),
-            other => Err(Problem::invalid(format!("The engine refused it: {other:?}."))),
-        }
     }
 
     fn remark_on(&self, scope: &Scope) -> Option<String> {
@@ -317,8 +257,8 @@ fn describe(action: OperatorAction, found: &Resolved) -> Result<(bool, String), 
     let scope = &found.label;
     let is_stopped = found.is_stopped.ok_or_else(|| {
         Problem::invalid(
-            "Order entry is stopped for the venue, a firm or a session. For a member or a symbol \
-             use a kill switch, or `gavel venue steer`.",
+            "Order entry is stopped for the venue, a firm or a session. For an account, use \
+             `gavel venue kill-switch`; for an instrument, `gavel venue instrument suspend`.",
         )
     });
     Ok(match action {

@@ -1,5 +1,6 @@
-//! The session in which the admin API logs changes of symbols under matching rules without the
-//! register. They are the records of an operator's session, so every build replays them.
+//! How the admin API logs changes under matching rules up to version 3, which have no register.
+//! A stop or a limit is one Operator record. A change of a symbol is a record of an operator's
+//! session, so that every build replays it.
 //!
 //! Invariants: the session has no connection, and its UUID is random, so no client has opened it.
 //! It is used again only while it is not about to expire or be evicted, because its slot could then
@@ -7,13 +8,16 @@
 
 use crate::admin::service::Service;
 use crate::observe::queries::Query;
+use crate::venue::commit::not_committed;
 use crate::wait::{CHANGE_TIMEOUT, wait};
 use gavel_api::model::Consistency;
 use gavel_api::{Problem, lock};
+use gavel_book::Receipt;
 use gavel_contract::Clock;
 use gavel_session::AWAITED_NS;
 use gavel_types::{
-    Command, ConnId, KeyRole, Nanos, NegotiateSession, SeqNo, SessionSlot, SessionUuid,
+    Command, ConnId, KeyRole, KillScope, Nanos, NegotiateSession, OperatorAction, OperatorCommand,
+    RiskLimits, SeqNo, SessionSlot, SessionUuid, SteeringResult,
 };
 use std::hash::{BuildHasher, RandomState};
 
@@ -24,6 +28,45 @@ const FREE_SLOTS_MIN: usize = 8;
 const MARGIN_NS: u64 = 2_000_000_000;
 
 impl Service {
+    /// Refuses unless this node is the primary, and every member's build reads Operator records.
+    pub(super) fn require_writable(&self) -> Result<(), Problem> {
+        self.registrar.require_primary()?;
+        if self.registrar.has_register() {
+            // Every build that follows these matching rules reads operators' commands.
+            return Ok(());
+        }
+        let sample = self.examiner.monitor().readers.replicator.last.counts;
+        let Some(node) = sample.and_then(|sample| sample.status.old_build) else { return Ok(()) };
+        let detail = format!(
+            "Node {node} runs a build that cannot read this command, or has only just connected. \
+             Try again, or use `gavel venue steer` until it is upgraded."
+        );
+        Err(Problem::conflict("old_build", detail))
+    }
+
+    /// Logs an Operator record, and waits until it is applied and committed.
+    pub(super) fn log_control(
+        &self,
+        (scope, target): (KillScope, u32),
+        action: OperatorAction,
+        limits: RiskLimits,
+    ) -> Result<Receipt, Problem> {
+        let mut ring = lock(&self.registrar.commands);
+        let (request_id, reserved) = (self.clock.now().utc.0, [0; 2]);
+        let command = OperatorCommand { request_id, limits, target, scope, action, reserved };
+        let receipt = self.registrar.log(&mut ring, [Command::operator(&command)], |sample| {
+            sample.receipt.filter(|it| it.request_id == request_id).map(|it| (it.stamp, it))
+        })?;
+        match receipt.result {
+            SteeringResult::Done => Ok(receipt),
+            SteeringResult::NoRoom => Err(Problem::conflict(
+                "no_room",
+                "The table of accounts is full. Raise book.accounts_max and restart.",
+            )),
+            other => Err(Problem::invalid(format!("The engine refused it: {other:?}."))),
+        }
+    }
+
     /// Logs a command in the session, and waits until it is applied and committed.
     pub(in crate::admin) fn log_in_session(
         &self,
@@ -44,12 +87,7 @@ impl Service {
                 .session?;
             (session.expected_seq > seq).then_some(())
         };
-        wait(CHANGE_TIMEOUT, is_applied).ok_or_else(|| {
-            Problem::unconfirmed(
-                "The command is not committed: the disk is full or the primary has changed. It may \
-                 still take effect. Check the state at the primary.",
-            )
-        })?;
+        wait(CHANGE_TIMEOUT, is_applied).ok_or_else(not_committed)?;
         *kept = Some(uuid);
         Ok(())
     }
