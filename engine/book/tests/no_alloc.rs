@@ -113,7 +113,7 @@ fn the_counter_counts() {
     assert_eq!(allocations(|| ()), 0);
 }
 
-/// `GAVEL_LONG=1 cargo test --release -p gavel-book --test no_alloc` runs ten million.
+/// With GAVEL_LONG set, as in `cargo xtask ci --long`, it runs ten million.
 #[test]
 fn a_million_commands_take_no_memory() {
     let millions = if std::env::var_os("GAVEL_LONG").is_some() { 10 } else { 1 };

@@ -1,6 +1,5 @@
 //! The command line.
 
-use crate::steps::Steps;
 use crate::workspace::Workspace;
 use crate::{check, ci, doctor, fuzz, hosts, ops_test, package, python, spec, test, tidy};
 use clap::builder::RangedU64ValueParser;
@@ -26,7 +25,7 @@ enum Command {
     ///
     /// Fails only if something is missing that building or testing requires.
     Doctor(DoctorArgs),
-    /// What reads the code without running it: format, clippy, tidy, ruff, mypy, dependencies.
+    /// What reads the code without running it: format, tidy, spec, ruff, mypy, clippy.
     Check,
     /// The house rules that clippy does not know.
     ///
@@ -63,7 +62,7 @@ enum Command {
     Hosts(hosts::HostsArgs),
     /// Run the playbooks on fresh hosts under load: set-up, upgrades, failures, restore.
     ///
-    /// Says SKIPPED, with the reason, where this machine cannot make hosts.
+    /// Exits with status 2, and says why, where this machine cannot make hosts.
     OpsTest(ops_test::OpsTestArgs),
     /// Check the playbooks without hosts: ansible-lint, and the tests of their filters.
     AnsibleLint,
@@ -77,8 +76,9 @@ enum Command {
     Demo(Rest),
     /// What .ci/run runs: doctor, check, test, and short runs of the whole system.
     ///
-    /// Stops at the first failure, names it, and says how to run that step alone.
-    Ci,
+    /// Stops at the first failure, and says how to repeat that step. A skip is a failure too,
+    /// unless a probe finds that this host lacks what the step or the test needs.
+    Ci(ci::CiArgs),
 }
 
 #[derive(Debug, Args)]
@@ -148,22 +148,18 @@ fn run(command: Command) -> anyhow::Result<bool> {
         Command::Check => check::run(&workspace),
         Command::Tidy => tidy::run(&workspace),
         Command::Spec => spec::run(&workspace),
-        Command::Test(args) => test::run(&workspace, &args),
+        Command::Test(args) => test::run(&workspace, &args).map(|(passed, _)| passed),
         Command::Itch(args) => crate::itch::run(&workspace, &args),
         Command::Python(args) => python::test(&workspace, &args),
         Command::Fuzz(args) => fuzz::run(&workspace, &args),
-        Command::OpsTest(args) => {
-            Steps::default().run("ops-test", || ops_test::run(&workspace, &args))
-        }
-        Command::Diagrams { check } => {
-            Steps::default().run("diagrams", || crate::diagrams::run(&workspace, check))
-        }
+        Command::OpsTest(args) => ops_test::run(&workspace, &args),
+        Command::Diagrams { check } => crate::diagrams::run(&workspace, check).map(|()| true),
         Command::AnsibleLint => crate::ansible::lint(&workspace),
         Command::Hosts(args) => hosts::run(&args),
         Command::Package(args) => package::run(&workspace, &args),
         Command::Sim(args) => hand_over(&workspace, "gavel-sim", "gavel-sim", &[], &args.rest),
         Command::Demo(args) => hand_over(&workspace, "gavel-cli", "gavel", &["demo"], &args.rest),
-        Command::Ci => ci::run(&workspace),
+        Command::Ci(args) => ci::run(&workspace, &args),
     }
 }
 

@@ -3,7 +3,6 @@
 //! Invariants: a picture is current if it has the words of a fresh rendering. Its layout depends on
 //! the machine's fonts.
 
-use crate::steps::Outcome;
 use crate::workspace::{Workspace, on_path};
 use anyhow::{Result, ensure};
 use std::fs::{self, File};
@@ -20,11 +19,10 @@ const DIAGRAMS: &[&str] = &[
 /// Writes the pictures, or only checks them.
 ///
 /// # Errors
-/// If a source does not render, or a checked picture is out of date.
-pub(crate) fn run(workspace: &Workspace, only_checks: bool) -> Result<Outcome> {
-    if !on_path("plantuml") || !on_path("dot") {
-        return Ok(Outcome::Skipped("apt-get install plantuml graphviz".into()));
-    }
+/// If PlantUML is missing, a source does not render, or a checked picture is out of date.
+pub(crate) fn run(workspace: &Workspace, only_checks: bool) -> Result<()> {
+    let can_render = on_path("plantuml") && on_path("dot");
+    ensure!(can_render, "programs are missing: apt-get install plantuml graphviz");
     for name in DIAGRAMS {
         let [source, picture] =
             ["puml", "svg"].map(|end| workspace.root.join(name).with_extension(end));
@@ -44,7 +42,7 @@ pub(crate) fn run(workspace: &Workspace, only_checks: bool) -> Result<Outcome> {
             fs::write(picture, fresh + "\n")?;
         }
     }
-    Ok(Outcome::Passed)
+    Ok(())
 }
 
 fn words(svg: &str) -> Vec<&str> {

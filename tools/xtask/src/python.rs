@@ -3,7 +3,6 @@
 //! Inputs -> outputs: the checkout, and the programs to test against -> exit status.
 //! Invariants: the tests import the installed wheel, and run in a folder outside the checkout.
 
-use crate::steps::Outcome;
 use crate::venv;
 use crate::workspace::Workspace;
 use anyhow::Result;
@@ -31,11 +30,8 @@ fn interpreter(workspace: &Workspace) -> Result<PathBuf> {
 }
 
 /// Compares the generated codec with the schema, and runs ruff and mypy over all Python.
-pub(crate) fn lint(workspace: &Workspace) -> Result<Outcome> {
-    let python = match interpreter(workspace) {
-        Ok(python) => python,
-        Err(error) => return Ok(Outcome::Skipped(format!("{error:#}"))),
-    };
+pub(crate) fn lint(workspace: &Workspace) -> Result<bool> {
+    let python = interpreter(workspace)?;
     let mut passed = true;
     for words in [
         "tools/python/generate.py --check",
@@ -45,7 +41,7 @@ pub(crate) fn lint(workspace: &Workspace) -> Result<Outcome> {
     ] {
         passed &= workspace.succeeds(workspace.tool(&python).args(words.split(' ')))?;
     }
-    Ok(Outcome::of(passed))
+    Ok(passed)
 }
 
 /// Builds and installs the client's wheel, and runs its tests against real nodes.

@@ -1,7 +1,7 @@
 //! `instructions`: counts what the matching core executes, under callgrind, against a baseline.
 //!
 //! Counts do not depend on the machine's load, but on compiler and profile: the baseline names
-//! those, and another build is checked for system calls only.
+//! those, and another build is refused.
 //! Not here: allocations (engine/book/tests/no_alloc.rs).
 #![forbid(unsafe_code)]
 
@@ -67,11 +67,16 @@ fn run(shape: Shape, &Args { checks, session, firms, .. }: &Args) -> Result<bool
 fn compare(accepts: bool) -> Result<bool> {
     let baseline: Value = serde_json::from_slice(&fs::read(BASELINE).context(BASELINE)?)?;
     let (mut found, mut is_good) = (json!({ "build": build()? }), true);
-    let is_comparable = !accepts && found["build"] == baseline["build"];
+    let (ours, wanted) = (&found["build"], &baseline["build"]);
+    ensure!(
+        accepts || ours == wanted,
+        "the baseline is of {wanted}, and this build of {ours}: use that compiler and profile, or \
+         make this build the baseline with --accept"
+    );
     for case in CASES {
         let (each, calls) = count(case)?;
         let is_within = baseline[case].as_f64().is_some_and(|base| each <= base * GROWTH_MAX);
-        let passes = calls == 0 && (is_within || !is_comparable);
+        let passes = calls == 0 && (is_within || accepts);
         let (base, verdict) = (&baseline[case], if passes { "" } else { ": FAILED" });
         println!(
             "{case:<12} {each:.1} an operation (baseline {base}), {calls} system calls{verdict}"
@@ -81,13 +86,11 @@ fn compare(accepts: bool) -> Result<bool> {
     }
     let of = |case: &str| found[case].as_f64().context("a case is missing");
     let cost = of("w2 --firms")? / of("w2 --session")?;
-    let passes = cost <= FIRMS_COST_MAX || !is_comparable;
+    let passes = cost <= FIRMS_COST_MAX;
     println!("firms take {cost:.3} times as many{}", if passes { "" } else { ": FAILED" });
     is_good &= passes;
     if accepts {
         fs::write(BASELINE, format!("{found:#}\n"))?;
-    } else if !is_comparable {
-        println!("SKIPPED: the baseline is of {}, not {}", baseline["build"], found["build"]);
     }
     Ok(is_good)
 }

@@ -122,7 +122,7 @@ const PROGRAMS: &[Program] = &[
         name: "cargo-deny",
         need: Need::Optional,
         probe: &["cargo", "deny", "--version"],
-        why: "checks licences and bans over all features; tidy checks what is locked",
+        why: "cargo xtask ci --long checks licences and bans over all features",
         fix: "cargo install --locked cargo-deny",
     },
     Program {

@@ -14,7 +14,7 @@ mod services;
 use crate::hosts::{self, Hosts};
 use crate::steps::{Outcome, Steps};
 use crate::workspace::Workspace;
-use anyhow::Result;
+use anyhow::{Result, bail};
 use clap::builder::PossibleValuesParser;
 use lab::Lab;
 use std::path::PathBuf;
@@ -77,19 +77,16 @@ const SCENARIOS: &[Scenario] = &[
     ("two-sites", false, |lab| lifecycle::example(lab, "two-sites", 3)),
 ];
 
-/// Runs the scenarios; skipped where this machine cannot make hosts.
+/// Runs the scenarios; false if one fails.
 ///
 /// # Errors
-/// If the packages or Ansible cannot be prepared, or the hosts not taken down.
-pub(crate) fn run(workspace: &Workspace, args: &OpsTestArgs) -> Result<Outcome> {
+/// If this machine cannot make hosts, the packages or Ansible cannot be prepared, or the hosts
+/// cannot be taken down.
+pub(crate) fn run(workspace: &Workspace, args: &OpsTestArgs) -> Result<bool> {
     let hosts = Hosts::named(&args.name)?;
     let is_fresh = args.only.is_empty();
-    let failed_trial = || hosts.down().and_then(|()| hosts.up(1)).and_then(|()| hosts.down()).err();
-    let makes_hosts = is_fresh || args.only.iter().any(|only| only == "hosts");
-    let obstacle = hosts::obstacle()
-        .or_else(|| makes_hosts.then(failed_trial).flatten().map(|error| format!("{error:#}")));
-    if let Some(obstacle) = obstacle {
-        return Ok(Outcome::Skipped(format!("this machine cannot make hosts: {obstacle}")));
+    if let Some(obstacle) = hosts::obstacle() {
+        bail!("this machine cannot make hosts: {obstacle}");
     }
     let lab = Lab::new(workspace, hosts, args)?;
     let mut steps = Steps::default();
@@ -107,5 +104,5 @@ pub(crate) fn run(workspace: &Workspace, args: &OpsTestArgs) -> Result<Outcome> 
     if !args.keep {
         lab.hosts.down()?;
     }
-    Ok(Outcome::of(steps.all_passed()))
+    Ok(steps.all_passed())
 }

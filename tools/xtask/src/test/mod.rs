@@ -28,11 +28,11 @@ const PYTHON_VARIABLE: &str = "GAVEL_PYTHON";
 /// The environment variable that names the folder of recorded data.
 pub(crate) const DATA_VARIABLE: &str = "GAVEL_DATA";
 
-/// Runs the tests.
+/// Runs the tests. Returns whether they passed, and each reason for which one skipped.
 ///
 /// # Errors
 /// If the set-up fails or cargo cannot be started.
-pub(crate) fn run(workspace: &Workspace, args: &TestArgs) -> Result<bool> {
+pub(crate) fn run(workspace: &Workspace, args: &TestArgs) -> Result<(bool, Vec<String>)> {
     let start = Instant::now();
     let mut notes = Vec::new();
     let python = python(workspace, &mut notes)?;
@@ -51,7 +51,7 @@ pub(crate) fn run(workspace: &Workspace, args: &TestArgs) -> Result<bool> {
     let word = if passed { "passed" } else { "FAILED" };
     let (seconds, skipped) = (start.elapsed().as_secs_f64(), report.skipped());
     eprintln!("test: {word} in {seconds:.1} s; {skipped} tests SKIPPED ({})", notes.join("; "));
-    Ok(passed)
+    Ok((passed, report.skip_reasons()))
 }
 
 fn run_nextest(

@@ -68,6 +68,10 @@ impl Report {
         self.skips.values().flatten().collect::<BTreeSet<_>>().len()
     }
 
+    pub(super) fn skip_reasons(&self) -> Vec<String> {
+        self.skips.keys().cloned().collect()
+    }
+
     /// Each reason with its tests.
     pub(super) fn skips(&self) -> String {
         let reason = |(reason, tests): (&String, &BTreeSet<String>)| {

@@ -1,0 +1,175 @@
+//! The steps of CI, in their order.
+//!
+//! In a command, `{RELEASE}` stands for the folder of release builds, and `{GAVEL_DATA}` for that
+//! of outside data.
+
+use super::needs::{Need, QUICKFIX_DATA, RECORDED_DAY, ROOT, TEST_HOSTS, X86_64};
+
+/// One step.
+pub(super) struct Run {
+    pub(super) name: &'static str,
+    pub(super) work: Work,
+    /// The step is skipped on a host that lacks one of these.
+    pub(super) needs: &'static [Need],
+}
+
+#[derive(Clone, Copy)]
+pub(super) enum Work {
+    /// `cargo xtask test`, with a check of every skip.
+    Tests,
+    /// A command line, which must exit with status 0.
+    Command(&'static str),
+}
+
+/// A command line for the `gavel` program that the step `build-gavel` has built.
+macro_rules! gavel {
+    ($($words:expr),+) => {
+        concat!("{RELEASE}/gavel ", $($words),+)
+    };
+}
+
+/// The file of a day's orders, or that of its books.
+macro_rules! day_file {
+    (recorded script) => {
+        "{GAVEL_DATA}/data/lobster/AMZN_5.script.csv.zst"
+    };
+    (recorded book) => {
+        "{GAVEL_DATA}/data/lobster/AMZN_2012-06-21_34200000_57600000_orderbook_5.csv.zst"
+    };
+    (generated script) => {
+        "{RELEASE}/day/script.csv"
+    };
+    (generated book) => {
+        "{RELEASE}/day/book.csv"
+    };
+}
+
+/// A command line that replays a day, and checks every fill and every book.
+macro_rules! replay {
+    ($day:tt, $flags:literal) => {
+        gavel!(
+            "lab replay ",
+            day_file!($day script),
+            " --levels 5 --json --book ",
+            day_file!($day book),
+            " ",
+            $flags
+        )
+    };
+}
+
+/// A command line in which foreign readers rebuild the books of the last replay's feed.
+macro_rules! readers {
+    ($day:tt) => {
+        concat!(
+            "cargo xtask itch {RELEASE}/day.itch --day ",
+            day_file!($day script),
+            " ",
+            day_file!($day book)
+        )
+    };
+}
+
+/// What runs for every commit.
+pub(super) const ROUTINE: &[Run] = &[
+    run("doctor", "cargo xtask doctor"),
+    run("check", "cargo xtask check"),
+    Run { name: "test", work: Work::Tests, needs: &[] },
+    run("ansible-lint", "cargo xtask ansible-lint"),
+    run("diagrams", "cargo xtask diagrams --check"),
+    run("fuzz-short", "cargo xtask fuzz --seconds 2"),
+    run("build-gavel", "cargo build --release --locked"),
+    run("python", "cargo xtask python --binaries {RELEASE}"),
+    // The simulator is built apart, because it switches the features for planted bugs on.
+    run("build-sim", "cargo build --release --locked -p gavel-sim"),
+    run("instructions", "cargo run --quiet --release -p gavel-matching --bin instructions")
+        .needs(&[X86_64]),
+    // Each commit has seeds of its own, and the same ones on every machine.
+    run("sim-nodes", "cargo xtask sim --profile node-all --from commit --seeds 10"),
+    run("sim-countdown", "cargo xtask sim --countdown --from 4 --seeds 1"),
+    run("sim-directory", "cargo xtask sim --profile directory-all --from commit --seeds 150"),
+    run("sim-venues", "cargo xtask sim --profile venue-all --from commit --seeds 6"),
+    run("sim-fix", "cargo xtask sim --profile fix-all --from commit --seeds 200"),
+    run("generate-day", "python3 tools/drills/generate_day.py {RELEASE}/day --commands 50000"),
+    run(
+        "generated-day",
+        replay!(
+            generated,
+            "--nodes 3 --kill-at 50 --trades-out {RELEASE}/trades.csv --itch-out {RELEASE}/day.itch"
+        ),
+    ),
+    run("generated-itch", readers!(generated)),
+    run("day", replay!(recorded, "")).needs(&[RECORDED_DAY]),
+    run("day-4096", replay!(recorded, "--pipeline 4096")).needs(&[RECORDED_DAY]),
+    run("day-killed", replay!(recorded, "--kill-at 30 --kill-at 60")).needs(&[RECORDED_DAY]),
+    run(
+        "day-cluster",
+        replay!(
+            recorded,
+            "--nodes 3 --kill-at 50 --trades-out {RELEASE}/trades.csv --itch-out {RELEASE}/day.itch"
+        ),
+    )
+    .needs(&[RECORDED_DAY]),
+    run("day-itch", readers!(recorded)).needs(&[RECORDED_DAY]),
+    run("feed-drill", gavel!("lab drill feed --ack local --trials 3 --json")).needs(&[ROOT]),
+    run("failover", gavel!("lab drill failover --trials 5 --json")),
+    run("cluster-storm", gavel!("lab drill storm --seconds 0")).needs(&[ROOT]),
+    run("demo-cluster", "cargo xtask demo cluster"),
+    run("storm", gavel!("lab drill crash --kills 20 --over-snapshots")),
+    run("demo", "cargo xtask demo --orders 20000"),
+    run(
+        "ops-test",
+        "cargo xtask ops-test --short --only hosts,site,second-run,upgrade --binaries {RELEASE}",
+    )
+    .needs(&[TEST_HOSTS]),
+];
+
+/// What `--long` runs: everything that [`ROUTINE`] leaves out or runs only briefly.
+pub(super) const LONG: &[Run] = &[
+    run("deny", "cargo deny check bans licenses sources"),
+    run("planted-bugs", "cargo xtask sim --mutate all"),
+    run("no-alloc", "env GAVEL_LONG=1 cargo test --release -p gavel-book --test no_alloc"),
+    run("twin-books", "cargo run --release -p gavel-book --example argue"),
+    run("fuzz-long", "cargo xtask fuzz"),
+    // This step builds the programs that the next one runs.
+    run("python-long", "cargo xtask python --failovers 100"),
+    run("quickfix", "unshare --net benches/fix/run.py day").needs(&[
+        ROOT,
+        RECORDED_DAY,
+        QUICKFIX_DATA,
+    ]),
+    run("peer-rafts", "cargo run --release --locked --manifest-path benches/peers/Cargo.toml"),
+    run(
+        "peer-books",
+        "cargo run --release --locked --manifest-path benches/peers/books/Cargo.toml",
+    ),
+    // Both steps build the profile `dist`, which packages ship.
+    run("package", "cargo xtask package"),
+    run("ops-test-all", "cargo xtask ops-test").needs(&[TEST_HOSTS]),
+];
+
+const fn run(name: &'static str, command: &'static str) -> Run {
+    Run { name, work: Work::Command(command), needs: &[] }
+}
+
+impl Run {
+    const fn needs(self, needs: &'static [Need]) -> Self {
+        Self { needs, ..self }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use std::collections::BTreeSet;
+
+    #[test]
+    fn each_step_has_its_own_name_and_one_that_reads_outside_data_may_be_skipped() {
+        let mut names = BTreeSet::new();
+        for run in ROUTINE.iter().chain(LONG) {
+            assert!(names.insert(run.name), "{} is named twice", run.name);
+            let reads = matches!(run.work, Work::Command(line) if line.contains("{GAVEL_DATA}"));
+            assert!(!reads || !run.needs.is_empty(), "{} does not say what it needs", run.name);
+        }
+    }
+}
