@@ -270,8 +270,8 @@ impl core::fmt::Display for Difference {
                 "was written with other instruments or conventions ({logged:016x}) than this \
                  start was given ({given:016x}): a replay could contradict reports that clients \
                  already have. Start with the previous [[symbol]] list and [conventions] \
-                 section, or with an empty data directory; gavel venue steer adds and changes \
-                 symbols while the node runs"
+                 section, or with an empty data directory; gavel venue instrument adds and \
+                 changes instruments while the node runs"
             ),
             Self::Unnamed { logged, given } => write!(
                 f,

@@ -287,7 +287,7 @@ impl core::fmt::Display for StartRefusal {
                 f,
                 "the limits cannot be raised so far: {why}. Raise book.orders_max by less, or \
                  start with the previous limits and give the symbol a smaller qty_max (gavel \
-                 venue steer define-symbol)"
+                 venue instrument change)"
             ),
         }
     }
