@@ -173,8 +173,8 @@ impl Book {
         Step::Done
     }
 
-    /// Tracks an account if a place is free. Taking another's place would end its positions, which
-    /// the change that follows may need.
+    /// Starts to track an account if the table has a free place. It evicts no other account,
+    /// because that would drop positions which the operator's next change may need.
     fn count_account(&mut self, account: Account) {
         if self.risk.accounts.len() < self.regime.limits.accounts_max as usize
             && let Ok(at) = self.track_account(account, 0)

@@ -20,11 +20,13 @@ use gavel_contract::Outbox;
 use gavel_types::{CancelReason, Price, SessionSlot, TimeInForce, TradingPhase};
 use zerocopy::{Immutable, IntoBytes, TryFromBytes};
 
-/// The most phase changes that wait in one symbol. For one more, the symbol's work is finished.
+/// The most phase changes that may wait in one symbol. A record that brings one more finishes the
+/// symbol's backlog first.
 pub(crate) const CHANGES_MAX: usize = 8;
-/// With so many waiting, only a halt, a close and a calendar's turn are taken.
+/// Once this many phase changes wait, only a halt, a close and a calendar's turn are accepted.
 pub(crate) const ASKED_CHANGES_MAX: usize = 4;
-/// With so many waiting, no session's request is taken: the rest is for operators and calendars.
+/// Once this many phase changes wait, those from the order port are refused. The remaining places
+/// are kept for the admin API and for calendars.
 pub(crate) const STEERED_CHANGES_MAX: usize = 6;
 
 /// What a symbol has left to do. It is also a row of a snapshot, so unused parts are as in
@@ -116,7 +118,7 @@ impl Deferral {
 enum Action {
     /// The next stage of the phase change that is under way.
     Leave,
-    /// A look at one order, for a mass cancel.
+    /// A mass cancel examines one order.
     Clean,
     Expire(Slot),
     /// A stop order triggers.
@@ -217,8 +219,9 @@ impl Book {
         self.pause(Task::Work(book))
     }
 
-    /// Charges the budget for an order that is about to go in. A parked one has paid already, so
-    /// that every budget lets it trade once more.
+    /// Charges the record's budget for an order that is about to be matched. An order whose sweep
+    /// was interrupted is not charged again, so that even the smallest budget lets it make one more
+    /// trade.
     fn charge_for(&mut self, book: BookIndex, action: Action) {
         let slot = match action {
             Action::Elect(slot) => slot,
@@ -243,7 +246,7 @@ impl Book {
         Step::Done
     }
 
-    /// Lets the first deferred order go in, or go on with its sweep.
+    /// Matches the first deferred order, or resumes its interrupted sweep.
     fn admit_deferred(&mut self, slot: Slot, emit: &mut Emit<'_, impl Outbox>) -> Step {
         let order = *self.orders.order(slot);
         let (parked, deferral) = (self.backlog(order.book).parked, self.deferral(slot));

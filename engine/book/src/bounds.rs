@@ -11,13 +11,14 @@ pub(crate) const ANY: u64 = 1 << 56;
 /// The bounds in force.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Bounds {
-    /// The execution reports of the step of a request for one order.
+    /// The budget, in execution reports, of a request for one order.
     pub(crate) step: u64,
-    /// Those of any other record. Its orders lie far apart in memory, so each takes longer.
+    /// The budget of any other record, such as a mass cancel. Its orders lie far apart in memory,
+    /// so each takes longer.
     pub(crate) bulk_step: u64,
-    /// Those of each of a Tick's three steps.
+    /// The budget of each of a Tick's three steps: expiries, mass cancels and symbols' backlogs.
     pub(crate) tick_step: u64,
-    /// Those that a request makes for the backlog of its symbol, before its own.
+    /// The budget that a request spends on its symbol's backlog before it is handled itself.
     pub(crate) aid_step: u64,
     /// The most trades and prevented self-trades of one sweep.
     pub(crate) sweep_max: u64,
@@ -25,22 +26,23 @@ pub(crate) struct Bounds {
     pub(crate) recount_step: u64,
     /// The most slices in which an iceberg may display its quantity.
     pub(crate) slices_max: u64,
-    /// The most orders and refills that the reach of a fill-or-kill or MinQty order counts.
+    /// The most resting orders and iceberg refills that are counted to decide whether a
+    /// fill-or-kill or MinQty order can be filled.
     pub(crate) meetings_max: u64,
     /// The most all-or-none orders that may rest in a symbol.
     pub(crate) all_or_none_max: u64,
     /// The most orders that an incoming all-or-none order reads to find its partners.
     pub(crate) search_max: u64,
-    /// The same for one that is retried.
+    /// The most orders that a resting all-or-none order reads when it is tried again.
     pub(crate) retry_search_max: u64,
     /// The most all-or-none orders that one pass retries.
     pub(crate) retries_max: u64,
-    /// The most orders that such a pass reads to find them.
+    /// The most orders that one pass reads to find all-or-none orders to retry.
     pub(crate) pass_max: u64,
 }
 
 impl Bounds {
-    /// `step_reports` is that of the plan.
+    /// The bounds under a version of the rules. `step_reports` is the plan's size of a step.
     pub(crate) fn of(rules: RulesVersion, step_reports: u32) -> Self {
         let step = u64::from(step_reports);
         let since_5 = |bound| if rules >= RulesVersion::BOUNDED { bound } else { ANY };

@@ -47,7 +47,7 @@ impl Sought {
 
 impl Carried {
     pub(crate) fn new(orders_max: u32) -> Self {
-        // Not 0, so that the pages are mapped before the first order.
+        // The table is filled with a value other than 0, so that its pages are mapped at the start.
         Self { table: vec![!NOTED; MARKS + orders_max as usize] }
     }
 

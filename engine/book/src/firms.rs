@@ -19,7 +19,7 @@ const FIRST_INDEX: u32 = 1 << 31;
 pub(crate) struct Firm {
     pub(crate) party: Party,
     pub(crate) is_tracked: bool,
-    /// `Default` unless the firm's accounts are one owner.
+    /// The firm's self-trade prevention; `Default` unless all its accounts count as one owner.
     pub(crate) stp: StpInstruction,
 }
 
@@ -27,7 +27,7 @@ const PLAIN: Firm = Firm { party: UNLIMITED, is_tracked: false, stp: StpInstruct
 
 #[derive(Debug)]
 pub(crate) struct Firms {
-    /// Indexed by id, up to the highest that was changed.
+    /// The firms by id, up to the highest id that was changed.
     pub(crate) list: Vec<Firm>,
     /// A hash table of an account and its firm, zero where it is empty; its length is a power of
     /// two. Zeroed memory costs nothing until it is used.

@@ -8,7 +8,8 @@
 #[cfg(feature = "verify")]
 use crate::book::Book;
 
-/// A read is one access; matching takes several for each order that it trades.
+/// The accesses to orders and levels that each execution report allows. Matching accesses an order
+/// several times when it trades.
 #[cfg(feature = "verify")]
 const READS_PER_REPORT: u64 = 48;
 

@@ -94,9 +94,10 @@ pub(crate) struct Entry {
 /// The remembered orders.
 #[derive(Debug)]
 pub(crate) struct Recent {
-    /// By number; the length is a power of two.
+    /// A ring of the remembered orders, indexed by their numbers. Its length is a power of two.
     entries: Vec<Entry>,
-    /// As many buckets: the number of the newest entry of each, or 0.
+    /// The number of the newest entry in each hash bucket, or 0. There are as many buckets as
+    /// entries.
     buckets: Vec<u64>,
     /// The number of the newest entry.
     pub(crate) newest: u64,

@@ -71,7 +71,8 @@ impl Book {
         self.reusable.is_delisted(symbol) && self.is_vacant(symbol)
     }
 
-    /// No step of a change makes a vacant symbol occupied, so the check of a change holds.
+    /// True if the symbol has no live order, move or unfinished work. No step of a change can undo
+    /// that, so what the change's check has found still holds when the change is applied.
     fn is_vacant(&self, symbol: SymbolId) -> bool {
         self.book_of(symbol).is_some_and(|place| {
             let (book, mut backlog) = (&self.books[place.index()], *self.backlog(place));

@@ -45,7 +45,7 @@ pub(crate) struct Work {
     pub(crate) served: u64,
     /// False only if no mass cancel has passed over an order.
     pub(crate) has_cursors: bool,
-    /// By symbol.
+    /// Each symbol's backlog.
     pub(crate) backlogs: Vec<Backlog>,
     /// The symbols whose work ran out of budget, in the order in which Ticks serve them.
     pub(crate) listed: VecDeque<BookIndex>,
@@ -55,7 +55,7 @@ pub(crate) struct Work {
     pub(crate) owed: Vec<u32>,
     /// True if orders were due and had not expired when the last call ended.
     pub(crate) is_overdue: bool,
-    /// True while a halt's own record works for a place among its symbol's phase changes.
+    /// True while a halt's record works off its symbol's backlog, to make room for the halt there.
     pub(crate) awaits_halt: bool,
     /// The record that the budget is for, and `serial` when it began.
     record: (Index, u64),
@@ -70,7 +70,7 @@ pub(crate) struct Work {
 /// The mass cancels and phase changes that the operator's last change has left unfinished.
 #[derive(Clone, Copy, Debug, Default)]
 struct Watch {
-    /// Their numbers are above the first and up to the second.
+    /// The range of their serial numbers: above the first value, and up to the second.
     serials: (u64, u64),
     unfinished: u32,
     /// The orders that they ended after the change's own record, once all are finished.
@@ -112,8 +112,9 @@ impl Work {
         self.is_overdue || !self.cancels.is_empty() || !self.listed.is_empty()
     }
 
-    /// True if deferred orders wait for the cleaning of their symbol. Mass cancels then get no
-    /// step: each that is answered may be sent again, and the symbol would never be clean.
+    /// True if deferred orders wait for mass cancels to finish in their symbol. Ticks then serve
+    /// that symbol instead of the mass cancels: a client may repeat a mass cancel as soon as it is
+    /// answered, and the deferred orders would wait for ever.
     fn holds_up_orders(&self) -> bool {
         let mut backlogs = self.listed.iter().map(|book| &self.backlogs[book.index()]);
         self.cancels.back().is_some_and(|newest| {

@@ -131,7 +131,8 @@ impl Book {
         }
     }
 
-    /// The position of an order's account, if that is counted and all that the order counts in.
+    /// The position of an order's account, if that is counted and no other position or count needs
+    /// an update for the order.
     #[inline(always)]
     fn only_position(&mut self, slot: Slot) -> Option<(&mut Position, Side)> {
         let Order { account, book, side, .. } = *self.orders.order(slot);

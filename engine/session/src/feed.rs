@@ -119,7 +119,8 @@ impl<M: OrderMachine> Sessioned<M> {
         self.regime.rules >= RulesVersion::BOUNDED
     }
 
-    /// Takes a Feed record. The pause lets the next call do its work, with the feed on.
+    /// Notes the request of a Feed record, and pauses. The next call then runs with the feed on,
+    /// and changes the feed's session.
     #[cold]
     pub(crate) fn ask_feed(&mut self, stamp: Stamp, command: &FeedCommand) -> StepResult {
         if !self.has_feed() || command.ends != self.feed.status.session {

@@ -135,7 +135,7 @@ impl<M: OrderMachine> Sessioned<M> {
         }
         let most = self.register.settings().map_or(0, |it| it.connections_max);
         let share = match self.register.share(session.firm, |it| it.connections) {
-            // The share of sessions leaves connections free.
+            // The default share of sessions already leaves connections for the other firms.
             Share::Default if most == 0 => Share::Unlimited,
             share => share,
         };

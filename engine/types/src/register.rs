@@ -46,10 +46,10 @@ code! {
     /// Whether firms have [`crate::Share::Default`] where no share is set for them.
     #[derive(Default)]
     Sharing {
-        /// They do not. The venue is older than shares, and no operator has chosen yet.
+        /// Firms have no default share: the venue is older than shares, and no operator has chosen.
         #[default]
         Undecided = 0,
-        /// They do, while the venue has several firms.
+        /// Firms have the default share, while the venue has several firms.
         On = 1,
         Off = 2,
     }
@@ -198,7 +198,7 @@ row! {
     /// The rights of a FIX session. They take the place of those of the gateway's key.
     FixEntry {
         firm: FirmId,
-        /// Never Admin.
+        /// The session's role, which is never Admin.
         role: KeyRole,
         /// The session cannot be established, and may not trade.
         is_disabled: bool,
@@ -244,7 +244,7 @@ row! {
         at_s: u32,
         /// The trading day that the turn belongs to.
         day: TradingDay,
-        /// Never Halt.
+        /// The phase that begins, which is never Halt.
         phase: TradingPhase,
         /// This is the day's first turn: only that one opens a Closed symbol.
         begins_day: bool,

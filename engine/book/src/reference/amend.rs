@@ -112,7 +112,8 @@ impl ReferenceBook {
     }
 
     pub(super) fn apply_amendment(&mut self, amendment: &Amendment) {
-        // A command refuses itself, and needs less room than the check of a change counts.
+        // An operator's command makes its own checks, which ask for less room than those of a
+        // change.
         let is_command = matches!(amendment, Amendment::Control(_));
         if !is_command && self.vet(amendment, &mut Additions::default()).is_err() {
             return;

@@ -31,9 +31,10 @@ pub(super) struct Work {
     /// The record that the budget is for.
     record: Option<Index>,
     pub(super) looks: u64,
-    /// The reports and looks, in looks, at which the budget is used up; `None` if it has no end.
+    /// How much work ends the budget, counted in looks at orders; `None` if the budget is
+    /// unlimited.
     pub(super) stop: Option<u128>,
-    /// A halt's own record works for a place among its symbol's changes.
+    /// True while a halt's record works off its symbol's backlog, to make room for the halt there.
     pub(super) awaits_halt: bool,
 }
 

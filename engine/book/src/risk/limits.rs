@@ -34,7 +34,7 @@ impl Limits {
 
     /// These limits, with the tighter of both on quantity, value and price.
     pub(crate) fn tightened(self, other: &Self) -> Self {
-        // Less one, the 0 that means "unlimited" is the largest number.
+        // Subtracting 1 wraps the 0 that means "unlimited" to the largest number.
         let tighter = |a: u64, b: u64| a.wrapping_sub(1).min(b.wrapping_sub(1)).wrapping_add(1);
         Self {
             qty_max: tighter(self.qty_max, other.qty_max),

@@ -140,13 +140,14 @@ impl Party {
 /// What the duplicate check does with a request.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Memory {
-    /// Nothing: the request is a replace.
+    /// The check does nothing, because the request is a replace.
     None,
-    /// It compares the order with each party's last, and makes it the last.
+    /// The check compares the order with each party's last order, and stores it as the last.
     Last,
-    /// It looks for the order among the recent ones too, and remembers nothing.
+    /// The check also searches the recent orders, and stores nothing.
     Read,
-    /// It does so, and makes the order the last and a recent one.
+    /// The check also searches the recent orders, and stores the order as the last and a recent
+    /// one.
     Recent,
 }
 

@@ -165,7 +165,8 @@ fn deferred(book: &Book) -> impl Iterator<Item = Slot> + '_ {
     book.book_indices().flat_map(|place| book.deferred(place))
 }
 
-/// The backlogs that say anything, without what follows from other sections or counts no more.
+/// The backlogs that are not empty, as snapshot rows. Fields that are obsolete, or that follow from
+/// other sections, are cleared.
 fn backlog_rows(book: &Book) -> impl Iterator<Item = BacklogRow> + '_ {
     let cancels = &book.work.cancels;
     let rows = book.book_indices().map(|place| {

@@ -15,7 +15,7 @@ const CROSS_NUMBERS: u64 = 1 << 62;
 #[derive(Clone, Copy, Debug, TryFromBytes, IntoBytes, Immutable)]
 #[repr(C)]
 pub(super) struct Cross {
-    /// 0 until the first trade, which sets `price` and `first`.
+    /// The volume of the cross. It is 0 until the first trade, which sets `price` and `first`.
     qty: Qty,
     price: Price,
     first: TrdMatchId,

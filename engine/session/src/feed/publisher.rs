@@ -52,13 +52,15 @@ impl Address {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, TryFromBytes, IntoBytes, Immutable)]
 #[repr(u8)]
 pub(super) enum Stage {
-    /// All of it.
+    /// The feed displays the whole book.
     Shown = 0,
-    /// What a walk has shown so far.
+    /// The feed displays the orders that a walk through the book has added so far.
     Waiting = 1,
-    /// What a walk has not withdrawn yet: the instrument gets another name or channel.
+    /// The instrument is getting another name or channel. The feed displays the orders that a walk
+    /// has not deleted yet.
     Leaving = 2,
-    /// Nothing: it is delisted, until it is announced anew.
+    /// The feed displays no order, and shows the instrument as delisted until it is announced
+    /// again.
     Withdrawn = 3,
 }
 
@@ -75,7 +77,7 @@ pub(super) struct Instrument {
     pub(super) listing: Listing,
     /// The kind of its present or last auction.
     pub(super) cross: CrossType,
-    /// It waits in [`Publisher::stale`].
+    /// True while the instrument waits in [`Publisher::stale`] for a new imbalance message.
     pub(super) is_stale: bool,
     pub(super) stage: Stage,
     pub(super) reserved: [u8; 3],
@@ -272,7 +274,7 @@ impl Publisher {
                 None => Body::Crossed { order, qty, trade, price },
                 Some(_) => Body::Reduced { order, qty },
             },
-            // The cross tells the volume.
+            // The auction's cross message reports this volume.
             (EventKind::Execute, None) if is_auction && stage != Stage::Shown => return,
             (EventKind::Execute, Some(order)) => Body::Executed { order, qty, trade },
             (EventKind::Execute, None) => {

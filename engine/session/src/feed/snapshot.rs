@@ -41,7 +41,7 @@ impl<M: OrderMachine> Sessioned<M> {
             orders.extend(resting.filter_map(|it| {
                 Some((feed.reference_of(it.order_id)?, Side::from_code(it.side)?, it.qty, it.price))
             }));
-            // The order in which the feed has added them.
+            // References rise, so this sorts the orders as the feed has added them.
             orders.sort_unstable_by_key(|(order, ..)| *order);
             for (order, side, qty, price) in orders.drain(..) {
                 send(to, Body::Added { order, side, qty, price });

@@ -25,14 +25,14 @@ use xxhash_rust::xxh3::xxh3_64;
 use zerocopy::IntoBytes;
 
 const STEPS_PER_CALL: usize = 64;
-/// The step that changes the session makes ten messages. It comes once, and no other makes more
-/// than four.
+/// The most messages of one call. A change of the session makes ten, and happens once; any other
+/// step makes four at most.
 pub(super) const MESSAGES_PER_CALL: usize = 10 + 4 * STEPS_PER_CALL;
 
 /// The log time that one imbalance uses up, all instruments together (ns). Their cost must not
 /// grow with the rate of orders.
 const IMBALANCE_NS: u64 = 250_000;
-/// What each level that is read for it uses up on top (ns).
+/// The further log time that an imbalance uses up for each price level that it reads (ns).
 const IMBALANCE_LEVEL_NS: u64 = 2_000;
 /// The allowance that can be saved up (ns): a quiet auction tells every change at once.
 const IMBALANCE_BURST_NS: u64 = 256 * IMBALANCE_NS;
@@ -120,14 +120,15 @@ impl<M: OrderMachine> Sessioned<M> {
         }
     }
 
-    /// One that is still arriving from another cluster counts as not listed yet.
+    /// How the feed should describe an instrument. One that is still arriving from another cluster
+    /// counts as not listed.
     pub(super) fn wanted(&self, symbol: SymbolId) -> Option<Wanted> {
         let mut notice = self.instrument_notice(symbol)?;
         if matches!(self.move_state(symbol).0, MoveState::Importing | MoveState::Sealed) {
             (notice.listing, notice.phase) = (Listing::Delisted, TradingPhase::Closed);
         }
         if self.feed.is_uncrossing(symbol) && !notice.phase.is_collecting() {
-            // The phase that was asked for begins when the cross is told.
+            // A requested phase is published only after the auction's cross.
             notice.phase = TradingPhase::OpeningAuction;
         }
         let definition = self.machine.symbol_state(symbol)?.definition;
@@ -383,7 +384,7 @@ impl Publisher {
         self.crosses.retain(|cross| cross.symbol != symbol);
     }
 
-    /// Keeps what is told of an instrument in place of what was, and returns its place.
+    /// Stores what the feed has published about an instrument, and returns the instrument's place.
     pub(super) fn store(&mut self, instrument: Instrument) -> usize {
         let symbol = instrument.address.symbol;
         match self.place_of(symbol) {

@@ -63,7 +63,7 @@ impl<M: OrderMachine> Sessioned<M> {
                 if instrument.state() != TradingState::Delisted {
                     feed.send(to, Body::State(TradingState::Delisted), sink);
                 }
-                // Its new name may be one that another instrument has yet to give up.
+                // The instrument's new name may be one that another instrument has yet to give up.
                 feed.withdrawn.push_back(at as u32);
             }
             return;

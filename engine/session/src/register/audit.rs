@@ -61,7 +61,7 @@ impl Head {
         HEAD_BYTES + self.bytes as usize
     }
 
-    /// How many entries it stands for.
+    /// How many audit entries this head stands for.
     fn entries(&self) -> u64 {
         if self.kind == GAP { self.author } else { 1 }
     }
@@ -131,7 +131,8 @@ impl Trail {
         self.latest_day = with_entry(self.latest_day, &head);
     }
 
-    /// Drops the oldest entries of the authors that hold the most, until those hold the same.
+    /// Makes room by dropping the oldest entries of the authors that use the most bytes. Those
+    /// authors are all cut down to the same size.
     #[cold]
     fn thin(&mut self) {
         let old = self.last.saturating_sub(AUDIT_ENTRIES_KEPT).saturating_sub(self.dropped);

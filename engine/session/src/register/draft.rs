@@ -2,7 +2,7 @@
 //!
 //! Inputs -> outputs: entries and commands, in the order in which they are to apply -> records.
 //! Invariants: a draft is only data; the machine checks it when its Commit is applied.
-//! Not here: which changes make sense together, such as unique names (gavel-config).
+//! Not here: which changes make sense together, such as unique names (gavel-venue).
 
 use alloc::vec::Vec;
 use gavel_types::limits::NOTE_BYTES_MAX;

@@ -116,7 +116,8 @@ impl<M: OrderMachine> Sessioned<M> {
         if is_on && let Err(at) = self.notices.subscribers.binary_search(&slot) {
             self.notices.subscribers.insert(at, slot);
         }
-        // Without subscribers nobody took these, and a restored machine does not have them.
+        // Halts that were noted while nobody subscribed are dropped, because a machine that is
+        // restored from a snapshot would not have them.
         (self.notices.changed, _) = (None, self.machine.take_halted());
         self.notices.may_have_subscribers |= is_on;
     }

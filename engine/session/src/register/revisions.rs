@@ -26,9 +26,9 @@ enum Subject {
 /// Each field is the number of the last audit entry that changed its subject.
 #[derive(Clone, Debug)]
 pub(super) struct Revisions {
-    /// Anything.
+    /// The last change of anything in the venue.
     pub(super) any: u64,
-    /// The register's entries, apart from busts.
+    /// The last change of the register's entries, apart from busts.
     pub(super) entries: u64,
     subjects: [u64; SUBJECTS],
 }

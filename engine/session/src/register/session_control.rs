@@ -45,7 +45,8 @@ impl<M: OrderMachine> Sessioned<M> {
         let is_new =
             self.slot(&uuid).is_none() && restricts(control) && self.finds_room(stamp.time, &ask);
         if is_new {
-            // Its report makes the stores forget the reports of the slot's former session.
+            // The new session's first report makes the stores forget those of the slot's former
+            // session.
             self.create(stamp, &ask, out);
         }
         let Some(slot) = self.slot(&uuid) else { return StepResult::Done };

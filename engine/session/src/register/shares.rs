@@ -30,12 +30,12 @@ struct Link {
 
 #[derive(Debug)]
 pub(crate) struct OrderShares {
-    /// While the venue has fewer live orders, no share refuses one.
+    /// The number of live orders in the venue below which no firm's share needs to be checked.
     checked_from: u32,
     has_default: bool,
     /// By firm: its fixed share or 0, and the first of its sessions.
     firms: Vec<(u32, SessionSlot)>,
-    /// By slot.
+    /// Each session slot's neighbours in its firm's list.
     links: Vec<Link>,
 }
 

@@ -43,7 +43,7 @@ pub(crate) struct Turns {
 #[derive(Clone, Copy, Debug, Default)]
 struct Due {
     ends_day: bool,
-    /// The phase after that, unless it is Closed.
+    /// The phase that the last due turn begins, unless that is Closed.
     phase: Option<TradingPhase>,
     begins_day: bool,
 }
@@ -177,8 +177,8 @@ impl<M: OrderMachine> Sessioned<M> {
         self.machine.apply(&LogRecord { stamp, command }, &mut numbering)
     }
 
-    /// If a record of this time fires turns, or may go on with their phase changes: the time up to
-    /// which turns were applied before those.
+    /// The time up to which calendars' turns had been applied before the present ones. `None`
+    /// unless a record of this time fires turns, or may continue their phase changes.
     #[must_use]
     #[inline]
     pub fn turned_before(&self, now: Nanos) -> Option<Nanos> {
