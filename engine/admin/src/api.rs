@@ -27,7 +27,8 @@ pub(crate) struct Api {
     pub(crate) readers: Arc<Semaphore>,
     pub(crate) slow_readers: Arc<Semaphore>,
     pub(crate) writer: Arc<Semaphore>,
-    /// For limits and bands. They need no shadow, and each is laid over what the last has set.
+    /// The lane for changes of limits and bands. They do not wait for the shadow, and they run one
+    /// at a time because each builds on the values in force.
     pub(crate) limits: Arc<Semaphore>,
     pub(crate) stops: Arc<Semaphore>,
     pub(crate) slow_stops: Arc<Semaphore>,

@@ -17,7 +17,8 @@ const RECORD_EVERY: Duration = Duration::from_secs(600);
 pub(crate) struct Shares(HashMap<String, (Instant, u64)>);
 
 impl Shares {
-    /// Takes a record from the user's share. Returns how many attempts before it have none.
+    /// Allows one more audit record, if the user's share has room. Returns how many of the user's
+    /// attempts went unrecorded before it.
     pub(crate) fn take(&mut self, user: &str, now: Instant) -> Option<u64> {
         let (whole_at, omitted) = self.0.entry(user.into()).or_insert((now, 0));
         let next = now.max(*whole_at) + RECORD_EVERY;

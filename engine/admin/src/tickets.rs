@@ -17,7 +17,7 @@ const TICKET_BYTES_MAX: usize = 128;
 pub(crate) struct Tickets {
     run: u32,
     count: u32,
-    /// Oldest first.
+    /// The tickets, oldest first.
     kept: VecDeque<String>,
     known: HashSet<String>,
 }

@@ -16,7 +16,7 @@ pub struct ArchiveSettings {
 }
 
 impl Check<'_> {
-    /// None if no folder is named.
+    /// The archive's settings; `None` if no folder is named.
     pub(crate) fn archive(
         &self,
         File { archive: raw, .. }: &File,

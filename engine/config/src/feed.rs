@@ -71,7 +71,7 @@ impl FeedSettings {
 }
 
 impl Check<'_> {
-    /// None unless the feed is enabled. The keys are checked in any case.
+    /// The feed's settings; `None` unless it is enabled. Its keys are checked in any case.
     pub(crate) fn feed(
         &self,
         File { feed: raw, .. }: &File,

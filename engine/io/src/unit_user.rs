@@ -30,7 +30,7 @@ pub fn assume(config: &Path) -> io::Result<()> {
     become_user(user, &users.unwrap_or_default(), &groups.unwrap_or_default())
 }
 
-/// Does nothing if there is no such user.
+/// Makes the calling thread this user's. Does nothing if there is no such user.
 fn become_user(name: &str, users: &str, groups: &str) -> io::Result<()> {
     let id = |line: &str, field| line.split(':').nth(field)?.parse().ok();
     let own = users.lines().find(|line| line.split(':').next() == Some(name));

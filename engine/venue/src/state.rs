@@ -23,11 +23,11 @@ pub struct InForce {
     pub revised_at: Nanos,
     /// The matching rules in force have the register.
     pub has_register: bool,
-    /// They have shares, too.
+    /// True if the matching rules in force have shares.
     pub has_shares: bool,
     /// The rows of the register that are in use.
     pub rows: usize,
-    /// `None` until the venue is founded.
+    /// The settings of the whole venue; `None` until it is founded.
     pub settings: Option<SettingsEntry>,
     /// The keys by id, with those that are revoked.
     pub keys: BTreeMap<u64, ClientKey>,

@@ -50,7 +50,7 @@ pub struct ClusterSetup {
 #[derive(Debug)]
 struct Member {
     id: u8,
-    /// None for a node without a `[cluster]` section.
+    /// The address for the other nodes; `None` for a node without a `[cluster]` section.
     peers: Option<SocketAddr>,
     node: PrivateNode,
     feed: Option<FeedSettings>,

@@ -108,7 +108,7 @@ impl PrivateGateway {
     /// Sends SIGKILL and waits for the process to exit.
     pub fn kill(&mut self) {
         if let Some(mut child) = self.child.take() {
-            // It may have ended already.
+            // The process may have ended already.
             let _ = child.kill().and_then(|()| child.wait());
         }
     }

@@ -26,7 +26,7 @@ const OLD_LIST: &str = "a revocation list is damaged or of version 1. `openssl c
 
 #[derive(Debug)]
 pub(super) struct Authorities {
-    /// `None` if every authority is revoked.
+    /// The verifier of clients' certificates; `None` if every authority is revoked.
     verifier: Option<Arc<dyn ClientCertVerifier>>,
     revoked: Revoked,
 }

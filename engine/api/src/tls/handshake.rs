@@ -36,7 +36,7 @@ impl ClientChain {
 /// The server's side of one connection.
 #[derive(Debug)]
 pub struct Handshake {
-    /// For this connection only.
+    /// The TLS configuration, which serves this connection only.
     pub config: Arc<ServerConfig>,
     witness: Arc<Witness>,
 }

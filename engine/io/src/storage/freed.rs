@@ -23,7 +23,7 @@ const SHORT_BELOW: u64 = 10;
 /// The segments below the first one that is needed.
 #[derive(Debug, Default)]
 pub(super) struct Freed {
-    /// Those of the right size for reuse, oldest first.
+    /// The freed segments that have the right size for reuse, oldest first.
     whole: Vec<SegmentNo>,
     useless: Vec<SegmentNo>,
     /// The number of segments that are needed.

@@ -88,7 +88,7 @@ pub(super) fn reason_of_refusal(index: u32, program: &OwnedFd) -> Option<String>
     // The answer has a header, an error number, the request's header, and attributes.
     let answer = attach(program.as_raw_fd(), XDP_FLAGS_UPDATE_IF_NOEXIST)?;
     if u32_at(&answer, HEADER_BYTES)? == 0 {
-        // The driver has accepted it this time. Detach it, because it would outlive the loader.
+        // The driver has accepted the program this time. Detach it, or it would outlive the loader.
         attach(-1, 0);
         return None;
     }

@@ -199,7 +199,8 @@ fn a_new_queue_gets_a_socket_and_ends_no_connection() {
     let mut server = Server::on(network, "wire");
     assert_eq!(mode(&server), "native, copy mode, queues: 1");
     let mut clients: Vec<_> = (0..20).map(|_| bypassed(&mut server)).collect();
-    // Right after a check, so that frames reach the new queue before its socket does.
+    // Add the queue right after the node's periodic check, so that frames reach it before it has a
+    // socket.
     running(&server).until(|_| true);
     network_of(&server).run_on_server("ethtool -L wire rx 2");
     // The client's kernel now spreads its connections over both queues.

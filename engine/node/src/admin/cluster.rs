@@ -31,7 +31,7 @@ type Begun = Result<Progress, Problem>;
 
 pub(super) struct Cluster {
     pub(super) examiner: Arc<Examiner>,
-    /// `None` on a single node.
+    /// The handle for requests to the replicator; `None` on a single node.
     pub(super) replicator: Option<Arc<ReplicatorHandle>>,
 }
 

@@ -55,7 +55,7 @@ impl ReplicatorHandle {
     pub(crate) fn answer(&self, request: Request) -> Answer {
         let asked = match request {
             Request::Status => ControlRequest::Status,
-            // The control socket answers this one itself.
+            // The control socket answers this request without the replicator.
             Request::Findings => return Answer::Refused("ask the control socket".into()),
             Request::Transfer(to) => ControlRequest::Transfer(to.map(NodeId)),
             Request::CheckMembers(change) => ControlRequest::CheckMembers(change.into()),

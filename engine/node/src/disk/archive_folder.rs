@@ -77,7 +77,8 @@ impl Folder {
     }
 }
 
-/// The numbers in the names that have so many digits and this end; none if there is no directory.
+/// The numbers in those file names of a directory that have the given count of digits and the given
+/// suffix. A missing directory has none.
 fn numbers(directory: &Path, digits: usize, end: &str) -> Result<Vec<u64>, StoreFault> {
     let entries = match fs::read_dir(directory) {
         Err(error) if error.kind() == ErrorKind::NotFound => return Ok(Vec::new()),
@@ -124,7 +125,7 @@ pub(crate) struct OwnFolder {
 }
 
 impl OwnFolder {
-    /// Touches nothing yet.
+    /// Prepares to write to a folder. No file is read or created yet.
     pub(crate) fn new(folder: &Path, data: &Path, disk: u64) -> Self {
         let (folder, prefix) = (Folder(folder.into()), format!("draft-{disk:016x}-"));
         Self { folder, memo: data.join(MEMO), prefix, draft: None, is_swept: false }
@@ -213,7 +214,8 @@ impl ArchiveFolder for OwnFolder {
     }
 }
 
-/// Gives a draft a name that no file has. NFS cannot rename on that condition, but it can link.
+/// Gives a draft its final name, and fails if a file has that name. NFS has no such rename, so a
+/// hard link is used there.
 fn name_once(draft: &Path, path: &Path) -> io::Result<()> {
     match renameat_with(CWD, draft, CWD, path, RenameFlags::NOREPLACE).map_err(io::Error::from) {
         Err(error) if error.kind() != ErrorKind::AlreadyExists => fs::hard_link(draft, path),

@@ -14,7 +14,7 @@ pub(crate) fn read(directory: &Path) -> Option<Seed> {
     serde_json::from_slice(&fs::read(directory.join(NAME)).ok()?).ok()
 }
 
-/// Stores the seed, unless the stored one is identical.
+/// Stores what the node has taken from its files, unless the stored copy is identical.
 pub(crate) fn store(directory: &Path, seed: &Seed) {
     let (path, bytes) = (directory.join(NAME), serde_json::to_vec(seed).expect("it is only text"));
     if fs::read(&path).is_ok_and(|kept| kept == bytes) {

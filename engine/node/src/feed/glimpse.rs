@@ -28,9 +28,9 @@ const REST: Duration = Duration::from_millis(250);
 
 enum Stage {
     Login,
-    /// The client has asked at this time for this session.
+    /// The client waits for a snapshot. The fields are its login's time and requested session.
     Waiting(Instant, SessionName),
-    /// So many bytes of the snapshot are sent.
+    /// The client is being sent a snapshot, of which it has this many bytes.
     Sending(Arc<Snapshot>, usize),
     /// The client has everything. It may take its time to log out: a close could overtake the
     /// messages in its library's queue.

@@ -178,7 +178,8 @@ impl ArchivedTrades {
             self.spool.read_exact(&mut bytes)?;
             let row =
                 Trade::try_read_from_bytes(&bytes).ok().context("a temporary file is damaged")?;
-            // Only the trade itself has its aggressor, and the names of its time.
+            // A bust's entry lacks the aggressor and the names at the time, so take the original
+            // trade.
             let busted = self.busts.get_mut(&row.id).map(|trade| *trade.get_or_insert(row));
             if self.selection.wants(&row) {
                 let shown = Trade { index: row.index, nth: row.nth, ..busted.unwrap_or(row) };
@@ -197,7 +198,7 @@ fn missing(
 ) -> Vec<String> {
     let start = played.start;
     let is_before_day = !has_calendars && day.is_some_and(|day| TradingDay::utc(start.time) < day);
-    // Whoever asks for all that is kept expects that the oldest trades are not.
+    // A query for all kept trades is not incomplete merely because the oldest were pruned.
     let lacks_start = after != Moment::BEGINNING && !after.covers(&start) && !is_before_day;
     let gaps = played.gaps.iter().map(|gap| format!("records {} to {}", gap.first, gap.last));
     lacks_start.then(|| format!("records up to {}", start.index)).into_iter().chain(gaps).collect()

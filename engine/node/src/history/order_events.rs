@@ -43,7 +43,8 @@ struct Event {
     phase: Option<TradingPhase>,
     qty_scale: u8,
     order: OrderState,
-    /// None for a refused request that names no live order, and for one to cancel or replace.
+    /// The order's terms. `None` for a refused request that names no live order, and for a request
+    /// to cancel or replace.
     terms: Option<OrderTerms>,
     detail: Detail,
 }
@@ -96,7 +97,8 @@ pub fn export(history: &History, span: Span, out: impl Write + Send) -> Result<(
         let mut tracker = Tracker::new(full_in, empty);
         let played = history.replay(span, &mut tracker);
         let sent = tracker.finish();
-        // The writer's error is the cause of the tracker's.
+        // If the writer has failed, the tracker has failed because of it, so report the writer's
+        // error.
         let written =
             writer.join().map_err(|_| anyhow!("the thread that writes rows has failed"))?;
         let events = written.context("cannot write the events")?;

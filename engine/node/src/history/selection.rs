@@ -76,8 +76,9 @@ impl Selection {
         let is_of_day = match &self.days {
             Days::All => true,
             Days::On(day) => row.day == *day,
-            // A later day counts too: this node's clock may be behind the primary's.
-            // An instrument that has left the register has the day of the oldest that is there.
+            // Trades of a later day are wanted too, because this node's clock may be behind the
+            // primary's. For an instrument that has left the register, the earliest current day of
+            // the others is used.
             Days::Current(days) => days
                 .get(&row.symbol)
                 .or_else(|| days.values().next())
@@ -119,7 +120,8 @@ impl Selection {
             });
             for row in rows.iter().filter(|row| self.wants(row)) {
                 let flow = if row.is_bust {
-                    // Only the trade itself has its aggressor, and the names of its time.
+                    // A bust's entry lacks the aggressor and the names at the time, so take the
+                    // original trade.
                     let trade = stored.find(row.id, files, codec).ok().flatten().unwrap_or(*row);
                     visit(&Trade { index: row.index, nth: row.nth, ..trade }, true)
                 } else {

@@ -63,7 +63,7 @@ struct Sum {
 }
 
 impl Sum {
-    /// `None` if a sum does not fit 128 bits.
+    /// Adds a trade. Returns `None` if a sum does not fit 128 bits.
     fn add(&mut self, Trade { price, qty, qty_scale, .. }: &Trade) -> Option<()> {
         self.qty = self.qty.plus(Amount::new(qty.0, *qty_scale))?;
         self.value = self.value.plus(Amount::value(*price, *qty, *qty_scale))?;
@@ -74,9 +74,9 @@ impl Sum {
 pub(crate) struct Position {
     account: Account,
     symbol: SymbolId,
-    /// The firm's and the instrument's.
+    /// The names of the firm and of the instrument.
     names: [gavel_types::Name<64>; 2],
-    /// Bought and sold.
+    /// The sums of what was bought and of what was sold.
     sums: [Sum; 2],
 }
 
@@ -96,7 +96,7 @@ impl Page<Position> {
         Some(())
     }
 
-    /// `None` if a net position does not fit 128 bits.
+    /// The positions as rows of text; `None` if a net position does not fit 128 bits.
     pub(crate) fn text(&self, format: RowFormat) -> Option<String> {
         let mut rows = Rows::new(format, POSITION_COLUMNS);
         for Position { account, symbol, names, sums: [bought, sold] } in self.rows.values() {

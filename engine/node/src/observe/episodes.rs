@@ -74,7 +74,7 @@ impl Episodes {
             let mut episode = before.remove(&key).unwrap_or(Episode { began: now, logged: None });
             let is_due = match &episode.logged {
                 None => AT_ONCE.contains(&key.0.as_str()) || now - episode.began >= DURATION_MIN,
-                // Each further halt is news, although the advice stays the same.
+                // Each further halt is logged, although the finding's advice stays the same.
                 Some((logged, _)) if key.0 == "symbols_halted" => logged.summary != finding.summary,
                 Some((logged, at)) => logged.action != finding.action && now - *at >= DURATION_MIN,
             };

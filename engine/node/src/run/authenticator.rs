@@ -20,7 +20,7 @@ use std::time::Duration;
 /// How long an idle authenticator sleeps. This keeps an idle node cheap, and adds up to a
 /// millisecond to opening a session.
 const IDLE: Duration = Duration::from_millis(1);
-/// How long it sleeps while authentication is off. New keys wake it.
+/// How long the authenticator sleeps while authentication is off. New keys wake it.
 const UNUSED: Duration = Duration::from_secs(1);
 
 /// Handle of the authenticator thread.

@@ -3,7 +3,8 @@
 //!
 //! Invariants: an unusable file changes nothing. Once a reload has ended, the credentials that it
 //! withdrew grant no access.
-//! Not here: the admin API's own files (admin/settings.rs); systemd (admin/reload_result.rs).
+//! Not here: the admin API's own files (admin/changes/settings.rs); systemd
+//! (observe/reload_result.rs).
 
 use super::messages;
 use crate::admin::Service;

@@ -42,7 +42,7 @@ pub(super) struct Question {
     pub(super) read: Read,
 }
 
-/// The asking end.
+/// The handle by which other threads send their reads to the shadow.
 pub(crate) struct Asker {
     pub(super) questions: Sender<Question>,
     /// The shadow's thread, once it runs.

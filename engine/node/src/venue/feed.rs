@@ -13,7 +13,7 @@ use gavel_contract::Clock;
 use gavel_session::FeedStatus;
 use gavel_types::{Command, FeedChannel, FeedCommand, FeedSession, Nanos};
 
-/// A session of the next day stays, although this node's clock says so much less (ns).
+/// How far this node's clock may lag without ending a feed session that is dated the next day (ns).
 const CLOCK_LAG_NS: u64 = 60_000_000_000;
 
 impl Registrar {

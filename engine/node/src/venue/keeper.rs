@@ -52,7 +52,8 @@ struct Keeper {
     scanned: u64,
     /// The node was the primary in the last round.
     was_primary: bool,
-    /// The key file's time and the revision when the two were last compared.
+    /// The key file's modification time and the register's revision, when the two were last
+    /// compared.
     followed: Option<(SystemTime, u64)>,
 }
 
@@ -122,7 +123,8 @@ impl Keeper {
         let is_fresh = is_reload && registrar.is_primary();
         let mut outcome = self.keep(is_fresh);
         if outcome.as_ref().is_err_and(|problem| problem.code == "outdated") {
-            // The key file may withdraw a key, so operators' changes must not outdate it again.
+            // The key file may withdraw a key. Hold operators' changes back, so that they cannot
+            // outdate its change a second time.
             let _planning = lock(&registrar.planning);
             self.refresh();
             outcome = self.keep(is_fresh);
@@ -132,8 +134,9 @@ impl Keeper {
         done.inspect(|done| _ = done.send(outcome));
     }
 
-    /// At a standby, counts what the primary has logged of the key file as taken. The next edit is
-    /// relative to that, whichever node is the primary by then.
+    /// At a standby, marks the entries of the key file that the primary has logged as taken. The
+    /// next edit of the file is then compared with those entries, whichever node is the primary by
+    /// then.
     fn follow_key_file(&mut self, venue: &InForce) {
         let settings = &self.registrar.start.settings;
         let Some(path) = settings.keys.as_deref() else { return };

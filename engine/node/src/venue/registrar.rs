@@ -23,7 +23,8 @@ use std::sync::mpsc::{Sender, channel};
 use std::sync::{Arc, Mutex, MutexGuard};
 use std::time::Duration;
 
-/// Longest wait for a round. It is shorter than a watchdog's interval: the main thread waits too.
+/// Longest wait for a round of the keeper. The main thread waits too, so this must be shorter than
+/// the interval of systemd's watchdog.
 const ROUND_WAIT: Duration = Duration::from_secs(5);
 const _: () = assert!(ROUND_WAIT.as_secs() < CHANGE_TIMEOUT.as_secs(), "a reload answers in time");
 
@@ -38,7 +39,7 @@ pub(crate) struct Request {
 pub(crate) struct Registrar {
     pub(crate) start: Start,
     pub(crate) examiner: Arc<Examiner>,
-    /// `None` on a single node.
+    /// The handle for requests to the replicator; `None` on a single node.
     pub(crate) replicator: Option<Arc<ReplicatorHandle>>,
     pub(crate) clock: SystemClock,
     /// The control ring to the sequencer.

@@ -47,8 +47,9 @@ pub struct Archiver<R, F, C, A> {
     /// The source's point is at or before the first record that is neither archived nor pending.
     is_placed: bool,
     search: Search,
-    /// Where reading ended, because a snapshot from another node replaces the log from there. No
-    /// point up to that record leads further. None once a later one has led to the head.
+    /// The record at which reading stopped because another node's snapshot has replaced the log.
+    /// Reading from any earlier point would stop there too. `None` again once reading from a later
+    /// point has reached the archive's head.
     reseeded_at: Option<Index>,
     /// The newest point that is known to be at or before the head's last record.
     cursor: Option<LogPoint>,
@@ -154,7 +155,8 @@ impl<R: LogReader, F: FileStore, C: Codec, A: ArchiveFolder> Archiver<R, F, C, A
         if self.status.head == Some(head) && self.add_snapshot(&head, now)? {
             return Ok(1);
         }
-        // While records wait for a folder that has failed, only their file shows that it works.
+        // While records are pending, an earlier failure of the folder counts as over only once
+        // their file is written.
         if self.pending.count == 0 && blocks == 0 {
             (self.status.trouble, self.status.is_drained) = (None, is_draining);
         }
@@ -207,8 +209,8 @@ impl<R: LogReader, F: FileStore, C: Codec, A: ArchiveFolder> Archiver<R, F, C, A
         )))
     }
 
-    /// Goes on behind a file that was just written, with the log from `point` on. Without a file,
-    /// another node was first.
+    /// Continues after a file that was just written, and reads the log from `point` on. If there is
+    /// no file, another node has written that number first.
     fn go_on(&mut self, added: Option<Head>, point: LogPoint) -> Result<(), Trouble> {
         let Some(head) = added else {
             self.forget_head();
@@ -256,7 +258,7 @@ impl<R: LogReader, F: FileStore, C: Codec, A: ArchiveFolder> Archiver<R, F, C, A
             && let Some(header) = self.snapshots()?.iter().find(|it| usable.contains(&it.index()))
         {
             let of = (FileKind::Snapshot, header.stamp());
-            // After a failure the next snapshot is taken: this one may be the cause.
+            // After a failure, wait for a newer snapshot, because this one may be damaged.
             let added = self.writer.add_snapshot(head, of, &mut self.files, now.utc)?;
             match added {
                 Some(head) => self.head = Some(head),

@@ -33,9 +33,9 @@ pub enum FileKind {
     Records = 1,
     /// A gap, and the state after it: the archive was switched on after the log was reused.
     GapLate = 2,
-    /// The same: the log was reused, or was damaged, before the records were archived.
+    /// A gap, and the state after it: the log was reused or damaged before it was archived.
     GapOverrun = 3,
-    /// The same: the node went on from a snapshot that replaced its log.
+    /// A gap, and the state after it: the node went on from a snapshot that replaced its log.
     GapReseeded = 4,
 }
 

@@ -32,7 +32,7 @@ impl Memo {
         [stored.as_bytes(), crc32c::crc32c(stored.as_bytes()).as_bytes()].concat()
     }
 
-    /// None if the bytes are damaged.
+    /// Decodes a memo; `None` if the bytes are damaged.
     #[must_use]
     pub fn parse(bytes: &[u8]) -> Option<Self> {
         let (stored, crc) = Stored::read_from_prefix(bytes).ok()?;

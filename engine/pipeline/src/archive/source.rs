@@ -32,7 +32,7 @@ pub(crate) struct Fed {
 
 /// Why the log does not supply the next record.
 pub(super) enum Dry {
-    /// A snapshot from another node replaces it.
+    /// A snapshot from another node has replaced the log.
     Reseeded,
     Unreadable(Refusal),
 }
@@ -49,7 +49,7 @@ pub(super) struct Source<R> {
     point: LogPoint,
     /// The disk is read up to this record.
     catch_up: Index,
-    /// When nothing was last waiting for the shadow.
+    /// The last time at which no committed record was waiting for the shadow to pass it on.
     served: Nanos,
 }
 

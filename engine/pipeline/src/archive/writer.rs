@@ -22,7 +22,7 @@ use zerocopy::IntoBytes;
 pub(super) struct Pending {
     /// The full chunks.
     body: Vec<u8>,
-    /// The records after them.
+    /// The records that do not fill a chunk yet.
     open: Vec<LogRecord>,
     pub(super) count: u64,
     last: Stamp,

@@ -16,7 +16,7 @@ use gavel_types::Nanos;
 pub(super) const PROMPT_REPORTS: usize = 16;
 /// The bytes after which a duty cycle begins no further turn of a deferred connection.
 const DEFERRED_BYTES_PER_CYCLE: u64 = 128 << 10;
-/// The bytes that take as long to send as the call itself.
+/// The fixed cost of a send call, as the number of bytes that would take as long to send.
 const BYTES_PER_SEND: u64 = 8 << 10;
 /// Whatever the budget, each deferred connection has a turn in about so many cycles. Otherwise the
 /// node's own delay could make it pass the limit on its lag.

@@ -21,7 +21,8 @@ pub(super) struct Holds {
 }
 
 impl<P: Ingress> Gateway<P> {
-    /// From now on such requests hold their connection until `answers` names them.
+    /// Switches holds on: a mass cancel, kill switch or phase change then holds back its
+    /// connection's input until the ring `answers` reports it as answered.
     pub(crate) fn hold_for(&mut self, answers: Reader<Answered>, sessions: usize) {
         self.holds = Some(Holds { answers, awaited: vec![None; sessions] });
     }

@@ -47,13 +47,14 @@ struct Batch {
     weight: usize,
     /// The entries that the gateway had pushed at its end.
     pushed: u64,
-    /// Once the sequencer has taken those: an index at or behind their last record.
+    /// The log index by which all the batch's entries are logged; `None` until the sequencer has
+    /// taken them.
     last: Option<u64>,
 }
 
 #[derive(Debug)]
 pub(super) struct Share {
-    /// Without it, only the rings bound what is not applied yet.
+    /// The progress of sequencer and executor. If it is `None`, only the rings bound the backlog.
     pub(super) progress: Option<Progress>,
     /// The batches that are not applied yet, oldest first, and their weight.
     batches: VecDeque<Batch>,
@@ -66,7 +67,8 @@ pub(super) struct Share {
     spent: usize,
     /// The value of `spent` that ends the current turn.
     turn_end: usize,
-    /// The connection that was heard last, and until when it counts as one of several.
+    /// The connection that last sent a command, and the time until which it must share the quantum
+    /// because another was active.
     speaker: (ConnId, Nanos),
 }
 
@@ -121,7 +123,7 @@ impl Share {
         let worked = progress.worked.read();
         let work = worked - core::mem::replace(&mut self.worked, worked);
         let fitting = (weight as u64 * WORK_PER_CYCLE / work.max(1)) as usize;
-        // It rises slowly, because a cheap batch may lie between two costly ones.
+        // The quantum rises slowly, because a cheap batch may lie between two costly ones.
         let highest = (self.quantum + self.quantum / 4 + 1).min(QUANTUM_MAX);
         let lowest = if work > WORK_PER_CYCLE { 1 } else { self.quantum };
         self.quantum = fitting.clamp(lowest, highest);

@@ -49,7 +49,7 @@ pub(super) struct Input {
 }
 
 impl Input {
-    /// All buffers of a gateway. No connection keeps the last.
+    /// Makes a gateway's read buffers. The last one always stays free for the next read.
     pub(super) fn pool() -> Vec<Self> {
         let new = |_| Self { bytes: vec![0xA5; READ_BYTES_MAX].into(), from: 0, to: 0 };
         (0..=LONG_READS_MAX).map(new).collect()

@@ -18,7 +18,7 @@ impl Floor {
         Self { published, of_snapshots: SegmentNo(0), hold: None }
     }
 
-    /// No snapshot needs the log before this segment.
+    /// Notes that no snapshot needs the log before this segment.
     pub(super) fn raise(&mut self, segment: SegmentNo) {
         self.of_snapshots = self.of_snapshots.max(segment);
         self.publish();

@@ -22,7 +22,7 @@ pub(super) struct Backlog {
     pub(super) applied: Index,
     /// The last record that is durable and committed.
     pub(super) limit: Index,
-    /// An estimate of the bytes between the two.
+    /// An estimate of the bytes of log that the shadow has yet to read.
     pub(super) bytes: usize,
     /// An operator, a client or a comparison of states waits for the shadow.
     pub(super) is_awaited: bool,

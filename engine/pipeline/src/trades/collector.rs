@@ -64,7 +64,7 @@ pub struct Collector {
     stamp: Option<Stamp>,
     /// The current record has another part.
     is_paused: bool,
-    /// The trades of its earlier parts.
+    /// The number of trades in the earlier parts of the current record.
     earlier: u32,
     fills: Vec<Fill>,
     /// The trades that the record may bust, ascending. None of them was busted before.

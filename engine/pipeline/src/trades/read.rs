@@ -34,7 +34,7 @@ pub(super) struct StoredFile {
 /// What a store holds at one moment. A clone shares the index of every file.
 #[derive(Clone, Debug)]
 pub struct StoredTrades {
-    /// Oldest first.
+    /// The index of each file, oldest first.
     pub(super) files: Vec<StoredFile>,
     /// The newest rows, which are not written yet, and the position after which they begin.
     pub(super) gathered: Vec<Trade>,

@@ -39,7 +39,7 @@ pub(crate) struct TradeStore {
     pub(super) loss: Option<String>,
 }
 
-/// `end`, moved to the machine's last record.
+/// The store's end mark, advanced to the machine's last record.
 pub(super) fn mark_of<M: OrderMachine>(machine: &Sessioned<M>, end: Mark) -> Mark {
     let digests = machine.register().ids(Table::Bust).map(|id| xxh3_64(id.as_bytes()) as u32);
     Mark {

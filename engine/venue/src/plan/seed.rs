@@ -33,7 +33,7 @@ pub struct Seed {
     calendars: BTreeMap<String, Calendar>,
     /// The calendars of the symbols whose hours are not the default.
     followed: BTreeMap<u32, String>,
-    /// `None` without `sessions.keys`.
+    /// The entries of the key file; `None` without `sessions.keys`.
     keys: Option<BTreeMap<u64, Key>>,
     /// The keys that this node's file has had, and has withdrawn.
     withdrawn: BTreeSet<u64>,

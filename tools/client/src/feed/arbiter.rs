@@ -170,8 +170,8 @@ impl Arbiter {
         }
     }
 
-    /// Takes these messages out of the gaps. If they are an answer, which came at `answered`, the
-    /// rest of its request is due at once.
+    /// Removes received messages from the gaps. `answered` is the arrival time of an answer to a
+    /// re-request; what that answer still lacks is asked for at once.
     fn close_gaps(&mut self, first: u64, end: u64, answered: Option<Nanos>) {
         while let Some((&from, &gap)) = self.gaps.range(..end).next_back()
             && gap.end > first

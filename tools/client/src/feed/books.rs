@@ -20,7 +20,7 @@ pub struct Order {
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Level {
     pub qty: Qty,
-    /// References rise with time, so this is the queue.
+    /// The orders by reference. References rise with time, so this order is their priority.
     pub orders: BTreeSet<OrderRef>,
 }
 

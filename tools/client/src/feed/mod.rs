@@ -115,7 +115,8 @@ pub enum FeedError {
     Addresses,
     #[error("the line {line} cannot be joined on the interface {interface}: {error}")]
     Line { line: SocketAddrV4, interface: Ipv4Addr, error: std::io::Error },
-    /// Only with [`FeedConfig::is_whole`].
+    /// Messages are lost for good. Without [`FeedConfig::is_whole`], a snapshot replaces them
+    /// instead.
     #[error("no re-request server has given message {0}: none keeps it, or none answers this host")]
     Lost(u64),
     #[error("the feed contradicts itself: {0}")]

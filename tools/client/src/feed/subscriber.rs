@@ -49,7 +49,8 @@ pub struct Subscriber {
     /// The GLIMPSE server in turn, and when it may be asked.
     turn: (usize, Instant),
     obstacle: Option<String>,
-    /// When its own session was last heard on a line, and the first other one since.
+    /// When the subscriber's session was last heard on a line, and the first other session since
+    /// then.
     heard: (Instant, Option<SessionName>),
     /// When a re-request server last brought something new.
     answered: Instant,
@@ -303,7 +304,7 @@ impl Subscriber {
             Some(own) if self.config.is_whole && !own.is_ended() => {
                 return Err(FeedError::Lost(own.next()));
             }
-            // A whole session has passed between the two.
+            // The subscriber has missed a whole session between its own and this one.
             Some(_) if self.heard.1.is_some_and(|next| next != session) => {
                 if self.config.is_whole {
                     return Err(FeedError::Lost(1));

@@ -102,7 +102,7 @@ pub(super) fn expiry(venue: &mut Venue) -> Result<f64> {
     quiet.during(|| market.holder.wait(|heard| heard.cancelled, cancelled))
 }
 
-/// A calendar closes them all in one record, which a request for each would not.
+/// Closes all instruments by a calendar, which does so in one record.
 pub(super) fn close(venue: &mut Venue) -> Result<f64> {
     let (market, quiet) = venue.with_book(Used::All)?;
     let follow = |calendar: &str| -> Vec<Value> {

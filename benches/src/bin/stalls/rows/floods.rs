@@ -82,7 +82,7 @@ pub(super) fn status(venue: &mut Venue) -> Result<f64> {
     of(venue, |_| (frames(repeat_n(Application::OrderStatus(query), PIECE)), PIECE))
 }
 
-/// The holder sends them, because it has many other orders.
+/// A flood of mass cancels from the session that owns the book, and so has many other orders.
 pub(super) fn mass_cancels(venue: &mut Venue) -> Result<f64> {
     const PAIRS: usize = 1_000;
     let (market, quiet) = venue.with_book(Used::None)?;

@@ -28,7 +28,7 @@ fn trade(market: &Market, orders: impl IntoIterator<Item = Order>, trades: u64) 
     market.holder.wait(|heard| heard.fills, fills)
 }
 
-/// One lot trades within the spread.
+/// Trades one lot within the spread.
 fn print(market: &Market, cents: i64) -> Result<()> {
     trade(market, [Sell, Buy].map(|side| market.order(LARGE, side, 1, cents)), 1)
 }
@@ -52,7 +52,7 @@ pub(super) fn first_orders(venue: &mut Venue) -> Result<f64> {
     quiet.during(|| enter(&market.holder, accounts.iter().map(first)))
 }
 
-/// The account goes on sending orders while the operator's request is under way.
+/// Sets the first limit of the book's account, which goes on sending orders meanwhile.
 pub(super) fn limit(venue: &mut Venue) -> Result<f64> {
     let (market, quiet) = venue.with_book(Used::Large)?;
     let (desk, is_set) = (Desk::open(market.node, false)?, &AtomicBool::new(false));

@@ -72,7 +72,8 @@ impl Service {
                 return Ok(Applied { changes: Some(plan.changes), ..applied });
             }
             if !plan.clearing.steps().is_empty() {
-                // No stop waits for these steps. One that comes between outdates the plan.
+                // The lock is not held during these steps, so that no stop waits for them. A stop
+                // that comes meanwhile outdates the plan.
                 planning = None;
                 let more = self.clear_first(&plan, &venue, caller)?;
                 cleared = cleared.zip(more).map(|(earlier, more)| earlier + more);

@@ -68,7 +68,8 @@ impl StoredLog {
         run.finish()
     }
 
-    /// The newest start up to a moment; the oldest one if the log before it is gone.
+    /// Where a replay up to a moment begins: at the newest snapshot before it, or at the oldest one
+    /// if the log before that is gone.
     fn start_for(&self, moment: Moment) -> Result<LogPoint> {
         let segments = TailingReader::new(&self.directory)?.segments()?;
         let is_there = |start: &LogPoint| {

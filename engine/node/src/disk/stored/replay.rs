@@ -48,7 +48,7 @@ impl Span {
 
 /// Takes the records of a span. An error ends the replay.
 pub trait Player {
-    /// The next record follows this state: at the span's beginning, and after each gap.
+    /// Shows the player the state before the next record: at the span's beginning, and after a gap.
     fn begin(&mut self, machine: &Sessioned<Book>, plan: &Plan) -> Result<()> {
         let _ = (machine, plan);
         Ok(())
@@ -60,7 +60,7 @@ pub trait Player {
         Ok(())
     }
 
-    /// No record follows this state, but a gap.
+    /// Shows the player the last state before a gap in the history.
     fn before_gap(&mut self, machine: &Sessioned<Book>) {
         let _ = machine;
     }
@@ -71,7 +71,7 @@ pub trait Player {
     }
 }
 
-/// The player that only applies.
+/// A player that applies each record and does nothing else.
 impl Player for () {}
 
 /// The outcome of a replay.

@@ -248,7 +248,8 @@ fn cancel_code(reason: u8, is_own_request: bool) -> &'static [u8; 4] {
     use CancelReason as Why;
     match Why::from_code(reason) {
         Some(Why::Requested | Why::ReplacedToFilled) if is_own_request => b"CAME",
-        // Only the order's own session asks for it, but its steps may lie in later records.
+        // A mass cancel is always asked for by the order's own session, even if a later Tick
+        // cancels the order.
         Some(Why::MassAction) => b"CAME",
         Some(Why::Expired | Why::ImmediateOrCancel | Why::FillOrKill) => b"EXPI",
         _ => b"CAMO",
