@@ -46,6 +46,7 @@ struct Registration {
     url: Option<String>,
     /// The directory lists IP addresses, so a host name is looked up.
     lookup: Lookup,
+    /// The requests that store the node's keys, without a lease.
     puts: Vec<Value>,
     /// Null until the keys are stored.
     lease: Value,
@@ -112,8 +113,9 @@ impl Registration {
         }
         let granted = call("lease/grant", json!({ "TTL": self.settings.ttl_s }))?;
         let lease = granted.get("ID").ok_or("it grants no lease")?;
-        self.puts.iter_mut().for_each(|put| put["request_put"]["lease"] = lease.clone());
-        call("kv/txn", json!({ "success": self.puts }))?;
+        let mut puts = self.puts.clone();
+        puts.iter_mut().for_each(|put| put["request_put"]["lease"] = lease.clone());
+        call("kv/txn", json!({ "success": puts }))?;
         self.lease = lease.clone();
         event!(Registered, "registered at {endpoint} under {}", self.settings.cluster);
         Ok(())

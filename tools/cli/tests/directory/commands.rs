@@ -2,6 +2,8 @@
 
 use crate::{GAVEL, Running, SMALL, TIMEOUT, client, folder, is_installed, start, until};
 use gavel_client::Client;
+use gavel_directory_client::etcd::LeaseId;
+use gavel_directory_client::{Call, Reply};
 use gavel_lab::node::{PrivateNode, Setup};
 use gavel_types::{SessionUuid, SymbolId};
 use std::path::Path;
@@ -109,4 +111,22 @@ fn a_client_finds_the_registered_cluster_of_its_symbol() {
         assert_eq!(output.status.code(), Some(3));
         assert!(String::from_utf8_lossy(&output.stderr).contains(words), "{output:?}");
     }
+}
+
+#[test]
+fn a_node_renews_its_lease_instead_of_registering_again() {
+    let (dir, cluster) = start(1);
+    let (at, config) = (cluster.nodes[0].addr(), dir.path().join("engine.toml"));
+    let section = format!("[directory]\nendpoints = ['http://{at}/']\ncluster = 'east'\n");
+    std::fs::write(&config, format!("{SMALL}[book]\norders_max = 65536\n{section}")).unwrap();
+    let setup = Setup { config: Some(config), ..Setup::default() };
+    let engine = PrivateNode::start_as(GAVEL.into(), &setup).unwrap();
+    let (mut directory, key) = (client(&[at]), format!("/gavel/clusters/east/{}", engine.addr()));
+    let id = until("a registration", || directory.get(&key).unwrap()).lease;
+    let mut left_s = i64::MAX;
+    until("a renewal", || {
+        let reply = directory.call(Call::TimeToLive(LeaseId { id, keys: false })).unwrap();
+        let Reply::TimeToLive(lease) = reply else { panic!("{reply:?}") };
+        (lease.ttl > std::mem::replace(&mut left_s, lease.ttl)).then_some(())
+    });
 }
