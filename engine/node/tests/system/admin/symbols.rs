@@ -21,6 +21,7 @@ fn a_new_symbol_keeps_what_a_request_leaves_out_and_survives_a_crash() {
     let last = api.ok("POST /admin/symbols/77/phase", r#"{"phase":"pre_open","reference":"100"}"#);
     let expected = json!({
         "id": 77, "phase": "pre_open", "reference": "100",
+        "lot_size": "5", "qty_max_decimal": "1000000000",
         "definition": {
             "tick": "0.01", "price_min": "0.01", "price_max": "500", "lot": 5,
             "qty_max": 1_000_000_000, "qty_scale": 0, "stp": "cancel-both", "protection": "0",
