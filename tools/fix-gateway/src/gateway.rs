@@ -117,7 +117,7 @@ pub(crate) fn utc() -> Nanos {
 /// Writes a line for the operator to standard error, without control characters.
 pub(crate) fn event(text: std::fmt::Arguments<'_>) {
     let text = text.to_string().replace(char::is_control, "?");
-    let line = format!("{} {text}\n", humantime::format_rfc3339_millis(SystemTime::now()));
+    let line = format!("{:.3} {text}\n", gavel_text::utc_now());
     // A closed standard error must not end the sessions.
     let _ = std::io::stderr().write_all(line.as_bytes());
 }

@@ -16,7 +16,6 @@ use std::os::unix::fs::OpenOptionsExt;
 use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
 use std::sync::{Arc, Mutex};
-use std::time::{Duration, UNIX_EPOCH};
 
 /// Most bytes of messages that wait for the disk.
 const WAITING_BYTES_MAX: usize = 64 << 20;
@@ -41,7 +40,7 @@ pub(crate) struct MessageLog {
 }
 
 fn time(at: Nanos) -> String {
-    humantime::format_rfc3339_micros(UNIX_EPOCH + Duration::from_nanos(at.0)).to_string()
+    format!("{:.6}", gavel_text::utc(at.0))
 }
 
 fn file_name(at: Nanos) -> String {
