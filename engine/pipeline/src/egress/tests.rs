@@ -600,6 +600,9 @@ fn retransmissions_share_a_budget_and_a_live_report_does_not_wait_for_them() {
     bench.settle();
     (0..4).for_each(|session| _ = bench.got(session));
     (0..3).for_each(|session| bench.ask(session, 1, 5_000));
+    // The first turns are short, because they begin with the Retransmission message.
+    bench.cycle();
+    (0..3).for_each(|session| _ = bench.got(session));
     bench.tell(3, 1);
     bench.cycle();
     assert_eq!(bench.got(3), reports(1, 2, false).collect::<Vec<_>>());
