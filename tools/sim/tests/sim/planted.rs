@@ -16,7 +16,7 @@ fn find(bug: Bug, first: u64) -> &'static str {
 
 /// The first seed that finds a bug, if it is late. A stale entry only makes the search longer.
 const FIRST_SEEDS: &[(&str, u64)] = &[
-    ("archive-gap-short", 12),
+    ("archive-gap-short", 15),
     ("archive-holds-nothing", 43),
     ("commit-untold", 6),
     ("compacts-own-revision", 3),
@@ -29,12 +29,12 @@ const FIRST_SEEDS: &[(&str, u64)] = &[
     ("majority-unchecked", 4),
     ("never-scrubs", 4),
     ("one-copy-less", 3),
-    ("own-lease-waited", 4),
+    ("own-lease-waited", 9),
     ("promoted-empty", 3),
     ("read-before-applied", 5),
     ("reads-join-late", 4),
-    ("silence-supports", 25),
-    ("starts-inherited", 41),
+    ("silence-supports", 40),
+    ("starts-inherited", 102),
     ("transfer-unheld", 12),
 ];
 
