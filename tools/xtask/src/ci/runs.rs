@@ -70,26 +70,17 @@ macro_rules! readers {
     };
 }
 
-/// What runs for every commit.
+/// What runs for every commit. On a slow machine, the builds and the tests alone take an hour.
 pub(super) const ROUTINE: &[Run] = &[
     run("doctor", "cargo xtask doctor"),
     run("check", "cargo xtask check"),
     Run { name: "test", work: Work::Tests, needs: &[] },
     run("ansible-lint", "cargo xtask ansible-lint"),
     run("diagrams", "cargo xtask diagrams --check"),
-    run("fuzz-short", "cargo xtask fuzz --seconds 2"),
     run("build-gavel", "cargo build --release --locked"),
     run("python", "cargo xtask python --binaries {RELEASE}"),
-    // The simulator is built apart, because it switches the features for planted bugs on.
-    run("build-sim", "cargo build --release --locked -p gavel-sim"),
     run("instructions", "cargo run --quiet --release -p gavel-matching --bin instructions")
         .needs(&[X86_64]),
-    // Each commit has seeds of its own, and the same ones on every machine.
-    run("sim-nodes", "cargo xtask sim --profile node-all --from commit --seeds 10"),
-    run("sim-countdown", "cargo xtask sim --countdown --from 4 --seeds 1"),
-    run("sim-directory", "cargo xtask sim --profile directory-all --from commit --seeds 150"),
-    run("sim-venues", "cargo xtask sim --profile venue-all --from commit --seeds 6"),
-    run("sim-fix", "cargo xtask sim --profile fix-all --from commit --seeds 200"),
     run("generate-day", "python3 tools/drills/generate_day.py {RELEASE}/day --commands 50000"),
     run(
         "generated-day",
@@ -99,8 +90,15 @@ pub(super) const ROUTINE: &[Run] = &[
         ),
     ),
     run("generated-itch", readers!(generated)),
-    run("day", replay!(recorded, "")).needs(&[RECORDED_DAY]),
     run("day-4096", replay!(recorded, "--pipeline 4096")).needs(&[RECORDED_DAY]),
+    run("failover", gavel!("lab drill failover --trials 5 --json")),
+];
+
+/// What `--long` runs: everything that [`ROUTINE`] leaves out or runs only briefly.
+pub(super) const LONG: &[Run] = &[
+    run("deny", "cargo deny check bans licenses sources"),
+    run("build-release", "cargo build --release --locked"),
+    run("day", replay!(recorded, "")).needs(&[RECORDED_DAY]),
     run("day-killed", replay!(recorded, "--kill-at 30 --kill-at 60")).needs(&[RECORDED_DAY]),
     run(
         "day-cluster",
@@ -112,21 +110,16 @@ pub(super) const ROUTINE: &[Run] = &[
     .needs(&[RECORDED_DAY]),
     run("day-itch", readers!(recorded)).needs(&[RECORDED_DAY]),
     run("feed-drill", gavel!("lab drill feed --ack local --trials 3 --json")).needs(&[ROOT]),
-    run("failover", gavel!("lab drill failover --trials 5 --json")),
     run("cluster-storm", gavel!("lab drill storm --seconds 0")).needs(&[ROOT]),
     run("demo-cluster", "cargo xtask demo cluster"),
     run("storm", gavel!("lab drill crash --kills 20 --over-snapshots")),
     run("demo", "cargo xtask demo --orders 20000"),
-    run(
-        "ops-test",
-        "cargo xtask ops-test --short --only hosts,site,second-run,upgrade --binaries {RELEASE}",
-    )
-    .needs(&[TEST_HOSTS]),
-];
-
-/// What `--long` runs: everything that [`ROUTINE`] leaves out or runs only briefly.
-pub(super) const LONG: &[Run] = &[
-    run("deny", "cargo deny check bans licenses sources"),
+    // Each commit has seeds of its own, and the same ones on every machine.
+    run("sim-nodes", "cargo xtask sim --profile node-all --from commit --seeds 10"),
+    run("sim-countdown", "cargo xtask sim --countdown --from 4 --seeds 1"),
+    run("sim-directory", "cargo xtask sim --profile directory-all --from commit --seeds 150"),
+    run("sim-venues", "cargo xtask sim --profile venue-all --from commit --seeds 6"),
+    run("sim-fix", "cargo xtask sim --profile fix-all --from commit --seeds 200"),
     run("planted-bugs", "cargo xtask sim --mutate all"),
     run("no-alloc", "env GAVEL_LONG=1 cargo test --release -p gavel-book --test no_alloc"),
     run("twin-books", "cargo run --release -p gavel-book --example argue"),
