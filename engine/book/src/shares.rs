@@ -173,7 +173,8 @@ impl Book {
     fn fits_level_share(&self, order: &Order, ladder: LadderIndex, price: Price) -> bool {
         let Some((firm, free)) = self.crowding(order, ladder) else { return true };
         let (book, held) = (&self.books[order.book.index()], self.shares.levels[firm.0 as usize]);
-        // The caller has found room, if only that of the level which a replaced order leaves.
+        // Count at least one level as free. The caller has checked that the order fits, but a
+        // replace may fit only because it empties its old level, which `free` does not include.
         self.shares.share(firm, held).admits(held.count, free.max(1))
             || book.ladders[ladder.index()].find(&self.pages, book.rules.ticks(price)).is_some()
     }
@@ -199,7 +200,8 @@ impl Book {
         self.shares.levels[firm.0 as usize].count -= u32::from(firm != FirmId::NONE);
     }
 
-    /// True if another position of this party may be counted, after `before` others of its firm.
+    /// True if the table of positions, and the firm's share of it, have room for a new position of
+    /// an account or a firm. `before` other new positions of that firm take their places first.
     pub(crate) fn has_position_room(&self, of: AccountIndex, before: u32) -> bool {
         let (firm, free) =
             (self.firm_of_party(of), self.risk.positions.room().saturating_sub(before));

@@ -27,8 +27,8 @@ const OFFSET_MAX_S: u32 = 14 * 3_600;
 const WORKDAYS: u8 = 0b001_1111;
 const EPOCH: Date = date(1970, 1, 1);
 
-/// The phases of one trading day, each with its start in seconds after the local midnight at which
-/// the day's date begins.
+/// The phases of one trading day, each with its start in seconds after the local midnight before
+/// the first phase.
 type Day = Vec<(u32, TradingPhase)>;
 
 /// A valid calendar.
@@ -176,7 +176,8 @@ pub(crate) fn weekday_names(bits: u8) -> Vec<String> {
     named.map(|(_, name)| (*name).into()).collect()
 }
 
-/// An ordinary day. Each time is the first after the one before it, so a day may pass midnight.
+/// The phases of a full trading day. Each time of day means its next occurrence after the previous
+/// phase begins, so a day may pass midnight.
 fn day(given: &Calendar) -> Result<Day, Flaw> {
     use TradingPhase::{Closed, ClosingAuction, Continuous, OpeningAuction, PreOpen};
     let ends = time("ends", &given.ends)?;

@@ -165,7 +165,8 @@ fn table(mut table: Table) -> Result<(Vec<Instrument>, Vec<String>)> {
 /// The key of each column; `None` for remarks, and for one without a title, such as a row's index.
 fn columns(titles: &Row<'_>) -> Result<Vec<Option<&'static str>>> {
     let known = || NAMES.iter().chain(&WHOLES).chain(&DECIMALS).chain(&WORDS).copied();
-    // A single word may be a password or a token, given in place of the venue file.
+    // The error does not show a first row that has only one field: the user may have given a file
+    // with a password or a token in place of the venue file.
     let quoted = |title| if titles.len() > 1 { shown(title) } else { "of that title".into() };
     let mut columns = Vec::new();
     for title in (0..titles.len()).filter_map(|at| titles.field(at)) {

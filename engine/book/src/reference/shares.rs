@@ -105,7 +105,8 @@ impl ReferenceBook {
         self.live.push(order);
     }
 
-    /// True if another position of this holder may be counted, after `before` others of its firm.
+    /// True if there is room for a new position of this holder, when `before` other new positions
+    /// of its firm take their places first.
     pub(super) fn has_position_room(&self, holder: Holder, before: u32) -> bool {
         let firm_of = |holder: Holder| match holder {
             Holder::Account(account) => self.firm(account),

@@ -209,7 +209,8 @@ fn an_order_of_the_day_before_is_not_entered_again_by_a_resend() {
 
 #[test]
 fn an_order_is_entered_once_wherever_its_gateway_dies() {
-    // The record takes two memos, and the order is the third request.
+    // With this long ClOrdID, the gateway sends the node two memos and then the order. It dies
+    // after 0, 1, 2 or all 3 of these requests are logged.
     let order = format!("11={}|1=1234567|55=AMZN|54=1|38=5|40=2|44=10|60=NOW", "x".repeat(64));
     for logged in 0..=3 {
         let mut rig = Rig::logged_on(Version::Fix44);
