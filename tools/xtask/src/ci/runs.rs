@@ -120,7 +120,7 @@ pub(super) const LONG: &[Run] = &[
     run("sim-directory", "cargo xtask sim --profile directory-all --from commit --seeds 150"),
     run("sim-venues", "cargo xtask sim --profile venue-all --from commit --seeds 6"),
     run("sim-fix", "cargo xtask sim --profile fix-all --from commit --seeds 200"),
-    run("planted-bugs", "cargo xtask sim --mutate all"),
+    run("planted-bugs", "cargo xtask sim --mutate all --seeds 300"),
     run("no-alloc", "env GAVEL_LONG=1 cargo test --release -p gavel-book --test no_alloc"),
     run("twin-books", "cargo run --release -p gavel-book --example argue"),
     run("fuzz-long", "cargo xtask fuzz"),
