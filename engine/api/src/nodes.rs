@@ -3,18 +3,22 @@
 //!
 //! Invariants: the node that answered last is asked first, for [`DETOUR`]; then the first of the
 //! list again. Connections are kept between reads.
-//! Limits: [`SOON`].
+//! Limits: [`SOON`], [`ELECTION`], [`SILENCE`].
 
 use crate::client::{Client, Credentials};
 use crate::{Problem, URL_FILE, lock};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 use std::path::Path;
-use std::sync::{Arc, Mutex};
+use std::sync::{Arc, Mutex, mpsc};
 use std::time::{Duration, Instant};
 
 /// How long [`Nodes::read_soon`] waits for one node before it asks the next.
 const SOON: Duration = Duration::from_millis(400);
+/// How long the search for the primary goes on after a standby has answered.
+const ELECTION: Duration = Duration::from_secs(2);
+/// The interval at which that search asks a standby whether it leads now.
+const PROBE_EVERY: Duration = Duration::from_millis(50);
 /// How long another node than the first of the list is preferred, after the first has failed.
 const DETOUR: Duration = Duration::from_secs(30);
 
@@ -133,19 +137,44 @@ impl Nodes {
         })?
     }
 
-    /// Finds the primary (true), or else the first node that answers (false).
+    /// Finds the primary (true), or else the first node that answers (false). All nodes are asked
+    /// at once, so that a frozen one does not delay an urgent change.
     fn probe(&self) -> Result<(Arc<Client>, bool), Problem> {
-        let mut standby = None;
-        let primary = self.in_turn(|place| {
-            let client = self.client(place)?;
-            let answer = client.send("GET /primary", &[], "");
-            if answer.map_err(|why| self.silent(place, &why))?.status == 200 {
-                return Ok((client, true));
+        let (sender, answers) = mpsc::channel();
+        let mut found: Vec<_> = self.each().map(|it| it.map(|client| (client, false))).collect();
+        for (place, known) in found.iter_mut().enumerate() {
+            let Ok((client, _)) = known.clone() else { continue };
+            *known = Err(self.silent(place, &"it takes too long"));
+            let sender = sender.clone();
+            std::thread::spawn(move || {
+                loop {
+                    let answer = client.send("GET /primary", &[], "");
+                    let answer = answer.map(|it| (Arc::clone(&client), it.status == 200));
+                    let is_standby = matches!(answer, Ok((_, false)));
+                    if sender.send((place, answer)).is_err() || !is_standby {
+                        return;
+                    }
+                    std::thread::sleep(PROBE_EVERY);
+                }
+            });
+        }
+        drop(sender);
+        let mut due = Instant::now() + self.timeout;
+        while let Some(left) = due.checked_duration_since(Instant::now())
+            && let Ok((place, answer)) = answers.recv_timeout(left)
+        {
+            match answer {
+                Ok((client, true)) => return Ok((client, true)),
+                Ok(_) => due = due.min(Instant::now() + ELECTION),
+                Err(_) => {}
             }
-            standby.get_or_insert((client, false));
-            Err(Problem::conflict("not_primary", "This node is not the primary."))
-        });
-        primary.or_else(|silence| standby.ok_or(silence))
+            found[place] = answer.map_err(|why| self.silent(place, &why));
+        }
+        found.iter().flatten().next().cloned().ok_or_else(|| {
+            let causes =
+                Vec::from_iter(found.iter().filter_map(|it| Some(&*it.as_ref().err()?.detail)));
+            Problem::new(504, "no_answer", causes.join(" "))
+        })
     }
 
     fn read_within<T: DeserializeOwned>(
@@ -233,6 +262,24 @@ mod tests {
             }
         });
         url
+    }
+
+    #[test]
+    fn a_frozen_node_does_not_delay_the_search_for_the_primary() {
+        let frozen = TcpListener::bind("127.0.0.1:0").unwrap();
+        let (places, timeout) =
+            (vec![frozen.local_addr().unwrap().to_string(), server()], Duration::from_secs(60));
+        let (nodes, began) =
+            (Nodes::new(places.clone(), Credentials::default(), timeout), Instant::now());
+        assert_eq!(nodes.primary().unwrap().url(), places[1]);
+        assert!(began.elapsed() < timeout);
+    }
+
+    #[test]
+    fn a_search_without_any_answer_names_each_place() {
+        let nodes = Nodes::new(vec!["./one".into(), "./two".into()], Credentials::default(), SOON);
+        let detail = nodes.primary_or_any().err().unwrap().detail;
+        assert!(detail.contains("from ./one") && detail.contains("from ./two"), "{detail}");
     }
 
     #[test]

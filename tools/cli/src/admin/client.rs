@@ -17,10 +17,17 @@ const DEFAULT_ADDRESS: &str = "127.0.0.1:8080";
 const POLL: Duration = Duration::from_millis(100);
 /// Longest time for one request, unless the verb has its own.
 pub(super) const TIMEOUT: Duration = Duration::from_secs(60);
+/// Longest wait for a quick answer of one node, where another could be asked instead.
+pub(super) const QUICK: Duration = Duration::from_secs(5);
+/// Most times that a change follows the lead to another node.
+const HANDOVERS_MAX: usize = 5;
 const CURE: &str = "Check that the node runs, --admin, and --ca if it uses TLS";
 
+#[derive(Clone)]
 pub(super) struct Node {
     pub(super) client: Arc<Client>,
+    /// All nodes of `--admin`, if it lists several.
+    all: Option<Arc<Nodes>>,
 }
 
 impl UserArgs {
@@ -61,8 +68,16 @@ impl Node {
         let url = |place| url_at(place).map_err(|error| failure = error).ok();
         let urls: Vec<_> = places.into_iter().filter_map(url).collect();
         ensure!(!urls.is_empty(), failure);
-        let found = Nodes::new(urls, user.credentials()?, timeout).primary_or_any();
-        Ok(Self { client: found.map_err(|why| anyhow!("{why} {CURE}"))? })
+        let are_several = urls.len() > 1;
+        let nodes = Nodes::new(urls, user.credentials()?, timeout);
+        let client = nodes.primary_or_any().map_err(|why| anyhow!("{why} {CURE}"))?;
+        Ok(Self { client, all: are_several.then(|| nodes.into()) })
+    }
+
+    /// The new primary, if this node has refused a change because it no longer leads.
+    fn successor(&self, answer: &Result<Value>) -> Option<Self> {
+        answer.as_ref().err()?.downcast_ref::<Problem>().filter(|it| it.code == "not_primary")?;
+        Some(Self { client: self.all.as_ref()?.primary()?, ..self.clone() })
     }
 
     /// Sends one request. A refusal is an error of type [`Problem`].
@@ -98,12 +113,18 @@ impl Node {
         request.extend(args.reason.as_ref().map(|reason| format!("&reason={}", encode(reason))));
         let key = args.idempotency_key.as_deref().map(|key| ("idempotency-key", key));
         let headers: Vec<_> = key.into_iter().chain(version.map(|tag| ("if-match", tag))).collect();
-        let mut answer = self.call(&request, &headers, &body.to_string())?;
+        let send = |node: &Self| node.call(&request, &headers, &body.to_string());
+        let (mut answer, mut node) = (send(self), self.clone());
+        for _ in 0..HANDOVERS_MAX {
+            let Some(next) = node.successor(&answer) else { break };
+            (answer, node) = (send(&next), next);
+        }
+        let mut answer = answer?;
         let Some(id) = answer["id"].as_u64() else { return Ok(answer) };
         eprintln!("Operation {id} has started. It continues if this command is interrupted.");
         while answer["state"] == "running" {
             pause(POLL);
-            answer = self.read(&format!("ops/{id}"))?;
+            answer = node.read(&format!("ops/{id}"))?;
         }
         match serde_json::from_value::<Option<Problem>>(answer["error"].take())? {
             Some(problem) => Err(problem.into()),

@@ -1,10 +1,11 @@
 //! The verbs of `gavel cluster` that use the admin API. Some can use the control socket instead.
 
 use super::args::ChangeArgs;
+use super::client::Node;
 use super::post;
 use crate::cluster::changes::Socket;
 use crate::outcome::Outcome;
-use anyhow::{Result, anyhow};
+use anyhow::{Result, anyhow, bail};
 use gavel_contract::{Address, CopyRule};
 use serde_json::json;
 use std::path::{Path, PathBuf};
@@ -126,6 +127,13 @@ pub(crate) fn run(verb: &ClusterAdminVerb) -> Result<Outcome> {
             Some(socket) => socket.upgrade(),
             None => post(&via.change, "upgrade", json!({})),
         },
+        V::Takeover(change) | V::Drain { undo: true, change }
+            if Node::places(change.connection.admin.clone()).len() > 1 =>
+        {
+            bail!(
+                "this verb is for one standby, and a list means the primary: give --admin one node"
+            )
+        }
         V::Takeover(change) => post(change, "promote_to_primary", json!({})),
         V::Drain { undo, change } => post(change, "maintenance", json!({ "enabled": !undo })),
         V::Join { node, address, orders, learner, change } => {

@@ -1,7 +1,7 @@
 //! The feed, as the admin API reports it.
 
 use super::args::{ChangeArgs, Connection, UserArgs};
-use super::client::{Node, TIMEOUT};
+use super::client::{Node, QUICK};
 use super::print::{Lines, table};
 use crate::outcome::Outcome;
 use anyhow::{Result, anyhow};
@@ -27,7 +27,7 @@ pub(crate) fn of_nodes(connection: &Connection) -> Result<Vec<Feed>> {
 pub(crate) fn at(admin: Option<String>, user: &UserArgs) -> Result<Vec<Feed>> {
     let (mut feeds, mut failure) = (Vec::new(), anyhow!("--admin names no node"));
     for place in Node::places(admin) {
-        let node = Node::among(vec![place], user, TIMEOUT);
+        let node = Node::among(vec![place], user, QUICK);
         match node.and_then(|node| Ok(Feed::deserialize(node.read("feed")?)?)) {
             Ok(feed) => feeds.push(feed),
             Err(error) => failure = error,

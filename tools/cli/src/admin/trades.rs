@@ -303,6 +303,11 @@ impl<'a> Reader<'a> {
     fn ask(&self, path: &str) -> Result<Page> {
         let timeout = if self.follows.is_some() { FOLLOW_TIMEOUT } else { EXPORT_TIMEOUT };
         let place = self.args.places().get(self.nth).cloned();
+        if self.follows.is_none() && self.nth + 1 < self.args.places().len() {
+            // A page may take minutes, so a frozen node is told from a busy one beforehand.
+            let node = Node::among(vec![place.clone()], &self.args.user, super::client::QUICK)?;
+            node.client.send("GET /livez", &[], "").map_err(|error| node.silent(&error))?;
+        }
         let node = Node::among(vec![place], &self.args.user, timeout)?;
         node.client.page(path).map_err(|error| match error.downcast::<Problem>() {
             Ok(problem) => anyhow!(*problem),

@@ -5,6 +5,8 @@ use gavel_api::client::{Client, Credentials};
 use gavel_lab::cluster::{ClusterSetup, PrivateCluster};
 use gavel_lab::node::{PrivateNode, Setup};
 use serde_json::Value;
+use std::io::{Read, Write};
+use std::net::{SocketAddr, TcpListener};
 use std::path::Path;
 use std::time::{Duration, Instant};
 
@@ -58,6 +60,38 @@ impl Cluster {
 
 fn finds(status: &Value, code: &str) -> bool {
     status["findings"].as_array().is_some_and(|all| all.iter().any(|each| each["code"] == code))
+}
+
+/// A stand-in for a node that says once that it is the primary, and has handed over after that.
+fn deposed_primary() -> SocketAddr {
+    let listener = TcpListener::bind("127.0.0.1:0").unwrap();
+    let at = listener.local_addr().unwrap();
+    let body =
+        serde_json::json!(gavel_api::Problem::conflict("not_primary", "A standby.")).to_string();
+    std::thread::spawn(move || {
+        for (nth, mut stream) in listener.incoming().flatten().enumerate() {
+            let (status, length) = (if nth == 0 { 200 } else { 409 }, body.len());
+            let head =
+                format!("HTTP/1.1 {status} -\r\nconnection: close\r\ncontent-length: {length}");
+            let _ =
+                stream.read(&mut [0; 4096]).and_then(|_| write!(stream, "{head}\r\n\r\n{body}"));
+        }
+    });
+    at
+}
+
+#[test]
+fn a_change_follows_a_handover_and_a_verb_for_a_standby_refuses_a_list() {
+    let venue = crate::venue::Venue::new();
+    let _node = venue.node("data");
+    // The stand-in does not always answer first.
+    for account in 1..=8 {
+        venue.json(
+            0,
+            &format!("kill-switch on --account {account} --admin {},data", deposed_primary()),
+        );
+    }
+    venue.refuses(2, "cluster drain --undo --admin data,data", "one node");
 }
 
 #[test]

@@ -27,6 +27,7 @@ const NAMING: &[&str] = &["fn", "struct", "enum", "union", "trait", "mod", "type
 
 /// Files and folders that may put a thread to sleep, each with its reason.
 const SLEEPERS: &[(&str, &str)] = &[
+    ("engine/api/src/nodes.rs", "a node does not announce that it has become the primary"),
     ("tools/command/src/pause.rs", "the pause of a driver that polls; its head says where and why"),
     ("engine/io/src/files.rs", "a bound on speed, if the operator set one; nothing to wait on"),
     (
