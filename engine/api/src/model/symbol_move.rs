@@ -58,6 +58,8 @@ documents! {
         pub state: String,
         /// The move's number; 0 if there was none.
         pub number: u32,
+        /// The name of the instrument that has this id in this cluster.
+        pub name: Option<String>,
         /// After export: the live orders of the whole copy.
         pub orders: Option<u64>,
         /// After export: the page.

@@ -109,6 +109,21 @@ fn is_in(status: &MoveStatus, state: &str, record: &Move) -> bool {
     status.state == state && status.number == record.number
 }
 
+/// Refuses a move onto another instrument that has the same id at the target, because the two
+/// would share their trades and positions. The target's name may differ if it is a sample's, or if
+/// the instrument has moved away from there and may have been renamed since.
+fn check_same_instrument(record: &Move, source: &MoveStatus, target: &MoveStatus) -> Result<()> {
+    let Move { symbol, from, to, .. } = record;
+    let Some((name, other)) = source.name.as_ref().zip(target.name.as_ref()) else { return Ok(()) };
+    let is_same = name == other || target.state == "released" || *other == format!("GVL{symbol}");
+    let detail = format!(
+        "The id {symbol} is {name} in {from} and {other} in {to}. If they are one instrument, \
+         rename it in {to} first."
+    );
+    ensure!(is_same, Problem::conflict("another_instrument", detail));
+    Ok(())
+}
+
 fn interrupted() -> Problem {
     Problem::conflict("changed", "--freeze-ms-max has passed, or another move has interfered.")
 }
@@ -200,6 +215,7 @@ impl Mover {
         let look = request(&record, MoveAction::Thaw);
         let source = self.primaries.send(&record.from, &look, true)?;
         let target = self.primaries.send(&record.to, &look, true)?;
+        check_same_instrument(&record, &source, &target)?;
         let last = source.number.max(target.number);
         record.number = last.checked_add(1).context("the symbol's move numbers are used up")?;
         let record = self.directory().begin_move(record, assigned_at)?.ok_or_else(interrupted)?;

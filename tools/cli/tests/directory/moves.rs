@@ -129,6 +129,27 @@ fn a_symbol_moves_under_load_while_movers_and_primaries_die() {
 }
 
 #[test]
+fn a_move_replaces_a_sample_but_no_other_instrument_with_its_id() {
+    let (dir, nodes) = start(1);
+    let venue = Venue { dir: dir.path(), at: nodes.nodes[0].addr(), api: Api::Binary };
+    let _nodes = venue.pair();
+    let change = |line| succeed(gavel(&format!("venue instrument {line}")).current_dir(&dir));
+    change("add BTC --id 9 --tick 1 --admin east");
+    change("add SAP --id 9 --tick 1 --admin west");
+    succeed(&mut venue.symbols("assign 9 east"));
+    let refused = venue.symbols("move 9 west").output().unwrap();
+    assert_eq!(refused.status.code(), Some(1), "{refused:?}");
+    assert!(String::from_utf8_lossy(&refused.stderr).contains("BTC in east and SAP in west"));
+
+    succeed(&mut venue.symbols("assign 1 east"));
+    change("change 1 --name ETH --admin east");
+    succeed(&mut venue.symbols("move 1 west"));
+    change("change ETH --name ETHER --admin west");
+    succeed(&mut venue.symbols("move 1 east"));
+    change("show ETHER --admin east");
+}
+
+#[test]
 fn a_refused_or_abandoned_move_leaves_the_symbol_trading() {
     let (dir, nodes) = start(1);
     let venue = Venue { dir: dir.path(), at: nodes.nodes[0].addr(), api: Api::Binary };

@@ -65,7 +65,8 @@ impl Service {
                 Some((at, why)) => return Err(refusal(why, &commands[at], &name)),
             };
         }
-        let summary = format!("Symbol {name} is {} (move {}).", status.state, status.number);
+        status.name = self.registrar.in_force().name(symbol).map(String::from);
+        let summary = format!("Instrument {name} is {} (move {}).", status.state, status.number);
         Ok(Applied { symbol_move: Some(status), ..Applied::new(changed, summary) })
     }
 
@@ -187,9 +188,11 @@ fn refusal(why: MoveRefusal, command: &MoveCommand, symbol: &str) -> Problem {
         No::OutOfTurn => ("changed", "The freeze has ended.".into()),
         No::Changed => ("changed", "A mass cancel or the trading hours changed the book.".into()),
         No::Damaged => ("changed", "The copy is incomplete or invalid.".into()),
-        No::UnknownSymbol => ("unknown_symbol", format!("Symbol {symbol} is not traded here.")),
-        No::OrdersLive => ("orders_live", format!("Symbol {symbol} has live orders here too.")),
-        No::Killed => ("killed", "A kill switch covers the symbol or one of its orders.".into()),
+        No::UnknownSymbol => ("unknown_symbol", format!("Instrument {symbol} is not traded here.")),
+        No::OrdersLive => ("orders_live", format!("Instrument {symbol} has live orders here too.")),
+        No::Killed => {
+            ("killed", "A kill switch covers the instrument or one of its orders.".into())
+        }
         No::NoRoom(limit) => ("no_room", format!("There is no room within {limit}.")),
         No::SessionTaken => {
             ("session_taken", format!("Session {session} has another key here, or is finished."))
