@@ -22,7 +22,10 @@ pub fn changes(log: &BookPlan, given: &BookPlan) -> Vec<String> {
     }
     if log.symbols.is_empty() && !given.symbols.is_empty() {
         let cure = "set book.sample_instruments = false, and name no [[symbol]]";
-        found.push(format!("the log began without instruments ({cure})"));
+        return vec![format!("the log began without instruments ({cure})")];
+    }
+    if given.symbols.is_empty() && !log.symbols.is_empty() {
+        found.push("book.sample_instruments = false is only for a new venue".into());
     }
     let is_new = |here: &&SymbolSpec| log.symbols.iter().all(|there| there.symbol != here.symbol);
     let added = given.symbols.iter().filter(is_new).map(|here| here.symbol);

@@ -109,12 +109,16 @@ impl Settings {
     pub fn parse(file: &str, text: &str) -> Result<Self, ConfigError> {
         let mut raw: File =
             toml::from_str(text).map_err(|error| from_toml(file, text, &error, MANUAL))?;
-        if raw.symbol.is_empty() && raw.book.sample_instruments {
-            let manual: File = toml::from_str(DEFAULT_TOML)
-                .map_err(|error| from_toml(file, text, &error, MANUAL))?;
-            raw.symbol = manual.symbol;
+        let samples = || toml::from_str::<File>(DEFAULT_TOML).expect("the default is valid").symbol;
+        let check = Check { file, text };
+        if raw.book.sample_instruments && raw.symbol.is_empty() {
+            raw.symbol = samples();
+        } else if !raw.book.sample_instruments && raw.symbol.starts_with(&samples()) {
+            let what = "is false, but the file lists the samples".into();
+            let fix = "Delete the sections [[symbol]] of GVL1 to GVL4";
+            return Err(check.refuse("book", 0, "sample_instruments", what, fix));
         }
-        Check { file, text }.settings(&raw)
+        check.settings(&raw)
     }
 }
 

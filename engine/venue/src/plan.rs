@@ -259,7 +259,8 @@ impl<'a> Planner<'a> {
                 Err(Problem::conflict("exists", format!("The {section} {label} exists already.")))
             }
             (Expects::Existing, false) => {
-                let list = format!("venue {section}s").replace("venue fix_", "fix ");
+                let list = format!("venue {section} show")
+                    .replace("venue fix_session show", "fix sessions");
                 let detail = format!("There is no {section} {label}. `gavel {list}` lists them.");
                 Err(Problem::not_found(detail))
             }

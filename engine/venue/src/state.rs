@@ -267,7 +267,7 @@ impl InForce {
     #[must_use]
     pub fn unknown_symbol(word: &str) -> Problem {
         Problem::not_found(format!(
-            "There is no symbol {word:?}. `gavel venue instrument show` lists them."
+            "There is no instrument {word:?}. `gavel venue instrument show` lists them."
         ))
     }
 

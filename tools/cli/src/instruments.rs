@@ -10,7 +10,7 @@ use gavel_venue::{Amount, InForce};
 use std::time::Duration;
 
 /// The SecurityReqID of the request, which distinguishes its reject from those of orders.
-const REQUEST: u64 = u64::MAX - 2;
+pub(crate) const REQUEST: u64 = u64::MAX - 2;
 
 /// The instruments of a venue; `None` if its node or its matching rules are too old to list them.
 #[derive(Clone, Debug, Default)]
@@ -51,6 +51,13 @@ impl Listed {
             }
         }
         Ok(Self(newest.filter(|_| !is_refused)))
+    }
+
+    /// Takes an instrument's present definition.
+    pub(crate) fn update(&mut self, new: InstrumentNotice) {
+        let all = self.0.get_or_insert_default();
+        all.retain(|old| old.symbol != new.symbol);
+        all.push(new);
     }
 
     pub(crate) fn find(&self, symbol: SymbolId) -> Option<&InstrumentNotice> {

@@ -7,6 +7,7 @@ use crate::outcome::Outcome;
 use crate::pause::{pause, stop_flag};
 use crate::session::joined;
 use anyhow::{Context, Result, anyhow};
+use gavel_api::client::Response;
 use gavel_api::model::Symbol;
 use gavel_contract::{BadCopyRule, CopyRule};
 use gavel_io::replace::{Care, replace};
@@ -132,8 +133,9 @@ fn instruments(cluster: &PrivateCluster) -> Result<Vec<Symbol>> {
     cluster.with_admin(cluster.addrs()[0], |client| {
         let ask = |request| client.send(request, &[], "").map_err(|why| anyhow!(why));
         let began = Instant::now();
-        // A node refuses to list the sessions until it has caught up with a primary.
-        while ask("GET /admin/sessions")?.status == 503 && began.elapsed() < PRIMARY_WITHIN {
+        // Clients can name instruments once the audit trail has the founding of the venue.
+        let is_early = |it: Response| it.status == 503 || it.json().is_ok_and(|it| it["last"] == 0);
+        while is_early(ask("GET /admin/venue/audit")?) && began.elapsed() < PRIMARY_WITHIN {
             pause(Duration::from_millis(10));
         }
         Ok(serde_json::from_value(ask("GET /admin/symbols")?.json()?["symbols"].take())?)

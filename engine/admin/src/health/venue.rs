@@ -33,7 +33,11 @@ pub(super) fn check(found: &mut Findings, status: &Status) {
             names.push(format!("and {} more", venue.kill_switches.len() - NAMED_MAX));
         }
         let summary = format!("A kill switch is active for {}.", names.join(", "));
-        let target = if *first == (Scope::Venue {}) { "" } else { " ID" };
+        let target = match first {
+            Scope::Venue {} => "",
+            Scope::Firm { .. } | Scope::Symbol { .. } => " NAME",
+            _ => " ID",
+        };
         let flag = if matches!(first, Scope::Member { .. }) { "account" } else { first.kind() };
         let action = format!("To release it, run `gavel venue kill-switch off --{flag}{target}`.");
         found.add(Warning, "kill_switch", summary, &action);

@@ -58,7 +58,8 @@ documents! {
         pub cum_qty: u64,
         /// A quantity of 1 is 10^-qty_scale units of the instrument, as it is defined now.
         pub qty_scale: Option<u8>,
-        /// `qty` in the instrument's own units.
+        /// `qty` in the instrument's own units. The three decimals are null once the order has
+        /// ended, because the scale may have changed since.
         pub qty_decimal: Option<String>,
         /// `leaves_qty` in the instrument's own units.
         pub leaves_qty_decimal: Option<String>,

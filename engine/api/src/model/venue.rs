@@ -248,11 +248,10 @@ impl fmt::Display for Scope {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::Venue {} => f.write_str("the venue"),
-            Self::Member { target } => write!(f, "member {target}"),
+            Self::Member { target } => write!(f, "account {target}"),
             Self::Firm { target } => write!(f, "firm {target}"),
-            Self::Session { target } | Self::Symbol { target } => {
-                write!(f, "{} {target}", self.kind())
-            }
+            Self::Session { target } => write!(f, "session {target}"),
+            Self::Symbol { target } => write!(f, "instrument {target}"),
         }
     }
 }

@@ -93,7 +93,8 @@ impl Stranger {
             Self::Id(_) => "Check its cluster.node",
             Self::Key => "Copy one cluster.key file to every node, and reload them",
             Self::Configuration { .. } => {
-                "Give all nodes the same [[symbol]] and [conventions] sections, and start again"
+                "Give all nodes the same [[symbol]], [conventions] and book.sample_instruments, and \
+                 start again"
             }
         }
     }

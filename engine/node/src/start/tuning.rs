@@ -34,7 +34,7 @@ pub(crate) fn knob(name: &str) -> Result<String, String> {
 fn refusal(found: Result<Vec<String>, String>) -> Option<String> {
     let what = match found {
         Ok(wrong) if wrong.is_empty() => return None,
-        Ok(wrong) => format!("this host is not tuned:\n  {}\n", wrong.join("\n  ")),
+        Ok(wrong) => format!("this host is not tuned: {}. ", wrong.join("; ")),
         Err(error) => format!("whether this host is tuned cannot be said: {error}. "),
     };
     Some(format!(
@@ -51,7 +51,7 @@ mod tests {
     fn a_host_that_must_be_tuned_and_is_not_is_refused_with_every_knob() {
         assert_eq!(refusal(Ok(Vec::new())), None);
         let wrong = refusal(Ok(vec!["a is 1".to_owned(), "b is 2".to_owned()])).unwrap();
-        assert!(wrong.contains("\n  a is 1\n  b is 2\n") && wrong.contains("gavel-tune apply"));
+        assert!(wrong.contains(": a is 1; b is 2. ") && wrong.contains("gavel-tune apply"));
         assert!(refusal(Err("no /sys".to_owned())).unwrap().contains("no /sys"));
     }
 }

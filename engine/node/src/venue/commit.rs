@@ -164,14 +164,14 @@ pub(crate) fn refusal(why: ChangeRefusal, venue: &InForce) -> Problem {
         ChangeRefusal::Moving(symbol) => (
             "symbol_moved",
             format!(
-                "Symbol {} is moving between clusters, or has left this one.",
+                "Instrument {} is moving between clusters, or has left this one.",
                 venue.label(symbol)
             ),
         ),
         ChangeRefusal::NotListed(symbol) => ("not_listed", not_listed(&venue.label(symbol))),
         ChangeRefusal::Refused { step: Define | Redefine, why: NoRoom, .. } => {
             let cure = "Delist instruments, or raise book.symbols_max and restart";
-            ("no_room", format!("The table of symbols is full. {cure}."))
+            ("no_room", format!("The table of instruments is full. {cure}."))
         }
         ChangeRefusal::Refused { step: Control | Put, why: NoRoom, .. } => (
             "no_room",
@@ -192,7 +192,7 @@ pub(crate) fn refusal(why: ChangeRefusal, venue: &InForce) -> Problem {
             (
                 "orders_live",
                 format!(
-                    "Symbol {symbol} has resting orders that the definition does not fit. Cancel them first."
+                    "Instrument {symbol} has resting orders that the definition does not fit. Cancel them first."
                 ),
             )
         }

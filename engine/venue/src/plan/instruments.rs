@@ -48,7 +48,13 @@ impl Planner<'_> {
             let is_defined = known.is_some_and(|id| self.before.symbols.contains_key(&id));
             // A former instrument has no definition, so it is added again under its name.
             let returns = is_former && one.id.is_none() && self.expects == super::Expects::New;
-            self.expect(&place, is_defined || is_former && !returns)?;
+            self.expect(&place, is_defined || is_former && !returns).map_err(|mut problem| {
+                if let Some((id, owner)) = one.id.zip(known.and_then(|id| self.before.name(id))) {
+                    problem.detail =
+                        format!("The instrument {owner} exists already, with id {id}.");
+                }
+                problem
+            })?;
             let listed = Instrument { state: one.state.or(Some(Listing::Listed)), ..one.clone() };
             let one = if returns { &listed } else { one };
             let symbol = known.unwrap_or_else(|| {
@@ -374,6 +380,11 @@ fn quantities(
         ));
     }
     let lot = parse_quantity("lot", &lot, scale)?;
+    if old.is_none_or(|it| it.lot.0 != lot) && lot > qty_most(orders_max) {
+        let what =
+            format!("is {lot} smallest units at scale {scale}, more than an order can carry");
+        return Err(Flaw::new("lot", what, "Choose a lower qty_scale or a smaller lot"));
+    }
     let qty_max = match (&given.qty_max, old) {
         (Some(text), _) => parse_quantity("qty_max", &text.0, scale)?,
         (None, Some(old)) if old.qty_scale == scale => old.qty_max.0,

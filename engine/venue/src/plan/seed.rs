@@ -262,7 +262,7 @@ impl Planner<'_> {
                 .filter(|it| *it != symbol && !(new.names.contains_key(&it.0) && is_new(&it.0)));
             if let Some(owner) = owner {
                 ignored.push(format!(
-                    "Symbol {id} keeps its name: instrument {owner} is named {name}."
+                    "Instrument {id} keeps its name: instrument {owner} is named {name}."
                 ));
             } else if entry.name != *name || !self.after.entries.contains_key(&symbol) {
                 self.put_entry(symbol, Entry { name: name.clone(), ..entry });

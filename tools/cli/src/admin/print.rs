@@ -108,7 +108,12 @@ pub(super) fn book(answer: &Value) -> Lines {
 
 pub(super) fn order(answer: &Value) -> Lines {
     let fields = "cl_ord_id order_id symbol side status price qty cum_qty leaves_qty index name";
-    let order = in_units(answer, "qty cum_qty leaves_qty", &answer["qty_scale"]);
+    let mut scale = &answer["qty_scale"];
+    if answer["leaves_qty"] == 0 {
+        eprintln!("An ended order counts smallest units. `gavel data trace` shows its own units.");
+        scale = &Value::Null;
+    }
+    let order = in_units(answer, "qty cum_qty leaves_qty", scale);
     Ok(table(&fields.to_uppercase(), std::iter::once(cells(&order, fields))))
 }
 
@@ -150,7 +155,13 @@ pub(super) fn kill_switches(answer: &Value) -> Lines {
     if active.is_empty() {
         return Ok(vec!["No kill switch is active.".into()]);
     }
-    Ok(active.iter().map(|scope| printable(&format!("Active for {scope}"))).collect())
+    // Scripts search these lines for "member" and "symbol", and must not miss a switch.
+    let line = |scope: &Scope| match scope {
+        Scope::Member { target } => format!("Active for member {target}"),
+        Scope::Symbol { target } => format!("Active for symbol {target}"),
+        other => format!("Active for {other}"),
+    };
+    Ok(active.iter().map(|scope| printable(&line(scope))).collect())
 }
 
 pub(super) fn audit(answer: &Value) -> Lines {

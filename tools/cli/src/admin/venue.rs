@@ -90,6 +90,7 @@ pub(crate) enum KillVerb {
     /// Release a kill switch.
     Off(ScopedArgs),
     /// List the active kill switches.
+    #[command(alias = "show")]
     List(Connection),
 }
 

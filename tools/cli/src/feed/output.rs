@@ -137,8 +137,9 @@ impl<'a> Output<'a> {
         let symbol = self.args.symbol.as_deref().unwrap_or_default();
         ensure!(
             self.has_symbol || self.is_full(),
-            "the {} channel has no instrument {symbol:?}: see `gavel venue instrument show`",
-            self.args.channel.name()
+            "the {} channel has no instrument {symbol:?}: try --channel {}",
+            self.args.channel.name(),
+            if self.args.channel == FeedChannel::Itch { "wide" } else { "itch" }
         );
         self.flaws.iter().for_each(|flaw| eprintln!("gavel: INCOMPLETE: {flaw}"));
         if is_json {

@@ -97,5 +97,8 @@ fn print(VenueAuditEntry { number, index, time, note }: &VenueAuditEntry) {
     let line =
         format!("{number:>6}  {time}  record {index:<8} {}: {}{reason}", note.user, note.summary);
     println!("{}", printable(&line));
-    note.changes.iter().for_each(|change| println!("        {}", printable(change)));
+    note.changes
+        .iter()
+        .filter(|change| !note.summary.contains(*change))
+        .for_each(|change| println!("        {}", printable(change)));
 }

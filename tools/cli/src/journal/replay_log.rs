@@ -108,7 +108,9 @@ fn replay(history: &History, until: Option<Moment>) -> Result<Played> {
         Some(Moment::Index(until)) if last.index != until => {
             bail!("the log ends at record {}, before record {until}", last.index)
         }
-        Some(_) if !played.is_over => eprintln!("gavel: the log ends before that time"),
+        Some(_) if !played.is_over => {
+            eprintln!("gavel: the log ends before that time, at {}", gavel_text::utc(last.time.0))
+        }
         _ => {}
     }
     Ok(played)

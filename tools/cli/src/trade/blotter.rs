@@ -10,8 +10,8 @@ use crate::instruments::Listed;
 use anyhow::{Context, Result, ensure};
 use gavel_client::{Application, Event, MassCancel, NoticeBody, Order, Sequenced, SequencedBody};
 use gavel_types::{
-    Account, CancelOrder, ClOrdId, MassActionResponse, MdLevel, Nanos, OrderId, OrderState, Price,
-    Qty, ReplaceOrder, Side, SymbolId, TimeInForce, TrdMatchId,
+    Account, CancelOrder, ClOrdId, InstrumentNotice, MassActionResponse, MdLevel, Nanos, OrderId,
+    OrderState, Price, Qty, ReplaceOrder, Side, SymbolId, TimeInForce, TrdMatchId,
 };
 use std::collections::BTreeMap;
 
@@ -39,7 +39,7 @@ pub(super) struct Notice {
 
 pub(super) struct Blotter {
     pub(super) symbol: SymbolId,
-    /// The instruments as they were when the session began.
+    /// The instruments as the node has last described them.
     pub(super) listed: Listed,
     /// The executions that a resumed session receives before the list of instruments, without
     /// which their quantities cannot be shown. `None` once the list has come.
@@ -200,9 +200,23 @@ impl Blotter {
         }
     }
 
-    /// Takes a busted fill out of the position.
+    /// Takes an instrument's definition, and converts the position if its scale has changed.
+    fn on_instrument(&mut self, new: InstrumentNotice) {
+        let (old, scale) = (self.listed.scale(new.symbol), new.qty_scale);
+        let factor = 10_i128.pow(old.abs_diff(scale).into());
+        if let Some(net) = self.positions.get_mut(&new.symbol) {
+            *net = if scale > old { net.saturating_mul(factor) } else { *net / factor };
+        }
+        self.listed.update(new);
+    }
+
+    /// Follows a changed instrument, and takes a busted fill out of the position.
     pub(super) fn on_notice(&mut self, notice: &gavel_client::Notice) {
-        let NoticeBody::Bust(bust) = notice.body else { return };
+        let bust = match notice.body {
+            NoticeBody::Bust(bust) => bust,
+            NoticeBody::Instrument(new) => return self.on_instrument(new),
+            _ => return,
+        };
         let (sign, side) = if bust.side == Side::Buy { (1, "purchase") } else { (-1, "sale") };
         *self.positions.entry(bust.symbol).or_default() -= sign * i128::from(bust.last_qty.0);
         let (trade, price) = (bust.trd_match_id, bust.last_px.decimal());
@@ -277,8 +291,25 @@ impl Blotter {
         match kind {
             "new" => (Tone::Plain, format!("{text} (OrderID {order_id})")),
             "trade" => (Tone::Fill, text),
-            _ if kind.ends_with("rejected") => (Tone::Refusal, text),
+            _ if kind.ends_with("rejected") => {
+                (Tone::Refusal, text + &self.cure(execution, symbol))
+            }
             _ => (Tone::Plain, text),
+        }
+    }
+
+    /// The rule of the instrument that a rejected request has broken, as ` (the tick is 0.5)`.
+    fn cure(&self, rejected: &Execution, symbol: SymbolId) -> String {
+        match (rejected.reason.as_deref(), self.listed.find(symbol)) {
+            (Some("UnknownSymbol"), None) => " (see `gavel venue instrument`)".into(),
+            (Some("InvalidPriceIncrement"), Some(it)) if rejected.order.is_some() => {
+                format!(" (the tick is {})", it.tick.decimal())
+            }
+            (Some("IncorrectQuantity"), Some(it)) if rejected.order.is_some() => {
+                let [lot, most] = [it.lot, it.qty_max].map(|qty| self.listed.amount(symbol, qty.0));
+                format!(" (the lot is {lot}, and the largest order {most})")
+            }
+            _ => String::new(),
         }
     }
 }

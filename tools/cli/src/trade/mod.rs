@@ -11,13 +11,13 @@ mod command;
 mod market;
 mod screen;
 
-use crate::instruments::Listed;
+use crate::instruments::{self, Listed};
 use crate::outcome::{self, Broken, Outcome};
 use crate::{ladder, session};
 use anyhow::{Context, Result, ensure};
 use blotter::{BOOK_REQUEST, Blotter, Tone};
 use command::{Command, HELP};
-use gavel_client::{Application, Client, ClientConfig, Event, Follow};
+use gavel_client::{Application, Client, ClientConfig, Event, Follow, Instruments};
 use gavel_command::feed::{FeedArgs, parse_channel};
 use gavel_text::Lines;
 use gavel_types::limits::MD_DEPTH_MAX;
@@ -32,8 +32,8 @@ use std::time::Duration;
 const CONNECT_WITHIN: Duration = Duration::from_secs(10);
 /// Longest wait of a script for an answer.
 const ANSWER_WITHIN: Duration = Duration::from_secs(60);
-/// Longest wait for the last answers, at the end.
-const LEAVE_WITHIN: Duration = Duration::from_secs(2);
+/// Longest wait of a person: for the last answers, or for an instrument's definition.
+const PATIENCE: Duration = Duration::from_secs(2);
 /// How often the session is polled while no input comes.
 const POLL_EVERY: Duration = Duration::from_millis(20);
 
@@ -155,6 +155,22 @@ impl<'a> Desk<'a> {
         book.filter(|_| !self.is_script).map(|book| self.blotter.book = Ok(book)).is_some()
     }
 
+    /// Reads a typed line. The node is asked for the instrument first, because a quantity means
+    /// something else once an operator has changed the scale. A subscription would outlast this
+    /// program in a session that it has only resumed.
+    fn parse(&mut self, line: &str) -> Result<Option<Command>> {
+        let read = command::parse(line, &self.blotter);
+        let needs_scale = matches!(read, Err(_) | Ok(Some(Command::New(..) | Command::Book)));
+        if !needs_scale || self.blotter.listed.0.is_none() || !self.client.is_established() {
+            return read;
+        }
+        self.client
+            .submit(&Instruments::one(instruments::REQUEST, self.blotter.symbol).message())?;
+        let within = if self.is_script { ANSWER_WITHIN } else { PATIENCE };
+        ensure!(self.poll(within)?, "the node is not answering: nothing was sent");
+        command::parse(line, &self.blotter)
+    }
+
     /// Sends a command, then a request for the book, whose answer follows all of its fills.
     fn send(&mut self, command: Command) -> Result<()> {
         ensure!(self.client.is_established(), "not connected: nothing was sent");
@@ -189,7 +205,7 @@ impl<'a> Desk<'a> {
     }
 
     fn leave(mut self) {
-        let is_sure = self.poll(LEAVE_WITHIN).unwrap_or(false) && !self.blotter.is_history_lost;
+        let is_sure = self.poll(PATIENCE).unwrap_or(false) && !self.blotter.is_history_lost;
         self.print_notices();
         let live = self.blotter.orders.len();
         if self.args.cancel_on_disconnect {
@@ -200,7 +216,7 @@ impl<'a> Desk<'a> {
         } else if self.args.session.is_none() {
             // Finishing frees the session's slot sooner; a failure does not matter.
             self.client.finish();
-            let _ = self.client.poll_until(LEAVE_WITHIN, &mut |_| {}, Client::is_finished);
+            let _ = self.client.poll_until(PATIENCE, &mut |_| {}, Client::is_finished);
         }
         self.client.close();
     }
@@ -229,7 +245,7 @@ fn run_script(desk: &mut Desk<'_>) -> Result<Outcome> {
 }
 
 fn run_line(desk: &mut Desk<'_>, line: &str) -> Result<Option<Command>> {
-    let Some(command) = command::parse(line, &desk.blotter)? else { return Ok(None) };
+    let Some(command) = desk.parse(line)? else { return Ok(None) };
     desk.send(command)?;
     desk.settle()?;
     if let Some(trade) = desk.blotter.last_trade.take() {

@@ -1,7 +1,7 @@
 //! The screen of `gavel trade`: book, live orders, reports, and a line to type in.
 
 use super::blotter::{Blotter, Notice, Tone};
-use super::command::{self, Command, HELP, LINE_BYTES_MAX};
+use super::command::{Command, HELP, LINE_BYTES_MAX};
 use super::{Desk, POLL_EVERY};
 use crate::{journal, ladder};
 use anyhow::Result;
@@ -109,7 +109,7 @@ impl Screen {
 
     fn enter(&mut self, desk: &mut Desk<'_>) -> Result<()> {
         let line = std::mem::take(&mut self.input);
-        let command = command::parse(&line, &desk.blotter);
+        let command = desk.parse(&line);
         self.history.extend(Some(line).filter(|line| !line.is_empty()));
         self.history.drain(..self.history.len().saturating_sub(KEPT_MAX));
         (self.recalled, self.scrolled) = (0, 0);
@@ -143,7 +143,8 @@ impl Screen {
         let position = blotter.positions.get(&blotter.symbol).unwrap_or(&0);
         let position = blotter.listed.amount(blotter.symbol, *position);
         frame.width = width / 2;
-        let title = format!("Symbol {}, position {position}", blotter.listed.label(blotter.symbol));
+        let title =
+            format!("Instrument {}, position {position}", blotter.listed.label(blotter.symbol));
         frame.panel(&title, market, book_lines(blotter, market.saturating_sub(2) / 2))?;
         (frame.column, frame.width, frame.row) = (width / 2, width - width / 2, 1);
         let title = format!("Live orders: {}", blotter.orders.len());

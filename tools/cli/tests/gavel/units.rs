@@ -1,7 +1,9 @@
 //! Answers for people have names and own units, while JSON and typed quantities have whole numbers.
 
-use crate::gavel;
 use crate::venue::{CONFIG, Venue, trade, trade_with};
+use crate::{GAVEL, gavel};
+use std::io::{BufRead, BufReader, Write};
+use std::process::{Command, Stdio};
 
 const ADD_COIN: &str = "venue instrument add BTC --tick 0.5 --lot 0.001 --qty-scale 8 --qty-max 40";
 
@@ -51,6 +53,48 @@ fn every_answer_shows_a_coin_in_its_own_units() {
 }
 
 #[test]
+fn a_change_of_scale_misleads_neither_a_running_trade_nor_the_reader_of_an_old_order() {
+    let venue = Venue::new();
+    let node = venue.node("data");
+    said(&venue, ADD_COIN);
+    let session = "00000000-0000-4000-8000-000000000001";
+    let line = format!("trade --symbol BTC --session {session} --connect {}", node.addr());
+    let mut desk = Command::new(GAVEL);
+    desk.args(line.split(' ')).stdin(Stdio::piped()).stdout(Stdio::piped());
+    let mut desk = desk.spawn().unwrap();
+    let mut echo = BufReader::new(desk.stdout.take().unwrap()).lines().map(Result::unwrap);
+    let mut enter = |line: &str, number: &str| {
+        writeln!(desk.stdin.as_mut().unwrap(), "{line}").unwrap();
+        echo.find(|line| line.starts_with(number)).unwrap()
+    };
+    enter("buy 0.5 units @ 90", "#1");
+    said(&venue, "venue instrument change BTC --qty-scale 3 --cancel-orders");
+    assert!(enter("buy 0.001 units @ 90", "#2").contains("new       buy 0.001 @ 90"));
+    assert!(enter("buy 1 units @ 90.1", "#3").ends_with("(the tick is 0.5)"));
+    assert!(enter("buy 41 units @ 90", "#4").ends_with("0.001, and the largest order 40)"));
+    desk.wait().unwrap();
+    assert!(said(&venue, "venue book BTC").contains(" 0.001 90 "));
+    let ended = said(&venue, &format!("venue order {session} 1"));
+    assert!(ended.contains(" 50000000 "), "{ended}");
+}
+
+#[test]
+fn a_refusal_names_its_real_cause() {
+    let venue = Venue::new();
+    let _node = venue.node("data");
+    for (line, cause) in [
+        ("add SAP --tick 1 --id 1", "ACME exists already, with id 1"),
+        ("add SAP --tick 1 --lot 1 --qty-scale 18", "a lower qty_scale"),
+    ] {
+        let line = format!("venue instrument {line} --admin data");
+        let ended = gavel(&venue.path(""), &Vec::from_iter(line.split(' ')));
+        assert!(String::from_utf8_lossy(&ended.stderr).contains(cause), "{ended:?}");
+    }
+    assert!(said(&venue, "venue kill-switch on --account 7").contains("account 7"));
+    assert_eq!(said(&venue, "venue kill-switch show"), "Active for member 7");
+}
+
+#[test]
 fn a_venue_without_the_samples_has_only_its_own_instruments() {
     let venue = Venue::new();
     let with_samples = &CONFIG[..CONFIG.find("[[symbol]]").unwrap()];
@@ -68,4 +112,7 @@ fn a_venue_without_the_samples_has_only_its_own_instruments() {
     assert_eq!(venue.json(0, "data state data --book 1")["book"]["name"], "BTC");
     let check = "node config validate samples.toml --admin data";
     venue.refuses(1, check, "book.sample_instruments = false");
+    let printed = gavel_config::DEFAULT_TOML.replace("instruments = true", "instruments = false");
+    std::fs::write(venue.path("samples.toml"), printed).unwrap();
+    venue.refuses(1, check, "the file lists the samples");
 }

@@ -107,7 +107,9 @@ fn refused(why: ChangeRefusal) -> Problem {
         ChangeRefusal::Outdated | ChangeRefusal::Incomplete => {
             "A change of the primary came between. Try again.".into()
         }
-        ChangeRefusal::Moving(_) => "Its symbol is moving to another cluster, or has left.".into(),
+        ChangeRefusal::Moving(_) => {
+            "Its instrument is moving to another cluster, or has left.".into()
+        }
         ChangeRefusal::RegisterFull => "The register has no room for more busts today.".into(),
         other => format!("The machine refuses it: {other:?}."),
     };

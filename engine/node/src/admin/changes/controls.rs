@@ -234,7 +234,7 @@ impl Service {
                 };
                 let found = venue.symbols.iter().find(|symbol| symbol.id == id.0);
                 let found = found.ok_or_else(|| InForce::unknown_symbol(&target.to_string()))?;
-                label = format!("symbol {}", self.registrar.in_force().label(id));
+                label = format!("instrument {}", self.registrar.in_force().label(id));
                 (KillScope::Symbol, found.id, found.killed, None, Some(found.orders))
             }
         };

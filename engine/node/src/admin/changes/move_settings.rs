@@ -71,7 +71,7 @@ impl Service {
         })?;
         limited.map_or(Ok(()), |firm| {
             let detail = format!(
-                "Firm {} has a position limit and a position in the symbol, which would not move. \
+                "Firm {} has a position limit and a position in the instrument, which would not move. \
                  Remove the limit for the move, or limit its accounts instead.",
                 firm.name.as_str()
             );

@@ -157,7 +157,7 @@ impl Service {
             Some((settings, MoveState::Open)) => Ok(Some(settings)),
             Some((_, state)) => {
                 let (symbol, state) = (self.registrar.in_force().label(symbol), snake_case(&state));
-                let detail = format!("Symbol {symbol} is {state} by a move between clusters.");
+                let detail = format!("Instrument {symbol} is {state} by a move between clusters.");
                 Err(Problem::conflict("symbol_moved", detail))
             }
         }
@@ -218,7 +218,7 @@ fn new_symbol(symbol: SymbolId, new: &Definition) -> Result<SymbolSettings, Prob
     let required = decimal("tick", &new.tick)?.zip(decimal("price_max", &new.price_max)?);
     let (tick, price_max) = required.ok_or_else(|| {
         Problem::invalid(format!(
-            "There is no symbol {symbol}. A new one needs tick and price_max."
+            "There is no instrument {symbol}. A new one needs tick and price_max."
         ))
     })?;
     Ok(closed(DefineSymbol {
@@ -264,7 +264,7 @@ fn check(result: SteeringResult) -> Result<(), Problem> {
         SteeringResult::Done => return Ok(()),
         SteeringResult::NoRoom => Problem::conflict(
             "no_room",
-            "The table of symbols is full. Raise book.symbols_max and restart.",
+            "The table of instruments is full. Raise book.symbols_max and restart.",
         ),
         SteeringResult::OrdersLive => Problem::conflict(
             "orders_live",
@@ -312,5 +312,5 @@ fn document(settings: &SymbolSettings, name: Option<String>) -> model::SymbolSet
 
 fn summary(model::SymbolSettings { id, name, phase, .. }: &model::SymbolSettings) -> String {
     let symbol = name.clone().unwrap_or_else(|| id.to_string());
-    format!("Symbol {symbol} has the requested settings; its phase is {phase}.")
+    format!("Instrument {symbol} has the requested settings; its phase is {phase}.")
 }

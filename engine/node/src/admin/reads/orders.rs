@@ -51,6 +51,8 @@ impl Service {
         let answer = self.registrar.query(Query::Order(owner, ClOrdId(cl_ord_id)), how)?;
         let order = answer.order.ok_or_else(unknown)?;
         let qty_scale = self.qty_scale(order.symbol)?;
+        // A change of scale ends all orders, so only a live one is sure to have today's scale.
+        let own_scale = qty_scale.filter(|_| order.leaves_qty > Qty(0));
         Ok(model::Order {
             index: answer.index.0,
             order_id: order.order_id.0,
@@ -64,9 +66,9 @@ impl Service {
             leaves_qty: order.leaves_qty.0,
             cum_qty: order.cum_qty.0,
             qty_scale,
-            qty_decimal: decimal(order.qty, qty_scale),
-            leaves_qty_decimal: decimal(order.leaves_qty, qty_scale),
-            cum_qty_decimal: decimal(order.cum_qty, qty_scale),
+            qty_decimal: decimal(order.qty, own_scale),
+            leaves_qty_decimal: decimal(order.leaves_qty, own_scale),
+            cum_qty_decimal: decimal(order.cum_qty, own_scale),
         })
     }
 
