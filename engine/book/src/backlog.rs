@@ -36,10 +36,11 @@ pub(crate) const STEERED_CHANGES_MAX: usize = 6;
 pub(crate) struct Backlog {
     /// The mass cancels up to this number have no order left in the symbol.
     pub(crate) cleaned: u64,
-    /// The number of the mass cancel that `walk` is for.
+    /// The number of the mass cancel that is searching this symbol's orders now.
     pub(crate) cleaning: u64,
     pub(crate) walk: Walk,
-    /// The first and the last deferred order. They are linked like a level's.
+    /// The first and the last deferred order. They form a linked list, as the orders of a price
+    /// level do.
     pub(crate) head: Slot,
     pub(crate) tail: Slot,
     /// The sweep of the first deferred order, if that has begun to trade.

@@ -5,7 +5,7 @@
 
 use gavel_types::RulesVersion;
 
-/// Stands for "no bound", and leaves room to add to it.
+/// The value of a bound that does not apply. It is low enough that adding to it cannot overflow.
 pub(crate) const ANY: u64 = 1 << 56;
 
 /// The bounds in force.
@@ -54,7 +54,8 @@ impl Bounds {
             sweep_max: since_5(100 * step),
             recount_step: since_5(4 * step),
             slices_max: since_5(10_000),
-            // A trade makes two reports, and these trades must fit in one step.
+            // A fill-or-kill order must finish within one step, and each of its trades makes two
+            // reports.
             meetings_max: since_5(step / 2),
             all_or_none_max: since_5(256),
             search_max: since_5(512),

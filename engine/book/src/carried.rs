@@ -18,12 +18,13 @@ const RUN_SLOTS: usize = 64;
 
 #[derive(Debug)]
 pub(crate) struct Carried {
-    /// For each mark, [`NOTED`] if an order has had it; then, for each slot, the mark of its last
-    /// order. With two vectors, an order takes eight instructions more.
+    /// Two tables in one vector, which saves an order eight instructions. The first has [`NOTED`]
+    /// for each mark that an order has had. The second has the mark of each slot's last order.
     table: Vec<u16>,
 }
 
-/// The marks that a recount looks for: those whose every bit agrees with that of an added account.
+/// A filter for the marks that a recount looks for. A mark passes if each of its bits agrees with
+/// the mark of some account that is recounted.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Sought {
     may_be_one: u16,
@@ -63,7 +64,7 @@ impl Carried {
         self.table[usize::from(account.0 as u16)] == NOTED
     }
 
-    /// How many slots from `first` on a recount can pass over; 0 if it must read that one.
+    /// How many slots from `first` on a recount can skip; 0 if it must read the slot `first`.
     #[inline]
     pub(crate) fn unsought(&self, first: Slot, sought: Sought) -> u32 {
         let rest = &self.table[MARKS + first.index()..];

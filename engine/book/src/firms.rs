@@ -89,7 +89,8 @@ impl Firms {
         self.owners[at] = [account.0, firm.0];
     }
 
-    /// Takes an owned account from its firm. Later entries move up, so that no search is cut short.
+    /// Takes an account from its firm. Later entries of the hash table move into the hole, so that
+    /// linear probing still finds them.
     pub(crate) fn disown(&mut self, account: Account) {
         let (mask, mut hole) = (self.owners.len() - 1, self.seek(account));
         let mut at = (hole + 1) & mask;
@@ -133,7 +134,7 @@ impl Firms {
     }
 }
 
-/// True if this can be a firm's id.
+/// True if a number is in the range of firms' ids.
 pub(crate) fn is_firm(firm: FirmId) -> bool {
     (1..=FIRMS_MAX).contains(&firm.0)
 }

@@ -49,7 +49,7 @@ impl Sender {
 pub(crate) struct Fields([u64; 4]);
 
 impl Fields {
-    /// The fields of no order.
+    /// A placeholder that equals no real order's fields.
     pub(crate) const NONE: Self = Self([0; 4]);
 
     /// The arguments of [`Fields::new`]; `None` for [`Fields::NONE`].
@@ -71,7 +71,7 @@ impl Fields {
     }
 }
 
-/// An order's fields with their hash, which serves for all its senders.
+/// An order's fields with their hash, which is computed once for its session, account and firm.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Hashed {
     pub(crate) fields: Fields,

@@ -61,7 +61,7 @@ impl Book {
         }
     }
 
-    /// The symbols that would not give up their place.
+    /// The number of symbols whose place in the table a new symbol could not take.
     pub(crate) fn symbols_held(&self) -> usize {
         self.books.len() - self.reusable.delisted.len()
     }
@@ -132,7 +132,7 @@ impl Book {
         set(&mut self.reusable.released, *account, !party.has_controls());
     }
 
-    /// The accounts that would not give up their place.
+    /// The number of accounts whose place in the table a new account could not take.
     pub(crate) fn accounts_held(&self) -> usize {
         let gives_back = self.regime.rules >= RulesVersion::BOUNDED;
         self.risk.accounts.len() - if gives_back { self.reusable.released.len() } else { 0 }
@@ -178,7 +178,7 @@ impl Book {
         self.end_positions(keys, |(own, _)| own == of);
     }
 
-    /// Ends the positions that `is_meant` picks. `keys` has the keys of all those, among others.
+    /// Ends the positions that `is_meant` picks. `keys` must include the key of each such position.
     fn end_positions(
         &mut self,
         keys: impl Iterator<Item = (AccountIndex, BookIndex)>,
@@ -188,7 +188,8 @@ impl Book {
         if keys.size_hint().0 < count {
             return keys.for_each(|key| self.end_position(key));
         }
-        // A removal moves only the last position, which this pass has seen.
+        // A removal moves the last position into the hole, and this backward pass has seen that one
+        // already.
         for at in (0..count).rev() {
             let position = &self.risk.positions.list()[at];
             if is_meant((position.account, position.book)) {

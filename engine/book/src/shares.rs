@@ -129,7 +129,7 @@ impl Book {
         Some((self.limited_firm(order)?, free))
     }
 
-    /// The order's firm, unless its share of levels is unlimited.
+    /// The order's firm; `None` if that firm's share of levels is unlimited.
     fn limited_firm(&self, order: &Order) -> Option<FirmId> {
         let firm = self.risk.firms.of(order.account);
         (self.shares.share(firm, self.shares.levels[firm.0 as usize]) != Share::Unlimited)

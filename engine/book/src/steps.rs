@@ -57,7 +57,8 @@ pub(crate) struct Work {
     pub(crate) is_overdue: bool,
     /// True while a halt's record works off its symbol's backlog, to make room for the halt there.
     pub(crate) awaits_halt: bool,
-    /// The record that the budget is for, and `serial` when it began.
+    /// The record that the budget is for, and the number of the newest mass cancel or phase change
+    /// when that record began.
     record: (Index, u64),
     looks: u64,
     /// The budget is used up once [`Book::spent`] has reached this.
@@ -73,7 +74,8 @@ struct Watch {
     /// The range of their serial numbers: above the first value, and up to the second.
     serials: (u64, u64),
     unfinished: u32,
-    /// The orders that they ended after the change's own record, once all are finished.
+    /// The number of orders that the watched work has ended after the change's own record. It is
+    /// complete once all that work is finished.
     ended: i64,
 }
 
@@ -128,7 +130,8 @@ impl Work {
         owed.into_iter().for_each(|owed| *owed = owed.wrapping_add_signed(by));
     }
 
-    /// Notes that a mass cancel or phase change is finished, and has ended so many orders.
+    /// Notes that a mass cancel or phase change is finished, with the number of orders that it has
+    /// ended.
     pub(crate) fn finished(&mut self, serial: u64, ended: u32) {
         if self.watch.serials.0 < serial && serial <= self.watch.serials.1 {
             self.watch.unfinished -= 1;
@@ -141,7 +144,8 @@ impl Work {
         self.listed.iter().flat_map(|book| self.backlogs[book.index()].changes())
     }
 
-    /// Watches the work that the present record has left.
+    /// Starts to count the orders that the present record's unfinished work ends later, for the
+    /// operator's receipt.
     pub(crate) fn watch(&mut self) {
         let serials = (self.record.1, self.serial);
         let cancels = self.cancels.iter().map(|it| (it.serial, it.affected));
@@ -181,7 +185,7 @@ impl Book {
         }
     }
 
-    /// Sets the budget to so many execution reports from now on.
+    /// Sets the rest of the record's budget, as a number of execution reports.
     #[inline]
     pub(crate) fn grant(&mut self, reports: u64) {
         self.work.stop = self.spent().wrapping_add(reports * LOOKS_PER_REPORT);

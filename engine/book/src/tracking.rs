@@ -19,7 +19,7 @@ use crate::symbol::BookIndex;
 use gavel_contract::BustedFill;
 use gavel_types::{Account, FirmId, Qty, RulesVersion, Side, SteeringResult};
 
-/// The slots that a scan reads in the time of one order that is read out of turn.
+/// How many order slots a sequential scan reads in the time of one random access to an order.
 const SLOTS_PER_READ: u64 = 8;
 
 impl Book {
@@ -40,7 +40,8 @@ impl Book {
             return Err(SteeringResult::NoRoom);
         }
         let at = self.risk.account(account).expect("it was named");
-        // Older rules have no busts, and their snapshots no place for this.
+        // Older rules have no busts, so their snapshots do not store the trade at which tracking
+        // began.
         if self.regime.rules >= RulesVersion::REGISTER {
             self.risk.party_mut(at).since = self.counters.trd_match;
         }
@@ -80,7 +81,7 @@ impl Book {
         self.recount_slots(self.bounds.recount_step);
     }
 
-    /// Takes a recount further by so many slots. A run of other accounts' slots counts as one.
+    /// Advances a recount by a number of order slots. A run of other accounts' slots counts as one.
     pub(crate) fn recount_slots(&mut self, slots: u64) {
         if !self.risk.is_recounting() {
             return;

@@ -77,7 +77,7 @@ impl Uncounted {
         }
     }
 
-    /// Empties an entry. Later ones move up, so that no search is cut short.
+    /// Empties an entry. Later entries move into the hole, so that linear probing still finds them.
     fn remove(&mut self, mut hole: usize) {
         let mask = self.entries.len() - 1;
         let mut at = (hole + 1) & mask;

@@ -3,7 +3,7 @@
 use crate::book::Book;
 use gavel_types::SymbolId;
 
-/// The places in use of each table. What a table would give back to make room does not count.
+/// The places in use of each table. A place that a new entry could take over counts as free.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Usage {
     pub orders: u32,

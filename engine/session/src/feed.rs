@@ -38,8 +38,9 @@ use publisher::Sink;
 const STAGED_REPORTS: usize = 2 * BURST;
 const STAGED_EVENTS: usize = STAGED_REPORTS * EVENTS_PER_REPORT;
 
-// An event makes three messages at most on average: an announcement or a cross that makes more has
-// other events that make none. The session layer adds a few events of its own.
+// A call's messages must fit in one burst. An event makes at most three on average, because an
+// announcement or a cross that makes more comes with events that make none. The session layer adds
+// a few events of its own.
 const _: () = assert!(3 * (STAGED_EVENTS + BURST) + tasks::MESSAGES_PER_CALL <= FEED_BURST);
 
 /// Where the feed stands.
@@ -52,13 +53,14 @@ pub struct FeedStatus {
     pub next: [u64; 2],
 }
 
-/// The one outbox that keeps events, so that the book is compiled with them only once.
+/// The outbox that collects the book's events for the feed. It is the only such type, so the book's
+/// code for events is compiled once.
 #[derive(Debug, Default)]
 pub(crate) struct Staging {
     /// Each report, with its account if it is a fill.
     reports: Vec<(Report, Account)>,
     events: Vec<Event>,
-    /// The reports that the caller's outbox takes.
+    /// How many reports the caller's outbox has room for.
     room: usize,
 }
 

@@ -80,8 +80,9 @@ impl<M: OrderMachine> Sessioned<M> {
         true
     }
 
-    /// True if a FIX gateway, which serves nobody without its own session, may be the `nth` user of
-    /// the operators' slots. Gateways get half of them.
+    /// True if a FIX gateway may take the `nth` of the slots that are reserved for operators.
+    /// Gateways get half of those, because a gateway without a session of its own can serve no
+    /// firm.
     fn admits_gateway(&self, ask: &NegotiateSession, nth: usize) -> bool {
         let has_key = self.register.key(ask.key_id).map_or(ask.key_id == 0, |it| it.is_gateway);
         self.has_shares()
@@ -153,8 +154,8 @@ impl<M: OrderMachine> Sessioned<M> {
         self.idle(Nanos(0)).take(needed).count() == needed
     }
 
-    /// True if the session in this slot is not free, and cannot be evicted once it has had time to
-    /// establish.
+    /// True if the slot has a session that cannot be evicted, even after its time to establish has
+    /// passed.
     #[must_use]
     pub fn is_pinned(&self, slot: SessionSlot) -> bool {
         self.sessions[slot.0 as usize].is_negotiated() && !self.is_idle(super::NEVER, slot)

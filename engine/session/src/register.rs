@@ -204,7 +204,7 @@ impl Register {
         self.first(Table::Shares, firm.0.into()).unwrap_or_default()
     }
 
-    /// True if firms have the default share of a table for which none is set.
+    /// True if a firm gets the default share of each table for which it has no share of its own.
     #[must_use]
     pub fn has_default_shares(&self) -> bool {
         self.active_firms > 1 && self.settings().is_some_and(|it| it.sharing == Sharing::On)
@@ -238,7 +238,7 @@ impl Register {
         text(self.rows.entry(Table::Key, key_id).skip(1))
     }
 
-    /// The entry of the FIX session that this session carries.
+    /// The register's entry of the FIX session that a binary session carries.
     #[must_use]
     pub fn fix_session(&self, session: &SessionUuid) -> Option<FixEntry> {
         self.first(Table::Fix, session.fix_id()?)

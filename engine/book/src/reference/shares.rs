@@ -20,10 +20,12 @@ use gavel_types::{
 pub(super) struct Shares {
     pub(super) has_default: bool,
     pub(super) set: BTreeMap<FirmId, SharesEntry>,
-    /// The firm to which an order was charged when it was last queued. It may have ended since.
+    /// For each order, the firm to whose share it was charged when it was last queued. Entries of
+    /// ended orders stay.
     pub(super) charges: BTreeMap<OrderId, FirmId>,
     pub(super) delisted: BTreeSet<SymbolId>,
-    /// The last TrdMatchID before a position was counted. It may have ended since.
+    /// For each position, the last TrdMatchID before it was counted. Entries of ended positions
+    /// stay.
     pub(super) since: BTreeMap<(Holder, SymbolId), u64>,
 }
 
@@ -138,7 +140,7 @@ impl ReferenceBook {
         self.shares.delisted.iter().copied().filter(is_spare).collect()
     }
 
-    /// True if this many symbols find a place.
+    /// True if the table of symbols has room for this many new ones.
     pub(super) fn has_places(&self, symbols: u32) -> bool {
         self.symbols.len() + symbols as usize
             <= self.plan.symbols_max as usize + self.spare_symbols().len()

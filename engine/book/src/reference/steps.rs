@@ -43,7 +43,7 @@ pub(super) struct Work {
 pub(super) struct Backlog {
     /// The mass cancels up to this number have no order left in the symbol.
     pub(super) cleaned: u64,
-    /// The number of the mass cancel that the symbol is being cleaned of, and how far.
+    /// The number of the mass cancel that is searching this symbol's orders, and its progress.
     pub(super) cleaning: (u64, Walk),
     pub(super) leaving: Option<Leaving>,
     pub(super) waiting: VecDeque<Change>,
@@ -163,7 +163,7 @@ impl ReferenceBook {
             || self.backlog(symbol).waiting.iter().any(|it| it.phase == TradingPhase::Halt)
     }
 
-    /// The first of the list in RULES.md that the symbol has to do.
+    /// The symbol's next action, by the order of priority in RULES.md.
     fn next_action(&self, symbol: SymbolId) -> Option<Action> {
         let backlog = self.backlog(symbol);
         let first = self.deferred(symbol).first().map(|&at| (at, self.live[at].deferral));

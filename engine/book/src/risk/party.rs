@@ -36,7 +36,7 @@ pub(crate) struct Party {
     pub(crate) since: u64,
 }
 
-/// Stands for a last order that is not known, and so may be of any time.
+/// The placeholder for a party's last order when that order and its time are not known.
 pub(crate) const NO_ORDER: (Fields, Nanos) = (Fields::NONE, Nanos(u64::MAX));
 
 pub(crate) const UNLIMITED: Party = Party {
@@ -155,7 +155,7 @@ pub(crate) enum Memory {
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Wish {
     pub(crate) now: Nanos,
-    /// The order as it would be, with its whole open quantity in `leaves`.
+    /// The order as it would be after the request, with its whole open quantity in `leaves`.
     pub(crate) order: Order,
     pub(crate) fields: Hashed,
     pub(crate) memory: Memory,

@@ -99,7 +99,7 @@ impl Search {
     }
 }
 
-/// An order without what only resting orders may have.
+/// An order without the attributes that only resting orders may have.
 fn plain(order: &NewOrder) -> NewOrder {
     let NewOrder { symbol, account, stp, .. } = *order;
     NewOrder { symbol, account, stp, ..limit(0, order.side, order.qty.0, order.price.0) }

@@ -20,8 +20,8 @@ use zerocopy::{Immutable, IntoBytes, TryFromBytes};
 
 /// ITCH's last time of a day (ns). A session that outlives its day stays there.
 const LAST_TIME_NS: u64 = 86_400_000_000_000 - 1;
-/// A rise of the term by this much begins another history: the first term after a restore, or
-/// after a member went on alone, is a time in microseconds.
+/// A term that rises by this much shows a restore, or a member that went on alone: the first term
+/// after either is a time in microseconds.
 const HISTORY_TERMS: u64 = 1 << 16;
 /// Words of the set of stock locates.
 pub(super) const LOCATE_WORDS: usize = (1 << 16) / 64;
@@ -35,7 +35,7 @@ pub(super) struct Sink<'a>(pub(super) Option<&'a mut dyn FnMut(&FeedMessage)>);
 pub(super) struct Address {
     pub(super) stock: itch::Stock,
     pub(super) symbol: SymbolId,
-    /// 0 on the wide channel.
+    /// ITCH's stock locate; 0 on the wide channel.
     pub(super) locate: u16,
     pub(super) channel: FeedChannel,
     pub(super) reserved: u8,
@@ -64,18 +64,18 @@ pub(super) enum Stage {
     Withdrawn = 3,
 }
 
-/// What the session has told of an instrument.
+/// What the feed's session has published about an instrument.
 #[derive(Clone, Copy, Debug, TryFromBytes, IntoBytes, Immutable)]
 #[repr(C)]
 pub(super) struct Instrument {
     pub(super) address: Address,
-    /// Digests of its name, of its last directory message, and of its last imbalance.
+    /// Digests of the instrument's name, of its last directory message, and of its last imbalance.
     pub(super) name: u64,
     pub(super) directory: u64,
     pub(super) imbalance: u64,
     pub(super) phase: TradingPhase,
     pub(super) listing: Listing,
-    /// The kind of its present or last auction.
+    /// The kind of the instrument's present or last auction.
     pub(super) cross: CrossType,
     /// True while the instrument waits in [`Publisher::stale`] for a new imbalance message.
     pub(super) is_stale: bool,
@@ -119,7 +119,8 @@ pub(crate) struct Publisher {
     pub(super) stale: VecDeque<u32>,
     /// The log time up to which the allowance for imbalances is spent.
     pub(super) imbalances_until: Nanos,
-    /// A replaced order whose next event decides between U and D; `None` between records.
+    /// An order that was just replaced. Its next event decides whether the feed sends Order Replace
+    /// or Order Delete. `None` between records.
     replaced: Option<(Address, OrderId)>,
     /// The auctions whose end is not told yet, ascending by symbol.
     pub(super) crosses: Vec<Cross>,
@@ -136,7 +137,7 @@ pub(crate) struct Publisher {
     pub(super) steps_left: usize,
     /// During an event of an instrument that is leaving ITCH: its directory on the wide channel.
     pub(super) widened: Option<Body>,
-    /// The session that is asked for.
+    /// The feed session that begins once the current record is applied.
     pub(super) asked: Option<FeedCommand>,
     /// The session belongs to a history that was given up. Its numbers may have been used for other
     /// messages, so it gets no more.
@@ -249,7 +250,8 @@ impl Publisher {
         self.mark_stale(at);
     }
 
-    /// Publishes that an order rests: as A, or as U if its last event replaced it.
+    /// Publishes that an order rests: as Add Order, or as Order Replace if its last event replaced
+    /// it.
     pub(super) fn add(&mut self, to: Address, event: &Event, sink: &mut Sink<'_>) {
         let Event { qty, price, order_id, .. } = *event;
         let (replaced, new) = (self.replaced.take(), self.status.next[to.channel as usize]);
@@ -290,8 +292,8 @@ impl Publisher {
         self.send(to, body, sink);
     }
 
-    /// Publishes a trade that names no order. ITCH may not hold one of an instrument that is
-    /// leaving it, so that goes to the wide channel, which does not know the instrument yet.
+    /// Publishes a trade that names no order. If the instrument is moving to the wide channel, the
+    /// trade is sent there, after a directory message, because ITCH may be unable to hold it.
     pub(super) fn send_trade(&mut self, at: usize, trade: Body, sink: &mut Sink<'_>) {
         let told = self.instruments[at];
         let Some(directory) = self.widened else { return self.send(told.address, trade, sink) };

@@ -29,8 +29,8 @@ const STEPS_PER_CALL: usize = 64;
 /// step makes four at most.
 pub(super) const MESSAGES_PER_CALL: usize = 10 + 4 * STEPS_PER_CALL;
 
-/// The log time that one imbalance uses up, all instruments together (ns). Their cost must not
-/// grow with the rate of orders.
+/// Imbalance messages are limited to one in this much log time, for all instruments together (ns),
+/// so that their cost does not grow with the rate of orders.
 const IMBALANCE_NS: u64 = 250_000;
 /// The further log time that an imbalance uses up for each price level that it reads (ns).
 const IMBALANCE_LEVEL_NS: u64 = 2_000;
@@ -49,7 +49,7 @@ impl Wanted {
         Body::Instrument { name, lot, tick, qty_scale }
     }
 
-    /// A digest of what needs a new announcement when it changes.
+    /// A digest of the fields whose change needs a new announcement of the instrument.
     fn name(&self) -> u64 {
         xxh3_64(&self.notice.name.0) ^ self.channel as u64
     }
@@ -135,8 +135,8 @@ impl<M: OrderMachine> Sessioned<M> {
         Some(Wanted { notice, channel: FeedChannel::of(&definition, notice.name.as_str()) })
     }
 
-    /// Notes that an instrument must be compared with what was told. One whose place in the book
-    /// has gone to another is forgotten at once, so that the feed's tables have room for that one.
+    /// Notes that an instrument may differ from what the feed has published. If a new instrument
+    /// has taken its place in the book, it is forgotten at once, to make room in the feed's tables.
     #[cold]
     pub(super) fn note_for_feed(&mut self, symbol: SymbolId, sink: &mut Sink<'_>) {
         let (exists, feed) = (self.machine.symbol_state(symbol).is_some(), &mut self.feed);
@@ -154,7 +154,7 @@ impl<M: OrderMachine> Sessioned<M> {
         }
     }
 
-    /// Publishes how an instrument differs from what was told.
+    /// Publishes what has changed in an instrument since its last messages.
     fn compare(&mut self, symbol: SymbolId, sink: &mut Sink<'_>) {
         let Ok(at) = self.feed.place_of(symbol) else { return self.announce(symbol, sink) };
         let Some(wanted) = self.wanted(symbol) else { return };
@@ -173,7 +173,7 @@ impl<M: OrderMachine> Sessioned<M> {
         self.tell_details(at, &wanted, sink);
     }
 
-    /// Publishes how an instrument differs from what was told, apart from its name.
+    /// Publishes what has changed in an instrument, apart from its name.
     fn tell_details(&mut self, at: usize, wanted: &Wanted, sink: &mut Sink<'_>) {
         let told = &mut self.feed.instruments[at];
         let to = told.address;
@@ -183,7 +183,7 @@ impl<M: OrderMachine> Sessioned<M> {
         self.feed.on_phase(at, (wanted.notice.phase, wanted.notice.listing), sink);
     }
 
-    /// Goes on with an instrument whose orders are withdrawn: under its new name, if it has one.
+    /// Announces an instrument again, under its present name, once the feed has deleted its orders.
     fn list_again(&mut self, at: usize, sink: &mut Sink<'_>) {
         let told = self.feed.instruments[at];
         let Some(wanted) = self.wanted(told.address.symbol) else { return };
@@ -360,7 +360,8 @@ impl Publisher {
         Some(locate)
     }
 
-    /// Delists an instrument that has no orders, and gives its place to the last one.
+    /// Delists an instrument that has no orders. The last instrument of the table moves into its
+    /// place.
     fn forget(&mut self, symbol: SymbolId, sink: &mut Sink<'_>) {
         let rank_of = |places: &[(SymbolId, u32)], of| places.binary_search_by_key(&of, |it| it.0);
         let Ok(rank) = rank_of(&self.places, symbol) else { return };

@@ -117,7 +117,8 @@ impl Publisher {
         self.announcing.is_some() || !self.walks.is_empty() || !self.withdrawn.is_empty()
     }
 
-    /// Queues the instrument at `at` for a walk, in place of one that it waits for.
+    /// Queues the instrument at `at` for a walk through its book. That replaces any walk for which
+    /// it is queued already.
     pub(super) fn begin_walk(&mut self, at: usize, stage: Stage) {
         if core::mem::replace(&mut self.instruments[at].stage, stage) != Stage::Waiting {
             self.walks.push_back(at as u32);

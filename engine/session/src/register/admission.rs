@@ -25,7 +25,8 @@ const TAG_ACCOUNT: u32 = 1;
 struct Concerned([u64; 256]);
 
 impl Concerned {
-    /// With `is_all`, as under older rules, every session is concerned.
+    /// Finds what a change's steps name. With `is_all`, which older rules need, every session
+    /// counts as concerned.
     fn by(steps: &[VenueCommand], is_all: bool) -> Self {
         let mut set = Self([0; _]);
         if is_all || steps.iter().any(|it| it.table == Table::Settings.code()) {
@@ -114,16 +115,16 @@ impl<M: OrderMachine> Sessioned<M> {
         self.register.key(key_id).map_or(FirmId::NONE, |key| key.firm)
     }
 
-    /// True if a key that has a role in a session may establish it: its own, or with the right to
-    /// trade, its firm's. So a firm keeps its orders when it replaces a key. A FIX session passes
-    /// between all gateways.
+    /// True if a key may establish a session. It may take its own sessions, and with the right to
+    /// trade also those of its firm, so that a firm keeps its orders when it replaces a key. Any
+    /// gateway may take a FIX session.
     pub(crate) fn may_take(&self, session: &Session, key_id: u64, role: KeyRole) -> bool {
         let is_of_firm = session.firm != FirmId::NONE && session.firm == self.firm_of_key(key_id);
         session.key_id == key_id || is_of_firm && role.may_trade() || self.is_fix(&session.uuid)
     }
 
     /// Gives each session that the staged change concerns the firm and the role that its key has
-    /// now, and notes possible strays.
+    /// now. Notes the sessions that may now have orders for another firm's accounts.
     pub(super) fn review_sessions(&mut self) {
         let concerned = Concerned::by(&self.register.staged.steps, !self.has_shares());
         let mut regrouped = [false; FIRMS_MAX as usize + 1];
@@ -159,8 +160,8 @@ impl<M: OrderMachine> Sessioned<M> {
         self.machine.firm_of(order.account) == firm
     }
 
-    /// Applies any other order: for the firm's default account, as an administrator's, or not at
-    /// all.
+    /// Applies an order that names no account of the session's firm. It gets the firm's default
+    /// account, or passes as an administrator's order, or is refused.
     #[inline(never)]
     pub(crate) fn enter_for_other(
         &mut self,

@@ -30,7 +30,7 @@ pub enum AuditCause {
     Change(Vec<u8>),
     /// An administrative request on the order port, granted or not. The key is 0 without keys.
     Request { key_id: u64, command: Command },
-    /// Such a request, from a key whose role does not allow it.
+    /// An administrative request from a key whose role does not allow it.
     Refused { key_id: u64, command: Command },
 }
 
@@ -53,7 +53,8 @@ const REFUSED: u32 = 1 << 8;
 const GAP: u32 = 1 << 9;
 /// Authors are counted in this many groups. Two that fall into one group have one share.
 const GROUPS: usize = 256;
-/// Thinning takes a pass over the trail, so it frees this part of the capacity at once.
+/// A full trail frees its capacity divided by this at once, because each thinning reads the whole
+/// trail.
 const THINNED_PART: usize = 16;
 
 impl Head {
@@ -244,7 +245,8 @@ fn with_entry((day, bytes): (TradingDay, usize), head: &Head) -> (TradingDay, us
     (own, head.size() + if own == day { bytes } else { 0 })
 }
 
-/// The highest level such that cutting every group down to it frees `wanted` bytes, or else 0.
+/// The highest size such that cutting each group of authors down to it frees `wanted` bytes, or
+/// else 0.
 fn level_that_frees(held: &[usize; GROUPS], wanted: usize) -> usize {
     let frees = |level| held.iter().map(|it| it.saturating_sub(level)).sum::<usize>() >= wanted;
     let bits = held.iter().max().and_then(|most| most.checked_ilog2()).map_or(0, |top| top + 1);

@@ -20,11 +20,11 @@ use gavel_types::{
 /// Why a change was refused. Nothing of it was applied.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum ChangeRefusal {
-    /// Something that it depends on has changed after the revision that it was made for.
+    /// Something that the change depends on has changed since the revision that it was made for.
     Outdated,
-    /// Not all its steps are in the log, because the leader changed.
+    /// Some steps of the change are not in the log, because the leader changed.
     Incomplete,
-    /// It has more than [`CHANGE_STEPS_MAX`] steps.
+    /// The change has more than [`CHANGE_STEPS_MAX`] steps.
     TooLarge,
     /// The register would have more than [`REGISTER_ROWS_MAX`] rows, or its reserve for stops is
     /// used up.

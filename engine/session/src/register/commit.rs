@@ -39,7 +39,7 @@ pub struct ChangeReceipt {
 /// The change whose steps are being logged.
 #[derive(Debug)]
 pub(super) struct Staged {
-    /// The request id of its Begin; 0 if there is no such change.
+    /// The request id of the change's Begin record; 0 if no change is being logged.
     pub(super) request_id: u64,
     /// The steps logged since Begin, notes and those that found no room included.
     pub(super) logged: u64,
@@ -302,8 +302,8 @@ impl<M: OrderMachine> Sessioned<M> {
         StepResult::Done
     }
 
-    /// Cancels the next orders that must go before a step, of which `parts` are done. Returns how
-    /// many are done then; `None` if the step itself is next.
+    /// Runs the next of the mass cancels that must precede a step. `parts` of them are done.
+    /// Returns the new count, or `None` if none is left.
     fn cancel_for(
         &mut self,
         stamp: Stamp,

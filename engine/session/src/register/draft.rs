@@ -14,7 +14,7 @@ use gavel_types::{
 };
 use zerocopy::IntoBytes;
 
-/// Stands for "whatever the revision is" in a Commit.
+/// The revision in a Commit that applies whatever has changed meanwhile.
 pub(super) const ANY_REVISION: u64 = u64::MAX;
 
 /// The steps of a change. Those about a new symbol must follow its definition before the next
@@ -220,7 +220,8 @@ impl Draft {
         }
         for (part, bytes) in pieces.iter().flat_map(|piece| piece.chunks(ROW_BYTES)).enumerate() {
             let step = VenueCommand::new(VenueStep::Put, id, bytes);
-            // The machine refuses a repeated part, so an entry that is too long is not cut.
+            // In an entry that is too long, the part number repeats, so the machine refuses the
+            // entry instead of cutting it.
             let part = u16::try_from(part).unwrap_or(u16::MAX);
             self.steps.push(VenueCommand { part, table: table.code(), ..step });
         }

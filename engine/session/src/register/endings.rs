@@ -21,7 +21,7 @@ impl<M: OrderMachine> Sessioned<M> {
         }
     }
 
-    /// Gives back what the staged change, which is applied, has ended.
+    /// After a change is applied, frees the room of the instruments and firms that it has ended.
     pub(super) fn give_back(&mut self, stamp: Stamp) {
         if !self.has_shares() {
             return;
@@ -57,7 +57,7 @@ impl<M: OrderMachine> Sessioned<M> {
         }
     }
 
-    /// Gives back what had ended under older rules.
+    /// Frees the room of the instruments and firms that had ended under older rules.
     pub(super) fn give_back_all(&mut self, stamp: Stamp) {
         let rows = &self.register.rows;
         for row in rows.table(Table::Instrument).filter(|row| kept_by(row).is_none()) {

@@ -34,7 +34,7 @@ pub(super) struct Revisions {
 }
 
 impl Revisions {
-    /// Takes everything as changed at this revision.
+    /// A table in which everything has last changed at this revision.
     pub(super) fn at(revision: u64) -> Self {
         Self { any: revision, entries: revision, subjects: [revision; SUBJECTS] }
     }
@@ -91,7 +91,7 @@ fn counter(subject: Subject, id: u32) -> usize {
     (id as usize * 4 + subject as usize) % SUBJECTS
 }
 
-/// The counter of what a step overwrites.
+/// The index of the counter for the setting that a step overwrites.
 fn counter_of(step: &VenueCommand) -> Option<usize> {
     let limited =
         || step.read::<OperatorCommand>().filter(|it| it.action == OperatorAction::SetLimits);

@@ -22,7 +22,7 @@ impl<M: OrderMachine> Sessioned<M> {
         if slot.is_none() && restricts(&control) && !self.has_sure_room() {
             return Err(refused(SteeringResult::NoRoom));
         }
-        // Without a slot, only the values are checked.
+        // For a session that has no slot yet, only the command's values are checked.
         let amendment = Amendment::Control(control.command(slot.unwrap_or(SessionSlot(0))));
         self.machine.check_amendment(&amendment, &mut Additions::default()).map_err(refused)
     }
@@ -64,7 +64,7 @@ impl<M: OrderMachine> Sessioned<M> {
     }
 }
 
-/// True if the command leaves a control behind.
+/// True if the command sets a limit, a stop or a kill switch.
 fn restricts(control: &SessionControl) -> bool {
     match control.action {
         OperatorAction::Stop | OperatorAction::Kill => true,

@@ -27,19 +27,21 @@ pub(crate) struct Turns {
     pub(crate) due: Nanos,
     /// All turns up to this time are applied.
     pub(super) done: Nanos,
-    /// `done` before the last pass, and the time of that pass; from version 5 of the rules on.
+    /// The time up to which turns were applied before the last pass over the symbols, and the time
+    /// of that pass. Rules before version 5 do not keep it.
     pub(super) last_pass: [Nanos; 2],
-    /// During a pass: twice the number of the next symbol, plus 1 once its day has ended.
+    /// The progress of a pass over the symbols: twice the number of the next symbol, plus 1 once
+    /// that symbol's day has ended.
     pass: Option<usize>,
-    /// During a pass: what is due, by calendar.
+    /// The due turns of each calendar, during a pass.
     by_calendar: Vec<Due>,
-    /// During a pass: what is due for the symbol that it is at.
+    /// The due turns of the symbol that the pass has reached.
     of_symbol: Due,
     /// The likely rank of the next symbol's row in the register. A wrong one only costs a search.
     next_row: usize,
 }
 
-/// The sum of a calendar's due turns.
+/// The combined effect of a calendar's due turns.
 #[derive(Clone, Copy, Debug, Default)]
 struct Due {
     ends_day: bool,

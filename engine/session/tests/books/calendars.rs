@@ -1,4 +1,4 @@
-//! Calendars' turns.
+//! Tests that calendars change the phases of instruments on time.
 
 use crate::cluster::{ADMIN, Cluster, OTHER, SYMBOL, phase, plan, zeroed};
 use crate::venue::{SECOND, admit_firms, days, entry, order, with_firms};

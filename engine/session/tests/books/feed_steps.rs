@@ -68,7 +68,8 @@ struct Run {
     subscribers: [Subscriber; 2],
     random: Random,
     next_name: u64,
-    /// Twice the volume of the owners' reports, less twice what the feed has printed.
+    /// The traded volume that the feed has not published yet. It is doubled, because both sides of
+    /// a trade get a report.
     untold: i64,
     all: Vec<FeedMessage>,
 }

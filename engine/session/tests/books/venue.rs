@@ -78,7 +78,7 @@ impl Cluster {
         receipt.unwrap().outcome
     }
 
-    /// Makes a change, which a dry run must judge alike.
+    /// Makes a change, and asserts that a dry run has predicted its outcome.
     pub(crate) fn change(
         &mut self,
         write: impl FnOnce(&mut Draft) -> &mut Draft,

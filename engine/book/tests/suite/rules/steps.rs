@@ -6,7 +6,8 @@ fn desk<M: Subject>() -> Desk<M> {
     Desk::of(BookPlan { step_reports: 4, ..plan() })
 }
 
-/// A desk on which B offers one lot at 100, under the names 1 to `count`.
+/// A test book in which session B has `count` offers of one lot at 100, with the ClOrdIDs 1 to
+/// `count`.
 fn offered<M: Subject>(count: u64, kind: fn(NewOrder) -> NewOrder) -> Desk<M> {
     let mut desk = desk();
     (1..=count).for_each(|name| desk.rest(&[(B, kind(sell(name, 1, 100)))]));
