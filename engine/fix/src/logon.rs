@@ -119,7 +119,7 @@ impl Logon {
         })
     }
 
-    /// The Logout for a firm that is not admitted, which takes no number of its session.
+    /// The Logout for a firm that is not admitted. It uses no MsgSeqNum of the firm's session.
     ///
     /// It is empty unless the Logon asks for a reset. Engines count such a Logout, and would then
     /// take the venue's next message for too low.

@@ -47,7 +47,8 @@ impl Report {
             | Self::Status(_)
             | Self::CancelReject(_)
             | Self::MassAction(_) => true,
-            // A reject that names no message stands in for a notice.
+            // A reject that names no message is the node's substitute for a notice, and answers no
+            // request.
             Self::BusinessReject(reject) => reject.ref_seq.0 != 0,
             Self::Canceled(exec) => matches!(
                 CancelReason::from_code(exec.order.detail),

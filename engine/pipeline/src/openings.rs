@@ -37,7 +37,8 @@ impl Openings for NodeOpenings {
     }
 
     fn has_instruments_of(&self, start: &AdminStart) -> bool {
-        // The first release names its limits by the digest alone; recovery searches for them.
+        // The first release logs only a digest of its limits, so recovery has to search for limits
+        // that match it.
         let is_comparable = start.regime.has_limits() && start.configuration != 0;
         !is_comparable || start.configuration == self.given.digest(&start.regime)
     }

@@ -37,7 +37,7 @@ pub(crate) struct Place {
 }
 
 impl Place {
-    /// The Logon is complete, and waits for the check of its password.
+    /// Extends the deadline of a connection whose Logon waits for the check of its password.
     pub(crate) fn prolong(&self) {
         let mut unknown = lock(&self.gateway.connections.unknown);
         unknown.entry(self.number).and_modify(|it| it.0 = Instant::now() + CHECK_TIMEOUT);
@@ -66,7 +66,8 @@ impl Connections {
         self.count.load(SeqCst)
     }
 
-    /// Ends the connections that have had their time to log on; with `are_all`, also the others.
+    /// Ends the connections that have not logged on in time; with `are_all`, all that have not
+    /// logged on.
     pub(crate) fn end_unknown(&self, are_all: bool) {
         let (now, mut unknown) = (Instant::now(), lock(&self.unknown));
         let due = unknown.extract_if(.., |_, (deadline, _)| are_all || *deadline < now);

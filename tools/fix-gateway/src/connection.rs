@@ -37,7 +37,7 @@ const FAILOVER_WAIT: Duration = Duration::from_millis(500);
 /// The interval at which the scheduled resets are computed again.
 const SCHEDULE_NS: u64 = 3_600_000_000_000;
 
-/// What the process has for one connection.
+/// The socket, the register's entry and the counters of one firm's connection.
 struct Firm<'a> {
     gateway: &'a Arc<Gateway>,
     held: Held<'a>,

@@ -28,7 +28,7 @@ use std::time::Duration;
 /// The most batches by which the reader may be ahead of the connection.
 const BATCHES_MAX: usize = 4;
 
-/// A connection's hold on its reader.
+/// The handle by which a connection starts, reads and ends its reader's thread.
 pub(crate) struct ReaderThread {
     gateway: Arc<Gateway>,
     name: String,

@@ -59,7 +59,8 @@ impl Listing {
 
 /// Follows the instruments for as long as the process runs.
 pub(crate) fn follow(gateway: &Arc<Gateway>) {
-    // Instruments have no names before the venue is founded, which the register shows.
+    // Wait for the first copy of the register, because instruments have no names before the venue
+    // is founded.
     while gateway.register.version() == 0 {
         std::thread::sleep(RETRY);
     }
@@ -96,7 +97,8 @@ fn await_keys(gateway: &Gateway, trouble: &mut Trouble) {
     }
 }
 
-/// Runs one session. Returns `Ok` if its id is another gateway's.
+/// Follows the instruments in one binary session. Returns `Ok` if another gateway has that
+/// session's id.
 fn subscribe(
     gateway: &Gateway,
     session: SessionUuid,

@@ -29,8 +29,8 @@ pub(crate) struct Binary<'a> {
     pub(crate) client: Client,
 }
 
-/// Begins to connect. `kept` is the session's state from its last connection here. Only the end of
-/// a firm's own connection cancels orders, never that of a visit.
+/// Begins to connect to the primary. `kept` is the session's state from its last connection here. A
+/// visit, which renews a checkpoint while the firm is away, has no cancel on disconnect.
 pub(crate) fn open<'a>(
     gateway: &'a Gateway,
     entry: &Entry,

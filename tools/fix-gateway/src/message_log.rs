@@ -117,7 +117,7 @@ fn remove_before(dir: &Path, day: Nanos) {
     for entry in fs::read_dir(dir).into_iter().flatten().flatten() {
         let name = entry.file_name().to_string_lossy().into_owned();
         if shape(&name) == shape(&oldest) && name < oldest {
-            // A file that stays is tried again tomorrow.
+            // A file that cannot be removed is tried again tomorrow.
             let _ = fs::remove_file(entry.path());
         }
     }

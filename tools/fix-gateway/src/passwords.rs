@@ -32,7 +32,7 @@ const PAUSE: Duration = Duration::from_millis(20);
 
 #[derive(Clone, Copy, PartialEq, Eq)]
 struct Ticket {
-    /// The [`hash_id`] of the hash.
+    /// The [`hash_id`] of the stored password hash.
     id: u64,
     /// The digest of the hash and the password.
     proof: u128,
@@ -60,7 +60,8 @@ pub(crate) fn hash_id(hash: &str) -> u64 {
 
 #[derive(Default)]
 struct Known {
-    /// For each password hash: the value that `news` had when its ticket came, and the ticket.
+    /// The ticket of each password hash, with the value that the counter `news` had when the ticket
+    /// came.
     tickets: HashMap<u64, (u64, Ticket)>,
     /// Counts the reasons for an exchange: new tickets, and Logons that found none.
     news: u64,
@@ -75,7 +76,7 @@ pub(crate) struct Passwords {
 }
 
 impl Passwords {
-    /// `secret` is that of the gateways' key; empty without one.
+    /// `secret` is the secret of the gateways' key; empty in a venue without keys.
     pub(crate) fn new(secret: &[u8]) -> Self {
         let cores = std::thread::available_parallelism().map_or(1, usize::from);
         Self {
@@ -153,7 +154,8 @@ impl Passwords {
         self.has_news.notify_all();
     }
 
-    /// Keeps those of a node's tickets that are for these hashes. Returns true if all are.
+    /// Keeps a node's tickets for the given password hashes. Returns true if the node has sent no
+    /// others.
     fn learn(&self, texts: &[String], hashes: &HashMap<u64, String>) -> bool {
         let is_valid = |it: &Ticket| hashes.get(&it.id).is_some_and(|to| self.is_for(*it, to));
         let valid = texts.iter().filter_map(|it| Ticket::parse(it)).filter(is_valid);
@@ -198,7 +200,7 @@ mod tests {
         let hash = PasswordHash::new(b"right").unwrap().to_string();
         let who = ([127, 0, 0, 1].into(), 7);
         let check = |at: &Passwords, hash: &str, password: &str| {
-            // With every slow turn taken, only a ticket can decide.
+            // All turns for the slow hash are taken, so only a ticket can decide the check.
             let _taken: Vec<_> = std::iter::from_fn(|| at.by_hash.take(who, || true)).collect();
             at.check(who, (hash, password.as_bytes()), || true)
         };

@@ -26,7 +26,7 @@ pub(crate) const CONFIRM_WAIT: Duration = Duration::from_secs(5);
 pub(crate) struct Entry {
     pub(crate) id: u64,
     pub(crate) terms: FixTerms,
-    /// The register lacks it, and an open gateway has admitted it.
+    /// True for a session that the register lacks, and that an open gateway has admitted.
     pub(crate) is_open: bool,
 }
 

@@ -75,7 +75,8 @@ pub fn serve(args: &ServeArgs) -> Result<()> {
     let settings = Settings::read(args)?;
     let loaded = settings.load()?;
     if let Some(why) = loaded.tls.as_ref().and_then(|it| it.out_of_date()) {
-        // Some firms do not check it, so the gateway starts all the same.
+        // An expired certificate does not stop the start, because some firms do not check its
+        // dates.
         let refusal = settings.refuse("tls_cert", &format!("is unusable: {why}"), "Renew it");
         if args.check {
             return Err(refusal);
@@ -96,7 +97,7 @@ pub fn serve(args: &ServeArgs) -> Result<()> {
     for signal in [SIGTERM, SIGINT] {
         signal_hook::flag::register(signal, Arc::clone(&gateway.is_stopping))?;
     }
-    // A file from an earlier run would be taken for this one's.
+    // A ready file from an earlier run would be mistaken for this run's.
     args.ready_file.iter().for_each(|path| _ = std::fs::remove_file(path));
     let requests = Requests::listen();
     let addresses = start(&gateway, listen, metrics)?;

@@ -39,7 +39,8 @@ pub(crate) struct Sessions {
     freed: Condvar,
 }
 
-/// A thread's hold on a session. Dropping it frees the session, and keeps `kept`.
+/// A thread's exclusive hold on a session. Dropping it frees the session, and stores its state for
+/// the next Logon.
 pub(crate) struct Held<'a> {
     sessions: &'a Sessions,
     id: u64,
@@ -80,7 +81,7 @@ impl Sessions {
             Slot::Held(_) => false,
         };
         let old: Vec<_> = slots.extract_if(is_old).collect();
-        // Freeing their memory takes time, in which other threads need the lock.
+        // Free the sessions' memory outside the lock, because that takes time.
         drop(slots);
         drop(old);
     }

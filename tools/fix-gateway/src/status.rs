@@ -137,7 +137,7 @@ pub(crate) async fn serve(gateway: &Arc<Gateway>, listener: TcpListener) {
             .half_close(true)
             .serve_connection(TokioIo::new(stream), service);
         tokio::spawn(async move {
-            // A caller that is slow or goes away is its own loss.
+            // Errors are ignored: a caller that is slow or has gone needs no answer.
             let _ = tokio::time::timeout(REQUEST_TIMEOUT, connection).await;
             drop(permit);
         });

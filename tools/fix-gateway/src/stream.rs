@@ -47,7 +47,8 @@ impl Stream {
             }
             tls.read_tls(&mut socket)?;
             let processed = tls.process_new_packets();
-            // The handshake's answers and alerts. What does not fit goes with the next write.
+            // Send the TLS handshake's answers and alerts. What the socket does not take goes with
+            // the next write.
             while tls.wants_write() && tls.write_tls(&mut socket).is_ok() {}
             let processed = processed.map_err(|why| format!("TLS: {}", tls::explain(&why)));
             processed.map_err(|why| io::Error::new(ErrorKind::InvalidData, why))?;
@@ -82,7 +83,7 @@ impl Stream {
             self.tls.iter_mut().for_each(|(tls, _)| tls.send_close_notify());
             self.flush()
         };
-        // The connection ends either way.
+        // Errors are ignored, because the connection ends anyway.
         let _ = send();
         let _ = self.socket.shutdown(Shutdown::Write);
     }

@@ -58,7 +58,7 @@ impl From<Reason> for Fault {
     }
 }
 
-/// A set of tags. Every tag that a message may have is below its size.
+/// A bit set of tags, with room for every tag that a message may have.
 struct Tags([u64; 48]);
 
 impl Tags {

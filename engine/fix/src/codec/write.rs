@@ -63,7 +63,8 @@ impl Put for Vec<u8> {
         if is_negative {
             self.push(b'-');
         }
-        // An instrument has at most 18 decimals. The bound is for a memo that says otherwise.
+        // An instrument has at most 18 decimals, but a damaged memo could state more, so the scale
+        // is capped.
         let one = 10_u64.pow(scale.min(19).into());
         put_digits(self, units / one, 1);
         if !units.is_multiple_of(one) {

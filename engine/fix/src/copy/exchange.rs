@@ -18,7 +18,8 @@ const RETRY: Duration = Duration::from_millis(100);
 const STALL_NS: u64 = 2 * SECOND_NS;
 /// Trades count as lost when no node has given them for this long.
 const PATIENCE_NS: u64 = 10 * SECOND_NS;
-/// How long a node's progress is relied on. A node that restarts falls back to its last snapshot.
+/// How long a node is trusted to have the records that it has confirmed. The time is short, because
+/// a node that restarts falls back to its last snapshot.
 const PROGRESS_NS: u64 = SECOND_NS / 10;
 
 pub(super) struct Exchange<P> {
@@ -107,7 +108,8 @@ impl<P: Port> Exchange<P> {
         page
     }
 
-    /// Fails unless the witness has the needed record. Only then does it give the fills after it.
+    /// Fails unless the witness has applied the needed record. The test is a request for the fills
+    /// after that record, which a node that lags refuses.
     fn check_witness(&mut self) -> Result<(), Refusal> {
         if self.progress.as_ref().is_none_or(|it| self.port.now().mono.since(it.at) > PROGRESS_NS) {
             let page =

@@ -37,7 +37,7 @@ const MARK_NS: u64 = 60_000_000_000;
 struct Position {
     /// The record that made the report.
     index: u64,
-    /// Its ExecID. Busts come after every ExecID of their record.
+    /// The report's ExecID. Busts come after every ExecID of their record.
     key: u64,
 }
 

@@ -33,8 +33,8 @@ struct Reader<P> {
     /// everything. It may lie inside a record.
     covered: Position,
     sources: HashMap<[u8; 16], Source>,
-    /// If all reports are copied: the firm's sessions, ordered by a position that is not after the
-    /// session's next execution report.
+    /// The firm's sessions, for a drop copy of all reports. Each is keyed by a lower bound on the
+    /// position of its next execution report.
     heads: BinaryHeap<Reverse<(Position, [u8; 16])>>,
     has_copied: bool,
 }

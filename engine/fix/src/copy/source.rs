@@ -69,8 +69,8 @@ impl Source {
     }
 
     /// Takes the number of the session's next report, if that is known. The node is asked for more
-    /// only if it has changed. Returns false if it has fallen: the id belongs to a new session, or
-    /// the number is from a node that lags.
+    /// reports only if the number has changed. Returns false if the number has fallen, because the
+    /// session's id was reused or the node lags.
     pub(super) fn wake(&mut self, end: Option<u64>) -> bool {
         let before = std::mem::replace(&mut self.end, end);
         self.is_dry &= end.is_some() && self.dry_end == end;

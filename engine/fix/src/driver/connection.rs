@@ -19,7 +19,7 @@ const INPUT_BYTES: usize = 64 << 10;
 /// The bytes that are gathered for one write, and the most writes in one turn.
 const OUTPUT_BYTES: usize = 64 << 10;
 const WRITES_PER_TURN: usize = 16;
-/// The longest time for which a firm may take no byte while some wait for it.
+/// A firm is disconnected after it has read nothing for this long while output was waiting.
 const STALL_NS_MAX: u64 = 30_000_000_000;
 /// The longest time for which messages wait for the log after the firm has closed its side.
 const LINGER_NS: u64 = 500_000_000;
@@ -42,7 +42,7 @@ pub enum Next {
 /// Why a connection ends.
 #[derive(Debug)]
 pub struct End {
-    /// The label of the metric.
+    /// The value of the label `reason` in the metric of disconnects.
     pub reason: &'static str,
     pub text: String,
     /// The firm has logged out of its own accord.
@@ -250,8 +250,8 @@ impl<B: BinarySession, H: Host> Connection<B, H> {
         }
     }
 
-    /// Reads the register if a binary connection has begun, or an operator has ended one. Returns
-    /// the time after that.
+    /// Checks the firm's credentials in the register if a binary connection has begun, or an
+    /// operator has ended one. Returns the time after the wait for the register.
     fn confirm_credentials(&mut self) -> Option<Now> {
         let is_due = std::mem::take(&mut self.link.is_new) || self.link.is_dismissed;
         (is_due && !self.is_expelled).then_some(())?;

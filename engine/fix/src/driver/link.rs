@@ -59,7 +59,8 @@ pub enum Event {
     Failed(String),
 }
 
-/// A session between two connections at one gateway. It spares the next Logon a search of the log.
+/// A session's state, kept at a gateway between two connections. It spares the next Logon a search
+/// of the log.
 pub struct Kept {
     session: Session,
     /// The last report that the session has read. The node confirms that its log still has it.

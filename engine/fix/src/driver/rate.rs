@@ -13,7 +13,8 @@ const TRAILER_BYTES: usize = TRAILER.len() + 4;
 pub(super) struct Rate {
     /// The time that one message costs; 0 if there is no limit.
     interval_ns: u64,
-    /// The time by which the rate allows all messages that were read so far (monotone).
+    /// The time at which all messages read so far would have arrived at exactly the allowed rate
+    /// (monotone).
     paid_at: Nanos,
 }
 

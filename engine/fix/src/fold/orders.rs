@@ -27,7 +27,7 @@ pub(crate) fn number_of(text: &[u8]) -> ClOrdId {
 
 #[derive(Clone, Debug)]
 pub(crate) struct Order {
-    /// The order in the node's last report.
+    /// The order's state as the node has last reported it.
     pub(crate) state: OrderState,
     /// ClOrdID (11).
     pub(crate) name: Box<[u8]>,
@@ -245,7 +245,8 @@ impl Orders {
             let text =
                 asked.map_or_else(|| name.to_string().into_bytes(), |it| it.cl_ord_id.into());
             self.former_name = std::mem::replace(&mut order.name, text.into());
-            // The node lets a cancel have the ClOrdID of another live order, which keeps it.
+            // A cancel may reuse the ClOrdID of another live order. That ClOrdID then still names
+            // the live order.
             if self.live_under(name).is_none() {
                 self.by_name.insert(name, id);
             }

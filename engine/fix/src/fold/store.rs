@@ -65,7 +65,7 @@ pub(crate) struct Store {
     pub(crate) delivered: u64,
     /// The number of kept messages of [`Class::Lost`].
     lost: usize,
-    /// No number below `first` was used since the last reset.
+    /// True if the store has every message since the last reset.
     is_whole: bool,
     is_full: bool,
 }

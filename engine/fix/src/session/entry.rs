@@ -112,7 +112,8 @@ impl Turn<'_> {
             terms: Terms::default(),
         };
         let outcome = draft.read().and_then(|outcome| {
-            // The status of a known order says more than a reject.
+            // A request about a known order is answered with that order's status, which tells the
+            // firm more than a reject.
             if !matches!(outcome, Outcome::Status(_) | Outcome::Wait) {
                 self.check_size_and_age(message, route.len() + extra.len())?;
             }

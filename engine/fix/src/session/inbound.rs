@@ -19,7 +19,7 @@ use gavel_types::planted;
 /// sends them again.
 const EARLY_BYTES_MAX: usize = 1 << 20;
 
-/// The bookkeeping that one such message is charged for, besides its bytes.
+/// The memory that a message out of sequence is charged for, besides its own bytes.
 const EARLY_OVERHEAD_BYTES: usize = 64;
 
 /// The firm is logged out after more garbled messages in a row than this.

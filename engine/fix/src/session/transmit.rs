@@ -17,8 +17,8 @@ use std::ops::Range;
 /// The most ResendRequests that may wait to be served.
 const RESENDS_MAX: usize = 16;
 
-/// A message's SendingTime is the time of its log record, so that every gateway names the same
-/// OrigSendingTime. If that is further than this from the gateway's clock, it is the clock's.
+/// The largest difference between a log record's time and the gateway's clock at which the record's
+/// time is used as SendingTime. Using it lets every gateway name the same OrigSendingTime.
 const STAMP_ERROR_MAX_NS: u64 = 10 * SECOND_NS;
 
 /// FIX has no acknowledgements. A message counts as received if the firm sends something this long

@@ -122,7 +122,8 @@ impl Rig {
         Self::logged_on_with(Config::new(version, "FIRM", "GAVEL"))
     }
 
-    /// For a firm that sends invalid values, which answers repeat.
+    /// Switches off the check against the dictionaries, for a firm whose invalid values the answers
+    /// repeat.
     fn unchecked(version: Version) -> Self {
         let mut rig =
             Self { is_checked: false, ..Self::new(Config::new(version, "FIRM", "GAVEL")) };
@@ -178,7 +179,8 @@ impl Rig {
         self.write(&self.message(number, fields))
     }
 
-    /// Sends an order, a cancel or a replace, with the fields that say nothing here.
+    /// Sends an order, a cancel or a replace, and adds the required fields that do not matter to
+    /// the tests.
     fn order(&mut self, fields: &str) -> &mut Self {
         let handling = if fields.starts_with('F') { "" } else { "|21=1" };
         self.send(&format!("{fields}{handling}|60=NOW"))

@@ -13,7 +13,7 @@ fn by(rig: &Rig, fields: [&'static str; 3]) -> &'static str {
     fields[rig.config.version as usize]
 }
 
-/// Runs in one test, since each process reads the dictionaries anew.
+/// All versions run in one test, because each test process would read the dictionaries again.
 #[test]
 fn every_request_is_answered_in_every_version() {
     for version in Version::ALL {
@@ -108,7 +108,7 @@ fn bad_orders_are_rejected_with_their_reason(rig: &mut Rig) {
 }
 
 fn replaces_and_cancels_follow_the_chain(rig: &mut Rig) {
-    // Each request names one that is not acknowledged yet.
+    // Each of these requests names an order that is not acknowledged yet.
     let bytes = [
         rig.message(2, "D|11=A|1=HOUSE|55=AMZN|54=1|38=5|40=2|44=9|111=2|21=1|60=NOW"),
         rig.message(3, "G|11=B|41=A|1=HOUSE|55=AMZN|54=1|38=6|40=2|44=9.5|59=1|111=2|21=1|60=NOW"),

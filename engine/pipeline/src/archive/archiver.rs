@@ -32,7 +32,7 @@ use resume::Search;
 
 /// The depth of the ring of statuses. A status that finds no room is sent later.
 const STATUS_SLOTS: usize = 16;
-/// A snapshot that was asked for, and did not come, is asked for again after this many pauses.
+/// A request for a snapshot is repeated after this many retry intervals without one.
 const ASK_PAUSES: u64 = 60;
 
 /// Copies the committed log into an archive. It blocks and allocates: not for a hot tile.
@@ -44,14 +44,15 @@ pub struct Archiver<R, F, C, A> {
     writer: Writer<A, C>,
     /// The archive's head; None until it is read from the folder.
     head: Option<Head>,
-    /// The source's point is at or before the first record that is neither archived nor pending.
+    /// True once the log's reader stands at or before the first record that is neither archived nor
+    /// pending.
     is_placed: bool,
     search: Search,
     /// The record at which reading stopped because another node's snapshot has replaced the log.
     /// Reading from any earlier point would stop there too. `None` again once reading from a later
     /// point has reached the archive's head.
     reseeded_at: Option<Index>,
-    /// The newest point that is known to be at or before the head's last record.
+    /// The newest point of the log that is known to be at or before the archive's last record.
     cursor: Option<LogPoint>,
     block: Vec<LogRecord>,
     pending: Pending,
@@ -59,8 +60,8 @@ pub struct Archiver<R, F, C, A> {
     pending_since: Nanos,
     retry_at: Nanos,
     ask_at: Nanos,
-    /// The node's newest snapshot and its last confirmed record, when a snapshot was last looked
-    /// for in vain.
+    /// The node's newest snapshot and its last confirmed record at the last search that found no
+    /// snapshot to archive.
     snapshot_seen: Option<(Index, Index)>,
     status: ArchiveStatus,
     reported: ArchiveStatus,
@@ -221,7 +222,8 @@ impl<R: LogReader, F: FileStore, C: Codec, A: ArchiveFolder> Archiver<R, F, C, A
         self.confirm(&head)
     }
 
-    /// Notes a head that belongs to this log, and releases the log before it.
+    /// Stores the archive's head, which is known to continue this log, and lets the node reuse the
+    /// log before it.
     fn confirm(&mut self, head: &Head) -> Result<(), Trouble> {
         let point = self.cursor.expect("a source is placed with a cursor");
         self.writer.remember(head, point)?;

@@ -18,7 +18,7 @@ const MAGIC: [u8; 8] = *b"GVLARCH\n";
 const VERSION: u32 = 1;
 pub(super) const HEADER_BYTES: usize = size_of::<Header>();
 const _: () = assert!(HEADER_BYTES == 224);
-/// The records of every chunk but a file's last.
+/// The number of records in a chunk. Only a file's last chunk may have fewer.
 pub(super) const CHUNK_RECORDS: usize = (1 << 20) / size_of::<LogRecord>();
 /// The most that one chunk may expand to; a founding of a million instruments fits.
 const CHUNK_BYTES_MAX: usize = 1 << 28;

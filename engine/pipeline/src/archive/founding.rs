@@ -9,7 +9,7 @@ use gavel_types::limits::OPERATORS_MAX;
 use gavel_types::{Price, Qty, StpInstruction, SymbolId, VenueLimits};
 use zerocopy::{FromBytes, Immutable, IntoBytes, TryFromBytes};
 
-/// What a machine is made from, but for its limits.
+/// The instruments and conventions from which a replay builds its machine.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Founding {
     symbols: Vec<SymbolSpec>,
@@ -38,7 +38,8 @@ impl Founding {
         Self { symbols: plan.book.symbols.clone(), conventions: plan.book.conventions }
     }
 
-    /// `base` with these instruments, conventions and limits.
+    /// A copy of the plan `base` with the founding's instruments and conventions, and with the
+    /// given limits.
     #[must_use]
     pub fn plan(self, limits: VenueLimits, mut base: Plan) -> Plan {
         let VenueLimits { orders_max, levels_max, sessions_max, symbols_max, .. } = limits;

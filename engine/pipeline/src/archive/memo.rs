@@ -1,4 +1,5 @@
-//! The node's own note of its archive. It lies outside the folder, so it shows a cut end.
+//! The node's own note of its archive's newest file. The note is kept outside the archive's folder,
+//! so it reveals when files at the end are lost.
 
 use super::Hash;
 use alloc::vec::Vec;

@@ -36,7 +36,8 @@ use gavel_contract::StoreFault;
 use gavel_link::FlagWriter;
 use gavel_types::NodeId;
 
-/// A file is full with the block that reaches this many records: 32 MiB before compression.
+/// A file is closed after the block that brings it to this many records, which are 32 MiB before
+/// compression.
 pub const FILE_RECORDS_MAX: u64 = 1 << 18;
 
 /// When files are written, and how long the log waits for them.
@@ -46,7 +47,7 @@ pub struct ArchivePlan {
     pub delay_ns: u64,
     /// The pause after a failure.
     pub retry_ns: u64,
-    /// The most log that is kept for the archive alone.
+    /// The most bytes of log that the node keeps only because they are not archived yet.
     pub hold_bytes: u64,
     /// A snapshot is archived after this many records, or this much of the log's time.
     pub snapshot_records: u64,

@@ -51,7 +51,7 @@ impl Pending {
     }
 }
 
-/// The new head; None if the archive no longer ends where the file was to go.
+/// The archive's new head; `None` if another node has added a file first.
 type Published = Result<Option<Head>, Trouble>;
 
 pub(super) struct Writer<A, C> {
@@ -135,7 +135,8 @@ impl<A: ArchiveFolder, C: Codec> Writer<A, C> {
         let mut header = self.next(to, kind, utc);
         (header.snapshot_file, header.snapshot) = (header.number, of);
         if of.index == Index(0) {
-            // The next snapshot is due by the age of this one.
+            // The header keeps the snapshot's time, from which the time of the next snapshot is
+            // computed.
             header.snapshot.time = utc;
         }
         if kind.is_gap() {

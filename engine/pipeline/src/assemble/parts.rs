@@ -35,7 +35,7 @@ pub struct Ports<P: PortTypes> {
     pub log: P::Log,
     /// Snapshots and stored reports.
     pub files: P::Files,
-    /// Compresses those files.
+    /// Compresses snapshots and stored reports.
     pub codec: P::Codec,
     /// Receives clients' bytes.
     pub ingress: P::Ingress,
@@ -49,7 +49,7 @@ pub struct MemberPorts<P: PortTypes> {
     pub supply: P::Log,
     /// A second file store, to send snapshots to peers and receive snapshots from them.
     pub files: P::Files,
-    /// Compresses those snapshots.
+    /// Compresses the snapshots that go to peers.
     pub codec: P::Codec,
 }
 

@@ -18,8 +18,8 @@ pub(super) const PROMPT_REPORTS: usize = 16;
 const DEFERRED_BYTES_PER_CYCLE: u64 = 128 << 10;
 /// The fixed cost of a send call, as the number of bytes that would take as long to send.
 const BYTES_PER_SEND: u64 = 8 << 10;
-/// Whatever the budget, each deferred connection has a turn in about so many cycles. Otherwise the
-/// node's own delay could make it pass the limit on its lag.
+/// Each deferred connection has a turn within about this many duty cycles, whatever the budget.
+/// Otherwise the node's own delay could get it cut off as a slow reader.
 const DEFERRED_CYCLES: usize = 32;
 
 impl<P: Port> Egress<P> {

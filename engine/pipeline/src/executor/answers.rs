@@ -33,7 +33,7 @@ impl Answers {
         Self { ring, open: Vec::with_capacity(sessions) }
     }
 
-    /// Notes that the executor begins such a request.
+    /// Notes that the executor begins a request that may take several records.
     #[cold]
     pub(super) fn begin(&mut self, LogRecord { stamp, command }: &LogRecord) {
         if (command.session.0 as usize) < self.open.capacity() {

@@ -26,7 +26,7 @@ pub(super) struct Outputs {
 #[derive(Debug)]
 pub(super) struct TickRequests {
     ring: Writer<Nanos>,
-    /// The time that the sequencer has; None if a Tick has used it up.
+    /// The time of the Tick that the sequencer was last asked for; `None` once that Tick is logged.
     told: Option<Nanos>,
     /// The newest Tick that was begun, until it is applied.
     tick: Option<Index>,

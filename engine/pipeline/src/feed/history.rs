@@ -14,7 +14,8 @@ use xxhash_rust::xxh3::xxh3_64;
 /// The words of one message, by channel. With its tag, an ITCH message takes one cache line.
 const WORDS: [usize; 2] =
     [itch::MESSAGE_BYTES_MAX.div_ceil(8), wide::MESSAGE_BYTES_MAX.div_ceil(8)];
-/// A tag is a message's number, then its length, then bits of its session's key.
+/// The layout of a stored message's tag: the message's number, then its length, then some bits of
+/// its session's hash.
 const LENGTH_SHIFT: u32 = NUMBER_END.ilog2();
 const LENGTH_BITS: u64 = 0x7F << LENGTH_SHIFT;
 const KEY_BITS: u64 = u64::MAX << (LENGTH_SHIFT + 7);

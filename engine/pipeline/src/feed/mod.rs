@@ -24,7 +24,8 @@ use history::Recorder;
 
 /// Most messages taken in one duty cycle: as many as the executor makes in one.
 const MESSAGES_PER_CYCLE: usize = crate::WORK_PER_CYCLE as usize;
-/// Most packets filled for one channel in one duty cycle: more than those messages need.
+/// The most packets that one channel fills in one duty cycle. They hold more than
+/// [`MESSAGES_PER_CYCLE`] messages.
 const PACKETS_PER_CYCLE: usize = 64;
 /// The messages that a new primary sends again, since the old one may not have sent them.
 const REPEATED_MESSAGES: u64 = 2_048;
@@ -34,7 +35,8 @@ const HEARTBEAT_NS_MIN: u64 = 25_000_000;
 const HEARTBEAT_NS_MAX: u64 = 900_000_000;
 /// How often the end of a session is sent.
 const END_REPEATS: usize = 3;
-/// How long the next session waits for an outlet that has no room for the rest of the last (ns).
+/// How long a new session waits for a full outlet to take the previous session's last messages
+/// (ns).
 const SESSION_WAIT_NS: u64 = 20_000_000;
 
 /// The agent's links, and the histories that recovery has filled.
@@ -100,7 +102,7 @@ pub struct Feed<L> {
     lines: L,
     senders: [Sender; 2],
     packet: PacketWriter,
-    /// Since when a new session waits for the rest of the last to be sent.
+    /// Since when a new session has waited for the previous session's last messages to be sent.
     waits_since: Option<Nanos>,
     #[cfg(feature = "mutate")]
     mutation: Option<crate::Mutation>,

@@ -27,7 +27,7 @@ impl<P: Ingress> Gateway<P> {
         self.holds = Some(Holds { answers, awaited: vec![None; sessions] });
     }
 
-    /// Holds the connection if its command needs that.
+    /// Holds back a connection's input if its command may take several records.
     pub(super) fn hold(&mut self, conn: &mut Conn, command: &Command) {
         if let Some(holds) = self.holds.as_mut().filter(|_| may_take_steps(command.kind)) {
             let request = (command.client_seq, conn.acceptor.conn());

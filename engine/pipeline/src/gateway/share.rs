@@ -22,9 +22,9 @@ pub(super) const QUANTUM_MAX: usize = 256;
 pub(super) const SESSION_WEIGHT: usize = 47;
 /// The weight of a request that may end many orders, beyond that of its frame.
 const MASS_WEIGHT: usize = 63;
-/// The levels a side of a depth query that weigh as much as an order.
+/// A depth query weighs as much as one order for each this many levels of a side.
 const LEVELS_PER_WEIGHT: usize = 8;
-/// The first turn of a connection takes this part of the quantum at most.
+/// A connection's first turn may take at most the quantum divided by this.
 const FIRST_TURNS_PER_QUANTUM: usize = 8;
 /// A connection has the whole quantum once no other has been heard for this long (ns).
 const ALONE_NS: u64 = 1_000_000_000;
@@ -34,7 +34,8 @@ const ALONE_NS: u64 = 1_000_000_000;
 pub(crate) struct Progress {
     /// The entries that the sequencer has taken from the gateway's ring.
     pub(crate) taken: Counter,
-    /// The index of the last record that it has given to the executor. Raised before `taken`.
+    /// The index of the last record that the sequencer has given to the executor. It is raised
+    /// before `taken`.
     pub(crate) given: Counter,
     pub(crate) applied: Watermark,
     /// The executor's work, apart from Ticks.
@@ -45,7 +46,7 @@ pub(crate) struct Progress {
 #[derive(Clone, Copy, Debug)]
 struct Batch {
     weight: usize,
-    /// The entries that the gateway had pushed at its end.
+    /// The total number of entries in the gateway's ring so far, at the end of the duty cycle.
     pushed: u64,
     /// The log index by which all the batch's entries are logged; `None` until the sequencer has
     /// taken them.
@@ -129,7 +130,8 @@ impl Share {
         self.quantum = fitting.clamp(lowest, highest);
     }
 
-    /// Ends a duty cycle, after which the gateway has pushed so many entries in all.
+    /// Ends a duty cycle. The argument is the total number of entries that the gateway has pushed
+    /// so far.
     pub(super) fn end_cycle(&mut self, pushed: u64) {
         if self.spent > 0 && self.progress.is_some() {
             self.batches.push_back(Batch { weight: self.spent, pushed, last: None });

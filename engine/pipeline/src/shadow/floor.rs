@@ -9,7 +9,8 @@ use gavel_link::{Counter, CounterWriter};
 pub(super) struct Floor {
     published: CounterWriter<SegmentNo>,
     of_snapshots: SegmentNo,
-    /// The first segment that the archive needs, and the most segments that are kept for it alone.
+    /// The first segment that the archive needs, and the most segments that are kept only for the
+    /// archive.
     pub(super) hold: Option<(Counter<SegmentNo>, u64)>,
 }
 

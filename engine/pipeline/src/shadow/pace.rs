@@ -32,7 +32,7 @@ pub(super) struct Backlog {
 pub(super) struct Pace {
     /// The record that the shadow is to reach, and when that was decided.
     target: (Index, Nanos),
-    /// The last limit, and when it was first seen.
+    /// The last record that was durable and committed at the previous call, and since when.
     limit: (Index, Nanos),
 }
 

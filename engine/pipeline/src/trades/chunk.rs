@@ -22,7 +22,7 @@ pub(super) struct Mark {
     pub(super) nth: u32,
     /// A digest of the register's busts at the last snapshot.
     pub(super) busts: u32,
-    /// No trade belongs to a later day.
+    /// The latest trading day of any trade so far.
     pub(super) day: TradingDay,
     pub(super) reserved: [u8; 6],
 }

@@ -109,8 +109,8 @@ impl Collector {
     }
 
     /// Applies a record, or its next part, and passes the reports on to `out`, which must always
-    /// have room. Call [`Collector::trades`] next, and after a pause this again with the same
-    /// record.
+    /// have room. Call [`Collector::trades`] next. If the record has paused, then call `apply`
+    /// again with the same record.
     pub fn apply<M: OrderMachine>(
         &mut self,
         machine: &mut Sessioned<M>,

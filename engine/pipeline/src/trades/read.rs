@@ -75,7 +75,7 @@ impl StoredTrades {
         self.pieces_from(move |head| head.to.cursor() <= after)
     }
 
-    /// The pieces from the first one that is not `is_before`.
+    /// The store's pieces, without the leading ones for which `is_before` holds.
     fn pieces_from(
         &self,
         is_before: impl Fn(&Head) -> bool + Copy,
@@ -134,13 +134,13 @@ impl Piece<'_> {
         Self { at, gathered: None }
     }
 
-    /// The piece's rows, as a gap.
+    /// The gap that the loss of this piece would leave.
     #[must_use]
     pub fn extent(&self) -> Gap {
         Gap::between(&self.at.head.from, &self.at.head.to)
     }
 
-    /// False if no row has one of these days, and every symbol and firm in `wanted`.
+    /// False if the piece surely has no row of these days with the symbol and the firm in `wanted`.
     #[must_use]
     pub fn may_have(&self, days: &RangeInclusive<TradingDay>, wanted: &Filter) -> bool {
         let Head { days: [first, last], filter, .. } = &self.at.head;

@@ -13,15 +13,16 @@ use gavel_contract::{Codec, FileName, FileStore, LogReader, Now};
 use gavel_journal::LogPoint;
 use gavel_types::{Index, Nanos, Stamp};
 
-/// How often reading is tried from one point.
+/// How often the archiver tries to read the log from one point.
 const TRIES: usize = 2;
-/// Terms of one history differ by less. A restored log goes on with a term that is a time in µs.
+/// Two terms of one history differ by less than this. After a restore, the term jumps to a time in
+/// µs.
 const TERMS_APART: u64 = 1 << 20;
 
-/// The progress of the search for the record after a head.
+/// The progress of the search in the log for the first record that the archive lacks.
 #[derive(Debug, Default)]
 pub(super) struct Search {
-    /// The number of that head's file.
+    /// The number of the archive's newest file when the search began.
     head: u64,
     /// The point at which reading last began.
     began: Option<LogPoint>,
@@ -32,7 +33,7 @@ pub(super) struct Search {
 }
 
 impl<R: LogReader, F: FileStore, C: Codec, A: ArchiveFolder> Archiver<R, F, C, A> {
-    /// Reads the head, and places the source.
+    /// Reads the archive's head, and moves the log's reader to where the archive continues.
     pub(super) fn resume(&mut self, now: Now) -> Result<(), Trouble> {
         let (head, noted) = self.writer.open()?;
         if self.search.head != head.header.number {
@@ -67,7 +68,7 @@ impl<R: LogReader, F: FileStore, C: Codec, A: ArchiveFolder> Archiver<R, F, C, A
         Ok(())
     }
 
-    /// Gives up the present point of the log.
+    /// Notes that reading the log has failed from the present point, so that another is tried.
     pub(super) fn run_dry(&mut self, dry: Dry) -> Trouble {
         self.forget_head();
         Trouble::Lost(match dry {
