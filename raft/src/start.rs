@@ -30,7 +30,7 @@ impl Default for Window {
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct Options {
     pub id: NodeId,
-    /// Ids of nodes lie below this, at most [`NODES_MAX`]: the same at all nodes of a cluster.
+    /// All node ids are below this number. It is at most [`NODES_MAX`], and the same at all nodes.
     pub nodes: usize,
     pub timing: Timing,
     pub window: Window,
@@ -89,7 +89,7 @@ pub struct Start<'a> {
     pub commit: Index,
     /// The configurations of snapshot and log, by rising index; the last ones suffice.
     pub configs: &'a [ConfigAt],
-    /// The log may have reached up to here before some of it was damaged (SAFETY 3); the default if
-    /// nothing was.
+    /// The last entry that the log may have had before it was damaged (SAFETY 3). For an undamaged
+    /// log, `LogId::default()`.
     pub unsure: LogId,
 }

@@ -1,10 +1,10 @@
 //! Detects peers whose log belongs to another history. A restore, `gavel cluster alone` and a new
 //! cluster each begin a history.
 //!
-//! A history's generation is the second in which it began. One that goes on from an older log takes
-//! the microsecond as its first term. No history has an election each microsecond, so no other has
-//! reached that term, and (term, index) names one record for ever. Such terms stay below 2^53,
-//! which JSON readers and metrics hold exactly.
+//! A history's generation is the time at which it began, in seconds. A history that continues an
+//! older log takes that time in microseconds as its first term. Elections are far rarer than one a
+//! microsecond, so no other history has reached that term, and (term, index) names one record for
+//! ever. Such terms stay below 2^53, which JSON readers and metrics hold exactly.
 //!
 //! | a peer's log is of | then |
 //! |---|---|
@@ -35,7 +35,8 @@ const RENAMED_NS: u64 = 30_000_000_000;
 /// belongs to its cluster.
 const COUNTED_GENERATIONS: u32 = 1 << 20;
 
-/// The first term of a history that begins now, after one that is known to have reached `known`.
+/// The first term of a history that begins now. `known` is the highest term that the previous
+/// history is known to have reached.
 #[must_use]
 pub fn first_term(known: Term, utc: Nanos) -> Term {
     let micros = utc.0 / 1_000;

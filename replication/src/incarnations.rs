@@ -32,7 +32,7 @@ use gavel_types::{Index, NodeId, planted};
 use zerocopy::little_endian::{U16, U32};
 use zerocopy::{FromBytes, FromZeros, Immutable, IntoBytes, KnownLayout};
 
-/// Starts whose tokens a node keeps.
+/// How many of its latest starts a node keeps the random tokens of.
 const INCARNATIONS_KEPT: usize = 16;
 
 /// Minimum time between two vote file writes that only record peers' progress.
@@ -59,7 +59,7 @@ pub fn drawn_disk(random: u64) -> DiskId {
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 struct Known {
     disk: DiskId,
-    /// The low bits of its newest incarnation, and that one's token.
+    /// The low bits of the peer's newest start count, and the token of that start.
     life: u16,
     token: u16,
     kept: Index,

@@ -120,7 +120,7 @@ impl Summaries {
         self.heard.get(usize::from(node.0))?.as_ref()
     }
 
-    /// The peers whose summary matches.
+    /// The peers whose newest summary satisfies the predicate.
     pub(crate) fn nodes(&self, matches: impl Fn(NodeId, &Summary) -> bool) -> NodeSet {
         let heard = (0..).map(NodeId).zip(&self.heard);
         let found = heard.filter(|(node, it)| it.as_ref().is_some_and(|it| matches(*node, it)));

@@ -61,7 +61,7 @@ pub struct ScrubStatus {
 pub(super) struct Requests([(u32, u64); NODES_MAX]);
 
 impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
-    /// Asks every member for a pass.
+    /// Asks every member to scrub its disk once.
     pub(crate) fn ask_for_scrubs(&mut self) {
         let own = self.raft.id();
         self.scrub_for(own, self.scrubs_for(own).0 + 1);
@@ -80,7 +80,7 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
         self.verify.scrubs.0[usize::from(node.0)] = (number, self.links.verify.scrub.asked.at());
     }
 
-    /// Asks this node's shadow for a pass.
+    /// Asks this node's shadow to scrub the disk once.
     pub(crate) fn scrub_now(&mut self) {
         self.links.verify.scrub.asked.add(u64::from(!planted!(self, NeverScrubs)));
     }

@@ -48,7 +48,7 @@ pub(crate) const BUGS: Aliases = &[
     ("turn-forgotten", "recovery-drops-last-block"),
 ];
 
-/// The fault that now has the effect of a fault of the former cluster world.
+/// The faults of the former `cluster-` profiles, each with the present fault of the same effect.
 pub(crate) const FAULTS: Aliases = &[
     ("drop", "lossy_link"),
     ("duplicate", "lossy_link"),

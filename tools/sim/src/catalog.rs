@@ -159,7 +159,8 @@ impl Bug {
         Kind::named(name).expect("a bug's profile exists")
     }
 
-    /// True if the bug can be planted in this profile. A venue's members also have a core.
+    /// True if the bug can be planted in this profile. A bug of the consensus core also fits a
+    /// venue's profile.
     #[must_use]
     pub fn fits(self, kind: Kind) -> bool {
         kind.group() == self.kind().group()

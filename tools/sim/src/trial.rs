@@ -19,7 +19,7 @@ pub struct Trial {
     pub kind: Kind,
     /// The planted bug. It must fit the profile: see [`Bug::fits`].
     pub bug: Option<Bug>,
-    /// The storage call that fails. Only a single node has this.
+    /// The storage call that is made to fail. Only the profiles of a single node support it.
     pub fails: Option<FailCall>,
     pub reduction: Reduction,
 }

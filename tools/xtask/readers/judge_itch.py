@@ -17,7 +17,7 @@ import itch_book
 import itch_book.lobster
 import meatpy.itch50
 
-# Any day does: ITCH has only times of day.
+# The date is arbitrary, because ITCH has only times of day.
 DAY = datetime.datetime(2012, 6, 21)
 FAULTS = "unknown malformed pending_bytes rejected dup_ref clamped missing_ref crossed_books"
 
@@ -43,7 +43,7 @@ def count_faults(path: str) -> tuple[str, dict[str, int]]:
 
 
 def count_missing_books(path: str, name: str, script: str, book: str) -> int:
-    """How many of the books that the script checks are not among the reader's, in their order."""
+    """Counts the script's expected books that the reader did not build in the same order."""
     rows = lines(book)
     wanted = [rows[int(line[2:])] for line in lines(script) if line.startswith("B,")]
     with tempfile.TemporaryDirectory() as folder:

@@ -1,4 +1,4 @@
-//! `itch`: has readers that nobody here wrote judge an ITCH file.
+//! `itch`: checks an ITCH file with two third-party readers.
 
 use crate::venv;
 use crate::workspace::Workspace;

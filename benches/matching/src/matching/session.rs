@@ -30,7 +30,7 @@ const SESSIONS: SessionPlan = SessionPlan {
     needs_credentials: false,
 };
 const FIRMS: u32 = 1_000;
-/// The accounts of each firm but the session's, which owns those of the workload.
+/// How many accounts each of the other firms has. The session's firm owns the workload's accounts.
 const ACCOUNTS_EACH: u32 = 100;
 
 /// Runs a workload once, untimed.

@@ -14,7 +14,7 @@ use std::net::{Shutdown, SocketAddr, TcpStream};
 use std::sync::{Arc, Condvar, Mutex, PoisonError};
 use std::time::Duration;
 
-/// The longest time in which no awaited answer comes.
+/// How long a session waits for its next answer before the run fails.
 pub(crate) const PATIENCE: Duration = Duration::from_secs(60);
 const BUFFER_BYTES: usize = 256 << 10;
 /// The type of cancel-on-disconnect that covers every end of a connection.
@@ -49,7 +49,7 @@ pub(crate) struct Line {
     held: usize,
 }
 
-/// One frame of a client.
+/// Returns the bytes of the client's frame that `encode` writes.
 pub(crate) fn frame(encode: impl FnOnce(&mut [u8]) -> usize) -> Vec<u8> {
     let mut bytes = [0; MAX_CLIENT_FRAME_BYTES];
     let length = encode(&mut bytes);
@@ -142,7 +142,7 @@ impl Heard {
 pub(crate) struct Desk {
     socket: TcpStream,
     pub(crate) uuid: SessionUuid,
-    /// What the thread has read, and why it has ended.
+    /// The counts of the reading thread, and the error that ended that thread, if any.
     shared: Arc<(Mutex<(Heard, String)>, Condvar)>,
 }
 

@@ -4,9 +4,9 @@
 //! an instrument of its own, while one costly thing after the other happens (rows.rs). A row's
 //! figure is the most CPU time that the hot thread used during one of that client's waits.
 //!
-//! A row passes if it is at most [`LIMIT_MS`], and if above [`GOAL_MS`] it is at most
-//! [`GROWTH_MAX`] times its figure at a tenth of the orders. A cluster's hot thread polls while it
-//! waits for the other nodes, so with `--nodes` the verdict is only that no election happens.
+//! A row fails if its figure is above [`LIMIT_MS`]. A figure above [`GOAL_MS`] also fails if it is
+//! over [`GROWTH_MAX`] times the figure for a tenth of the orders. A cluster's hot thread polls
+//! while it waits for the other nodes, so with `--nodes` a row fails only if it causes an election.
 #![forbid(unsafe_code)]
 
 mod desk;
@@ -66,7 +66,7 @@ enum Shape {
     Skewed,
 }
 
-/// What one row has shown at one size.
+/// The result of one row of the table, for one size of the book.
 #[derive(Clone, Copy, Debug)]
 struct Figure {
     cpu_ms: f64,
@@ -162,7 +162,8 @@ fn measure<const N: usize>(
                 continue;
             }
             let outcome = (row.run)(venue);
-            // An election also ends the row's connections, so it explains an error.
+            // Look for an election before looking at the row's error: an election breaks the row's
+            // connections, so an error is expected then.
             figure.elections = venue.elections();
             if figure.elections > 0 {
                 (figure.cpu_ms, *venue) = (f64::NAN, start(sizes[at])?);

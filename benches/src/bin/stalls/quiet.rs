@@ -53,8 +53,8 @@ impl Quiet {
         std::thread::scope(|scope| {
             let client = scope.spawn(move || {
                 cpu::pin_current(self.cpu).map_err(|fault| anyhow!("{fault}"))?;
-                // In the ordinary class, the client may wait up to a tick of the scheduler for the
-                // CPU while its answer is there, whatever its priority.
+                // Ask for real-time scheduling. Without it, the client may wait for the CPU for up
+                // to a scheduler tick after its answer has arrived.
                 if let Err(fault) = cpu::set_policy(Policy::Fifo(1)) {
                     static WARNING: Once = Once::new();
                     WARNING.call_once(|| eprintln!("The figures will be too high: {fault}"));
@@ -79,7 +79,8 @@ impl Quiet {
         })
     }
 
-    /// Sends an order that ends at once, and returns the hot thread's CPU time until it has.
+    /// Sends an IOC order, and returns the CPU time that the hot thread used until the order was
+    /// cancelled or refused.
     fn wait_ns(&mut self) -> Result<u64> {
         let ended = |line: &Line| line.heard.cancelled + line.heard.refused;
         let before = ended(&self.line);

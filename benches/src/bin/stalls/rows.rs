@@ -1,7 +1,7 @@
-//! The costly things: single requests, work that concerns a whole book, and floods.
+//! The rows of the benchmark's table: single costly requests, work on a whole book, and floods.
 //!
-//! Each row prepares what it needs, and then returns the quiet client's figure for the thing
-//! itself.
+//! Each row prepares the venue untimed, and then measures how long its requests delay the quiet
+//! client.
 
 mod books;
 mod floods;

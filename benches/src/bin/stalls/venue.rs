@@ -17,14 +17,15 @@ use std::net::SocketAddr;
 use std::path::Path;
 use std::time::{Duration, Instant};
 
-/// The quiet client's instrument, one without resting orders, and the one with the most.
+/// Three instruments: the quiet client trades in `QUIET`, `EMPTY` has no resting orders, and
+/// `LARGE` has the most.
 pub(crate) const QUIET: SymbolId = SymbolId(1);
 pub(crate) const EMPTY: SymbolId = SymbolId(2);
 pub(crate) const LARGE: SymbolId = SymbolId(3);
 /// The account and the quantity of every order of the book.
 pub(crate) const ACCOUNT: Account = Account(1);
 pub(crate) const QTY: u64 = 10;
-/// The book's orders are this many cents from the middle at least, and on so many levels a side.
+/// The book's orders rest at least `SPREAD_CENTS` from the mid price, on `LEVELS` levels a side.
 pub(crate) const SPREAD_CENTS: i64 = 10;
 pub(crate) const LEVELS: i64 = 1_000;
 /// Longer than a run, so that no session needs heartbeats.
@@ -70,7 +71,7 @@ pub(crate) struct Venue {
     _folder: tempfile::TempDir,
 }
 
-/// The price so many cents above the middle.
+/// The price that is `cents` above the mid price.
 pub(crate) const fn price(cents: i64) -> Price {
     Price((MIDDLE_CENTS + cents) * CENT)
 }
@@ -141,7 +142,8 @@ impl Venue {
         terms.map(|status| status.term).max().unwrap_or(first) - first
     }
 
-    /// Brings the whole book back, for a row that will change `uses` of it.
+    /// Refills what the last row has used of the book. `uses` is the part that the next row
+    /// changes.
     pub(crate) fn with_book(&mut self, uses: Used) -> Result<(&Market, &mut Quiet)> {
         let used = std::mem::replace(&mut self.used, uses);
         self.market.clear(used)?;
@@ -173,12 +175,13 @@ impl Market {
         (LARGE.0..LARGE.0 + self.size.instruments).map(SymbolId)
     }
 
-    /// The holder's mass cancel of one instrument, or of all.
+    /// A mass cancel of one instrument, or of all instruments.
     pub(crate) fn mass_cancel(&self, symbol: Option<SymbolId>) -> Application {
         MassCancel { symbol, ..MassCancel::all(ClOrdId(self.id())) }.into()
     }
 
-    /// Sends mass cancels and steering requests as the holder, and waits for their answers.
+    /// Sends mass cancels and operators' requests in the session that owns the book, and waits for
+    /// their answers.
     pub(crate) fn steer(&self, requests: impl IntoIterator<Item = Application>) -> Result<()> {
         let requests = Vec::from_iter(requests);
         let count = requests.len() as u64;
@@ -242,7 +245,7 @@ impl Market {
         Ok((channel["session"].as_str().map(String::from), channel["next"].as_u64().unwrap_or(0)))
     }
 
-    /// Runs `work`, and waits until the feed has published so many more messages.
+    /// Runs `work`, and waits until the feed has published `more` further messages.
     pub(crate) fn published(&self, more: u64, work: impl FnOnce() -> Result<()>) -> Result<()> {
         let before = self.feed()?;
         work()?;

@@ -35,7 +35,7 @@ enum Answer {
     Swapped(bool),
 }
 
-/// A client's call, or with an answer the reply to it.
+/// A client, its operation, and the answer. An event without an answer is the start of the call.
 type Event = (u64, Ask, Option<Answer>);
 
 /// What a register does when it is used by one client at a time.

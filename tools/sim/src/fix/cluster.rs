@@ -115,7 +115,8 @@ impl Cluster {
         }
     }
 
-    /// The primary dies with the requests that were not committed.
+    /// Crashes the primary, which loses the uncommitted requests. The next primary serves from
+    /// `elected_at`.
     pub(super) fn crash(&mut self, elected_at: Nanos) {
         (self.lines, self.elected_at) = (Default::default(), Some(elected_at));
     }

@@ -16,7 +16,7 @@ use crate::shared::check::{Verdict, Violation};
 use gavel_types::Side;
 use std::collections::HashMap;
 
-/// What a copy is of: the execution with this ExecID, or the bust of the fill with it.
+/// The report that a copy repeats: an execution or the bust of a fill, identified by ExecID.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 enum Original {
     Execution(u64),
@@ -29,9 +29,9 @@ pub(super) struct Copies {
     received: Vec<(Original, Message)>,
     /// Each original's place in `received`.
     places: HashMap<Original, usize>,
-    /// The place after that of the last copy that arrived.
+    /// The index in `received` that follows the copy that arrived last.
     next: usize,
-    /// The numbers have been reset at some time, which is the only reason for a repeat.
+    /// True once the session's sequence numbers have been reset. Only then may a copy arrive twice.
     pub(super) was_reset: bool,
 }
 

@@ -18,7 +18,8 @@ use std::collections::{BTreeMap, HashMap, HashSet};
 /// Account (1) of every order.
 pub(super) const ACCOUNT: &str = "HOUSE";
 
-/// Begins the ClOrdID of a large order that is left alone, so that its fills span checkpoints.
+/// The ClOrdID prefix of large orders that are never cancelled or replaced, so that their fills
+/// span several checkpoints.
 const STAYS: &str = "S";
 
 /// What the firm and the node must agree on.
@@ -55,7 +56,8 @@ pub(super) struct Desk {
     /// The ClOrdID of each execution, by ExecID.
     pub(super) names: HashMap<u64, String>,
     is_told_of_loss: bool,
-    /// The first execution with a wrong text, which is a violation unless the firm is told.
+    /// The first execution with a wrong ClOrdID, Account or Text. It is a violation unless the firm
+    /// was told of lost history.
     wrong_text: Option<String>,
 }
 
@@ -68,7 +70,8 @@ impl Desk {
         self.answered.len() as u64
     }
 
-    /// The next request, from the value of MsgType on. Some ClOrdIDs need a second memo.
+    /// Draws the next request, as fields that begin with the value of MsgType. Some ClOrdIDs are
+    /// too long for one memo record.
     pub(super) fn request(&mut self, random: &mut Random, time: &str) -> String {
         self.requests += 1;
         let width = random.pick(&[1, 8, 60]);
@@ -202,7 +205,7 @@ pub(super) fn check_not_doubled(reports: &[(Stamp, Report)]) -> Verdict {
     doubled.map_or(Ok(()), |it| Err(Violation::new("once", format!("entered twice: {it:?}"))))
 }
 
-/// The executions among a session's reports, each after the index of its record.
+/// The executions among a session's reports, each paired with the index of its log record.
 pub(super) fn executions(reports: &[(Stamp, Report)]) -> Vec<(u64, Execution)> {
     let mut values: HashMap<OrderId, u64> = HashMap::new();
     let execution = |(stamp, report): &(Stamp, Report)| {

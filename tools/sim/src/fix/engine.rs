@@ -45,7 +45,7 @@ pub(super) struct Engine {
     /// The content of the venue's messages since the last reset, by number.
     ledger: HashMap<u64, u64>,
     early: BTreeMap<u64, Message>,
-    /// When the open gap was asked for.
+    /// When the engine asked for the resend of the gap that is still open.
     gap_since: Option<Nanos>,
     heard: Nanos,
     spoke: Nanos,
@@ -136,7 +136,7 @@ impl Engine {
         self.state = State::LoggingOut;
     }
 
-    /// Asks again for this many of the messages that the engine has.
+    /// Sends a ResendRequest for the last `count` messages, although the engine has received them.
     pub(super) fn ask_again(&mut self, time: Nanos, count: u64) {
         self.send(time, &format!("2|7={}|16=0|", self.next_in.saturating_sub(count).max(1)));
     }
@@ -250,7 +250,8 @@ impl Engine {
         if number < self.next_in && message.get(43) != "Y" {
             return wrong("numbers", format!("expected {}", self.next_in));
         }
-        // A gateway that has lost history may lack an order's texts, but has the same execution.
+        // After lost history a gateway may lack an order's ClOrdID and Account, so compare only the
+        // ExecID then.
         let content = if self.desk.loses_history { message.number(17) } else { message.content() };
         if message.get(35) != "4" && *self.ledger.entry(number).or_insert(content) != content {
             return wrong("ledger", "this number had another content".into());

@@ -1,4 +1,4 @@
-//! A gateway's process: it admits Logons, and gives production's connections their turns.
+//! A simulated gateway process: it admits Logons, and runs production's code for each connection.
 
 use super::binary::Binary;
 use super::cluster::SharedCluster;
@@ -27,7 +27,7 @@ pub(super) struct Gateway {
 #[derive(Default)]
 struct Seat {
     connection: Option<Connection<Binary, Firm>>,
-    /// A link that has no firm, and whether the firm has logged out.
+    /// The link to the cluster while no firm is connected, and whether the firm left by a Logout.
     draining: Option<(Link<Binary>, bool)>,
     kept: Option<Box<Kept>>,
 }
@@ -46,7 +46,8 @@ impl Gateway {
         }
     }
 
-    /// Breaks every connection and forgets everything. If the host dies too, nobody is told.
+    /// Kills the gateway: its connections break and its state is lost. With `is_silent` the host
+    /// dies too, so the other ends see no close.
     pub(super) fn die(&mut self, is_silent: bool, until: Nanos, random: &mut Random) {
         let sockets = self.seats.iter().flat_map(|it| &it.connection).map(|it| &it.host.socket);
         for socket in sockets.chain(self.accepted.iter().map(|it| &it.1)) {
@@ -145,7 +146,8 @@ impl Seat {
     }
 }
 
-/// The surroundings of one connection. Its socket takes every write, and may then block.
+/// The simulated socket, register and schedule of one firm's connection. The socket accepts every
+/// write, but a flush may block.
 struct Firm {
     socket: Socket,
     cluster: SharedCluster,

@@ -33,7 +33,8 @@ pub struct Profile {
     pub name: &'static str,
     /// The description that `--list` prints.
     pub about: &'static str,
-    /// The node drops old reports, so a firm may miss some if it is told.
+    /// The node drops old reports. A firm may then miss reports, provided that it is told of the
+    /// loss.
     loses_history: bool,
     /// The drop copy covers several sessions, and further faults are aimed at it.
     harms_copies: bool,
@@ -98,7 +99,7 @@ const GATEWAYS: usize = 3;
 /// Two firms trade with each other, and the third FIX session is a drop copy.
 const SESSIONS: usize = 3;
 const DROP_COPY: usize = 2;
-/// The node's session after the FIX sessions.
+/// The index of the session of a client that trades over the binary protocol.
 const BINARY_CLIENT: usize = SESSIONS;
 
 fn now_at(utc: Nanos) -> Now {

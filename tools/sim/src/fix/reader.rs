@@ -79,7 +79,7 @@ impl Port for Nodes {
         NODES
     }
 
-    /// A run lies within one day.
+    /// Always returns the start of the log, because a run lies within one trading day.
     fn day(&mut self, _: bool) -> Result<(String, Nanos), Refusal> {
         self.ask(None, |_, _, _| Some(("0_end".into(), Nanos(0))))
     }
@@ -114,7 +114,7 @@ impl Port for Nodes {
         Ok(())
     }
 
-    /// The reader is dropped with its connection, so it never sees the end.
+    /// Always false: the simulator drops the reader when its connection ends.
     fn is_over(&self) -> bool {
         false
     }

@@ -14,7 +14,7 @@ use gavel_types::{
 
 pub(super) const NODES: usize = 3;
 
-/// How far one node's stores are.
+/// How far one node has applied the log to its stored trades and reports, and the node's faults.
 #[derive(Clone, Copy, Default)]
 pub(super) struct Shadow {
     pub(super) applied: u64,

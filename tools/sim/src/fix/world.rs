@@ -50,7 +50,8 @@ pub(super) struct World {
     reset_times: [Nanos; SESSIONS],
     loses_history: bool,
     harms_copies: bool,
-    /// Set while the drop copy's gateway is to die once it has copies on their way to the log.
+    /// A pending fault: the drop copy's gateway dies as soon as it has copies on their way to the
+    /// log.
     ambush: Option<Random>,
     rounds: u64,
     schedule: FaultSchedule,
@@ -96,15 +97,16 @@ impl World {
         let configs: [Config; SESSIONS] = std::array::from_fn(|id| Config {
             service: if id == DROP_COPY { Service::DropCopy } else { Service::Orders },
             takes_any_account: true,
-            // Eight times the smaller size holds all reports of a trading session. A drop copy gets
-            // the whole day again after each reset.
+            // A resend can reach back eight times `resend_bytes`, so 64 KiB covers a whole trading
+            // session. A drop copy needs more: it gets the whole day again after each reset.
             resend_bytes: if id == DROP_COPY {
                 32 << 20
             } else {
                 random.pick(&[64 << 10, 1 << 20])
             },
-            // A checkpoint lacks the orders that have ended, so their busts would differ between
-            // gateways. With busts, trading sessions have the default, which no run reaches.
+            // A checkpoint omits ended orders, so two gateways would report their busts
+            // differently. In runs with busts, trading sessions therefore get an interval so long
+            // that they never write a checkpoint.
             checkpoint_reports: match profile.harms_copies && id != DROP_COPY {
                 true => 16_384,
                 false => random.pick(&[16, 64, 1_024]),

@@ -23,7 +23,8 @@ pub(crate) fn bug_name(mutation: Mutation) -> String {
     name
 }
 
-/// Runs a seed's traces until a checker fails. A failed assertion is reported if none does.
+/// Runs a seed's traces until a checker finds a violation. A failed assertion is reported only if
+/// no checker finds one.
 pub(crate) fn run(setup: &Setup, mutation: Option<Mutation>) -> Outcome {
     let mut outcome = Outcome::default();
     let first = setup.seed.wrapping_sub(1).wrapping_mul(TRACES_PER_SEED);

@@ -12,7 +12,7 @@ use gavel_types::Random;
 pub struct Habits {
     /// One submission in this many is followed by Terminate and an absence; 0 for never.
     pub leaves_one_in: u64,
-    /// The longest such absence.
+    /// The longest time for which a client stays away after Terminate.
     pub away_ns: u64,
     /// One submission in this many finishes the session and begins a new one; 0 for never.
     pub finishes_one_in: u64,

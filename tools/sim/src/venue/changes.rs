@@ -29,9 +29,9 @@ use std::collections::{BTreeSet, VecDeque};
 const FIRMS: u32 = 2;
 /// The length of a trading day (s).
 const DAY_S: u32 = 20;
-/// Longest time between two acts.
+/// The longest time between two actions of the operator.
 const ACT_NS: u64 = 500 * MS;
-/// The newest fills that may be busted.
+/// How many of the newest fills are remembered as candidates for a bust.
 const FILLS_KEPT: usize = 40;
 
 pub(super) struct Clerk {
@@ -94,7 +94,7 @@ impl World {
             clerk.acts_at = time + clerk.random.below(ACT_NS);
             clerk.act();
         }
-        // Few records a turn, so that faults fall into the middle of a change.
+        // Send one record a turn, so that faults can fall into the middle of a change.
         let ring = &mut process.node.handles.control;
         let command = clerk.queue.pop_front_if(|_| ring.has_room(1));
         Ok(command.map(|command| ring.push(command)).is_some())
@@ -159,7 +159,8 @@ impl Clerk {
         }
     }
 
-    /// Checks an accepted order against the register's entries, which admission does not read.
+    /// Checks an accepted order against the register's entries. The check is independent, because
+    /// the machine admits orders without reading those entries.
     fn judge_order(&self, record: &LogRecord) -> Verdict {
         let Ok(Body::NewOrder(order)) = record.command.parse() else { return Ok(()) };
         let (register, index) = (self.machine.register(), record.stamp.index);
@@ -216,7 +217,7 @@ impl Clerk {
         } else {
             (0..self.random.between(1, 3)).for_each(|_| self.step(&mut draft));
         }
-        // A revision that lags stands for a second operator who came first.
+        // Sometimes name an old revision, as if another operator had made a change first.
         let revision =
             self.machine.register().revision().saturating_sub(self.random.one_in(10).into());
         self.requests += 1;
@@ -354,7 +355,8 @@ impl Clerk {
             qty_scale: 0,
             reserved: 0,
         };
-        // Entries of trades that can no longer be chosen go, as those of earlier days do.
+        // Remove the busts of trades that are too old to be chosen again, as production removes the
+        // busts of earlier days.
         let oldest = self.fills[0].0.trd_match_id.0;
         for stale in
             self.machine.register().ids(Table::Bust).filter(|id| *id + (FILLS_KEPT as u64) < oldest)

@@ -25,7 +25,8 @@ impl World {
         self.split(Hit { until: hit.until + hit.draw % UNAWARE_NS, ..hit }, 1 << hit.at)
     }
 
-    /// Makes the others suspect a running primary, and cuts its successor's hold-back short.
+    /// Makes the other members suspect a running primary. The successor's clocks then jump ahead,
+    /// which shortens its wait for the old lease to expire.
     pub(super) fn jump_in_hold_back(&mut self, hit: Hit) -> Option<()> {
         let (at, _) = self.primary()?;
         self.next_leader_fault = Some(Timed::JumpAhead);

@@ -23,10 +23,11 @@ const LEARNT_NS: u64 = 2_000 * MS;
 const SCRUBBED_NS: u64 = 12_000 * MS;
 /// How long a slow host stays slow.
 const SLOW_NS: u64 = 40_000 * MS;
-/// A member may need a second snapshot, if the first was deleted before it asked for it.
+/// The most snapshots that a member may need in one term. It needs a second if the leader deleted
+/// the first before the member asked for it.
 const SNAPSHOTS_IN_A_ROW_MAX: u32 = 2;
 
-/// A later step of one of these faults.
+/// A scheduled later step of a disk fault.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Step {
     /// Continue if the member's log has grown beyond the image.
@@ -186,7 +187,7 @@ impl World {
         }
     }
 
-    /// Counts an installed snapshot. Within one term a member must not need one after another.
+    /// Counts an installed snapshot, and reports a slow member that needs too many within one term.
     pub(super) fn count_snapshot(&mut self, at: usize, term: Term) {
         let member = &mut self.members[at];
         let before = member.snapshots_in_a_row.filter(|it| it.0 == term).map_or(0, |it| it.1);

@@ -1,10 +1,10 @@
-//! The public feed of a venue, and its audience: a judge who makes the messages of the committed
-//! log again, and a subscriber behind lossy lines.
+//! Checks a venue's public feed. A checker computes the feed's messages again from the committed
+//! log, and a simulated subscriber listens on lossy lines.
 //!
-//! Invariants: every packet of every member, on a line or as an answer, holds messages that the
-//! committed log has made already; after each record that leaves the feed no steps, the books that
-//! they build are what the reference book displays; the subscriber gets them once and in order, and
-//! in the end all.
+//! Invariants:
+//! - Every packet that a member sends holds only messages of committed records.
+//! - Unless the feed is catching up, the books that its messages build equal the reference book's.
+//! - The subscriber gets each message once and in order, and in the end is up to date.
 
 use super::bugs::Planted;
 use super::world::World;
@@ -23,14 +23,14 @@ use gavel_wire::feed::mold::{self, END_OF_SESSION, PacketWriter};
 use std::cell::RefCell;
 use std::rc::Rc;
 
-/// A history so short that a subscriber who falls behind needs a snapshot.
+/// The feed keeps so few messages that a subscriber who falls behind needs a snapshot.
 pub(super) const PLAN: FeedPlan = FeedPlan { history_messages: 256, ring_slots: 2 * FEED_BURST };
-/// The lines lose one packet in so many, and so do requests and their answers.
+/// One in this many packets is lost, both on the lines and among the answers to re-requests.
 const LOST_ONE_IN: u64 = 4;
 
 type Sent = Vec<(FeedChannel, Vec<u8>)>;
 
-/// A member's lines. What they are given stays there until the audience takes it.
+/// A member's multicast lines. Sent packets wait here until the checker takes them.
 #[derive(Clone, Default)]
 pub(super) struct SimLines(Rc<RefCell<Sent>>);
 
@@ -45,7 +45,7 @@ impl Lines for SimLines {
     }
 }
 
-/// What the committed log has made of a session.
+/// The messages of one feed session, as computed from the committed log.
 struct Session {
     name: SessionName,
     messages: Vec<Vec<u8>>,
@@ -56,7 +56,7 @@ struct Session {
 struct Channel {
     sessions: Vec<Session>,
     books: Books,
-    /// The subscriber, with the place of its session.
+    /// The index in `sessions` of the session that the subscriber follows, and the subscriber.
     subscriber: Option<(usize, Arbiter)>,
 }
 
@@ -143,7 +143,8 @@ impl Audience {
                 orders.map(|it| (it.side.code(), it.price, it.qty)).collect()
             })
         });
-        // An auction refills icebergs in their places, which no message can say: sort the queues.
+        // Compare without the order within a level: an auction refills an iceberg without moving it
+        // in its queue, and no feed message can express that.
         let sorted = |all: &mut dyn Iterator<Item = Vec<_>>| {
             let mut all: Vec<_> = all.filter(|orders| !orders.is_empty()).collect();
             all.iter_mut().for_each(|orders| orders.sort_unstable());

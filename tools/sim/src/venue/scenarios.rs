@@ -57,7 +57,8 @@ fn a_leader_whose_clock_stood_still_answers_no_read_by_its_lease() {
     until(&mut world, |_| reads.poll(ticket));
 }
 
-// SAFETY 11: leases do not overlap, although the rest of that cycle runs with an old time.
+// SAFETY 11: leases do not overlap, even if a member is paused after reading its clocks and
+// finishes its duty cycle with that old reading.
 #[test]
 fn a_member_may_stop_in_a_cycle_just_after_reading_its_clocks() {
     for seed in 1..=SEEDS {

@@ -11,7 +11,8 @@ use super::world::{MS, World};
 pub(super) const ORDERS_STEP: u32 = 256;
 
 impl World {
-    /// Restarts the target, or the member with the smallest limit, with a larger limit.
+    /// Restarts a member with a larger `book.orders_max`: the fault's target, or the member with
+    /// the smallest value.
     pub(super) fn raise_limit(&mut self, hit: Hit) -> Option<()> {
         let least = (0..self.members.len()).min_by_key(|at| self.members[*at].orders_max)?;
         let at = if hit.draw & 1 == 0 { least } else { hit.at };

@@ -1,4 +1,5 @@
-//! Turns the clients' plain flow into one for the feed: orders of every kind, and on both channels.
+//! Varies the clients' orders for the feed's profiles, so that every kind of order and both
+//! channels of the feed occur.
 
 use crate::shared::flow::SYMBOLS;
 use gavel_client::Application;
@@ -6,10 +7,10 @@ use gavel_types::{
     DefineSymbol, ITCH_PRICE_UNIT, NewOrder, OrdType, Price, Qty, Random, SymbolId, exec_inst,
 };
 
-/// The only symbol whose prices ITCH can hold. It gets the flow of the first two, and its id gives
-/// it the calendar with auctions.
+/// The only instrument whose prices fit ITCH. It receives the orders for instruments 1 and 2. Its
+/// id is chosen so that it follows the calendar with auctions.
 pub(super) const ITCH_SYMBOL: SymbolId = SymbolId(SYMBOLS + 4);
-/// What takes the flow's tick to that of ITCH.
+/// The factor that scales the clients' tick of 10 to ITCH's price unit.
 const FACTOR: i64 = ITCH_PRICE_UNIT.0 / 10;
 
 pub(super) fn itch_symbol(like: DefineSymbol) -> DefineSymbol {

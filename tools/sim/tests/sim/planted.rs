@@ -14,7 +14,8 @@ fn find(bug: Bug, first: u64) -> &'static str {
     checker
 }
 
-/// The first seed that finds a bug, if it is late. A stale entry only makes the search longer.
+/// For bugs that early seeds miss, the first seed that finds each. A stale entry only makes the
+/// search longer.
 const FIRST_SEEDS: &[(&str, u64)] = &[
     ("archive-gap-short", 15),
     ("archive-holds-nothing", 43),

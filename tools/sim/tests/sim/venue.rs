@@ -1,9 +1,10 @@
-//! At least one seed of each profile of a venue, until the events that it exists for were seen.
+//! Runs each profile of a venue for at least one seed, and on until the events that the profile is
+//! meant to cause were seen.
 
 use crate::run_until_seen;
 use gavel_sim::venue::PROFILES;
 
-// SAFETY 6, 25.
+// Checks a profile's runs against the rules SAFETY 6 and 25.
 fn holds(test: &str, wanted: &[&str]) {
     let name = format!("venue-{}", test.replace('_', "-"));
     run_until_seen(&name, 1, wanted, |outcome| {

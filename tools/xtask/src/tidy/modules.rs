@@ -105,7 +105,7 @@ fn imported(file: &File, module: &str, depth: usize) -> BTreeSet<String> {
     names
 }
 
-/// `a` of `a::b`, or `a` and `c` of `{a::{x, y}, c}`.
+/// The first segment of each imported path: `a` for `a::b`; `a` and `c` for `{a::{x, y}, c}`.
 fn first_segments(path: &[Token<'_>]) -> Vec<String> {
     let (mut names, mut depth, mut begins_path) = (Vec::new(), 0, true);
     for token in path {

@@ -87,7 +87,8 @@ pub(super) fn disconnect(venue: &mut Venue) -> Result<f64> {
 }
 
 pub(super) fn expiry(venue: &mut Venue) -> Result<f64> {
-    // A first book shows how long it takes to enter one. Orders with an expiry take longer.
+    // Fill the book once, to learn how far ahead the expiry must lie. The margin is wide, because
+    // orders with an expiry take longer to enter.
     let (began, (market, _)) = (Instant::now(), venue.without_book()?);
     market.fill(&market.holder, Used::All, |order| order)?;
     let (lead, (market, quiet)) =
@@ -108,7 +109,7 @@ pub(super) fn close(venue: &mut Venue) -> Result<f64> {
     let follow = |calendar: &str| -> Vec<Value> {
         market.symbols().map(|it| json!({ "id": it.0, "calendar": calendar })).collect()
     };
-    // This waits for the shadow, so that the change below does not.
+    // This read waits until the shadow has caught up, so that setting the calendar is quick.
     market.admin("GET /admin/calendars", &Value::Null)?;
     let end_s = SystemTime::now().duration_since(UNIX_EPOCH)?.as_secs() + CLOSE_LEAD_S;
     let clock = |s: u64| format!("{:02}:{:02}:{:02}", s / 3_600 % 24, s / 60 % 60, s % 60);

@@ -16,10 +16,10 @@ use std::time::{Duration, Instant};
 
 /// How long a flood lasts.
 const FLOOD: Duration = Duration::from_millis(400);
-/// The requests of one piece of a flood. Two pieces are under way at a time.
+/// The number of requests in one batch of a flood. Two batches are in flight at a time.
 const PIECE: usize = 10_000;
 
-/// Sends `piece` again and again. Each raises `counter` by `answers`.
+/// Sends the batch `piece` repeatedly for [`FLOOD`]. Each batch raises `counter` by `answers`.
 fn flood(desk: &Desk, piece: &[u8], counter: fn(&Heard) -> u64, answers: usize) -> Result<()> {
     let (began, mut target) = (Instant::now(), counter(&desk.heard()));
     while began.elapsed() < FLOOD {
@@ -30,7 +30,8 @@ fn flood(desk: &Desk, piece: &[u8], counter: fn(&Heard) -> u64, answers: usize) 
     desk.wait(counter, target)
 }
 
-/// A flood by a new session, whose piece and its number of answers `make` returns.
+/// Measures a flood from a new session. `make` returns one batch of requests, and the number of
+/// answers to that batch.
 fn of(venue: &mut Venue, make: impl FnOnce(&Market) -> (Vec<u8>, usize)) -> Result<f64> {
     let (market, quiet) = venue.with_book(Used::None)?;
     let (desk, (piece, answers)) = (Desk::open(market.node, false)?, make(market));
@@ -96,7 +97,7 @@ pub(super) fn lists(venue: &mut Venue) -> Result<f64> {
     let (market, quiet) = venue.with_book(Used::None)?;
     let query = InstrumentQuery { request_id: 1, symbol: None, subscribes: None };
     let piece = frames(repeat_n(Application::MarketData(query.logged()), LISTS));
-    // Earlier rows may have listed more instruments, so a list has at least so many messages.
+    // `answers` is a lower bound, because earlier rows may have listed more instruments.
     let (desk, answers) = (Desk::open(market.node, false)?, LISTS * market.symbols().count());
     quiet.during(|| flood(&desk, &piece, |heard| heard.all, answers))
 }
@@ -106,7 +107,7 @@ pub(super) fn memos(venue: &mut Venue) -> Result<f64> {
     of(venue, |_| (frame(|out| encode_memo(&memo, out)).repeat(PIECE), PIECE))
 }
 
-/// Runs `round` on so many threads, again and again for the time of a flood.
+/// Runs `round` repeatedly on each of `threads` threads, for as long as a flood lasts.
 fn together(threads: usize, round: impl Fn(usize) -> Result<()> + Sync) -> Result<()> {
     let (began, round) = (Instant::now(), &round);
     let repeat = |nth| {

@@ -21,7 +21,7 @@ fn offer(market: &Market, orders: impl IntoIterator<Item = Order>) -> Result<()>
     market.holder.ask(&frames(orders), |heard| heard.accepted + heard.refused, count)
 }
 
-/// Enters orders, and waits for so many trades among the holder's orders.
+/// Enters orders in the session that owns the book, and waits until they have made `trades` trades.
 fn trade(market: &Market, orders: impl IntoIterator<Item = Order>, trades: u64) -> Result<()> {
     let fills = market.holder.heard().fills + 2 * trades;
     enter(&market.holder, orders)?;

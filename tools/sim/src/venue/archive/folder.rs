@@ -26,9 +26,9 @@ impl ChainHash for Xxh3 {
 #[derive(Debug, Default)]
 pub(super) struct Stored {
     pub(super) files: Vec<Vec<u8>>,
-    /// So many files have a durable name.
+    /// The number of files, from the first, whose names survive a crash.
     pub(super) settled: usize,
-    /// One call in so many fails; none if 0.
+    /// Each call fails with probability 1 / `fails_one_in`; 0 for never.
     pub(super) fails_one_in: u64,
 }
 
@@ -58,7 +58,8 @@ impl ArchiveFiles for Folder {
     }
 }
 
-/// One process's port. Every call counts towards its crash, and may fail.
+/// One process's access to a folder. Every call may fail, and counts towards the process's planned
+/// crash.
 pub(in crate::venue) struct Mounted {
     pub(super) folder: Folder,
     pub(super) memo: Rc<RefCell<Option<Vec<u8>>>>,
@@ -96,7 +97,7 @@ impl ArchiveFolder for Mounted {
         self.call().map(|()| self.draft.extend_from_slice(bytes))
     }
 
-    /// It may also fail after the file has its name.
+    /// The call may report a failure even after it has published the file.
     fn publish(&mut self, number: u64) -> Result<bool, StoreFault> {
         self.call()?;
         let count = self.folder.newest()?;

@@ -26,14 +26,15 @@ use gavel_types::Random;
 use std::cell::RefCell;
 use std::rc::Rc;
 
-/// A bound that no run reaches.
+/// A limit on the log that is kept for the archive, so high that no run reaches it.
 const UNBOUNDED_BYTES: u64 = 1 << 40;
 
 /// What all hosts' archives have in common.
 pub(crate) struct Archives {
     plan: ArchivePlan,
     shared: Option<Folder>,
-    /// Folders and hosts fail from a sequence of their own, so the profile's faults stay the same.
+    /// The archives' faults have a random stream of their own, so that they do not change the
+    /// profile's faults.
     random: RefCell<Random>,
 }
 
@@ -58,9 +59,9 @@ impl Archives {
 #[derive(Default)]
 pub(super) struct HostArchive {
     own: Folder,
-    /// It lies on the host's disk.
+    /// The archiver's saved state, which is stored on the host's disk and lost with that disk.
     memo: Rc<RefCell<Option<Vec<u8>>>>,
-    /// Changes with each new disk.
+    /// The number of the host's disk. It rises when the disk is replaced.
     disk: u64,
     /// Until this time (ns) the folder fails, or hangs.
     fails_until: u64,
@@ -122,7 +123,7 @@ impl Member {
         Archiving(archiver, handles)
     }
 
-    /// The host loses power: so does a folder of its own.
+    /// Simulates a power loss: the host's own archive folder loses the files that were not durable.
     pub(super) fn crash_archive(&mut self) {
         let stored = &mut *self.archive.own.0.borrow_mut();
         stored.files.truncate(stored.settled);
@@ -146,9 +147,9 @@ impl Member {
 }
 
 impl World {
-    /// During the storm, now and then makes a host's folder fail or hang for some seconds.
-    /// Afterwards the archivers drain: verification keeps adding records, and with their delays
-    /// they might never all be level at one moment.
+    /// While faults are injected, now and then makes a host's folder fail or hang for some seconds.
+    /// Afterwards tells the archivers to write without delay. Otherwise they might never all be up
+    /// to date at once, because verification keeps adding records.
     pub(super) fn disturb_archives(&mut self) {
         if !self.is_storm {
             let processes = self.members.iter_mut().filter_map(|member| member.process.as_mut());
