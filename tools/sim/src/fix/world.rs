@@ -97,8 +97,8 @@ impl World {
         let configs: [Config; SESSIONS] = std::array::from_fn(|id| Config {
             service: if id == DROP_COPY { Service::DropCopy } else { Service::Orders },
             takes_any_account: true,
-            // A resend can reach back eight times `resend_bytes`, so 64 KiB covers a whole trading
-            // session. A drop copy needs more: it gets the whole day again after each reset.
+            // Reports that the firm may lack are kept up to eight times `resend_bytes`, so 64 KiB
+            // covers a trading session. A drop copy gets the whole day again after each reset.
             resend_bytes: if id == DROP_COPY {
                 32 << 20
             } else {
