@@ -24,8 +24,8 @@ pub use trio::Trio;
 
 use crate::{
     Append, Body, Config, ConfigAt, DiskId, Dropped, DurablePoint, HardState, Incarnation, Input,
-    LogId, LogPosition, Message, Now, Options, Output, Raft, ReadAnswer, Refusal, Restored, Start,
-    TermRun, Want,
+    LogId, LogPosition, Message, Now, Options, Output, Raft, ReadAnswer, Refusal, Start, TermRun,
+    Want,
 };
 use alloc::collections::VecDeque;
 use alloc::sync::Arc;
@@ -119,7 +119,7 @@ impl Envelope {
 }
 
 /// What survives a crash.
-#[derive(Clone, Debug, PartialEq, Eq, Hash)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
 pub struct Disk {
     pub id: DiskId,
     /// The incarnation of the newest process that started on this disk.
@@ -145,18 +145,7 @@ impl Disk {
     /// Creates an empty disk.
     #[must_use]
     pub fn new(id: DiskId, founding: Config) -> Self {
-        Self {
-            id,
-            incarnation: Incarnation(0),
-            hard: HardState::default(),
-            generation: 0,
-            entries: Vec::new(),
-            base: Index(0),
-            snapshot: Index(0),
-            founding,
-            commit: Index(0),
-            unsure: LogId::default(),
-        }
+        Self { id, founding, ..Self::default() }
     }
 
     /// The term and index of an entry.
@@ -176,14 +165,6 @@ pub struct LogWrite {
     generation: u32,
     keep: Index,
     entries: Vec<Entry>,
-}
-
-impl LogWrite {
-    /// Returns the last entry that the write keeps, and the entries that it appends.
-    #[must_use]
-    pub fn parts(&self) -> (Index, &[Entry]) {
-        (self.keep, &self.entries)
-    }
 }
 
 /// One node's process.
@@ -211,8 +192,6 @@ pub struct Host {
     pub refused: Option<Refusal>,
     /// Why the last message was dropped.
     pub dropped: Option<Dropped>,
-    /// A snapshot that replaced the log, until the log's owner takes it.
-    pub restored: Option<Restored>,
     hard_done: DurablePoint,
 }
 
@@ -270,7 +249,6 @@ impl Host {
             reads: Vec::new(),
             refused: None,
             dropped: None,
-            restored: None,
             hard_done: DurablePoint(0),
         }
     }
@@ -405,7 +383,6 @@ impl Host {
     fn install(&mut self, now: Now, snapshot: &Snapshot, out: &mut Output) {
         self.step_with(now, Input::Install(snapshot.mark, &snapshot.config), &[], out);
         let Some(restored) = out.restored else { return };
-        self.restored = Some(restored);
         let index = snapshot.mark.index;
         if !restored.keeps_tail {
             self.entries.clone_from(&snapshot.entries);

@@ -242,11 +242,8 @@ impl Checker {
         let config = in_force(leader);
         // The step that advanced `held` may then have left a joint configuration. The disks of that
         // configuration still counted.
-        let replicas = config.replicas().or(config_of(
-            leader,
-            leader.entries.get(..=place).unwrap_or_default(),
-        )
-        .replicas());
+        let earlier = config_of(leader, leader.entries.get(..=place).unwrap_or_default());
+        let replicas = config.replicas().or(earlier.replicas());
         let is_held =
             config.is_quorum(copies.without(config.witnesses)) && !disks.and(replicas).is_empty();
         match is_held {

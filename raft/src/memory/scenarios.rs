@@ -12,6 +12,15 @@ const TIMEOUT_NS: u64 = 310 * MS;
 /// Messages of an election.
 const ELECTION: &[&str] = &["pre-vote", "pre-vote-answer", "vote", "vote-answer"];
 
+/// True for an append, and for the answer to one.
+fn is_append(envelope: &Envelope) -> bool {
+    envelope.kind().starts_with("append")
+}
+
+fn is_between(envelope: &Envelope, one: NodeId, other: NodeId) -> bool {
+    [(one, other), (other, one)].contains(&(envelope.from, envelope.to))
+}
+
 impl Trace {
     /// Runs one randomly chosen scenario.
     pub(super) fn scenario(&mut self) {
@@ -43,10 +52,6 @@ impl Trace {
         if self.draw.modulo(2) == 0 {
             self.calm();
         }
-    }
-
-    fn ids(&self) -> Vec<NodeId> {
-        self.cluster.slots.keys().copied().collect()
     }
 
     /// Delivers up to `count` matching messages, including ones sent in response.
@@ -82,6 +87,13 @@ impl Trace {
         self.leads(candidate)
     }
 
+    /// Loses all messages in flight, lets every lease expire, and then holds an election.
+    fn elect_later(&mut self, candidate: NodeId, voters: NodeSet) -> bool {
+        self.cluster.wire.clear();
+        self.cluster.now.0 += TIMEOUT_NS;
+        self.elect(candidate, voters)
+    }
+
     fn leads(&self, node: NodeId) -> bool {
         self.cluster.host(node).is_some_and(|host| host.raft.role() == Role::Leader)
     }
@@ -89,30 +101,29 @@ impl Trace {
     /// The leader makes a proposal that reaches at most one node.
     fn begin_something(&mut self, leader: NodeId) {
         for _ in 0..self.draw.modulo(3) {
-            let value = self.draw.word();
-            self.cluster.with(leader, |host, now, out| host.propose(now, value, out));
+            self.propose(leader);
         }
         if self.kind.changes && self.draw.modulo(2) == 0 {
             let node = self.node();
             self.change(leader, node);
         }
         let (follower, appends) = (self.node(), self.draw.modulo(4));
-        self.deliver(appends, |envelope| {
-            envelope.kind() == "append" && envelope.from == leader && envelope.to == follower
-        });
+        self.send_appends(appends, leader, follower);
         if self.draw.modulo(2) == 0 {
-            self.deliver(8, |envelope| {
-                envelope.kind().starts_with("append")
-                    && (envelope.from, envelope.to) == (follower, leader)
-            });
-            self.deliver(4, |envelope| {
-                envelope.kind() == "append" && (envelope.from, envelope.to) == (leader, follower)
-            });
-            self.deliver(8, |envelope| {
-                envelope.kind().starts_with("append")
-                    && (envelope.from, envelope.to) == (follower, leader)
-            });
+            self.answer_appends(8, leader, follower);
+            self.send_appends(4, leader, follower);
+            self.answer_appends(8, leader, follower);
         }
+    }
+
+    /// Delivers up to `count` of a leader's appends to one follower.
+    fn send_appends(&mut self, count: u64, leader: NodeId, follower: NodeId) {
+        self.deliver(count, |it| it.kind() == "append" && (it.from, it.to) == (leader, follower));
+    }
+
+    /// Delivers up to `count` of a follower's answers to appends.
+    fn answer_appends(&mut self, count: u64, leader: NodeId, follower: NodeId) {
+        self.deliver(count, |it| is_append(it) && (it.from, it.to) == (follower, leader));
     }
 
     /// After the old lease has expired, a new leader is elected that few nodes hear.
@@ -199,17 +210,12 @@ impl Trace {
         if candidate == old || !self.elect(candidate, voters) {
             return;
         }
+        let among = voters.without(NodeSet::one(old)).or(NodeSet::one(candidate));
         let (wait, rounds) = (self.draw.modulo(9), 9);
         for round in 0..rounds {
             self.cluster.now.0 += 16 * MS;
             self.cluster.step(candidate, Input::Tick);
-            self.deliver(60, |envelope| {
-                voters.without(NodeSet::one(old)).or(NodeSet::one(candidate)).has(envelope.from)
-                    && voters
-                        .without(NodeSet::one(old))
-                        .or(NodeSet::one(candidate))
-                        .has(envelope.to)
-            });
+            self.deliver(60, |it| among.has(it.from) && among.has(it.to));
             if round == wait {
                 self.deliver(20, |envelope| {
                     envelope.kind() == "heartbeat-ack" && envelope.to == old
@@ -220,13 +226,7 @@ impl Trace {
 
     /// Runs until a leader holds a lease and all nodes know it. None if that takes too long.
     fn speaker(&mut self) -> Option<NodeId> {
-        self.cluster.cuts.clear();
-        for id in self.ids() {
-            self.cluster.with(id, |host, now, out| {
-                host.is_prompt = true;
-                host.step(now, Input::Tick, out);
-            });
-        }
+        self.end_faults();
         for _ in 0..60 {
             self.flow(200);
             self.cluster.pass(15 * MS);
@@ -274,8 +274,7 @@ impl Trace {
             return;
         }
         self.beat(second, Self::set(&others));
-        let life =
-            self.cluster.host(second).expect("the node is part of the trace").disk.incarnation;
+        let life = self.host(second).disk.incarnation;
         self.cluster.crash(second);
         self.cluster.wire.clear();
         let left = Self::set(&others).without(NodeSet::one(second));
@@ -293,8 +292,7 @@ impl Trace {
         self.cluster.wire.clear();
         let others = self.others(NodeSet::one(first));
         let [second, third, ..] = others[..] else { return };
-        let life =
-            self.cluster.host(first).expect("the node is part of the trace").disk.incarnation;
+        let life = self.host(first).disk.incarnation;
         self.cluster.crash(first);
         for id in others.iter().filter(|id| **id != third) {
             self.cluster.step(*id, Input::Death(first, life));
@@ -318,36 +316,23 @@ impl Trace {
     /// Two leaders make a change each, and neither knows of the other's.
     fn early_changes(&mut self) {
         let Some(first) = self.speaker().filter(|_| self.kind.changes) else { return };
-        let config =
-            *self.cluster.host(first).expect("the node is part of the trace").raft.config();
+        let config = *self.host(first).raft.config();
         let strangers = self.others(config.members());
         let Some(stranger) = strangers.first().copied() else { return };
-        let entries = |envelope: &Envelope| {
-            envelope.kind().starts_with("append") || envelope.kind().contains("snapshot")
-        };
+        let entries = |it: &Envelope| is_append(it) || it.kind().contains("snapshot");
         self.cluster.wire.clear();
         self.change_one(first, stranger, true);
-        self.deliver(20, |envelope| {
-            let ends = NodeSet::one(envelope.from).or(NodeSet::one(envelope.to));
-            entries(envelope) && ends == NodeSet::one(first).or(NodeSet::one(stranger))
-        });
+        self.deliver(20, |it| entries(it) && is_between(it, first, stranger));
         let others = self.others(NodeSet::one(first).or(NodeSet::one(stranger)));
         let [second, friend, ..] = others[..] else { return };
-        self.cluster.wire.clear();
-        self.cluster.now.0 += TIMEOUT_NS;
-        if !self.elect(second, Self::set(&others)) {
+        if !self.elect_later(second, Self::set(&others)) {
             return;
         }
         self.change_one(second, first, false);
-        self.deliver(40, |envelope| {
-            let ends = NodeSet::one(envelope.from).or(NodeSet::one(envelope.to));
-            entries(envelope) && ends == NodeSet::one(second).or(NodeSet::one(friend))
-        });
-        self.cluster.wire.clear();
-        self.cluster.now.0 += TIMEOUT_NS;
+        self.deliver(40, |it| entries(it) && is_between(it, second, friend));
         let last: Vec<NodeId> =
             others.iter().copied().filter(|id| *id != second && *id != friend).collect();
-        self.elect(first, Self::set(&last).or(NodeSet::one(stranger)));
+        self.elect_later(first, Self::set(&last).or(NodeSet::one(stranger)));
     }
 
     /// Entries reach memory but no disk. A follower that had them restarts, and the leader learns
@@ -358,13 +343,12 @@ impl Trace {
         for id in self.ids() {
             self.cluster.with(id, |host, _, _| host.is_prompt = false);
         }
-        let value = self.draw.word();
-        self.cluster.with(leader, |host, now, out| host.propose(now, value, out));
+        self.propose(leader);
         let others = self.others(NodeSet::one(leader));
         let few = Self::set(&others[..others.len() / 2]);
         self.deliver(40, |envelope| {
             let other = if envelope.from == leader { envelope.to } else { envelope.from };
-            envelope.kind().starts_with("append") && few.has(other)
+            is_append(envelope) && few.has(other)
         });
         let Some(loser) = few.iter().next() else { return };
         self.cluster.crash(loser);
@@ -384,14 +368,11 @@ impl Trace {
         self.cluster.wire.clear();
         self.cluster.with(slow, |host, _, _| host.is_prompt = false);
         for _ in 0..=self.draw.modulo(2) {
-            let value = self.draw.word();
-            self.cluster.with(first, |host, now, out| host.propose(now, value, out));
+            self.propose(first);
         }
         self.appends(first, slow);
-        self.cluster.wire.clear();
-        self.cluster.now.0 += TIMEOUT_NS;
         let voters = Self::set(&others).without(NodeSet::one(slow));
-        if !self.elect(second, voters) {
+        if !self.elect_later(second, voters) {
             return;
         }
         self.appends(second, slow);
@@ -405,11 +386,7 @@ impl Trace {
 
     /// Delivers appends and their answers between two nodes.
     fn appends(&mut self, one: NodeId, other: NodeId) {
-        let both = NodeSet::one(one).or(NodeSet::one(other));
-        self.deliver(20, |envelope| {
-            let ends = NodeSet::one(envelope.from).or(NodeSet::one(envelope.to));
-            envelope.kind().starts_with("append") && ends == both
-        });
+        self.deliver(20, |it| is_append(it) && is_between(it, one, other));
     }
 
     /// Raft 5.4.2, figure 8: a leader returns and copies an entry of an older term to a majority,
@@ -424,9 +401,7 @@ impl Trace {
         self.cluster.crash(first);
         self.cluster.start(first);
         for leader in both {
-            self.cluster.wire.clear();
-            self.cluster.now.0 += TIMEOUT_NS;
-            if !self.elect(leader, rest) {
+            if !self.elect_later(leader, rest) {
                 return;
             }
             // Fill exactly one append, counting the term's first entry.
@@ -438,10 +413,8 @@ impl Trace {
             self.cluster.crash(leader);
             self.cluster.start(leader);
         }
-        self.cluster.wire.clear();
-        let old = self.cluster.host(first).expect("the node is part of the trace").entries.len();
-        self.cluster.now.0 += TIMEOUT_NS;
-        if !self.elect(first, rest) {
+        let old = self.host(first).entries.len();
+        if !self.elect_later(first, rest) {
             return;
         }
         for follower in rest.iter() {
@@ -449,18 +422,11 @@ impl Trace {
                 if self.cluster.host(follower).is_none_or(|host| host.entries.len() >= old) {
                     break;
                 }
-                self.deliver(1, |envelope| {
-                    envelope.kind() == "append" && (envelope.from, envelope.to) == (first, follower)
-                });
-                self.deliver(4, |envelope| {
-                    envelope.kind().starts_with("append")
-                        && (envelope.from, envelope.to) == (follower, first)
-                });
+                self.send_appends(1, first, follower);
+                self.answer_appends(4, first, follower);
             }
         }
-        self.cluster.wire.clear();
-        self.cluster.now.0 += TIMEOUT_NS;
-        self.elect(second, rest);
+        self.elect_later(second, rest);
     }
 
     /// Leadership is handed over, and the old leader hears nothing of the new one.
@@ -488,7 +454,7 @@ impl Trace {
             self.deliver(9, |it| it.kind() == "read" || it.kind().starts_with("heartbeat"));
             self.cluster.crash(asker);
             self.cluster.with(leader, |host, now, out| host.propose(now, 1, out));
-            self.deliver(40, |it| it.kind().starts_with("append"));
+            self.deliver(40, is_append);
             self.cluster.start(asker);
             self.cluster.now.0 += 16 * MS;
             self.cluster.step(leader, Input::Tick);

@@ -1,6 +1,6 @@
 //! Random traces: a seed chooses a sequence of legal events for a cluster.
 
-use super::{Cluster, Disk, Violation};
+use super::{Cluster, Disk, Host, Violation};
 use crate::{
     Change, Config, DiskId, Incarnation, Input, Mutation, NodeSet, Options, ReadKind, Role,
 };
@@ -95,6 +95,32 @@ impl Trace {
         NodeId(1 + self.draw.modulo(self.cluster.slots.len() as u64) as u8)
     }
 
+    pub(super) fn ids(&self) -> Vec<NodeId> {
+        self.cluster.slots.keys().copied().collect()
+    }
+
+    pub(super) fn host(&self, id: NodeId) -> &Host {
+        self.cluster.host(id).expect("the node runs")
+    }
+
+    /// Proposes a random value at a node.
+    pub(super) fn propose(&mut self, node: NodeId) {
+        let value = self.draw.word();
+        self.cluster.with(node, |host, now, out| host.propose(now, value, out));
+    }
+
+    /// Restores all links, starts all nodes, and lets their writes complete at once.
+    pub(super) fn end_faults(&mut self) {
+        self.cluster.cuts.clear();
+        for id in self.ids() {
+            self.cluster.start(id);
+            self.cluster.with(id, |host, now, out| {
+                host.is_prompt = true;
+                host.step(now, Input::Tick, out);
+            });
+        }
+    }
+
     fn leader_or_any(&mut self) -> NodeId {
         let any = self.node();
         if self.draw.modulo(4) == 0 { any } else { self.cluster.leader().unwrap_or(any) }
@@ -135,8 +161,8 @@ impl Trace {
             0..52 => self.wire(),
             52..68 => self.time(),
             68..76 => {
-                let (node, value) = (self.leader_or_any(), self.draw.word());
-                self.cluster.with(node, |host, now, out| host.propose(now, value, out));
+                let node = self.leader_or_any();
+                self.propose(node);
             }
             76..84 => self.disk(),
             84..88 => self.read(),
@@ -175,7 +201,7 @@ impl Trace {
         };
         // Not every host is scheduled at once.
         self.cluster.now.0 += ns;
-        for id in self.cluster.slots.keys().copied().collect::<Vec<_>>() {
+        for id in self.ids() {
             if self.draw.modulo(4) != 0 {
                 self.cluster.step(id, Input::Tick);
             }
@@ -209,20 +235,15 @@ impl Trace {
         let context = self.next_read;
         self.cluster.checker.asked(node, context);
         self.cluster.step(node, Input::Read { context, kind });
-        let answered = |host: &&super::Host| {
-            host.reads.iter().filter(|read| read.index.is_some()).count() as u64
-        };
-        self.reads_answered =
-            self.reads_answered.max(self.cluster.host(node).as_ref().map_or(0, answered));
+        let reads = self.cluster.host(node).into_iter().flat_map(|host| &host.reads);
+        let answered = reads.filter(|read| read.index.is_some()).count() as u64;
+        self.reads_answered = self.reads_answered.max(answered);
     }
 
     fn process(&mut self) {
         let node = if self.draw.modulo(3) == 0 { self.leader_or_any() } else { self.node() };
-        let Some(host) =
-            self.cluster.slots.get_mut(&node).expect("the node is part of the trace").host.as_mut()
-        else {
-            return self.restart(node);
-        };
+        let slot = self.cluster.slots.get_mut(&node).expect("the node is part of the trace");
+        let Some(host) = &mut slot.host else { return self.restart(node) };
         // Some pending writes may have reached the disk.
         while self.draw.modulo(2) == 0 && host.land_log().is_some() {}
         self.cluster.crash(node);
@@ -277,14 +298,7 @@ impl Trace {
 
     /// Runs without faults for a while.
     pub(super) fn calm(&mut self) {
-        self.cluster.cuts.clear();
-        for id in self.cluster.slots.keys().copied().collect::<Vec<_>>() {
-            self.cluster.start(id);
-            self.cluster.with(id, |host, now, out| {
-                host.is_prompt = true;
-                host.step(now, Input::Tick, out);
-            });
-        }
+        self.end_faults();
         for _ in 0..self.draw.modulo(40) {
             self.flow(60);
             self.cluster.pass(10 * MS);
@@ -297,12 +311,10 @@ impl Trace {
         if self.draw.modulo(2) == 0 {
             self.cluster.cuts.clear();
         }
-        let others: Vec<NodeId> =
-            self.cluster.slots.keys().copied().filter(|id| *id != leader).collect();
+        let others: Vec<NodeId> = self.ids().into_iter().filter(|id| *id != leader).collect();
         // One node is not notified, and keeps following the old leader.
         let deaf = self.node();
-        let life =
-            self.cluster.host(leader).expect("the node is part of the trace").disk.incarnation;
+        let life = self.host(leader).disk.incarnation;
         if self.draw.modulo(2) == 0 {
             for id in &others {
                 self.cluster.cuts.push((leader, *id));
@@ -338,8 +350,8 @@ impl Trace {
                 self.flow(30);
             }
         }
-        let (next, value) = (self.leader_or_any(), self.draw.word());
-        self.cluster.with(next, |host, now, out| host.propose(now, value, out));
+        let next = self.leader_or_any();
+        self.propose(next);
         let messages = self.draw.modulo(20);
         self.flow(messages);
         self.read_at(leader);
@@ -410,14 +422,7 @@ impl Trace {
     /// # Errors
     /// The state of each node, if the cluster does not recover.
     pub fn recover(&mut self) -> Result<(), String> {
-        self.cluster.cuts.clear();
-        for id in self.cluster.slots.keys().copied().collect::<Vec<_>>() {
-            self.cluster.start(id);
-            self.cluster.with(id, |host, now, out| {
-                host.is_prompt = true;
-                host.step(now, Input::Tick, out);
-            });
-        }
+        self.end_faults();
         for round in 0..2_000 {
             if !self.cluster.stabilize(20_000) {
                 return Err(String::from("messages beget messages without end"));
@@ -450,7 +455,7 @@ impl Trace {
             && leader.raft.commit() == last
             && leader.entries.len() > 1
             && config.replicas().iter().all(|node| {
-                let host = self.cluster.host(node).expect("the node is part of the trace");
+                let host = self.host(node);
                 let is_member = config.disk_of(node) == host.disk.id;
                 let is_barred = leader.raft.hard_state().barred.has(node);
                 !is_member || is_barred || host.raft.commit() == last

@@ -4,9 +4,10 @@
 //! Invariants: allocates nothing after the first election.
 //! Not here: entries, faults (cluster.rs); time measurement (benches).
 
+use super::{Disk, Host};
 use crate::{
-    Config, ConfigAt, DiskId, DurablePoint, HardState, Incarnation, Input, LogId, LogPosition,
-    NodeSet, Now, Options, Output, Raft, Role, Start, Want,
+    Config, DiskId, DurablePoint, Input, LogPosition, NodeSet, Now, Options, Output, Raft, Role,
+    Want,
 };
 use alloc::vec::Vec;
 use gavel_types::{Index, Nanos, NodeId};
@@ -36,22 +37,8 @@ impl Trio {
     #[must_use]
     pub fn new() -> Self {
         let config = Config::of_voters(NodeSet::of(&[1, 2, 3]), DISK);
-        let founding = [ConfigAt { index: Index(0), config }];
-        let start = Start {
-            hard: HardState::default(),
-            disk: DISK,
-            incarnation: Incarnation(1),
-            log_generation: 0,
-            snapshot: LogId::default(),
-            runs: &[],
-            base: LogId::default(),
-            last: Index(0),
-            commit: Index(0),
-            configs: &founding,
-            unsure: LogId::default(),
-        };
         let now = Now::same(Nanos(1_000_000_000));
-        let node = |id| Raft::new(Options::new(NodeId(id), 1), &start, now);
+        let node = |id| Host::start(Options::new(NodeId(id), 1), Disk::new(DISK, config), now).raft;
         let mut trio = Self {
             nodes: (1..=3).map(node).collect(),
             outs: (1..=3).map(|_| Output::default()).collect(),
