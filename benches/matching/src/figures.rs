@@ -70,6 +70,13 @@ impl Times {
     }
 }
 
+/// Calls `work` repeatedly, and returns the mean wall time of a call (ns).
+pub fn mean_ns<T>(calls: u32, mut work: impl FnMut() -> T) -> f64 {
+    let began = std::time::Instant::now();
+    (0..calls).for_each(|_| _ = std::hint::black_box(work()));
+    began.elapsed().as_nanos() as f64 / f64::from(calls)
+}
+
 /// Sorts the values and returns their median (the upper of two), or 0 if there are none.
 #[must_use]
 pub fn median(of: &mut [f64]) -> f64 {

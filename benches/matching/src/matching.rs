@@ -15,13 +15,15 @@ pub use session::run_in_session;
 pub use sinks::{Count, Ring, Sink};
 pub use steps::{Prepared, Step};
 
-use crate::figures::Times;
+use crate::figures::{Times, mean_ns};
 use crate::workload::Tally;
-use anyhow::{Context, Result, ensure};
+use anyhow::{Result, bail, ensure};
 use gavel_book::Book;
-use gavel_contract::{BookPlan, Machine, OrderMachine, StepResult, SymbolSpec};
+use gavel_contract::{BookPlan, ForEach, Machine, OrderMachine, StepResult, SymbolSpec};
 use gavel_types::limits::BURST;
-use gavel_types::{LogRecord, Price, Qty, SessionSlot, StpInstruction, SymbolId};
+use gavel_types::{
+    LogRecord, OrderId, Price, Qty, Report, ReportBody, SessionSlot, StpInstruction, SymbolId,
+};
 use records::Maker;
 use rustix::time::{ClockId, clock_gettime};
 use std::time::Instant;
@@ -160,14 +162,18 @@ pub fn log_of(prepared: &Prepared) -> Vec<LogRecord> {
 
 /// Runs the workload untimed, and stores each order's OrderID in the steps that refer to it.
 pub fn learn_handles(prepared: &mut Prepared, plan: &BookPlan) {
-    let (by_handle, checks) = (false, false);
-    let how = How { by_handle, expecting: Expecting::Never, ahead: BLOCK, checks };
-    let mut running = Running::new(plan, how, 0, sinks::Handles::new(prepared.ids()));
+    let (mut book, mut maker) = (Book::new(plan), Maker::new(false, false));
+    let mut handles = vec![OrderId(0); prepared.ids()];
+    book.apply_whole(&maker.opening(), &mut Count::default());
     for step in &mut prepared.steps {
         // An order that has ended keeps its OrderID, which the book must then reject as stale.
-        step.order_id = running.sink.handle(step.id);
-        let record = running.maker.record(step);
-        running.machine.apply_whole(&record, &mut running.sink);
+        step.order_id = handles[step.id as usize];
+        let learn = |report: Report| {
+            if let Ok(ReportBody::New(new)) = report.parse() {
+                handles[new.order.cl_ord_id.0 as usize] = new.order.order_id;
+            }
+        };
+        book.apply_whole(&maker.record(step), &mut ForEach(learn));
     }
 }
 
@@ -175,18 +181,7 @@ pub fn learn_handles(prepared: &mut Prepared, plan: &BookPlan) {
 #[must_use]
 pub fn clock_costs() -> (f64, f64) {
     const READINGS: u32 = 20_000;
-    let each = |mut read: Box<dyn FnMut()>| {
-        let began = Instant::now();
-        (0..READINGS).for_each(|_| read());
-        began.elapsed().as_nanos() as f64 / f64::from(READINGS)
-    };
-    let cpu = each(Box::new(|| {
-        std::hint::black_box(thread_cpu_ns());
-    }));
-    let wall = each(Box::new(|| {
-        std::hint::black_box(Instant::now());
-    }));
-    (cpu, wall)
+    (mean_ns(READINGS, thread_cpu_ns), mean_ns(READINGS, Instant::now))
 }
 
 fn thread_cpu_ns() -> u64 {
@@ -300,10 +295,13 @@ impl<S: Sink, M: Machine> Running<S, M> {
 
     fn ended_with(mut self, live: u32, cpu_ns: u64) -> Result<Run> {
         let (tally, reports, live) = (self.sink.tally(), self.sink.reports(), live.into());
-        let mut answer = sinks::Best::default();
-        let query = self.maker.best_query();
-        self.machine.apply_whole(&query, &mut answer);
-        let (bid, ask) = answer.prices.context("the machine did not answer a query")?;
+        let mut answer: Vec<Report> = Vec::new();
+        self.machine.apply_whole(&self.maker.best_query(), &mut answer);
+        let Some(Ok(ReportBody::MarketData(best))) = answer.last().map(Report::parse) else {
+            bail!("the machine did not answer a query");
+        };
+        let bid = if best.bids > 0 { best.levels[0].price.0 } else { 0 };
+        let ask = if best.asks > 0 { best.levels[usize::from(best.bids)].price.0 } else { 0 };
         ensure!(self.sink.is_sound(), "a trade was reported for one of its two orders only");
         Ok(Run { cpu_ns, ending: Ending { tally, bid, ask, live }, reports })
     }

@@ -7,7 +7,7 @@
 
 use gavel_book::{Book, ENDED_MAX};
 use gavel_contract::{Machine, OrderMachine, Outbox};
-use gavel_matching::figures::median;
+use gavel_matching::figures::{mean_ns, median};
 use gavel_matching::matching::{Prepared, log_of, plan};
 use gavel_matching::workload::{Op, OpKind, OpSide, Workload};
 use gavel_simd::Isa;
@@ -16,7 +16,6 @@ use gavel_types::{
     SeqNo, SessionSlot, SetPhase, SymbolId, TimeInForce, TradingPhase,
 };
 use std::hint::black_box;
-use std::time::Instant;
 
 const LEVELS: i64 = 100;
 const ORDERS_PER_LEVEL: i64 = 10;
@@ -61,11 +60,7 @@ fn main() -> anyhow::Result<()> {
 
 /// The median time of one call (ns).
 fn time<T>(mut work: impl FnMut() -> T) -> f64 {
-    median(&mut [(); ROUNDS].map(|()| {
-        let began = Instant::now();
-        (0..REPEATS).for_each(|_| _ = black_box(work()));
-        began.elapsed().as_nanos() as f64 / f64::from(REPEATS)
-    }))
+    median(&mut [(); ROUNDS].map(|()| mean_ns(REPEATS, &mut work)))
 }
 
 /// A book, and records that leave its orders as they were.

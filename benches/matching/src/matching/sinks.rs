@@ -7,7 +7,7 @@
 
 use crate::workload::Tally;
 use gavel_contract::Outbox;
-use gavel_types::{ExecTrade, MarketDataPart, OrderId, OrderState, Report, ReportBody, ReportKind};
+use gavel_types::{ExecTrade, OrderState, Report, ReportKind};
 use std::hint::black_box;
 use std::mem::offset_of;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -160,68 +160,5 @@ impl Sink for Ring {
 
     fn is_sound(&self) -> bool {
         self.count.is_sound() && self.drained == self.written
-    }
-}
-
-/// A sink that records the OrderID of each order.
-pub(super) struct Handles {
-    by_id: Vec<OrderId>,
-}
-
-impl Handles {
-    pub(super) fn new(ids: usize) -> Self {
-        Self { by_id: vec![OrderId(0); ids] }
-    }
-
-    pub(super) fn handle(&self, id: u64) -> OrderId {
-        self.by_id[id as usize]
-    }
-}
-
-impl Outbox for Handles {
-    fn free(&self) -> usize {
-        usize::MAX
-    }
-
-    fn push(&mut self, report: Report) {
-        if let Ok(ReportBody::New(new)) = report.parse() {
-            self.by_id[new.order.cl_ord_id.0 as usize] = new.order.order_id;
-        }
-    }
-}
-
-impl Sink for Handles {
-    fn tally(&self) -> Tally {
-        Tally::default()
-    }
-
-    fn reports(&self) -> u64 {
-        0
-    }
-
-    fn is_sound(&self) -> bool {
-        true
-    }
-}
-
-/// The answer to a query of the best prices.
-#[derive(Default)]
-pub(super) struct Best {
-    /// Bid and ask, 0 where a side is empty.
-    pub(super) prices: Option<(i64, i64)>,
-}
-
-impl Outbox for Best {
-    fn free(&self) -> usize {
-        usize::MAX
-    }
-
-    fn push(&mut self, report: Report) {
-        if let Ok(ReportBody::MarketData(part)) = report.parse() {
-            let &MarketDataPart { bids, asks, levels, .. } = part;
-            let bid = if bids > 0 { levels[0].price.0 } else { 0 };
-            let ask = if asks > 0 { levels[usize::from(bids)].price.0 } else { 0 };
-            self.prices = Some((bid, ask));
-        }
     }
 }

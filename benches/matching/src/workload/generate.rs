@@ -80,20 +80,16 @@ pub fn generate(shape: Shape, seed: u64, operations: usize) -> Workload {
         middle: MIDDLE,
     };
     type Step = fn(&mut Making, usize);
-    let (live, fill, step): (usize, Step, Step) = match shape {
-        Shape::Moves => (LIVE, |making, number| fill(making, number, 1_210), moves),
-        Shape::Sparse => (LIVE, |making, number| fill(making, number, 30_000), sparse),
-        Shape::W2 => (large::W2_LIVE, large::fill_w2, large::w2),
-        Shape::W3 => (large::W3_LIVE, large::fill_w3, large::w3),
+    let (live, add, step): (usize, fn(&mut Making, OpSide), Step) = match shape {
+        Shape::Moves => (LIVE, |making, side| making.add(side, 1_210), moves),
+        Shape::Sparse => (LIVE, |making, side| making.add(side, 30_000), sparse),
+        Shape::W2 => (large::W2_LIVE, large::add_w2, large::w2),
+        Shape::W3 => (large::W3_LIVE, large::add_w3, large::w3),
     };
-    (0..live).for_each(|number| fill(&mut making, number));
+    (0..live).for_each(|number| add(&mut making, [OpSide::Buy, OpSide::Sell][number % 2]));
     let prefill = making.ops.len();
     (0..operations).for_each(|number| step(&mut making, number));
     Workload { prefill, ops: making.ops }
-}
-
-fn fill(making: &mut Making, number: usize, width: i64) {
-    making.add(if number.is_multiple_of(2) { OpSide::Buy } else { OpSide::Sell }, width);
 }
 
 fn moves(making: &mut Making, _number: usize) {
@@ -108,7 +104,7 @@ fn moves(making: &mut Making, _number: usize) {
         91..98 => OpKind::Reduce,
         _ => OpKind::Ioc,
     };
-    match making.balanced(kind) {
+    match making.kept_to(kind, LIVE, 20) {
         OpKind::Move => {
             let id = making.any_live();
             let Some(order) = making.book.find(id).copied() else { return };
@@ -154,7 +150,7 @@ fn sparse(making: &mut Making, number: usize) {
         45..85 => OpKind::Cancel,
         _ => OpKind::Ioc,
     };
-    match making.balanced(kind) {
+    match making.kept_to(kind, LIVE, 20) {
         OpKind::Cancel => making.cancel(),
         OpKind::Ioc => making.take(150, 1_000),
         _ => {
@@ -201,22 +197,12 @@ impl Making {
         self.live.ids[self.random.below(self.live.ids.len() as u32) as usize]
     }
 
-    /// Turns a new order into a cancel, or the reverse, to keep about [`LIVE`] orders in the book.
-    fn balanced(&self, kind: OpKind) -> OpKind {
-        let live = self.live.ids.len();
-        match kind {
-            OpKind::Gtc if live > LIVE + 20 => OpKind::Cancel,
-            OpKind::Cancel | OpKind::Reduce if live < LIVE - 20 => OpKind::Gtc,
-            kind => kind,
-        }
-    }
-
     /// Turns a new order into a cancel, or the reverse, to keep `live` orders in the book, give or
     /// take `margin`.
     pub(super) fn kept_to(&self, kind: OpKind, live: usize, margin: usize) -> OpKind {
         match kind {
             OpKind::Gtc if self.live.ids.len() > live + margin => OpKind::Cancel,
-            OpKind::Cancel if self.live.ids.len() < live - margin => OpKind::Gtc,
+            OpKind::Cancel | OpKind::Reduce if self.live.ids.len() < live - margin => OpKind::Gtc,
             kind => kind,
         }
     }
@@ -227,7 +213,7 @@ impl Making {
         self.put(OpKind::Gtc, side, qty, id, price);
     }
 
-    fn cancel(&mut self) {
+    pub(super) fn cancel(&mut self) {
         let id = self.any_live();
         self.put(OpKind::Cancel, OpSide::Buy, 0, id, 0);
     }
@@ -245,8 +231,13 @@ impl Making {
 
     /// A price on this side of the middle, all equally likely.
     fn passive(&mut self, side: OpSide, width: i64) -> i64 {
-        let away = 1 + i64::from(self.random.below(width as u32));
-        if side == OpSide::Buy { self.middle - away } else { self.middle + away }
+        let ticks = 1 + i64::from(self.random.below(width as u32));
+        self.away(side, ticks)
+    }
+
+    /// The price that is `ticks` from the middle, on this side.
+    pub(super) fn away(&self, side: OpSide, ticks: i64) -> i64 {
+        if side == OpSide::Buy { self.middle - ticks } else { self.middle + ticks }
     }
 
     /// Clamps a price to this side of the mid price, within `width` of it.
@@ -303,7 +294,7 @@ impl Random {
         (((self.0.word() >> 32) * u64::from(bound)) >> 32) as u32
     }
 
-    fn sign(&mut self) -> i64 {
+    pub(super) fn sign(&mut self) -> i64 {
         if self.below(2) == 0 { -1 } else { 1 }
     }
 

@@ -25,13 +25,9 @@ fn normal(making: &mut Making, deviation: i64) -> i64 {
     (sum - 6 * 65_535) * deviation / 65_536
 }
 
-fn away(making: &Making, side: OpSide, ticks: i64) -> i64 {
-    if side == OpSide::Buy { making.middle - ticks } else { making.middle + ticks }
-}
-
 fn near(making: &mut Making, side: OpSide) -> i64 {
     let ticks = 1 + normal(making, W2_SPREAD).abs();
-    away(making, side, ticks)
+    making.away(side, ticks)
 }
 
 /// Enters an order. Its owner, quantity and price are drawn in this order.
@@ -49,13 +45,7 @@ fn enter(
     making.apply(Op { kind, side, uid, qty, id, price });
 }
 
-fn cancel(making: &mut Making) {
-    let id = making.any_live();
-    making.apply(Op { kind: OpKind::Cancel, side: OpSide::Buy, uid: 0, qty: 0, id, price: 0 });
-}
-
-pub(super) fn fill_w2(making: &mut Making, number: usize) {
-    let side = if number.is_multiple_of(2) { OpSide::Buy } else { OpSide::Sell };
+pub(super) fn add_w2(making: &mut Making, side: OpSide) {
     enter(making, OpKind::Gtc, side, 100, |making| near(making, side));
 }
 
@@ -63,7 +53,7 @@ pub(super) fn fill_w2(making: &mut Making, number: usize) {
 pub(super) fn w2(making: &mut Making, _number: usize) {
     const MARGIN: usize = 500;
     if making.random.below(64) == 0 {
-        let step = if making.random.below(2) == 0 { -1 } else { 1 };
+        let step = making.random.sign();
         making.middle = (making.middle + step).clamp(90_000, 110_000);
     }
     let kind = match making.random.below(100) {
@@ -75,9 +65,9 @@ pub(super) fn w2(making: &mut Making, _number: usize) {
     match making.kept_to(kind, W2_LIVE, MARGIN) {
         OpKind::Gtc => {
             let side = making.random.side();
-            enter(making, OpKind::Gtc, side, 100, |making| near(making, side));
+            add_w2(making, side);
         }
-        OpKind::Cancel => cancel(making),
+        OpKind::Cancel => making.cancel(),
         OpKind::Ioc => {
             let side = making.random.side();
             let best = making.book.best(side.opposite());
@@ -99,14 +89,9 @@ pub(super) fn w2(making: &mut Making, _number: usize) {
     }
 }
 
-pub(super) fn fill_w3(making: &mut Making, number: usize) {
-    let side = if number.is_multiple_of(2) { OpSide::Buy } else { OpSide::Sell };
-    far(making, side);
-}
-
-fn far(making: &mut Making, side: OpSide) {
+pub(super) fn add_w3(making: &mut Making, side: OpSide) {
     let ticks = 1 + i64::from(making.random.below(W3_SPREAD));
-    enter(making, OpKind::Gtc, side, 100, |making| away(making, side, ticks));
+    enter(making, OpKind::Gtc, side, 100, |making| making.away(side, ticks));
 }
 
 /// Of a hundred operations about 49 orders, 49 cancels and 2 that trade at the best price.
@@ -120,9 +105,9 @@ pub(super) fn w3(making: &mut Making, _number: usize) {
     match making.kept_to(kind, W3_LIVE, MARGIN) {
         OpKind::Gtc => {
             let side = making.random.side();
-            far(making, side);
+            add_w3(making, side);
         }
-        OpKind::Cancel => cancel(making),
+        OpKind::Cancel => making.cancel(),
         _ => {
             let side = making.random.side();
             let price = making.book.best(side.opposite());
