@@ -3,6 +3,7 @@
 use crate::figures::{Times, median};
 use crate::orders::Flow;
 use anyhow::{Context, Result};
+use serde_json::{Value, json};
 use std::time::{Duration, Instant};
 
 /// Length of the warm-up and of the first quiet turn. Later ones last as long as the work did.
@@ -19,6 +20,28 @@ pub struct Comparison {
     pub p99_ratio_median: f64,
     /// The median duration of the work.
     pub work_s: f64,
+}
+
+impl Comparison {
+    /// Adds the latencies and their ratios to a JSON object, and prints it.
+    pub fn print_json(&self, mut line: Value) {
+        line["rounds"] = json!(self.p99_ratios.len());
+        line["without_us"] = self.quiet.json();
+        line["with_us"] = self.busy.json();
+        line["p99_ratios"] = json!(self.p99_ratios);
+        line["p99_ratio_median"] = json!(self.p99_ratio_median);
+        println!("{line}");
+    }
+
+    /// Prints the latencies in rows with these titles, and the ratios after the text `work`.
+    pub fn print(&self, [quiet, busy]: [&str; 2], work: &str) {
+        println!("{}\n{}\n{}", Times::heading(), self.quiet.row(quiet), self.busy.row(busy));
+        let (ratio, rounds) = (self.p99_ratio_median, self.p99_ratios.len());
+        let all = self.busy.us(99.0) / self.quiet.us(99.0);
+        println!(
+            "{work}; p99 with / without: {ratio:.2} (median of {rounds} rounds), {all:.2} over all"
+        );
+    }
 }
 
 /// Sends `rate` messages a second, for `rounds` pairs of a quiet turn and a turn in which `work`

@@ -9,13 +9,28 @@ use std::process::ExitCode;
 /// Runs as a node if the command line says so, and otherwise runs `measure`, which returns whether
 /// its figures met the limits that were asked for.
 pub fn main(name: &str, measure: fn() -> Result<bool>) -> ExitCode {
-    gavel_lab::run_as_node(&Vec::from_iter(std::env::args_os())).unwrap_or_else(|| {
-        let failed = |error| {
-            eprintln!("{name}: {error:#}");
-            Outcome::CouldNotRun
-        };
-        measure().map_or_else(failed, Outcome::success_if).into()
-    })
+    let args = Vec::from_iter(std::env::args_os());
+    gavel_lab::run_as_node(&args).unwrap_or_else(|| exit_status(name, measure()))
+}
+
+/// The exit status for a benchmark's result. An error is printed after the program's `name`.
+pub fn exit_status(name: &str, passed: Result<bool>) -> ExitCode {
+    let passed = passed.inspect_err(|error| eprintln!("{name}: {error:#}"));
+    passed.map_or(Outcome::CouldNotRun, Outcome::success_if).into()
+}
+
+/// The CPU time (ns) of the threads of a process that `counts` chooses by their id and name.
+pub fn cpu_ns(process: u32, counts: impl Fn(u32, &str) -> bool) -> Result<u64> {
+    let mut total = 0;
+    for task in std::fs::read_dir(format!("/proc/{process}/task"))? {
+        let task = task?;
+        let name = std::fs::read_to_string(task.path().join("comm")).unwrap_or_default();
+        if counts(task.file_name().to_string_lossy().parse()?, name.trim()) {
+            let times = std::fs::read_to_string(task.path().join("schedstat"))?;
+            total += times.split(' ').next().unwrap_or_default().parse::<u64>()?;
+        }
+    }
+    Ok(total)
 }
 
 /// A temporary folder for a benchmark's files, in `parent` or else in ./target.

@@ -10,8 +10,8 @@
 //! Each of the three is a thread that blocks until there is something to read.
 
 use crate::disk::Disk;
-use crate::network::{MESSAGE_BYTES, pair};
-use anyhow::{Context, Result, ensure};
+use crate::network::{MESSAGE_BYTES, pair, receive};
+use anyhow::{Result, ensure};
 use mio::{Events, Interest, Poll, Token};
 use std::io::{ErrorKind, Read, Write};
 use std::net::TcpStream;
@@ -25,22 +25,8 @@ const OTHERS: usize = 2;
 /// The bare program, and the client's connection to it.
 #[derive(Debug)]
 pub struct Bare {
-    stream: Option<TcpStream>,
+    stream: TcpStream,
     threads: Vec<JoinHandle<Result<()>>>,
-}
-
-/// Reads a whole message; false at the end of the stream.
-fn hear(stream: &mut TcpStream, message: &mut [u8; MESSAGE_BYTES]) -> Result<bool> {
-    match stream.read_exact(message) {
-        Ok(()) => Ok(true),
-        // The peer may close with input unread.
-        Err(error)
-            if matches!(error.kind(), ErrorKind::UnexpectedEof | ErrorKind::ConnectionReset) =>
-        {
-            Ok(false)
-        }
-        Err(error) => Err(error.into()),
-    }
 }
 
 impl Bare {
@@ -64,7 +50,7 @@ impl Bare {
         }
         let disk = disk("first")?;
         threads.push(std::thread::spawn(move || lead(client, others, disk)));
-        Ok(Self { stream: Some(stream), threads })
+        Ok(Self { stream, threads })
     }
 
     /// Times `count` messages, one at a time (ns each).
@@ -72,12 +58,12 @@ impl Bare {
     /// # Errors
     /// If the connection breaks.
     pub fn round_trips(&mut self, count: usize, mut record: impl FnMut(u64)) -> Result<()> {
-        let stream = self.stream.as_mut().context("it has not ended")?;
+        let stream = &mut self.stream;
         let mut message = [7; MESSAGE_BYTES];
         for _ in 0..count {
             let began = Instant::now();
             stream.write_all(&message)?;
-            ensure!(hear(stream, &mut message)?, "the connection closed");
+            ensure!(receive(stream, &mut message)?, "the connection closed");
             record(began.elapsed().as_nanos() as u64);
         }
         Ok(())
@@ -87,9 +73,9 @@ impl Bare {
     ///
     /// # Errors
     /// If one of the threads failed.
-    pub fn stop(mut self) -> Result<()> {
-        self.stream = None;
-        for thread in self.threads.drain(..) {
+    pub fn stop(self) -> Result<()> {
+        drop(self.stream);
+        for thread in self.threads {
             thread.join().map_err(|_| anyhow::anyhow!("a thread ended early"))??;
         }
         Ok(())
@@ -98,7 +84,7 @@ impl Bare {
 
 fn follow(mut leader: TcpStream, mut disk: Disk) -> Result<()> {
     let mut message = [0; MESSAGE_BYTES];
-    while hear(&mut leader, &mut message)? {
+    while receive(&mut leader, &mut message)? {
         disk.write()?;
         if leader.write_all(&[1]).is_err() {
             return Ok(());
@@ -118,7 +104,7 @@ fn lead(mut client: TcpStream, others: Vec<TcpStream>, mut disk: Disk) -> Result
     }
     let (mut written, mut sent) = ([0_u64; OTHERS], 0);
     let mut message = [0; MESSAGE_BYTES];
-    while hear(&mut client, &mut message)? {
+    while receive(&mut client, &mut message)? {
         sent += 1;
         for stream in &mut streams {
             stream.write_all(&message)?;

@@ -28,13 +28,7 @@ struct Args {
 }
 
 fn main() -> ExitCode {
-    match write(&Args::parse()) {
-        Ok(()) => ExitCode::SUCCESS,
-        Err(error) => {
-            eprintln!("book-workload: {error:#}");
-            ExitCode::from(2)
-        }
-    }
+    gavel_benches::node::exit_status("book-workload", write(&Args::parse()).map(|()| true))
 }
 
 fn write(args: &Args) -> Result<()> {

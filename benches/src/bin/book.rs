@@ -62,18 +62,7 @@ struct Args {
 }
 
 fn main() -> ExitCode {
-    let args = Args::parse();
-    match measure(&args) {
-        Ok(None) => ExitCode::SUCCESS,
-        Ok(Some(disagreement)) => {
-            eprintln!("book: {disagreement}");
-            ExitCode::from(1)
-        }
-        Err(error) => {
-            eprintln!("book: {error:#}");
-            ExitCode::from(2)
-        }
-    }
+    gavel_benches::node::exit_status("book", measure(&Args::parse()))
 }
 
 /// The measurements of all runs.
@@ -89,8 +78,8 @@ struct Found {
     clock_ns: (f64, f64),
 }
 
-/// Measures and prints. Returns a description of a disagreement, if there is one.
-fn measure(args: &Args) -> Result<Option<String>> {
+/// Measures and prints. False if the runs disagree.
+fn measure(args: &Args) -> Result<bool> {
     ensure!(args.repeat > 0, "--repeat 0 measures nothing");
     ensure!(args.ahead > 0, "--ahead 0 shows nothing; --expect never is meant for that");
     let enough = args.ring.is_power_of_two() && args.ring >= 2 * gavel_types::limits::BURST;
@@ -122,7 +111,7 @@ fn measure(args: &Args) -> Result<Option<String>> {
     } else {
         print(args, &found);
     }
-    Ok(disagreement)
+    Ok(disagreement.inspect(|what| eprintln!("book: {what}")).is_none())
 }
 
 fn pin(args: &Args) -> Result<usize> {
@@ -218,18 +207,14 @@ fn clock_in_each(found: &Found) -> f64 {
 fn print(args: &Args, found: &Found) {
     let named = if args.handles { "handle" } else { "ClOrdID" };
     println!(
-        "{}: {} operations, at most {} live orders ({} slots); orders named by {named}; CPU {}{}",
+        "{}: {} operations, at most {} live orders ({} slots); orders named by {named}; CPU {}{}{}",
         args.workload.display(),
         found.timed,
         found.live_max,
         found.orders_max,
         found.cpu,
-        match (args.fifo, args.checks) {
-            (false, false) => "",
-            (true, false) => ", SCHED_FIFO",
-            (false, true) => "; all checks",
-            (true, true) => ", SCHED_FIFO; all checks",
-        },
+        if args.fifo { ", SCHED_FIFO" } else { "" },
+        if args.checks { "; all checks" } else { "" },
     );
     println!("{}", found.counted[0].ending);
     println!("\n{:<44} {:>9} {:>9}  (runs)", "ns of CPU time an operation", "median", "best");

@@ -4,8 +4,7 @@
 
 use anyhow::Result;
 use clap::Parser;
-use gavel_benches::background::{Comparison, compare};
-use gavel_benches::figures::Times;
+use gavel_benches::background::compare;
 use gavel_benches::node;
 use gavel_benches::orders::Flow;
 use serde_json::json;
@@ -54,29 +53,13 @@ fn measure(args: &Args) -> Result<()> {
     let (address, mut flow) = (node.addr(), Flow::open(node.addr(), 2, WINDOW)?);
     let found = compare(&mut flow, args.rate, args.rounds, || fetch(address, args.reports))?;
     node.stop()?;
-    let Comparison { quiet, busy, p99_ratios: ratios, p99_ratio_median: ratio, work_s: length } =
-        found;
+    let (reports, rate, s) = (args.reports, args.rate, found.work_s);
     if args.json {
-        println!(
-            "{}",
-            json!({
-                "reports": args.reports, "rate_per_s": args.rate, "rounds": args.rounds,
-                "without_us": quiet.json(), "with_us": busy.json(), "p99_ratios": ratios,
-                "p99_ratio_median": ratio, "catch_up_s_median": length,
-            })
-        );
+        found.print_json(json!({ "reports": reports, "rate_per_s": rate, "catch_up_s_median": s }));
     } else {
-        println!("{}", Times::heading());
-        println!("{}", quiet.row("others' order, nobody catches up"));
-        println!("{}", busy.row("others' order, a session catches up"));
-        println!(
-            "{} reports in {length:.2} s (median) beside {} messages/s; p99 with / without: {ratio:.2} \
-             (median of {} rounds), {:.2} over all",
-            args.reports,
-            args.rate,
-            args.rounds,
-            busy.us(99.0) / quiet.us(99.0)
-        );
+        let rows = ["others' order, nobody catches up", "others' order, a session catches up"];
+        let work = format!("{reports} reports in {s:.2} s (median) beside {rate} messages/s");
+        found.print(rows, &work);
     }
     Ok(())
 }

@@ -10,7 +10,7 @@ use anyhow::Result;
 use clap::Parser;
 use gavel_benches::disk::Disk;
 use gavel_benches::figures::Times;
-use gavel_benches::network::Echo;
+use gavel_benches::network::round_trips;
 use gavel_benches::node;
 use gavel_benches::orders::Flow;
 use gavel_benches::stages;
@@ -57,6 +57,7 @@ fn main() -> ExitCode {
     node::main("floor", || measure(&Args::parse()))
 }
 
+#[derive(Default)]
 struct Found {
     write: Times,
     round_trip: Times,
@@ -71,41 +72,33 @@ struct Found {
 fn measure(args: &Args) -> Result<bool> {
     let directory = node::folder(args.data.as_deref(), "floor-")?;
     let place = directory.path();
-    let trace = place.join("trace.csv");
-    let mut options = args.node.clone();
-    options.extend([OsString::from("--trace"), trace.clone().into()]);
-
-    let (mut write, mut round_trip, mut order) = (Times::new(), Times::new(), Times::new());
-    let mut disk = Disk::new(place)?;
-    let mut echo = Echo::new()?;
-    let (mut bare, mut bare_server) = (Times::new(), Echo::writing_to(Some(Disk::new(place)?))?);
+    let mut found = Found::default();
+    let (mut disk, mut bare_disk) = (Disk::new(place)?, Disk::new(place)?);
     // Tracing costs time, so the node that is compared with the floor runs without it.
     let mut plain = start(&place.join("plain"), &args.node)?;
     let mut flow = Flow::open(plain.addr(), 1, args.window)?;
     flow.one_at_a_time(args.samples, |_| {})?;
     for round in 0..args.rounds {
         for _ in 0..args.samples {
-            write.record(disk.write()?);
+            found.write.record(disk.write()?);
         }
-        echo.round_trips(args.samples, |ns| round_trip.record(ns))?;
-        bare_server.round_trips(args.samples, |ns| bare.record(ns))?;
-        flow.one_at_a_time(args.samples, |ns| order.record(ns))?;
+        round_trips(args.samples, None, &mut found.round_trip)?;
+        round_trips(args.samples, Some(&mut bare_disk), &mut found.bare)?;
+        flow.one_at_a_time(args.samples, |ns| found.order.record(ns))?;
         eprint!("\rround {}/{}", round + 1, args.rounds);
     }
     eprintln!();
-    let mut pipelined_per_s = Vec::new();
     if args.pipelined > 0 {
         // Even, so that every run begins with an order and ends with its cancel.
         let count = (args.pipelined / 4).next_multiple_of(2);
         for _ in 0..4 {
             let took = flow.pipelined(count)?;
-            pipelined_per_s.push(count as f64 / took.as_secs_f64());
+            found.pipelined_per_s.push(count as f64 / took.as_secs_f64());
         }
     }
     drop(flow);
     plain.stop()?;
-    let (stages, inside) = traced(args, place, &options, &trace)?;
-    let found = Found { write, round_trip, bare, order, stages, inside, pipelined_per_s };
+    (found.stages, found.inside) = traced(args, place)?;
     print(args, &found)
 }
 
@@ -113,18 +106,15 @@ fn start(data: &std::path::Path, flags: &[OsString]) -> Result<PrivateNode> {
     PrivateNode::start(&Setup { data: Some(data.into()), flags: flags.into(), ..Setup::default() })
 }
 
-fn traced(
-    args: &Args,
-    place: &std::path::Path,
-    options: &[OsString],
-    trace: &std::path::Path,
-) -> Result<(Vec<Times>, Times)> {
-    let mut traced = start(&place.join("traced"), options)?;
+fn traced(args: &Args, place: &std::path::Path) -> Result<(Vec<Times>, Times)> {
+    let (trace, mut flags) = (place.join("trace.csv"), args.node.clone());
+    flags.extend([OsString::from("--trace"), trace.clone().into()]);
+    let mut traced = start(&place.join("traced"), &flags)?;
     let mut flow = Flow::open(traced.addr(), 2, args.window)?;
     flow.one_at_a_time(args.samples * 5, |_| {})?;
     drop(flow);
     traced.stop()?;
-    stages::read(trace)
+    stages::read(&trace)
 }
 
 fn print(args: &Args, found: &Found) -> Result<bool> {

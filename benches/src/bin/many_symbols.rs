@@ -8,7 +8,7 @@
 use anyhow::{Context, Result, ensure};
 use clap::Parser;
 use gavel_book::Book;
-use gavel_contract::{BookPlan, Machine, Outbox, StepResult, SymbolSpec};
+use gavel_contract::{BookPlan, ForEach, Machine, StepResult, SymbolSpec};
 use gavel_types::Random;
 use gavel_types::{
     CancelOrder, ClOrdId, Command, Index, LogRecord, Nanos, NewOrder, OrderId, Price, Qty, Report,
@@ -32,20 +32,6 @@ struct Args {
     /// The limit of price pages (64 prices each).
     #[arg(long, default_value_t = 1_500_000)]
     pages: u32,
-}
-
-/// An outbox that counts accepted orders, and panics at a reject.
-struct Accepted(u64);
-
-impl Outbox for Accepted {
-    fn free(&self) -> usize {
-        usize::MAX
-    }
-
-    fn push(&mut self, report: Report) {
-        self.0 += u64::from(report.kind == ReportKind::New.code());
-        assert!(report.kind != ReportKind::Rejected.code(), "{report:?}");
-    }
 }
 
 fn plan(args: &Args) -> BookPlan {
@@ -111,7 +97,7 @@ fn resident() -> Result<u64> {
 
 struct Venue {
     book: Book,
-    out: Accepted,
+    accepted: u64,
     index: u64,
     waiting: Vec<LogRecord>,
 }
@@ -129,8 +115,12 @@ impl Venue {
 
     fn apply_all(&mut self) {
         self.book.prefetch(&self.waiting);
+        let mut out = ForEach(|report: Report| {
+            self.accepted += u64::from(report.kind == ReportKind::New.code());
+            assert!(report.kind != ReportKind::Rejected.code(), "{report:?}");
+        });
         for record in self.waiting.drain(..) {
-            let progress = self.book.apply(&record, &mut self.out);
+            let progress = self.book.apply(&record, &mut out);
             assert!(progress == StepResult::Done, "there is room");
         }
     }
@@ -140,8 +130,7 @@ fn main() -> Result<()> {
     let args = Args::parse();
     let plan = plan(&args);
     let before = resident()?;
-    let mut venue =
-        Venue { book: Book::new(&plan), out: Accepted(0), index: 0, waiting: Vec::new() };
+    let mut venue = Venue { book: Book::new(&plan), accepted: 0, index: 0, waiting: Vec::new() };
     let made = resident()?;
     let mut random = Random::new(7);
     let count = u64::from(args.orders);
@@ -154,7 +143,7 @@ fn main() -> Result<()> {
     }
     venue.apply_all();
     let entered = started.elapsed();
-    ensure!(venue.out.0 == count, "every order was accepted");
+    ensure!(venue.accepted == count, "every order was accepted");
     let listed = (live.capacity() * size_of::<NewOrder>()) as u64;
     let full = resident()?.saturating_sub(listed);
     let started = Instant::now();

@@ -6,7 +6,7 @@
 
 use anyhow::{Context, Result};
 use clap::Parser;
-use gavel_benches::figures::Times;
+use gavel_benches::figures::{Times, median};
 use gavel_benches::node;
 use gavel_benches::orders::Flow;
 use serde_json::json;
@@ -42,6 +42,7 @@ struct Args {
 
 const MODES: [&str; 3] = ["uring-dsync", "uring-fdatasync", "thread"];
 
+#[derive(Default)]
 struct Found {
     order: Times,
     per_s: Vec<f64>,
@@ -53,8 +54,7 @@ fn main() -> ExitCode {
 
 fn compare(args: &Args) -> Result<()> {
     let folder = node::folder(args.data.as_deref(), "modes-")?;
-    let mut found: Vec<Found> =
-        MODES.iter().map(|_| Found { order: Times::new(), per_s: Vec::new() }).collect();
+    let mut found = MODES.map(|_| Found::default());
     for round in 0..args.rounds {
         for (mode, found) in MODES.iter().zip(&mut found) {
             let place = folder.path().join(format!("{mode}-{round}"));
@@ -63,32 +63,23 @@ fn compare(args: &Args) -> Result<()> {
         }
         eprintln!("round {}/{}", round + 1, args.rounds);
     }
-    for found in &mut found {
-        found.per_s.sort_by(f64::total_cmp);
-    }
-    let median = |found: &Found| found.per_s.get(found.per_s.len() / 2).copied().unwrap_or(0.0);
+    let medians = found.each_mut().map(|found| median(&mut found.per_s));
     if args.json {
-        let modes: serde_json::Map<_, _> = MODES
-            .iter()
-            .zip(&found)
-            .map(|(mode, found)| {
-                let of = json!({ "order_us": found.order.json(), "per_s": found.per_s });
-                ((*mode).into(), of)
-            })
-            .collect();
-        println!("{}", serde_json::Value::Object(modes));
+        let mut line = json!({});
+        for (mode, found) in MODES.into_iter().zip(&found) {
+            line[mode] = json!({ "order_us": found.order.json(), "per_s": found.per_s });
+        }
+        println!("{line}");
         return Ok(());
     }
     println!("{}", Times::heading());
     for (mode, found) in MODES.iter().zip(&found) {
         println!("{}", found.order.row(&format!("durable order, one at a time, {mode}")));
     }
-    for (mode, found) in MODES.iter().zip(&found) {
+    for (mode, rate) in MODES.iter().zip(medians) {
         println!(
-            "{mode:<16} {:>9.0} durable acknowledged messages/s, {} in flight (median of {})",
-            median(found),
-            args.window,
-            found.per_s.len()
+            "{mode:<16} {rate:>9.0} durable acknowledged messages/s, {} in flight (median of {})",
+            args.window, args.rounds
         );
     }
     Ok(())

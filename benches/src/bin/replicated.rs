@@ -116,16 +116,7 @@ impl Venue {
 
 /// The CPU time of a node's order-processing threads, which are named `gavel-hot` (ns).
 fn hot_ns(process: u32) -> Result<u64> {
-    let mut sum = 0;
-    for task in std::fs::read_dir(format!("/proc/{process}/task"))? {
-        let task = task?.path();
-        if std::fs::read_to_string(task.join("comm"))?.trim() == "gavel-hot" {
-            let text = std::fs::read_to_string(task.join("schedstat"))?;
-            let ran = text.split(' ').next().and_then(|ran| ran.parse::<u64>().ok());
-            sum += ran.context("the kernel counts a thread's time")?;
-        }
-    }
-    Ok(sum)
+    node::cpu_ns(process, |_, name| name == "gavel-hot")
 }
 
 /// Waits until snapshots, segments and other background work of the last turn are done: the

@@ -11,7 +11,7 @@ use gavel_benches::figures::median;
 use gavel_benches::node;
 use gavel_benches::orders::Flow;
 use gavel_lab::node::{PrivateNode, Setup};
-use serde_json::{Value, json};
+use serde_json::json;
 use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 use std::time::Instant;
@@ -140,12 +140,12 @@ fn print(args: &Args, first: Found, more: Option<Found>, whole: Found) -> Result
         longer / f64::from(args.more_gib)
     });
     if args.json {
-        let stages: Vec<Value> = said.lines().map(Value::from).collect();
         println!(
             "{}",
             json!({
                 "commands": args.commands, "snapshot_at": args.snapshot_at, "live": args.live,
-                "restart_s": seconds, "restart_s_median": serving, "said": stages,
+                "restart_s": seconds, "restart_s_median": serving,
+                "said": Vec::from_iter(said.lines()),
                 "whole_replay_s": all, "whole_replay_s_median": replayed,
                 "whole_replay_log_ms": stages,
                 "extra_s_per_gib": extra,

@@ -7,8 +7,7 @@
 
 use anyhow::Result;
 use clap::Parser;
-use gavel_benches::background::{Comparison, compare};
-use gavel_benches::figures::Times;
+use gavel_benches::background::compare;
 use gavel_benches::node;
 use gavel_benches::orders::Flow;
 use serde_json::json;
@@ -58,29 +57,12 @@ fn measure(args: &Args) -> Result<()> {
     let mut flow = Flow::open(node.addr(), 2, WINDOW)?;
     let found = compare(&mut flow, args.rate, args.rounds, || node.take_snapshot())?;
     node.stop()?;
-    let Comparison { quiet, busy, p99_ratios: ratios, p99_ratio_median: ratio, work_s: length } =
-        found;
+    let (orders, rate, s) = (args.orders, args.rate, found.work_s);
     if args.json {
-        println!(
-            "{}",
-            json!({
-                "orders": args.orders, "rate_per_s": args.rate, "rounds": args.rounds,
-                "without_us": quiet.json(), "with_us": busy.json(),
-                "p99_ratios": ratios, "p99_ratio_median": ratio, "snapshot_s_median": length,
-            })
-        );
+        found.print_json(json!({ "orders": orders, "rate_per_s": rate, "snapshot_s_median": s }));
     } else {
-        println!("{}", Times::heading());
-        println!("{}", quiet.row("order, no snapshot"));
-        println!("{}", busy.row("order, while a snapshot is written"));
-        println!(
-            "{} orders, {} messages/s; a snapshot took {length:.2} s (median); p99 with / without: \
-             {ratio:.2} (median of {} rounds), {:.2} over all",
-            args.orders,
-            args.rate,
-            args.rounds,
-            busy.us(99.0) / quiet.us(99.0)
-        );
+        let work = format!("{orders} orders, {rate} messages/s; a snapshot took {s:.2} s (median)");
+        found.print(["order, no snapshot", "order, while a snapshot is written"], &work);
     }
     Ok(())
 }

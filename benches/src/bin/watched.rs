@@ -128,16 +128,8 @@ fn look(client: &Client) -> Result<()> {
 }
 
 fn housekeeping_ns(node: &PrivateNode) -> Result<u64> {
-    let (process, mut total) = (node.process().context("the node runs")?.to_string(), 0);
-    for task in fs::read_dir(format!("/proc/{process}/task"))? {
-        let task = task?.path();
-        let name = fs::read_to_string(task.join("comm")).unwrap_or_default();
-        if task.ends_with(&process) || name.trim() == "gavel-admin" {
-            let times = fs::read_to_string(task.join("schedstat"))?;
-            total += times.split(' ').next().unwrap_or_default().parse::<u64>()?;
-        }
-    }
-    Ok(total)
+    let process = node.process().context("the node runs")?;
+    node::cpu_ns(process, |thread, name| thread == process || name == "gavel-admin")
 }
 
 /// The geometric mean of the rounds' ratios, between the bounds of its 95 % interval.
