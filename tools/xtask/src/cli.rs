@@ -144,7 +144,7 @@ pub fn main() -> ExitCode {
 fn run(command: Command) -> anyhow::Result<bool> {
     let workspace = Workspace::find()?;
     match command {
-        Command::Doctor(args) => doctor::run(&workspace, args.json),
+        Command::Doctor(args) => Ok(doctor::run(&workspace, args.json)),
         Command::Check => check::run(&workspace),
         Command::Tidy => tidy::run(&workspace),
         Command::Spec => spec::run(&workspace),

@@ -3,7 +3,6 @@
 //! Inputs -> outputs: names and work -> rows; rows -> a table.
 //! Invariants: a step is ok, failed or SKIPPED with a reason; nothing else, and never silently.
 
-use std::fmt::Write;
 use std::time::{Duration, Instant};
 
 /// What became of a step.
@@ -19,6 +18,14 @@ impl Outcome {
     /// `Passed` or `Failed`.
     pub(crate) fn of(passed: bool) -> Self {
         if passed { Self::Passed } else { Self::Failed }
+    }
+
+    fn word(&self) -> String {
+        match self {
+            Self::Passed => String::from("ok"),
+            Self::Failed => String::from("FAILED"),
+            Self::Skipped(why) => format!("SKIPPED: {why}"),
+        }
     }
 }
 
@@ -47,12 +54,7 @@ impl Steps {
         let start = Instant::now();
         let outcome = work()?;
         let took = start.elapsed();
-        let word = match &outcome {
-            Outcome::Passed => String::from("ok"),
-            Outcome::Failed => String::from("FAILED"),
-            Outcome::Skipped(why) => format!("SKIPPED: {why}"),
-        };
-        eprintln!("== {name}: {word} ({:.1} s)", took.as_secs_f64());
+        eprintln!("== {name}: {} ({:.1} s)", outcome.word(), took.as_secs_f64());
         let go_on = outcome != Outcome::Failed;
         self.rows.push(Row { name: name.to_owned(), took, outcome });
         Ok(go_on)
@@ -67,20 +69,11 @@ impl Steps {
     pub(crate) fn table(&self) -> String {
         let width = self.rows.iter().map(|row| row.name.len()).max().unwrap_or(0).max(4);
         let mut table = format!("{:width$}  {:>8}  outcome\n", "step", "seconds");
-        for row in &self.rows {
-            let outcome = match &row.outcome {
-                Outcome::Passed => "ok",
-                Outcome::Failed => "FAILED",
-                Outcome::Skipped(why) => &format!("SKIPPED: {why}"),
-            };
-            let seconds = row.took.as_secs_f64();
-            let written = writeln!(table, "{:width$}  {seconds:>8.1}  {outcome}", row.name);
-            written.expect("a String takes every write");
+        for Row { name, took, outcome } in &self.rows {
+            table += &format!("{name:width$}  {:>8.1}  {}\n", took.as_secs_f64(), outcome.word());
         }
         let total: Duration = self.rows.iter().map(|row| row.took).sum();
-        let written = writeln!(table, "{:width$}  {:>8.1}", "all", total.as_secs_f64());
-        written.expect("a String takes every write");
-        table
+        table + &format!("{:width$}  {:>8.1}\n", "all", total.as_secs_f64())
     }
 }
 

@@ -9,7 +9,6 @@
 mod probe;
 
 use crate::workspace::Workspace;
-use anyhow::Result;
 use serde_json::json;
 
 /// How much a prerequisite is needed.
@@ -35,17 +34,14 @@ struct Finding {
 }
 
 /// Checks every prerequisite and prints the results.
-///
-/// # Errors
-/// Never for something missing; only if the workspace's manifest cannot be read.
-pub(crate) fn run(workspace: &Workspace, as_json: bool) -> Result<bool> {
-    let findings = probe::all(workspace)?;
+pub(crate) fn run(workspace: &Workspace, as_json: bool) -> bool {
+    let findings = probe::all(workspace);
     if as_json {
         println!("{}", to_json(&findings));
     } else {
         print!("{}", to_text(&findings));
     }
-    Ok(is_enough(&findings))
+    is_enough(&findings)
 }
 
 fn is_enough(findings: &[Finding]) -> bool {
@@ -130,7 +126,7 @@ mod tests {
     #[test]
     fn every_probe_answers_on_this_machine() {
         let workspace = Workspace::find().expect("tests run inside the checkout");
-        let findings = probe::all(&workspace).expect("the manifest can be read");
+        let findings = probe::all(&workspace);
         let rustc = findings.iter().find(|finding| finding.name == "rustc");
         assert!(rustc.is_some_and(|finding| finding.ok), "rustc built this test");
         for finding in &findings {

@@ -2,7 +2,6 @@
 
 use super::{Finding, Need};
 use crate::workspace::{Workspace, on_path};
-use anyhow::{Context, Result};
 use std::fs::{self, OpenOptions};
 use std::io::Write;
 use std::os::unix::fs::OpenOptionsExt;
@@ -15,8 +14,8 @@ const DIRECT_BYTES: usize = 4_096;
 const MEMLOCK_BYTES: u64 = 1 << 30;
 
 /// Checks every prerequisite, the most important first.
-pub(super) fn all(workspace: &Workspace) -> Result<Vec<Finding>> {
-    let mut findings = vec![rustc(workspace)?];
+pub(super) fn all(workspace: &Workspace) -> Vec<Finding> {
+    let mut findings = vec![rustc(workspace)];
     findings.extend(programs(workspace));
     findings.extend([
         io_uring(),
@@ -26,32 +25,20 @@ pub(super) fn all(workspace: &Workspace) -> Result<Vec<Finding>> {
         huge_pages(),
         recorded_data(),
     ]);
-    Ok(findings)
+    findings
 }
 
-fn rustc(workspace: &Workspace) -> Result<Finding> {
-    let wanted = wanted_rustc(workspace)?;
+fn rustc(workspace: &Workspace) -> Finding {
     let found = first_line(workspace, "rustc", &["--version"]);
     let version = found.as_deref().and_then(|line| line.split(' ').nth(1)).unwrap_or("");
-    Ok(Finding {
+    Finding {
         name: "rustc",
         need: Need::Required,
-        ok: found.is_some() && parts(version) >= parts(&wanted),
+        ok: found.is_some() && parts(version) >= parts(env!("CARGO_PKG_RUST_VERSION")),
         found: found.unwrap_or_else(|| String::from("none")),
         why: "builds everything; the least version is rust-version in Cargo.toml",
         fix: "rustup toolchain install stable",
-    })
-}
-
-fn wanted_rustc(workspace: &Workspace) -> Result<String> {
-    let path = workspace.root.join("Cargo.toml");
-    let text =
-        fs::read_to_string(&path).with_context(|| format!("cannot read {}", path.display()))?;
-    let manifest: toml::Table =
-        toml::from_str(&text).with_context(|| format!("{} is broken", path.display()))?;
-    let package = manifest.get("workspace").and_then(|table| table.get("package"));
-    let version = package.and_then(|table| table.get("rust-version")).and_then(toml::Value::as_str);
-    version.map(str::to_owned).context("Cargo.toml: [workspace.package] has no rust-version")
+    }
 }
 
 /// The numbers of a version, so that versions compare as numbers.
