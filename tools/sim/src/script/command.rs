@@ -55,7 +55,14 @@ pub(super) fn run(world: &mut World, command: &str) -> Answer {
             world.cluster.sent.clear();
             DONE
         }
-        _ => node_command(world, name, words),
+        "transfer" => {
+            let (from, to) = words::links(words.need("a link, as 1->2")?)?[0];
+            world.step(from, Input::Transfer(to))
+        }
+        "campaign" | "propose" | "resign" | "suspect" | "death" | "fit" | "force" | "read" => {
+            node_command(world, name, words)
+        }
+        _ => unplayable(format!("no command is named {name}")),
     }?;
     words.end()?;
     Ok(answer)
@@ -113,7 +120,7 @@ fn cluster(world: &mut World, words: &mut Words<'_>) -> Answer {
     for id in config.members().iter() {
         let options =
             Options { id, seed: world.usual.seed ^ u64::from(id.0), ..world.usual.clone() };
-        world.add(options, config);
+        world.cluster.add(options, Disk::new(DiskId(1), config));
     }
     DONE
 }
@@ -121,18 +128,14 @@ fn cluster(world: &mut World, words: &mut Words<'_>) -> Answer {
 /// `node 4`: adds a node that is in no configuration, or restarts an existing one with new options.
 fn join(world: &mut World, words: &mut Words<'_>) -> Answer {
     let id = words.node()?;
-    if world.cluster.slots.contains_key(&id) {
+    if let Some(slot) = world.cluster.slots.get_mut(&id) {
         // New options take effect at a start.
-        let mut own = world.cluster.slots[&id].options.clone();
-        options(words, &mut own)?;
-        if let Some(slot) = world.cluster.slots.get_mut(&id) {
-            slot.options = own;
-        }
+        options(words, &mut slot.options)?;
         return world.restart(id, false).map(|()| String::new());
     }
     let mut own = Options { id, seed: u64::from(id.0), ..world.usual.clone() };
     options(words, &mut own)?;
-    world.add(own, Config::default());
+    world.cluster.add(own, Disk::new(DiskId(1), Config::default()));
     DONE
 }
 
@@ -144,9 +147,9 @@ fn preset(world: &mut World, words: &mut Words<'_>) -> Answer {
     let entries: Vec<Entry> =
         terms.iter().map(|term| Entry { term: *term, payload: Payload::Noop }).collect();
     let newest = entries.last().map_or(0, |entry| entry.term.0);
-    let term = words.option("term").map(words::number).transpose()?.unwrap_or(newest);
+    let term = words.number_or("term", newest)?;
     let vote = words.option("vote").map(words::node).transpose()?;
-    let base = Index(words.option("base").map(words::number).transpose()?.unwrap_or(0));
+    let base = Index(words.number_or("base", 0)?);
     if base.0 > entries.len() as u64 {
         return unplayable("a log is given up as far as it goes, and not further");
     }
@@ -165,7 +168,7 @@ fn preset(world: &mut World, words: &mut Words<'_>) -> Answer {
     DONE
 }
 
-pub(super) fn filter<'a>(words: &mut Words<'a>, count: &mut u64) -> Result<Filter<'a>, Stop> {
+pub(super) fn filter<'a>(words: &mut Words<'a>) -> Result<Filter<'a>, Stop> {
     let mut filter = Filter {
         from: words.option("from").map(words::node).transpose()?,
         to: words.option("to").map(words::node).transpose()?,
@@ -177,40 +180,23 @@ pub(super) fn filter<'a>(words: &mut Words<'a>, count: &mut u64) -> Result<Filte
         } else if word.starts_with(|c: char| c.is_ascii_alphabetic()) {
             filter.kind = Some(words::kind(word)?);
         } else {
-            *count = words::number(word)?;
+            filter.count = Some(words::number(word)? as usize);
         }
     }
     Ok(filter)
 }
 
 fn wire(world: &mut World, name: &str, words: &mut Words<'_>) -> Answer {
-    let mut count = u64::MAX;
-    let filter = filter(words, &mut count)?;
+    let from = if name == "release" { &mut world.aside } else { &mut world.cluster.wire };
+    let taken = filter(words)?.take(from);
     match name {
-        "deliver" => {
-            world.deliver(filter, count);
-        }
-        "drop" => {
-            world.take(filter, count);
-        }
-        "hold" => {
-            let taken = world.take(filter, count);
-            world.aside.extend(taken);
-        }
-        "release" => {
-            let taken = filter.take(&mut world.aside, count);
-            world.cluster.wire.extend(taken);
-        }
-        "dup" => {
-            let taken = world.take(filter, count);
-            for copy in [taken.clone(), taken] {
-                world.cluster.wire.extend(copy);
-            }
-        }
-        _ => {
-            let taken = world.take(filter, count);
-            world.cluster.wire.extend(taken.into_iter().rev());
-        }
+        // The replies stay on the wire.
+        "deliver" => taken.iter().for_each(|envelope| world.cluster.hand_over(envelope)),
+        "drop" => {}
+        "hold" => world.aside.extend(taken),
+        "release" => world.cluster.wire.extend(taken),
+        "dup" => world.cluster.wire.extend(taken.iter().chain(&taken).cloned()),
+        _ => world.cluster.wire.extend(taken.into_iter().rev()),
     }
     DONE
 }
@@ -233,7 +219,7 @@ fn process(world: &mut World, id: NodeId, name: &str, words: &mut Words<'_>) -> 
     match name {
         "persist" => return persist(world, id, words),
         "crash" => {
-            let landed = words.option("landed").map(words::number).transpose()?.unwrap_or(0);
+            let landed = words.number_or("landed", 0)?;
             world.with(id, |host, _, _| {
                 for _ in 0..landed {
                     host.land_log();
@@ -269,7 +255,7 @@ fn persist(world: &mut World, id: NodeId, words: &mut Words<'_>) -> Answer {
         "prompt" | "slow" => {
             host.is_prompt = what == "prompt";
             host.step(now, Input::Tick, out);
-            true
+            DONE
         }
         "hard" | "log" | "all" => {
             let mut done = 0;
@@ -279,14 +265,10 @@ fn persist(world: &mut World, id: NodeId, words: &mut Words<'_>) -> Answer {
             {
                 done += 1;
             }
-            true
+            DONE
         }
-        _ => false,
-    })?;
-    match what {
-        "prompt" | "slow" | "hard" | "log" | "all" => DONE,
         _ => unplayable(format!("{what} is not a way to persist")),
-    }
+    })?
 }
 
 /// `change 1 add=4 learner=5 witness=6 remove=2 joint`
@@ -319,28 +301,15 @@ fn compaction(world: &mut World, name: &str, words: &mut Words<'_>) -> Answer {
     let id = words.node()?;
     let number = words::number(words.need("an index, or a node")?)?;
     match name {
-        "snapshot" => {
-            world.with(id, |host, now, out| host.snapshot(now, Index(number), out))?;
-        }
-        "compact" => {
-            world.with(id, |host, now, out| host.compact(now, Index(number), out))?;
-        }
+        "snapshot" => world.with(id, |host, now, out| host.snapshot(now, Index(number), out))?,
+        "compact" => world.with(id, |host, now, out| host.compact(now, Index(number), out))?,
         _ => return world.step(id, Input::SnapshotFailed(NodeId(number.min(31) as u8))),
-    }
-    let refused = world.host(id)?.refused;
-    Ok(refused.map_or(String::new(), |refusal| format!("refused: {refusal:?}")))
+    };
+    world.refusal(id)
 }
 
 /// Commands to one node.
 fn node_command(world: &mut World, name: &str, words: &mut Words<'_>) -> Answer {
-    match name {
-        "transfer" => {
-            let link = words::links(words.need("a link, as 1->2")?)?[0];
-            return world.step(link.0, Input::Transfer(link.1));
-        }
-        "campaign" | "propose" | "resign" | "suspect" | "death" | "fit" | "force" | "read" => {}
-        _ => return unplayable(format!("no command is named {name}")),
-    }
     let id = words.node()?;
     match name {
         "campaign" => world.step(id, Input::Campaign),
@@ -349,10 +318,7 @@ fn node_command(world: &mut World, name: &str, words: &mut Words<'_>) -> Answer 
             world.propose(id, count)
         }
         "resign" => world.step(id, Input::Resign),
-        "suspect" => {
-            let other = words.node()?;
-            world.step(id, Input::Suspect(other))
-        }
+        "suspect" => world.step(id, Input::Suspect(words.node()?)),
         "death" => {
             let other = words.node()?;
             match world.dead_incarnation(other) {
@@ -360,10 +326,7 @@ fn node_command(world: &mut World, name: &str, words: &mut Words<'_>) -> Answer 
                 None => unplayable(format!("there is no node {other}")),
             }
         }
-        "fit" => {
-            let is_fit = words::switch(words.need("yes or no")?)?;
-            world.step(id, Input::Fit(is_fit))
-        }
+        "fit" => world.step(id, Input::Fit(words::switch(words.need("yes or no")?)?)),
         "force" => {
             let survivor = world.host(id)?.clone();
             world.cluster.checker.forced(&survivor);

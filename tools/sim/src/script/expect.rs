@@ -1,7 +1,7 @@
 //! The command `expect`: compares the cluster's state with expected values.
 
-use super::command::Stop;
-use super::show;
+use super::command::{Stop, unplayable};
+use super::show::{self, or_none};
 use super::words::{self, Words};
 use super::world::World;
 use gavel_raft::NodeSet;
@@ -16,39 +16,19 @@ fn disagree<T>(what: impl Into<String>) -> Result<T, Stop> {
 const OF_CLUSTER: &str = "there are leader, speakers, committed, wire, aside, messages, entries and the \
                           kinds of messages; of a node, write expect 1 role=leader";
 
-/// How the actual value is compared with the expected one.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Relation {
-    Same,
-    Other,
-    AtMost,
-    AtLeast,
+/// Splits a key into its name and the sign that precedes the `=`: `!`, `<`, `>` or nothing.
+fn relation(key: &str) -> (&str, &str) {
+    key.split_at(key.strip_suffix(['!', '<', '>']).unwrap_or(key).len())
 }
 
-/// Splits the comparison from a key: `key!`, `key<` and `key>` are what precedes the `=`.
-fn relation(key: &str) -> (&str, Relation) {
-    for (end, relation) in
-        [('!', Relation::Other), ('<', Relation::AtMost), ('>', Relation::AtLeast)]
-    {
-        if let Some(name) = key.strip_suffix(end) {
-            return (name, relation);
-        }
-    }
-    (key, Relation::Same)
-}
-
-fn compare(what: &str, relation: Relation, expected: &str, found: &str) -> Result<(), Stop> {
+fn compare(what: &str, relation: &str, expected: &str, found: &str) -> Result<(), Stop> {
     let (agrees, word) = match relation {
-        Relation::Same => (expected == found, ""),
-        Relation::Other => (expected != found, "anything but "),
-        Relation::AtMost => (words::number(found)? <= words::number(expected)?, "at most "),
-        Relation::AtLeast => (words::number(found)? >= words::number(expected)?, "at least "),
+        "!" => (expected != found, "anything but "),
+        "<" => (words::number(found)? <= words::number(expected)?, "at most "),
+        ">" => (words::number(found)? >= words::number(expected)?, "at least "),
+        _ => (expected == found, ""),
     };
     if agrees { Ok(()) } else { disagree(format!("{what} is {found}, not {word}{expected}")) }
-}
-
-fn name_of(node: Option<NodeId>) -> String {
-    node.map_or(String::from("none"), |node| node.to_string())
 }
 
 fn yes(is: bool) -> &'static str {
@@ -58,7 +38,7 @@ fn yes(is: bool) -> &'static str {
 pub(super) fn run(world: &World, words: &mut Words<'_>) -> Result<String, Stop> {
     let first = words.clone().next();
     let Some(first) = first else {
-        return Err(Stop::Unplayable(String::from("what is expected is missing")));
+        return unplayable("what is expected is missing");
     };
     if first.parse::<u8>().is_ok() {
         let id = words.node()?;
@@ -73,18 +53,14 @@ pub(super) fn run(world: &World, words: &mut Words<'_>) -> Result<String, Stop> 
     for (key, expected) in words.options() {
         let (name, relation) = relation(key);
         let found = match name {
-            "leader" => name_of(world.cluster.leader()),
+            "leader" => or_none(world.cluster.leader()),
             "speakers" => names_of(world.cluster.speakers()),
             "committed" => world.cluster.committed().to_string(),
             "wire" => world.cluster.wire.len().to_string(),
             "aside" => world.aside.len().to_string(),
             "messages" | "entries" => sent(world, name).to_string(),
             kind if words::KINDS.contains(&kind) => sent(world, kind).to_string(),
-            _ => {
-                return Err(Stop::Unplayable(format!(
-                    "{name} is nothing of a cluster: {OF_CLUSTER}"
-                )));
-            }
+            _ => return unplayable(format!("{name} is nothing of a cluster: {OF_CLUSTER}")),
         };
         compare(name, relation, expected, &found)?;
     }
@@ -94,11 +70,11 @@ pub(super) fn run(world: &World, words: &mut Words<'_>) -> Result<String, Stop> 
 /// `expect read NAME=5`.
 fn of_read(world: &World, words: &mut Words<'_>) -> Result<(), Stop> {
     let Some((key, expected)) = words.options().first().copied() else {
-        return Err(Stop::Unplayable(String::from("a read and what became of it are missing")));
+        return unplayable("a read and what became of it are missing");
     };
     let (name, relation) = relation(key);
     let Some(found) = show::read(world, name) else {
-        return Err(Stop::Unplayable(format!("no read is named {name}")));
+        return unplayable(format!("no read is named {name}"));
     };
     compare(&format!("read {name}"), relation, expected, &found)
 }
@@ -151,7 +127,7 @@ fn of_node(world: &World, id: NodeId, words: &mut Words<'_>) -> Result<(), Stop>
     let host = world.host(id)?;
     let options = words.options();
     if options.is_empty() {
-        return Err(Stop::Unplayable(format!("what is expected of node {id} is missing")));
+        return unplayable(format!("what is expected of node {id} is missing"));
     }
     for (key, expected) in options {
         let (name, relation) = relation(key);
@@ -174,8 +150,8 @@ fn fact(world: &World, id: NodeId, host: &Host, name: &str) -> Result<String, St
     Ok(match name {
         "role" => show::role(raft.role()).to_owned(),
         "term" => raft.term().0.to_string(),
-        "vote" => name_of(raft.hard_state().vote),
-        "leader" => name_of(raft.leader()),
+        "vote" => or_none(raft.hard_state().vote),
+        "leader" => or_none(raft.leader()),
         "commit" => raft.commit().to_string(),
         "last" => raft.log().last().index.to_string(),
         "durable" => raft.log().durable().to_string(),
@@ -197,11 +173,11 @@ fn fact(world: &World, id: NodeId, host: &Host, name: &str) -> Result<String, St
         "speaks" => yes(world.cluster.speakers().has(id)).to_owned(),
         "open" => yes(raft.is_open()).to_owned(),
         "takes" => yes(raft.takes_proposals()).to_owned(),
-        "transferee" => name_of(raft.transferee()),
+        "transferee" => or_none(raft.transferee()),
         "superseded" => yes(raft.is_superseded()).to_owned(),
         "barred" => names_of(raft.hard_state().barred),
         "dropped" => host.dropped.map_or(String::from("none"), |dropped| format!("{dropped:?}")),
-        _ => return Err(Stop::Unplayable(format!("a node has no {name}"))),
+        _ => return unplayable(format!("a node has no {name}")),
     })
 }
 
@@ -217,13 +193,12 @@ fn of_peer(host: &Host, what: &str, other: NodeId) -> Result<String, Stop> {
         "next" => peer.next.to_string(),
         "in-flight" => peer.in_flight().to_string(),
         "paused" => yes(peer.is_paused()).to_owned(),
-        "snapshot" => peer.awaited_snapshot().map_or(String::from("none"), |at| at.to_string()),
+        "snapshot" => or_none(peer.awaited_snapshot()),
         "round" => peer.round.to_string(),
-        _ => return Err(Stop::Unplayable(format!("nothing is known of a member's {what}"))),
+        _ => return unplayable(format!("nothing is known of a member's {what}")),
     })
 }
 
 fn names_of(nodes: NodeSet) -> String {
-    let nodes: Vec<String> = nodes.iter().map(|node| node.to_string()).collect();
-    if nodes.is_empty() { String::from("none") } else { nodes.join(",") }
+    if nodes.is_empty() { String::from("none") } else { show::list(nodes) }
 }

@@ -5,12 +5,12 @@
 //! Not here: delivery, which is the command `deliver`.
 
 use super::command::{Stop, unplayable};
-use super::words::{self, Words};
+use super::words::{self, Words, mark, switch};
 use super::world::World;
 use gavel_raft::memory::{Cargo, Entry, Envelope, Payload};
 use gavel_raft::{
-    Append, Body, ClusterGeneration, DiskId, Incarnation, LogId, Message, NodeSet, Progress,
-    ReadKind, Runs, TermRun,
+    Append, Body, ClusterGeneration, DiskId, Incarnation, Message, NodeSet, Progress, ReadKind,
+    Runs, TermRun,
 };
 use gavel_types::{Index, Term};
 
@@ -18,29 +18,19 @@ pub(super) fn run(world: &mut World, words: &mut Words<'_>) -> Result<(), Stop> 
     let link = words::links(words.need("a link, as 2->1")?)?;
     let [(from, to)] = link[..] else { return unplayable("a message goes one way: 2->1") };
     let kind = words::kind(words.need("a kind of message")?)?;
-    let mut number = |key: &str| words.option(key).map(words::number).transpose();
-    let (term, life, disk) = (number("term")?, number("life")?, number("disk")?);
-    let generation = number("cluster-generation")?;
     let own = world.disk_of(from);
-    let own_generation = own.map_or(0, |disk| disk.hard.generation.0);
-    let term = Term(match (term, own) {
-        (Some(term), _) => term,
-        (None, Some(disk)) => disk.hard.term.0,
+    let term = match (words.option("term"), own) {
+        (Some(term), _) => Term(words::number(term)?),
+        (None, Some(disk)) => disk.hard.term,
         (None, None) => return unplayable(format!("node {from} has no term: say term=N")),
-    });
-    let (body, terms) = body(kind, words)?;
-    let msg = Message {
-        from,
-        to,
-        generation: ClusterGeneration(generation.map_or(own_generation, |word| word as u32)),
-        disk: disk.map_or(own.map_or(DiskId(1), |disk| disk.id), |word| DiskId(word as u32)),
-        incarnation: life.map_or_else(
-            || own.map_or(Incarnation(1), |disk| disk.incarnation),
-            |word| Incarnation(word as u32),
-        ),
-        term,
-        body,
     };
+    let mut field = |key, usual: u32| words.number_or(key, usual.into()).map(|it| it as u32);
+    let incarnation = Incarnation(field("life", own.map_or(1, |disk| disk.incarnation.0))?);
+    let disk = DiskId(field("disk", own.map_or(1, |disk| disk.id.0))?);
+    let own_generation = own.map_or(0, |disk| disk.hard.generation.0);
+    let generation = ClusterGeneration(field("cluster-generation", own_generation)?);
+    let (body, terms) = body(kind, words)?;
+    let msg = Message { from, to, generation, disk, incarnation, term, body };
     let entry = |term: &Term| Entry { term: *term, payload: Payload::Noop };
     let entries = known_entries(world, &msg, terms.iter().map(entry).collect());
     world.cluster.wire.push(Envelope { from, to, cargo: Cargo::Raft(msg, entries) });
@@ -64,56 +54,55 @@ fn known_entries(world: &World, msg: &Message, mut entries: Vec<Entry>) -> Vec<E
 
 /// Parses a message's body, and the terms of the entries that it carries.
 fn body(kind: &str, words: &mut Words<'_>) -> Result<(Body, Vec<Term>), Stop> {
-    let mut options = Options { words };
     let said = match kind {
-        "append" => return options.append(),
+        "append" => return append(words),
         "vote" => {
-            let is_transfer = options.words.flag("transfer");
-            Body::Vote { last: options.mark("last")?, is_transfer }
+            let is_transfer = words.flag("transfer");
+            Body::Vote { last: mark(words.value("last")?)?, is_transfer }
         }
-        "pre-vote" => {
-            Body::PreVote { next_term: Term(options.number("for")?), last: options.mark("last")? }
-        }
+        "pre-vote" => Body::PreVote {
+            next_term: Term(words.number("for")?),
+            last: mark(words.value("last")?)?,
+        },
         "vote-answer" => Body::VoteAnswer {
-            granted: options.switch("granted")?,
-            lease_term: Term(options.number_or("lease-term", 0)?),
+            granted: switch(words.value("granted")?)?,
+            lease_term: Term(words.number_or("lease-term", 0)?),
         },
         "pre-vote-answer" => Body::PreVoteAnswer {
-            next_term: Term(options.number("for")?),
-            granted: options.switch("granted")?,
+            next_term: Term(words.number("for")?),
+            granted: switch(words.value("granted")?)?,
         },
-        "append-ack" => Body::AppendAck(options.progress()?),
+        "append-ack" => Body::AppendAck(progress(words)?),
         "append-reject" => {
-            let (prev, last) = (Index(options.number("prev")?), options.number("last")?);
-            let held = Index(options.number_or("held", last)?);
-            Body::AppendReject { prev, last: Index(last), held, runs: options.log_end()? }
+            let (prev, last) = (Index(words.number("prev")?), words.number("last")?);
+            let held = Index(words.number_or("held", last)?);
+            // `log=1x3,2x4` gives the terms of the sender's whole log.
+            let runs = runs(1, &words::terms(words.option("log").unwrap_or(""))?)?;
+            Body::AppendReject { prev, last: Index(last), held, runs }
         }
         "read" => Body::Read {
-            context: options.number("name")?,
-            kind: match options.words.flag("lease") {
-                true => ReadKind::Lease,
-                false => ReadKind::Index,
-            },
+            context: words.number("name")?,
+            kind: if words.flag("lease") { ReadKind::Lease } else { ReadKind::Index },
         },
         "read-answer" => Body::ReadAnswer {
-            context: options.number("name")?,
-            index: options.words.option("index").map(words::number).transpose()?.map(Index),
+            context: words.number("name")?,
+            index: words.option("index").map(words::number).transpose()?.map(Index),
         },
         "heartbeat" => Body::Heartbeat {
-            round: options.number("round")?,
-            commit: Index(options.number("commit")?),
-            durable: Index(options.number_or("durable", 0)?),
-            is_open: options.words.option("open").map(words::switch).transpose()?.unwrap_or(true),
-            barred: options.words.option("barred").map_or(Ok(NodeSet::EMPTY), words::nodes)?,
-            config: Index(options.number_or("config-at", 0)?),
+            round: words.number("round")?,
+            commit: Index(words.number("commit")?),
+            durable: Index(words.number_or("durable", 0)?),
+            is_open: words.option("open").map_or(Ok(true), switch)?,
+            barred: words.option("barred").map_or(Ok(NodeSet::EMPTY), words::nodes)?,
+            config: Index(words.number_or("config-at", 0)?),
         },
         "heartbeat-ack" => {
-            let round = options.number("round")?;
-            let progress = options.progress()?;
-            let last = Index(options.number_or("last", progress.received.0)?);
+            let round = words.number("round")?;
+            let progress = progress(words)?;
+            let last = Index(words.number_or("last", progress.received.0)?);
             Body::HeartbeatAck { round, progress, last }
         }
-        "snapshot" => Body::Snapshot { mark: options.mark("at")? },
+        "snapshot" => Body::Snapshot { mark: mark(words.value("at")?)? },
         "timeout-now" => Body::TimeoutNow,
         "lease-released" => Body::LeaseReleased,
         "term-over" => Body::TermOver,
@@ -135,55 +124,20 @@ fn runs(first: u64, terms: &[Term]) -> Result<Runs, Stop> {
     Ok(runs)
 }
 
-struct Options<'a, 'b> {
-    words: &'a mut Words<'b>,
+fn progress(words: &mut Words<'_>) -> Result<Progress, Stop> {
+    let received = Index(words.number("received")?);
+    let durable = Index(words.number_or("durable", received.0)?);
+    Ok(Progress { received, durable })
 }
 
-impl Options<'_, '_> {
-    fn need(&mut self, key: &str) -> Result<&str, Stop> {
-        match self.words.option(key) {
-            Some(value) => Ok(value),
-            None => unplayable(format!("{key}= is missing")),
-        }
-    }
-
-    fn number(&mut self, key: &str) -> Result<u64, Stop> {
-        words::number(self.need(key)?)
-    }
-
-    fn number_or(&mut self, key: &str, usual: u64) -> Result<u64, Stop> {
-        self.words.option(key).map_or(Ok(usual), words::number)
-    }
-
-    fn switch(&mut self, key: &str) -> Result<bool, Stop> {
-        words::switch(self.need(key)?)
-    }
-
-    fn mark(&mut self, key: &str) -> Result<LogId, Stop> {
-        words::mark(self.need(key)?)
-    }
-
-    fn progress(&mut self) -> Result<Progress, Stop> {
-        let received = Index(self.number("received")?);
-        let durable = Index(self.number_or("durable", received.0)?);
-        Ok(Progress { received, durable })
-    }
-
-    /// `append-reject prev=9 last=7 log=1x3,2x4`: parses the term runs of the sender's whole log.
-    fn log_end(&mut self) -> Result<Runs, Stop> {
-        let terms = words::terms(self.words.option("log").unwrap_or(""))?;
-        runs(1, &terms)
-    }
-
-    /// `append prev=5/2 log=2,3x2 commit=4`.
-    fn append(&mut self) -> Result<(Body, Vec<Term>), Stop> {
-        let prev = self.mark("prev")?;
-        let terms = words::terms(self.words.option("log").unwrap_or(""))?;
-        let commit = Index(self.number_or("commit", 0)?);
-        let runs = runs(prev.index.0 + 1, &terms)?;
-        let last = Index(prev.index.0 + terms.len() as u64);
-        Ok((Body::Append(Append { prev, last, runs, commit }), terms))
-    }
+/// `append prev=5/2 log=2,3x2 commit=4`.
+fn append(words: &mut Words<'_>) -> Result<(Body, Vec<Term>), Stop> {
+    let prev = mark(words.value("prev")?)?;
+    let terms = words::terms(words.option("log").unwrap_or(""))?;
+    let commit = Index(words.number_or("commit", 0)?);
+    let runs = runs(prev.index.0 + 1, &terms)?;
+    let last = Index(prev.index.0 + terms.len() as u64);
+    Ok((Body::Append(Append { prev, last, runs, commit }), terms))
 }
 
 #[cfg(test)]

@@ -19,7 +19,6 @@ mod words;
 mod world;
 
 use std::ffi::OsString;
-use std::fmt::Write;
 use std::process::ExitCode;
 pub use world::World;
 
@@ -155,17 +154,10 @@ pub fn play(text: &str, planted: Option<gavel_raft::Mutation>) -> Result<(), Fai
 }
 
 fn differs(command: &str, expected: &Option<Vec<&str>>, answer: &[&str]) -> String {
-    let mut text = format!("{command}\n");
-    let mut list = |title: &str, lines: &[&str]| {
-        let written = writeln!(text, "  {title}:\n    {}", lines.join("\n    "));
-        written.expect("a String takes every write");
-    };
-    match expected {
-        Some(expected) => list("expected", expected),
-        None => list("expected", &["that it is not refused"]),
-    }
-    list("answered", if answer.is_empty() { &["ok"] } else { answer });
-    text.trim_end().to_owned()
+    let expected = expected.as_ref().map(|lines| lines.join("\n    "));
+    let expected = expected.as_deref().unwrap_or("that it is not refused");
+    let answer = if answer.is_empty() { "ok".to_owned() } else { answer.join("\n    ") };
+    format!("{command}\n  expected:\n    {expected}\n  answered:\n    {answer}")
 }
 
 /// Runs `gavel-sim script FILE...`, or returns None for any other command line. Exit status 0: all

@@ -78,7 +78,7 @@ fn link_faults(world: &mut World, words: &mut Words<'_>) -> Result<(), Stop> {
         world.link_faults = None;
         return Ok(());
     }
-    let mut link_faults = LinkFaults::default();
+    let mut link_faults = LinkFaults { loss: 0, dup: 0, late_ns: 0, random: Random::new(1) };
     let options = words.options();
     if options.is_empty() {
         return unplayable("weather is fair, or has loss=10% dup=5% late=20ms seed=7");

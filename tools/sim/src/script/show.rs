@@ -3,10 +3,18 @@
 use super::command::Stop;
 use super::words::Words;
 use super::world::World;
-use gavel_raft::memory::{Cargo, Envelope, Host, Payload};
+use gavel_raft::memory::{Cargo, Entry, Envelope, Host, Payload};
 use gavel_raft::{Body, NodeSet, PeerState, Role};
-use gavel_types::{Index, NodeId};
-use std::fmt::Write;
+use gavel_types::NodeId;
+
+/// Nodes, separated by commas.
+pub(super) fn list(nodes: NodeSet) -> String {
+    nodes.to_string().replace(' ', ",")
+}
+
+pub(super) fn or_none(value: Option<impl ToString>) -> String {
+    value.map_or(String::from("none"), |value| value.to_string())
+}
 
 /// A node's role in a word.
 pub(super) fn role(role: Role) -> &'static str {
@@ -30,23 +38,13 @@ pub(super) fn pace(pace: PeerState) -> &'static str {
 /// A node's log as run-length encoded terms: `1x3,2`.
 pub(super) fn log(host: &Host) -> String {
     let base = host.raft.log().base().index.0 as usize;
-    let mut text = String::new();
-    let mut run: Option<(u64, u64)> = None;
-    let terms = host.entries.iter().skip(base).map(|entry| Some(entry.term.0));
-    for term in terms.chain([None]) {
-        match (run, term) {
-            (Some((of, count)), Some(term)) if of == term => run = Some((of, count + 1)),
-            (before, term) => {
-                if let Some((of, count)) = before {
-                    let comma = if text.is_empty() { "" } else { "," };
-                    let times = if count > 1 { format!("x{count}") } else { String::new() };
-                    text += &format!("{comma}{of}{times}");
-                }
-                run = term.map(|term| (term, 1));
-            }
-        }
-    }
-    if text.is_empty() { String::from("empty") } else { text }
+    let show = |run: &[Entry]| match run.len() {
+        1 => run[0].term.0.to_string(),
+        count => format!("{}x{count}", run[0].term.0),
+    };
+    let entries = host.entries.get(base..).unwrap_or_default();
+    let runs: Vec<String> = entries.chunk_by(|a, b| a.term == b.term).map(show).collect();
+    if runs.is_empty() { String::from("empty") } else { runs.join(",") }
 }
 
 /// A named read's result: its index, `failed` or `waiting`.
@@ -63,66 +61,43 @@ pub(super) fn read(world: &World, name: &str) -> Option<String> {
 }
 
 pub(super) fn run(world: &World, name: &str, words: &mut Words<'_>) -> Result<String, Stop> {
-    let mut text = String::new();
-    if name == "wire" {
-        let mut count = u64::MAX;
-        let filter = super::command::filter(words, &mut count)?;
-        let meant = world.cluster.wire.iter().filter(|envelope| filter.means(envelope));
-        for envelope in meant.take(count.try_into().unwrap_or(usize::MAX)) {
-            line(&mut text, &message(envelope));
+    let lines: Vec<String> = match name {
+        "wire" => {
+            let meant = super::command::filter(words)?.take(&mut world.cluster.wire.clone());
+            meant.iter().map(message).collect()
         }
-        return Ok(text);
-    }
-    if name == "reads" {
-        for read_name in world.reads.keys() {
-            let state = read(world, read_name).unwrap_or_default();
-            line(&mut text, &format!("{read_name}: {state}"));
+        "reads" => {
+            let line = |it: &String| format!("{it}: {}", read(world, it).unwrap_or_default());
+            world.reads.keys().map(line).collect()
         }
-        return Ok(text);
-    }
-    let nodes = words.nodes()?;
-    for id in (if nodes.is_empty() { world.everybody() } else { nodes }).iter() {
-        match world.cluster.host(id) {
-            None => line(&mut text, &format!("{id}: down")),
-            Some(host) => of_host(&mut text, name, id, host),
+        _ => {
+            let named = words.nodes()?;
+            let nodes = if named.is_empty() { world.everybody() } else { named };
+            nodes.iter().flat_map(|id| of_node(world, name, id)).collect()
         }
-    }
-    Ok(text)
+    };
+    Ok(lines.join("\n"))
 }
 
-fn line(text: &mut String, line: &str) {
-    writeln!(text, "{line}").expect("a String takes every write");
-}
-
-fn of_host(text: &mut String, name: &str, id: NodeId, host: &Host) {
+fn of_node(world: &World, name: &str, id: NodeId) -> Vec<String> {
+    let Some(host) = world.cluster.host(id) else { return vec![format!("{id}: down")] };
     let raft = &host.raft;
+    let of_peer = |other: NodeId| {
+        let peer = raft.peer(other)?;
+        let (pace, flying) = (pace(peer.state), peer.in_flight());
+        let (received, durable, next) = (peer.received, peer.durable, peer.next);
+        let progress = format!("received={received} durable={durable} next={next}");
+        Some(format!("{id}: {other} {pace} {progress} in-flight={flying}"))
+    };
     match name {
         "status" => {
             let (term, commit, last) = (raft.term(), raft.commit(), raft.log().last().index);
-            let leader = raft.leader().map_or(String::from("none"), |leader| leader.to_string());
-            let role = role(raft.role());
-            line(
-                text,
-                &format!("{id}: {role} term={term} leader={leader} commit={commit} last={last}"),
-            );
+            let (role, leader) = (role(raft.role()), or_none(raft.leader()));
+            vec![format!("{id}: {role} term={term} leader={leader} commit={commit} last={last}")]
         }
-        "log" => line(text, &format!("{id}: {}", log(host))),
-        "config" => line(text, &format!("{id}: {}", raft.config())),
-        _ => {
-            for other in raft.config().members().without(NodeSet::one(id)).iter() {
-                let Some(peer) = raft.peer(other) else { continue };
-                let pace = pace(peer.state);
-                let (received, durable, next) = (peer.received, peer.durable, peer.next);
-                let flying = peer.in_flight();
-                line(
-                    text,
-                    &format!(
-                        "{id}: {other} {pace} received={received} durable={durable} next={next} \
-                         in-flight={flying}"
-                    ),
-                );
-            }
-        }
+        "log" => vec![format!("{id}: {}", log(host))],
+        "config" => vec![format!("{id}: {}", raft.config())],
+        _ => raft.config().members().without(NodeSet::one(id)).iter().filter_map(of_peer).collect(),
     }
 }
 
@@ -132,8 +107,6 @@ fn message(envelope: &Envelope) -> String {
     let mut text = format!("{from}->{to} {}", envelope.kind());
     let Cargo::Raft(msg, entries) = cargo else { return text };
     text += &format!(" term={}", msg.term);
-    let index =
-        |index: Option<Index>| index.map_or(String::from("none"), |index| index.to_string());
     text += &match msg.body {
         Body::PreVote { next_term, last } => {
             format!(" for={next_term} last={}/{}", last.index, last.term)
@@ -156,7 +129,7 @@ fn message(envelope: &Envelope) -> String {
         Body::Heartbeat { round, commit, .. } => format!(" round={round} commit={commit}"),
         Body::HeartbeatAck { round, .. } => format!(" round={round}"),
         Body::Snapshot { mark } => format!(" at={}/{}", mark.index, mark.term),
-        Body::ReadAnswer { index: at, .. } => format!(" index={}", index(at)),
+        Body::ReadAnswer { index: at, .. } => format!(" index={}", or_none(at)),
         Body::TimeoutNow | Body::LeaseReleased | Body::Read { .. } | Body::TermOver => {
             String::new()
         }

@@ -1,6 +1,6 @@
 //! The words of a command: nodes, links, numbers, durations, options.
 
-use super::command::Stop;
+use super::command::{Stop, unplayable};
 use gavel_raft::{LogId, NodeSet};
 use gavel_types::{Index, NodeId, Term};
 
@@ -40,10 +40,6 @@ pub(super) fn kind(word: &str) -> Result<&str, Stop> {
 #[derive(Clone, Debug)]
 pub(super) struct Words<'a> {
     rest: Vec<&'a str>,
-}
-
-fn unplayable<T>(what: String) -> Result<T, Stop> {
-    Err(Stop::Unplayable(what))
 }
 
 /// Parses a node's id.
@@ -163,6 +159,21 @@ impl<'a> Words<'a> {
         let is_key = |word: &&str| word.split_once('=').is_some_and(|(name, _)| name == key);
         let place = self.rest.iter().position(is_key)?;
         self.rest.remove(place).split_once('=').map(|(_, value)| value)
+    }
+
+    /// Takes the value of `key=value`, which must be there.
+    pub(super) fn value(&mut self, key: &str) -> Result<&'a str, Stop> {
+        self.option(key).map_or_else(|| unplayable(format!("{key}= is missing")), Ok)
+    }
+
+    /// Takes the number of `key=number`, which must be there.
+    pub(super) fn number(&mut self, key: &str) -> Result<u64, Stop> {
+        number(self.value(key)?)
+    }
+
+    /// Takes the number of `key=number`; `usual` if the option is absent.
+    pub(super) fn number_or(&mut self, key: &str, usual: u64) -> Result<u64, Stop> {
+        self.option(key).map_or(Ok(usual), number)
     }
 
     /// Takes all `key=value` pairs, in order.

@@ -3,9 +3,7 @@
 use super::MESSAGES_MAX;
 use super::command::Stop;
 use gavel_raft::memory::{Cluster, Disk, Envelope, Host, Violation};
-use gavel_raft::{
-    Config, DiskId, Incarnation, Input, Mutation, NodeSet, Options, Output, Refusal, Role,
-};
+use gavel_raft::{DiskId, Incarnation, Input, Mutation, NodeSet, Options, Output, Refusal, Role};
 use gavel_types::NodeId;
 use gavel_types::Random;
 use std::collections::BTreeMap;
@@ -44,12 +42,6 @@ pub(super) struct LinkFaults {
     pub(super) random: Random,
 }
 
-impl Default for LinkFaults {
-    fn default() -> Self {
-        Self { loss: 0, dup: 0, late_ns: 0, random: Random::new(1) }
-    }
-}
-
 /// Selects the messages that a command applies to.
 #[derive(Clone, Copy, Debug, Default)]
 pub(super) struct Filter<'a> {
@@ -58,18 +50,15 @@ pub(super) struct Filter<'a> {
     pub(super) to: Option<NodeId>,
     pub(super) among: NodeSet,
     pub(super) kind: Option<&'a str>,
+    /// The most messages that are selected.
+    pub(super) count: Option<usize>,
 }
 
 impl Filter<'_> {
     /// Removes and returns up to `count` matching messages, oldest first.
-    pub(super) fn take(&self, messages: &mut Vec<Envelope>, count: u64) -> Vec<Envelope> {
-        let (mut taken, mut left) = (Vec::new(), Vec::new());
-        for envelope in messages.drain(..) {
-            let is_meant = (taken.len() as u64) < count && self.means(&envelope);
-            if is_meant { taken.push(envelope) } else { left.push(envelope) }
-        }
-        *messages = left;
-        taken
+    pub(super) fn take(&self, messages: &mut Vec<Envelope>) -> Vec<Envelope> {
+        let meant = messages.extract_if(.., |envelope| self.means(envelope));
+        meant.take(self.count.unwrap_or(usize::MAX)).collect()
     }
 
     pub(super) fn means(&self, envelope: &Envelope) -> bool {
@@ -107,11 +96,6 @@ impl World {
         self.cluster.violation.clone()
     }
 
-    /// Adds a node with an empty disk.
-    pub(super) fn add(&mut self, options: Options, founding: Config) {
-        self.cluster.add(options, Disk::new(DiskId(1), founding));
-    }
-
     /// The process of a node.
     pub(super) fn host(&self, id: NodeId) -> Result<&Host, Stop> {
         self.cluster.host(id).ok_or_else(|| Stop::Unplayable(format!("node {id} does not run")))
@@ -119,8 +103,12 @@ impl World {
 
     /// Gives a node an input. Returns the refusal as text, or an empty string.
     pub(super) fn step(&mut self, id: NodeId, input: Input<'_>) -> Result<String, Stop> {
-        self.host(id)?;
         self.cluster.step(id, input);
+        self.refusal(id)
+    }
+
+    /// Why a node refused its last input, or an empty string.
+    pub(super) fn refusal(&self, id: NodeId) -> Result<String, Stop> {
         let refused = self.host(id)?.refused;
         Ok(refused.map_or(String::new(), |refusal| format!("refused: {refusal:?}")))
     }
@@ -149,20 +137,6 @@ impl World {
         Ok(String::new())
     }
 
-    /// Delivers the matching messages that are on the wire now, but not their replies.
-    pub(super) fn deliver(&mut self, filter: Filter<'_>, count: u64) -> u64 {
-        let mut taken = self.take(filter, count);
-        for envelope in taken.drain(..) {
-            self.cluster.hand_over(&envelope);
-        }
-        taken.len() as u64
-    }
-
-    /// Takes messages off the wire.
-    pub(super) fn take(&mut self, filter: Filter<'_>, count: u64) -> Vec<Envelope> {
-        filter.take(&mut self.cluster.wire, count)
-    }
-
     /// Delivers matching messages, including replies, until none is left.
     pub(super) fn stabilize(&mut self, filter: Filter<'_>) -> Result<(), Stop> {
         for _ in 0..MESSAGES_MAX {
@@ -181,14 +155,7 @@ impl World {
         while left > 0 && self.cluster.violation.is_none() {
             let step = left.min(RUN_STEP_NS);
             self.cluster.pass(step);
-            match self.link_faults.take() {
-                Some(mut link_faults) => {
-                    let ended = self.disturb(&mut link_faults);
-                    self.link_faults = Some(link_faults);
-                    ended?;
-                }
-                None => self.stabilize(Filter::default())?,
-            }
+            self.flow()?;
             left -= step;
         }
         Ok(())
@@ -201,8 +168,11 @@ impl World {
         self.cluster.wire.extend(flying.into_iter().map(|(_, envelope)| envelope));
     }
 
-    /// Loses, duplicates and delays new messages, and delivers those that are due.
-    fn disturb(&mut self, link_faults: &mut LinkFaults) -> Result<(), Stop> {
+    /// Delivers the messages that are due. Link faults first lose, duplicate and delay new ones.
+    fn flow(&mut self) -> Result<(), Stop> {
+        let Some(link_faults) = &mut self.link_faults else {
+            return self.stabilize(Filter::default());
+        };
         for _ in 0..MESSAGES_MAX {
             for envelope in std::mem::take(&mut self.cluster.wire) {
                 let copies = 1 + u64::from(link_faults.random.below(100) < link_faults.dup);
@@ -237,18 +207,12 @@ impl World {
 
     /// All nodes.
     pub(super) fn everybody(&self) -> NodeSet {
-        let mut all = NodeSet::EMPTY;
-        for id in self.cluster.slots.keys() {
-            all.insert(*id);
-        }
-        all
+        self.cluster.slots.keys().fold(NodeSet::EMPTY, |all, id| all.or(NodeSet::one(*id)))
     }
 
     /// Restarts a node, with an empty disk if `is_wiped`.
     pub(super) fn restart(&mut self, id: NodeId, is_wiped: bool) -> Result<(), Stop> {
-        if self.cluster.host(id).is_some() {
-            self.cluster.crash(id);
-        }
+        self.cluster.crash(id);
         if is_wiped {
             self.next_disk += 1;
             let disk = DiskId(self.next_disk);
