@@ -5,6 +5,7 @@
 use crate::script::traces;
 use crate::shared::mutation::Mutation;
 use crate::{aliases, directory, fix, node, venue};
+use clap::ValueEnum;
 
 /// A profile, and the world that it belongs to.
 #[derive(Clone, Copy, Debug)]
@@ -92,7 +93,7 @@ impl Kind {
     #[must_use]
     pub fn fault_names(self) -> Vec<&'static str> {
         match self {
-            Self::Node(_) => node::Fault::ALL.map(node::Fault::name).into(),
+            Self::Node(_) => node::Fault::NAMED.map(|(_, name)| name).into(),
             Self::Venue(_) => venue::fault_names().collect(),
             Self::Directory(_) => directory::FAULTS.into(),
             Self::Fix(_) => fix::FAULTS.into(),
@@ -117,7 +118,7 @@ pub enum Bug {
 impl Bug {
     #[must_use]
     pub fn all() -> Vec<Self> {
-        let nodes = Mutation::ALL.into_iter().map(Self::Node);
+        let nodes = Mutation::value_variants().iter().copied().map(Self::Node);
         nodes
             .chain(gavel_raft::Mutation::ALL.map(Self::Core))
             .chain(venue::BUGS.iter().map(Self::Venue))
@@ -136,7 +137,7 @@ impl Bug {
     #[must_use]
     pub fn name(self) -> String {
         match self {
-            Self::Node(mutation) => mutation.name().to_owned(),
+            Self::Node(mutation) => mutation.name(),
             Self::Core(mutation) => traces::bug_name(mutation),
             Self::Venue(bug) => bug.name.to_owned(),
             Self::Directory((name, _)) | Self::Fix((name, _)) => (*name).to_owned(),

@@ -4,6 +4,7 @@
 //! Invariants: profiles take turns, so a sweep that runs out of time has covered them evenly.
 
 use crate::Kind;
+use std::collections::BTreeSet;
 
 /// The runs of a sweep.
 pub(super) enum Agenda {
@@ -40,16 +41,12 @@ impl Agenda {
 
     /// The distinct profiles.
     pub(super) fn kinds(&self) -> Vec<Kind> {
-        let all = match self {
+        let mut kinds = match self {
             Self::Seeds { kinds, .. } => kinds.clone(),
             Self::List(list) => list.iter().map(|(kind, _)| *kind).collect(),
         };
-        let mut kinds: Vec<Kind> = Vec::new();
-        for kind in all {
-            if !kinds.iter().any(|known| known.name() == kind.name()) {
-                kinds.push(kind);
-            }
-        }
+        let mut seen = BTreeSet::new();
+        kinds.retain(|kind| seen.insert(kind.name()));
         kinds
     }
 }

@@ -5,7 +5,6 @@
 
 use crate::Trial;
 use serde_json::Value;
-use std::io::Read;
 use std::process::{Child, Command, Stdio};
 use std::sync::mpsc::channel;
 use std::time::Duration;
@@ -41,13 +40,11 @@ pub(super) fn run(trial: &Trial, limit: Duration) -> Option<Attempt> {
 }
 
 fn line(child: &mut Child, limit: Duration) -> Option<String> {
-    let mut output = child.stdout.take()?;
+    let output = child.stdout.take()?;
     let (sender, receiver) = channel();
     std::thread::spawn(move || {
-        let mut text = String::new();
-        let is_read = output.read_to_string(&mut text).is_ok();
         // After a timeout the receiver is gone.
-        let _ = sender.send(is_read.then_some(text));
+        let _ = sender.send(std::io::read_to_string(output).ok());
     });
     receiver.recv_timeout(limit).ok()?
 }

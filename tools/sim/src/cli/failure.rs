@@ -23,9 +23,7 @@ const CLOSED_PIPE: i32 = 128 + 13;
 pub(super) struct Failure {
     trial: Trial,
     violation: Violation,
-    elapsed_ns: u64,
-    faults: Vec<(u64, &'static str)>,
-    timeline: String,
+    outcome: Outcome,
     commit: String,
     shrunk: Option<Shrunk>,
 }
@@ -38,21 +36,14 @@ impl Failure {
         let shrunk = (shrink_seconds > 0)
             .then(|| shrink::with_processes(&trial, &violation, shrink_seconds))
             .flatten();
-        Self {
-            violation,
-            elapsed_ns: outcome.elapsed_ns,
-            faults: outcome.injected.iter().map(|fault| (fault.number, fault.kind)).collect(),
-            timeline: outcome.timeline.clone(),
-            commit: commit(),
-            shrunk,
-            trial,
-        }
+        Self { trial, violation, outcome: outcome.clone(), commit: commit(), shrunk }
     }
 
     /// The report as text.
     pub(super) fn report(&self) -> String {
-        let Self { trial, violation, timeline, commit, .. } = self;
-        let (seed, kind, ms) = (trial.seed, trial.kind.name(), self.elapsed_ns / 1_000_000);
+        let Self { trial, violation, commit, .. } = self;
+        let Outcome { timeline, elapsed_ns, injected, .. } = &self.outcome;
+        let (seed, kind, ms) = (trial.seed, trial.kind.name(), elapsed_ns / 1_000_000);
         let smallest = match &self.shrunk {
             None => String::new(),
             Some(Shrunk { trial, tries, seconds, faults, .. }) => format!(
@@ -68,7 +59,7 @@ impl Failure {
              again:    {}\n\
              {smallest}\
              to keep it, add this line to {}:\n    {}\n",
-            self.faults.len(),
+            injected.len(),
             trial.command(),
             crate::regressions::FILE,
             crate::regressions::line(kind, seed, commit, &violation.to_string())
@@ -83,8 +74,8 @@ impl Failure {
             "commit": self.commit,
             "checker": self.violation.checker,
             "what": self.violation.what,
-            "elapsed_ns": self.elapsed_ns,
-            "faults": self.faults,
+            "elapsed_ns": self.outcome.elapsed_ns,
+            "faults": Vec::from_iter(self.outcome.injected.iter().map(|it| (it.number, it.kind))),
             "again": self.trial.command(),
             "smaller": shrunk.map(|shrunk| shrunk.trial.command()),
             "tries": shrunk.map(|shrunk| shrunk.tries),

@@ -57,12 +57,12 @@ impl World {
             Fault::CrashAtCall => {
                 let calls = self.random.below(CRASH_CALLS);
                 let Some(node) = &self.node else { return false };
-                node.crash().set(calls);
+                node.crash.set(calls);
             }
             Fault::StopNode => {
                 let at = self.soon(STOP_NS);
                 let Some(node) = &mut self.node else { return false };
-                node.stop();
+                node.assembly.handles.stop.set(true);
                 self.stop_at = at;
             }
             Fault::WriteFails if self.node.is_some() => {

@@ -34,39 +34,25 @@ pub enum Fault {
 }
 
 impl Fault {
-    pub const ALL: [Self; 13] = [
-        Self::CrashNode,
-        Self::CrashAtCall,
-        Self::StopNode,
-        Self::WriteFails,
-        Self::SlowDisk,
-        Self::FullDisk,
-        Self::CutConnection,
-        Self::ClientDies,
-        Self::ClientStalls,
-        Self::AgentSleeps,
-        Self::ClockSteps,
-        Self::FileCallFails,
-        Self::SnapshotRots,
+    /// Every fault, with its name in results and in `--without`.
+    pub const NAMED: [(Self, &'static str); 13] = [
+        (Self::CrashNode, "crash_node"),
+        (Self::CrashAtCall, "crash_at_call"),
+        (Self::StopNode, "stop_node"),
+        (Self::WriteFails, "write_fails"),
+        (Self::SlowDisk, "slow_disk"),
+        (Self::FullDisk, "full_disk"),
+        (Self::CutConnection, "cut_connection"),
+        (Self::ClientDies, "client_dies"),
+        (Self::ClientStalls, "client_stalls"),
+        (Self::AgentSleeps, "agent_sleeps"),
+        (Self::ClockSteps, "clock_steps"),
+        (Self::FileCallFails, "file_call_fails"),
+        (Self::SnapshotRots, "snapshot_rots"),
     ];
 
-    /// The name in results and in `--without`.
     #[must_use]
     pub fn name(self) -> &'static str {
-        match self {
-            Self::CrashNode => "crash_node",
-            Self::CrashAtCall => "crash_at_call",
-            Self::StopNode => "stop_node",
-            Self::WriteFails => "write_fails",
-            Self::SlowDisk => "slow_disk",
-            Self::FullDisk => "full_disk",
-            Self::CutConnection => "cut_connection",
-            Self::ClientDies => "client_dies",
-            Self::ClientStalls => "client_stalls",
-            Self::AgentSleeps => "agent_sleeps",
-            Self::ClockSteps => "clock_steps",
-            Self::FileCallFails => "file_call_fails",
-            Self::SnapshotRots => "snapshot_rots",
-        }
+        Self::NAMED.iter().find(|(fault, _)| *fault == self).expect("every fault has a name").1
     }
 }

@@ -5,18 +5,18 @@
 //! checked before another agent acts on it.
 //! Not here: when a process dies.
 
+use super::world::World;
 use crate::shared::check::{Oracle, Shared, Snapshots, Verdict, Violation};
-use crate::shared::countdown::Countdown;
+use crate::shared::client::SimClient;
 use crate::shared::crash::CrashPoint;
 use crate::shared::machine::SimBook;
 use crate::shared::mutation::Mutation;
-use crate::shared::net::Net;
 use crate::shared::ports::{
     PortContext, SimEgress, SimFiles, SimIngress, SimReader, SimStore, StartClock,
 };
 use crate::shared::timeline::Happened;
 use gavel_book::Book;
-use gavel_contract::{Agent, Now, Plan, SegmentNo};
+use gavel_contract::{Agent, Now, SegmentNo};
 use gavel_journal::memory::MemoryDisk;
 use gavel_pipeline::snapshot::Plain;
 use gavel_pipeline::{Assembly, Handles, PortTypes, Ports, ShadowNews, StartMode, assemble};
@@ -28,7 +28,7 @@ pub(crate) const AGENTS: usize = 6;
 /// The shadow's index among the agents.
 pub(crate) const SHADOW: usize = 5;
 
-struct NodePorts;
+pub(crate) struct NodePorts;
 
 impl PortTypes for NodePorts {
     type Store = SimStore;
@@ -41,24 +41,12 @@ impl PortTypes for NodePorts {
 
 /// A running process.
 pub(crate) struct Node {
-    assembly: Assembly<SimBook, NodePorts>,
-    crash: CrashPoint,
+    pub(super) assembly: Assembly<SimBook, NodePorts>,
+    pub(super) crash: CrashPoint,
     /// The last snapshot that was checked, and the last checked floor (the first log segment still
     /// needed).
     announced: Index,
     floor: SegmentNo,
-}
-
-/// What a process is started with.
-pub(crate) struct Start<'a> {
-    pub plan: &'a Plan,
-    pub disk: &'a MemoryDisk,
-    pub net: &'a Net,
-    pub incarnation: u64,
-    pub now: Now,
-    pub checkers: &'a Shared,
-    pub countdown: &'a Countdown,
-    pub mutation: Option<Mutation>,
 }
 
 impl Node {
@@ -67,12 +55,9 @@ impl Node {
     ///
     /// # Errors
     /// If recovery refuses for another reason, or the state differs from the log's.
-    pub(crate) fn start(
-        start: &Start<'_>,
-        oracle: &mut Oracle,
-        snapshots: &mut Snapshots,
-    ) -> Result<Option<Self>, Violation> {
-        let Start { plan, disk, net, incarnation, now, checkers, countdown, mutation } = *start;
+    pub(crate) fn start(world: &mut World) -> Result<Option<Self>, Violation> {
+        let (now, incarnation, mutation) = (world.now(), world.incarnation, world.mutation);
+        let World { plan, disk, net, checkers, countdown, oracle, snapshots, .. } = world;
         let told = checkers.borrow().durable.told();
         let honest = oracle.extend(disk, &mut checkers.borrow_mut().sights)?;
         if honest.last.index < told {
@@ -95,13 +80,7 @@ impl Node {
         };
         let failed = || (countdown.failed(), disk.file_calls_failed());
         let failed_before = failed();
-        let journal = &plan.journal;
-        let store = SimStore::new(
-            disk,
-            journal.blocks_in_flight_max + 1,
-            journal.block_bytes_max,
-            context.clone(),
-        );
+        let store = SimStore::new(disk, &plan.journal, context.clone());
         net.listen();
         let mut log = SimReader::new(disk, &context);
         let ports = Ports {
@@ -174,20 +153,11 @@ impl Node {
     /// # Panics
     /// If there is no such agent.
     pub(crate) fn turn(&mut self, agent: usize, now: Now) -> (&'static str, usize) {
-        fn turn(agent: &mut impl Agent, now: Now) -> (&'static str, usize) {
-            (agent.name(), agent.duty_cycle(now))
-        }
         let Assembly { gateway, sequencer, journal, executor, egress, shadow, .. } =
             &mut self.assembly;
-        match agent {
-            0 => turn(gateway, now),
-            1 => turn(sequencer, now),
-            2 => turn(journal, now),
-            3 => turn(executor, now),
-            4 => turn(egress, now),
-            SHADOW => turn(shadow, now),
-            _ => unreachable!("a node has {AGENTS} agents"),
-        }
+        let agents: [&mut dyn Agent; AGENTS] =
+            [gateway, sequencer, journal, executor, egress, shadow];
+        (agents[agent].name(), agents[agent].duty_cycle(now))
     }
 
     /// Checks the shadow's announced snapshots and its floor before other agents see them.
@@ -253,39 +223,6 @@ impl Node {
         shadow.is_stopped() || handles.shadowed.read().index == handles.durable.read().index
     }
 
-    /// The last record that the shadow has applied.
-    #[must_use]
-    pub(crate) fn shadow_stands_at(&self) -> Index {
-        self.assembly.handles.shadowed.read().index
-    }
-
-    /// Asks for a snapshot.
-    pub(crate) fn ask_snapshot(&mut self) {
-        self.assembly.handles.snapshot_asked.add(1);
-    }
-
-    #[must_use]
-    pub(crate) fn crash(&self) -> &CrashPoint {
-        &self.crash
-    }
-
-    /// True if a write failed: the process ends at once, as the product's does.
-    #[must_use]
-    pub(crate) fn is_failed(&self) -> bool {
-        self.assembly.journal.fault().is_some()
-    }
-
-    /// Times that the journal stopped intake.
-    #[must_use]
-    pub(crate) fn stops(&self) -> u64 {
-        self.assembly.journal.counts().stops
-    }
-
-    /// Requests an orderly shutdown.
-    pub(crate) fn stop(&mut self) {
-        self.assembly.handles.stop.set(true);
-    }
-
     /// Checks the book's invariants and compares the state with the oracle's. Call it once every
     /// record is applied and durable.
     ///
@@ -306,12 +243,9 @@ impl Node {
         (handles.applied.read().index, handles.durable.read().index)
     }
 
-    /// A session's next report number, by the node's machine.
-    #[must_use]
-    pub(crate) fn next_report(&self, client: usize) -> u64 {
-        let sessions = self.assembly.executor.machine().sessions();
-        let uuid = crate::shared::check::uuid(client);
-        sessions.iter().find(|session| session.uuid == uuid).map_or(1, |s| s.next_number.0)
+    /// The number of the next report that the node will make for a client.
+    pub(crate) fn next_report(&self, client: &SimClient) -> u64 {
+        client.next_report_of(self.assembly.executor.machine())
     }
 }
 

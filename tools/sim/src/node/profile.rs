@@ -45,10 +45,6 @@ pub struct Profile {
     pub is_lossy: bool,
 }
 
-/// The quiet period and time jump of a one-minute run.
-const QUIET_NS: u64 = 1_500_000_000;
-const JUMP_NS: u64 = 20_000_000;
-
 /// The clients' habits in a one-minute run.
 const LIVELY: Habits = Habits {
     leaves_one_in: 300,
@@ -59,22 +55,10 @@ const LIVELY: Habits = Habits {
     reads_notices: false,
 };
 
-const ALL_FAULTS: &[(Fault, u32)] = &[
-    (Fault::CrashNode, 2),
-    (Fault::CrashAtCall, 6),
-    (Fault::StopNode, 1),
-    (Fault::WriteFails, 1),
-    (Fault::SlowDisk, 4),
-    (Fault::FullDisk, 3),
-    (Fault::CutConnection, 6),
-    (Fault::ClientDies, 5),
-    (Fault::ClientStalls, 4),
-    (Fault::AgentSleeps, 6),
-    (Fault::ClockSteps, 2),
-    (Fault::SnapshotRots, 2),
-];
+/// Every fault but the last, `FileCallFails`, which only a profile that may lose reports can have.
+const LOSSLESS_FAULTS: &[(Fault, u32)] = ALL_FAULTS.split_at(ALL_FAULTS.len() - 1).0;
 
-const FILE_FAULTS_TOO: &[(Fault, u32)] = &[
+const ALL_FAULTS: &[(Fault, u32)] = &[
     (Fault::CrashNode, 2),
     (Fault::CrashAtCall, 6),
     (Fault::StopNode, 1),
@@ -90,42 +74,35 @@ const FILE_FAULTS_TOO: &[(Fault, u32)] = &[
     (Fault::FileCallFails, 6),
 ];
 
+/// The first profile. The others name only what they change in it.
+const STORM: Profile = Profile {
+    name: "storm",
+    about: "everything that may happen to one node",
+    clients: 4,
+    commands: 5_000,
+    seconds: 60,
+    fault_one_in_steps: 8_000,
+    faults: LOSSLESS_FAULTS,
+    quiet_ns: 1_500_000_000,
+    jump_ns: 20_000_000,
+    habits: LIVELY,
+    is_tight: false,
+    is_lossy: false,
+};
+
 /// All profiles; the first is the default.
 pub const PROFILES: &[Profile] = &[
-    Profile {
-        name: "storm",
-        about: "everything that may happen to one node",
-        clients: 4,
-        commands: 5_000,
-        seconds: 60,
-        fault_one_in_steps: 8_000,
-        faults: ALL_FAULTS,
-        quiet_ns: QUIET_NS,
-        jump_ns: JUMP_NS,
-        habits: LIVELY,
-        is_tight: false,
-        is_lossy: false,
-    },
+    STORM,
     Profile {
         name: "calm",
         about: "no faults: any order of agents, completions and bytes",
-        clients: 4,
-        commands: 5_000,
-        seconds: 60,
-        fault_one_in_steps: 8_000,
         faults: &[],
-        quiet_ns: QUIET_NS,
-        jump_ns: JUMP_NS,
-        habits: LIVELY,
-        is_tight: false,
-        is_lossy: false,
+        ..STORM
     },
     Profile {
         name: "crash",
         about: "crashes close upon each other, at any port call",
         clients: 3,
-        commands: 5_000,
-        seconds: 60,
         fault_one_in_steps: 3_000,
         faults: &[
             (Fault::CrashNode, 1),
@@ -133,18 +110,12 @@ pub const PROFILES: &[Profile] = &[
             (Fault::WriteFails, 1),
             (Fault::SnapshotRots, 1),
         ],
-        quiet_ns: QUIET_NS,
-        jump_ns: JUMP_NS,
-        habits: LIVELY,
-        is_tight: false,
-        is_lossy: false,
+        ..STORM
     },
     Profile {
         name: "clients",
         about: "clients die, stall, and lose their connections",
         clients: 6,
-        commands: 5_000,
-        seconds: 60,
         fault_one_in_steps: 3_000,
         faults: &[
             (Fault::CutConnection, 6),
@@ -153,48 +124,31 @@ pub const PROFILES: &[Profile] = &[
             (Fault::CrashAtCall, 1),
             (Fault::SnapshotRots, 1),
         ],
-        quiet_ns: QUIET_NS,
-        jump_ns: JUMP_NS,
-        habits: LIVELY,
-        is_tight: false,
-        is_lossy: false,
+        ..STORM
     },
     Profile {
         name: "single",
         about: "one client, so that its messages alone say what the book must be",
         clients: 1,
-        commands: 5_000,
-        seconds: 60,
         fault_one_in_steps: 6_000,
-        faults: ALL_FAULTS,
-        quiet_ns: QUIET_NS,
-        jump_ns: JUMP_NS,
         habits: Habits { finishes_one_in: 0, cod_window_ms: 0, ..LIVELY },
-        is_tight: false,
-        is_lossy: false,
+        ..STORM
     },
     Profile {
         name: "tight",
         about: "as storm, with the smallest rings, sockets and windows, and files that fail",
         clients: 5,
-        commands: 5_000,
-        seconds: 60,
-        fault_one_in_steps: 8_000,
-        faults: FILE_FAULTS_TOO,
-        quiet_ns: QUIET_NS,
-        jump_ns: JUMP_NS,
-        habits: LIVELY,
+        faults: ALL_FAULTS,
         is_tight: true,
         is_lossy: true,
+        ..STORM
     },
     Profile {
         name: "day",
         about: "24 hours: sessions come, go, finish, are forgotten; crashes every hour or so",
         clients: 8,
-        commands: 5_000,
         seconds: 24 * 60 * 60,
         fault_one_in_steps: 30_000,
-        faults: ALL_FAULTS,
         quiet_ns: 600_000_000_000,
         jump_ns: 2_500_000_000,
         habits: Habits {
@@ -205,8 +159,7 @@ pub const PROFILES: &[Profile] = &[
             is_forgotten: true,
             reads_notices: false,
         },
-        is_tight: false,
-        is_lossy: false,
+        ..STORM
     },
     Profile {
         name: "countdown",
@@ -214,13 +167,9 @@ pub const PROFILES: &[Profile] = &[
         clients: 2,
         commands: 300,
         seconds: 1,
-        fault_one_in_steps: 8_000,
         faults: &[(Fault::CrashNode, 1), (Fault::StopNode, 1)],
-        quiet_ns: QUIET_NS,
-        jump_ns: JUMP_NS,
-        habits: LIVELY,
-        is_tight: false,
         is_lossy: true,
+        ..STORM
     },
 ];
 

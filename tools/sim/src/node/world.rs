@@ -11,7 +11,7 @@
 //! Limits: [`STEPS_MAX`], [`CALM_STEPS_MAX`], [`CALM_NS`].
 //! Not here: the invariants (shared/check), the faults (fault_schedule.rs).
 
-use super::process::{AGENTS, Node, SHADOW, Start};
+use super::process::{AGENTS, Node, SHADOW};
 use crate::node::profile::Profile;
 use crate::shared::check::{CLIENTS_MAX, Oracle, Shared, Snapshots, Verdict, Violation};
 use crate::shared::client::{ClientLimits, SimClient, Turn};
@@ -75,11 +75,11 @@ pub(crate) struct World {
     pub(crate) full_until: Nanos,
     disk_random: DiskRandom,
     client_random: Random,
-    oracle: Oracle,
+    pub(crate) oracle: Oracle,
     pub(crate) snapshots: Snapshots,
-    mutation: Option<Mutation>,
-    countdown: Countdown,
-    incarnation: u64,
+    pub(crate) mutation: Option<Mutation>,
+    pub(crate) countdown: Countdown,
+    pub(crate) incarnation: u64,
     pub(super) steps: u64,
     idle: u32,
     /// One bit for each agent that ran since the last work was done. An agent with a low weight may
@@ -209,10 +209,7 @@ impl World {
         } else {
             self.idle = self.idle.saturating_add(1);
         }
-        match self.checkers.borrow().violation() {
-            None => Ok(()),
-            Some(violation) => Err(violation.clone()),
-        }
+        self.checkers.borrow().verdict()
     }
 
     /// Upper limit on submitted commands.
@@ -250,7 +247,7 @@ impl World {
         if self.random.one_in(ASK_ONE_IN_STEPS)
             && let Some(node) = &mut self.node
         {
-            node.ask_snapshot();
+            node.assembly.handles.snapshot_asked.add(1);
         }
         if self.is_storm && !self.profile.faults.is_empty() && self.steps >= self.next_fault_at {
             self.inject_fault();
@@ -258,7 +255,7 @@ impl World {
         Ok(())
     }
 
-    fn now(&self) -> Now {
+    pub(crate) fn now(&self) -> Now {
         let utc = START_UTC_NS.saturating_add_signed(self.skew_ns) + self.time.0;
         // Each process's monotone clock has a different origin.
         let mono = self.time.0 + self.incarnation * 1_000_000_000_000;
@@ -282,7 +279,8 @@ impl World {
             let Self { disk, checkers, oracle, snapshots, .. } = self;
             node.watch_shadow(disk, checkers, oracle, snapshots)?;
         }
-        if node.crash().is_dead() || node.is_failed() {
+        // A failed write ends the process at once, as in production.
+        if node.crash.is_dead() || node.assembly.journal.fault().is_some() {
             self.crash();
         }
         Ok(work > 0)
@@ -324,17 +322,7 @@ impl World {
     fn start(&mut self) -> Verdict {
         self.incarnation += 1;
         self.looked = 0;
-        let start = Start {
-            plan: &self.plan,
-            disk: &self.disk,
-            net: &self.net,
-            incarnation: self.incarnation,
-            now: self.now(),
-            checkers: &self.checkers,
-            countdown: &self.countdown,
-            mutation: self.mutation,
-        };
-        self.node = Node::start(&start, &mut self.oracle, &mut self.snapshots)?;
+        self.node = Node::start(self)?;
         if self.node.is_none() {
             // Start it again later, as a service manager would.
             self.crash();
@@ -347,7 +335,7 @@ impl World {
     pub(crate) fn crash(&mut self) {
         if let Some(node) = self.node.take() {
             let sights = &mut self.checkers.borrow_mut().sights;
-            (0..node.stops()).for_each(|_| sights.see("intake stops"));
+            (0..node.assembly.journal.counts().stops).for_each(|_| sights.see("intake stops"));
         }
         self.net.crash();
         self.disk = self.disk.crash(self.random.word());
@@ -364,7 +352,7 @@ impl World {
         self.disk.set_stalled(false);
         self.disk.set_full(0);
         self.disk.set_files_full(false);
-        if self.stop_at != NEVER || self.node.as_ref().is_some_and(|node| node.crash().is_set()) {
+        if self.stop_at != NEVER || self.node.as_ref().is_some_and(|node| node.crash.is_set()) {
             self.crash();
         }
         self.asleep_until = [Nanos(0); AGENTS];
@@ -380,7 +368,7 @@ impl World {
         let Some(node) = &self.node else { return false };
         let (applied, durable) = node.progress();
         let told = |client: &SimClient| {
-            client.is_at_rest() && client.delivery().next() == node.next_report(client.session())
+            client.is_at_rest() && client.delivery().next() == node.next_report(client)
         };
         self.idle >= IDLE_STEPS
             && self.looked == (1 << AGENTS) - 1
@@ -393,22 +381,20 @@ impl World {
     fn unanswered(&self) -> Violation {
         let mut what = format!("{} s after the last fault", CALM_NS / 1_000_000_000);
         for client in &self.clients {
-            let made = self.node.as_ref().map_or(0, |node| node.next_report(client.session()));
+            let made = self.node.as_ref().map_or(0, |node| node.next_report(client));
             what += &format!("; {}, of the node's {made}", client.standing());
         }
         match &self.node {
             Some(node) => {
                 let (applied, durable) = node.progress();
                 what += &format!("; the node applied {applied} and holds {durable}");
-                what += &format!(", its shadow {}", node.shadow_stands_at());
+                what += &format!(", its shadow {}", node.assembly.handles.shadowed.read().index);
             }
             None => what += "; there is no node",
         }
         Violation::new("liveness", what)
     }
-}
 
-impl World {
     /// Runs the final checks on the running node, then crashes it and checks recovery.
     fn judge(&mut self) -> Verdict {
         self.oracle.extend(&self.disk, &mut self.checkers.borrow_mut().sights)?;
@@ -420,18 +406,14 @@ impl World {
         for client in &self.clients {
             let at = client.session();
             let session = checkers.ledger.session(at);
-            if session.walked() != self.oracle.reports(at) {
-                return Err(Violation::new(
-                    "ledger",
-                    format!(
-                        "client {at} was told {} reports, and the log gives it {}",
-                        session.walked(),
-                        self.oracle.reports(at)
-                    ),
-                ));
+            let (told, given) = (session.walked(), self.oracle.reports(at));
+            if told != given {
+                let what =
+                    format!("client {at} was told {told} reports, and the log gives it {given}");
+                return Err(Violation::new("ledger", what));
             }
             session.once.finish(client.life())?;
-            client.delivery().finish(self.oracle.reports(at))?;
+            client.delivery().finish(given)?;
         }
         if self.profile.clients == 1 {
             let replay =

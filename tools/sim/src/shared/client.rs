@@ -11,11 +11,13 @@ use crate::shared::check::{
 };
 use crate::shared::flow::Flow;
 use crate::shared::habits::Habits;
+use crate::shared::machine::SimBook;
 use crate::shared::mutation::Mutation;
 use crate::shared::net::{Net, Socket};
 use crate::shared::timeline::Happened;
 use gavel_client::initiator::{Initiator, Now};
 use gavel_client::{Application, Checkpoint, ClientConfig, DisconnectReason, Event};
+use gavel_session::Sessioned;
 use gavel_types::Random;
 use gavel_types::{Nanos, NewOrder, Qty};
 use gavel_wire::frame::split_server;
@@ -521,6 +523,12 @@ impl SimClient {
             session.is_established() && session.in_flight() == 0 && finished
         };
         self.session.as_ref().is_some_and(at_rest)
+    }
+
+    /// The number of the next report that `machine` will make for the current session.
+    pub fn next_report_of(&self, machine: &Sessioned<SimBook>) -> u64 {
+        let session = machine.sessions().iter().find(|it| it.uuid == self.config.session);
+        session.map_or(1, |session| session.next_number.0)
     }
 
     /// The number of the current session.

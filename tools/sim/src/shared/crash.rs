@@ -10,22 +10,17 @@
 use std::cell::Cell;
 use std::rc::Rc;
 
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 enum Fate {
+    #[default]
     Lives,
     DiesAfter(u64),
     Dead,
 }
 
 /// When one process crashes. Shared by its ports and the scheduler.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Default)]
 pub struct CrashPoint(Rc<Cell<Fate>>);
-
-impl Default for CrashPoint {
-    fn default() -> Self {
-        Self(Rc::new(Cell::new(Fate::Lives)))
-    }
-}
 
 impl CrashPoint {
     /// Crashes the process after this many more port calls; at once for 0.

@@ -25,16 +25,6 @@ pub struct Habits {
 }
 
 impl Habits {
-    /// Clients that stay connected in one session.
-    pub const NONE: Self = Self {
-        leaves_one_in: 0,
-        away_ns: 0,
-        finishes_one_in: 0,
-        cod_window_ms: 0,
-        is_forgotten: false,
-        reads_notices: false,
-    };
-
     /// The session layer of a client process with these habits.
     #[must_use]
     pub fn initiator(&self, config: &ClientConfig) -> Initiator {

@@ -3,8 +3,10 @@
 //! Invariants: without a mutation, the product runs unchanged.
 //! Not here: the bugs' code, which is in the journal, the pipeline and this crate's ports.
 
+use clap::ValueEnum;
+
 /// A planted bug.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
 pub enum Mutation {
     /// The journal raises `durable` when it submits a block.
     DurableAtSubmit,
@@ -75,80 +77,10 @@ pub enum Mutation {
 }
 
 impl Mutation {
-    pub const ALL: [Self; 33] = [
-        Self::DurableAtSubmit,
-        Self::DurableByAnyCompletion,
-        Self::LyingDisk,
-        Self::ReleaseIgnored,
-        Self::RecoveryDropsLastBlock,
-        Self::IncarnationReused,
-        Self::SequencesForgotten,
-        Self::GatewayDropsWhenTight,
-        Self::ShortWriteForgotten,
-        Self::SentTwice,
-        Self::Unrepeatable,
-        Self::QuantityLost,
-        Self::WrongSide,
-        Self::CompletionLost,
-        Self::SdkRenumbers,
-        Self::SdkForgets,
-        Self::SdkAlters,
-        Self::DirectoryNotSynced,
-        Self::SyncRetried,
-        Self::FileSyncRetried,
-        Self::TornTailTrusted,
-        Self::RecycledTooEarly,
-        Self::ShadowAheadOfDurable,
-        Self::SnapshotIndexOffByOne,
-        Self::SessionsNotSaved,
-        Self::SnapshotNameNotSynced,
-        Self::FloorOfNewest,
-        Self::FloorBeforeDurable,
-        Self::ReportsUnflushed,
-        Self::FetchOffByOne,
-        Self::CancelsAlthoughBack,
-        Self::TimersForgotten,
-        Self::SnapshotNotSynced,
-    ];
-
-    /// The name for `--mutate`.
+    /// The name for `--mutate`: `LyingDisk` is `lying-disk`.
     #[must_use]
-    pub fn name(self) -> &'static str {
-        match self {
-            Self::DurableAtSubmit => "durable-at-submit",
-            Self::DurableByAnyCompletion => "durable-by-any-completion",
-            Self::LyingDisk => "lying-disk",
-            Self::ReleaseIgnored => "release-ignored",
-            Self::RecoveryDropsLastBlock => "recovery-drops-last-block",
-            Self::IncarnationReused => "incarnation-reused",
-            Self::SequencesForgotten => "sequences-forgotten",
-            Self::GatewayDropsWhenTight => "gateway-drops-when-tight",
-            Self::ShortWriteForgotten => "short-write-forgotten",
-            Self::SentTwice => "sent-twice",
-            Self::Unrepeatable => "unrepeatable",
-            Self::QuantityLost => "quantity-lost",
-            Self::WrongSide => "wrong-side",
-            Self::CompletionLost => "completion-lost",
-            Self::SdkAlters => "sdk-alters",
-            Self::SdkRenumbers => "sdk-renumbers",
-            Self::SdkForgets => "sdk-forgets",
-            Self::DirectoryNotSynced => "directory-not-synced",
-            Self::SyncRetried => "sync-retried",
-            Self::FileSyncRetried => "file-sync-retried",
-            Self::TornTailTrusted => "torn-tail-trusted",
-            Self::RecycledTooEarly => "recycled-too-early",
-            Self::ShadowAheadOfDurable => "shadow-ahead-of-durable",
-            Self::SnapshotIndexOffByOne => "snapshot-index-off-by-one",
-            Self::SessionsNotSaved => "sessions-not-saved",
-            Self::SnapshotNameNotSynced => "snapshot-name-not-synced",
-            Self::FloorOfNewest => "floor-of-newest",
-            Self::FloorBeforeDurable => "floor-before-durable",
-            Self::ReportsUnflushed => "reports-unflushed",
-            Self::FetchOffByOne => "fetch-off-by-one",
-            Self::CancelsAlthoughBack => "cancels-although-back",
-            Self::TimersForgotten => "timers-forgotten",
-            Self::SnapshotNotSynced => "snapshot-not-synced",
-        }
+    pub fn name(self) -> String {
+        self.to_possible_value().expect("no variant is skipped").get_name().to_owned()
     }
 
     /// The profile in which the checkers find this bug.

@@ -11,6 +11,7 @@ use gavel_types::ConnId;
 use gavel_types::Random;
 use std::cell::RefCell;
 use std::collections::VecDeque;
+use std::io::Read;
 use std::rc::Rc;
 
 /// Sizes of a network.
@@ -37,14 +38,11 @@ impl Pipe {
     }
 
     fn take(&mut self, into: &mut [u8]) {
-        let bytes = into.len();
-        for (to, from) in into.iter_mut().zip(self.bytes.drain(..bytes)) {
-            *to = from;
-        }
+        self.bytes.read_exact(into).expect("no more is taken than the pipe holds");
     }
 }
 
-#[derive(Debug)]
+#[derive(Debug, Default)]
 struct Connection {
     to_node: Pipe,
     to_client: Pipe,
@@ -112,14 +110,7 @@ impl Net {
     /// A network without a listener.
     #[must_use]
     pub fn new(limits: NetLimits, random: Random) -> Self {
-        let connection = |_| Connection {
-            to_node: Pipe::default(),
-            to_client: Pipe::default(),
-            serial: 0,
-            generation: 0,
-            is_cut: true,
-            is_free: true,
-        };
+        let connection = |_| Connection { is_cut: true, is_free: true, ..Connection::default() };
         Self(Rc::new(RefCell::new(State {
             limits,
             connections: (0..limits.connections).map(connection).collect(),
@@ -163,14 +154,8 @@ impl Net {
         let slot = state.connections.iter().position(|connection| connection.is_free)?;
         state.serials += 1;
         let connection = &mut state.connections[slot];
-        *connection = Connection {
-            to_node: Pipe::default(),
-            to_client: Pipe::default(),
-            serial: state.serials,
-            generation: connection.generation + 1,
-            is_cut: false,
-            is_free: false,
-        };
+        let generation = connection.generation + 1;
+        *connection = Connection { serial: state.serials, generation, ..Connection::default() };
         let conn = name(slot, connection.generation);
         state.events.push_back(IngressEvent::Opened(conn));
         Some(Socket { slot, serial: state.serials })

@@ -12,9 +12,9 @@ use crate::shared::mutation::Mutation;
 use crate::shared::net::Net;
 use crate::shared::timeline::Happened;
 use gavel_contract::{
-    BufferId, Deadline, Egress, FileInfo, FileName, FileStore, Ingress, IngressEvent, LogDone,
-    LogReader, LogStore, LogWrite, Now, Received, SegmentInfo, SegmentNo, Sent, StoreFault,
-    StoreFaultKind,
+    BufferId, Deadline, Egress, FileInfo, FileName, FileStore, Ingress, IngressEvent, JournalPlan,
+    LogDone, LogReader, LogStore, LogWrite, Now, Received, SegmentInfo, SegmentNo, Sent,
+    StoreFault, StoreFaultKind,
 };
 use gavel_journal::format::{Probe, UNIT_BYTES, probe};
 use gavel_journal::memory::{MemoryDisk, MemoryFiles, MemoryReader, MemoryStore, heal};
@@ -50,12 +50,8 @@ pub struct SimStore {
 
 impl SimStore {
     #[must_use]
-    pub fn new(
-        disk: &MemoryDisk,
-        buffers: usize,
-        buffer_bytes: usize,
-        context: PortContext,
-    ) -> Self {
+    pub fn new(disk: &MemoryDisk, plan: &JournalPlan, context: PortContext) -> Self {
+        let (buffers, buffer_bytes) = (plan.blocks_in_flight_max + 1, plan.block_bytes_max);
         disk.set_lying(context.mutation == Some(Mutation::LyingDisk));
         disk.set_names_lying(context.mutation == Some(Mutation::DirectoryNotSynced));
         // The seed chooses the number of buffers, so half of the worlds have a serial disk.

@@ -259,22 +259,13 @@ impl Clerk {
         }
     }
 
-    fn one_of<T: Copy>(&mut self, all: &[T]) -> T {
-        all[self.random.index(all.len())]
-    }
-
     fn step(&mut self, draft: &mut Draft) {
-        use OperatorAction::{Release, SetLimits, Start};
-        let (symbol, firm) = (
-            SymbolId(self.random.between(1, SYMBOLS.into()) as u32),
-            FirmId(self.random.between(1, FIRMS.into()) as u32),
-        );
-        let (any, old) =
-            (self.one_of(OperatorAction::ALL), self.machine.machine().symbol_state(symbol));
-        let (action, old) = (
-            self.one_of(&[any, Release, Start, SetLimits]),
-            old.expect("it is planned").definition,
-        );
+        use OperatorAction::{MassCancel, Release, SetLimits, Start};
+        let symbol = SymbolId(self.random.between(1, SYMBOLS.into()) as u32);
+        let firm = FirmId(self.random.between(1, FIRMS.into()) as u32);
+        let any = self.random.pick(OperatorAction::ALL);
+        let action = self.random.pick(&[any, Release, Start, SetLimits]);
+        let old = self.machine.machine().symbol_state(symbol).expect("it is planned").definition;
         let limits = RiskLimits {
             position_max: Qty(self.random.below(400)),
             orders_max: self.random.below(60) as u32,
@@ -288,31 +279,25 @@ impl Clerk {
                 draft
                     .accounts(firm, &[Account(firm.0), Account(3)])
                     .accounts(FirmId(other), &[Account(other)]);
-                draft.firm(firm, &firm_entry(firm, self.one_of(StpInstruction::ALL)));
+                draft.firm(firm, &firm_entry(firm, self.random.pick(StpInstruction::ALL)));
             }
             4 => _ = draft.key(firm.0.into(), &key_entry(firm, self.random.one_in(3)), ""),
             5 => {
-                let (tick, symbol) =
-                    (Price(self.one_of(&[5, 10])), self.one_of(&[symbol, SymbolId(SYMBOLS + 1)]));
+                let tick = Price(self.random.pick(&[5, 10]));
+                let symbol = self.random.pick(&[symbol, SymbolId(SYMBOLS + 1)]);
                 draft
                     .define(&DefineSymbol { tick, symbol, ..old }, self.random.one_in(2))
                     .align(symbol, false);
             }
             6 => self.bands(draft, symbol),
-            7 if self.random.one_in(2) => {
-                _ = draft.instrument(symbol, &instrument(symbol, Listing::Suspended)).phase(
-                    symbol,
-                    TradingPhase::Halt,
-                    None,
-                )
-            }
             7 => {
-                draft.control((KillScope::Symbol, symbol.0), OperatorAction::MassCancel, limits);
-                draft.instrument(symbol, &instrument(symbol, Listing::Delisted)).phase(
-                    symbol,
-                    TradingPhase::Closed,
-                    None,
-                );
+                let (listing, phase) = if self.random.one_in(2) {
+                    (Listing::Suspended, TradingPhase::Halt)
+                } else {
+                    draft.control((KillScope::Symbol, symbol.0), MassCancel, limits);
+                    (Listing::Delisted, TradingPhase::Closed)
+                };
+                draft.instrument(symbol, &instrument(symbol, listing)).phase(symbol, phase, None);
             }
             8..=10 => self.bust(draft),
             _ => {
@@ -324,17 +309,9 @@ impl Clerk {
     }
 
     fn bands(&mut self, draft: &mut Draft, symbol: SymbolId) {
-        let (low, high, dynamic, action) =
-            (Price(0), Price(self.one_of(&[10_140, 20_000, 20_000])), Price(0), BandAction::Halt);
-        draft.bands(&SetBands {
-            request_id: 0,
-            low,
-            high,
-            dynamic,
-            symbol,
-            action,
-            reserved: [0; 3],
-        });
+        let high = Price(self.random.pick(&[10_140, 20_000, 20_000]));
+        let (low, dynamic, action, reserved) = (Price(0), Price(0), BandAction::Halt, [0; 3]);
+        draft.bands(&SetBands { request_id: 0, low, high, dynamic, symbol, action, reserved });
     }
 
     fn bust(&mut self, draft: &mut Draft) {

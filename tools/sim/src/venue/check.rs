@@ -27,7 +27,7 @@ use super::fault_schedule::Class;
 use super::member::Process;
 use super::operator::place;
 use super::world::{MS, START_UTC_NS, World};
-use crate::shared::check::{Oracle, Verdict, Violation, uuid};
+use crate::shared::check::{Oracle, Verdict, Violation};
 use crate::shared::client::SimClient;
 use gavel_contract::CopyRule;
 use gavel_pipeline::RestartCause;
@@ -286,11 +286,9 @@ impl World {
     pub(super) fn is_at_rest(&self) -> bool {
         let Some((_, primary)) = self.primary() else { return false };
         let last = primary.replicator.raft().log().last().index;
-        let sessions = primary.node.executor.machine().sessions();
+        let machine = primary.node.executor.machine();
         let is_answered = |client: &SimClient| {
-            let session = sessions.iter().find(|session| session.uuid == uuid(client.session()));
-            let next = session.map_or(1, |session| session.next_number.0);
-            client.is_at_rest() && client.delivery().next() == next
+            client.is_at_rest() && client.delivery().next() == client.next_report_of(machine)
         };
         self.time() > self.faults_end
             && self

@@ -18,6 +18,7 @@ const REPAIR_NS: u64 = 500 * MS;
 /// Unanswered heartbeats after which a primary has noticed that a member is gone.
 const NOTICED_ROUNDS: u64 = 12;
 
+#[derive(Default)]
 pub(super) struct Operator {
     /// The members as last seen, which new configuration files list.
     pub(super) members: NodeSet,
@@ -28,20 +29,7 @@ pub(super) struct Operator {
     pub(super) backup: Option<Image>,
     /// Images of all disks from before the last restore.
     pub(super) abandoned: Vec<Image>,
-    repaired_at: u64,
-}
-
-impl Operator {
-    pub(super) fn new(members: NodeSet) -> Self {
-        Self {
-            members,
-            is_healing: false,
-            image: None,
-            backup: None,
-            abandoned: Vec::new(),
-            repaired_at: 0,
-        }
-    }
+    pub(super) repaired_at: u64,
 }
 
 pub(super) fn place(node: NodeId) -> usize {

@@ -23,131 +23,115 @@ pub struct Profile {
 const COMMON: &[Class] =
     &[Class::Single, Class::Correlated, Class::ClientLoss, Class::DiskLoss, Class::Settings];
 
+/// The first profile. The others name only what they change in it.
+const QUORUM: Profile = Profile {
+    name: "venue-quorum",
+    about: "three production nodes: any faults together, one disk lost or damaged at a time",
+    voters: 3,
+    rule: CopyRule::QUORUM,
+    faults: COMMON,
+};
+
 pub const PROFILES: &[Profile] = &[
-    Profile {
-        name: "venue-quorum",
-        about: "three production nodes: any faults together, one disk lost or damaged at a time",
-        voters: 3,
-        rule: CopyRule::QUORUM,
-        faults: COMMON,
-    },
-    Profile {
-        name: "venue-five",
-        about: "the same with five nodes",
-        voters: 5,
-        rule: CopyRule::QUORUM,
-        faults: COMMON,
-    },
+    QUORUM,
+    Profile { name: "venue-five", about: "the same with five nodes", voters: 5, ..QUORUM },
     Profile {
         name: "venue-held",
         about: "the rule held: one fault at a time, no disk lost",
-        voters: 3,
         rule: CopyRule::HELD,
         faults: &[Class::Single, Class::ClientLoss],
+        ..QUORUM
     },
     Profile {
         name: "venue-local",
         about: "the rule local: any faults together, no disk lost; clients must hear of each loss",
-        voters: 3,
         rule: CopyRule::LOCAL,
         faults: &[Class::Single, Class::Correlated],
+        ..QUORUM
     },
     Profile {
         name: "venue-members",
         about: "as venue-quorum, while members join, leave, change roles and are destroyed",
-        voters: 3,
-        rule: CopyRule::QUORUM,
         faults: &[Class::Single, Class::Correlated, Class::DiskLoss, Class::Members],
+        ..QUORUM
     },
     Profile {
         name: "venue-diverge",
         about: "one fault at a time; executors and shadows go wrong, and must be rebuilt",
-        voters: 3,
-        rule: CopyRule::QUORUM,
         faults: &[Class::Single, Class::Divergence],
+        ..QUORUM
     },
     Profile {
         name: "venue-grey",
         about: "the primary's disk stalls or its clock jumps by a day; it must be replaced",
-        voters: 3,
-        rule: CopyRule::QUORUM,
         faults: &[Class::Grey],
+        ..QUORUM
     },
     Profile {
         name: "venue-upgrade",
         about: "as venue-quorum, while members get newer matching rules one by one",
-        voters: 3,
-        rule: CopyRule::QUORUM,
         faults: &[Class::Single, Class::Correlated, Class::DiskLoss, Class::Upgrade],
+        ..QUORUM
     },
     Profile {
         name: "venue-hardware",
         about: "one fault at a time: old images, lost writes, rot, slow transfers, paused machines",
-        voters: 3,
-        rule: CopyRule::QUORUM,
         faults: &[Class::Single, Class::Hardware],
+        ..QUORUM
     },
     Profile {
         name: "venue-restore",
         about: "one fault at a time: a backup is restored again and again, and old members return",
-        voters: 3,
-        rule: CopyRule::QUORUM,
         faults: &[Class::Single, Class::Restore],
+        ..QUORUM
     },
     Profile {
         name: "venue-calm",
         about: "no faults but lost and late datagrams",
-        voters: 3,
-        rule: CopyRule::QUORUM,
         faults: &[],
+        ..QUORUM
     },
     Profile {
         name: "venue-disks",
         about: "one fault at a time: misdirected writes and lost log tails must be noticed",
-        voters: 3,
-        rule: CopyRule::QUORUM,
         faults: &[Class::Single, Class::Damage],
+        ..QUORUM
     },
     Profile {
         name: "venue-cascades",
         about: "faults that hit a handover, an election or a change of members",
-        voters: 3,
-        rule: CopyRule::QUORUM,
         faults: &[Class::Single, Class::Correlated, Class::Members, Class::Cascade],
+        ..QUORUM
     },
     Profile {
         name: "venue-anew",
         about: "one fault at a time: a new cluster is founded from a member that lags",
-        voters: 3,
-        rule: CopyRule::QUORUM,
         faults: &[Class::Single, Class::Anew],
+        ..QUORUM
     },
     Profile {
         name: "venue-stopped",
         about: "beyond the model: hosts stop with all their clocks; the rule held",
-        voters: 3,
         rule: CopyRule::HELD,
         faults: &[Class::Single, Class::Freeze],
+        ..QUORUM
     },
     Profile {
         name: "venue-stopped-local",
         about: "the same with the rule local",
-        voters: 3,
         rule: CopyRule::LOCAL,
         faults: &[Class::Single, Class::Correlated, Class::Freeze],
+        ..QUORUM
     },
     Profile {
         name: "venue-clocks",
         about: "beyond the model: the clocks that measure leases jump",
-        voters: 3,
-        rule: CopyRule::QUORUM,
         faults: &[Class::Single, Class::Correlated, Class::ClockJump],
+        ..QUORUM
     },
     Profile {
         name: "venue-operators",
         about: "as venue-quorum, while instruments, firms and keys change and trades are busted",
-        voters: 3,
-        rule: CopyRule::QUORUM,
         faults: &[
             Class::Single,
             Class::Correlated,
@@ -155,40 +139,37 @@ pub const PROFILES: &[Profile] = &[
             Class::DiskLoss,
             Class::Operators,
         ],
+        ..QUORUM
     },
     Profile {
         name: "venue-operators-local",
         about: "the same with the rule local, and no disk lost",
-        voters: 3,
         rule: CopyRule::LOCAL,
         faults: &[Class::Single, Class::Correlated, Class::Operators],
+        ..QUORUM
     },
     Profile {
         name: "venue-feed",
         about: "as venue-operators, with a feed, all kinds of orders, and a subscriber on lossy lines",
-        voters: 3,
-        rule: CopyRule::QUORUM,
         faults: &[Class::Single, Class::Correlated, Class::DiskLoss, Class::Operators, Class::Feed],
+        ..QUORUM
     },
     Profile {
         name: "venue-feed-local",
         about: "the same with the rule local: nothing that is rolled back may have been published",
-        voters: 3,
         rule: CopyRule::LOCAL,
         faults: &[Class::Single, Class::Correlated, Class::Operators, Class::Feed],
+        ..QUORUM
     },
     Profile {
         name: "venue-feed-upgrade",
         about: "as venue-feed, while members go from version 4 of the rules to the newest",
-        voters: 3,
-        rule: CopyRule::QUORUM,
         faults: &[Class::Single, Class::Correlated, Class::Operators, Class::Feed, Class::Upgrade],
+        ..QUORUM
     },
     Profile {
         name: "venue-shipped",
         about: "any faults together, one disk lost at a time, with a node's default timings",
-        voters: 3,
-        rule: CopyRule::QUORUM,
         faults: &[
             Class::Single,
             Class::Correlated,
@@ -196,6 +177,7 @@ pub const PROFILES: &[Profile] = &[
             Class::DiskLoss,
             Class::Shipped,
         ],
+        ..QUORUM
     },
 ];
 

@@ -187,7 +187,7 @@ impl World {
         Self {
             clients: (0..Reduction::of(reduction.clients, CLIENTS)).map(client).collect(),
             history: History::default(),
-            operator: Operator::new(founders),
+            operator: Operator { members: founders, ..Operator::default() },
             clerk: None,
             audience: None,
             schedule: FaultSchedule::new(seed, &reduction),
@@ -314,7 +314,7 @@ impl World {
         if let Some(what) = self.setting.wires.broken.take() {
             return Err(Violation::new("wire", what));
         }
-        self.setting.checkers.borrow().violation().cloned().map_or(Ok(()), Err)
+        self.setting.checkers.borrow().verdict()
     }
 
     fn member_turn(&mut self, at: usize) -> Result<bool, Violation> {

@@ -1,5 +1,6 @@
 //! The checkers find planted bugs. `cargo xtask sim --mutate all` searches for every one.
 
+use clap::ValueEnum;
 use gavel_sim::shared::mutation::Mutation;
 use gavel_sim::shared::outcome::ASSERTION;
 use gavel_sim::{Bug, Trial, directory, fix, venue};
@@ -83,7 +84,7 @@ const NODE_BUGS: &[(Mutation, &[&str])] = &[
 
 #[test]
 fn every_bug_of_a_node_is_found_by_its_checker() {
-    assert_eq!(NODE_BUGS.len(), Mutation::ALL.len(), "the table has every mutation");
+    assert_eq!(NODE_BUGS.len(), Mutation::value_variants().len(), "the table has every mutation");
     for (mutation, checkers) in NODE_BUGS {
         let checker = find_from_known_seed(Bug::Node(*mutation));
         assert!(checkers.contains(&checker), "{}: {checker}", mutation.name());

@@ -24,8 +24,6 @@ pub enum Arrival {
 #[derive(Clone, Copy, Debug)]
 pub struct Delivery {
     next: u64,
-    delivered: u64,
-    lost: u64,
     /// True if the profile allows reports to be lost.
     may_lose: bool,
 }
@@ -33,7 +31,7 @@ pub struct Delivery {
 impl Delivery {
     #[must_use]
     pub fn new(may_lose: bool) -> Self {
-        Self { next: 1, delivered: 0, lost: 0, may_lose }
+        Self { next: 1, may_lose }
     }
 
     /// The client restarts from a checkpoint at report `last`.
@@ -67,7 +65,6 @@ impl Delivery {
             return fail(format!("report {number} is delivered where {expected} should follow"));
         }
         self.next += 1;
-        self.delivered += 1;
         Ok(())
     }
 
@@ -82,7 +79,6 @@ impl Delivery {
                 self.next
             ));
         }
-        self.lost += until - from;
         self.next = until;
         Ok(())
     }

@@ -112,9 +112,8 @@ impl Checkers {
     }
 
     /// The first violation, if there is one.
-    #[must_use]
-    pub fn violation(&self) -> Option<&Violation> {
-        self.violation.as_ref()
+    pub fn verdict(&self) -> Verdict {
+        self.violation.clone().map_or(Ok(()), Err)
     }
 
     /// The transport accepted the first `taken` of `bytes`.

@@ -16,12 +16,14 @@ use gavel_journal::memory::MemoryDisk;
 use gavel_journal::recovery::{self, LogPoint, Recovered};
 use gavel_journal::tail::Tail;
 use gavel_session::Sessioned;
-use gavel_types::{Body, Index, LogRecord, Nanos, Report, ReportBody, SessionSlot, SessionUuid};
+use gavel_types::{Body, Index, LogRecord, Nanos, Report, ReportBody, SessionUuid};
 use gavel_wire::server::{MAX_SERVER_FRAME_BYTES, encode_report};
 use std::collections::BTreeMap;
 use xxhash_rust::xxh3::xxh3_64;
 
-const CHECKER: &str = "oracle";
+fn fail<T>(what: String) -> Result<T, Violation> {
+    Err(Violation::new("oracle", what))
+}
 
 /// The most clients in a run. Client `n` uses the sessions `n`, `n + CLIENTS_MAX`, and so on.
 pub const CLIENTS_MAX: usize = 16;
@@ -37,24 +39,13 @@ pub fn uuid(session: usize) -> SessionUuid {
 #[derive(Default)]
 struct ExpectedReports {
     /// By slot: the session that has it.
-    slots: Vec<SessionUuid>,
+    slots: BTreeMap<u32, SessionUuid>,
     /// By session: hash of each report's frame, by number from 1.
     hashes: BTreeMap<SessionUuid, Vec<u64>>,
     parts: Vec<Report>,
     conserve: Conserve,
     absence: Absence,
     verdict: Option<Violation>,
-}
-
-impl ExpectedReports {
-    fn begin(&mut self, slot: SessionSlot, uuid: SessionUuid) {
-        let at = slot.0 as usize;
-        if self.slots.len() <= at {
-            self.slots.resize(at + 1, SessionUuid::default());
-        }
-        self.slots[at] = uuid;
-        self.hashes.insert(uuid, Vec::new());
-    }
 }
 
 impl Outbox for ExpectedReports {
@@ -68,7 +59,8 @@ impl Outbox for ExpectedReports {
         }
         self.absence.on_report(&report);
         if let Ok(ReportBody::NegotiationAccepted(accepted)) = report.parse() {
-            self.begin(accepted.slot, accepted.uuid);
+            self.slots.insert(accepted.slot.0, accepted.uuid);
+            self.hashes.insert(accepted.uuid, Vec::new());
         }
         if !report.is_sequenced() {
             return;
@@ -77,7 +69,7 @@ impl Outbox for ExpectedReports {
         if report.is_last_part() {
             let mut frame = [0; MAX_SERVER_FRAME_BYTES];
             let bytes = encode_report(&self.parts, &ENVELOPE, &mut frame);
-            let hashes = self.hashes.entry(self.slots[report.session.0 as usize]).or_default();
+            let hashes = self.hashes.entry(self.slots[&report.session.0]).or_default();
             assert_eq!(hashes.len() as u64 + 1, report.number.0, "numbers have no gap");
             hashes.push(xxh3_64(&frame[..bytes]));
             self.parts.clear();
@@ -117,8 +109,7 @@ impl History {
 
     fn verdict(&mut self) -> Verdict {
         if let Some(index) = self.changed {
-            let what = format!("record {index} is another one than it was at an earlier start");
-            return Err(Violation::new(CHECKER, what));
+            return fail(format!("record {index} is another one than it was at an earlier start"));
         }
         self.told.verdict.take().map_or(Ok(()), Err)
     }
@@ -181,13 +172,9 @@ impl Oracle {
             Violation::new("recovery", format!("a world of legal faults is refused: {refusal}"))
         })?;
         if recovered.last.index.0 < self.history.records.len() as u64 {
-            return Err(Violation::new(
-                CHECKER,
-                format!(
-                    "the log ends at record {}, and reached {} at an earlier start",
-                    recovered.last.index,
-                    self.history.records.len()
-                ),
+            let (last, known) = (recovered.last.index, self.history.records.len());
+            return fail(format!(
+                "the log ends at record {last}, and reached {known} at an earlier start"
             ));
         }
         self.history.verdict()?;
@@ -221,10 +208,7 @@ impl Oracle {
             match tail.next(sure, &mut |record| history.visit(record, sights)) {
                 Ok(Some(_)) => {}
                 Ok(None) => break,
-                Err(refusal) => {
-                    let what = format!("what is durable cannot be read: {refusal}");
-                    return Err(Violation::new(CHECKER, what));
-                }
+                Err(refusal) => return fail(format!("what is durable cannot be read: {refusal}")),
             }
         }
         self.read = tail.point();
@@ -277,23 +261,15 @@ impl Oracle {
 
     /// Checks that a node's machine has the expected index and digest.
     pub fn agree<M: OrderMachine>(&self, machine: &Sessioned<M>, when: &str) -> Verdict {
-        if machine.applied() != self.applied() {
-            return Err(Violation::new(
-                CHECKER,
-                format!(
-                    "{when} the node has applied {}, and the disk holds {}",
-                    machine.applied(),
-                    self.applied()
-                ),
-            ));
+        let (applied, at) = (machine.applied(), self.applied());
+        if applied != at {
+            return fail(format!("{when} the node has applied {applied}, and the disk holds {at}"));
         }
         if machine.node_digest() != self.history.machine.node_digest() {
             let books = machine.book_digest() == self.book_digest();
             let what = if books { "its books do not" } else { "its books do" };
-            let at = self.applied();
-            return Err(Violation::new(
-                CHECKER,
-                format!("{when} the node's state at {at} differs from the log's; {what} differ"),
+            return fail(format!(
+                "{when} the node's state at {at} differs from the log's; {what} differ"
             ));
         }
         Ok(())
