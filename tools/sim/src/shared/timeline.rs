@@ -7,6 +7,7 @@
 use gavel_types::Nanos;
 use std::collections::VecDeque;
 use std::fmt::Write;
+use std::hash::Hash;
 use xxhash_rust::xxh3::Xxh3Default;
 
 /// How many major events, and how many other events, a failure report shows.
@@ -25,7 +26,7 @@ pub struct Timeline {
 }
 
 /// One event.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub enum Happened {
     /// An agent had work.
     Worked { agent: &'static str, work: u64 },
@@ -62,37 +63,6 @@ pub enum Happened {
         /// A description of the torn tail that recovery removed, if any.
         cut: String,
     },
-}
-
-impl Happened {
-    fn hash(&self, hash: &mut Xxh3Default) {
-        let mut words = |words: [u64; 4]| words.iter().for_each(|w| hash.update(&w.to_le_bytes()));
-        match self {
-            Self::Worked { agent, work } => words([1, agent.len() as u64, *work, 0]),
-            Self::BlockIssued { block_seq, last } => words([2, *block_seq, *last, 0]),
-            Self::Durable { index } => words([3, *index, 0, 0]),
-            Self::Sent { conn, bytes } => words([4, *conn, *bytes, 0]),
-            Self::Received { client, number, hash } => words([5, *client as u64, *number, *hash]),
-            Self::Submitted { client, seq, asked } => words([6, *client as u64, *seq, asked.name]),
-            Self::Client { client, what } => {
-                words([7, *client as u64, what.len() as u64, 0]);
-                hash.update(what.as_bytes());
-            }
-            Self::Fault { what } => {
-                words([8, what.len() as u64, 0, 0]);
-                hash.update(what.as_bytes());
-            }
-            Self::Started { incarnation, last, cut } => {
-                words([9, *incarnation, *last, cut.len() as u64]);
-            }
-            Self::Snapshot { index } => words([10, *index, 0, 0]),
-            Self::GivenUp { below } => words([11, *below, 0, 0]),
-            Self::Shadow { what } => {
-                words([12, what.len() as u64, 0, 0]);
-                hash.update(what.as_bytes());
-            }
-        }
-    }
 }
 
 impl Happened {
@@ -137,9 +107,7 @@ impl Timeline {
 
     /// Notes an event.
     pub fn note(&mut self, happened: Happened) {
-        self.hash.update(&self.step.to_le_bytes());
-        self.hash.update(&self.time.0.to_le_bytes());
-        happened.hash(&mut self.hash);
+        (self.step, self.time.0, &happened).hash(&mut self.hash);
         let kept = if happened.is_major() { &mut self.major } else { &mut self.last };
         if kept.len() == EVENTS_KEPT {
             kept.pop_front();
@@ -151,12 +119,6 @@ impl Timeline {
     #[must_use]
     pub fn hash(&self) -> u64 {
         self.hash.digest()
-    }
-
-    /// The current step.
-    #[must_use]
-    pub fn step(&self) -> u64 {
-        self.step
     }
 
     /// The current virtual time.

@@ -20,7 +20,7 @@ use std::collections::BTreeMap;
 const CHECKER: &str = "once";
 
 /// Kind of a message.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum AskedFor {
     /// NewOrderSingle.
     New,
@@ -39,7 +39,7 @@ pub enum AskedFor {
 }
 
 /// What identifies a message of a session.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Asked {
     pub kind: AskedFor,
     /// ClOrdID, MDReqID or the id of an operator's request. For OrderStatusRequest, the order's
