@@ -10,7 +10,7 @@ mod cluster;
 use crate::load::Answer;
 use crate::outcome::Outcome;
 use crate::runner::{Ending, Preset, Runner};
-use crate::{digest, progress};
+use crate::{digest, output, progress};
 use anyhow::{Context, Result};
 use hdrhistogram::Histogram;
 use serde::Serialize;
@@ -116,11 +116,7 @@ pub fn run(args: &DemoArgs) -> Result<Outcome> {
         return cluster::run(args);
     }
     let (report, faults) = demo(args)?;
-    if args.json {
-        println!("{}", serde_json::to_string(&report)?);
-    } else {
-        print_story(&report);
-    }
+    output::print(&report, args.json, print_story)?;
     for fault in faults {
         eprintln!("gavel: {fault}");
     }

@@ -28,8 +28,8 @@ pub use steady::SteadyArgs;
 use crate::cluster::{ClusterSetup, NODES};
 use crate::hosts::{self, Hosts};
 use crate::outcome::Outcome;
-use crate::progress;
 use crate::runner::{Preset, Runner};
+use crate::{output, progress};
 use anyhow::Result;
 use std::path::PathBuf;
 use std::time::Duration;
@@ -151,11 +151,7 @@ pub fn run(verb: &DrillVerb) -> Result<Outcome> {
         hosts::move_in()?;
     }
     let report = failover(args)?;
-    if args.json {
-        println!("{}", serde_json::to_string(&report)?);
-    } else {
-        report.print_table();
-    }
+    output::print(&report, args.json, DrillReport::print_table)?;
     Ok(Outcome::success_if(report.agrees()))
 }
 

@@ -11,6 +11,7 @@ pub mod cases;
 pub mod demo;
 pub mod directory;
 pub mod drill;
+mod output;
 pub mod replay;
 mod runner;
 pub mod up;

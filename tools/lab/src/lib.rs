@@ -15,6 +15,7 @@ pub mod hosts;
 pub mod load;
 pub mod node;
 mod program;
+pub mod requests;
 
 pub use program::{end_with_parent, run_as_node};
 pub use rustix::process::Signal;

@@ -10,12 +10,13 @@
 
 mod steering;
 
-use super::parse::{AmendCase, CaseSide, CaseStp, CaseTif, Command as Asked, NewCase};
+use super::parse::{AmendCase, Command as Asked, NewCase};
 use gavel_contract::SymbolSpec;
+use gavel_lab::requests;
 use gavel_types::{
-    Account, CancelOrder, ClOrdId, Command, Index, LogRecord, Nanos, NewOrder, OrdType, OrderId,
-    Price, Qty, ReduceOrder, ReplaceOrder, SeqNo, SessionSlot, Side, Stamp, StpInstruction,
-    SymbolId, Term, TimeInForce, TradingPhase, exec_inst,
+    Account, ClOrdId, Command, Index, LogRecord, Nanos, NewOrder, OrdType, OrderId, Price, Qty,
+    ReduceOrder, ReplaceOrder, SeqNo, SessionSlot, Side, Stamp, StpInstruction, SymbolId, Term,
+    TimeInForce, TradingPhase, exec_inst,
 };
 use std::collections::HashMap;
 
@@ -113,37 +114,28 @@ impl Adapter {
     fn new_order(&mut self, new: &NewCase) -> Command {
         let new = &self.without_what_means_nothing(new);
         let (ord_type, price) = type_and_price(new);
-        let time_in_force = time_in_force(new);
-        let session = self.sender(new.id, new.account);
-        let side = side(new.side);
-        let order = NewOrder {
-            cl_ord_id: ClOrdId(new.id),
-            price,
-            qty: quantity(new.qty),
+        self.enter(&NewOrder {
             min_qty: quantity(new.min.unwrap_or(0)),
             display_qty: quantity(new.show.unwrap_or(0)),
             stop_px: new.stop.map_or(Price::NULL, Price),
             expire_time: Nanos(new.expires.unwrap_or(0)),
-            stp_id: 0,
-            symbol: SYMBOL,
             account: Account(new.account),
-            side,
             ord_type,
-            time_in_force,
-            stp: match new.stp {
-                None => StpInstruction::Allow,
-                Some(CaseStp::Oldest) => StpInstruction::CancelResting,
-                Some(CaseStp::Newest) => StpInstruction::CancelAggressor,
-                Some(CaseStp::Both) => StpInstruction::CancelBoth,
-                Some(CaseStp::Decrement) => StpInstruction::Decrement,
-            },
+            time_in_force: time_in_force(new),
+            stp: new.stp.unwrap_or(StpInstruction::Allow),
             exec_inst: exec_inst(new),
-            reserved: [0; 3],
-            budget: 0,
-        };
+            ..NewOrder::limit(ClOrdId(new.id), SYMBOL, new.side, quantity(new.qty), price)
+        })
+    }
+
+    /// Sends a new order on its account's session or, if its id is live, on that order's session.
+    fn enter(&mut self, order: &NewOrder) -> Command {
+        let NewOrder { cl_ord_id, account, side, time_in_force, ord_type, qty, .. } = *order;
+        let owner = self.live.get(&cl_ord_id.0).map(|live| live.session);
+        let session = owner.unwrap_or_else(|| self.session(account.0));
         self.entering =
-            Some(Live { session, side, time_in_force, ord_type, open: order.qty.0, filled: 0 });
-        Command::new_order(session, SeqNo(0), &order)
+            Some(Live { session, side, time_in_force, ord_type, open: qty.0, filled: 0 });
+        Command::new_order(session, SeqNo(0), order)
     }
 
     /// Drops attributes that a case ignores: the display quantity of an order that never rests, and
@@ -151,7 +143,7 @@ impl Adapter {
     /// the machine rejects it as expired.
     fn without_what_means_nothing(&self, new: &NewCase) -> NewCase {
         let mut new = new.clone();
-        let is_immediate = matches!(new.tif, CaseTif::Ioc | CaseTif::Fok);
+        let is_immediate = matches!(new.tif, TimeInForce::Ioc | TimeInForce::Fok);
         if is_immediate || new.price.is_none() {
             new.show = None;
         }
@@ -159,7 +151,7 @@ impl Adapter {
         if new.stop.is_none() && (is_immediate || new.price.is_none() && !waits_for_all) {
             new.expires = new.expires.filter(|&time| time <= self.stamp.time.0);
             if new.expires.is_some() {
-                new.tif = CaseTif::Gtc;
+                new.tif = TimeInForce::Gtc;
                 new.price = new.price.or(Some(furthest(new.side).0));
             }
         }
@@ -168,44 +160,20 @@ impl Adapter {
 
     /// The machine reads a budget of 0 as no budget, so 0 is sent as 1. This differs from the case
     /// format only for a buy of quantity 1 at price 1.
-    fn budget(&mut self, id: u64, of: CaseSide, qty: i64, budget: i64, account: u32) -> Command {
-        let session = self.sender(id, account);
-        let (side, ord_type, time_in_force) = (side(of), OrdType::Market, TimeInForce::Fok);
-        let order = NewOrder {
-            cl_ord_id: ClOrdId(id),
-            price: Price::NULL,
-            qty: quantity(qty),
-            min_qty: Qty(0),
-            display_qty: Qty(0),
-            stop_px: Price::NULL,
-            expire_time: Nanos(0),
-            stp_id: 0,
-            symbol: SYMBOL,
+    fn budget(&mut self, id: u64, side: Side, qty: i64, budget: i64, account: u32) -> Command {
+        self.enter(&NewOrder {
             account: Account(account),
-            side,
-            ord_type,
-            time_in_force,
+            ord_type: OrdType::Market,
+            time_in_force: TimeInForce::Fok,
             stp: StpInstruction::Allow,
-            exec_inst: 0,
-            reserved: [0; 3],
             budget: quantity(budget).0.max(1),
-        };
-        self.entering =
-            Some(Live { session, side, time_in_force, ord_type, open: order.qty.0, filled: 0 });
-        Command::new_order(session, SeqNo(0), &order)
+            ..NewOrder::limit(ClOrdId(id), SYMBOL, side, quantity(qty), Price::NULL)
+        })
     }
 
     fn cancel(&mut self, id: u64, account: Option<u32>) -> Command {
         let Named { session, order } = self.named(id, account);
-        let cancel = CancelOrder {
-            cl_ord_id: ClOrdId(id),
-            orig_cl_ord_id: ClOrdId(id),
-            order_id: OrderId(0),
-            symbol: SYMBOL,
-            side: order.side,
-            reserved: [0; 3],
-        };
-        Command::cancel(session, SeqNo(0), &cancel)
+        requests::cancel(id, ClOrdId(id), SYMBOL, order.side).command(session, SeqNo(0))
     }
 
     fn reduce(&mut self, id: u64, by: i64, account: Option<u32>) -> Command {
@@ -226,21 +194,10 @@ impl Adapter {
     fn amend(&mut self, amend: &AmendCase) -> Command {
         let named = self.named(amend.id, amend.account);
         let flags = if amend.is_requeued { exec_inst::REQUEUE } else { 0 };
-        let time_in_force = match amend.tif {
-            None => replace_body(amend.id, &named, 0, 0).time_in_force,
-            Some(CaseTif::Gtc) => TimeInForce::Gtc,
-            Some(CaseTif::Day) => TimeInForce::Day,
-            Some(CaseTif::Ioc) => TimeInForce::Ioc,
-            Some(CaseTif::Fok) => TimeInForce::Fok,
-        };
-        let price = amend.price.map_or(Price::NULL, Price);
-        let stop_px = Price(amend.stop.unwrap_or(0));
-        let body = ReplaceOrder {
-            price,
-            stop_px,
-            time_in_force,
-            ..replace_body(amend.id, &named, quantity(amend.total).0, flags)
-        };
+        let mut body = replace_body(amend.id, &named, quantity(amend.total).0, flags);
+        body.price = amend.price.map_or(Price::NULL, Price);
+        body.stop_px = Price(amend.stop.unwrap_or(0));
+        body.time_in_force = amend.tif.unwrap_or(body.time_in_force);
         Command::replace(named.session, SeqNo(0), &body)
     }
 
@@ -264,12 +221,6 @@ impl Adapter {
         Named { session, order: live.unwrap_or(nothing) }
     }
 
-    /// The session that sends a new order.
-    fn sender(&mut self, id: u64, account: u32) -> SessionSlot {
-        let owner = self.live.get(&id).map(|order| order.session);
-        owner.unwrap_or_else(|| self.session(account))
-    }
-
     fn session(&mut self, account: u32) -> SessionSlot {
         let known = self.accounts.iter().position(|&known| known == account);
         let at = known.unwrap_or_else(|| {
@@ -291,24 +242,18 @@ fn quantity(qty: i64) -> Qty {
     Qty(u64::try_from(qty).unwrap_or(0))
 }
 
-fn side(side: CaseSide) -> Side {
+fn furthest(side: Side) -> Price {
     match side {
-        CaseSide::Buy => Side::Buy,
-        CaseSide::Sell => Side::Sell,
-    }
-}
-
-fn furthest(side: CaseSide) -> Price {
-    match side {
-        CaseSide::Buy => PRICE_MAX,
-        CaseSide::Sell => PRICE_MIN,
+        Side::Buy => PRICE_MAX,
+        Side::Sell => PRICE_MIN,
     }
 }
 
 /// A market order never rests, so a resting all-or-none order without a price is sent as a limit
 /// order at the most aggressive price.
 fn type_and_price(new: &NewCase) -> (OrdType, Price) {
-    let waits_for_all = new.is_all_or_none && matches!(new.tif, CaseTif::Gtc | CaseTif::Day);
+    let waits_for_all =
+        new.is_all_or_none && matches!(new.tif, TimeInForce::Gtc | TimeInForce::Day);
     match (new.price, new.stop) {
         (Some(price), None) => (OrdType::Limit, Price(price).min(PRICE_MAX)),
         (Some(price), Some(_)) => (OrdType::StopLimit, Price(price).min(PRICE_MAX)),
@@ -321,17 +266,15 @@ fn type_and_price(new: &NewCase) -> (OrdType, Price) {
 /// All-or-none combined with immediate-or-cancel is fill-or-kill.
 fn time_in_force(new: &NewCase) -> TimeInForce {
     match new.tif {
-        CaseTif::Ioc if new.is_all_or_none => TimeInForce::Fok,
-        CaseTif::Ioc => TimeInForce::Ioc,
-        CaseTif::Fok => TimeInForce::Fok,
-        CaseTif::Gtc | CaseTif::Day if new.expires.is_some() => TimeInForce::Gtd,
-        CaseTif::Gtc => TimeInForce::Gtc,
-        CaseTif::Day => TimeInForce::Day,
+        TimeInForce::Ioc if new.is_all_or_none => TimeInForce::Fok,
+        TimeInForce::Gtc | TimeInForce::Day if new.expires.is_some() => TimeInForce::Gtd,
+        other => other,
     }
 }
 
 fn exec_inst(new: &NewCase) -> u8 {
-    let waits_for_all = new.is_all_or_none && matches!(new.tif, CaseTif::Gtc | CaseTif::Day);
+    let waits_for_all =
+        new.is_all_or_none && matches!(new.tif, TimeInForce::Gtc | TimeInForce::Day);
     let post_only = if new.is_post_only { exec_inst::POST_ONLY } else { 0 };
     let slides = if new.is_sliding { exec_inst::POST_ONLY_SLIDE } else { 0 };
     let all_or_none = if waits_for_all { exec_inst::ALL_OR_NONE } else { 0 };

@@ -6,15 +6,14 @@
 //! Not here: comparing events with the expected ones (run.rs).
 
 use super::adapter::Adapter;
-use super::parse::Command as Asked;
 use gavel_types::{
     BusinessRejectReason, CancelReason, CancelRejectReason, OrdType, OrderRejectReason, OrderState,
     Report, ReportBody, SteeringResult,
 };
 
 impl Adapter {
-    /// The events of the command that was just recorded.
-    pub(super) fn events(&mut self, asked: &Asked, reports: &[Report]) -> Vec<String> {
+    /// The events of the command that was just recorded. `verb` is its first word.
+    pub(super) fn events(&mut self, verb: &str, reports: &[Report]) -> Vec<String> {
         let mut events = Vec::new();
         let mut aggressor = None;
         for report in reports {
@@ -35,7 +34,7 @@ impl Adapter {
                             .push(format!("T {id} {taker} {}@{}", trade.last_qty, trade.last_px)),
                     }
                 }
-                other => events.extend(self.event(asked, &other)),
+                other => events.extend(self.event(verb, &other)),
             }
         }
         if let Some(id) = aggressor {
@@ -45,7 +44,7 @@ impl Adapter {
     }
 
     /// The event for any report other than a trade.
-    fn event(&mut self, asked: &Asked, body: &ReportBody<'_>) -> Option<String> {
+    fn event(&mut self, verb: &str, body: &ReportBody<'_>) -> Option<String> {
         match body {
             ReportBody::New(new) => {
                 let id = new.order.cl_ord_id.0;
@@ -59,9 +58,7 @@ impl Adapter {
             }
             ReportBody::Canceled(canceled) => Some(self.canceled(&canceled.order)),
             ReportBody::Restated(restated) => self.shrunk(&restated.order),
-            ReportBody::Replaced(replaced) if matches!(asked, Asked::Reduce { .. }) => {
-                self.shrunk(&replaced.order)
-            }
+            ReportBody::Replaced(replaced) if verb == "REDUCE" => self.shrunk(&replaced.order),
             ReportBody::Replaced(replaced) => {
                 self.update(&replaced.order);
                 None
@@ -103,7 +100,7 @@ impl Adapter {
             ReportBody::Steering(done) => {
                 let defined = self.defining.take().filter(|_| done.result == SteeringResult::Done);
                 self.spec = defined.unwrap_or_else(|| self.spec.clone());
-                refused(asked, done.result)
+                refused(verb, done.result)
             }
             // The count of cancelled orders follows their individual events.
             ReportBody::MassAction(done) => Some(format!("M {}", done.total_affected)),
@@ -148,11 +145,7 @@ impl Adapter {
 }
 
 /// The event for a refused administrative command. An accepted one has no event.
-fn refused(asked: &Asked, result: SteeringResult) -> Option<String> {
-    let verb = match asked {
-        Asked::Steer(steering) => steering.word(),
-        _ => "-",
-    };
+fn refused(verb: &str, result: SteeringResult) -> Option<String> {
     let word = match result {
         SteeringResult::Done => return None,
         SteeringResult::UnknownSymbol => "UNKNOWN_SYMBOL",

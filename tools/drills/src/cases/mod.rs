@@ -16,10 +16,10 @@ mod parse;
 mod report;
 mod run;
 
-pub use report::{Failure, FileTally, Selected, Skip, Tally};
-
 use crate::outcome::Outcome;
+use crate::output;
 use anyhow::{Result, ensure};
+use report::Tally;
 use std::path::PathBuf;
 
 /// Arguments of `gavel lab cases`.
@@ -59,11 +59,7 @@ pub fn run(args: &CasesArgs) -> Result<Outcome> {
         return Ok(Outcome::Success);
     }
     let tally = run_files(&args.files, &args.with)?;
-    if args.json {
-        println!("{}", serde_json::to_string(&tally)?);
-    } else {
-        print!("{}", report::as_text(&tally));
-    }
+    output::print(&tally, args.json, report::print)?;
     if tally.passed + tally.failed == 0 {
         eprintln!("gavel: every case was skipped: nothing was judged");
         return Ok(Outcome::CouldNotRun);
@@ -75,7 +71,7 @@ pub fn run(args: &CasesArgs) -> Result<Outcome> {
 ///
 /// # Errors
 /// If a file cannot be read or parsed (with its name and line), or a convention is unknown.
-pub fn run_files(files: &[PathBuf], with: &[String]) -> Result<Tally> {
+fn run_files(files: &[PathBuf], with: &[String]) -> Result<Tally> {
     ensure!(!files.is_empty(), "no file of cases was named");
     let chosen = conventions::chosen(with)?;
     // All files are parsed first, so that a syntax error is reported before any case runs.

@@ -9,7 +9,7 @@ mod command;
 mod steering;
 mod words;
 
-pub(super) use command::{AmendCase, CaseSide, CaseStp, CaseTif, Command, NewCase};
+pub(super) use command::{AmendCase, Command, NewCase};
 pub(super) use steering::{Killing, Limits, Party, Steering, SymbolCase};
 
 use super::needs;

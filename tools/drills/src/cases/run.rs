@@ -14,7 +14,6 @@ use gavel_book::reference::ReferenceBook;
 use gavel_book::{Book, LiveOrder};
 use gavel_contract::{BookPlan, Conventions, Machine, SymbolSpec};
 use gavel_types::{LogRecord, Price, Qty, Report, Side, StpInstruction};
-use std::fmt::Write;
 
 #[derive(Clone, Debug)]
 pub(super) enum Verdict {
@@ -53,8 +52,7 @@ fn play_all(case: &Case, tried: &[Conventions]) -> Verdict {
             Err(mismatch) => first = first.or(Some(mismatch)),
         }
     }
-    let Mismatch { line, command, got, want } = first.unwrap_or_default();
-    Verdict::Failed { line, command, got, want }
+    first.expect("at least one set of conventions is tried")
 }
 
 /// The conventions to try, in order: Gavel's defaults, each single option, and for a case with a
@@ -78,23 +76,15 @@ fn to_try(case: &Case) -> Vec<Conventions> {
     all
 }
 
-/// The first line of a case whose expectation is not met.
-#[derive(Clone, Debug, Default)]
-struct Mismatch {
-    line: usize,
-    command: String,
-    got: String,
-    want: String,
-}
-
-fn play(case: &Case, conventions: Conventions) -> Result<(), Mismatch> {
+/// Fails with the first line of the case whose expectation is not met.
+fn play(case: &Case, conventions: Conventions) -> Result<(), Verdict> {
     let plan = plan(case, conventions);
     let mut pair = Pair::new(&plan);
     let mut adapter = Adapter::new(plan.symbols[0].clone());
     let mut last = "the opening";
     let mismatch = |line, command: &str, got, want: &str| {
         let (command, want) = (command.to_owned(), want.to_owned());
-        Err(Mismatch { line, command, got, want })
+        Err(Verdict::Failed { line, command, got, want })
     };
     if let Err(differ) = pair.apply(&adapter.opening()) {
         return mismatch(0, last, differ, AGREE);
@@ -107,7 +97,7 @@ fn play(case: &Case, conventions: Conventions) -> Result<(), Mismatch> {
                     Ok(reports) => reports,
                     Err(differ) => return mismatch(*line, text, differ, AGREE),
                 };
-                let got = adapter.events(command, &reports);
+                let got = adapter.events(text.split(' ').next().unwrap_or_default(), &reports);
                 if let Some(want) = events
                     && !agrees(command, &got, want)
                 {
@@ -188,7 +178,8 @@ impl Pair {
         if fast != naive {
             return Err(format!("Book: {fast:?} ; ReferenceBook: {naive:?}"));
         }
-        let (fast_live, naive_live) = (self.live(), self.naive_live());
+        let (fast_live, mut naive_live) = (self.live(), Vec::new());
+        self.naive.for_each_live(|order| naive_live.push(*order));
         if fast_live != naive_live {
             return Err(format!("Book holds {fast_live:?} ; ReferenceBook holds {naive_live:?}"));
         }
@@ -203,12 +194,6 @@ impl Pair {
     fn live(&self) -> Vec<LiveOrder> {
         let mut live = Vec::new();
         self.fast.for_each_live(|order| live.push(*order));
-        live
-    }
-
-    fn naive_live(&self) -> Vec<LiveOrder> {
-        let mut live = Vec::new();
-        self.naive.for_each_live(|order| live.push(*order));
         live
     }
 
@@ -229,13 +214,8 @@ impl Pair {
                     _ => levels.push((order.price, displayed, 1)),
                 }
             }
-            let mut text = String::new();
-            for (price, qty, orders) in levels {
-                let gap = if text.is_empty() { "" } else { " " };
-                // Writing to a String does not fail.
-                let _ = write!(text, "{gap}{price}:{qty}/{orders}");
-            }
-            if text.is_empty() { "-".to_owned() } else { text }
+            let words = levels.iter().map(|(price, qty, orders)| format!("{price}:{qty}/{orders}"));
+            if levels.is_empty() { "-".to_owned() } else { words.collect::<Vec<_>>().join(" ") }
         };
         format!("{} | {}", draw(Side::Buy), draw(Side::Sell))
     }

@@ -13,7 +13,7 @@ use crate::load::{REST, Sessions};
 use crate::outcome::Outcome;
 use crate::pause::pause;
 use crate::runner::{Ending, Preset, Runner};
-use crate::{digest, progress};
+use crate::{digest, output, progress};
 use anyhow::{Context, Result};
 use gavel_types::Random;
 use serde::Serialize;
@@ -116,11 +116,7 @@ impl CrashReport {
 
 pub(crate) fn run(args: &CrashArgs) -> Result<Outcome> {
     let (report, faults) = drill(args)?;
-    if args.json {
-        println!("{}", serde_json::to_string(&report)?);
-    } else {
-        print_table(&report);
-    }
+    output::print(&report, args.json, print_table)?;
     for fault in faults {
         eprintln!("gavel: {fault}");
     }

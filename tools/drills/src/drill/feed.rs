@@ -8,6 +8,7 @@
 use super::fault::{self, ALONE_MAX, Kill, trial};
 use crate::hosts::{self, Hosts};
 use crate::outcome::Outcome;
+use crate::output;
 use crate::runner::Runner;
 use crate::up::feed::{await_session, configuration};
 use anyhow::{Context, Result, ensure};
@@ -71,13 +72,7 @@ type Heard = (Books, Vec<(u64, Vec<u8>)>, FeedCounts);
 pub(super) fn run(args: &FeedArgs) -> Result<Outcome> {
     hosts::move_in()?;
     let report = drill(args)?;
-    let document = serde_json::to_value(&report)?;
-    if args.json {
-        println!("{document}");
-    } else {
-        let fields = document.as_object().into_iter().flatten();
-        fields.for_each(|(name, value)| println!("{name:<14}{value}"));
-    }
+    output::print(&serde_json::to_value(&report)?, args.json, output::print_fields)?;
     Ok(Outcome::success_if(report.books_bad + report.messages_bad == 0 && report.lost == 0))
 }
 

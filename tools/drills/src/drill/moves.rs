@@ -11,7 +11,7 @@ use super::Spread;
 use crate::cluster::{ClusterSetup, PrivateCluster};
 use crate::outcome::Outcome;
 use crate::pause::pause;
-use crate::progress;
+use crate::{output, progress};
 use anyhow::{Context, Result, ensure};
 use gavel_directory_client::{Config, Directory};
 use gavel_lab::directory::{DirectorySetup, PrivateDirectory};
@@ -84,15 +84,7 @@ pub(super) fn run(args: &MoveDrillArgs) -> Result<Outcome> {
     report["orders_moved"] = json!(venue.orders_moved);
     report["frozen_ms"] = json!(Spread::of(&venue.frozen));
     report["faults"] = json!(venue.faults);
-    if args.json {
-        println!("{report}");
-    } else {
-        report
-            .as_object()
-            .into_iter()
-            .flatten()
-            .for_each(|(name, value)| println!("{name:<16}{value}"));
-    }
+    output::print(&report, args.json, output::print_fields)?;
     Ok(Outcome::success_if(verdict.agrees()))
 }
 

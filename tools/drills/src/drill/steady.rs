@@ -8,8 +8,8 @@
 use super::{ClusterArgs, fault};
 use crate::cluster::PrivateCluster;
 use crate::outcome::Outcome;
-use crate::progress;
 use crate::runner::Runner;
+use crate::{output, progress};
 use anyhow::{Context, Result};
 use serde::Serialize;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -74,11 +74,7 @@ pub(super) fn run(args: &SteadyArgs) -> Result<Outcome> {
         timeout_ms: runner.cluster.timing().election_ns / 1_000_000,
         lease_ms: runner.cluster.timing().lease_ns / 1_000_000,
     };
-    if args.json {
-        println!("{}", serde_json::to_string(&report)?);
-    } else {
-        report.print();
-    }
+    output::print(&report, args.json, SteadyReport::print)?;
     Ok(Outcome::success_if(report.false_failovers + lost + report.duplicated == 0))
 }
 

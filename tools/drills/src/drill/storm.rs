@@ -21,6 +21,7 @@ pub(super) mod readers;
 use crate::cluster::{ClusterSetup, NODES, PrivateCluster};
 use crate::hosts::{self, Hosts};
 use crate::outcome::Outcome;
+use crate::output;
 use anyhow::{Result, anyhow};
 use clap::ValueEnum;
 use faults::{Fault, Storm, Tally};
@@ -129,10 +130,7 @@ pub(super) fn run(args: &StormArgs) -> Result<Outcome> {
             .and_then(|()| check::check(&history))
             .err(),
     };
-    match args.json {
-        true => println!("{}", serde_json::to_string(&report)?),
-        false => report.print(),
-    }
+    output::print(&report, args.json, StormReport::print)?;
     Ok(Outcome::success_if(report.violation.is_none()))
 }
 

@@ -11,10 +11,10 @@
 use super::refusal::explained;
 use super::script::{Line, NewLine, PRICE_UNIT, Side2};
 use gavel_client::{Application, MarketDataSnapshot, Order, Reduce, Sequenced, SequencedBody};
+use gavel_lab::requests;
 use gavel_types::{
-    CancelOrder, CancelReason, CancelRejectReason, ClOrdId, ExecCanceled, ExecTrade, Index,
-    MarketDataQuery, MdReqId, OrderId, OrderRejectReason, Price, Qty, Side, StpInstruction,
-    SymbolId, TimeInForce, TrdMatchId,
+    CancelReason, CancelRejectReason, ClOrdId, ExecCanceled, ExecTrade, Index, OrderId,
+    OrderRejectReason, Price, Qty, Side, StpInstruction, SymbolId, TimeInForce, TrdMatchId,
 };
 use sha2::{Digest, Sha256};
 use std::collections::{HashMap, VecDeque};
@@ -183,19 +183,14 @@ impl Judge {
     ) -> Application {
         let name = self.name();
         self.wait(name, row, Expect::Book { row, asks, bids });
-        self.query(name, depth)
+        requests::query(name, self.symbol, depth)
     }
 
     /// A message whose answer shows that everything before it was received.
     pub(super) fn fence(&mut self) -> Application {
         let name = self.name();
         self.wait(name, 0, Expect::Fence);
-        self.query(name, 1)
-    }
-
-    fn query(&self, name: u64, depth: u8) -> Application {
-        let (md_req_id, symbol) = (MdReqId(name), self.symbol);
-        Application::MarketData(MarketDataQuery { md_req_id, symbol, depth, reserved: [0; 3] })
+        requests::query(name, self.symbol, 1)
     }
 
     fn new_order(
@@ -233,14 +228,7 @@ impl Judge {
         let orig = self.name_of(id);
         let name = self.name();
         self.wait(name, id, Expect::Cancel);
-        Application::Cancel(CancelOrder {
-            cl_ord_id: ClOrdId(name),
-            orig_cl_ord_id: ClOrdId(orig),
-            order_id: OrderId(0),
-            symbol: self.symbol,
-            side: self.side_of(orig),
-            reserved: [0; 3],
-        })
+        requests::cancel(name, ClOrdId(orig), self.symbol, self.side_of(orig))
     }
 
     fn side_of(&self, name: u64) -> Side {

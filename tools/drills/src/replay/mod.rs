@@ -23,7 +23,7 @@ pub use trades::Exported;
 
 use crate::cluster::{ClusterSetup, NODES, PrivateCluster};
 use crate::outcome::{self, Broken, Outcome};
-use crate::{progress, session};
+use crate::{output, progress, session};
 use anyhow::{Context, Result, bail, ensure};
 use gavel_api::client::{Client as Admin, Credentials};
 use gavel_client::{Application, Client, ClientConfig, Event};
@@ -96,11 +96,7 @@ pub struct ReplayReport {
 pub fn run(args: &ReplayArgs) -> Result<Outcome> {
     args.network.enter()?;
     let (report, tally) = replay(args)?;
-    if args.json {
-        println!("{}", serde_json::to_string(&report)?);
-    } else {
-        print_table(&report);
-    }
+    output::print(&report, args.json, print_table)?;
     for example in &tally.examples {
         eprintln!("gavel: {example}");
     }

@@ -7,9 +7,9 @@
 
 use crate::outcome;
 use anyhow::{Context, Result, ensure};
-use gavel_client::{Application, Client, Event, SequencedBody};
+use gavel_client::{Client, Event, SequencedBody};
 use gavel_config::Settings;
-use gavel_types::{FeedChannel, MarketDataQuery, MdReqId, SymbolId};
+use gavel_types::{FeedChannel, SymbolId};
 use std::io::Write;
 use std::time::Duration;
 use tempfile::NamedTempFile;
@@ -88,9 +88,7 @@ pub(super) fn has_no_orders(
     symbol: SymbolId,
     within: Duration,
 ) -> Result<bool> {
-    let (md_req_id, reserved) = (MdReqId(1), [0; 3]);
-    let query = MarketDataQuery { md_req_id, symbol, depth: 1, reserved };
-    client.submit(&Application::MarketData(query))?;
+    client.submit(&gavel_lab::requests::query(1, symbol, 1))?;
     let mut is_empty = true;
     let mut hear = |event: Event<'_>| {
         if let Event::Report(report) = event

@@ -8,11 +8,11 @@
 
 use super::ledger::{Ledger, Live};
 use super::market::Market;
+use crate::requests;
 use gavel_client::{Application, MassCancel, Order};
 use gavel_types::Random;
 use gavel_types::{
-    CancelOrder, ClOrdId, MarketDataQuery, MdReqId, OrderId, Price, Qty, ReplaceOrder, Side,
-    StpInstruction, SymbolId, TimeInForce,
+    ClOrdId, OrderId, Price, Qty, ReplaceOrder, Side, StpInstruction, SymbolId, TimeInForce,
 };
 
 /// With more live orders than this, a session only cancels.
@@ -123,14 +123,7 @@ impl Trader {
     }
 
     fn cancel(&mut self, orig: u64, live: &Live) -> Application {
-        Application::Cancel(CancelOrder {
-            cl_ord_id: ClOrdId(self.name()),
-            orig_cl_ord_id: ClOrdId(orig),
-            order_id: OrderId(0),
-            symbol: live.symbol,
-            side: live.side,
-            reserved: [0; 3],
-        })
+        requests::cancel(self.name(), ClOrdId(orig), live.symbol, live.side)
     }
 
     /// Half of the replaces lower the quantity, and half change the price.
@@ -170,7 +163,6 @@ impl Trader {
 
     /// A market data query for the best `depth` levels.
     pub(crate) fn query_of(&mut self, symbol: SymbolId, depth: u8) -> Application {
-        let md_req_id = MdReqId(self.name());
-        Application::MarketData(MarketDataQuery { md_req_id, symbol, depth, reserved: [0; 3] })
+        requests::query(self.name(), symbol, depth)
     }
 }

@@ -20,8 +20,8 @@ use gavel_types::OrderRejectReason::{
     self, ExchangeClosed, IncorrectQuantity, PriceExceedsBand, TooLateToEnter,
 };
 use gavel_types::{
-    BusinessRejectReason, ClOrdId, EstablishmentRejectCode, MarketDataQuery, MdReqId, Nanos, Price,
-    Qty, SessionUuid, Side, SymbolId,
+    BusinessRejectReason, ClOrdId, EstablishmentRejectCode, Nanos, Price, Qty, SessionUuid, Side,
+    SymbolId,
 };
 use std::net::SocketAddr;
 use std::time::{Duration, Instant};
@@ -117,8 +117,7 @@ impl Scout {
 
     /// None if the venue has no such symbol. Else a best price of its book, unless that is empty.
     pub(super) fn best_price(&mut self, symbol: SymbolId) -> Result<Option<Option<Price>>> {
-        let query = MarketDataQuery { md_req_id: MdReqId(1), symbol, depth: 1, reserved: [0; 3] };
-        match self.ask(Application::MarketData(query))? {
+        match self.ask(gavel_lab::requests::query(1, symbol, 1))? {
             Reply::Book(best) => Ok(Some(best)),
             Reply::Refused(BusinessRejectReason::ThrottleLimitExceeded) => {
                 bail!("the venue throttles the session (sessions.throttle_per_s)")

@@ -5,12 +5,12 @@
 //! Limits: a number outside the machine's range is clamped.
 //! Not here: orders (adapter.rs).
 
-use super::{Adapter, STEERING, SYMBOL, quantity, side};
+use super::{Adapter, STEERING, SYMBOL, quantity};
 use crate::cases::parse::{Killing, Limits, Party, Steering, SymbolCase};
+use gavel_client::{Application, MassCancel};
 use gavel_types::{
-    Account, BandAction, ClOrdId, Command, DefineSymbol, Kill, KillAction, KillScope, MassAction,
-    MassActionScope, MassActionType, Price, Qty, RiskScope, SeqNo, SetBands, SetPhase, SetRisk,
-    SymbolId, TradingPhase,
+    BandAction, ClOrdId, Command, DefineSymbol, Kill, KillAction, KillScope, Price, Qty, RiskScope,
+    SeqNo, SetBands, SetPhase, SetRisk, TradingPhase,
 };
 
 /// The request id of every administrative command.
@@ -26,17 +26,9 @@ impl Adapter {
             Steering::Symbol(ref symbol) => self.define(symbol),
             Steering::Risk(party, ref limits) => self.risk(party, limits),
             Steering::Kill(whom, action) => self.kill(whom, action),
-            Steering::Mass { account, side: of } => {
-                let body = MassAction {
-                    cl_ord_id: ClOrdId(0),
-                    symbol: SymbolId(0),
-                    account: Account(0),
-                    action: MassActionType::CancelOrders,
-                    scope: MassActionScope::AllOrders,
-                    side: of.map_or(0, |of| side(of).code()),
-                    reserved: [0; 5],
-                };
-                Command::mass_action(self.session(account), SeqNo(0), &body)
+            Steering::Mass { account, side } => {
+                let cancel = MassCancel { side, ..MassCancel::all(ClOrdId(0)) };
+                Application::from(cancel).command(self.session(account), SeqNo(0))
             }
         }
     }
@@ -49,19 +41,7 @@ impl Adapter {
         spec.price_max = symbol.high.map_or(spec.price_max, Price);
         spec.qty_max = symbol.most.map_or(spec.qty_max, quantity);
         spec.protection = symbol.protection.map_or(spec.protection, Price);
-        let body = DefineSymbol {
-            request_id: REQUEST,
-            tick: spec.tick,
-            price_min: spec.price_min,
-            price_max: spec.price_max,
-            lot: spec.lot,
-            qty_max: spec.qty_max,
-            protection: spec.protection,
-            symbol: SYMBOL,
-            qty_scale: spec.qty_scale,
-            stp: spec.stp,
-            reserved: [0; 2],
-        };
+        let body = DefineSymbol { request_id: REQUEST, ..spec.definition() };
         Command::define_symbol(STEERING, SeqNo(0), &body)
     }
 

@@ -8,7 +8,8 @@
 
 use super::steering::Steering;
 use super::words::{Words, number};
-use anyhow::{Context, Result, anyhow, ensure};
+use anyhow::{Context, Result, bail, ensure};
+use gavel_types::{Side, StpInstruction, TimeInForce};
 use std::str::FromStr;
 
 /// One command of a case.
@@ -18,7 +19,7 @@ pub(in crate::cases) enum Command {
     /// A market order that fills completely within a total cost, or not at all.
     Budget {
         id: u64,
-        side: CaseSide,
+        side: Side,
         qty: i64,
         budget: i64,
         account: u32,
@@ -64,7 +65,7 @@ pub(in crate::cases) struct AmendCase {
     pub(in crate::cases) price: Option<i64>,
     pub(in crate::cases) stop: Option<i64>,
     /// None keeps the order's time in force.
-    pub(in crate::cases) tif: Option<CaseTif>,
+    pub(in crate::cases) tif: Option<TimeInForce>,
     pub(in crate::cases) is_requeued: bool,
     pub(in crate::cases) account: Option<u32>,
 }
@@ -72,11 +73,11 @@ pub(in crate::cases) struct AmendCase {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(in crate::cases) struct NewCase {
     pub(in crate::cases) id: u64,
-    pub(in crate::cases) side: CaseSide,
+    pub(in crate::cases) side: Side,
     pub(in crate::cases) qty: i64,
     /// None for a market order.
     pub(in crate::cases) price: Option<i64>,
-    pub(in crate::cases) tif: CaseTif,
+    pub(in crate::cases) tif: TimeInForce,
     pub(in crate::cases) is_post_only: bool,
     /// Post-only, repriced to one tick short of the opposite best price if it would trade.
     pub(in crate::cases) is_sliding: bool,
@@ -85,46 +86,11 @@ pub(in crate::cases) struct NewCase {
     pub(in crate::cases) expires: Option<u64>,
     pub(in crate::cases) account: u32,
     pub(in crate::cases) stop: Option<i64>,
-    pub(in crate::cases) stp: Option<CaseStp>,
+    pub(in crate::cases) stp: Option<StpInstruction>,
     /// The displayed quantity of an iceberg order.
     pub(in crate::cases) show: Option<i64>,
     /// The least quantity that must trade on entry.
     pub(in crate::cases) min: Option<i64>,
-}
-
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(in crate::cases) enum CaseSide {
-    Buy,
-    Sell,
-}
-
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(in crate::cases) enum CaseTif {
-    Gtc,
-    Day,
-    Ioc,
-    Fok,
-}
-
-impl CaseTif {
-    fn of(word: &str) -> Option<Self> {
-        match word {
-            "GTC" => Some(Self::Gtc),
-            "DAY" => Some(Self::Day),
-            "IOC" => Some(Self::Ioc),
-            "FOK" => Some(Self::Fok),
-            _ => None,
-        }
-    }
-}
-
-/// Self-trade prevention: which order is cancelled when both belong to one account.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(in crate::cases) enum CaseStp {
-    Oldest,
-    Newest,
-    Both,
-    Decrement,
 }
 
 impl FromStr for Command {
@@ -179,14 +145,14 @@ fn new_order(words: &mut Words<'_>) -> Result<NewCase> {
         side,
         qty,
         price,
-        tif: CaseTif::Gtc,
+        tif: TimeInForce::Gtc,
         is_post_only: false,
         is_sliding: false,
         is_all_or_none: false,
         expires: None,
         account: words.option("acct")?.unwrap_or(1),
         stop: words.option("stop")?,
-        stp: words.option("stp")?,
+        stp: stp(words)?,
         // `show=0` means that the whole order is displayed.
         show: words.option("show")?.filter(|&show| show != 0),
         min: words.option("min")?,
@@ -211,8 +177,14 @@ fn new_order(words: &mut Words<'_>) -> Result<NewCase> {
     Ok(new)
 }
 
-fn time_in_force(tif: &mut Option<CaseTif>, word: &str) -> Result<()> {
-    let said = CaseTif::of(word).with_context(|| format!("unknown order attribute {word:?}"))?;
+fn time_in_force(tif: &mut Option<TimeInForce>, word: &str) -> Result<()> {
+    let said = match word {
+        "GTC" => TimeInForce::Gtc,
+        "DAY" => TimeInForce::Day,
+        "IOC" => TimeInForce::Ioc,
+        "FOK" => TimeInForce::Fok,
+        _ => bail!("unknown order attribute {word:?}"),
+    };
     let before = tif.replace(said);
     ensure!(before.is_none(), "a second time in force, {word:?}");
     Ok(())
@@ -232,16 +204,14 @@ fn amend(words: &mut Words<'_>) -> Result<AmendCase> {
     Ok(AmendCase { id, total, price, stop, tif, is_requeued, account })
 }
 
-impl FromStr for CaseStp {
-    type Err = anyhow::Error;
-
-    fn from_str(word: &str) -> Result<Self> {
-        match word {
-            "oldest" => Ok(Self::Oldest),
-            "newest" => Ok(Self::Newest),
-            "both" => Ok(Self::Both),
-            "decrement" => Ok(Self::Decrement),
-            other => Err(anyhow!("stp is oldest, newest, both or decrement, not {other:?}")),
-        }
-    }
+/// Self-trade prevention: which order is cancelled when both belong to one account.
+fn stp(words: &mut Words<'_>) -> Result<Option<StpInstruction>> {
+    Ok(match words.option::<String>("stp")?.as_deref() {
+        None => None,
+        Some("oldest") => Some(StpInstruction::CancelResting),
+        Some("newest") => Some(StpInstruction::CancelAggressor),
+        Some("both") => Some(StpInstruction::CancelBoth),
+        Some("decrement") => Some(StpInstruction::Decrement),
+        Some(other) => bail!("stp= has no value {other:?}"),
+    })
 }

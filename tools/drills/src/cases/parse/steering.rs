@@ -7,10 +7,9 @@
 //! Source: HALT and BAND belong to the case format. BAND's options `dynamic=` and HALT, and all
 //! other commands, are Gavel's extensions.
 
-use super::command::CaseSide;
 use super::words::{Words, number};
 use anyhow::{Context, Result, bail, ensure};
-use gavel_types::{KillAction, TradingPhase};
+use gavel_types::{KillAction, Side, TradingPhase};
 
 /// An administrative command.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -28,7 +27,7 @@ pub(in crate::cases) enum Steering {
     /// A kill switch.
     Kill(Killing, KillAction),
     /// Cancels an account's orders on one side or on both.
-    Mass { account: u32, side: Option<CaseSide> },
+    Mass { account: u32, side: Option<Side> },
 }
 
 /// The subject of risk limits. Each account of a case has a session of its own.
@@ -98,19 +97,6 @@ impl Steering {
             },
             _ => return Ok(None),
         }))
-    }
-
-    /// The command's name in a reject event.
-    pub(in crate::cases) fn word(&self) -> &'static str {
-        match self {
-            Self::Halt(_) => "HALT",
-            Self::Band { .. } => "BAND",
-            Self::Phase { .. } => "PHASE",
-            Self::Symbol(_) => "SYMBOL",
-            Self::Risk(..) => "RISK",
-            Self::Kill(..) => "KILL",
-            Self::Mass { .. } => "MASS",
-        }
     }
 }
 

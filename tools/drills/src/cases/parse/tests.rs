@@ -1,5 +1,5 @@
 use super::*;
-use gavel_types::{KillAction, TradingPhase};
+use gavel_types::{KillAction, Side, StpInstruction, TimeInForce, TradingPhase};
 
 #[test]
 fn a_case_is_parsed_with_its_needs_seed_events_and_book() {
@@ -37,10 +37,10 @@ case second
 fn every_command_is_understood() {
     let new = NewCase {
         id: 3,
-        side: CaseSide::Sell,
+        side: Side::Sell,
         qty: 10,
         price: Some(100),
-        tif: CaseTif::Gtc,
+        tif: TimeInForce::Gtc,
         is_post_only: false,
         is_sliding: false,
         is_all_or_none: false,
@@ -51,17 +51,17 @@ fn every_command_is_understood() {
         show: None,
         min: None,
     };
-    let (side, qty, budget, account) = (CaseSide::Buy, 180, -5, 1);
+    let (side, qty, budget, account) = (Side::Buy, 180, -5, 1);
     for (text, command) in [
         ("NEW 3 S 10@100", Command::New(new.clone())),
         ("NEW 3 S 10@MKT", Command::New(NewCase { price: None, ..new.clone() })),
-        ("NEW 3 S 10@100 IOC", Command::New(NewCase { tif: CaseTif::Ioc, ..new.clone() })),
+        ("NEW 3 S 10@100 IOC", Command::New(NewCase { tif: TimeInForce::Ioc, ..new.clone() })),
         (
             "NEW 3 S 10@100 FOK acct=2 stp=newest",
             Command::New(NewCase {
-                tif: CaseTif::Fok,
+                tif: TimeInForce::Fok,
                 account: 2,
-                stp: Some(CaseStp::Newest),
+                stp: Some(StpInstruction::CancelAggressor),
                 ..new.clone()
             }),
         ),
@@ -101,14 +101,14 @@ fn our_own_commands_are_understood() {
         other => panic!("{other:?}"),
     };
     let order = new("NEW 3 S 10@100 DAY SLIDE min=4 stp=decrement");
-    assert_eq!((order.tif, order.is_sliding, order.min), (CaseTif::Day, true, Some(4)));
-    assert_eq!(order.stp, Some(CaseStp::Decrement));
+    assert_eq!((order.tif, order.is_sliding, order.min), (TimeInForce::Day, true, Some(4)));
+    assert_eq!(order.stp, Some(StpInstruction::Decrement));
     let amend = AmendCase {
         id: 3,
         total: 10,
         price: None,
         stop: Some(99),
-        tif: Some(CaseTif::Ioc),
+        tif: Some(TimeInForce::Ioc),
         is_requeued: true,
         account: Some(2),
     };
@@ -116,7 +116,7 @@ fn our_own_commands_are_understood() {
     let symbol = SymbolCase { tick: Some(5), most: Some(9), ..SymbolCase::default() };
     let limits = Limits { rate: (2, 5), orders: 1, ..Limits::default() };
     let kill = |whom, action| Command::Steer(Steering::Kill(whom, action));
-    let side = Some(CaseSide::Sell);
+    let side = Some(Side::Sell);
     for (text, command) in [
         ("AMEND 3 10@MKT REQUEUE IOC stop=99 acct=2", Command::Amend(amend)),
         ("BAND 90 - HALT dynamic=3", band(Some(90), Some(3), true)),

@@ -3,9 +3,9 @@
 //! Inputs -> outputs: a line -> its positional words in order, and its `name=value` options.
 //! Invariants: a word that the parser did not consume is an error.
 
-use super::command::CaseSide;
 use anyhow::{Context, Result, anyhow, bail};
 use gavel_text::{Marks, Whole, whole};
+use gavel_types::Side;
 use std::str::FromStr;
 
 /// The unconsumed positional words and options of a command.
@@ -48,10 +48,10 @@ impl<'a> Words<'a> {
         !self.plain.as_slice().is_empty()
     }
 
-    pub(super) fn side(&mut self) -> Result<CaseSide> {
+    pub(super) fn side(&mut self) -> Result<Side> {
         match self.word("a side")? {
-            "B" => Ok(CaseSide::Buy),
-            "S" => Ok(CaseSide::Sell),
+            "B" => Ok(Side::Buy),
+            "S" => Ok(Side::Sell),
             other => bail!("a side is B or S, not {other:?}"),
         }
     }

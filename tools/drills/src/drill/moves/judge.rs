@@ -7,7 +7,7 @@ use super::traders::History;
 use anyhow::Result;
 use gavel_book::Book;
 use gavel_config::Settings;
-use gavel_contract::{Machine, Outbox};
+use gavel_contract::{ForEach, Machine};
 use gavel_types::{
     ExecId, LogRecord, OrderId, OrderState, Price, Qty, Report, ReportBody, ReportKind, SeqNo,
     SessionSlot, Stamp,
@@ -53,19 +53,6 @@ fn execution(report: &Report) -> Option<(ExecId, Execution)> {
     Some((id, (report.kind, OrderState { order_id: OrderId(0), ..order }, fill)))
 }
 
-/// The reference's executions, by session.
-struct Expected(Vec<Vec<Execution>>);
-
-impl Outbox for Expected {
-    fn free(&self) -> usize {
-        usize::MAX
-    }
-
-    fn push(&mut self, report: Report) {
-        self.0[report.session.0 as usize].extend(execution(&report).map(|it| it.1));
-    }
-}
-
 pub(super) fn judge(histories: &[History]) -> Result<Verdict> {
     let (mut verdict, mut requests) = (Verdict::default(), Vec::new());
     for (slot, History { sent, received }) in (0..).map(SessionSlot).zip(histories) {
@@ -88,11 +75,14 @@ pub(super) fn judge(histories: &[History]) -> Result<Verdict> {
     }
     requests.sort_by_key(|it| it.0);
     let mut reference = Book::new(&Settings::parse("the drill", CONFIG)?.plan.book);
-    let mut expected = Expected(vec![Vec::new(); histories.len()]);
+    let mut expected = vec![Vec::<Execution>::new(); histories.len()];
+    let mut by_session = ForEach(|report: Report| {
+        expected[report.session.0 as usize].extend(execution(&report).map(|it| it.1));
+    });
     for (_, command) in requests {
-        reference.apply_whole(&LogRecord { stamp: Stamp::default(), command }, &mut expected);
+        reference.apply_whole(&LogRecord { stamp: Stamp::default(), command }, &mut by_session);
     }
-    for (history, expected) in histories.iter().zip(expected.0) {
+    for (history, expected) in histories.iter().zip(expected) {
         let mut got: Vec<_> = history.received.iter().filter_map(|it| execution(&it.0)).collect();
         verdict.reports_late += got.windows(2).filter(|pair| pair[0].0 > pair[1].0).count();
         got.sort_by_key(|it| it.0);

@@ -7,9 +7,10 @@ use super::history::{Action, Outcome, Report, Request, Session};
 use super::{StormArgs, Timeline};
 use crate::pause::pause;
 use anyhow::{Result, ensure};
-use gavel_client::{Application, Client, ClientConfig, Event, Order, SequencedBody};
+use gavel_client::{Client, ClientConfig, Event, Order, SequencedBody};
+use gavel_lab::requests;
 use gavel_types::Random;
-use gavel_types::{CancelOrder, ClOrdId, OrderId, Price, Qty, Side, SymbolId, TimeInForce};
+use gavel_types::{ClOrdId, Price, Qty, Side, SymbolId, TimeInForce};
 use std::net::SocketAddr;
 use std::sync::atomic::Ordering::Relaxed;
 use std::time::{Duration, Instant};
@@ -94,14 +95,7 @@ impl Trader {
                 let order = Order::limit(ClOrdId(id), SYMBOL, side(id), Qty(qty), price);
                 order.time_in_force(TimeInForce::Gtc).into()
             }
-            Action::Cancel { order } => Application::Cancel(CancelOrder {
-                cl_ord_id: ClOrdId(id),
-                orig_cl_ord_id: ClOrdId(order),
-                order_id: OrderId(0),
-                symbol: SYMBOL,
-                side: side(order),
-                reserved: [0; 3],
-            }),
+            Action::Cancel { order } => requests::cancel(id, ClOrdId(order), SYMBOL, side(order)),
         };
         self.client.submit(&message)?;
         self.client.flush();
