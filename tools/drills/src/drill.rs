@@ -112,8 +112,7 @@ impl ClusterArgs {
     /// Starts the nodes, with further lines of `[cluster]`, and establishes the sessions.
     fn start(&self, hosts: Option<Hosts>, keys: &str) -> Result<Runner> {
         let Self { nodes, ack, config, .. } = self.clone();
-        let default = tempfile::NamedTempFile::new()?;
-        std::fs::write(&default, DEFAULT_CONFIG)?;
+        let default = gavel_lab::config::temporary(DEFAULT_CONFIG)?;
         let config = config.or_else(|| Some(default.path().into()));
         let setup = ClusterSetup { nodes, ack, dir: None, config };
         let (keys, rate) = (self.keys() + keys, self.rate);

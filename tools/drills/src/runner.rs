@@ -77,7 +77,7 @@ impl Runner {
         let Preset { setup, hosts, keys, sessions, seed, rate } = preset;
         let settings = digest::settings(setup.config.as_deref())?;
         let cluster = PrivateCluster::start_venue(&own_binary()?, &setup, hosts, &keys)?;
-        let mut fleet = Fleet::new(&settings.plan, cluster.addrs(), sessions, seed)?;
+        let mut fleet = Fleet::new(&settings.plan, cluster.addrs(), sessions, seed, None)?;
         fleet.may_roll_back = setup.nodes > 1 && setup.ack == "local";
         fleet.establish()?;
         Ok(Self {
@@ -150,7 +150,7 @@ impl Runner {
     pub(crate) fn finish(self) -> Result<Ending> {
         let Self { mut cluster, fleet, settings, books_compared, books_different, .. } = self;
         let resent = fleet.resent;
-        let findings = fleet.finish(&settings.plan);
+        let findings = fleet.close().replay(&settings.plan, false);
         cluster.stop()?;
         let book_digest = |addr| {
             let data = cluster.data(addr).context("a node has a directory")?;

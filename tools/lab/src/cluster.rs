@@ -8,9 +8,8 @@
 
 mod files;
 
-pub(crate) use files::{addresses, section};
-use files::{config_of, localize};
-use gavel_io::credentials::make_cluster_key;
+use files::config_of;
+pub(crate) use files::{addresses, prepare, section, write_node};
 
 use crate::Signal;
 use crate::feed::Localizer;
@@ -132,20 +131,13 @@ impl PrivateCluster {
                 (scratch.path().to_owned(), Some(scratch))
             }
         };
-        fs::create_dir_all(&dir).with_context(|| format!("{} cannot be made", dir.display()))?;
-        let base = match &setup.config {
-            Some(path) => gavel_text::read(path)?,
-            None => String::new(),
-        };
+        let base = setup.config.as_deref().map(gavel_text::read).transpose()?.unwrap_or_default();
         ensure!(
             !base.lines().any(|line| line.trim_start().starts_with("[cluster]")),
             "the configuration has a [cluster] section: gaveld runs a node of that cluster; a \
              private cluster makes its own"
         );
-        let key = dir.join("cluster.key");
-        if !key.exists() {
-            make_cluster_key(&key).context("making the cluster's key")?;
-        }
+        let key = prepare(&dir)?;
         let addresses = match &hosts {
             Some(hosts) => hosts.addresses(),
             None => addresses(&dir, setup.nodes)?,
@@ -153,20 +145,17 @@ impl PrivateCluster {
         let timing = ClusterTiming::default();
         let members = Vec::new();
         let mut cluster = Self { members, hosts, timing, dir: dir.clone(), _scratch: scratch };
-        for (id, ((peers, orders), base)) in
-            (1..).zip(addresses.iter().zip(localize(&base, &dir, &addresses)?))
-        {
+        let mut localizer = Localizer::default();
+        for (id, (peers, orders)) in (1..).zip(&addresses) {
             let config = config_of(&dir, id);
+            let base = localizer.localize(&base, orders.ip(), &config)?;
             let text = format!("{base}\n{}{keys}", section(id, &setup.ack, &key, &addresses));
             let settings = Settings::parse(&config.display().to_string(), &text)?;
             cluster.timing = settings.cluster.context("it has a [cluster] section")?.plan.timing;
-            fs::write(&config, text).with_context(|| format!("writing {}", config.display()))?;
-            let data = Some(dir.join(format!("node-{id}")));
-            let prefix =
-                cluster.hosts.as_mut().map(|hosts| hosts.prepare_node(id, binary, &config));
-            let prefix = prefix.transpose()?.unwrap_or_default();
-            let setup =
-                Setup { data, config: Some(config), reuses_log: true, prefix, ..Setup::default() };
+            let mut setup = write_node(&dir, id, &text)?;
+            if let Some(hosts) = &mut cluster.hosts {
+                setup.prefix = hosts.prepare_node(id, binary, &config)?;
+            }
             let node = PrivateNode::spawn_as(binary.to_owned(), &setup, Some(*orders))?;
             cluster.members.push(Member { id, peers: Some(*peers), node, feed: settings.feed });
         }

@@ -3,11 +3,10 @@
 //! Invariants: no process outlives its [`PrivateDirectory`]; a folder keeps its addresses from one
 //! run to the next.
 
-use crate::cluster::{addresses, section, status_of};
-use crate::node::{PrivateNode, READY_MAX, Setup};
+use crate::cluster::{addresses, prepare, section, status_of, write_node};
+use crate::node::{PrivateNode, READY_MAX};
 use anyhow::{Context, Result, ensure};
 use gavel_directory_client::{ClientError, Config, Directory, Error};
-use gavel_io::credentials::make_cluster_key;
 use std::ffi::OsString;
 use std::fs;
 use std::net::SocketAddr;
@@ -40,25 +39,13 @@ impl PrivateDirectory {
     /// If one does not start; its own message is on standard error.
     pub fn start(binary: &Path, setup: &DirectorySetup) -> Result<Self> {
         let dir = &std::path::absolute(&setup.dir)?;
-        fs::create_dir_all(dir).with_context(|| format!("{} cannot be made", dir.display()))?;
-        let (key, addresses) = (dir.join("cluster.key"), choose_addresses(setup)?);
-        if !key.exists() {
-            make_cluster_key(&key).context("making the cluster's key")?;
-        }
+        let (key, addresses) = (prepare(dir)?, choose_addresses(setup)?);
         let mut line = vec![binary.into(), "directory".into(), "serve".into()];
         line.extend(setup.flags.iter().map(OsString::from));
         let (mut nodes, is_founding) = (Vec::new(), is_new(dir));
         for (id, (_, clients)) in (1..).zip(&addresses) {
-            let (config, data) =
-                (dir.join(format!("node-{id}.toml")), dir.join(format!("node-{id}")));
             let text = format!("{}\n{}", setup.config, section(id, "quorum", &key, &addresses));
-            fs::write(&config, text).with_context(|| format!("writing {}", config.display()))?;
-            let node = Setup {
-                data: Some(data),
-                config: Some(config),
-                reuses_log: true,
-                ..Setup::default()
-            };
+            let node = write_node(dir, id, &text)?;
             nodes.push(PrivateNode::spawn_line(line.clone(), &node, Some(*clients))?);
         }
         nodes.iter_mut().try_for_each(PrivateNode::wait_ready)?;

@@ -1,17 +1,32 @@
 //! The feed of private nodes: their own lines and ports.
 
-use anyhow::{Context, Result};
-use gavel_client::feed::FeedConfig;
+use anyhow::{Result, ensure};
+use gavel_client::feed::{FeedConfig, Subscriber};
 use gavel_config::FeedSettings;
 use gavel_io::ports::free_address;
 use gavel_types::FeedChannel;
 use std::net::IpAddr;
 use std::path::Path;
+use std::time::{Duration, Instant};
 use toml::{Table, Value};
 
 /// The keys of the lines, and the group of each in a private cluster.
 const LINES: [(&str, u8); 4] = [("a", 1), ("b", 2), ("wide_a", 3), ("wide_b", 4)];
 const SERVERS: [&str; 4] = ["rerequest", "glimpse", "wide_rerequest", "wide_glimpse"];
+/// The longest wait for a session and its snapshot.
+const JOIN_WITHIN: Duration = Duration::from_secs(60);
+
+/// Subscribes to a channel, and waits until the subscriber has its session.
+pub fn join(config: FeedConfig) -> Result<Subscriber> {
+    let (mut subscriber, began) = (Subscriber::join(config)?, Instant::now());
+    while subscriber.position().is_none() {
+        // The poll that finds the session delivers no numbered message yet.
+        subscriber.poll(Duration::from_millis(20), &mut |_, _| {})?;
+        let why = subscriber.obstacle().unwrap_or("GLIMPSE does not answer");
+        ensure!(began.elapsed() < JOIN_WITHIN, "no session of the feed: {why}");
+    }
+    Ok(subscriber)
+}
 
 /// A channel of private nodes with these settings.
 pub(crate) fn of_nodes(nodes: &[&FeedSettings], channel: FeedChannel) -> Option<FeedConfig> {
@@ -26,8 +41,7 @@ pub(crate) fn of_nodes(nodes: &[&FeedSettings], channel: FeedChannel) -> Option<
 
 /// Turns the feed on in a configuration, and returns its section.
 pub fn enable(configuration: &mut Table) -> Result<&mut Table> {
-    let section = configuration.entry("feed").or_insert(Table::new().into());
-    let section = section.as_table_mut().context("[feed] is a table")?;
+    let section = crate::config::section(configuration, "feed")?;
     section.insert("enabled".into(), true.into());
     Ok(section)
 }

@@ -6,7 +6,7 @@
 
 use crate::recovery::Storm;
 use crate::results::{Percentiles, histogram};
-use anyhow::{Context, Result, ensure};
+use anyhow::{Context, Result};
 use gavel_client::feed::{FeedConfig, FeedEvent, Subscriber};
 use gavel_lab::load::Answer;
 use gavel_types::Nanos;
@@ -16,8 +16,6 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::thread;
 use std::time::{Duration, Instant, SystemTime};
 
-/// The longest wait for a session and its snapshot.
-const JOIN_WITHIN: Duration = Duration::from_secs(30);
 /// After the last answer, the feed is read until it has been quiet for this long.
 const QUIET: Duration = Duration::from_millis(200);
 /// The longest time for that, in a market where others go on trading.
@@ -57,16 +55,8 @@ impl Listeners {
     /// Joins the channels, and waits for their snapshots.
     pub(crate) fn join(channels: Vec<FeedConfig>, recovering: u64) -> Result<Self> {
         let storm = Storm { config: channels[0].clone(), subscribers: recovering as usize };
-        let mut subscribers: Vec<_> =
-            channels.into_iter().map(Subscriber::join).collect::<Result<_, _>>()?;
-        let began = Instant::now();
-        for subscriber in &mut subscribers {
-            while subscriber.position().is_none() {
-                subscriber.poll(QUIET, &mut |_, _| {})?;
-                let why = subscriber.obstacle().unwrap_or("GLIMPSE does not answer");
-                ensure!(began.elapsed() < JOIN_WITHIN, "--feed: no session of the feed: {why}");
-            }
-        }
+        let joined = channels.into_iter().map(gavel_lab::feed::join);
+        let subscribers = joined.collect::<Result<Vec<_>>>().context("--feed")?;
         Ok(Self { subscribers, storm, heard: Vec::new(), recoveries: 0 })
     }
 

@@ -89,7 +89,8 @@ impl Run<'_> {
         let venue = Venue::start(self.scenario, self.faults.wrong_fills)?;
         let plan = &venue.settings.plan;
         let listeners = self.listeners(|| Ok(venue.feed()))?;
-        let mut fleet = self.fleet(plan, &Access { addrs: venue.addrs(), ..Access::default() })?;
+        let mut fleet =
+            self.fleet(plan, &Access { addrs: venue.nodes.addrs(), ..Access::default() })?;
         let (process, counters) = (|addr| venue.process(addr), |addr| venue.counters(addr).ok());
         let mut observed =
             Observed { floor, ..self.trade((&mut fleet, listeners), plan, process, counters)? };

@@ -7,6 +7,7 @@ use anyhow::{Context, Result};
 use gavel_client::feed::FeedConfig;
 use gavel_config::Settings;
 use gavel_lab::cluster::{ClusterSetup, PrivateCluster};
+use gavel_lab::config;
 use gavel_lab::node::own_binary;
 use gavel_types::FeedChannel;
 use rustix::process::Pid;
@@ -19,7 +20,7 @@ const SESSIONS_PER_POOL_MIB: u64 = 8;
 
 pub(crate) struct Venue {
     cleanup: Cleanup,
-    nodes: PrivateCluster,
+    pub(crate) nodes: PrivateCluster,
     /// The settings of the reference book.
     pub(crate) settings: Settings,
     _dir: tempfile::TempDir,
@@ -30,8 +31,7 @@ impl Venue {
         let mut table = configuration(scenario)?;
         let settings = Settings::parse("the configuration with --symbols", &table.to_string())?;
         if wrong_fills {
-            let conventions = table.entry("conventions").or_insert(Table::new().into());
-            let conventions = conventions.as_table_mut().context("[conventions] is a table")?;
+            let conventions = config::section(&mut table, "conventions")?;
             let key = conventions.entry("requeue_on_decrease").or_insert(false.into());
             *key = (key.as_bool() == Some(false)).into();
         }
@@ -48,13 +48,9 @@ impl Venue {
         let setup = ClusterSetup { nodes, ack, dir: data, config: Some(config) };
         let nodes = PrivateCluster::start_venue(&binary, &setup, hosts, "")?;
         let venue = Self { cleanup, nodes, settings, _dir: dir };
-        let processes = venue.addrs().into_iter().filter_map(|addr| venue.process(addr));
+        let processes = venue.nodes.addrs().into_iter().filter_map(|addr| venue.process(addr));
         processes.for_each(|process| venue.cleanup.add(process));
         Ok(venue)
-    }
-
-    pub(crate) fn addrs(&self) -> Vec<SocketAddr> {
-        self.nodes.addrs()
     }
 
     pub(crate) fn process(&self, addr: SocketAddr) -> Option<Pid> {
@@ -74,15 +70,9 @@ impl Venue {
 
 /// The user's configuration, with generated symbols and room for the sessions that were asked for.
 pub(crate) fn configuration(scenario: &Scenario) -> Result<Table> {
-    let mut table = Table::new();
-    if let Some(path) = &scenario.config {
-        let (name, text) = (path.display().to_string(), gavel_text::read(path)?);
-        // Validate the file before changing it, so that errors have the user's own line numbers.
-        Settings::parse(&name, &text)?;
-        table = text.parse()?;
-        // `[xdp]` names the interfaces of a real host; here --network chooses them.
-        table.remove("xdp");
-    }
+    let mut table: Table = config::read(scenario.config.as_deref())?.parse()?;
+    // `[xdp]` names the interfaces of a real host; here --network chooses them.
+    table.remove("xdp");
     if scenario.feed {
         gavel_lab::feed::enable(&mut table)?;
     }
@@ -93,11 +83,9 @@ pub(crate) fn configuration(scenario: &Scenario) -> Result<Table> {
         ("retransmit", "pool_mib", pool_mib, scenario.sessions.div_ceil(SESSIONS_PER_POOL_MIB)),
         ("book", "symbols_max", limits.book.symbols_max, scenario.symbols.unwrap_or(0)),
     ] {
-        if needed > u64::from(limit)
-            && let Value::Table(keys) = table.entry(section).or_insert(Table::new().into())
-        {
+        if needed > u64::from(limit) {
             // A limit that the user wrote stays.
-            keys.entry(key).or_insert((needed as i64).into());
+            config::section(&mut table, section)?.entry(key).or_insert((needed as i64).into());
         }
     }
     if let Some(symbols) = scenario.symbols {

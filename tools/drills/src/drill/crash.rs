@@ -62,7 +62,7 @@ pub struct CrashArgs {
     pub json: bool,
 }
 
-#[derive(Serialize)]
+#[derive(Default, Serialize)]
 struct CrashReport {
     kills: u64,
     /// Kills that hit the node while it was recovering from the previous one.
@@ -187,34 +187,23 @@ fn number(name: &str, prefix: &str, suffix: &str) -> Option<u64> {
     u64::from_str_radix(digits, 16).ok()
 }
 
-/// The user's configuration, or one with small segments and frequent snapshots.
-fn busy_configuration(args: &CrashArgs) -> Result<(Option<PathBuf>, Option<tempfile::TempDir>)> {
-    if args.config.is_some() {
-        return Ok((args.config.clone(), None));
-    }
-    let scratch = tempfile::tempdir().context("no temporary directory can be made")?;
-    let path = scratch.path().join("storm.toml");
-    let every = args.snapshot_every;
-    let text = format!("[journal]\nsegment_mib = 1\n\n[snapshots]\nevery_records = {every}\n");
-    std::fs::write(&path, text).context("the configuration cannot be written")?;
-    Ok((Some(path), Some(scratch)))
-}
-
 struct Crashes {
     runner: Runner,
     node: SocketAddr,
     data: PathBuf,
     random: Random,
-    kills: u64,
-    kills_in_recovery: u64,
-    recoveries_from_snapshot: u64,
+    /// The counts of kills and recoveries so far. The rest is filled in at the end.
+    report: CrashReport,
     traces: Traces,
     settled_ms: Vec<f64>,
 }
 
 /// Returns the report, and a description of each fault.
 fn drill(args: &CrashArgs) -> Result<(CrashReport, Vec<String>)> {
-    let (config, _scratch) = busy_configuration(args)?;
+    let every = args.snapshot_every;
+    let busy = format!("[journal]\nsegment_mib = 1\n\n[snapshots]\nevery_records = {every}\n");
+    let busy = gavel_lab::config::temporary(&busy)?;
+    let config = args.config.clone().or_else(|| Some(busy.path().into()));
     let (began, single) = (Instant::now(), Preset::single(args.data.clone(), config));
     let runner =
         Runner::start(Preset { sessions: args.sessions.into(), seed: args.seed, ..single })?;
@@ -223,9 +212,7 @@ fn drill(args: &CrashArgs) -> Result<(CrashReport, Vec<String>)> {
         data: runner.cluster.dir().to_owned(),
         runner,
         random: Random::new(!args.seed),
-        kills: 0,
-        kills_in_recovery: 0,
-        recoveries_from_snapshot: 0,
+        report: CrashReport::default(),
         traces: Traces::default(),
         settled_ms: Vec::new(),
     };
@@ -233,12 +220,12 @@ fn drill(args: &CrashArgs) -> Result<(CrashReport, Vec<String>)> {
     if args.over_snapshots {
         crashes.trade_until_recycled(args.spell_ms)?;
     }
-    while crashes.kills < args.kills {
+    while crashes.report.kills < args.kills {
         crashes.burst(args.spell_ms)?;
         crashes.idle(args.spell_ms)?;
         crashes.crash(args.kills)?;
         crashes.runner.compare_books()?;
-        bar.set_position(crashes.kills);
+        bar.set_position(crashes.report.kills);
     }
     bar.finish_and_clear();
     crashes.finish(args, began)
@@ -302,17 +289,17 @@ impl Crashes {
         let killed = Instant::now();
         self.runner.cluster.kill(self.node)?;
         self.traces.look(&self.data)?;
-        self.kills += 1;
+        self.report.kills += 1;
         self.runner.cluster.restart(self.node)?;
-        while self.kills < kills_max && self.random.modulo(100) < 25 {
+        while self.report.kills < kills_max && self.random.modulo(100) < 25 {
             pause(Duration::from_micros(self.random.modulo(60_000)));
             self.runner.cluster.kill(self.node)?;
-            self.kills += 1;
-            self.kills_in_recovery += 1;
+            self.report.kills += 1;
+            self.report.kills_in_recovery += 1;
             self.runner.cluster.restart(self.node)?;
         }
         self.runner.cluster.node(self.node)?.wait_ready()?;
-        self.recoveries_from_snapshot += u64::from(self.traces.first_segment > 1);
+        self.report.recoveries_from_snapshot += u64::from(self.traces.first_segment > 1);
         self.runner.fleet.settle(&mut |_| {})?;
         self.settled_ms.push(killed.elapsed().as_secs_f64() * 1e3);
         Ok(())
@@ -327,11 +314,8 @@ impl Crashes {
         let counts = findings.counts;
         self.settled_ms.sort_by(f64::total_cmp);
         let report = CrashReport {
-            kills: self.kills,
-            kills_in_recovery: self.kills_in_recovery,
             rotations: self.traces.rotations(),
             snapshots: self.traces.snapshots.len() as u64,
-            recoveries_from_snapshot: self.recoveries_from_snapshot,
             seed: args.seed,
             answered: counts.answered,
             accepted: counts.accepted,
@@ -350,6 +334,7 @@ impl Crashes {
             settled_ms_p50: self.settled_ms.get(self.settled_ms.len() / 2).copied().unwrap_or(0.0),
             settled_ms_max: self.settled_ms.last().copied().unwrap_or(0.0),
             elapsed_s: began.elapsed().as_secs_f64(),
+            ..self.report
         };
         Ok((report, [books_different, findings.faults].concat()))
     }

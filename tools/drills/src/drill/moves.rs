@@ -16,7 +16,6 @@ use anyhow::{Context, Result, ensure};
 use gavel_directory_client::{Config, Directory};
 use gavel_lab::directory::{DirectorySetup, PrivateDirectory};
 use gavel_lab::node::scratch_dir;
-use gavel_node::control::{Answer, Request, ask};
 use gavel_types::SymbolId;
 use serde_json::{Value, json};
 use std::io::{BufRead, BufReader};
@@ -225,10 +224,7 @@ impl Venue {
 
 /// Waits until all nodes vote and agree on the primary, and returns its address.
 fn primary_of(cluster: &PrivateCluster) -> Result<SocketAddr> {
-    let leader_of = |addr| match ask(cluster.data(addr)?, Request::Status) {
-        Ok(Answer::Status(status)) if status.voters == usize::from(NODES) => status.leader,
-        _ => None,
-    };
+    let leader_of = |addr| cluster.status(addr).filter(|it| it.voters == NODES as usize)?.leader;
     let mut leaders = Vec::new();
     until("a primary", || {
         leaders = cluster.addrs().into_iter().map(leader_of).collect();

@@ -97,7 +97,7 @@ fn connect(args: &WatchArgs) -> Result<Fleet> {
     plan.book.symbols[0].symbol = symbol;
     let key = args.key.as_deref().map(session::read_key).transpose()?;
     let addrs = session::resolve(&args.connect)?;
-    let mut fleet = Fleet::with_key(&plan, addrs, SESSIONS, 1, key.as_ref())?;
+    let mut fleet = Fleet::new(&plan, addrs, SESSIONS, 1, key)?;
     fleet.may_roll_back = true;
     fleet.establish()?;
     ensure!(fleet.has_book(symbol)?, "the venue has no symbol {symbol}: name one with --symbol");

@@ -8,12 +8,11 @@ use gavel_client::feed::{FeedConfig, FeedCounts, FeedEvent, Subscriber};
 use gavel_command::feed;
 use std::fs::File;
 use std::io::{BufWriter, Write};
-use std::path::Path;
 use std::sync::mpsc::{Receiver, Sender, TryRecvError, channel};
 use std::thread::JoinHandle;
 use std::time::{Duration, Instant, SystemTime};
 
-/// The longest wait for the session, and for each of its last messages.
+/// The longest wait for each of the session's last messages.
 const TIMEOUT: Duration = Duration::from_secs(60);
 const POLL: Duration = Duration::from_millis(20);
 
@@ -33,11 +32,6 @@ pub(super) struct Recorder {
     thread: JoinHandle<Result<Recorded>>,
 }
 
-/// Opens the file before the replay, so that a wrong path costs no time.
-pub(super) fn create(path: &Path) -> Result<File> {
-    File::create(path).with_context(|| format!("--itch-out: cannot write {}", path.display()))
-}
-
 /// Sets `[feed]` for a replay. In its time zone it is between ten and eleven now: readers of ITCH
 /// look at New York's trading hours, and the session must not end at a midnight.
 pub(super) fn configure(configuration: &mut toml::Table) -> Result<()> {
@@ -53,13 +47,7 @@ impl Recorder {
     /// Subscribes, and returns once the session is known.
     pub(super) fn start(mut config: FeedConfig, file: File) -> Result<Self> {
         config.is_whole = true;
-        let (mut subscriber, began) = (Subscriber::join(config)?, Instant::now());
-        while subscriber.position().is_none() {
-            // The poll that finds the session delivers no message yet.
-            subscriber.poll(POLL, &mut |_, _| {})?;
-            let why = subscriber.obstacle().unwrap_or("GLIMPSE does not answer");
-            ensure!(began.elapsed() < TIMEOUT, "--itch-out: no session of the feed: {why}");
-        }
+        let mut subscriber = gavel_lab::feed::join(config).context("--itch-out")?;
         let (end, ends) = channel();
         let thread =
             std::thread::spawn(move || record(&mut subscriber, &ends, BufWriter::new(file)));

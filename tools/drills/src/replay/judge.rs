@@ -24,34 +24,35 @@ use std::fmt::Write;
 const EXAMPLES_MAX: usize = 5;
 
 /// The counts of a replay.
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct Tally {
+#[derive(Clone, Debug, Default, serde::Serialize)]
+pub(super) struct Tally {
     /// N, X, M, R and C lines that were sent.
-    pub orders: u64,
+    pub(super) orders: u64,
     /// X and M lines with exactly their fills.
-    pub fills_ok: u64,
+    pub(super) fills_ok: u64,
     /// X and M lines with wrong fills, N and R lines that traded, and unexpected fills.
-    pub fills_bad: u64,
+    pub(super) fills_bad: u64,
     /// B lines with exactly their book.
-    pub book_ok: u64,
+    pub(super) book_ok: u64,
     /// B lines whose book differs.
-    pub book_bad: u64,
+    pub(super) book_bad: u64,
     /// R and C lines whose order the engine did not know.
-    pub unknown_ids: u64,
+    pub(super) unknown_ids: u64,
     /// Lines that the engine refused for any other reason.
-    pub rejects: u64,
+    pub(super) rejects: u64,
     /// Reports received.
-    pub reports: u64,
+    pub(super) reports: u64,
     /// Reports that the engine could no longer retransmit.
-    pub reports_lost: u64,
+    pub(super) reports_lost: u64,
     /// Descriptions of the first disagreements.
-    pub examples: Vec<String>,
+    #[serde(skip)]
+    pub(super) examples: Vec<String>,
 }
 
 impl Tally {
     /// True if every fill and book matched, and nothing was rejected or lost.
     #[must_use]
-    pub fn agrees(&self) -> bool {
+    pub(super) fn agrees(&self) -> bool {
         let bad = self.fills_bad + self.book_bad + self.unknown_ids;
         bad + self.rejects + self.reports_lost == 0
     }
@@ -104,6 +105,7 @@ struct Live {
 }
 
 /// Turns script lines into messages, and checks their reports.
+#[derive(Default)]
 pub(super) struct Judge {
     symbol: SymbolId,
     last_name: u64,
@@ -113,31 +115,18 @@ pub(super) struct Judge {
     orders: HashMap<u64, Live>,
     waiting: VecDeque<Waiting>,
     current: Option<Current>,
-    tally: Tally,
+    pub(super) tally: Tally,
     hash: Sha256,
 }
 
 impl Judge {
     pub(super) fn new(symbol: SymbolId) -> Self {
-        Self {
-            symbol,
-            last_name: 0,
-            names: HashMap::new(),
-            orders: HashMap::new(),
-            waiting: VecDeque::new(),
-            current: None,
-            tally: Tally::default(),
-            hash: Sha256::new(),
-        }
+        Self { symbol, ..Self::default() }
     }
 
     /// The number of unanswered messages.
     pub(super) fn waiting(&self) -> usize {
         self.waiting.len()
-    }
-
-    pub(super) fn tally(&self) -> &Tally {
-        &self.tally
     }
 
     /// sha256 over the fills of all X and M lines so far, in the order of the script.
@@ -322,13 +311,10 @@ impl Judge {
 
     /// Starts checking a log record, whose first report must answer the oldest waiting message.
     fn begin(&mut self, index: Index, name: u64, leaves: u64) {
-        match self.waiting.front() {
-            Some(first) if first.name == name => {}
-            _ => {
-                self.tally.fills_bad += 1;
-                self.note(|| format!("a report names {name}, which is not the next in flight"));
-                return;
-            }
+        let is_next = self.waiting.front().is_some_and(|first| first.name == name);
+        if !is_next {
+            self.tally.fills_bad += 1;
+            return self.note(|| format!("a report names {name}, which is not the next in flight"));
         }
         let Some(waiting) = self.waiting.pop_front() else { return };
         let (fills, half, broken) = (String::new(), None, false);

@@ -18,25 +18,25 @@ mod venue;
 
 pub use args::ReplayArgs;
 pub use itch::Recorded;
-pub use judge::Tally;
 pub use trades::Exported;
 
 use crate::cluster::{ClusterSetup, NODES, PrivateCluster};
+use crate::load::Access;
 use crate::outcome::{self, Broken, Outcome};
 use crate::{output, progress, session};
 use anyhow::{Context, Result, bail, ensure};
 use gavel_api::client::{Client as Admin, Credentials};
-use gavel_client::{Application, Client, ClientConfig, Event};
+use gavel_client::{Application, Client, Event};
 use gavel_command::feed;
 use gavel_lab::hosts::Network;
 use gavel_text::Source;
 use gavel_types::{FeedChannel, SymbolId};
 use indicatif::ProgressBar;
-use judge::Judge;
+use judge::{Judge, Tally};
 use script::{BookFile, Contents, Line, Script};
 use serde::Serialize;
-use std::net::SocketAddr;
-use std::path::PathBuf;
+use std::fs::File;
+use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 use tempfile::NamedTempFile;
 
@@ -47,46 +47,30 @@ const TIMEOUT: Duration = Duration::from_secs(120);
 const BAR_EVERY: u64 = 4_096;
 
 /// The result of a replay.
-#[derive(Clone, Debug, PartialEq, Serialize)]
-pub struct ReplayReport {
-    /// N, X, M, R and C lines.
-    pub orders: u64,
-    /// X and M lines with exactly their fills.
-    pub fills_ok: u64,
-    /// X and M lines whose fills differ, and every unexpected fill.
-    pub fills_bad: u64,
-    /// B lines with exactly their book.
-    pub book_ok: u64,
-    /// B lines whose book differs.
-    pub book_bad: u64,
-    /// R and C lines whose order the engine did not know.
-    pub unknown_ids: u64,
+#[derive(Serialize)]
+struct ReplayReport {
+    #[serde(flatten)]
+    tally: Tally,
     /// sha256 over the received fills in the order of the script.
-    pub digest: String,
+    digest: String,
     /// From the first send to the last report (s).
-    pub elapsed_s: f64,
+    elapsed_s: f64,
     /// Orders in that time.
-    pub orders_per_s: f64,
-    /// Lines refused for any other reason.
-    pub rejects: u64,
-    /// Reports received.
-    pub reports: u64,
-    /// Reports that the engine could no longer retransmit.
-    pub reports_lost: u64,
+    orders_per_s: f64,
     /// Most messages in flight.
-    pub pipeline: u32,
+    pipeline: u32,
     /// Times that the node was killed and started again.
-    pub kills: u64,
+    kills: u64,
     /// Messages that were sent again after a kill.
-    pub resent: u64,
+    resent: u64,
     /// Longest time from a kill to the next session (ms); 0 without kills.
-    pub outage_ms_max: f64,
+    outage_ms_max: f64,
     /// With `--trades-out`.
     #[serde(flatten)]
-    pub exported: Option<Exported>,
+    exported: Option<Exported>,
     /// With `--itch-out`.
     #[serde(flatten)]
-    pub recorded: Option<Recorded>,
+    recorded: Option<Recorded>,
 }
 
 /// Runs the verb.
@@ -95,7 +79,8 @@ pub struct ReplayReport {
 /// If the files, the node or the session failed, so that nothing could be checked.
 pub fn run(args: &ReplayArgs) -> Result<Outcome> {
     args.network.enter()?;
-    let (report, tally) = replay(args)?;
+    let report = replay(args)?;
+    let tally = &report.tally;
     output::print(&report, args.json, print_table)?;
     for example in &tally.examples {
         eprintln!("gavel: {example}");
@@ -104,14 +89,12 @@ pub fn run(args: &ReplayArgs) -> Result<Outcome> {
 }
 
 fn print_table(report: &ReplayReport) {
-    let ReplayReport { fills_ok, fills_bad, book_ok, book_bad, .. } = report;
-    println!(
-        "orders    {} in {:.1} s, {:.0} /s",
-        report.orders, report.elapsed_s, report.orders_per_s
-    );
+    let Tally { orders, fills_ok, fills_bad, book_ok, book_bad, unknown_ids, rejects, .. } =
+        report.tally;
+    println!("orders    {orders} in {:.1} s, {:.0} /s", report.elapsed_s, report.orders_per_s);
     println!("fills     {fills_ok} of {} as the exchange made them", fills_ok + fills_bad);
     println!("books     {book_ok} of {} as the exchange showed them", book_ok + book_bad);
-    println!("unknown   {} orders, {} other rejects", report.unknown_ids, report.rejects);
+    println!("unknown   {unknown_ids} orders, {rejects} other rejects");
     if report.kills > 0 {
         let (kills, resent, outage) = (report.kills, report.resent, report.outage_ms_max);
         println!("kills     {kills}, {resent} messages sent again, {outage:.0} ms outage at most");
@@ -126,11 +109,8 @@ fn print_table(report: &ReplayReport) {
     println!("digest    {}", report.digest);
 }
 
-/// Runs the replay, and returns its report and counts.
-///
-/// # Errors
-/// As for [`run`].
-pub fn replay(args: &ReplayArgs) -> Result<(ReplayReport, Tally)> {
+/// Runs the replay, and returns its report.
+fn replay(args: &ReplayArgs) -> Result<ReplayReport> {
     let day = Day::open(args)?;
     ensure!(
         args.trades_out.is_none() && args.itch_out.is_none()
@@ -138,8 +118,8 @@ pub fn replay(args: &ReplayArgs) -> Result<(ReplayReport, Tally)> {
             || args.admin.is_some(),
         "--trades-out or --itch-out with --connect needs the node's admin API: add --admin URL"
     );
-    let trades_out = args.trades_out.as_deref().map(trades::create).transpose()?;
-    let itch_out = args.itch_out.as_deref().map(itch::create).transpose()?;
+    let trades_out = create("--trades-out", args.trades_out.as_deref())?;
+    let itch_out = create("--itch-out", args.itch_out.as_deref())?;
     let mut run = Run::new(args, day)?;
     run.establish()?;
     if let Some(node) = &args.connect {
@@ -153,7 +133,7 @@ pub fn replay(args: &ReplayArgs) -> Result<(ReplayReport, Tally)> {
     let recorder = itch_out.map(|file| run.subscribe(file)).transpose()?;
     run.drive()?;
     let (nodes, primary) = (run.nodes.take(), run.client.address());
-    let (mut report, tally) = run.report();
+    let mut report = run.report();
     if let Some(recorder) = recorder {
         report.recorded = Some(match &nodes {
             Some(nodes) => {
@@ -167,7 +147,13 @@ pub fn replay(args: &ReplayArgs) -> Result<(ReplayReport, Tally)> {
         let urls = nodes.as_ref().map_or(Ok(Vec::from_iter(args.admin.clone())), trades::urls)?;
         report.exported = Some(trades::export(&urls, args.symbol, file)?);
     }
-    Ok((report, tally))
+    Ok(report)
+}
+
+/// Opens a flag's output file before the replay, so that a wrong path costs no time.
+fn create(flag: &str, path: Option<&Path>) -> Result<Option<File>> {
+    let Some(path) = path else { return Ok(None) };
+    File::create(path).map(Some).with_context(|| format!("{flag}: cannot write {}", path.display()))
 }
 
 /// A client of the admin API that `--admin` names.
@@ -263,15 +249,16 @@ impl<'a> Run<'a> {
             || args.itch_out.is_some()
             || args.network != Network::Loopback;
         let config = is_needed.then(|| venue::configuration(args)).transpose()?;
-        let nodes = match &args.connect {
-            Some(_) => None,
-            None => Some(start_nodes(args, config.as_ref().map(|file| file.path().to_owned()))?),
+        let (addrs, nodes) = match &args.connect {
+            Some(text) => (session::resolve(text)?, None),
+            None => {
+                let nodes = start_nodes(args, config.as_ref().map(|file| file.path().to_owned()))?;
+                (nodes.addrs(), Some(nodes))
+            }
         };
-        let addrs = match (&args.connect, &nodes) {
-            (Some(text), _) => session::resolve(text)?,
-            (None, Some(nodes)) => nodes.addrs(),
-            (None, None) => unreachable!("without an address there are private nodes"),
-        };
+        let key = args.key.as_deref().map(session::read_key).transpose()?;
+        let client = Access { addrs, key, ..Access::default() }
+            .connect(session::new_uuid(), |it| it.in_flight_max = args.pipeline as usize)?;
         let total = day.contents.lines;
         let mut kills_due: Vec<u64> =
             args.kill_at.iter().map(|percent| total * u64::from(*percent) / 100).collect();
@@ -281,7 +268,7 @@ impl<'a> Run<'a> {
             args,
             nodes,
             _config: config,
-            client: Self::client(addrs, args)?,
+            client,
             judge: Judge::new(SymbolId(args.symbol)),
             script: Script::open(&day.source)?,
             book: day.book,
@@ -295,18 +282,7 @@ impl<'a> Run<'a> {
         })
     }
 
-    fn client(addrs: Vec<SocketAddr>, args: &ReplayArgs) -> Result<Client> {
-        let first = *addrs.first().context("the node has no address")?;
-        let config = ClientConfig {
-            addrs,
-            in_flight_max: args.pipeline as usize,
-            key: args.key.as_deref().map(session::read_key).transpose()?,
-            ..ClientConfig::new(first, session::new_uuid())
-        };
-        Client::connect(config).context("cannot create a client")
-    }
-
-    fn subscribe(&mut self, file: std::fs::File) -> Result<itch::Recorder> {
+    fn subscribe(&mut self, file: File) -> Result<itch::Recorder> {
         let config = match &self.nodes {
             Some(nodes) => nodes.feed(FeedChannel::Itch).context("the nodes have no feed")?,
             None => feed::reported(&[feed::ask(&admin(self.args)?)?], FeedChannel::Itch)?,
@@ -400,9 +376,9 @@ impl<'a> Run<'a> {
         {
             bail!("{what}");
         }
-        let reports = self.judge.tally().reports;
+        let reports = self.judge.tally.reports;
         self.client.wait(Duration::from_millis(50)).context("waiting for the node")?;
-        if self.poll()? > 0 || self.judge.tally().reports > reports {
+        if self.poll()? > 0 || self.judge.tally.reports > reports {
             self.heard = Instant::now();
         }
         ensure!(self.heard.elapsed() < TIMEOUT, "nothing was received for {TIMEOUT:?}");
@@ -432,22 +408,14 @@ impl<'a> Run<'a> {
         Ok(())
     }
 
-    fn report(self) -> (ReplayReport, Tally) {
+    fn report(self) -> ReplayReport {
         let elapsed_s = self.began.elapsed().as_secs_f64();
-        let tally = self.judge.tally().clone();
+        let tally = self.judge.tally.clone();
         let report = ReplayReport {
-            orders: tally.orders,
-            fills_ok: tally.fills_ok,
-            fills_bad: tally.fills_bad,
-            book_ok: tally.book_ok,
-            book_bad: tally.book_bad,
-            unknown_ids: tally.unknown_ids,
             digest: self.judge.digest(),
             elapsed_s,
             orders_per_s: tally.orders as f64 / elapsed_s.max(1e-9),
-            rejects: tally.rejects,
-            reports: tally.reports,
-            reports_lost: tally.reports_lost,
+            tally,
             pipeline: self.args.pipeline,
             kills: self.outages.kills,
             resent: self.outages.resent,
@@ -456,6 +424,6 @@ impl<'a> Run<'a> {
             recorded: None,
         };
         self.client.close();
-        (report, tally)
+        report
     }
 }

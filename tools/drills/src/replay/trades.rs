@@ -11,7 +11,6 @@ use gavel_command::pause::pause;
 use sha2::{Digest, Sha256};
 use std::fs::File;
 use std::io::{Write, sink};
-use std::path::Path;
 use std::time::{Duration, Instant};
 
 /// How long a node may answer that it is behind.
@@ -27,11 +26,6 @@ pub struct Exported {
     pub trades_nodes: usize,
     /// All of them gave the same bytes.
     pub trades_same: bool,
-}
-
-/// Opens the file before the replay, so that a wrong path costs no time.
-pub(super) fn create(path: &Path) -> Result<File> {
-    File::create(path).with_context(|| format!("--trades-out: cannot write {}", path.display()))
 }
 
 /// The admin URLs of the nodes that run.

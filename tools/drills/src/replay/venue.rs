@@ -6,11 +6,11 @@
 //! Not here: advice for rejects (refusal.rs).
 
 use crate::outcome;
-use anyhow::{Context, Result, ensure};
+use anyhow::{Result, ensure};
 use gavel_client::{Client, Event, SequencedBody};
 use gavel_config::Settings;
+use gavel_lab::config;
 use gavel_types::{FeedChannel, SymbolId};
-use std::io::Write;
 use std::time::Duration;
 use tempfile::NamedTempFile;
 
@@ -34,20 +34,14 @@ const SECTIONS: &[&str] = &[
 /// # Errors
 /// If the file at `path` is invalid, with the line number.
 pub(super) fn configuration(args: &super::ReplayArgs) -> Result<NamedTempFile> {
-    let mut text = String::new();
-    if let Some(path) = &args.config {
-        text = gavel_text::read(path)?;
-        Settings::parse(&path.display().to_string(), &text)?;
-    }
+    let text = config::read(args.config.as_deref())?;
     let mut venue = for_a_replay(&text, args.topology.as_deref())?;
     if args.itch_out.is_some() {
         super::itch::configure(&mut venue)?;
     }
     let text = toml::to_string(&venue)?;
     ensure_on_itch(args, &Settings::parse("--config", &text)?)?;
-    let mut file = NamedTempFile::new().context("no temporary file can be made (TMPDIR)")?;
-    file.write_all(text.as_bytes()).context("the private node's configuration")?;
-    Ok(file)
+    config::temporary(&text)
 }
 
 /// Refuses `--itch-out` for a symbol whose messages would not be in the file.
@@ -68,13 +62,10 @@ fn for_a_replay(text: &str, topology: Option<&str>) -> Result<toml::Table> {
     let sessions_max = sessions_max.cloned();
     venue.retain(|section, _| SECTIONS.contains(&section));
     if let Some(sessions_max) = sessions_max {
-        let sessions = toml::Table::from_iter([("sessions_max".to_owned(), sessions_max)]);
-        venue.insert("sessions".to_owned(), sessions.into());
+        config::section(&mut venue, "sessions")?.insert("sessions_max".to_owned(), sessions_max);
     }
     if let Some(topology) = topology {
-        let node = venue.entry("node").or_insert(toml::Table::new().into());
-        let node = node.as_table_mut().context("[node] is a table")?;
-        node.insert("topology".to_owned(), topology.into());
+        config::section(&mut venue, "node")?.insert("topology".to_owned(), topology.into());
     }
     Ok(venue)
 }

@@ -3,7 +3,6 @@
 use crate::pause::pause;
 use anyhow::{Result, ensure};
 use gavel_command::feed;
-use gavel_config::Settings;
 use gavel_lab::cluster::PrivateCluster;
 use gavel_types::FeedChannel;
 use std::path::Path;
@@ -15,13 +14,9 @@ const SESSION_WITHIN: Duration = Duration::from_secs(60);
 
 /// A temporary copy of a configuration, or of the defaults, with the feed on.
 pub(crate) fn configuration(path: Option<&Path>) -> Result<NamedTempFile> {
-    let text = path.map(gavel_text::read).transpose()?.unwrap_or_default();
-    // Validate the file before changing it, so that errors have the user's own line numbers.
-    Settings::parse(&path.unwrap_or(Path::new("")).display().to_string(), &text)?;
-    let (mut table, file) = (text.parse()?, NamedTempFile::new()?);
+    let mut table: toml::Table = gavel_lab::config::read(path)?.parse()?;
     gavel_lab::feed::enable(&mut table)?;
-    std::fs::write(&file, table.to_string())?;
-    Ok(file)
+    gavel_lab::config::temporary(&table.to_string())
 }
 
 /// Waits until every node has the feed's session. False if the nodes have no feed.

@@ -2,10 +2,9 @@
 
 use super::UpArgs;
 use anyhow::Result;
-use gavel_config::Settings;
 use gavel_lab::cluster::PrivateCluster;
+use gavel_lab::config;
 use gavel_lab::gateways::PrivateGateways;
-use std::io::Write;
 use std::net::SocketAddr;
 use std::path::Path;
 use tempfile::NamedTempFile;
@@ -26,23 +25,17 @@ pub(super) fn with_room(args: &UpArgs, base: Option<&Path>) -> Result<Option<Nam
     if !is_wanted(args) && !has_had {
         return Ok(None);
     }
-    let text = base.map(gavel_text::read).transpose()?.unwrap_or_default();
-    // Errors are to name the lines of the user's own file.
-    Settings::parse(&base.unwrap_or(Path::new("")).display().to_string(), &text)?;
-    let Some(text) = widened(&text) else { return Ok(None) };
-    let mut file = NamedTempFile::new()?;
-    file.write_all(text.as_bytes())?;
-    Ok(Some(file))
+    widened(&config::read(base)?).as_deref().map(config::temporary).transpose()
 }
 
 /// A configuration with as many sessions as its pool of reports allows. `None` if it names their
 /// number.
 fn widened(text: &str) -> Option<String> {
-    let (mut all, empty) = (text.parse::<toml::Table>().ok()?, || toml::Table::new().into());
-    let retransmit = all.entry("retransmit").or_insert_with(empty).as_table_mut()?;
+    let mut all = text.parse::<toml::Table>().ok()?;
+    let retransmit = config::section(&mut all, "retransmit").ok()?;
     let pool_mib = retransmit.entry("pool_mib").or_insert((SESSIONS_MAX / SESSIONS_PER_MIB).into());
     let most = pool_mib.as_integer()?.saturating_mul(SESSIONS_PER_MIB).min(SESSIONS_MAX);
-    let sessions = all.entry("sessions").or_insert_with(empty).as_table_mut()?;
+    let sessions = config::section(&mut all, "sessions").ok()?;
     let named = sessions.insert("sessions_max".into(), most.into());
     named.is_none().then(|| all.to_string())
 }
@@ -75,6 +68,7 @@ pub(super) fn ready_words(gateways: &PrivateGateways, node: SocketAddr) -> Strin
 #[cfg(test)]
 mod tests {
     use super::*;
+    use gavel_config::Settings;
 
     #[test]
     fn the_nodes_accept_the_room_that_is_made_for_sessions() {

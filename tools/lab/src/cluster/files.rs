@@ -1,6 +1,6 @@
 //! The files of a private cluster's folder: its key, its addresses, and each node's configuration.
 
-use crate::feed::Localizer;
+use crate::node::Setup;
 use anyhow::{Context, Result, bail};
 use gavel_io::ports::free_address;
 use std::fmt::Write;
@@ -12,17 +12,21 @@ pub(super) fn config_of(dir: &Path, id: u8) -> PathBuf {
     dir.join(format!("node-{id}.toml"))
 }
 
-/// The configuration `base` for each node, with its own addresses for the feed.
-pub(super) fn localize(
-    base: &str,
-    dir: &Path,
-    nodes: &[(SocketAddr, SocketAddr)],
-) -> Result<Vec<String>> {
-    let mut localizer = Localizer::default();
-    let own = |(id, (_, orders)): (u8, &(_, SocketAddr))| {
-        localizer.localize(base, orders.ip(), &config_of(dir, id))
-    };
-    (1..).zip(nodes).map(own).collect()
+/// Makes the folder and the cluster's key unless they exist, and returns the key's path.
+pub(crate) fn prepare(dir: &Path) -> Result<PathBuf> {
+    fs::create_dir_all(dir).with_context(|| format!("{} cannot be made", dir.display()))?;
+    let key = dir.join("cluster.key");
+    if !key.exists() {
+        gavel_io::credentials::make_cluster_key(&key).context("making the cluster's key")?;
+    }
+    Ok(key)
+}
+
+/// Writes a node's configuration, and returns how to start the node on its files in `dir`.
+pub(crate) fn write_node(dir: &Path, id: u8, text: &str) -> Result<Setup> {
+    let (config, data) = (config_of(dir, id), dir.join(format!("node-{id}")));
+    fs::write(&config, text).with_context(|| format!("writing {}", config.display()))?;
+    Ok(Setup { data: Some(data), config: Some(config), reuses_log: true, ..Setup::default() })
 }
 
 /// The peer and order addresses of the nodes in `dir`: those of the last run, or else free ports.

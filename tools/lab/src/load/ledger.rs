@@ -91,12 +91,13 @@ pub struct Counts {
 }
 
 /// One session's view of its orders.
+#[derive(Default)]
 pub(crate) struct Ledger {
-    live: HashMap<u64, Live>,
+    pub(crate) live: HashMap<u64, Live>,
     /// Every change of `live`, in order: a rollback undoes the newest.
     changes: Vec<Before>,
     waiting: VecDeque<Sent>,
-    answered: Vec<Answered>,
+    pub(crate) answered: Vec<Answered>,
     next_number: u64,
     last_exec_id: u64,
     pub(crate) digest: ReportDigest,
@@ -105,8 +106,8 @@ pub(crate) struct Ledger {
     /// A hash of each TrdMatchID, added for an aggressor's fill and subtracted for a resting
     /// order's. The sum is 0 over sessions that trade only with each other.
     pub(crate) match_balance: u64,
-    counts: Counts,
-    faults: Vec<String>,
+    pub(crate) counts: Counts,
+    pub(crate) faults: Vec<String>,
     /// The newest answer to a market data query.
     pub(crate) book: Option<Book>,
 }
@@ -121,20 +122,7 @@ pub(crate) struct Book {
 
 impl Ledger {
     pub(crate) fn new(digest: ReportDigest) -> Self {
-        Self {
-            live: HashMap::new(),
-            changes: Vec::new(),
-            waiting: VecDeque::new(),
-            answered: Vec::new(),
-            next_number: 1,
-            last_exec_id: 0,
-            digest,
-            conventions: Conventions::default(),
-            match_balance: 0,
-            counts: Counts::default(),
-            faults: Vec::new(),
-            book: None,
-        }
+        Self { next_number: 1, digest, ..Self::default() }
     }
 
     /// Reserves memory for this many messages, and touches every page of it.
@@ -146,22 +134,6 @@ impl Ledger {
         }
         touch(&mut self.answered, messages);
         touch(&mut self.changes, 3 * messages);
-    }
-
-    pub(crate) fn live(&self) -> &HashMap<u64, Live> {
-        &self.live
-    }
-
-    pub(crate) fn counts(&self) -> Counts {
-        self.counts
-    }
-
-    pub(crate) fn faults(&self) -> &[String] {
-        &self.faults
-    }
-
-    pub(crate) fn answered(&self) -> &[Answered] {
-        &self.answered
     }
 
     /// The number of unanswered messages.
@@ -514,7 +486,7 @@ mod tests {
         for report in reports {
             ledger.on_report(report);
         }
-        ledger.counts()
+        ledger.counts
     }
 
     #[test]
@@ -573,12 +545,12 @@ mod tests {
     #[test]
     fn a_rollback_takes_back_what_came_after_the_last_surviving_answer() {
         let mut ledger = rolled_back(&[2]);
-        let live: Vec<_> = ledger.live().iter().map(|(name, live)| (*name, live.leaves)).collect();
+        let live: Vec<_> = ledger.live.iter().map(|(name, live)| (*name, live.leaves)).collect();
         assert_eq!(live, [(1, Qty(10))]);
-        assert_eq!((ledger.counts().rolled_back, ledger.counts().unnamed_rollbacks), (1, 0));
+        assert_eq!((ledger.counts.rolled_back, ledger.counts.unnamed_rollbacks), (1, 0));
         // The new primary sends the first trade again.
         ledger.on_report(&trade(2, 1, 4, 6));
-        assert_eq!((ledger.counts().faults, ledger.live()[&1].leaves), (0, Qty(6)));
+        assert_eq!((ledger.counts.faults, ledger.live[&1].leaves), (0, Qty(6)));
     }
 
     #[test]

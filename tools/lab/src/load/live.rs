@@ -36,7 +36,7 @@ impl Fleet {
             self.desks[at].submit(cancel, Instant::now())?;
         }
         self.until(&mut |_| {}, |fleet| fleet.waiting() == 0)?;
-        let live: usize = self.desks.iter().map(|desk| desk.ledger.live().len()).sum();
+        let live: usize = self.desks.iter().map(|desk| desk.ledger.live.len()).sum();
         ensure!(live == 0, "{live} orders are live after a mass cancel");
         Ok(())
     }

@@ -88,20 +88,16 @@ pub struct Shape {
 }
 
 impl Fleet {
-    pub fn new(plan: &Plan, addrs: Vec<SocketAddr>, sessions: usize, seed: u64) -> Result<Self> {
-        Self::with_key(plan, addrs, sessions, seed, None)
-    }
-
-    /// As [`Fleet::new`], for a venue that requires a key.
-    pub fn with_key(
+    /// Sessions that send the balanced mix, evenly over the symbols.
+    pub fn new(
         plan: &Plan,
         addrs: Vec<SocketAddr>,
         sessions: usize,
         seed: u64,
-        key: Option<&gavel_client::Key>,
+        key: Option<gavel_client::Key>,
     ) -> Result<Self> {
         let (in_flight_max, mix) = (IN_FLIGHT_MAX, Mix::Balanced);
-        let access = Access { addrs, key: key.cloned(), ..Access::default() };
+        let access = Access { addrs, key, ..Access::default() };
         Self::shaped(plan, &access, Shape { sessions, seed, in_flight_max, zipf: 0.0, mix })
     }
 
@@ -227,7 +223,7 @@ impl Fleet {
     /// The book that the sessions' live orders add up to.
     fn added_up(&self, symbol: SymbolId) -> Book {
         let mut sides = [BTreeMap::<Price, u64>::new(), BTreeMap::new()];
-        for live in self.desks.iter().flat_map(|desk| desk.ledger.live().values()) {
+        for live in self.desks.iter().flat_map(|desk| desk.ledger.live.values()) {
             if live.symbol == symbol {
                 let side = usize::from(live.side == Side::Sell);
                 *sides[side].entry(live.price).or_default() += live.leaves.0;
@@ -243,7 +239,7 @@ impl Fleet {
     pub fn counts(&self) -> Counts {
         let mut sum = Counts::default();
         for desk in &self.desks {
-            let one = desk.ledger.counts();
+            let one = desk.ledger.counts;
             sum.answered += one.answered;
             sum.accepted += one.accepted;
             sum.trades += one.trades;
@@ -261,12 +257,7 @@ impl Fleet {
 
     /// The first contradiction or refusal in a session's reports.
     pub fn first_fault(&self) -> Option<&String> {
-        self.desks.iter().find_map(|desk| desk.ledger.faults().first())
-    }
-
-    /// Closes the connections, and compares the sessions with the uninterrupted run.
-    pub fn finish(self, plan: &Plan) -> Findings {
-        self.close().replay(plan, false)
+        self.desks.iter().find_map(|desk| desk.ledger.faults.first())
     }
 
     /// Closes the connections.

@@ -46,7 +46,7 @@ impl Transcript {
     /// The first contradictions among each session's own reports.
     #[must_use]
     pub fn faults(&self) -> Vec<String> {
-        self.sessions.iter().flat_map(|(_, ledger)| ledger.faults()).cloned().collect()
+        self.sessions.iter().flat_map(|(_, ledger)| &ledger.faults).cloned().collect()
     }
 
     /// The venue's optional matching behaviours, as far as its rejects have shown them.
@@ -117,7 +117,7 @@ fn run<M: OrderMachine>(plan: &Plan, book: M, transcript: &Transcript) -> Uninte
     }
     let mut all: Vec<(u32, &Answered)> = Vec::new();
     for (slot, (_, ledger)) in sessions.iter().enumerate() {
-        all.extend(ledger.answered().iter().map(|one| (slot as u32, one)));
+        all.extend(ledger.answered.iter().map(|one| (slot as u32, one)));
     }
     all.sort_by_key(|(_, one)| one.index);
     let mut hashes = vec![ReportDigest::new(!transcript.is_deployed); sessions.len()];

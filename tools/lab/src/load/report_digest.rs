@@ -7,7 +7,7 @@ use gavel_types::{ExecId, OrderId, OrderState, ReportNo, TrdMatchId};
 use sha2::{Digest, Sha256};
 use zerocopy::IntoBytes;
 
-#[derive(Clone)]
+#[derive(Clone, Default)]
 pub(crate) struct ReportDigest {
     hash: Sha256,
     /// False to leave out the ids that the venue assigns, which depend on its earlier orders.

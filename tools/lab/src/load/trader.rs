@@ -64,7 +64,7 @@ impl Trader {
 
     /// The session's next message.
     pub(crate) fn next(&mut self, market: &mut Market, ledger: &Ledger) -> Application {
-        let crowded = ledger.live().len() > LIVE_MAX;
+        let crowded = ledger.live.len() > LIVE_MAX;
         let dice = self.random.modulo(100);
         let [cancels, replaces, takes] = self.mix.ends();
         let target = if crowded || dice < replaces { self.pick_live(ledger) } else { None };
@@ -85,7 +85,7 @@ impl Trader {
             }
             let at = self.random.modulo(count) as usize;
             let name = self.names[at];
-            match ledger.live().get(&name) {
+            match ledger.live.get(&name) {
                 Some(live) => return Some((name, *live)),
                 // The order is not live and too old to be in flight, so it has ended.
                 None if name + (ledger.waiting() as u64) < self.last_name => {

@@ -120,7 +120,8 @@ impl Storm {
 
     fn choose(&mut self, fault: Fault, wants_primary: bool) -> Result<Hit> {
         let addrs = self.cluster.addrs();
-        let primary = addrs.iter().position(|addr| self.status(*addr).is_some_and(|it| it.serves));
+        let primary =
+            addrs.iter().position(|addr| self.cluster.status(*addr).is_some_and(|it| it.serves));
         let any = self.random.modulo(addrs.len() as u64) as usize;
         let at = primary.filter(|_| wants_primary || self.random.modulo(100) < 50).unwrap_or(any);
         let name = fault.to_possible_value().context("a fault has a name")?.get_name().to_owned();
@@ -227,7 +228,7 @@ impl Storm {
             }
             pause(LOOK);
             let mut others = self.cluster.addrs().into_iter().filter(|addr| *addr != hit.addr);
-            if leads && others.any(|addr| self.status(addr).is_some_and(|it| it.serves)) {
+            if leads && others.any(|addr| self.cluster.status(addr).is_some_and(|it| it.serves)) {
                 let tally = self.tally.entry(hit.name.clone()).or_default();
                 (leads, tally.replaced) = (false, tally.replaced + 1);
                 tally.replaced_ms_max =
@@ -242,10 +243,6 @@ impl Storm {
         self.cluster.restart(addr)
     }
 
-    fn status(&self, addr: SocketAddr) -> Option<Status> {
-        self.cluster.status(addr)
-    }
-
     fn check_running(&mut self) -> Result<()> {
         self.cluster.ended()?.map_or(Ok(()), |what| bail!("{what}"))
     }
@@ -256,7 +253,8 @@ impl Storm {
         loop {
             pause(10 * LOOK);
             self.check_running()?;
-            let all: Vec<_> = self.cluster.addrs().iter().map(|addr| self.status(*addr)).collect();
+            let all: Vec<_> =
+                self.cluster.addrs().iter().map(|addr| self.cluster.status(*addr)).collect();
             let differs = all.iter().flatten().any(|it| it.verification.mismatches > 0);
             ensure!(!differs, "verification found a wrong state");
             let is_settled = |it: &Status| {
