@@ -1,17 +1,43 @@
-//! How the tools wait: a sleep between two polls, and a flag for Ctrl-C.
+//! How the tools wait: polling with a deadline, and a flag for Ctrl-C.
 //!
 //! A tool on a small machine shares its cores with the nodes, so it does not spin. It polls,
 //! because it waits for things without a common event: several sockets, a file that another process
 //! writes, a random moment.
 
-use anyhow::{Context, Result};
+use anyhow::{Context, Result, ensure};
 use std::sync::Arc;
 use std::sync::atomic::AtomicBool;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 /// Sleeps for at least `time`.
 pub fn pause(time: Duration) {
     std::thread::sleep(time);
+}
+
+/// How long to wait for a condition, and how long to sleep between two looks at it.
+#[derive(Clone, Copy, Debug)]
+pub struct Wait {
+    pub within: Duration,
+    pub every: Duration,
+}
+
+impl Wait {
+    /// Polls until `holds` is true or fails. A timeout's error names `what` was awaited.
+    pub fn until(self, what: &str, mut holds: impl FnMut() -> Result<bool>) -> Result<()> {
+        self.find(what, || Ok(holds()?.then_some(())))
+    }
+
+    /// As [`Wait::until`], for a value.
+    pub fn find<T>(self, what: &str, mut look: impl FnMut() -> Result<Option<T>>) -> Result<T> {
+        let began = Instant::now();
+        loop {
+            if let Some(found) = look()? {
+                return Ok(found);
+            }
+            ensure!(began.elapsed() < self.within, "waited {:?} in vain for {what}", self.within);
+            pause(self.every);
+        }
+    }
 }
 
 /// A flag that Ctrl-C and SIGTERM set.

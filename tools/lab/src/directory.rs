@@ -6,12 +6,13 @@
 use crate::cluster::{addresses, prepare, section, status_of, write_node};
 use crate::node::{PrivateNode, READY_MAX};
 use anyhow::{Context, Result, ensure};
+use gavel_command::pause::Wait;
 use gavel_directory_client::{ClientError, Config, Directory, Error};
 use std::ffi::OsString;
 use std::fs;
 use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 #[derive(Clone, Debug, Default)]
 pub struct DirectorySetup {
@@ -59,11 +60,8 @@ impl PrivateDirectory {
             }
             // Wait until all nodes are voters: before that, losing one node could stop a new
             // cluster.
-            let began = Instant::now();
-            while is_founding && voters(node) < nodes.len() {
-                ensure!(began.elapsed() < READY_MAX, "not all nodes have become voters");
-                gavel_command::pause::pause(Duration::from_millis(2));
-            }
+            Wait { within: READY_MAX, every: Duration::from_millis(2) }
+                .until("all nodes to vote", || Ok(!is_founding || voters(node) >= nodes.len()))?;
         }
         Ok(Self { nodes })
     }

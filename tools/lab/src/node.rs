@@ -8,7 +8,7 @@
 
 use crate::{Signal, program};
 use anyhow::{Context, Result, bail, ensure};
-use gavel_command::pause::pause;
+use gavel_command::pause::Wait;
 use gavel_contract::LogReader;
 use gavel_io::storage::SegmentReader;
 use rustix::process::{Pid, kill_process};
@@ -24,10 +24,10 @@ use std::time::{Duration, Instant};
 pub const READY_MAX: Duration = Duration::from_secs(120);
 
 /// Longest time from the request for a snapshot until its file is complete.
-const SNAPSHOT_TIMEOUT: Duration = Duration::from_secs(120);
+const SNAPSHOT: Wait = Wait { within: Duration::from_secs(120), every: Duration::from_millis(1) };
 
 /// Longest time from SIGSTOP until all threads of a process are stopped.
-const SUSPEND_TIMEOUT: Duration = Duration::from_secs(10);
+const SUSPEND: Wait = Wait { within: Duration::from_secs(10), every: Duration::from_micros(50) };
 
 /// How to start a private node.
 #[derive(Clone, Debug, Default)]
@@ -157,12 +157,9 @@ impl PrivateNode {
     pub fn suspend(&self) -> Result<()> {
         self.signal(Signal::STOP)?;
         let tasks = format!("/proc/{}/task", self.process().context("the node does not run")?);
-        let until = Instant::now() + SUSPEND_TIMEOUT;
-        while !is_stopped(Path::new(&tasks)).with_context(|| format!("{tasks} is not there"))? {
-            ensure!(Instant::now() < until, "the node is still running after SIGSTOP");
-            pause(Duration::from_micros(50));
-        }
-        Ok(())
+        SUSPEND.until("the node to stop after SIGSTOP", || {
+            is_stopped(Path::new(&tasks)).with_context(|| format!("{tasks} is not there"))
+        })
     }
 
     /// Asks for a snapshot and waits until a newer one is complete. Returns the time that took.
@@ -173,10 +170,7 @@ impl PrivateNode {
         };
         let (before, began) = (newest()?, Instant::now());
         self.signal(Signal::USR1)?;
-        while newest()? <= before {
-            ensure!(began.elapsed() < SNAPSHOT_TIMEOUT, "no snapshot within {SNAPSHOT_TIMEOUT:?}");
-            pause(Duration::from_millis(1));
-        }
+        SNAPSHOT.until("a snapshot", || Ok(newest()? > before))?;
         Ok(began.elapsed())
     }
 
@@ -225,11 +219,8 @@ impl PrivateNode {
     /// # Errors
     /// If it exits instead, or takes longer than [`READY_MAX`].
     pub fn wait_ready(&mut self) -> Result<()> {
-        let until = Instant::now() + READY_MAX;
-        while !self.is_ready()? {
-            ensure!(Instant::now() < until, "the private node did not serve within {READY_MAX:?}");
-            pause(Duration::from_millis(1));
-        }
+        Wait { within: READY_MAX, every: Duration::from_millis(1) }
+            .until("the private node to serve", || self.is_ready())?;
         let text = fs::read_to_string(self.ready_file()).context("the ready file")?;
         let addr = text.trim().parse().with_context(|| format!("the ready file says {text:?}"))?;
         self.addr = Some(addr);

@@ -12,12 +12,13 @@ mod sdk;
 mod shards;
 mod silence;
 
+use gavel_command::pause::Wait;
 use gavel_directory_client::{Api, Config, Directory};
 use gavel_lab::directory::{DirectorySetup, PrivateDirectory};
 use std::io::{Read, Write};
 use std::net::{SocketAddr, TcpStream};
 use std::process::{Child, Command};
-use std::time::{Duration, Instant};
+use std::time::Duration;
 use tempfile::TempDir;
 
 const GAVEL: &str = env!("CARGO_BIN_EXE_gavel");
@@ -51,14 +52,7 @@ fn client(endpoints: &[SocketAddr]) -> Directory {
 }
 
 fn until<T>(what: &str, mut look: impl FnMut() -> Option<T>) -> T {
-    let began = Instant::now();
-    loop {
-        if let Some(found) = look() {
-            return found;
-        }
-        assert!(began.elapsed() < TIMEOUT, "timed out: {what}");
-        gavel_command::pause::pause(Duration::from_millis(5));
-    }
+    Wait { within: TIMEOUT, every: Duration::from_millis(5) }.find(what, || Ok(look())).unwrap()
 }
 
 /// The leader's index among the nodes.

@@ -2,6 +2,7 @@
 //! tool that ignores the directory's configuration fails.
 
 use crate::{gavel_json, place};
+use gavel_command::pause::Wait;
 use gavel_lab::cluster::{ClusterSetup, PrivateCluster};
 use gavel_lab::node::{PrivateNode, Setup};
 use serde_json::Value;
@@ -9,7 +10,7 @@ use std::io::{Seek, Write};
 use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
 use std::process::Command;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 pub(crate) const GAVEL: &str = env!("CARGO_BIN_EXE_gavel");
 /// Longest wait for anything.
@@ -103,9 +104,5 @@ pub(crate) fn fill_a_segment(addr: SocketAddr) {
 }
 
 pub(crate) fn wait(what: &str, mut is_so: impl FnMut() -> bool) {
-    let began = Instant::now();
-    while !is_so() {
-        assert!(began.elapsed() < WITHIN, "{what}");
-        gavel_command::pause::pause(Duration::from_millis(20));
-    }
+    Wait { within: WITHIN, every: Duration::from_millis(20) }.until(what, || Ok(is_so())).unwrap();
 }

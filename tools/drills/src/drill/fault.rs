@@ -14,7 +14,7 @@
 use crate::cluster::PrivateCluster;
 use crate::cluster::status_of;
 use crate::hosts::Net;
-use crate::pause::pause;
+use crate::pause::Wait;
 use crate::runner::Runner;
 use anyhow::{Context, Result, anyhow, bail, ensure};
 use gavel_lab::Signal;
@@ -26,6 +26,8 @@ use std::time::{Duration, Instant};
 
 /// Longest outage that is waited for.
 const OUTAGE_MAX: Duration = Duration::from_secs(30);
+/// The wait for an event whose time is measured.
+const TIMED: Wait = Wait { within: OUTAGE_MAX, every: Duration::from_micros(200) };
 /// How long orders flow without a failure before the next one, at least and at most.
 const CALM: Duration = Duration::from_millis(250);
 const CALM_MAX: Duration = Duration::from_secs(60);
@@ -183,23 +185,16 @@ fn hand_over(data: &Path) -> Result<()> {
     if let Answer::Refused(why) = ask(data, Request::Transfer(None))? {
         bail!("{why}");
     }
-    let began = Instant::now();
-    while !status_of(data).is_some_and(|it| it.role == "follower" && it.leader.is_some()) {
-        ensure!(began.elapsed() < OUTAGE_MAX, "no other node leads after {OUTAGE_MAX:?}");
-        pause(Duration::from_micros(200));
-    }
-    Ok(())
+    TIMED.until("another node to lead", || {
+        Ok(status_of(data).is_some_and(|it| it.role == "follower" && it.leader.is_some()))
+    })
 }
 
 /// The time from `since` until a port refuses connections.
 fn until_refused(addr: SocketAddr, since: Instant) -> Option<Duration> {
-    while since.elapsed() < OUTAGE_MAX {
-        match TcpStream::connect_timeout(&addr, Duration::from_millis(50)) {
-            Err(error) if error.kind() == std::io::ErrorKind::ConnectionRefused => {
-                return Some(since.elapsed());
-            }
-            _ => pause(Duration::from_micros(200)),
-        }
-    }
-    None
+    let is_refused = || {
+        let tried = TcpStream::connect_timeout(&addr, Duration::from_millis(50));
+        Ok(tried.is_err_and(|error| error.kind() == std::io::ErrorKind::ConnectionRefused))
+    };
+    TIMED.until("a refusal", is_refused).ok().map(|()| since.elapsed())
 }

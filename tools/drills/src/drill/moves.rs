@@ -10,7 +10,7 @@ mod traders;
 use super::Spread;
 use crate::cluster::{ClusterSetup, PrivateCluster};
 use crate::outcome::Outcome;
-use crate::pause::pause;
+use crate::pause::{Wait, pause};
 use crate::{output, progress};
 use anyhow::{Context, Result, ensure};
 use gavel_directory_client::{Config, Directory};
@@ -23,7 +23,7 @@ use std::net::SocketAddr;
 use std::path::Path;
 use std::process::{Child, Command, Stdio};
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering::Relaxed};
-use std::time::{Duration, Instant};
+use std::time::Duration;
 use traders::Traders;
 
 const SYMBOL: SymbolId = SymbolId(1);
@@ -88,12 +88,7 @@ pub(super) fn run(args: &MoveDrillArgs) -> Result<Outcome> {
 }
 
 fn until(what: &str, mut holds: impl FnMut() -> bool) -> Result<()> {
-    let began = Instant::now();
-    while !holds() {
-        ensure!(began.elapsed() < TIMEOUT, "timed out waiting for {what}");
-        pause(Duration::from_millis(5));
-    }
-    Ok(())
+    Wait { within: TIMEOUT, every: Duration::from_millis(5) }.until(what, || Ok(holds()))
 }
 
 #[derive(Default, serde::Serialize)]

@@ -1,16 +1,16 @@
 //! The feed of `gavel cluster up --feed`.
 
-use crate::pause::pause;
-use anyhow::{Result, ensure};
+use crate::pause::Wait;
+use anyhow::Result;
 use gavel_command::feed;
 use gavel_lab::cluster::PrivateCluster;
 use gavel_types::FeedChannel;
 use std::path::Path;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 use tempfile::NamedTempFile;
 
 /// The longest wait for an election, the founding of the venue, and the feed's first session.
-const SESSION_WITHIN: Duration = Duration::from_secs(60);
+const SESSION: Wait = Wait { within: Duration::from_secs(60), every: Duration::from_millis(10) };
 
 /// A temporary copy of a configuration, or of the defaults, with the feed on.
 pub(crate) fn configuration(path: Option<&Path>) -> Result<NamedTempFile> {
@@ -21,17 +21,12 @@ pub(crate) fn configuration(path: Option<&Path>) -> Result<NamedTempFile> {
 
 /// Waits until every node has the feed's session. False if the nodes have no feed.
 pub(crate) fn await_session(cluster: &PrivateCluster) -> Result<bool> {
-    let began = Instant::now();
     let has_session = |addr| {
         let feed = cluster.with_admin(addr, feed::ask)?;
         anyhow::Ok(feed.channels.iter().all(|channel| channel.session.is_some()))
     };
     for addr in cluster.feed(FeedChannel::Itch).map(|_| cluster.addrs()).unwrap_or_default() {
-        while !has_session(addr)? {
-            let late = "the feed has no session: see `gavel status`";
-            ensure!(began.elapsed() < SESSION_WITHIN, late);
-            pause(Duration::from_millis(10));
-        }
+        SESSION.until("the feed's session: see `gavel status`", || has_session(addr))?;
     }
     Ok(cluster.feed(FeedChannel::Itch).is_some())
 }

@@ -2,7 +2,7 @@
 
 use super::{Run, folder};
 use gavel_api::client::{Client, Credentials};
-use gavel_command::pause::pause;
+use gavel_command::pause::Wait;
 use gavel_command::session::joined;
 use gavel_lab::cluster::{ClusterSetup, PrivateCluster};
 use gavel_text::hex;
@@ -13,7 +13,7 @@ use std::io::{BufRead, BufReader};
 use std::net::SocketAddr;
 use std::path::Path;
 use std::process::{Child, Command, Stdio};
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 const PROGRAM: &str = env!("CARGO_BIN_EXE_gavel-load");
 const SMALL: &str = "[journal]\nsegment_mib = 4\n[book]\norders_max = 65536\npages_max = 4096\n";
@@ -102,14 +102,8 @@ impl Venue {
 
 /// Polls until there is a value, for at most a minute.
 fn eventually<T>(mut value: impl FnMut() -> Option<T>) -> T {
-    let start = Instant::now();
-    loop {
-        if let Some(value) = value() {
-            return value;
-        }
-        assert!(start.elapsed() < Duration::from_secs(60), "the condition never held");
-        pause(Duration::from_millis(20));
-    }
+    let wait = Wait { within: Duration::from_secs(60), every: Duration::from_millis(20) };
+    wait.find("the condition", || Ok(value())).unwrap()
 }
 
 impl Run {

@@ -1,9 +1,9 @@
 //! The clients of `gavel lab drill move`, and what each sent and received.
 
 use super::{SYMBOL, TIMEOUT};
-use crate::pause::pause;
+use crate::pause::Wait;
 use crate::session::new_uuid;
-use anyhow::{Result, ensure};
+use anyhow::Result;
 use gavel_client::{
     Application, ClientConfig, Event, MassCancel, Order, Reduce, SequencedBody, is_answer,
 };
@@ -88,16 +88,13 @@ impl Traders {
     }
 
     fn drain(&mut self, cluster: &str) -> Result<()> {
-        let began = Instant::now();
         let is_done = |it: &Trader| {
             it.router.unanswered() == 0 && it.router.route(SYMBOL).is_some_and(|it| it.0 == cluster)
         };
-        while !self.all.iter().all(is_done) {
-            ensure!(began.elapsed() < TIMEOUT, "requests are not answered");
+        Wait { within: TIMEOUT, every: POLL }.until("the last answers", || {
             self.all.iter_mut().try_for_each(Trader::poll)?;
-            pause(POLL);
-        }
-        Ok(())
+            Ok(self.all.iter().all(is_done))
+        })
     }
 }
 

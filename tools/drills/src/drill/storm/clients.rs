@@ -5,8 +5,8 @@
 
 use super::history::{Action, Outcome, Report, Request, Session};
 use super::{StormArgs, Timeline};
-use crate::pause::pause;
-use anyhow::{Result, ensure};
+use crate::pause::{Wait, pause};
+use anyhow::Result;
 use gavel_client::{Client, ClientConfig, Event, Order, SequencedBody};
 use gavel_lab::requests;
 use gavel_types::Random;
@@ -62,13 +62,10 @@ pub(super) fn trade(
 }
 
 fn settle(traders: &mut [Trader], time: &Timeline) -> Result<()> {
-    let began = Instant::now();
-    while traders.iter().any(|it| it.client.in_flight() > 0 || it.client.room() == 0) {
-        ensure!(began.elapsed() < SETTLE_MAX, "requests are unanswered after the storm");
+    Wait { within: SETTLE_MAX, every: POLL }.until("the answers after the storm", || {
         traders.iter_mut().try_for_each(|trader| trader.poll(time))?;
-        pause(POLL);
-    }
-    Ok(())
+        Ok(traders.iter().all(|it| it.client.in_flight() == 0 && it.client.room() > 0))
+    })
 }
 
 impl Trader {
