@@ -6,6 +6,7 @@
 
 use crate::ethtool::{self, Setting};
 use crate::value::choose;
+use gavel_io::replace::{Care, replace};
 use std::fs::{self, File};
 use std::io::{self, ErrorKind, Read, Write};
 use std::path::{Path, PathBuf};
@@ -144,12 +145,7 @@ impl Files for Rooted {
         let place = self.place(path);
         let folder = place.parent().ok_or(ErrorKind::InvalidInput)?;
         make_folder(folder)?;
-        let new = place.with_extension("new");
-        let mut file = File::create(&new)?;
-        file.write_all(text.as_bytes())?;
-        file.sync_all()?;
-        fs::rename(&new, &place)?;
-        File::open(folder)?.sync_all()
+        replace(&place, text.as_bytes(), Care::Durable)
     }
 
     fn remove(&self, path: &str) -> io::Result<()> {

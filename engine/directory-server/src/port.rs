@@ -37,14 +37,16 @@ const WATCH_DENIED: &str =
     "rpc error: code = PermissionDenied desc = etcdserver: permission denied";
 
 /// What the frames of a channel's mailbox hold.
-#[derive(Clone, Copy, PartialEq, Eq)]
+#[derive(Clone, Copy, Default, PartialEq, Eq)]
 pub(crate) enum Framing {
     /// Each frame holds a [`Response`].
+    #[default]
     Binary,
     /// The message inside a reply. An error ends the channel.
     Messages,
 }
 
+#[derive(Default)]
 struct Mailbox {
     framing: Framing,
     /// `None` for the server's own calls.
@@ -179,18 +181,7 @@ impl Hub {
         let mut mailboxes = self.mailboxes.borrow_mut();
         mailboxes.opened += 1;
         let channel = Channel(mailboxes.opened);
-        let mailbox = Mailbox {
-            framing,
-            caller,
-            bytes: Vec::new(),
-            writing: 0,
-            count: 0,
-            error: None,
-            needs_leader: false,
-            may_last: false,
-            timed: None,
-            waker: None,
-        };
+        let mailbox = Mailbox { framing, caller, ..Mailbox::default() };
         mailboxes.by_channel.insert(channel, mailbox.into());
         Port { hub: Rc::clone(self), channel }
     }

@@ -8,7 +8,6 @@
 use anyhow::{Context, Result};
 use gavel_contract::Conventions;
 use serde_json::{Value, json};
-use std::fmt::Write;
 
 /// One rule in which venues differ.
 pub(super) struct Convention {
@@ -121,17 +120,11 @@ pub(super) fn named(of: Conventions) -> String {
 }
 
 pub(super) fn as_text() -> String {
-    let mut text = String::new();
-    for one in TABLE {
-        // Writing to a String does not fail.
-        let _ = writeln!(
-            text,
-            "{}\n  Gavel:   {}\n  why:     {}\n  option:  {}\n",
-            one.option, one.choice, one.why, one.instead
-        );
-    }
-    text.push_str("An option is a field of the machine's Plan (gavel_contract::Conventions).\n");
-    text
+    let entry = |Convention { option, choice, why, instead, .. }: &Convention| {
+        format!("{option}\n  Gavel:   {choice}\n  why:     {why}\n  option:  {instead}\n\n")
+    };
+    let entries: String = TABLE.iter().map(entry).collect();
+    entries + "An option is a field of the machine's Plan (gavel_contract::Conventions).\n"
 }
 
 pub(super) fn as_json() -> Value {

@@ -342,7 +342,7 @@ impl<'a> Run<'a> {
             Line::Book { row } => {
                 let book = self.book.as_mut().context("a B line, and no --book")?;
                 let sides = book.row(row)?;
-                self.judge.book(row, book.levels(), sides)
+                self.judge.book(row, book.levels, sides)
             }
             line => self.judge.order(line),
         }))

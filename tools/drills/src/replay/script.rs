@@ -203,7 +203,8 @@ fn fills(text: &str, row: &Row<'_>) -> Result<Box<str>> {
 pub(crate) struct BookFile {
     source: Source,
     table: Table,
-    levels: u8,
+    /// The number of levels per side that are compared.
+    pub(crate) levels: u8,
     /// Rows read so far.
     read: u64,
     kept: Option<File>,
@@ -216,11 +217,6 @@ impl BookFile {
     pub(crate) fn open(source: Source, levels: u8) -> Result<Self> {
         let table = Table::new(source.lines()?);
         Ok(Self { source, table, levels, read: 0, kept: None })
-    }
-
-    /// The number of levels per side that are compared.
-    pub(crate) fn levels(&self) -> u8 {
-        self.levels
     }
 
     /// The best asks and bids of a row.

@@ -555,7 +555,7 @@ mod tests {
 
     #[test]
     fn what_a_rollback_does_not_name_is_counted() {
-        let counts = rolled_back(&[]).counts();
+        let counts = rolled_back(&[]).counts;
         assert_eq!((counts.rolled_back, counts.unnamed_rollbacks), (0, 1));
     }
 

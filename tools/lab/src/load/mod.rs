@@ -204,7 +204,9 @@ impl Fleet {
             let question = desk.trader.query_of(*symbol, MD_DEPTH_MAX as u8);
             desk.submit(question, Instant::now())?;
             self.until(&mut |_| {}, |fleet| fleet.desks[0].ledger.book.is_some())?;
-            let (got, want) = (self.desks[0].ledger.book.take(), self.added_up(*symbol));
+            let [bids, asks] = self.levels(*symbol);
+            let (got, want) =
+                (self.desks[0].ledger.book.take(), Book { symbol: *symbol, bids, asks });
             if got.as_ref() != Some(&want) {
                 different
                     .push(format!("book of symbol {symbol}: reports say {want:?}, not {got:?}"));
@@ -216,12 +218,6 @@ impl Fleet {
     /// The bids and asks of a symbol that the sessions' live orders add up to.
     #[must_use]
     pub fn levels(&self, symbol: SymbolId) -> [Vec<(Price, Qty)>; 2] {
-        let Book { bids, asks, .. } = self.added_up(symbol);
-        [bids, asks]
-    }
-
-    /// The book that the sessions' live orders add up to.
-    fn added_up(&self, symbol: SymbolId) -> Book {
         let mut sides = [BTreeMap::<Price, u64>::new(), BTreeMap::new()];
         for live in self.desks.iter().flat_map(|desk| desk.ledger.live.values()) {
             if live.symbol == symbol {
@@ -233,7 +229,7 @@ impl Fleet {
             levels.take(MD_DEPTH_MAX).map(|(price, qty)| (*price, Qty(*qty))).collect()
         };
         let [bids, asks] = &sides;
-        Book { symbol, bids: top(&mut bids.iter().rev()), asks: top(&mut asks.iter()) }
+        [top(&mut bids.iter().rev()), top(&mut asks.iter())]
     }
 
     pub fn counts(&self) -> Counts {

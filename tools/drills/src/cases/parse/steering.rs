@@ -129,13 +129,8 @@ fn symbol(words: &mut Words<'_>) -> Result<SymbolCase> {
 
 fn limits(words: &mut Words<'_>) -> Result<Limits> {
     let rate: Option<String> = words.option("rate")?;
-    let rate = match rate.as_deref().map(|rate| rate.split_once('/').context("rate= is n/burst")) {
-        None => (0, 0),
-        Some(both) => {
-            let (rate, burst) = both?;
-            (number(rate, "a rate")?, number(burst, "a burst")?)
-        }
-    };
+    let both = rate.as_deref().unwrap_or("0/0").split_once('/').context("rate= is n/burst")?;
+    let rate = (number(both.0, "a rate")?, number(both.1, "a burst")?);
     Ok(Limits {
         qty: words.option("qty")?.unwrap_or(0),
         notional: words.option("notional")?.unwrap_or(0),
