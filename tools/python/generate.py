@@ -44,7 +44,8 @@ TEXT = {"55": "Text32"}
 ENTRIES = {"TermRuns": "TermRun", "Bids": "Level", "Asks": "Level"}
 # Every report begins with this many fields, MsgSeqNum to PossResend.
 REPORT_FIELDS = 8
-# Templates below this id belong to the session layer; the feed's begin at the second.
+# The first template id of application messages, and of the feed's. Lower ids are the session
+# layer's.
 APPLICATION_FROM, FEED_FROM = 100, 200
 TITLES = {
     "session": "The messages of the session layer.",

@@ -113,7 +113,8 @@ impl Parameter<'_> {
         now
     }
 
-    /// A value, not from gavel-tune, that makes the kernel ignore the wanted one after it.
+    /// A value of this parameter that someone else has put earlier on the command line, and that
+    /// makes the kernel ignore gavel-tune's.
     fn earlier_word(&self) -> Option<&str> {
         let want = self.cpus(self.want).filter(|_| FIRST_COUNTS.contains(&self.name))?;
         let mut foreign = self.booted();

@@ -16,8 +16,8 @@ const CPUS: &str = "/sys/devices/system/cpu";
 /// Linux's limit on interfaces that lie on top of each other, such as a VLAN on a bond.
 const LAYERS_MAX: usize = 8;
 
-/// The cores among the CPUs `usable`, and the card that a node with these settings bypasses the
-/// kernel on: that of the orders, or else that of the peers.
+/// Reads the cores among the CPUs `usable`, and the NUMA node of the network card that the settings
+/// name for AF_XDP: the card for orders, or else the card for peers.
 #[must_use]
 pub fn read(host: &impl Files, usable: &CpuSet, settings: &Settings) -> Hardware {
     let mut cores: Vec<Core> = Vec::new();

@@ -16,8 +16,8 @@ pub enum Amendment {
     },
     Bands(SetBands),
     Phase(SetPhase),
-    /// A calendar's change of phase. Unless it `ends_halt`, it passes over a symbol that is halted
-    /// when the change has its turn.
+    /// A calendar's change of phase. A symbol that is halted when the change is applied stays
+    /// halted, unless `ends_halt` is set.
     Turn {
         symbol: SymbolId,
         phase: TradingPhase,
@@ -26,7 +26,8 @@ pub enum Amendment {
     Control(OperatorCommand),
     /// As `Control`, for the firm that is the command's target.
     FirmControl(OperatorCommand),
-    /// The account is tracked from now on, if a place is free. Its controls stay as they are.
+    /// Begins to count the account's orders and positions, if the table of accounts has room. Its
+    /// limits and kill switch stay as they are.
     CountAccount(Account),
     /// As `CountAccount`, for a firm.
     CountFirm(FirmId),
@@ -40,9 +41,10 @@ pub enum Amendment {
     Leave(FirmId),
     /// The account's firm has left the venue: the account's counted positions end too.
     Close(Account),
-    /// The symbol is delisted: its counted positions end, and a new symbol may take its place.
+    /// The symbol is delisted: its counted positions end, and a new symbol may take its slot in the
+    /// table of symbols.
     Delist(SymbolId),
-    /// The symbol keeps its place, even if it was delisted.
+    /// No new symbol may take this symbol's slot in the table, even if it was delisted.
     Keep(SymbolId),
     /// Takes one side of a busted trade out of the positions that counted it.
     Unwind(BustedFill),
@@ -61,18 +63,19 @@ pub struct BustedFill {
     pub firm: FirmId,
 }
 
-/// What the amendments of one change that were checked so far will add to a machine.
+/// The room that a change needs in a machine's tables, summed over the amendments checked so far.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Additions {
-    /// Symbols that need a place: new ones, and delisted ones that keep theirs.
+    /// Symbols that need a slot in the table: new ones, and delisted ones that keep their slot.
     pub symbols: u32,
-    /// The delisted symbols that the search for those places has passed.
+    /// How far the list of delisted symbols has been searched for slots to reuse.
     pub delisted_passed: u32,
-    /// Accounts that get limits or a kill switch, and have none.
+    /// Accounts that get their first limits or kill switch.
     pub accounts: u32,
     /// Accounts that firms gain, less those that they lose.
     pub firm_accounts: i64,
-    /// The symbol that was defined last. Only that one may be named before it exists.
+    /// The symbol that the change defined last. Later amendments may refer to this symbol, but to
+    /// no other that does not exist yet.
     pub defined: Option<SymbolId>,
 }
 

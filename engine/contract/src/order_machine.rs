@@ -18,10 +18,10 @@ pub struct Indicative {
     pub paired: Qty,
     /// The side of the surplus, if there is one.
     pub side: Side,
-    /// What would be left at the price, but no more than that side displays there: the true figure
-    /// would give an iceberg's reserve away.
+    /// The quantity that would stay unfilled at the auction's price, capped at the displayed
+    /// quantity so that it does not reveal an iceberg's reserve.
     pub surplus: Qty,
-    /// The price levels that were read to find this out.
+    /// The number of price levels that were read to compute these figures.
     pub levels: u32,
 }
 
@@ -72,13 +72,14 @@ pub trait OrderMachine: Machine {
         false
     }
 
-    /// The orders that the operator's last change has ended in later records than its own; `None`
-    /// while its steps go on. It is no part of the state.
+    /// How many orders the operator's last change has cancelled in the records that followed it;
+    /// `None` while it is still cancelling. The count is no part of the state.
     fn ended_later(&self) -> Option<u32> {
         Some(0)
     }
 
-    /// True while orders wait behind the symbol's work, as even one that cannot rest then does.
+    /// True while orders are queued until the symbol's unfinished work is done. Immediate orders
+    /// are queued too.
     fn has_deferred(&self, symbol: SymbolId) -> bool {
         let _ = symbol;
         false

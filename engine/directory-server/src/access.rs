@@ -124,7 +124,8 @@ impl Access {
         Self { files, requires_user, generation: 0, by_secret, by_certificate, admin }
     }
 
-    /// Makes this the successor of `old` after a reload: it keeps `requires_user` if that was set.
+    /// These access rules as the successor of `old` after a reload. If `old` required users, they
+    /// stay required.
     pub(crate) fn after(self, old: &Self) -> Self {
         let requires_user = self.requires_user || old.requires_user;
         Self { requires_user, generation: old.generation + 1, ..self }

@@ -29,7 +29,8 @@ const PERIOD: Duration = Duration::from_millis(100);
 /// How long before its expiry a certificate is reported (s).
 const CERTIFICATE_NOTICE_S: f64 = 14.0 * 86_400.0;
 
-/// The node's findings. Those of this module are current; the others may be half a second old.
+/// The node's findings. The directory's own are current; those about the cluster and the disk may
+/// be half a second old.
 pub(crate) fn all(hub: &Hub) -> Vec<Finding> {
     let mut all = hub.diagnosis.latest().map(|status| status.findings.clone()).unwrap_or_default();
     all.retain(|finding| !OWN.contains(&finding.code.as_str()));
@@ -108,8 +109,8 @@ fn own(hub: &Hub) -> Vec<Finding> {
     found
 }
 
-/// Remembers across restarts that this data directory has never caught up. Returns the file to
-/// remove when it has.
+/// Creates the marker file if the store is empty. Returns the marker's path if it exists, to be
+/// removed once the node has caught up.
 pub(crate) fn mark_joining(
     data: &std::path::Path,
     is_empty: bool,
@@ -132,7 +133,8 @@ pub(crate) async fn monitor(hub: Rc<Hub>, mut joining_file: Option<PathBuf>) {
         let joined = joining_file.take_if(|_| hub.service.borrow().has_caught_up());
         let control = Arc::clone(&hub.control);
         let asked = tokio::task::spawn_blocking(move || {
-            // If the file stays, the next start only waits for the cluster once more.
+            // If the marker file cannot be removed, the next start only waits for the cluster once
+            // more.
             let _ = joined.map(std::fs::remove_file);
             control(Request::Status)
         });

@@ -26,8 +26,8 @@ use std::time::Instant;
 
 /// A channel with this many unsent bytes gets no further reads or events.
 const MAILBOX_BYTES: usize = 64 << 10;
-/// Unsent bytes of all channels. Past it large reads are refused; past twice as much, a channel
-/// that is sent a large response is closed.
+/// Limit on the unsent bytes of all channels. Above the limit, large reads are refused. Above twice
+/// the limit, a channel that is sent a large response is closed.
 const BUFFERED_BYTES_MAX: usize = 512 << 20;
 /// Limit on the bytes of all incomplete requests. Above it, only small requests are accepted.
 const RECEIVING_BYTES_MAX: usize = 256 << 20;
@@ -42,7 +42,7 @@ pub(crate) enum Framing {
     /// Each frame holds a [`Response`].
     #[default]
     Binary,
-    /// The message inside a reply. An error ends the channel.
+    /// Each frame holds only a reply's protobuf message. An error ends the channel.
     Messages,
 }
 
@@ -54,7 +54,7 @@ struct Mailbox {
     bytes: Vec<u8>,
     /// Bytes that the connection has taken and is still writing.
     writing: usize,
-    /// Responses so far.
+    /// The number of responses that were put into the mailbox.
     count: u64,
     error: Option<Error>,
     needs_leader: bool,
@@ -101,7 +101,8 @@ impl Mailboxes {
         self.end(|mailbox| mailbox.needs_leader.then_some(Error::NoLeader));
     }
 
-    /// Ends the streams and waits, and with `binary` also the connections of that protocol.
+    /// Ends all streams and waits for locks. With `binary`, also ends the connections of the binary
+    /// protocol.
     pub(crate) fn end_lasting(&mut self, error: Error, binary: bool) {
         self.end(|it| (it.may_last || binary && it.framing == Framing::Binary).then_some(error));
     }
@@ -327,7 +328,7 @@ impl Partial {
         fits.then_some(()).ok_or(Error::TooManyRequests)
     }
 
-    /// Counts a buffer, and gives back the memory that a large request has left in it.
+    /// Counts a buffer's bytes against the limit, and shrinks the buffer after a large request.
     pub(crate) fn keep(&self, buffer: &mut Vec<u8>) -> Result<(), Error> {
         if buffer.len() < self.bytes() {
             buffer.shrink_to(2 * SMALL_REQUEST_BYTES);

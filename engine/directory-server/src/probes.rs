@@ -26,7 +26,7 @@ fn is_excluded(query: &str, name: &str) -> bool {
     query.split('&').any(|pair| pair.strip_prefix("exclude=") == Some(name))
 }
 
-/// Why the node does not answer reads from its own copy, if so.
+/// Why the node cannot answer reads from its own copy of the store; `None` if it can.
 fn copy_refusal(hub: &Hub) -> Option<&'static str> {
     if hub.is_removed.get() {
         Some(REMOVED)
@@ -37,7 +37,8 @@ fn copy_refusal(hub: &Hub) -> Option<&'static str> {
     }
 }
 
-/// The code of the finding that keeps the node from answering such a read, if any.
+/// Tries a serializable or linearizable read. If it fails, returns the code of the finding that
+/// explains why.
 async fn read_refusal(hub: &Rc<Hub>, serializable: bool) -> Option<&'static str> {
     if let Some(code) = copy_refusal(hub) {
         return Some(code);

@@ -21,7 +21,7 @@ pub struct OutletCounts {
     pub packets: AtomicU64,
     /// Packets that the kernel refused for another reason than a full buffer.
     pub errors: AtomicU64,
-    /// The error number of the last packet, ENOBUFS if the buffer was full; 0 if it left.
+    /// The errno of the last send: ENOBUFS if the buffer was full, 0 if the packet was sent.
     pub last_error: AtomicI32,
 }
 

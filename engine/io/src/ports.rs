@@ -14,7 +14,8 @@ const FIRST_PORT: u16 = 12_000;
 /// The range of outgoing connections, unless the host says otherwise.
 const USUAL_OUTGOING: RangeInclusive<u16> = 32_768..=60_999;
 
-/// The next candidate. It begins at random, so that processes choose apart.
+/// The index of the next port to try. It begins at random, so that two processes rarely try the
+/// same ports.
 static NEXT: LazyLock<AtomicU32> = LazyLock::new(|| {
     let random = std::hash::BuildHasher::hash_one(&std::hash::RandomState::new(), 0);
     AtomicU32::new(u32::from(random as u16))

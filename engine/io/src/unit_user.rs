@@ -14,8 +14,9 @@ const UNITS: [(&str, &str); 3] = [
     ("/etc/gavel/fix.toml", "gavel-fix"),
 ];
 
-/// If root checks the configuration of a unit, makes the calling thread that unit's user for good.
-/// With CREDENTIALS_DIRECTORY set it does nothing: systemd copies those files as root.
+/// If root checks the configuration of a systemd unit, switches the calling thread to that unit's
+/// user permanently. Does nothing if CREDENTIALS_DIRECTORY is set, because systemd copies
+/// credentials as root.
 ///
 /// # Errors
 /// If the system refuses the change.
@@ -30,7 +31,7 @@ pub fn assume(config: &Path) -> io::Result<()> {
     become_user(user, &users.unwrap_or_default(), &groups.unwrap_or_default())
 }
 
-/// Makes the calling thread this user's. Does nothing if there is no such user.
+/// Switches the calling thread to the named user. Does nothing if there is no such user.
 fn become_user(name: &str, users: &str, groups: &str) -> io::Result<()> {
     let id = |line: &str, field| line.split(':').nth(field)?.parse().ok();
     let own = users.lines().find(|line| line.split(':').next() == Some(name));

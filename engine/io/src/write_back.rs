@@ -29,7 +29,7 @@ impl WriteBack {
         Self { file, bytes, started_bytes: bytes, settled_bytes: bytes }
     }
 
-    /// Writes at the file's end, which is unknown after an error.
+    /// Appends bytes. After an error, the file's length is unknown.
     pub fn append(&mut self, bytes: &[u8]) -> io::Result<()> {
         for piece in bytes.chunks(PIECE_BYTES as usize) {
             self.file.write_all(piece)?;
@@ -72,7 +72,8 @@ impl WriteBack {
         match failed {
             0 => Ok(()),
             _ => match io::Error::last_os_error() {
-                // Not every file system supports this; the final sync then writes everything.
+                // Not every file system supports sync_file_range; the final sync then writes
+                // everything.
                 e if matches!(e.raw_os_error(), Some(libc::ESPIPE | libc::ENOSYS)) => Ok(()),
                 e => Err(e),
             },

@@ -6,12 +6,13 @@
 
 use std::path::Path;
 
-/// Stands where a secret was.
+/// The text that replaces a secret.
 pub const MASK: &str = "(hidden)";
 
 /// The shortest token, and so the shortest run of hexadecimal digits that is taken for a secret.
 const HEX_CHARS_MIN: usize = 16;
-/// The same for letters and digits. It is longer than an option's symbol, which has 21.
+/// The shortest run of letters and digits that is taken for a secret. It is longer than the symbol
+/// of a listed option, which has 21 characters.
 const MIXED_CHARS_MIN: usize = 22;
 
 /// The text without the words that look like a key, a token, a hash or a line of a PEM block.
@@ -34,7 +35,8 @@ fn is_random(word: &str) -> bool {
         is_mixed && run.len() >= if is_hex { HEX_CHARS_MIN } else { MIXED_CHARS_MIN }
             || run.len() >= 2 * HEX_CHARS_MIN
     };
-    // Base64 has signs between its runs, and changes case far more often than a name does.
+    // `+` and `/` cut Base64 into short runs, so it is recognised by changing case far more often
+    // than a name does.
     let rises = word.as_bytes().windows(2);
     let rises = rises.filter(|it| !it[0].is_ascii_uppercase() && it[1].is_ascii_uppercase());
     let is_base64 = word.len() >= MIXED_CHARS_MIN
@@ -63,7 +65,8 @@ pub fn parser_message(said: &str, input: &str) -> String {
     }
 }
 
-/// A path as a message may show it: one that leads nowhere may be the secret itself.
+/// A path for an error message. If neither the path nor a folder of it exists, it may be a secret
+/// given in place of a file's name, and is masked if it looks like one.
 #[must_use]
 pub fn shown_path(path: &Path) -> String {
     let text = path.display().to_string();

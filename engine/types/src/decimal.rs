@@ -27,7 +27,7 @@ impl Decimal {
     }
 }
 
-/// The billionths in the last digit of a number with so many decimals.
+/// The value, in billionths, of the last digit of a number with `decimals` decimal places.
 fn unit(decimals: usize) -> i128 {
     10_i128.pow((DECIMALS - decimals) as u32)
 }

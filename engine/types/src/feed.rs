@@ -73,7 +73,7 @@ code! {
     /// A step of a session of the feed. The codes are ITCH's.
     SystemEventCode {
         StartOfMessages = b'O',
-        /// Follows the instruments and their states.
+        /// Sent after the messages that announce the instruments and their states.
         StartOfSystemHours = b'S',
         StartOfMarketHours = b'Q',
         EndOfMarketHours = b'M',
@@ -90,7 +90,7 @@ code! {
         Closed = 18,
         /// Orders are collected for an auction, and the book may be crossed.
         Call = 21,
-        /// The instrument is delisted, or has left this channel or this name.
+        /// The instrument is delisted, has moved to the other channel, or was renamed.
         Delisted = 100,
     }
 }
@@ -126,10 +126,11 @@ pub struct FeedSession(pub u64);
 impl FeedSession {
     /// Stands for "no session".
     pub const NONE: Self = Self(0);
-    /// The tags of one day: four digits of base 36, shared by the two channels.
+    /// The number of session names for one day: four digits of base 36, shared by the two channels.
     const TAGS: u64 = 36_u64.pow(4) / 2;
 
-    /// The session of a day (YYMMDD) that `entropy` selects. It differs from `self`.
+    /// The next session, on `day` (YYMMDD). `entropy` selects its name, which differs from that of
+    /// `self`.
     #[must_use]
     pub const fn successor(self, day: u32, entropy: u64) -> Self {
         let (day, tag) = ((day as u64) << 32, entropy % Self::TAGS);

@@ -59,7 +59,8 @@ code! {
     /// Whether an instrument may trade.
     Listing {
         Listed = 0,
-        /// Halted until an operator resumes it. Its orders stay, and its days end.
+        /// Halted until an operator resumes the instrument. Its orders stay, and its trading days
+        /// still end.
         Suspended = 1,
         /// Closed for good, unless an operator lists it again.
         Delisted = 2,
@@ -136,10 +137,10 @@ row! {
 row! {
     /// A firm.
     FirmEntry {
-        /// The account of its orders that name none; 0 if those are refused.
+        /// The account for the firm's orders that name none; 0 if such orders are refused.
         default_account: Account,
-        /// Unless it is `Default`, all the firm's accounts are one owner, and this is the
-        /// self-trade prevention of their orders that ask for the default.
+        /// The self-trade prevention for the firm's orders that ask for the default. With any value
+        /// but `Default`, all the firm's accounts count as one owner.
         stp: StpInstruction,
         /// The firm has left the venue. The entry stays for its name.
         has_left: bool,
@@ -158,13 +159,14 @@ row! {
         connections: u32,
         /// Live orders.
         orders: u32,
-        /// Orders that it has queued where levels or pages were crowded.
+        /// Orders that the firm has added to books while the tables of price levels or pages were
+        /// nearly full.
         levels: u32,
         /// Counted positions, of the firm and of its accounts.
         positions: u32,
-        /// Accounts that it owns.
+        /// Accounts that the firm owns.
         accounts: u32,
-        /// Rows of the register that its accounts, keys and FIX sessions take.
+        /// Rows of the register that the firm's accounts, keys and FIX sessions take.
         rows: u32,
     }
 }
@@ -215,7 +217,7 @@ row! {
         qty: Qty,
         symbol: SymbolId,
         day: TradingDay,
-        /// The scale of `qty`. It counts only once the symbol has given up its definition.
+        /// The scale of `qty`. It is used only after the symbol's definition has been dropped.
         qty_scale: u8,
         /// Must be zero.
         reserved: u8,
@@ -225,7 +227,7 @@ row! {
     /// One side of a trade that was busted.
     BustSide {
         session: SessionUuid,
-        /// The key of that session when it traded.
+        /// The key with which the order's session had signed on at the time of the trade.
         key_id: u64,
         order_id: OrderId,
         cl_ord_id: ClOrdId,
@@ -254,7 +256,7 @@ row! {
 const _: () = assert!(ROW_BYTES.is_multiple_of(size_of::<Turn>()));
 
 impl SessionControl {
-    /// The same command for the session's slot.
+    /// This control as an operator's command for the session in `slot`.
     #[must_use]
     pub const fn command(&self, slot: SessionSlot) -> OperatorCommand {
         let (Self { limits, action, .. }, scope) = (*self, KillScope::Session);

@@ -1,4 +1,4 @@
-//! How much of a table that all firms use one firm may hold.
+//! Limits on one firm's part of a table that all firms use, such as that of live orders.
 //!
 //! The default share follows the table's free room, so it leaves some however many firms are
 //! greedy: one firm alone gets three quarters, and two get three sevenths each. A fixed fraction
@@ -42,8 +42,8 @@ impl Share {
         }
     }
 
-    /// The use from which a table of this size is *crowded*: three quarters. Below it the default
-    /// share refuses nothing.
+    /// The number of used places from which a table counts as *crowded*: three quarters of its
+    /// size. Below that number, the default share refuses nothing.
     #[must_use]
     #[inline]
     pub const fn crowded_from(capacity: u32) -> u32 {

@@ -60,7 +60,8 @@ pub fn ask(client: &Client) -> Result<model::Feed> {
     Ok(serde_json::from_value(response.json()?)?)
 }
 
-/// A channel as these nodes report it. Of a list of subscribers, only this host's are lines.
+/// A channel's addresses, as the nodes report them. If the feed is sent to a list of unicast
+/// addresses, only those of this host are kept.
 pub fn reported(nodes: &[model::Feed], channel: FeedChannel) -> Result<FeedConfig> {
     let channels = || nodes.iter().filter_map(|node| node.channels.get(channel as usize));
     let first = channels().next().context("the node has no feed: set feed.enabled")?;
@@ -75,7 +76,8 @@ pub fn reported(nodes: &[model::Feed], channel: FeedChannel) -> Result<FeedConfi
     Ok(config)
 }
 
-/// Appends a message to a file in Nasdaq's form: its length in two bytes, big endian, and itself.
+/// Appends a message to a file in Nasdaq's format: a length of two bytes, big endian, and then the
+/// message.
 pub fn write_message(file: &mut impl Write, message: &[u8]) -> std::io::Result<()> {
     file.write_all(&(message.len() as u16).to_be_bytes())?;
     file.write_all(message)

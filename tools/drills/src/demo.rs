@@ -84,7 +84,7 @@ struct DemoReport {
     delayed: LatencyUs,
     /// From the kill to the first answer to a message first sent after it.
     outage_ms: f64,
-    /// From the restart to that answer.
+    /// From the restart to the first answer to a message first sent after the kill.
     recovery_ms: f64,
     resent: u64,
     /// Acknowledged orders, or reports, that are missing.

@@ -8,7 +8,7 @@ use std::io::{IoSlice, Write};
 use std::path::Path;
 use std::time::Instant;
 
-/// Every write is a multiple of this.
+/// The size of every write is a multiple of this size.
 pub const BLOCK_BYTES: usize = 4_096;
 /// Most bytes of one write, as for a block of a node's log.
 pub const WRITE_BYTES_MAX: usize = 256 << 10;
@@ -26,7 +26,8 @@ pub struct Disk {
 }
 
 impl Disk {
-    /// Makes the file in `directory`. It has no name, so it goes with the process.
+    /// Makes the file in `directory`. The file has no name, so it is removed when the process
+    /// exits.
     ///
     /// # Errors
     /// If the filesystem cannot write it, or not with O_DIRECT.
@@ -46,7 +47,7 @@ impl Disk {
     /// One durable write of a block; returns its time (ns).
     ///
     /// # Errors
-    /// If it fails.
+    /// If the write fails.
     pub fn write(&mut self) -> Result<u64> {
         let began = Instant::now();
         self.write_bytes(BLOCK_BYTES)?;
@@ -56,7 +57,7 @@ impl Disk {
     /// One durable write of the blocks that hold `bytes`, which is at most [`WRITE_BYTES_MAX`].
     ///
     /// # Errors
-    /// If it fails.
+    /// If the write fails.
     pub fn write_bytes(&mut self, bytes: usize) -> Result<()> {
         let bytes = bytes.next_multiple_of(BLOCK_BYTES);
         if self.offset + bytes > FILE_BYTES {

@@ -10,7 +10,7 @@ use std::path::Path;
 use std::time::{Duration, Instant};
 use toml::{Table, Value};
 
-/// The keys of the lines, and the group of each in a private cluster.
+/// Each line's key in `[feed]`, and the last byte of its multicast address in a private cluster.
 const LINES: [(&str, u8); 4] = [("a", 1), ("b", 2), ("wide_a", 3), ("wide_b", 4)];
 const SERVERS: [&str; 4] = ["rerequest", "glimpse", "wide_rerequest", "wide_glimpse"];
 /// The longest wait for a session and its snapshot.
@@ -20,7 +20,7 @@ const JOIN_WITHIN: Duration = Duration::from_secs(60);
 pub fn join(config: FeedConfig) -> Result<Subscriber> {
     let (mut subscriber, began) = (Subscriber::join(config)?, Instant::now());
     while subscriber.position().is_none() {
-        // The poll that finds the session delivers no numbered message yet.
+        // With `is_whole` no message is lost here: the poll that finds the session delivers none.
         subscriber.poll(Duration::from_millis(20), &mut |_, _| {})?;
         let why = subscriber.obstacle().unwrap_or("GLIMPSE does not answer");
         ensure!(began.elapsed() < JOIN_WITHIN, "no session of the feed: {why}");
@@ -28,7 +28,7 @@ pub fn join(config: FeedConfig) -> Result<Subscriber> {
     Ok(subscriber)
 }
 
-/// A channel of private nodes with these settings.
+/// The addresses of a channel, from the feed settings of each node.
 pub(crate) fn of_nodes(nodes: &[&FeedSettings], channel: FeedChannel) -> Option<FeedConfig> {
     let channels = || nodes.iter().map(|node| &node.channels[channel as usize]);
     let lines = channels().next()?.lines.concat();
@@ -54,10 +54,11 @@ pub(crate) struct Localizer {
 }
 
 impl Localizer {
-    /// The configuration `base` for a node at `host`. If it has the feed on, the feed stays on that
-    /// host's network, on ports of its own: those of the file `earlier`, or else free ones.
+    /// Adapts the configuration `base` for a node at `host`. An enabled feed is confined to that
+    /// host's network. Its ports are taken from the node's previous configuration file `earlier`,
+    /// or else are free ones.
     pub(crate) fn localize(&mut self, base: &str, host: IpAddr, earlier: &Path) -> Result<String> {
-        // A mistake is reported when the node's settings are checked, with its line.
+        // A syntax error is reported later, with its line, when the node's settings are checked.
         let mut table: Table = base.parse().unwrap_or_default();
         if table.get("feed").and_then(|feed| feed.get("enabled")) != Some(&true.into()) {
             return Ok(base.into());

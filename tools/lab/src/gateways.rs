@@ -25,13 +25,13 @@ const READY_MAX: Duration = Duration::from_secs(60);
 /// One gateway, which runs or can be started again.
 #[derive(Debug)]
 pub struct PrivateGateway {
-    /// The order address of the node beside it.
+    /// The order address of the gateway's node.
     pub node: SocketAddr,
     /// Where firms connect.
     pub fix: SocketAddr,
     pub metrics: SocketAddr,
     line: Vec<OsString>,
-    /// Its files' path without the extension.
+    /// The path of the gateway's log, ready and ports files, without the extension.
     files: PathBuf,
     child: Option<Child>,
 }
@@ -42,7 +42,7 @@ pub struct PrivateGateways(pub Vec<PrivateGateway>);
 
 impl PrivateGateways {
     /// Runs `binary`, which is `gavel`, as each node's gateway, and waits until all take Logons.
-    /// They have the configuration `config`; without one they are open.
+    /// Without a `config`, they accept any SenderCompID.
     pub fn start(binary: &Path, cluster: &PrivateCluster, config: Option<&Path>) -> Result<Self> {
         let (mut gateways, nodes) = (Self::default(), cluster.addrs());
         let data = nodes.iter().filter_map(|node| cluster.data(*node)).map(std::path::absolute);
@@ -69,7 +69,7 @@ impl PrivateGateways {
     /// Restarts a gateway that was ended from outside, and returns a message about it.
     ///
     /// # Errors
-    /// If one has failed by itself, or cannot be started.
+    /// If a gateway has failed by itself, or cannot be started.
     pub fn bring_back(&mut self) -> Result<Option<String>> {
         for (gateway, id) in self.0.iter_mut().zip(1..) {
             let Some(child) = &mut gateway.child else { continue };
@@ -85,7 +85,8 @@ impl PrivateGateways {
     /// Asks all gateways to log their sessions out, and waits until they have stopped.
     pub fn stop(&mut self) -> Result<()> {
         let mut children: Vec<_> = self.0.iter_mut().filter_map(|it| it.child.take()).collect();
-        // `wait` would close these pipes, and that ends a child at once.
+        // Keep each child's standard input open: `wait` would close it, and the child would exit at
+        // once.
         let _open: Vec<_> = children.iter_mut().map(|it| it.stdin.take()).collect();
         children.iter().try_for_each(|it| kill_process(Pid::from_child(it), Signal::TERM))?;
         Ok(children.iter_mut().try_for_each(|child| child.wait().map(drop))?)
@@ -93,13 +94,13 @@ impl PrivateGateways {
 }
 
 impl PrivateGateway {
-    /// The process id; 0 if it does not run.
+    /// The process id; 0 if the gateway does not run.
     #[must_use]
     pub fn process(&self) -> u32 {
         self.child.as_ref().map_or(0, Child::id)
     }
 
-    /// The file with its standard error.
+    /// The file with the gateway's standard error.
     #[must_use]
     pub fn events(&self) -> PathBuf {
         self.files.with_extension("log")
@@ -115,7 +116,7 @@ impl PrivateGateway {
 
     fn start(&mut self) -> Result<()> {
         let ready = self.files.with_extension("ready");
-        // A killed gateway has left its file behind.
+        // A killed gateway leaves its ready file behind.
         let _ = fs::remove_file(&ready);
         let events = File::options().create(true).append(true).open(self.events())?;
         let mut command = child_command(&self.line);
@@ -134,7 +135,8 @@ impl PrivateGateway {
             }
             let has_ended = self.child.as_mut().is_none_or(|it| !matches!(it.try_wait(), Ok(None)));
             let events = fs::read_to_string(self.events()).unwrap_or_default();
-            // A gateway would wait for ever for the cluster's upgrade, or for a key.
+            // Fail at once if the gateway waits for the cluster's upgrade or for a key, because
+            // neither will come.
             let waits = ["gavel cluster upgrade", "credentials"]
                 .iter()
                 .any(|it| events.lines().last().is_some_and(|last| last.contains(it)));

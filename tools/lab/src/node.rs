@@ -236,7 +236,8 @@ impl PrivateNode {
             self.signal(Signal::TERM)?;
         }
         let mut child = self.child.take().context("the node does not run")?;
-        // `wait` would close this pipe, and the node would exit at once instead of stopping.
+        // Keep the node's standard input open: `wait` would close it, and the node would exit at
+        // once instead of stopping cleanly.
         let _pipe = child.stdin.take();
         let status = child.wait().context("the node cannot be waited for")?;
         // A node that has not installed its signal handlers yet dies of the signal itself.

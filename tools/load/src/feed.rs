@@ -18,7 +18,7 @@ use std::time::{Duration, Instant, SystemTime};
 
 /// After the last answer, the feed is read until it has been quiet for this long.
 const QUIET: Duration = Duration::from_millis(200);
-/// The longest time for that, in a market where others go on trading.
+/// The longest wait for the feed to fall quiet, since others may go on trading.
 const LINGER: Duration = Duration::from_secs(2);
 const MINUTE_NS: u64 = 60_000_000_000;
 
@@ -60,7 +60,8 @@ impl Listeners {
         Ok(Self { subscribers, storm, heard: Vec::new(), recoveries: 0 })
     }
 
-    /// Listens while `work` sends so many messages.
+    /// Listens to the feed while `work` runs. `messages` is the number of messages that it will
+    /// send.
     pub(crate) fn during<T>(
         &mut self,
         messages: usize,
@@ -83,7 +84,8 @@ impl Listeners {
         })
     }
 
-    /// The figures of the last [`Listeners::during`], whose answers these are.
+    /// Compares what the last [`Listeners::during`] heard with the answers that the sessions got
+    /// meanwhile.
     pub(crate) fn times(mut self, answers: &[(Nanos, Answer)], beyond_min: u64) -> FeedTimes {
         self.heard.sort_unstable();
         let rerequests = self.subscribers.iter().map(|it| it.counts().rerequests).sum();

@@ -47,7 +47,8 @@ pub(crate) struct Observed {
     pub(crate) reconnections: u64,
     /// Descriptions of wrong reports and books.
     pub(crate) differences: Vec<String>,
-    /// The checks of reports and cleanup. Empty if answers are missing, so that none can be made.
+    /// The checks of reports and cleanup. Empty if a message was not answered, because the checks
+    /// need every answer.
     pub(crate) correctness: Vec<Check>,
 }
 

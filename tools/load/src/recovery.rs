@@ -1,7 +1,7 @@
 //! `--recovering`: subscribers that all ask for a snapshot and for lost messages at once.
 //!
-//! They neither join the lines nor build books, which on a venue's own host would only measure
-//! their competition for its processors.
+//! These subscribers neither join the multicast lines nor build books. On the venue's own host,
+//! that work would take CPU time from the nodes and distort the measurement.
 
 use anyhow::{Context, Result, bail, ensure};
 use gavel_client::feed::{Body, FeedConfig, decode};
@@ -14,7 +14,7 @@ use std::time::{Duration, Instant};
 
 /// Most subscribers: `feed.connections_per_client` by default.
 pub(crate) const RECOVERING_MAX: u64 = 128;
-/// The time from one storm to the next.
+/// The interval at which all subscribers recover together.
 const EVERY: Duration = Duration::from_secs(1);
 /// The messages before its snapshot that each subscriber asks for again.
 const LOST_MESSAGES: u64 = 1_000;
@@ -26,7 +26,8 @@ pub(crate) struct Storm {
 }
 
 impl Storm {
-    /// Repeats the storm until `is_over`, and returns how many subscribers have recovered.
+    /// Lets all subscribers recover once a second until `is_over`, and returns the number of
+    /// recoveries.
     pub(crate) fn run(&self, is_over: &AtomicBool) -> Result<u64> {
         let (mut recovered, mut due) = (0, Instant::now());
         gavel_io::cpu::shorten_slice();

@@ -19,7 +19,7 @@ A, B, C = (Address("127.0.0.1", port) for port in (1, 2, 3))
 
 
 def new(number: int, cl_ord_id: int, term: int = 1) -> m.ExecutionReportNew:
-    """The acknowledgement of an order, from the record ten times its number."""
+    """An order's acknowledgement: report `number`, at log index 10 * `number`."""
     return m.ExecutionReportNew(
         **{"msg_seq_num": number, "log_index": 10 * number, "log_term": term, "sender_term": term},
         **{"transact_time": 0, "commit_index": 0, "order_id": 1, "exec_id": 1, "security_id": 1},

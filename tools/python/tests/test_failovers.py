@@ -85,7 +85,7 @@ def fail_primary(cluster: venues.Cluster, trader: Trader, how: str) -> None:
         venues.run("gavel", "cluster", "transfer", cluster.folder)
     else:
         if how == "cut off":
-            # What the primary acknowledges alone after this, the restarted standbys never get.
+            # Kill the standbys, so that they never get what the primary acknowledges next.
             standbys = [node["order"] for node in cluster.nodes if node["order"] != str(old)]
             for standby in [cluster.pid(address) for address in standbys]:
                 os.kill(standby, signal.SIGKILL)

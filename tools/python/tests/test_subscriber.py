@@ -35,7 +35,7 @@ DIRECTORY = message("R", "8s2sI14s", b"GVL3    ", b"QN", 100, b"NCZ PNN N\0\0\0\
 
 
 def packet(first: int, count: int, session: bytes = DAY) -> bytes:
-    """Messages that hold their own numbers."""
+    """A packet in which each message's content is its own sequence number."""
     bodies = [b"%d" % number for number in range(first, first + count % 0xFFFF)]
     head = struct.pack(">10sQH", session, first, count)
     return head + b"".join(struct.pack(">H", len(body)) + body for body in bodies)

@@ -33,7 +33,7 @@ def run(name: str, *words: object) -> str:
 
 
 def eventually(look: Callable[[], T | None], what: str) -> T:
-    """Polls another process's state, which nothing announces."""
+    """Polls until `look` returns a value, for states of other processes that send no event."""
     end = time.monotonic() + PATIENCE_S
     while not (found := look()):
         assert time.monotonic() < end, f"waited in vain for {what}"

@@ -31,9 +31,9 @@ pub(super) struct Joining {
 }
 
 impl Joining {
-    /// True if a watch request must wait until the node has caught up. A copy that had caught up
-    /// before a restart (trusted) is merely stale, so there only a watch from "now", and later
-    /// requests of its channel, wait.
+    /// True if a watch request must wait until the node has caught up. If the node had caught up
+    /// before its restart, its store is only stale. Then just a watch from "now" waits, and the
+    /// requests behind it on its channel.
     pub(super) fn must_wait(
         &self,
         from: Channel,
@@ -67,7 +67,7 @@ impl Joining {
         });
     }
 
-    /// The watch requests that have waited, at the moment when the node has caught up.
+    /// Returns the waiting watch requests once the node has caught up.
     pub(super) fn poll(
         &mut self,
         log: &mut Log,

@@ -12,11 +12,11 @@ use std::time::Duration;
 
 /// The interval of probes and reports.
 pub(super) const TICK: Duration = Duration::from_millis(100);
-/// Set in the `from` of a probe.
+/// The bit of a datagram's sender field that marks the datagram as a probe.
 pub(super) const PROBE: u8 = 0x40;
 /// Ticks in a row without a probe, after which datagrams count as dropped.
 const LOST_TICKS: u8 = 5;
-/// Ticks in a row with a probe, after which they count as arriving again.
+/// Ticks in a row with a probe, after which datagrams count as arriving again.
 const MENDED_TICKS: u8 = 20;
 
 const _: () = assert!(super::NODES_MAX <= PROBE as usize);

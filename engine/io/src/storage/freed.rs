@@ -1,8 +1,8 @@
 //! Segments that the log no longer needs: which one is reused, and which are removed.
 //!
 //! A reused segment needs no pre-writing. A removal can hold up the log's writes for a long time,
-//! above all on a file system that discards. So as many are kept as the log has in use, which is
-//! what it will need until the next snapshot frees more.
+//! above all on a file system mounted with `discard`. So the log keeps one freed segment for each
+//! segment in use, which lasts until the next snapshot frees more.
 //!
 //! Inputs -> outputs: a directory and the first segment still needed -> segments below it.
 //! Limits: on a nearly full disk ([`SHORT_BELOW`]) only `freed_segments_max` are kept.
@@ -17,7 +17,7 @@ use std::ffi::CString;
 use std::os::unix::ffi::OsStrExt;
 use std::path::Path;
 
-/// A disk is short of room if less than one part in this many is free.
+/// A disk is short of room if its free space is below its size divided by this number.
 const SHORT_BELOW: u64 = 10;
 
 /// The segments below the first one that is needed.

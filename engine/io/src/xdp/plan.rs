@@ -126,7 +126,7 @@ impl Host<'_> {
         self.interfaces.iter().find(|it| it.index == index)
     }
 
-    /// The interface that has `address`; `named` if that is one of several.
+    /// The interface that has `address`. If several have it, `named` is preferred.
     fn holder(&self, address: Ipv4Addr, named: &Interface) -> Option<&Interface> {
         let holders = self.interfaces.iter().filter(|it| it.addresses.contains(&address));
         holders.min_by_key(|it| it.index != named.index)
@@ -144,7 +144,8 @@ impl Host<'_> {
         all.filter(move |it| it.master == master || Some(it.index) == parent)
     }
 
-    /// The VLAN tags with which frames for `address`, which `holder` has, arrive at `named`.
+    /// The VLAN tags of frames for `address` as they arrive at the interface `named`. `holder` is
+    /// the interface that has the address.
     fn tags(
         &self,
         address: Ipv4Addr,
@@ -155,7 +156,7 @@ impl Host<'_> {
         let (upper, card) = (&holder.name, &named.name);
         let offload = format!("`ethtool -K {card} rxvlan off`");
         if holder.is_loopback || matches!(holder.kind.as_str(), "dummy" | "vrf") {
-            // Routers send frames for such an address through any interface, also through a VLAN.
+            // Frames for a virtual interface's address may arrive anywhere, also on a VLAN.
             let is_vlan = |it: &&Interface| it.tag.is_some() && it.parent == Some(named.index);
             return match self.interfaces.iter().find(is_vlan).filter(|_| driver.strips_tags) {
                 Some(Interface { name, .. }) => Err(format!(

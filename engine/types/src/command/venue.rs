@@ -112,7 +112,7 @@ impl InstrumentQuery {
         }
     }
 
-    /// The query that a logged one stands for; `None` if that asks for market data.
+    /// Reads an instrument query from its logged form; `None` for an ordinary market data query.
     #[must_use]
     pub fn of(logged: &MarketDataQuery) -> Option<Self> {
         let [1, is_one, subscribes] = logged.reserved else { return None };

@@ -18,7 +18,7 @@ impl Acceptor {
             }
             ClientMessage::Sequence { next_seq } => self.sequence(session, *next_seq),
             ClientMessage::UnsequencedHeartbeat => Verdict::Nothing,
-            // FIXP: EstablishmentAck was sent, so this one is redundant.
+            // FIXP: the session is established already, so a further Establish is redundant.
             ClientMessage::Establish(Establish { uuid, timestamp, .. }) => {
                 let code = EstablishmentRejectCode::AlreadyEstablished;
                 Verdict::RefuseEstablish { uuid: *uuid, timestamp: *timestamp, code }

@@ -30,7 +30,7 @@ const STATES: [(TradingState, [u8; 6]); 5] = [
 /// subtype, live, no short sale threshold, IPO, LULD tier or ETP data, no leverage, not inverse.
 const DIRECTORY_END: [u8; 13] = *b"CZ P    \0\0\0\0N";
 
-/// Pads a name that fits.
+/// Pads an instrument's name with spaces. The name must fit ITCH's eight characters.
 #[must_use]
 pub fn stock(name: &str) -> Stock {
     core::array::from_fn(|at| name.as_bytes().get(at).copied().unwrap_or(b' '))

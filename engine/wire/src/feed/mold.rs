@@ -19,7 +19,8 @@ pub const NUMBER_END: u64 = 1 << 40;
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Header {
     pub session: SessionName,
-    /// The number of the first message; without messages, that of the next.
+    /// The number of the packet's first message; in an empty packet, that of the next message to
+    /// come.
     pub first: u64,
     /// The number of messages, 0 in a heartbeat, or [`END_OF_SESSION`].
     pub count: u16,
@@ -52,7 +53,8 @@ impl Header {
     }
 }
 
-/// Messages that each follow their length of two bytes, as in a packet and in an ITCH file.
+/// A series of messages, each preceded by its length in two bytes, as in a packet and in an ITCH
+/// file.
 #[derive(Clone, Copy, Debug)]
 pub struct Blocks<'a>(pub &'a [u8]);
 

@@ -5,9 +5,9 @@ use super::Client;
 use crate::Event;
 
 impl Client {
-    /// Speaks version 3 of the schema: the session gets busts, instruments on request, and the
-    /// exact reason when an operator ends its connection. They are no [`Event`]s: call
-    /// [`Client::take_notice`] after each poll until it returns `None`.
+    /// Makes the client use version 3 of the schema. The session then gets busts, instruments on
+    /// request, and the exact reason when an operator ends its connection. Notices are not
+    /// [`Event`]s: call [`Client::take_notice`] after each poll until it returns `None`.
     ///
     /// # Panics
     /// If the client is already connected: call this before the first [`Client::poll`].

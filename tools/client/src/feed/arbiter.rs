@@ -23,18 +23,19 @@ const RETRY_NS: u64 = 10_000_000;
 const DOUBLINGS: u32 = 5;
 /// A gap that is asked for this often in vain cannot be mended. That takes about three seconds.
 const TRIES_MAX: u32 = 14;
-/// The pause before messages that may not exist are asked for again (ns).
+/// The pause between two requests of [`Arbiter::ask_beyond`], for messages after the last known one
+/// (ns).
 const BEYOND_NS: u64 = 100_000_000;
 
 /// Where a packet came from.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Source {
     Line,
-    /// The re-request server with this place in the list.
+    /// The re-request server with this index in the configured list.
     Server(usize),
 }
 
-/// What a datagram was.
+/// How the arbiter has classified a datagram.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Heard {
     /// A heartbeat, the end, or a packet with a message that was not delivered yet.
@@ -72,8 +73,8 @@ pub struct Arbiter {
     server: usize,
     /// The set of servers that have said that they do not keep the message `next`.
     too_old: u64,
-    /// The last request of [`Arbiter::ask_beyond`]: its first message, when it may be repeated, and
-    /// how often it was.
+    /// The last request of [`Arbiter::ask_beyond`]: the number of its first message, when it may be
+    /// repeated, and the number of repeats so far.
     beyond: (u64, Nanos, usize),
 }
 
@@ -104,7 +105,8 @@ impl Arbiter {
         self.end.is_some_and(|end| self.next >= end)
     }
 
-    /// Ends the session after the last delivered message, which says that it is the last.
+    /// Ends the session at the message just delivered. Call it when that message announces the
+    /// session's end.
     pub fn end_here(&mut self) {
         self.end = Some(self.next);
     }
@@ -116,7 +118,7 @@ impl Arbiter {
             || self.gaps.values().next().is_some_and(|gap| gap.tries > TRIES_MAX)
     }
 
-    /// Takes a datagram, and delivers the messages that are in turn with their numbers.
+    /// Takes a datagram, and delivers each message that is next in sequence, with its number.
     pub fn on_packet(
         &mut self,
         (packet, source): (&[u8], Source),
@@ -199,8 +201,8 @@ impl Arbiter {
         send((self.server + repeats) % self.servers, request);
     }
 
-    /// Passes each request that is due to `send`, with the place of its server. Returns when the
-    /// next one will be due.
+    /// Passes each re-request that is due to `send`, with the index of its server. Returns the time
+    /// at which the next one is due.
     pub fn request(&mut self, now: Nanos, mut send: impl FnMut(usize, Header)) -> Option<Nanos> {
         let (mut from, mut next_due) = (0, None::<Nanos>);
         for _ in 0..REQUESTS_MAX {

@@ -53,7 +53,7 @@ impl Instrument {
 /// A trade that counts in an instrument's volume.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Trade {
-    /// As in [`Order`].
+    /// The stock locate in ITCH, the SecurityID on the wide channel.
     pub instrument: u32,
     pub id: TrdMatchId,
     pub price: Price,
@@ -103,7 +103,7 @@ impl Books {
         self.orders.get(&order)
     }
 
-    /// Applies a message, and returns the trade that it tells.
+    /// Applies a message, and returns the trade that it reports, if any.
     ///
     /// # Errors
     /// [`Contradiction`]: the books can no longer be trusted.

@@ -16,7 +16,7 @@ use std::time::{Duration, Instant};
 const ANSWER_TIMEOUT: Duration = Duration::from_secs(3);
 const READ_BYTES_PER_CALL: usize = 64 << 10;
 
-/// What a connection has brought.
+/// The result of reading from the server.
 pub(super) enum Progress {
     /// Nothing is to be read now.
     Idle,
@@ -35,7 +35,7 @@ pub(super) struct Glimpse {
     unread: Vec<u8>,
     /// The feed's session, once the login is accepted.
     pub(super) session: Option<SessionName>,
-    /// The snapshot's messages so far, each behind its length.
+    /// The snapshot's messages so far, each preceded by its length.
     pub(super) messages: Vec<u8>,
     heard: Instant,
     said: Instant,
@@ -55,7 +55,7 @@ impl Glimpse {
         Ok(Self { stream, channel, unsent, unread, session: None, messages, heard: now, said: now })
     }
 
-    /// Sends and reads what can be.
+    /// Sends and reads as much as the socket allows without blocking.
     ///
     /// # Errors
     /// Why this server gives no snapshot.

@@ -91,11 +91,12 @@ pub enum FeedEvent<'a> {
     Ended,
 }
 
-/// What a subscriber has met.
+/// A subscriber's counts of packets, re-requests and snapshots.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct FeedCounts {
-    /// Packets of its session from the lines, and those of them that brought nothing new.
+    /// Packets of the current session from the lines. The next field counts those that had no new
+    /// message.
     pub packets: u64,
     pub duplicates: u64,
     /// Packets of other sessions, and datagrams that are no packets. Both are dropped.

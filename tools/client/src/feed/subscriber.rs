@@ -16,7 +16,7 @@ use std::time::{Duration, Instant};
 const RECEIVE_BYTES: usize = 32 << 20;
 /// Most datagrams that are read from each socket between two looks at the gaps.
 const PACKETS_PER_TURN: usize = 256;
-/// A session that is silent for this long is in doubt: two heartbeats are missing.
+/// After this much silence, two heartbeats are missing and the session may have ended.
 const SILENCE: Duration = Duration::from_millis(2_500);
 /// The pause before the next GLIMPSE server is asked, and the longest sleep.
 const PAUSE: Duration = Duration::from_millis(100);
@@ -46,7 +46,7 @@ pub struct Subscriber {
     books: Books,
     need: Option<Need>,
     glimpse: Option<Glimpse>,
-    /// The GLIMPSE server in turn, and when it may be asked.
+    /// The index of the GLIMPSE server to ask next, and the earliest time to ask it.
     turn: (usize, Instant),
     obstacle: Option<String>,
     /// When the subscriber's session was last heard on a line, and the first other session since
@@ -54,7 +54,7 @@ pub struct Subscriber {
     heard: (Instant, Option<SessionName>),
     /// When a re-request server last brought something new.
     answered: Instant,
-    /// The session before its own, of which late packets may still come.
+    /// The previous session, whose late packets may still arrive.
     last_session: Option<SessionName>,
     counts: FeedCounts,
     began: Instant,
@@ -123,7 +123,7 @@ impl Subscriber {
         self.counts
     }
 
-    /// What keeps the books from being current, in words; `None` if nothing is known to.
+    /// Why the books are not current, as text for people; `None` if no cause is known.
     #[must_use]
     pub fn obstacle(&self) -> Option<&str> {
         match self.heard {
@@ -290,7 +290,8 @@ impl Subscriber {
         Ok(self.need.is_none())
     }
 
-    /// Goes on to the session that GLIMPSE names. The inner error asks for another attempt.
+    /// Switches to the session that GLIMPSE names. An inner error means that GLIMPSE must be asked
+    /// again, and says why.
     fn on_session(
         &mut self,
         session: SessionName,
@@ -304,7 +305,7 @@ impl Subscriber {
             Some(own) if self.config.is_whole && !own.is_ended() => {
                 return Err(FeedError::Lost(own.next()));
             }
-            // The subscriber has missed a whole session between its own and this one.
+            // The subscriber has missed a whole session before the one that GLIMPSE names.
             Some(_) if self.heard.1.is_some_and(|next| next != session) => {
                 if self.config.is_whole {
                     return Err(FeedError::Lost(1));
@@ -340,8 +341,8 @@ impl Subscriber {
     }
 }
 
-/// Applies a message and hands it on. One of a type that this build does not know is skipped.
-/// True if it is the session's last.
+/// Applies a message to the books and passes it to the application. A message of an unknown type is
+/// skipped. Returns true for the session's last message.
 fn deliver(
     books: &mut Books,
     channel: FeedChannel,

@@ -34,7 +34,8 @@ impl Initiator {
         self.inflow.replay_from(from)
     }
 
-    /// Goes on where the engine says that the session is.
+    /// Adopts the sequence numbers that the engine has for the session, and drops the unanswered
+    /// messages.
     pub(super) fn take_over(&mut self, expected: SeqNo, next_number: ReportNo) {
         if matches!(self.standing, Standing::Unknown { .. }) {
             self.inflow.skip_to(next_number);

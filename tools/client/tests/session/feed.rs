@@ -76,7 +76,8 @@ struct Venue {
     nodes: [Sessioned<Book>; 2],
     naive: Sessioned<ReferenceBook>,
     books: [Books; 2],
-    /// An iceberg may have been refilled in its place, which no message can say.
+    /// True if an iceberg may have been refilled without losing its priority, which the feed cannot
+    /// express.
     has_refills_in_place: bool,
     /// The kinds of message that were met on each channel.
     met: BTreeSet<(u8, String)>,
@@ -131,7 +132,7 @@ impl Venue {
         if self.nodes[0].feed().session != FeedSession::NONE {
             assert!(2 * volume == fills.sum::<u64>() || command.kind == CommandKind::Feed.code());
             match self.nodes[0].tick_at() {
-                // A walk through the book goes on in the next record.
+                // The feed publishes or withdraws a whole book in steps. A Tick runs the next step.
                 Nanos(0) => reports.extend(self.apply(Command::tick(), time)),
                 _ => self.compare(&record),
             }
@@ -139,7 +140,7 @@ impl Venue {
         reports
     }
 
-    /// Applies a message to the subscriber's books, and returns the volume that it tells.
+    /// Applies a message to the subscriber's books, and returns the traded volume that it reports.
     fn subscribe(&mut self, sent: &FeedMessage) -> u64 {
         let books = &mut self.books[sent.channel as usize];
         if sent.len == 0 {

@@ -31,7 +31,8 @@ struct Venue {
     logins: Vec<TcpStream>,
     session: SessionName,
     subscriber: Subscriber,
-    /// The numbers that the subscriber has delivered, and whether it has told the end.
+    /// The numbers of the messages that the subscriber has delivered, and whether it has reported
+    /// the session's end.
     numbers: Vec<u64>,
     is_ended: bool,
 }

@@ -5,7 +5,8 @@
 //! another began, and a controller that is late changes nothing.
 //!
 //! Invariants: the new group's state decides a move, once: installed, or refused for lack of room.
-//! The old group deletes the shard only after the first, and serves it again only after the second.
+//! The old group deletes the shard only after it is installed, and serves it again only after a
+//! refusal.
 
 use crate::{Bytes, ClientError, Directory, Error, Result};
 use gavel_directory::etcd::*;
@@ -38,7 +39,7 @@ pub(super) fn lacks_room<T>(result: &Result<T>) -> bool {
     matches!(result, Err(ClientError::Refused(Error::NoSpace)))
 }
 
-/// Sets room aside in a group, if it has that room.
+/// Writes the filler key into a group, if the group's quota has room for it.
 pub(super) fn reserve(group: &mut Directory) -> Result<()> {
     let put = Op::Put(PutRequest::new(RESERVE_KEY, vec![b'.'; RESERVE_BYTES]));
     let reserved = group.txn(TxnRequest::when(Compare::modified_at(RESERVE_KEY, 0), [put]));
@@ -69,7 +70,7 @@ impl Move {
         Op::Put(PutRequest::new(shard_state_key(self.shard), self.state(step)))
     }
 
-    /// The transaction that advances a group to this step, unless it is beyond it.
+    /// The transaction that sets a group's state to `step`, unless the group has passed that step.
     fn reach(self, step: Step) -> TxnRequest {
         let is_beyond = Compare { result: CompareResult::GREATER, ..self.is(step) };
         let unless_there =

@@ -55,7 +55,8 @@ struct FeedReport {
     subscribers: usize,
     /// Subscribers whose books differ from the node's at the end.
     books_bad: usize,
-    /// Messages of the committed log, and those received that are not the log's.
+    /// The number of feed messages that the committed log gives. The next field counts received
+    /// messages that differ from them.
     messages: usize,
     messages_bad: usize,
     /// Acknowledged orders that a failover has taken back.
@@ -141,7 +142,8 @@ fn subscribe(config: FeedConfig, end: Arc<AtomicU64>) -> JoinHandle<Result<Heard
     })
 }
 
-/// True if the books are those of the sessions' live orders, which were compared with the node's.
+/// True if a subscriber's books equal the sum of the sessions' live orders. That sum was compared
+/// with the node's books before.
 fn are_the_nodes(books: &Books, runner: &Runner) -> bool {
     books.listed().count() > 0
         && books.listed().all(|(locate, instrument)| {

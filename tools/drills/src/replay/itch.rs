@@ -27,13 +27,13 @@ pub struct Recorded {
 
 /// The subscriber's thread.
 pub(super) struct Recorder {
-    /// Takes the number before which to stop, unless the session ends first.
+    /// Tells the thread the number of the first message that it need not write.
     end: Sender<u64>,
     thread: JoinHandle<Result<Recorded>>,
 }
 
-/// Sets `[feed]` for a replay. In its time zone it is between ten and eleven now: readers of ITCH
-/// look at New York's trading hours, and the session must not end at a midnight.
+/// Sets `[feed]` for a replay, with a time zone in which it is now between 10:00 and 11:00. Readers
+/// of ITCH expect times within trading hours, and a midnight would end the feed's session.
 pub(super) fn configure(configuration: &mut toml::Table) -> Result<()> {
     let hour = SystemTime::UNIX_EPOCH.elapsed()?.as_secs() / 3_600 % 24;
     let offset = (10 + 11 + 24 - hour as i64) % 24 - 11;
@@ -99,7 +99,8 @@ fn record(
         );
     }
     file.flush()?;
-    // The session may end a moment before its end is asked for here, but not during the day.
+    // The session may end just before `finish` notifies this thread. An end during the replay is an
+    // error.
     let is_asked = end.is_some() || ends.recv_timeout(Duration::from_secs(10)).is_ok();
     ensure!(is_asked, "the feed's session has ended during the replay");
     let FeedCounts { rerequests: itch_rerequests, .. } = subscriber.counts();

@@ -17,14 +17,14 @@ use std::time::{Duration, Instant};
 const TIMEOUT: Duration = Duration::from_secs(120);
 const RETRY: Duration = Duration::from_millis(50);
 
-/// What the nodes gave.
+/// The result of exporting the trades from every running node.
 #[derive(Clone, Copy, Debug, PartialEq, serde::Serialize)]
 pub struct Exported {
     /// Rows written.
     pub trades: u64,
     /// Nodes that were asked.
     pub trades_nodes: usize,
-    /// All of them gave the same bytes.
+    /// True if all nodes gave the same bytes.
     pub trades_same: bool,
 }
 
@@ -53,7 +53,8 @@ pub(super) fn export(urls: &[String], symbol: u32, mut file: File) -> Result<Exp
 fn copy(url: &str, symbol: u32, to: &mut impl Write) -> Result<(u64, Vec<u8>)> {
     let failed = |error| anyhow!("the trades of {}: {error}", url.trim());
     let client = Client::new(url, &Credentials::default()).map_err(failed)?;
-    // With a cursor, a node that lacks the oldest trades refuses.
+    // With `after=0`, a node that lacks the oldest trades refuses the request instead of leaving
+    // them out.
     let mut next = Some(format!("/admin/trades?after=0&bust_rows=false&symbol={symbol}"));
     let (mut rows, mut digest, mut heard, mut is_first) = (0, Sha256::new(), Instant::now(), true);
     while let Some(path) = &next {

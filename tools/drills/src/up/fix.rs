@@ -18,8 +18,9 @@ fn is_wanted(args: &UpArgs) -> bool {
     args.fix || args.fix_config.is_some()
 }
 
-/// The nodes' configuration with room for a thousand FIX sessions; `None` if it stays as it is.
-/// A directory that has had gateways keeps that room, since the limit cannot be lowered.
+/// A copy of the nodes' configuration with room for a thousand FIX sessions; `None` if no change is
+/// needed. A cluster that has had gateways before gets the copy too, since `sessions_max` cannot be
+/// lowered.
 pub(super) fn with_room(args: &UpArgs, base: Option<&Path>) -> Result<Option<NamedTempFile>> {
     let has_had = args.dir.as_ref().is_some_and(|dir| dir.join("gateway-1.log").exists());
     if !is_wanted(args) && !has_had {
@@ -28,8 +29,8 @@ pub(super) fn with_room(args: &UpArgs, base: Option<&Path>) -> Result<Option<Nam
     widened(&config::read(base)?).as_deref().map(config::temporary).transpose()
 }
 
-/// A configuration with as many sessions as its pool of reports allows. `None` if it names their
-/// number.
+/// The configuration with `sessions_max` raised as far as `retransmit.pool_mib` allows. `None` if
+/// the user has set `sessions_max`.
 fn widened(text: &str) -> Option<String> {
     let mut all = text.parse::<toml::Table>().ok()?;
     let retransmit = config::section(&mut all, "retransmit").ok()?;

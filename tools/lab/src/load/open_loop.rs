@@ -57,7 +57,7 @@ pub struct OpenLoop<'a> {
     schedule: Schedule<'a>,
     start: Instant,
     pub sent: usize,
-    /// No message is sent while `sent` has reached this.
+    /// The limit on `sent`, at which sending stops.
     pub sent_max: usize,
     /// Closes the loop: a message waits until fewer than this many are in flight, and is timed
     /// from then.

@@ -134,7 +134,8 @@ impl Scout {
         }
     }
 
-    /// The first of `candidates` whose stop order gets a reject that `wanted` accepts.
+    /// Probes with a stop order for each candidate, whose quantity and price `order` gives. Returns
+    /// the first candidate for which `wanted` is true of the reject's reason.
     fn first<T: Copy>(
         &mut self,
         symbol: SymbolId,

@@ -161,7 +161,8 @@ fn the_flow_stays_within_bands_that_would_halt_a_symbol() {
     venue.ask("POST /admin/symbols/3/phase", r#"{"phase": "continuous", "reference": "55"}"#);
     venue.ask("PATCH /admin/symbols/3/bands", r#"{"dynamic": "0.05", "action": "halt"}"#);
     venue.run(&venue.admin_flag()).assert_correct(&[2, 3, 4]);
-    // A probe is rejected in any case, so it halts nothing.
+    // The test order by which gavel-load finds the band is always rejected, so it does not halt the
+    // symbol.
     venue.run("--symbol 2").assert_refused("outside its price band");
     venue.run(&venue.admin_flag()).assert_correct(&[2, 3, 4]);
 }

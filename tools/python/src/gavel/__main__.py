@@ -26,7 +26,7 @@ def choose(client: gavel.Client, name: str | None) -> gavel.Instrument:
     try:
         instruments = client.instruments(TIMEOUT_S)
     except gavel.RejectedError:
-        # A cluster that is not upgraded yet has no list.
+        # A cluster that is not upgraded yet cannot list its instruments.
         return gavel.Instrument(1)
     for instrument in instruments:
         it = instrument.definition
@@ -65,7 +65,7 @@ def trade(client: gavel.Client, name: str | None) -> None:
     buy = instrument.order(m.Side.BUY, qty, price, self_trade=allow)
     sell = instrument.order(m.Side.SELL, qty, price, self_trade=allow, time_in_force=ioc)
     requests = [client.submit(order, TIMEOUT_S) for order in (buy, sell)]
-    # This takes away whatever is left of the buy, and its answer follows all reports of the two.
+    # Cancel what is left of the buy. The answer arrives after all reports of both orders.
     client.request(gavel.cancel_all(instrument), TIMEOUT_S)
     client.finish(TIMEOUT_S)
     for request in requests:

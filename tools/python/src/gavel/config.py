@@ -12,7 +12,7 @@ _CHECKPOINT = struct.Struct("<4Q")
 
 
 class Mark(NamedTuple):
-    """A report's place in the log and in its session. All 0 stands before the first report."""
+    """A report's place in the log and in its session. All zeros means no report yet."""
 
     term: int = 0
     log_index: int = 0

@@ -36,7 +36,8 @@ class Driver:
         self._timer: asyncio.TimerHandle | None = None
         self._timer_at = math.inf
         self._is_kicked = False
-        # The tasks that wait: for one thing to be settled, or under None for any change.
+        # The waiting tasks, by the request that each waits for; under None, those that wait for any
+        # change.
         self._waiters: dict[object, list[asyncio.Future[None]]] = {}
 
     def kick(self) -> None:
@@ -67,7 +68,7 @@ class Driver:
                     method(moment, *arguments)
                 self._act(self.machine.step(moment), moment)
             except Exception as error:
-                # The loop would only log this, and leave the callers waiting.
+                # asyncio would only log the exception, and leave the callers waiting.
                 self.machine.stopped = self.machine.stopped or f"a fault in the client: {error!r}"
                 raise
             finally:
@@ -153,7 +154,7 @@ class Driver:
     async def ended(self) -> None:
         """Returns once the machine has stopped, and its sockets are closed."""
         await self.until(lambda: self.machine.stopped, None)
-        # A machine is stopped by a caller before its loop has taken its last actions.
+        # A caller may have stopped the machine while actions were still queued: do them now.
         with self.lock:
             self._act(math.inf, now())
             self._wake()

@@ -13,12 +13,12 @@ class Request:
     """A message that was submitted. The client sends it until the venue has applied it, once."""
 
     message: Application
-    # Its number in the session. A rollback gives the unanswered requests new ones.
+    # The request's sequence number. A rollback gives the unanswered requests new numbers.
     seq: int
     frame: bytes = field(repr=False)
-    # The report that answered it, once that has come.
+    # The report that answered the request; None until it arrives.
     answer: Report | None = None
-    # True if the venue has handled it and does not have the answer any more.
+    # True if the venue has handled the request and does not have the answer any more.
     is_answer_lost: bool = False
 
 
@@ -53,11 +53,12 @@ class RolledBack:
 
     # The requests that were answered and are lost, oldest first. They are not sent again.
     requests: tuple[Request, ...]
-    # The reports that are void, oldest first: those answers, and fills of older orders too.
+    # The reports that are void, oldest first: answers to the lost requests, and fills of older
+    # orders.
     reports: tuple[Report, ...]
     # The requests that have no answer yet. They are sent again after the confirmation.
     unanswered: tuple[Request, ...]
-    # The last report that holds.
+    # The last report that is still valid.
     surviving: Mark
     # False if more may be lost than is named: the loss reaches beyond the reports that were kept.
     is_complete: bool

@@ -21,18 +21,18 @@ use std::time::Duration;
 
 /// The connect timeout.
 const DIAL: Duration = Duration::from_millis(250);
-/// The pause between attempts doubles from this to [`PAUSE`]: a process that dies closes its port
-/// within milliseconds, and that is what failover waits for.
+/// The first pause between attempts; it doubles up to [`PAUSE`]. It is short because failover waits
+/// for a dead process's port to close, which takes milliseconds.
 const PAUSE_MIN: Duration = Duration::from_micros(250);
 /// The name of a node that does not answer is looked up again this often.
 const LOOKUP_EVERY: Duration = Duration::from_millis(500);
 
-/// What the other threads have asked for, as counts.
+/// Counts of the connections and probes that other threads have requested.
 #[derive(Clone, Copy, Default, PartialEq, Eq)]
 struct Asked {
     dials: u32,
     probes: u32,
-    /// Connections that the node made to this one; always 0 for a node with an IP address.
+    /// Connections accepted from the peer; always 0 for a peer that is configured by IP address.
     accepts: u32,
 }
 
@@ -56,7 +56,8 @@ pub(super) fn dial(shared: &Shared, node: NodeId) {
     while !shared.is_over() {
         let address = *lock(&slot.address);
         let is_named = address.is_some_and(|address| address.ip().is_none());
-        // Read before the attempt: a refusal answers only what was asked before it began.
+        // Read the requests first: a refused connection answers only the probes that were requested
+        // before the attempt.
         let asked = Asked {
             dials: slot.dials.load(Ordering::Acquire),
             probes: slot.probes.load(Ordering::Acquire),
@@ -86,7 +87,7 @@ pub(super) fn dial(shared: &Shared, node: NodeId) {
 }
 
 impl Dialler<'_> {
-    /// Carries out what was asked, at one IP address of the node.
+    /// Makes the requested connection or probe, at one IP address of the peer.
     fn attempt(&mut self, address: Address, at: SocketAddr, asked: Asked) -> io::Result<()> {
         let (shared, node) = (self.shared, self.node);
         let is_its_own = address.ip().is_some()

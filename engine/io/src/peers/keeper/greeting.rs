@@ -40,7 +40,7 @@ impl<'a> Timed<'a> {
 
 impl Read for Timed<'_> {
     fn read(&mut self, into: &mut [u8]) -> io::Result<usize> {
-        // A timeout of zero is refused, which ends the greeting.
+        // At the deadline the timeout is zero. Setting it then fails, which ends the handshake.
         self.stream.set_read_timeout(Some(self.until.saturating_duration_since(Instant::now())))?;
         self.stream.read(into)
     }
@@ -49,7 +49,7 @@ impl Read for Timed<'_> {
 /// Accepted connections that have not authenticated yet, oldest first.
 type Unproven = Mutex<Vec<(SocketAddr, TcpStream)>>;
 
-/// The thread that accepts.
+/// The thread that accepts connections from peers.
 pub(super) fn accept(shared: &Arc<Shared>, listener: &TcpListener) {
     let unproven = Arc::new(Unproven::default());
     while !shared.is_over() {
@@ -73,7 +73,7 @@ pub(super) fn accept(shared: &Arc<Shared>, listener: &TcpListener) {
             if let Some((node, session)) = news {
                 shared.slot(node).accepts.fetch_add(1, Ordering::AcqRel);
                 shared.slot(node).wake();
-                // If this fails, the peer dials again.
+                // If the connection cannot be handed over, the peer dials again.
                 let _ = shared.hand_over(node, stream, |stream| News::Accepted {
                     node,
                     stream,
@@ -109,8 +109,8 @@ fn compare(shared: &Shared, node: NodeId, theirs: u64) -> Result<(), Stranger> {
     if theirs == ours { Ok(()) } else { Err(Stranger::Configuration { node, ours, theirs }) }
 }
 
-/// The acceptor's side. None if the peer is refused, or disconnected early, as a liveness check
-/// does.
+/// The accepting node's side of the handshake. None if the peer is refused, or disconnects early as
+/// a liveness check does.
 fn greet(
     shared: &Shared,
     mut stream: &TcpStream,

@@ -36,7 +36,7 @@ impl std::fmt::Debug for PeerWatch {
 }
 
 impl PeerWatch {
-    /// What is wrong now.
+    /// The current problems with each peer.
     #[must_use]
     pub fn troubles(&self) -> Vec<PeerTrouble> {
         let mut found =

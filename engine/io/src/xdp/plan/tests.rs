@@ -50,7 +50,8 @@ fn interfaces() -> Vec<Interface> {
     rows.map(interface).into()
 }
 
-/// The plan for `named` while `holder` has the address and every card has these settings.
+/// The plan for the interface `named`, if the interface `holder` has the node's address and every
+/// card has the given driver settings.
 fn plan(named: &str, holder: &str, card: Driver, has_multi_buffer: bool) -> Result<Plan, String> {
     let mut interfaces = interfaces();
     for interface in interfaces.iter_mut().filter(|it| it.name == holder) {

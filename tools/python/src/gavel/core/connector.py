@@ -35,7 +35,7 @@ FAREWELL_S = 1.0
 class _Connection:
     node: Node
     link: Link
-    # When it is given up, if it is not open yet, or is a probe without an answer.
+    # The deadline for the connection to open or, for a probe, to be answered.
     due: float
     is_open: bool = False
     unread: bytearray = field(default_factory=bytearray)
@@ -172,7 +172,7 @@ class Connector(Machine):
             self._lose(now, ending)
 
     def _lose(self, now: Now, ending: Ending, answer: Message | None = None) -> None:
-        """Ends the main connection. A probe takes its place if it can; `answer` came on that."""
+        """Ends the main connection, and switches to a probe if it can. The probe got `answer`."""
         main, session = self._main, self.session
         assert main, "only a connection that exists is lost"
         if self._closing_until < math.inf:
@@ -219,7 +219,7 @@ class Connector(Machine):
             self._drop_probe()
             return math.inf
         if self._silent_since == math.inf:
-            # The silence begins here, so the answer to an earlier probe would be out of date.
+            # A new wait for an answer begins, so the result of an earlier probe is out of date.
             self._silent_since, self._probe_at = now.mono, now.mono + QUIET_S
             self._drop_probe()
         if self._probe and now.mono >= self._probe.due:

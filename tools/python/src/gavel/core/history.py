@@ -37,7 +37,7 @@ class History:
         self._missed = newest
 
     def roll_back(self, reject: EstablishmentReject, unanswered: tuple[Request, ...]) -> RolledBack:
-        """Removes and names what the log that `reject` describes does not have."""
+        """Removes and returns the reports that the node's log has lost, according to `reject`."""
         lost: deque[tuple[Report, Request | None]] = deque()
         while self._reports and not _survives(Mark.of(self._reports[-1][0]), reject):
             lost.appendleft(self._reports.pop())

@@ -8,7 +8,7 @@ from typing import NamedTuple
 
 from gavel.address import Address
 
-# Why a machine has stopped, if its application has asked for that.
+# The value of `Machine.stopped` after the application has closed the client.
 CLOSED = "the client is closed"
 
 
@@ -29,7 +29,8 @@ class Link:
 
     address: Address
     transport: Transport = Transport.STREAM
-    # The address of the interface that joins a group; if empty, of the one that leads `towards`.
+    # The address of the interface that joins a multicast group. If empty, the interface on the
+    # route to `towards` is used.
     interface: str = ""
     towards: Address | None = None
 
@@ -62,7 +63,7 @@ class Machine(ABC):
         return self.stopped is not None
 
     def take_settled(self) -> Sequence[object]:
-        """What has come to an end since the last call, for the callers that wait for just that."""
+        """The requests that have got their outcome since the last call, to wake their callers."""
         return ()
 
     def dial(self, link: Link) -> Link:

@@ -119,7 +119,7 @@ class Session:
 
     @property
     def overdue(self) -> str:
-        """What to say of a node that does not go on with the handshake."""
+        """The error text for a node that does not go on with the handshake."""
         if self.state is State.UNCHALLENGED:
             return "the node sent no Challenge. If the venue has no keys, use no key"
         return "the node did not answer"
@@ -133,7 +133,7 @@ class Session:
 
     def confirm_rollback(self) -> None:
         assert self.rollback, "only a rollback is confirmed"
-        # The terms that were heard may be newer than any in the log that the application accepts.
+        # Forget the highest term seen: after the rollback, the log may have only lower terms.
         self._generation = self._known_generation()
         self.inflow = Inflow(self.rollback.surviving)
         self.inflow.term = 0
@@ -303,15 +303,16 @@ class Session:
             raise Ending("the venue has lost reports that it had sent", Next.HALT)
         if not is_unknown or self._has_negotiated:
             raise _refused(reject.code.name)
-        # Without a report, an expiry cannot be told from a rollback. Requests that were sent may
-        # have been applied, so they must not be sent again.
+        # The node does not know the session. Before the first report, that may mean either expiry
+        # or a rollback. Requests that were sent may have been applied, so they must not be sent
+        # again.
         if not self._must_renumber and self.pending and self.pending[0].seq < self._unsent:
             raise Ending(_EXPIRED, Next.STOP)
         self._must_renumber = self.has_begun
         self._negotiate(now)
 
     def _on_established(self, now: Now, ack: m.EstablishmentAck) -> None:
-        # Establish itself skips the numbers below its own that the node has not seen.
+        # The node skips unseen sequence numbers below the one that Establish named.
         expected = max(ack.next_expected_seq_no, self._asked_seq)
         self.inflow.on_established(ack.next_seq_no)
         if self._must_renumber or not self.has_begun:
@@ -389,7 +390,7 @@ class Session:
         )
 
     def on_timer(self, now: Now) -> None:
-        """Checks the timeouts, and says what is due: requests, and a heartbeat."""
+        """Checks the timeouts, and sends what is due: requests, and a heartbeat."""
         if self.state is not State.ESTABLISHED:
             if now.mono >= self.deadline():
                 raise silent(self.overdue)

@@ -171,7 +171,7 @@ class Market:
         self._by_id.clear()
 
     def apply(self, message: Message) -> tuple[Book | None, Trade | None]:
-        """Applies a message. Returns the book that it is about, and the trade that it tells."""
+        """Applies a message. Returns the book that it concerns, and its trade if it has one."""
         security_id = getattr(message, "security_id", 0)
         book = self._by_id.get(security_id)
         if isinstance(message, m.FeedInstrument):

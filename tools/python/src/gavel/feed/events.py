@@ -11,8 +11,8 @@ class Joined:
     """A snapshot has refilled all books."""
 
     session: str
-    next: int  # the number of the first message that follows it
-    missed: int  # messages of this session since the last update, which the snapshot stands for
+    next: int  # the number of the first message after the snapshot
+    missed: int  # the number of skipped messages, whose effect the snapshot includes
 
 
 @dataclass(frozen=True, slots=True)

@@ -29,7 +29,7 @@ def _price(raw: int) -> Decimal:
 
 
 def _state(raw: bytes) -> m.TradingState:
-    """From the state's letter, a reserved byte, and the reason."""
+    """Reads a trading state from ITCH's state letter, reserved byte and reason."""
     return _STATES.get(raw[:1]) or _REASONS.get(raw[2:], m.TradingState.HALTED)
 
 

@@ -78,7 +78,7 @@ class _Reader:
             return dataclasses.replace(self._subscriber.counters)
 
     def _poll(self) -> _Queued | bool | None:
-        """What comes next, or False if the feed is closed."""
+        """The next queued item; None if there is none yet, False if the feed is closed."""
         subscriber = self._subscriber
         if subscriber.queue:
             return subscriber.queue.popleft()

@@ -96,7 +96,8 @@ class Subscriber(Machine):
         self._is_following = False
         self._held: deque[Packet] = deque(maxlen=HELD_MAX)
         self._early: dict[int, bytes] = {}
-        # The next number to deliver, one more than the highest that is known, and the last of all.
+        # Message numbers: `_next` is delivered next, `_end` is one more than the highest known, and
+        # `_final` marks the session's end.
         self._next = self._end = 0
         self._final: int | None = None
         self._heard_at = self._ask_at = math.inf
@@ -208,7 +209,8 @@ class Subscriber(Machine):
             servers = self._sources.glimpse
             link = self.dial(Link(servers[self._glimpse_turn % len(servers)]))
             self._glimpse = _Glimpse(link, now.mono + CONNECT_S)
-            # The turn passes even if a snapshot comes: a node that is cut off serves an old one.
+            # Ask another server next time even if this one answers: a node that is cut off serves
+            # an old snapshot.
             self._glimpse_turn += 1
         if not (glimpse := self._glimpse):
             return self._glimpse_at
