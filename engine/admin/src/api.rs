@@ -14,11 +14,11 @@ use std::sync::{Arc, Mutex};
 use std::time::Instant;
 use tokio::sync::Semaphore;
 
-/// Most reads that run at one time. As many slow reads run beside them, one change, and stops.
+/// Most quick reads that run at one time, and also most slow reads. Changes have separate limits.
 pub(crate) const READERS_MAX: usize = 4;
 
-/// Most stops that run at once in each of three lanes: kill switches, stops that may wait for the
-/// shadow, and the others.
+/// Most stops (changes that take a right away) that run at once in each of three queues, or lanes:
+/// one for kill switches, one for stops that may wait for the shadow, and one for the other stops.
 pub(crate) const STOPS_MAX: usize = 8;
 
 pub(crate) struct Api {

@@ -48,7 +48,7 @@ pub(crate) const SUMMARY: &[Parameter] =
 pub(crate) const MARKET: &[Parameter] = &[SEARCH, OFFSET, ROWS, DEPTH_OF];
 pub(crate) const EXPOSURE: &[Parameter] = &[SEARCH, OFFSET, ROWS];
 
-/// Refuses a parameter that is not among `known`, and a value that it does not take.
+/// Refuses a query parameter that is not among `known`, or that has an invalid value.
 pub(crate) fn check(call: &Call, known: &[Parameter]) -> Result<(), Problem> {
     for (name, value) in &call.query {
         let Some((_, values, _)) = known.iter().find(|(known, ..)| known == name) else {

@@ -46,13 +46,14 @@ impl Caller {
 
 /// The state of a change that has passed its checks.
 pub struct Progress {
-    /// The result; while `pending` is set, the expected one.
+    /// The change's result. While `pending` is set, this is only the expected result.
     pub applied: Applied,
     /// Waits until the change is in force. `None` if it is already, and after a dry run.
     pub pending: Option<Pending>,
 }
 
-/// Waits for a change. If its argument is true, it repeats a request that seems to be lost.
+/// A function that waits until a change is in force. When called with `true`, the function also
+/// resends a request that seems to be lost.
 pub type Pending = Box<dyn FnOnce(bool) -> Result<Applied, Problem> + Send>;
 
 impl From<Applied> for Progress {

@@ -1,4 +1,5 @@
-//! A request's body as the audit trail may keep it. Viewers read that trail.
+//! Removes secrets from a request's body before the body goes into the audit trail, which even
+//! users with the role `viewer` can read.
 
 use gavel_api::model::PASSWORD_HASH_PREFIX;
 use gavel_text::{MASK, names_secret};

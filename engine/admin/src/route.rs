@@ -17,7 +17,8 @@ pub(crate) const ORDER: &str = "GET /admin/session/{id}/order";
 /// Most bytes of a body with a configuration, a firm's accounts or a page of a symbol's orders.
 const LARGE_BODY_BYTES_MAX: usize = 4 << 20;
 
-/// Most bytes of a body that is searched for a stop.
+/// The largest body that is parsed early, to see whether the request is a stop and may skip the
+/// queue.
 const STOP_BYTES_MAX: usize = 16 << 10;
 
 pub(crate) const JSON_LINES: &str = "application/x-ndjson";
@@ -56,8 +57,8 @@ pub(crate) struct Route {
     pub(crate) handler: Handler,
     pub(crate) body: Option<SchemaOf>,
     pub(crate) needs_body: bool,
-    /// Most bytes of its body, if that may be larger than other routes'. One such body is held at a
-    /// time.
+    /// The limit on the body's size, for a route that allows more than the usual limit. The server
+    /// holds only one such large body at a time.
     pub(crate) large_body_bytes: Option<usize>,
     /// The change does not queue behind other changes.
     pub(crate) is_urgent: bool,
@@ -158,8 +159,9 @@ impl Route {
         self.request.split_once(' ').expect("a route is a method and a path")
     }
 
-    /// The call's change, to choose its lane. This runs on the connections' thread, so it reads no
-    /// large body.
+    /// Parses the change that a call asks for, so that the server can choose a queue for it.
+    /// Returns `None` for a large body, because parsing that would block the thread of all
+    /// connections.
     pub(crate) fn small_change(&self, call: &Call) -> Option<Change> {
         let Handler::Change(parse) = self.handler else { return None };
         (call.body.len() <= STOP_BYTES_MAX).then(|| parse(call).ok())?

@@ -11,8 +11,8 @@ use std::time::{Duration, Instant};
 const RECORDS_MAX: u32 = 100;
 const RECORD_EVERY: Duration = Duration::from_secs(600);
 
-/// Each user's share of the audit trail for changes that its role forbids: when the share is whole
-/// again, and the attempts since its last record.
+/// A rate limit for each user on audit records of forbidden changes. An entry holds the time at
+/// which the user's allowance is full again, and the number of attempts since the last record.
 #[derive(Default)]
 pub(crate) struct Shares(HashMap<String, (Instant, u64)>);
 

@@ -30,7 +30,7 @@ impl Default for Tickets {
 }
 
 impl Tickets {
-    /// Takes a gateway's tickets, and returns those that it has not got yet.
+    /// Stores the tickets that a gateway sends, and returns the tickets that this gateway lacks.
     pub(crate) fn exchange(&mut self, given: FixTickets) -> Result<FixTickets, Problem> {
         if given.tickets.iter().any(|it| it.len() > TICKET_BYTES_MAX) {
             return Err(Problem::invalid(format!(

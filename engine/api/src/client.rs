@@ -196,8 +196,8 @@ impl Client {
         Ok(Page { header, rows, cursor, next, missing })
     }
 
-    /// Sends a request. The node may have closed a kept connection, so only a read, which is safe
-    /// to repeat on a new one, uses it.
+    /// Sends a request. Only reads use a kept connection: the node may have closed the connection,
+    /// and only a read is safe to repeat on a new one.
     async fn exchange(&self, request: Request<String>) -> Result<Response, Error> {
         let kept = self.kept.as_ref().filter(|_| request.method() == Method::GET);
         let Some(kept) = kept else { return ask(&mut self.connect().await?, request).await };

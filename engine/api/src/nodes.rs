@@ -17,14 +17,15 @@ use std::time::{Duration, Instant};
 const SOON: Duration = Duration::from_millis(400);
 /// How long the search for the primary goes on after a standby has answered.
 const ELECTION: Duration = Duration::from_secs(2);
-/// The interval at which that search asks a standby whether it leads now.
+/// The interval at which the search for the primary asks a standby whether it leads now.
 const PROBE_EVERY: Duration = Duration::from_millis(50);
-/// How long another node than the first of the list is preferred, after the first has failed.
+/// After the first node of the list has failed: how long the node that answered instead is asked
+/// first.
 const DETOUR: Duration = Duration::from_secs(30);
 
 /// The admin APIs of a venue's nodes.
 pub struct Nodes {
-    /// Admin URLs and data directories.
+    /// Where each node is found. A *place* is an admin URL or a data directory.
     places: Vec<String>,
     /// Longest time for one request to one node.
     timeout: Duration,
@@ -64,7 +65,8 @@ impl Nodes {
         Self { places, timeout, clients, first: Mutex::new((0, Instant::now())) }
     }
 
-    /// Uses other credentials from now on. The connections that were made with the former end.
+    /// Uses other credentials from now on, and closes the connections that were made with the old
+    /// ones.
     pub fn set_credentials(&self, credentials: Credentials) {
         *lock(&self.clients) = Clients { credentials, by_place: vec![None; self.places.len()] };
     }

@@ -1,4 +1,5 @@
-//! Bounds on the events of refusals, which anybody can cause.
+//! Limits how many refused requests are written to the event log, which anybody could otherwise
+//! flood.
 //!
 //! Invariants: a refusal that gets no event is counted, and the next event gives the count.
 //! Limits: [`EVENTS_MAX`].
@@ -9,15 +10,16 @@ use std::time::{Duration, Instant};
 const EVENTS_MAX: u32 = 20;
 const WINDOW: Duration = Duration::from_secs(10);
 
-/// Limits the events of refusals.
+/// A rate limit on the events that report refused requests.
 #[derive(Debug, Default)]
 pub struct Refusals {
-    /// When the current window began, and its refusals.
+    /// When the current window began, and the number of refusals since then.
     window: Option<(Instant, u32)>,
 }
 
 impl Refusals {
-    /// Counts a refusal. Returns the end of its event, or `None` if it gets none.
+    /// Counts a refusal. Returns `None` if no event is to be logged. Otherwise returns text to
+    /// append to the event's message, which mentions any refusals that are not logged.
     pub fn count(&mut self, now: Instant) -> Option<String> {
         let ended = self.window.take_if(|(began, _)| now - *began >= WINDOW);
         let count = &mut self.window.get_or_insert((now, 0)).1;

@@ -40,7 +40,7 @@ pub struct Identity {
 pub enum TlsFile {
     /// The server's certificate chain.
     Certificate,
-    /// Its private key.
+    /// The server's private key.
     Key,
     /// The clients' authorities and their revocation lists.
     ClientCa,

@@ -79,7 +79,8 @@ impl Appliance {
         let (transport, is_member) = (&settings.transport, settings.cluster.is_some());
         let shares_device = transport.peers_interface.is_some()
             && transport.peers_interface == transport.orders_interface;
-        // The replicator goes first: its system calls are the largest load on the gateway's tile.
+        // The replicator is the first agent to get its own tile, because its system calls are the
+        // largest load on the gateway's tile.
         let mut splits = Vec::from_iter((is_member && !shares_device).then_some(REPLICATOR));
         splits.extend(["executor", "sequencer"]);
         splits.extend(settings.feed.is_some().then_some("feed"));
@@ -184,8 +185,8 @@ impl Appliance {
         best
     }
 
-    /// The tiles of an appliance with so many cores, as threads that yield. Tiles are pinned while
-    /// there are CPUs beside the first, and the others run anywhere.
+    /// The tiles of a trial topology: those of the imitated host, as threads that yield when idle.
+    /// Each CPU but the first gets one pinned tile, and the remaining tiles run on any CPU.
     fn trial(&self, cores: usize, hardware: &Hardware) -> Topology {
         let count = self.tiles_for(cores);
         let mut housekeeping: Vec<usize> = cpus_of(&hardware.cores).collect();

@@ -12,7 +12,7 @@ use std::net::{Ipv4Addr, SocketAddrV4};
 
 /// Most destinations of one line. Each costs a system call for every packet.
 const DESTINATIONS_MAX: usize = 16;
-/// The messages that may wait for their commit.
+/// Most feed messages that can wait for their records to be committed.
 const RING_SLOTS: usize = 16_384;
 
 /// The addresses of one channel.
@@ -155,7 +155,8 @@ impl Check<'_> {
         text.parse().map_err(|_| self.refuse("feed", 0, key, what(), "Write it as IP:PORT"))
     }
 
-    /// A server needs one address, because a subscriber takes answers only from where it has asked.
+    /// Checks a recovery server's address. A wildcard or a multicast group is refused, because a
+    /// subscriber accepts answers only from the address that it has asked.
     fn feed_server(&self, key: &str, text: &str) -> Result<SocketAddrV4, ConfigError> {
         let address = self.feed_address(key, text)?;
         if address.ip().is_multicast() || address.ip().is_unspecified() {

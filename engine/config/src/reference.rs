@@ -14,7 +14,7 @@ fn page() -> String {
         let table = paragraph.lines().find(|line| line.trim_start_matches("#   ").starts_with('['));
         let heading = table.map(|it| format!("\n## {}\n", it.trim_matches(['#', ' ', '[', ']'])));
         match heading {
-            // Further entries of a list only repeat its keys.
+            // A repeated table such as `[[symbol]]` has the same keys, so list it once.
             Some(heading) if page.contains(&heading) => continue,
             heading => page.extend(heading),
         }

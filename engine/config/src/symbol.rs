@@ -18,7 +18,7 @@ pub const STP_NAMES: [(&str, StpInstruction); 5] = [
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Flaw {
     pub key: &'static str,
-    /// A clause that follows the key's name.
+    /// The fault, worded to follow the key's name in a sentence.
     pub what: String,
     pub fix: String,
 }

@@ -34,7 +34,7 @@ type Day = Vec<(u32, TradingPhase)>;
 /// A valid calendar.
 #[derive(Clone, Debug)]
 pub(crate) struct Rules {
-    /// The calendar in its one spelling, without empty fields.
+    /// The calendar's document in canonical form, without empty fields.
     pub(crate) document: Calendar,
     weekdays: u8,
     day: Day,
@@ -90,7 +90,8 @@ impl Rules {
     pub(crate) fn turns(&self, now: Nanos) -> Result<Vec<Turn>, Flaw> {
         let zone = zone(self.document.zone.as_deref().unwrap_or_default())?;
         let (today, mut turns) = (u32::from(TradingDay::utc(now).0), Vec::new());
-        // A day that ends at midnight ends on the date before.
+        // Subtract a second, so that a day that ends at midnight does not count as passing
+        // midnight.
         let midnights = (self.day[self.day.len() - 1].0 - 1) / DAY_S;
         let early_s = i64::from(self.document.dated_by_end.map_or(0, |_| midnights * DAY_S));
         for number in today.saturating_sub(PAST_DAYS)..=today + SCHEDULE_DAYS {
@@ -130,7 +131,7 @@ pub(crate) fn of_hours(name: &str, hours: &TradingHours) -> Calendar {
     }
 }
 
-/// The date so many days after 1970-01-01.
+/// The date of a day number, counted from 1970-01-01.
 pub(crate) fn date_of(number: u32) -> Date {
     EPOCH.saturating_add(SignedDuration::from_hours(24 * i64::from(number)))
 }

@@ -9,7 +9,7 @@ use gavel_types::{
     Account, FirmId, KillScope, OperatorAction, OperatorCommand, Qty, RiskLimits, VenueStep,
 };
 
-/// Most resting orders of a venue that one record may count.
+/// In a venue with at most this many resting orders, one record may count them all.
 const COUNTED_AT_ONCE_MAX: u64 = 8_192;
 
 impl InForce {
@@ -19,8 +19,8 @@ impl InForce {
         self.symbols.values().map(|(_, orders)| u64::from(*orders)).sum()
     }
 
-    /// The change that has those parties counted to which `draft` gives a first limit that needs
-    /// counts. It is empty in a venue with few `orders`.
+    /// A change that makes the book count the orders of each account or firm to which `draft` gives
+    /// its first limit on orders or position. It is empty if the venue has few `orders`.
     #[must_use]
     pub fn counting(&self, draft: &Draft, orders: u64) -> Draft {
         let (mut counting, none) = (Draft::default(), RiskLimits::default());

@@ -28,7 +28,7 @@ pub const VERSIONS: [&str; 3] = ["FIX.4.4", "FIX.4.2", "FIXT.1.1"];
 pub const CANCEL_TYPES: [&str; 4] = ["never", "disconnect", "logout", "both"];
 /// The `cancel_after_ms` of a session that names none. It outlasts a failover of the primary.
 pub const DEFAULT_CANCEL_AFTER_MS: u32 = 2_000;
-/// The `reset` of a session that begins at 1 on every connection.
+/// The value of `reset` for a session whose sequence numbers begin at 1 on every connection.
 pub const RESET_AT_LOGON: &str = "logon";
 
 /// The iterations of a new hash, as OWASP advises for PBKDF2 with SHA-256.

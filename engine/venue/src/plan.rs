@@ -86,7 +86,7 @@ struct Planner<'a> {
 struct Place {
     section: &'static str,
     nth: usize,
-    /// Its name or id; empty if it has neither.
+    /// The entry's name or id; empty if it has neither.
     label: String,
 }
 
@@ -132,7 +132,7 @@ pub fn plan_stop(
 ) -> Result<(Plan, InForce), Problem> {
     assert!(change.is_quick_stop(), "any other change needs the whole state");
     let (mut plan, after) = plan_ahead(venue, change, context)?;
-    // The copy's counts of orders may be old.
+    // Remove the counts of resting orders from the descriptions, since they may be out of date.
     for change in &mut plan.changes {
         change.truncate(change.find(instruments::RESTING).unwrap_or(change.len()));
     }
@@ -273,7 +273,8 @@ impl<'a> Planner<'a> {
         let place = Place::new("venue", 0, None::<&str>);
         let calendar = self.calendar_id(name).map_err(|flaw| place.refuse(flaw))?;
         if calendar != self.after.settings.unwrap_or_default().calendar {
-            // A symbol without an entry would follow the new default.
+            // Give an entry to each symbol without one, or it would follow the new default
+            // calendar.
             for symbol in
                 self.before.symbols.keys().filter(|it| !self.before.entries.contains_key(it))
             {

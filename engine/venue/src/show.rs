@@ -38,7 +38,7 @@ pub fn show(venue: &InForce) -> VenueFile {
         Instrument {
             name: text(&entry.name).map(Into::into),
             calendar: (!calendar.is_empty() || !default.is_empty()).then(|| calendar.into()),
-            // A file that was saved earlier must not end a suspension.
+            // Omit the state `listed`, so that applying this file later ends no suspension.
             state: (entry.listing != Listing::Listed).then_some(entry.listing),
             ..instrument(settings)
         }

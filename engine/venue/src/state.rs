@@ -38,12 +38,13 @@ pub struct InForce {
     pub(crate) orders_max: u32,
     /// Each defined symbol, with the number of its live orders.
     pub(crate) symbols: BTreeMap<SymbolId, (SymbolSettings, u32)>,
-    /// An entry may precede its symbol's definition, and a delisted one may outlast it.
+    /// The register's entry of each symbol. An entry can exist before its symbol is defined, and
+    /// after a delisted symbol has left the book.
     pub(crate) entries: BTreeMap<SymbolId, Entry>,
     pub(crate) calendars: BTreeMap<CalendarId, (Calendar, Vec<Turn>)>,
     pub(crate) firms: BTreeMap<FirmId, FirmInForce>,
     pub(crate) account_limits: BTreeMap<Account, RiskLimits>,
-    /// The names of the configuration, until the venue is founded.
+    /// The symbols' names from the configuration, which apply until the venue is founded.
     configured: BTreeMap<SymbolId, String>,
     by_name: BTreeMap<String, SymbolId>,
     /// The symbols that are moving between clusters, or have left this one.
@@ -64,11 +65,11 @@ pub(crate) struct FirmInForce {
     pub(crate) default_account: Account,
     pub(crate) stp: StpInstruction,
     pub(crate) has_left: bool,
-    /// Ascending.
+    /// The firm's accounts, in ascending order.
     pub(crate) accounts: Vec<Account>,
     pub(crate) controls: Controls,
     pub(crate) shares: SharesEntry,
-    /// Its live orders, if they are counted.
+    /// The number of the firm's live orders, if they are counted.
     pub(crate) orders: Option<u32>,
 }
 
@@ -89,16 +90,16 @@ pub struct ClientKey {
 /// The last change of a key, apart from its revocation. Earlier releases have not recorded it.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(crate) struct KeyOrigin {
-    /// One more than the revision that it was planned for.
+    /// One more than the register's revision for which the change was planned.
     pub(crate) revision: u64,
-    /// A node's key file has made it.
+    /// True if the change came from a node's key file.
     pub(crate) is_file: bool,
 }
 
 /// A FIX session of the register.
 #[derive(Clone, Debug, PartialEq)]
 pub struct FixInForce {
-    /// The register keeps them as JSON, without the firm's name.
+    /// The session's terms. The register stores them as JSON, without the firm's name.
     pub terms: FixTerms,
     pub firm: FirmId,
     pub(crate) is_connected: bool,
@@ -202,7 +203,7 @@ impl InForce {
         let ids: BTreeSet<_> = self.entries.keys().chain(self.configured.keys()).collect();
         let mut found = BTreeMap::new();
         for (name, id) in ids.into_iter().filter_map(|id| Some((self.name(*id)?, *id))) {
-            // A name that the configuration repeats means no symbol.
+            // A name that the configuration gives to several symbols finds none of them.
             found.entry(name.to_owned()).and_modify(|it| *it = None).or_insert(Some(id));
         }
         self.by_name = found.into_iter().filter_map(|(name, id)| Some((name, id?))).collect();
@@ -428,7 +429,7 @@ fn entry(register: &Register, id: u64) -> Option<(SymbolId, Entry)> {
 
 fn calendar(register: &Register, id: u64) -> (CalendarId, (Calendar, Vec<Turn>)) {
     let id = CalendarId(id as u32);
-    // A text that this build cannot read is a calendar whose renewal fails, which is a finding.
+    // If this build cannot parse the calendar, its renewal fails later, and a finding reports that.
     let calendar = serde_json::from_str(&register.calendar_text(id)).unwrap_or_default();
     (id, (calendar, register.schedule(id).collect()))
 }

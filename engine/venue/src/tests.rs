@@ -71,7 +71,8 @@ impl Venue {
         planned
     }
 
-    /// Applies a file, and checks that neither it nor what is shown afterwards changes more.
+    /// Applies a venue file. Then checks that applying it again, or applying the output of `show`,
+    /// changes nothing.
     fn apply(&mut self, text: &str) -> Result<Vec<String>, String> {
         let planned = |venue: &Self, text: &str| {
             let read = file::parse("v.toml", text.into()).map_err(|why| why.to_string())?;

@@ -51,7 +51,7 @@ fn page() -> String {
 }
 
 fn verbs(command: &Command) -> impl Iterator<Item = &Command> {
-    // The help names these two below its list.
+    // `completions` and `man` are hidden from the help's list of verbs, but are public.
     let is_public =
         |it: &&Command| !it.is_hide_set() || ["completions", "man"].contains(&it.get_name());
     command.get_subcommands().filter(is_public).filter(|it| it.get_name() != "help")

@@ -4,7 +4,8 @@ use super::findings::Findings;
 use gavel_api::model::Archive;
 use gavel_api::model::Severity::Warning;
 
-/// How long a gap stays a finding (seconds). The status and the metrics count it for good.
+/// How long a gap in the archive is reported as a finding (seconds). The status and the metrics go
+/// on counting the gap after that.
 const GAP_SECONDS: f64 = 86_400.0;
 
 pub(super) fn check(found: &mut Findings, archive: &Archive, now: f64) {

@@ -2,7 +2,7 @@
 
 use gavel_api::model::{Finding, Severity};
 
-/// "node 2", or "nodes 2, 3".
+/// Formats node ids as "node 2" or "nodes 2, 3".
 pub(super) fn name_nodes(nodes: &[u8]) -> String {
     let ids: Vec<_> = nodes.iter().map(u8::to_string).collect();
     format!("node{} {}", if ids.len() == 1 { "" } else { "s" }, ids.join(", "))
@@ -10,7 +10,8 @@ pub(super) fn name_nodes(nodes: &[u8]) -> String {
 
 pub(super) struct Findings {
     all: Vec<Finding>,
-    /// The position of a specific finding, and the code of the general one that it explains.
+    /// For each finding that explains a more general one: its index in `all`, and the general
+    /// finding's code.
     causes: Vec<(usize, &'static str)>,
 }
 

@@ -3,7 +3,8 @@
 use super::*;
 use gavel_api::model::{AgentLoad, ClusterMember, Link, Peer};
 
-/// Which of live, ready, healthy and primary pass after a change to a healthy single node.
+/// Applies a change to the status of a healthy single node, and returns which of the probes live,
+/// ready, healthy and primary pass.
 fn passes(change: impl FnOnce(&mut Status)) -> [bool; 4] {
     let mut status = Status::default();
     status.replication.primary = true;

@@ -30,7 +30,7 @@ fn full_status() -> Status {
     status
 }
 
-/// The row of a family, from its lines without the first `# HELP `.
+/// The manual's row for one metric family, made from the family's Prometheus text after `# HELP `.
 fn row(family: &str) -> String {
     let mut lines = family.lines();
     let (name, help) = lines.next().unwrap().split_once(' ').unwrap();

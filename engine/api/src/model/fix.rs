@@ -128,14 +128,15 @@ documents! {
 /// Where a page of a drop copy's fills begins.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum FillsFrom {
-    /// After this cursor; with `true`, even if the node lacks trades.
+    /// After this cursor. If the flag is set, the node answers even if it lacks some trades.
     After(String, bool),
-    /// The page is empty, and its cursor precedes the current trading day. In a venue without a
-    /// calendar that is the day in UTC; with `true`, all that the node keeps.
+    /// Asks for an empty page whose cursor lies before the current trading day. A venue without a
+    /// calendar uses the day in UTC or, if the flag is set, the oldest trade that the node keeps.
     Day(bool),
 }
 
-/// Where a page of a session's reports begins at the latest, unless the node has lost that report.
+/// The first report that the caller wants. The page may begin earlier, and begins later only if the
+/// node no longer has that report.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum ReportsFrom {
     /// At the report with this number.

@@ -8,7 +8,7 @@ use std::fmt;
 pub(super) const DECIMAL: &str = r"^[0-9]{1,11}(\.[0-9]{1,9})?$";
 /// The significant digits that a floating-point number is sure to keep.
 const EXACT_DIGITS: usize = 15;
-/// The error for a number with more digits than that.
+/// The error for a number with more than [`EXACT_DIGITS`] significant digits.
 pub const INEXACT: &str = "the number has too many digits to be exact: put it in quotes";
 
 /// The text of a string, of a number, or of a date or time of TOML. It is written as a string.

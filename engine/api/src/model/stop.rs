@@ -1,6 +1,6 @@
-//! Which changes are *stops*: those that take a right away or undo a trade. They do not queue
-//! behind other changes. Nor do the commands that lift one: a later stop would overtake such a
-//! command, and then be undone by it.
+//! Which changes are *stops*: those that take a right away or undo a trade. Stops do not queue
+//! behind other changes. A command that lifts a stop does not queue either: otherwise it could run
+//! after a later stop, and lift that stop by mistake.
 
 use super::{Change, Firm, FixSession, Instrument, Listing, VenueChange, VenueFile};
 

@@ -24,7 +24,7 @@ pub enum RowFormat {
     Jsonl,
 }
 
-/// The parameters of an export. exports.rs describes each.
+/// The parameters of an export. They are described in exports.rs of gavel-admin.
 #[derive(Clone, Debug)]
 pub struct TradeQuery {
     pub day: Option<String>,
@@ -36,7 +36,7 @@ pub struct TradeQuery {
     pub is_partial: bool,
     pub consistency: Consistency,
     pub format: RowFormat,
-    /// At least 1.
+    /// Most rows of the page; at least 1.
     pub limit: usize,
     pub until: Option<u64>,
     pub at_ns: Option<u64>,

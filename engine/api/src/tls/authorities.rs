@@ -87,7 +87,8 @@ impl Authorities {
         let parsed = parsed.map(|it| (Certificate::from_der(&it).ok(), it));
         let (mut gone, mut trusted): (Vec<_>, Vec<_>) =
             parsed.partition(|(it, _)| it.as_ref().is_some_and(|it| revoked.has(it)));
-        // An authority falls with its issuer, unless that has another certificate in the file.
+        // An authority whose issuer is revoked is no longer trusted either, unless the file has
+        // another, trusted certificate of that issuer.
         while let Some((fallen, _)) = gone.pop() {
             let name = fallen.as_ref().map(|it| it.tbs_certificate().subject());
             let fields =
@@ -103,7 +104,7 @@ impl Authorities {
         Ok(Self { verifier: verifier.build().ok(), revoked })
     }
 
-    /// The names by which a client chooses among its certificates.
+    /// The authorities' names, which the server sends so that a client can choose a certificate.
     pub(super) fn names(&self) -> Vec<DistinguishedName> {
         self.verifier.iter().flat_map(|it| it.root_hint_subjects()).cloned().collect()
     }

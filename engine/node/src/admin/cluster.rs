@@ -321,7 +321,6 @@ impl Cluster {
     }
 }
 
-/// The answer of a node that is not the primary. It names the one that is.
 /// Formats a problem as a control socket refusal. Older builds of `gavel` examine this text.
 pub(super) fn socket_text(problem: Problem) -> String {
     let why = problem.detail.strip_prefix("Refused: ").and_then(|why| why.strip_suffix('.'));

@@ -16,7 +16,7 @@ use std::time::{Duration, Instant};
 /// How long a stop is remembered. It is far longer than any client waits for an answer.
 const KEPT: Duration = Duration::from_secs(600);
 
-/// What a change that does not wait for the shadow sets, by its id.
+/// The setting that a stop changes, with the id of its instrument, session, firm or account.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 enum Subject {
     /// An instrument's listing or phase.
@@ -61,7 +61,7 @@ impl Stops {
     }
 }
 
-/// What a change sets, if it does not wait for the shadow.
+/// The settings that a change names; none unless the change skips the wait for the shadow.
 fn named(change: &Change, venue: &InForce) -> Vec<Subject> {
     let symbol = |word: &str| venue.symbol(word).ok().map(|it| u64::from(it.0));
     let subject = match change {
@@ -85,7 +85,8 @@ fn named(change: &Change, venue: &InForce) -> Vec<Subject> {
     Vec::from_iter(subject)
 }
 
-/// What a step may undo. A delisting, a disabling and a firm's removal undo no stop.
+/// The setting in which a step could undo a stop. `None` for a step that only takes rights away: a
+/// delisting, the disabling of a FIX session, or a firm's removal.
 fn overwritten(step: &VenueCommand, after: &InForce) -> Option<Subject> {
     let (id, is_of) = (step.id, |table: Table| step.table == table.code());
     let is_listed = || after.listing(SymbolId(id as u32)) == Listing::Listed;

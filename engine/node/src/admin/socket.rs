@@ -80,7 +80,8 @@ impl Control {
         }
     }
 
-    /// A change gets a thread if one can be had, so that its wait for the disk delays no status.
+    /// Answers one caller. A change runs on its own thread if possible, so that requests for the
+    /// status need not wait for the change's disk writes.
     fn serve_one(&self, caller: UnixStream) {
         let Some(envelope) = socket::receive(&caller) else { return };
         let (own, is_change) = (self.clone(), route(envelope.request).is_some());

@@ -16,7 +16,7 @@ use std::net::SocketAddr;
 use std::sync::OnceLock;
 use std::time::{Duration, Instant};
 
-/// A name that clients are redirected to is looked up this often.
+/// The interval between DNS lookups of a host name to which clients are redirected.
 const LOOKUP_EVERY: Duration = Duration::from_secs(10);
 /// The lookup interval while lookups fail, and for [`LOOKUP_EVERY`] after the node connected: DNS
 /// may learn a new address later than the node's peers do.

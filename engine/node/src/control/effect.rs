@@ -8,7 +8,7 @@ use gavel_contract::CopyRule;
 use gavel_types::SetAck;
 use std::time::{Duration, Instant};
 
-/// A change of the members that no status shows for this long was lost with its primary.
+/// A change of the members counts as lost in a failover if no status has shown it for this long.
 const LOST_AFTER: Duration = Duration::from_secs(10);
 /// Longest wait for the members to reread their files for damage. A long log takes longer, which is
 /// not an error.

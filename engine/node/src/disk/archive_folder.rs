@@ -1,4 +1,5 @@
-//! The folder of an order archive, and the node's memo of it.
+//! The folder of an order archive, and the *memo*: a file in the data directory that records the
+//! newest archive file that the node has seen.
 //!
 //! ```text
 //! FOLDER/000000012/000000012345.gva    file 12,345; a thousand files share a subfolder
@@ -141,7 +142,7 @@ impl OwnFolder {
         let entries = fs::read_dir(root)?.flatten();
         for entry in entries.filter(|it| it.file_name().to_string_lossy().starts_with(&self.prefix))
         {
-            // A draft that stays only takes space.
+            // Ignore a failure: a leftover draft only wastes space.
             let _ = fs::remove_file(entry.path());
         }
         Ok(())
@@ -166,7 +167,7 @@ impl ArchiveFolder for OwnFolder {
         if self.draft.take().is_some() || !self.is_swept {
             self.sweep().map_err(fault("making", root))?;
         }
-        // A copy of this data directory has the same prefix, so the name must be new.
+        // A node on a copy of this data directory uses the same prefix, so add a nonce to the name.
         let nonce = SystemTime::UNIX_EPOCH.elapsed().unwrap_or_default().as_nanos();
         let path = root.join(format!("{}{nonce:x}", self.prefix));
         let file = File::options().write(true).create_new(true).mode(0o440).open(&path);
@@ -188,7 +189,7 @@ impl ArchiveFolder for OwnFolder {
             DirBuilder::new().recursive(true).mode(0o750).create(subfolder)?;
             name_once(&draft, &path)
         });
-        // After a rename there is no draft.
+        // Ignore a failure: if the draft was renamed, there is nothing to remove.
         let _ = fs::remove_file(draft);
         match named {
             Err(error) if error.kind() == ErrorKind::AlreadyExists => Ok(false),

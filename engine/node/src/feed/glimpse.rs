@@ -22,7 +22,8 @@ pub(super) const OUTCOMES: [&str; 4] = ["sent", "left", "refused", "failed"];
 pub(super) const CONNECTIONS_MAX: usize = 1_024;
 /// The longest life of a connection, so that a slow reader does not keep a snapshot for good.
 const LIFE_MAX: Duration = Duration::from_secs(120);
-/// The longest sleep while clients wait for a snapshot, and while they are only connected.
+/// The server thread's longest sleep: `WAIT` while a client waits for a snapshot, and `REST` while
+/// clients are merely connected.
 const WAIT: Duration = Duration::from_millis(10);
 const REST: Duration = Duration::from_millis(250);
 
@@ -32,8 +33,8 @@ enum Stage {
     Waiting(Instant, SessionName),
     /// The client is being sent a snapshot, of which it has this many bytes.
     Sending(Arc<Snapshot>, usize),
-    /// The client has everything. It may take its time to log out: a close could overtake the
-    /// messages in its library's queue.
+    /// The whole snapshot is sent. The server waits for the client to log out, because a client's
+    /// library may drop queued messages when the connection closes.
     Sent,
 }
 
@@ -69,7 +70,7 @@ pub(super) fn start(
     let (mut listener, poll) = (TcpListener::from_std(listener), Poll::new()?);
     poll.registry().register(&mut listener, Token(0), Interest::READABLE)?;
     let waker = Waker::new(poll.registry(), Token(0))?;
-    // A wake-up that fails is made up for by the next timeout.
+    // If waking the server's thread fails, that thread still wakes at its next timeout.
     let snapshots = Snapshots::start(make, move || drop(waker.wake()))?;
     let (settings, connections) = (settings.clone(), Vec::new());
     let mut server = Server { listener, poll, channel, settings, snapshots, connections };

@@ -177,7 +177,7 @@ fn spawn(name: &str, work: impl FnOnce() + Send + 'static) -> std::io::Result<()
 }
 
 impl Channel {
-    /// The session whose committed messages this node has, unless that has ended.
+    /// The feed session whose committed messages this node holds; `None` if that session has ended.
     fn session(&self) -> Option<FeedSession> {
         let head = self.history.head();
         Some(head.session).filter(|it| *it != FeedSession::NONE && !head.is_ended)
@@ -189,7 +189,8 @@ impl Figures {
         self.channels[0].session()
     }
 
-    /// Each channel's figures. `made` is where the executor stands.
+    /// Each channel's figures. `made` is the executor's position in the feed, which includes
+    /// messages that are not committed yet.
     pub(crate) fn channels(&self, made: &FeedStatus) -> Vec<model::FeedChannel> {
         let outlet = |(outlet, counts): &(model::FeedOutlet, Arc<OutletCounts>)| {
             let error = Some(counts.last_error.load(Relaxed)).filter(|number| *number != 0);

@@ -15,12 +15,12 @@ use std::time::{Duration, Instant};
 pub(super) const OUTCOMES: [&str; 6] =
     ["answered", "too_old", "unknown", "malformed", "limited", "refused"];
 
-/// The time whose requests a client may send at once.
+/// A client may send in one burst as many requests as its rate allows in this time.
 const BURST: Duration = Duration::from_millis(100);
 /// Most clients whose allowance is tracked at one time. Further ones wait until others are idle.
 const CLIENTS_MAX: usize = 65_536;
 
-/// The requests after which the server lets another thread have the CPU.
+/// The server yields the CPU after this many requests.
 const REQUESTS_PER_TURN: u64 = 32;
 
 /// The rate of each client's requests.
@@ -75,7 +75,7 @@ pub(super) fn serve(socket: &UdpSocket, channel: &Channel, settings: &FeedSettin
         };
         channel.requests.count(outcome);
         if matches!(outcome, "answered" | "too_old") {
-            // An answer that finds no room is lost: waiting would hold up all clients.
+            // Drop the answer if the socket's buffer is full: waiting would delay all clients.
             let _ = rustix::net::sendto(
                 socket,
                 packet.finish(),

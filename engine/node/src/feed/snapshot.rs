@@ -13,12 +13,13 @@ use std::sync::mpsc::{Receiver, Sender, channel};
 use std::sync::{Arc, Weak};
 use std::time::{Duration, Instant};
 
-/// The memory of snapshots above which clients get the newest, however old. One of a million orders
-/// takes 39 MB.
+/// While the snapshots in use take more memory than this, no new one is made, and clients get the
+/// newest that exists. A snapshot of a million orders takes 39 MB.
 const BYTES_MAX: usize = 256 << 20;
 /// The bytes that one client is sent before the next has its turn.
 const TURN_BYTES: usize = 16 << 10;
-/// The pause after a snapshot, as a multiple of the time that it took, and its least length.
+/// The pause after making a snapshot is this multiple of the time that the making took, but at
+/// least [`PAUSE_MIN`].
 const PAUSE_FACTOR: u32 = 4;
 const PAUSE_MIN: Duration = Duration::from_millis(20);
 /// The longest pause. A snapshot that took long has mostly waited for the shadow.
@@ -29,8 +30,8 @@ pub(crate) struct Snapshot {
     pub(super) session: FeedSession,
     next: u64,
     bytes: Vec<u8>,
-    /// Where each turn ends: at the end of a packet, because Wireshark cannot follow a packet into
-    /// the next TCP segment.
+    /// The offsets at which the bytes are split for sending. Each is the end of a packet, because
+    /// Wireshark cannot follow a packet into the next TCP segment.
     ends: Vec<usize>,
 }
 
@@ -50,7 +51,7 @@ impl Snapshot {
         Some(Self { session, next: status.next[channel as usize], bytes, ends })
     }
 
-    /// What a client that has got so many bytes is sent next; empty at the end.
+    /// The next part for a client that has been sent the given number of bytes; empty at the end.
     pub(super) fn turn(&self, sent: usize) -> &[u8] {
         let end = self.ends.get(self.ends.partition_point(|end| *end <= sent));
         &self.bytes[sent..*end.unwrap_or(&self.bytes.len())]
@@ -63,7 +64,7 @@ pub(super) struct Snapshots {
     made: Receiver<Option<Snapshot>>,
     /// When the snapshot that is being made was asked for.
     asked: Option<Instant>,
-    /// The newest outcome, and when it was asked for.
+    /// The time of the last finished request for a snapshot, and the snapshot if one could be made.
     newest: Option<(Instant, Option<Arc<Snapshot>>)>,
     alive: Vec<Weak<Snapshot>>,
     not_before: Instant,
@@ -85,7 +86,8 @@ impl Snapshots {
         Ok(Self { ask, made, asked: None, newest: None, alive: Vec::new(), not_before })
     }
 
-    /// The outcome for a client that logged in at `login`; `None` while it must wait.
+    /// The snapshot for a client that logged in at `login`. `None` means that the client must wait,
+    /// and `Some(None)` that no snapshot could be made.
     pub(super) fn for_login(
         &mut self,
         login: Instant,

@@ -30,7 +30,7 @@ const TEXT_BYTES: usize = 64 << 10;
 pub struct ArchivedTrades {
     spool: BufReader<File>,
     count: u64,
-    /// Each busted trade; the trade itself once it has been read.
+    /// The ids of the busted trades, each with its trade once that has been read from the spool.
     busts: BTreeMap<TrdMatchId, Option<Trade>>,
     selection: Selection,
     query: TradeQuery,
@@ -46,7 +46,8 @@ struct Spooler {
     count: u64,
     busts: BTreeMap<TrdMatchId, Option<Trade>>,
     day: Option<TradingDay>,
-    /// The hour of the last record, and whether every instrument had left the day by then.
+    /// The hour of the last record. Once in each hour, `is_done` is set if the requested trading
+    /// day has ended for every instrument.
     hour: u64,
     is_done: bool,
 }
@@ -74,7 +75,8 @@ impl Player for Spooler {
             && std::mem::replace(&mut self.hour, now.0 / HOUR_NS) != now.0 / HOUR_NS
         {
             let mut symbols = (0..).map_while(|nth| machine.machine().nth_symbol(nth));
-            // An instrument that is listed later may be in a zone where the day still lasts.
+            // Go on for one more day in UTC: a later record may list an instrument in a time zone
+            // where the requested day has not ended.
             self.is_done = TradingDay::utc(now).0 > day.0.saturating_add(1)
                 && symbols.all(|symbol| self.collector.day(machine, symbol, now) > day);
         }

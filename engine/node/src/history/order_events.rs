@@ -25,7 +25,7 @@ use tracker::Tracker;
 const BATCH_EVENTS: usize = 1_024;
 /// The most batches that wait for the second thread.
 const BATCHES: usize = 16;
-/// The most labels that are remembered; then all are forgotten.
+/// Most labels (see [`Batch`]) that are cached. A full cache is emptied.
 const LABELS_MAX: usize = 1 << 18;
 
 /// One row.
@@ -37,7 +37,8 @@ struct Event {
     nth: u32,
     code: [u8; 4],
     reason: Reason,
-    /// The labels of who sent the order, and of its instrument.
+    /// The numbers of two labels (see [`Batch`]): that of the order's sender, and that of its
+    /// instrument.
     party: u32,
     instrument: u32,
     phase: Option<TradingPhase>,
@@ -49,7 +50,8 @@ struct Event {
     detail: Detail,
 }
 
-/// The code of a reason, by its enumeration.
+/// Why an order was cancelled or a request rejected. The variant says which enumeration the code
+/// belongs to.
 #[derive(Clone, Copy, Debug)]
 enum Reason {
     None,
@@ -76,7 +78,8 @@ enum Detail {
     },
 }
 
-/// Events, and the labels that they are the first to use. A label is some finished columns.
+/// Events, and the labels that no earlier batch has had. A *label* is the CSV text of several
+/// columns that many rows share, such as firm, account, key and session.
 #[derive(Debug, Default)]
 struct Batch {
     labels: Vec<Vec<u8>>,

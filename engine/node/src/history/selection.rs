@@ -29,7 +29,7 @@ pub(crate) struct Selection {
     pub(crate) after: Cursor,
     /// The last record that counts, also for busts.
     pub(crate) until: Index,
-    /// A bust is a row of its own, and its trade stays as it was.
+    /// If true, each bust gets a row of its own, and the busted trade's row is not marked.
     pub(crate) has_bust_rows: bool,
     /// The venue has calendars, so a trade may belong to the day before that of an earlier trade.
     pub(crate) has_calendars: bool,

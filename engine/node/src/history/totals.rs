@@ -23,7 +23,7 @@ const POSITION_COLUMNS: &[&str] = &[
 const SUMMARY_COLUMNS: &[&str] =
     &["day", "symbol", "open", "high", "low", "close", "volume", "value", "trades", "symbol_id"];
 
-/// Three ids that order the rows, the first in the highest bits.
+/// Packs three ids into a row's sort key, with the first id in the highest bits.
 fn key(ids: [u32; 3]) -> u128 {
     ids.into_iter().fold(0, |key, id| key << 32 | u128::from(id))
 }
@@ -33,7 +33,7 @@ pub(crate) struct Page<T> {
     rows: BTreeMap<u128, T>,
     from: u128,
     limit: usize,
-    /// The lowest key that found no room: the next page begins there.
+    /// The lowest key that did not fit on this page. The next page begins there.
     pub(crate) next: Option<u128>,
 }
 

@@ -40,8 +40,8 @@ pub(crate) struct Facts {
     pub(crate) audit_error: Option<String>,
     /// Why the node cannot found the venue, take its files into it, or renew its calendars.
     pub(crate) venue_error: Option<String>,
-    /// At the primary: the keys that another version of the key file has made, and this node's
-    /// version lacks or gives other rights.
+    /// At the primary: the names of valid keys that came from another version of the key file, and
+    /// that this node's key file omits or gives other rights.
     pub(crate) outlasting_keys: Vec<String>,
     /// When and why the last snapshot failed, unless one has succeeded since.
     pub(crate) snapshot_failure: Option<(Instant, String)>,

@@ -55,7 +55,8 @@ pub(crate) struct Answer {
     pub(crate) symbol_move: Option<((MoveState, u32), MoveReceipt)>,
 }
 
-/// The place for a copy of the register. The asker allocates it; the executor never waits for it.
+/// A buffer into which the executor copies the register. The querying thread allocates the buffer,
+/// and the executor never waits for its lock.
 type SharedCopy = Arc<Mutex<Option<Register>>>;
 
 /// Answers queries on the executor's thread.

@@ -59,7 +59,7 @@ impl Tally {
         *live += u64::from(orders);
     }
 
-    /// Adds a firm, after all sessions.
+    /// Adds a firm's use of its shares. All sessions must have been added before.
     pub(super) fn add_firm(&mut self, id: FirmId, entry: &FirmEntry, shares: &SharesEntry) {
         self.firms += 1;
         self.active_firms += u64::from(!entry.has_left);
@@ -81,7 +81,8 @@ impl Tally {
         self.fullest = self.fullest.max((levels > 0).then_some((levels, symbol)));
     }
 
-    /// True if several firms have unlimited shares without an operator's choice.
+    /// True if the venue has several firms, and no operator has chosen yet whether default shares
+    /// limit them.
     pub(super) fn is_undecided(&self, counts: &Counts) -> bool {
         counts.is_undecided && self.active_firms > 1
     }

@@ -34,7 +34,7 @@ const DRAIN_TIME: Duration = Duration::from_secs(10);
 const RETRY: Duration = Duration::from_secs(1);
 /// An archive counts as stalled if a record has waited for twice the delay, and this much more.
 const STALL_MARGIN: Duration = Duration::from_secs(10);
-/// Records on their way from the shadow (8 MiB).
+/// The capacity of the ring that carries records from the shadow to the archiver (8 MiB).
 const FEED_SLOTS: usize = 1 << 16;
 
 /// A node's archive, as its main thread knows it.
@@ -46,7 +46,7 @@ pub(crate) struct Archiving {
     commit: Watermark,
     /// When the archive last grew, or lacked nothing.
     level_at: Instant,
-    /// When this process began: older gaps have had their event.
+    /// When this process started. Gaps from before then are not logged again.
     began: SystemTime,
     settings: ArchiveSettings,
     memo: PathBuf,
@@ -113,7 +113,7 @@ impl Archiving {
         diagnosis.note_archive(shown);
     }
 
-    /// Has the last records archived. Call it once the log has stopped growing.
+    /// Waits for the archiver to store the last records. The log must have stopped growing.
     pub(super) fn drain(&mut self) {
         self.handles.drain.set(true);
         let (began, mut troubled_at) = (Instant::now(), None);
@@ -171,7 +171,7 @@ impl Archiving {
         }
     }
 
-    /// The cause and its cure.
+    /// Says why the archiver has failed, and what the operator can do.
     fn explain(&self, trouble: &Trouble) -> String {
         match trouble {
             Trouble::Fault(what) => {

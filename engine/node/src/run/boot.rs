@@ -250,7 +250,7 @@ fn start_tiles(
         let place = (tile, (!start.topology.housekeeping.is_empty()).then(|| start.cpus.clone()));
         let running =
             tile::start(place, mine, clock.clone(), Arc::clone(stop), idler, move |how| {
-                // The receiver waits below; if it is gone the node is ending anyway.
+                // A failed send means that the main thread no longer waits, so the node is ending.
                 let _ = placed_in.send(how);
             });
         tiles.push(running.map_err(no_thread)?);

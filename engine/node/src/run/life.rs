@@ -26,7 +26,7 @@ use std::process::Command;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
-/// What a node has from its first step to its last.
+/// The state that the main thread keeps from the node's start to its exit.
 pub(super) struct Life<'a> {
     pub(super) start: &'a Start,
     pub(super) clock: SystemClock,

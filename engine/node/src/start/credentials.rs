@@ -33,8 +33,8 @@ pub(crate) fn read_tls(
     })
 }
 
-/// For `--check`: refuses a certificate that clients would refuse. A start and a reload take it,
-/// because the node must trade, and withdraw credentials, without it too.
+/// For `--check`: refuses a certificate that is expired or not yet valid. A start and a reload
+/// accept such a certificate, because trading and the withdrawal of credentials must go on.
 pub(crate) fn check_dates(tls: Option<&ServerTls>, key: &Origin<'_>) -> Result<(), ConfigError> {
     let why = tls.and_then(ServerTls::out_of_date);
     why.map_or(Ok(()), |why| Err(key.refuse(&format!("cannot be used: {why}"), "Renew it")))

@@ -31,7 +31,8 @@ pub(crate) fn prepare(args: Args, mut notes: Vec<String>) -> Result<Start, Confi
             let path = origin.path(written, &mut notes)?;
             let text = origin.text(&path)?;
             let keys = parse_keys(&path.display().to_string(), &text, credentials::is_public_key)?;
-            // The register may have keys, unless this is the first start of a single node.
+            // An empty key file is an error only at a single node's first start. In any other case
+            // the register may have keys.
             let is_new =
                 std::fs::read_dir(&settings.data_dir).map_or(true, |mut it| it.next().is_none());
             if keys.is_empty() && is_new && settings.cluster.is_none() {

@@ -23,11 +23,11 @@ use std::time::Duration;
 /// The bytes of a note that are kept free for the line that counts the changes left out.
 const REST_BYTES: usize = 64;
 
-/// How long a change keeps the next one waiting while its own steps finish, so that its answer can
-/// count all the orders that it has ended.
+/// How long a committed change may hold up the next change while the book finishes its work. The
+/// wait lets the answer count all the orders that were cancelled.
 const FINISH_ALONE: Duration = Duration::from_millis(200);
 
-/// What an answer says of a change whose steps are not known to be done.
+/// The text that is added to an answer if the book may still be working on the change.
 pub(crate) const UNFINISHED: &str = " It is committed, and may not be finished: earlier orders can still \
     trade, unless they are being cancelled or their instrument is halted.";
 
@@ -125,9 +125,9 @@ impl Registrar {
         Ok(())
     }
 
-    /// Waits for the steps that a committed change has left to later records. Returns the orders
-    /// that it has ended; `None` if it takes too long, or another change has come meanwhile. The
-    /// caller holds no lock, so that a stop waits for no such work.
+    /// Waits for the work that a committed change has left to later records. Returns the number of
+    /// orders cancelled; `None` after a timeout, or if another change has come meanwhile. The
+    /// caller must hold no lock, so that no stop waits for this work.
     pub(crate) fn finish(&self, receipt: ChangeReceipt) -> Option<u64> {
         let receipt = self.finish_within(CHANGE_TIMEOUT, receipt);
         receipt.is_finished.then_some(receipt.cancelled.into())

@@ -41,7 +41,7 @@ impl Registrar {
         if venue.has_register { Ok(venue) } else { Err(old_rules()) }
     }
 
-    /// The symbol that a word means. Only a name that the last copy lacks waits for the shadow.
+    /// Finds a symbol by name or id. Waits for the shadow only if the last copy lacks the name.
     pub(crate) fn symbol_id(&self, word: &str) -> Result<SymbolId, Problem> {
         self.in_force().symbol(word).or_else(|unknown| match unknown.status {
             404 => self.read_in_force(Consistency::Stale).map_err(|_| unknown)?.symbol(word),

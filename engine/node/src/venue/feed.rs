@@ -28,7 +28,8 @@ impl Registrar {
         feed.map_or(Some((0, Nanos(0))), |feed| gavel_venue::feed_day(&feed.zone, at).ok())
     }
 
-    /// At the primary: logs a change of the session if one is due. True if none is.
+    /// At the primary: logs the start or end of a feed session, if one is due. Returns true if
+    /// nothing is due.
     pub(super) fn keep_feed(&self) -> bool {
         let (FeedStatus { session, midnight, .. }, now) =
             (self.feed_status(), self.clock.now().utc);
@@ -36,7 +37,7 @@ impl Registrar {
         if days.any(|day| day == Some((session.day(), midnight))) {
             return true;
         }
-        // Instruments get their names when the venue is founded, and a session should know them.
+        // Begin no session before the venue is founded, since the founding names the instruments.
         let may_begin = self.in_force().settings.is_some()
             || self.examiner.diagnosis.facts().venue_error.is_some();
         if may_begin && self.is_primary() && self.has_register() {

@@ -14,7 +14,8 @@ use gavel_venue::{Context, InForce, Seed, SeedPlan};
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-/// What the node's own files say, and what it last took from them.
+/// What the node's configuration and key file say about the venue, and the version of them that was
+/// last taken into the register.
 #[derive(Clone)]
 pub(crate) struct Files {
     pub(crate) keys: Vec<SessionKey>,

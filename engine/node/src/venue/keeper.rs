@@ -78,7 +78,8 @@ pub(crate) fn start(
         followed: None,
     };
     if keeper.registrar.replicator.is_none() {
-        // The start's first record sets the rules. The shadow does not run yet.
+        // Wait for the first record of this start, which sets the matching rules. The shadow does
+        // not run yet, so the executor is asked.
         wait_briefly(|| keeper.registrar.has_register().then_some(()));
         let outcome = keeper.keep(true);
         keeper.report(&outcome);
@@ -123,8 +124,8 @@ impl Keeper {
         let is_fresh = is_reload && registrar.is_primary();
         let mut outcome = self.keep(is_fresh);
         if outcome.as_ref().is_err_and(|problem| problem.code == "outdated") {
-            // The key file may withdraw a key. Hold operators' changes back, so that they cannot
-            // outdate its change a second time.
+            // The key file may withdraw a key, so the retry must succeed. Block operators' changes
+            // meanwhile, which could outdate the plan again.
             let _planning = lock(&registrar.planning);
             self.refresh();
             outcome = self.keep(is_fresh);
@@ -164,7 +165,7 @@ impl Keeper {
         let read = move |machine: &Sessioned<Book>| {
             (InForce::of(machine, &symbols), trail::admin_urls(machine.register(), after))
         };
-        // A shadow that is behind is a finding of its own. The next round asks again.
+        // Ignore a timeout: a health rule reports a slow shadow, and the next round tries again.
         if let Ok((venue, urls)) =
             registrar.ask_within(SHADOW_WAIT, move |machine, _| read(machine))
         {
@@ -202,7 +203,8 @@ impl Keeper {
         }
     }
 
-    /// Logs how many connections the firms share, if this node has fewer of them than sessions.
+    /// Logs the number of connections that the firms share, if this node allows fewer connections
+    /// than sessions.
     fn share_connections(&self) -> Result<(), Problem> {
         let (venue, plan) =
             (self.registrar.in_force(), &self.registrar.start.settings.plan.session);
@@ -298,7 +300,7 @@ impl Keeper {
     }
 }
 
-/// True for a failure that the next round may not meet, or that other findings explain.
+/// True for a failure that is not reported, because it is temporary or has another finding.
 fn is_passing(problem: &Problem) -> bool {
     ["outdated", "not_primary", "unconfirmed", "busy"].contains(&problem.code.as_str())
 }

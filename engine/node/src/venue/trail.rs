@@ -1,4 +1,5 @@
-//! The notes of the audit trail that the log keeps: those that a node writes, and all in words.
+//! The audit trail in the log: the notes that a node writes for its own changes, and the text of
+//! every entry.
 //!
 //! Not here: the node's own trail of attempts, `audit.jsonl` (gavel-admin).
 

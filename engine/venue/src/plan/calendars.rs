@@ -12,7 +12,7 @@ use gavel_types::limits::CALENDARS_MAX;
 use gavel_types::{CalendarId, Nanos, Table, TradingPhase, Turn};
 use std::collections::BTreeSet;
 
-/// A schedule is renewed once it lacks a turn within so many days.
+/// A schedule is renewed once it lacks a phase change that is due within this number of days.
 const RENEW_DAYS: u32 = 90;
 /// The longest time from a plan to its commit.
 const COMMIT_NS_MAX: u64 = 60_000_000_000;
@@ -160,7 +160,7 @@ impl Planner<'_> {
                 );
                 return Err(Place::new("calendar", nth, Some(name)).refuse(flaw));
             }
-            // The id may be reused, so delisted instruments must not keep it.
+            // The removed calendar's id may be reused, so clear it from delisted instruments.
             let delisted = self.after.entries.iter().filter(|(_, entry)| entry.calendar == id);
             for (symbol, mut entry) in
                 delisted.map(|(id, it)| (*id, it.clone())).collect::<Vec<_>>()

@@ -18,7 +18,7 @@ use gavel_types::{
 };
 use std::collections::{BTreeMap, BTreeSet};
 
-/// What an operator is told who sets a position limit.
+/// The note that an operator gets after setting a position limit.
 pub const COUNTING: &str =
     "Positions count from its first limit or kill switch on, at 0: earlier trades are not counted.";
 
@@ -33,7 +33,7 @@ impl Planner<'_> {
         for (nth, one) in given.iter().enumerate() {
             let place = Place::new("firm", nth, one.name.as_ref());
             let find = |name: &Option<String>| by_name.get(name.as_ref()?).copied();
-            // A file that renames a firm can be applied twice.
+            // Also look for the new name, so that a file that renames a firm can be applied twice.
             let known = find(&one.name)
                 .or_else(|| find(&one.rename).filter(|_| self.expects == super::Expects::Either));
             let returns = known.is_some_and(|id| self.before.firms[&id].has_left)
@@ -242,7 +242,8 @@ fn overlay(
 
 fn overlay_limits(old: RiskLimits, given: Option<&LimitChange>) -> Result<RiskLimits, Flaw> {
     let Some(given) = given else { return Ok(old) };
-    // The order port can set a notional beyond the largest price. It stays if it is repeated.
+    // A `notional_max` that was set through the order port may be too large to parse as a price. So
+    // do not parse a value that only repeats the one in force.
     let notional = given
         .notional_max
         .clone()
@@ -268,7 +269,8 @@ fn overlay_limits(old: RiskLimits, given: Option<&LimitChange>) -> Result<RiskLi
     Ok(new)
 }
 
-/// The accounts of `all` that `others` lacks, after a verb; empty if there are none.
+/// The text "VERB accounts 1 2" for the accounts of `all` that `others` lacks; empty if there are
+/// none.
 fn listed(verb: &str, all: &[Account], others: &[Account]) -> String {
     let only: Vec<_> = all.iter().filter(|it| others.binary_search(it).is_err()).collect();
     let named: Vec<_> = only.iter().take(ACCOUNTS_NAMED_MAX).map(ToString::to_string).collect();

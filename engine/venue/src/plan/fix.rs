@@ -229,7 +229,8 @@ fn shows_more(old: Option<&FixSession>, new: &FixSession) -> bool {
     new.drop_copy.is_some() && new.disabled.is_none() && old.map(access) != Some(access(new))
 }
 
-/// The definition after a request, in its one spelling and without its firm.
+/// A session's definition with the request's values applied, in canonical form and without its
+/// firm.
 fn overlay(old: &FixSession, given: &FixSession) -> Result<FixSession, Flaw> {
     let text = |given: &Option<String>, old: &Option<String>| {
         given.as_ref().or(old.as_ref()).map(|it| it.trim().to_owned()).filter(|it| !it.is_empty())
@@ -300,7 +301,8 @@ fn check(session: &FixSession) -> Result<(), Flaw> {
     Err(Flaw::new(key, what, fix))
 }
 
-/// Checks and spells the schedule of resets. Only a time of day has a zone and weekdays.
+/// Checks the schedule of sequence number resets, and writes it in canonical form. A zone and
+/// weekdays apply only to a reset at a time of day.
 fn with_schedule(new: FixSession, given: &FixSession) -> Result<FixSession, Flaw> {
     let reset = new.reset.as_ref().map(|it| it.0.trim().to_ascii_lowercase());
     let Some(time) = reset.as_ref().filter(|it| *it != RESET_AT_LOGON) else {

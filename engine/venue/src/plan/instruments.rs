@@ -25,7 +25,8 @@ const PRICE_MAX: Price = Price(1_000_000_000 * 1_000_000_000);
 /// The largest quantity of a new instrument that names none, in its own units.
 const QTY_MAX: u64 = 1_000_000_000;
 
-/// Most names that the register keeps of instruments that have given up their place in the book.
+/// Most *former* instruments whose names the register keeps. A former instrument is a delisted one
+/// whose place in the book has gone to a new instrument.
 const FORMER_MAX: usize = 16_384;
 
 /// Most orders that a new definition cancels in its own record.
@@ -289,7 +290,8 @@ pub(super) fn stands_for_id(name: &str) -> bool {
     name.strip_prefix('#').is_some_and(|id| id.parse::<u32>().is_ok())
 }
 
-/// The definition with ITCH's highest price, if nothing else keeps it off that channel.
+/// The definition with `price_max` set to the highest price that ITCH can hold; `None` if the
+/// instrument would still not fit the ITCH channel.
 fn within_itch(wide: &DefineSymbol, name: &str) -> Option<DefineSymbol> {
     let price_max = Price(ITCH_PRICE_MAX.0 / wide.tick.0 * wide.tick.0);
     let narrow = DefineSymbol { price_max, ..*wide };
@@ -329,7 +331,7 @@ fn definition(
     })?;
     let (min, max) = old.map_or((tick, PRICE_MAX), |it| (it.price_min, it.price_max));
     let step = if old.is_some_and(|it| it.tick == tick) { 1 } else { tick.0.max(1) };
-    // A lowest price of one tick stays one tick.
+    // If `price_min` was one old tick, it becomes one new tick.
     let min = if old.is_some_and(|it| it.price_min == it.tick) { tick } else { min };
     let inwards = Price(min.0.saturating_add(step - 1) / step * step);
     let (qty_scale, lot, qty_max) = quantities(old.as_ref(), given, orders_max)?;
@@ -349,7 +351,8 @@ fn definition(
         stp: given.stp.as_deref().map_or(Ok(stp), parse_stp)?,
         reserved: [0; 2],
     };
-    // The order port accepts definitions that a configuration may not have. They stay valid.
+    // Check only a definition that changes: one that came through the order port may fail these
+    // checks, and must stay valid.
     if old != Some(DefineSymbol { stp, protection, ..new }) {
         check_symbol(&new, orders_max, |units| quantity(units, qty_scale))?;
     }

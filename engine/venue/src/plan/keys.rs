@@ -25,8 +25,8 @@ pub(super) fn fingerprint(public_key: &[u8; 32]) -> u64 {
     u64::from_be_bytes(std::array::from_fn(|at| public_key[at]))
 }
 
-/// By fingerprint: the id under which a public key was replaced. A key that an id has now is left
-/// out.
+/// Maps the fingerprint of each replaced public key to the key id that had it. Public keys that are
+/// in the register again are left out.
 pub(super) fn replaced(venue: &InForce) -> BTreeMap<u64, u64> {
     let all = venue.keys.iter().flat_map(|(id, key)| key.replaced.iter().map(|it| (*it, *id)));
     let mut replaced: BTreeMap<_, _> = all.collect();
@@ -245,7 +245,7 @@ impl Planner<'_> {
         self.put_key_from(new, false);
     }
 
-    /// As [`Self::put_key`]; `is_file` says that a key file asks for it.
+    /// As [`Self::put_key`]; `is_file` is true if the change comes from a key file.
     pub(super) fn put_key_from(&mut self, mut new: ClientKey, is_file: bool) {
         let ClientKey { key: SessionKey { name, identity, .. }, is_revoked, is_final, .. } =
             new.clone();
@@ -286,8 +286,8 @@ impl Planner<'_> {
         replaced
     }
 
-    /// True if every key's text may grow by two rows. Without that room, a longer text could make a
-    /// withdrawal fail.
+    /// True if the register has room for two more rows for every key. Without that room, storing a
+    /// key's history could make the withdrawal of a key fail.
     pub(super) fn has_spare_rows(&self) -> bool {
         self.before.rows + 2 * self.before.keys.len() < REGISTER_ROWS_MAX / 8 * 7
     }

@@ -21,11 +21,12 @@ use gavel_types::{FirmId, Name, Nanos, SettingsEntry, Sharing, SymbolId, Trading
 use key_file::{unclaimed, unowned};
 use std::collections::{BTreeMap, BTreeSet};
 
-/// The name of the calendar of the `[[hours]]` that name no symbols. That of other hours has the
-/// id of their first symbol appended.
+/// The name of the calendar that is made from `[[hours]]` without symbols. For hours with symbols,
+/// the first symbol's id is appended to this name.
 const HOURS: &str = "hours";
 
-/// What a node's own files say about the venue. The node keeps the last one that it took.
+/// What a node's configuration and key file say about the venue. The node stores the seed that it
+/// last took into the register, to find later edits.
 #[derive(Clone, Debug, Default, PartialEq, serde::Serialize, serde::Deserialize)]
 #[serde(default)]
 pub struct Seed {
@@ -127,8 +128,9 @@ impl Seed {
         venue.name(symbol).unwrap_or_default() == name && venue.listing(symbol) == Listing::Listed
     }
 
-    /// The last seed of a node that has kept none: its files as they are. If the venue has no keys
-    /// at all, those of the files count as new, so that a venue is not left open by mistake.
+    /// A substitute for the last seed, at a node that has stored none: the current files count as
+    /// taken. But if the venue has no keys, the files' keys count as new, so that the venue is not
+    /// left without authentication by mistake.
     #[must_use]
     pub fn presumed(&self, venue: &InForce) -> Self {
         let keys = self.keys.clone().filter(|_| !venue.keys.is_empty());
@@ -137,9 +139,9 @@ impl Seed {
         Self { keys, inherited, ..self.clone() }
     }
 
-    /// Founds the venue, or else plans what has changed since `last`. `keys` are those that this
-    /// seed was made of. `is_fresh` says that an operator has just had the files read. Turns of new
-    /// hours after `since` are made up for.
+    /// Founds the venue, or else plans what has changed since `last`. `keys` are the keys from
+    /// which this seed was made. `is_fresh` is true if an operator has just had the files read. If
+    /// hours have changed, the plan includes their phase changes that were due after `since`.
     ///
     /// # Errors
     /// If the register has no room for the calendars.
@@ -221,8 +223,8 @@ impl Planner<'_> {
         Ok(())
     }
 
-    /// If a symbol's hours change, ends and begins the days that the new ones have after `since`.
-    /// Before the venue is founded, the sequencer does that.
+    /// If a symbol's hours change, plans the ends and starts of trading days that were due after
+    /// `since` under the new hours. Before the venue is founded, the sequencer does that.
     fn make_up(&mut self, symbol: SymbolId, since: Nanos) {
         let is_halted = self
             .before

@@ -15,8 +15,8 @@ use gavel_types::{Account, FirmId, ROW_BYTES, SharesEntry, Sharing};
 /// Counts what a firm holds of one table.
 type Count = fn(&InForce, FirmId) -> usize;
 
-/// Plans that the register has the number of connections that firms share, which is 0 if the
-/// sessions are fewer.
+/// Plans a change of the number of connections that the firms share. 0 means that there is a
+/// connection for every session.
 #[must_use]
 pub fn shared_connections(venue: &InForce, connections_max: u32) -> Plan {
     let mut plan = Plan::default();
@@ -110,7 +110,8 @@ fn accounts_of(venue: &InForce, firm: FirmId) -> usize {
     venue.firms.get(&firm).map_or(0, |it| it.accounts.len())
 }
 
-/// The rows of a firm's accounts, valid keys and FIX sessions. Disabling adds none.
+/// The number of register rows that a firm's accounts, valid keys and FIX sessions take. Disabling
+/// a session takes no further row.
 fn rows_of(venue: &InForce, firm: FirmId) -> usize {
     let keys = venue.valid_keys().filter(|it| it.firm == firm).map(|it| it.text().len());
     let sessions = venue.fix.values().filter(|it| it.firm == firm).map(|it| {

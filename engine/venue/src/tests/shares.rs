@@ -1,4 +1,4 @@
-//! Shares in the venue file, and stops that need no room.
+//! Firms' shares in the venue file, and stops that must succeed although the register is full.
 
 use super::*;
 

@@ -19,7 +19,7 @@ const POLL: Duration = Duration::from_millis(100);
 pub(super) const TIMEOUT: Duration = Duration::from_secs(60);
 /// Longest wait for a quick answer of one node, where another could be asked instead.
 pub(super) const QUICK: Duration = Duration::from_secs(5);
-/// Most times that a change follows the lead to another node.
+/// Most times that a change is sent again because another node has become the primary.
 const HANDOVERS_MAX: usize = 5;
 const CURE: &str = "Check that the node runs, --admin, and --ca if it uses TLS";
 

@@ -23,7 +23,7 @@ pub(crate) fn of_nodes(connection: &Connection) -> Result<Vec<Feed>> {
     at(connection.admin.clone(), &connection.user)
 }
 
-/// The same for a place as `--admin` takes it.
+/// As [`of_nodes`], for an admin URL or data directory in the form that `--admin` takes.
 pub(crate) fn at(admin: Option<String>, user: &UserArgs) -> Result<Vec<Feed>> {
     let (mut feeds, mut failure) = (Vec::new(), anyhow!("--admin names no node"));
     for place in Node::places(admin) {

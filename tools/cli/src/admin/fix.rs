@@ -187,7 +187,7 @@ fn hash(file: &Path) -> Result<String> {
     if is_input && std::io::stdin().is_terminal() {
         eprintln!("Type the password, then Enter and Ctrl-D.");
     }
-    // An operator may have given the password itself.
+    // Keep the file's name out of the error: the operator may have typed the password in its place.
     ensure!(
         is_input || file.exists(),
         "there is no such password file. Name a file, or - for input"

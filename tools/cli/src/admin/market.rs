@@ -16,8 +16,8 @@ const LEVELS_SHOWN: usize = 5;
 /// Most characters of a name, so that a row fits 80 columns.
 const NAME_CHARS_MAX: usize = 16;
 
-/// The lines about the market, with the book of the instrument at position `chosen`, which is
-/// lowered to the last one if there are fewer.
+/// The screen's lines about the market, with the book of the instrument in row `chosen`. If there
+/// is no such row, `chosen` is set to the last row.
 pub(super) fn lines(node: &Node, chosen: &mut usize) -> Vec<Line> {
     let offset = *chosen / INSTRUMENTS_SHOWN * INSTRUMENTS_SHOWN;
     let market: Market =
@@ -40,7 +40,7 @@ pub(super) fn lines(node: &Node, chosen: &mut usize) -> Vec<Line> {
     lines
 }
 
-/// A document, or the line that says why there is none.
+/// Reads a document from the admin API. The error is a line of text for the screen.
 fn read<T: DeserializeOwned>(node: &Node, path: &str) -> Result<T, Line> {
     let document = node.read(path).and_then(|answer| Ok(serde_json::from_value(answer)?));
     let what = if path.starts_with("market") { "The market is" } else { "Firms are" };

@@ -135,7 +135,8 @@ pub(crate) fn run(verb: &TradeVerb) -> Result<Outcome> {
             let mut then = None;
             if *follow {
                 first += "&bust_rows=true";
-                // The current day may end while its last trades are still to be fetched.
+                // Later requests leave out `day=current`: they would miss the day's last trades
+                // once the next day begins.
                 let day = export.day.clone().filter(|day| day != "current");
                 then = Some(always + &parameter("day", &day));
             }
@@ -203,7 +204,7 @@ impl ExportArgs {
 /// Reads the pages of one export from whichever node answers, and prints them.
 struct Reader<'a> {
     args: &'a ExportArgs,
-    /// The field of the rows in `--json`.
+    /// The name of the JSON field that holds the rows, with `--json`.
     field: &'static str,
     /// With `--follow`: the path that asks for more, without its cursor.
     follows: Option<String>,
@@ -211,7 +212,7 @@ struct Reader<'a> {
     nth: usize,
     pages: u64,
     has_rows: bool,
-    /// What was said about missing trades.
+    /// The nodes' messages about trades that they lack.
     missing: Vec<String>,
 }
 
@@ -304,7 +305,8 @@ impl<'a> Reader<'a> {
         let timeout = if self.follows.is_some() { FOLLOW_TIMEOUT } else { EXPORT_TIMEOUT };
         let place = self.args.places().get(self.nth).cloned();
         if self.follows.is_none() && self.nth + 1 < self.args.places().len() {
-            // A page may take minutes, so a frozen node is told from a busy one beforehand.
+            // A page may take minutes, so first check with a quick request that the node is not
+            // frozen.
             let node = Node::among(vec![place.clone()], &self.args.user, super::client::QUICK)?;
             node.client.send("GET /livez", &[], "").map_err(|error| node.silent(&error))?;
         }

@@ -81,7 +81,8 @@ impl Socket<'_> {
         })
     }
 
-    /// Sends a request and waits for its effect, which `show` gets with the status from before.
+    /// Sends a request and waits for its effect. Then calls `show` with the earlier status and the
+    /// effect.
     pub(super) fn change(
         &self,
         request: Request,

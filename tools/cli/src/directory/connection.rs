@@ -41,7 +41,8 @@ fn variable(name: &str) -> Option<String> {
     std::env::var(format!("ETCDCTL_{name}")).ok().filter(|value| !value.is_empty())
 }
 
-/// The text of the file that the flag names, or else the variable.
+/// Reads the file that a flag names or, without the flag, the file that the environment variable
+/// names.
 fn file(flag: Option<&Path>, name: &str) -> Result<Option<String>> {
     let path = flag.map(PathBuf::from).or_else(|| variable(name).map(PathBuf::from));
     Ok(path.map(|path| gavel_text::read(&path)).transpose()?)
@@ -98,7 +99,7 @@ impl Connection {
         self.config().map(Directory::new)
     }
 
-    /// Prints the JSON or the lines.
+    /// Prints the JSON with `--json`, and otherwise the lines of text.
     pub(super) fn print(&self, json: &serde_json::Value, lines: impl IntoIterator<Item = String>) {
         match self.json {
             true => println!("{json}"),

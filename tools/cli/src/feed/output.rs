@@ -13,7 +13,7 @@ use std::fs::File;
 use std::io::{BufWriter, Write};
 use std::path::{Path, PathBuf};
 
-/// Words are printed when so many bytes of them wait.
+/// The buffered text is printed once it has this many bytes.
 const PRINT_BYTES: usize = 32 << 10;
 
 pub(super) struct Output<'a> {
@@ -71,7 +71,7 @@ impl<'a> Output<'a> {
         Ok(())
     }
 
-    /// Takes a message. That of a snapshot has no number.
+    /// Prints or writes one message. A message from a snapshot has no sequence number.
     pub(super) fn message(&mut self, number: Option<u64>, bytes: &[u8]) -> Result<()> {
         if self.is_full() {
             return Ok(());
@@ -98,7 +98,7 @@ impl<'a> Output<'a> {
             eprintln!("gavel: the {} channel does not list this instrument so far", channel.name());
         }
         match self.file.as_mut().zip(self.files.last_mut()) {
-            // Files of ITCH have no such message.
+            // ITCH files have no message for the end of a snapshot.
             Some(_) if matches!(message.body, Body::SnapshotEnd { .. }) => return Ok(()),
             Some((file, (path, count))) => {
                 write_message(file, bytes)
@@ -123,7 +123,7 @@ impl<'a> Output<'a> {
         file.flush().with_context(|| format!("cannot write {}", path.display()))
     }
 
-    /// Completes the output after `read`, and says what was written.
+    /// Flushes the output, and reports what was written. `read` is the result of reading the feed.
     pub(super) fn finish(mut self, read: Result<()>, is_json: bool) -> Result<Outcome> {
         let flushed = self.flush();
         if let Some((path, 0)) = self.files.last() {

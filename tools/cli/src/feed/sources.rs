@@ -22,7 +22,8 @@ use std::time::{Duration, Instant};
 const JOIN_WITHIN: Duration = Duration::from_secs(10);
 const POLL: Duration = Duration::from_millis(100);
 
-/// Subscribes until a signal, the count, or with `--from-start` the session's end.
+/// Reads the live feed until a signal comes, `--count` is reached or, with `--from-start`, the
+/// session ends.
 pub(super) fn live(args: &ReadArgs, output: &mut Output<'_>) -> Result<()> {
     let mut config =
         args.addresses.config(args.channel, || admin::feed::of_nodes(&args.connection))?;
@@ -72,7 +73,8 @@ pub(super) fn history(folder: &Path, args: &ReadArgs, output: &mut Output<'_>) -
     let played = History::open(folder, None)?.replay(span, &mut player)?;
     let is_any = player.session.is_some();
     output.flush()?;
-    // The span of a day reaches into its neighbours, which need not be there.
+    // With `--day`, the span includes parts of the days before and after, which the folder need not
+    // hold. So only gaps count as missing.
     let gaps = played.gaps.iter().map(|gap| format!("records {} to {}", gap.first, gap.last));
     let missing = if day.is_some() { gaps.collect() } else { args.period.lacks(&played) };
     output.flaws.extend(missing.iter().map(|what| format!("the folder lacks the {what}")));

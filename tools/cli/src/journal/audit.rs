@@ -17,8 +17,8 @@ use gavel_types::limits::AUDIT_ENTRIES_KEPT;
 use gavel_venue::InForce;
 use serde_json::json;
 
-/// Reading the state's trail takes time in its length. So it is read only after this many entries,
-/// which it is sure to keep.
+/// The number of new entries after which the machine's audit trail is read again. Each read scans
+/// the whole trail, and the machine always keeps at least this many entries.
 const BATCH_ENTRIES: u64 = AUDIT_ENTRIES_KEPT;
 
 /// Options of `gavel data audit`.
@@ -57,7 +57,7 @@ pub(crate) fn run(AuditArgs { source, period }: &AuditArgs) -> Result<Outcome> {
 }
 
 impl Player for Trail {
-    /// A snapshot holds the newest entries, even those of a gap before it.
+    /// Reads the entries in a snapshot, which may include some from a gap before the snapshot.
     fn begin(&mut self, machine: &Sessioned<Book>, plan: &Plan) -> Result<()> {
         self.configured.clone_from(&plan.book.symbols);
         self.read(machine);

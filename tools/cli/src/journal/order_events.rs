@@ -30,13 +30,13 @@ pub(crate) fn run(OrdersArgs { source, period, out }: &OrdersArgs) -> Result<Out
         Some(path) => {
             File::create_new(path).with_context(|| format!("cannot make {}", path.display()))?
         }
-        // Standard output itself would search every piece for a line's end.
+        // Bypass `Stdout`, whose line buffering would scan all the output for line ends.
         None => std::io::stdout().as_fd().try_clone_to_owned()?.into(),
     };
     let (played, events) = match export(&history, span, file) {
         Err(error) if is_closed_pipe(&error) => return Ok(Outcome::Success),
         exported => exported.inspect_err(|_| {
-            // Half an export could pass for a whole one.
+            // Remove the partial file, which could be mistaken for a complete export.
             let _ = out.as_ref().map(std::fs::remove_file);
         })?,
     };

@@ -27,7 +27,7 @@ struct Orphan {
     logged_at: Option<Index>,
 }
 
-/// Runs the verb. The exit status is 1 if an archive cannot be read.
+/// Runs the verb. The exit status is 1 if a file in `orphans/` cannot be read.
 pub(super) fn run(source: &Source) -> Result<Outcome> {
     let (log, settings) = source.open()?;
     let (mut orphans, mut is_whole) = (BTreeMap::new(), true);
@@ -60,7 +60,7 @@ pub(super) fn run(source: &Source) -> Result<Outcome> {
     Ok(Outcome::success_if(is_whole))
 }
 
-/// The clients' requests among the records of one archive.
+/// The clients' requests among the records of one file in `orphans/`.
 fn requests(log: &StoredLog, settings: &Settings, records: &[LogRecord]) -> Vec<Orphan> {
     let Some(first) = records.first() else { return Vec::new() };
     let before = Index(first.stamp.index.0.saturating_sub(1));

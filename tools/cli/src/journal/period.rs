@@ -7,10 +7,10 @@ use gavel_types::{Index, Nanos};
 
 const SECOND_NS: u64 = 1_000_000_000;
 const DAY_NS: u64 = 86_400 * SECOND_NS;
-/// No time zone is further ahead of UTC.
+/// The greatest offset by which a time zone is ahead of UTC.
 const ZONE_AHEAD_NS: u64 = 15 * 3_600 * SECOND_NS;
 
-/// A record, an instant or a day in UTC: from just before it to its end.
+/// A record, an instant or a day in UTC, held as the span of the log that covers it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct When(pub(crate) Span);
 
@@ -95,14 +95,15 @@ impl Period {
         Ok((Span { after, until }, Some(words::time(last)[2..10].replace('-', "").parse()?)))
     }
 
-    /// What a replay of this period has lacked, in words. Says it on standard error, too.
+    /// Describes the parts of this period that a replay could not read, and prints them on standard
+    /// error.
     pub(crate) fn missing(&self, played: &Played) -> Vec<String> {
         let missing = self.lacks(played);
         missing.iter().for_each(|what| eprintln!("gavel: INCOMPLETE: the folder lacks the {what}"));
         missing
     }
 
-    /// The same, left to the caller to say.
+    /// As [`Self::missing`], but prints nothing.
     pub(crate) fn lacks(&self, played: &Played) -> Vec<String> {
         let (start, last) = (played.start, played.end.last);
         let gaps = played.gaps.iter().map(|gap| format!("records {} to {}", gap.first, gap.last));

@@ -49,7 +49,7 @@ fn stp_parser() -> impl TypedValueParser<Value = StpInstruction> {
 }
 
 impl DefineArgs {
-    /// True if no value would be taken from the symbol as it is.
+    /// True if the flags give every value, so that the symbol's current definition is not needed.
     pub(super) fn names_all(&self) -> bool {
         let prices = [self.tick, self.price_min, self.price_max, self.protection];
         !prices.contains(&None)
@@ -60,7 +60,7 @@ impl DefineArgs {
     pub(super) fn rules(&self, old: Option<&InstrumentNotice>) -> Result<SymbolRules> {
         let needed = "a new symbol needs --tick and --price-max";
         let tick = self.tick.or(old.map(|it| it.tick)).context(needed)?;
-        // A lowest price of one tick stays at one tick.
+        // If `price_min` was one old tick, it becomes one new tick.
         let price_min =
             old.map(|it| it.price_min).filter(|it| Some(*it) != old.map(|old| old.tick));
         Ok(SymbolRules {

@@ -10,7 +10,8 @@ use gavel_types::{FeedChannel, MdLevel, Qty, Side, SymbolId, TrdMatchId};
 use std::net::SocketAddr;
 use std::time::{Duration, Instant};
 
-/// The longest wait for the snapshots at the start, and of a script for its own trade.
+/// The longest wait for the feed's first snapshots, and for a script's own trade to appear in the
+/// feed.
 const WAIT: Duration = Duration::from_secs(2);
 const POLL: Duration = Duration::from_millis(2);
 
@@ -18,15 +19,15 @@ const POLL: Duration = Duration::from_millis(2);
 #[derive(Default)]
 pub(super) struct Market {
     channels: Vec<(FeedChannel, Subscriber)>,
-    /// The highest trade that the feed has told.
+    /// The highest trade id that the feed has published.
     last_trade: u64,
     /// Rises with every message, so that the screen knows when to draw.
     pub(super) changes: u64,
 }
 
 impl Market {
-    /// Joins the feed of the flags, or that of the node which the admin verbs would find, if that
-    /// node is one of `venue`.
+    /// Subscribes to the feed that the flags name. Without such flags, asks the default admin API
+    /// for its feed, and subscribes if that node's order address is in `venue`.
     pub(super) fn join(args: &TradeArgs, venue: &[SocketAddr]) -> Result<Self> {
         let nodes = || admin::feed::at(args.admin.clone(), &UserArgs::default());
         let configs = if args.addresses.is_given() {
@@ -34,7 +35,7 @@ impl Market {
         } else if args.admin.is_some() {
             let nodes = nodes()?;
             let of = |channel| args.addresses.config(channel, || Ok(nodes.clone()));
-            // The lines of one channel may not lead to this host.
+            // One channel may be unreachable from this host, so fail only if both are.
             match FeedChannel::BOTH.map(of) {
                 [Err(error), Err(_)] => return Err(error),
                 configs => configs.into_iter().flatten().collect(),
@@ -56,7 +57,7 @@ impl Market {
         })
     }
 
-    /// Waits for the snapshots. A feed that was asked for by flags must come.
+    /// Waits for the snapshots. A timeout is an error only if flags have named the feed.
     pub(super) fn await_books(&mut self, blotter: &mut Blotter, is_required: bool) -> Result<()> {
         let is_current = |it: &Self| it.channels.iter().all(|(_, it)| it.position().is_some());
         let within = if is_required { super::CONNECT_WITHIN } else { WAIT };
@@ -67,7 +68,7 @@ impl Market {
         Ok(())
     }
 
-    /// Waits until the feed has told a trade, or for [`WAIT`].
+    /// Waits until the feed has published the given trade, for [`WAIT`] at most.
     pub(super) fn await_trade(&mut self, blotter: &mut Blotter, trade: TrdMatchId) -> Result<()> {
         self.poll_until(blotter, WAIT, |it| it.channels.is_empty() || it.last_trade >= trade.0)
     }
@@ -123,7 +124,7 @@ impl Market {
         Ok(())
     }
 
-    /// The best levels of the blotter's symbol; `None` unless the feed has it and is heard.
+    /// The best levels of the blotter's symbol; `None` if the feed lacks the symbol or is silent.
     pub(super) fn book(&self, blotter: &Blotter, depth: usize) -> Option<[Vec<MdLevel>; 2]> {
         let name = name_in_itch(blotter);
         let is_heard = |it: &Subscriber| it.position().is_some() && it.obstacle().is_none();

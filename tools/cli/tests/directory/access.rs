@@ -136,7 +136,8 @@ fn what_is_withdrawn_at_a_reload_ends_open_watches() {
         root.put("map/a", file).unwrap();
         assert_eq!(root.next_events(TIMEOUT).unwrap().events.len(), 1, "other users go on");
         for watcher in &mut watchers {
-            // Without a trusted certificate the client cannot even connect to learn of its end.
+            // A client whose certificate is no longer trusted cannot reconnect, so it is never told
+            // that its watch was cancelled.
             let wait = if user == "alice" { Duration::from_millis(200) } else { TIMEOUT };
             let last = watcher.next_events(wait);
             let has_ended = last.as_ref().map_or(user == "alice", |it| it.canceled);

@@ -10,7 +10,8 @@ fn succeeds(dir: &Path, line: &str) -> bool {
     Command::new(GAVEL).current_dir(dir).args(line.split(' ')).status().unwrap().success()
 }
 
-/// Founds a directory of so many nodes in a folder whose first node has a log.
+/// Starts a new directory cluster of the given size, in a folder where the first node already has a
+/// log.
 fn found(dir: &Path, nodes: u8) -> PrivateDirectory {
     let setup =
         DirectorySetup { nodes, dir: dir.into(), config: SMALL.into(), ..Default::default() };
@@ -42,7 +43,8 @@ fn keys_and_revisions_come_back_from_a_backup_and_from_the_last_survivor() {
     let line = format!("restore backup {}/node-1", restored.path().display());
     assert!(succeeds(dir.path(), &line));
     assert!(succeeds(dir.path(), "cluster alone node-1 --name private"));
-    // A start with the old list of peers finds nobody, and must not make it their member again.
+    // A start with the old list of peers reaches none of them, and must not put the node back into
+    // its old cluster.
     let mut command = Command::new(GAVEL);
     command.current_dir(dir.path()).args(["directory", "serve", "--config", "node-1.toml"]);
     let mut node = command.args(["--data", "node-1", "--listen", "127.0.0.1:0"]).spawn().unwrap();

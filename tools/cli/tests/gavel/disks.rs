@@ -50,7 +50,7 @@ fn copy(from: &Path, to: &Path) {
     assert!(cp.arg("-a").args([from, to]).status().unwrap().success());
 }
 
-// SAFETY 15.
+// SAFETY 15: a node on an old copy of its data directory must not help to elect a primary.
 #[test]
 fn an_old_image_elects_nobody_with_a_restarted_standby_and_joins_again_by_itself() {
     let place = place();
@@ -59,7 +59,7 @@ fn an_old_image_elects_nobody_with_a_restarted_standby_and_joins_again_by_itself
     let (image, own) = (dir.join("image"), data(&nodes, reverted));
     nodes.kill(reverted).unwrap();
     copy(&own, &image);
-    // One start only: after the revert its count of starts is the same again.
+    // Start the node only once, so that its count of starts does not reveal the old copy later.
     nodes.restart(reverted).unwrap();
     heal(dir, &nodes);
     nodes.signal(serviced, Signal::TERM).unwrap();
@@ -153,7 +153,7 @@ fn a_damaged_log_does_not_go_on_alone() {
     let log = std::fs::OpenOptions::new().write(true).open(segment).unwrap();
     log.write_all_at(b"rot", 4_096 + 40).unwrap();
     assert!(leave(&own).unwrap_err().contains("choose another member"));
-    // The start cuts the log, and finds no primary to get the rest from.
+    // The node truncates its damaged log at the start, and has no primary to fetch the rest from.
     nodes.restart(addr).unwrap();
     advice(&own, "log_repair");
     nodes.kill(addr).unwrap();
@@ -170,7 +170,7 @@ fn old_members_do_not_serve_beside_a_node_that_went_on_alone_and_it_grows_back_t
     let [survivor, old @ ..]: [SocketAddr; 3] = nodes.addrs().try_into().unwrap();
     let own = data(&nodes, survivor);
     leave(&own).unwrap();
-    // The operator forgets to take the section [cluster] out, which undoes nothing.
+    // The operator forgets to remove `[cluster]`. That start must not make the node a member again.
     nodes.restart(survivor).unwrap();
     assert!(advice(&own, "founding").contains("never with their old ones"));
     nodes.kill(survivor).unwrap();

@@ -157,7 +157,7 @@ fn a_subscriber_that_has_missed_a_whole_session_takes_a_snapshot() {
     assert_eq!(joins, [true, false, true]);
 }
 
-/// What a subscriber says after it has tried for a while.
+/// The obstacle that a subscriber reports after it has tried for a while to join the feed.
 fn obstacle(config: FeedConfig) -> String {
     let mut subscriber = Subscriber::join(config).unwrap();
     wait("the subscriber knows its obstacle", || {

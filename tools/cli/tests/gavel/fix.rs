@@ -127,7 +127,8 @@ pub(crate) fn one_node(venue: &Venue) -> PrivateCluster {
     PrivateCluster::start_as(Path::new(GAVEL), &setup).unwrap()
 }
 
-/// One node with keys and two firms, and a gateway with TLS, a message log and room for 8.
+/// Starts one node with keys and two firms, and a gateway with TLS, a message log and a limit of 8
+/// connections.
 pub(crate) fn guarded(venue: &Venue) -> (PrivateCluster, PrivateGateways) {
     let cluster = one_node(venue);
     let output = |args: &[&str]| String::from_utf8(gavel(&venue.path(""), args).stdout).unwrap();
@@ -153,7 +154,7 @@ pub(crate) fn guarded(venue: &Venue) -> (PrivateCluster, PrivateGateways) {
     (cluster, gateways)
 }
 
-/// Both engines are those of the session B, and the first is logged on.
+/// `b` and `without_store` are two FIX engines for the session B. `b` must be logged on.
 fn a_refused_logon_cancels_at_once(
     venue: &Venue,
     at: SocketAddr,

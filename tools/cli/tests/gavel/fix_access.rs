@@ -63,7 +63,8 @@ fn a_gateway_that_has_never_seen_a_password_gets_its_ticket_also_after_the_node_
         cluster.kill(node).unwrap();
         cluster.restart(node).unwrap();
     }
-    // Without the files of their ports, further gateways start beside the two that run.
+    // Remove the files that record the gateways' ports, so that new gateways take other ports than
+    // the two that still run.
     (1..=3)
         .for_each(|id| fs::remove_file(venue.path(&format!("nodes/gateway-{id}.ports"))).unwrap());
     let gateways = PrivateGateways::start(Path::new(GAVEL), &cluster, None).unwrap();

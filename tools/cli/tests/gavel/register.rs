@@ -165,8 +165,8 @@ fn a_key_that_is_revoked_at_the_primary_stays_revoked_after_a_failover() {
     let (data, addr) = primary(None);
     fs::write(venue.path("keys.toml"), &fresh).unwrap();
     venue.json(0, &format!("node config reload --admin {data}"));
-    // The nodes share the file. A standby that has seen `fresh` in it would take its removal as a
-    // withdrawal, so it stays.
+    // Keep `fresh` in the key file, which all nodes share: a standby that has seen that key there
+    // would take its removal as a withdrawal.
     fs::write(venue.path("keys.toml"), format!("{leaked}{fresh}")).unwrap();
     let (standby, _) = members.iter().find(|(other, _)| other != data).unwrap();
     let reloaded = venue.json(0, &format!("node config reload --admin {standby}"));

@@ -1,4 +1,5 @@
-//! A secret that is handed to the wrong reader, or written in place of its file's name.
+//! No command prints a secret that it is given by mistake, as the wrong file or in place of a
+//! file's name.
 
 use crate::fix::certify;
 use crate::gavel;
@@ -43,7 +44,7 @@ fn check(venue: &Venue, name: &str, secret: &str) {
     }
     let lines = secret.lines().filter(|it| !it.starts_with("-----"));
     let parts: Vec<_> = lines.flat_map(|it| it.as_bytes().chunks_exact(12)).collect();
-    // Digits that are given as a public key cannot be told from one.
+    // A secret's hex digits look like a public key, so `--public-key` may repeat them.
     let readers = READERS.into_iter().filter(|it| name != HEX || !it.contains("--public-key"));
     let leaks = readers.filter_map(|line| {
         let words: Vec<_> = line.split(' ').map(|it| if it == "X" { name } else { it }).collect();

@@ -34,7 +34,7 @@ fn following_goes_on_through_a_failover_and_every_node_and_a_backup_give_the_sam
         });
         String::from_utf8(output.unwrap().stdout).unwrap()
     };
-    // Returns the primary.
+    // Busts a trade at whichever node is the primary, and returns that node's id.
     let bust = |id: u64| {
         let mut nodes = (1..=3).cycle();
         let mut node = 0;

@@ -1,7 +1,8 @@
-//! Answers for people have names and own units, while JSON and typed quantities have whole numbers.
+//! Text output shows instruments by name and quantities as decimals. JSON and command-line input
+//! keep quantities as whole numbers.
 
+use crate::gavel;
 use crate::venue::{CONFIG, Venue, trade, trade_with};
-use crate::{GAVEL, gavel};
 use std::io::{BufRead, BufReader, Write};
 use std::process::{Command, Stdio};
 
@@ -59,7 +60,7 @@ fn a_change_of_scale_misleads_neither_a_running_trade_nor_the_reader_of_an_old_o
     said(&venue, ADD_COIN);
     let session = "00000000-0000-4000-8000-000000000001";
     let line = format!("trade --symbol BTC --session {session} --connect {}", node.addr());
-    let mut desk = Command::new(GAVEL);
+    let mut desk = Command::new(env!("CARGO_BIN_EXE_gavel"));
     desk.args(line.split(' ')).stdin(Stdio::piped()).stdout(Stdio::piped());
     let mut desk = desk.spawn().unwrap();
     let mut echo = BufReader::new(desk.stdout.take().unwrap()).lines().map(Result::unwrap);

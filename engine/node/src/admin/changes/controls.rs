@@ -23,16 +23,17 @@ use std::sync::Arc;
 struct Resolved {
     scope: KillScope,
     target: u32,
-    /// The target is a firm, whatever the scope.
+    /// True if the target is a firm. The scope is then ignored.
     is_firm: bool,
-    /// The target's id, if it is a session and the matching rules can name it so.
+    /// The session's UUID, if the target is a session and the matching rules in force can name a
+    /// session by UUID.
     session: Option<SessionUuid>,
-    /// Who or what it is, in words.
+    /// The target's description, for messages.
     label: String,
     is_killed: bool,
     /// Whether order entry is stopped; `None` for a target whose order entry cannot be stopped.
     is_stopped: Option<bool>,
-    /// Live orders; they are not counted by account.
+    /// The number of the target's live orders; `None` for an account, whose orders are not counted.
     orders: Option<u64>,
     /// The live orders of the whole venue.
     venue_orders: u64,

@@ -19,9 +19,9 @@ use std::sync::Arc;
 
 /// The setting that carries a symbol's name, calendar and state, as JSON. It is not compared.
 const ENTRY: &str = "instrument";
-/// The start of the name of a setting that has a calendar's definition.
+/// The prefix of the name of a setting that holds a calendar's definition.
 const CALENDAR: &str = "calendar ";
-/// The same for a firm.
+/// The prefix of the name of a setting that holds a firm's accounts and limits.
 const FIRM: &str = "firm ";
 
 impl Service {
@@ -130,7 +130,8 @@ impl Service {
         venue.settings.is_none() || venue.calendar_of(symbol) == seed.calendar_of(symbol)
     }
 
-    /// Something that the symbol or its clients depend on, as text to compare.
+    /// This cluster's value of the named setting, as text to compare with the other cluster's
+    /// value.
     fn setting(&self, symbol: SymbolId, name: &str) -> String {
         let (settings, venue) = (&self.start.settings, self.registrar.in_force());
         let json = |calendar: &Calendar| serde_json::json!(calendar).to_string();
@@ -153,7 +154,7 @@ impl Service {
         found.filter(|text| !text.is_empty()).unwrap_or_else(|| "not set".into())
     }
 
-    /// The key that a setting `key ID` means, with its firm.
+    /// The value of the setting named `key ID`: a description of that client key and its firm.
     fn describe_key(&self, name: &str) -> Option<String> {
         let (admitted, venue) =
             (Arc::clone(&lock(&self.examiner.admitted)), self.registrar.in_force());

@@ -29,7 +29,7 @@ struct Planned<'a> {
     venue: Arc<InForce>,
     plan: Plan,
     after: InForce,
-    /// Held by a stop that was planned without the shadow.
+    /// The lock `stopping`, if the change is a stop that was planned without the shadow.
     turn: Option<MutexGuard<'a, ()>>,
 }
 
@@ -72,8 +72,8 @@ impl Service {
                 return Ok(Applied { changes: Some(plan.changes), ..applied });
             }
             if !plan.clearing.steps().is_empty() {
-                // The lock is not held during these steps, so that no stop waits for them. A stop
-                // that comes meanwhile outdates the plan.
+                // Release the planning lock during the mass cancels, so that no stop waits for
+                // them. If a stop comes meanwhile, this change is planned again.
                 planning = None;
                 let more = self.clear_first(&plan, &venue, caller)?;
                 cleared = cleared.zip(more).map(|(earlier, more)| earlier + more);
@@ -99,8 +99,8 @@ impl Service {
         }
     }
 
-    /// Waits until this node's names and keys follow a committed change. If that takes too long,
-    /// the keeper goes on by itself.
+    /// Waits until this node's copy of the names and keys includes a committed change. After a
+    /// timeout, the keeper still updates the copy in the background.
     fn follow(&self, change: &VenueChange, is_read: bool) {
         if is_read {
             let _ = self.registrar.read_in_force(Consistency::Stale);
@@ -110,7 +110,8 @@ impl Service {
         }
     }
 
-    /// True for a quick stop while the shadow is too far behind to make a new copy.
+    /// True if the change is a quick stop, and the shadow is too far behind to copy the committed
+    /// state. Such a stop is planned without the shadow.
     fn goes_ahead(&self, change: &VenueChange) -> bool {
         change.is_quick_stop() && self.registrar.ask_within(STOP_WAIT, |_, _| ()).is_err()
     }
@@ -173,8 +174,8 @@ impl Service {
             .map_err(|why| refusal(why, venue))
     }
 
-    /// Cancels in steps the many orders that a plan's new definitions would cancel in one record.
-    /// Returns their number, as [`Self::finish`] does.
+    /// If a plan's new definitions would cancel many orders in one record, cancels those orders
+    /// first, over several records. Returns their number, as [`Self::finish`] does.
     fn clear_first(
         &self,
         plan: &Plan,

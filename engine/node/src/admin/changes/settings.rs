@@ -57,9 +57,11 @@ impl Service {
         Configuration { file, keys }
     }
 
-    /// The keys whose value in the file is not in force, each with the verb that shows what is.
+    /// The configuration keys that the register overrules, each with the verb of `gavel venue` that
+    /// shows the value in force.
     fn overruled(&self) -> Vec<(&'static str, &'static str)> {
-        // A round of the keeper renews the copy, and does not wait long for a shadow that is stuck.
+        // Refresh the copy of the register through the keeper, which gives up soon if the shadow is
+        // stuck.
         let _ = self.registrar.keep(None);
         let venue = self.registrar.in_force();
         let keys = lock(&self.registrar.files).keys.clone();
@@ -146,7 +148,7 @@ impl Service {
         let before = std::mem::replace(&mut files.keys, keys);
         let planned = files.plan(&self.start, &venue, is_primary, self.clock.now().utc)?;
         let listed = files.keys.iter().map(|key| key.identity.key_id);
-        // A standby's plan is not logged, so it withdraws nothing.
+        // A standby logs no change, so a reload there withdraws no key of the register.
         let after =
             if is_primary || !self.registrar.has_register() { &planned.after } else { &*venue };
         let valid = after.valid_keys().map(|it| it.key.identity.key_id);
@@ -172,13 +174,13 @@ impl Service {
         Ok(summary)
     }
 
-    /// Has the keeper take the key file, and says in an event what has come of it.
+    /// Asks the keeper to apply the key file, and logs the outcome as an event.
     pub(crate) fn reload_keys(&self, path: &Path, keys: Vec<SessionKey>) {
         let (count, path) = (keys.len(), path.display());
         let kept = self.registrar.keep(Some(keys.clone()));
         let venue = self.registrar.in_force();
         let outlasting = Seed::outlasting(&venue, &keys);
-        // A calendar can fail the keeper's round with this code too, without a fault in the file.
+        // An invalid calendar gives `invalid_value` too, so check whether the key file is at fault.
         let is_invalid = kept.as_ref().is_err_and(|why| why.code == "invalid_value");
         if is_invalid && let Err(why) = self.describe_keys(keys) {
             return event!(ReloadFailed, "the keys of {path} are not taken: {why}");

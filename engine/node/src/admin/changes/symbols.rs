@@ -190,7 +190,8 @@ impl Service {
             }
             let answer = self.registrar.query(Query::Symbol(symbol), Consistency::Linearizable)?;
             let now = answer.symbol.map(|(settings, _)| settings).filter(is_in_force);
-            // A change that still waits for its turn may have a later one behind it.
+            // If the book has not finished the change yet, the settings need not show it. Answer
+            // with the requested settings then.
             after = now.or((!is_finished).then_some(after)).ok_or_else(|| {
                 let symbol = self.registrar.in_force().label(symbol);
                 Problem::unconfirmed(format!(

@@ -75,7 +75,8 @@ impl Service {
             self.registrar.read_register(Consistency::Linearizable)?;
             return Err(Problem::conflict("busy", "The venue is not founded yet."));
         }
-        // After a restore the register counts the lost revisions again, but at later times.
+        // After a restore, revision numbers are used again. Adding the revision's time keeps a
+        // gateway from mistaking a new revision for one that it knows.
         let revision = venue.revision + venue.revised_at.0 / 1_000;
         let sessions = (known != Some(revision)).then(|| {
             let sessions = venue.fix.iter().map(|(id, it)| {
@@ -86,8 +87,8 @@ impl Service {
         Ok(FixTable { revision, requires_keys: venue.requires_keys(), sessions })
     }
 
-    /// A revision after which no entry of the register has changed. Logons wait for it, so the
-    /// executor's next sample stands in for a shadow that is behind or writes a snapshot.
+    /// A revision after which no entry of the register has changed. FIX logons wait for this
+    /// answer, so it is read from the executor's next sample if the shadow is busy.
     fn last_change(&self) -> Option<u64> {
         let asked = self.registrar.ask_within(REVISION_WAIT, |machine, _| machine.changed_at().1);
         asked.ok().or_else(|| {
@@ -142,7 +143,7 @@ impl Service {
         let (until, (sessions, foreign), day, stored) = self
             .registrar
             .ask_within(SHADOW_WAIT, move |machine, stored| {
-                // A gateway learns later that the session is disabled or removed.
+                // Refuse a disabled or removed session, whose gateway may not know of that yet.
                 machine
                     .register()
                     .fix_session(&SessionUuid::of_fix(id))

@@ -31,7 +31,8 @@ const POSITIONS_SHOWN_MAX: usize = 3;
 const DEPTH_LEVELS: usize = 10;
 const NO_LEVEL: MdLevel = MdLevel { price: Price(0), qty: Qty(0) };
 
-/// What the shadow copies of an instrument. It is formatted on the caller's thread.
+/// The figures of one instrument, as copied on the shadow's thread. The caller's thread formats
+/// them.
 struct Line {
     summary: SymbolSummary,
     name: Name<64>,

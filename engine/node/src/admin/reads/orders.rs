@@ -51,7 +51,8 @@ impl Service {
         let answer = self.registrar.query(Query::Order(owner, ClOrdId(cl_ord_id)), how)?;
         let order = answer.order.ok_or_else(unknown)?;
         let qty_scale = self.qty_scale(order.symbol)?;
-        // A change of scale ends all orders, so only a live one is sure to have today's scale.
+        // Changing an instrument's `qty_scale` cancels all its orders, so only a live order is
+        // certain to have the current scale.
         let own_scale = qty_scale.filter(|_| order.leaves_qty > Qty(0));
         Ok(model::Order {
             index: answer.index.0,

@@ -55,7 +55,7 @@ impl Service {
             Export::Trades => trades(&selection, &mut store, query),
             Export::Positions | Export::Summary => sums(export, &selection, &mut store, query)?,
         };
-        // Whoever asks for all that is kept expects that the oldest trades are not.
+        // A request for all kept trades is not incomplete merely because the oldest were dropped.
         let asks_for_kept = matches!(selection.days, Days::All) && query.after.is_none();
         let is_expected =
             |it: &Missing| asks_for_kept && it.gap.from == Cursor::START && it.damage.is_none();

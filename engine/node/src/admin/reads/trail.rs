@@ -17,7 +17,7 @@ impl Service {
         let venue = self.registrar.read_register(how)?;
         let (entries, first, last) = self.registrar.ask(move |machine| {
             let (register, last) = (machine.register(), machine.register().revision());
-            // Numbers have gaps where the trail was thinned, so the newest entries are counted.
+            // Dropped entries leave gaps in the numbers, so find the newest entries by counting.
             let older = || register.audit(0).count().saturating_sub(ENTRIES_MAX);
             let (after, skipped) = after.map_or_else(|| (0, older()), |after| (after, 0));
             let first = register.audit(0).next().map_or(last + 1, |entry| entry.number);

@@ -129,7 +129,7 @@ impl StoredArchive {
         Ok(())
     }
 
-    /// Gives one file to a replay.
+    /// Replays the contents of one archive file.
     fn play<P: Player>(&self, files: &mut Files, head: &Head, run: &mut Run<'_, P>) -> Result<()> {
         let Header { kind, gap, last, after, number, .. } = head.header;
         let reached = run.played.end.last.index;

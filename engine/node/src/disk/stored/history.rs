@@ -15,7 +15,7 @@ use gavel_io::storage::TailingReader;
 use gavel_journal::LogPoint;
 use std::path::Path;
 
-/// Where the past is kept.
+/// The source of a replay: a data directory's log, or an archive.
 #[derive(Debug)]
 pub enum History {
     Log(StoredLog, Box<Settings>),
@@ -23,7 +23,8 @@ pub enum History {
 }
 
 impl History {
-    /// Opens an archive's folder or a data directory; `config` is for one that keeps none.
+    /// Opens an archive's folder or a data directory. `config` names the node's configuration, for
+    /// a data directory that holds no copy of it.
     ///
     /// # Errors
     /// If the folder is neither.
@@ -68,8 +69,8 @@ impl StoredLog {
         run.finish()
     }
 
-    /// Where a replay up to a moment begins: at the newest snapshot before it, or at the oldest one
-    /// if the log before that is gone.
+    /// Where the replay for a moment begins: at the newest snapshot before the moment or, if the
+    /// log after that snapshot is gone, at the oldest point from which the log is complete.
     fn start_for(&self, moment: Moment) -> Result<LogPoint> {
         let segments = TailingReader::new(&self.directory)?.segments()?;
         let is_there = |start: &LogPoint| {

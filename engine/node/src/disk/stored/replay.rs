@@ -20,7 +20,7 @@ impl Moment {
     pub const BEGINNING: Self = Self::Index(Index(0));
     pub const END: Self = Self::Index(Index(u64::MAX));
 
-    /// True if this record has happened by then.
+    /// True if the record lies at or before this moment.
     #[must_use]
     pub fn covers(self, record: &Stamp) -> bool {
         match self {
@@ -78,7 +78,7 @@ impl Player for () {}
 pub struct Played {
     /// The state after the last record.
     pub end: Replayed,
-    /// What the machine was made from.
+    /// The limits and settings with which the machine was created.
     pub plan: Plan,
     /// The snapshot with which the replay began.
     pub start: Stamp,
@@ -94,7 +94,7 @@ pub(super) struct Run<'a, P> {
     player: &'a mut P,
     given: Given,
     pub(super) played: Played,
-    /// The player has seen the machine since it was restored.
+    /// True if [`Player::begin`] has been called since the machine was last restored.
     is_begun: bool,
 }
 

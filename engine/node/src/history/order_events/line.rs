@@ -22,7 +22,7 @@ fn digits(number: u64) -> u64 {
     tens | ((twos - 10 * tens) << 8)
 }
 
-/// The text of the last second that was shown.
+/// Caches the last timestamp's text up to the decimal point, since many rows share a second.
 #[derive(Debug, Default)]
 pub(super) struct Second(Option<(u64, [u8; SECOND_BYTES])>);
 
@@ -63,7 +63,7 @@ impl Line<'_> {
         self.raw(b",");
     }
 
-    /// A number, or nothing for 0.
+    /// Appends a number, or an empty field for 0.
     #[inline]
     pub(super) fn optional(&mut self, number: u64) {
         if number != 0 {
@@ -72,7 +72,7 @@ impl Line<'_> {
         self.raw(b",");
     }
 
-    /// A price, or nothing for none.
+    /// Appends a price, or an empty field if there is no price.
     #[inline]
     pub(super) fn price(&mut self, price: Price) {
         if price != Price::NULL {
@@ -115,7 +115,7 @@ impl Line<'_> {
         self.last(digits, 8 - (digits.trailing_zeros() as usize / 8).min(7));
     }
 
-    /// A point and so many decimals, without trailing zeros; nothing for 0.
+    /// Appends a decimal point and the fraction's digits without trailing zeros; nothing for 0.
     #[inline]
     fn fraction(&mut self, fraction: u64, decimals: usize) {
         if fraction != 0 {

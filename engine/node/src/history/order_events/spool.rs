@@ -1,4 +1,5 @@
-//! Keeps the reports of one record until it is applied, because their rows name the state after it.
+//! Buffers the reports of one record until the record is fully applied, because their rows show the
+//! state after the record.
 //!
 //! Limits: [`IN_MEMORY_MAX`] reports in memory. The earlier ones go to a temporary file.
 

@@ -18,7 +18,7 @@ const HEADER: &str = "time,record,nth,event,reason,firm,account,key,session,symb
     trade_qty,liquidity\n";
 /// The commas of the columns from `order_type` to `stp_id`.
 const NO_TERMS: &[u8; 12] = b",,,,,,,,,,,,";
-/// Rows are written once they fill this much.
+/// The buffered rows are written out once they take this many bytes.
 const WRITE_BYTES: usize = 256 << 10;
 /// More than the longest row: two names whose every byte is a quote, and 31 numbers or words.
 const ROW_BYTES_MAX: usize = 2_048;
@@ -45,7 +45,7 @@ pub(super) fn write(
         }
         events += batch.events.len() as u64;
         batch.events.clear();
-        // The tracker takes no batch back once it has ended.
+        // Return the batch for reuse. That fails harmlessly if the tracker has finished.
         let _ = empty.send(batch);
     }
     out.write_all(&line.bytes[..line.end])?;

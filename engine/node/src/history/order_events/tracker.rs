@@ -23,12 +23,12 @@ type State = Sessioned<Book>;
 pub(super) struct Tracker {
     /// The terms of each live order, and the scale of its quantities.
     live: FxHashMap<OrderId, (OrderTerms, u8)>,
-    /// Labels by the session's digest, its key and the account. Clients choose accounts and
-    /// symbols, also in orders that are refused, so these two tables have a keyed hash.
+    /// The cached CSV text (label) of each sender, by session digest, key and account. Clients can
+    /// choose any account and symbol, so this table and that of instruments use a keyed hash.
     parties: HashMap<(u64, u64, Account), u32>,
     instruments: HashMap<SymbolId, u32>,
     names: SymbolNames,
-    /// The register's revision that the labels are of.
+    /// The revision of the register from which the cached labels were made.
     revision: u64,
     /// The newest trade that had an aggressor.
     aggressed: Option<TrdMatchId>,

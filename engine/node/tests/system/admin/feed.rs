@@ -36,7 +36,7 @@ fn a_glimpse_client_that_leaves_early_has_not_failed() {
     let (_place, node, api) = start(&format!("{FEED}a = ['{}']", line.local_addr().unwrap()));
     let itch = || api.ok("GET /admin/feed", "")["channels"][0].take();
     eventually("the feed has a session", || itch()["session"].is_string());
-    // A snapshot of so many orders is sent in several turns.
+    // Enter enough orders that the server must send the snapshot in several parts.
     let mut client = Client::begin(node.address, 1);
     for first in (1..=4_000_u64).step_by(500) {
         client.send(&(first..first + 500).flat_map(say::bid).collect::<Vec<u8>>());
@@ -44,7 +44,7 @@ fn a_glimpse_client_that_leaves_early_has_not_failed() {
     }
     let (server, mut login) = (itch()["glimpse"].as_str().unwrap().to_owned(), Vec::new());
     Packet::Login { session: ANY_SESSION, next: 1 }.write(|part| login.extend_from_slice(part));
-    // Each client has closed its connection before the node sees it.
+    // Pause the node, so that each client has closed its connection before the node accepts it.
     node.signal("STOP");
     for said in [&[][..], &login[..], &b"GET / HTTP/1.1\r\n"[..]] {
         TcpStream::connect(&server).unwrap().write_all(said).unwrap();

@@ -1,4 +1,5 @@
-//! What each role is shown and refused, and what the records of that hold.
+//! What each role may see and do, and what the audit trail and the event log record of its
+//! requests.
 
 use super::{Api, configure};
 use crate::support::{Config, Node, Place};
@@ -109,7 +110,7 @@ fn no_password_reaches_an_answer_a_trail_or_an_event_whoever_sends_it_in_whateve
     node.terminate();
     let said = (said + &node.wait().stderr).replace("\\u0000", "");
     assert!(said.contains("(hidden)") && said.contains("FIX session A is added"), "{said}");
-    // The audit trail's SHA-256 digests hold any four hex digits now and then.
+    // Skip the audit trail's SHA-256 digests, which may contain the secret's digits by chance.
     let words = said.split(|it: char| !it.is_ascii_hexdigit());
     let mut words = words.filter(|it| it.len() != 64 || it.contains("b2b2b2b2"));
     assert!(!said.contains("417417417") && !words.any(|it| it.contains("b2b2")), "{said}");

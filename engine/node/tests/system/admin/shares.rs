@@ -147,7 +147,7 @@ fn a_key_that_outlasts_a_missed_version_of_the_key_file_is_a_finding() {
     let (node, api) = start_with(2);
     assert!(!differs(&api));
     node.stop();
-    // The node forgets the second version, as one that was down never learns of it.
+    // Make the node forget the key file's second version, as if it had been down at that time.
     std::fs::write(place.data().join("taken.json"), taken).unwrap();
     let (_node, api) = start_with(3);
     assert!(differs(&api));

@@ -24,7 +24,7 @@ fn shadow_of(process: u32) -> libc::pid_t {
     tasks().find(is_shadow).unwrap().file_name().to_str().unwrap().parse().unwrap()
 }
 
-/// Lets a shadow go on that the calling thread holds.
+/// Resumes a shadow thread that the calling thread has stopped with [`hold_shadow`].
 fn release_shadow(process: u32) {
     let (thread, none) = (shadow_of(process), null_mut::<u8>());
     // SAFETY: the request neither reads nor writes memory.
@@ -59,7 +59,8 @@ fn changes_of_a_firms_limits_add_up_while_the_shadow_stands_still() {
     assert_eq!((&limits["qty_max"], &limits["orders_max"]), (&json!(5), &json!(7)));
 }
 
-/// Three members, of which the first is the primary. `started` gets each before the next starts.
+/// Starts three members, the first as the primary. `started` is called with each node before the
+/// next one starts.
 fn cluster(mut started: impl FnMut(&Node)) -> [(Place, Node, Api); 3] {
     let places = [(); 3].map(|()| Place::new(&Config::default()));
     let key = places[0].path().join("cluster.key");
@@ -167,7 +168,8 @@ fn stops_get_through_side_by_side_while_the_shadow_stands_still() {
     ];
     stops.extend(sessions.iter().map(|request| (request.as_str(), r#"{"disabled":true}"#)));
     let (api, process) = (&api, node.id());
-    // As many busts as a lane has places, and another change, wait for the shadow.
+    // Send requests that wait for the shadow: eight busts, which fill the queue of slow stops, and
+    // one ordinary change.
     let send_slow = |nth| {
         let mut socket = TcpStream::connect(url(&place).trim_start_matches("http://")).unwrap();
         let line = if nth < 8 {
@@ -255,7 +257,8 @@ fn a_change_that_has_waited_for_the_shadow_does_not_undo_a_later_stop() {
     let overtake = || {
         hold_shadow(node.id()).then(|| {
             let sockets = waiting.map(send);
-            // The server has read the waiting requests long before a stop gives up on the shadow.
+            // This stop first waits a while for the shadow, which gives the server time to read the
+            // requests above.
             api.ok("PATCH /admin/instruments/GVL3", suspended);
             stops.iter().for_each(|(request, body)| _ = api.ok(request, body));
             sockets

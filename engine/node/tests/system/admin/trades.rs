@@ -5,7 +5,8 @@ use crate::support::{Client, say};
 use gavel_types::{Account, Price, Side};
 use serde_json::{Value, json};
 
-/// A name that is a formula, with eight decimals.
+/// An instrument whose name looks like a spreadsheet formula, and whose quantities have eight
+/// decimals.
 const SYMBOL: &str = "[[symbol]]\nid = 1\nname = '=BTC'\ntick = '0.5'\nlot = 1\nqty_scale = 8\n\
     price_min = '1'\nprice_max = '900'\nqty_max = 1000000000\n";
 

@@ -12,12 +12,12 @@ use gavel_contract::SessionKey;
 use gavel_types::FirmId;
 use std::collections::{BTreeMap, BTreeSet};
 
-/// What a member says that takes over without the key file that it had before.
+/// The warning of a member that becomes the primary after its `sessions.keys` was removed.
 const KEYS_STAY: &str = "This node has no sessions.keys any more. Authentication stays on until a \
                          venue file sets requires_keys = false.";
 
 impl Seed {
-    /// The names of the valid keys that a key file has made, and that this one lacks or gives
+    /// The names of the valid keys that came from some key file, and that `file` omits or gives
     /// other rights.
     #[must_use]
     pub fn outlasting<'a>(venue: &'a InForce, file: &[SessionKey]) -> Vec<&'a str> {
@@ -58,8 +58,8 @@ impl Seed {
             .collect()
     }
 
-    /// Counts those entries of a key file as taken that the register agrees with, because another
-    /// node has logged them. `read` is the file as this node last read it, and gets them too.
+    /// Marks as taken each entry of `file` that matches the register, because another node has
+    /// logged it. Also copies those entries into `read`, this node's last reading of the file.
     pub fn follow_keys(
         &mut self,
         read: &mut Vec<SessionKey>,
@@ -112,7 +112,7 @@ impl Seed {
     }
 }
 
-/// The valid keys whose origin no release has recorded.
+/// The valid keys for which the register does not say whether they came from a key file.
 pub(super) fn unclaimed(venue: &InForce) -> impl Iterator<Item = &ClientKey> {
     venue.valid_keys().filter(|it| it.origin == KeyOrigin::default())
 }
@@ -131,8 +131,9 @@ pub(super) fn unowned(key: &SessionKey) -> ClientKey {
     }
 }
 
-/// True if the register's key may be newer than a file's change from one entry to another.
-/// `agreed` tells a change that was taken back from none.
+/// True if the register's key may have changed later than the file's entry, which was edited from
+/// `had` to `has`. `agreed` is the key's revision when file and register last matched; it reveals a
+/// change that was made and then undone.
 fn is_newer(stored: &ClientKey, (had, has, agreed): (Option<&Key>, &Key, Option<&u64>)) -> bool {
     let in_force = show::key(stored, None);
     let has_changed = agreed.is_some_and(|it| *it != stored.origin.revision);
@@ -154,8 +155,9 @@ fn keep_unedited(key: &mut ClientKey, stored: &ClientKey, (had, has): (&Key, &Ke
 }
 
 impl Planner<'_> {
-    /// Marks the keys of an earlier release as the file's, if they are as the file says or are
-    /// `inherited`. The file's reloads then fail if they outlast it.
+    /// Marks keys that an earlier release has logged as coming from the key file, if they match the
+    /// file or are `inherited`. A reload then fails if such a key stays valid although the file
+    /// omits it.
     pub(super) fn claim_keys(&mut self, seed: &Seed, inherited: &BTreeSet<u64>) {
         let may_claim = self.before.has_shares && self.has_spare_rows();
         let id = |it: &ClientKey| it.key.identity.key_id;

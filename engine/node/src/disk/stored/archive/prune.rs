@@ -12,7 +12,8 @@ use gavel_types::Stamp;
 use std::fs;
 use std::io::ErrorKind;
 
-/// The name of the mark: the number of the first file that is kept, as a line of text.
+/// The name of the file that marks an archive as pruned. The file holds the number of the first
+/// archive file that is kept, as a line of text.
 const MARK: &str = "pruned";
 
 /// What pruning removes.

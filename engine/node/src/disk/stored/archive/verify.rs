@@ -136,7 +136,8 @@ impl StoredArchive {
         let start = self.snapshot_for(files, Span::ALL.after)?;
         let (plan, state) = self.restore(files, &start)?;
         let (mut run, mut compared) = (Run::new(Span::ALL, player, plan, state), 0);
-        // A snapshot's file may lie behind later records, so the snapshots are found first.
+        // A snapshot may be archived after records that are newer than it, so list the snapshots
+        // before the replay.
         let mut stops = Vec::new();
         self.list(Span::ALL, |head| {
             let is_stop = head.header.kind == FileKind::Snapshot && *head != start;
