@@ -37,7 +37,7 @@ impl Registrar {
         if days.any(|day| day == Some((session.day(), midnight))) {
             return true;
         }
-        // Begin no session before the venue is founded, since the founding names the instruments.
+        // Wait for the venue's founding, which names the instruments, unless that has failed.
         let may_begin = self.in_force().settings.is_some()
             || self.examiner.diagnosis.facts().venue_error.is_some();
         if may_begin && self.is_primary() && self.has_register() {

@@ -1,4 +1,4 @@
-//! Firms' shares in the venue file, and stops that must succeed although the register is full.
+//! Firms' shares in the venue file, and the limits of the register's tables.
 
 use super::*;
 

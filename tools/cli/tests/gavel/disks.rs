@@ -77,7 +77,6 @@ fn an_old_image_elects_nobody_with_a_restarted_standby_and_joins_again_by_itself
     assert_eq!(book["book"]["bids"][0]["qty"], 55, "all ten orders are there");
 }
 
-// SAFETY 16.
 /// Runs `gavel cluster alone`, and returns its refusal.
 fn leave(data: &Path) -> Result<(), String> {
     let text = std::fs::read_to_string(data.with_extension("toml")).unwrap();
@@ -95,6 +94,7 @@ fn start_alone(data: &Path, config: PathBuf) -> PrivateNode {
     node
 }
 
+// SAFETY 16: once a node goes on alone, its former cluster must not serve again.
 #[test]
 fn old_members_do_not_serve_beside_a_survivor_that_lists_only_itself() {
     let place = place();
