@@ -127,31 +127,26 @@ impl Check<'_> {
             disk: FOUNDING_DISK,
             role: MemberRole::Voter,
         };
+        let range = |key, value: u64, bounds| self.range(("cluster", key), value, bounds);
         let plan = ClusterPlan {
             node,
             members: peers.iter().map(member).collect(),
             timing: self.timing(cluster)?,
             ack,
             bounds: AckBounds {
-                records: self.range(
-                    ("cluster", "local_records_max"),
+                records: range(
+                    "local_records_max",
                     cluster.local_records_max,
                     (1, ClusterPlan::WINDOW_RECORDS as u64 / 2),
                 )?,
-                age_ns: 1_000_000
-                    * self.range(("cluster", "local_ms_max"), cluster.local_ms_max, (1, 10_000))?,
+                age_ns: 1_000_000 * range("local_ms_max", cluster.local_ms_max, (1, 10_000))?,
             },
             window_records: ClusterPlan::WINDOW_RECORDS,
             verify: VerifyPlan {
-                every_ns: 1_000_000_000
-                    * self.range(("cluster", "verify_s"), cluster.verify_s, (0, 86_400))?,
+                every_ns: 1_000_000_000 * range("verify_s", cluster.verify_s, (0, 86_400))?,
                 every_records: cluster.verify_records,
             },
-            retain_bytes: self.range(
-                ("cluster", "retain_mib"),
-                cluster.retain_mib,
-                (0, 1 << 30),
-            )? << 20,
+            retain_bytes: range("retain_mib", cluster.retain_mib, (0, 1 << 30))? << 20,
             rules_max: match cluster.matching_rules_max {
                 0 => RulesVersion::CURRENT,
                 most => RulesVersion(most).min(RulesVersion::CURRENT),

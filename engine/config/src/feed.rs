@@ -127,19 +127,8 @@ impl Check<'_> {
         &self,
         File { feed: raw, .. }: &File,
     ) -> Result<Option<FeedPlan>, ConfigError> {
-        let history_messages =
-            self.range(("feed", "history_messages"), raw.history_messages, (4_096, 1 << 28))?;
-        if !history_messages.is_power_of_two() {
-            let fix =
-                format!("Make it a power of two, such as {}", history_messages.next_power_of_two());
-            return Err(self.refuse(
-                "feed",
-                0,
-                "history_messages",
-                format!("is {history_messages}"),
-                &fix,
-            ));
-        }
+        let key = ("feed", "history_messages");
+        let history_messages = self.power_of_two(key, raw.history_messages, (4_096, 1 << 28))?;
         Ok(raw.enabled.then_some(FeedPlan { history_messages, ring_slots: RING_SLOTS }))
     }
 

@@ -5,6 +5,7 @@
 //! Not here: when they are due (the sequencer's calendar).
 
 use crate::file::{Hours, Symbol};
+use crate::symbol::Flaw;
 use gavel_contract::TradingHours;
 use gavel_types::SymbolId;
 use std::collections::BTreeMap;
@@ -15,15 +16,6 @@ pub const WEEKDAYS: [&str; 7] = ["mon", "tue", "wed", "thu", "fri", "sat", "sun"
 /// The largest offset from UTC (s).
 const UTC_OFFSET_MAX_S: i32 = 14 * 3_600;
 
-/// What is wrong with one of the [[hours]].
-#[derive(Debug)]
-pub(crate) struct BadHours {
-    pub(crate) nth: usize,
-    pub(crate) key: &'static str,
-    pub(crate) what: String,
-    pub(crate) fix: &'static str,
-}
-
 /// Valid [[hours]].
 pub(crate) struct Checked {
     /// The hours of each symbol that has any, ordered by symbol id.
@@ -32,13 +24,13 @@ pub(crate) struct Checked {
     pub(crate) default: Option<TradingHours>,
 }
 
-/// Validates the sections.
-pub(crate) fn check(raw: &[Hours], symbols: &[Symbol]) -> Result<Checked, BadHours> {
+/// Validates the sections. An error has the position of the section that is wrong.
+pub(crate) fn check(raw: &[Hours], symbols: &[Symbol]) -> Result<Checked, (usize, Flaw)> {
     let mut hours: BTreeMap<SymbolId, TradingHours> = BTreeMap::new();
     let mut others = None;
     for (nth, one) in raw.iter().enumerate() {
-        let refuse = |key, what, fix| BadHours { nth, key, what, fix };
-        let of_all = parse(nth, one)?;
+        let refuse = |key, what: String, fix: &str| (nth, Flaw::new(key, what, fix));
+        let of_all = parse(one).map_err(|flaw| (nth, flaw))?;
         if one.symbols.is_empty() && others.replace(of_all).is_some() {
             let what = "names no symbol, and neither does another [[hours]] section".into();
             return Err(refuse("ends", what, "Only one section may leave out symbols = [...]"));
@@ -60,8 +52,8 @@ pub(crate) fn check(raw: &[Hours], symbols: &[Symbol]) -> Result<Checked, BadHou
 }
 
 /// Parses one [[hours]] section. The result's symbol is a placeholder.
-fn parse(nth: usize, raw: &Hours) -> Result<TradingHours, BadHours> {
-    let bad = |key, text: &str, fix| BadHours { nth, key, what: format!("is {text:?}"), fix };
+fn parse(raw: &Hours) -> Result<TradingHours, Flaw> {
+    let bad = |key, text: &str, fix: &str| Flaw::new(key, format!("is {text:?}"), fix);
     let time = |key, text: &str| {
         let fix = "Write a time of day as HH:MM, from 00:00 to 23:59";
         time_of_day(text).ok_or_else(|| bad(key, text, fix))

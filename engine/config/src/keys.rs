@@ -52,7 +52,7 @@ pub fn parse_keys(
             what: format!("key.{key} {what}"),
             fix: fix.into(),
         };
-        let key = one(entry, &is_key, refuse)?;
+        let key = one(entry, &is_key).map_err(|Flaw { key, what, fix }| refuse(key, what, &fix))?;
         let is = |same: fn(&SessionKey, &SessionKey) -> bool| {
             keys.iter().find(|other| same(other, &key)).map(|other| other.name.clone())
         };
@@ -84,26 +84,18 @@ pub fn key_entry(name: &str, public_key: &[u8; 32]) -> String {
     )
 }
 
-fn one(
-    entry: &RawKey,
-    is_key: impl Fn(&[u8; 32]) -> bool,
-    refuse: impl Fn(&str, String, &str) -> ConfigError,
-) -> Result<SessionKey, ConfigError> {
+fn one(entry: &RawKey, is_key: impl Fn(&[u8; 32]) -> bool) -> Result<SessionKey, Flaw> {
     if entry.id == 0 {
-        return Err(refuse(
-            "id",
-            "is 0".into(),
-            "Ids begin at 1: 0 is reserved for clients without a key",
-        ));
+        let fix = "Ids begin at 1: 0 is reserved for clients without a key";
+        return Err(Flaw::new("id", "is 0", fix));
     }
     if entry.name.trim().is_empty() {
-        return Err(refuse("name", "is empty".into(), "Name it after its client"));
+        return Err(Flaw::new("name", "is empty", "Name it after its client"));
     }
-    let refuse = |Flaw { key, what, fix }| refuse(key, what, &fix);
-    let (role, is_gateway) = parse_role(&entry.role).map_err(refuse)?;
+    let (role, is_gateway) = parse_role(&entry.role)?;
     let identity = Identity { key_id: entry.id, role };
-    let public_key = parse_public_key(&entry.public_key, is_key).map_err(refuse)?;
-    let mut sessions = parse_sessions(&entry.sessions).map_err(refuse)?;
+    let public_key = parse_public_key(&entry.public_key, is_key)?;
+    let mut sessions = parse_sessions(&entry.sessions)?;
     sessions.extend(is_gateway.then_some(ALL_FIX_SESSIONS));
     Ok(SessionKey { name: entry.name.clone(), identity, public_key, sessions })
 }
@@ -140,7 +132,7 @@ pub fn parse_public_key(text: &str, is_key: impl Fn(&[u8; 32]) -> bool) -> Resul
 /// If one of them is no session id.
 pub fn parse_sessions(names: &[String]) -> Result<Vec<SessionUuid>, Flaw> {
     let parse = |name: &String| {
-        let uuid = hex::<16>(&name.replace('-', "")).map(SessionUuid);
+        let uuid = name.parse::<SessionUuid>().ok();
         uuid.filter(|uuid| *uuid != SessionUuid::default()).ok_or_else(|| {
             let fix = "Write 32 hex digits, with or without dashes, not all of them 0";
             Flaw::new("sessions", format!("has {name:?}, which is not a session id"), fix)

@@ -159,11 +159,16 @@ impl Check<'_> {
         Ok(value)
     }
 
-    fn depth(&self, key: &str, value: usize, least: usize) -> Result<usize, ConfigError> {
-        let value = self.range(("rings", key), value, (least, 1 << 24))?;
-        if !value.is_power_of_two() {
+    /// As [`Self::range`], for a value that must also be a power of two.
+    pub(crate) fn power_of_two(
+        &self,
+        (section, key): (&str, &str),
+        value: usize,
+        bounds: (usize, usize),
+    ) -> Result<usize, ConfigError> {
+        if !self.range((section, key), value, bounds)?.is_power_of_two() {
             let fix = format!("Make it a power of two, such as {}", value.next_power_of_two());
-            return Err(self.refuse("rings", 0, key, format!("is {value}"), &fix));
+            return Err(self.refuse(section, 0, key, format!("is {value}"), &fix));
         }
         Ok(value)
     }
@@ -217,6 +222,7 @@ impl Check<'_> {
 
     fn plan(&self, raw: &File) -> Result<Plan, ConfigError> {
         let session = self.session(raw)?;
+        let trades_mib = self.range(("trades", "store_mib"), raw.trades.store_mib, (0, 1 << 20));
         Ok(Plan {
             book: self.book(raw, session.sessions_max)?,
             hours: self.hours(raw)?.by_symbol,
@@ -224,12 +230,7 @@ impl Check<'_> {
             journal: self.journal(raw)?,
             snapshot: self.snapshot(raw)?,
             reports: self.reports(raw)?,
-            trades_bytes_max: MIB as u64
-                * u64::from(self.range(
-                    ("trades", "store_mib"),
-                    raw.trades.store_mib,
-                    (0, 1 << 20),
-                )?),
+            trades_bytes_max: u64::from(trades_mib?) * MIB as u64,
             feed: self.feed_plan(raw)?,
             ring: self.rings(raw, &session)?,
             session,
@@ -239,54 +240,26 @@ impl Check<'_> {
         })
     }
 
-    fn session(&self, raw: &File) -> Result<SessionPlan, ConfigError> {
-        let (sessions, orders) = (&raw.sessions, &raw.orders);
-        let keepalive_min_ms =
-            self.range(("sessions", "keepalive_min_ms"), sessions.keepalive_min_ms, (10, 60_000))?;
+    fn session(
+        &self,
+        File { sessions: raw, orders, .. }: &File,
+    ) -> Result<SessionPlan, ConfigError> {
+        let range = |key, value, bounds| self.range(("sessions", key), value, bounds);
+        let of_orders = |key, value, bounds| self.range(("orders", key), value, bounds);
+        let least = range("keepalive_min_ms", raw.keepalive_min_ms, (10, 60_000))?;
+        let (establish_ms, expiry) = (orders.establish_timeout_ms, ("sessions", "idle_expiry_s"));
         Ok(SessionPlan {
-            sessions_max: self.range(
-                ("sessions", "sessions_max"),
-                sessions.sessions_max,
-                (1, 65_536),
-            )?,
-            connections_max: self.range(
-                ("orders", "connections_max"),
-                orders.connections_max,
-                (1, 65_536),
-            )?,
-            keepalive_min_ms,
-            keepalive_max_ms: self.range(
-                ("sessions", "keepalive_max_ms"),
-                sessions.keepalive_max_ms,
-                (keepalive_min_ms, 3_600_000),
-            )?,
-            establish_timeout_ms: self.range(
-                ("orders", "establish_timeout_ms"),
-                orders.establish_timeout_ms,
-                (100, 600_000),
-            )?,
-            cod_window_max_ms: self.range(
-                ("sessions", "cod_window_max_ms"),
-                sessions.cod_window_max_ms,
-                (0, 3_600_000),
-            )?,
+            sessions_max: range("sessions_max", raw.sessions_max, (1, 65_536))?,
+            connections_max: of_orders("connections_max", orders.connections_max, (1, 65_536))?,
+            keepalive_min_ms: least,
+            keepalive_max_ms: range("keepalive_max_ms", raw.keepalive_max_ms, (least, 3_600_000))?,
+            establish_timeout_ms: of_orders("establish_timeout_ms", establish_ms, (100, 600_000))?,
+            cod_window_max_ms: range("cod_window_max_ms", raw.cod_window_max_ms, (0, 3_600_000))?,
             idle_expiry_ms: 1_000
-                * self.range(
-                    ("sessions", "idle_expiry_s"),
-                    sessions.idle_expiry_s,
-                    (0, IDLE_EXPIRY_S_MAX),
-                )?,
-            throttle_per_s: self.range(
-                ("sessions", "throttle_per_s"),
-                sessions.throttle_per_s,
-                (0, 10_000_000),
-            )?,
-            throttle_burst: self.range(
-                ("sessions", "throttle_burst"),
-                sessions.throttle_burst,
-                (1, 1_000_000),
-            )?,
-            needs_credentials: !sessions.keys.is_empty(),
+                * self.range(expiry, raw.idle_expiry_s, (0, IDLE_EXPIRY_S_MAX))?,
+            throttle_per_s: range("throttle_per_s", raw.throttle_per_s, (0, 10_000_000))?,
+            throttle_burst: range("throttle_burst", raw.throttle_burst, (1, 1_000_000))?,
+            needs_credentials: !raw.keys.is_empty(),
         })
     }
 
@@ -305,17 +278,12 @@ impl Check<'_> {
 
     fn journal(&self, raw: &File) -> Result<JournalPlan, ConfigError> {
         let journal = &raw.journal;
-        let segment = self.range(("journal", "segment_mib"), journal.segment_mib, (1, 4_096))?;
-        let block = self.range(("journal", "block_kib_max"), journal.block_kib_max, (4, 1_024))?;
+        let range = |key, value: u32, bounds| self.range(("journal", key), value, bounds);
+        let segment = range("segment_mib", journal.segment_mib, (1, 4_096))?;
+        let block = range("block_kib_max", journal.block_kib_max, (4, 1_024))?;
         if block % 4 != 0 {
-            let what = format!("is {block}");
-            return Err(self.refuse(
-                "journal",
-                0,
-                "block_kib_max",
-                what,
-                "Make it a multiple of 4",
-            ));
+            let fix = "Make it a multiple of 4";
+            return Err(self.refuse("journal", 0, "block_kib_max", format!("is {block}"), fix));
         }
         let in_flight = journal.blocks_in_flight_max;
         if u64::from(block) * u64::from(in_flight) > 2 * 1_024 * u64::from(segment) {
@@ -326,21 +294,9 @@ impl Check<'_> {
         Ok(JournalPlan {
             segment_bytes: u64::from(segment) * MIB as u64,
             block_bytes_max: block as usize * 1_024,
-            blocks_in_flight_max: self.range(
-                ("journal", "blocks_in_flight_max"),
-                journal.blocks_in_flight_max,
-                (1, 16),
-            )? as usize,
-            seal_after_ms: self.range(
-                ("journal", "seal_after_ms"),
-                journal.seal_after_ms,
-                (1, 60_000),
-            )?,
-            full_retry_ms: self.range(
-                ("journal", "full_retry_ms"),
-                journal.full_retry_ms,
-                (1, 60_000),
-            )?,
+            blocks_in_flight_max: range("blocks_in_flight_max", in_flight, (1, 16))? as usize,
+            seal_after_ms: range("seal_after_ms", journal.seal_after_ms, (1, 60_000))?,
+            full_retry_ms: range("full_retry_ms", journal.full_retry_ms, (1, 60_000))?,
         })
     }
 
@@ -368,37 +324,23 @@ impl Check<'_> {
 
     fn rings(&self, raw: &File, session: &SessionPlan) -> Result<RingPlan, ConfigError> {
         let rings = &raw.rings;
+        for (key, depth, least) in [
+            ("gateway_to_sequencer", rings.gateway_to_sequencer, GATEWAY_RING_MIN),
+            ("control_to_sequencer", rings.control_to_sequencer, 2),
+            ("sequencer_to_journal", rings.sequencer_to_journal, BURST),
+            ("sequencer_to_executor", rings.sequencer_to_executor, BURST),
+            ("executor_to_egress", rings.executor_to_egress, 4 * BURST),
+            ("gateway_to_egress", rings.gateway_to_egress, GATEWAY_RING_MIN),
+        ] {
+            self.power_of_two(("rings", key), depth, (least, 1 << 24))?;
+        }
         Ok(RingPlan {
-            gateway_to_sequencer: self.depth(
-                "gateway_to_sequencer",
-                rings.gateway_to_sequencer,
-                GATEWAY_RING_MIN,
-            )?,
-            control_to_sequencer: self.depth(
-                "control_to_sequencer",
-                rings.control_to_sequencer,
-                2,
-            )?,
-            sequencer_to_journal: self.depth(
-                "sequencer_to_journal",
-                rings.sequencer_to_journal,
-                BURST,
-            )?,
-            sequencer_to_executor: self.depth(
-                "sequencer_to_executor",
-                rings.sequencer_to_executor,
-                BURST,
-            )?,
-            executor_to_egress: self.depth(
-                "executor_to_egress",
-                rings.executor_to_egress,
-                4 * BURST,
-            )?,
-            gateway_to_egress: self.depth(
-                "gateway_to_egress",
-                rings.gateway_to_egress,
-                GATEWAY_RING_MIN,
-            )?,
+            gateway_to_sequencer: rings.gateway_to_sequencer,
+            control_to_sequencer: rings.control_to_sequencer,
+            sequencer_to_journal: rings.sequencer_to_journal,
+            sequencer_to_executor: rings.sequencer_to_executor,
+            executor_to_egress: rings.executor_to_egress,
+            gateway_to_egress: rings.gateway_to_egress,
             // Sized so that egress never waits for the gateway: each connection has at most one
             // answer, one error notice and one slot release in this ring.
             egress_to_gateway: (4 * session.connections() as usize).next_power_of_two(),
@@ -437,7 +379,7 @@ impl Check<'_> {
 
     fn hours(&self, raw: &File) -> Result<hours::Checked, ConfigError> {
         hours::check(&raw.hours, &raw.symbol)
-            .map_err(|bad| self.refuse("hours", bad.nth, bad.key, bad.what, bad.fix))
+            .map_err(|(nth, Flaw { key, what, fix })| self.refuse("hours", nth, key, what, &fix))
     }
 }
 
