@@ -148,16 +148,13 @@ impl Node for Service {
         if !dry_run {
             lock(&self.stops).note(change, &self.registrar.in_force(), caller.received());
         }
+        let control = |action, scope| self.control(action, scope, caller, dry_run);
         let applied = match change {
-            Change::StopOrders(scope) => self.control(OperatorAction::Stop, scope, caller, dry_run),
-            Change::StartOrders(scope) => {
-                self.control(OperatorAction::Start, scope, caller, dry_run)
-            }
-            Change::Kill(scope) => self.control(OperatorAction::Kill, scope, caller, dry_run),
-            Change::Release(scope) => self.control(OperatorAction::Release, scope, caller, dry_run),
-            Change::MassCancel(scope) => {
-                self.control(OperatorAction::MassCancel, scope, caller, dry_run)
-            }
+            Change::StopOrders(scope) => control(OperatorAction::Stop, scope),
+            Change::StartOrders(scope) => control(OperatorAction::Start, scope),
+            Change::Kill(scope) => control(OperatorAction::Kill, scope),
+            Change::Release(scope) => control(OperatorAction::Release, scope),
+            Change::MassCancel(scope) => control(OperatorAction::MassCancel, scope),
             Change::SetLimits(member, limits) => self.set_limits(member, limits, caller, dry_run),
             Change::Disconnect(session) => self.disconnect(session, dry_run),
             Change::DefineSymbol(symbol, new) => self.define_symbol(symbol, new, caller, dry_run),

@@ -91,13 +91,7 @@ impl ReplicatorHandle {
     pub(crate) fn step_down(&self) {
         if let Some(ControlAnswer::Transferring(_)) = self.ask(ControlRequest::Transfer(None)) {
             let until = Instant::now() + TIMEOUT;
-            while Instant::now() < until {
-                match self.ask(ControlRequest::Status) {
-                    Some(ControlAnswer::Status(status))
-                        if status.role == gavel_raft::Role::Leader => {}
-                    _ => break,
-                }
-            }
+            while Instant::now() < until && self.status().is_some_and(|it| it.role == "leader") {}
         }
         let _ = self.ask(ControlRequest::Resign);
     }

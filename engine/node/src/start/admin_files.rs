@@ -5,7 +5,7 @@
 use super::credentials::{read_tls, read_tokens};
 use super::origin::{Origin, absolute};
 use gavel_admin::access::{Access, Role, User};
-use gavel_config::{AdminListen, AdminSettings, AdminUser, ConfigError, line_of};
+use gavel_config::{AdminListen, AdminSettings, AdminUser, ConfigError};
 use std::sync::Arc;
 
 /// The admin settings and credentials that a reload replaces.
@@ -22,11 +22,7 @@ pub(crate) fn load(
     settings: &AdminSettings,
     (file, text): (&str, &str),
 ) -> Result<AdminFiles, ConfigError> {
-    let key = |name: &'static str| Origin {
-        name,
-        file,
-        line: line_of(text, "admin", 0, name.trim_start_matches("admin.")),
-    };
+    let key = |name: &'static str| Origin::key(name, (file, text));
     check_exposure(settings, &key("admin.listen"))?;
     let tls_keys = ["admin.tls_cert", "admin.tls_key", "admin.client_ca"].map(key);
     let tls = read_tls(settings.tls.as_ref(), settings.client_ca.as_deref(), &tls_keys)?;

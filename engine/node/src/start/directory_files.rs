@@ -7,7 +7,7 @@ use super::credentials::{check_dates, read_file, read_tls, read_tokens};
 use super::inputs::Start;
 use super::origin::Origin;
 use gavel_api::tls::{self, ServerTls};
-use gavel_config::{ConfigError, DirectoryServerSettings, Settings, line_of};
+use gavel_config::{ConfigError, DirectoryServerSettings, Settings};
 use gavel_io::peers::ClusterKey;
 
 /// The directory server's settings and credentials, which a reload replaces.
@@ -52,14 +52,13 @@ pub fn read_again(start: &Start) -> Result<Loaded, ConfigError> {
 pub(crate) fn check(start: &Start) -> Result<(), ConfigError> {
     let file = start.config_file.as_ref().map(|path| path.display().to_string());
     let file = &file.unwrap_or_default();
-    let key =
-        |name, section| Origin { name, file, line: line_of(&start.text, section, 0, "tls_cert") };
-    check_dates(start.admin.access.tls.as_ref(), &key("admin.tls_cert", "admin"))?;
+    let key = |name: &'static str| Origin::key(name, (file, &start.text));
+    check_dates(start.admin.access.tls.as_ref(), &key("admin.tls_cert"))?;
     let settings = &start.settings.directory_server;
     if settings.tls.is_none() && settings.users.is_empty() {
         return Ok(());
     }
-    check_dates(read(start)?.tls.as_ref(), &key("directory_server.tls_cert", "directory_server"))
+    check_dates(read(start)?.tls.as_ref(), &key("directory_server.tls_cert"))
 }
 
 fn load(
@@ -67,10 +66,7 @@ fn load(
     settings: &DirectoryServerSettings,
     (file, text): (&str, &str),
 ) -> Result<Loaded, ConfigError> {
-    let key = |name: &'static str| {
-        let (section, key) = name.split_once('.').expect("a key has a section");
-        Origin { name, file, line: line_of(text, section, 0, key) }
-    };
+    let key = |name: &'static str| Origin::key(name, (file, text));
     let tls_keys =
         ["directory_server.tls_cert", "directory_server.tls_key", "directory_server.client_ca"];
     let tls = read_tls(settings.tls.as_ref(), settings.client_ca.as_deref(), &tls_keys.map(key))?;

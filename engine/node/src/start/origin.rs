@@ -4,7 +4,7 @@
 //! Limits: [`gavel_text::FILE_BYTES_MAX`] for each file, and the budget of parse_budget.rs.
 
 use super::parse_budget;
-use gavel_config::{ConfigError, expand};
+use gavel_config::{ConfigError, expand, line_of};
 use std::io::ErrorKind;
 use std::path::{Path, PathBuf};
 
@@ -21,6 +21,12 @@ pub(crate) struct Origin<'a> {
 impl Origin<'_> {
     pub(crate) fn flag(name: &str) -> Origin<'_> {
         Origin { name, file: COMMAND_LINE, line: None }
+    }
+
+    /// The key `section.key` of the configuration with this file name and text.
+    pub(crate) fn key<'a>(name: &'a str, (file, text): (&'a str, &str)) -> Origin<'a> {
+        let (section, key) = name.split_once('.').expect("a key has a section");
+        Origin { name, file, line: line_of(text, section, 0, key) }
     }
 
     pub(crate) fn refuse(&self, what: &str, fix: &str) -> ConfigError {

@@ -7,7 +7,7 @@ use super::args::Args;
 use super::inputs::Start;
 use super::origin::{COMMAND_LINE, Origin, absolute};
 use super::{admin_files, redirects, topology};
-use gavel_config::{ConfigError, Settings, line_of, parse_keys};
+use gavel_config::{ConfigError, Settings, parse_keys};
 use gavel_io::{cpu, credentials, xdp::Redirect};
 use std::path::{Path, PathBuf};
 
@@ -15,10 +15,7 @@ use std::path::{Path, PathBuf};
 pub(crate) fn prepare(args: Args, mut notes: Vec<String>) -> Result<Start, ConfigError> {
     let (file, text) = configuration(&args, &mut notes)?;
     let mut settings = Settings::parse(&file, &text)?;
-    let key = |name: &'static str| {
-        let (section, key) = name.split_once('.').unwrap_or(("", name));
-        Origin { name, file: &file, line: line_of(&text, section, 0, key) }
-    };
+    let key = |name: &'static str| Origin::key(name, (&file, &text));
     settings.data_dir = absolute(&match &args.data {
         Some(data) => Origin::flag("--data").path(data, &mut notes)?,
         None => key("node.data_dir").path(&settings.data_dir, &mut notes)?,
@@ -94,9 +91,7 @@ pub(crate) fn prepare_loader(args: &Args) -> Result<(PathBuf, Vec<Redirect>), Co
     let (file, text) = configuration(args, notes)?;
     let mut settings = Settings::parse(&file, &text)?;
     apply_flags(args, &mut settings)?;
-    let line = line_of(&text, "xdp", 0, "loader");
-    let path =
-        Origin { name: "xdp.loader", file: &file, line }.path(&settings.transport.loader, notes)?;
+    let path = Origin::key("xdp.loader", (&file, &text)).path(&settings.transport.loader, notes)?;
     Ok((path, redirects::redirects(&settings, None, (&file, &text))?))
 }
 

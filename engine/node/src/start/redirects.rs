@@ -1,7 +1,7 @@
 //! Checks the `[xdp]` section against the node's addresses and topology.
 
 use super::origin::Origin;
-use gavel_config::{ConfigError, Settings, Topology, line_of};
+use gavel_config::{ConfigError, Settings, Topology};
 use gavel_io::xdp::Redirect;
 use std::net::SocketAddr;
 
@@ -12,9 +12,8 @@ pub(crate) fn redirects(
     topology: Option<&Topology>,
     (file, text): (&str, &str),
 ) -> Result<Vec<Redirect>, ConfigError> {
-    let refuse = |key, what: &str, fix: &str| {
-        let (name, line) = (&format!("xdp.{key}"), line_of(text, "xdp", 0, key));
-        Origin { name, file, line }.refuse(what, fix)
+    let refuse = |key: &str, what: &str, fix: &str| {
+        Origin::key(&format!("xdp.{key}"), (file, text)).refuse(what, fix)
     };
     let specific = |key, address, source| match address {
         SocketAddr::V4(v4)

@@ -67,7 +67,7 @@ fn requests(log: &StoredLog, settings: &Settings, records: &[LogRecord]) -> Vec<
     // Session slots are reused, so the owners come from the state just before the archived records.
     let replayed = log.starts().ok().and_then(|mut starts| {
         let start: LogPoint = starts.find(|start| start.last.index <= before)?;
-        log.replay(settings, (&start, Some(before)), &mut |_, _| ()).ok()
+        log.replay(settings, (&start, Some(before))).ok()
     });
     let owner = |slot: SessionSlot| {
         let session = replayed.as_ref()?.machine.sessions().get(slot.0 as usize)?;

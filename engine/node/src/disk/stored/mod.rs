@@ -18,7 +18,7 @@ use anyhow::{Context, Result, anyhow, bail, ensure};
 pub use archive::{Expected, Pruned, StoredArchive, Verified, head_text};
 use gavel_book::Book;
 use gavel_config::Settings;
-use gavel_contract::{ForEach, LogReader, Machine, OrderMachine, Plan, SegmentInfo};
+use gavel_contract::{Discard, LogReader, Machine, OrderMachine, Plan, SegmentInfo};
 use gavel_directory::Directory;
 use gavel_io::clock::SystemClock;
 use gavel_io::codec::Zstd;
@@ -27,7 +27,7 @@ use gavel_io::storage::TailingReader;
 use gavel_journal::{LogPoint, Recovered};
 use gavel_pipeline::{Given, Vouched, snapshot};
 use gavel_session::Sessioned;
-use gavel_types::{Index, LogRecord, Report, Stamp};
+use gavel_types::{Index, LogRecord, Stamp};
 pub use history::History;
 pub use records::read_records;
 pub use replay::{Moment, Played, Player, Span};
@@ -132,8 +132,7 @@ impl StoredLog {
         read.map(|(end, _)| end).map_err(|why| anyhow!("{}: {why}", self.directory.display()))
     }
 
-    /// Executes the log from a start up to record `until`, or to its end; `visit` sees each report
-    /// with the record that caused it.
+    /// Executes the log from a start up to record `until`, or to its end.
     ///
     /// # Errors
     /// If the log is a directory node's, is damaged before `until`, or was written under another
@@ -142,10 +141,9 @@ impl StoredLog {
         &self,
         settings: &Settings,
         range: (&LogPoint, Option<Index>),
-        visit: &mut dyn FnMut(&LogRecord, &Report),
     ) -> Result<Replayed> {
         kind::refuse_hosted(&self.directory).map_err(|why| anyhow!(why))?;
-        self.replay_into(Book::new(&settings.plan.book), &settings.plan, range, visit)
+        self.replay_into(Book::new(&settings.plan.book), &settings.plan, range)
     }
 
     /// Replays the log from `from` to its end, with the kind of machine that wrote it. Returns the
@@ -159,10 +157,10 @@ impl StoredLog {
             (last, [machine.node_digest(), machine.book_digest()])
         }
         if !kind::is_hosted(&self.directory) {
-            return self.replay(settings, (from, None), &mut |_, _| ()).map(of);
+            return self.replay(settings, (from, None)).map(of);
         }
         let plan = kind::hosted_plan(settings);
-        self.replay_into(Directory::default(), &plan, (from, None), &mut |_, _| ()).map(of)
+        self.replay_into(Directory::default(), &plan, (from, None)).map(of)
     }
 
     /// A machine with the state of the snapshot of this record; the empty state for record 0.
@@ -191,7 +189,6 @@ impl StoredLog {
         empty: M,
         plan: &Plan,
         (from, until): (&LogPoint, Option<Index>),
-        visit: &mut dyn FnMut(&LogRecord, &Report),
     ) -> Result<Replayed<M>> {
         let name = self.directory.display();
         let (given, mut last) = (Given::of(plan), from.last);
@@ -203,7 +200,7 @@ impl StoredLog {
             }
             (last, differs) = (record.stamp, given.admit(record, &mut machine).err());
             if differs.is_none() {
-                machine.apply_whole(record, &mut ForEach(|report| visit(record, &report)));
+                machine.apply_whole(record, &mut Discard);
             }
         });
         if let Some(difference) = differs {
