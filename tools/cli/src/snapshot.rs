@@ -18,7 +18,7 @@ use gavel_io::codec::Zstd;
 use gavel_io::files::{self, DataFiles};
 use gavel_node::stored::{self, StoredLog};
 use gavel_pipeline::Given;
-use gavel_pipeline::snapshot::{self, BadSnapshot, Contents, Header};
+use gavel_pipeline::snapshot::{self, BadSnapshot};
 use gavel_session::Sessioned;
 use gavel_types::Index;
 use serde::Serialize;
@@ -122,17 +122,12 @@ pub(crate) fn run(verb: &SnapshotVerb) -> Result<Outcome> {
 pub(crate) fn look(path: &Path, settings: Option<&Settings>) -> Result<Snapshots> {
     let is_directory =
         std::fs::metadata(path).with_context(|| path.display().to_string())?.is_dir();
-    let (directory, named) = if is_directory {
-        (path.to_owned(), None)
+    let (directory, found) = if is_directory {
+        (path.to_owned(), snapshot::list(&mut DataFiles::new(path, 0))?)
     } else {
-        let (directory, index) = files::snapshot_at(path)?;
-        (directory, Some(index))
+        files::snapshot_at(path).map(|(directory, index)| (directory, vec![index]))?
     };
     let mut store = DataFiles::new(&directory, 0);
-    let found = match named {
-        Some(index) => vec![index],
-        None => snapshot::list(&mut store)?,
-    };
     ensure!(!found.is_empty(), "{} holds no snapshots", directory.display());
     let mut codec = Zstd::new()?;
     let mut looked = Vec::new();
@@ -155,22 +150,20 @@ pub(crate) fn look(path: &Path, settings: Option<&Settings>) -> Result<Snapshots
 fn inspect(files: &mut impl FileStore, codec: &mut impl Codec, index: Index) -> Inspected {
     let file = files::text(gavel_contract::FileName::Snapshot(index));
     let mut one = Inspected { file, index: index.0, ..Inspected::default() };
-    match snapshot::header(files, index) {
-        Ok(header) => one.say_header(&header),
-        Err(bad) => {
-            one.wrong.push(bad.to_string());
-            return one;
-        }
-    }
-    match snapshot::check(files, codec, index) {
-        Ok(contents) => one.say_contents(&contents),
-        Err(bad) => one.wrong.push(bad.to_string()),
+    if let Err(bad) = one.read(files, codec) {
+        one.wrong.push(bad.to_string());
     }
     one
 }
 
 impl Inspected {
-    fn say_header(&mut self, header: &Header) {
+    /// Fills in the header's fields and then, if every checksum is right, the sizes.
+    fn read(
+        &mut self,
+        files: &mut impl FileStore,
+        codec: &mut impl Codec,
+    ) -> Result<(), BadSnapshot> {
+        let header = snapshot::header(files, Index(self.index))?;
         self.term = header.stamp().term.0;
         self.time_ns = header.stamp().time.0;
         self.live_orders = header.live_orders;
@@ -180,12 +173,11 @@ impl Inspected {
         self.needs_segment = header.point.end.segment.0;
         self.needs_offset_bytes = header.point.end.offset_bytes;
         self.reports_file = header.reports_file;
-    }
-
-    fn say_contents(&mut self, contents: &Contents) {
+        let contents = snapshot::check(files, codec, Index(self.index))?;
         self.file_bytes = contents.file_bytes;
         self.state_bytes = contents.raw_bytes;
         self.ratio_percent = contents.raw_bytes * 100 / contents.file_bytes.max(1);
+        Ok(())
     }
 }
 

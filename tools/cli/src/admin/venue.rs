@@ -110,9 +110,7 @@ pub(crate) fn run(verb: &VenueVerb) -> Result<Outcome> {
             read(connection, &format!("session/{}/order?{query}", encode(session)), print::order)
         }
         V::Trade(verb) => trades::run(verb),
-        V::Sessions(ReadArgs { stale, connection }) => {
-            read(connection, &format!("sessions?stale={stale}"), print::sessions)
-        }
+        V::Sessions(args) => args.read("sessions", print::sessions),
         V::Disconnect { session, change } => {
             post(change, &format!("session/{}/disconnect", encode(session)), json!({}))
         }

@@ -12,7 +12,6 @@ use crate::outcome::Outcome;
 use anyhow::{Result, ensure};
 use gavel_node::stored::{Moment, Span, StoredArchive, StoredLog};
 use gavel_types::{Index, LogRecord, SessionSlot};
-use serde_json::Value;
 use std::io::{BufWriter, ErrorKind, StdoutLock, Write};
 
 /// Runs the verb.
@@ -38,7 +37,7 @@ pub(super) fn run(args: &CatArgs) -> Result<Outcome> {
             return;
         }
         for record in records.flatten() {
-            if survey.truncations.cut(seen, record.stamp.index) {
+            if survey.is_cut(seen, record.stamp.index) {
                 continue;
             }
             let index = record.stamp.index.0;
@@ -98,7 +97,7 @@ impl<'a> Printer<'a> {
             return;
         }
         let written = if which.json {
-            writeln!(self.out, "{}", Value::Object(words::fields(record)))
+            writeln!(self.out, "{}", words::fields(record))
         } else {
             writeln!(self.out, "{}", words::line(record))
         };

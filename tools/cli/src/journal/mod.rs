@@ -13,7 +13,6 @@ mod cat;
 mod diff;
 mod digest;
 mod ls;
-mod member;
 pub(crate) mod order_events;
 mod orphans;
 pub(crate) mod period;

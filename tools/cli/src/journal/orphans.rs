@@ -114,7 +114,7 @@ fn find_in_log(log: &StoredLog, orphans: &mut [Orphan]) -> Result<()> {
 }
 
 fn document(orphan: &Orphan) -> Value {
-    let mut fields = Value::Object(words::fields(&orphan.record));
+    let mut fields = words::fields(&orphan.record);
     fields["uuid"] = json!(orphan.owner.as_ref().map(|owner| &owner.0));
     fields["key_id"] = json!(orphan.owner.as_ref().map(|owner| owner.1));
     fields["name"] = json!(orphan.instrument.as_ref().map(|(name, _)| name));

@@ -67,8 +67,7 @@ pub(super) fn run(which: &Which) -> Result<Outcome> {
             return;
         }
         gathered.block(seen);
-        let left =
-            records.flatten().filter(|record| !survey.truncations.cut(seen, record.stamp.index));
+        let left = records.flatten().filter(|record| !survey.is_cut(seen, record.stamp.index));
         left.for_each(|record| gathered.record(&record));
     })?;
     let counts = gathered.close();

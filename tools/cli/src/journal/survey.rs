@@ -6,14 +6,13 @@
 //! Not here: what is in the blocks.
 
 use super::Which;
-use super::member::Truncations;
 use crate::progress;
 use anyhow::{Result, anyhow, ensure};
 use gavel_contract::{LogReader, SegmentInfo, SegmentNo};
 use gavel_io::codec::Zstd;
 use gavel_io::files::DataFiles;
 use gavel_io::storage::SegmentReader;
-use gavel_journal::format::DurableMark;
+use gavel_journal::format::{BlockKind, DurableMark};
 use gavel_journal::inspect::{self, BlockSeen, RecordsSeen};
 use gavel_journal::recovery::{self, LogPoint, Recovered, Refusal};
 use gavel_node::alone;
@@ -52,8 +51,8 @@ pub(super) struct Survey {
     pub(super) snapshots: Vec<SnapshotSeen>,
     /// On a cluster member, how far its log is known to be durable, according to its vote file.
     vote: Option<DurableMark>,
-    /// On a cluster member, where its log was truncated.
-    pub(super) truncations: Truncations,
+    /// On a cluster member, each truncation block's position and the first index that it cuts off.
+    truncations: Vec<((SegmentNo, u64), Index)>,
 }
 
 impl Survey {
@@ -87,10 +86,14 @@ impl Survey {
         });
         let snapshots = snapshots.collect();
         let vote = alone::vouched(&dir).map_err(|why| anyhow!(why))?.map(|vote| vote.mark);
-        let truncations = match vote {
-            Some(_) => Truncations::of(&mut SegmentReader::new(&dir))?,
-            None => Truncations::default(),
-        };
+        let mut truncations = Vec::new();
+        if vote.is_some() {
+            inspect::blocks(&mut SegmentReader::new(&dir), &mut |seen, _| {
+                if seen.fields.kind == BlockKind::Truncation && seen.damage.is_none() {
+                    truncations.push(((seen.segment, seen.offset_bytes), seen.fields.first_index));
+                }
+            })?;
+        }
         Ok(Self { dir, segment_bytes, segments, snapshots, vote, truncations })
     }
 
@@ -111,8 +114,10 @@ impl Survey {
         Ok(())
     }
 
-    pub(super) fn reader(&self) -> SegmentReader {
-        SegmentReader::new(&self.dir)
+    /// True if a record of this block was cut off later.
+    pub(super) fn is_cut(&self, seen: &BlockSeen, record: Index) -> bool {
+        let at = (seen.segment, seen.offset_bytes);
+        self.truncations.iter().any(|(truncation, first)| *truncation > at && record >= *first)
     }
 
     /// Runs recovery from each readable snapshot, newest first, or from the log's beginning if
@@ -127,7 +132,7 @@ impl Survey {
             starts.push((None, LogPoint::ORIGIN));
         }
         let scanned = starts.into_iter().map(|(snapshot, from)| {
-            let (mut reader, bytes) = (self.reader(), self.segment_bytes);
+            let (mut reader, bytes) = (SegmentReader::new(&self.dir), self.segment_bytes);
             let end = match &self.vote {
                 None => recovery::scan(&mut reader, bytes, &from, &mut |_| ()),
                 Some(mark) => read_records(&mut reader, bytes, &from, Some(mark), &mut |_| ())
@@ -151,7 +156,7 @@ impl Survey {
             before.insert(info.segment, sum);
             sum += info.bytes;
         }
-        let read = inspect::blocks(&mut self.reader(), &mut |seen, records| {
+        let read = inspect::blocks(&mut SegmentReader::new(&self.dir), &mut |seen, records| {
             let base = before.get(&seen.segment).copied().unwrap_or(0);
             bar.set_position(base + seen.offset_bytes);
             show(seen, records);
@@ -163,14 +168,8 @@ impl Survey {
     /// The first of the consecutive segments that end with the last one. Segments before a gap in
     /// the numbers were freed.
     pub(super) fn row_begins(&self) -> SegmentNo {
-        let mut first = self.segments[self.segments.len() - 1].segment;
-        for info in self.segments.iter().rev().skip(1) {
-            if info.segment.0 + 1 != first.0 {
-                break;
-            }
-            first = info.segment;
-        }
-        first
+        let mut rows = self.segments.chunk_by(|a, b| a.segment.0 + 1 == b.segment.0);
+        rows.next_back().expect("a survey has segments")[0].segment
     }
 }
 

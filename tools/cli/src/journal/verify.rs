@@ -12,7 +12,7 @@ use super::survey::{Survey, Way, is_behind};
 use crate::outcome::Outcome;
 use anyhow::Result;
 use gavel_contract::SegmentNo;
-use gavel_journal::inspect::{BlockSeen, Damage};
+use gavel_journal::inspect::Damage;
 use serde::Serialize;
 use serde_json::json;
 
@@ -113,20 +113,16 @@ fn look(survey: &Survey, ways: &[Way]) -> Result<(Blocks, Vec<Damaged>)> {
         blocks.torn += u64::from(torn);
         blocks.rotten += u64::from(!torn);
         if damaged.len() < DAMAGED_MAX {
-            damaged.push(named(seen, what));
+            damaged.push(Damaged {
+                segment: seen.segment.0,
+                offset_bytes: seen.offset_bytes,
+                block_seq: seen.fields.name.block_seq,
+                first_index: seen.fields.first_index.0,
+                what,
+            });
         }
     })?;
     Ok((blocks, damaged))
-}
-
-fn named(seen: &BlockSeen, what: String) -> Damaged {
-    Damaged {
-        segment: seen.segment.0,
-        offset_bytes: seen.offset_bytes,
-        block_seq: seen.fields.name.block_seq,
-        first_index: seen.fields.first_index.0,
-        what,
-    }
 }
 
 fn print(survey: &Survey, ways: &[Way], blocks: &Blocks, damaged: &[Damaged]) {

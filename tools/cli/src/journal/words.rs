@@ -5,25 +5,22 @@
 
 use gavel_contract::CopyRule;
 use gavel_types::{Body, LogRecord, Nanos, Price, SessionSlot};
-use serde_json::{Map, Value, json};
+use serde_json::{Value, json};
 
 /// A record's fields.
-pub(super) fn fields(record: &LogRecord) -> Map<String, Value> {
+pub(super) fn fields(record: &LogRecord) -> Value {
     let LogRecord { stamp, command } = record;
     let (kind, body) = match command.parse() {
         Ok(body) => said(&body),
         Err(bad) => ("unknown", json!({ "kind_code": bad.kind, "length": command.len })),
     };
-    let mut fields = Map::new();
-    fields.insert("index".into(), json!(stamp.index.0));
-    fields.insert("term".into(), json!(stamp.term.0));
-    fields.insert("time".into(), json!(time(stamp.time)));
-    fields.insert("time_ns".into(), json!(stamp.time.0));
-    fields.insert("kind".into(), json!(kind));
     let session = (command.session != SessionSlot::NONE).then_some(command.session.0);
-    fields.insert("session".into(), json!(session));
-    fields.insert("client_seq".into(), json!(command.client_seq.0));
-    fields.insert("body".into(), body);
+    let mut fields = json!({
+        "index": stamp.index.0, "term": stamp.term.0, "time": time(stamp.time),
+        "time_ns": stamp.time.0, "kind": kind, "session": session,
+        "client_seq": command.client_seq.0,
+    });
+    fields["body"] = body;
     fields
 }
 
@@ -70,7 +67,6 @@ fn means_nothing(value: &Value) -> bool {
 
 /// The name of a record's kind, and the fields of its body.
 fn said(body: &Body<'_>) -> (&'static str, Value) {
-    let name = |value: &dyn core::fmt::Debug| format!("{value:?}");
     match body {
         Body::AdminStart(b) => (
             "start",
@@ -128,7 +124,6 @@ fn said(body: &Body<'_>) -> (&'static str, Value) {
 }
 
 fn ordered(body: &Body<'_>) -> (&'static str, Value) {
-    let name = |value: &dyn core::fmt::Debug| format!("{value:?}");
     match body {
         Body::NewOrder(b) => (
             "new",
@@ -188,7 +183,6 @@ fn ordered(body: &Body<'_>) -> (&'static str, Value) {
 }
 
 pub(super) fn steered(body: &Body<'_>) -> (&'static str, Value) {
-    let name = |value: &dyn core::fmt::Debug| format!("{value:?}");
     match body {
         Body::DefineSymbol(b) => (
             "define",
@@ -252,7 +246,6 @@ fn symbol_move(b: &gavel_types::MoveCommand) -> Value {
 }
 
 pub(super) fn operator(command: &gavel_types::OperatorCommand) -> Value {
-    let name = |value: &dyn core::fmt::Debug| format!("{value:?}");
     let mut fields = json!({
         "request_id": command.request_id, "action": name(&command.action),
         "scope": name(&command.scope), "target": command.target,
@@ -267,6 +260,10 @@ pub(super) fn operator(command: &gavel_types::OperatorCommand) -> Value {
         });
     }
     fields
+}
+
+fn name(variant: &dyn core::fmt::Debug) -> String {
+    format!("{variant:?}")
 }
 
 /// As [`price`], for a field in which 0 means no price.

@@ -5,7 +5,7 @@ use anyhow::{Context, Result};
 use clap::Args;
 use clap::builder::{PossibleValuesParser, TypedValueParser};
 use gavel_client::SymbolRules;
-use gavel_config::{STP_NAMES, parse_decimal};
+use gavel_config::{STP_NAMES, parse_decimal, parse_stp};
 use gavel_text::typed;
 use gavel_types::{InstrumentNotice, Price, Qty, StpInstruction};
 
@@ -42,10 +42,8 @@ pub(crate) struct DefineArgs {
 }
 
 fn stp_parser() -> impl TypedValueParser<Value = StpInstruction> {
-    PossibleValuesParser::new(STP_NAMES.map(|(name, _)| name)).map(|chosen| {
-        let found = STP_NAMES.iter().find(|(name, _)| *name == chosen);
-        found.expect("clap accepts the names that it was given").1
-    })
+    PossibleValuesParser::new(STP_NAMES.map(|(name, _)| name))
+        .map(|chosen| parse_stp(&chosen).expect("clap accepts the names that it was given"))
 }
 
 impl DefineArgs {
