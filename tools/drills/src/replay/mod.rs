@@ -319,7 +319,9 @@ impl<'a> Run<'a> {
                 submitted += 1;
             }
             let events = self.poll()?;
-            if events == 0 && submitted == 0 {
+            if events > 0 {
+                self.heard = Instant::now();
+            } else if submitted == 0 {
                 self.idle()?;
             }
         }
@@ -376,13 +378,8 @@ impl<'a> Run<'a> {
         {
             bail!("{what}");
         }
-        let reports = self.judge.tally.reports;
-        self.client.wait(Duration::from_millis(50)).context("waiting for the node")?;
-        if self.poll()? > 0 || self.judge.tally.reports > reports {
-            self.heard = Instant::now();
-        }
         ensure!(self.heard.elapsed() < TIMEOUT, "nothing was received for {TIMEOUT:?}");
-        Ok(())
+        self.client.wait(Duration::from_millis(50)).context("waiting for the node")
     }
 
     fn is_kill_due(&self) -> bool {
