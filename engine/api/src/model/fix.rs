@@ -20,7 +20,7 @@ documents! {
 
     /// A FIX session with what operators have asked of it.
     pub struct FixTerms {
-        /// Its definition.
+        /// The session's definition.
         pub definition: FixSession,
         /// When its schedule of resets was set (Unix ns). Earlier resets do not count.
         pub reset_since_ns: u64,
@@ -30,7 +30,7 @@ documents! {
 
     /// A FIX session of the register, or one that an open gateway has taken.
     pub struct FixSessionState {
-        /// Its definition, without the password hash; none at an open gateway.
+        /// The session's definition, without the password hash; none at an open gateway.
         pub definition: Option<FixSession>,
         /// The UUID of the session that carries it.
         pub session: String,
@@ -38,7 +38,7 @@ documents! {
         pub connected: bool,
         /// Since when no gateway has had it (s); none if it never logged on.
         pub away_s: Option<u64>,
-        /// Its resting orders.
+        /// The session's resting orders.
         pub live_orders: u32,
         /// The number of the next report of the session that carries it.
         pub next_report: u64,
@@ -66,7 +66,7 @@ documents! {
         pub index: u64,
         /// The row's place among the trades and busts of that record.
         pub nth: u32,
-        /// It is a bust of the fill.
+        /// The entry is a bust of the fill.
         pub bust: bool,
         /// When the trade happened (Unix ns).
         pub time_ns: u64,
@@ -84,7 +84,7 @@ documents! {
         pub account: u32,
         /// SecurityID (tag 48).
         pub symbol: u32,
-        /// It is the buyer's side.
+        /// The entry is the buyer's side.
         pub buy: bool,
         /// The order was the aggressor.
         pub aggressor: bool,

@@ -40,7 +40,7 @@ documents! {
     pub struct MarketLine {
         /// Tag 48.
         pub id: u32,
-        /// Its id in digits if it has no name.
+        /// The instrument's name; its id in digits if it has none.
         pub name: String,
         /// The trading phase.
         pub phase: String,

@@ -21,7 +21,7 @@ documents! {
 
     /// One entry of the log's audit trail.
     pub struct VenueAuditEntry {
-        /// Its number, which is the same on every node.
+        /// The entry's number, which is the same on every node.
         pub number: u64,
         /// The record that made the change.
         pub index: u64,

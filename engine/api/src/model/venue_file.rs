@@ -54,11 +54,11 @@ documents! {
     #[derive(Copy)]
     #[serde(rename_all = "snake_case")]
     pub enum Listing {
-        /// It trades by its calendar.
+        /// The instrument trades by its calendar.
         Listed,
-        /// It is halted until it is listed again. Its resting orders stay.
+        /// The instrument is halted until it is listed again. Its resting orders stay.
         Suspended,
-        /// It is closed, and has no orders.
+        /// The instrument is closed, and has no orders.
         Delisted,
     }
 }
@@ -157,7 +157,7 @@ entries! {
     Firm {
         /// At most 32 bytes, and unique.
         name: String,
-        /// Its new name.
+        /// The firm's new name.
         rename: String,
         /// All its accounts (tag 1).
         accounts: Vec<u32>,
@@ -175,7 +175,7 @@ entries! {
         cancel_orders: bool,
         /// Limits of all its accounts together.
         limits: LimitChange,
-        /// Its shares of the tables that all firms use.
+        /// The firm's shares of the tables that all firms use.
         shares: Shares,
     }
 
@@ -201,13 +201,13 @@ entries! {
     AccountLimits {
         /// The account (tag 1).
         id: u32,
-        /// Its limits.
+        /// The account's limits.
         limits: LimitChange,
     }
 
     /// A client's key.
     Key {
-        /// Its number in the log; a new key without one gets the next.
+        /// The key's number in the log; a new key without one gets the next.
         #[schemars(range(max = u64::MAX))]
         id: u64,
         /// At most 32 bytes, and unique among the keys that are not revoked.
@@ -255,7 +255,7 @@ entries! {
         cancel_after_ms: u32,
         /// Makes it a drop copy of its firm: fills (with busts), or all execution reports.
         drop_copy: String,
-        /// It is logged out, and cannot log on. Its resting orders stay.
+        /// The session is logged out, and cannot log on. Its resting orders stay.
         disabled: bool,
         /// Removes the session, which may have no resting orders.
         removed: bool,
@@ -265,11 +265,11 @@ entries! {
 documents! {
     /// A calendar with what it does next.
     pub struct CalendarState {
-        /// Its definition.
+        /// The calendar's definition.
         pub calendar: Calendar,
         /// The instruments that follow it and are not delisted.
         pub instruments: usize,
-        /// Its next turns, at most 10.
+        /// The calendar's next turns, at most 10.
         pub next: Vec<Turn>,
         /// The last turn that the log has (RFC 3339, UTC).
         pub scheduled_until: Option<String>,
@@ -287,13 +287,13 @@ documents! {
 
     /// A firm with its switches.
     pub struct FirmState {
-        /// Its accounts and limits.
+        /// The firm's accounts and limits.
         pub firm: Firm,
-        /// Its keys that are not revoked.
+        /// The firm's keys that are not revoked.
         pub keys: usize,
-        /// Its order entry is stopped.
+        /// The firm's order entry is stopped.
         pub stopped: bool,
-        /// Its kill switch is active.
+        /// The firm's kill switch is active.
         pub killed: bool,
     }
 

@@ -29,7 +29,7 @@ pub(crate) struct UserArgs {
     /// A client certificate (PEM).
     #[arg(long, value_name = "FILE", requires = "private_key")]
     pub(super) cert: Option<PathBuf>,
-    /// Its private key (PEM).
+    /// The certificate's private key (PEM).
     #[arg(long = "key", id = "private_key", value_name = "FILE", requires = "cert")]
     pub(super) key: Option<PathBuf>,
 }

@@ -60,7 +60,7 @@ pub(crate) enum ClusterAdminVerb {
     /// Add a member through the primary's admin API, and wait until it has caught up.
     #[command(hide = true)]
     Join {
-        /// Its id.
+        /// The node's id.
         node: u8,
         /// Where the other nodes reach it.
         #[arg(long, value_name = "HOST:PORT")]
@@ -68,7 +68,7 @@ pub(crate) enum ClusterAdminVerb {
         /// Where clients reach it.
         #[arg(long, value_name = "HOST:PORT")]
         orders: Address,
-        /// It does not vote.
+        /// The node does not vote.
         #[arg(long)]
         learner: bool,
         #[command(flatten)]
@@ -77,7 +77,7 @@ pub(crate) enum ClusterAdminVerb {
     /// Remove a member through the primary's admin API.
     #[command(hide = true)]
     Leave {
-        /// Its id.
+        /// The node's id.
         node: u8,
         #[command(flatten)]
         change: ChangeArgs,

@@ -36,7 +36,7 @@ pub(crate) enum FirmVerb {
     Change {
         #[command(flatten)]
         firm: FirmArgs,
-        /// Its new name.
+        /// The firm's new name.
         #[arg(long, value_name = "NAME")]
         rename: Option<String>,
         /// Accounts that it gains.
@@ -50,7 +50,7 @@ pub(crate) enum FirmVerb {
     },
     /// Remove a firm: its keys are revoked, and its accounts belong to no firm.
     Remove {
-        /// Its name.
+        /// The firm's name.
         name: String,
         /// Cancel its resting orders, instead of refusing while it may have any.
         #[arg(long)]
@@ -71,7 +71,7 @@ pub(crate) enum FirmVerb {
 
 #[derive(Debug, clap::Args, serde::Serialize)]
 pub(crate) struct FirmArgs {
-    /// Its name, at most 32 bytes.
+    /// The firm's name, at most 32 bytes.
     name: String,
     /// All its accounts.
     #[arg(long, value_name = "ID,...", value_delimiter = ',')]
@@ -132,7 +132,7 @@ pub(crate) enum KeyVerb {
     },
     /// Revoke a key for good. Its connections end; its resting orders stay.
     Revoke {
-        /// Its name or id.
+        /// The key's name or id.
         name: String,
         #[command(flatten)]
         change: ChangeArgs,
@@ -141,7 +141,7 @@ pub(crate) enum KeyVerb {
 
 #[derive(Debug, clap::Args, serde::Serialize)]
 pub(crate) struct KeyArgs {
-    /// Its name, at most 32 bytes.
+    /// The key's name, at most 32 bytes.
     name: String,
     /// The 64 hex digits that `gaveld --make-key` printed, or a file with all that it printed.
     #[arg(long, value_name = "HEX|FILE", value_parser = public_key)]
@@ -155,7 +155,7 @@ pub(crate) struct KeyArgs {
     /// The only sessions that it may open.
     #[arg(long, value_name = "UUID,...", value_delimiter = ',')]
     sessions: Option<Vec<String>>,
-    /// Its number; by default the next.
+    /// The key's number; by default the next.
     #[arg(long)]
     id: Option<u64>,
 }

@@ -42,7 +42,7 @@ pub(crate) enum FixVerb {
     },
     /// Show a session's definition and its sequence numbers, from any node.
     Show {
-        /// Its name or UUID; at an open gateway, its SenderCompID.
+        /// The session's name or UUID; at an open gateway, its SenderCompID.
         name: String,
         #[command(flatten)]
         connection: Connection,
@@ -71,14 +71,14 @@ pub(crate) enum FixVerb {
     },
     /// Remove a session that has no resting orders.
     Remove {
-        /// Its name.
+        /// The session's name.
         name: String,
         #[command(flatten)]
         change: ChangeArgs,
     },
     /// Log a session out. It may log on again.
     Disconnect {
-        /// Its name or UUID; at an open gateway, its SenderCompID.
+        /// The session's name or UUID; at an open gateway, its SenderCompID.
         name: String,
         #[command(flatten)]
         change: ChangeArgs,
@@ -86,7 +86,7 @@ pub(crate) enum FixVerb {
     /// Set the sequence numbers with which a session that is logged out goes on.
     #[command(group(clap::ArgGroup::new("numbers").required(true).multiple(true)))]
     SetNumbers {
-        /// Its name.
+        /// The session's name.
         name: String,
         /// The MsgSeqNum of the firm's next Logon.
         #[arg(long, value_name = "N", group = "numbers")]
@@ -123,7 +123,7 @@ pub(crate) struct IdentityArgs {
 
 #[derive(Debug, clap::Args)]
 pub(crate) struct SessionArgs {
-    /// Its name, at most 32 bytes.
+    /// The session's name, at most 32 bytes.
     name: String,
     /// A file with its password; - for standard input.
     #[arg(long, value_name = "FILE")]

@@ -30,9 +30,9 @@ pub(crate) enum InstrumentVerb {
     /// List a new instrument. It takes its calendar's phase; without a calendar it trades at once.
     #[command(alias = "list")]
     Add {
-        /// Its name, at most 32 bytes.
+        /// The instrument's name, at most 32 bytes.
         name: String,
-        /// Its SecurityID; by default the next.
+        /// The instrument's SecurityID; by default the next.
         #[arg(long)]
         id: Option<u32>,
         /// List it halted, until it is resumed.
@@ -47,7 +47,7 @@ pub(crate) enum InstrumentVerb {
     Change {
         #[command(flatten)]
         target: Named,
-        /// Its new name.
+        /// The instrument's new name.
         #[arg(long)]
         name: Option<String>,
         #[command(flatten)]
@@ -107,7 +107,7 @@ pub(crate) struct InstrumentArgs {
     /// How far from the other side's best price a market order trades; 0 for any distance.
     #[arg(long, value_name = "PRICE")]
     protection: Option<String>,
-    /// Its calendar; "" for none. At first the venue's.
+    /// The instrument's calendar; "" for none. At first the venue's.
     #[arg(long, value_name = "NAME")]
     calendar: Option<String>,
 }
@@ -118,7 +118,7 @@ pub(crate) enum CalendarVerb {
     Show(ReadArgs),
     /// Add a calendar, or change the values that are named. "" removes a time or a list.
     Set {
-        /// Its name, at most 32 bytes.
+        /// The calendar's name, at most 32 bytes.
         name: String,
         #[command(flatten)]
         values: Box<CalendarArgs>,
@@ -127,7 +127,7 @@ pub(crate) enum CalendarVerb {
     },
     /// Remove a calendar that no instrument follows.
     Remove {
-        /// Its name.
+        /// The calendar's name.
         name: String,
         #[command(flatten)]
         change: ChangeArgs,

@@ -62,7 +62,7 @@ pub(crate) enum TradeVerb {
     Summary(ExportArgs),
     /// Bust a trade of the current trading day. It needs --reason, and cannot be undone.
     Bust {
-        /// Its trade_id.
+        /// The trade's trade_id.
         trade: u64,
         #[command(flatten)]
         change: ChangeArgs,

@@ -27,7 +27,7 @@ pub(crate) enum VenueVerb {
     Symbol(SymbolVerb),
     /// Show the best price levels of an instrument, from any node.
     Book {
-        /// Its name or id.
+        /// The instrument's name or id.
         symbol: String,
         /// Price levels of each side.
         #[arg(long, default_value_t = 10)]
@@ -39,7 +39,7 @@ pub(crate) enum VenueVerb {
     Order {
         /// The slot or UUID of its session.
         session: String,
-        /// Its ClOrdID.
+        /// The order's ClOrdID.
         cl_ord_id: u64,
         #[command(flatten)]
         read: ReadArgs,
@@ -50,7 +50,7 @@ pub(crate) enum VenueVerb {
     Sessions(ReadArgs),
     /// Close a session's connection.
     Disconnect {
-        /// Its slot or UUID.
+        /// The session's slot or UUID.
         session: String,
         #[command(flatten)]
         change: ChangeArgs,

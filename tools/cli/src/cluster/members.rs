@@ -72,7 +72,7 @@ pub(crate) struct NewNode {
     /// Where clients reach it.
     #[arg(long, value_name = "HOST:PORT")]
     orders: Address,
-    /// Its role.
+    /// The node's role.
     #[arg(long, value_enum, default_value = "voter")]
     role: Role,
 }

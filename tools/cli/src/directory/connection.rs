@@ -20,7 +20,7 @@ pub(crate) struct Connection {
     /// A client certificate (PEM) [default: $ETCDCTL_CERT].
     #[arg(long, global = true, value_name = "FILE")]
     cert: Option<PathBuf>,
-    /// Its private key (PEM) [default: $ETCDCTL_KEY].
+    /// The certificate's private key (PEM) [default: $ETCDCTL_KEY].
     #[arg(long = "key", id = "private_key", global = true, value_name = "FILE")]
     private_key: Option<PathBuf>,
     /// The directory's user [default: $ETCDCTL_USER].
