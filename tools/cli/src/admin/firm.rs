@@ -11,16 +11,6 @@ use serde_json::{Value, json};
 use std::path::Path;
 
 #[derive(Debug, clap::Subcommand)]
-pub(crate) enum AccessVerb {
-    /// Show, admit, change or remove firms.
-    #[command(subcommand)]
-    Firm(FirmVerb),
-    /// Show, add or revoke clients' keys, for the whole cluster.
-    #[command(subcommand)]
-    Key(KeyVerb),
-}
-
-#[derive(Debug, clap::Subcommand)]
 pub(crate) enum FirmVerb {
     /// Show the firms with their accounts, keys and switches, from any node.
     Show(ReadArgs),
@@ -175,37 +165,36 @@ fn public_key(argument: &str) -> Result<String> {
     }
 }
 
-pub(super) fn run(verb: &AccessVerb) -> Result<Outcome> {
+pub(super) fn run(verb: &FirmVerb) -> Result<Outcome> {
     let amend = |change, name: &str, body| {
         send(change, &format!("PATCH /admin/firms/{}", encode(name)), body)
     };
     match verb {
-        AccessVerb::Firm(FirmVerb::Show(args)) => args.read("firms", print_register::firms),
-        AccessVerb::Firm(FirmVerb::DefaultShares { state, change }) => send(
+        FirmVerb::Show(args) => args.read("firms", print_register::firms),
+        FirmVerb::DefaultShares { state, change } => send(
             change,
             "PATCH /admin/venue",
             json!({ "venue": { "default_shares": state == "on" } }),
         ),
-        AccessVerb::Key(KeyVerb::Show(args)) => args.read("keys", print_register::keys),
-        AccessVerb::Firm(FirmVerb::Admit { firm, change }) => post(change, "firms", json!(firm)),
-        AccessVerb::Firm(FirmVerb::Change {
-            firm,
-            rename,
-            add_accounts,
-            remove_accounts,
-            change,
-        }) => {
+        FirmVerb::Admit { firm, change } => post(change, "firms", json!(firm)),
+        FirmVerb::Change { firm, rename, add_accounts, remove_accounts, change } => {
             let mut body = json!(firm);
             body["rename"] = json!(rename);
             (body["add_accounts"], body["remove_accounts"]) =
                 (json!(add_accounts), json!(remove_accounts));
             amend(change, &firm.name, body)
         }
-        AccessVerb::Firm(FirmVerb::Remove { name, cancel_orders, change }) => {
+        FirmVerb::Remove { name, cancel_orders, change } => {
             amend(change, name, json!({ "removed": true, "cancel_orders": cancel_orders }))
         }
-        AccessVerb::Key(KeyVerb::Add { key, change }) => post(change, "keys", json!(key)),
-        AccessVerb::Key(KeyVerb::Revoke { name, change }) => {
+    }
+}
+
+pub(super) fn run_key(verb: &KeyVerb) -> Result<Outcome> {
+    match verb {
+        KeyVerb::Show(args) => args.read("keys", print_register::keys),
+        KeyVerb::Add { key, change } => post(change, "keys", json!(key)),
+        KeyVerb::Revoke { name, change } => {
             send(change, &format!("DELETE /admin/keys/{}", encode(name)), json!({}))
         }
     }

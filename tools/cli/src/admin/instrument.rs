@@ -9,16 +9,6 @@ use gavel_api::client::encode;
 use serde_json::{Value, json};
 
 #[derive(Debug, clap::Subcommand)]
-pub(crate) enum ListingVerb {
-    /// Show, add, change, suspend, resume or delist instruments, in their own units.
-    #[command(subcommand)]
-    Instrument(Box<InstrumentVerb>),
-    /// Show, add, change or remove calendars.
-    #[command(subcommand)]
-    Calendar(Box<CalendarVerb>),
-}
-
-#[derive(Debug, clap::Subcommand)]
 pub(crate) enum InstrumentVerb {
     /// Show all instruments, or one with its definition, phase and price bands, from any node.
     Show {
@@ -171,22 +161,19 @@ pub(crate) struct CalendarArgs {
     half_days: Option<Vec<String>>,
 }
 
-pub(super) fn run(verb: &ListingVerb) -> Result<Outcome> {
+pub(super) fn run_calendar(verb: &CalendarVerb) -> Result<Outcome> {
     match verb {
-        ListingVerb::Instrument(verb) => instrument(verb),
-        ListingVerb::Calendar(verb) => match &**verb {
-            CalendarVerb::Show(args) => args.read("calendars", print_register::calendars),
-            CalendarVerb::Set { name, values, change } => {
-                send(change, &format!("PATCH /admin/calendars/{}", encode(name)), calendar(values))
-            }
-            CalendarVerb::Remove { name, change } => {
-                send(change, &format!("DELETE /admin/calendars/{}", encode(name)), json!({}))
-            }
-        },
+        CalendarVerb::Show(args) => args.read("calendars", print_register::calendars),
+        CalendarVerb::Set { name, values, change } => {
+            send(change, &format!("PATCH /admin/calendars/{}", encode(name)), calendar(values))
+        }
+        CalendarVerb::Remove { name, change } => {
+            send(change, &format!("DELETE /admin/calendars/{}", encode(name)), json!({}))
+        }
     }
 }
 
-fn instrument(verb: &InstrumentVerb) -> Result<Outcome> {
+pub(super) fn run(verb: &InstrumentVerb) -> Result<Outcome> {
     let (Named { symbol, change }, body) = match verb {
         InstrumentVerb::Show { symbol: None, read: args } => {
             return read(&args.connection, "symbols", print::symbols);

@@ -14,17 +14,15 @@ use serde_json::Value;
 pub(super) type Lines = Result<Vec<String>>;
 
 pub(super) fn status(answer: &Value) -> Lines {
-    Ok(screen::summary(&Status::deserialize(answer)?)
-        .iter()
-        .map(|line| line.content().clone())
-        .collect())
+    Ok(unstyled(&screen::summary(&Status::deserialize(answer)?)))
 }
 
 pub(super) fn screen(answer: &Value) -> Lines {
-    Ok(screen::whole(&Status::deserialize(answer)?, Vec::new())
-        .iter()
-        .map(|line| line.content().clone())
-        .collect())
+    Ok(unstyled(&screen::whole(&Status::deserialize(answer)?, Vec::new())))
+}
+
+fn unstyled(lines: &[screen::Line]) -> Vec<String> {
+    lines.iter().map(|line| line.content().clone()).collect()
 }
 
 pub(super) fn applied(answer: &Value) -> Lines {

@@ -101,61 +101,37 @@ pub(crate) struct ExportArgs {
 }
 
 pub(crate) fn run(verb: &TradeVerb) -> Result<Outcome> {
-    match verb {
-        TradeVerb::Trades {
-            firm,
-            after,
-            export: export @ ExportArgs { archive: Some(dir), .. },
-            ..
-        } => {
-            let query = TradeQuery { firm: firm.clone(), after: after.clone(), ..export.query() };
-            archive::trades::run(dir, (Export::Trades, query), export.json.then_some("trades"))
+    let (export, name, args, query) = match verb {
+        TradeVerb::Trades { firm, after, export: args, .. } => {
+            let query = TradeQuery { firm: firm.clone(), after: after.clone(), ..args.query() };
+            (Export::Trades, "trades", args, query)
         }
-        TradeVerb::Positions {
-            firm,
-            by,
-            export: export @ ExportArgs { archive: Some(dir), .. },
-        } => {
-            let query =
-                TradeQuery { firm: firm.clone(), is_by_firm: by == "firm", ..export.query() };
-            archive::trades::run(
-                dir,
-                (Export::Positions, query),
-                export.json.then_some("positions"),
-            )
+        TradeVerb::Positions { firm, by, export: args } => {
+            let query = TradeQuery { firm: firm.clone(), is_by_firm: by == "firm", ..args.query() };
+            (Export::Positions, "positions", args, query)
         }
-        TradeVerb::Summary(export @ ExportArgs { archive: Some(dir), .. }) => {
-            let asked = (Export::Summary, export.query());
-            archive::trades::run(dir, asked, export.json.then_some("summary"))
-        }
-        TradeVerb::Trades { firm, after, follow, export } => {
-            let always = export.path("trades") + &parameter("firm", firm);
-            let mut first =
-                always.clone() + &parameter("day", &export.day) + &parameter("after", after);
-            let mut then = None;
-            if *follow {
-                first += "&bust_rows=true";
-                // Later requests leave out `day=current`: they would miss the day's last trades
-                // once the next day begins.
-                let day = export.day.clone().filter(|day| day != "current");
-                then = Some(always + &parameter("day", &day));
-            }
-            Reader::new(export, "trades", then).print(first)
-        }
-        TradeVerb::Positions { firm, by, export } => {
-            let more = parameter("day", &export.day) + &parameter("firm", firm);
-            let path = format!("{}{more}&by={by}", export.path("positions"));
-            Reader::new(export, "positions", None).print(path)
-        }
-        TradeVerb::Summary(export) => {
-            let path = export.path("summary") + &parameter("day", &export.day);
-            Reader::new(export, "summary", None).print(path)
-        }
+        TradeVerb::Summary(args) => (Export::Summary, "summary", args, args.query()),
         TradeVerb::Bust { trade, change } => {
             ensure!(change.reason.is_some(), "a bust needs a reason: add --reason TEXT");
-            post(change, &format!("trades/{trade}/bust"), json!({}))
+            return post(change, &format!("trades/{trade}/bust"), json!({}));
         }
+    };
+    if let Some(dir) = &args.archive {
+        return archive::trades::run(dir, (export, query), args.json.then_some(name));
     }
+    let always = args.path(name) + &parameter("firm", &query.firm);
+    let first = always.clone() + &parameter("day", &query.day) + &parameter("after", &query.after);
+    let (first, follows) = match verb {
+        TradeVerb::Trades { follow: true, .. } => {
+            // Later requests leave out `day=current`: they would miss the day's last trades
+            // once the next day begins.
+            let day = query.day.filter(|day| day != "current");
+            (first + "&bust_rows=true", Some(always + &parameter("day", &day)))
+        }
+        TradeVerb::Positions { by, .. } => (format!("{first}&by={by}"), None),
+        _ => (first, None),
+    };
+    Reader::new(args, name, follows).print(first)
 }
 
 fn parameter(name: &str, value: &Option<String>) -> String {

@@ -2,8 +2,8 @@
 
 use super::args::{ChangeArgs, Connection, OrderEntryArgs, ReadArgs, ScopedArgs};
 use super::client::Node;
-use super::firm::{self, AccessVerb};
-use super::instrument::{self, ListingVerb};
+use super::firm::{self, FirmVerb, KeyVerb};
+use super::instrument::{self, CalendarVerb, InstrumentVerb};
 use super::symbol::{self, SymbolVerb};
 use super::trades::{self, TradeVerb};
 use super::venue_file::{self, FileVerb};
@@ -19,10 +19,18 @@ use serde_json::json;
 pub(crate) enum VenueVerb {
     #[command(flatten)]
     File(FileVerb),
-    #[command(flatten)]
-    Listing(ListingVerb),
-    #[command(flatten)]
-    Access(AccessVerb),
+    /// Show, add, change, suspend, resume or delist instruments, in their own units.
+    #[command(subcommand)]
+    Instrument(Box<InstrumentVerb>),
+    /// Show, add, change or remove calendars.
+    #[command(subcommand)]
+    Calendar(Box<CalendarVerb>),
+    /// Show, admit, change or remove firms.
+    #[command(subcommand)]
+    Firm(FirmVerb),
+    /// Show, add or revoke clients' keys, for the whole cluster.
+    #[command(subcommand)]
+    Key(KeyVerb),
     #[command(flatten)]
     Symbol(SymbolVerb),
     /// Show the best price levels of an instrument, from any node.
@@ -98,8 +106,10 @@ pub(crate) fn run(verb: &VenueVerb) -> Result<Outcome> {
     use VenueVerb as V;
     match verb {
         V::File(verb) => venue_file::run(verb),
-        V::Listing(verb) => instrument::run(verb),
-        V::Access(verb) => firm::run(verb),
+        V::Instrument(verb) => instrument::run(verb),
+        V::Calendar(verb) => instrument::run_calendar(verb),
+        V::Firm(verb) => firm::run(verb),
+        V::Key(verb) => firm::run_key(verb),
         V::Symbol(verb) => symbol::run(verb),
         V::Book { symbol, depth, read: ReadArgs { stale, connection } } => {
             let path = format!("book/{}?depth={depth}&stale={stale}", encode(symbol));
