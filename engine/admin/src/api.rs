@@ -44,9 +44,7 @@ pub(crate) struct Api {
 
 impl Api {
     pub(crate) fn new(node: Arc<dyn Node>, changes: Arc<Changes>) -> Self {
-        let [readers, slow_readers, writer, limits, stops, slow_stops, urgent, large_body] =
-            [READERS_MAX, READERS_MAX, 1, 1, STOPS_MAX, STOPS_MAX, STOPS_MAX, 1]
-                .map(|n| Arc::new(Semaphore::new(n)));
+        let lane = |width| Arc::new(Semaphore::new(width));
         let target = Arc::clone(&node);
         let begin = Arc::new(move |change: &Change, caller: &Caller, dry_run| {
             target.begin(change, caller, dry_run)
@@ -54,14 +52,14 @@ impl Api {
         Self {
             node,
             changes,
-            readers,
-            slow_readers,
-            writer,
-            limits,
-            stops,
-            slow_stops,
-            urgent,
-            large_body,
+            readers: lane(READERS_MAX),
+            slow_readers: lane(READERS_MAX),
+            writer: lane(1),
+            limits: lane(1),
+            stops: lane(STOPS_MAX),
+            slow_stops: lane(STOPS_MAX),
+            urgent: lane(STOPS_MAX),
+            large_body: lane(1),
             tickets: Mutex::default(),
             denied: Default::default(),
             denials: Mutex::default(),

@@ -80,23 +80,10 @@ pub(crate) fn parse(name: &str, text: String) -> Result<Read> {
         (toml::from_str(&text).map_err(|error| from_toml(name, &text, &error, MANUAL))?, Vec::new())
     };
     let read = Read { document, name: name.into(), text, rows };
-    let instruments = read
-        .document
-        .instrument
-        .iter()
-        .map(|it| it.cancel_orders)
-        .zip(0..)
-        .map(|(flag, nth)| (flag, "instrument", nth));
-    let firms = read
-        .document
-        .firm
-        .iter()
-        .map(|it| it.cancel_orders)
-        .zip(0..)
-        .map(|(flag, nth)| (flag, "firm", nth));
-    if let Some((_, section, nth)) =
-        instruments.chain(firms).find(|(flag, _, _): &(_, _, usize)| flag.is_some())
-    {
+    let instrument = read.document.instrument.iter().position(|it| it.cancel_orders.is_some());
+    let firm = read.document.firm.iter().position(|it| it.cancel_orders.is_some());
+    for (section, nth) in [("instrument", instrument), ("firm", firm)] {
+        let Some(nth) = nth else { continue };
         let place = read.place(&format!("/{section}/{nth}/cancel_orders"));
         bail!(
             "{place}: cancel_orders would hold every time that the file is applied. Use --cancel-orders."

@@ -35,4 +35,4 @@ pub use plan::{
 };
 pub use show::{calendars, firms, keys, shares, show};
 pub use state::{ClientKey, FixInForce, InForce};
-pub use units::{instant, parse_quantity, quantity};
+pub use units::{instant, parse_quantity, quantity, snake_case};

@@ -144,6 +144,7 @@ fn planned<'a>(
     change: &VenueChange,
     context: Context,
 ) -> Result<Planner<'a>, Problem> {
+    let mut planner = Planner::new(venue, context, Expects::Existing);
     let single;
     let (file, expects) = match change {
         VenueChange::Apply(file) => (file, Expects::Either),
@@ -159,17 +160,15 @@ fn planned<'a>(
             (&single, Expects::Existing)
         }
         VenueChange::FixNumbers(name, numbers) => {
-            let mut planner = Planner::new(venue, context, Expects::Existing);
             planner.set_fix_numbers(name, *numbers)?;
             return Ok(planner);
         }
         VenueChange::Revoke(word) => {
-            let mut planner = Planner::new(venue, context, Expects::Existing);
             planner.revoke(keys::find(venue, word)?);
             return Ok(planner);
         }
     };
-    let mut planner = Planner::new(venue, context, expects);
+    planner.expects = expects;
     planner.plan.left_out = venue.symbols.len()
         + venue.calendars.len()
         + venue.firms.len()
@@ -331,8 +330,12 @@ impl Place {
         Problem { pointer: Some(format!("{entry}/{key}").into()), ..problem }
     }
 
+    fn flaw(&self, key: &'static str, what: impl Into<String>, fix: &str) -> Problem {
+        self.refuse(Flaw::new(key, what, fix))
+    }
+
     fn twice(&self, key: &'static str) -> Problem {
-        self.refuse(Flaw::new(key, "is given twice", format!("Name each {} once", self.section)))
+        self.flaw(key, "is given twice", &format!("Name each {} once", self.section))
     }
 }
 

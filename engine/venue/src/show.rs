@@ -2,7 +2,7 @@
 
 use crate::calendar::{date_of, unless_empty};
 use crate::state::{ClientKey, FirmInForce, InForce};
-use crate::units::{instant, price, quantity};
+use crate::units::{instant, price, quantity, snake_case};
 use gavel_api::model::{
     self, AccountLimits, CalendarState, Calendars, Firm, FirmState, Firms, Instrument, Key, Keys,
     LimitChange, Listing, Shares, VenueFile, VenueSettings,
@@ -10,8 +10,7 @@ use gavel_api::model::{
 use gavel_book::SymbolSettings;
 use gavel_config::stp_name;
 use gavel_types::{
-    BandAction, Decimal, KeyRole, Nanos, Price, RiskLimits, SharesEntry, Sharing, StpInstruction,
-    TradingPhase,
+    BandAction, Decimal, Nanos, Price, RiskLimits, SharesEntry, Sharing, StpInstruction,
 };
 use std::collections::BTreeMap;
 
@@ -69,7 +68,7 @@ pub fn calendars(venue: &InForce, now: Nanos) -> Calendars {
     let calendars = venue.calendars.iter().map(|(id, (calendar, turns))| {
         let next = turns.iter().filter(|turn| turn.at() > now).map(|turn| model::Turn {
             time: instant(turn.at()),
-            phase: phase_name(turn.phase).into(),
+            phase: snake_case(&turn.phase),
             day: date_of(turn.day.0.into()).to_string(),
         });
         CalendarState {
@@ -172,31 +171,14 @@ pub(crate) fn key(
     ClientKey { key, is_revoked, is_gateway, .. }: &ClientKey,
     firm: Option<&str>,
 ) -> Key {
-    let role = match key.identity.role {
-        _ if *is_gateway => "gateway",
-        KeyRole::Trade => "trade",
-        KeyRole::Read => "read",
-        KeyRole::Admin => "admin",
-    };
     Key {
         id: Some(key.identity.key_id),
         name: Some(key.name.clone()),
         firm: firm.map(String::from),
-        role: Some(role.into()),
+        role: Some(if *is_gateway { "gateway".into() } else { snake_case(&key.identity.role) }),
         public_key: Some(gavel_text::hex(&key.public_key)),
         sessions: unless_empty(key.sessions.iter().map(ToString::to_string).collect()),
         revoked: is_revoked.then_some(true),
-    }
-}
-
-pub(crate) fn phase_name(phase: TradingPhase) -> &'static str {
-    match phase {
-        TradingPhase::PreOpen => "pre_open",
-        TradingPhase::OpeningAuction => "opening_auction",
-        TradingPhase::Continuous => "continuous",
-        TradingPhase::ClosingAuction => "closing_auction",
-        TradingPhase::Halt => "halt",
-        TradingPhase::Closed => "closed",
     }
 }
 

@@ -267,9 +267,7 @@ impl InForce {
     /// The refusal of a word that means no symbol.
     #[must_use]
     pub fn unknown_symbol(word: &str) -> Problem {
-        Problem::not_found(format!(
-            "There is no instrument {word:?}. `gavel venue instrument show` lists them."
-        ))
+        unknown("instrument", word, "venue instrument show")
     }
 
     /// A symbol's settings, if it is defined.
@@ -377,11 +375,8 @@ impl InForce {
     /// # Errors
     /// If there is none.
     pub fn firm(&self, name: &str) -> Result<FirmId, Problem> {
-        self.firms.iter().find(|(_, firm)| firm.name == name).map(|(id, _)| *id).ok_or_else(|| {
-            Problem::not_found(format!(
-                "There is no firm {name:?}. `gavel venue firm show` lists them."
-            ))
-        })
+        let found = self.firms.iter().find(|(_, firm)| firm.name == name);
+        found.map(|(id, _)| *id).ok_or_else(|| unknown("firm", name, "venue firm show"))
     }
 
     /// The FIX session with this name, and its id.
@@ -391,11 +386,7 @@ impl InForce {
     pub fn fix_session(&self, name: &str) -> Result<(u64, &FixInForce), Problem> {
         let found =
             self.fix.iter().find(|(_, it)| it.terms.definition.name.as_deref() == Some(name));
-        found.map(|(id, session)| (*id, session)).ok_or_else(|| {
-            Problem::not_found(format!(
-                "There is no FIX session {name:?}. `gavel fix sessions` lists them."
-            ))
-        })
+        found.map(|(id, it)| (*id, it)).ok_or_else(|| unknown("FIX session", name, "fix sessions"))
     }
 
     /// A FIX session's definition, with the name that its firm has now.
@@ -414,6 +405,11 @@ impl InForce {
     pub fn requires_keys(&self) -> bool {
         self.settings.is_some_and(|settings| settings.requires_keys)
     }
+}
+
+/// The refusal of a name that the register lacks. `verb` lists the names of its kind.
+pub(crate) fn unknown(kind: &str, name: &str, verb: &str) -> Problem {
+    Problem::not_found(format!("There is no {kind} {name:?}. `gavel {verb}` lists them."))
 }
 
 fn entry(register: &Register, id: u64) -> Option<(SymbolId, Entry)> {

@@ -1,4 +1,4 @@
-//! Quantities in an instrument's own units, prices and instants, as text.
+//! Quantities in an instrument's own units, prices, instants and variants of enums, as text.
 
 use gavel_api::model::Scalar;
 use gavel_config::{Flaw, parse_decimal};
@@ -15,6 +15,19 @@ pub fn quantity(units: u64, scale: u8) -> String {
 #[must_use]
 pub fn instant(at: Nanos) -> String {
     gavel_text::utc(at.0).to_string()
+}
+
+/// The name of an enum's variant, as JSON and labels write it.
+#[must_use]
+pub fn snake_case(variant: &dyn std::fmt::Debug) -> String {
+    let mut name = String::new();
+    for letter in format!("{variant:?}").chars() {
+        if letter.is_ascii_uppercase() && !name.is_empty() {
+            name.push('_');
+        }
+        name.push(letter.to_ascii_lowercase());
+    }
+    name
 }
 
 /// The digits before and after a quantity's decimal point.

@@ -29,18 +29,11 @@ impl Service {
             handles.snapshot_asked.add(1);
         }
     }
-
-    /// Reloads after SIGHUP.
-    pub(crate) fn reload(&self) {
-        if let Err(problem) = self.reload_admin() {
-            event!(ReloadFailed, "[admin]: {problem}");
-        }
-    }
 }
 
 impl Node for Service {
     fn access(&self) -> Arc<Access> {
-        Arc::clone(&self.loaded().access)
+        Arc::clone(&self.examiner.loaded().access)
     }
 
     fn report_denial(&self, what: &str) {
@@ -58,7 +51,7 @@ impl Node for Service {
     }
 
     fn venue(&self) -> Result<Arc<Venue>, Problem> {
-        self.venue()
+        self.examiner.venue()
     }
 
     fn limits(&self, member: &str) -> Result<gavel_api::model::MemberLimits, Problem> {

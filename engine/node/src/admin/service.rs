@@ -8,11 +8,10 @@ use crate::history::volumes::Volumes;
 use crate::observe::export::Pages;
 use crate::observe::{Examiner, host};
 use crate::start::Start;
-use crate::start::admin_files::AdminFiles;
 use crate::venue::Registrar;
 use gavel_admin::health;
-use gavel_api::model::{Host, Status, Venue};
-use gavel_api::{Problem, lock, unix_seconds};
+use gavel_api::model::{Host, Status};
+use gavel_api::{lock, unix_seconds};
 use gavel_io::clock::SystemClock;
 use gavel_link::Watermark;
 use gavel_pipeline::Handles;
@@ -77,17 +76,9 @@ impl Service {
         }
     }
 
-    pub(super) fn loaded(&self) -> Arc<AdminFiles> {
-        self.examiner.loaded()
-    }
-
-    pub(super) fn venue(&self) -> Result<Arc<Venue>, Problem> {
-        self.examiner.venue()
-    }
-
     /// Builds the status with its health findings. If `with_tables`, recounts sessions and orders.
     pub(super) fn examine(&self, with_tables: bool) -> Status {
-        let loaded = self.loaded();
+        let loaded = self.examiner.loaded();
         let asked = self.examiner.await_samples(with_tables);
         let mut status = self.examiner.figures(asked);
         status.host.certificate_expiry_time =

@@ -4,6 +4,7 @@ use super::members::{Change, Member};
 use super::verification::{self, Verification};
 use gavel_api::model::Finding;
 use gavel_replication::{CopyRule, Impairment, MemberStatus, ROUNDS_OWED_MAX};
+use gavel_venue::snake_case;
 use serde::{Deserialize, Serialize};
 
 /// A request on the control socket.
@@ -164,15 +165,9 @@ impl Status {
             durable: peer.durable.0,
             behind: status.last.0.saturating_sub(peer.received.0),
         });
-        let role = match status.role {
-            gavel_raft::Role::Follower => "follower",
-            gavel_raft::Role::PreCandidate => "pre-candidate",
-            gavel_raft::Role::Candidate => "candidate",
-            gavel_raft::Role::Leader => "leader",
-        };
         Self {
             node: status.node.0,
-            role: role.into(),
+            role: snake_case(&status.role).replace('_', "-"),
             term: status.term.0,
             leader: status.leader.map(|leader| leader.0),
             ack: status.rule.rule.to_string(),

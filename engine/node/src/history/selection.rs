@@ -4,7 +4,6 @@
 //! that the store lacks without returning it as [`Missing`].
 
 use super::date;
-use gavel_contract::{Codec, FileStore};
 use gavel_io::codec::Zstd;
 use gavel_io::files::DataFiles;
 use gavel_pipeline::trades::{Cursor, Filter, Gap, StoredTrades, Trade};
@@ -52,14 +51,11 @@ pub(crate) struct Scanned {
     pub(crate) missing: Vec<Missing>,
 }
 
-/// A node's trade store.
-pub(crate) type Store = Source<DataFiles, Zstd>;
-
-/// A store, and the ports to its files.
-pub(crate) struct Source<F, C> {
+/// A node's trade store, and the ports to its files.
+pub(crate) struct Store {
     pub(crate) stored: StoredTrades,
-    pub(crate) files: F,
-    pub(crate) codec: C,
+    pub(crate) files: DataFiles,
+    pub(crate) codec: Zstd,
 }
 
 impl Selection {
@@ -95,7 +91,7 @@ impl Selection {
     /// `chunks_max` chunks have been read.
     pub(crate) fn scan(
         &self,
-        Source { stored, files, codec }: &mut Source<impl FileStore, impl Codec>,
+        Store { stored, files, codec }: &mut Store,
         chunks_max: usize,
         mut visit: impl FnMut(&Trade, bool) -> ControlFlow<()>,
     ) -> Scanned {

@@ -4,13 +4,13 @@
 
 use super::directories::{directories, ids, pending_limits, transfer};
 use super::observers::ReplicatorSample;
-use super::values::snake_case;
 use crate::control::verification::{self, Verification};
 use gavel_api::model::{ClusterMember, Link, Peer, Replication, StateHash};
 use gavel_config::ClusterSettings;
 use gavel_contract::{Copies, MemberRole};
 use gavel_raft::Role;
 use gavel_types::{Index, Nanos, NodeId, Term};
+use gavel_venue::snake_case;
 use std::collections::VecDeque;
 
 /// Most samples of the log's growth that are kept; beyond this the older half is thinned.

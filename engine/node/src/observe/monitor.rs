@@ -6,7 +6,6 @@
 use super::cluster_view::ClusterView;
 use super::host;
 use super::observers::Readers;
-use super::values::snake_case;
 use crate::events::event;
 use crate::keys::{Admitted, log_refusal};
 use crate::start::Start;
@@ -18,7 +17,7 @@ use gavel_api::model::{
 use gavel_link::Watermark;
 use gavel_pipeline::Occupancy;
 use gavel_types::{Index, Nanos, OrderRejectReason};
-use gavel_venue::InForce;
+use gavel_venue::{InForce, snake_case};
 use std::cmp::Reverse;
 use std::time::{Duration, SystemTime};
 

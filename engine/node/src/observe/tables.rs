@@ -5,7 +5,7 @@
 //! Limits: one scan a second, and one when the API needs current tables.
 
 use super::usage::{Counts, Tally};
-use super::values::{definition, snake_case};
+use super::values::definition;
 use gavel_api::model::{self, BlockedFirm, Limits, Member, Symbol, Venue};
 use gavel_book::{Book, Controls, SymbolSummary};
 use gavel_contract::OrderMachine;
@@ -14,7 +14,7 @@ use gavel_session::{Session, Sessioned};
 use gavel_types::{
     Account, Decimal, DefineSymbol, FirmEntry, FirmId, Nanos, RiskLimits, SessionSlot, SharesEntry,
 };
-use gavel_venue::{InForce, quantity};
+use gavel_venue::{InForce, quantity, snake_case};
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering::Relaxed};

@@ -6,18 +6,6 @@ use gavel_api::model::{Definition, Replication};
 use gavel_config::stp_name;
 use gavel_types::{DefineSymbol, Price};
 
-/// The name of an enum's variant, as JSON and labels write it.
-pub(crate) fn snake_case(variant: &dyn std::fmt::Debug) -> String {
-    let mut name = String::new();
-    for letter in format!("{variant:?}").chars() {
-        if letter.is_ascii_uppercase() && !name.is_empty() {
-            name.push('_');
-        }
-        name.push(letter.to_ascii_lowercase());
-    }
-    name
-}
-
 pub(crate) fn price(price: Price) -> String {
     price.decimal().to_string()
 }

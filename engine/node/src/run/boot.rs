@@ -20,7 +20,7 @@ use crate::admin::{self, Listener};
 use crate::disk::fail_stop::FailStop;
 use crate::disk::open;
 use crate::disk::ports::Node;
-use crate::events::event;
+use crate::events::{self, Kind, event};
 pub use crate::exit::Failure;
 use crate::exit::no_thread;
 use crate::feed;
@@ -148,7 +148,7 @@ fn run(
         reload,
     };
     life.serve(shadow, serving)?;
-    messages::stopping();
+    events::announce(Kind::Stopping, "Stopping: telling clients.");
     member.iter().for_each(|member| member.control.step_down());
     handles.stop.set(true);
     wait_for_clients(&life.signals);

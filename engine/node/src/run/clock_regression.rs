@@ -1,8 +1,8 @@
 //! Detects that the wall clock was set back. Timestamps never fall, so log time runs at half speed
 //! until the clock has caught up, and timers fire late.
 //!
-//! Inputs -> outputs: the last record's time at start, then clock samples -> warnings.
-//! Invariants: one warning when the clock falls behind, and one when it has caught up.
+//! Inputs -> outputs: the last record's time at start, then clock samples -> the clock's lag.
+//! Invariants: the answer changes once when the clock falls behind, and once when it has caught up.
 //! Limits: steps below [`LEAST_NS`] are normal for time daemons and are ignored. Changes between
 //! two samples are not seen.
 //! Source: SAFETY 21.
@@ -14,15 +14,6 @@ use std::time::Duration;
 /// The smallest backward step that is reported (ns).
 const LEAST_NS: u64 = 1_000_000_000;
 
-/// The clock fell behind the log, or caught up.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum ClockWarning {
-    /// The clock is behind the log's time, by so much.
-    Behind(Duration),
-    /// The clock has caught up with the log's time.
-    CaughtUp,
-}
-
 /// Tracks the log's time, and whether the clock is behind it.
 #[derive(Debug)]
 pub(crate) struct ClockRegression {
@@ -30,32 +21,27 @@ pub(crate) struct ClockRegression {
     time: Nanos,
     /// The monotonic time at the last sample.
     mono: Option<Nanos>,
-    is_behind: bool,
+    behind: Option<Duration>,
 }
 
 impl ClockRegression {
     /// Begins with the time of the log's last record.
     pub(crate) fn new(last: Nanos) -> Self {
-        Self { time: last, mono: None, is_behind: false }
+        Self { time: last, mono: None, behind: None }
     }
 
-    /// Takes a clock sample, and returns a warning if the clock has fallen behind or caught up.
-    pub(crate) fn poll(&mut self, now: Now) -> Option<ClockWarning> {
+    /// Takes a clock sample. Until the clock has caught up, returns how far it first fell behind.
+    pub(crate) fn poll(&mut self, now: Now) -> Option<Duration> {
         let passed = now.mono.since(self.mono.unwrap_or(now.mono));
         self.mono = Some(now.mono);
         self.time = now.utc.max(Nanos(self.time.0 + passed / 2));
         let behind_ns = self.time.since(now.utc);
-        match (self.is_behind, behind_ns) {
-            (false, LEAST_NS..) => {
-                self.is_behind = true;
-                Some(ClockWarning::Behind(Duration::from_nanos(behind_ns)))
-            }
-            (true, 0) => {
-                self.is_behind = false;
-                Some(ClockWarning::CaughtUp)
-            }
-            _ => None,
-        }
+        self.behind = match (self.behind, behind_ns) {
+            (None, LEAST_NS..) => Some(Duration::from_nanos(behind_ns)),
+            (_, 0) => None,
+            (behind, _) => behind,
+        };
+        self.behind
     }
 }
 
@@ -78,21 +64,22 @@ mod tests {
     }
 
     #[test]
-    fn a_clock_set_back_is_reported_once_and_again_when_it_has_caught_up() {
+    fn a_clock_set_back_is_reported_with_its_first_lag_until_it_has_caught_up() {
         let mut watch = ClockRegression::new(Nanos(0));
         assert_eq!(watch.poll(at(1, 100 * S)), None);
-        assert_eq!(watch.poll(at(1, 40 * S)), Some(ClockWarning::Behind(Duration::from_secs(60))));
-        assert_eq!(watch.poll(at(11, 50 * S)), None);
-        assert_eq!(watch.poll(at(11, 30 * S)), None, "further back is the same trouble");
+        let behind = Some(Duration::from_secs(60));
+        assert_eq!(watch.poll(at(1, 40 * S)), behind);
+        assert_eq!(watch.poll(at(11, 50 * S)), behind);
+        assert_eq!(watch.poll(at(11, 30 * S)), behind, "further back is the same trouble");
         // UTC is back at 100 s, but the log's time has advanced at half speed to 135 s.
-        assert_eq!(watch.poll(at(71, 100 * S)), None);
-        assert_eq!(watch.poll(at(141, 170 * S)), Some(ClockWarning::CaughtUp));
+        assert_eq!(watch.poll(at(71, 100 * S)), behind);
+        assert_eq!(watch.poll(at(141, 170 * S)), None);
         assert_eq!(watch.poll(at(142, 171 * S)), None);
     }
 
     #[test]
     fn a_log_ahead_of_the_clock_is_reported_at_the_start() {
         let mut watch = ClockRegression::new(Nanos(3_600 * S));
-        assert_eq!(watch.poll(at(1, S)), Some(ClockWarning::Behind(Duration::from_secs(3_599))));
+        assert_eq!(watch.poll(at(1, S)), Some(Duration::from_secs(3_599)));
     }
 }

@@ -1,13 +1,8 @@
-//! The messages of a node's recovery, shadow, reloads and stop.
+//! The messages of a node's recovery, shadow, restart and stop.
 
 use crate::events::{self, Kind, event};
 use gavel_pipeline::{Handles, RestartCause, ShadowNews};
 use gavel_types::SymbolId;
-
-/// Logs a step of a start or a stop: on standard output, as text.
-macro_rules! announce {
-    ($kind:ident, $($words:tt)*) => { events::announce(Kind::$kind, &format!($($words)*)) };
-}
 
 /// Logs what recovery found wrong, and returns what it read.
 pub(crate) fn recovered(handles: &Handles) -> String {
@@ -121,14 +116,6 @@ pub(crate) fn shadow(news: &ShadowNews) {
     }
 }
 
-pub(crate) fn reloaded_without_keys() {
-    event!(
-        Reloaded,
-        "SIGHUP: the node goes on. Except for [admin] and the cluster key, its configuration is \
-         read at the next start; SIGTERM stops it"
-    );
-}
-
 pub(crate) fn pause_ignored() {
     event!(
         SignalIgnored,
@@ -143,7 +130,7 @@ pub(crate) fn restarting(cause: RestartCause) {
         return event!(Rebuilding, "this node restarts to rebuild its state from snapshot and log");
     }
     if cause == RestartCause::Snapshot {
-        announce!(SnapshotReceived, "This node restarts from the primary's snapshot.");
+        events::announce(Kind::SnapshotReceived, "This node restarts from the primary's snapshot.");
         return;
     }
     event!(
@@ -153,14 +140,10 @@ pub(crate) fn restarting(cause: RestartCause) {
     );
 }
 
-pub(crate) fn stopping() {
-    announce!(Stopping, "Stopping: telling clients.");
-}
-
 pub(crate) fn stopped(handles: &Handles, hot_allocations: u64) {
-    announce!(
-        Stopped,
-        "Stopped. Durable up to record {}; {hot_allocations} allocations on hot threads.",
-        handles.durable.read().index
+    let index = handles.durable.read().index;
+    let text = format!(
+        "Stopped. Durable up to record {index}; {hot_allocations} allocations on hot threads."
     );
+    events::announce(Kind::Stopped, &text);
 }

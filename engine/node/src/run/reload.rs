@@ -6,7 +6,6 @@
 //! Not here: the admin API's own files (admin/changes/settings.rs); systemd
 //! (observe/reload_result.rs).
 
-use super::messages;
 use crate::admin::Service;
 use crate::cluster::network;
 use crate::events::event;
@@ -17,7 +16,11 @@ use crate::start::credentials::read_keys;
 pub(crate) fn run(start: &Start, service: &Service) {
     network::reload_key(start);
     match start.settings.keys.as_deref().map(|path| (path, read_keys(path))) {
-        None => messages::reloaded_without_keys(),
+        None => event!(
+            Reloaded,
+            "SIGHUP: the node goes on. Except for [admin] and the cluster key, its configuration \
+             is read at the next start; SIGTERM stops it"
+        ),
         Some((path, Ok(keys))) => service.reload_keys(path, keys),
         Some((_, Err(error))) => event!(
             ReloadFailed,
@@ -25,5 +28,7 @@ pub(crate) fn run(start: &Start, service: &Service) {
              HUP again"
         ),
     }
-    service.reload();
+    if let Err(problem) = service.reload_admin() {
+        event!(ReloadFailed, "[admin]: {problem}");
+    }
 }

@@ -1,24 +1,22 @@
 //! Watches the node from a thread that may block, and passes what changed to its diagnosis.
 
-use super::clock_regression::{ClockRegression, ClockWarning};
+use super::clock_regression::ClockRegression;
 use super::clock_step::ClockStep;
 use super::messages;
 use crate::admin::Service;
 use crate::disk::disk_full::NoRoom;
 use crate::observe::diagnosis::Diagnosis;
 use gavel_contract::Now;
-use gavel_link::{Flag, Reader};
+use gavel_link::Reader;
 use gavel_pipeline::{Handles, ShadowNews};
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 /// The state at the last poll.
 pub(crate) struct Watch {
-    intake: Flag,
     /// The log store's disk-full messages.
     full_disk: Reader<NoRoom>,
     why: String,
-    is_stopped: bool,
     pub(crate) diagnosis: Arc<Diagnosis>,
     clock: ClockRegression,
     step: ClockStep,
@@ -29,28 +27,19 @@ impl Watch {
     pub(crate) const EVERY: Duration = Duration::from_millis(100);
 
     pub(crate) fn new(handles: &Handles, full_disk: Reader<NoRoom>, step: ClockStep) -> Self {
-        let intake = handles.intake.clone();
         let clock = ClockRegression::new(handles.recovered.last.time);
-        Self {
-            intake,
-            full_disk,
-            why: String::new(),
-            is_stopped: false,
-            diagnosis: Arc::default(),
-            clock,
-            step,
-        }
+        Self { full_disk, why: String::new(), diagnosis: Arc::default(), clock, step }
     }
 
     /// Polls the clock, the shadow and the disk, and passes changes on to the diagnosis.
     pub(crate) fn poll(&mut self, handles: &mut Handles, now: Now, admin: Option<&Service>) {
-        let now = self.step.poll(now);
-        if self.step.ahead.is_some() != self.diagnosis.facts().clock_ahead.is_some() {
+        let (now, known) = (self.step.poll(now), self.diagnosis.facts());
+        if self.step.ahead.is_some() != known.clock_ahead.is_some() {
             self.diagnosis.note(|facts| facts.clock_ahead = self.step.ahead);
         }
         admin.inspect(|admin| admin.tick(handles, now.utc));
-        if let Some(warning) = self.clock.poll(now) {
-            let behind = if let ClockWarning::Behind(by) = warning { Some(by) } else { None };
+        let behind = self.clock.poll(now);
+        if behind != known.clock_behind {
             self.diagnosis.note(|facts| facts.clock_behind = behind);
         }
         while let Some(news) = handles.news.pop() {
@@ -60,24 +49,17 @@ impl Watch {
                 // startup.
                 let _ = gavel_io::memory::lock_no_more();
             }
-            let failure = match news {
-                ShadowNews::Snapshot { .. } => None,
+            match news {
+                ShadowNews::Snapshot { .. } => self.diagnosis.note(|it| it.snapshot_failure = None),
                 ShadowNews::GaveUp { why, .. } | ShadowNews::Stopped { why } => {
-                    Some((Instant::now(), why))
+                    self.diagnosis.note(|it| it.snapshot_failure = Some((Instant::now(), why)));
                 }
-                ShadowNews::Damaged { what } => {
-                    self.diagnosis.note(|facts| {
-                        (facts.damage, facts.damage_found) = (Some(what), facts.damage_found + 1);
-                    });
-                    continue;
-                }
-                ShadowNews::DamageRepaired { .. } => {
-                    self.diagnosis.note(|facts| facts.damage = None);
-                    continue;
-                }
-                _ => continue,
-            };
-            self.diagnosis.note(|facts| facts.snapshot_failure = failure);
+                ShadowNews::Damaged { what } => self.diagnosis.note(|it| {
+                    (it.damage, it.damage_found) = (Some(what), it.damage_found + 1);
+                }),
+                ShadowNews::DamageRepaired { .. } => self.diagnosis.note(|it| it.damage = None),
+                _ => {}
+            }
         }
         while let Some(what) = self.full_disk.pop() {
             self.why = match what {
@@ -90,8 +72,8 @@ impl Watch {
                 ),
             };
         }
-        let is_stopped = self.intake.is_set();
-        if std::mem::replace(&mut self.is_stopped, is_stopped) != is_stopped {
+        let is_stopped = handles.intake.is_set();
+        if is_stopped != known.intake_error.is_some() {
             self.diagnosis.note(|facts| facts.intake_error = is_stopped.then(|| self.why.clone()));
         }
     }

@@ -3,11 +3,10 @@
 //!
 //! Not here: the node's own trail of attempts, `audit.jsonl` (gavel-admin).
 
-use crate::observe::values::snake_case;
 use gavel_api::model::{Note, VenueAuditEntry};
 use gavel_session::register::{AuditCause, AuditEntry, Register};
 use gavel_types::{Body, Command, KillScope, Price, SymbolId};
-use gavel_venue::{InForce, instant};
+use gavel_venue::{InForce, instant, snake_case};
 use std::collections::BTreeMap;
 
 /// The `request` of a note in which a node says where its admin API is.

@@ -2,9 +2,8 @@
 
 use super::{Context, Expects, Place, Plan, Planner, check_name, differences};
 use crate::calendar::{DAY_S, Rules, date_of};
-use crate::show::phase_name;
 use crate::state::InForce;
-use crate::units::instant;
+use crate::units::{instant, snake_case};
 use gavel_api::Problem;
 use gavel_api::model::{Calendar, Listing};
 use gavel_config::Flaw;
@@ -101,7 +100,7 @@ impl Planner<'_> {
                 date_of(it.0.into())
             )
         });
-        let (phase, back) = (phase_name(phase), back.unwrap_or_default());
+        let (phase, back) = (snake_case(&phase), back.unwrap_or_default());
         self.say(format!("Calendar {name} {verb}: {fields}. Its phase is {phase}.{back}"));
         let text = serde_json::to_string(&rules.document).expect("a calendar is only text");
         self.plan.draft.calendar(id, &text);
@@ -153,12 +152,9 @@ impl Planner<'_> {
             let user = user.map(|(symbol, _)| format!("instrument {}", self.after.label(*symbol)));
             let is_default = self.after.settings.is_some_and(|settings| settings.calendar == id);
             if let Some(user) = user.or(is_default.then(|| "every new instrument".into())) {
-                let flaw = Flaw::new(
-                    "removed",
-                    format!("is set, but {user} follows it"),
-                    "Give that another calendar first",
-                );
-                return Err(Place::new("calendar", nth, Some(name)).refuse(flaw));
+                let place = Place::new("calendar", nth, Some(name));
+                let what = format!("is set, but {user} follows it");
+                return Err(place.flaw("removed", what, "Give that another calendar first"));
             }
             // The removed calendar's id may be reused, so clear it from delisted instruments.
             let delisted = self.after.entries.iter().filter(|(_, entry)| entry.calendar == id);

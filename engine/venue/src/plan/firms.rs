@@ -140,8 +140,7 @@ impl Planner<'_> {
         let mut seen = BTreeSet::new();
         for (nth, AccountLimits { id, limits }) in given.iter().enumerate() {
             let place = Place::new("account", nth, *id);
-            let missing =
-                || place.refuse(Flaw::new("id", "is missing or 0", "Accounts begin at 1"));
+            let missing = || place.flaw("id", "is missing or 0", "Accounts begin at 1");
             let id = id.filter(|id| *id != 0).ok_or_else(missing)?;
             if !seen.insert(id) {
                 return Err(place.twice("id"));
@@ -167,6 +166,13 @@ impl Planner<'_> {
         self.plan.touches_risk = true;
         true
     }
+}
+
+/// The firm that a key or a FIX session names. An empty name means no firm.
+pub(super) fn firm_named(name: &str, firms: &BTreeMap<String, FirmId>) -> Result<FirmId, Flaw> {
+    let found = if name.is_empty() { Some(FirmId::NONE) } else { firms.get(name).copied() };
+    let fix = "Admit it first; `gavel venue firm show` lists them";
+    found.ok_or_else(|| Flaw::new("firm", format!("is {name:?}, which does not exist"), fix))
 }
 
 fn entry(firm: &FirmInForce) -> FirmEntry {

@@ -3,6 +3,7 @@
 //! Invariants: no two sessions have the same name, or log on under the same version and comp ids.
 //! The sessions of a firm that has left are disabled. No description of a change has a hash.
 
+use super::firms::firm_named;
 use super::{Place, Planner, check_name, differences};
 use crate::calendar::{clock, time_of_day, weekday_names, weekdays, zone};
 use crate::fix::{
@@ -68,12 +69,11 @@ impl Planner<'_> {
             let id = fix_id(comp_ids(definition), new.firm, definition.drop_copy.is_some());
             if !taken.insert(names(&new)) || self.after.fix.contains_key(&id) {
                 let fix = "Give every session its own comp ids";
-                let flaw = Flaw::new("sender_comp_id", "is that of another session", fix);
-                return Err(place.refuse(flaw));
+                return Err(place.flaw("sender_comp_id", "is that of another session", fix));
             }
             if self.after.fix.len() == FIX_SESSIONS_MAX {
                 let what = format!("would be one session more than {FIX_SESSIONS_MAX}");
-                return Err(place.refuse(Flaw::new("name", what, "Remove unused sessions")));
+                return Err(place.flaw("name", what, "Remove unused sessions"));
             }
             self.put_fix(id, new);
         }
@@ -132,11 +132,7 @@ impl Planner<'_> {
         let definition = overlay(&had, given)?;
         let firm = match given.firm.as_deref() {
             None => old.map_or(FirmId::NONE, |it| it.firm),
-            Some("") => FirmId::NONE,
-            Some(name) => *firms.get(name).ok_or_else(|| {
-                let what = format!("is {name:?}, which does not exist");
-                Flaw::new("firm", what, "Admit it first; `gavel venue firm show` lists them")
-            })?,
+            Some(name) => firm_named(name, firms)?,
         };
         let fixed = [
             ("firm", old.is_some_and(|it| it.firm == firm)),

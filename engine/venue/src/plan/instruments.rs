@@ -5,9 +5,9 @@
 
 use super::calendars::phase_at;
 use super::{Place, Planner, check_name, differences, would_cancel};
-use crate::show::{self, phase_name};
+use crate::show;
 use crate::state::Entry;
-use crate::units::{digits, parse_price, parse_quantity, quantity};
+use crate::units::{digits, parse_price, parse_quantity, quantity, snake_case};
 use gavel_api::Problem;
 use gavel_api::model::{self, Instrument, Listing, Scalar};
 use gavel_book::SymbolSettings;
@@ -131,11 +131,7 @@ impl Planner<'_> {
                 self.after.name(*symbol).and_then(|name| owners.insert(name, *symbol))
             {
                 let what = format!("is that of instrument {other} already");
-                return Err(place.refuse(Flaw::new(
-                    "name",
-                    what,
-                    "Give every instrument its own name",
-                )));
+                return Err(place.flaw("name", what, "Give every instrument its own name"));
             }
         }
         Ok(())
@@ -192,7 +188,7 @@ impl Planner<'_> {
         let fields = differences(old.as_ref(), &new);
         let verb = if old.is_some() { "changes" } else { "is added" };
         let mut change = format!("Instrument {} {verb}: {fields}.", self.after.label(symbol));
-        change.extend(phase.map(|phase| format!(" Its phase is {}.", phase_name(phase))));
+        change.extend(phase.map(|phase| format!(" Its phase is {}.", snake_case(&phase))));
         if self.context.has_feed && was_on != Some(FeedChannel::of(&definition, &entry.name)) {
             change += &channel_words(&definition, &entry.name);
         }

@@ -4,9 +4,10 @@
 //! The register also remembers the public keys that a key file has replaced under one id.
 //! A firm's key stays with that firm while it has sessions, since those hold the firm's reports.
 
+use super::firms::firm_named;
 use super::{Place, Planner, check_name, differences};
 use crate::show;
-use crate::state::{ClientKey, InForce, KeyOrigin};
+use crate::state::{ClientKey, InForce, KeyOrigin, unknown};
 use gavel_api::Problem;
 use gavel_api::model::Key;
 use gavel_config::{Flaw, parse_public_key, parse_role, parse_sessions};
@@ -34,6 +35,21 @@ pub(super) fn replaced(venue: &InForce) -> BTreeMap<u64, u64> {
     replaced
 }
 
+/// A valid key without a firm, as the register would hold it.
+pub(super) fn unowned(key: &SessionKey) -> ClientKey {
+    let mut key = key.clone();
+    let is_gateway = key.sessions.pop_if(|it| *it == gavel_config::ALL_FIX_SESSIONS).is_some();
+    ClientKey {
+        key,
+        firm: FirmId::NONE,
+        is_revoked: false,
+        is_gateway,
+        is_final: false,
+        origin: KeyOrigin::default(),
+        replaced: Vec::new(),
+    }
+}
+
 /// The key that a word means: a name, an id, or `id:ID`. A valid key's name comes before a revoked
 /// one's.
 pub(super) fn find(venue: &InForce, word: &str) -> Result<u64, Problem> {
@@ -48,11 +64,7 @@ pub(super) fn find(venue: &InForce, word: &str) -> Result<u64, Problem> {
             );
             Err(Problem::conflict("ambiguous", detail))
         }
-        (named, id) => named.or(id).ok_or_else(|| {
-            Problem::not_found(format!(
-                "There is no key {word:?}. `gavel venue key show` lists them."
-            ))
-        }),
+        (named, id) => named.or(id).ok_or_else(|| unknown("key", word, "venue key show")),
     }
 }
 
@@ -99,15 +111,11 @@ impl Planner<'_> {
             let owner = *by_public.entry(key.key.public_key).or_insert(id);
             if owner != id && !self.before.keys.contains_key(&id) {
                 let what = format!("is that of key {owner} already");
-                return Err(place.refuse(Flaw::new(
-                    "public_key",
-                    what,
-                    "Give every client its own key",
-                )));
+                return Err(place.flaw("public_key", what, "Give every client its own key"));
             }
             if let Some(former) = replaced.get(&fingerprint(&key.key.public_key)) {
                 let what = format!("was replaced as key {former}");
-                return Err(place.refuse(Flaw::new("public_key", what, NEW_KEY)));
+                return Err(place.flaw("public_key", what, NEW_KEY));
             }
             self.put_key(key);
         }
@@ -133,11 +141,11 @@ impl Planner<'_> {
         let repeated = new.iter().find(|it| !names.insert(&it.key.name));
         match repeated.and_then(|it| named.get(&it.key.identity.key_id)) {
             None => Ok(()),
-            Some(place) => Err(place.refuse(Flaw::new(
+            Some(place) => Err(place.flaw(
                 "name",
                 "is that of another key",
                 "Give every key its own name, also one that replaces another",
-            ))),
+            )),
         }
     }
 
@@ -165,17 +173,7 @@ impl Planner<'_> {
         })?;
         let mut new = old.cloned().unwrap_or_else(|| {
             let identity = Identity { key_id, role: KeyRole::Trade };
-            let key =
-                SessionKey { name: String::new(), identity, public_key, sessions: Vec::new() };
-            ClientKey {
-                key,
-                firm: FirmId::NONE,
-                is_revoked: false,
-                is_gateway: false,
-                is_final: false,
-                origin: KeyOrigin::default(),
-                replaced: Vec::new(),
-            }
+            unowned(&SessionKey { name: String::new(), identity, public_key, sessions: Vec::new() })
         });
         if public_key != new.key.public_key {
             let what = format!("is not that of key {key_id}, {:?}", new.key.name);
@@ -201,17 +199,7 @@ impl Planner<'_> {
         new.key.sessions =
             given.sessions.as_deref().map_or(Ok(new.key.sessions), parse_sessions)?;
         new.is_revoked |= given.revoked == Some(true);
-        new.firm = match given.firm.as_deref() {
-            None => new.firm,
-            Some("") => FirmId::NONE,
-            Some(name) => *firms.get(name).ok_or_else(|| {
-                Flaw::new(
-                    "firm",
-                    format!("is {name:?}, which does not exist"),
-                    "Admit it first; `gavel venue firm show` lists them",
-                )
-            })?,
-        };
+        new.firm = given.firm.as_deref().map_or(Ok(new.firm), |name| firm_named(name, firms))?;
         self.check_firm_of(&new)?;
         Ok(new)
     }

@@ -9,6 +9,7 @@ mod key_file;
 
 use super::calendars::phase_at;
 use super::instruments::stands_for_id;
+use super::keys::unowned;
 use super::{Context, Expects, Place, Plan, Planner};
 use crate::calendar::of_hours;
 use crate::show;
@@ -18,7 +19,7 @@ use gavel_api::model::{Calendar, Key, Listing};
 use gavel_config::Settings;
 use gavel_contract::{SessionKey, SymbolSpec, TradingHours};
 use gavel_types::{FirmId, Name, Nanos, SettingsEntry, Sharing, SymbolId, TradingPhase};
-use key_file::{unclaimed, unowned};
+use key_file::unclaimed;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// The name of the calendar that is made from `[[hours]]` without symbols. For hours with symbols,

@@ -62,7 +62,7 @@ impl Service {
         }
         let venue = match scope {
             Scope::Session { target } => self.venue_expecting(&target.to_string())?,
-            _ => self.venue()?,
+            _ => self.examiner.venue()?,
         };
         let found = self.resolve(&venue, scope)?;
         let (changed, mut summary) = describe(action, &found)?;
@@ -124,7 +124,7 @@ impl Service {
         dry_run: bool,
     ) -> Result<Applied, Problem> {
         self.registrar.require_primary()?;
-        let session = self.venue()?.session(target)?.clone();
+        let session = self.examiner.venue()?.session(target)?.clone();
         if let Some(connection) = session.connection.filter(|_| !dry_run) {
             {
                 let ring = &mut self.examiner.monitor().readers.disconnects;
@@ -136,7 +136,7 @@ impl Service {
             let is_closed = |venue: &Venue| {
                 venue.sessions.iter().all(|each| each.connection != Some(connection))
             };
-            wait(CHANGE_TIMEOUT, || self.venue().ok().filter(|venue| is_closed(venue)))
+            wait(CHANGE_TIMEOUT, || self.examiner.venue().ok().filter(|venue| is_closed(venue)))
                 .ok_or_else(|| Problem::unconfirmed("The connection is not closed yet."))?;
         }
         let summary = format!("Session {} is disconnected; it may connect again.", session.id);
@@ -146,7 +146,7 @@ impl Service {
     /// The venue's tables. If `word` is the UUID of a session that the register names and that has
     /// not logged on, they include that session.
     pub(in crate::admin) fn venue_expecting(&self, word: &str) -> Result<Arc<Venue>, Problem> {
-        let mut venue = self.venue()?;
+        let mut venue = self.examiner.venue()?;
         let expected = self
             .registrar
             .in_force()
@@ -185,7 +185,7 @@ impl Service {
             Done { index: receipt.stamp.index.0, cancelled: Some(receipt.cancelled.into()) }
         };
         // Rescan the tables, so that the next status shows the change.
-        self.venue().map(|_| done)
+        self.examiner.venue().map(|_| done)
     }
 
     fn remark_on(&self, scope: &Scope) -> Option<String> {

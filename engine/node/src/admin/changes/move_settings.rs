@@ -4,7 +4,6 @@
 //! without the register describe it, so it can move to them and from them.
 
 use crate::admin::service::Service;
-use crate::observe::values::snake_case;
 use crate::venue::commit::refusal;
 use crate::venue::files::context;
 use gavel_admin::Caller;
@@ -13,7 +12,7 @@ use gavel_api::{Problem, lock};
 use gavel_book::Holder;
 use gavel_contract::Clock;
 use gavel_types::{FirmId, SymbolId};
-use gavel_venue::Seed;
+use gavel_venue::{Seed, snake_case};
 use std::collections::BTreeSet;
 use std::sync::Arc;
 

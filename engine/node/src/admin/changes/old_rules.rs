@@ -94,7 +94,7 @@ impl Service {
 
     fn reusable(&self, uuid: SessionUuid) -> Option<(SessionUuid, SessionSlot, SeqNo)> {
         let slots = self.start.settings.plan.session.sessions_max as usize;
-        let has_room = self.venue().ok()?.sessions.len() + FREE_SLOTS_MIN <= slots;
+        let has_room = self.examiner.venue().ok()?.sessions.len() + FREE_SLOTS_MIN <= slots;
         let (slot, session) =
             self.registrar.query(Query::Session(uuid), Consistency::Stale).ok()?.session?;
         let soon = Nanos(self.clock.now().utc.0 + MARGIN_NS);

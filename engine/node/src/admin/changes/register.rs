@@ -175,7 +175,7 @@ impl Service {
     }
 
     /// If a plan's new definitions would cancel many orders in one record, cancels those orders
-    /// first, over several records. Returns their number, as [`Self::finish`] does.
+    /// first, over several records. Returns their number, as `Registrar::finish` does.
     fn clear_first(
         &self,
         plan: &Plan,

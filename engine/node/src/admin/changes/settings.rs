@@ -34,9 +34,8 @@ impl Service {
     /// The configuration keys in force, ignoring command-line flags.
     fn keys_in_force(&self) -> BTreeMap<String, (String, bool)> {
         let mut keys = effective_keys(&self.start.text);
-        keys.extend(
-            effective_keys(&self.loaded().text).into_iter().filter(|(key, _)| is_reloadable(key)),
-        );
+        let reloaded = effective_keys(&self.examiner.loaded().text);
+        keys.extend(reloaded.into_iter().filter(|(key, _)| is_reloadable(key)));
         keys
     }
 
@@ -122,7 +121,7 @@ impl Service {
         if loaded.settings.tls.is_some() != own.admin.tls.is_some() {
             return Err(not_reloaded("Switching TLS on or off needs a restart."));
         }
-        if loaded.settings.users.is_empty() && !self.loaded().settings.users.is_empty() {
+        if loaded.settings.users.is_empty() && !self.examiner.loaded().settings.users.is_empty() {
             return Err(not_reloaded(
                 "Removing all admin.users opens the API, and needs a restart.",
             ));
@@ -131,7 +130,7 @@ impl Service {
     }
 
     /// Reloads `[admin]`, even if the other reloadable files are invalid.
-    pub(in crate::admin) fn reload_admin(&self) -> Result<(), Problem> {
+    pub(crate) fn reload_admin(&self) -> Result<(), Problem> {
         let _one_at_a_time = lock(&PARSING);
         let loaded = self.read_admin()?;
         *lock(&self.examiner.loaded) = Arc::new(loaded);

@@ -39,7 +39,7 @@ impl Service {
     }
 
     pub(in crate::admin) fn back_up(&self, dry_run: bool) -> Result<Applied, Problem> {
-        let parent = self.loaded().settings.backup_dir.clone().ok_or_else(|| {
+        let parent = self.examiner.loaded().settings.backup_dir.clone().ok_or_else(|| {
             Problem::conflict(
                 "not_configured",
                 "Set admin.backup_dir and reload the configuration.",

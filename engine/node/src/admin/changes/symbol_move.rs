@@ -8,7 +8,6 @@
 use crate::admin::service::Service;
 use crate::observe::export::Pages;
 use crate::observe::queries::Query;
-use crate::observe::values::snake_case;
 use crate::wait::wait_briefly;
 use base64::prelude::{BASE64_STANDARD, Engine};
 use gavel_admin::Caller;
@@ -17,6 +16,7 @@ use gavel_api::{Problem, lock};
 use gavel_contract::{Clock, MoveRefusal};
 use gavel_session::moves::{MoveReceipt, commands_of};
 use gavel_types::{Command, MoveCommand, MoveStep, SymbolId};
+use gavel_venue::snake_case;
 use std::collections::BTreeSet;
 use std::ops::ControlFlow;
 use zerocopy::{IntoBytes, TryFromBytes};

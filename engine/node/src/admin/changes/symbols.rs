@@ -5,7 +5,7 @@
 
 use crate::admin::service::Service;
 use crate::observe::queries::Query;
-use crate::observe::values::{definition, price, snake_case};
+use crate::observe::values::{definition, price};
 use crate::venue::commit::{UNFINISHED, not_listed, refusal};
 use gavel_admin::Caller;
 use gavel_api::Problem;
@@ -20,7 +20,7 @@ use gavel_types::{
     BandAction, Command, DefineSymbol, Price, Qty, SeqNo, SessionSlot, SetBands, SetPhase,
     SteeringResult, StpInstruction, SymbolId, TradingPhase,
 };
-use gavel_venue::{InForce, closed, quantity};
+use gavel_venue::{InForce, closed, quantity, snake_case};
 
 /// The largest quantity of one order in a new symbol, unless the request names one.
 const QTY_MAX: Qty = Qty(1_000_000_000);
@@ -207,10 +207,27 @@ impl Service {
     }
 
     fn document(&self, settings: &SymbolSettings) -> model::SymbolSettings {
-        document(
-            settings,
-            self.registrar.in_force().name(settings.definition.symbol).map(String::from),
-        )
+        let SymbolSettings { definition: rules, phase, bands } = settings;
+        let if_set =
+            |value: Price| (value != Price(0) && value != Price::NULL).then(|| price(value));
+        model::SymbolSettings {
+            id: rules.symbol.0,
+            name: self.registrar.in_force().name(rules.symbol).map(String::from),
+            phase: snake_case(&phase.phase),
+            reference: if_set(phase.reference),
+            definition: definition(rules),
+            lot_size: Some(quantity(rules.lot.0, rules.qty_scale)),
+            qty_max_decimal: Some(quantity(rules.qty_max.0, rules.qty_scale)),
+            bands: Bands {
+                low: if_set(bands.low),
+                high: if_set(bands.high),
+                dynamic: if_set(bands.dynamic),
+                action: Some(match bands.action {
+                    BandAction::Reject => model::BandAction::Reject,
+                    BandAction::Halt => model::BandAction::Halt,
+                }),
+            },
+        }
     }
 }
 
@@ -285,29 +302,6 @@ fn decimal(name: &str, text: &Option<String>) -> Result<Option<Price>, Problem> 
         // This value is reserved for "no price", so the order port cannot express it either.
         Some(Price::NULL) => Err(Problem::invalid(format!("{name} is too large."))),
         value => Ok(value),
-    }
-}
-
-fn document(settings: &SymbolSettings, name: Option<String>) -> model::SymbolSettings {
-    let SymbolSettings { definition: rules, phase, bands } = settings;
-    let if_set = |value: Price| (value != Price(0) && value != Price::NULL).then(|| price(value));
-    model::SymbolSettings {
-        id: rules.symbol.0,
-        name,
-        phase: snake_case(&phase.phase),
-        reference: if_set(phase.reference),
-        definition: definition(rules),
-        lot_size: Some(quantity(rules.lot.0, rules.qty_scale)),
-        qty_max_decimal: Some(quantity(rules.qty_max.0, rules.qty_scale)),
-        bands: Bands {
-            low: if_set(bands.low),
-            high: if_set(bands.high),
-            dynamic: if_set(bands.dynamic),
-            action: Some(match bands.action {
-                BandAction::Reject => model::BandAction::Reject,
-                BandAction::Halt => model::BandAction::Halt,
-            }),
-        },
     }
 }
 

@@ -112,7 +112,7 @@ impl Service {
         let names: BTreeSet<_> =
             ids.iter().map(|id| SessionUuid::of_fix(*id).to_string()).collect();
         let connections = || -> Option<BTreeSet<_>> {
-            let venue = self.venue().ok()?;
+            let venue = self.examiner.venue().ok()?;
             let named = venue.sessions.iter().filter(|it| names.contains(&it.id));
             Some(named.filter_map(|it| it.connection).collect())
         };

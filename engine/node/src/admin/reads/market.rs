@@ -9,7 +9,6 @@ use crate::history::Amount;
 use crate::history::request::{current_days, find_symbol};
 use crate::history::selection::Days;
 use crate::history::volumes::Volume;
-use crate::observe::values::snake_case;
 use gavel_api::model::{
     Depth, Exposure, FirmExposure, FirmPosition, ListQuery, Market, MarketLine, Quote,
 };
@@ -21,6 +20,7 @@ use gavel_session::Sessioned;
 use gavel_types::{
     FirmId, Listing, MdLevel, Name, Price, Qty, Side, SymbolId, Table, TradingPhase,
 };
+use gavel_venue::snake_case;
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
 use std::sync::Arc;

@@ -2,11 +2,11 @@
 
 use crate::admin::service::Service;
 use crate::observe::queries::{Owner, Query};
-use crate::observe::values::{price, snake_case};
+use crate::observe::values::price;
 use gavel_api::Problem;
 use gavel_api::model::{self, Consistency, Level, Sessions};
 use gavel_types::{ClOrdId, MdLevel, Price, Qty, SessionSlot, SymbolId};
-use gavel_venue::{InForce, quantity};
+use gavel_venue::{InForce, quantity, snake_case};
 
 impl Service {
     pub(in crate::admin) fn read_book(
@@ -75,7 +75,7 @@ impl Service {
 
     pub(in crate::admin) fn read_sessions(&self, how: Consistency) -> Result<Sessions, Problem> {
         self.registrar.catch_up(how)?;
-        let sessions = self.venue()?.sessions.clone();
+        let sessions = self.examiner.venue()?.sessions.clone();
         self.registrar.query(Query::Position, how).map(|_| Sessions { sessions })
     }
 

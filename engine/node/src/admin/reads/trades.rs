@@ -9,7 +9,7 @@
 
 use crate::admin::service::Service;
 use crate::history::request::{lacks, named, select};
-use crate::history::selection::{Days, Missing, Scanned, Selection, Source, Store};
+use crate::history::selection::{Days, Missing, Scanned, Selection, Store};
 use crate::history::totals::{Page, Position, Summary};
 use crate::history::{Rows, TRADE_COLUMNS};
 use gavel_api::Problem;
@@ -36,7 +36,7 @@ impl Service {
         let stored = stored.ok_or_else(|| Problem::conflict("trades_missing", off))?;
         let codec =
             Zstd::new().map_err(|error| Problem::new(503, "no_memory", error.to_string()))?;
-        Ok(Source { stored, files: DataFiles::new(&self.start.settings.data_dir, 0), codec })
+        Ok(Store { stored, files: DataFiles::new(&self.start.settings.data_dir, 0), codec })
     }
 
     pub(in crate::admin) fn export_trades(

@@ -4,7 +4,7 @@
 //! operator has just put it back. Only the fields of an entry that were edited are taken.
 
 use super::{Planner, Seed};
-use crate::plan::keys::{fingerprint, replaced};
+use crate::plan::keys::{fingerprint, replaced, unowned};
 use crate::show;
 use crate::state::{ClientKey, InForce, KeyOrigin};
 use gavel_api::model::Key;
@@ -115,20 +115,6 @@ impl Seed {
 /// The valid keys for which the register does not say whether they came from a key file.
 pub(super) fn unclaimed(venue: &InForce) -> impl Iterator<Item = &ClientKey> {
     venue.valid_keys().filter(|it| it.origin == KeyOrigin::default())
-}
-
-pub(super) fn unowned(key: &SessionKey) -> ClientKey {
-    let mut key = key.clone();
-    let is_gateway = key.sessions.pop_if(|it| *it == gavel_config::ALL_FIX_SESSIONS).is_some();
-    ClientKey {
-        key,
-        firm: FirmId::NONE,
-        is_revoked: false,
-        is_gateway,
-        is_final: false,
-        origin: KeyOrigin::default(),
-        replaced: Vec::new(),
-    }
 }
 
 /// True if the register's key may have changed later than the file's entry, which was edited from
