@@ -6,6 +6,7 @@
 //! Not here: what a node needs (gavel-node).
 //! Source: cgroups(7), the kernel's cgroup-v2.rst and cgroup-v1/memory.rst, proc(5), getrlimit(2).
 
+use rustix::process::{Resource, getrlimit};
 use std::fs::read_to_string;
 use std::path::{Path, PathBuf};
 
@@ -57,31 +58,24 @@ impl Confines {
         let groups = Groups::of(&text("/proc/self/cgroup"), &text("/proc/self/mountinfo"));
         let machine = Machine::of(&text("/proc/meminfo"));
         let least = |a: Option<Bound>, b: Option<Bound>| a.into_iter().chain(b).min_by_key(by_left);
-        let limit = |what, name: &str| limit(what).map(|left| Bound { whose: name.into(), left });
+        let limit =
+            |what, name: &str| Some(Bound { whose: name.into(), left: getrlimit(what).current? });
         Self {
             memory: groups.memory(&machine).into_iter().chain(machine.bound()).collect(),
             cpu_thousandths: groups.cpu_thousandths(),
             threads: groups.threads(),
             addresses: least(
-                limit(libc::RLIMIT_AS, "ulimit -v (LimitAS)"),
-                limit(libc::RLIMIT_DATA, "ulimit -d (LimitDATA)"),
+                limit(Resource::As, "ulimit -v (LimitAS)"),
+                limit(Resource::Data, "ulimit -d (LimitDATA)"),
             ),
-            file: limit(libc::RLIMIT_FSIZE, "ulimit -f (LimitFSIZE)"),
-            cpu_s: limit(libc::RLIMIT_CPU, "ulimit -t (LimitCPU)"),
+            file: limit(Resource::Fsize, "ulimit -f (LimitFSIZE)"),
+            cpu_s: limit(Resource::Cpu, "ulimit -t (LimitCPU)"),
         }
     }
 }
 
 fn by_left(bound: &Bound) -> u64 {
     bound.left
-}
-
-/// A resource limit, if there is one.
-fn limit(what: libc::__rlimit_resource_t) -> Option<u64> {
-    let mut limit = libc::rlimit { rlim_cur: 0, rlim_max: 0 };
-    // SAFETY: the kernel writes one rlimit, which is ours.
-    let failed = unsafe { libc::getrlimit(what, &raw mut limit) };
-    (failed == 0 && limit.rlim_cur != libc::RLIM_INFINITY).then_some(limit.rlim_cur)
 }
 
 /// The number that follows `name`, as in `memory.stat` and /proc/meminfo.

@@ -8,7 +8,6 @@
 
 use std::collections::BTreeSet;
 use std::io;
-use std::mem::MaybeUninit;
 
 /// Most CPUs that the system interface can name.
 pub const CPUS_MAX: usize = libc::CPU_SETSIZE as usize;
@@ -63,7 +62,7 @@ pub enum Policy {
 /// If the machine has more than [`CPUS_MAX`] CPUs.
 #[must_use]
 pub fn allowed_cpus() -> Vec<usize> {
-    let mut set = empty_set();
+    let mut set = set_of(&[]);
     // SAFETY: the set is ours and of the size named; pid 0 is the calling thread.
     let failed = unsafe { libc::sched_getaffinity(0, size_of::<libc::cpu_set_t>(), &raw mut set) };
     assert_eq!(failed, 0, "the affinity of the calling thread can be read on up to 1,024 CPUs");
@@ -256,7 +255,8 @@ pub fn numa_node(cpu: usize) -> Option<usize> {
 
 /// Builds a `cpu_set_t` from CPU numbers.
 pub(crate) fn set_of(cpus: &[usize]) -> libc::cpu_set_t {
-    let mut set = empty_set();
+    // SAFETY: a cpu_set_t is an array of words; all zeros is the empty set.
+    let mut set: libc::cpu_set_t = unsafe { std::mem::zeroed() };
     for &cpu in cpus {
         assert!(cpu < CPUS_MAX, "a CPU's number is below 1,024");
         // SAFETY: the number is below CPU_SETSIZE (asserted above).
@@ -265,25 +265,14 @@ pub(crate) fn set_of(cpus: &[usize]) -> libc::cpu_set_t {
     set
 }
 
-fn empty_set() -> libc::cpu_set_t {
-    // SAFETY: a cpu_set_t is an array of words; all zeros is the empty set.
-    unsafe { MaybeUninit::<libc::cpu_set_t>::zeroed().assume_init() }
-}
-
 /// CPU numbers as people write them: `0-3,8`.
 fn ranges(cpus: &[usize]) -> String {
-    let mut text = String::new();
-    let mut rest = cpus;
-    while let Some(&first) = rest.first() {
-        let run = rest.iter().zip(first..).take_while(|&(&cpu, want)| cpu == want).count();
-        let last = rest[run - 1];
-        if !text.is_empty() {
-            text.push(',');
-        }
-        text.push_str(&if run == 1 { format!("{first}") } else { format!("{first}-{last}") });
-        rest = &rest[run..];
-    }
-    if text.is_empty() { "none".to_owned() } else { text }
+    let run = |run: &[usize]| match run {
+        [first, .., last] => format!("{first}-{last}"),
+        _ => run[0].to_string(),
+    };
+    let runs: Vec<_> = cpus.chunk_by(|cpu, next| cpu + 1 == *next).map(run).collect();
+    if runs.is_empty() { "none".to_owned() } else { runs.join(",") }
 }
 
 #[cfg(test)]

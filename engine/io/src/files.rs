@@ -17,7 +17,7 @@
 //! Source: open(2), rename(2).
 
 use crate::faults::{self, Step};
-use crate::storage::fault::{fault, refusal};
+use crate::storage::fault::{attempt, fault, refusal};
 use crate::write_back::{WriteBack, drop_pages};
 use gavel_contract::{FileInfo, FileName, FileStore, StoreFault, StoreFaultKind};
 use gavel_types::Index;
@@ -78,11 +78,8 @@ impl DataFiles {
         }
         let path = self.path(name);
         let open = || OpenOptions::new().append(true).open(&path);
-        let file =
-            faults::call(Step::Open, &path, open).map_err(|e| fault("opening", &path, &e))?;
-        let look = || file.metadata();
-        let known = faults::call(Step::Look, &path, look);
-        let bytes = known.map_err(|e| fault("looking at", &path, &e))?.len();
+        let file = attempt(Step::Open, "opening", &path, open)?;
+        let bytes = attempt(Step::Look, "looking at", &path, || file.metadata())?.len();
         self.writing.push((name, WriteBack::new(file, bytes)));
         Ok(&mut self.writing.last_mut().expect("one was put there").1)
     }
@@ -92,8 +89,7 @@ impl DataFiles {
             return Ok(&self.reading[at].1);
         }
         let path = self.path(name);
-        let opened = faults::call(Step::Open, &path, || File::open(&path));
-        let file = opened.map_err(|e| fault("opening", &path, &e))?;
+        let file = attempt(Step::Open, "opening", &path, || File::open(&path))?;
         if self.reading.len() == READERS_MAX {
             self.reading.remove(0);
         }
@@ -105,14 +101,12 @@ impl DataFiles {
 impl FileStore for DataFiles {
     fn list(&mut self) -> Result<Vec<FileInfo>, StoreFault> {
         let directory = &self.directory;
-        let listing = |e: io::Error| fault("listing", directory, &e);
         let mut found = Vec::new();
-        let entries = faults::call(Step::List, directory, || std::fs::read_dir(directory));
-        for entry in entries.map_err(listing)? {
-            let entry = entry.map_err(listing)?;
+        for entry in attempt(Step::List, "listing", directory, || std::fs::read_dir(directory))? {
+            let entry = entry.map_err(|e| fault("listing", directory, &e))?;
             let Some(name) = entry.file_name().to_str().and_then(parse) else { continue };
-            let known = faults::call(Step::Look, &entry.path(), || entry.metadata());
-            let bytes = known.map_err(|e| fault("looking at", &entry.path(), &e))?.len();
+            let bytes =
+                attempt(Step::Look, "looking at", &entry.path(), || entry.metadata())?.len();
             found.push(FileInfo { name, bytes });
         }
         found.sort_unstable_by_key(|info| info.name);
@@ -130,8 +124,7 @@ impl FileStore for DataFiles {
             return Err(fault("replacing", &path, &e));
         }
         let make = || OpenOptions::new().append(true).create_new(true).mode(0o600).open(&path);
-        let file =
-            faults::call(Step::Create, &path, make).map_err(|e| fault("making", &path, &e))?;
+        let file = attempt(Step::Create, "making", &path, make)?;
         self.writing.push((name, WriteBack::new(file, 0)));
         Ok(())
     }
@@ -140,8 +133,7 @@ impl FileStore for DataFiles {
         self.pace(bytes.len());
         let path = self.path(name);
         let writing = self.writer(name)?;
-        let write = || writing.append(bytes);
-        faults::call(Step::Write, &path, write).map_err(|e| fault("writing", &path, &e))
+        attempt(Step::Write, "writing", &path, || writing.append(bytes))
     }
 
     fn sync(&mut self, name: FileName) -> Result<(), StoreFault> {
@@ -157,21 +149,18 @@ impl FileStore for DataFiles {
         self.forget(to);
         let path = self.path(from);
         let to = self.path(to);
-        let renamed = faults::call(Step::Rename, &path, || std::fs::rename(&path, to));
-        renamed.map_err(|e| fault("renaming", &path, &e))
+        attempt(Step::Rename, "renaming", &path, || std::fs::rename(&path, to))
     }
 
     fn remove(&mut self, name: FileName) -> Result<(), StoreFault> {
         self.forget(name);
         let path = self.path(name);
-        let removed = faults::call(Step::Remove, &path, || std::fs::remove_file(&path));
-        removed.map_err(|e| fault("removing", &path, &e))
+        attempt(Step::Remove, "removing", &path, || std::fs::remove_file(&path))
     }
 
     fn sync_directory(&mut self) -> Result<(), StoreFault> {
         let sync = || File::open(&self.directory).and_then(|directory| directory.sync_all());
-        let synced = faults::call(Step::SyncDirectory, &self.directory, sync);
-        synced.map_err(|e| fault("syncing the directory", &self.directory, &e))
+        attempt(Step::SyncDirectory, "syncing the directory", &self.directory, sync)
     }
 
     fn read(
@@ -182,8 +171,7 @@ impl FileStore for DataFiles {
     ) -> Result<usize, StoreFault> {
         let path = self.path(name);
         let file = self.reader(name)?;
-        let read = || read_at(file, offset_bytes, into);
-        faults::call(Step::Read, &path, read).map_err(|e| fault("reading", &path, &e))
+        attempt(Step::Read, "reading", &path, || read_at(file, offset_bytes, into))
     }
 
     fn uncache(&mut self, name: FileName) {
@@ -222,26 +210,12 @@ pub fn text(name: FileName) -> String {
 
 /// Parses a file name. `None` if it is not that of a snapshot, a report file or a trade file.
 #[must_use]
-pub fn parse(text: &str) -> Option<FileName> {
-    let number = |digits: &str| {
-        let ours = digits.len() == 16 && digits.bytes().all(|b| b"0123456789abcdef".contains(&b));
-        ours.then(|| u64::from_str_radix(digits, 16).ok()).flatten()
-    };
-    if let Some(rest) = text.strip_prefix("snap-") {
-        if let Some(digits) = rest.strip_suffix(".gvs.tmp") {
-            return number(digits).map(|index| FileName::SnapshotHalf(Index(index)));
-        }
-        if let Some(digits) = rest.strip_suffix(".gvs.part") {
-            return number(digits).map(|index| FileName::SnapshotPart(Index(index)));
-        }
-        let digits = rest.strip_suffix(".gvs")?;
-        return number(digits).map(|index| FileName::Snapshot(Index(index)));
-    }
-    if let Some(rest) = text.strip_prefix("trd-") {
-        return number(rest.strip_suffix(".gvt")?).map(FileName::Trades);
-    }
-    let digits = text.strip_prefix("rep-")?.strip_suffix(".gvr")?;
-    number(digits).map(FileName::Reports)
+pub fn parse(written: &str) -> Option<FileName> {
+    use FileName::{Reports, Snapshot, SnapshotHalf, SnapshotPart, Trades};
+    let number = u64::from_str_radix(written.split(['-', '.']).nth(1)?, 16).ok()?;
+    let snapshots = [Snapshot, SnapshotHalf, SnapshotPart].map(|name| name(Index(number)));
+    let mut names = snapshots.into_iter().chain([Reports(number), Trades(number)]);
+    names.find(|name| text(*name) == written)
 }
 
 /// Splits a snapshot's path into its directory and the index of its last record.

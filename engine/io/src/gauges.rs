@@ -3,19 +3,14 @@
 //! Source: statvfs(3), adjtimex(2).
 
 use std::fs::File;
-use std::os::fd::AsRawFd;
 use std::path::Path;
 
 /// Available and total bytes of the file system that holds `directory`.
 #[must_use]
 pub fn disk_bytes(directory: &Path) -> Option<(u64, u64)> {
-    let directory = File::open(directory).ok()?;
-    // SAFETY: all zeros is a value of the struct, which has numbers only.
-    let mut about: libc::statvfs = unsafe { std::mem::zeroed() };
-    // SAFETY: the descriptor is open for the call; the kernel writes one struct, which is ours.
-    let failed = unsafe { libc::fstatvfs(directory.as_raw_fd(), &raw mut about) };
+    let about = rustix::fs::fstatvfs(File::open(directory).ok()?).ok()?;
     let bytes = |blocks: u64| blocks.saturating_mul(about.f_frsize);
-    (failed == 0).then(|| (bytes(about.f_bavail), bytes(about.f_blocks)))
+    Some((bytes(about.f_bavail), bytes(about.f_blocks)))
 }
 
 /// The value of `esterror` until a time daemon writes it: the kernel's `NTP_PHASE_LIMIT` (µs).

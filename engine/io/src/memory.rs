@@ -34,15 +34,7 @@ pub fn share_heap_if_confined() {
 /// # Errors
 /// [`MemoryFault`] if the limit forbids it; the node can go on, at the risk of page faults.
 pub fn lock_all() -> Result<(), MemoryFault> {
-    // SAFETY: names no memory of ours; changes no content.
-    if unsafe { libc::mlockall(libc::MCL_CURRENT | libc::MCL_FUTURE) } == 0 {
-        return Ok(());
-    }
-    Err(MemoryFault {
-        doing: "locking the process into memory",
-        error: io::Error::last_os_error(),
-        advice: "raise LimitMEMLOCK (ulimit -l) to infinity, or accept page faults under pressure",
-    })
+    lock(libc::MCL_CURRENT | libc::MCL_FUTURE, "locking the process into memory")
 }
 
 /// Locks the current pages but no future ones. Later allocations may be paged out, and do not count
@@ -51,15 +43,16 @@ pub fn lock_all() -> Result<(), MemoryFault> {
 /// # Errors
 /// As [`lock_all`].
 pub fn lock_no_more() -> Result<(), MemoryFault> {
+    lock(libc::MCL_CURRENT, "locking the process's current pages into memory")
+}
+
+fn lock(pages: libc::c_int, doing: &'static str) -> Result<(), MemoryFault> {
     // SAFETY: names no memory of ours; changes no content.
-    if unsafe { libc::mlockall(libc::MCL_CURRENT) } == 0 {
+    if unsafe { libc::mlockall(pages) } == 0 {
         return Ok(());
     }
-    Err(MemoryFault {
-        doing: "locking the process's current pages into memory",
-        error: io::Error::last_os_error(),
-        advice: "raise LimitMEMLOCK (ulimit -l) to infinity, or accept page faults under pressure",
-    })
+    let advice = "raise LimitMEMLOCK (ulimit -l) to infinity, or accept page faults under pressure";
+    Err(MemoryFault { doing, error: io::Error::last_os_error(), advice })
 }
 
 /// Asks for huge pages under the whole pages of `range`.

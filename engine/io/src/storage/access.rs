@@ -10,9 +10,9 @@
 //! Source: open(2) O_DIRECT, statx(2) STATX_DIOALIGN.
 
 use super::buffers::ALIGNMENT_BYTES;
+use rustix::fs::{AtFlags, StatxFlags, fstatfs, statx};
 use std::fs::File;
 use std::io;
-use std::os::fd::AsRawFd;
 use std::path::Path;
 
 /// The alignment that direct I/O requires, from statx (bytes). Zero if direct I/O is unsupported.
@@ -24,16 +24,14 @@ struct Alignment {
 
 /// The reason why direct I/O with the log's alignment does not work, if statx shows one.
 pub(super) fn obstacle(file: &File) -> Option<String> {
-    alignment(file).and_then(Alignment::obstacle)
+    let about = statx(file, c"", AtFlags::EMPTY_PATH, StatxFlags::DIOALIGN).ok();
+    let about = about.filter(|about| about.stx_mask & libc::STATX_DIOALIGN != 0)?;
+    Alignment { memory: about.stx_dio_mem_align, offset: about.stx_dio_offset_align }.obstacle()
 }
 
 /// The magic number of the file's file system; see statfs(2).
 pub(super) fn file_system(file: &File) -> Option<libc::c_long> {
-    // SAFETY: all zeros is a value of the struct, which has numbers only.
-    let mut about: libc::statfs = unsafe { std::mem::zeroed() };
-    // SAFETY: the descriptor is open for the call; the kernel writes one struct, which is ours.
-    let failed = unsafe { libc::fstatfs(file.as_raw_fd(), &raw mut about) };
-    (failed == 0).then_some(about.f_type)
+    Some(fstatfs(file).ok()?.f_type)
 }
 
 /// True if writes with RWF_DSYNC are really synced. FUSE passes the flag to a server that may
@@ -69,26 +67,6 @@ impl Alignment {
             format!("the disk writes sectors of {widest} bytes, and the log units of {unit}")
         })
     }
-}
-
-fn alignment(file: &File) -> Option<Alignment> {
-    // SAFETY: all zeros is a value of the struct, which has numbers only.
-    let mut about: libc::statx = unsafe { std::mem::zeroed() };
-    // SAFETY: the descriptor is open for the call, the path is an empty string that ends in zero,
-    // and the kernel writes one struct, which is ours.
-    let failed = unsafe {
-        libc::statx(
-            file.as_raw_fd(),
-            c"".as_ptr(),
-            libc::AT_EMPTY_PATH,
-            libc::STATX_DIOALIGN,
-            &raw mut about,
-        )
-    };
-    (failed == 0 && about.stx_mask & libc::STATX_DIOALIGN != 0).then_some(Alignment {
-        memory: about.stx_dio_mem_align,
-        offset: about.stx_dio_offset_align,
-    })
 }
 
 #[cfg(test)]

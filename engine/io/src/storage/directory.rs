@@ -8,16 +8,15 @@
 //! Limits: one directory, one filesystem.
 //! Not here: what is in the segments.
 
-use super::fault::{fault, refusal};
+use super::fault::{attempt, fault, refusal};
 use super::identity::{self, Identity};
 use super::store::FileLogStore;
 use super::{AheadReader, Medium, SegmentReader, StoreOptions, TailingReader, segment};
 use crate::faults::{self, Step};
 use gavel_contract::{SegmentNo, StoreFault, StoreFaultKind};
-use std::ffi::CString;
+use rustix::fs::{Access, AtFlags, CWD, accessat};
 use std::fs::{DirBuilder, File, OpenOptions};
 use std::io::{self, Read};
-use std::os::unix::ffi::OsStrExt;
 use std::os::unix::fs::{DirBuilderExt, FileExt, MetadataExt, OpenOptionsExt};
 use std::path::{Path, PathBuf};
 
@@ -37,7 +36,8 @@ impl LogDirectory {
     /// [`StoreFault`] if it belongs to another user, cannot be written, is in use by another
     /// process (which is named), or its identity is damaged or missing beside segments.
     pub fn open(path: &Path) -> Result<Self, StoreFault> {
-        make_directory(path)?;
+        let make = || DirBuilder::new().recursive(true).mode(0o700).create(path);
+        attempt(Step::MakeDirectory, "making the directory", path, make)?;
         check_owner(path)?;
         let lock = take_lock(path)?;
         remove_leftovers(path)?;
@@ -121,13 +121,12 @@ impl LogDirectory {
     ) -> Result<(), StoreFault> {
         assert!(self.started, "an incarnation is durable before anything else is written");
         let path = self.path.join(segment::file_name(segment));
-        let found = faults::call(Step::Look, &path, || std::fs::metadata(&path));
-        if found.map_err(|e| fault("looking at", &path, &e))?.len() == segment_bytes {
+        let found = attempt(Step::Look, "looking at", &path, || std::fs::metadata(&path))?;
+        if found.len() == segment_bytes {
             let facts = format!("{} is whole, and is not removed", path.display());
             return Err(refusal(StoreFaultKind::Io, facts));
         }
-        faults::call(Step::Remove, &path, || std::fs::remove_file(&path))
-            .map_err(|e| fault("removing", &path, &e))?;
+        attempt(Step::Remove, "removing", &path, || std::fs::remove_file(&path))?;
         identity::sync_directory(&self.path).map_err(|e| fault("syncing", &self.path, &e))
     }
 
@@ -149,25 +148,17 @@ impl LogDirectory {
     }
 }
 
-fn make_directory(path: &Path) -> Result<(), StoreFault> {
-    let made = faults::call(Step::MakeDirectory, path, || {
-        DirBuilder::new().recursive(true).mode(0o700).create(path)
-    });
-    made.map_err(|e| fault("making the directory", path, &e))
-}
-
 fn check_owner(path: &Path) -> Result<(), StoreFault> {
-    let found = faults::call(Step::Look, path, || std::fs::metadata(path));
-    let owner = found.map_err(|e| fault("looking at", path, &e))?.uid();
-    // SAFETY: takes nothing and cannot fail.
-    let we = unsafe { libc::geteuid() };
+    let owner = attempt(Step::Look, "looking at", path, || std::fs::metadata(path))?.uid();
+    let we = rustix::process::geteuid().as_raw();
     if owner == we {
         return Ok(());
     }
     let (here, inside) = (path.display(), path.join("gavel"));
     let inside = inside.display();
     // A volume's root often belongs to root and should stay so: suggest a subdirectory.
-    let folder = if may_write(path) {
+    let writable = accessat(CWD, path, Access::WRITE_OK | Access::EXEC_OK, AtFlags::EACCESS);
+    let folder = if writable.is_ok() {
         format!("name a folder inside it, which is made: {inside}")
     } else {
         format!("have a folder made inside it, and name that: `install -d -o {we} {inside}`")
@@ -179,24 +170,12 @@ fn check_owner(path: &Path) -> Result<(), StoreFault> {
     Err(refusal(StoreFaultKind::Denied, facts))
 }
 
-/// True if this process may make something in a directory.
-fn may_write(path: &Path) -> bool {
-    let Ok(name) = CString::new(path.as_os_str().as_bytes()) else { return false };
-    // SAFETY: a string that ends in zero and lives for the call.
-    let refused = unsafe {
-        libc::faccessat(libc::AT_FDCWD, name.as_ptr(), libc::W_OK | libc::X_OK, libc::AT_EACCESS)
-    };
-    refused == 0
-}
-
 fn take_lock(directory: &Path) -> Result<File, StoreFault> {
     let path = directory.join("LOCK");
     let mut how = OpenOptions::new();
     how.read(true).write(true).create(true).truncate(false).mode(0o600);
-    let mut file = faults::call(Step::Create, &path, || how.open(&path))
-        .map_err(|e| fault("opening", &path, &e))?;
-    let locked = faults::call(Step::Lock, &path, || segment::try_lock(&file, libc::LOCK_EX))
-        .map_err(|e| fault("locking", &path, &e))?;
+    let mut file = attempt(Step::Create, "opening", &path, || how.open(&path))?;
+    let locked = attempt(Step::Lock, "locking", &path, || segment::try_lock(&file, libc::LOCK_EX))?;
     if !locked {
         let mut holder = String::new();
         // Ignore the error: the lock holder's process id only improves the error message.
@@ -220,15 +199,12 @@ fn take_lock(directory: &Path) -> Result<File, StoreFault> {
 }
 
 fn remove_leftovers(directory: &Path) -> Result<(), StoreFault> {
-    let entries = faults::call(Step::List, directory, || std::fs::read_dir(directory))
-        .map_err(|e| fault("listing", directory, &e))?;
-    for entry in entries {
+    for entry in attempt(Step::List, "listing", directory, || std::fs::read_dir(directory))? {
         let path = entry.map_err(|e| fault("listing", directory, &e))?.path();
         let name = path.file_name().and_then(|n| n.to_str()).unwrap_or_default();
         let ours = ["wal-", "meta", "probe"].iter().any(|prefix| name.starts_with(prefix));
         if ours && name.ends_with(".tmp") {
-            faults::call(Step::Remove, &path, || std::fs::remove_file(&path))
-                .map_err(|e| fault("removing", &path, &e))?;
+            attempt(Step::Remove, "removing", &path, || std::fs::remove_file(&path))?;
         }
     }
     Ok(())

@@ -1,9 +1,20 @@
 //! Turns an I/O error into a [`StoreFault`] that names the operation, the path, the cause and a
 //! remedy.
 
+use crate::faults::{self, Step};
 use gavel_contract::{StoreFault, StoreFaultKind};
 use std::io;
 use std::path::Path;
+
+/// Runs an operation on a file through its failpoint. An error becomes a [`fault`].
+pub(crate) fn attempt<T>(
+    step: Step,
+    doing: &str,
+    path: &Path,
+    operation: impl FnOnce() -> io::Result<T>,
+) -> Result<T, StoreFault> {
+    faults::call(step, path, operation).map_err(|error| fault(doing, path, &error))
+}
 
 /// A fault of `doing` something to `path`.
 pub(crate) fn fault(doing: &str, path: &Path, error: &io::Error) -> StoreFault {

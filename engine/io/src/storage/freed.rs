@@ -8,10 +8,10 @@
 //! Limits: on a nearly full disk ([`SHORT_BELOW`]) only `freed_segments_max` are kept.
 //! Not here: when a segment is removed (prepare.rs).
 
-use super::fault::fault;
+use super::fault::attempt;
 use super::prepare::Site;
 use super::segment;
-use crate::faults::{self, Step};
+use crate::faults::Step;
 use gavel_contract::{SegmentInfo, SegmentNo, StoreFault};
 use std::ffi::CString;
 use std::os::unix::ffi::OsStrExt;
@@ -65,8 +65,7 @@ impl Freed {
 
 pub(super) fn remove(site: &Site, segment: SegmentNo) -> Result<(), StoreFault> {
     let path = site.directory.join(segment::file_name(segment));
-    faults::call(Step::Remove, &path, || std::fs::remove_file(&path))
-        .map_err(|e| fault("removing", &path, &e))
+    attempt(Step::Remove, "removing", &path, || std::fs::remove_file(&path))
 }
 
 /// True if the file system is nearly full, or does not say how full it is.

@@ -9,13 +9,13 @@
 //! Limits: one version of the format.
 //! Not here: the lock, which keeps two processes from taking one incarnation (directory.rs).
 
-use super::fault::{fault, refusal};
+use super::fault::{attempt, fault, refusal};
 use crate::faults::{self, Step};
 use gavel_contract::{StoreFault, StoreFaultKind};
-use std::ffi::CString;
+use rustix::fs::{CWD, RenameFlags, renameat_with};
+use rustix::io::Errno;
 use std::fs::{File, OpenOptions};
 use std::io;
-use std::os::unix::ffi::OsStrExt;
 use std::os::unix::fs::{FileExt, OpenOptionsExt};
 use std::path::{Path, PathBuf};
 
@@ -116,10 +116,8 @@ pub(super) fn save(directory: &Path, identity: Identity) -> Result<(), StoreFaul
 
 /// Lists the marker files that record an incarnation in their name.
 fn counted(directory: &Path) -> Result<Vec<(PathBuf, u64)>, StoreFault> {
-    let entries = faults::call(Step::List, directory, || std::fs::read_dir(directory))
-        .map_err(|e| fault("listing", directory, &e))?;
     let mut found = Vec::new();
-    for entry in entries {
+    for entry in attempt(Step::List, "listing", directory, || std::fs::read_dir(directory))? {
         let entry = entry.map_err(|e| fault("listing", directory, &e))?;
         let name = entry.file_name();
         let digits = name.to_str().and_then(|name| name.strip_prefix(COUNTED));
@@ -133,11 +131,10 @@ fn counted(directory: &Path) -> Result<Vec<(PathBuf, u64)>, StoreFault> {
 fn count(directory: &Path, incarnation: u64) -> Result<(), StoreFault> {
     let path = directory.join(format!("{COUNTED}{incarnation:016x}"));
     let before = counted(directory)?.pop();
-    let named = faults::call(Step::Rename, &path, || match &before {
+    attempt(Step::Rename, "naming", &path, || match &before {
         Some((before, _)) => std::fs::rename(before, &path),
         None => OpenOptions::new().write(true).create_new(true).mode(0o600).open(&path)?.sync_all(),
-    });
-    named.map_err(|e| fault("naming", &path, &e))?;
+    })?;
     sync_directory(directory).map_err(|e| fault("syncing", directory, &e))
 }
 
@@ -145,41 +142,23 @@ fn replace(directory: &Path, identity: Identity) -> Result<(), StoreFault> {
     let path = directory.join(NAME);
     let spare = directory.join(SPARE);
     let text = identity.text();
-    let wrong = |doing| {
-        let spare = &spare;
-        move |e: io::Error| fault(doing, spare, &e)
-    };
     // Overwrite in place, so that no new space is needed.
     let mut how = OpenOptions::new();
     how.write(true).create(true).truncate(false).mode(0o600);
-    let file = faults::call(Step::Create, &spare, || how.open(&spare)).map_err(wrong("making"))?;
-    faults::call(Step::Write, &spare, || file.write_all_at(text.as_bytes(), 0))
-        .map_err(wrong("writing"))?;
-    faults::call(Step::Resize, &spare, || file.set_len(text.len() as u64))
-        .map_err(wrong("cutting"))?;
-    faults::call(Step::Sync, &spare, || file.sync_all()).map_err(wrong("syncing"))?;
-    faults::call(Step::Rename, &path, || exchange(&spare, &path))
-        .map_err(|e| fault("replacing", &path, &e))?;
+    let file = attempt(Step::Create, "making", &spare, || how.open(&spare))?;
+    attempt(Step::Write, "writing", &spare, || file.write_all_at(text.as_bytes(), 0))?;
+    attempt(Step::Resize, "cutting", &spare, || file.set_len(text.len() as u64))?;
+    attempt(Step::Sync, "syncing", &spare, || file.sync_all())?;
+    attempt(Step::Rename, "replacing", &path, || exchange(&spare, &path))?;
     sync_directory(directory).map_err(|e| fault("syncing", directory, &e))
 }
 
 /// Swaps two files atomically. Falls back to renaming `from` to `to` if one is missing or the file
 /// system cannot swap.
 fn exchange(from: &Path, to: &Path) -> io::Result<()> {
-    let name = |path: &Path| CString::new(path.as_os_str().as_bytes()).map_err(io::Error::other);
-    let (from_name, to_name) = (name(from)?, name(to)?);
-    let here = libc::AT_FDCWD;
-    // SAFETY: two strings that end in zero and live for the call.
-    let refused = unsafe {
-        libc::renameat2(here, from_name.as_ptr(), here, to_name.as_ptr(), libc::RENAME_EXCHANGE)
-    } != 0;
-    if !refused {
-        return Ok(());
-    }
-    let error = io::Error::last_os_error();
-    match error.raw_os_error() {
-        Some(libc::ENOENT | libc::EINVAL | libc::ENOSYS) => std::fs::rename(from, to),
-        _ => Err(error),
+    match renameat_with(CWD, from, CWD, to, RenameFlags::EXCHANGE) {
+        Err(Errno::NOENT | Errno::INVAL | Errno::NOSYS) => std::fs::rename(from, to),
+        other => Ok(other?),
     }
 }
 

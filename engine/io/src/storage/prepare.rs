@@ -19,16 +19,17 @@
 
 use super::access::is_in_memory;
 use super::buffers::Buffers;
-use super::fault::{fault, refusal};
+use super::fault::{attempt, fault, refusal};
 use super::freed::{self, Freed};
 use super::identity::sync_directory;
 use super::{room, segment};
 use crate::cpu;
-use crate::faults::{self, Step};
+use crate::faults::Step;
 use gavel_contract::{BufferId, SegmentNo, StoreFault, StoreFaultKind};
+use rustix::fs::{FallocateFlags, fallocate};
+use rustix::io::Errno;
 use std::fs::{File, OpenOptions};
 use std::io;
-use std::os::fd::AsRawFd;
 use std::os::unix::fs::{FileExt, OpenOptionsExt};
 use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicBool, AtomicU8, AtomicU64, Ordering};
@@ -232,8 +233,7 @@ fn work(desk: &Desk, site: &Site, mut zeros: Buffers) {
 
 fn make(site: &Site, wanted: Wanted, zeros: &[u8], desk: &Desk) -> Answer {
     let path = site.directory.join(segment::file_name(wanted.segment));
-    let there = faults::call(Step::Look, &path, || path.try_exists());
-    if there.map_err(|e| fault("looking at", &path, &e))? {
+    if attempt(Step::Look, "looking at", &path, || path.try_exists())? {
         // A failed earlier attempt may have renamed the file without syncing the directory.
         sync_names(&site.directory)?;
         return open(site, &path);
@@ -306,9 +306,7 @@ impl<'a> Quiet<'a> {
 pub(super) fn open(site: &Site, path: &Path) -> Answer {
     let file = segment::open_for_writing(path, site.direct)
         .map_err(|e| fault("opening for writing", path, &e))?;
-    let bytes = faults::call(Step::Look, path, || file.metadata())
-        .map_err(|e| fault("looking at", path, &e))?
-        .len();
+    let bytes = attempt(Step::Look, "looking at", path, || file.metadata())?.len();
     if bytes != site.segment_bytes {
         let facts = format!(
             "{} has {bytes} bytes and a segment has {}; was the segment size changed in the \
@@ -325,8 +323,7 @@ fn pre_write(site: &Site, aside: &Path, zeros: &[u8], desk: &Desk) -> Result<(),
     let flags = if site.direct { libc::O_DIRECT } else { 0 };
     let mut how = OpenOptions::new();
     how.write(true).create(true).truncate(true).mode(0o600).custom_flags(flags);
-    let file = faults::call(Step::Create, aside, || how.open(aside))
-        .map_err(|e| fault("making", aside, &e))?;
+    let file = attempt(Step::Create, "making", aside, || how.open(aside))?;
     room::write_in_place(&file);
     let is_in_memory = is_in_memory(&site.directory);
     let zeros = if is_in_memory { &zeros[..MEMORY_CHUNK_BYTES] } else { zeros };
@@ -340,9 +337,8 @@ fn pre_write(site: &Site, aside: &Path, zeros: &[u8], desk: &Desk) -> Result<(),
         give_way();
         reserve(&file, at, step.min(site.segment_bytes - at))
     };
-    let steps = (0..site.segment_bytes.div_ceil(step)).map(|nth| nth * step);
-    faults::call(Step::Reserve, aside, || steps.clone().try_for_each(reserve_step))
-        .map_err(|e| fault("taking space for", aside, &e))?;
+    let mut steps = (0..site.segment_bytes.div_ceil(step)).map(|nth| nth * step);
+    attempt(Step::Reserve, "taking space for", aside, || steps.try_for_each(reserve_step))?;
     let (mut at, mut quiet) = (0, Quiet::since_now(desk));
     while at < site.segment_bytes {
         let is_due = || desk.is_due(at) || desk.stop.load(Ordering::Relaxed);
@@ -353,40 +349,30 @@ fn pre_write(site: &Site, aside: &Path, zeros: &[u8], desk: &Desk) -> Result<(),
             return Err(refusal(StoreFaultKind::Io, facts));
         }
         let bytes = zeros.len().min(usize::try_from(site.segment_bytes - at).unwrap_or(usize::MAX));
-        faults::call(Step::Write, aside, || file.write_all_at(&zeros[..bytes], at))
-            .map_err(|e| fault("pre-writing", aside, &e))?;
+        attempt(Step::Write, "pre-writing", aside, || file.write_all_at(&zeros[..bytes], at))?;
         at += bytes as u64;
         give_way();
         if is_early && at < site.segment_bytes {
             // Flush the device's cache now. Otherwise the next order's flush would have to.
-            faults::call(Step::Sync, aside, || file.sync_data())
-                .map_err(|e| fault("syncing", aside, &e))?;
+            attempt(Step::Sync, "syncing", aside, || file.sync_data())?;
         }
     }
-    faults::call(Step::Sync, aside, || file.sync_all()).map_err(|e| fault("syncing", aside, &e))
+    attempt(Step::Sync, "syncing", aside, || file.sync_all())
 }
 
 /// Allocates a part of the file before it is written, so that a full disk fails early and extents
 /// are long.
 fn reserve(file: &File, at: u64, bytes: u64) -> io::Result<()> {
-    let at = libc::off_t::try_from(at).map_err(io::Error::other)?;
-    let bytes = libc::off_t::try_from(bytes).map_err(io::Error::other)?;
-    // SAFETY: the descriptor is open for the call; no memory is named.
-    if unsafe { libc::fallocate(file.as_raw_fd(), 0, at, bytes) } == 0 {
-        return Ok(());
-    }
-    let error = io::Error::last_os_error();
-    match error.raw_os_error() {
+    match fallocate(file, FallocateFlags::empty(), at, bytes) {
         // The file system lacks fallocate; pre-writing allocates the space anyway.
-        Some(libc::EOPNOTSUPP | libc::ENOSYS) => Ok(()),
-        _ => Err(error),
+        Err(Errno::OPNOTSUPP | Errno::NOSYS) => Ok(()),
+        other => Ok(other?),
     }
 }
 
 /// Gives a file its name, durably.
 fn give_name(from: &Path, path: &Path) -> Result<(), StoreFault> {
-    faults::call(Step::Rename, path, || std::fs::rename(from, path))
-        .map_err(|e| fault("naming", path, &e))?;
+    attempt(Step::Rename, "naming", path, || std::fs::rename(from, path))?;
     sync_names(path.parent().expect("a segment lies in a directory")).inspect_err(|_| {
         // The new name may not be durable, so remove the file.
         let _ = std::fs::remove_file(path);

@@ -15,26 +15,22 @@
 //! Source: fallocate(2) FALLOC_FL_UNSHARE_RANGE, ioctl_iflags(2) FS_NOCOW_FL, btrfs(5).
 
 use super::access;
-use super::fault::fault;
+use super::fault::{attempt, fault};
 use crate::faults::{self, Step};
 use gavel_contract::StoreFault;
+use rustix::fs::{FallocateFlags, IFlags, fallocate, ioctl_getflags, ioctl_setflags};
+use rustix::io::Errno;
 use std::fs::{File, OpenOptions};
 use std::io;
-use std::os::fd::AsRawFd;
 use std::os::unix::fs::{FileExt, OpenOptionsExt};
 use std::path::Path;
-
-/// ioctl_iflags(2): the file is compressed.
-const FS_COMPR_FL: libc::c_int = 0x0000_0004;
-/// ioctl_iflags(2): the file is written in place.
-const FS_NOCOW_FL: libc::c_int = 0x0080_0000;
 
 /// Bytes that are copied at a time.
 const COPIED_BYTES: usize = 1 << 20;
 
 /// True if the file lies on btrfs and is not written in place.
 pub(super) fn is_copied_on_write(file: &File) -> bool {
-    is_btrfs(file) && flags(file).is_ok_and(|flags| flags & FS_NOCOW_FL == 0)
+    is_btrfs(file) && ioctl_getflags(file).is_ok_and(|flags| !flags.contains(IFlags::NOCOW))
 }
 
 /// Turns copy-on-write off for an empty file on btrfs. A refusal is ignored; check the result with
@@ -43,10 +39,11 @@ pub(super) fn write_in_place(file: &File) {
     if !is_btrfs(file) {
         return;
     }
-    if let Ok(flags) = flags(file) {
+    if let Ok(flags) = ioctl_getflags(file) {
         // A compressed file is always copied on write, so turn compression off first.
-        let plain = flags & !FS_COMPR_FL;
-        let _ = set_flags(file, plain).and_then(|()| set_flags(file, plain | FS_NOCOW_FL));
+        let plain = flags.difference(IFlags::COMPRESSED);
+        let _ =
+            ioctl_setflags(file, plain).and_then(|()| ioctl_setflags(file, plain | IFlags::NOCOW));
     }
 }
 
@@ -54,31 +51,24 @@ pub(super) fn write_in_place(file: &File) {
 /// caller must then sync the directory. On an error the segment is unchanged and still usable.
 pub(super) fn secure(path: &Path) -> Result<bool, StoreFault> {
     let open = || OpenOptions::new().read(true).write(true).open(path);
-    let file = faults::call(Step::Open, path, open).map_err(|e| fault("opening", path, &e))?;
+    let file = attempt(Step::Open, "opening", path, open)?;
     if is_copied_on_write(&file) {
         return rewrite(&file, path).map(|()| true);
     }
-    faults::call(Step::Reserve, path, || unshare(&file))
-        .map_err(|e| fault("taking space for", path, &e))?;
+    attempt(Step::Reserve, "taking space for", path, || unshare(&file))?;
     Ok(false)
 }
 
 /// Gives a file blocks of its own.
 fn unshare(file: &File) -> io::Result<()> {
-    let bytes = libc::off_t::try_from(file.metadata()?.len()).map_err(io::Error::other)?;
+    let bytes = file.metadata()?.len();
     if bytes == 0 {
         return Ok(());
     }
-    // SAFETY: the descriptor is open for the call; no memory is named.
-    let failed =
-        unsafe { libc::fallocate(file.as_raw_fd(), libc::FALLOC_FL_UNSHARE_RANGE, 0, bytes) };
-    match io::Error::last_os_error() {
-        _ if failed == 0 => Ok(()),
+    match fallocate(file, FallocateFlags::UNSHARE_RANGE, 0, bytes) {
         // A file system without this operation has no shared blocks.
-        e if matches!(e.raw_os_error(), Some(libc::EOPNOTSUPP | libc::ENOSYS | libc::EINVAL)) => {
-            Ok(())
-        }
-        e => Err(e),
+        Err(Errno::OPNOTSUPP | Errno::NOSYS | Errno::INVAL) => Ok(()),
+        other => Ok(other?),
     }
 }
 
@@ -86,16 +76,9 @@ fn unshare(file: &File) -> io::Result<()> {
 fn rewrite(file: &File, path: &Path) -> Result<(), StoreFault> {
     let aside = path.with_extension("seg.tmp");
     let copied = copy(file, &aside).map_err(|e| fault("copying to", &aside, &e));
-    let named = copied.and_then(|()| {
-        faults::call(Step::Rename, path, || std::fs::rename(&aside, path))
-            .map_err(|e| fault("naming", path, &e))
-    });
-    if let Err(why) = named {
-        // A leftover that cannot be removed now is removed at the next start.
-        let _ = std::fs::remove_file(&aside);
-        return Err(why);
-    }
-    Ok(())
+    let rename = |()| attempt(Step::Rename, "naming", path, || std::fs::rename(&aside, path));
+    // A leftover that cannot be removed now is removed at the next start.
+    copied.and_then(rename).inspect_err(|_| _ = std::fs::remove_file(&aside))
 }
 
 fn copy(from: &File, aside: &Path) -> io::Result<()> {
@@ -122,18 +105,4 @@ fn copy(from: &File, aside: &Path) -> io::Result<()> {
 
 fn is_btrfs(file: &File) -> bool {
     access::file_system(file) == Some(libc::BTRFS_SUPER_MAGIC)
-}
-
-fn flags(file: &File) -> io::Result<libc::c_int> {
-    let mut flags: libc::c_int = 0;
-    // SAFETY: the descriptor is open for the call; the kernel writes one int, whatever the
-    // request's name says of its size (ioctl_iflags(2), BUGS), and it is ours.
-    let failed = unsafe { libc::ioctl(file.as_raw_fd(), libc::FS_IOC_GETFLAGS, &raw mut flags) };
-    if failed == 0 { Ok(flags) } else { Err(io::Error::last_os_error()) }
-}
-
-fn set_flags(file: &File, flags: libc::c_int) -> io::Result<()> {
-    // SAFETY: as in `flags`; the kernel only reads.
-    let failed = unsafe { libc::ioctl(file.as_raw_fd(), libc::FS_IOC_SETFLAGS, &raw const flags) };
-    if failed == 0 { Ok(()) } else { Err(io::Error::last_os_error()) }
 }

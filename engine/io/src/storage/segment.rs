@@ -5,7 +5,7 @@
 //! Limits: none but the filesystem's.
 //! Not here: making a segment (prepare.rs), writing one (uring.rs, writer.rs).
 
-use super::fault::fault;
+use super::fault::{attempt, fault};
 use super::identity::sync_directory;
 use crate::faults::{self, Step};
 use gavel_contract::{LogReader, SegmentInfo, SegmentNo, StoreFault};
@@ -18,7 +18,6 @@ use std::time::{Duration, Instant};
 
 const PREFIX: &str = "wal-";
 const SUFFIX: &str = ".seg";
-const DIGITS: usize = 16;
 
 /// Name of a segment's file.
 #[must_use]
@@ -29,19 +28,13 @@ pub fn file_name(segment: SegmentNo) -> String {
 /// Number of the segment that a file name stands for, if it is one.
 fn number_of(name: &str) -> Option<SegmentNo> {
     let digits = name.strip_prefix(PREFIX)?.strip_suffix(SUFFIX)?;
-    let lower = digits.bytes().all(|b| matches!(b, b'0'..=b'9' | b'a'..=b'f'));
-    if digits.len() != DIGITS || !lower {
-        return None;
-    }
-    u64::from_str_radix(digits, 16).ok().map(SegmentNo)
+    u64::from_str_radix(digits, 16).ok().map(SegmentNo).filter(|it| file_name(*it) == name)
 }
 
 /// Every segment in a directory, ascending.
 pub(super) fn list(directory: &Path) -> Result<Vec<SegmentInfo>, StoreFault> {
-    let entries = faults::call(Step::List, directory, || std::fs::read_dir(directory))
-        .map_err(|e| fault("listing", directory, &e))?;
     let mut found = Vec::new();
-    for entry in entries {
+    for entry in attempt(Step::List, "listing", directory, || std::fs::read_dir(directory))? {
         let entry = entry.map_err(|e| fault("listing", directory, &e))?;
         let Some(segment) = entry.file_name().to_str().and_then(number_of) else { continue };
         let path = entry.path();
@@ -97,12 +90,10 @@ pub(super) fn settle(directory: &Path) -> Result<(), StoreFault> {
     let began = Instant::now();
     for info in list(directory)? {
         let path = directory.join(file_name(info.segment));
-        let file = faults::call(Step::Open, &path, || open_for_lock(&path))
-            .map_err(|e| fault("opening", &path, &e))?;
-        faults::call(Step::Lock, &path, || wait_for_lock(&file, began))
-            .map_err(|e| fault("waiting for an earlier process's writes to", &path, &e))?;
-        faults::call(Step::Sync, &path, || file.sync_data())
-            .map_err(|e| fault("syncing", &path, &e))?;
+        let file = attempt(Step::Open, "opening", &path, || open_for_lock(&path))?;
+        let doing = "waiting for an earlier process's writes to";
+        attempt(Step::Lock, doing, &path, || wait_for_lock(&file, began))?;
+        attempt(Step::Sync, "syncing", &path, || file.sync_data())?;
     }
     // The last process may have ended between naming a segment and syncing that name.
     sync_directory(directory).map_err(|e| fault("syncing", directory, &e))
@@ -149,21 +140,15 @@ impl SegmentReader {
             Some((_, file)) => file,
             None => {
                 let path = self.directory.join(file_name(segment));
-                let file = faults::call(Step::Open, &path, || File::open(&path))
-                    .map_err(|e| fault("opening", &path, &e))?;
-                forget_cached_pages(&file);
+                let file = attempt(Step::Open, "opening", &path, || File::open(&path))?;
+                // Drop stale pages that an earlier process left in the page cache, which direct
+                // writes bypass. A length of 0 means all of the file.
+                crate::write_back::drop_pages(&file, 0, 0);
                 file
             }
         };
         Ok(&self.open.insert((segment, file)).1)
     }
-}
-
-/// Drops stale pages that an earlier process left in the page cache, which direct writes bypass.
-fn forget_cached_pages(file: &File) {
-    // SAFETY: the descriptor is open for the call; the call names no memory of ours. It is advice,
-    // and the kernel drops the pages of a direct write itself: a failure loses nothing.
-    unsafe { libc::posix_fadvise(file.as_raw_fd(), 0, 0, libc::POSIX_FADV_DONTNEED) };
 }
 
 impl LogReader for SegmentReader {
