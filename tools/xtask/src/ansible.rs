@@ -9,7 +9,7 @@ use std::process::{Command, Stdio};
 /// The programs of `ansible/requirements.txt`.
 pub(crate) struct Ansible {
     pub(crate) programs: PathBuf,
-    playbooks: PathBuf,
+    pub(crate) playbooks: PathBuf,
 }
 
 impl Ansible {

@@ -2,7 +2,6 @@
 
 use crate::workspace::Workspace;
 use crate::{check, ci, doctor, fuzz, hosts, ops_test, package, python, spec, test, tidy};
-use clap::builder::RangedU64ValueParser;
 use clap::{Args, CommandFactory, Parser, Subcommand};
 use std::process::ExitCode;
 
@@ -24,7 +23,11 @@ enum Command {
     /// Say what this machine lacks, why it matters, and how to get it.
     ///
     /// Fails only if something is missing that building or testing requires.
-    Doctor(DoctorArgs),
+    Doctor {
+        /// One line of JSON on standard output instead of the table.
+        #[arg(long)]
+        json: bool,
+    },
     /// What reads the code without running it: format, tidy, spec, ruff, mypy, clippy.
     Check,
     /// The house rules that clippy does not know.
@@ -81,13 +84,6 @@ enum Command {
     Ci(ci::CiArgs),
 }
 
-#[derive(Debug, Args)]
-struct DoctorArgs {
-    /// One line of JSON on standard output instead of the table.
-    #[arg(long)]
-    json: bool,
-}
-
 /// Options of `test`.
 #[derive(Clone, Debug, Default, Args)]
 pub(crate) struct TestArgs {
@@ -106,7 +102,8 @@ pub(crate) struct TestArgs {
 #[derive(Clone, Debug, Args)]
 pub(crate) struct FuzzArgs {
     /// How long each target runs.
-    #[arg(long, value_name = "N", default_value_t = 10, value_parser = seconds())]
+    #[arg(long, value_name = "N", default_value_t = 10)]
+    #[arg(value_parser = clap::value_parser!(u64).range(1..=86_400))]
     pub(crate) seconds: u64,
     /// Only targets whose name contains this.
     #[arg(long, value_name = "NAME")]
@@ -114,11 +111,6 @@ pub(crate) struct FuzzArgs {
     /// Print the targets and stop.
     #[arg(long)]
     pub(crate) list: bool,
-}
-
-/// Parses a number of seconds, from one second to a day.
-fn seconds() -> RangedU64ValueParser {
-    clap::value_parser!(u64).range(1..=86_400)
 }
 
 #[derive(Debug, Args)]
@@ -144,7 +136,7 @@ pub fn main() -> ExitCode {
 fn run(command: Command) -> anyhow::Result<bool> {
     let workspace = Workspace::find()?;
     match command {
-        Command::Doctor(args) => Ok(doctor::run(&workspace, args.json)),
+        Command::Doctor { json } => Ok(doctor::run(&workspace, json)),
         Command::Check => check::run(&workspace),
         Command::Tidy => tidy::run(&workspace),
         Command::Spec => spec::run(&workspace),
@@ -157,24 +149,16 @@ fn run(command: Command) -> anyhow::Result<bool> {
         Command::AnsibleLint => crate::ansible::lint(&workspace),
         Command::Hosts(args) => hosts::run(&args),
         Command::Package(args) => package::run(&workspace, &args),
-        Command::Sim(args) => hand_over(&workspace, "gavel-sim", "gavel-sim", &[], &args.rest),
-        Command::Demo(args) => hand_over(&workspace, "gavel-cli", "gavel", &["demo"], &args.rest),
+        Command::Sim(args) => hand_over(&workspace, "-p gavel-sim --bin gavel-sim --", &args),
+        Command::Demo(args) => hand_over(&workspace, "-p gavel-cli --bin gavel -- demo", &args),
         Command::Ci(args) => ci::run(&workspace, &args),
     }
 }
 
 /// Runs a program of the workspace, and answers with its exit status.
-fn hand_over(
-    workspace: &Workspace,
-    package: &str,
-    program: &str,
-    first: &[&str],
-    rest: &[String],
-) -> anyhow::Result<bool> {
-    let mut cargo =
-        workspace.cargo(["run", "--quiet", "--release", "-p", package, "--bin", program]);
-    cargo.arg("--").args(first).args(rest);
-    workspace.succeeds(&mut cargo)
+fn hand_over(workspace: &Workspace, words: &str, args: &Rest) -> anyhow::Result<bool> {
+    let mut cargo = workspace.cargo(["run", "--quiet", "--release"]);
+    workspace.succeeds(cargo.args(words.split(' ')).args(&args.rest))
 }
 
 /// The names of all subcommands, for the rule that documents name only what exists.

@@ -74,7 +74,7 @@ fn clauses(tree: &Tree) -> BTreeMap<Clause, Sites> {
             for clause in cited(&text) {
                 let sites = clauses.entry(clause).or_default();
                 let (site, list) = if is_test_file || is_in_test {
-                    (short(&file.path), &mut sites.tests)
+                    (file.path.trim_start_matches("raft/").to_owned(), &mut sites.tests)
                 } else if file.path.starts_with(CODE) {
                     (format!("{}:{line}", file.path), &mut sites.code)
                 } else {
@@ -88,10 +88,6 @@ fn clauses(tree: &Tree) -> BTreeMap<Clause, Sites> {
     }
     clauses.retain(|_, sites| !sites.code.is_empty());
     clauses
-}
-
-fn short(path: &str) -> String {
-    path.trim_start_matches("raft/").to_owned()
 }
 
 /// Comments with their line's number, and whether it belongs to a test.

@@ -37,7 +37,6 @@ pub(super) struct Lab {
     pub(super) inventory: PathBuf,
     pub(super) log: PathBuf,
     ansible: Ansible,
-    examples: PathBuf,
     /// The folder of the newer package's programs, for the controller.
     binaries: PathBuf,
 }
@@ -90,21 +89,9 @@ impl Lab {
         File::create(&log)?;
         let inventory = hosts.folder.join("inventory");
         let (ansible, is_short) = (Ansible::install(workspace)?, args.short);
-        let examples = workspace.root.join("ansible/inventories");
         let needs_client = args.only.iter().any(|only| only == "load");
         let host_count = if is_short { 3 + u8::from(needs_client) } else { 5 };
-        Ok(Self {
-            hosts,
-            is_short,
-            host_count,
-            old,
-            new,
-            inventory,
-            log,
-            ansible,
-            examples,
-            binaries,
-        })
+        Ok(Self { hosts, is_short, host_count, old, new, inventory, log, ansible, binaries })
     }
 
     pub(super) fn set_up(&self) -> Result<()> {
@@ -132,7 +119,8 @@ impl Lab {
             self.write("host_vars/host1.json", &server)?;
         }
         self.write("group_vars/all/lab.json", &variables)?;
-        let text = fs::read_to_string(self.examples.join(example).join("hosts.yml"))?;
+        let example = self.ansible.playbooks.join("inventories").join(example);
+        let text = fs::read_to_string(example.join("hosts.yml"))?;
         fs::write(self.inventory.join("hosts.yml"), text + SMALL_NODES)?;
         self.select(package)?;
         self.play("secrets.yml")?;

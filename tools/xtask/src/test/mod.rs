@@ -37,13 +37,16 @@ pub(crate) fn run(workspace: &Workspace, args: &TestArgs) -> Result<(bool, Vec<S
     let mut notes = Vec::new();
     let python = python(workspace, &mut notes)?;
     note_data(&mut notes)?;
-    let (mut passed, report) = match on_path("cargo-nextest") {
-        true => run_nextest(workspace, args, python.as_deref())?,
-        false => run_cargo_test(workspace, args, python.as_deref())?,
+    let has_nextest = on_path("cargo-nextest");
+    let runner = if has_nextest { "nextest run" } else { "test --lib --bins" };
+    let mut cargo = workspace.cargo(runner.split(' '));
+    select(cargo.args(["--tests", "--no-fail-fast"]), args);
+    cargo.envs(python.map(|python| (PYTHON_VARIABLE, python)));
+    let (passed, report) = match has_nextest {
+        true => run_nextest(workspace, cargo.args(&args.names))?,
+        false => run_cargo_test(cargo.args(["--", "--show-output"]).args(&args.names))?,
     };
-    if passed {
-        passed = run_doc_tests(workspace, args, &mut notes)?;
-    }
+    let passed = passed && run_doc_tests(workspace, args, &mut notes)?;
     print_report(workspace, &report);
     if !report.failures().is_empty() {
         eprintln!("test: what failed\n{}", report.failures());
@@ -54,32 +57,17 @@ pub(crate) fn run(workspace: &Workspace, args: &TestArgs) -> Result<(bool, Vec<S
     Ok((passed, report.skip_reasons()))
 }
 
-fn run_nextest(
-    workspace: &Workspace,
-    args: &TestArgs,
-    python: Option<&Path>,
-) -> Result<(bool, Report)> {
-    let mut cargo = workspace.cargo(["nextest", "run", "--tests", "--no-fail-fast"]);
-    select(&mut cargo, args);
-    cargo.args(&args.names).envs(python.map(|python| (PYTHON_VARIABLE, python)));
+fn run_nextest(workspace: &Workspace, cargo: &mut Command) -> Result<(bool, Report)> {
     let junit = workspace.target()?.join(report::JUNIT);
     // A report of an earlier run would be taken for this run's.
     let _ = std::fs::remove_file(&junit);
-    let passed = workspace.succeeds(&mut cargo)?;
+    let passed = workspace.succeeds(cargo)?;
     // There is no report if the build failed.
     Ok((passed, Report::from_junit(&std::fs::read_to_string(&junit).unwrap_or_default())))
 }
 
-fn run_cargo_test(
-    workspace: &Workspace,
-    args: &TestArgs,
-    python: Option<&Path>,
-) -> Result<(bool, Report)> {
-    let mut cargo = workspace.cargo(["test", "--lib", "--bins", "--tests", "--no-fail-fast"]);
-    select(&mut cargo, args);
-    cargo.args(["--", "--show-output"]).args(&args.names);
-    cargo.envs(python.map(|python| (PYTHON_VARIABLE, python)));
-    eprintln!("+ {}", shown(&cargo));
+fn run_cargo_test(cargo: &mut Command) -> Result<(bool, Report)> {
+    eprintln!("+ {}", shown(cargo));
     let mut cargo = cargo.stdout(Stdio::piped()).spawn().context("cannot start cargo")?;
     let mut report = Report::default();
     for line in BufReader::new(cargo.stdout.take().expect("it is piped")).split(b'\n') {

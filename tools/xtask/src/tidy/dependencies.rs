@@ -85,13 +85,9 @@ fn check_lock(lock: &toml::Table, bans: &[Ban]) -> Result<Vec<Finding>> {
         }));
         let source = text("source").unwrap_or(DEFAULT_REGISTRY);
         if !source.ends_with(DEFAULT_REGISTRY) {
-            findings.push(Finding::new(
-                "dependencies",
-                LOCK,
-                0,
-                format!("{name} {version} comes from {source}"),
-                "take it from the default registry",
-            ));
+            let what = format!("{name} {version} comes from {source}");
+            let mend = "take it from the default registry";
+            findings.push(Finding::new("dependencies", LOCK, 0, what, mend));
         }
     }
     Ok(findings)
@@ -101,13 +97,9 @@ fn check_licence(name: &str, licence: Option<&str>, allowed: &[String]) -> Optio
     let expression = licence.unwrap_or("(none stated)");
     let is_allowed = licence.is_some_and(|licence| licence::is_allowed(licence, allowed));
     (!is_allowed).then(|| {
-        Finding::new(
-            "dependencies",
-            LOCK,
-            0,
-            format!("{name} has the licence {expression}"),
-            "choose another crate; deny.toml lists the licences that may be used",
-        )
+        let what = format!("{name} has the licence {expression}");
+        let mend = "choose another crate; deny.toml lists the licences that may be used";
+        Finding::new("dependencies", LOCK, 0, what, mend)
     })
 }
 

@@ -12,8 +12,8 @@ pub(super) struct Room {
     /// The crate's folder. Its package is named `gavel-` plus the folder's last part.
     pub(super) folder: &'static str,
     pub(super) layer: Layer,
-    /// The crates that it may depend on, by the last part of their folders.
-    may_know: &'static [&'static str],
+    /// The crates that it may depend on, by the last part of their folders, with spaces between.
+    may_know: &'static str,
 }
 
 /// The layers, from the core outwards.
@@ -35,71 +35,14 @@ impl Layer {
     }
 }
 
-const PIPELINE: &[&str] = &[
-    "types",
-    "contract",
-    "link",
-    "wire",
-    "raft",
-    "simd",
-    "book",
-    "directory",
-    "journal",
-    "replication",
-    "session",
-];
-const NODE: &[&str] = &[
-    "types",
-    "contract",
-    "link",
-    "wire",
-    "raft",
-    "simd",
-    "book",
-    "directory",
-    "journal",
-    "replication",
-    "session",
-    "pipeline",
-    "text",
-    "config",
-    "io",
-    "api",
-    "admin",
-    "venue",
-    "tuning",
-];
-const DIRECTORY_SERVER: &[&str] =
-    &["contract", "directory", "pipeline", "config", "io", "api", "node"];
-const VENUE: &[&str] = &["types", "contract", "book", "session", "text", "config", "api"];
-const TUNING: &[&str] = &["types", "contract", "text", "config", "io"];
-const DIRECTORY_CLIENT: &[&str] = &["types", "directory", "api", "client"];
-const FIX_GATEWAY: &[&str] =
-    &["types", "wire", "text", "config", "io", "api", "venue", "fix", "client"];
+const PIPELINE: &str =
+    "types contract link wire raft simd book directory journal replication session";
+const NODE: &str = "types contract link wire raft simd book directory journal replication \
+     session pipeline text config io api admin venue tuning";
 /// `gavel` is also the node, the gateway and the laboratory. See [`ENTRY_POINTS`].
-const CLI: &[&str] = &[
-    "types",
-    "contract",
-    "book",
-    "journal",
-    "session",
-    "pipeline",
-    "text",
-    "config",
-    "io",
-    "api",
-    "venue",
-    "node",
-    "directory-server",
-    "tuning",
-    "client",
-    "directory-client",
-    "fix-gateway",
-    "command",
-    "lab",
-    "drills",
-    "load",
-];
+const CLI: &str = "types contract book journal session pipeline text config io api venue \
+     node directory-server tuning client directory-client fix-gateway \
+     command lab drills load";
 /// The crates that test or measure a venue, by their names in code.
 const LABORATORY: &[&str] = &["gavel_lab", "gavel_drills", "gavel_load"];
 /// The files of `gavel` that may name the laboratory: `gavel lab`, the two `up` verbs, the start of
@@ -107,42 +50,42 @@ const LABORATORY: &[&str] = &["gavel_lab", "gavel_drills", "gavel_load"];
 const ENTRY_POINTS: &[&str] =
     &["lab.rs", "cluster/mod.rs", "directory/mod.rs", "lib.rs", "manual.rs"];
 /// What tests or measures a venue may depend on every crate.
-const ANYTHING: &[&str] = &["*"];
+const ANYTHING: &str = "*";
 
-const fn room(folder: &'static str, layer: Layer, may_know: &'static [&'static str]) -> Room {
+const fn room(folder: &'static str, layer: Layer, may_know: &'static str) -> Room {
     Room { folder, layer, may_know }
 }
 
 /// Every crate that the workspace may have.
 const ROOMS: &[Room] = &[
-    room("engine/types", Layer::Vocabulary, &[]),
-    room("engine/contract", Layer::Parts, &["types"]),
-    room("engine/link", Layer::Parts, &["types", "simd"]),
-    room("engine/wire", Layer::Parts, &["types"]),
-    room("raft", Layer::Parts, &["types"]),
-    room("engine/simd", Layer::Parts, &["types"]),
-    room("engine/book", Layer::Parts, &["types", "contract", "simd"]),
-    room("engine/directory", Layer::Parts, &["types", "contract", "simd"]),
-    room("engine/journal", Layer::Log, &["types", "contract", "link"]),
-    room("replication", Layer::Log, &["types", "contract", "link", "raft"]),
-    room("engine/session", Layer::Log, &["types", "contract", "wire"]),
+    room("engine/types", Layer::Vocabulary, ""),
+    room("engine/contract", Layer::Parts, "types"),
+    room("engine/link", Layer::Parts, "types simd"),
+    room("engine/wire", Layer::Parts, "types"),
+    room("raft", Layer::Parts, "types"),
+    room("engine/simd", Layer::Parts, "types"),
+    room("engine/book", Layer::Parts, "types contract simd"),
+    room("engine/directory", Layer::Parts, "types contract simd"),
+    room("engine/journal", Layer::Log, "types contract link"),
+    room("replication", Layer::Log, "types contract link raft"),
+    room("engine/session", Layer::Log, "types contract wire"),
     room("engine/pipeline", Layer::Pipeline, PIPELINE),
-    room("engine/text", Layer::Rim, &[]),
-    room("engine/config", Layer::Rim, &["types", "contract", "text"]),
-    room("engine/io", Layer::Rim, &["types", "contract", "text"]),
-    room("engine/api", Layer::Rim, &["text"]),
-    room("engine/admin", Layer::Rim, &["text", "api"]),
-    room("engine/venue", Layer::Rim, VENUE),
-    room("engine/fix", Layer::Rim, &["types", "wire"]),
+    room("engine/text", Layer::Rim, ""),
+    room("engine/config", Layer::Rim, "types contract text"),
+    room("engine/io", Layer::Rim, "types contract text"),
+    room("engine/api", Layer::Rim, "text"),
+    room("engine/admin", Layer::Rim, "text api"),
+    room("engine/venue", Layer::Rim, "types contract book session text config api"),
+    room("engine/fix", Layer::Rim, "types wire"),
     room("engine/node", Layer::Node, NODE),
-    room("engine/directory-server", Layer::Node, DIRECTORY_SERVER),
-    room("tuning", Layer::Node, TUNING),
-    room("tools/xtask", Layer::Tool, &[]),
+    room("engine/directory-server", Layer::Node, "contract directory pipeline config io api node"),
+    room("tuning", Layer::Node, "types contract text config io"),
+    room("tools/xtask", Layer::Tool, ""),
     room("tools/sim", Layer::Tool, ANYTHING),
-    room("tools/client", Layer::Tool, &["types", "wire", "text"]),
-    room("tools/directory-client", Layer::Tool, DIRECTORY_CLIENT),
-    room("tools/fix-gateway", Layer::Tool, FIX_GATEWAY),
-    room("tools/command", Layer::Tool, &["types", "text", "api", "client"]),
+    room("tools/client", Layer::Tool, "types wire text"),
+    room("tools/directory-client", Layer::Tool, "types directory api client"),
+    room("tools/fix-gateway", Layer::Tool, "types wire text config io api venue fix client"),
+    room("tools/command", Layer::Tool, "types text api client"),
     room("tools/cli", Layer::Tool, CLI),
     room("tools/lab", Layer::Tool, ANYTHING),
     room("tools/drills", Layer::Tool, ANYTHING),
@@ -197,24 +140,17 @@ pub(super) fn check_cli(tree: &Tree) -> Vec<Finding> {
 fn check_package(package: &Package) -> Vec<Finding> {
     let manifest = format!("{}/Cargo.toml", package.folder);
     let Some(room) = room_of(package) else {
-        return vec![Finding::new(
-            "layers",
-            &manifest,
-            0,
-            format!("{} has no place in the layer table", package.name),
-            "give it one in tools/xtask/src/tidy/layers.rs and in ARCHITECTURE.md, with its reason",
-        )];
+        let what = format!("{} has no place in the layer table", package.name);
+        let mend =
+            "give it one in tools/xtask/src/tidy/layers.rs and in ARCHITECTURE.md, with its reason";
+        return vec![Finding::new("layers", &manifest, 0, what, mend)];
     };
     let mut findings = Vec::new();
     let expected = format!("gavel-{}", short(room.folder));
     if package.name != expected {
-        findings.push(Finding::new(
-            "layers",
-            &manifest,
-            0,
-            format!("the package is named {}", package.name),
-            format!("a package is named after its folder: {expected}"),
-        ));
+        let what = format!("the package is named {}", package.name);
+        let mend = format!("a package is named after its folder: {expected}");
+        findings.push(Finding::new("layers", &manifest, 0, what, mend));
     }
     for dependency in &package.dependencies {
         if let Some((what, mend)) = objection(room, &dependency.name, dependency.kind) {
@@ -238,13 +174,13 @@ fn inside(from: Room, target: Room, arrow: Arrow) -> Option<(String, String)> {
     let (from_name, to_name) = (short(from.folder), short(target.folder));
     let may = from.may_know;
     let allowed = match arrow {
-        Arrow::Normal => may == ANYTHING || may.contains(&to_name),
+        Arrow::Normal => may == ANYTHING || may.split(' ').any(|name| name == to_name),
         Arrow::Dev => from.layer == Layer::Tool || target.layer != Layer::Tool,
     };
     let knows = match (may, arrow) {
         (_, Arrow::Dev) => String::from("tests may know every room, but no tool"),
-        ([], _) => format!("{from_name} knows no other room"),
-        _ => format!("{from_name} may know only {}", may.join(", ")),
+        ("", _) => format!("{from_name} knows no other room"),
+        _ => format!("{from_name} may know only {}", may.replace(' ', ", ")),
     };
     (!allowed).then(|| {
         let what = format!("{from_name} must not know {to_name}");
@@ -358,8 +294,8 @@ mod tests {
         for (i, room) in ROOMS.iter().enumerate() {
             let twin = ROOMS[..i].iter().any(|other| short(other.folder) == short(room.folder));
             assert!(!twin, "{} stands once", room.folder);
-            for known in room.may_know.iter().filter(|known| **known != "*") {
-                let target = ROOMS.iter().find(|other| short(other.folder) == *known);
+            for known in room.may_know.split_whitespace().filter(|known| *known != ANYTHING) {
+                let target = ROOMS.iter().find(|other| short(other.folder) == known);
                 let target = target.expect("a room may know only rooms of the table");
                 assert!(target.layer <= room.layer, "{} looks up to {known}", room.folder);
             }

@@ -69,13 +69,8 @@ fn check_diary(file: &File, findings: &mut Vec<Finding>) {
         };
         findings.extend(found.map(|words| {
             let what = format!("tells of the past: {words}");
-            Finding::new(
-                RULE,
-                &file.path,
-                number,
-                what,
-                "say what is true today; git keeps the rest",
-            )
+            let mend = "say what is true today; git keeps the rest";
+            Finding::new(RULE, &file.path, number, what, mend)
         }));
     }
 }
@@ -135,13 +130,8 @@ fn check_headlines(tree: &Tree, figures: &File, findings: &mut Vec<Finding>) {
             is_speed && line.starts_with('|') && cell.contains(|c: char| c.is_ascii_digit());
         if is_row && !figures.text.contains(&format!("| {cell} |")) {
             let what = format!("the figure {cell:?} is not in {FIGURES}");
-            findings.push(Finding::new(
-                RULE,
-                README,
-                number,
-                what,
-                "measure it, and write it there",
-            ));
+            let mend = "measure it, and write it there";
+            findings.push(Finding::new(RULE, README, number, what, mend));
         }
     }
 }

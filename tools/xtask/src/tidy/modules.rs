@@ -4,6 +4,7 @@
 //! Limits: an import is a path that reaches the folder from `crate::`, or by `super::`. A name that
 //! the folder's own module defines or re-exports is not followed, and neither is a method call.
 
+use super::documents::resolved;
 use super::tree::module_folder;
 use super::{File, Finding, Tree};
 use crate::source::{Source, Token};
@@ -40,19 +41,12 @@ fn undeclared(tree: &Tree) -> Vec<Finding> {
         }
         for line in file.text.lines() {
             let Some(path) = line.trim().strip_prefix("#[path = \"") else { continue };
-            declared.insert(resolve(beside, path.trim_end_matches("\"]")));
+            declared.insert(resolved(&file.path, path.trim_end_matches("\"]")));
         }
     }
     let strays = tree.rust_files().filter(|file| !is_root(file) && !declared.contains(&file.path));
     let (what, mend) = ("no `mod` declares this file", "declare it, or delete it");
     strays.map(|file| Finding::new("modules", &file.path, 0, what, mend)).collect()
-}
-
-fn resolve(folder: &str, relative: &str) -> String {
-    match (relative.strip_prefix("../"), folder.rsplit_once('/')) {
-        (Some(rest), Some((parent, _))) => resolve(parent, rest),
-        _ => format!("{folder}/{relative}"),
-    }
 }
 
 fn circle(tree: &Tree, folder: &str) -> Option<Finding> {

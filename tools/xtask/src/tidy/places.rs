@@ -42,23 +42,15 @@ pub(super) fn check(tree: &Tree, of_this_machine: &[String]) -> Vec<Finding> {
         for (number, line) in file.lines() {
             let own = of_this_machine.iter().map(String::as_str);
             if let Some(path) = own.chain(HOMES.iter().copied()).find(|path| line.contains(path)) {
-                findings.push(Finding::new(
-                    "places",
-                    &file.path,
-                    number,
-                    format!("a path of one machine: {path}"),
-                    "make it relative, or take it from an argument or the environment",
-                ));
+                let what = format!("a path of one machine: {path}");
+                let mend = "make it relative, or take it from an argument or the environment";
+                findings.push(Finding::new("places", &file.path, number, what, mend));
             }
             let host = REGISTRIES.iter().find(|host| line.contains(**host));
             if let Some(host) = host.filter(|_| !is_lock) {
-                findings.push(Finding::new(
-                    "places",
-                    &file.path,
-                    number,
-                    format!("a package registry: {host}"),
-                    "leave it to the developer's own cargo settings",
-                ));
+                let what = format!("a package registry: {host}");
+                let mend = "leave it to the developer's own cargo settings";
+                findings.push(Finding::new("places", &file.path, number, what, mend));
             }
         }
     }

@@ -43,24 +43,18 @@ fn check_attributes(package: &Package, file: &File, findings: &mut Vec<Finding>)
     let is_core = room_of(package).is_some_and(|room| room.layer.is_core());
     let no_std = ["#![no_std]", "#![cfg_attr(not(test),no_std)]"];
     if is_core && !no_std.iter().any(|attribute| attributes.contains(attribute)) {
-        findings.push(Finding::new(
-            "no-std",
-            &file.path,
-            1,
-            "a core crate uses std",
-            "begin with #![no_std], or #![cfg_attr(not(test), no_std)], and extern crate alloc",
-        ));
+        let what = "a core crate uses std";
+        let mend =
+            "begin with #![no_std], or #![cfg_attr(not(test), no_std)], and extern crate alloc";
+        findings.push(Finding::new("no-std", &file.path, 1, what, mend));
     }
     let may = UNSAFE_ROOMS.iter().any(|(folder, _)| *folder == package.folder);
     if !may && !attributes.contains("#![forbid(unsafe_code)]") {
         let rooms: Vec<_> = UNSAFE_ROOMS.iter().map(|(folder, _)| *folder).collect();
-        findings.push(Finding::new(
-            "unsafe",
-            &file.path,
-            1,
-            "a crate root does not forbid unsafe code",
-            format!("add #![forbid(unsafe_code)]; unsafe belongs in {} only", rooms.join(", ")),
-        ));
+        let what = "a crate root does not forbid unsafe code";
+        let mend =
+            format!("add #![forbid(unsafe_code)]; unsafe belongs in {} only", rooms.join(", "));
+        findings.push(Finding::new("unsafe", &file.path, 1, what, mend));
     }
 }
 
@@ -75,27 +69,19 @@ fn check_head(file: &File, findings: &mut Vec<Finding>) {
             true => format!("at least {HEAD_LINES_MIN} lines"),
             false => wanted.join(", "),
         };
-        findings.push(Finding::new(
-            "head",
-            &file.path,
-            1,
-            format!("the crate's head lacks {wanted}"),
-            "say what it is, inputs -> outputs, invariants, limits, what is not here, source; \
-             engine/types/src/lib.rs is a model",
-        ));
+        let what = format!("the crate's head lacks {wanted}");
+        let mend = "say what it is, inputs -> outputs, invariants, limits, what is not here, \
+                    source; engine/types/src/lib.rs is a model";
+        findings.push(Finding::new("head", &file.path, 1, what, mend));
     }
 }
 
 fn check_opening(file: &File, findings: &mut Vec<Finding>) {
     let first = file.text.lines().find(|line| !line.starts_with("#!["));
     if !first.is_some_and(|line| line.starts_with("//!")) {
-        findings.push(Finding::new(
-            "head",
-            &file.path,
-            1,
-            "a module opens without saying what it is",
-            "begin the file with a //! comment",
-        ));
+        let what = "a module opens without saying what it is";
+        let mend = "begin the file with a //! comment";
+        findings.push(Finding::new("head", &file.path, 1, what, mend));
     }
 }
 

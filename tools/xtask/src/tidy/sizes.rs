@@ -35,13 +35,9 @@ pub(super) fn check(tree: &Tree) -> Vec<Finding> {
 fn check_length(tree: &Tree, file: &File, findings: &mut Vec<Finding>) {
     let all = file.text.lines().count();
     if all > FILE_LINES_MAX {
-        findings.push(Finding::new(
-            "sizes",
-            &file.path,
-            0,
-            format!("{all} lines; {FILE_LINES_MAX} are the most"),
-            "split it by what a reader looks for; tests may become a file of their own",
-        ));
+        let what = format!("{all} lines; {FILE_LINES_MAX} are the most");
+        let mend = "split it by what a reader looks for; tests may become a file of their own";
+        findings.push(Finding::new("sizes", &file.path, 0, what, mend));
         return;
     }
     let is_excused = LONGER.iter().any(|(path, _)| *path == file.path);
@@ -54,13 +50,9 @@ fn check_length(tree: &Tree, file: &File, findings: &mut Vec<Finding>) {
     };
     let story = all - tests;
     if story > STORY_LINES_MAX {
-        findings.push(Finding::new(
-            "sizes",
-            &file.path,
-            0,
-            format!("{story} lines apart from tests; {STORY_LINES_MAX} are the most"),
-            "split it, or list it in tools/xtask/src/tidy/sizes.rs with its reason",
-        ));
+        let what = format!("{story} lines apart from tests; {STORY_LINES_MAX} are the most");
+        let mend = "split it, or list it in tools/xtask/src/tidy/sizes.rs with its reason";
+        findings.push(Finding::new("sizes", &file.path, 0, what, mend));
     }
 }
 
@@ -84,13 +76,9 @@ fn check_width(file: &File, findings: &mut Vec<Finding>) {
         false => file.lines().filter(|(_, line)| wide(line)).map(|(number, _)| number).collect(),
     };
     findings.extend(numbers.into_iter().map(|number| {
-        Finding::new(
-            "sizes",
-            &file.path,
-            number,
-            format!("wider than {COLUMNS_MAX} columns"),
-            "break the line; rustfmt does it for code, but not for comments",
-        )
+        let what = format!("wider than {COLUMNS_MAX} columns");
+        let mend = "break the line; rustfmt does it for code, but not for comments";
+        Finding::new("sizes", &file.path, number, what, mend)
     }));
 }
 

@@ -63,89 +63,43 @@ pub(super) fn check(tree: &Tree) -> Vec<Finding> {
     for file in tree.rust_files() {
         let source = Source::new(&file.text);
         let tokens = source.tokens();
-        let is_test = |line| tree.is_test_file(file) || source.in_test(line);
-        for at in 0..tokens.len() {
-            let window = Window { tokens: &tokens, at };
-            check_macro(file, window, &mut findings);
-            check_sleep(file, window, &mut findings);
-            check_ignored(file, window, &mut findings);
-            check_name(file, window, &mut findings);
-            if !is_test(tokens[at].line) {
-                check_unwrap(file, window, &mut findings);
+        let is_test_file = tree.is_test_file(file);
+        for (at, token) in tokens.iter().enumerate() {
+            let is_test = is_test_file || source.in_test(token.line);
+            if let Some((what, mend)) = banned(file, &tokens[at..], is_test) {
+                findings.push(Finding::new("words", &file.path, token.line, what, mend));
             }
+            check_name(file, &tokens[at..], &mut findings);
         }
         check_marks(file, &source, &mut findings);
     }
     findings
 }
 
-/// A view of the tokens from index `at` on.
-#[derive(Clone, Copy)]
-struct Window<'a> {
-    tokens: &'a [Token<'a>],
-    at: usize,
-}
-
-impl<'a> Window<'a> {
-    fn text(&self, ahead: usize) -> &'a str {
-        self.tokens.get(self.at + ahead).map_or("", |token| token.text)
-    }
-
-    fn reads(&self, words: &[&str]) -> bool {
-        words.iter().enumerate().all(|(i, word)| self.text(i) == *word)
-    }
-
-    fn line(&self) -> usize {
-        self.tokens[self.at].line
-    }
-}
-
-fn check_macro(file: &File, window: Window<'_>, findings: &mut Vec<Finding>) {
-    // `a != b` also has a `!` after a name, but is not a macro call.
-    if window.text(1) != "!" || window.text(2) == "=" {
-        return;
-    }
-    let found = MACROS.iter().find(|(name, _)| window.text(0) == *name);
-    findings.extend(found.map(|(name, mend)| {
-        Finding::new("words", &file.path, window.line(), format!("the macro {name}"), *mend)
-    }));
-}
-
-fn check_unwrap(file: &File, window: Window<'_>, findings: &mut Vec<Finding>) {
-    if window.reads(&[".", "unwrap", "(", ")"]) {
-        findings.push(Finding::new(
-            "words",
-            &file.path,
-            window.line(),
-            "unwrap outside tests",
-            "use expect with the invariant as its text, or return the fault",
-        ));
-    }
-}
-
-fn check_sleep(file: &File, window: Window<'_>, findings: &mut Vec<Finding>) {
-    let sleeps = window.reads(&["thread", ":", ":", "sleep"]) || window.text(0) == "park_timeout";
-    if sleeps && !SLEEPERS.iter().any(|(path, _)| file.path.starts_with(path)) {
-        findings.push(Finding::new(
-            "words",
-            &file.path,
-            window.line(),
-            "a thread sleeps",
-            "wait for the event itself; or list the file in tools/xtask/src/tidy/words.rs with \
-             its reason",
-        ));
-    }
-}
-
-fn check_ignored(file: &File, window: Window<'_>, findings: &mut Vec<Finding>) {
-    if window.reads(&["#", "[", "ignore"]) {
-        findings.push(Finding::new(
-            "words",
-            &file.path,
-            window.line(),
-            "a test that does not run",
-            "let it run, or say SKIPPED at run time with the reason",
-        ));
+/// What is wrong with the code that begins at the first of `tokens`, and how to fix it.
+fn banned(file: &File, tokens: &[Token<'_>], is_test: bool) -> Option<(String, &'static str)> {
+    let text = |ahead: usize| tokens.get(ahead).map_or("", |token| token.text);
+    let may_sleep = || SLEEPERS.iter().any(|(path, _)| file.path.starts_with(path));
+    match [0, 1, 2, 3].map(text) {
+        [".", "unwrap", "(", ")"] if !is_test => {
+            let mend = "use expect with the invariant as its text, or return the fault";
+            Some(("unwrap outside tests".into(), mend))
+        }
+        ["thread", ":", ":", "sleep"] | ["park_timeout", ..] if !may_sleep() => {
+            let mend = "wait for the event itself; or list the file in \
+                        tools/xtask/src/tidy/words.rs with its reason";
+            Some(("a thread sleeps".into(), mend))
+        }
+        ["#", "[", "ignore", _] => {
+            let mend = "let it run, or say SKIPPED at run time with the reason";
+            Some(("a test that does not run".into(), mend))
+        }
+        // `a != b` also has a `!` after a name, but is not a macro call.
+        [name, "!", next, _] if next != "=" => {
+            let (_, mend) = MACROS.iter().find(|(unfinished, _)| *unfinished == name)?;
+            Some((format!("the macro {name}"), *mend))
+        }
+        _ => None,
     }
 }
 
@@ -153,15 +107,15 @@ fn check_ignored(file: &File, window: Window<'_>, findings: &mut Vec<Finding>) {
 const FOREIGN: &[&str] =
     &["benches/peers/", "engine/directory-server/src/http", "engine/directory-server/src/grpc.rs"];
 
-fn check_name(file: &File, window: Window<'_>, findings: &mut Vec<Finding>) {
-    if !NAMING.contains(&window.text(0)) || FOREIGN.iter().any(|it| file.path.starts_with(it)) {
+fn check_name(file: &File, tokens: &[Token<'_>], findings: &mut Vec<Finding>) {
+    let [keyword, Token { text: name, .. }, ..] = *tokens else { return };
+    if !NAMING.contains(&keyword.text) || FOREIGN.iter().any(|it| file.path.starts_with(it)) {
         return;
     }
-    let name = window.text(1);
     let starts = name.chars().next().is_some_and(|c| c.is_alphabetic() || c == '_');
-    let is_option = window.text(0) == "fn" && HOLLOW_NAMES.contains(&name);
+    let is_option = keyword.text == "fn" && HOLLOW_NAMES.contains(&name);
     if let Some((what, mend)) = (starts && !is_option).then(|| objection(name)).flatten() {
-        findings.push(Finding::new("names", &file.path, window.line(), what, mend));
+        findings.push(Finding::new("names", &file.path, keyword.line, what, mend));
     }
 }
 
@@ -208,13 +162,9 @@ fn check_marks(file: &File, source: &Source, findings: &mut Vec<Finding>) {
     for (i, line) in source.comments.lines().enumerate() {
         let words = line.split(|c: char| !c.is_alphanumeric());
         if let Some(mark) = MARKS.iter().find(|mark| words.clone().any(|word| word == **mark)) {
-            findings.push(Finding::new(
-                "words",
-                &file.path,
-                i + 1,
-                format!("unfinished work: {mark}"),
-                "finish it; what will be done later belongs in an issue",
-            ));
+            let what = format!("unfinished work: {mark}");
+            let mend = "finish it; what will be done later belongs in an issue";
+            findings.push(Finding::new("words", &file.path, i + 1, what, mend));
         }
     }
 }
