@@ -2,7 +2,7 @@
 
 use super::flow::{Flow, plan};
 use super::met::Met;
-use super::shadow::{Collected, Shadow};
+use super::shadow::{Shadow, displayed};
 use gavel_book::reference::ReferenceBook;
 use gavel_book::{Book, LiveOrder};
 use gavel_contract::{
@@ -29,6 +29,12 @@ struct Room {
 }
 
 impl Room {
+    fn with(free: usize) -> Self {
+        let mut room = Self::default();
+        room.promise(free);
+        room
+    }
+
     /// Makes room for `free` reports and their events.
     fn promise(&mut self, free: usize) {
         self.free = free;
@@ -116,14 +122,14 @@ pub(crate) fn run(seed: u64, commands: u64, met: &mut Met) {
         if random.one_in(8) {
             pair.fast.prefetch(&[record, record]);
         }
-        let reports = if random.one_in(200) {
-            pair.advance(stamp, room, met)
+        let input = if random.one_in(200) {
+            Input::Time(stamp)
         } else if random.one_in(2_000) {
-            let session = SessionSlot(random.below(4) as u32);
-            pair.end_session(stamp, session, room, met)
+            Input::SessionEnd(stamp, SessionSlot(random.below(4) as u32))
         } else {
-            pair.apply(&record, room, met)
+            Input::Record(&record)
         };
+        let reports = pair.give(input, room, met);
         met.unfinished += u64::from(pair.naive.due() == Nanos(0));
         met.answered(&record, &reports);
         for report in &reports {
@@ -141,6 +147,24 @@ pub(crate) fn run(seed: u64, commands: u64, met: &mut Met) {
         }
     }
     met.commands += commands;
+}
+
+#[derive(Clone, Copy)]
+enum Input<'a> {
+    Record(&'a LogRecord),
+    Time(Stamp),
+    SessionEnd(Stamp, SessionSlot),
+}
+
+impl Input<'_> {
+    fn begin(self, book: &mut impl OrderMachine, out: &mut Room) -> StepResult {
+        let why = CancelReason::CancelOnDisconnect;
+        match self {
+            Self::Record(record) => book.apply(record, out),
+            Self::Time(stamp) => book.advance(stamp, out),
+            Self::SessionEnd(stamp, session) => book.cancel_session(stamp, session, why, out),
+        }
+    }
 }
 
 struct Pair {
@@ -164,23 +188,30 @@ impl Pair {
         self.fast.govern(&regime).and(self.naive.govern(&regime)).expect("the limits stay");
     }
 
-    fn apply(&mut self, record: &LogRecord, room: usize, met: &mut Met) -> Vec<Report> {
-        let mut fast = Room::default();
-        fast.promise(BURST.max(room));
-        let mut progress = self.fast.apply(record, &mut fast);
+    /// Gives an input to both books, and returns their reports. After each pause, the fast book
+    /// gets room for `room` more reports.
+    fn give(&mut self, input: Input<'_>, room: usize, met: &mut Met) -> Vec<Report> {
+        let (what, first_room) = match input {
+            Input::Record(record) => (format!("{record:?}"), BURST.max(room)),
+            Input::Time(_) => ("time passes".into(), BURST.max(room)),
+            Input::SessionEnd(..) => ("the end of a session".into(), room),
+        };
+        let (mut fast, mut naive) = (Room::with(first_room), Room::with(usize::MAX));
+        let mut progress = input.begin(&mut self.fast, &mut fast);
         let mut turns = 0;
         while progress == StepResult::Paused {
             met.pauses += 1;
             turns += 1;
             // After expiries, the record's own command needs room for a full burst.
-            fast.promise(if turns % 4 == 0 { BURST } else { room });
+            let needs_burst = matches!(input, Input::Record(_)) && turns % 4 == 0;
+            fast.promise(if needs_burst { BURST } else { room });
             progress = self.fast.resume(&mut fast);
         }
-        let mut naive = Room::default();
-        naive.promise(usize::MAX);
-        assert_eq!(self.naive.apply(record, &mut naive), StepResult::Done);
-        let reports = self.agree(&format!("{record:?}"), fast, naive);
-        self.remember(record, &reports);
+        assert_eq!(input.begin(&mut self.naive, &mut naive), StepResult::Done);
+        let reports = self.agree(&what, fast, naive);
+        if let Input::Record(record) = input {
+            self.remember(record, &reports);
+        }
         reports
     }
 
@@ -199,44 +230,6 @@ impl Pair {
                 self.whole.insert(order.order_id);
             }
         }
-    }
-
-    fn advance(&mut self, stamp: Stamp, room: usize, met: &mut Met) -> Vec<Report> {
-        let mut fast = Room::default();
-        fast.promise(gavel_types::limits::BURST.max(room));
-        let mut progress = self.fast.advance(stamp, &mut fast);
-        while progress == StepResult::Paused {
-            met.pauses += 1;
-            fast.promise(room);
-            progress = self.fast.resume(&mut fast);
-        }
-        let mut naive = Room::default();
-        naive.promise(usize::MAX);
-        assert_eq!(self.naive.advance(stamp, &mut naive), StepResult::Done);
-        self.agree("time passes", fast, naive)
-    }
-
-    fn end_session(
-        &mut self,
-        stamp: Stamp,
-        session: SessionSlot,
-        room: usize,
-        met: &mut Met,
-    ) -> Vec<Report> {
-        let why = CancelReason::CancelOnDisconnect;
-        let mut fast = Room::default();
-        fast.promise(room);
-        let mut progress = self.fast.cancel_session(stamp, session, why, &mut fast);
-        while progress == StepResult::Paused {
-            met.pauses += 1;
-            fast.promise(room);
-            progress = self.fast.resume(&mut fast);
-        }
-        let mut naive = Room::default();
-        naive.promise(usize::MAX);
-        let done = self.naive.cancel_session(stamp, session, why, &mut naive);
-        assert_eq!(done, StepResult::Done);
-        self.agree("the end of a session", fast, naive)
     }
 
     /// Reuses a session slot for a new session, if it has no live orders.
@@ -302,17 +295,9 @@ impl Pair {
             if order.stop_px != Price::NULL || order.is_deferred {
                 return;
             }
-            let LiveOrder { symbol, side, price, .. } = *order;
-            let displayed = order.leaves_qty.0 - order.hidden_qty.0;
-            live.push((symbol, side.code(), price, displayed));
+            live.push((order.symbol, order.side.code(), order.price, displayed(order)));
             if !self.whole.contains(&self.ids[&(order.session, order.cl_ord_id)]) {
-                collected.push(Collected {
-                    symbol,
-                    side,
-                    price,
-                    qty: order.leaves_qty.0,
-                    displayed,
-                });
+                collected.push(*order);
             }
         });
         live.sort_by_key(|(symbol, side, price, _)| (*symbol, *side, *price));

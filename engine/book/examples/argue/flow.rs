@@ -4,11 +4,12 @@
 use super::orders::{Kind, TASTES};
 use gavel_contract::{BookPlan, Conventions, SymbolSpec};
 use gavel_types::Random;
+use gavel_types::TimeInForce::{Day, Fok, Gtc, Gtd, Ioc};
 use gavel_types::{
     Account, CancelOrder, CancelReject, CancelRejectReason, ClOrdId, Command, MarketDataQuery,
     MassAction, MassActionScope, MassActionType, MdReqId, Nanos, NewOrder, OrderId,
     OrderStatusQuery, Price, Qty, ReduceOrder, ReplaceOrder, Report, ReportBody, SeqNo,
-    SessionSlot, Side, StpInstruction, SymbolId, TimeInForce, TradingPhase,
+    SessionSlot, Side, StpInstruction, SymbolId, TradingPhase,
 };
 
 pub(crate) const SESSIONS: u64 = 4;
@@ -159,7 +160,7 @@ impl Flow {
                 55..70 => self.cancel(),
                 70..78 => self.reduce(),
                 78..94 => self.replace(),
-                94 => self.mass_action(),
+                94 => self.any_mass_cancel(),
                 95 => self.market_data(),
                 96 => self.status(),
                 97 => Command::tick(),
@@ -251,12 +252,12 @@ impl Flow {
             return (SymbolId(self.random.below(200) as u32), 1);
         }
         // Most commands use one symbol, so that orders match.
-        if self.random.one_in(4) { self.random.pick(&self.ticks.clone()) } else { self.ticks[0] }
+        if self.random.one_in(4) { self.random.pick(&self.ticks) } else { self.ticks[0] }
     }
 
     pub(crate) fn name(&mut self) -> ClOrdId {
         if self.random.one_in(40) && !self.known.is_empty() {
-            return self.random.pick(&self.known.clone()).name;
+            return self.random.pick(&self.known).name;
         }
         self.names += 1;
         ClOrdId(self.names)
@@ -267,9 +268,9 @@ impl Flow {
         if self.known.is_empty() {
             return None;
         }
-        let mut known = self.random.pick(&self.known.clone());
+        let mut known = self.random.pick(&self.known);
         if !self.gone.is_empty() && self.random.one_in(30) {
-            known = self.random.pick(&self.gone.clone());
+            known = self.random.pick(&self.gone);
         }
         if self.random.one_in(50) {
             known.session = session;
@@ -296,8 +297,7 @@ impl Flow {
             side: known.side,
             reserved: [0; 3],
         };
-        let seq = self.seq();
-        Command::cancel(known.session, seq, &request)
+        Command::cancel(known.session, self.seq(), &request)
     }
 
     fn reduce(&mut self) -> Command {
@@ -313,8 +313,7 @@ impl Flow {
             side: known.side,
             reserved: [0; 3],
         };
-        let seq = self.seq();
-        Command::reduce(known.session, seq, &request)
+        Command::reduce(known.session, self.seq(), &request)
     }
 
     fn replace(&mut self) -> Command {
@@ -339,14 +338,9 @@ impl Flow {
         };
         let name = if self.random.one_in(3) { known.name } else { self.name() };
         let time_in_force = if self.random.one_in(12) {
-            self.random.pick(&[TimeInForce::Gtd, TimeInForce::Fok])
+            self.random.pick(&[Gtd, Fok])
         } else {
-            self.random.pick(&[
-                TimeInForce::Day,
-                TimeInForce::Gtc,
-                TimeInForce::Gtc,
-                TimeInForce::Ioc,
-            ])
+            self.random.pick(&[Day, Gtc, Gtc, Ioc])
         };
         let request = ReplaceOrder {
             cl_ord_id: name,
@@ -361,37 +355,40 @@ impl Flow {
             reserved: 0,
             stop_px,
         };
-        let seq = self.seq();
-        Command::replace(known.session, seq, &request)
+        Command::replace(known.session, self.seq(), &request)
     }
 
-    fn mass_action(&mut self) -> Command {
+    fn any_mass_cancel(&mut self) -> Command {
         let scope = self.random.pick(MassActionScope::ALL);
-        let request = MassAction {
-            cl_ord_id: self.name(),
-            symbol: self.symbol().0,
-            account: Account(self.random.below(ACCOUNTS) as u32),
-            action: MassActionType::CancelOrders,
-            scope,
-            side: self.random.pick(&[0, b'1', b'2']),
-            reserved: [0; 5],
-        };
-        let (session, seq) = (self.session(), self.seq());
-        Command::mass_action(session, seq, &request)
+        let (name, symbol) = (self.name(), self.symbol().0);
+        let account = Account(self.random.below(ACCOUNTS) as u32);
+        self.mass_cancel(name, scope, symbol, account)
+    }
+
+    pub(crate) fn mass_cancel(
+        &mut self,
+        cl_ord_id: ClOrdId,
+        scope: MassActionScope,
+        symbol: SymbolId,
+        account: Account,
+    ) -> Command {
+        let side = self.random.pick(&[0, b'1', b'2']);
+        let (action, reserved) = (MassActionType::CancelOrders, [0; 5]);
+        let request = MassAction { cl_ord_id, symbol, account, action, scope, side, reserved };
+        Command::mass_action(self.session(), self.seq(), &request)
     }
 
     fn market_data(&mut self) -> Command {
         let symbol = self.symbol().0;
         let depth = self.random.pick(&[0, 1, 5, 64, 65]);
         let request = MarketDataQuery { md_req_id: MdReqId(7), symbol, depth, reserved: [0; 3] };
-        let (session, seq) = (self.session(), self.seq());
-        Command::market_data(session, seq, &request)
+        Command::market_data(self.session(), self.seq(), &request)
     }
 
     fn status(&mut self) -> Command {
         let Some(mut known) = self.known() else { return self.new_order() };
         if !self.gone.is_empty() && self.random.one_in(2) {
-            known = self.random.pick(&self.gone.clone());
+            known = self.random.pick(&self.gone);
             known.id = if self.random.one_in(2) { OrderId(0) } else { known.id };
         }
         let request = OrderStatusQuery {
@@ -401,7 +398,6 @@ impl Flow {
             side: known.side,
             reserved: [0; 3],
         };
-        let seq = self.seq();
-        Command::order_status(known.session, seq, &request)
+        Command::order_status(known.session, self.seq(), &request)
     }
 }

@@ -51,19 +51,18 @@ fn outcome(report: &Report) -> (u8, u8) {
 fn name((kind, why): (u8, u8)) -> String {
     let kind = ReportKind::from_code(kind).expect("a report has a kind");
     let why = match kind {
-        ReportKind::Canceled => CancelReason::from_code(why).map(|why| format!("{why:?}")),
-        ReportKind::Rejected => OrderRejectReason::from_code(why).map(|why| format!("{why:?}")),
-        ReportKind::CancelReject => {
-            CancelRejectReason::from_code(why).map(|why| format!("{why:?}"))
-        }
-        ReportKind::BusinessReject => {
-            BusinessRejectReason::from_code(why).map(|why| format!("{why:?}"))
-        }
-        ReportKind::Steering => SteeringResult::from_code(why).map(|why| format!("{why:?}")),
+        ReportKind::Canceled => CancelReason::from_code(why).map(debug),
+        ReportKind::Rejected | ReportKind::Status => OrderRejectReason::from_code(why).map(debug),
+        ReportKind::CancelReject => CancelRejectReason::from_code(why).map(debug),
+        ReportKind::BusinessReject => BusinessRejectReason::from_code(why).map(debug),
+        ReportKind::Steering => SteeringResult::from_code(why).map(debug),
         ReportKind::Trade => Some(char::from(why).into()),
-        ReportKind::MassAction => MassActionResponse::from_code(why).map(|how| format!("{how:?}")),
-        ReportKind::Status => OrderRejectReason::from_code(why).map(|why| format!("{why:?}")),
+        ReportKind::MassAction => MassActionResponse::from_code(why).map(debug),
         _ => Some(why.to_string()).filter(|_| why != 0),
     };
     why.map_or_else(|| format!("{kind:?}"), |why| format!("{kind:?} {why}"))
+}
+
+fn debug(reason: impl std::fmt::Debug) -> String {
+    format!("{reason:?}")
 }

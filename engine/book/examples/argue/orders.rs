@@ -1,6 +1,7 @@
 //! New orders of every kind.
 
 use super::flow::{ACCOUNTS, Flow};
+use gavel_types::TimeInForce::{Day, Fok, Gtc, Gtd, Ioc};
 use gavel_types::{
     Account, Command, Nanos, NewOrder, OrdType, Price, Qty, Side, StpInstruction, SymbolId,
     TimeInForce, exec_inst,
@@ -55,32 +56,10 @@ impl Flow {
         let side = self.bias.filter(|_| !self.random.one_in(8)).unwrap_or(any);
         let lot = if symbol == SymbolId(3) { 10 } else { 1 };
         let price = self.price(side, tick);
-        let time_in_force = self.random.pick(&[
-            TimeInForce::Day,
-            TimeInForce::Gtc,
-            TimeInForce::Gtc,
-            TimeInForce::Gtc,
-            TimeInForce::Ioc,
-        ]);
-        let mut order = NewOrder {
-            cl_ord_id: self.name(),
-            price,
-            qty: Qty(self.qty().0 * lot),
-            min_qty: Qty(0),
-            display_qty: Qty(0),
-            stop_px: Price::NULL,
-            expire_time: Nanos(0),
-            stp_id: 0,
-            symbol,
-            account: Account(self.random.below(ACCOUNTS) as u32),
-            side,
-            ord_type: OrdType::Limit,
-            time_in_force,
-            stp: StpInstruction::Default,
-            exec_inst: 0,
-            reserved: [0; 3],
-            budget: 0,
-        };
+        let time_in_force = self.random.pick(&[Day, Gtc, Gtc, Gtc, Ioc]);
+        let plain = NewOrder::limit(self.name(), symbol, side, Qty(self.qty().0 * lot), price);
+        let account = Account(self.random.below(ACCOUNTS) as u32);
+        let mut order = NewOrder { account, time_in_force, ..plain };
         if self.random.below(100) < self.exotic {
             self.make_exotic(&mut order, tick, lot);
         }
@@ -108,9 +87,9 @@ impl Flow {
 
     fn make(&mut self, kind: Kind, order: &mut NewOrder, tick: i64, lot: u64) {
         match kind {
-            Kind::FillOrKill => order.time_in_force = TimeInForce::Fok,
+            Kind::FillOrKill => order.time_in_force = Fok,
             Kind::Timed => {
-                order.time_in_force = TimeInForce::Gtd;
+                order.time_in_force = Gtd;
                 let ahead = self.random.pick(&[0, 1, 50, 1_000, 2_000_000, 50_000_000]);
                 order.expire_time = Nanos(self.now + ahead);
             }
@@ -123,29 +102,29 @@ impl Flow {
             }
             Kind::Budget => {
                 order.ord_type = OrdType::Market;
-                (order.price, order.time_in_force) = (Price::NULL, TimeInForce::Fok);
+                (order.price, order.time_in_force) = (Price::NULL, Fok);
                 let each = (self.mid + self.random.below(9) as i64 - 4) * tick;
                 order.budget = order.qty.0 * each as u64 / self.random.pick(&[1, 10, 100]);
             }
             Kind::MinQty => {
-                order.time_in_force = TimeInForce::Ioc;
+                order.time_in_force = Ioc;
                 order.min_qty = Qty(1 + self.random.below(order.qty.0 + 2));
             }
             Kind::Iceberg => {
                 order.display_qty = Qty(lot * self.random.pick(&[1, 2, 5, 10, 50]));
-                if order.time_in_force == TimeInForce::Ioc {
-                    order.time_in_force = TimeInForce::Gtc;
+                if order.time_in_force == Ioc {
+                    order.time_in_force = Gtc;
                 }
             }
             Kind::Shy => {
                 order.exec_inst =
                     self.random.pick(&[exec_inst::POST_ONLY, exec_inst::POST_ONLY_SLIDE]);
-                order.time_in_force = TimeInForce::Gtc;
+                order.time_in_force = Gtc;
             }
             Kind::Whole => {
                 order.exec_inst = exec_inst::ALL_OR_NONE;
-                if order.time_in_force == TimeInForce::Ioc {
-                    order.time_in_force = TimeInForce::Day;
+                if order.time_in_force == Ioc {
+                    order.time_in_force = Day;
                 }
                 if self.is_crowded {
                     let most = self.random.pick(&[20, 20, 60, 900]);
@@ -162,7 +141,7 @@ impl Flow {
                 order.stop_px = Price((self.mid + away) * tick);
                 order.ord_type = OrdType::StopLimit;
                 if self.random.one_in(4) {
-                    order.time_in_force = TimeInForce::Fok;
+                    order.time_in_force = Fok;
                 }
                 if self.random.one_in(2) {
                     order.ord_type = OrdType::Stop;

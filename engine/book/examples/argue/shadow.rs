@@ -1,9 +1,10 @@
 //! The displayed book, rebuilt from market data events alone.
 
+use gavel_book::LiveOrder;
 use gavel_contract::OrderMachine;
 use gavel_types::{
     Event, EventKind, OrdStatus, OrderRejectReason, Price, Qty, Report, ReportBody, Side, SymbolId,
-    TradingPhase, TrdMatchId,
+    TradingPhase,
 };
 use std::collections::BTreeMap;
 
@@ -15,14 +16,8 @@ pub(crate) struct Shadow {
     last_match: u64,
 }
 
-/// The fields of a live order that matter in an auction.
-#[derive(Clone, Copy)]
-pub(crate) struct Collected {
-    pub(crate) symbol: SymbolId,
-    pub(crate) side: Side,
-    pub(crate) price: Price,
-    pub(crate) qty: u64,
-    pub(crate) displayed: u64,
+pub(crate) fn displayed(order: &LiveOrder) -> u64 {
+    order.leaves_qty.0 - order.hidden_qty.0
 }
 
 impl Shadow {
@@ -42,9 +37,8 @@ impl Shadow {
                 self.less(id, event, kind);
             }
             EventKind::Trade => {
-                let TrdMatchId(last) = TrdMatchId(event.other);
-                assert!(last > self.last_match, "matches are told in order");
-                self.last_match = last;
+                assert!(event.other > self.last_match, "matches are told in order");
+                self.last_match = event.other;
             }
             EventKind::Phase => {
                 let phase = TradingPhase::from_code(event.flags).expect("a phase has a code");
@@ -102,17 +96,17 @@ impl Shadow {
 
     /// Checks a book's indicative auction values against `orders`. Any price tied on volume and
     /// imbalance passes here; the comparison of reports covers the tie-break.
-    pub(crate) fn check_indicative(&self, book: &impl OrderMachine, orders: &[Collected]) {
+    pub(crate) fn check_indicative(&self, book: &impl OrderMachine, orders: &[LiveOrder]) {
         for (symbol, _) in self.phases.iter().filter(|(_, phase)| phase.is_collecting()) {
             let orders = || orders.iter().filter(|order| order.symbol == *symbol);
-            let sum = |side, price: Price, part: fn(&Collected) -> u64| -> u64 {
+            let sum = |side, price: Price, part: fn(&LiveOrder) -> u64| -> u64 {
                 let reaches =
                     |limit| if side == Side::Buy { limit >= price } else { limit <= price };
                 orders().filter(|it| it.side == side && reaches(it.price)).map(part).sum()
             };
             let at = |price: Price| {
                 let [demand, supply] =
-                    [Side::Buy, Side::Sell].map(|side| sum(side, price, |it| it.qty));
+                    [Side::Buy, Side::Sell].map(|side| sum(side, price, |it| it.leaves_qty.0));
                 (demand.min(supply), core::cmp::Reverse(demand.abs_diff(supply)))
             };
             let best = orders().map(|order| at(order.price)).max().filter(|best| best.0 > 0);
@@ -121,8 +115,8 @@ impl Shadow {
             let Some(told) = told else { continue };
             assert!(Some(at(told.price)) >= best, "the price of {symbol:?} is the best");
             let paired = at(told.price).0;
-            let surplus = sum(told.side, told.price, |it| it.qty) - paired;
-            let shown = surplus.min(sum(told.side, told.price, |it| it.displayed));
+            let surplus = sum(told.side, told.price, |it| it.leaves_qty.0) - paired;
+            let shown = surplus.min(sum(told.side, told.price, displayed));
             assert_eq!((told.paired, told.surplus), (Qty(paired), Qty(shown)), "of {symbol:?}");
             assert_eq!(surplus, at(told.price).1.0, "the surplus of {symbol:?} is on its side");
         }

@@ -3,8 +3,8 @@
 use super::flow::{ACCOUNTS, Flow, SESSIONS};
 use gavel_types::{
     Account, BandAction, Command, DefineSymbol, ExecRejected, Kill, KillAction, KillScope,
-    MassAction, MassActionScope, MassActionType, OrderRejectReason, Price, Qty, RiskScope, SeqNo,
-    SessionSlot, SetBands, SetPhase, SetRisk, StpInstruction, SymbolId, TradingPhase,
+    MassActionScope, OrderRejectReason, Price, Qty, RiskScope, SeqNo, SessionSlot, SetBands,
+    SetPhase, SetRisk, StpInstruction, SymbolId, TradingPhase,
 };
 
 const NO_LIMITS: SetRisk = SetRisk {
@@ -28,22 +28,17 @@ impl Flow {
         use OrderRejectReason as No;
         let symbol = rejected.order.symbol;
         let seq = self.seq();
+        let request_id = seq.0;
         let account = 1 + self.random.below(ACCOUNTS) as u32;
         match OrderRejectReason::from_code(rejected.order.detail) {
             Some(No::ExchangeClosed) if self.random.one_in(6) => {
-                let phase = TradingPhase::Continuous;
-                let body = SetPhase {
-                    request_id: seq.0,
-                    reference: Price::NULL,
-                    symbol,
-                    phase,
-                    reserved: [0; 3],
-                };
+                let (phase, reference) = (TradingPhase::Continuous, Price::NULL);
+                let body = SetPhase { request_id, reference, symbol, phase, reserved: [0; 3] };
                 self.repairs.push(Command::set_phase(session, seq, &body));
             }
             Some(No::PriceExceedsBand) if self.random.one_in(5) => {
                 let body = SetBands {
-                    request_id: seq.0,
+                    request_id,
                     low: Price(0),
                     high: Price::NULL,
                     dynamic: Price(0),
@@ -61,7 +56,7 @@ impl Flow {
                     (KillScope::Account, account),
                 ];
                 for (scope, target) in scopes {
-                    let (request_id, action) = (seq.0, KillAction::Reinstate);
+                    let action = KillAction::Reinstate;
                     let body = Kill { request_id, target, scope, action, reserved: [0; 2] };
                     self.repairs.push(Command::kill(session, seq, &body));
                 }
@@ -82,25 +77,12 @@ impl Flow {
                 }
             }
             Some(No::BookFull) if self.random.one_in(12) => {
-                let request = self.mass_cancel(symbol);
+                let (name, scope) = (self.name(), MassActionScope::AllOrders);
+                let request = self.mass_cancel(name, scope, symbol, Account(0));
                 self.repairs.push(request);
             }
             _ => {}
         }
-    }
-
-    fn mass_cancel(&mut self, symbol: SymbolId) -> Command {
-        let body = MassAction {
-            cl_ord_id: self.name(),
-            symbol,
-            account: Account(0),
-            action: MassActionType::CancelOrders,
-            scope: MassActionScope::AllOrders,
-            side: self.random.pick(&[0, b'1', b'2']),
-            reserved: [0; 5],
-        };
-        let (session, seq) = (self.session(), self.seq());
-        Command::mass_action(session, seq, &body)
     }
 
     pub(crate) fn steering_command(&mut self) -> Command {
