@@ -40,9 +40,10 @@ pub const VOLATILE_MAX: usize = 256;
 pub const FREED_KEPT: usize = 1;
 
 /// When operations complete.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub enum Pace {
     /// Only when the test completes them.
+    #[default]
     ByHand,
     /// At the next poll, in order.
     AtOnce,
@@ -86,7 +87,7 @@ impl MemoryDisk {
             disk: self.clone(),
             buffers: vec![vec![0; buffer_bytes]; buffers],
             in_flight: vec![false; buffers],
-            segment_bytes: self.lock().segment_bytes(),
+            segment_bytes: self.lock().segment_bytes,
             is_serial: false,
         }
     }
@@ -285,14 +286,14 @@ impl LogStore for MemoryStore {
         assert_eq!(there, Some(self.segment_bytes as usize), "a write goes to a prepared segment");
         self.in_flight[buffer.0] = true;
         let bytes = disk.copy(&self.buffers[buffer.0][..len_bytes]);
-        disk.submit(Operation::Write { write, bytes });
+        disk.pending.push(Operation::Write { write, bytes });
     }
 
     fn prepare(&mut self, segment: SegmentNo, free_below: SegmentNo) {
         let mut disk = self.disk.lock();
         let preparing = |op: &Operation| matches!(op, Operation::Prepare { .. });
         assert!(!disk.pending.iter().any(preparing), "at most one segment is prepared at a time");
-        disk.submit(Operation::Prepare { segment, free_below });
+        disk.pending.push(Operation::Prepare { segment, free_below });
     }
 
     fn poll(&mut self) -> Option<LogDone> {

@@ -38,9 +38,9 @@ pub(super) struct Faults {
     pub(super) list: bool,
 }
 
-#[derive(Debug)]
+#[derive(Debug, Default)]
 pub(super) struct Disk {
-    segment_bytes: u64,
+    pub(super) segment_bytes: u64,
     /// The durable bytes. Shared copy-on-write with the disks that `crash` returned.
     pub(super) segments: BTreeMap<SegmentNo, Arc<Vec<u8>>>,
     /// Removed segments that a crash may bring back, because the directory was not synced since.
@@ -65,31 +65,11 @@ impl Disk {
             segment_bytes > 0 && segment_bytes.is_multiple_of(4_096),
             "segments are whole units"
         );
-        Self {
-            segment_bytes,
-            segments: BTreeMap::new(),
-            removed: BTreeMap::new(),
-            unsynced: Vec::new(),
-            files: Files::default(),
-            pending: Vec::new(),
-            volatile: VecDeque::new(),
-            done: VecDeque::new(),
-            spare: Vec::new(),
-            pace: Pace::ByHand,
-            faults: Faults::default(),
-        }
-    }
-
-    pub(super) fn segment_bytes(&self) -> u64 {
-        self.segment_bytes
+        Self { segment_bytes, ..Self::default() }
     }
 
     pub(super) fn segment_mut(&mut self, segment: SegmentNo) -> &mut Vec<u8> {
         Arc::make_mut(self.segments.get_mut(&segment).expect("the segment is there"))
-    }
-
-    pub(super) fn submit(&mut self, operation: Operation) {
-        self.pending.push(operation);
     }
 
     pub(super) fn poll(&mut self) -> Option<LogDone> {

@@ -46,15 +46,6 @@ struct Content {
     lost: Vec<Range<usize>>,
 }
 
-/// The faults that are injected into file calls.
-#[derive(Clone, Debug, Default)]
-pub(super) struct FileFaults {
-    /// The number of calls that succeed before one fails, and the kind of that fault.
-    after: Option<(u64, StoreFaultKind)>,
-    /// True if the disk is full.
-    full: bool,
-}
-
 /// All files of a disk.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Files {
@@ -68,7 +59,10 @@ pub(super) struct Files {
     next: u64,
     calls: u64,
     failed: u64,
-    faults: FileFaults,
+    /// The number of calls that succeed before one fails, and the kind of that fault.
+    fault_after: Option<(u64, StoreFaultKind)>,
+    /// True if the disk is full.
+    is_full: bool,
 }
 
 impl Files {
@@ -79,15 +73,15 @@ impl Files {
             self.failed += 1;
             Err(fault(kind, &format!("{what} {name:?}")))
         };
-        if let Some((calls, kind)) = &mut self.faults.after {
+        if let Some((calls, kind)) = &mut self.fault_after {
             if *calls == 0 {
                 let kind = *kind;
-                self.faults.after = None;
+                self.fault_after = None;
                 return failed(kind);
             }
             *calls -= 1;
         }
-        if needs_room && self.faults.full {
+        if needs_room && self.is_full {
             return failed(StoreFaultKind::Full);
         }
         Ok(())
@@ -117,35 +111,6 @@ impl Files {
         inode
     }
 
-    fn append(&mut self, name: FileName, bytes: &[u8]) -> Result<(), StoreFault> {
-        let inode = self.inode("appending to", name)?;
-        let outcome = self.call("appending to", name, true);
-        // A failed append writes half of its bytes.
-        let taken = if outcome.is_ok() { bytes.len() } else { bytes.len() / 2 };
-        self.content_mut(inode).bytes.extend_from_slice(&bytes[..taken]);
-        outcome
-    }
-
-    fn sync(&mut self, name: FileName) -> Result<(), StoreFault> {
-        let inode = self.inode("syncing", name)?;
-        let outcome = self.call("syncing", name, false);
-        let content = self.content_mut(inode);
-        let synced = core::mem::replace(&mut content.synced, content.bytes.len());
-        if outcome.is_err() && synced < content.bytes.len() {
-            content.lost.push(synced..content.bytes.len());
-        }
-        outcome
-    }
-
-    /// Makes the directory durable. After a failure the changes stay pending, and the next
-    /// successful sync covers them: a file system that cannot write its directories does not
-    /// continue.
-    fn sync_directory(&mut self) -> Result<(), StoreFault> {
-        self.call("syncing the directory of", FileName::Reports(0), false)?;
-        self.settle();
-        Ok(())
-    }
-
     fn settle(&mut self) {
         self.changes.clear();
         self.kept = self.names.clone();
@@ -173,11 +138,9 @@ impl Files {
     /// Returns only the data that is certain to survive a crash.
     pub(super) fn least(&self) -> Self {
         let least = |content: &Content| {
-            let bytes = content.bytes[..content.synced].to_vec();
-            let mut least = Content { bytes, ..Content::default() };
-            content.lost.iter().for_each(|range| least.bytes[range.clone()].fill(0));
-            least.synced = least.bytes.len();
-            least
+            let mut bytes = content.bytes[..content.synced].to_vec();
+            content.lost.iter().for_each(|range| bytes[range.clone()].fill(0));
+            Content { synced: bytes.len(), bytes, lost: Vec::new() }
         };
         let contents = self.contents.iter().map(|(inode, content)| (*inode, least(content)));
         let (contents, names) = (contents.collect(), self.kept.clone());
@@ -252,12 +215,12 @@ impl MemoryDisk {
 
     /// Lets `calls` more file calls succeed, and fails the next.
     pub fn fail_file_call_after(&self, calls: u64, kind: StoreFaultKind) {
-        self.lock().files.faults.after = Some((calls, kind));
+        self.lock().files.fault_after = Some((calls, kind));
     }
 
     /// While full, no file is made and nothing is appended.
     pub fn set_files_full(&self, full: bool) {
-        self.lock().files.faults.full = full;
+        self.lock().files.is_full = full;
     }
 
     /// Every file's name, as a process sees them.
@@ -312,11 +275,25 @@ impl FileStore for MemoryFiles {
     }
 
     fn append(&mut self, name: FileName, bytes: &[u8]) -> Result<(), StoreFault> {
-        self.disk.lock().files.append(name, bytes)
+        let files = &mut self.disk.lock().files;
+        let inode = files.inode("appending to", name)?;
+        let outcome = files.call("appending to", name, true);
+        // A failed append writes half of its bytes.
+        let taken = if outcome.is_ok() { bytes.len() } else { bytes.len() / 2 };
+        files.content_mut(inode).bytes.extend_from_slice(&bytes[..taken]);
+        outcome
     }
 
     fn sync(&mut self, name: FileName) -> Result<(), StoreFault> {
-        self.disk.lock().files.sync(name)
+        let files = &mut self.disk.lock().files;
+        let inode = files.inode("syncing", name)?;
+        let outcome = files.call("syncing", name, false);
+        let content = files.content_mut(inode);
+        let synced = core::mem::replace(&mut content.synced, content.bytes.len());
+        if outcome.is_err() && synced < content.bytes.len() {
+            content.lost.push(synced..content.bytes.len());
+        }
+        outcome
     }
 
     fn rename(&mut self, from: FileName, to: FileName) -> Result<(), StoreFault> {
@@ -336,8 +313,14 @@ impl FileStore for MemoryFiles {
         Ok(())
     }
 
+    /// Makes the directory durable. After a failure the changes stay pending, and the next
+    /// successful sync covers them: a file system that cannot write its directories does not
+    /// continue.
     fn sync_directory(&mut self) -> Result<(), StoreFault> {
-        self.disk.lock().files.sync_directory()
+        let files = &mut self.disk.lock().files;
+        files.call("syncing the directory of", FileName::Reports(0), false)?;
+        files.settle();
+        Ok(())
     }
 
     fn read(

@@ -10,7 +10,8 @@ pub(crate) use member::{MemberRig, alone, orders, turns};
 pub(crate) use net::{Heard, Net};
 pub(crate) use tally::{Tally, report};
 
-use gavel_types::SessionUuid;
+use gavel_contract::{Discard, Machine, SessionPlan, StepResult};
+use gavel_types::{Index, LogRecord, Nanos, SessionUuid, Stamp, Term};
 
 /// The id of test session `n`.
 pub(crate) fn uuid(n: u64) -> SessionUuid {
@@ -21,18 +22,13 @@ pub(crate) fn uuid(n: u64) -> SessionUuid {
 
 /// Sessions that have sent no message yet.
 pub(crate) fn sessions(count: u64) -> Vec<gavel_session::Session> {
-    use gavel_contract::{Machine, SessionPlan};
     let plan = SessionPlan { sessions_max: count as u32, ..plan().session };
     let mut machine = gavel_session::Sessioned::new(&plan, Tally::default());
     for n in 0..count {
-        let stamp = gavel_types::Stamp {
-            index: gavel_types::Index(n + 1),
-            term: gavel_types::Term(1),
-            time: gavel_types::Nanos(n),
-        };
-        let record = gavel_types::LogRecord { stamp, command: negotiate(n) };
-        let progress = machine.apply(&record, &mut gavel_contract::Discard);
-        assert_eq!(progress, gavel_contract::StepResult::Done);
+        let stamp = Stamp { index: Index(n + 1), term: Term(1), time: Nanos(n) };
+        let record = LogRecord { stamp, command: negotiate(n) };
+        let progress = machine.apply(&record, &mut Discard);
+        assert_eq!(progress, StepResult::Done);
     }
     machine.sessions().to_vec()
 }
