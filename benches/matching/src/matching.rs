@@ -184,7 +184,7 @@ pub fn clock_costs() -> (f64, f64) {
     (mean_ns(READINGS, thread_cpu_ns), mean_ns(READINGS, Instant::now))
 }
 
-fn thread_cpu_ns() -> u64 {
+pub fn thread_cpu_ns() -> u64 {
     let time = clock_gettime(ClockId::ThreadCPUTime);
     time.tv_sec as u64 * 1_000_000_000 + time.tv_nsec as u64
 }

@@ -70,7 +70,7 @@ fn measure(trios: &mut [Box<dyn Trio>], entries: u64) -> Vec<Cost> {
 
 fn main() {
     let mut trios: Vec<Box<dyn Trio>> = vec![
-        Box::new(ours::Ours::new()),
+        Box::new(gavel_raft::memory::Trio::new()),
         Box::new(raft_rs::Cluster::new()),
         Box::new(open_raft::Cluster::new()),
     ];

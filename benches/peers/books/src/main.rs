@@ -13,10 +13,9 @@ mod peers;
 
 use anyhow::{Context, Result, ensure};
 use gavel_matching::figures::median;
-use gavel_matching::matching::{self, Count, Expecting, How, Prepared};
+use gavel_matching::matching::{self, Count, Expecting, How, Prepared, thread_cpu_ns};
 use gavel_matching::workload::{Op, OpKind, Shape, Tally, TextBook, Workload, generate};
 use peers::{Lobster, Matchcore, OrderbookRs, Peer};
-use rustix::time::{ClockId, clock_gettime};
 
 const USAGE: &str = "usage: gavel-peer-books [OPERATIONS [ROUNDS]]";
 const NAMES: [&str; 4] = ["Gavel", "matchcore", "lobster", "orderbook-rs"];
@@ -136,9 +135,4 @@ fn run<P: Peer>(workload: &Workload) -> (u64, Tally) {
     let began = thread_cpu_ns();
     timed.iter().for_each(apply);
     (thread_cpu_ns() - began, tally)
-}
-
-fn thread_cpu_ns() -> u64 {
-    let now = clock_gettime(ClockId::ThreadCPUTime);
-    now.tv_sec as u64 * 1_000_000_000 + now.tv_nsec as u64
 }

@@ -17,18 +17,12 @@ pub(super) type Addresses = Rc<RefCell<BTreeMap<u64, Raft<Types>>>>;
 type Failed<E> = RPCError<u64, EmptyNode, E>;
 
 /// Makes connections.
-pub(super) struct Calls(Addresses);
+pub(super) struct Calls(pub(super) Addresses);
 
 /// A connection to one node.
 pub(super) struct Connection {
     target: u64,
     addresses: Addresses,
-}
-
-impl Calls {
-    pub(super) fn new(addresses: Addresses) -> Self {
-        Self(addresses)
-    }
 }
 
 impl RaftNetworkFactory<Types> for Calls {

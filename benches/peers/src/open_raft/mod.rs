@@ -57,7 +57,7 @@ async fn start() -> (Raft<Types>, Vec<Log>) {
     for id in 1..=3 {
         let log = Log::default();
         logs.push(log.clone());
-        let calls = Calls::new(addresses.clone());
+        let calls = Calls(addresses.clone());
         let node = Raft::new(id, config.clone(), calls, log, Machine::default());
         let node = node.await.expect("a node starts");
         addresses.borrow_mut().insert(id, node.clone());

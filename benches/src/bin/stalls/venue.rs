@@ -6,7 +6,7 @@ use anyhow::{Context, Result, anyhow, ensure};
 use gavel_api::URL_FILE;
 use gavel_api::client::{Client, Credentials};
 use gavel_client::{Application, MassCancel, Order, Steer};
-use gavel_command::pause::pause;
+use gavel_command::pause::Wait;
 use gavel_lab::cluster::{ClusterSetup, PrivateCluster};
 use gavel_lab::node::own_binary;
 use gavel_types::{Account, ClOrdId, Price, Qty, Random, Side, SymbolId, TradingPhase};
@@ -15,7 +15,7 @@ use std::cell::Cell;
 use std::fmt::Write;
 use std::net::SocketAddr;
 use std::path::Path;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 /// Three instruments: the quiet client trades in `QUIET`, `EMPTY` has no resting orders, and
 /// `LARGE` has the most.
@@ -34,6 +34,7 @@ const CENT: i64 = 10_000_000;
 const MIDDLE_CENTS: i64 = 10_000;
 /// Orders that are sent before their answers are awaited.
 const PIECE_ORDERS: usize = 50_000;
+const WAIT: Wait = Wait { within: PATIENCE, every: Duration::from_millis(20) };
 
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Size {
@@ -97,18 +98,6 @@ fn configuration(Size { orders, instruments, .. }: Size) -> String {
     text
 }
 
-/// Polls until `find` finds something.
-pub(crate) fn until<T>(what: &str, mut find: impl FnMut() -> Result<Option<T>>) -> Result<T> {
-    let began = Instant::now();
-    loop {
-        if let Some(found) = find()? {
-            return Ok(found);
-        }
-        ensure!(began.elapsed() < PATIENCE, "{what}: not within {PATIENCE:?}");
-        pause(Duration::from_millis(20));
-    }
-}
-
 impl Venue {
     pub(crate) fn start(dir: &Path, nodes: u8, size: Size) -> Result<Self> {
         let folder = gavel_benches::node::folder(Some(dir), "gavel-stalls-")?;
@@ -117,7 +106,7 @@ impl Venue {
         let (dir, config) = (Some(folder.path().join("nodes")), Some(config));
         let setup = ClusterSetup { nodes, ack: "quorum".into(), dir, config };
         let cluster = PrivateCluster::start_venue(&own_binary()?, &setup, None, "")?;
-        let (node, term) = until("a primary of all nodes", || {
+        let (node, term) = WAIT.find("a primary of all nodes", || {
             let is_whole = |addr: &SocketAddr| {
                 cluster.status(*addr).is_some_and(|it| it.serves && it.voters == usize::from(nodes))
             };
@@ -130,7 +119,7 @@ impl Venue {
         let admin = Client::new(&url, &Credentials::default()).map_err(|error| anyhow!(error))?;
         let market =
             Market { size, node, holder: Desk::open(node, false)?, admin, last_id: 0.into() };
-        until("the feed's session", || Ok(market.feed()?.0))?;
+        WAIT.find("the feed's session", || Ok(market.feed()?.0))?;
         let quiet = Quiet::new(node, cluster.process(node).context("the node runs")?)?;
         Ok(Self { market, quiet, used: Used::All, term, cluster, _folder: folder })
     }
@@ -232,7 +221,7 @@ impl Market {
     pub(crate) fn admin(&self, request: &str, body: &Value) -> Result<Value> {
         let body = if body.is_null() { String::new() } else { body.to_string() };
         // Where three nodes share two CPUs, a shadow falls far behind while the book is filled.
-        until("the shadow", || {
+        WAIT.find("the shadow", || {
             let response = self.admin.send(request, &[], &body).map_err(|error| anyhow!(error))?;
             let is_answered = response.status != 503 || !response.body.contains("shadow_behind");
             is_answered.then(|| response.json().with_context(|| request.to_owned())).transpose()
@@ -249,20 +238,25 @@ impl Market {
     pub(crate) fn published(&self, more: u64, work: impl FnOnce() -> Result<()>) -> Result<()> {
         let before = self.feed()?;
         work()?;
-        until("the feed's messages", || {
+        WAIT.until("the feed's messages", || {
             let (session, next) = self.feed()?;
-            Ok((next >= more + if session == before.0 { before.1 } else { 0 }).then_some(()))
+            Ok(next >= more + if session == before.0 { before.1 } else { 0 })
         })
     }
+}
+
+/// Sends orders, of which the venue may refuse some.
+pub(crate) fn offer(desk: &Desk, orders: impl IntoIterator<Item = Order>) -> Result<()> {
+    let orders: Vec<Application> = orders.into_iter().map(Into::into).collect();
+    let count = orders.len() as u64;
+    desk.ask(&frames(orders), |heard| heard.accepted + heard.refused, count)
 }
 
 /// Enters orders, all of which must be accepted.
 pub(crate) fn enter(desk: &Desk, orders: impl IntoIterator<Item = Order>) -> Result<()> {
     let (mut orders, before) = (orders.into_iter().peekable(), desk.heard());
     while orders.peek().is_some() {
-        let piece: Vec<Application> = orders.by_ref().take(PIECE_ORDERS).map(Into::into).collect();
-        let count = piece.len() as u64;
-        desk.ask(&frames(piece), |heard| heard.accepted + heard.refused, count)?;
+        offer(desk, orders.by_ref().take(PIECE_ORDERS))?;
     }
     let refused = desk.heard().refused - before.refused;
     ensure!(refused == 0, "{refused} orders were refused");

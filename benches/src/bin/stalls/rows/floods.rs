@@ -5,10 +5,10 @@ use crate::venue::{EMPTY, LARGE, Market, Used, Venue, enter};
 use anyhow::{Result, anyhow};
 use gavel_client::Application;
 use gavel_command::pause::pause;
+use gavel_lab::requests::{cancel, query};
 use gavel_types::limits::{MD_DEPTH_MAX, MEMO_BYTES};
 use gavel_types::{
-    CancelOrder, ClOrdId, InstrumentQuery, MarketDataQuery, MdReqId, Memo, Nanos, OrderId,
-    OrderStatusQuery, ReportNo, Side, SymbolId,
+    ClOrdId, InstrumentQuery, Memo, Nanos, OrderId, OrderStatusQuery, ReportNo, Side,
 };
 use gavel_wire::client::{RetransmitRequest, encode_memo, encode_retransmit_request};
 use std::iter::repeat_n;
@@ -50,16 +50,7 @@ fn orders_and_cancels(market: &Market, id_of: fn(u64) -> u64) -> (Vec<u8>, usize
     let symbols = market.symbols().collect::<Vec<_>>();
     let each = (1..=PIECE / 2).map(|n| (id_of(n as u64), symbols[n % symbols.len()]));
     let new = |(id, symbol)| crate::venue::order(id, symbol, Side::Buy, 1, -20).into();
-    let cancel = |(id, symbol): (u64, SymbolId)| {
-        Application::Cancel(CancelOrder {
-            cl_ord_id: ClOrdId(!id),
-            orig_cl_ord_id: ClOrdId(id),
-            order_id: OrderId(0),
-            symbol,
-            side: Side::Buy,
-            reserved: [0; 3],
-        })
-    };
+    let cancel = |(id, symbol): (u64, _)| cancel(!id, ClOrdId(id), symbol, Side::Buy);
     (frames(each.clone().map(new).chain(each.map(cancel))), PIECE)
 }
 
@@ -72,9 +63,7 @@ pub(super) fn chosen_ids(venue: &mut Venue) -> Result<f64> {
 }
 
 pub(super) fn depth(venue: &mut Venue) -> Result<f64> {
-    let (md_req_id, depth) = (MdReqId(1), MD_DEPTH_MAX as u8);
-    let query = MarketDataQuery { md_req_id, symbol: LARGE, depth, reserved: [0; 3] };
-    of(venue, |_| (frames(repeat_n(Application::MarketData(query), PIECE)), PIECE))
+    of(venue, |_| (frames(repeat_n(query(1, LARGE, MD_DEPTH_MAX as u8), PIECE)), PIECE))
 }
 
 pub(super) fn status(venue: &mut Venue) -> Result<f64> {
@@ -94,12 +83,10 @@ pub(super) fn mass_cancels(venue: &mut Venue) -> Result<f64> {
 
 pub(super) fn lists(venue: &mut Venue) -> Result<f64> {
     const LISTS: usize = 50;
-    let (market, quiet) = venue.with_book(Used::None)?;
     let query = InstrumentQuery { request_id: 1, symbol: None, subscribes: None };
     let piece = frames(repeat_n(Application::MarketData(query.logged()), LISTS));
     // `answers` is a lower bound, because earlier rows may have listed more instruments.
-    let (desk, answers) = (Desk::open(market.node, false)?, LISTS * market.symbols().count());
-    quiet.during(|| flood(&desk, &piece, |heard| heard.all, answers))
+    of(venue, |market| (piece, LISTS * market.symbols().count()))
 }
 
 pub(super) fn memos(venue: &mut Venue) -> Result<f64> {

@@ -1,8 +1,8 @@
 //! Single requests that could read, or trade with, very many orders.
 
-use crate::desk::{Desk, frames};
+use crate::desk::Desk;
 use crate::venue::{
-    ACCOUNT, LARGE, LEVELS, Market, QTY, SPREAD_CENTS, Used, Venue, enter, order, price,
+    ACCOUNT, LARGE, LEVELS, Market, QTY, SPREAD_CENTS, Used, Venue, enter, offer, order, price,
 };
 use anyhow::{Result, anyhow};
 use gavel_client::{Application, Order, RiskLimits, RiskParty, Steer};
@@ -13,13 +13,6 @@ use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
 
 /// A price beyond every order of the book, in cents from the middle.
 const BEYOND_CENTS: i64 = SPREAD_CENTS + LEVELS;
-
-/// Sends orders, of which the venue may refuse some.
-fn offer(market: &Market, orders: impl IntoIterator<Item = Order>) -> Result<()> {
-    let orders: Vec<Application> = orders.into_iter().map(Into::into).collect();
-    let count = orders.len() as u64;
-    market.holder.ask(&frames(orders), |heard| heard.accepted + heard.refused, count)
-}
 
 /// Enters orders in the session that owns the book, and waits until they have made `trades` trades.
 fn trade(market: &Market, orders: impl IntoIterator<Item = Order>, trades: u64) -> Result<()> {
@@ -110,7 +103,7 @@ pub(super) fn fill_or_kill(venue: &mut Venue) -> Result<f64> {
     iceberg_among_bids(market)?;
     let qty = 2 * QTY * market.size.large;
     let orders = (0..80).map(|_| market.order(LARGE, Buy, qty, BEYOND_CENTS).fill_or_kill());
-    quiet.during(|| offer(market, orders))
+    quiet.during(|| offer(&market.holder, orders))
 }
 
 pub(super) fn all_or_none(venue: &mut Venue) -> Result<f64> {
@@ -118,9 +111,11 @@ pub(super) fn all_or_none(venue: &mut Venue) -> Result<f64> {
     for (count, side, qty, cents) in
         [(5_000, Sell, 1_000_000, 0), (260, Sell, 100, 1), (64, Buy, 150, 5)]
     {
-        offer(market, (0..count).map(|_| market.order(LARGE, side, qty, cents).all_or_none()))?;
+        let orders = (0..count).map(|_| market.order(LARGE, side, qty, cents).all_or_none());
+        offer(&market.holder, orders)?;
     }
-    quiet.during(|| (0..20).try_for_each(|_| offer(market, [market.order(LARGE, Sell, 1, 5)])))
+    let sell = |_| offer(&market.holder, [market.order(LARGE, Sell, 1, 5)]);
+    quiet.during(|| (0..20).try_for_each(sell))
 }
 
 pub(super) fn sweep(venue: &mut Venue) -> Result<f64> {
