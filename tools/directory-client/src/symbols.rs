@@ -107,8 +107,7 @@ impl Directory {
 
     /// The configuration of an order session with the cluster that trades this symbol.
     pub fn locate(&mut self, symbol: SymbolId, session: SessionUuid) -> Result<ClientConfig> {
-        let unknown = || ClientError::Invalid(format!("symbol {} is not in the map", symbol.0));
-        let cluster = self.cluster_of(symbol)?.ok_or_else(unknown)?;
+        let (cluster, _) = self.assignment(symbol)?;
         let addrs = self.nodes_of(&cluster)?;
         let empty = || ClientError::Invalid(format!("no node of cluster {cluster} is registered"));
         let config = ClientConfig::new(*addrs.first().ok_or_else(empty)?, session);

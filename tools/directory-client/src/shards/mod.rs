@@ -71,18 +71,11 @@ impl Sharded {
         let (silence, mut cause) = (self.root.config.silence, String::from("no group has joined"));
         while began.elapsed() < self.root.config.timeout.min(TIMEOUT_MAX) {
             for endpoints in self.map.candidates(shard) {
-                let config = || {
+                let group = self.groups.entry(endpoints.into()).or_insert_with(|| {
                     let Config { tls, user, .. } = self.root.config.clone();
-                    Config {
-                        timeout: silence * 3 / 2,
-                        silence,
-                        tls,
-                        user,
-                        ..Config::new(endpoints)
-                    }
-                };
-                let group =
-                    self.groups.entry(endpoints.into()).or_insert_with(|| Directory::new(config()));
+                    let timeout = silence * 3 / 2;
+                    Directory::new(Config { timeout, silence, tls, user, ..Config::new(endpoints) })
+                });
                 group.enqueue(request.clone(), true);
                 match group.wait_for(id) {
                     Err(ClientError::Refused(Error::WrongShard)) => cause = "it is moving".into(),
