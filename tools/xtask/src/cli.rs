@@ -3,6 +3,7 @@
 use crate::workspace::Workspace;
 use crate::{check, ci, doctor, fuzz, hosts, ops_test, package, python, spec, test, tidy};
 use clap::{Args, CommandFactory, Parser, Subcommand};
+use std::os::unix::process::CommandExt;
 use std::process::ExitCode;
 
 /// Commands for developers of Gavel.
@@ -155,10 +156,10 @@ fn run(command: Command) -> anyhow::Result<bool> {
     }
 }
 
-/// Runs a program of the workspace, and answers with its exit status.
+/// Replaces this process by a program of the workspace, so that its exit status is passed on.
 fn hand_over(workspace: &Workspace, words: &str, args: &Rest) -> anyhow::Result<bool> {
     let mut cargo = workspace.cargo(["run", "--quiet", "--release"]);
-    workspace.succeeds(cargo.args(words.split(' ')).args(&args.rest))
+    Err(cargo.args(words.split(' ')).args(&args.rest).exec().into())
 }
 
 /// The names of all subcommands, for the rule that documents name only what exists.
