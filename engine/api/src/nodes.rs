@@ -15,8 +15,10 @@ use std::time::{Duration, Instant};
 
 /// How long [`Nodes::read_soon`] waits for one node before it asks the next.
 const SOON: Duration = Duration::from_millis(400);
-/// How long the search for the primary goes on after a standby has answered.
-const ELECTION: Duration = Duration::from_secs(2);
+/// How long the search for the primary waits for an election, if every node that runs is a standby.
+const ELECTION: Duration = Duration::from_secs(1);
+/// How long the search waits for a silent node, which may be a slow primary, if a standby answers.
+const SILENCE: Duration = Duration::from_secs(15);
 /// The interval at which the search for the primary asks a standby whether it leads now.
 const PROBE_EVERY: Duration = Duration::from_millis(50);
 /// After the first node of the list has failed: how long the node that answered instead is asked
@@ -142,11 +144,12 @@ impl Nodes {
     /// Finds the primary (true), or else the first node that answers (false). All nodes are asked
     /// at once, so that a frozen one does not delay an urgent change.
     fn probe(&self) -> Result<(Arc<Client>, bool), Problem> {
-        let (sender, answers) = mpsc::channel();
+        let ((sender, answers), mut awaited) = (mpsc::channel(), Vec::new());
         let mut found: Vec<_> = self.each().map(|it| it.map(|client| (client, false))).collect();
         for (place, known) in found.iter_mut().enumerate() {
             let Ok((client, _)) = known.clone() else { continue };
             *known = Err(self.silent(place, &"it takes too long"));
+            awaited.push(place);
             let sender = sender.clone();
             std::thread::spawn(move || {
                 loop {
@@ -161,13 +164,15 @@ impl Nodes {
             });
         }
         drop(sender);
-        let mut due = Instant::now() + self.timeout;
-        while let Some(left) = due.checked_duration_since(Instant::now())
+        let (began, mut patience) = (Instant::now(), self.timeout);
+        while let Some(left) = patience.checked_sub(began.elapsed())
             && let Ok((place, answer)) = answers.recv_timeout(left)
         {
+            awaited.retain(|it| *it != place);
             match answer {
                 Ok((client, true)) => return Ok((client, true)),
-                Ok(_) => due = due.min(Instant::now() + ELECTION),
+                Ok(_) if awaited.is_empty() => patience = ELECTION,
+                Ok(_) => patience = patience.min(SILENCE),
                 Err(_) => {}
             }
             found[place] = answer.map_err(|why| self.silent(place, &why));

@@ -115,7 +115,9 @@ impl Node {
         let headers: Vec<_> = key.into_iter().chain(version.map(|tag| ("if-match", tag))).collect();
         let send = |node: &Self| node.call(&request, &headers, &body.to_string());
         let (mut answer, mut node) = (send(self), self.clone());
-        for _ in 0..HANDOVERS_MAX {
+        // A second handover could give the lead back to the node that was to lose it.
+        let retries = if request.contains("/transfer_leadership?") { 0 } else { HANDOVERS_MAX };
+        for _ in 0..retries {
             let Some(next) = node.successor(&answer) else { break };
             (answer, node) = (send(&next), next);
         }
