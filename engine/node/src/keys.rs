@@ -22,7 +22,7 @@ pub(crate) struct Admitted {
     pub(crate) is_required: bool,
     /// The valid keys, by public key.
     pub(crate) keys: BTreeMap<[u8; 32], SessionKey>,
-    /// The names of all keys, those that are revoked included, by id and by public key.
+    /// The name of every key, even a revoked one, by id. `by_public_key` gives each key's id.
     pub(crate) names: BTreeMap<u64, String>,
     by_public_key: BTreeMap<[u8; 32], u64>,
 }
@@ -46,7 +46,7 @@ impl Admitted {
         self.keys.extend(is_valid.then(|| (key.public_key, key.clone())));
     }
 
-    /// Why a logon was refused, with its key.
+    /// A sentence that says why a logon was refused, and names the client's key.
     pub(crate) fn explain(
         &self,
         RefusedLogon { public_key, session, cause }: &RefusedLogon,
@@ -65,16 +65,16 @@ impl Admitted {
     }
 }
 
-/// Hands keys to the authenticator's thread, each time with a sender that the thread drops once
-/// they are in force.
+/// Sends the accepted keys to the authenticator's thread. That thread confirms that they are in
+/// force by dropping the `Sender<()>` that comes with them.
 pub(crate) struct KeySender {
     pub(crate) keys: Sender<(Arc<Admitted>, Sender<()>)>,
     pub(crate) thread: Thread,
 }
 
 impl KeySender {
-    /// Returns once the gateway has been told which connections to close, or after
-    /// [`WITHDRAW_WITHIN`].
+    /// Replaces the accepted keys. Waits until the gateway has been told to close the connections
+    /// of withdrawn keys, for [`WITHDRAW_WITHIN`] at most.
     pub(crate) fn replace(&self, admitted: Arc<Admitted>) {
         // Errors are ignored: if the thread has exited, no session can be opened anyway.
         let (pending, done) = channel();

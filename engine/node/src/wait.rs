@@ -2,7 +2,7 @@
 
 use std::time::{Duration, Instant};
 
-/// Longest wait for a change that is answered at once.
+/// Longest wait for an ordinary change, whose caller waits for the result.
 pub(crate) const CHANGE_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// Longest wait for a snapshot or a new member.
@@ -16,7 +16,7 @@ pub(crate) fn wait<T>(timeout: Duration, poll: impl FnMut() -> Option<T>) -> Opt
     wait_with(timeout, |_| Duration::from_millis(5), poll)
 }
 
-/// Polls several times a millisecond, for a poll that empties a small ring.
+/// Polls every 300 µs, for a `poll` that drains a small ring which would otherwise stay full.
 pub(crate) fn wait_eagerly<T>(timeout: Duration, poll: impl FnMut() -> Option<T>) -> Option<T> {
     wait_with(timeout, |_| Duration::from_micros(300), poll)
 }

@@ -2,7 +2,7 @@
 //! admin API's route for it, so it gets the same checks and the same audit record.
 //!
 //! Invariants: the caller is answered once the change is accepted, as every build of `gavel`
-//! expects. It then waits for the effect by control/effect.rs.
+//! expects. The caller then polls until the change is in force (control/effect.rs).
 
 use super::cluster::{Cluster, socket_text};
 use crate::control::members::{Change, Role};
@@ -52,7 +52,7 @@ impl Control {
         }
     }
 
-    /// Answers a request that has no route.
+    /// Answers a request for the status or the findings, and refuses a change that has no route.
     fn read(&self, request: Request) -> Answer {
         match (request, &self.cluster.replicator) {
             (Request::Findings, _) => Answer::Findings(self.cluster.examiner.diagnosis.findings()),

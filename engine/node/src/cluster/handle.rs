@@ -51,7 +51,7 @@ impl ReplicatorHandle {
         }
     }
 
-    /// Passes a request on, without checks or audit: operators' changes come by admin/socket.rs.
+    /// Has the replicator answer a request. The caller is responsible for checks and audit.
     pub(crate) fn answer(&self, request: Request) -> Answer {
         let asked = match request {
             Request::Status => ControlRequest::Status,

@@ -44,7 +44,7 @@ pub(crate) struct Member {
     pub(crate) memory: Option<MemoryHolder>,
 }
 
-/// The agents of every node, the replicator, and the rest of a member.
+/// The agents that a single node has too, the replicator, and the member's other parts.
 type Assembled<M, I, E> = (Node<M, I, E>, FailStop, Member);
 
 /// Recovers the log up to its commit index, and assembles a member's agents.

@@ -18,8 +18,8 @@ use std::time::{Duration, Instant};
 
 /// The interval between DNS lookups of a host name to which clients are redirected.
 const LOOKUP_EVERY: Duration = Duration::from_secs(10);
-/// The lookup interval while lookups fail, and for [`LOOKUP_EVERY`] after the node connected: DNS
-/// may learn a new address later than the node's peers do.
+/// The lookup interval while lookups fail, and for [`LOOKUP_EVERY`] after the named member has
+/// connected: it may have a new address that DNS does not show yet.
 const RETRY_EVERY: Duration = Duration::from_millis(500);
 
 static NETWORK: OnceLock<PeerWatch> = OnceLock::new();
@@ -65,7 +65,7 @@ pub(crate) fn reload_key(start: &Start) {
     }
 }
 
-/// Looks up the members' `orders` names, because clients are redirected to a leader by IP address.
+/// Resolves the host names of the members' order ports: a client's redirect needs an IP address.
 pub(super) struct OrderAddresses {
     network: PeerWatch,
     own: SocketAddr,
@@ -84,7 +84,7 @@ impl OrderAddresses {
         Self { network: peers.peer_watch(), own: peers.local_address(), names: BTreeMap::new() }
     }
 
-    /// Tells the replicator of each address that is new. Never blocks.
+    /// Repeats the lookups that are due, and sends new addresses to the replicator. Never blocks.
     pub(super) fn refresh(&mut self, roster: &Roster, to: &mut Writer<(NodeId, SocketAddr)>) {
         self.names.retain(|node, name| {
             roster.entry(*node).is_some_and(|entry| entry.orders == *name.lookup.address())

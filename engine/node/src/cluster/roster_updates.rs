@@ -1,6 +1,6 @@
-//! The thread that stores the replicator's roster, and keeps the dialled addresses up to date.
+//! The thread that stores the replicator's roster, and gives the peer network its addresses.
 //!
-//! Invariants: a version of the roster is reported only when it is durable.
+//! Invariants: the replicator is told that a roster is stored only once it is durable.
 //! Limits: [`POLL`], [`RETRY`].
 
 use super::network::OrderAddresses;

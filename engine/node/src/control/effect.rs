@@ -85,7 +85,7 @@ pub fn await_effect(
         std::thread::park_timeout((POLL_MIN + waited / 16).min(POLL_MAX));
     };
     if request == Request::Verify {
-        // Only a round that ended after the request counts.
+        // Report agreement only if the members' digests were compared after the request.
         now.verification.agree &= watch.is_new_round(&now);
     }
     Effect { status: now, result }
@@ -94,7 +94,7 @@ pub fn await_effect(
 struct Watch<'a> {
     request: Request,
     before: &'a Status,
-    /// A status has shown the change of the members as begun.
+    /// True once a status has shown that the requested change of members has begun.
     had_begun: bool,
     /// The end of the log when a status first showed the new matching rules.
     logged: Option<u64>,

@@ -92,10 +92,10 @@ pub struct Status {
     /// The named rule (local, held or quorum) whose guarantee equals that of the rule in force.
     #[serde(default)]
     pub promise: String,
-    /// Under the guarantee of `local`: the most orders that may be lost.
+    /// If `promise` is `local`: the most acknowledged records that a failover may lose.
     #[serde(default)]
     pub local_records_max: u64,
-    /// Under the guarantee of `local`: the greatest age of an order that may be lost (ms).
+    /// If `promise` is `local`: the greatest age of a record that a failover may lose (ms).
     #[serde(default)]
     pub local_ms_max: u64,
     /// How many nodes vote.
@@ -130,13 +130,13 @@ pub struct Status {
     /// The newest version of the matching rules that the member supports.
     #[serde(default)]
     pub matching_rules_max: u32,
-    /// A connected member that runs an older build.
+    /// A connected member whose build is too old for operators' commands and rosters.
     #[serde(default)]
     pub old_build: Option<u8>,
     /// A connected member whose build can read fewer formats than this build.
     #[serde(default)]
     pub earlier_build: Option<u8>,
-    /// The members' digests at one record.
+    /// The result of the last comparison of the members' states.
     #[serde(default)]
     pub verification: Box<Verification>,
 }
@@ -205,8 +205,8 @@ pub(crate) fn describe_impairment(impairment: Impairment) -> String {
 }
 
 impl Change {
-    /// True if a node's status shows the change as complete. A node without a leader may have
-    /// missed later changes, so it can vouch only for its own removal.
+    /// True if `status` shows the change as complete. The status of a node without a leader may be
+    /// out of date, so it is trusted only about that node's own removal.
     #[must_use]
     pub fn is_in_force(&self, status: &Status) -> bool {
         let is_current = status.leader.is_some() || *self == Self::Remove { node: status.node };

@@ -118,10 +118,10 @@ impl ArchiveFiles for Folder {
 pub(crate) struct OwnFolder {
     folder: Folder,
     memo: PathBuf,
-    /// The beginning of the names of this data directory's drafts.
+    /// The file name prefix of this node's drafts (archive files that are still being written).
     prefix: String,
     draft: Option<(PathBuf, WriteBack)>,
-    /// Drafts of earlier processes have been removed.
+    /// True once the drafts that this node left unfinished have been removed.
     is_swept: bool,
 }
 
@@ -215,8 +215,8 @@ impl ArchiveFolder for OwnFolder {
     }
 }
 
-/// Gives a draft its final name, and fails if a file has that name. NFS has no such rename, so a
-/// hard link is used there.
+/// Renames a draft to `path`, and fails if that file exists. NFS cannot rename without overwriting,
+/// so a hard link is made there.
 fn name_once(draft: &Path, path: &Path) -> io::Result<()> {
     match renameat_with(CWD, draft, CWD, path, RenameFlags::NOREPLACE).map_err(io::Error::from) {
         Err(error) if error.kind() != ErrorKind::AlreadyExists => fs::hard_link(draft, path),

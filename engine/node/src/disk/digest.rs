@@ -38,7 +38,7 @@ pub struct LogDigest {
     pub blocks: u64,
     /// Sessions ever negotiated.
     pub sessions: u64,
-    /// A description of the torn tail that recovery discards; it was never acknowledged.
+    /// Describes a partly written end of the log, which recovery discards as never acknowledged.
     pub cut: Option<String>,
     /// On a cluster member: records at the end of the log that are not known to be committed. The
     /// digests include them.

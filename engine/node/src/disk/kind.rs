@@ -12,8 +12,8 @@ pub(crate) fn is_hosted(data: &Path) -> bool {
     data.join(MARKER).is_file()
 }
 
-/// The limits for a directory node's state machine. They have no instruments, as a venue may
-/// have none, so only [`MARKER`] tells the two kinds of log apart for certain.
+/// The Plan of a directory node: the configured one without instruments, feed and stored reports. A
+/// venue may lack those too, so only [`MARKER`] identifies a directory node's log.
 pub(crate) fn hosted_plan(settings: &Settings) -> Plan {
     let mut plan = settings.plan.clone();
     plan.book.symbols.clear();

@@ -7,7 +7,7 @@ use gavel_io::files::DataFiles;
 use gavel_io::storage::{FileLogStore, TailingReader};
 use gavel_pipeline::{Assembly, PortTypes, Ports};
 
-/// The port types of a real host, with this order port.
+/// The port types of a real host. `I` receives clients' bytes, and `E` sends to clients.
 pub(crate) struct HostPorts<I, E>(std::marker::PhantomData<(I, E)>);
 
 impl<I: Ingress, E: Egress> PortTypes for HostPorts<I, E> {

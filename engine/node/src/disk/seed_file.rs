@@ -1,6 +1,7 @@
-//! Keeps what the node last took from its own files into the register: names, hours and keys.
+//! Stores the *seed*: the names, hours and keys of the node's configuration and key file, as last
+//! copied into the register. Later edits of those files are found by comparing with it.
 //!
-//! Invariants: a start does not need the file. Without it, the node's files count as taken.
+//! Invariants: a start needs no stored seed. Without one, the files count as already copied.
 
 use crate::events::event;
 use gavel_io::replace::{Care, replace};
@@ -14,7 +15,7 @@ pub(crate) fn read(directory: &Path) -> Option<Seed> {
     serde_json::from_slice(&fs::read(directory.join(NAME)).ok()?).ok()
 }
 
-/// Stores what the node has taken from its files, unless the stored copy is identical.
+/// Writes the seed to the data directory, if it has changed. A failure is only logged.
 pub(crate) fn store(directory: &Path, seed: &Seed) {
     let (path, bytes) = (directory.join(NAME), serde_json::to_vec(seed).expect("it is only text"));
     if fs::read(&path).is_ok_and(|kept| kept == bytes) {

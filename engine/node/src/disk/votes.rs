@@ -64,7 +64,7 @@ pub(crate) struct VoteFile {
 }
 
 impl VoteFile {
-    /// Makes each vote record how far the log was durable (SAFETY 3).
+    /// Adds the log's durable watermarks, whose values are then stored with each vote (SAFETY 3).
     pub(crate) fn with_marks(self, durable: Watermark, blocks: Watermark) -> Self {
         Self { marks: Some((durable, blocks)), ..self }
     }
@@ -113,8 +113,8 @@ pub(crate) fn is_still_outside(data: &Path, vote: &[u8]) -> bool {
         && membership(vote).is_some_and(|membership| membership.config.is_none())
 }
 
-/// The log's durable mark as recorded in the newest vote, if the data directory belongs to a
-/// current or former member.
+/// The term and the log's durable position, as stored with the newest vote. `None` unless the data
+/// directory belongs to a current or former member.
 ///
 /// # Errors
 /// If there is a vote, and it cannot be read.
@@ -123,7 +123,7 @@ pub fn vouched(directory: &Path) -> Result<Option<Vouched>, String> {
     read_vouched(directory, name)
 }
 
-/// The log's durable mark in the vote file with this name; `None` if the file does not exist.
+/// As [`vouched`], from the vote file `name`; `None` if that file is missing or holds no vote.
 pub(crate) fn read_vouched(data: &Path, name: &str) -> Result<Option<Vouched>, String> {
     let path = data.join(name);
     if !path.exists() {
@@ -132,7 +132,7 @@ pub(crate) fn read_vouched(data: &Path, name: &str) -> Result<Option<Vouched>, S
     vouched_by(data, &read(&path).map_err(|fault| fault.to_string())?)
 }
 
-/// The log's durable mark in a vote that was read from `data`.
+/// As [`vouched`], from a vote that was already read from the data directory `data`.
 pub(crate) fn vouched_by(data: &Path, vote: &Vote) -> Result<Option<Vouched>, String> {
     if vote.seq == 0 {
         return Ok(None);

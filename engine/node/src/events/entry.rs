@@ -9,7 +9,7 @@ pub struct Event {
     /// RFC 3339, UTC, in microseconds.
     pub time: String,
     pub level: Level,
-    /// See [`Kind::id`].
+    /// The name of the event's kind: see [`Kind::id`].
     pub id: String,
     /// The code of the finding that begins or ends with this event.
     #[serde(default, skip_serializing_if = "Option::is_none")]

@@ -31,7 +31,7 @@ enum Stage {
     Login,
     /// The client waits for a snapshot. The fields are its login's time and requested session.
     Waiting(Instant, SessionName),
-    /// The client is being sent a snapshot, of which it has this many bytes.
+    /// The client is being sent a snapshot. The number counts the bytes sent so far.
     Sending(Arc<Snapshot>, usize),
     /// The whole snapshot is sent. The server waits for the client to log out, because a client's
     /// library may drop queued messages when the connection closes.
@@ -44,7 +44,7 @@ struct Connection {
     stage: Stage,
     unread: Vec<u8>,
     opened: Instant,
-    /// When the client last sent or took bytes, and when it was last sent some.
+    /// When the client last sent or accepted bytes. `said` is when the server last sent it any.
     heard: Instant,
     said: Instant,
 }
@@ -87,7 +87,7 @@ impl Server {
             let mut rest = REST;
             self.connections.retain_mut(|connection| {
                 let turn = connection.turn(&self.channel, &mut self.snapshots);
-                // A time slice ends only at a scheduler tick, and a tile may wait for this CPU.
+                // Yield after sending: a tile on this CPU would else wait for a scheduler tick.
                 if turn == Ok(Duration::ZERO) {
                     std::thread::yield_now();
                 }
@@ -121,7 +121,7 @@ impl Server {
     }
 }
 
-/// Sends a packet of a few bytes; false if only a part of it has left.
+/// Tries to send a short packet. False if it was sent only in part, which corrupts the stream.
 fn say(stream: &mut TcpStream, packet: Packet<'_>) -> bool {
     let mut bytes = Vec::new();
     packet.write(|part| bytes.extend_from_slice(part));
@@ -129,8 +129,8 @@ fn say(stream: &mut TcpStream, packet: Packet<'_>) -> bool {
 }
 
 impl Connection {
-    /// Serves the client for a moment. Returns how soon it needs its next turn without an event,
-    /// or the outcome with which the connection ends.
+    /// Reads from and writes to the client once, without blocking. Returns the longest wait before
+    /// the next call or, if the connection must close, one of [`OUTCOMES`] as the error.
     fn turn(
         &mut self,
         channel: &Channel,
@@ -198,7 +198,7 @@ impl Connection {
         Some(true)
     }
 
-    /// Sends the next part of the snapshot, or a heartbeat. Returns the time to the next turn.
+    /// Sends snapshot bytes or a heartbeat. Returns the wait until the next call; `None` to close.
     fn write(&mut self) -> Option<Duration> {
         let now = Instant::now();
         let Stage::Sending(snapshot, sent) = &mut self.stage else {

@@ -27,19 +27,19 @@ use std::net::{SocketAddr, TcpListener, UdpSocket};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
 
-/// Most open files of the feed: for each channel, GLIMPSE's connections, the outlets and servers.
+/// Most file descriptors that the feed needs, for GLIMPSE's clients and its own sockets.
 pub(crate) const FILES_MAX: u32 = 2 * (glimpse::CONNECTIONS_MAX as u32 + 40);
 
 /// The sockets of a node's feed, which are opened before recovery so that a mistake shows at once.
 pub(crate) struct Sockets {
     settings: FeedSettings,
     lines: UdpLines,
-    /// By channel: each outlet's description, and its counts.
+    /// By channel: each destination of the feed's packets, with its counts of packets and errors.
     outlets: [Vec<(model::FeedOutlet, Arc<OutletCounts>)>; 2],
     servers: Vec<(UdpSocket, TcpListener)>,
 }
 
-/// Counts of outcomes, by name.
+/// Counts how many of a server's requests ended with each named outcome.
 struct Tally<const N: usize>([(&'static str, AtomicU64); N]);
 
 impl<const N: usize> Tally<N> {
@@ -116,7 +116,7 @@ impl Sockets {
         Ok(Self { settings: settings.clone(), lines, outlets, servers })
     }
 
-    /// Where the ITCH channel is, for the banner.
+    /// The ITCH channel's addresses, as text to print at startup.
     pub(crate) fn describe(&self) -> String {
         let lines: Vec<_> = self.outlets[0].iter().map(|(outlet, _)| outlet.to.as_str()).collect();
         let [rerequest, glimpse] = addresses_of(&self.servers[0]);
@@ -166,8 +166,8 @@ impl Servers {
     }
 }
 
-/// Starts a thread with short time slices. It keeps the ordinary priority, so that recovery goes
-/// on beside a tile that polls.
+/// Starts a thread with short time slices. Its priority is not lowered, so that subscribers are
+/// served even if a busy-polling tile shares its CPU.
 fn spawn(name: &str, work: impl FnOnce() + Send + 'static) -> std::io::Result<()> {
     let thread = std::thread::Builder::new().name(name.into()).spawn(move || {
         cpu::shorten_slice();

@@ -17,16 +17,16 @@ pub(super) const OUTCOMES: [&str; 6] =
 
 /// A client may send in one burst as many requests as its rate allows in this time.
 const BURST: Duration = Duration::from_millis(100);
-/// Most clients whose allowance is tracked at one time. Further ones wait until others are idle.
+/// Most clients whose request rate is tracked at once. Requests of further clients are dropped.
 const CLIENTS_MAX: usize = 65_536;
 
 /// The server yields the CPU after this many requests.
 const REQUESTS_PER_TURN: u64 = 32;
 
-/// The rate of each client's requests.
+/// Limits the rate of each client's requests.
 struct Allowances {
     interval: Duration,
-    /// By client: the time up to which its allowance is spent.
+    /// By client: when its requests so far would have ended, if sent at exactly the allowed rate.
     spent: HashMap<Ipv4Addr, Instant>,
     swept: Instant,
 }
@@ -36,7 +36,7 @@ impl Allowances {
         Self { interval: Duration::from_secs(1) / per_s, spent: HashMap::new(), swept: now }
     }
 
-    /// Takes one request from the client's allowance; false if nothing is left.
+    /// Counts a request of `client`. False if the request must be dropped.
     fn take(&mut self, client: Ipv4Addr, now: Instant) -> bool {
         if now > self.swept + 10 * BURST {
             self.spent.retain(|_, until| *until > now);
@@ -83,7 +83,7 @@ pub(super) fn serve(socket: &UdpSocket, channel: &Channel, settings: &FeedSettin
                 &from,
             );
         }
-        // A time slice ends only at a scheduler tick, and a tile may be waiting for this CPU.
+        // Yield, or a tile on this CPU would have to wait for the next scheduler tick.
         if served.is_multiple_of(REQUESTS_PER_TURN) {
             std::thread::yield_now();
         }

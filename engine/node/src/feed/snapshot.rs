@@ -1,7 +1,7 @@
 //! Snapshots for GLIMPSE, and when a new one is made. Clients that wait together share one.
 //!
-//! Invariants: a client's snapshot holds all that was committed at its login, unless older ones
-//! of [`BYTES_MAX`] together are still being sent. It is always of the present session.
+//! Invariants: a client's snapshot holds all that was committed at its login, unless the
+//! snapshots still being sent fill [`BYTES_MAX`]. It is always of the current feed session.
 //! Limits: making snapshots takes a fifth of the shadow's time at most.
 
 use gavel_book::Book;
@@ -22,7 +22,7 @@ const TURN_BYTES: usize = 16 << 10;
 /// least [`PAUSE_MIN`].
 const PAUSE_FACTOR: u32 = 4;
 const PAUSE_MIN: Duration = Duration::from_millis(20);
-/// The longest pause. A snapshot that took long has mostly waited for the shadow.
+/// The longest pause between snapshots. A slow one was mostly waiting, not loading the shadow.
 const PAUSE_MAX: Duration = Duration::from_secs(2);
 
 /// The state of a channel between two messages, as the bytes that answer a login.

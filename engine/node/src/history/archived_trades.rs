@@ -23,7 +23,7 @@ use std::io::{BufReader, BufWriter, Read, Seek, Write};
 use zerocopy::{IntoBytes, TryFromBytes};
 
 const HOUR_NS: u64 = 3_600_000_000_000;
-/// Rows are handed out once their text is this long.
+/// The export's text is passed to the caller in pieces of about this many bytes.
 const TEXT_BYTES: usize = 64 << 10;
 
 /// The trades of a replay.
@@ -135,7 +135,7 @@ impl ArchivedTrades {
         Cursor::end_of(self.selection.until)
     }
 
-    /// Hands out the export's text in pieces of whole lines.
+    /// Formats the trades, positions or summary, and calls `take` with pieces of whole lines.
     ///
     /// # Errors
     /// If the spool cannot be read, or a sum is too large.
@@ -173,7 +173,7 @@ impl ArchivedTrades {
         self.scan(|trade, is_busted| if is_busted { Ok(()) } else { add(trade) })
     }
 
-    /// Visits each wanted row, and whether it is busted.
+    /// Calls `visit` with each spooled trade or bust that the query selects, and its busted flag.
     fn scan(&mut self, mut visit: impl FnMut(&Trade, bool) -> Result<()>) -> Result<()> {
         let mut bytes = [0; size_of::<Trade>()];
         for _ in 0..self.count {

@@ -21,14 +21,14 @@ use std::io::Write;
 use std::sync::mpsc;
 use tracker::Tracker;
 
-/// The events of a full batch.
+/// The number of events at which a batch is sent to the thread that writes the text.
 const BATCH_EVENTS: usize = 1_024;
 /// The most batches that wait for the second thread.
 const BATCHES: usize = 16;
 /// Most labels (see [`Batch`]) that are cached. A full cache is emptied.
 const LABELS_MAX: usize = 1 << 18;
 
-/// One row.
+/// One event of an order, which becomes one row of the export.
 #[derive(Clone, Copy, Debug)]
 struct Event {
     time: Nanos,
@@ -78,8 +78,8 @@ enum Detail {
     },
 }
 
-/// Events, and the labels that no earlier batch has had. A *label* is the CSV text of several
-/// columns that many rows share, such as firm, account, key and session.
+/// Events for the writing thread, and the labels that it has not been sent yet. A *label* is the
+/// CSV text of several columns that many rows share, such as firm, account, key and session.
 #[derive(Debug, Default)]
 struct Batch {
     labels: Vec<Vec<u8>>,

@@ -13,7 +13,7 @@ use gavel_session::Sessioned;
 use gavel_types::{FirmId, Index, Nanos, SymbolId, Table};
 use gavel_venue::InForce;
 
-/// Most gaps that an answer names.
+/// Most ranges of missing trades that a message lists.
 const GAPS_NAMED_MAX: usize = 4;
 
 /// The refusal of a request that needs missing trades.
@@ -29,7 +29,7 @@ pub(crate) fn named(missing: &[Missing]) -> String {
     all.join("; ")
 }
 
-/// The instruments of the book, and those of which only the register's entry is left.
+/// The ids of all instruments: those in the book, then former ones that the register still lists.
 fn symbols(machine: &Sessioned<Book>) -> impl Iterator<Item = SymbolId> {
     let entered = machine.register().ids(Table::Instrument).map(|id| SymbolId(id as u32));
     let former = entered.filter(|symbol| !machine.machine().has_symbol(*symbol));

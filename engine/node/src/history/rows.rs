@@ -47,7 +47,7 @@ pub enum Cell<'a> {
 }
 
 impl<'a> Cell<'a> {
-    /// An account; account 0 is none.
+    /// The cell for an account; empty for account 0, which means no account.
     #[must_use]
     pub fn account(account: &'a Account) -> Self {
         if account.0 == 0 { Self::Empty } else { Self::Plain(account) }

@@ -1,7 +1,7 @@
 //! Finds the trades that a reader wants in a store.
 //!
-//! Invariants: a scan reads only the chunks that may hold a wanted trade. It passes over nothing
-//! that the store lacks without returning it as [`Missing`].
+//! Invariants: a scan reads only the *chunks* (batches of stored trades) that may hold a wanted
+//! trade. Wanted trades that the store lacks are always reported as [`Missing`].
 
 use super::date;
 use gavel_io::codec::Zstd;
@@ -26,7 +26,7 @@ pub(crate) struct Selection {
     pub(crate) symbol: Option<SymbolId>,
     pub(crate) firm: Option<FirmId>,
     pub(crate) after: Cursor,
-    /// The last record that counts, also for busts.
+    /// Trades and busts that were logged after this record are ignored.
     pub(crate) until: Index,
     /// If true, each bust gets a row of its own, and the busted trade's row is not marked.
     pub(crate) has_bust_rows: bool,
@@ -38,7 +38,7 @@ pub(crate) struct Selection {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Missing {
     pub(crate) gap: Gap,
-    /// Why a chunk cannot be read; `None` if the store does not have it.
+    /// Why the stored trades cannot be read; `None` if they are absent, not damaged.
     pub(crate) damage: Option<String>,
 }
 
@@ -73,8 +73,8 @@ impl Selection {
             Days::All => true,
             Days::On(day) => row.day == *day,
             // Trades of a later day are wanted too, because this node's clock may be behind the
-            // primary's. For an instrument that has left the register, the earliest current day of
-            // the others is used.
+            // primary's. An instrument that has left the register is given the current day of the
+            // instrument with the lowest id.
             Days::Current(days) => days
                 .get(&row.symbol)
                 .or_else(|| days.values().next())

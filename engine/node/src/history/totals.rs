@@ -1,7 +1,7 @@
 //! Positions and summaries: sums over trades, one page of them at a time.
 //!
 //! Invariants: memory holds one page of sums, however many trades and accounts there are. A row has
-//! the names of its newest trade.
+//! the firm's and the instrument's names as they were at its newest trade.
 
 use super::Cell::{self, Name, Plain};
 use super::{Amount, RowFormat, Rows, date};
@@ -28,7 +28,7 @@ fn key(ids: [u32; 3]) -> u128 {
     ids.into_iter().fold(0, |key, id| key << 32 | u128::from(id))
 }
 
-/// The rows with the `limit` lowest keys from `from` on.
+/// One page of sums: the first `limit` rows, in key order, whose key is at least `from`.
 pub(crate) struct Page<T> {
     rows: BTreeMap<u128, T>,
     from: u128,

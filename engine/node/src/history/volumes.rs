@@ -27,7 +27,7 @@ pub(crate) struct Volume {
 }
 
 impl Volumes {
-    /// Counts the trades and busts up to `until`. False if some of the current day are not counted.
+    /// Adds new trades and busts up to record `until`. False if the day's volumes are incomplete.
     pub(crate) fn count(&mut self, store: &mut Store, days: Days, until: Index) -> bool {
         let oldest = match &days {
             Days::Current(days) => days.values().min().copied(),

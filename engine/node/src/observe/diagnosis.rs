@@ -38,7 +38,7 @@ pub(crate) struct Facts {
     pub(crate) intake_error: Option<String>,
     /// Why the last audit record could not be stored.
     pub(crate) audit_error: Option<String>,
-    /// Why the node cannot found the venue, take its files into it, or renew its calendars.
+    /// Why the node cannot found the register, log edits of its own files, or renew calendars.
     pub(crate) venue_error: Option<String>,
     /// At the primary: the names of valid keys that came from another version of the key file, and
     /// that this node's key file omits or gives other rights.
@@ -85,7 +85,7 @@ impl Diagnosis {
         lock(&self.facts).clone()
     }
 
-    /// Replaces the archive's figures, which change too often to have the node examined each time.
+    /// Replaces the archive's figures. They change often, so this triggers no check of findings.
     pub(crate) fn note_archive(&self, archive: gavel_api::model::Archive) {
         lock(&self.facts).archive = Some(archive);
     }

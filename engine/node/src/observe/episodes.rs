@@ -59,7 +59,7 @@ struct Episode {
 pub(super) struct Episodes(BTreeMap<(String, Option<u8>), Episode>);
 
 impl Episodes {
-    /// Returns the kind, the finding's code and the message of each event to log.
+    /// Takes the current findings. Returns the events to log: kind, finding's code and message.
     pub(super) fn update(
         &mut self,
         findings: &[Finding],

@@ -1,4 +1,5 @@
-//! Collects the figures that every node has: with or without an admin API, book or directory.
+//! Builds the status of any node from the *samples* (figures) that its hot agents publish on a
+//! timer. The *monitor* receives those samples and keeps the newest.
 //!
 //! Invariants: the monitor is not locked while waiting, or while the disk is read.
 //! Not here: figures that only the admin API has (service.rs); the health rules (gavel-admin).
@@ -31,11 +32,11 @@ pub(crate) struct Examiner {
     pub(crate) start: Start,
     /// The `[admin]` section in force.
     pub(crate) loaded: Mutex<Arc<AdminFiles>>,
-    /// The last copy of the committed state, and the keys that this node accepts.
+    /// The last copy of the committed register. `admitted` has the keys that this node accepts.
     pub(crate) in_force: Mutex<Arc<InForce>>,
     pub(crate) admitted: Mutex<Arc<Admitted>>,
     pub(crate) is_in_maintenance: AtomicBool,
-    /// False on a directory node, which has no tables of a venue.
+    /// False on a directory node, which has no instruments, orders or trading sessions.
     pub(crate) has_venue: bool,
     clock: SystemClock,
     monitor: Mutex<Monitor>,
@@ -94,7 +95,7 @@ impl Examiner {
         self.monitor().replication(&self.start)
     }
 
-    /// The tables of the venue, from a scan that begins after this call.
+    /// The figures of the venue's instruments and sessions, from a new scan by the executor.
     pub(crate) fn venue(&self) -> Result<Arc<Venue>, Problem> {
         let asked = self.clock.mono();
         self.monitor().readers.tables.request_scan(asked);

@@ -23,12 +23,12 @@ pub(crate) enum Query {
     Session(SessionUuid),
     Symbol(SymbolId),
     Firm(FirmId),
-    /// Fills the register in [`Queries::copy`].
+    /// Has the executor copy its register into [`Queries::copy`].
     Register,
-    /// Checks a definition without applying it.
+    /// Checks an instrument's definition without applying it.
     Define(DefineSymbol),
     Move(SymbolId),
-    /// Starts the export of a move with this number.
+    /// Starts exporting the book of a symbol that moves to another cluster, by move number.
     Export(SymbolId, u32),
     /// Asks only for the applied index.
     Position,

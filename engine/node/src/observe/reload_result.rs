@@ -53,7 +53,7 @@ pub(crate) fn outcome() -> Result<(), Problem> {
     lock(&FAILURE).as_ref().map_or(Ok(()), |why| Err(failed(why)))
 }
 
-/// The finding of a reload that has failed, until one succeeds.
+/// A finding if the last reload has failed.
 pub(crate) fn finding() -> Option<Finding> {
     let summary = format!("The last reload failed: {}", lock(&FAILURE).as_ref()?);
     let action = "What that file withdraws is still valid, and the next start may refuse it.";

@@ -25,12 +25,12 @@ pub(super) struct Counts {
     is_undecided: bool,
 }
 
-/// The counts that a scan adds up.
+/// The counts that are added up while the executor's sessions, firms and symbols are scanned.
 #[derive(Default)]
 pub(super) struct Tally {
     /// By firm: sessions that cannot be evicted, connections and live orders.
     held: BTreeMap<FirmId, [u64; 3]>,
-    /// The levels of the fullest ladder, and its symbol.
+    /// The number of levels in the fullest ladder (list of price levels), and its symbol.
     fullest: Option<(u32, SymbolId)>,
     firms: u64,
     active_firms: u64,

@@ -32,7 +32,7 @@ use std::time::{Duration, Instant, SystemTime};
 const DRAIN_TIME: Duration = Duration::from_secs(10);
 /// The pause after a failure.
 const RETRY: Duration = Duration::from_secs(1);
-/// An archive counts as stalled if a record has waited for twice the delay, and this much more.
+/// The archive counts as stalled if records wait for twice `archive.delay_s` plus this time.
 const STALL_MARGIN: Duration = Duration::from_secs(10);
 /// The capacity of the ring that carries records from the shadow to the archiver (8 MiB).
 const FEED_SLOTS: usize = 1 << 16;
@@ -44,7 +44,7 @@ pub(crate) struct Archiving {
     handles: ArchiveHandles,
     status: ArchiveStatus,
     commit: Watermark,
-    /// When the archive last grew, or lacked nothing.
+    /// When the archive last gained a file, or was last seen to hold every committed record.
     level_at: Instant,
     /// When this process started. Gaps from before then are not logged again.
     began: SystemTime,
@@ -101,7 +101,7 @@ impl Archiving {
             .map_err(no_thread)
     }
 
-    /// Passes the archiver's news on to the diagnosis and to the event log.
+    /// Reads the archiver's status, logs new gaps, and updates the node's figures of the archive.
     pub(super) fn poll(&mut self, diagnosis: &Diagnosis) {
         self.take_news();
         let mut shown = self.shown();

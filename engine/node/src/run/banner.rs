@@ -16,7 +16,7 @@ const DEFAULT_ADDRESS: &str = "127.0.0.1:9010";
 /// The details of a start, collected until the node serves.
 pub(super) struct Banner(Vec<String>);
 
-/// How long the steps of a start took, as the process saw them.
+/// How long the start took: in all, for opening files and sockets, and for locking memory.
 pub(super) struct Times {
     pub(super) whole: Duration,
     pub(super) opening: Duration,

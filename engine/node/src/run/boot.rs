@@ -217,7 +217,8 @@ fn authenticate(
         .map_err(no_thread)
 }
 
-/// Makes gateway and sequencer follow the register that recovery has found, before they run.
+/// Reads the recovered register, and sets up two agents before they run: the gateway learns whether
+/// clients need keys, and the sequencer drops `[[hours]]` if calendars have replaced them.
 fn follow_register(life: &Life<'_>, node: &mut Node<Book, TcpIngress, TcpEgress>) -> Found {
     let (since, now) = (node.handles.recovered.last.time, life.clock.now().utc);
     let found = Found::new(life.start, node.executor.machine(), since, now);

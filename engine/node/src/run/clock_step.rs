@@ -1,5 +1,6 @@
-//! Follows the sequencer's decision about a forward step of the clock, to tell the operator and to
-//! carry a step that is still being held back across a restart.
+//! Reports forward steps (jumps) of the wall clock, and remembers them across a restart. The
+//! sequencer *holds back* such a step: until it has lasted a while, the log keeps to the *trusted*
+//! time, which is the clock's time without the step.
 //!
 //! Inputs -> outputs: clock samples -> the UTC that the log follows; the file [`NAME`].
 //! Invariants: the file exists only while a step is held back. It relates UTC to `CLOCK_BOOTTIME`,
@@ -17,13 +18,13 @@ use std::fs;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-/// The file in the data directory that holds the host's boot id and the trusted UTC of that boot
-/// (ns).
+/// The file in the data directory that holds the host's boot id, and the trusted UTC at which the
+/// host booted (ns).
 const NAME: &str = "clock-step";
 const BOOT_ID: &str = "/proc/sys/kernel/random/boot_id";
 
 pub(crate) struct ClockStep {
-    /// A copy of the sequencer's guard, which comes to the same decisions.
+    /// A copy of the sequencer's filter of clock steps, which holds back the same steps.
     guard: StepGuard,
     file: PathBuf,
     /// How far the clock is ahead of the UTC that the log follows.

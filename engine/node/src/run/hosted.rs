@@ -28,7 +28,7 @@ use std::net::SocketAddr;
 use std::sync::Arc;
 use std::task::Waker;
 
-/// What a service is started with.
+/// What the node hands to the *service*, the thread that serves the directory's clients.
 pub struct Hosted {
     pub replica: Replica<Directory>,
     pub clock: SystemClock,

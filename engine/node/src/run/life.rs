@@ -36,7 +36,7 @@ pub(super) struct Life<'a> {
     supervisor: Supervisor,
 }
 
-/// The parts of a node whose tiles run.
+/// The parts of a running node that the main thread uses while the node serves.
 pub(super) struct Serving<'a> {
     pub(super) address: SocketAddr,
     pub(super) ready: &'a ReadyFile,
@@ -115,7 +115,7 @@ impl<'a> Life<'a> {
 /// Restarts this process with exec, which keeps its pid: state can be rebuilt only by recovery.
 /// Returns only if exec fails.
 fn reexec(memory: Option<MemoryHolder>, cpus: &[usize]) -> Failure {
-    // Stop the memory holder: the new process needs that memory.
+    // End the helper process that would keep the old memory allocated: the new start needs it.
     drop(memory);
     gavel_io::signals::ignore_requests();
     let mut args = std::env::args_os();

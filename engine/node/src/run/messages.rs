@@ -4,7 +4,7 @@ use crate::events::{self, Kind, event};
 use gavel_pipeline::{Handles, RestartCause, ShadowNews};
 use gavel_types::SymbolId;
 
-/// Logs what recovery found wrong, and returns what it read.
+/// Logs the problems that recovery found. Returns a summary of the snapshot and records it read.
 pub(crate) fn recovered(handles: &Handles) -> String {
     // A damaged snapshot is reported even with --quiet.
     for passed in &handles.restart.passed_over {

@@ -49,7 +49,7 @@ pub(super) struct Recovered<M: OrderMachine, I: Ingress, E: Egress> {
 }
 
 impl Storage {
-    /// Claims the ready file, starts the flight recorder, and opens the log for writing.
+    /// Claims the ready file, starts storing events on disk, and opens the log for writing.
     pub(super) fn open(
         start: &Start,
         mut directory: LogDirectory,
@@ -61,8 +61,8 @@ impl Storage {
         Ok((Self { directory, ready, incarnation }, store))
     }
 
-    /// Restores the newest snapshot, replays the log behind it, and assembles the agents. `peers`
-    /// is the AF_XDP device for the peer network.
+    /// Restores the newest snapshot, replays the log after it, and assembles the agents. `peers` is
+    /// the AF_XDP device for the peer network.
     pub(super) fn recover<M: OrderMachine, I: Ingress, E: Egress>(
         &mut self,
         (start, clock): (&Start, &SystemClock),

@@ -44,11 +44,11 @@ pub(crate) fn start(
 struct Registration {
     settings: DirectorySettings,
     url: Option<String>,
-    /// The directory lists IP addresses, so a host name is looked up.
+    /// Resolves the node's order address, because the directory lists only IP addresses.
     lookup: Lookup,
-    /// The requests that store the node's keys, without a lease.
+    /// The put requests for the node's entries in the directory, with no lease id filled in yet.
     puts: Vec<Value>,
-    /// Null until the keys are stored.
+    /// The id of the lease on the node's entries; null until they are stored.
     lease: Value,
 }
 
@@ -78,7 +78,7 @@ impl Registration {
         }
     }
 
-    /// Waits until the node has an address, and takes a new lease if that has changed.
+    /// Waits until the order address resolves. If it has changed, the next renewal registers anew.
     fn follow_address(&mut self, period: Duration) {
         let orders = loop {
             self.lookup.refresh(period);
@@ -132,7 +132,7 @@ fn key(name: &str) -> Origin<'_> {
     Origin { name, file: "configuration", line: None }
 }
 
-/// The files are read for every renewal, so that replacing them needs no reload.
+/// Reads the TLS files for the directory. Each renewal does so, so new files need no reload.
 fn credentials(login: &DirectoryLogin) -> Result<Credentials, Error> {
     let ca = login.ca.as_ref().map(|path| read_file(&key("directory.ca"), path)).transpose()?;
     let mut credentials = Credentials { ca_pem: ca.map(|(_, pem)| pem), ..Credentials::default() };
@@ -144,7 +144,7 @@ fn credentials(login: &DirectoryLogin) -> Result<Credentials, Error> {
     Ok(credentials)
 }
 
-/// The user's token; `None` without a user, or if the directory has no users yet.
+/// Logs in to the directory for a token. `None` without a user, or if authentication is off there.
 fn log_in(client: &Client, login: &DirectoryLogin) -> Result<Option<String>, Error> {
     let Some((name, path)) = &login.user else { return Ok(None) };
     let password = read_secret(&key("directory.token_file"), path)?;

@@ -6,13 +6,13 @@
 /// A tile counts as stalled after this many consecutive checks (0.1 s apart) without progress.
 const STALL_CHECKS: u32 = 6;
 
-/// For each tile: its round count at the last check, and the number of checks in which only other
-/// tiles had run.
+/// For each tile: its count of loop passes at the last check, and the number of checks since its
+/// last progress in which another tile had run.
 #[derive(Default)]
 pub(crate) struct Stalls(Vec<(u32, u32)>);
 
 impl Stalls {
-    /// True if a tile has stalled.
+    /// Takes each tile's count of loop passes so far. True if a tile has stalled.
     pub(crate) fn poll(&mut self, rounds: impl Iterator<Item = u32>) -> bool {
         let rounds: Vec<u32> = rounds.collect();
         self.0.resize(rounds.len(), (0, 0));

@@ -14,7 +14,7 @@ const CYCLES_MAX: usize = 1 << 20;
 /// The start and the end of a cycle with work (monotone, ns), and its agent's name.
 type Cycle = (u64, u64, &'static str);
 
-/// Where traced agents leave their cycles when they end.
+/// Collects the recorded duty cycles of each traced agent when that agent is dropped.
 #[derive(Clone)]
 pub(crate) struct Trace {
     cycles: Arc<Mutex<Vec<Cycle>>>,

@@ -1,4 +1,4 @@
-//! Watches the node from a thread that may block, and passes what changed to its diagnosis.
+//! Polls the clock, the shadow and the disk from the main thread, for the node's findings.
 
 use super::clock_regression::ClockRegression;
 use super::clock_step::ClockStep;

@@ -13,11 +13,11 @@ use std::sync::Arc;
 pub(crate) struct AdminFiles {
     pub(crate) settings: AdminSettings,
     pub(crate) access: Arc<Access>,
-    /// The configuration that this was read from.
+    /// The text of the configuration file that these settings come from.
     pub(crate) text: String,
 }
 
-/// Reads the files that `[admin]` names. `file` and `text` are the configuration's.
+/// Reads the files that `[admin]` names. `file` and `text` are the configuration's name and text.
 pub(crate) fn load(
     settings: &AdminSettings,
     (file, text): (&str, &str),

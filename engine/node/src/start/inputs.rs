@@ -26,7 +26,7 @@ pub struct Start {
     pub cpus: Vec<usize>,
     /// Where to write the address when serving.
     pub ready_file: Option<PathBuf>,
-    /// Where to write the times of duty cycles, if they are taken.
+    /// The file for the timings of duty cycles (`--trace`); `None` if tracing is off.
     pub trace: Option<PathBuf>,
     /// Print only warnings and errors.
     pub quiet: bool,
@@ -39,7 +39,7 @@ pub struct Start {
 }
 
 impl Start {
-    /// Name and text of the configuration file as it is now. A pipe cannot be read again.
+    /// Rereads the configuration file, for its name and text. For a pipe, returns the startup text.
     pub(crate) fn read_configuration(&self) -> Result<(String, String), ConfigError> {
         match self.config_file.as_ref().filter(|path| path.is_file() || !path.exists()) {
             Some(path) => Ok((path.display().to_string(), Origin::flag("--config").text(path)?)),

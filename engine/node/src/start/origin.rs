@@ -23,7 +23,7 @@ impl Origin<'_> {
         Origin { name, file: COMMAND_LINE, line: None }
     }
 
-    /// The key `section.key` of the configuration with this file name and text.
+    /// The origin of the key `name` (`section.key`), whose line is looked up in the file's `text`.
     pub(crate) fn key<'a>(name: &'a str, (file, text): (&'a str, &str)) -> Origin<'a> {
         let (section, key) = name.split_once('.').expect("a key has a section");
         Origin { name, file, line: line_of(text, section, 0, key) }

@@ -18,10 +18,10 @@ const PER_BYTE: u64 = 32;
 const PER_TOKEN: u64 = 100;
 const PER_VALUE: u64 = 300;
 const PER_TABLE: u64 = 2_000;
-/// The cost of one entry in a file of keys.
+/// Estimated bytes of parser memory for one entry in the clients' key file.
 const PER_KEY: u64 = 14 << 10;
 
-/// Unset until the node's own files have been read.
+/// The most memory that parsing one file may take. Unset until the startup files have been read.
 static BUDGET_BYTES: OnceLock<u64> = OnceLock::new();
 
 fn cost_bytes(text: &str) -> u64 {

@@ -112,7 +112,7 @@ fn trace_path(written: &Path, notes: &mut Vec<String>) -> Result<PathBuf, Config
     Ok(path)
 }
 
-/// Lets flags override the configuration, and returns the keys that they stand for.
+/// Lets flags override the configuration. Returns the overridden keys with their new values.
 fn apply_flags(
     args: &Args,
     settings: &mut Settings,

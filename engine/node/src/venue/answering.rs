@@ -1,4 +1,5 @@
-//! The shadow's end of a read: it runs other threads' closures between its duty cycles.
+//! Lets other threads read the shadow's state. Each sends a *question*: a closure that the shadow
+//! runs between its duty cycles.
 
 use gavel_book::Book;
 use gavel_contract::{Agent, Codec, FileStore, LogReader, Now};

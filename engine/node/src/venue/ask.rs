@@ -1,7 +1,7 @@
 //! Reads of the committed state off the hot path: closures that run on the shadow's thread.
 //!
 //! Invariants: a closure runs between two duty cycles, once the shadow has applied every record
-//! that this node knew to be committed at the call; only a stop takes an older state.
+//! that this node knew to be committed at the call; only an emergency stop may read older state.
 //! Limits: [`CHANGE_TIMEOUT`]. The shadow does not answer while it writes a snapshot.
 //! Not here: confirming with the primary that this node is current (current.rs).
 
@@ -16,9 +16,9 @@ use gavel_types::Index;
 use std::sync::mpsc::{RecvTimeoutError, channel};
 use std::time::{Duration, Instant};
 
-/// How long an operator's stop waits for the shadow to catch up.
+/// How long an emergency stop waits for the shadow to catch up.
 pub(crate) const STOP_WAIT: Duration = Duration::from_millis(200);
-/// The keeper's longest wait for the shadow; a reload may be waiting for the keeper.
+/// The keeper thread's longest wait for the shadow. Short, because a reload waits for that thread.
 pub(crate) const SHADOW_WAIT: Duration = Duration::from_millis(500);
 
 impl Registrar {
@@ -31,7 +31,7 @@ impl Registrar {
         self.ask_with_trades(|machine, _| read(machine))
     }
 
-    /// As [`Registrar::ask`], with the stored trades up to the same record, unless none are kept.
+    /// As [`Registrar::ask`]; `read` also gets the stored trades, if the node stores any.
     pub(crate) fn ask_with_trades<T: Send + 'static>(
         &self,
         read: impl FnOnce(&Sessioned<Book>, Option<&StoredTrades>) -> T + Send + 'static,
@@ -57,8 +57,8 @@ impl Registrar {
         self.ask_after(self.commit.read().index, timeout, read)
     }
 
-    /// As [`Registrar::ask_with_trades`]; but a shadow that has not caught up within [`STOP_WAIT`]
-    /// answers from where it is.
+    /// As [`Registrar::ask_with_trades`], but if the shadow has not caught up within [`STOP_WAIT`],
+    /// `read` runs on the older state that the shadow has.
     pub(crate) fn ask_at_once<T: Send + 'static>(
         &self,
         read: impl Fn(&Sessioned<Book>, Option<&StoredTrades>) -> T + Clone + Send + 'static,

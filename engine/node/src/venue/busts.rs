@@ -20,7 +20,7 @@ impl Registrar {
             return Ok(());
         }
         let now = self.clock.now().utc;
-        // Ignore a timeout: a health rule reports a slow shadow, and the keeper tries again.
+        // Ignore a timeout: a health rule reports a slow shadow, and this is called again later.
         let ended =
             self.ask_within(SHADOW_WAIT, move |machine, _| without_earlier_days(machine, now));
         let Some(draft) = ended.ok().filter(|it| !it.steps().is_empty()) else { return Ok(()) };

@@ -20,7 +20,7 @@ use gavel_venue::InForce;
 use std::hash::{BuildHasher, BuildHasherDefault, DefaultHasher};
 use std::time::Duration;
 
-/// The bytes of a note that are kept free for the line that counts the changes left out.
+/// Bytes reserved in an audit note for "and N more", which ends a list of changes that is cut.
 const REST_BYTES: usize = 64;
 
 /// How long a committed change may hold up the next change while the book finishes its work. The
@@ -37,7 +37,7 @@ impl Registrar {
         self.monitor().readers.executor.last.counts.has_register
     }
 
-    /// True if the matching rules in force have shares, and name a session by its id.
+    /// True if the matching rules in force support firms' shares, and controls by session id.
     pub(crate) fn has_shares(&self) -> bool {
         self.monitor().readers.executor.last.counts.has_shares
     }
@@ -76,10 +76,11 @@ impl Registrar {
         Ok(self.finish_within(FINISH_ALONE, receipt))
     }
 
-    /// Logs commands, and waits until the record of their receipt is committed in this term.
+    /// Logs commands, and waits until they are committed in this term. Returns their *receipt* (the
+    /// machine's result), which `receipt_in` finds in the figures that the executor publishes.
     ///
-    /// A receipt is part of the executor's sample, and has no ring of its own. The keeper and the
-    /// status read that sample too, so neither shows the state before a change that is answered.
+    /// The node's status and its copy of the register follow those same figures, so neither misses
+    /// a change that has been answered.
     pub(crate) fn log<R>(
         &self,
         ring: &mut Writer<Command>,
@@ -88,7 +89,7 @@ impl Registrar {
     ) -> Result<R, Problem> {
         let term = self.monitor().replication(&self.start).term;
         for command in commands {
-            // Without its last record, the change has no effect.
+            // Giving up midway is safe: a change has no effect without its last record.
             wait_closely(CHANGE_TIMEOUT, || ring.has_room(1).then_some(())).ok_or_else(|| {
                 Problem::conflict("busy", "The log takes no records. See /healthz.")
             })?;
@@ -107,9 +108,9 @@ impl Registrar {
         committed.flatten().ok_or_else(not_committed)
     }
 
-    /// Makes the book count the resting orders of each party that gets its first limit from the
-    /// draft. `orders` is the venue's number of live orders. A refusal is ignored here, because the
-    /// machine then refuses the draft too.
+    /// Before `draft` gives a party its first risk limit, logs a change that has the book count the
+    /// party's resting orders. `orders` is the venue's number of live orders. If the machine
+    /// refuses that change, no error is returned: it will refuse `draft` too.
     pub(crate) fn count_first(
         &self,
         draft: &Draft,
@@ -125,9 +126,9 @@ impl Registrar {
         Ok(())
     }
 
-    /// Waits for the work that a committed change has left to later records. Returns the number of
-    /// orders cancelled; `None` after a timeout, or if another change has come meanwhile. The
-    /// caller must hold no lock, so that no stop waits for this work.
+    /// Waits until the book has finished a committed change, such as a mass cancel. Returns the
+    /// number of orders cancelled; `None` after a timeout, or if another change has come meanwhile.
+    /// The caller must hold no lock, or an emergency stop could be kept waiting.
     pub(crate) fn finish(&self, receipt: ChangeReceipt) -> Option<u64> {
         let receipt = self.finish_within(CHANGE_TIMEOUT, receipt);
         receipt.is_finished.then_some(receipt.cancelled.into())
@@ -201,7 +202,7 @@ pub(crate) fn refusal(why: ChangeRefusal, venue: &InForce) -> Problem {
     Problem::conflict(code, detail)
 }
 
-/// Says why an instrument cannot have a phase.
+/// The refusal's text for a change of phase of a suspended or delisted instrument.
 pub(crate) fn not_listed(symbol: &str) -> String {
     format!(
         "Instrument {symbol} is suspended or delisted. Run `gavel venue instrument resume` first."

@@ -10,12 +10,12 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering::Relaxed;
 
 impl Registrar {
-    /// The last copy of the committed state. It never waits; at a standby it may be a moment old.
+    /// The cached copy of the register. It never waits; at a standby it may be a moment old.
     pub(crate) fn in_force(&self) -> Arc<InForce> {
         Arc::clone(&lock(&self.examiner.in_force))
     }
 
-    /// Keeps a copy of the committed state, unless a newer one is kept.
+    /// Caches `venue` as the copy of the register, unless the cached one has a newer revision.
     pub(crate) fn take_in_force(&self, venue: Arc<InForce>) {
         if venue.settings.is_some() {
             self.monitor().readers.is_founded.store(true, Relaxed);
@@ -26,7 +26,7 @@ impl Registrar {
         }
     }
 
-    /// A new copy of the committed state.
+    /// Copies the committed register from the shadow, and caches the copy.
     pub(crate) fn read_in_force(&self, how: Consistency) -> Result<Arc<InForce>, Problem> {
         self.catch_up(how)?;
         let symbols = Arc::clone(&self.configured);
@@ -35,7 +35,7 @@ impl Registrar {
         Ok(venue)
     }
 
-    /// As [`Self::read_in_force`], for what exists only under matching rules with the register.
+    /// As [`Self::read_in_force`], but fails if the matching rules are too old to have a register.
     pub(crate) fn read_register(&self, how: Consistency) -> Result<Arc<InForce>, Problem> {
         let venue = self.read_in_force(how)?;
         if venue.has_register { Ok(venue) } else { Err(old_rules()) }

@@ -17,12 +17,12 @@ use gavel_types::{Command, FeedChannel, FeedCommand, FeedSession, Nanos};
 const CLOCK_LAG_NS: u64 = 60_000_000_000;
 
 impl Registrar {
-    /// Where the executor's feed stood at the last sample.
+    /// The feed's session and message numbers, as the executor last published them.
     fn feed_status(&self) -> FeedStatus {
         self.monitor().readers.executor.last.counts.feed
     }
 
-    /// The day and midnight that `[feed]` calls for at an instant; zeros for no session.
+    /// The date at `at` in the feed's time zone, and that date's midnight; zeros if the feed is off.
     fn feed_day(&self, at: Nanos) -> Option<(u32, Nanos)> {
         let feed = self.start.settings.feed.as_ref();
         feed.map_or(Some((0, Nanos(0))), |feed| gavel_venue::feed_day(&feed.zone, at).ok())
@@ -46,7 +46,7 @@ impl Registrar {
         false
     }
 
-    /// Ends this session and begins today's, unless the log takes no record now.
+    /// Logs a command to end the session `ends` and begin today's, unless the log is busy.
     fn log_feed_session(&self, ends: FeedSession) {
         let Some((day, midnight)) = self.feed_day(self.clock.now().utc) else { return };
         let mut ring = lock(&self.commands);

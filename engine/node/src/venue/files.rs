@@ -14,8 +14,8 @@ use gavel_venue::{Context, InForce, Seed, SeedPlan};
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-/// What the node's configuration and key file say about the venue, and the version of them that was
-/// last taken into the register.
+/// The state of the node's configuration and key file: `keys` is the key file as last read, and
+/// `last` is what both files said when they were last copied into the register.
 #[derive(Clone)]
 pub(crate) struct Files {
     pub(crate) keys: Vec<SessionKey>,

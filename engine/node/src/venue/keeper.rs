@@ -1,4 +1,4 @@
-//! The thread that keeps the register and this node in step.
+//! The *keeper* thread, which keeps the register and this node in step, in periodic *rounds*.
 //!
 //! ```text
 //! the node's files --what has changed--> the log (at the primary): founding, names, hours, keys
@@ -44,7 +44,7 @@ struct Keeper {
     authenticator: KeySender,
     /// This node's admin URL, if it is a member and has one.
     url: Option<String>,
-    /// The state that the last whole round has seen: revision, rules and role.
+    /// As of the last completed round: (revision, the rules have a register, this node is primary).
     seen: Option<(u64, bool, bool)>,
     /// When the schedules were last checked (UTC).
     renewed: Nanos,
@@ -57,8 +57,8 @@ struct Keeper {
     followed: Option<(SystemTime, u64)>,
 }
 
-/// Starts the keeper's thread. A single node first logs what its files call for, so that its first
-/// client finds that in force.
+/// Starts the keeper's thread. A single node first logs the edits of its configuration and key
+/// file, so that they are in force for its first client.
 pub(crate) fn start(
     registrar: &Arc<Registrar>,
     authenticator: KeySender,
@@ -135,9 +135,8 @@ impl Keeper {
         done.inspect(|done| _ = done.send(outcome));
     }
 
-    /// At a standby, marks the entries of the key file that the primary has logged as taken. The
-    /// next edit of the file is then compared with those entries, whichever node is the primary by
-    /// then.
+    /// At a standby, notes which entries of its key file the primary has already logged. The next
+    /// edit of the file is then compared with those entries, whichever node is the primary by then.
     fn follow_key_file(&mut self, venue: &InForce) {
         let settings = &self.registrar.start.settings;
         let Some(path) = settings.keys.as_deref() else { return };
@@ -152,7 +151,7 @@ impl Keeper {
         seed_file::store(&settings.data_dir, last);
     }
 
-    /// Copies the committed state if the executor has seen a change since the last copy.
+    /// Updates the node's cached copy of the register, if the executor has applied a change since.
     fn refresh(&mut self) {
         let (registrar, venue, after) = (&self.registrar, self.registrar.in_force(), self.scanned);
         let sample = registrar.monitor().readers.executor.last.counts;
@@ -222,7 +221,7 @@ impl Keeper {
         let (start, mut venue, files) =
             (&registrar.start, registrar.in_force(), lock(&registrar.files).clone());
         if venue.settings.is_none() && registrar.has_shares() {
-            // At a first start, the copy is older than the record that has set the rules.
+            // At a first start, the cached register predates the record that enabled shares.
             Arc::make_mut(&mut venue).has_shares = true;
         }
         let planned = files.plan(start, &venue, is_fresh, registrar.clock.now().utc);
@@ -274,7 +273,7 @@ impl Keeper {
         Ok(())
     }
 
-    /// Commits a plan, and returns the revision after it.
+    /// Commits a planned change of `venue`, with `request` and `summary` for the audit trail.
     fn log(
         &self,
         plan: &Plan,
@@ -290,7 +289,7 @@ impl Keeper {
         receipt.outcome.map(|()| receipt).map_err(|why| refusal(why, venue))
     }
 
-    /// Makes a lasting failure a finding.
+    /// Sets or clears the finding about the keeper's failure. A temporary failure changes nothing.
     fn report(&self, outcome: &Result<(), Problem>) {
         let diagnosis = &self.registrar.examiner.diagnosis;
         let error = outcome.as_ref().err().map(ToString::to_string);

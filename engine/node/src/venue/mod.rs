@@ -29,7 +29,7 @@ use crate::observe::Examiner;
 use gavel_pipeline::Handles;
 use std::sync::Arc;
 
-/// Starts the keeper on the caller's CPUs. A member announces `admin_url` when it is the primary.
+/// Starts the thread of keeper.rs on the caller's CPUs. A primary logs `admin_url` for its peers.
 pub(crate) fn start(
     node: (Arc<Examiner>, Option<Arc<ReplicatorHandle>>),
     handles: &mut Handles,

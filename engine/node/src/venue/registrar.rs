@@ -1,4 +1,6 @@
-//! The rings and copies through which a node reads the venue's register and changes it.
+//! A node's handle for reading and changing the venue's register. The *keeper* is the thread that
+//! syncs the register with the node's files, one *round* at a time. The *monitor* holds the newest
+//! *samples*, the figures that the hot agents publish.
 //!
 //! Invariants: every wait has a deadline; the monitor is not locked while waiting.
 
@@ -44,7 +46,7 @@ pub(crate) struct Registrar {
     pub(crate) clock: SystemClock,
     /// The control ring to the sequencer.
     pub(crate) commands: Mutex<Writer<Command>>,
-    /// Held from the plan of a change to its commit, so that two plans do not outdate each other.
+    /// Held from drafting a change to its commit, so that no other draft makes it out of date.
     pub(crate) planning: Mutex<()>,
     pub(super) asker: Asker,
     pub(crate) queries: Arc<Mutex<Queries>>,

@@ -26,7 +26,7 @@ pub(super) fn announcement(node: u8, url: &str) -> Note {
     }
 }
 
-/// The admin URLs that nodes have announced after this entry.
+/// The admin URL of each node that has announced one in an audit entry numbered above `after`.
 pub(super) fn admin_urls(register: &Register, after: u64) -> BTreeMap<u8, String> {
     let announced = |entry: AuditEntry| {
         let AuditCause::Change(bytes) = entry.cause else { return None };
@@ -37,7 +37,7 @@ pub(super) fn admin_urls(register: &Register, after: u64) -> BTreeMap<u8, String
     register.audit(after).filter_map(announced).collect()
 }
 
-/// An entry in words, with the names that `venue` has.
+/// Converts an audit entry for the admin API. Names of keys and instruments come from `venue`.
 #[must_use]
 pub fn document(
     AuditEntry { number, stamp, cause }: AuditEntry,

@@ -1,7 +1,7 @@
 //! An order archive, read without a node. Nodes may go on writing to it.
 //!
-//! Invariants: a replay checks the hash of every file that it uses, and their links.
-//! Limits: a moment is found by bisection, so its cost does not depend on the archive's age.
+//! Invariants: a replay checks the hash of every file that it uses, and the chain of hashes.
+//! Limits: the file for an index or a time is found by binary search, reading few headers.
 
 mod prune;
 mod verify;
@@ -29,7 +29,7 @@ use std::path::Path;
 #[derive(Debug)]
 pub struct StoredArchive {
     folder: Folder,
-    /// The numbers of the files that should be there.
+    /// The file numbers from the first that was not pruned to the newest.
     files: RangeInclusive<u64>,
 }
 
@@ -59,7 +59,7 @@ impl StoredArchive {
         Ok(Self { folder, files: first..=newest })
     }
 
-    /// Visits the header and the stated hash of each file that reaches into a span.
+    /// Calls `visit` with the header and stored hash of each file that overlaps `span`.
     ///
     /// # Errors
     /// If a file is missing or damaged, or `visit` fails.
@@ -155,7 +155,7 @@ impl StoredArchive {
         Ok(())
     }
 
-    /// The state in a file that holds a snapshot, in a machine with room for all later records.
+    /// Restores the snapshot in the file `head`, under the highest limits that the archive records.
     fn restore(&self, files: &mut Files, head: &Head) -> Result<(Plan, Replayed)> {
         let limits = self.head(files, *self.files.end())?.header.venue_limits();
         let founding = files.founding(head).with_context(|| self.hint())?;
@@ -165,7 +165,7 @@ impl StoredArchive {
         Ok((plan, Replayed { machine, last: head.header.snapshot }))
     }
 
-    /// The file of the newest snapshot up to a moment; the oldest one if there is none so early.
+    /// The file with the newest snapshot at or before `moment`, or else with the oldest snapshot.
     fn snapshot_for(&self, files: &mut Files, moment: Moment) -> Result<Head> {
         let first = *self.files.start();
         // After pruning, the first files may name a snapshot that is gone.
@@ -175,7 +175,7 @@ impl StoredArchive {
         self.head(files, naming.header.snapshot_file)
     }
 
-    /// The first file with a record after this one.
+    /// The number of the first file that reaches beyond record `index`.
     fn first_after(&self, files: &mut Files, index: Index) -> Result<u64> {
         self.first_beyond(files, |header| header.last.index <= index)
     }

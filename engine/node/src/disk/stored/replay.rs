@@ -1,4 +1,4 @@
-//! Plays the records of a span into a machine, whether they come from a log or from an archive.
+//! Replays a range of records (a [`Span`]) into a machine, from a log or from an archive.
 
 use super::{OTHER_CONFIGURATION, Replayed};
 use anyhow::{Result, anyhow};
@@ -46,7 +46,7 @@ impl Span {
     }
 }
 
-/// Takes the records of a span. An error ends the replay.
+/// Receives each record of the replayed span, and applies it. An error ends the replay.
 pub trait Player {
     /// Shows the player the state before the next record: at the span's beginning, and after a gap.
     fn begin(&mut self, machine: &Sessioned<Book>, plan: &Plan) -> Result<()> {
@@ -80,11 +80,11 @@ pub struct Played {
     pub end: Replayed,
     /// The limits and settings with which the machine was created.
     pub plan: Plan,
-    /// The snapshot with which the replay began.
+    /// The last record in the snapshot from which the replay began.
     pub start: Stamp,
     /// The gaps that may hold records of the span.
     pub gaps: Vec<Gap>,
-    /// The history reaches the span's end.
+    /// True if the replay reached the span's end, or the player needed no more records.
     pub is_over: bool,
 }
 
@@ -106,7 +106,7 @@ impl<'a, P: Player> Run<'a, P> {
         Self { span, player, given, played, is_begun: false }
     }
 
-    /// Takes the next record, unless it lies beyond the span.
+    /// Applies the next record, or ends the replay if the record lies beyond the span.
     #[inline]
     pub(super) fn take(&mut self, record: &LogRecord) -> Result<()> {
         let Played { end: Replayed { machine, last }, plan, is_over, .. } = &mut self.played;
@@ -130,7 +130,7 @@ impl<'a, P: Player> Run<'a, P> {
         Ok(())
     }
 
-    /// Goes on from the state after a gap.
+    /// Skips a gap in the archive: the replay continues from `to`, the state after the gap.
     pub(super) fn leap(&mut self, to: Replayed) {
         self.player.before_gap(&self.played.end.machine);
         self.played.is_over = self.span.until == Moment::Index(to.last.index);

@@ -12,8 +12,8 @@ const ZEROS: u64 = u64::from_le_bytes([b'0'; 8]);
 /// The length of a timestamp's text up to the decimal point.
 const SECOND_BYTES: usize = "2026-01-31T23:59:59.".len();
 
-/// The eight digits of a number below 10^8, one in each byte, the first in the lowest. Each step
-/// halves all groups at once; a multiplication and a shift stand for each division.
+/// The eight decimal digits of a number below 10^8, one in each byte, the first in the lowest. The
+/// number is split into groups of 4, 2, then 1 digits, dividing by multiplication and shift.
 fn digits(number: u64) -> u64 {
     let fours = (number / 10_000) | ((number % 10_000) << 32);
     let high = ((fours * 10_486) >> 20) & 0x0000_007F_0000_007F;
@@ -37,7 +37,7 @@ impl Second {
     }
 }
 
-/// A buffer that is filled up to `end`. Its owner keeps room for a row and one more word.
+/// A buffer that is filled up to `end`. The caller must leave room for a row plus 8 bytes.
 pub(super) struct Line<'a> {
     pub(super) bytes: &'a mut [u8],
     pub(super) end: usize,
@@ -86,7 +86,7 @@ impl Line<'_> {
         self.raw(b",");
     }
 
-    /// A quantity in the instrument's own units.
+    /// Appends a quantity as a decimal number, divided by 10 to the power of `scale`.
     #[inline]
     pub(super) fn qty(&mut self, Qty(qty): Qty, scale: u8) {
         if scale == 0 {
@@ -98,7 +98,7 @@ impl Line<'_> {
         self.raw(b",");
     }
 
-    /// RFC 3339 in UTC, to the nanosecond.
+    /// Appends a time in RFC 3339 form, in UTC, to the nanosecond.
     #[inline]
     pub(super) fn time(&mut self, Nanos(time): Nanos, second: &mut Second) {
         self.raw(second.of(time / BILLION));
@@ -127,7 +127,7 @@ impl Line<'_> {
         }
     }
 
-    /// A number that has at most `count` digits, with zeros in front.
+    /// Appends a number, padded with leading zeros to `count` digits. It must not have more.
     #[inline]
     fn padded(&mut self, number: u64, count: usize) {
         let (high, low) = (number / EIGHT_DIGITS, number % EIGHT_DIGITS);
@@ -140,7 +140,7 @@ impl Line<'_> {
         self.last(digits(low), count.min(8));
     }
 
-    /// Appends the last 1 to 8 digits of a group of eight.
+    /// Appends the last `count` (1 to 8) of the eight digits that [`digits`] has returned.
     #[inline]
     fn last(&mut self, digits: u64, count: usize) {
         let word = (digits | ZEROS) >> (8 * (8 - count));

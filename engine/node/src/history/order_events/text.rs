@@ -45,14 +45,14 @@ pub(super) fn write(
         }
         events += batch.events.len() as u64;
         batch.events.clear();
-        // Return the batch for reuse. That fails harmlessly if the tracker has finished.
+        // Return the batch for reuse. That fails harmlessly if the replay has finished.
         let _ = empty.send(batch);
     }
     out.write_all(&line.bytes[..line.end])?;
     out.flush().map(|()| events)
 }
 
-/// Each code's name and a comma, by code.
+/// The CSV field (name and comma) of each value of an enumeration, indexed by the value's code.
 struct Words(Vec<String>);
 
 impl Words {
@@ -156,7 +156,7 @@ fn optional_qty(line: &mut Line<'_>, qty: Qty, scale: u8) {
     if qty == Qty(0) { line.raw(b",") } else { line.qty(qty, scale) }
 }
 
-/// The columns from `min_qty` on, and the line's end.
+/// Appends the columns from `min_qty` on, and the line feed.
 fn detail(line: &mut Line<'_>, event: &Event) {
     match event.detail {
         Detail::None => line.raw(b",,,,,\n"),

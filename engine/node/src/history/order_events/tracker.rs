@@ -23,8 +23,8 @@ type State = Sessioned<Book>;
 pub(super) struct Tracker {
     /// The terms of each live order, and the scale of its quantities.
     live: FxHashMap<OrderId, (OrderTerms, u8)>,
-    /// The cached CSV text (label) of each sender, by session digest, key and account. Clients can
-    /// choose any account and symbol, so this table and that of instruments use a keyed hash.
+    /// The number of each sender's label (see [`Batch`]), by session digest, key and account. This
+    /// map and the next use a keyed hash, because clients could choose ids that collide.
     parties: HashMap<(u64, u64, Account), u32>,
     instruments: HashMap<SymbolId, u32>,
     names: SymbolNames,
@@ -211,7 +211,7 @@ impl Tracker {
         });
     }
 
-    /// The labels `firm,account,key,session,` and `symbol,symbol_id,`.
+    /// The numbers of the labels for the sender's and the instrument's columns. Makes missing ones.
     fn labels(
         &mut self,
         machine: &State,
@@ -243,7 +243,7 @@ impl Tracker {
     }
 }
 
-/// The event of a cancel: by the member, at the end of the order's validity, or by the venue.
+/// The RTS 24 event code of a cancel: by the firm (CAME), by expiry (EXPI) or by the venue (CAMO).
 fn cancel_code(reason: u8, is_own_request: bool) -> &'static [u8; 4] {
     use CancelReason as Why;
     match Why::from_code(reason) {

@@ -34,8 +34,8 @@ fn enter(holder: &Process, script: &str) {
     assert!(Command::new("sh").args(["-ec", script]).status().unwrap().success(), "{script}");
 }
 
-/// Starts the loader as its unit does: with few capabilities, and without the CPUs, variables
-/// and credentials of the node.
+/// Starts the XDP loader as systemd would: with few capabilities, and without the node's CPUs,
+/// environment variables and credentials.
 fn loader(place: &Place) -> Process {
     let (path, socket) = (place.path().join("loader.toml"), place.path().join("socket"));
     let text = format!(

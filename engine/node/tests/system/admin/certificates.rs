@@ -17,7 +17,7 @@ fn read(place: &Place, file: &str) -> String {
     fs::read_to_string(place.path().join(file)).unwrap()
 }
 
-/// A node that trusts clients.pem, and has the users ann, bob and cy. The client is an operator's.
+/// Starts a node that trusts clients.pem, with users ann, bob and cy. The `Api` is an operator's.
 fn start() -> (Place, Node, Api) {
     let place = Place::new(&Config::default());
     let ca = certify(&place, "ca", "ca", None).chain_pem;
@@ -33,7 +33,7 @@ fn start() -> (Place, Node, Api) {
     (place, node, ops)
 }
 
-/// The whole answer to a client on OpenSSL that presents FILE.pem, and sends these header lines.
+/// The HTTP response to `GET /version` with `headers`, sent by openssl with certificate `file`.pem.
 fn ask(place: &Place, file: &str, headers: &str) -> String {
     let line =
         format!("s_client -quiet -cert {file}.pem -key {file}.key -connect {}", &url(place)[8..]);

@@ -1,4 +1,4 @@
-//! Stops in a busy venue, controls before a logon, and the findings about shared tables.
+//! Emergency stops in a busy venue, limits set before a logon, and findings about shared tables.
 
 use super::{Api, start};
 use crate::support::{Client, Config, Node, say};

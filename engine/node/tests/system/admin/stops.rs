@@ -1,4 +1,4 @@
-//! An operator's stops while the shadow stands still.
+//! Emergency stops must work while the shadow's thread is frozen, which these tests do by ptrace.
 
 use super::{Api, configure, eventually, start, url};
 use crate::support::{Config, Node, Place};
@@ -31,7 +31,7 @@ fn release_shadow(process: u32) {
     assert_eq!(unsafe { libc::ptrace(libc::PTRACE_DETACH, thread, none, none) }, 0);
 }
 
-/// Stops a child's shadow until the calling thread ends. False if tracing is not allowed.
+/// Freezes a node's shadow thread until the calling thread ends. False if ptrace is not allowed.
 fn hold_shadow(process: u32) -> bool {
     let (thread, none) = (shadow_of(process), null_mut::<u8>());
     // SAFETY: neither request reads or writes memory.
@@ -168,8 +168,8 @@ fn stops_get_through_side_by_side_while_the_shadow_stands_still() {
     ];
     stops.extend(sessions.iter().map(|request| (request.as_str(), r#"{"disabled":true}"#)));
     let (api, process) = (&api, node.id());
-    // Send requests that wait for the shadow: eight busts, which fill the queue of slow stops, and
-    // one ordinary change.
+    // Send requests that wait for the shadow: eight busts, which fill the server's queue for busts,
+    // and one ordinary change.
     let send_slow = |nth| {
         let mut socket = TcpStream::connect(url(&place).trim_start_matches("http://")).unwrap();
         let line = if nth < 8 {

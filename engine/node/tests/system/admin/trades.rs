@@ -25,7 +25,7 @@ pub(super) fn order_for(
     while client.hear_next().answers() != Some(id) {}
 }
 
-/// These fields of each row of an export, read two rows a page.
+/// Fetches an export in pages of two rows. Returns each row's `fields`, separated by spaces.
 fn rows(api: &Api, query: &str, fields: &str) -> Vec<String> {
     let (mut next, mut rows) = (Some(format!("/admin/{query}&format=jsonl&limit=2")), Vec::new());
     while let Some(path) = next {
@@ -175,8 +175,8 @@ fn a_closing_auction_belongs_to_its_day_although_the_next_begins_with_its_end() 
     assert_eq!(days[0], days[1]);
 }
 
-/// The days of a trade and of the closing auction after it, on a day that ends in `seconds`. None
-/// if the day ended before the orders were in.
+/// Makes one continuous trade and one in the closing auction, on a day that ends in `seconds`.
+/// Returns their trading days; `None` if the day ended before the orders were entered.
 fn days_of_trades_around_a_close(seconds: u64) -> Option<Vec<String>> {
     let (_place, node, api) = start(SYMBOL);
     let mut client = Client::begin(node.address, 1);

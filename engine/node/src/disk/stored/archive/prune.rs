@@ -1,7 +1,7 @@
 //! Removes the beginning of an archive.
 //!
-//! Invariants: what stays begins with a snapshot and all records after it. The mark that tells a
-//! pruned beginning from a lost one is durable before a file is removed, and the oldest go first.
+//! Invariants: what stays begins with a snapshot and all records after it. The file [`MARK`] is
+//! durable first, so removed files are never taken for lost ones. The oldest are removed first.
 
 use super::StoredArchive;
 use crate::disk::archive_folder::{FILES_PER_SUBFOLDER, Folder};

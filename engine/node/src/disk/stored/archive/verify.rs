@@ -1,4 +1,4 @@
-//! Checks a whole archive: every file, every link, and its end against a head from outside.
+//! Checks every file of an archive, the chain of their hashes, and that no newest files are lost.
 //!
 //! Limits: [`LISTED_MAX`] problems and gaps are listed; all are counted.
 
@@ -53,13 +53,13 @@ pub struct Verified {
     pub files: u64,
     pub bytes: u64,
     pub records: u64,
-    /// The files before this one were pruned.
+    /// The number of the first file that was not pruned.
     pub first_file: u64,
     /// The last record before the first file.
     pub after: Index,
     /// The newest file whose header is intact.
     pub head: Option<Head>,
-    /// The headers of the gaps' files.
+    /// The headers of the files that record a gap, [`LISTED_MAX`] at most.
     pub gaps: Vec<Header>,
     pub gap_count: u64,
     pub problems: Vec<String>,
