@@ -1,4 +1,5 @@
-//! The agent that keeps the archive level with the log.
+//! The agent that copies committed records into the archive. Records are *pending* from when they
+//! are read until their file is written. A *point* is a place in the log where reading can begin.
 //!
 //! ```text
 //! read the head --> find a point of the log at or before it --> pass over what is archived,
@@ -8,7 +9,7 @@
 //!      +------- another node wrote first <------- gather records, write files
 //! ```
 //!
-//! Invariants: the log is released only up to a durable memo of a head that belongs to this log.
+//! Invariants: log segments are freed only once the node has durably noted them as archived.
 //! After any failure the same step is tried again, so the archive heals without a restart.
 //! Limits: [`BLOCKS_PER_CYCLE`] blocks or one file in a duty cycle.
 
@@ -60,8 +61,8 @@ pub struct Archiver<R, F, C, A> {
     pending_since: Nanos,
     retry_at: Nanos,
     ask_at: Nanos,
-    /// The node's newest snapshot and its last confirmed record at the last search that found no
-    /// snapshot to archive.
+    /// The indexes of the node's newest snapshot and of the last record verified by a majority,
+    /// when the snapshots were last searched. The search is skipped while both stay the same.
     snapshot_seen: Option<(Index, Index)>,
     status: ArchiveStatus,
     reported: ArchiveStatus,
@@ -138,7 +139,7 @@ impl<R: LogReader, F: FileStore, C: Codec, A: ArchiveFolder> Archiver<R, F, C, A
         if reached >= head.header.last.index && self.status.head != Some(head) {
             self.confirm(&head)?;
         }
-        // A snapshot ends the delay, so that an operator can have the records archived at once.
+        // Write at once after a new snapshot: by taking one, an operator can flush the archive.
         let snapshot = self.links.snapshot.read().index;
         let is_due = self.pending.count >= self.plan.file_records
             || now.mono.since(self.pending_since) >= self.plan.delay_ns
@@ -164,7 +165,7 @@ impl<R: LogReader, F: FileStore, C: Codec, A: ArchiveFolder> Archiver<R, F, C, A
         Ok(blocks)
     }
 
-    /// Takes the next blocks. Returns how many, and why the log ends there, if it does.
+    /// Reads log blocks into the pending records. Returns their count, and any failure to read.
     fn gather(
         &mut self,
         head: &Head,
@@ -197,7 +198,7 @@ impl<R: LogReader, F: FileStore, C: Codec, A: ArchiveFolder> Archiver<R, F, C, A
         Ok((blocks, None))
     }
 
-    /// Checks that a record of this log can be the archive's last one, or can precede it.
+    /// Fails unless this log's record `own` equals the archive's `last` record, or can precede it.
     fn compare(&mut self, own: Stamp, last: Stamp) -> Result<(), Trouble> {
         let precedes = own.index < last.index && own.term <= last.term && own.time <= last.time;
         if own == last || precedes || planted!(self.writer, ArchiveHistoryUnchecked) {
@@ -210,8 +211,8 @@ impl<R: LogReader, F: FileStore, C: Codec, A: ArchiveFolder> Archiver<R, F, C, A
         )))
     }
 
-    /// Continues after a file that was just written, and reads the log from `point` on. If there is
-    /// no file, another node has written that number first.
+    /// Makes the file just `added` the head, with the log continuing at `point`. `None` means that
+    /// another node wrote first, so the head must be read from the folder again.
     fn go_on(&mut self, added: Option<Head>, point: LogPoint) -> Result<(), Trouble> {
         let Some(head) = added else {
             self.forget_head();
@@ -222,8 +223,8 @@ impl<R: LogReader, F: FileStore, C: Codec, A: ArchiveFolder> Archiver<R, F, C, A
         self.confirm(&head)
     }
 
-    /// Stores the archive's head, which is known to continue this log, and lets the node reuse the
-    /// log before it.
+    /// Notes `head` in the data directory, and lets the node reuse the log segments that are
+    /// archived. The caller has checked that `head` belongs to this log.
     fn confirm(&mut self, head: &Head) -> Result<(), Trouble> {
         let point = self.cursor.expect("a source is placed with a cursor");
         self.writer.remember(head, point)?;

@@ -1,4 +1,5 @@
-//! The layout of an archive's files (docs/internals/archive-format.md).
+//! The layout of an archive's files (docs/internals/archive-format.md). A *chunk* is a piece that
+//! is compressed on its own. The *founding* is the venue's initial instruments and conventions.
 //!
 //! ```text
 //! records          | header | chunk | chunk | ...               | hash |
@@ -11,7 +12,7 @@ use gavel_types::{Index, LogRecord, Nanos, Stamp, VenueLimits};
 use zerocopy::{FromBytes, FromZeros, Immutable, IntoBytes, KnownLayout, TryFromBytes};
 
 pub const HASH_BYTES: usize = 32;
-/// The hash of all of a file's bytes before it.
+/// The hash of a file's header and body, stored at the file's end.
 pub type Hash = [u8; HASH_BYTES];
 
 const MAGIC: [u8; 8] = *b"GVLARCH\n";
@@ -20,16 +21,16 @@ pub(super) const HEADER_BYTES: usize = size_of::<Header>();
 const _: () = assert!(HEADER_BYTES == 224);
 /// The number of records in a chunk. Only a file's last chunk may have fewer.
 pub(super) const CHUNK_RECORDS: usize = (1 << 20) / size_of::<LogRecord>();
-/// The most that one chunk may expand to; a founding of a million instruments fits.
+/// Most bytes of one chunk after decompression; a founding of a million instruments fits.
 const CHUNK_BYTES_MAX: usize = 1 << 28;
 
 /// What a file holds.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, FromZeros, IntoBytes, Immutable, KnownLayout)]
 #[repr(u8)]
 pub enum FileKind {
-    /// The founding, and the state after a record that is archived; no state before record 1.
+    /// The founding, and a snapshot at an archived record. At the log's start, only the founding.
     Snapshot = 0,
-    /// The next records.
+    /// Log records, which continue those of the earlier files.
     Records = 1,
     /// A gap, and the state after it: the archive was switched on after the log was reused.
     GapLate = 2,
@@ -65,18 +66,18 @@ pub struct Header {
     pub kind: FileKind,
     /// The id of the codec that compressed the chunks.
     pub codec: u8,
-    /// The writer's id in its cluster.
+    /// The id of the node that wrote the file; 0 for a single node.
     pub node: u8,
     reserved: u8,
     /// The file's number; the first is 1.
     pub number: u64,
     /// The hash of the file before; zero in the first.
     pub previous: Hash,
-    /// The bytes between the header and the hash.
+    /// The length of the body, which lies between the header and the hash.
     pub body_bytes: u64,
     /// The digest of the founding instruments and conventions.
     pub venue: u64,
-    /// The writer's cluster and data directory.
+    /// A digest of the name of the writing node's cluster. `disk` identifies its data directory.
     pub cluster: u64,
     pub disk: u64,
     /// When the file was written (UTC).
@@ -145,7 +146,7 @@ impl Head {
     }
 }
 
-/// Compresses `raw`, and appends it to `body` behind its raw and its packed length.
+/// Appends a chunk to `body`: the length of `raw`, its compressed length, and the compressed bytes.
 pub(super) fn put_chunk(codec: &mut impl Codec, raw: &[u8], body: &mut Vec<u8>) {
     let mut packed = Vec::new();
     codec.pack(raw, &mut packed);

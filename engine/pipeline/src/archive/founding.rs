@@ -16,7 +16,7 @@ pub struct Founding {
     conventions: Conventions,
 }
 
-/// An instrument as it is stored; its name follows.
+/// The stored form of an instrument. It is followed by `name_bytes` bytes of the instrument's name.
 #[derive(TryFromBytes, IntoBytes, Immutable)]
 #[repr(C)]
 struct Row {

@@ -13,7 +13,7 @@ pub struct Memo {
     pub hash: Hash,
     /// A digest of the folder's path.
     pub(super) folder: u64,
-    /// A point of the node's log, at or before that file's last record.
+    /// Where to resume reading the node's log: at or before the last record of file `number`.
     pub(super) point: LogPoint,
 }
 

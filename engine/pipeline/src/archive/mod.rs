@@ -40,7 +40,7 @@ use gavel_types::NodeId;
 /// compression.
 pub const FILE_RECORDS_MAX: u64 = 1 << 18;
 
-/// When files are written, and how long the log waits for them.
+/// When archive files are written, and how much log is kept while they are not.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct ArchivePlan {
     /// The longest time for which records gather before their file is written.
@@ -52,13 +52,13 @@ pub struct ArchivePlan {
     /// A snapshot is archived after this many records, or this much of the log's time.
     pub snapshot_records: u64,
     pub snapshot_ns: u64,
-    /// The records of a full file; at most [`FILE_RECORDS_MAX`].
+    /// The number of records at which a file is written at once; at most [`FILE_RECORDS_MAX`].
     pub file_records: u64,
     /// The depth of the ring from the shadow; a power of two.
     pub feed_slots: usize,
 }
 
-/// The node that writes, and where to.
+/// Identifies the node that writes to an archive, and the archive's folder.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Author {
     /// Identifies the data directory.
@@ -88,7 +88,7 @@ pub trait ArchiveFiles {
     /// [`StoreFault`] if the files cannot be listed.
     fn newest(&mut self) -> Result<u64, StoreFault>;
 
-    /// Reads from the file that has this number now. The count is short only at the file's end.
+    /// Reads file `number` at an offset. Returns the bytes read: fewer than asked only at its end.
     ///
     /// # Errors
     /// [`StoreFault`]; its kind says whether the file is missing.
@@ -103,7 +103,7 @@ pub trait ArchiveFiles {
 /// Adds files to an archive, and keeps the memo. Every call may block, and may fail with a
 /// [`StoreFault`].
 pub trait ArchiveFolder: ArchiveFiles {
-    /// Begins a draft, which no reader sees. An unfinished draft is dropped.
+    /// Begins a *draft*: a new file that no reader sees yet. An unfinished draft is dropped.
     fn begin(&mut self) -> Result<(), StoreFault>;
 
     fn append(&mut self, bytes: &[u8]) -> Result<(), StoreFault>;
@@ -142,7 +142,7 @@ pub enum Trouble {
     Foreign(String),
     /// The folder lacks what this node has written to it.
     Cut(String),
-    /// The log cannot supply the next record. Unless that passes, a gap follows.
+    /// The log cannot supply the next record. If that lasts, a gap is recorded.
     Lost(String),
 }
 

@@ -121,7 +121,7 @@ impl<A: ArchiveFiles, C: Codec> Reader<A, C> {
         if reached == last.index { Ok(ControlFlow::Continue(())) } else { Err(invalid()) }
     }
 
-    /// The founding in a file that holds a snapshot. Checks the whole file's hash.
+    /// Reads the initial instruments and conventions from a snapshot or gap file. Checks its hash.
     pub fn founding(&mut self, head: &Head) -> Result<Founding, BadFile> {
         let Header { number, body_bytes, .. } = head.header;
         let (mut hash, mut piece) = (A::Hash::default(), vec![0; CHUNK_BYTES]);
@@ -186,7 +186,7 @@ fn compare(head: &Head, found: Hash) -> Result<(), BadFile> {
     if found == head.hash { Ok(()) } else { Err(bad(head.header.number, what)) }
 }
 
-/// A snapshot inside a file of an archive, as a store that holds nothing else.
+/// Presents the snapshot inside an archive file as a read-only [`FileStore`] with one file.
 struct Embedded<'a, A> {
     files: &'a mut A,
     number: u64,

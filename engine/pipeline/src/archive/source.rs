@@ -20,13 +20,13 @@ const PATIENCE_NS: u64 = 1_000_000_000;
 /// The archiver's links to the log's progress, and to the shadow.
 #[derive(Debug)]
 pub(crate) struct Fed {
-    /// The records of whole blocks. A block that finds no room is left out.
+    /// Records from the shadow, in whole log blocks. A block that does not fit the ring is skipped.
     pub(crate) records: Reader<LogRecord>,
-    /// After each such block: its number of records, and the point behind it.
+    /// For each block in `records`: its number of records, and the log's position after it.
     pub(crate) blocks: Reader<(usize, LogPoint)>,
     pub(crate) durable: Watermark,
     pub(crate) commit: Watermark,
-    /// How far a log that can be truncated is durable, by blocks.
+    /// On a cluster member: the sequence number of the log's last durable block.
     pub(crate) marks: Option<Watermark>,
 }
 
@@ -47,7 +47,7 @@ pub(super) struct Source<R> {
     disk: Disk<R>,
     /// The point after the last record that was handed out.
     point: LogPoint,
-    /// The disk is read up to this record.
+    /// Records up to this index are read from the disk, without waiting for the shadow.
     catch_up: Index,
     /// The last time at which no committed record was waiting for the shadow to pass it on.
     served: Nanos,
@@ -83,7 +83,7 @@ impl<R: LogReader> Source<R> {
         Ok(segments?.first().map_or(LogPoint::ORIGIN.end.segment, |info| info.segment))
     }
 
-    /// Continues from a point up to which the log is committed.
+    /// Moves the reading position to `to`. The log must be committed up to there.
     pub(super) fn seek(&mut self, to: LogPoint) {
         (self.point, self.catch_up) = (to, self.limit());
         self.seek_disk();

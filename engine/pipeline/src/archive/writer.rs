@@ -1,7 +1,7 @@
 //! Adds files to the end of an archive.
 //!
-//! Invariants: a file is published only behind the head that it names, and counts only once its
-//! name is durable. Nothing is added to the archive of another venue, or to one that was cut.
+//! Invariants: a file is added only after the file whose hash it holds, and counts only once its
+//! name is durable. Nothing is added to another venue's archive, or to one that has lost its end.
 //! Not here: which records come next, and when (archiver.rs).
 
 use super::format::{CHUNK_RECORDS, put_chunk};
@@ -20,7 +20,7 @@ use zerocopy::IntoBytes;
 /// The records of the next file.
 #[derive(Debug, Default)]
 pub(super) struct Pending {
-    /// The full chunks.
+    /// The records that are compressed already, in chunks of [`CHUNK_RECORDS`].
     body: Vec<u8>,
     /// The records that do not fill a chunk yet.
     open: Vec<LogRecord>,
@@ -78,7 +78,7 @@ impl<A: ArchiveFolder, C: Codec> Writer<A, C> {
         }
     }
 
-    /// The archive's head, and the point at which the memo says that the log continues.
+    /// Reads and checks the archive's head. Also returns the log position saved by `remember`.
     pub(super) fn open(&mut self) -> Result<(Head, Option<LogPoint>), Trouble> {
         let damaged = || Trouble::Cut("the node's note of the archive's head is damaged".into());
         let memo = self.archive.files.load_memo()?;
@@ -93,7 +93,7 @@ impl<A: ArchiveFolder, C: Codec> Writer<A, C> {
                 let what = format!("it has {newest} files, and this node has seen {number}");
                 return Err(Trouble::Cut(what));
             }
-            // The file may have been pruned while other nodes went on.
+            // A missing file is no error: it may have been pruned after other nodes added more.
             if self.archive.head(number).is_ok_and(|found| found.hash != hash) {
                 return Err(Trouble::Cut(format!("file {number} is not the one that was written")));
             }
@@ -123,8 +123,8 @@ impl<A: ArchiveFolder, C: Codec> Writer<A, C> {
         self.add(to, header, |put| put(&records.body))
     }
 
-    /// Adds the founding and a copy of the node's snapshot after the record `of`, as a file of this
-    /// kind. Before record 1 there is no snapshot to copy.
+    /// Adds a file of this `kind` after `to`, with the venue's initial instruments and conventions
+    /// and the node's snapshot at record `of`. At index 0 there is no snapshot to copy.
     pub(super) fn add_snapshot(
         &mut self,
         to: &Head,
@@ -135,8 +135,7 @@ impl<A: ArchiveFolder, C: Codec> Writer<A, C> {
         let mut header = self.next(to, kind, utc);
         (header.snapshot_file, header.snapshot) = (header.number, of);
         if of.index == Index(0) {
-            // The header keeps the snapshot's time, from which the time of the next snapshot is
-            // computed.
+            // Index 0 has no time. Use the present, from which the wait for the next snapshot runs.
             header.snapshot.time = utc;
         }
         if kind.is_gap() {

@@ -31,8 +31,8 @@ pub struct MemberFound {
     pub generation: u32,
     /// If the log is damaged, the highest position that it may have reached; otherwise the default.
     pub unsure: LogId,
-    /// The end of the log: all records after `commit`, which the supplier does not serve, and as
-    /// many earlier ones as the window holds.
+    /// The newest records, to be kept in the replicator's memory: all after `commit`, which the
+    /// supplier does not serve, and as many earlier ones as fit.
     pub newest: Vec<LogRecord>,
     /// The last acknowledgement rule logged up to `commit`, if any.
     pub rule: Option<CopyRuleAt>,
@@ -40,11 +40,11 @@ pub struct MemberFound {
     pub openings: Arc<dyn Openings>,
     /// The newest rules and the largest limits in the log; the default if it is empty.
     pub regime: Regime,
-    /// The directory's earlier history, if it was restored from a backup or left a cluster.
+    /// The data directory's earlier history, if it was restored from a backup or left a cluster.
     pub origin: Origin,
     /// The cluster configurations found in the vote and the log.
     pub configs: Vec<ConfigAt>,
-    /// This directory never belonged to a member.
+    /// True if this data directory has never belonged to a member.
     pub is_newcomer: bool,
 }
 
@@ -55,7 +55,7 @@ pub struct ReplicatorInputs<'a> {
     pub vote: &'a [u8],
     /// That vote's sequence number; 0 if there is none.
     pub vote_seq: u64,
-    /// This node's storage id.
+    /// The id of this data directory, by which peers notice that it was emptied or replaced.
     pub disk: DiskId,
     /// The number of this process start.
     pub incarnation: Incarnation,
@@ -101,16 +101,16 @@ impl MemberFound {
         }
     }
 
-    /// Notes the last vote of a directory that was restored or left its cluster. A cluster that it
-    /// founds begins above that vote's term and generation.
+    /// Notes the last vote of a data directory that was restored or left its cluster. If the node
+    /// founds a new cluster, that begins above the vote's term and generation.
     pub fn comes_from(&mut self, former: Vouched) {
         let last = self.runs.last().map_or(self.base.term, |run| run.term);
         self.origin = Origin::new(former.generation, former.term, last);
         self.term = self.term.max(former.term);
     }
 
-    /// Reads the membership from the newest vote (empty if there is none). Returns this node's
-    /// storage id if the vote has one; otherwise the caller generates it.
+    /// Updates `configs` and `is_newcomer` from the vote file's body (empty if there is none).
+    /// Returns the data directory's id if the vote has one; otherwise the caller generates it.
     pub fn belong(&mut self, vote: &[u8]) -> Option<DiskId> {
         if vote.is_empty() {
             // Without a vote this node is no member, so ignore any cluster configuration in its
@@ -128,8 +128,8 @@ impl MemberFound {
         Some(membership.disk)
     }
 
-    /// This incarnation's initial vote, given the membership. Its term is at least the log's last
-    /// term. A blank node has no term.
+    /// The vote file's body to start with: `vote`, with its term raised to at least `self.term`. On
+    /// a node that was never a member and has an empty log, `vote` is returned unchanged.
     #[must_use]
     pub fn vote(&self, vote: &[u8]) -> Vec<u8> {
         if self.is_newcomer && self.last == Index(0) {

@@ -110,7 +110,7 @@ pub struct Handles {
     pub floor: Counter<SegmentNo>,
     /// Notifications from the shadow.
     pub news: Reader<ShadowNews>,
-    /// Set while intake is stopped because the disk is full.
+    /// Set while the node takes no orders because the disk is full.
     pub intake: Flag,
     /// The snapshot that recovery used, and its timings.
     pub restart: Restart,
@@ -122,7 +122,7 @@ pub struct Handles {
     pub memory: Vec<MemoryLine>,
     /// The rings for an authenticator, until the housekeeping thread that runs it takes them.
     pub authenticator: Option<AuthenticatorLinks>,
-    /// The links of the [`crate::Feed`] agent, if the Plan has a feed. Without that agent the
-    /// executor stops once their ring is full.
+    /// The links of the [`crate::Feed`] agent, if the Plan has a feed. The caller must run that
+    /// agent, or the executor blocks once the ring of feed messages is full.
     pub feed: Option<crate::FeedLinks>,
 }

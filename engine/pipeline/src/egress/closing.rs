@@ -51,7 +51,7 @@ impl<P: Port> Egress<P> {
         self.mark(at);
     }
 
-    /// Starts closing a connection: pending output, then Terminate with `code`, then release.
+    /// Starts closing connection `at`: it is sent its pending output, then Terminate with `code`.
     pub(super) fn close(&mut self, at: u32, now: Nanos, code: TerminationCode) {
         self.unbind(at);
         let link = &mut self.conns[at as usize];
@@ -69,7 +69,7 @@ impl<P: Port> Egress<P> {
         }
     }
 
-    /// Advances a closing connection. Returns `Left::Nothing` once it is released.
+    /// Takes the next step in closing connection `at`. Returns `Left::Nothing` once it is closed.
     pub(super) fn drain(&mut self, at: u32, now: Nanos, pumped: Pumped) -> Left {
         let link = &mut self.conns[at as usize];
         let LinkState::Draining { until, code, said } = link.state else { return Left::Nothing };
@@ -87,7 +87,7 @@ impl<P: Port> Egress<P> {
         } else if now >= until {
             self.cut_off(at, false);
         }
-        // A closing connection stays scheduled until it is released, even while blocked.
+        // Never report `Nothing` here: even a blocked connection must be visited until it closes.
         match pumped {
             Pumped::Full | Pumped::Waiting => Left::Blocked,
             _ => Left::More,

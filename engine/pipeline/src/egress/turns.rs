@@ -1,4 +1,4 @@
-//! Which connections are sent to in a duty cycle.
+//! Decides which connections get a *turn* (a chance to send their output) in a duty cycle.
 //!
 //! The first reports of a record, which answer its sender, leave at once. The rest of a record with
 //! many reports, and all that is sent again, is *deferred*: those connections take turns within a
@@ -12,9 +12,9 @@ use super::{Egress, Left};
 use gavel_contract::Egress as Port;
 use gavel_types::Nanos;
 
-/// The reports of one record that leave at once.
+/// How many of a record's reports are sent at once; the rest are deferred.
 pub(super) const PROMPT_REPORTS: usize = 16;
-/// The bytes after which a duty cycle begins no further turn of a deferred connection.
+/// The budget: the bytes that deferred connections may send together in one duty cycle.
 const DEFERRED_BYTES_PER_CYCLE: u64 = 128 << 10;
 /// The fixed cost of a send call, as the number of bytes that would take as long to send.
 const BYTES_PER_SEND: u64 = 8 << 10;
@@ -38,7 +38,7 @@ impl<P: Port> Egress<P> {
         }
     }
 
-    /// Returns the number of turns that were not blocked.
+    /// Runs this duty cycle's turns. Counts those not blocked, plus one if the budget ran out.
     pub(super) fn pump_all(&mut self, now: Nanos) -> usize {
         let (mut i, mut moved) = (0, 0);
         while let Some(&at) = self.dirty.get(i) {
@@ -79,7 +79,7 @@ impl<P: Port> Egress<P> {
         left
     }
 
-    /// What all sends so far have cost, in bytes.
+    /// The bytes sent so far, plus [`BYTES_PER_SEND`] for each send call.
     fn cost(&self) -> u64 {
         self.port.sent_bytes + self.port.sends * BYTES_PER_SEND
     }

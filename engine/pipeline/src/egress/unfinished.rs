@@ -1,7 +1,7 @@
 //! The unsent rest of a partly sent frame.
 //!
-//! An abandoned connection must still end with whole frames. By then the frame may have left its
-//! window, so the rest is copied at the time of the short write.
+//! A connection that is closed for reading too slowly must still end with a whole frame. By then
+//! the retransmission window may have dropped the frame, so its rest is copied at the short write.
 
 use super::window::frame_length;
 use core::ops::Range;

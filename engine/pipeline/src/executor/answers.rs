@@ -1,6 +1,6 @@
 //! Tells the gateway when a request that may take many records has been answered.
 //!
-//! A client's mass cancel is finished before its next request, so the gateway holds that one back.
+//! The gateway needs this to hold back a client's next request until its mass cancel has finished.
 //!
 //! Inputs -> outputs: such requests, as they are applied -> their session and number, once the
 //! machine owes the session no answer. That includes refused requests and duplicates.
@@ -24,7 +24,7 @@ pub(crate) fn may_take_steps(kind: u8) -> bool {
 #[derive(Debug)]
 pub(super) struct Answers {
     ring: Writer<Answered>,
-    /// The requests that are not reported yet, each with its record.
+    /// The requests whose end the gateway has not been told yet, each with its record's index.
     open: Vec<(Answered, Index)>,
 }
 
@@ -42,7 +42,7 @@ impl Answers {
         }
     }
 
-    /// Reports the requests that are answered, as far as the ring has room.
+    /// Tells the gateway which requests have been answered, as far as the ring has room.
     #[inline]
     pub(super) fn report(&mut self, applied: Index, owes_answer: impl Fn(SessionSlot) -> bool) {
         self.open.retain(|(request, index)| {

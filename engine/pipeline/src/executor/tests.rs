@@ -50,7 +50,7 @@ impl Bench {
     }
 }
 
-// Without prefetching, a large book stalls on memory for every record (benches, `book` on W3).
+// Without prefetching, a large book waits for memory at every record (benchmark `book`, load W3).
 #[test]
 fn waiting_records_are_prefetched_once_before_they_are_applied() {
     let mut bench = Bench::new();
@@ -99,7 +99,7 @@ fn steps_go_on_although_the_ring_is_never_empty_of_clients_reports() {
     assert_eq!(bench.executor.machine().machine().steps, 0);
 }
 
-// The tile's other agents, and with them the heartbeats, wait for the end of a cycle.
+// A long duty cycle would delay the tile's other agents, and so the heartbeats.
 #[test]
 fn a_cycle_ends_after_its_budget_of_work_within_a_record_too() {
     let mut bench = Bench::new();

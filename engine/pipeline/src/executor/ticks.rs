@@ -6,7 +6,7 @@
 //! Inputs -> outputs: the time at which the machine wants a Tick -> the same, to the sequencer.
 //! Invariants: every applied Tick is followed by a request, because the sequencer logs one Tick for
 //! each request.
-//! Limits: the outputs of [`STEPS_IN_RINGS`] steps wait ahead of a client's report.
+//! Limits: a client's report queues behind the outputs of at most [`STEPS_IN_RINGS`] steps.
 
 use gavel_link::Writer;
 use gavel_session::NEVER;
@@ -28,9 +28,9 @@ pub(super) struct TickRequests {
     ring: Writer<Nanos>,
     /// The time of the Tick that the sequencer was last asked for; `None` once that Tick is logged.
     told: Option<Nanos>,
-    /// The newest Tick that was begun, until it is applied.
+    /// The index of the Tick that the executor has begun and not finished.
     tick: Option<Index>,
-    /// The outputs that were made up to each of the last Ticks, oldest first.
+    /// The counts of outputs at the end of each recent Tick, oldest first.
     made: [Outputs; STEPS_IN_RINGS],
 }
 
@@ -52,9 +52,9 @@ impl TickRequests {
         }
     }
 
-    /// Tells the sequencer when a Tick is wanted. `taken` counts the outputs that have left the
-    /// rings. If the ring of requests is full, a later call sends the then current time: blocking
-    /// could deadlock, because the sequencer waits for the executor.
+    /// Asks the sequencer for a Tick at `tick_at`. `taken` counts the outputs that egress and the
+    /// feed have consumed. If the ring of requests is full, the request is left to a later call:
+    /// blocking could deadlock, because the sequencer waits for the executor.
     pub(super) fn ask(&mut self, tick_at: Nanos, taken: impl FnOnce() -> Outputs) {
         if self.told == Some(tick_at) || !self.ring.has_room(1) {
             return;

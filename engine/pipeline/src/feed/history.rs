@@ -11,11 +11,11 @@ use gavel_wire::feed::mold::{Header, NUMBER_END, PacketWriter, SessionName};
 use gavel_wire::feed::{itch, wide};
 use xxhash_rust::xxh3::xxh3_64;
 
-/// The words of one message, by channel. With its tag, an ITCH message takes one cache line.
+/// The 8-byte words of a stored message, by channel. ITCH's fill a cache line with the tag (below).
 const WORDS: [usize; 2] =
     [itch::MESSAGE_BYTES_MAX.div_ceil(8), wide::MESSAGE_BYTES_MAX.div_ceil(8)];
-/// The layout of a stored message's tag: the message's number, then its length, then some bits of
-/// its session's hash.
+/// Each message is stored with a 64-bit *tag*. From the lowest bit: the message's number, its
+/// length, and some bits of the hash of its session's name.
 const LENGTH_SHIFT: u32 = NUMBER_END.ilog2();
 const LENGTH_BITS: u64 = 0x7F << LENGTH_SHIFT;
 const KEY_BITS: u64 = u64::MAX << (LENGTH_SHIFT + 7);
@@ -38,7 +38,7 @@ pub struct FeedHead {
 pub enum Rerequest {
     /// The packet holds the first message that was asked for, and those after it that fit.
     Answered,
-    /// The first message is not kept. The packet is empty, and has the oldest number that is.
+    /// The first requested message is gone. The packet is empty, and has the oldest kept number.
     TooOld,
     /// This node has no such session, or has not reached the message. There is no packet.
     Unknown,
@@ -58,7 +58,7 @@ impl FeedHistory {
     /// The memory that both channels together take for each of `feed.history_messages`.
     pub const BYTES_PER_MESSAGE: usize = 8 * (1 + WORDS[0] + 1 + WORDS[1]);
 
-    /// Where the channel stands.
+    /// The channel's current session, and the range of its messages that are kept.
     #[must_use]
     pub fn head(&self) -> FeedHead {
         let mut words = [[0; 8]; 4];
@@ -116,9 +116,9 @@ pub(crate) struct Recorder {
     head_cell: RecentWriter,
     pub(super) head: FeedHead,
     pub(super) name: SessionName,
-    /// A hash of the session's name: where its messages begin in the table.
+    /// A hash of the session's name. Added to a message's number, it selects the message's slot.
     key: u64,
-    /// How often the head was published.
+    /// How many times `head` has been published to readers.
     heads: u64,
 }
 
@@ -141,7 +141,7 @@ impl Recorder {
         self.key = xxh3_64(&self.name);
     }
 
-    /// Keeps a committed message. The numbers jump only where the executor was repaired.
+    /// Stores a committed message. A session skips numbers only after a repair of the executor.
     #[inline]
     pub(crate) fn record(&mut self, message: &FeedMessage) {
         let FeedMessage { session, number, len, .. } = *message;

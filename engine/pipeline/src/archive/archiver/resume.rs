@@ -1,4 +1,5 @@
-//! Finds where the log continues the archive, or records a gap.
+//! Finds a *point* (a place in the log where reading can begin) from which the archive's next
+//! record can be reached. If there is none, records a gap.
 //!
 //! Invariants: a gap is recorded only after every point that could avoid it has failed, and only
 //! in an archive that is known to be of this history.
@@ -28,7 +29,7 @@ pub(super) struct Search {
     began: Option<LogPoint>,
     /// The points from which reading has failed, once for each failure.
     failed: Vec<LogPoint>,
-    /// When the record was first found to be gone.
+    /// When the log was first found to lack the archive's next record.
     lost_since: Option<Nanos>,
 }
 
