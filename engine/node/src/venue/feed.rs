@@ -22,7 +22,7 @@ impl Registrar {
         self.monitor().readers.executor.last.counts.feed
     }
 
-    /// The date at `at` in the feed's time zone, and that date's midnight; zeros if the feed is off.
+    /// The date at `at` in the feed's time zone, and its midnight; zeros if the feed is off.
     fn feed_day(&self, at: Nanos) -> Option<(u32, Nanos)> {
         let feed = self.start.settings.feed.as_ref();
         feed.map_or(Some((0, Nanos(0))), |feed| gavel_venue::feed_day(&feed.zone, at).ok())
