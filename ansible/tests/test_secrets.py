@@ -9,9 +9,9 @@ from typing import Any
 import yaml
 
 ROOT = Path(__file__).parent.parent
-# What a controller's file holds is taken for a secret, and so is Alertmanager's configuration.
+# Matches the sources of secrets: any file read on the controller, and Alertmanager's configuration.
 SOURCE = re.compile(r"(lookup|query)\('(ansible\.builtin\.)?file'|gavel_monitoring_alertmanager")
-# These expressions yield a digest, names, a command, or a reason that quotes no file.
+# Matches expressions that use a secret but yield only a digest, names, a command or an error text.
 HARMLESS = re.compile(r"hash\('sha256'|gavel_(outdated|key_problems)\(|files \| list|\.validate")
 SECRET_FILE = re.compile(r"\.(key|token)\b")
 MODULE = re.compile(r"ansible\.builtin\.|gavel_")
@@ -55,7 +55,7 @@ def reads_secret(task: Task) -> bool:
 
 
 def leaks(task: Task, names: set[str]) -> bool:
-    """Only `copy` keeps an argument out of all logs: its `content`, unless it shows a diff."""
+    """True if the task can log a secret. `copy` does not log its `content` if `diff` is off."""
     shown = {key: task[key] for key in task if MODULE.match(key) or key in ["loop", "environment"]}
     if "diff" in task and task["diff"] is not True and "ansible.builtin.copy" in shown:
         shown["ansible.builtin.copy"] = task["ansible.builtin.copy"] | {"content": ""}

@@ -1,10 +1,11 @@
 #!/usr/bin/env python3
-"""Sets QuickFIX against the FIX gateway, and prints one line of JSON.
+"""Tests and times the FIX gateway with QuickFIX, and prints one line of JSON.
 
 Usage: cargo build --release && unshare -rn benches/fix/run.py day|speed [--data FOLDER]
 
-`day` sends the recorded day through QuickFIX into three nodes, and kills the primary and its
-gateway half-way. It compares the fills with the script, and a drop copy with `gavel venue trades`.
+`day` sends a recorded trading day (the script) through QuickFIX to three nodes, and kills the
+primary and its gateway half-way. It compares the fills with the script's, and a drop copy with
+`gavel venue trades`.
 `speed` times the gateway beside a binary session and beside QuickFIX's own acceptor, in turns.
 
 It needs g++, libquickfix-dev, zstd, ip, and a network namespace of its own, because QuickFIX's

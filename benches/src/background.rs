@@ -6,11 +6,11 @@ use anyhow::{Context, Result};
 use serde_json::{Value, json};
 use std::time::{Duration, Instant};
 
-/// Length of the warm-up and of the first quiet turn. Later ones last as long as the work did.
+/// Length of the warm-up, and of the first turn without work. Later turns last as long as the work.
 const FIRST_TURN: Duration = Duration::from_secs(1);
 const POLL_INTERVAL: Duration = Duration::from_micros(50);
 
-/// The latencies of all turns.
+/// The order latencies of all turns without the work (`quiet`), and of all with it (`busy`).
 #[derive(Debug, Default)]
 pub struct Comparison {
     pub quiet: Times,
@@ -33,7 +33,7 @@ impl Comparison {
         println!("{line}");
     }
 
-    /// Prints the latencies in rows with these titles, and the ratios after the text `work`.
+    /// Prints two rows of latencies, titled `quiet` and `busy`, then `work` and the p99 ratios.
     pub fn print(&self, [quiet, busy]: [&str; 2], work: &str) {
         println!("{}\n{}\n{}", Times::heading(), self.quiet.row(quiet), self.busy.row(busy));
         let (ratio, rounds) = (self.p99_ratio_median, self.p99_ratios.len());

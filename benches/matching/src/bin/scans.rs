@@ -36,7 +36,7 @@ enum Case {
     /// An order and its cancel in a call phase in which all levels cross. After each of the two the
     /// indicative price is computed, as for the feed.
     Auction,
-    /// A cancel of an unknown order, which searches the session's full history.
+    /// A cancel of an unknown order, which searches all ended orders kept for the session.
     UnknownCancel,
 }
 
@@ -63,7 +63,7 @@ fn time<T>(mut work: impl FnMut() -> T) -> f64 {
     median(&mut [(); ROUNDS].map(|()| mean_ns(REPEATS, &mut work)))
 }
 
-/// A book, and records that leave its orders as they were.
+/// A filled book, and the records to time. They leave the book as it was, so they can be repeated.
 struct Bench {
     book: Book,
     records: Vec<LogRecord>,
@@ -127,7 +127,7 @@ impl Case {
         Command::set_phase(SESSION, SeqNo(0), &body)
     }
 
-    /// Replaces the first timed command where a workload cannot express the case's request.
+    /// Turns `command` into this case's request, if that is one that a [`Workload`] cannot hold.
     fn adapt(self, command: &Command) -> Command {
         match (self, command.parse()) {
             (Self::FillOrKill, Ok(Body::NewOrder(order))) => {

@@ -15,7 +15,7 @@ use gavel_types::{
 };
 use zerocopy::TryFromBytes;
 
-/// The session's key, and the id of its firm.
+/// The id of the session's key, and also of that key's firm.
 const KEY: u32 = 1;
 const SESSIONS: SessionPlan = SessionPlan {
     sessions_max: 1,

@@ -23,7 +23,7 @@ const NAMES: [&str; 4] = ["Gavel", "matchcore", "lobster", "orderbook-rs"];
 /// A workload in the form that each book takes.
 struct Converted {
     gavel: Prepared,
-    /// Only new orders and cancels.
+    /// The workload for the published books, which has only new orders and cancels.
     peers: Workload,
     /// As `peers`, but an order that trades is split into the part that trades and the part that
     /// rests. matchcore 0.4.0 ignores the limit price of an order once it crosses the book.

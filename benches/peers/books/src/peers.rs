@@ -2,7 +2,7 @@
 
 use gavel_matching::workload::{Op, OpKind, OpSide, Tally};
 
-/// The two calls that every peer has. A call that fails shows as a wrong tally.
+/// A published order book. Calls return no errors: a failure shows as wrong trades in the tally.
 pub(crate) trait Peer {
     /// An empty book, sized for these operations.
     fn new(ops: &[Op]) -> Self;

@@ -1,4 +1,4 @@
-//! A session that sends much and only counts its answers.
+//! A client session that sends requests in bulk, and only counts the answers.
 //!
 //! It speaks the wire protocol itself, because the SDK would pace it, and would not send what a
 //! careless client does.
@@ -20,7 +20,7 @@ const BUFFER_BYTES: usize = 256 << 10;
 /// The type of cancel-on-disconnect that covers every end of a connection.
 const CANCELS_ALWAYS: u8 = 3;
 
-/// The messages that a session has received.
+/// How many messages of each kind a session has received.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(crate) struct Heard {
     /// Every sequenced message, also one that was sent again.
@@ -40,7 +40,7 @@ pub(crate) struct Heard {
     is_closed: bool,
 }
 
-/// One connection, and the reading of its frames.
+/// A connection to the node, with its read buffer and the counts of the messages received.
 pub(crate) struct Line {
     pub(crate) socket: TcpStream,
     pub(crate) uuid: SessionUuid,
@@ -96,7 +96,7 @@ impl Line {
         Ok(line)
     }
 
-    /// Waits for bytes, and counts the whole frames.
+    /// Blocks for one read from the socket, and counts each complete message in `self.heard`.
     pub(crate) fn read(&mut self) -> Result<()> {
         let bytes = self.socket.read(&mut self.buffer[self.held..])?;
         ensure!(bytes > 0, "the node has closed the connection");
@@ -138,7 +138,7 @@ impl Heard {
     }
 }
 
-/// A session whose answers a thread of its own reads.
+/// A session with a background thread that reads and counts the node's answers.
 pub(crate) struct Desk {
     socket: TcpStream,
     pub(crate) uuid: SessionUuid,

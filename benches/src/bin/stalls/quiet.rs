@@ -1,4 +1,5 @@
-//! The quiet client, and the CPU time that the hot thread uses during each of its waits.
+//! The *quiet client*, which sends one order at a time, and measures the CPU time that the node's
+//! hot thread uses until each answer.
 //!
 //! The kernel brings a running thread's CPU time up to date only every few milliseconds. So the
 //! client shares the hot thread's CPU: whenever it looks, that thread has just been switched out.

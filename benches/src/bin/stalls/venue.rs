@@ -1,4 +1,5 @@
-//! The private venue, and the book that each row finds in it.
+//! The venue that the benchmark starts, and its *book*: the resting orders, in all instruments,
+//! that are entered before each *row* (measured scenario) runs.
 
 use crate::desk::{Desk, PATIENCE, frames};
 use crate::quiet::Quiet;
@@ -32,7 +33,7 @@ pub(crate) const LEVELS: i64 = 1_000;
 pub(crate) const KEEPALIVE_MS: u32 = 3_600_000;
 const CENT: i64 = 10_000_000;
 const MIDDLE_CENTS: i64 = 10_000;
-/// Orders that are sent before their answers are awaited.
+/// Most orders that [`enter`] sends before it waits for their answers.
 const PIECE_ORDERS: usize = 50_000;
 const WAIT: Wait = Wait { within: PATIENCE, every: Duration::from_millis(20) };
 
@@ -40,7 +41,7 @@ const WAIT: Wait = Wait { within: PATIENCE, every: Duration::from_millis(20) };
 pub(crate) struct Size {
     pub(crate) orders: u64,
     pub(crate) instruments: u32,
-    /// The orders in [`LARGE`].
+    /// How many of the `orders` rest in [`LARGE`].
     pub(crate) large: u64,
 }
 
@@ -52,13 +53,12 @@ pub(crate) enum Used {
     All,
 }
 
-/// The nodes, and the session that owns the book.
+/// The clients of the primary: one of its admin API, and the session `holder`, which owns the book.
 pub(crate) struct Market {
     pub(crate) size: Size,
     pub(crate) node: SocketAddr,
     pub(crate) holder: Desk,
     admin: Client,
-    /// The last number that was used as an id.
     last_id: Cell<u64>,
 }
 
@@ -124,15 +124,15 @@ impl Venue {
         Ok(Self { market, quiet, used: Used::All, term, cluster, _folder: folder })
     }
 
-    /// The terms that have begun since the start.
+    /// The number of Raft terms that have begun since the start; 0 for a single node.
     pub(crate) fn elections(&self) -> u64 {
         let Some(first) = self.term else { return 0 };
         let terms = self.cluster.addrs().into_iter().filter_map(|it| self.cluster.status(it));
         terms.map(|status| status.term).max().unwrap_or(first) - first
     }
 
-    /// Refills what the last row has used of the book. `uses` is the part that the next row
-    /// changes.
+    /// Restores the part of the book that the previous row changed. `uses` is the part that the
+    /// calling row will change.
     pub(crate) fn with_book(&mut self, uses: Used) -> Result<(&Market, &mut Quiet)> {
         let used = std::mem::replace(&mut self.used, uses);
         self.market.clear(used)?;
@@ -181,7 +181,7 @@ impl Market {
         Steer(self.id()).phase(symbol, phase, None)
     }
 
-    /// Cancels the used part of the book, and lets its instruments trade.
+    /// Cancels the part `used` of the book, and sets its instruments to continuous trading.
     fn clear(&self, used: Used) -> Result<()> {
         let (symbol, instruments) = match used {
             Used::None => return Ok(()),
@@ -204,7 +204,7 @@ impl Market {
         let count = [0, large, orders][part as usize];
         let (mut left, mut sides) = ([large, count.saturating_sub(large)], [0_u64; 2]);
         let next = |_| {
-            // The orders of the large book lie among the others, as they would in a venue.
+            // Interleave the orders of `LARGE` with the others at random, as in a real venue.
             let is_other = random.below(left[0] + left[1]) >= left[0];
             let (of, other) = (usize::from(is_other), random.between(1, (instruments - 1).into()));
             (left[of], sides[of]) = (left[of] - 1, sides[of] + 1);
@@ -220,7 +220,7 @@ impl Market {
     /// Sends a request to the admin API, which must succeed.
     pub(crate) fn admin(&self, request: &str, body: &Value) -> Result<Value> {
         let body = if body.is_null() { String::new() } else { body.to_string() };
-        // Where three nodes share two CPUs, a shadow falls far behind while the book is filled.
+        // Retry while the shadow is behind, as it is after filling the book on a small host.
         WAIT.find("the shadow", || {
             let response = self.admin.send(request, &[], &body).map_err(|error| anyhow!(error))?;
             let is_answered = response.status != 503 || !response.body.contains("shadow_behind");

@@ -1,4 +1,4 @@
-//! Work that concerns every order of an instrument, or of the venue.
+//! Benchmark rows whose requests affect every order of an instrument, or of the venue.
 
 use super::requests::begin_auction;
 use crate::desk::Desk;
@@ -13,7 +13,7 @@ use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 /// The time from setting a calendar to its close (s).
 const CLOSE_LEAD_S: u64 = 3;
 
-/// The request that changes the large instrument.
+/// The method and path of the admin request that changes the instrument [`LARGE`].
 fn change_large() -> String {
     format!("PATCH /admin/instruments/{LARGE}")
 }

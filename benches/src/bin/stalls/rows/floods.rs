@@ -1,4 +1,4 @@
-//! One client sends one kind of request as fast as the node takes it.
+//! Benchmark rows for *floods*: a client repeats one kind of request as fast as the node takes it.
 
 use crate::desk::{Desk, Heard, Line, frame, frames};
 use crate::venue::{EMPTY, LARGE, Market, Used, Venue, enter};
@@ -45,7 +45,7 @@ pub(super) fn idle(venue: &mut Venue) -> Result<f64> {
     })
 }
 
-/// Orders with ids that `id_of` gives, and then their cancels.
+/// A batch of orders and their cancels, and its number of answers. Order n has the id `id_of(n)`.
 fn orders_and_cancels(market: &Market, id_of: fn(u64) -> u64) -> (Vec<u8>, usize) {
     let symbols = market.symbols().collect::<Vec<_>>();
     let each = (1..=PIECE / 2).map(|n| (id_of(n as u64), symbols[n % symbols.len()]));
@@ -72,7 +72,7 @@ pub(super) fn status(venue: &mut Venue) -> Result<f64> {
     of(venue, |_| (frames(repeat_n(Application::OrderStatus(query), PIECE)), PIECE))
 }
 
-/// A flood of mass cancels from the session that owns the book, and so has many other orders.
+/// Measures a flood of one-order mass cancels from the session that owns all resting orders.
 pub(super) fn mass_cancels(venue: &mut Venue) -> Result<f64> {
     const PAIRS: usize = 1_000;
     let (market, quiet) = venue.with_book(Used::None)?;
@@ -85,7 +85,7 @@ pub(super) fn lists(venue: &mut Venue) -> Result<f64> {
     const LISTS: usize = 50;
     let query = InstrumentQuery { request_id: 1, symbol: None, subscribes: None };
     let piece = frames(repeat_n(Application::MarketData(query.logged()), LISTS));
-    // `answers` is a lower bound, because earlier rows may have listed more instruments.
+    // The number of answers is a lower bound: earlier rows may have added instruments.
     of(venue, |market| (piece, LISTS * market.symbols().count()))
 }
 

@@ -1,4 +1,4 @@
-//! Single requests that could read, or trade with, very many orders.
+//! Benchmark rows for single requests that could read, or trade with, very many orders.
 
 use crate::desk::Desk;
 use crate::venue::{
@@ -11,17 +11,17 @@ use gavel_types::{Account, ClOrdId, Qty, TimeInForce, TradingPhase};
 use serde_json::{Value, json};
 use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
 
-/// A price beyond every order of the book, in cents from the middle.
+/// A distance from the mid price that lies beyond every resting order (cents).
 const BEYOND_CENTS: i64 = SPREAD_CENTS + LEVELS;
 
-/// Enters orders in the session that owns the book, and waits until they have made `trades` trades.
+/// Enters orders in the session `market.holder`, and waits until they have made `trades` trades.
 fn trade(market: &Market, orders: impl IntoIterator<Item = Order>, trades: u64) -> Result<()> {
     let fills = market.holder.heard().fills + 2 * trades;
     enter(&market.holder, orders)?;
     market.holder.wait(|heard| heard.fills, fills)
 }
 
-/// Trades one lot within the spread.
+/// Makes a trade of one lot in [`LARGE`], `cents` above the mid price and within the spread.
 fn print(market: &Market, cents: i64) -> Result<()> {
     trade(market, [Sell, Buy].map(|side| market.order(LARGE, side, 1, cents)), 1)
 }
@@ -45,7 +45,7 @@ pub(super) fn first_orders(venue: &mut Venue) -> Result<f64> {
     quiet.during(|| enter(&market.holder, accounts.iter().map(first)))
 }
 
-/// Sets the first limit of the book's account, which goes on sending orders meanwhile.
+/// Measures setting the first risk limit of [`ACCOUNT`], while that account keeps sending orders.
 pub(super) fn limit(venue: &mut Venue) -> Result<f64> {
     let (market, quiet) = venue.with_book(Used::Large)?;
     let (desk, is_set) = (Desk::open(market.node, false)?, &AtomicBool::new(false));
@@ -141,7 +141,7 @@ pub(super) fn begin_auction(market: &Market) -> Result<()> {
     enter(&market.holder, crossing(market, market.size.large / 2))
 }
 
-/// Bids among the book's offers, and offers among its bids.
+/// `count` orders that cross the book: buys at the offers' prices, and sells at the bids' prices.
 fn crossing(market: &Market, count: u64) -> impl Iterator<Item = Order> {
     (0..count as i64).map(|n| match (n % 2 == 0, BEYOND_CENTS - n / 2 % LEVELS) {
         (true, cents) => market.order(LARGE, Buy, QTY, cents),
