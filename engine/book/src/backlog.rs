@@ -1,4 +1,5 @@
-//! A symbol's backlog: the work that it has left, and the orders that wait behind that work.
+//! A symbol's backlog: the work that earlier records have left unfinished, and the *deferred*
+//! orders, which are accepted but not matched until that work is done.
 //!
 //! Inputs -> outputs: a symbol and a budget -> the reports of its next actions.
 //! Invariants: a symbol trades only when no mass cancel and no expiry has anything left to do in
@@ -29,21 +30,21 @@ pub(crate) const ASKED_CHANGES_MAX: usize = 4;
 /// are kept for the admin API and for calendars.
 pub(crate) const STEERED_CHANGES_MAX: usize = 6;
 
-/// What a symbol has left to do. It is also a row of a snapshot, so unused parts are as in
-/// [`Backlog::EMPTY`].
+/// A symbol's unfinished work. It is saved in snapshots byte for byte, so unused fields must have
+/// the values of [`Backlog::EMPTY`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq, TryFromBytes, IntoBytes, Immutable)]
 #[repr(C)]
 pub(crate) struct Backlog {
-    /// The mass cancels up to this number have no order left in the symbol.
+    /// The mass cancels up to this serial number have nothing left to cancel in the symbol.
     pub(crate) cleaned: u64,
-    /// The number of the mass cancel that is searching this symbol's orders now.
+    /// The serial number of the mass cancel that is searching this symbol's orders now.
     pub(crate) cleaning: u64,
     pub(crate) walk: Walk,
     /// The first and the last deferred order. They form a linked list, as the orders of a price
     /// level do.
     pub(crate) head: Slot,
     pub(crate) tail: Slot,
-    /// The sweep of the first deferred order, if that has begun to trade.
+    /// How far the first deferred order had traded, if its matching was interrupted.
     pub(crate) parked: Parked,
     /// The phase change that is under way.
     pub(crate) leaving: Leaving,
@@ -69,32 +70,31 @@ impl Backlog {
         reserved: [0; 6],
     };
 
-    /// The phase changes that wait.
     pub(crate) fn waiting(&self) -> &[Change] {
         &self.waiting[..self.waiting_count.into()]
     }
 
-    /// Each unfinished phase change, and the orders that it has ended.
+    /// Each unfinished phase change, with the number of orders that it has ended so far.
     pub(crate) fn changes(&self) -> impl Iterator<Item = (&Change, u32)> {
         let leaving = Some(&self.leaving).filter(|it| it.stage != Stage::None);
         let leaving = leaving.map(|it| (&it.change, it.ended));
         leaving.into_iter().chain(self.waiting().iter().map(|change| (change, 0)))
     }
 
-    /// Forgets the unfinished phase changes, for whose answers nobody waits.
+    /// Drops all unfinished phase changes. No session may be waiting for an answer to one.
     pub(crate) fn drop_changes(&mut self) {
         (self.leaving, self.waiting, self.waiting_count) =
             (Leaving::NONE, [Change::NONE; CHANGES_MAX], 0);
     }
 
-    /// The sessions that wait for the answers to phase changes; NONE where there is none.
+    /// For each phase change, the session that awaits its answer, or `SessionSlot::NONE`.
     pub(crate) fn askers(&mut self) -> impl Iterator<Item = &mut SessionSlot> {
         let changes = self.waiting.iter_mut().chain([&mut self.leaving.change]);
         changes.map(|change| &mut change.answer_to)
     }
 }
 
-/// What is kept of a deferred order beside its fields.
+/// The state of a deferred order: [`Self::after`] and [`Self::is_passive`], packed into one word.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Deferral(pub(crate) u64);
 
@@ -103,7 +103,7 @@ impl Deferral {
         Self(serial << 1 | u64::from(is_passive))
     }
 
-    /// The number of the last mass cancel or phase change that came before the order.
+    /// The serial number of the last mass cancel or phase change that came before the order.
     pub(crate) fn after(self) -> u64 {
         self.0 >> 1
     }
@@ -124,7 +124,7 @@ enum Action {
     Expire(Slot),
     /// A stop order triggers.
     Elect(Slot),
-    /// A deferred order has its turn, or goes on trading.
+    /// A deferred order is matched, or resumes its interrupted matching.
     Admit(Slot),
     /// The first phase change that waits begins.
     Change,
@@ -142,7 +142,7 @@ impl Book {
         self.books[book.index()].live == 0 && self.backlog(book).changes().next().is_none()
     }
 
-    /// True if the symbol has a backlog or an elected stop order, and Ticks do not know of it.
+    /// True if the symbol has a backlog or a stop order to trigger, but is not queued for Ticks.
     pub(crate) fn has_forgotten_work(&self, book: BookIndex) -> bool {
         let backlog = self.backlog(book);
         let has_work = backlog.head != Slot::NIL || backlog.changes().next().is_some();
@@ -158,7 +158,7 @@ impl Book {
         &mut self.work.backlogs[book.index()]
     }
 
-    /// True if a halt waits. No order begins or goes on to trade meanwhile.
+    /// True if a halt of the symbol is pending. Meanwhile no order starts or resumes matching.
     fn is_halting(&self, book: BookIndex) -> bool {
         self.work.awaits_halt
             || self.backlog(book).waiting().iter().any(|change| change.phase == TradingPhase::Halt)
@@ -193,7 +193,7 @@ impl Book {
         }
     }
 
-    /// Does a symbol's work until none is left, or no budget. The rest is left to Ticks.
+    /// Works on a symbol's backlog while the record's budget lasts. The rest is left to Ticks.
     pub(crate) fn work_on(&mut self, book: BookIndex, emit: &mut Emit<'_, impl Outbox>) -> Step {
         for _ in 0..ACTIONS_PER_PAUSE {
             let Some(action) = self.next_action(book) else { return Step::Done };
@@ -281,8 +281,8 @@ impl Book {
         self.continue_with(Task::Work(order.book))
     }
 
-    /// Puts an order that is at no level behind its symbol's work. A passive one is cancelled if it
-    /// would trade when its turn comes.
+    /// Appends an order, which must be in no price level, to its symbol's deferred orders. With
+    /// `is_passive`, it is cancelled if it would trade when its turn comes.
     pub(crate) fn defer(&mut self, slot: Slot, is_passive: bool) -> Step {
         let order = self.orders.order(slot);
         let is_passive = is_passive && !order.is(flag::WAITS) && order.price != Price::NULL;
@@ -291,7 +291,7 @@ impl Book {
         self.list(book)
     }
 
-    /// Leaves the rest of a sweep to later records, ahead of the symbol's deferred orders.
+    /// Interrupts an order's matching, and makes it the first deferred order, to be resumed later.
     pub(crate) fn park(&mut self, sweep: &Sweep) -> Step {
         self.link_deferred(sweep.slot, Deferral::new(self.work.serial, false), true);
         self.backlog_mut(sweep.terms.book).parked = sweep.parked();

@@ -1,4 +1,5 @@
-//! How much one order or one record may do, under each version of the rules.
+//! How much one order or one record may do, under each version of the rules. A *budget*, or *step*,
+//! is the work allowed at one time, counted in execution reports; later Ticks do the rest.
 //!
 //! Invariants: before version 5 almost nothing is bounded, so that old records replay as they did.
 //! Source: RULES.md, *Bounds*.
@@ -20,9 +21,9 @@ pub(crate) struct Bounds {
     pub(crate) tick_step: u64,
     /// The budget that a request spends on its symbol's backlog before it is handled itself.
     pub(crate) aid_step: u64,
-    /// The most trades and prevented self-trades of one sweep.
+    /// The most trades and prevented self-trades of one incoming order.
     pub(crate) sweep_max: u64,
-    /// The order slots that one step of a recount reads.
+    /// The most order slots read at one time when an account's or firm's live orders are recounted.
     pub(crate) recount_step: u64,
     /// The most slices in which an iceberg may display its quantity.
     pub(crate) slices_max: u64,
@@ -31,18 +32,18 @@ pub(crate) struct Bounds {
     pub(crate) meetings_max: u64,
     /// The most all-or-none orders that may rest in a symbol.
     pub(crate) all_or_none_max: u64,
-    /// The most orders that an incoming all-or-none order reads to find its partners.
+    /// The most resting orders that an incoming all-or-none order examines to find its fills.
     pub(crate) search_max: u64,
     /// The most orders that a resting all-or-none order reads when it is tried again.
     pub(crate) retry_search_max: u64,
-    /// The most all-or-none orders that one pass retries.
+    /// The most resting all-or-none orders that are tried again in one pass over a side.
     pub(crate) retries_max: u64,
-    /// The most orders that one pass reads to find all-or-none orders to retry.
+    /// The most orders that one such pass reads to find all-or-none orders to retry.
     pub(crate) pass_max: u64,
 }
 
 impl Bounds {
-    /// The bounds under a version of the rules. `step_reports` is the plan's size of a step.
+    /// The bounds under `rules`. `step_reports` is the plan's budget of a request for one order.
     pub(crate) fn of(rules: RulesVersion, step_reports: u32) -> Self {
         let step = u64::from(step_reports);
         let since_5 = |bound| if rules >= RulesVersion::BOUNDED { bound } else { ANY };

@@ -1,9 +1,10 @@
-//! The accounts that orders have carried, so that a recount reads only the orders that it concerns.
+//! A compact index of each order's account. It lets a *recount*, the scan that counts some
+//! accounts' live orders for risk limits, skip the orders of other accounts.
 //!
 //! An account's *mark* is the low 16 bits of its id.
 //!
-//! Invariants: a live order's slot has its account's mark, and that mark is noted. A mark that
-//! is shared or out of date costs time and changes no outcome, so none is saved.
+//! Invariants: the mark of a live order's account is stored for its slot, and flagged as seen. A
+//! mark that is shared or out of date costs time and changes no outcome, so none is saved.
 //! Not here: the recount (tracking.rs).
 
 use crate::orders::Slot;
@@ -13,13 +14,13 @@ use gavel_types::Account;
 
 const MARKS: usize = 1 << u16::BITS;
 const NOTED: u16 = 0;
-/// The slots whose marks are compared at once, in about the time in which one order is read.
+/// How many slots' marks are compared at once. That takes about as long as reading one order.
 const RUN_SLOTS: usize = 64;
 
 #[derive(Debug)]
 pub(crate) struct Carried {
-    /// Two tables in one vector, which saves an order eight instructions. The first has [`NOTED`]
-    /// for each mark that an order has had. The second has the mark of each slot's last order.
+    /// Two tables in one vector, which saves eight instructions per order. The first, by mark, is
+    /// [`NOTED`] if any order has had that mark. The second, by slot, is its last order's mark.
     table: Vec<u16>,
 }
 

@@ -29,8 +29,8 @@ const PLAIN: Firm = Firm { party: UNLIMITED, is_tracked: false, stp: StpInstruct
 pub(crate) struct Firms {
     /// The firms by id, up to the highest id that was changed.
     pub(crate) list: Vec<Firm>,
-    /// A hash table of an account and its firm, zero where it is empty; its length is a power of
-    /// two. Zeroed memory costs nothing until it is used.
+    /// A hash table of `[account, firm]` pairs; its length is a power of two. Empty entries are
+    /// zero, because zeroed memory costs nothing until it is used.
     owners: Vec<[u32; 2]>,
     /// The number of accounts that firms own.
     pub(crate) owned: u32,

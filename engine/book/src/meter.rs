@@ -1,4 +1,4 @@
-//! Counts the orders and levels that a record reads, and holds that count to its bound.
+//! Counts the orders and levels that each call into the book reads, and asserts an upper bound.
 //!
 //! Invariants: from version 5 of the rules on, a call reads at most a constant, which follows from
 //! the plan, plus [`READS_PER_REPORT`] for each execution report. Only work that RULES.md, *Steps*,
@@ -13,7 +13,7 @@ use crate::book::Book;
 #[cfg(feature = "verify")]
 const READS_PER_REPORT: u64 = 48;
 
-/// A count of accesses to a slab.
+/// Counts the accesses to the table of orders, or to the table of price levels.
 #[derive(Debug, Default)]
 pub(crate) struct Meter {
     #[cfg(feature = "verify")]
@@ -36,7 +36,7 @@ impl Book {
         self.orders.meter.reads.get() + self.levels.meter.reads.get()
     }
 
-    /// The most that a call may read beyond what its reports allow.
+    /// The reads that any call may make, in addition to those allowed for each of its reports.
     #[must_use]
     pub fn reads_max(&self) -> u64 {
         let levels = self.regime.limits.levels_max.min(self.orders.capacity());
@@ -49,7 +49,7 @@ impl Book {
     }
 
     /// # Panics
-    /// If the call that ends has read more than it may.
+    /// If the call has read more orders and levels since `begin_metering` than its bound allows.
     pub(crate) fn end_metering(&mut self) {
         let Some((reads, exec)) = self.metered.take() else { return };
         let (reads, reports) = (self.reads() - reads, self.counters.exec - exec);

@@ -41,7 +41,7 @@ impl OrderTerms {
         }
     }
 
-    /// Follows a replace that the book has accepted.
+    /// Updates the terms for a replace request that the book has accepted.
     pub fn replace(&mut self, asked: &ReplaceOrder) {
         self.time_in_force = asked.time_in_force;
         if asked.time_in_force != TimeInForce::Gtd {

@@ -1,4 +1,4 @@
-//! The orders that the duplicate check remembers, for all parties together.
+//! The orders that the duplicate check remembers, for all *parties*: sessions, accounts and firms.
 //!
 //! Inputs -> outputs: accepted orders -> whether a party has entered the same one lately.
 //! Invariants: entries are numbered from 1 in the order of time. A search follows one hash bucket
@@ -83,7 +83,7 @@ pub(crate) struct Hashed {
 #[repr(C)]
 pub(crate) struct Entry {
     pub(crate) fields: Fields,
-    /// A [`Sender::word`].
+    /// The party that entered the order, as encoded by [`Sender::word`].
     pub(crate) sender: u64,
     pub(crate) at: Nanos,
     /// In the table, the number of the bucket's previous entry. In a snapshot, how many entries
@@ -91,7 +91,6 @@ pub(crate) struct Entry {
     pub(crate) link: u64,
 }
 
-/// The remembered orders.
 #[derive(Debug)]
 pub(crate) struct Recent {
     /// A ring of the remembered orders, indexed by their numbers. Its length is a power of two.
@@ -101,7 +100,7 @@ pub(crate) struct Recent {
     buckets: Vec<u64>,
     /// The number of the newest entry.
     pub(crate) newest: u64,
-    /// Entries up to this number were dropped under a smaller limit.
+    /// Entries up to this number were dropped before `limit` last changed, and stay dropped.
     dropped: u64,
     limit: u64,
     secret: [u64; 2],
@@ -185,8 +184,8 @@ impl Recent {
         rows.filter(|(_, row)| row.sender != u64::MAX)
     }
 
-    /// Restores the next row, or without one the end of the table. Returns false if the row is
-    /// out of place.
+    /// Restores a snapshot's rows: call it with each, oldest first, and then with `None`. Returns
+    /// false if a row is out of order or beyond the table's limit.
     pub(crate) fn restore(&mut self, row: Option<(Sender, &Entry)>) -> bool {
         let before =
             row.map_or(Some(self.limit), |(_, row)| (self.limit - 1).checked_sub(row.link));

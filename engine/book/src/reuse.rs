@@ -1,5 +1,6 @@
-//! Gives back the room of what has ended: delisted symbols, accounts without controls, and the
-//! positions of those and of firms that have left.
+//! Frees *places* (table entries) for reuse: those of delisted symbols, of accounts without
+//! *controls* (limits or a kill switch), and the positions of both and of firms that have left. A
+//! *party* is an account or a firm; it is *tracked* while its orders and positions are counted.
 //!
 //! Invariants: a symbol or an account loses its place only when a new one needs it, the lowest id
 //! first. Nothing is given back before version 5 of the rules.
@@ -71,8 +72,8 @@ impl Book {
         self.reusable.is_delisted(symbol) && self.is_vacant(symbol)
     }
 
-    /// True if the symbol has no live order, move or unfinished work. No step of a change can undo
-    /// that, so what the change's check has found still holds when the change is applied.
+    /// True if the symbol has no live order, move or unanswered request. No part of an operator's
+    /// change can undo that, so the result holds from the change's check until it is applied.
     fn is_vacant(&self, symbol: SymbolId) -> bool {
         self.book_of(symbol).is_some_and(|place| {
             let (book, mut backlog) = (&self.books[place.index()], *self.backlog(place));
@@ -88,7 +89,7 @@ impl Book {
         self.claim_place(&mut Additions::default())
     }
 
-    /// Counts another symbol of a change that needs a place. False if none is left.
+    /// Reserves in `additions` a place for one more symbol of an operator's change; false if full.
     pub(crate) fn claim_place(&self, additions: &mut Additions) -> bool {
         additions.symbols += 1;
         if self.books.len() + additions.symbols as usize <= self.regime.limits.symbols_max as usize
@@ -100,7 +101,8 @@ impl Book {
         found.inspect(|nth| additions.delisted_passed += *nth as u32 + 1).is_some()
     }
 
-    /// The place for a new symbol: an unused one, or else that of a delisted symbol, which ends.
+    /// The place for a new symbol: an unused one, or else that of a delisted symbol, which it
+    /// evicts.
     pub(crate) fn take_place(&mut self) -> BookIndex {
         if self.books.len() < self.regime.limits.symbols_max as usize {
             return BookIndex(self.books.len() as u32);
@@ -126,7 +128,7 @@ impl Book {
         }
     }
 
-    /// Notes whether a tracked account still has limits or a kill switch.
+    /// Marks a tracked account's place as reusable if it has no controls, and unmarks it otherwise.
     pub(crate) fn note_controls(&mut self, at: AccountIndex) {
         let (account, party) = &self.risk.accounts[at.index()];
         set(&mut self.reusable.released, *account, !party.has_controls());
@@ -138,7 +140,7 @@ impl Book {
         self.risk.accounts.len() - if gives_back { self.reusable.released.len() } else { 0 }
     }
 
-    /// True if the account is tracked, and would not give up its place.
+    /// True if the account is tracked, and no new account could take its place.
     pub(crate) fn holds_place(&self, account: Account) -> bool {
         let gives_back = self.regime.rules >= RulesVersion::BOUNDED;
         self.risk
@@ -188,8 +190,7 @@ impl Book {
         if keys.size_hint().0 < count {
             return keys.for_each(|key| self.end_position(key));
         }
-        // A removal moves the last position into the hole, and this backward pass has seen that one
-        // already.
+        // Iterate backwards: a removal moves the last position, already visited, into the hole.
         for at in (0..count).rev() {
             let position = &self.risk.positions.list()[at];
             if is_meant((position.account, position.book)) {

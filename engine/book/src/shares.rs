@@ -1,9 +1,9 @@
 //! Firms' shares of price levels and of counted positions.
 //!
-//! A ladder is *crowded* while it, or the table of pages, is three quarters full. An order that is
-//! queued in a crowded ladder is *charged* to its firm until it leaves its queue. A firm's charged
-//! orders are what it holds of the levels, so an order in any other ladder costs nothing.
-//! A symbol's places for all-or-none orders are shared in the same way.
+//! A *ladder* is the price levels of one side of a symbol. It is *crowded* while it, or the table
+//! of pages that index prices, is three quarters full. An order queued in a crowded ladder is
+//! *charged* to its firm until it leaves its queue. Only charged orders count against a firm's
+//! share of levels. A symbol's limited places for all-or-none orders are shared in the same way.
 //!
 //! Inputs -> outputs: a firm's next level or position -> whether its share allows it.
 //! Invariants: a charged order has [`flag::EXTRA`], so it never takes the fast path. Only the
@@ -21,7 +21,7 @@ use alloc::vec::Vec;
 use gavel_types::limits::{ACCOUNT_SWITCHES_MAX, FIRMS_MAX};
 use gavel_types::{FirmId, Price, Share, SharesEntry};
 
-/// A firm's share of a table, 0 if none is set, and what it holds.
+/// A firm's share of a table (0 if none is set), and how many entries count against that share.
 #[derive(Clone, Copy, Debug, Default)]
 struct Held {
     share: u32,
@@ -33,13 +33,14 @@ pub(crate) struct Shares {
     has_default: bool,
     /// False if every firm's share of levels is unlimited.
     limits_levels: bool,
-    /// By firm: its charged orders.
+    /// Each firm's share of levels and its number of charged orders, indexed by firm id.
     levels: Vec<Held>,
-    /// By firm: its counted positions, and those of its accounts.
+    /// Each firm's share and number of positions, its accounts' included, indexed by firm id.
     positions: Vec<Held>,
-    /// By index: the counted positions of each tracked account.
+    /// The number of positions of each account, indexed by [`AccountIndex`].
     account_positions: Vec<u32>,
-    /// The fast path takes a ladder with fewer levels than this, while this many pages are free.
+    /// The fast path needs a ladder below `fast_levels_max` levels, and `fast_pages_min` free
+    /// pages.
     fast_levels_max: u32,
     fast_pages_min: u32,
 }
@@ -95,7 +96,8 @@ impl Book {
         self.bound_fast_path();
     }
 
-    /// Keeps the fast path out of the ladders that are full, and of those that shares apply to.
+    /// Sets the thresholds that keep the fast path out of full ladders, or with shares, crowded
+    /// ones.
     pub(crate) fn bound_fast_path(&mut self) {
         let (levels_max, pages_max) = (self.regime.limits.levels_max, self.regime.limits.pages_max);
         let uncrowded = (pages_max + 1 - Share::crowded_from(pages_max)).max(PAGES_PER_KEY_MAX);
@@ -113,8 +115,8 @@ impl Book {
             && self.pages.free_count() >= self.shares.fast_pages_min
     }
 
-    /// If the ladder is crowded and the order's firm has a share of levels: that firm, and the
-    /// levels for which there is room.
+    /// If the ladder is crowded and the order's firm has a limited share of levels: that firm, and
+    /// how many more levels fit into the ladder.
     #[inline]
     fn crowding(&self, order: &Order, ladder: LadderIndex) -> Option<(FirmId, u32)> {
         let len = self.books[order.book.index()].ladders[ladder.index()].len();
@@ -156,7 +158,7 @@ impl Book {
             })
     }
 
-    /// As [`Book::has_level_at`], but a new level must also fit the share of the order's firm.
+    /// True if the ladder has a level at `price`, or room for one within the firm's share.
     #[inline]
     pub(crate) fn has_level_for(
         &self,
@@ -179,7 +181,7 @@ impl Book {
             || book.ladders[ladder.index()].find(&self.pages, book.rules.ticks(price)).is_some()
     }
 
-    /// Charges an order that is about to be queued, if it takes a place where places are crowded.
+    /// Charges an order about to be queued, if its ladder or the all-or-none places are crowded.
     #[inline]
     pub(crate) fn charge(&mut self, slot: Slot) {
         if self.shares.limits_levels
@@ -209,7 +211,7 @@ impl Book {
         free > 0 && self.shares.share(firm, held).admits(held.count + before, free)
     }
 
-    /// Counts a party's position that begins (1) or ends (-1).
+    /// Updates the numbers of positions when the account or firm `of` gains (1) or loses (-1) one.
     pub(crate) fn count_holding(&mut self, of: AccountIndex, by: i32) {
         let firm = self.firm_of_party(of);
         let of_account = self.shares.account_positions.get_mut(of.index());
@@ -224,7 +226,7 @@ impl Book {
         of.firm().unwrap_or_else(|| self.risk.firms.of(self.risk.accounts[of.index()].0))
     }
 
-    /// Checks what each firm holds against the orders and the positions.
+    /// Asserts that each firm's numbers of charged orders and of positions match a full count.
     pub(crate) fn verify_shares(&self) {
         let mut held = vec![[0; 2]; FIRMS_MAX as usize + 1];
         let charged = self.orders.live_slots().map(|slot| self.orders.extra(slot).charged);

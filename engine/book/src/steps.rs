@@ -1,9 +1,10 @@
-//! Long work in steps: a record's budget, and the Tick that goes on with what records have left.
+//! Spreads long work over several records. Each record has a *budget*, and does one *step*: as much
+//! as that budget allows. Later Ticks continue the rest.
 //!
 //! Inputs -> outputs: a Tick -> a step each of expiries, mass cancels and symbols' backlogs.
-//! Invariants: a budget counts reports and *looks* at orders, which follow from the log alone, so
+//! Invariants: a budget counts reports and *looks* (reads of orders), which follow from the log, so
 //! every node ends a step at the same place. Before version 5 of the rules no budget runs out.
-//! Limits: the shares of a step in bounds.rs.
+//! Limits: the budgets in bounds.rs.
 //! Not here: the work itself (expiry.rs, mass.rs, backlog.rs); pauses for outbox space, which are
 //! within a record and change no outcome (book.rs).
 //! Source: RULES.md, *Steps*.
@@ -26,39 +27,38 @@ use gavel_types::{Account, FirmId, Index, SessionSlot, VenueLimits};
 /// The looks that cost as much of a budget as one execution report.
 pub(crate) const LOOKS_PER_REPORT: u64 = 8;
 
-/// The most mass cancels that are left to later records. One more is finished by its own record.
+/// The most unfinished mass cancels. A further one ignores the budget, and finishes in its record.
 pub(crate) const MASS_CANCELS_MAX: usize = 4_096;
 
-/// The actions between two pauses, after which the thread's other agents get their turn.
+/// Most pieces of work, such as cancels, before the book pauses for the thread's other agents.
 pub(crate) const ACTIONS_PER_PAUSE: usize = 128;
 
 /// The work that records have left, and the budget of the present one.
 #[derive(Debug)]
 pub(crate) struct Work {
-    /// The number of the newest mass cancel or phase change.
+    /// The serial number of the newest mass cancel or phase change.
     pub(crate) serial: u64,
     /// The unfinished mass cancels, oldest first.
     pub(crate) cancels: VecDeque<MassCancel>,
     /// The accounts that a firm has lost during a mass cancel of its orders, ascending.
     pub(crate) disowned: Vec<(Account, FirmId)>,
-    /// The number of the mass cancel that a Tick served last.
+    /// The serial number of the mass cancel that a Tick worked on last.
     pub(crate) served: u64,
-    /// False only if no mass cancel has passed over an order.
+    /// True if an unfinished mass cancel may point at a live order, as the place at which to
+    /// resume.
     pub(crate) has_cursors: bool,
-    /// Each symbol's backlog.
     pub(crate) backlogs: Vec<Backlog>,
     /// The symbols whose work ran out of budget, in the order in which Ticks serve them.
     pub(crate) listed: VecDeque<BookIndex>,
-    /// By the slot of a deferred order: a [`crate::backlog::Deferral`].
+    /// The [`crate::backlog::Deferral`] of each order that waits in a backlog, by the order's slot.
     pub(crate) deferrals: Vec<u64>,
-    /// By session: the answers that wait for later steps.
+    /// For each session, how many of its requests are unanswered until later steps finish them.
     pub(crate) owed: Vec<u32>,
-    /// True if orders were due and had not expired when the last call ended.
+    /// True if the last call into the book left orders live that are past their expiry time.
     pub(crate) is_overdue: bool,
-    /// True while a halt's record works off its symbol's backlog, to make room for the halt there.
+    /// True while a halt that found the queue of phase changes full finishes the symbol's backlog.
     pub(crate) awaits_halt: bool,
-    /// The record that the budget is for, and the number of the newest mass cancel or phase change
-    /// when that record began.
+    /// The index of the record that the budget is for, and the value of `serial` when it began.
     record: (Index, u64),
     looks: u64,
     /// The budget is used up once [`Book::spent`] has reached this.
@@ -124,7 +124,7 @@ impl Work {
         })
     }
 
-    /// Notes that a session waits for one answer more, or one less.
+    /// Adds `by` to the number of answers that `session` is waiting for.
     pub(crate) fn owe(&mut self, session: SessionSlot, by: i32) {
         let owed = self.owed.get_mut(session.0 as usize);
         owed.into_iter().for_each(|owed| *owed = owed.wrapping_add_signed(by));
@@ -139,7 +139,7 @@ impl Work {
         }
     }
 
-    /// Each phase change that records have left unfinished, and the orders that it has ended.
+    /// Each unfinished phase change, with the number of orders that it has ended so far.
     pub(crate) fn changes(&self) -> impl Iterator<Item = (&Change, u32)> {
         self.listed.iter().flat_map(|book| self.backlogs[book.index()].changes())
     }
@@ -158,7 +158,7 @@ impl Work {
         });
     }
 
-    /// Implements [`gavel_contract::OrderMachine::ended_later`].
+    /// How many orders the operator's last change ended after its record; `None` until it is done.
     pub(crate) fn ended_later(&self) -> Option<u32> {
         (self.watch.unfinished == 0).then_some(self.watch.ended as u32)
     }
@@ -174,7 +174,7 @@ impl Work {
 }
 
 impl Book {
-    /// Gives a record its budget, at the first of its calls.
+    /// Starts a call into the book for the record `index`. A record's first call sets its budget.
     pub(crate) fn begin_call(&mut self, index: Index) {
         self.begin_metering();
         if self.work.record.0 != index {
@@ -198,8 +198,8 @@ impl Book {
         (self.work.is_unlimited, self.metered) = (true, None);
     }
 
-    /// Charges an order's search, of bounded length, for what a fill-or-kill order can reach or for
-    /// the partners of all-or-none orders.
+    /// Charges the budget a flat cost for searching the book for a fill-or-kill or all-or-none
+    /// order.
     pub(crate) fn charge_search(&mut self) {
         self.work.looks += u64::from(self.step_reports / 4);
     }
@@ -220,8 +220,8 @@ impl Book {
         self.note_effort(looks);
     }
 
-    /// The number of a new mass cancel or phase change. Under old rules each ends within its
-    /// record, and leaves no trace in the state.
+    /// Takes the serial number for a new mass cancel or phase change. Before version 5 of the rules
+    /// the counter does not advance, because each finishes within its record.
     pub(crate) fn next_serial(&mut self) -> u64 {
         let serial = self.work.serial + 1;
         self.work.serial += u64::from(self.is_bounded());
@@ -280,7 +280,7 @@ impl Book {
         self.first_then(next, Task::Tick(stage))
     }
 
-    /// Drops the answers that a session that has ended would have got.
+    /// Cancels the answers that unfinished work owes to `session`, which has ended.
     pub(crate) fn drop_answers(&mut self, session: SessionSlot) {
         let Work { cancels, listed, backlogs, owed, .. } = &mut self.work;
         if core::mem::take(&mut owed[session.0 as usize]) == 0 {

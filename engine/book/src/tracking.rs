@@ -1,5 +1,6 @@
 //! Counts the live orders and positions of *tracked* parties: accounts and firms for which a limit
-//! or a kill switch was ever set.
+//! or a kill switch was ever set. A *recount* scans the orders to rebuild the counts of *stale*
+//! parties: those that are newly tracked, or have gained or lost an account.
 //!
 //! Inputs -> outputs: orders that begin, change, trade and end -> each party's counts.
 //! Invariants: unless a recount is under way, an order has RISK_TRACKED exactly if its account or
@@ -23,8 +24,8 @@ use gavel_types::{Account, FirmId, Qty, RulesVersion, Side, SteeringResult};
 const SLOTS_PER_READ: u64 = 8;
 
 impl Book {
-    /// The account's index. Starts to track it if necessary; [`Book::recount`] must follow.
-    /// `spare` is as in [`crate::risk::Risk::name`].
+    /// The account's index. Starts to track it if necessary; [`Book::recount`] must follow. The
+    /// table of accounts may exceed `accounts_max` by `spare`.
     pub(crate) fn track_account(
         &mut self,
         account: Account,
@@ -49,7 +50,8 @@ impl Book {
         Ok(at)
     }
 
-    /// Marks a party as stale because it gains or loses an account, unless that has no orders.
+    /// Marks `party`, which gains or loses `account`, as stale if that account may have live
+    /// orders.
     pub(crate) fn recount_for(&mut self, account: Account, party: AccountIndex) {
         if self.orders.carried.may_have_orders(account) {
             self.risk.mark_stale(party);
@@ -76,7 +78,6 @@ impl Book {
         }
     }
 
-    /// Takes a recount that is under way one step further.
     pub(crate) fn recount_step(&mut self) {
         self.recount_slots(self.bounds.recount_step);
     }
@@ -101,7 +102,8 @@ impl Book {
         }
     }
 
-    /// Marks the order in a slot, if it is live, and counts it for its stale parties.
+    /// If the order in `slot` is live, updates its RISK_TRACKED and counts it for its stale
+    /// parties.
     fn recount_order(&mut self, slot: Slot) {
         let node = self.orders.node(slot);
         let Order { book, side, .. } = node.order;
@@ -115,7 +117,8 @@ impl Book {
         }
     }
 
-    /// Sets RISK_TRACKED of an order as its parties require, and returns those that are tracked.
+    /// Updates an order's flag RISK_TRACKED. Returns its account and its firm, each only if
+    /// tracked.
     fn mark(&mut self, slot: Slot) -> [Option<AccountIndex>; 2] {
         let order = self.orders.order_mut(slot);
         let parties = self.risk.parties_of(order.account);
@@ -124,7 +127,7 @@ impl Book {
         parties
     }
 
-    /// Marks two orders that are about to trade, if a recount may not have reached them yet.
+    /// Updates RISK_TRACKED of two orders about to trade, which a recount may not have reached yet.
     #[inline]
     pub(crate) fn mark_if_recounting(&mut self, traders: [Slot; 2]) {
         if self.risk.is_recounting() {
@@ -176,8 +179,8 @@ impl Book {
         }
     }
 
-    /// A tracked party's position in a symbol. Starts to count it if it is new and there is room.
-    /// `aggressor` is an order at no level whose open quantity also counts, or NIL.
+    /// A tracked party's position in a symbol, which is created if it is new and there is room.
+    /// `aggressor` is the incoming order, or NIL: it is not in the book yet, but counts as open.
     pub(crate) fn position_of(
         &mut self,
         of: AccountIndex,
@@ -194,7 +197,7 @@ impl Book {
         self.risk.positions.find_mut(key)
     }
 
-    /// A party's open buys and sells in a symbol where its position is not counted.
+    /// A party's open buy and sell quantities in a symbol in which it has no position entry yet.
     pub(crate) fn uncounted_open(
         &self,
         of: AccountIndex,

@@ -1,10 +1,11 @@
-//! The open quantity of tracked parties in symbols where their position is not counted yet.
+//! The open quantity of *tracked parties* (accounts and firms under risk controls) in symbols for
+//! which they have no entry in the table of positions yet.
 //!
-//! Inputs -> outputs: changes of open quantity -> what a position begins with, without reading the
-//! symbol's orders.
+//! Inputs -> outputs: changes of open quantity -> the open quantity with which a new position
+//! starts, without reading the symbol's orders.
 //! Invariants: the table follows from the live orders, so it is not saved. An entry goes when its
 //! last order does.
-//! Limits: as many entries as positions. Once more were needed, the table answers nothing more.
+//! Limits: `positions_max` entries, rounded up. After one overflow, every lookup returns `None`.
 
 use crate::Holder;
 use crate::positions::Key;
@@ -16,7 +17,7 @@ use gavel_types::Account;
 #[derive(Clone, Copy, Debug)]
 struct Entry {
     key: Key,
-    /// Buys, then sells; both 0 in an empty entry.
+    /// The open quantity of buy orders, and of sell orders; both 0 in an empty entry.
     open: [u64; 2],
 }
 
@@ -41,7 +42,6 @@ impl Uncounted {
         (!self.has_overflowed).then(|| self.entries[self.seek(key)].open)
     }
 
-    /// True if no live order of a tracked party lacks a counted position.
     #[inline(always)]
     pub(crate) fn is_empty(&self) -> bool {
         self.len == 0

@@ -3,7 +3,7 @@
 use crate::book::Book;
 use gavel_types::SymbolId;
 
-/// The places in use of each table. A place that a new entry could take over counts as free.
+/// The number of entries in use in each table. One that a new entry could evict counts as free.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Usage {
     pub orders: u32,
@@ -29,7 +29,7 @@ impl Book {
         }
     }
 
-    /// The levels of a symbol's fullest ladder: of its bids, its asks or its stops of one side.
+    /// The most price levels that a symbol has in any one of: bids, asks, buy stops and sell stops.
     #[must_use]
     pub fn fullest_ladder(&self, symbol: SymbolId) -> u32 {
         let ladders =

@@ -35,7 +35,7 @@ pub enum Amendment {
     Firm(FirmId, StpInstruction),
     /// The account belongs to this firm from now on.
     Own(Account, FirmId),
-    /// The account belongs to no firm, unless another firm has taken it.
+    /// Takes the account from this firm. Does nothing if the account now belongs to another firm.
     Disown(Account, FirmId),
     /// The firm has left the venue: its counted positions end.
     Leave(FirmId),
@@ -48,7 +48,7 @@ pub enum Amendment {
     Keep(SymbolId),
     /// Takes one side of a busted trade out of the positions that counted it.
     Unwind(BustedFill),
-    /// Ends a change. Every change that has other amendments needs it.
+    /// The last amendment of a change. It must follow whenever any other amendment was applied.
     End,
 }
 

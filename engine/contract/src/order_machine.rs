@@ -10,7 +10,7 @@ use gavel_types::{
     SessionSlot, SharesEntry, Side, Stamp, SteeringResult, SymbolId, TrdMatchId, VenueLimits,
 };
 
-/// What an auction would do now.
+/// The price and quantities that an auction would have if it ended now.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Indicative {
     pub price: Price,
@@ -55,7 +55,7 @@ pub trait OrderMachine: Machine {
 
     /// Cancels every live order of a session, in the order in which they were entered; each is
     /// reported Canceled for `why`. Pauses and resumes as [`Machine::apply`] does, but may be
-    /// called with any number of free slots.
+    /// called however little room `out` has.
     fn cancel_session(
         &mut self,
         stamp: Stamp,
@@ -64,8 +64,8 @@ pub trait OrderMachine: Machine {
         out: &mut impl Outbox,
     ) -> StepResult;
 
-    /// True while the answer to a session's mass cancel, kill switch or phase change waits for
-    /// steps in later records.
+    /// True while a session's mass cancel, kill switch or phase change is unanswered, because later
+    /// records must finish its work.
     #[inline]
     fn owes_answer(&self, session: SessionSlot) -> bool {
         let _ = session;
@@ -78,8 +78,8 @@ pub trait OrderMachine: Machine {
         Some(0)
     }
 
-    /// True while orders are queued until the symbol's unfinished work is done. Immediate orders
-    /// are queued too.
+    /// True if accepted orders, even IOC ones, wait for the symbol's unfinished work before
+    /// matching.
     fn has_deferred(&self, symbol: SymbolId) -> bool {
         let _ = symbol;
         false
@@ -105,8 +105,8 @@ pub trait OrderMachine: Machine {
         Err(MoveRefusal::Unsupported)
     }
 
-    /// Checks an amendment against the present state and the `additions` of the change's earlier
-    /// amendments, and adds its own.
+    /// Checks an amendment against the present state. `additions` is the room in the tables that
+    /// the change's earlier amendments need; this amendment's needs are added to it.
     ///
     /// # Errors
     /// Why the change must be refused.
@@ -119,8 +119,8 @@ pub trait OrderMachine: Machine {
         Ok(())
     }
 
-    /// Applies an amendment; one that would be refused does nothing. Needs as many free slots as a
-    /// record, and pauses and resumes like one.
+    /// Applies an amendment; one that would be refused does nothing. Needs as much room in `out` as
+    /// [`Machine::apply`], and pauses and resumes in the same way.
     fn amend(&mut self, stamp: Stamp, amendment: &Amendment, out: &mut impl Outbox) -> StepResult {
         let _ = (stamp, amendment, out);
         StepResult::Done
@@ -149,8 +149,8 @@ pub trait OrderMachine: Machine {
         FirmId::NONE
     }
 
-    /// The n-th symbol, in the order of definition. One that has taken a delisted symbol's place
-    /// has that symbol's number.
+    /// The symbol at index `nth` of the table of symbols. They are in the order of definition,
+    /// except that a new symbol may reuse the index of a delisted one.
     fn nth_symbol(&self, nth: usize) -> Option<SymbolId> {
         let _ = nth;
         None
@@ -168,9 +168,9 @@ pub trait OrderMachine: Machine {
         VenueLimits::default()
     }
 
-    /// The Add event of the symbol's resting order that follows the order `after`, or of its first
-    /// if that is 0. Bids come before asks, each in priority. A symbol that is still arriving from
-    /// another cluster has none.
+    /// Iterates over a symbol's resting orders: returns the one after the order `after` (0 for the
+    /// first), as an Add event. Bids come before asks, each in priority order. Returns `None` for a
+    /// symbol that is still arriving from another cluster.
     fn next_resting(&self, symbol: SymbolId, after: OrderId) -> Option<Event> {
         let _ = (symbol, after);
         None
@@ -197,7 +197,7 @@ pub trait OrderMachine: Machine {
         ExecId(0)
     }
 
-    /// True if the session has risk limits, a kill switch or a stop.
+    /// True if the session has risk limits or an active kill switch, or its order entry is stopped.
     fn has_controls(&self, session: SessionSlot) -> bool {
         let _ = session;
         false

@@ -14,8 +14,8 @@ pub trait Outbox {
     /// If there is no free slot: machines check [`Outbox::free`] first.
     fn push(&mut self, report: Report);
 
-    /// Appends the report of a fill, which does not name its order's account. A trade is two
-    /// adjacent fills: the aggressor's first, in an auction the buyer's.
+    /// Appends the report of a fill. `account` is its order's account, which the report lacks. A
+    /// trade is two adjacent fills: the aggressor's first, in an auction the buyer's.
     #[inline(always)]
     #[expect(clippy::inline_always, reason = "every trade passes through it")]
     fn fill(&mut self, report: Report, account: Account) {
@@ -23,7 +23,7 @@ pub trait Outbox {
         self.push(report);
     }
 
-    /// Whether this outbox keeps events. If not, the machine does not produce them.
+    /// Whether this outbox keeps market data events. If not, the machine does not produce them.
     const KEEPS_EVENTS: bool = false;
 
     /// Appends an event. A machine makes at most [`EVENTS_PER_REPORT`] for each slot that

@@ -12,7 +12,7 @@ use super::{DEPTH_MAX, PageId, Pages, STEP, Tree};
 /// The values of a tree, in descending order of their keys.
 pub(crate) struct Descending<'a> {
     pages: &'a Pages,
-    /// The page being read; NIL if the tree is empty.
+    /// The tree node (page) being read; NIL if the tree is empty.
     at: PageId,
     /// Bitmap of the page's children that are not visited yet.
     unvisited: u64,

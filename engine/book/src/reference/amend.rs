@@ -112,8 +112,8 @@ impl ReferenceBook {
     }
 
     pub(super) fn apply_amendment(&mut self, amendment: &Amendment) {
-        // An operator's command makes its own checks, which ask for less room than those of a
-        // change.
+        // `Control` skips `vet`: `operate` makes its own checks, which need less room in the
+        // tables.
         let is_command = matches!(amendment, Amendment::Control(_));
         if !is_command && self.vet(amendment, &mut Additions::default()).is_err() {
             return;
@@ -153,8 +153,8 @@ impl ReferenceBook {
         }
     }
 
-    /// "A definition may say that it cancels the symbol's orders first if they cannot stay. That
-    /// has no budget."
+    /// Defines or changes a symbol. "A definition may say that it cancels the symbol's orders first
+    /// if they cannot stay. That has no budget." So all are cancelled in this record.
     fn redefine(&mut self, definition: &DefineSymbol, cancels: bool) {
         let (symbol, terms) = (definition.symbol, Terms::asked(definition));
         if cancels && !self.keeps_orders(symbol, &terms) {

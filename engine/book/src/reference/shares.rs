@@ -1,4 +1,6 @@
-//! Firms' shares in the naive book, and the room that ended symbols and accounts give back.
+//! Firms' shares in the naive book, and the room that ended symbols and accounts give back. A
+//! *ladder* is the price levels of one side of a symbol. It is *crowded* while it or the table of
+//! pages is three quarters full; an order queued then is *charged* to its firm's share of levels.
 //!
 //! Source: RULES.md, "Shares" and "What has ended".
 
@@ -24,8 +26,7 @@ pub(super) struct Shares {
     /// ended orders stay.
     pub(super) charges: BTreeMap<OrderId, FirmId>,
     pub(super) delisted: BTreeSet<SymbolId>,
-    /// For each position, the last TrdMatchID before it was counted. Entries of ended positions
-    /// stay.
+    /// For each position, the last TrdMatchID before counting began. Entries are never removed.
     pub(super) since: BTreeMap<(Holder, SymbolId), u64>,
 }
 
@@ -39,7 +40,6 @@ impl ReferenceBook {
         self.shares.charges.get(&order.id).copied().filter(|_| order.deferral.is_none())
     }
 
-    /// The prices of a ladder.
     fn prices(&self, ladder: Ladder) -> BTreeSet<Price> {
         self.live
             .iter()
@@ -50,7 +50,7 @@ impl ReferenceBook {
             .collect()
     }
 
-    /// The levels that a crowded ladder has room for; `None` if it is not crowded.
+    /// How many more levels fit into a crowded ladder; `None` if it is not crowded.
     fn crowded_room(&self, ladder: Ladder) -> Option<usize> {
         let room =
             |used: usize, most: u32| (4 * used >= 3 * most as usize).then(|| most as usize - used);
@@ -58,20 +58,21 @@ impl ReferenceBook {
         room(self.prices(ladder).len(), self.plan.levels_max).into_iter().chain(of_pages).min()
     }
 
-    /// True if the firm's share of levels lets it take one of the places that are left.
+    /// True if the firm's share of levels allows it one more charged order, with `room` places
+    /// free.
     fn admits(&self, firm: FirmId, room: usize) -> bool {
         let held = self.live.iter().filter(|o| self.charged(o) == Some(firm));
         self.share(firm, |it| it.levels).admits(held.count() as u32, room as u32)
     }
 
-    /// The places that an all-or-none order's symbol has left for such orders, if they are crowded.
+    /// How many more all-or-none orders fit in the symbol, if `order` is one and 3/4 are taken.
     fn crowded_all_or_none_room(&self, order: &Order) -> Option<usize> {
         let is_alike = |o: &&Order| o.symbol == order.symbol && o.rests() && o.is_all_or_none();
         let used = order.is_all_or_none().then(|| self.live.iter().filter(is_alike).count())?;
         (used >= self.bound(192)).then(|| 256_usize.saturating_sub(used))
     }
 
-    /// False for an all-or-none order that finds no place, or none within its firm's share.
+    /// False if `order` is all-or-none, and its symbol or its firm's share has no room for another.
     pub(super) fn has_all_or_none_place(&self, order: &Order) -> bool {
         let fits = |room| room > 0 && self.admits(self.firm(order.account), room);
         self.crowded_all_or_none_room(order).is_none_or(fits)
@@ -122,7 +123,7 @@ impl ReferenceBook {
                 .admits(held.count() as u32 + before, free)
     }
 
-    /// The delisted symbols whose place a new one could take, ascending.
+    /// The delisted symbols that a new symbol could replace in the table of symbols, ascending.
     pub(super) fn spare_symbols(&self) -> Vec<SymbolId> {
         let is_spare = |id: &SymbolId| {
             let backlog = self.backlog(*id);
@@ -154,7 +155,7 @@ impl ReferenceBook {
         }
     }
 
-    /// Adds a new symbol, for which there is a place.
+    /// Adds a symbol; in a full table it replaces a delisted one. The caller has checked for room.
     pub(super) fn add_symbol(&mut self, id: SymbolId, symbol: Symbol) {
         if self.symbols.len() < self.plan.symbols_max as usize {
             self.defined.push(id);
@@ -181,14 +182,14 @@ impl ReferenceBook {
         self.symbols.insert(id, symbol);
     }
 
-    /// The tracked accounts whose place a new one could take, ascending.
+    /// The accounts without limits or kill switch, which a new one may evict; ascending.
     pub(super) fn spare_accounts(&self) -> Vec<Account> {
         let tracked = self.accounts.iter().filter(|_| self.rules >= RulesVersion::BOUNDED);
         let spare = tracked.filter(|(_, it)| !it.killed && it.limits == Default::default());
         spare.map(|(account, _)| *account).collect()
     }
 
-    /// Makes room for an account that is not tracked. False if there is none.
+    /// Makes room for a new account, in a table of `accounts_max + beyond`. False if it cannot.
     pub(super) fn make_account_room(&mut self, beyond: usize) -> bool {
         let (spare, most) = (self.spare_accounts(), self.plan.accounts_max as usize);
         let has_room = self.accounts.len() - spare.len() < most + beyond;
@@ -199,7 +200,8 @@ impl ReferenceBook {
         has_room
     }
 
-    /// The words of a saved state for delisted symbols, charges, first trades and lost accounts.
+    /// Encodes for a snapshot: the delisted symbols, each order's charged firm, `shares.since`,
+    /// and the accounts that firms lost during a mass cancel.
     pub(super) fn share_words(&self) -> Vec<u64> {
         let mut words = Vec::from([self.shares.delisted.len() as u64]);
         words.extend(self.shares.delisted.iter().map(|id| u64::from(id.0)));

@@ -1,4 +1,6 @@
-//! Long work in steps, in the naive book: budgets, Ticks and the backlogs of symbols.
+//! Spreads long work over several records, in the naive book. A record's *budget* is a fraction of
+//! a *step*, a fixed number of execution reports; a *look* (reading an order) uses some of it too.
+//! Ticks do the work that is left, and until then the symbol's new orders are *deferred*.
 //!
 //! Source: RULES.md, "Steps".
 
@@ -19,29 +21,28 @@ pub(super) const REPORT: u64 = 8;
 /// The work that records have left, and the budget of the present one.
 #[derive(Debug, Default)]
 pub(super) struct Work {
-    /// The number of the newest mass cancel or phase change.
+    /// The serial number of the newest mass cancel or phase change.
     pub(super) serial: u64,
     pub(super) cancels: Vec<MassCancel>,
     /// The accounts that a firm has lost during a mass cancel of its orders.
     pub(super) disowned: BTreeSet<(Account, FirmId)>,
-    /// The number of the mass cancel that a Tick served last.
+    /// The serial number of the mass cancel that a Tick worked on last.
     pub(super) served: u64,
     pub(super) backlogs: BTreeMap<SymbolId, Backlog>,
     pub(super) listed: VecDeque<SymbolId>,
     /// The record that the budget is for.
     record: Option<Index>,
     pub(super) looks: u64,
-    /// How much work ends the budget, counted in looks at orders; `None` if the budget is
-    /// unlimited.
+    /// The total work, in looks, at which the budget is used up; `None` if it is unlimited.
     pub(super) stop: Option<u128>,
-    /// True while a halt's record works off its symbol's backlog, to make room for the halt there.
+    /// True while a halt that found the queue of phase changes full finishes the symbol's work.
     pub(super) awaits_halt: bool,
 }
 
 /// What a symbol has left to do, apart from its deferred orders.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Backlog {
-    /// The mass cancels up to this number have no order left in the symbol.
+    /// The mass cancels up to this serial number have nothing left to cancel in the symbol.
     pub(super) cleaned: u64,
     /// The number of the mass cancel that is searching this symbol's orders, and its progress.
     pub(super) cleaning: (u64, Walk),
@@ -49,13 +50,13 @@ pub(super) struct Backlog {
     pub(super) waiting: VecDeque<Change>,
 }
 
-/// What is kept of an order that waits behind its symbol's work.
+/// The state of a deferred order.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Deferral {
-    /// The number of the last mass cancel or phase change that came before the order.
+    /// The serial number of the last mass cancel or phase change that came before the order.
     pub(super) after: u64,
     pub(super) is_passive: bool,
-    /// The bounds and the trades so far, if the order has begun its sweep.
+    /// If the order's matching was interrupted: its price bounds, and how many orders it has met.
     pub(super) parked: Option<(Bounds, usize)>,
 }
 
@@ -77,7 +78,7 @@ impl ReferenceBook {
         }
     }
 
-    /// Sets the budget to this part of a step.
+    /// Sets the remaining budget to one step divided by `part`.
     pub(super) fn grant(&mut self, part: u32) {
         let reports = u128::from(self.plan.step_reports.div_ceil(part));
         self.work.stop = self.is_bounded().then(|| self.spent() + reports * u128::from(REPORT));
@@ -184,7 +185,7 @@ impl ReferenceBook {
             .or(change.map(|_| Action::Change))
     }
 
-    /// Does a symbol's work until none is left, or no budget.
+    /// Does a symbol's unfinished work while the budget lasts, and leaves the rest to Ticks.
     pub(super) fn work_on(&mut self, symbol: SymbolId) {
         while let Some(action) = self.next_action(symbol) {
             if !self.has_budget() {
@@ -211,8 +212,8 @@ impl ReferenceBook {
         }
     }
 
-    /// "A search costs a look for each four reports of a step." Any order in a symbol with resting
-    /// all-or-none orders may cause one.
+    /// Charges the budget for a search of the book, if `searches` or if all-or-none orders rest in
+    /// the symbol. "A search costs a look for each four reports of a step."
     pub(super) fn charge_search(&mut self, symbol: SymbolId, searches: bool) {
         if searches
             || self.live.iter().any(|o| o.symbol == symbol && o.rests() && o.is_all_or_none())
@@ -227,7 +228,7 @@ impl ReferenceBook {
         }
     }
 
-    /// Puts an order behind its symbol's work.
+    /// Defers an order. With `is_passive`, it is cancelled if it would trade when its turn comes.
     pub(super) fn defer(&mut self, mut order: Order, is_passive: bool) {
         let is_passive = is_passive && !order.is_stop();
         order.deferral = Some(Deferral { after: self.work.serial, is_passive, parked: None });
@@ -235,7 +236,7 @@ impl ReferenceBook {
         self.live.push(order);
     }
 
-    /// Leaves the rest of a sweep to later records, ahead of all deferred orders.
+    /// Interrupts an order's matching, and makes it the first deferred order, to be resumed later.
     pub(super) fn park(&mut self, mut order: Order, sweep: (Bounds, usize)) {
         order.deferral =
             Some(Deferral { after: self.work.serial, is_passive: false, parked: Some(sweep) });
@@ -243,7 +244,7 @@ impl ReferenceBook {
         self.live.insert(0, order);
     }
 
-    /// Gives a deferred order its turn.
+    /// Matches the deferred order `self.live[at]`, or cancels it if it is no longer allowed.
     fn admit(&mut self, at: usize) {
         let mut order = self.live.remove(at);
         let deferral = order.deferral.take().expect("it was deferred");
@@ -279,7 +280,7 @@ impl ReferenceBook {
         ends && self.is_busy(order.symbol)
     }
 
-    /// The sessions that wait for answers; NONE where nobody does.
+    /// For each unfinished phase change and mass cancel, the session awaiting its answer, or NONE.
     pub(super) fn askers(&mut self) -> impl Iterator<Item = &mut SessionSlot> {
         let changes = self.work.backlogs.values_mut().flat_map(|backlog| {
             backlog.waiting.iter_mut().chain(backlog.leaving.as_mut().map(|it| &mut it.change))

@@ -1,4 +1,4 @@
-//! The risk checks that read two parties at once: a session and an account, or a firm.
+//! The risk checks of a request. Each tests two *parties* (sessions, accounts or firms) at once.
 //!
 //! Inputs -> outputs: two parties and a request -> the first reason to reject it, if any.
 //! Invariants: a check changes nothing.

@@ -1,11 +1,11 @@
-//! The risk limits of one party, and what they allow of a single order.
+//! The risk limits of one session, account or firm, and what they allow of a single order.
 //!
 //! Inputs -> outputs: a value or a price -> whether it is beyond the limits.
 //! Not here: the state that limits on rate, open orders and positions need (risk.rs).
 
 use gavel_types::{Price, SetRisk};
 
-/// The risk limits of one session or account; 0 means unlimited.
+/// A set of risk limits; 0 means unlimited.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(crate) struct Limits {
     pub(crate) qty_max: u64,
@@ -32,7 +32,8 @@ impl Limits {
         }
     }
 
-    /// These limits, with the tighter of both on quantity, value and price.
+    /// These limits, with `qty_max`, `notional_max` and `collar` from `other` where that is
+    /// tighter.
     pub(crate) fn tightened(self, other: &Self) -> Self {
         // Subtracting 1 wraps the 0 that means "unlimited" to the largest number.
         let tighter = |a: u64, b: u64| a.wrapping_sub(1).min(b.wrapping_sub(1)).wrapping_add(1);
@@ -50,7 +51,7 @@ impl Limits {
         self.notional_max != 0 && notional > u128::from(self.notional_max) * units
     }
 
-    /// True if a price is outside the collar around the market's.
+    /// True if `price` is further than `collar` from `market`; false if any of the three is unset.
     #[inline(always)]
     pub(crate) fn is_far(&self, price: Price, market: Option<Price>) -> bool {
         let far = |market: Price| price.0.abs_diff(market.0) > self.collar as u64;

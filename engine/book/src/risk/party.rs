@@ -1,4 +1,4 @@
-//! The risk state of one session, account or firm, and the request that is checked against it.
+//! The risk state of a *party* (a session, account or firm), and the request checked against it.
 //!
 //! Not here: the table of all parties (risk.rs), the order of the checks (checks.rs).
 
@@ -7,13 +7,12 @@ use crate::orders::Order;
 use crate::recent::{Fields, Hashed, Recent, Sender};
 use gavel_types::{Nanos, OrderRejectReason, Price, Qty};
 
-/// Units per token, so that a bucket that refills at n tokens a second gains n units a nanosecond.
+/// What one request takes from the rate limit's token bucket, in the bucket's *units*. A rate of n
+/// requests a second then adds n units a nanosecond.
 pub(super) const TOKEN: u64 = 1_000_000_000;
 
-/// Nanoseconds of a millisecond.
 const MS: u64 = 1_000_000;
 
-/// The risk state of a session or an account.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Party {
     pub(crate) limits: Limits,
@@ -22,17 +21,18 @@ pub(crate) struct Party {
     /// The token bucket's content at `filled_at`, in units.
     pub(crate) units: u64,
     pub(crate) filled_at: Nanos,
-    /// The last new order that passed, and its time; kept only if the duplicate check is on. No
-    /// other party's orders can push it out, as they can its entries in [`Recent`].
+    /// The last new order that passed the checks, and its time; kept only for the duplicate check.
+    /// Unlike the entries of [`Recent`], it cannot be evicted by other parties' orders.
     pub(crate) last: (Fields, Nanos),
     /// The number of the newest entry of [`Recent`] when the limits were set.
     pub(crate) limited_after: u64,
     /// Live orders; not counted here for sessions.
     pub(crate) live: u32,
-    /// True while a recount is under way for the party: its live orders and open quantities are
-    /// those of the slots below [`super::Risk::recounted`].
+    /// True while the party's orders are being counted again. Until then its live orders and open
+    /// quantities cover only the order slots below [`super::Risk::recounted`].
     pub(crate) is_stale: bool,
-    /// The last TrdMatchID before the party was tracked: its positions hold the later trades.
+    /// The last TrdMatchID before the party's positions were counted. They include only later
+    /// trades.
     pub(crate) since: u64,
 }
 
@@ -77,8 +77,8 @@ impl Party {
         has_burst && self.units <= u64::from(self.limits.rate_burst) * TOKEN
     }
 
-    /// Sets new limits, fills the token bucket and forgets the party's orders up to the entry
-    /// `newest` of [`Recent`].
+    /// Sets new limits and fills the token bucket. From now on the duplicate check ignores the
+    /// party's entries of [`Recent`] up to the number `newest`.
     pub(crate) fn limit(&mut self, limits: Limits, now: Nanos, newest: u64) {
         self.limited_after = newest;
         self.limits = limits;
@@ -95,7 +95,8 @@ impl Party {
         self.units.saturating_add(gained).min(full)
     }
 
-    /// Charges a request that passed all checks. `units` is the bucket's content before it.
+    /// Takes a token for an accepted request, and remembers the order for the duplicate check.
+    /// `units` is the bucket's content before the request.
     #[inline(always)]
     pub(super) fn pass(
         &mut self,
@@ -144,10 +145,9 @@ pub(crate) enum Memory {
     None,
     /// The check compares the order with each party's last order, and stores it as the last.
     Last,
-    /// The check also searches the recent orders, and stores nothing.
+    /// The check compares with the last order and with those in [`Recent`], and stores nothing.
     Read,
-    /// The check also searches the recent orders, and stores the order as the last and a recent
-    /// one.
+    /// As `Read`, but stores the order as each party's last, and in [`Recent`].
     Recent,
 }
 
@@ -173,7 +173,8 @@ pub(crate) struct Wish {
 }
 
 impl Wish {
-    /// Checks a position limit. `held` is as [`crate::positions::Position::held`] gives it.
+    /// Checks the party's position limit. `held` is its position if all its live orders on this
+    /// side filled; `None` (unknown) fails any limit.
     #[inline(always)]
     pub(super) fn check_position(
         &self,

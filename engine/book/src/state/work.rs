@@ -1,4 +1,5 @@
-//! The part of a snapshot that version 5 of the rules adds: above all, the work that is left.
+//! The snapshot sections that version 5 of the rules adds. Most hold *work* that is left to later
+//! records: unfinished mass cancels and phase changes, and the orders deferred behind them.
 //!
 //! ```text
 //! SectionHead mass cancels  a MassCancel each, oldest first
@@ -24,10 +25,10 @@ use gavel_contract::{BadState, StateSink, StateSource};
 use gavel_types::{Account, FirmId, Price, SessionSlot};
 use zerocopy::{FromBytes, FromZeros, Immutable, IntoBytes, TryFromBytes};
 
-/// No real log can reach a larger number of mass cancels and phase changes.
+/// The largest serial number of a mass cancel or phase change to restore. No real log reaches it.
 const SERIAL_MAX: u64 = 1 << 60;
 
-/// The counters of the work, and the lengths of its sections.
+/// The serial numbers of [`crate::steps::Work`], and the number of rows in each section.
 #[derive(Clone, Copy, Debug, FromBytes, IntoBytes, Immutable)]
 #[repr(C)]
 pub(super) struct WorkHead {
@@ -53,7 +54,7 @@ struct BacklogRow {
 const _: () = assert!(size_of::<MassCancel>() == 56 && size_of::<BacklogRow>() == 488);
 
 impl WorkHead {
-    /// `None` for a book that has nothing to save here.
+    /// The head for `book`; `None` if its snapshot needs none of these sections.
     pub(super) fn of(book: &Book) -> Option<Self> {
         let work = &book.work;
         let has_since = book.risk.positions.list().iter().any(|it| it.since != 0);
@@ -92,7 +93,7 @@ impl WorkHead {
         check(fits, "a counter is out of range").map(|()| work)
     }
 
-    /// Restores the work of a book whose orders are restored.
+    /// Reads the sections into `book`, whose orders must be restored already.
     pub(super) fn take_sections(
         &self,
         book: &mut Book,
@@ -187,7 +188,8 @@ fn is_session_or_none(book: &Book, session: SessionSlot) -> bool {
     session == SessionSlot::NONE || session.0 < book.session_orders.sessions_max()
 }
 
-/// True if a walk is at a session, and at one of its live orders of `within` or at none.
+/// True if a mass cancel's saved progress is valid: `session` is in range, and `kept` is NIL or a
+/// live order of that session in the symbol `within` (NONE for any).
 fn is_walk(book: &Book, Walk { session, kept }: Walk, within: BookIndex) -> bool {
     let is_kept = || {
         let node = book.orders.node(kept);
@@ -225,7 +227,7 @@ fn take_backlog(
         let node = (slot.0 < book.orders.capacity()).then(|| book.orders.node(slot));
         node.is_some_and(|node| node.is_at_level() && node.order.book == place)
     };
-    // An uncross that has filled every order may outlast the definition that gave its price.
+    // Check an uncross's price only while orders are left: an empty symbol may have been redefined.
     let is_priced = matches!(leaving.stage, Stage::Vet | Stage::Trade) && symbol.live > 0;
     let is_price = |price| price == Price::NULL || symbol.rules.is_legal_price(price);
     let is_aggressor = || !book.orders.order(head).is(flag::WAITS | flag::ALL_OR_NONE);

@@ -1,4 +1,5 @@
-//! A seeded search for the costliest legal book: large heaps of like orders, and requests at them.
+//! A seeded search for the book in which one record reads the most orders and levels. Each book is
+//! built from *heaps*, thousands of similar orders made from one seed, and gets random requests.
 //!
 //! The book itself asserts, under the feature `verify`, that no record reads more than its bound.
 //! This search makes books that are larger than that bound, and keeps the heaps that cost most.
@@ -16,7 +17,7 @@ const REQUESTS: usize = 60;
 const STEERING: SessionSlot = SessionSlot(9);
 const LATER: Nanos = Nanos(1_000_000);
 
-/// A book under search, and the most that one of its records has read.
+/// A book under test. `worst` is the most orders and levels that one record has read.
 struct Search {
     book: Book,
     index: u64,
@@ -30,7 +31,7 @@ impl Search {
         let stamp = Stamp { index: Index(self.index), term: Term(1), time: self.now };
         let (before, mut reports) = (self.book.reads(), Vec::new());
         self.book.apply_whole(&LogRecord { stamp, command }, &mut reports);
-        // A step may end with one all-or-none order's trades.
+        // A record may exceed its budget of reports by the trades of one all-or-none order.
         assert!(reports.len() <= 3 * STEP_REPORTS as usize + 2 * 257, "{command:?}");
         self.worst = self.worst.max(self.book.reads() - before);
     }
@@ -46,7 +47,6 @@ impl Search {
         self.apply(Command::set_phase(STEERING, SeqNo(1), &asked));
     }
 
-    /// Enters many like orders at neighbouring prices.
     fn heap(&mut self, seed: u64) {
         let mut random = Random::new(seed);
         let (session, order) = (SessionSlot(random.below(3) as u32), any_order(&mut random, 10));
@@ -146,7 +146,7 @@ fn cost_of(heaps: &[u64; HEAPS], random: &mut Random) -> u64 {
     search.worst
 }
 
-/// Changes one heap at a time, and keeps the change if the book has become no cheaper.
+/// Replaces one heap a round, and keeps it unless reads fall. Returns the most reads of a record.
 fn search(seed: u64, rounds: u64) -> u64 {
     let mut random = Random::new(seed);
     let mut best = (0, [(); HEAPS].map(|()| random.below(1 << 40)));

@@ -1,4 +1,4 @@
-//! Saves and restores the work that the naive book's records have left, as 64-bit words.
+//! Saves and restores the naive book's unfinished work, such as mass cancels, as 64-bit words.
 
 use super::super::ReferenceBook;
 use super::super::mass::MassCancel;
@@ -12,7 +12,7 @@ use gavel_types::{
     Account, CancelReason, FirmId, OrderId, SessionSlot, Side, SymbolId, TradingPhase,
 };
 
-/// Stands for a part of a scope that is not given.
+/// Saved in place of a mass cancel's session, symbol, account or firm if it does not filter by it.
 const ALL: u64 = u64::MAX;
 
 impl ReferenceBook {

@@ -30,7 +30,7 @@ fn count(lines: &[String], word: &str) -> usize {
     lines.iter().filter(|line| line.contains(word)).count()
 }
 
-/// Asserts that symbol 2 trades at once.
+/// Asserts that orders in symbol 2 trade at once, while symbol 1 still has unfinished work.
 fn the_other_symbol_trades<M: Subject>(desk: &mut Desk<M>) {
     let other = |order| NewOrder { symbol: SymbolId(2), ..order };
     let mut lines = desk.enter(3, other(sell(1, 10, 100)));
