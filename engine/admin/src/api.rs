@@ -14,7 +14,7 @@ use std::sync::{Arc, Mutex};
 use std::time::Instant;
 use tokio::sync::Semaphore;
 
-/// Most quick reads that run at one time, and also most slow reads. Changes have separate limits.
+/// Most reads that run at once in each of two queues: one for quick reads, one for slow reads.
 pub(crate) const READERS_MAX: usize = 4;
 
 /// Most stops (changes that take a right away) that run at once in each of three queues, or lanes:
@@ -35,7 +35,7 @@ pub(crate) struct Api {
     pub(crate) urgent: Arc<Semaphore>,
     pub(crate) large_body: Arc<Semaphore>,
     pub(crate) tickets: Mutex<Tickets>,
-    /// The requests that were refused with 401, and with 403.
+    /// How many requests were refused with HTTP 401, and how many with 403.
     pub(crate) denied: [AtomicU64; 2],
     denials: Mutex<Refusals>,
     answers: Answers,

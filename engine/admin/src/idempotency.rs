@@ -22,7 +22,7 @@ struct Answer {
 }
 
 impl Answers {
-    /// Runs `change`, unless the call's key has an answer already.
+    /// Runs `change`, or returns the stored reply if the call's Idempotency-Key was seen before.
     pub(crate) fn once(&self, call: &Call, change: impl FnOnce() -> Reply) -> Reply {
         let key = call.header("idempotency-key").filter(|_| call.is_dry_run() == Ok(false));
         let Some(key) = key else { return change() };

@@ -13,11 +13,11 @@ use std::sync::Arc;
 /// A change from a local caller. The channel that it came by has already authorised the caller; the
 /// control socket does so by its file mode.
 pub struct LocalRequest {
-    /// The name of that channel, which the audit trail shows as actor and source.
+    /// The name of the channel that the request came by, audited as both actor and source.
     pub source: &'static str,
     /// Method and path of a route that makes a change.
     pub route: &'static str,
-    /// The route's body.
+    /// The JSON body, as it would be sent to `route` over HTTP.
     pub body: serde_json::Value,
     /// Only check the change.
     pub dry_run: bool,
@@ -26,7 +26,7 @@ pub struct LocalRequest {
 }
 
 impl LocalRequest {
-    /// Returns the expected result once `begin` has accepted the change.
+    /// Starts the change with `begin`. Returns its expected result without waiting for its effect.
     ///
     /// # Errors
     /// If the change is refused.

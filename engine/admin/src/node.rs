@@ -1,4 +1,5 @@
-//! What the API asks of the node behind it.
+//! What the admin API asks of the node behind it. A read's parameter `how` is the *consistency*
+//! that it needs: whether it may be stale, or must show all that was acknowledged before it.
 
 use crate::access;
 use gavel_api::Problem;
@@ -22,7 +23,7 @@ pub struct Caller {
 }
 
 impl Caller {
-    /// When the request arrived, before it waited for its turn.
+    /// When the request arrived, before any time that it spent in a queue.
     #[must_use]
     pub fn received(&self) -> Instant {
         self.received
@@ -35,7 +36,7 @@ impl Caller {
         Note { user: user.name, request, reason, summary: summary.into(), changes: Vec::new() }
     }
 
-    /// Checks a role that a part of the change needs beyond that of its route.
+    /// Checks that the caller has `role`, for a change that needs more rights than its route does.
     ///
     /// # Errors
     /// 403 if the caller lacks it.
@@ -79,7 +80,7 @@ pub trait Node: Send + Sync {
     /// The state of the node, sampled after the call began.
     fn status(&self) -> Status;
 
-    /// As `status`, at less cost to the executor: `venue` may be a second old.
+    /// As `status`, but cheaper for the executor: the result's field `venue` may be a second old.
     fn health(&self) -> Status;
 
     /// Sessions, members and symbols, read after the call began.
@@ -88,7 +89,7 @@ pub trait Node: Send + Sync {
     /// If the executor does not answer.
     fn venue(&self) -> Result<Arc<Venue>, Problem>;
 
-    /// The limits of an account, or of a session that exists or is expected.
+    /// The risk limits of `member`: an account, or a session that exists or is in the register.
     ///
     /// # Errors
     /// If `member` is neither, or the executor does not answer.
@@ -166,7 +167,8 @@ pub trait Node: Send + Sync {
     /// If the consistency cannot be had in time.
     fn fix_sessions(&self, how: Consistency) -> Result<FixSessions, Problem>;
 
-    /// The FIX sessions with their secrets, unless the register's revision is the `known` one.
+    /// The FIX sessions with their secrets. They are left out if the register's revision is
+    /// `known`.
     ///
     /// # Errors
     /// If the consistency cannot be had in time, or the venue is not founded yet.
@@ -184,7 +186,7 @@ pub trait Node: Send + Sync {
     /// If the shadow does not answer.
     fn reports(&self, session: &str, from: ReportsFrom) -> Result<ReportPage, Problem>;
 
-    /// The log's audit trail after an entry, or else its newest entries.
+    /// The entries of the log's audit trail after number `after`; with `None`, the newest entries.
     ///
     /// # Errors
     /// If the consistency cannot be had in time.
@@ -196,7 +198,7 @@ pub trait Node: Send + Sync {
     /// The configuration in force.
     fn configuration(&self) -> Configuration;
 
-    /// Compares a configuration, or the node's file as it is now, with the one in force.
+    /// Compares `text`, or with `None` the node's file on disk, with the configuration in force.
     fn check_configuration(&self, text: Option<&str>) -> ConfigCheck;
 
     /// Checks a change and begins it. A dry run only checks it.

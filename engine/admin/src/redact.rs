@@ -4,8 +4,8 @@
 use gavel_api::model::PASSWORD_HASH_PREFIX;
 use gavel_text::{MASK, names_secret};
 
-/// A valid JSON text without its secrets. With `is_refused`, every value that looks like a key is
-/// hidden too: it may be a secret one in the wrong field.
+/// Masks the secrets in `json`, which must be valid. If the request was refused, also masks every
+/// value that looks like a cryptographic key: it may be a secret key in the wrong field.
 pub(crate) fn without_secrets(mut json: &str, is_refused: bool) -> String {
     let (mut kept, mut follows_secret_key) = (String::new(), false);
     while let Some(begin) = json.find('"') {

@@ -7,8 +7,8 @@ use crate::routes::ROUTES;
 const PAGE: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../../docs/concepts/security.md");
 const WHO: &str = "| a [user of the admin API](../reference/admin-api.md#access) |";
 
-/// The parts of a change of the venue that need more than its route's role. The node checks them
-/// when it has planned the change.
+/// The manual's text for the changes that need the role `admin`, although their routes need less.
+/// The node checks these itself, so they cannot be derived from the table of routes.
 const ADMIN_ONLY: &str = "through the operator's routes, set limits or bands, take a key or an \
     account from a firm that has limits or a switch, remove a FIX session that has some, give a key \
     the role `admin` or `gateway`, turn keys off, and open a drop copy of the whole venue";

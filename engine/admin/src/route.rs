@@ -17,8 +17,8 @@ pub(crate) const ORDER: &str = "GET /admin/session/{id}/order";
 /// Most bytes of a body with a configuration, a firm's accounts or a page of a symbol's orders.
 const LARGE_BODY_BYTES_MAX: usize = 4 << 20;
 
-/// The largest body that is parsed early, to see whether the request is a stop and may skip the
-/// queue.
+/// The largest body that is parsed before it is queued, to see whether the request is an emergency
+/// stop, which may skip the queue.
 const STOP_BYTES_MAX: usize = 16 << 10;
 
 pub(crate) const JSON_LINES: &str = "application/x-ndjson";
@@ -65,7 +65,7 @@ pub(crate) struct Route {
     /// The read takes the parameter `stale`.
     pub(crate) takes_stale: bool,
     pub(crate) parameters: &'static [Parameter],
-    /// The read may wait for the shadow or the disk, so it must not take a thread from the probes.
+    /// The read may wait for the shadow or the disk, so it queues apart from the health probes.
     pub(crate) is_slow: bool,
     pub(crate) media_type: &'static str,
     pub(crate) response: SchemaOf,

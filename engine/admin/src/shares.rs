@@ -17,8 +17,8 @@ const RECORD_EVERY: Duration = Duration::from_secs(600);
 pub(crate) struct Shares(HashMap<String, (Instant, u64)>);
 
 impl Shares {
-    /// Allows one more audit record, if the user's share has room. Returns how many of the user's
-    /// attempts went unrecorded before it.
+    /// Counts a forbidden change by `user`. Returns `None` if it is to get no audit record;
+    /// otherwise the number of the user's attempts that went unrecorded since the last record.
     pub(crate) fn take(&mut self, user: &str, now: Instant) -> Option<u64> {
         let (whole_at, omitted) = self.0.entry(user.into()).or_insert((now, 0));
         let next = now.max(*whole_at) + RECORD_EVERY;

@@ -10,7 +10,7 @@ pub use gavel_api::model::FixTickets;
 use std::collections::{HashSet, VecDeque};
 use std::hash::{BuildHasher, RandomState};
 
-/// Most tickets that a node keeps: four times the most FIX sessions. The oldest go first.
+/// Most tickets that a node keeps: four for each possible FIX session. The oldest are dropped.
 const TICKETS_MAX: usize = 32_768;
 const TICKET_BYTES_MAX: usize = 128;
 

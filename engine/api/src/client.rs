@@ -18,9 +18,9 @@ use tokio_rustls::TlsConnector;
 /// Most bytes of a response.
 pub const RESPONSE_BYTES_MAX: usize = 64 << 20;
 
-/// The header of an export's page with the position up to which trades were read.
+/// The HTTP header that gives the cursor up to which a page of an export has read the trades.
 pub const CURSOR_HEADER: &str = "gavel-cursor";
-/// The header of an export's page with the trades that the node lacks.
+/// The HTTP header in which a page of an export says which trades the node lacks.
 pub const MISSING_HEADER: &str = "gavel-missing";
 
 /// Most connections to one node that are kept for later reads.
@@ -72,7 +72,7 @@ impl Response {
 pub struct Page {
     /// The line of column names; empty for JSON lines.
     pub header: String,
-    /// Whole lines.
+    /// The page's rows, one complete line each.
     pub rows: String,
     /// The position up to which trades were read.
     pub cursor: String,

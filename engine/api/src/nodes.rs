@@ -1,5 +1,5 @@
 //! A client of several nodes of one venue. It reads from the first node that answers, and finds
-//! the primary for a change.
+//! the primary for a change. Each node is given as a *place*: an admin URL or a data directory.
 //!
 //! Invariants: the node that answered last is asked first, for [`DETOUR`]; then the first of the
 //! list again. Connections are kept between reads.
@@ -27,12 +27,11 @@ const DETOUR: Duration = Duration::from_secs(30);
 
 /// The admin APIs of a venue's nodes.
 pub struct Nodes {
-    /// Where each node is found. A *place* is an admin URL or a data directory.
     places: Vec<String>,
     /// Longest time for one request to one node.
     timeout: Duration,
     clients: Mutex<Clients>,
-    /// The place to ask first, and since when.
+    /// The index of the place to ask first, and when it became the first.
     first: Mutex<(usize, Instant)>,
 }
 
@@ -96,13 +95,13 @@ impl Nodes {
     /// The answer to `GET /admin/PATH`.
     ///
     /// # Errors
-    /// If no node gives one: a node's refusal rather than another's silence.
+    /// If every node fails. A node's refusal is returned in preference to a timeout.
     pub fn read<T: DeserializeOwned>(&self, path: &str) -> Result<T, Problem> {
         self.read_within(self.timeout, path)
     }
 
-    /// As [`Self::read`], for an answer that somebody waits for. A node that is cut off takes two
-    /// seconds to say so, and a dead host says nothing, so the other nodes are asked meanwhile.
+    /// As [`Self::read`], but first tries each node with a short timeout. A node that is cut off
+    /// takes two seconds to refuse, and a dead host never answers.
     ///
     /// # Errors
     /// As [`Self::read`].
@@ -111,10 +110,10 @@ impl Nodes {
         soon.and_then(Result::ok).map_or_else(|| self.read(path), Ok)
     }
 
-    /// The answer of the node at this place to `POST /admin/PATH`.
+    /// Sends `POST /admin/PATH` to the node with the index `place`, and returns its answer.
     ///
     /// # Errors
-    /// The node's refusal, or its silence.
+    /// If the node refuses or does not answer.
     pub fn post<T: DeserializeOwned>(
         &self,
         place: usize,
@@ -255,7 +254,7 @@ mod tests {
     use std::io::{BufRead, BufReader, Write};
     use std::net::TcpListener;
 
-    /// A server that closes each connection after two answers. The answer counts connections.
+    /// Starts a server that answers twice on each connection, with that connection's number.
     fn server() -> String {
         let listener = TcpListener::bind("127.0.0.1:0").unwrap();
         let url = format!("http://{}", listener.local_addr().unwrap());

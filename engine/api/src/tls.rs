@@ -57,8 +57,8 @@ pub struct ServerTls {
 }
 
 impl ServerTls {
-    /// With `client_ca_pem`, clients may present a certificate issued by those authorities,
-    /// unless any revocation list in the same text names it.
+    /// Builds the configuration from PEM text. With `client_ca_pem`, clients may present a
+    /// certificate from those authorities, unless a revocation list in that text names it.
     ///
     /// # Errors
     /// The file that does not hold what it should, and why.
@@ -80,7 +80,7 @@ impl ServerTls {
         Ok(Self { identity: Arc::new(certified.into()), authorities, validity, expiry_time })
     }
 
-    /// Why clients refuse the server's certificate at this time, if they do.
+    /// A message if the server's certificate has expired or is not valid yet.
     #[must_use]
     pub fn out_of_date(&self) -> Option<String> {
         out_of_date(self.validity.as_ref()?)
@@ -93,10 +93,10 @@ impl ServerTls {
         Handshake::new(Arc::clone(&self.identity), names, protocols)
     }
 
-    /// The common name of a client's certificate, if it is valid now under these authorities.
+    /// Verifies a client's certificate against `client_ca`, and returns its common name.
     ///
     /// # Errors
-    /// Why it is not, for the operator.
+    /// Why the certificate is not valid now, worded for the operator.
     pub fn client_name(&self, chain: &ClientChain) -> Result<String, String> {
         self.authorities.as_ref().ok_or("client_ca is not set")?.name_of(chain)
     }
@@ -111,7 +111,7 @@ fn out_of_date(Validity { not_before, not_after, .. }: &Validity) -> Option<Stri
     is_early.then(|| format!("the certificate is not valid before {not_before}"))
 }
 
-/// Names the usual kinds of certificates that rustls and ring do not take.
+/// A message if the certificate is older than X.509 version 3 or has a P-521 key: neither works.
 fn unsupported(certificate: &Certificate) -> Option<String> {
     const P_521: &[u8] = b"\x2b\x81\x04\x00\x23";
     let fields = certificate.tbs_certificate();

@@ -114,8 +114,8 @@ impl Appliance {
         })
     }
 
-    /// The topology that the host is tuned for. It differs from [`Appliance::on`] only where the
-    /// isolated CPUs do not suffice: they are then chosen anew.
+    /// The topology that the host should be tuned for. As [`Appliance::on`], but if the CPUs that
+    /// are isolated now do not suit, it chooses cores as if none were isolated.
     ///
     /// # Errors
     /// If the host has too few cores.
@@ -201,8 +201,8 @@ impl Appliance {
         TILES_MIN + self.splits.len()
     }
 
-    /// Tiles take half of the cores. The rest serves interrupts, the kernel's I/O workers and the
-    /// shadow, which executes every order a second time.
+    /// The number of tiles for `cores` cores: about half. The other cores serve interrupts, the
+    /// kernel's I/O workers and the shadow, which executes every order a second time.
     fn tiles_for(&self, cores: usize) -> usize {
         (cores / 2).clamp(TILES_MIN, self.tiles_max())
     }

@@ -1,11 +1,11 @@
-//! `[archive]`: the folder that keeps the log for good.
+//! The configuration's section `[archive]`: where and when the log is copied to the order archive.
 
 use crate::ConfigError;
 use crate::file::File;
 use crate::settings::Check;
 use std::path::PathBuf;
 
-/// The checked section. default.toml explains the keys.
+/// The validated values of `[archive]`. default.toml explains the keys.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ArchiveSettings {
     pub dir: PathBuf,

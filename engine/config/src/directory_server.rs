@@ -10,10 +10,10 @@ use std::path::PathBuf;
 const SECTION: &str = "directory_server";
 const BUILT_IN_ROLES: [&str; 4] = ["viewer", "reader", "writer", "admin"];
 
-/// The checked section. default.toml explains the keys.
+/// The validated values of `[directory_server]`. default.toml explains the keys.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct DirectoryServerSettings {
-    /// Certificate and key.
+    /// The files of the server's certificate and of its private key; `None` without TLS.
     pub tls: Option<(PathBuf, PathBuf)>,
     pub client_ca: Option<PathBuf>,
     pub peer_ca: Option<PathBuf>,

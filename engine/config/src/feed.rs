@@ -1,4 +1,4 @@
-//! `[feed]`: where the public feed is sent, and whom its servers answer.
+//! `[feed]`: where the public feed is sent, and whom its re-request and GLIMPSE servers answer.
 //!
 //! Not here: the time zone's check, which needs the host's tz database (the node).
 
@@ -24,7 +24,7 @@ pub struct ChannelSettings {
     pub glimpse: SocketAddrV4,
 }
 
-/// The checked section. default.toml explains the keys.
+/// The validated values of `[feed]`. default.toml explains the keys.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct FeedSettings {
     pub zone: String,
@@ -39,7 +39,7 @@ pub struct FeedSettings {
 }
 
 impl FeedSettings {
-    /// True if the servers answer this address. A group or a broadcast address is never a client.
+    /// True if the servers answer `client`. They never answer a multicast or broadcast address.
     #[must_use]
     pub fn serves(&self, client: Ipv4Addr) -> bool {
         let is_broadcast = |it: &Ipv4Net| it.prefix_len() < 31 && it.broadcast() == client;
@@ -155,7 +155,7 @@ impl Check<'_> {
         Ok(address)
     }
 
-    /// Checks a line's destinations, and adds them to those that are `used`.
+    /// Parses a line's destinations and appends them to `used`. One already in `used` is refused.
     fn feed_line(
         &self,
         key: &str,

@@ -14,7 +14,7 @@ pub const STP_NAMES: [(&str, StpInstruction); 5] = [
     ("decrement", StpInstruction::Decrement),
 ];
 
-/// What is wrong with one key of an entry.
+/// An invalid value in the configuration or the venue file: its key, the fault and the fix.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Flaw {
     pub key: &'static str,

@@ -24,12 +24,12 @@ fn sha256(bytes: &[u8]) -> Digest {
     digest(&SHA256, bytes).as_ref().try_into().expect("SHA-256 has 32 bytes")
 }
 
-/// What Authenticate gives a user, to send in place of the password.
+/// The token that the call Authenticate returns, which the user then sends in place of a password.
 fn token_of(name: &str, password: &str) -> String {
     gavel_api::sha256_hex(format!("gavel directory token\0{name}\0{password}").as_bytes())
 }
 
-/// A value that only the two ends of one TLS connection know.
+/// The TLS channel binding: a value that only the two ends of this connection know.
 pub(crate) fn binding_of<D>(tls: &ConnectionCommon<D>) -> Digest {
     let exported = tls.export_keying_material([0; 32], b"EXPORTER-gavel-forward", None);
     exported.expect("the handshake is complete")
@@ -69,7 +69,7 @@ impl Credential {
         Self::Password(sha256(token_of(name, password).as_bytes()))
     }
 
-    /// etcd's clients send `token` over gRPC, and a bare `Authorization` with JSON.
+    /// Reads the header `token` (as etcd's gRPC clients send it), or else `Authorization`.
     pub(crate) fn of(headers: &HeaderMap) -> Self {
         let value = headers.get("token").or_else(|| headers.get(hyper::header::AUTHORIZATION));
         let Some(value) = value.filter(|value| !value.is_empty()) else { return Self::None };
@@ -175,14 +175,15 @@ impl Access {
         self.by_certificate.get(name.as_ref()?)
     }
 
-    /// Shows, on the connection with this binding, that this node has the cluster's key: 32 bytes
-    /// for each of its keys. A proof that was sent in plain text is worthless over TLS.
+    /// The proof that this node has the cluster's key: a 32-byte tag for each key that it holds.
+    /// The tags cover the TLS channel binding, so they cannot be replayed on another TLS
+    /// connection.
     pub(crate) fn proof(&self, binding: Option<Digest>) -> Bytes {
         let subject = [&b"directory forward"[..], &binding.unwrap_or_default()].concat();
         Bytes::new(self.files.cluster_key.tags(&subject))
     }
 
-    /// The answer to Authenticate.
+    /// Checks a user's name and password for the call Authenticate, and returns the user's token.
     pub(crate) fn log_in(&self, name: &str, password: &str) -> Result<String, Error> {
         if !self.requires_user {
             return Err(Error::AuthNotEnabled);

@@ -39,7 +39,7 @@ pub(crate) fn all(hub: &Hub) -> Vec<Finding> {
     all
 }
 
-/// Why a probe fails, for the finding with this code.
+/// The text for a failed health probe: `code`, with its finding's summary and advice if any.
 pub(crate) fn explain(hub: &Hub, code: &str) -> String {
     let finding = all(hub).into_iter().find(|finding| finding.code == code);
     finding.map_or(code.into(), |it| format!("{code}: {} {}", it.summary, it.action))
@@ -109,8 +109,8 @@ fn own(hub: &Hub) -> Vec<Finding> {
     found
 }
 
-/// Creates the marker file if the store is empty. Returns the marker's path if it exists, to be
-/// removed once the node has caught up.
+/// Creates [`JOINING_FILE`] in `data` if the store is empty. Returns that file's path if it exists,
+/// to be removed once the node has caught up.
 pub(crate) fn mark_joining(
     data: &std::path::Path,
     is_empty: bool,

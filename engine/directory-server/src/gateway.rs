@@ -55,12 +55,12 @@ impl Refusal {
         }
     }
 
-    /// The body of a response.
+    /// This error as the JSON body of an HTTP response.
     pub(crate) fn body(&self) -> Value {
         json!({"error": self.1, "message": self.1, "code": self.0})
     }
 
-    /// The last line of a stream.
+    /// This error as the JSON line that ends a streamed response.
     pub(crate) fn line(&self) -> String {
         let (code, status) = (self.status().as_u16(), self.status().canonical_reason());
         let error = json!({
@@ -84,7 +84,7 @@ impl JsonCall {
         Self { exchange, tag, input: Vec::new(), partial: hub.partial(), lines: VecDeque::new() }
     }
 
-    /// The next line; None when the call is complete.
+    /// Polls for the next line of the response; `None` when the call is complete.
     pub(crate) fn poll_line(&mut self, cx: &Context<'_>) -> Poll<Result<Option<String>, Refusal>> {
         if self.lines.is_empty() {
             let bytes = ready!(self.exchange.poll_output(cx))?.unwrap_or_default();
@@ -99,7 +99,7 @@ impl JsonCall {
         Poll::Ready(Ok(self.lines.pop_front()))
     }
 
-    /// Takes the next part of the input.
+    /// Buffers a chunk of the request's body. A streaming call submits each complete JSON value.
     pub(crate) fn take(&mut self, chunk: &[u8]) -> Result<(), Refusal> {
         self.input.extend_from_slice(chunk);
         if self.input.len() > BODY_BYTES_MAX {
@@ -110,7 +110,7 @@ impl JsonCall {
         Ok(self.partial.keep(&mut self.input)?)
     }
 
-    /// The input has ended. As at etcd, an empty body is an empty request.
+    /// Ends the input, and submits what is buffered. As at etcd, an empty body is an empty request.
     pub(crate) fn finish(&mut self) -> Result<(), Refusal> {
         self.parse(true)?;
         if !self.exchange.takes_many() {
@@ -159,7 +159,7 @@ pub(crate) async fn serve_websocket(
     let mut socket = ServerBuilder::new().limits(limits).serve(TokioIo::new(upgrade.await?));
     let refusal = loop {
         let line = poll_fn(|cx| {
-            // After its only request, a call still reads, to answer pings and to see the end.
+            // A call with a single request keeps reading after it, to answer pings and see a close.
             while (call.exchange.wants_input() || !call.exchange.takes_many())
                 && let Poll::Ready(message) = socket.poll_next_unpin(cx)
             {

@@ -27,7 +27,7 @@ const STREAMS_MAX: u32 = 65_536;
 const STREAM_WINDOW_BYTES: u32 = 1 << 20;
 const CONNECTION_WINDOW_BYTES: u32 = 8 << 20;
 const HEADER_BYTES_MAX: u32 = 64 << 10;
-/// Bytes of one call that wait inside the HTTP/2 library.
+/// Most unsent bytes of one response that the HTTP/2 library buffers.
 const SEND_BUFFER_BYTES: usize = 64 << 10;
 
 pub(crate) async fn serve(hub: &Rc<Hub>, connection: Connection) -> Result<(), h2::Error> {
@@ -136,7 +136,8 @@ type Discard = JoinHandle<()>;
 pub(crate) struct Received {
     /// The body's stream; `None` once it has ended.
     stream: Option<RecvStream>,
-    /// Set if the request states its length. A gRPC client states none, and may never end its body.
+    /// Passes on the [`Discard`] task, so that the response can wait for it. `None` without a
+    /// Content-Length: a gRPC client sends none, and may never end its body.
     on_discard: Option<oneshot::Sender<Discard>>,
 }
 

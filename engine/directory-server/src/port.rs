@@ -1,4 +1,5 @@
-//! A channel between a connection and the service: its caller, and its mailbox of responses.
+//! A *channel* links one call or binary connection to the directory's service. It has a caller, and
+//! a *mailbox* that buffers responses until the connection writes them.
 //!
 //! Invariants: every request of a client passes [`Port::admit`]; all unsent bytes are counted; a
 //! channel that was ended gets nothing but the reason.
@@ -49,7 +50,7 @@ pub(crate) enum Framing {
 #[derive(Default)]
 struct Mailbox {
     framing: Framing,
-    /// `None` for the server's own calls.
+    /// The client that uses the channel; `None` for the server's own calls.
     caller: Option<Caller>,
     bytes: Vec<u8>,
     /// Bytes that the connection has taken and is still writing.
@@ -73,7 +74,7 @@ impl Mailbox {
 
 #[derive(Default)]
 pub(crate) struct Mailboxes {
-    /// Boxed, because the map moves its values with every call that begins or ends.
+    /// Each channel's mailbox. Boxed, because the map moves its values as calls begin and end.
     by_channel: BTreeMap<Channel, Box<Mailbox>>,
     opened: u64,
     pub(crate) buffered: usize,
@@ -101,8 +102,8 @@ impl Mailboxes {
         self.end(|mailbox| mailbox.needs_leader.then_some(Error::NoLeader));
     }
 
-    /// Ends all streams and waits for locks. With `binary`, also ends the connections of the binary
-    /// protocol.
+    /// Ends with `error` every stream, and every call that is waiting for a lock. With `binary`,
+    /// also ends the connections of the binary protocol.
     pub(crate) fn end_lasting(&mut self, error: Error, binary: bool) {
         self.end(|it| (it.may_last || binary && it.framing == Framing::Binary).then_some(error));
     }
@@ -200,7 +201,7 @@ impl Port {
         mailbox.error = (may_last && self.hub.is_stopping()).then_some(Error::Stopping);
     }
 
-    /// Gives a binary connection the credentials of its first frame.
+    /// Authenticates a binary connection's caller with `credential`, taken from its first frame.
     pub(crate) fn present(&self, credential: Credential) {
         if let Some(caller) = &mut self.hub.mailboxes.borrow_mut().of(self.channel).caller {
             *caller = self.hub.access.borrow().caller(&caller.peer, credential);
@@ -226,7 +227,7 @@ impl Port {
         }
     }
 
-    /// Returns a client's request if it may run, and answers it otherwise.
+    /// Returns `request` if the caller may make it. Otherwise sends the refusal and returns `None`.
     pub(crate) fn admit(&self, request: Request) -> Option<Request> {
         match (self.authorize(&request.call), &request.call) {
             (Ok(()), Call::Watch(_)) => return Some(request),

@@ -123,7 +123,7 @@ fn quorum(found: &mut Findings, view: &Replication) {
     }
 }
 
-/// This node's connection to each other member.
+/// The id of each other member, and the state of this node's connection to it.
 fn links(view: &Replication) -> Vec<(u8, Link)> {
     let others = view.members.iter().filter(|it| it.node != view.node && it.state != "removed");
     others.map(|it| (it.node, it.link)).collect()

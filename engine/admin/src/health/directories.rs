@@ -1,5 +1,5 @@
-//! Findings about the members' data directories: old copies, other histories, and why no primary
-//! can be chosen although the nodes reach each other.
+//! Findings about the members' data directories: those that are out of date, hold another history,
+//! or prevent an election although the nodes reach each other.
 
 use super::findings::{Findings, name_nodes};
 use gavel_api::model::Severity::{Critical, Warning};

@@ -6,8 +6,7 @@ use gavel_api::model::Status;
 
 /// A disk with less room than this (bytes), or than a twentieth of its size, is reported.
 const DISK_FREE_BYTES_MIN: u64 = 1 << 30;
-/// The shadow is reported if it is more records behind than this, which is five times the default
-/// interval between snapshots.
+/// Most records that the shadow may lag without a finding: five default snapshot intervals.
 const SHADOW_LAG_ENTRIES_MAX: u64 = 5_000_000;
 
 pub(super) fn check(found: &mut Findings, status: &Status) {

@@ -1,4 +1,4 @@
-//! Findings about the tables that all firms use: one rule for every table, and for every share.
+//! Findings about nearly full tables that all firms use, and about firms' nearly used shares.
 
 use super::findings::Findings;
 use gavel_api::model::Severity::Warning;

@@ -34,7 +34,7 @@ fn each_probe_fails_for_its_own_reasons() {
     assert_eq!(standby(None, 0.0), [true, false, false, false]);
 }
 
-/// Node 1 of three, with its own state and its links to nodes 2 and 3.
+/// The cluster as node 1 of three sees it, given its member state and its links to nodes 2 and 3.
 fn member(state: &str, links: [Link; 2]) -> Replication {
     let member = |node, state: &str, link| ClusterMember { node, state: state.into(), link };
     Replication {
@@ -51,7 +51,7 @@ fn member(state: &str, links: [Link; 2]) -> Replication {
     }
 }
 
-/// A primary whose peer 3 is silent.
+/// The cluster as its primary sees it when node 3 does not answer. `link` is the link to node 3.
 fn primary(link: Link) -> Replication {
     let peer = |node| Peer { node, voter: true, reachable: node == 2, ..Peer::default() };
     let view = member("active", [Link::Connected, link]);

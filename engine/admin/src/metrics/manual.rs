@@ -35,7 +35,7 @@ fn row(family: &str) -> String {
     let mut lines = family.lines();
     let (name, help) = lines.next().unwrap().split_once(' ').unwrap();
     let kind = lines.next().unwrap().rsplit(' ').next().unwrap();
-    // A histogram's last sample is its count, which lacks the label of the buckets.
+    // Take the labels from the last sample: in a histogram that is the count, which has no `le`.
     let labels = lines.next_back().and_then(|it| it.split_once('{')).map(|(_, pairs)| {
         let names: Vec<_> = pairs.split(',').map(|it| it.split_once('=').unwrap().0).collect();
         format!("{{{}}}", names.join(","))

@@ -53,7 +53,7 @@ documents! {
 }
 
 impl Directories {
-    /// True if this connected node is silent because of its directory, not its network.
+    /// True if `node` does not count as a member because of what its data directory holds.
     #[must_use]
     pub fn is_uncounted(&self, node: u8) -> bool {
         [&self.superseded, &self.outside, &self.foreign, &self.stale]

@@ -2,8 +2,8 @@
 
 use super::scalar::{DECIMAL, Scalar};
 
-/// Declares both documents. A field's type in [`Limits`] stands before the arrow, and its type in
-/// [`LimitChange`] after it.
+/// Declares [`Limits`] and [`LimitChange`] from one list of fields, each written as `name: type in
+/// Limits => type in LimitChange`.
 macro_rules! limits {
     ($($(#[$about:meta])* $field:ident: $(#[$form:meta])? $whole:ty => $change:ty,)+) => {
         documents! {

@@ -6,7 +6,7 @@ pub const LIST_ROWS_MAX: usize = 1_000;
 /// A request for a part of a long list.
 #[derive(Clone, Debug)]
 pub struct ListQuery {
-    /// Only names that contain this text, in lower case.
+    /// Lower-case text that a name must contain, ignoring case; empty to match every name.
     pub search: String,
     pub offset: usize,
     pub limit: usize,

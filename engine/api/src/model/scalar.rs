@@ -4,14 +4,14 @@ use serde::de::{self, Deserialize, Deserializer, MapAccess, Visitor};
 use std::borrow::Cow;
 use std::fmt;
 
-/// A decimal number with at most nine decimals.
+/// The regular expression for a decimal number with at most nine digits after the point.
 pub(super) const DECIMAL: &str = r"^[0-9]{1,11}(\.[0-9]{1,9})?$";
 /// The significant digits that a floating-point number is sure to keep.
 const EXACT_DIGITS: usize = 15;
 /// The error for a number with more than [`EXACT_DIGITS`] significant digits.
 pub const INEXACT: &str = "the number has too many digits to be exact: put it in quotes";
 
-/// The text of a string, of a number, or of a date or time of TOML. It is written as a string.
+/// A string, number, or TOML date or time, kept as text. It is always serialised as a string.
 #[derive(Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord, serde::Serialize)]
 pub struct Scalar(pub String);
 

@@ -5,8 +5,8 @@
 use super::{Change, Firm, FixSession, Instrument, Listing, VenueChange, VenueFile};
 
 impl Change {
-    /// True for a stop that needs the shadow: a bust, a removal, a stop in a file, or a delisting
-    /// that has no consent to cancel orders.
+    /// True for a stop that must wait for the shadow: a bust, the removal of a firm or FIX session,
+    /// a stop within a venue file, or a delisting without `cancel_orders`.
     #[must_use]
     pub fn is_slow_stop(&self) -> bool {
         match self {

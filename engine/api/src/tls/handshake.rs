@@ -62,7 +62,7 @@ impl Handshake {
         Self { config: config.into(), witness }
     }
 
-    /// Accepts the connection on tokio.
+    /// An acceptor that performs this handshake on a tokio stream.
     #[must_use]
     pub fn acceptor(&self) -> tokio_rustls::TlsAcceptor {
         Arc::clone(&self.config).into()
