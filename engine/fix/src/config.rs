@@ -13,20 +13,20 @@ pub struct Config {
     /// The firm's TargetCompID: the venue's name.
     pub target: String,
     pub service: Service,
-    /// The numbers of accounts, by their text in Account (1). Digits need no entry.
+    /// Account numbers by the name that a firm sends in Account (1). A number needs no entry.
     pub accounts: BTreeMap<String, Account>,
-    /// Any other text is an account too, with a number made from it.
+    /// Whether a name that `accounts` lacks is accepted too, with its hash as the account number.
     pub takes_any_account: bool,
-    /// Every connection begins at number 1 in both directions.
+    /// Whether every Logon resets the sequence numbers of both directions to 1.
     pub resets_on_logon: bool,
-    /// Cancel on disconnect covers a lost connection, and the firm's own Logout. The node does the
-    /// cancelling, except after a Logon that is refused.
+    /// Whether the session's orders are cancelled after a lost connection, and after the firm's
+    /// Logout. The node cancels them by itself; after a refused Logon the gateway asks it to.
     pub cancels_after_loss: bool,
     pub cancels_after_logout: bool,
-    /// The memory for sent messages that can be sent again. Reports that the firm may not have
-    /// received take up to eight times as much.
+    /// Most bytes of sent messages kept for resends. The store may grow to eight times this rather
+    /// than drop a report that the firm may lack.
     pub resend_bytes: usize,
-    /// The number of reports between two checkpoints of a session with few live orders.
+    /// A checkpoint is written after this many reports, or after more if many orders are live.
     pub checkpoint_reports: u64,
     #[cfg(feature = "mutate")]
     pub mutation: Option<Mutation>,
@@ -69,9 +69,9 @@ pub enum Service {
 pub struct Numbers {
     /// When the operator set them (UTC). A later reset supersedes them.
     pub at: Nanos,
-    /// The number expected of the firm's Logon.
+    /// The MsgSeqNum that the firm's next Logon must have.
     pub next_in: Option<u64>,
-    /// The number of the venue's Logon.
+    /// The MsgSeqNum of the venue's answer to that Logon.
     pub next_out: Option<u64>,
 }
 
@@ -79,11 +79,11 @@ pub struct Numbers {
 #[cfg(feature = "mutate")]
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Mutation {
-    /// An order counts as received when its memo is in the log.
+    /// An order counts as received once the memo before it is logged, even if the order is not.
     MemoCountsAsOrder,
     /// An order that is in the log does not count as received.
     OrderNotCounted,
-    /// A gateway submits its queue although another gateway has had the session.
+    /// A gateway submits its pending requests although another one has taken the session over.
     TakeoverIgnored,
     /// A reset discards the reports that the firm has not received.
     ResetDropsReports,
@@ -91,30 +91,30 @@ pub enum Mutation {
     ResetForgotten,
     /// A checkpoint lacks what each order has traded.
     AvgPxForgotten,
-    /// A takeover reads no further back than the last checkpoint.
+    /// A gateway that takes over does not recover the messages from before the last checkpoint.
     SearchStopsEarly,
     /// A gap fill also covers messages that were not sent yet.
     GapFillOvertakes,
-    /// A ResendRequest behind a gap is not answered.
+    /// A ResendRequest whose own MsgSeqNum is too high is not answered.
     ResendWaitsForGap,
     /// An order with PossResend is entered again.
     PossResendEntered,
-    /// The link passes memos on after the other reports of a poll.
+    /// Reports and memos that arrive together from the node are not sorted by their numbers.
     ReportsUnsorted,
-    /// After a new connection, the link lets the session write before it has the missed reports.
+    /// After reconnecting to the node, a session submits requests before it has the missed reports.
     MissingIgnored,
-    /// A copy that is sent again after a reset lacks PossResend.
+    /// A drop copy omits PossResend from the reports that it sends again after a reset.
     CopyUnflagged,
-    /// A new reader copies the fills of the last copy's record again.
+    /// A restarted drop copy repeats the fills of the log record at which it had stopped.
     CopyRepeatsFill,
-    /// The reader does not go back to an order's first report.
+    /// A drop copy does not look up an order's first report, and so lacks the order's FIX fields.
     CopyLacksOrder,
-    /// A new reader skips the reports that follow the last copy in the same record.
+    /// A restarted drop copy skips the rest of the log record at which it had stopped.
     CopySkipsRestOfRecord,
-    /// When a page of fills ends inside a record, the reader forgets what it has copied of it.
+    /// A drop copy repeats reports of a log record whose fills it has fetched in two requests.
     CopyRepeatsStartOfRecord,
-    /// The reader believes a node that lags when it says that a session has no more reports.
+    /// A drop copy believes a lagging node that says that a session has no more reports.
     CopyTrustsLaggard,
-    /// The two sides of a bust are copied in the order of their fills, and not of their positions.
+    /// A drop copy does not sort the two sides of a bust, so a restart between them can skip one.
     CopyBustsUnsorted,
 }

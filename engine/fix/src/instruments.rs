@@ -74,7 +74,7 @@ impl Instruments {
         self.by_name(name).filter(agrees)
     }
 
-    /// All instruments, by id.
+    /// All instruments, sorted by id.
     pub(crate) fn all(&self) -> impl Iterator<Item = &Instrument> {
         self.by_id.values()
     }

@@ -33,7 +33,7 @@ pub struct Logon {
     pub(crate) resets: bool,
     /// NextExpectedMsgSeqNum (789).
     pub(crate) expects: Option<u64>,
-    /// What is wrong with this Logon. The firm is told only after it is admitted.
+    /// Why this Logon will be refused. The firm is told only once its credentials are accepted.
     pub(crate) objection: Option<&'static str>,
     pub(crate) route: Vec<u8>,
 }
@@ -121,8 +121,8 @@ impl Logon {
 
     /// The Logout for a firm that is not admitted. It uses no MsgSeqNum of the firm's session.
     ///
-    /// It is empty unless the Logon asks for a reset. Engines count such a Logout, and would then
-    /// take the venue's next message for too low.
+    /// It is empty unless the Logon asks for a reset. Otherwise the firm's FIX engine would count
+    /// the Logout, and find the MsgSeqNum of the venue's next message too low.
     #[must_use]
     pub fn refusal(&self, text: &str, now: Now) -> Vec<u8> {
         let (mut fields, mut out) = (Vec::new(), Vec::new());

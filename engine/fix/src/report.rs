@@ -1,4 +1,4 @@
-//! What passes between a session and its binary session at the node.
+//! The requests that a FIX session sends to the node, and the reports that it gets back.
 
 use gavel_types::{
     BusinessReject, CancelReason, CancelReject, ExecBust, ExecCanceled, ExecNew, ExecRejected,

@@ -68,7 +68,7 @@ pub(super) fn group(tag: Tag) -> Option<&'static [Tag]> {
     })
 }
 
-/// The field that gives the length of this data field, which may contain SOH.
+/// If `tag` is a data field, whose value may contain SOH: the tag of the field with its length.
 pub(super) fn length_tag(tag: Tag) -> Option<i32> {
     match tag {
         89 => Some(93),
@@ -99,7 +99,7 @@ pub(super) fn has_tag(version: Version, kind: &[u8], tag: Tag) -> bool {
     (1..=last).contains(&tag) || matches!(tag, 553 | 554 | 789 | 2362 | 2964)
 }
 
-/// True if the version has this MsgType, or leaves it to users.
+/// True if the version defines this MsgType, or reserves it for user-defined messages.
 pub(super) fn has_message(version: Version, kind: &[u8]) -> bool {
     match (version, kind) {
         (_, [b'U', _, ..]) => true,

@@ -21,8 +21,8 @@ pub(crate) enum Split {
     TooLong,
 }
 
-/// Looks at the start of `bytes`. A message with a wrong BodyLength ends at the first CheckSum
-/// field that does not lie before the length that it states.
+/// Says what `bytes` begin with. A message with a wrong BodyLength counts as garbled, up to the
+/// first CheckSum field at or after the end that BodyLength states.
 pub(crate) fn split(bytes: &[u8]) -> Split {
     let bytes = &bytes[..bytes.len().min(MESSAGE_BYTES_MAX)];
     let more = if bytes.len() == MESSAGE_BYTES_MAX { Split::TooLong } else { Split::More };
@@ -63,7 +63,7 @@ fn garbled(bytes: &[u8]) -> Split {
     Split::Garbled((1..bytes.len()).find(|at| may_begin(&bytes[*at..])).unwrap_or(bytes.len()))
 }
 
-/// The position after the SOH of the short field that begins at `from`.
+/// The offset after the field that begins at `from`, which may have [`FIELD_BYTES_MAX`] bytes.
 fn field_end(bytes: &[u8], from: usize) -> Result<usize, Split> {
     let rest = &bytes[from..];
     match rest.iter().take(FIELD_BYTES_MAX).position(|byte| *byte == SOH) {

@@ -2,7 +2,7 @@
 
 use super::{Message, SECRET_TAGS, SOH, Split, Tag, split, tag};
 
-/// BodyLength, CheckSum and the lengths of secret data fields, which tell something of a password.
+/// Fields that are masked in a message with a password, because they reveal its length or its sum.
 const TELLING_TAGS: [Tag; 6] = [
     tag::BODY_LENGTH,
     tag::CHECK_SUM,

@@ -22,8 +22,8 @@ pub(crate) struct Message<'a> {
 }
 
 impl<'a> Message<'a> {
-    /// Reads the bytes of a [`Split::Whole`](super::Split::Whole), with `fields` as its memory.
-    /// `None` if the message is garbled.
+    /// Parses the bytes of a [`Split::Whole`](super::Split::Whole), and overwrites `fields` with
+    /// the place of each field. `None` if the message is garbled.
     pub(crate) fn read(bytes: &'a [u8], fields: &'a mut Vec<Field>) -> Option<Self> {
         fields.clear();
         let mut start = 0;

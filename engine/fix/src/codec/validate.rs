@@ -108,7 +108,7 @@ pub(crate) fn validate(version: Version, message: &Message<'_>) -> Result<(), Fa
     wanted.find(|tag| !seen.has(**tag)).map_or(Ok(()), |tag| Err(Reason::Missing.at(*tag)))
 }
 
-/// Checks a field and, if it counts a group, the group's entries. Returns the fields after them.
+/// Checks a field and any repeating group that it begins. Returns what is left of `rest`.
 fn check_field<'a>(
     version: Version,
     message: &Message<'_>,

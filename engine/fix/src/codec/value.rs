@@ -16,7 +16,7 @@ pub(crate) fn integer(digits: &[u8]) -> Option<u64> {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum BadDecimal {
     Format,
-    /// A digit would be cut off.
+    /// The number has more decimals than the units allow.
     TooFine,
     TooLarge,
 }
@@ -42,8 +42,8 @@ pub(crate) fn decimal(text: &[u8], scale: u8) -> Result<i128, BadDecimal> {
     units.map(|units| sign * i128::from(units)).ok_or(BadDecimal::TooLarge)
 }
 
-/// A UTCTimestamp: `YYYYMMDD-HH:MM:SS`, and up to twelve decimals. Times before 1970 and after
-/// 2554 are the earliest and the latest `Nanos`.
+/// Parses a UTCTimestamp: `YYYYMMDD-HH:MM:SS`, and up to twelve decimals. Times before 1970 or
+/// after 2554 are clamped to the range of `Nanos`.
 pub(crate) fn timestamp(text: &[u8]) -> Option<Nanos> {
     let (head, fraction) = text.split_at_checked(17)?;
     if (head[8], head[11], head[14]) != (b'-', b':', b':') {

@@ -101,7 +101,7 @@ fn put_tag(out: &mut Vec<u8>, tag: Tag) {
     out.push(b'=');
 }
 
-/// Appends at least `width` digits.
+/// Appends `value` in decimal, padded with leading zeros to `width` digits.
 fn put_digits(out: &mut Vec<u8>, mut value: u64, width: usize) {
     let start = out.len();
     while value > 0 || out.len() - start < width {

@@ -5,11 +5,11 @@ use crate::fold::{Execution, Orders, Reader, orders_in};
 use crate::{Instruments, Report};
 use gavel_types::Stamp;
 
-/// Follows the orders of one session, FIX or binary, from any of its reports on.
+/// Tracks the orders of one session, FIX or binary. It may begin at any of the session's reports.
 ///
-/// An order that was entered before that report has its number as ClOrdID, unless a checkpoint
-/// names it first. Its AvgPx is that of the fills that were read, and its reports say so.
-/// Give it memos only if they are a FIX session's: those of other sessions are a client's own.
+/// An order that was entered before the first report read has the node's numeric ClOrdID, unless a
+/// checkpoint names it first. Its AvgPx is that of the fills that were read, and its reports say
+/// so. Give it memos only if they are a FIX session's: those of other sessions are a client's own.
 #[derive(Debug, Default)]
 pub(crate) struct Copier {
     reader: Reader,

@@ -1,8 +1,9 @@
-//! The reader's traffic: requests to the nodes, and batches for the connection.
+//! The I/O of a drop copy's *reader*, the task that finds the reports to copy. It fetches pages of
+//! fills and reports from the nodes, and passes batches of items to the firm's connection.
 //!
 //! Invariants: a request is repeated until a node answers it or the connection ends. A session
-//! counts as having no more reports only if a node says so that has all records of the last page of
-//! fills, because a node that lags gives the same answer.
+//! counts as having no more reports only if the node that says so has applied all log records of
+//! the last page of fills: a lagging node would say so too early.
 //! Limits: [`BATCH_ITEMS`], [`PATIENCE_NS`].
 
 use super::port::{Fills, Over, Port, Refusal, ReportsFrom, Stored};
@@ -26,11 +27,11 @@ pub(super) struct Exchange<P> {
     pub(super) port: P,
     pub(super) task: Task,
     batch: Vec<Item>,
-    /// The last record that the last page of fills reaches into.
+    /// The index of the last log record that the latest page of fills covers, wholly or in part.
     needed: u64,
-    /// The node that is asked to confirm an empty page of reports.
+    /// The node that is asked to confirm that a session has no more reports. Not a Raft witness.
     witness: usize,
-    /// The witness's progress, if it has shown that it has the record `needed`.
+    /// What the node `witness` has answered, if that shows that it has the record `needed`.
     progress: Option<Progress>,
 }
 
@@ -46,7 +47,7 @@ impl<P: Port> Exchange<P> {
         Self { port, task, batch: Vec::new(), needed: 0, witness: 0, progress: None }
     }
 
-    /// Queues an item. It waits while the connection is behind.
+    /// Adds an item to the batch. A full batch is sent, which waits while the connection is behind.
     pub(super) async fn push(&mut self, item: Item) -> Result<(), Over> {
         self.batch.push(item);
         if self.batch.len() < BATCH_ITEMS { Ok(()) } else { self.flush().await }
@@ -98,7 +99,7 @@ impl<P: Port> Exchange<P> {
         self.progress.as_ref()?.ends.get(&of.0).copied()
     }
 
-    /// Asks the witness for reports. If it lags or fails, the next node becomes the witness.
+    /// Asks the node `self.witness` for reports. If it lags or fails, the next one takes its place.
     fn ask_witness(&mut self, of: SessionUuid, from: ReportsFrom) -> Result<Vec<Stored>, Refusal> {
         let page =
             self.check_witness().and_then(|()| self.port.reports(Some(self.witness), of, from));
@@ -108,8 +109,8 @@ impl<P: Port> Exchange<P> {
         page
     }
 
-    /// Fails unless the witness has applied the needed record. The test is a request for the fills
-    /// after that record, which a node that lags refuses.
+    /// Fails unless the node `self.witness` has applied the record `self.needed`. The test is a
+    /// request for the fills after that record, which a node that lags refuses.
     fn check_witness(&mut self) -> Result<(), Refusal> {
         if self.progress.as_ref().is_none_or(|it| self.port.now().mono.since(it.at) > PROGRESS_NS) {
             let page =

@@ -5,8 +5,9 @@
 //!           report store --+--> the reader -------+--> memos of the drop copy's own session
 //! ```
 //!
-//! The trade store decides which fills are copied. The reports of the sessions that traded add what
-//! it lacks, such as a FIX order's ClOrdID, and give the reports that are no fills.
+//! The *reader* is a background task that fetches from the nodes. The trade store decides which
+//! fills are copied. The reports of the sessions that traded add what it lacks, such as a FIX
+//! order's ClOrdID, and give the reports that are no fills.
 //!
 //! Invariants: a copy and its position enter the log together, so any gateway goes on after the
 //! last one. A News message names the reports that no node has any more.
@@ -35,9 +36,9 @@ const MARK_NS: u64 = 60_000_000_000;
 /// A report's place among those of the whole venue. It is the same on every node.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
 struct Position {
-    /// The record that made the report.
+    /// The index of the log record that made the report.
     index: u64,
-    /// The report's ExecID. Busts come after every ExecID of their record.
+    /// Orders the reports of one record: the ExecID, or for a bust a number above every ExecID.
     key: u64,
 }
 
@@ -60,9 +61,9 @@ impl Position {
 enum Item {
     /// A report that is not copied. It keeps the session's `Copier` up to date.
     Context(SessionUuid, Stamp, Report),
-    /// A report to be copied, with its place and, if that is known, its account.
+    /// A report to be copied, with its position and its account (0 if that is not known).
     Copy(SessionUuid, Stamp, Report, Position, u32),
-    /// The session's `Copier` is dropped, because its reports restart at an earlier one or end.
+    /// Drop this session's `Copier`: the reader rereads the session, or no longer follows it.
     Forget(SessionUuid),
     /// Everything up to this position has been copied.
     Reached(Position),
@@ -76,17 +77,17 @@ pub struct Batch(Vec<Item>);
 /// What a drop copy's reader is to read. [`Task::run`] reads it.
 #[derive(Clone, Copy, Debug)]
 pub struct Task {
-    /// The place of the last copy in the log; the default if there is none.
+    /// The position up to which earlier connections have copied; the default if none has.
     position: Position,
-    /// The current day is copied again.
+    /// Whether the current trading day is copied again from its start.
     wants_day: bool,
-    /// Execution reports that are no fills are copied too.
+    /// Whether all execution reports are copied, and not only fills and busts.
     wants_all: bool,
     #[cfg(feature = "mutate")]
     mutation: Option<crate::Mutation>,
 }
 
-/// The part of a drop copy that runs in its connection's turns.
+/// The connection's side of a drop copy: it passes what the reader finds to the FIX session.
 pub struct DropCopy<R> {
     reader: R,
     wants_all: bool,
@@ -95,7 +96,7 @@ pub struct DropCopy<R> {
     has_begun: bool,
     batch: std::vec::IntoIter<Item>,
     copiers: HashMap<[u8; 16], Copier>,
-    /// The place of the last copy before this connection. Earlier ones are flagged as PossResend.
+    /// The position that earlier connections had reached. Copies up to it are sent with PossResend.
     sent_before: Position,
     last: Position,
     /// When the position was last logged (monotone).

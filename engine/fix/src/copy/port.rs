@@ -1,4 +1,5 @@
-//! The ports of a drop copy, and the pages that the nodes answer with.
+//! The ports of a drop copy's *reader*, the task that fetches the reports to copy from the nodes,
+//! in pages, and passes them to the firm's connection.
 //!
 //! The reader's waits are futures. A gateway gives the reader a thread, on which they block. The
 //! simulator suspends the reader there, and resumes it in virtual time.
@@ -10,7 +11,7 @@ use std::time::Duration;
 
 /// The port through which a connection reaches its reader. Dropping it ends the reader.
 pub trait Reading {
-    /// Begins [`Task::run`] beside the connection. Returns false if that is not possible.
+    /// Starts the reader, [`Task::run`], in the background. Returns false if that is not possible.
     fn start(&mut self, task: Task) -> bool;
     /// The oldest batch that the reader has sent and the connection has not taken.
     fn next_batch(&mut self) -> Option<Batch>;
@@ -27,8 +28,8 @@ pub trait Port {
     /// The cursor before the current day, and the time at which that day began. In a venue without
     /// a calendar, `wants_kept` gives the start of all stored trades.
     fn day(&mut self, wants_kept: bool) -> Result<(String, Nanos), Refusal>;
-    /// The fills after a cursor. A node refuses if it has not applied the cursor's record, and
-    /// without `is_partial` also if it lacks trades.
+    /// The fills after the cursor `after`. A node refuses if it has not applied the cursor's
+    /// record. Unless `is_partial` is set, it also refuses if it has lost some of the trades.
     fn fills(
         &mut self,
         node: Option<usize>,
@@ -69,11 +70,11 @@ pub struct Refusal {
 #[derive(Debug)]
 pub struct Fills {
     pub fills: Vec<Fill>,
-    /// Where the next page begins: `INDEX_NTH`, or `INDEX_end` after a whole record.
+    /// The cursor of the next page: `INDEX_NTH` within log record INDEX, or `INDEX_end` after it.
     pub cursor: String,
-    /// Every fill up to and including this record is in this page or before it.
+    /// The index of the last log record whose fills are all in this page or in earlier ones.
     pub whole_until: u64,
-    /// The node has no more for now.
+    /// True if the node has no further fills for now.
     pub finished: bool,
     /// A description of the trades that the node lacks.
     pub missing: Option<String>,
@@ -84,7 +85,7 @@ pub struct Fills {
 /// One side of a trade, or of its bust.
 #[derive(Clone, Copy, Debug)]
 pub struct Fill {
-    /// The record that made the trade or the bust.
+    /// The index of the log record that made the trade or the bust.
     pub index: u64,
     /// The place of the trade or the bust among those of that record.
     pub nth: u32,
@@ -102,7 +103,7 @@ pub struct Fill {
 pub enum ReportsFrom {
     /// At the report with this number.
     Number(u64),
-    /// At the first report after this record, or earlier.
+    /// At or before the session's first report after the log record with this index.
     After(u64),
 }
 

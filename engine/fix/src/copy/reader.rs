@@ -1,4 +1,5 @@
-//! Finds what a drop copy has to send.
+//! The reader: finds what a drop copy has to send. A *source* reads one session's stored reports. A
+//! report's *position* is its place among all reports of the venue.
 //!
 //! Inputs -> outputs: pages of fills, and the reports of the firm's sessions -> items in the order
 //! of their positions.
@@ -17,12 +18,12 @@ use std::collections::{BinaryHeap, HashMap};
 use std::convert::Infallible;
 use std::time::Duration;
 
-/// The pause after a page with fills. It doubles after each empty one, up to [`POLL_MAX`].
+/// The pause between polls after something was copied. Otherwise it doubles, up to [`POLL_MAX`].
 const POLL_MIN: Duration = Duration::from_millis(10);
 const POLL_MAX: Duration = Duration::from_millis(100);
 /// The most sources that are kept for sessions that have ended or are not the firm's.
 const STRANGERS_MAX: usize = 1_024;
-/// Marks the key of a bust's position, and the ExecID of a bust that no session was told of.
+/// The bit that is set in a bust's `Position::key`, and in an ExecID that is made up for a bust.
 const BUST: u64 = 1 << 63;
 
 struct Reader<P> {
@@ -71,8 +72,9 @@ impl Task {
         }
     }
 
-    /// The cursor of the first page of fills, and the reader's `start`. A new drop copy begins with
-    /// the current day, and so does one that wants the day again, unless it is further behind.
+    /// Returns the cursor of the first page of fills, and the position and time at which copying
+    /// starts. A new drop copy starts with the current day. So does one with `wants_day`, unless it
+    /// had stopped before that day.
     async fn find_start(
         self,
         exchange: &mut Exchange<impl Port>,
@@ -116,7 +118,7 @@ impl<P: Port> Reader<P> {
         self.exchange.flush().await
     }
 
-    /// Tells the sources which sessions have new reports, and drops those that are obsolete.
+    /// Tells each source whether its session has new reports, and drops the obsolete sources.
     async fn wake_sources(&mut self, page: &Fills) -> Result<(), Over> {
         let ends: HashMap<_, _> = page.sessions.iter().copied().collect();
         let is_crowded = self.sources.len() > ends.len() + STRANGERS_MAX;
@@ -195,7 +197,7 @@ fn position_of(fill: &Fill) -> Position {
     Position { index: fill.index, key }
 }
 
-/// The report of a bust that the order's session was not told of.
+/// Makes up the report of a bust, for when the order's session has no stored report of it.
 fn bust_of(Fill { trade, account, .. }: &Fill) -> Report {
     Report::Bust(ExecBust {
         order_id: trade.order.order_id,

@@ -1,4 +1,5 @@
-//! Reads one session's stored reports for a drop copy.
+//! Reads one session's stored reports for a drop copy. Those that are not copied are *passed on* as
+//! *context*: the drop copy only learns the state of the orders from them.
 //!
 //! Invariants: every report that is read is passed on once and in order, as context or as a copy.
 //! Before an order's report is copied, the reading goes back to the order's first report, unless
@@ -14,7 +15,7 @@ use std::collections::{HashMap, HashSet, VecDeque};
 /// To find an order's first report, the reading first goes back this many reports, and then eight
 /// times as many at each further step.
 const LOOKBACK_MIN: u64 = 2_048;
-/// The most reports that one step goes back. A FIX session has a checkpoint within that many.
+/// The most reports to go back at once. A FIX session has a checkpoint within that many.
 const LOOKBACK_MAX: u64 = 1 << 20;
 /// The most memos that precede one order; the longest FIX message needs so many.
 const MEMOS_MAX: u64 = 128;
@@ -31,13 +32,13 @@ pub(super) struct Source {
     dry_end: Option<u64>,
     /// The number and the time of the first report that was read.
     first: Option<(u64, Nanos)>,
-    /// How many reports the next step goes back; `None` if the reading cannot go back further.
+    /// How many reports [`Source::step_back`] goes back next; `None` if it cannot go further.
     lookback: Option<u64>,
     /// The live orders whose first report was read.
     known: HashSet<u64>,
     /// The busts that were read, by the ExecIDs of their fills.
     busts: HashMap<u64, Stored>,
-    /// The first and the last number of a gap in the node's reports. The reader takes them, and
+    /// The first and the last number of reports that the node has lost. The caller clears this, and
     /// tells the firm.
     pub(super) lost: Option<(u64, u64)>,
 }
@@ -68,9 +69,9 @@ impl Source {
         Self { session, from, queue, is_dry, end, dry_end, first, lookback, known, busts, lost }
     }
 
-    /// Takes the number of the session's next report, if that is known. The node is asked for more
-    /// reports only if the number has changed. Returns false if the number has fallen, because the
-    /// session's id was reused or the node lags.
+    /// Notes `end`, the number of the session's next report, if that is known. The node is asked
+    /// for more reports only if the number has changed. Returns false if the number has fallen,
+    /// because the session's id was reused or the node lags.
     pub(super) fn wake(&mut self, end: Option<u64>) -> bool {
         let before = std::mem::replace(&mut self.end, end);
         self.is_dry &= end.is_some() && self.dry_end == end;
@@ -101,14 +102,14 @@ impl Source {
         Ok(self.queue.front().copied())
     }
 
-    /// For an order's first report: true if the memos with its ClOrdID have been read, or it needs
-    /// none.
+    /// True if the reading began early enough to include the memos before report `number`, which
+    /// hold a new order's FIX fields. Always true for a binary session.
     fn has_memos_of(&self, number: u64) -> bool {
         let is_read = |(first, _)| first == 1 || first + MEMOS_MAX <= number;
         self.session.fix_id().is_none() || self.first.is_some_and(is_read)
     }
 
-    /// Removes the front report, and notes what it says of its order.
+    /// Removes the oldest queued report, and updates `known` and `busts` from it.
     fn pop(&mut self) -> Option<Stored> {
         let stored = self.queue.pop_front()?;
         match (stored.report, execution(&stored.report)) {
@@ -125,8 +126,7 @@ impl Source {
     }
 
     /// Passes the next report on as context. A bust is left out, because its copy comes from the
-    /// trade store. A binary client's memo is left out too, because its bytes are not a gateway's
-    /// record.
+    /// trade store. So is a binary client's memo, which only that client can interpret.
     pub(super) async fn pass(&mut self, exchange: &mut Exchange<impl Port>) -> Result<(), Over> {
         match self.pop() {
             None | Some(Stored { report: Report::Bust(_), .. }) => Ok(()),
@@ -137,7 +137,7 @@ impl Source {
         }
     }
 
-    /// The next execution report and its place. The other reports before it are passed on.
+    /// Peeks at the next execution report and its position. Other reports before it are passed on.
     pub(super) async fn head(
         &mut self,
         exchange: &mut Exchange<impl Port>,
@@ -151,7 +151,7 @@ impl Source {
         Ok(None)
     }
 
-    /// Passes on all reports before this place.
+    /// Passes on all reports before `position`.
     pub(super) async fn skip_to(
         &mut self,
         position: Position,
@@ -163,7 +163,7 @@ impl Source {
         Ok(())
     }
 
-    /// Takes the execution report at this place, if the node has it.
+    /// Removes and returns the execution report at position `at`, if the node has it.
     pub(super) async fn take(
         &mut self,
         at: Position,
@@ -183,8 +183,8 @@ impl Source {
         }
     }
 
-    /// Reads up to a bust of a fill that happened at `time`. Returns the session's report of
-    /// it, if it got one.
+    /// Reads up to the bust at position `at`, and returns the session's report of it, if any.
+    /// `fill` and `time` are the ExecID and the time of the busted fill.
     pub(super) async fn take_bust(
         &mut self,
         (at, time): (Position, Nanos),

@@ -1,4 +1,5 @@
-//! Serves one firm's connection in turns, from its accepted Logon to its end.
+//! Serves one firm's connection, from its accepted Logon to its end. A *turn* is one round of
+//! reads, timers and writes. The *binary session* is the gateway's session at the primary.
 //!
 //! Inputs -> outputs: the firm's bytes, the binary session and the register -> calls of the FIX
 //! session; its messages -> the firm and the message log.
@@ -21,7 +22,7 @@ const OUTPUT_BYTES: usize = 64 << 10;
 const WRITES_PER_TURN: usize = 16;
 /// A firm is disconnected after it has read nothing for this long while output was waiting.
 const STALL_NS_MAX: u64 = 30_000_000_000;
-/// The longest time for which messages wait for the log after the firm has closed its side.
+/// How long the firm's last messages may take to reach the log after it has closed its socket.
 const LINGER_NS: u64 = 500_000_000;
 /// The least time between two runs of the timers.
 const TICK_NS: u64 = 50_000_000;
@@ -31,7 +32,7 @@ const TICK_NS: u64 = 50_000_000;
 pub enum Next {
     /// Take the next turn at once.
     Turn,
-    /// As [`Next::Turn`]. The binary session has a new connection to wait on.
+    /// Take the next turn at once. The socket to the primary is new, so wait on that from now on.
     Reconnected,
     /// Wait for the firm's socket, the binary session or a timer.
     Wait,
@@ -187,7 +188,7 @@ impl<B: BinarySession, H: Host> Connection<B, H> {
         self.input_bytes -= used;
     }
 
-    /// Writes to the firm. Returns true if more may be written at once.
+    /// Writes to the firm. Returns true if it stopped only because of [`WRITES_PER_TURN`].
     fn write(&mut self, now: Now) -> bool {
         for _ in 0..WRITES_PER_TURN {
             if self.output.is_empty() && self.stalled_since.is_none() {
@@ -250,8 +251,8 @@ impl<B: BinarySession, H: Host> Connection<B, H> {
         }
     }
 
-    /// Checks the firm's credentials in the register if a binary connection has begun, or an
-    /// operator has ended one. Returns the time after the wait for the register.
+    /// Checks the firm's credentials again if a connection to the primary has begun, or an operator
+    /// has ended one. If it had to wait for the register, returns the time after the wait.
     fn confirm_credentials(&mut self) -> Option<Now> {
         let is_due = std::mem::take(&mut self.link.is_new) || self.link.is_dismissed;
         (is_due && !self.is_expelled).then_some(())?;

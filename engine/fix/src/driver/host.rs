@@ -8,10 +8,10 @@ use std::io;
 pub trait Host {
     /// Reads some of the firm's bytes; 0 once the firm has closed its side.
     fn read(&mut self, into: &mut [u8]) -> io::Result<usize>;
-    /// Takes some bytes for the firm. They may wait in memory until [`Host::flush`] succeeds.
+    /// Writes to the firm. The bytes may be buffered until [`Host::flush`] succeeds.
     fn write(&mut self, bytes: &[u8]) -> io::Result<usize>;
     fn flush(&mut self) -> io::Result<()>;
-    /// True if a short read may leave bytes behind, as with TLS.
+    /// True if more input may be waiting after a read that did not fill its buffer, as with TLS.
     fn buffers_input(&self) -> bool;
 
     fn is_stopping(&self) -> bool;
@@ -21,7 +21,7 @@ pub trait Host {
     /// Returns whether a node has confirmed the copy, and the time after the wait. `None` if the
     /// session has no credentials in the register.
     fn confirm_register(&mut self, is_brief: bool) -> Option<(bool, Now)>;
-    /// Gives the session its terms if they have changed, and says if the firm must leave for that.
+    /// Applies changes of the session's entry in the register. `Some` if they end the connection.
     fn follow_register(&mut self, session: &mut Session) -> Option<Dismissal>;
     /// Tells the session of the latest scheduled reset.
     fn follow_schedule(&mut self, session: &mut Session, now: Now);
@@ -31,9 +31,9 @@ pub trait Host {
     /// true if more copies are waiting.
     fn pump_copies(&mut self, session: &mut Session, now: Now) -> bool;
 
-    /// Takes whole messages for the message log.
+    /// Writes whole FIX messages to the gateway's message log.
     fn log(&mut self, _direction: Direction, _messages: &[u8]) {}
-    /// Takes the session's counters for the metrics.
+    /// Updates the gateway's metrics from the session's status.
     fn count(&mut self, _status: Status, _has_primary: bool) {}
     /// Tells the operator that the gateway logs the firm out, and why.
     fn on_dismissal(&mut self, _text: &str) {}

@@ -26,7 +26,7 @@ pub trait BinarySession {
     /// Delivers the reports from this number on again. Returns false, and does nothing, while
     /// reports are missing.
     fn replay_from(&mut self, from: ReportNo) -> bool;
-    /// Sends as many requests as an established connection has room for, and takes no further one.
+    /// Sends as many requests as the connection has room for; the rest stay in the iterator.
     fn submit(&mut self, requests: impl Iterator<Item = Request>);
     /// Drops the connection, and begins a new one that goes on after the last delivered report.
     ///
@@ -77,7 +77,7 @@ pub struct Link<B> {
     heard: Vec<(ReportNo, Heard)>,
     /// An operator has ended the binary connection.
     pub(super) is_dismissed: bool,
-    /// A binary connection has begun. The firm's credentials may have been withdrawn before it.
+    /// A binary connection has just begun, so the firm's credentials must be checked again.
     pub(super) is_new: bool,
     /// The primary has last answered that another gateway has the session.
     pub(super) is_elsewhere: bool,
@@ -92,8 +92,8 @@ enum Heard {
 }
 
 impl<B: BinarySession> Link<B> {
-    /// Continues a kept session, or begins a new one. `connect` gets the last report that the
-    /// session has read, whose number is 0 if there is none.
+    /// Continues the session in `kept`, or begins a new one. `connect` opens the binary session. It
+    /// gets the last report that was read, whose number is 0 if there is none.
     ///
     /// # Errors
     /// Those of `connect`.
@@ -176,8 +176,8 @@ impl<B: BinarySession> Link<B> {
         self.binary.submit(std::iter::from_fn(|| self.session.next_request()));
     }
 
-    /// One turn of a session whose firm is not connected. Returns true while the session still
-    /// needs the node, for its last requests or for a [visit](Session::visit).
+    /// Polls the node and submits requests while no firm is connected. Returns true while the
+    /// session still needs the node, for its last requests or for a [visit](Session::visit).
     pub fn drain(&mut self, now: Now) -> bool {
         self.poll(now);
         self.session.on_timer(now);

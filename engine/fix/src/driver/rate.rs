@@ -6,19 +6,20 @@
 use crate::SECOND_NS;
 use gavel_types::Nanos;
 
-/// What precedes a message's CheckSum, and the bytes from there to its end.
+/// The start of a message's CheckSum field, and the number of bytes from there to the message's
+/// end.
 const TRAILER: &[u8] = b"\x0110=";
 const TRAILER_BYTES: usize = TRAILER.len() + 4;
 
 pub(super) struct Rate {
-    /// The time that one message costs; 0 if there is no limit.
+    /// The time between two messages at the allowed rate; 0 if there is no limit.
     interval_ns: u64,
     /// The time at which all messages read so far would have arrived at exactly the allowed rate
     /// (monotone).
     paid_at: Nanos,
 }
 
-/// The offsets at which a message ends and another begins, or the bytes end.
+/// The offset after each message in `bytes` that is followed by another message or by nothing.
 fn ends(bytes: &[u8]) -> impl Iterator<Item = usize> {
     let windows = bytes.windows(TRAILER_BYTES).enumerate();
     let ends = windows.filter(|(_, it)| it.starts_with(TRAILER)).map(|(at, _)| at + TRAILER_BYTES);
@@ -40,7 +41,7 @@ impl Rate {
         }
     }
 
-    /// Counts the messages in bytes that were read.
+    /// Counts the messages in `read` against the limit.
     pub(super) fn charge(&mut self, now: Nanos, read: &[u8]) {
         if self.interval_ns > 0 && !read.is_empty() {
             let cost_ns = ends(read).count() as u64 * self.interval_ns;

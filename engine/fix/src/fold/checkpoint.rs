@@ -1,4 +1,5 @@
-//! A fold's numbers and live orders as bytes, from which another gateway can begin.
+//! Encodes and decodes checkpoints: the sequence numbers and live orders of a *fold*, which is a
+//! FIX session's state as computed from its reports. Another gateway can begin from a checkpoint.
 //!
 //! A checkpoint describes the fold after one report, and enters the log some reports later. Sent
 //! messages and ended orders are not in it: a gateway gets those by beginning at an earlier one.
@@ -55,7 +56,7 @@ fn parse(mut bytes: &[u8]) -> Option<(Head, Vec<Order>)> {
     Some((head, orders))
 }
 
-/// The fold in a checkpoint, and the number of the report that it takes next.
+/// Decodes a checkpoint. Returns the fold, and the number of the first report to apply to it.
 pub(super) fn read(config: &Config, bytes: &[u8]) -> Option<(Fold, u64)> {
     let (head, orders) = parse(bytes)?;
     let mut fold = Fold {

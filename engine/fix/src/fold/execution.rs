@@ -23,14 +23,14 @@ pub(crate) enum Event {
 #[derive(Clone, Copy, Debug)]
 pub struct Execution<'a> {
     pub(crate) order: &'a Order,
-    /// Empty unless the order's ClOrdID has just changed.
+    /// The order's previous ClOrdID if this event has changed it; else empty.
     pub(crate) orig_cl_ord_id: &'a [u8],
     pub(crate) event: Event,
     pub(crate) exec_id: ExecId,
     pub(crate) time: Nanos,
-    /// Account (1), for an order that did not name one by FIX.
+    /// The Account (1) to report if the order's own FIX message had none.
     pub account: Option<&'a str>,
-    /// The firm may have had this copy before: PossResend (97).
+    /// Whether to set PossResend (97), because a drop copy may have sent this report before.
     pub poss_resend: bool,
 }
 
@@ -39,7 +39,7 @@ impl<'a> Execution<'a> {
         Self { order, orig_cl_ord_id: b"", event, exec_id, time, account: None, poss_resend: false }
     }
 
-    /// Appends the body, under this ClOrdID and without the order's `extra` fields.
+    /// Appends the report's body, without the order's version-specific fields (`Order::extra`).
     pub(crate) fn write(&self, version: Version, cl_ord_id: &[u8], out: &mut Vec<u8>) {
         let Order { state, terms, scale, echo, .. } = self.order;
         match state.order_id.0 {
@@ -77,8 +77,8 @@ impl<'a> Execution<'a> {
         self.write_reason(version, out);
     }
 
-    /// Appends the body of a drop copy. It has the order's `extra` fields as far as this version
-    /// has them and their values, since the receiver would reject the whole report otherwise.
+    /// Appends the report's body for a drop copy. Of the order's version-specific fields, such as
+    /// its parties, it omits those that are invalid in `version`: the firm would reject the report.
     pub(crate) fn write_copy(&self, version: Version, out: &mut Vec<u8>) {
         self.write(version, &self.order.name, out);
         let (last_role, last_sub_type) =

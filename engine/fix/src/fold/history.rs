@@ -1,4 +1,5 @@
-//! Brings a fold up to date: from its last report, or from a checkpoint in the node's history.
+//! Keeps a *fold*, a FIX session's state as computed from its reports, up to date. It goes on from
+//! the last report that it has applied, or from a checkpoint among the node's stored reports.
 //!
 //! A gateway without a fold reads the newest reports. It needs a checkpoint, and after it every
 //! message that the firm may ask for again. Until it has both, it goes back four times as far.
@@ -12,8 +13,8 @@ use crate::{Config, Instruments, Report, SECOND_NS};
 use gavel_types::{ReportNo, Stamp, planted};
 use std::collections::VecDeque;
 
-/// The most reports between the state that a checkpoint describes and the checkpoint's own place in
-/// the log.
+/// The most reports held while searching for a checkpoint. A checkpoint is logged some reports
+/// after the state that it describes, and those reports must be applied to it.
 const HELD_MAX: usize = 1 << 18;
 
 /// A checkpoint is renewed after this time, or this many records of the whole venue, because the
@@ -40,17 +41,17 @@ pub(crate) struct History {
     reader: Reader,
     /// The search for a checkpoint, while the fold lacks reports.
     search: Option<Search>,
-    /// The number of the report that the fold takes next; 0 before the first connection.
+    /// The number of the next report to apply; 0 before the first connection to the node.
     next: u64,
-    /// The number of the first report that was made after the last Establish.
+    /// The number of the node's next report when the gateway last connected to it.
     end: u64,
-    /// The report at which the current reading began; `None` once there is no need to go further
-    /// back.
+    /// The number of the report from which the fold is being rebuilt; `None` once there is no need
+    /// to go further back.
     first: Option<u64>,
     pub(crate) replay: Option<ReportNo>,
     /// The report that completed the last checkpoint, or else the first report that was read.
     checkpoint: Option<(u64, Stamp)>,
-    /// The number of reports that the node no longer had, since the fold was last exact.
+    /// How many reports the node has lost since the fold last knew its outbound MsgSeqNum.
     lost: u64,
 }
 
@@ -69,7 +70,7 @@ impl History {
         }
     }
 
-    /// True if the fold has every report that was made before the last Establish.
+    /// True if the fold has every report from before the gateway last connected to the node.
     pub(crate) fn is_current(&self) -> bool {
         self.next >= self.end
     }
@@ -89,8 +90,8 @@ impl History {
         if self.fold.is_exact { 0 } else { self.lost }
     }
 
-    /// Takes the number of the next report of a newly established session. If the node has fewer
-    /// reports than were folded, the fold begins anew and this returns false.
+    /// Begins catching up on a new connection to the node, whose next report is `end`. If the node
+    /// has fewer reports than the fold has applied, the fold is rebuilt and this returns false.
     pub(crate) fn on_established(&mut self, config: &Config, end: ReportNo) -> bool {
         let is_same = self.next <= end.0;
         self.end = end.0;
@@ -102,7 +103,7 @@ impl History {
         is_same
     }
 
-    /// Discards the fold, and begins this many reports before the end.
+    /// Discards the fold, and begins to rebuild it from the last `count` reports.
     fn read_last(&mut self, count: u64) {
         let first = self.end.saturating_sub(count).max(1);
         let replay = Some(ReportNo(first));
@@ -118,8 +119,7 @@ impl History {
         self.search = Some(Search { from: self.next, ..Search::default() });
     }
 
-    /// Takes the news that the reports below `until` are lost. Returns true if the fold needed
-    /// some.
+    /// Skips the reports below `until`, which the node has lost. True if the fold needed any.
     pub(crate) fn on_lost(&mut self, until: ReportNo) -> bool {
         if self.next == 0 || until.0 <= self.next {
             return false;
@@ -161,7 +161,7 @@ impl History {
             }
         }
         if self.fold.is_exact && self.is_current() && self.search.take().is_some() {
-            // Other gateways need a checkpoint after a restart that followed a loss.
+            // The numbers were set anew after lost history. Make a checkpoint due, to record them.
             self.checkpoint = Some((0, Stamp::default()));
         }
         self.fold.store.trim(config.resend_bytes, unsent);
@@ -178,7 +178,7 @@ impl History {
         }
     }
 
-    /// If this memo completes a checkpoint whose later reports are held, continues from there.
+    /// If `memo` completes a checkpoint, and the reports since are held, rebuilds the fold from it.
     fn search_in(&mut self, config: &Config, memo: &crate::report::Memo, known: &Instruments) {
         let Some(search) = &mut self.search else { return };
         let found = search.parts.push(memo).and_then(|bytes| checkpoint::read(config, bytes));

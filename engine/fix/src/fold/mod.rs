@@ -1,9 +1,10 @@
-//! The state of a FIX session as a function of its binary session's reports.
+//! The *fold*: a FIX session's state, computed from the reports of its binary session at the node.
+//! A *record* is here one decision of the gateway, which it logs as one or more memos.
 //!
 //! Inputs -> outputs: reports and memos in their order -> the firm's next number, the orders, and
 //! the numbered messages for the firm.
-//! Invariants: how many numbers a report takes depends only on the log. A request counts as
-//! received with its answer, so a memo whose order did not reach the log is asked for again.
+//! Invariants: outbound MsgSeqNums depend only on the log. A request counts as received only once
+//! the node has answered it, so the firm is asked to resend an order that did not reach the log.
 //! Not here: connections and timers. What a session decides reaches the fold through the log.
 //! Source: docs/internals/fix-sessions.md.
 
@@ -53,8 +54,8 @@ impl Reader {
         Some(record)
     }
 
-    /// Calls `apply` with the inbound MsgSeqNum after the request that a report answers, and with
-    /// that request. A report that answers none gives `None`.
+    /// Calls `apply`. If `report` answers a request of the firm, `apply` gets the inbound MsgSeqNum
+    /// that follows the request, and the request; otherwise `None`.
     pub(crate) fn on_report<T>(
         &mut self,
         report: &Report,
@@ -83,19 +84,19 @@ impl Reader {
 pub(crate) struct Fold {
     /// The next inbound MsgSeqNum; 0 if it was lost with the history.
     pub(crate) next_in: u64,
-    /// When the numbers were last reset or set (UTC); 0 before the first Logon.
+    /// When the sequence numbers were last reset or set (UTC); 0 before the first Logon.
     pub(crate) began: Nanos,
     /// When the firm sent the last Logon that was answered (UTC).
     pub(crate) logon_time: Nanos,
     /// The last connection ended with an orderly Logout; see [`Entry::Left`].
     pub(crate) has_left: bool,
-    /// The position in its source up to which a drop copy has sent.
+    /// For a drop copy: the position among the venue's reports up to which it has copied.
     pub(crate) cursor: [u8; 16],
     pub(crate) orders: Orders,
     pub(crate) store: Store,
     /// False if reports are missing, so that the outbound MsgSeqNum is not known.
     pub(crate) is_exact: bool,
-    /// The MsgSeqNum of the last answer to a Logon. The session takes it, and begins sending there.
+    /// The MsgSeqNum of the last answer to a Logon, until the connection begins to send from it.
     pub(crate) greeting: Option<u64>,
     /// After lost history: the reports that the firm may not have received, and that have no new
     /// number yet.
@@ -273,7 +274,7 @@ fn class_of(message: &Outgoing<'_>) -> Class {
         | msg_type::ORDER_MASS_CANCEL_REPORT
         | msg_type::ORDER_MASS_ACTION_REPORT
         | msg_type::NEWS => Class::Report,
-        // A Reject is the only answer that its message gets, so it is sent again.
+        // A Reject is the only answer to its message, so a resend must not skip it by a gap fill.
         kind if is_session_message(kind) && kind != msg_type::REJECT => Class::Session,
         _ => Class::Answer,
     }

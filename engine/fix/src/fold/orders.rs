@@ -1,4 +1,4 @@
-//! A session's orders, with what the node's reports lack: texts, terms and the value traded.
+//! A session's orders, with what the node's reports lack: their FIX fields and the value traded.
 //!
 //! Inputs -> outputs: a report, and the request that it answers -> an [`Execution`].
 //! Limits: every live order; [`RETIRED_MAX`] ClOrdIDs that are no longer those of a live order.
@@ -131,9 +131,9 @@ pub(crate) struct Orders {
     /// is.
     retired: VecDeque<(ClOrdId, OrderId)>,
     live: usize,
-    /// The order of the last execution, if it is not in `by_id`: a rejected one, for example.
+    /// Holds the order that [`Self::apply`] last returned if `by_id` lacks it, as after a reject.
     passing: Option<Order>,
-    /// OrigClOrdID (41) of the last execution.
+    /// OrigClOrdID (41) of the execution that [`Self::apply`] last returned.
     former_name: Box<[u8]>,
 }
 
@@ -142,7 +142,7 @@ impl Orders {
         self.live
     }
 
-    /// The live orders, by OrderID.
+    /// The live orders, sorted by OrderID.
     pub(crate) fn live(&self) -> Vec<&Order> {
         let mut live: Vec<_> = self.by_id.values().filter(|order| order.is_live()).collect();
         live.sort_unstable_by_key(|order| order.state.order_id);
@@ -279,7 +279,7 @@ impl Orders {
     }
 }
 
-/// An order of which only a busted fill is known.
+/// Makes up the state of an unknown order from the bust of one of its fills.
 fn busted(bust: &ExecBust) -> OrderState {
     OrderState {
         order_id: bust.order_id,

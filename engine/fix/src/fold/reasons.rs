@@ -1,11 +1,11 @@
-//! The node's reasons as codes that each version's dictionary has, and as text.
+//! Translates the node's reasons for rejects and cancels into each FIX version's codes, and texts.
 
 use crate::codec::Version;
 use gavel_types::{
     BusinessReject, BusinessRejectReason, CancelReason, CancelRejectReason, OrderRejectReason,
 };
 
-/// The code of a reject for which FIX has none.
+/// The reason code "Other", for a reject that no specific FIX code describes.
 pub(crate) const OTHER: u8 = 99;
 /// OrdRejReason (103): the account is unknown.
 pub(crate) const UNKNOWN_ACCOUNT: u8 = 15;

@@ -1,4 +1,4 @@
-//! What a session writes into the log, and how it is cut into memos.
+//! The *records* in which a FIX session logs its decisions, and how they are cut into memos.
 //!
 //! A memo's first byte has its flags, and the other 87 are the next bytes of a record. Integers are
 //! LEB128, and a text follows its length. This format is stored: add kinds, and change none.
@@ -42,7 +42,7 @@ pub(crate) struct Parts {
 }
 
 impl Parts {
-    /// Returns the bytes that this memo completes, with their padding.
+    /// Adds a memo. If it is a record's last, returns the whole record, padded with zeros.
     pub(crate) fn push(&mut self, memo: &Memo) -> Option<&[u8]> {
         if memo[0] & FIRST != 0 {
             self.bytes.clear();
@@ -117,7 +117,7 @@ impl<'a, T: Item<'a>> Item<'a> for Option<T> {
     }
 }
 
-/// Stores a type as another one.
+/// Implements [`Item`] for a type by converting it to and from another type that has it.
 macro_rules! item_as {
     ($($type:ty as $stored:ty: |$this:ident| $to:expr, $back:expr;)+) => {$(
         impl<'a> Item<'a> for $type {
@@ -135,7 +135,7 @@ macro_rules! item_as {
 }
 pub(super) use item_as;
 
-/// Stores a struct field by field.
+/// Implements [`Item`] for a struct by storing the listed fields in order.
 macro_rules! item_of {
     ($type:ty: $($field:ident)+) => {
         impl<'a> Item<'a> for $type {
@@ -172,7 +172,7 @@ item_of!(Record<'a>: next_in entry);
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Entry<'a> {
-    /// A gateway begins to write. The random number tells its memos from those of any other.
+    /// A gateway takes the session. The random number tells this record from another gateway's.
     Claim(u64),
     /// The firm has sent a message that needs no answer.
     Heard,
@@ -182,13 +182,13 @@ pub(crate) enum Entry<'a> {
     Delivered(u64),
     Send(Outgoing<'a>),
     Greeting(Greeting<'a>),
-    /// A drop copy's cursor, and the ExecutionReport that moved it, if any.
+    /// How far a drop copy has got, and the ExecutionReport that it sends there, if any.
     Copy([u8; 16], Option<Outgoing<'a>>),
-    /// A request that follows as the next message of the binary session.
+    /// The FIX fields of an order or other request, which the gateway submits to the node next.
     Request(Asked<'a>),
     /// A request that the gateway refuses: the reject code and the text.
     Refused(Asked<'a>, u8, &'a [u8]),
-    /// A request for the status of this order, which the fold knows.
+    /// A request that the gateway answers by itself, with the status of this order.
     Status(Asked<'a>, OrderId),
 }
 
@@ -238,7 +238,7 @@ pub(crate) const POSS_RESEND: &[u8] = b"97=Y\x01";
 pub(crate) struct Outgoing<'a> {
     /// MsgType (35).
     pub(crate) kind: &'a [u8],
-    /// Further fields of the header.
+    /// Encoded header fields beyond the standard ones, such as TargetSubID or PossResend.
     pub(crate) route: &'a [u8],
     pub(crate) body: &'a [u8],
 }
@@ -247,13 +247,13 @@ item_of!(Outgoing<'a>: kind route body);
 /// The answer to a Logon.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Greeting<'a> {
-    /// A reset of the numbers. It is part of this record, so that no fill comes between it and the
-    /// Logon.
+    /// A reset of the sequence numbers. It is part of this record, so that no fill is numbered
+    /// between the reset and the answer.
     pub(crate) restart: Option<Restart>,
     pub(crate) message: Outgoing<'a>,
     /// When the firm sent the Logon (UTC).
     pub(crate) logon_time: Nanos,
-    /// A News message follows, which says that history is lost.
+    /// Whether a News message follows, to say that the venue has lost reports of the session.
     pub(crate) tells_of_loss: bool,
 }
 item_of!(Greeting<'a>: restart message logon_time tells_of_loss);
@@ -261,11 +261,11 @@ item_of!(Greeting<'a>: restart message logon_time tells_of_loss);
 /// A reset of the sequence numbers, or a jump to other ones.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Restart {
-    /// Scheduled resets and operators' numbers up to this time count as applied (UTC).
+    /// The time of this reset (UTC). It supersedes earlier ones, scheduled or by an operator.
     pub(crate) at: Nanos,
     /// The MsgSeqNum of the answer to the Logon; `None` if only the inbound number changes.
     pub(crate) next_out: Option<u64>,
-    /// The writer had lost the session's history, so the count of reports begins anew.
+    /// True if the gateway had lost the session's history. Sent reports are then counted from 0.
     pub(crate) is_after_loss: bool,
 }
 item_of!(Restart: at next_out is_after_loss);
@@ -277,11 +277,11 @@ pub(crate) struct Asked<'a> {
     pub(crate) kind: &'a [u8],
     pub(crate) cl_ord_id: &'a [u8],
     pub(crate) orig_cl_ord_id: &'a [u8],
-    /// Header fields of the answer.
+    /// Encoded header fields that route the answer back, such as TargetSubID.
     pub(crate) route: &'a [u8],
-    /// Fields of the answer that are valid in every version.
+    /// Encoded body fields that are valid in every FIX version, such as Account and Symbol.
     pub(crate) echo: &'a [u8],
-    /// Fields of the answer that only the session's own version has.
+    /// Encoded body fields that depend on the FIX version, such as the parties.
     pub(crate) extra: &'a [u8],
     /// Side (54) as the firm sent it.
     pub(crate) side: u8,

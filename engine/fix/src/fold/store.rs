@@ -7,7 +7,7 @@ use super::record::{Outgoing, POSS_RESEND};
 use gavel_types::Nanos;
 use std::collections::VecDeque;
 
-/// Reports that the firm may lack are kept up to this many times the configured size.
+/// The store may grow to this many times its size rather than drop a report that the firm may lack.
 const UNDELIVERED_FACTOR: usize = 8;
 
 /// How a message is treated by a resend and by a reset.
@@ -17,7 +17,7 @@ pub(crate) enum Class {
     Session,
     /// An answer to a query. It is sent again on request, and discarded by a reset.
     Answer,
-    /// News about an order. If the firm may lack it, a reset gives it a new number.
+    /// A report, such as a fill. If the firm may lack it, a reset resends it under a new number.
     Report,
     /// A report whose content this gateway does not have.
     Lost,
@@ -25,7 +25,7 @@ pub(crate) enum Class {
 
 #[derive(Clone, Debug)]
 pub(crate) struct Stored {
-    /// The time of the log record that the message follows from.
+    /// The time of the log record that caused the message.
     pub(crate) time: Nanos,
     /// The number of reports before this message, since the session's first day.
     reports_before: u64,
@@ -34,7 +34,7 @@ pub(crate) struct Stored {
     pub(crate) is_repeat: bool,
     route_at: u8,
     body_at: u32,
-    /// MsgType, route and body.
+    /// MsgType, the extra header fields from offset `route_at`, and the body from `body_at`.
     bytes: Box<[u8]>,
 }
 
@@ -112,7 +112,7 @@ impl Store {
         self.lost == 0 && (self.is_whole || self.is_full)
     }
 
-    /// The number of reports below message `number`, if that is known.
+    /// How many reports precede the message with MsgSeqNum `number`, if that is known.
     pub(crate) fn reports_before(&self, number: u64) -> Option<u64> {
         let at_end = (number == self.next()).then_some(self.reports);
         self.get(number).map(|stored| stored.reports_before).or(at_end)
@@ -160,9 +160,9 @@ impl Store {
         owed.into_iter().for_each(|it| self.append(Stored { time, is_repeat: true, ..it }));
     }
 
-    /// Drops the oldest messages beyond `bytes_max`. Unsent messages, from number `unsent` on, and
-    /// reports that the firm may not have received go only beyond [`UNDELIVERED_FACTOR`] times that
-    /// size.
+    /// Drops the oldest messages until the store fits `bytes_max`. Rather than drop an unsent
+    /// message (from MsgSeqNum `unsent` on) or a report that the firm may lack, it lets the store
+    /// grow to [`UNDELIVERED_FACTOR`] times that size.
     pub(crate) fn trim(&mut self, bytes_max: usize, unsent: u64) {
         while self.bytes > bytes_max
             && let Some(oldest) = self.messages.front()

@@ -40,7 +40,8 @@ impl<'a> Draft<'a> {
                 self.scale = order.scale;
                 Ok(order.state.symbol)
             }
-            // An order's reports keep the name that its instrument had when it was entered.
+            // The instrument was renamed, and the firm uses the old name, as the order's reports
+            // do.
             (Some(Err(_)), Some(order)) if self.has_symbol_of(order) => {
                 self.scale = order.scale;
                 Ok(order.state.symbol)

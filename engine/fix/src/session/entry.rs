@@ -1,4 +1,5 @@
-//! Turns a firm's request into a record and a message for the node; here, a NewOrderSingle.
+//! Turns a firm's request into a message for the node, and a record of the FIX fields that the
+//! answer must repeat. The steps for all requests are here, and those for a NewOrderSingle.
 //!
 //! Invariants: no field that changes how an order trades is ignored, and no number is rounded.
 //! Limits: [`TEXT_BYTES_MAX`], [`ECHO_BYTES_MAX`].
@@ -26,13 +27,13 @@ const TEXT_BYTES_MAX: usize = 64;
 /// The most bytes of party and routing fields that an order may have. Its reports repeat them.
 const ECHO_BYTES_MAX: usize = 1_024;
 
-/// The largest error in our estimate of OrigSendingTime.
+/// The largest error in the estimate of when a resent message was first sent.
 const FIRST_SENT_ERROR_NS: u64 = 2 * crate::SECOND_NS;
 
 /// The next step for a request that has been read.
 pub(super) enum Outcome {
     Submit(Application),
-    /// Answer with the status of this order, which the fold knows.
+    /// Answer with the status of this order, without asking the node.
     Status(OrderId),
     /// Answer with the status of each of these orders.
     MassStatus(Vec<OrderId>),
@@ -141,7 +142,7 @@ impl Turn<'_> {
         Some(Nanos(self.now.utc.0.saturating_sub(age_ns)))
     }
 
-    /// True if a resent message may be from before the numbers were last reset or set.
+    /// True if a resent message may date from before the sequence numbers were last reset or set.
     fn is_from_before_reset(&self, message: &Message<'_>) -> bool {
         let (began, stated) =
             (self.peer.began, message.get(tag::ORIG_SENDING_TIME).and_then(timestamp));
@@ -162,7 +163,7 @@ impl Turn<'_> {
             let text = format!("Parties and routing fields may have {ECHO_BYTES_MAX} bytes");
             return Err(Refusal(OTHER, text));
         }
-        // An engine that has missed a reset resends the orders of the day before.
+        // A firm's FIX engine that has missed a reset resends the orders of the day before.
         let is_stale = |time: Nanos| {
             time < self.peer.reset_time || self.peer.began.since(time) > CLOCK_ERROR_MAX_NS
         };
@@ -191,7 +192,7 @@ impl Turn<'_> {
     }
 }
 
-/// Appends the fields that answers repeat, and that not every version has.
+/// Appends the fields of `message` that its answers repeat and that depend on the FIX version.
 fn put_extra(version: Version, message: &Message<'_>, out: &mut Vec<u8>) {
     let is_repeated = |tag| match (message.kind(), version) {
         (msg_type::ORDER_STATUS_REQUEST | msg_type::ORDER_MASS_STATUS_REQUEST, _) => {
@@ -303,7 +304,7 @@ impl Draft<'_> {
         number_of(self.message.get(tag::CL_ORD_ID).unwrap_or_default())
     }
 
-    /// Reads and repeats Account (1).
+    /// Reads Account (1), and adds it to the fields that the answer repeats.
     pub(super) fn account(&mut self) -> Result<Account, Refusal> {
         let Some(text) = self.message.get(tag::ACCOUNT) else { return Ok(Account(0)) };
         self.echo.text(tag::ACCOUNT, text);
@@ -320,7 +321,7 @@ impl Draft<'_> {
         account.ok_or_else(|| Refusal(UNKNOWN_ACCOUNT, "Unknown account".into()))
     }
 
-    /// Reads and repeats the instrument: Symbol (55), or else SecurityID (48).
+    /// Finds the instrument by Symbol (55), or else SecurityID (48), and names it in the answer.
     pub(super) fn symbol(&mut self) -> Result<SymbolId, Refusal> {
         let name = self.message.get(tag::SYMBOL).filter(|name| *name != b"[N/A]");
         let Some(instrument) = self.instruments.named_by(self.message) else {
@@ -383,7 +384,7 @@ impl Draft<'_> {
         }
     }
 
-    /// Reads and repeats ExecInst, MinQty, MaxFloor or DisplayQty, and CashOrderQty.
+    /// Returns ExecInst, MinQty, MaxFloor or DisplayQty, and CashOrderQty; the answer repeats them.
     pub(super) fn options(&mut self) -> Result<(u8, Qty, Qty, u64), Refusal> {
         let (bits, text): (u8, &[u8]) = match self.message.get(tag::EXEC_INST) {
             None => (0, b""),

@@ -1,4 +1,4 @@
-//! The answer to a Logon: resets, numbers set by an operator, and gaps on either side.
+//! Answers a Logon: applies due resets of the sequence numbers, and handles gaps on either side.
 
 use super::Close;
 use super::peer::{Gap, Turn};
@@ -11,7 +11,7 @@ use gavel_types::{Account, ClOrdId, MassAction, MassActionScope, MassActionType,
 use gavel_wire::client::Application;
 
 impl Turn<'_> {
-    /// Answers a Logon with a Logon or a Logout. The fold must have caught up with the log.
+    /// Answers a Logon with a Logon or a Logout. The session must have caught up with the log.
     pub(super) fn greet(&mut self, logon: &Logon) {
         let (due, restart) = self.numbers_for(logon);
         let next_in = if due == 0 { logon.number } else { due };
@@ -110,7 +110,7 @@ impl Turn<'_> {
             _ if logon.resets && logon.objection.is_none() => (1, restart(Some(1))),
             _ if self.config.resets_on_logon => (1, restart(Some(1))),
             _ if !fold.is_exact => {
-                // Asking for older messages could double an order, so the firm's number is taken.
+                // History is lost. Accept the Logon's MsgSeqNum: a resend could double an order.
                 let known = if fold.next_in <= logon.number { fold.next_in } else { 0 };
                 (known, restart(Some(safe_next_out)))
             }

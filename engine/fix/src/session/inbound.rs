@@ -39,7 +39,7 @@ impl Turn<'_> {
         let mut read = 0;
         while self.peer.closed().is_none() {
             if !self.link.has_room() || self.take_early(fields, known) == Step::Wait {
-                // The firm's bytes wait for the log, so the heartbeat timeout must not run.
+                // The gateway holds the firm's messages back, so the firm must not count as silent.
                 if read < bytes.len() {
                     self.peer.heard = self.now.mono;
                 }
@@ -66,7 +66,7 @@ impl Turn<'_> {
         read
     }
 
-    /// A garbled message is ignored. Its number is asked for when the next message shows the gap.
+    /// Counts and skips a garbled message. A resend is requested when the next one shows the gap.
     fn on_garbled(&mut self) {
         self.counts.garbled += 1;
         self.peer.garbled = self.peer.garbled.saturating_add(1);
@@ -75,7 +75,7 @@ impl Turn<'_> {
         }
     }
 
-    /// Processes the held messages that are now next in sequence.
+    /// Processes the messages that had arrived out of sequence, and whose turn has now come.
     fn take_early(&mut self, fields: &mut Vec<Field>, known: &Instruments) -> Step {
         while let Some(first) = self.peer.gap.early.first_entry()
             && *first.key() <= self.peer.next_in
@@ -164,7 +164,7 @@ impl Turn<'_> {
         false
     }
 
-    /// A Logout is answered whatever its number. A gap before it is asked for at the next Logon.
+    /// Handles a Logout whatever its MsgSeqNum. Missing messages are requested at the next Logon.
     fn on_logout(&mut self, number: u64) {
         let is_in_turn = self.consume(number);
         self.mark_farewell();
@@ -215,7 +215,7 @@ impl Turn<'_> {
         }
     }
 
-    /// A Logon in the middle of a connection resets both directions.
+    /// Handles a Logon with ResetSeqNumFlag on an open connection: both directions restart at 1.
     fn on_reset_logon(&mut self, message: &Message<'_>) -> Step {
         if !self.link.is_idle() {
             return Step::Wait;

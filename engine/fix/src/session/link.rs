@@ -2,7 +2,7 @@
 //!
 //! The log takes a session's requests in order, and answers each with one report. After a failover
 //! of the primary, the reports that were missed confirm the first ones, and the rest is submitted
-//! again. A memo that is not the next one here is another gateway's.
+//! again. A reported memo that is not the oldest unconfirmed request is another gateway's.
 
 use crate::fold::record::{self, Item, Record};
 use crate::{Report, Request};
@@ -29,13 +29,13 @@ pub(super) struct Link {
     /// How many requests of the queue were submitted on the current connection to the node.
     submitted: usize,
     pub(super) is_up: bool,
-    /// When the session's allowance for lists is full again (monotone).
+    /// For the rate limit on lists of orders or instruments: when it is fully restored (monotone).
     pub(super) listed_until: gavel_types::Nanos,
     bytes: Vec<u8>,
 }
 
 impl Link {
-    /// True if the fold has seen everything that this gateway has decided.
+    /// True if the log has confirmed every request.
     pub(super) fn is_idle(&self) -> bool {
         self.queue.is_empty()
     }

@@ -1,4 +1,5 @@
-//! One FIX session at one gateway: its fold, its requests to the node, and the firm's connection.
+//! One FIX session at one gateway: its *fold* (the state computed from its reports in the log), its
+//! requests to the node, and the firm's connection. The fold is *current* once it has caught up.
 //!
 //! ```text
 //! connect --> waiting --fold is current--> logged on --Logout--> leaving --> closed --> disconnect
@@ -30,20 +31,20 @@ use gavel_types::{InstrumentNotice, Nanos, ReportNo, Stamp, planted};
 use link::{Author, Link};
 use peer::{Buffers, Peer, Turn};
 
-/// A connection is closed after this long without a report that it waits for, so that the firm
-/// tries another gateway.
+/// The firm's connection is closed after this long without an awaited report from the node, so that
+/// the firm tries another gateway.
 const PRIMARY_WAIT_NS: u64 = 5 * SECOND_NS;
 
 /// How long a session tries to get its last requests into the log after a disconnect.
 const DRAIN_NS: u64 = 2 * SECOND_NS;
 
-/// A drop copy stops reading its source while this many messages wait for the firm.
+/// A drop copy takes no more reports while this many messages wait to be sent to the firm.
 const COPIES_UNSENT_MAX: u64 = 4_096;
 
 #[derive(Debug)]
 enum Connection {
     None,
-    /// The Logon is answered when the fold is current.
+    /// A Logon that is answered once the fold is current, and the nonce of [`Session::connect`].
     Waiting(Box<Logon>, u64),
     Open(Box<Peer>),
     Closed(Close),
@@ -134,8 +135,8 @@ impl Session {
         self.begin(now);
     }
 
-    /// Once the fold has caught up with the log, claims the session and answers a waiting Logon. A
-    /// [`Self::visit`] only claims it.
+    /// Once the fold is current, logs that this gateway has the session, and answers a waiting
+    /// Logon. During a [`Self::visit`] there is no Logon to answer.
     fn begin(&mut self, now: Now) {
         if !self.is_current() || !self.link.is_idle() {
             return;
@@ -301,8 +302,8 @@ impl Session {
         }
     }
 
-    /// Closes an open connection and drops the unconfirmed requests, because the log has gone
-    /// another way. A Logon that is not answered yet keeps waiting.
+    /// Closes an open connection and drops the unconfirmed requests, after a takeover by another
+    /// gateway or a loss of reports. A Logon that is not answered yet keeps waiting.
     fn on_discontinuity(&mut self, close: Close) {
         if self.peer().is_some() {
             self.close(close);
@@ -379,8 +380,8 @@ impl Session {
         self.turn(now).into_iter().for_each(|mut turn| turn.on_instrument(notice));
     }
 
-    /// The position in its source up to which a drop copy has sent. `None` while the session cannot
-    /// take another [`Self::copy`].
+    /// The position among the venue's reports up to which a drop copy has copied. `None` while the
+    /// session cannot take another [`Self::copy`].
     #[must_use]
     pub fn copy_cursor(&self) -> Option<[u8; 16]> {
         let Status { is_logged_on, unsent, .. } = self.status();
@@ -388,7 +389,7 @@ impl Session {
         self.peer().filter(|_| has_room).map(|peer| peer.cursor)
     }
 
-    /// Sends a copy of an execution, if there is one, and moves the cursor in the same record.
+    /// Logs that a drop copy has reached `cursor` and, atomically with that, sends any `execution`.
     pub fn copy(&mut self, now: Now, cursor: [u8; 16], execution: Option<&Execution<'_>>) {
         let Some(mut turn) = self.turn(now) else { return };
         let mut body = std::mem::take(&mut turn.buffers.body);

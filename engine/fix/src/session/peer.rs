@@ -1,4 +1,4 @@
-//! The state of one connection of a firm, its timers, and the messages that every part sends.
+//! The state of one connection of a firm, its timers, and the sending of session-level messages.
 
 use super::link::Link;
 use super::securities::Subscriptions;
@@ -21,12 +21,12 @@ const RESEND_REQUESTS_MAX: u32 = 3;
 
 #[derive(Debug)]
 pub(super) struct Peer {
-    /// The next inbound MsgSeqNum. It includes records that the log has not confirmed yet.
+    /// The next inbound MsgSeqNum. It also counts messages whose receipt is not in the log yet.
     pub(super) next_in: u64,
     /// After lost history: the inbound MsgSeqNum that was taken from the firm's Logon. The firm may
-    /// have given that Logon up, so records call the number unknown until another message follows.
+    /// have abandoned that Logon, so the number is logged as unknown until another message follows.
     pub(super) unproven: Option<u64>,
-    /// The inbound MsgSeqNum of the last record since the answer to a Logon.
+    /// The value of `next_in` when a record was last queued for the log. Only a Logon lowers it.
     recorded_in: u64,
     pub(super) heartbeat_ns: u64,
     /// When the last message came from the firm, and when the last one was made or sent for it
@@ -43,8 +43,8 @@ pub(super) struct Peer {
     pub(super) outflow: Outflow,
     pub(super) leaving: Option<Leaving>,
     pub(super) was_reset_by_logon: bool,
-    /// When the numbers were last reset or set (UTC), and the drop copy's cursor. Like `next_in`,
-    /// both may be ahead of the fold.
+    /// When the sequence numbers were last reset or set (UTC), and how far a drop copy has copied.
+    /// Like `next_in`, both may be ahead of what the log has confirmed.
     pub(super) began: Nanos,
     pub(super) cursor: [u8; 16],
     /// The last scheduled reset before the Logon's answer (UTC). A later one ends the connection.
@@ -62,7 +62,7 @@ pub(super) struct Gap {
     /// is left to count.
     pub(super) early: BTreeMap<u64, Box<[u8]>>,
     pub(super) bytes: usize,
-    /// The highest number seen. The gap is open while the expected number is not above it.
+    /// The highest MsgSeqNum seen. The gap is open until the expected number has passed it.
     pub(super) until: u64,
     /// When the gap was last asked for or last shrank (monotone), and the number expected then.
     pub(super) progress: (Nanos, u64),
@@ -155,7 +155,7 @@ pub(super) enum Step {
 }
 
 impl Turn<'_> {
-    /// Writes a record into the log.
+    /// Queues `entry` for the log, together with the next inbound MsgSeqNum.
     pub(super) fn note(&mut self, entry: Entry<'_>) {
         self.link.push_record(&self.peer.record(entry));
     }
@@ -198,7 +198,7 @@ impl Turn<'_> {
     /// Sends a BusinessMessageReject for a message that this session does not take.
     pub(super) fn reject_type(&mut self, message: &Message<'_>) {
         self.counts.rejected += 1;
-        // The acceptance definitions expect this field, which the dictionary does not allow here.
+        // QuickFIX's acceptance tests expect DefaultApplVerID here, although FIX does not allow it.
         let names_version =
             (self.config.service, self.config.version) == (Service::Echo, Version::Fixt11);
         self.send(msg_type::BUSINESS_MESSAGE_REJECT, Some(message), |body| {

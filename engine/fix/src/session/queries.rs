@@ -8,13 +8,13 @@ use crate::fold::record::{Asked, Entry};
 use gavel_types::{Nanos, OrderId, OrderRejectReason, OrderStatusQuery};
 use gavel_wire::client::Application;
 
-/// Each order or instrument in an answer is a record of the log. So a session may list one each
-/// millisecond, with a burst of `LISTED_BURST`.
+/// The rate limit on lists, whose entries take room in the log: a session may be sent one order or
+/// instrument each millisecond, with a burst of `LISTED_BURST`.
 const LISTED_COST_NS: u64 = 1_000_000;
 const LISTED_BURST: u64 = 10_000;
 
 impl Draft<'_> {
-    /// OrderStatusRequest. The node is asked only about an order that the fold does not know.
+    /// Reads an OrderStatusRequest. The node is asked only if the gateway does not know the order.
     pub(super) fn status(&mut self) -> Result<Outcome, Refusal> {
         if !self.is_settled {
             return Ok(Outcome::Wait);
@@ -30,7 +30,7 @@ impl Draft<'_> {
         Ok(Outcome::Submit(Application::OrderStatus(query)))
     }
 
-    /// OrderMassStatusRequest: the live orders that match.
+    /// Reads an OrderMassStatusRequest, and finds the live orders that match it.
     pub(super) fn mass_status(&mut self) -> Result<Outcome, Refusal> {
         if !self.is_settled {
             return Ok(Outcome::Wait);
@@ -51,7 +51,7 @@ impl Draft<'_> {
 }
 
 impl Turn<'_> {
-    /// Rejects a request for a list if earlier ones have used the allowance up; true if it did.
+    /// Rejects a request for a list, and returns true, if the session is over its rate limit.
     pub(super) fn refuses_list(&mut self, message: &Message<'_>) -> bool {
         let is_used_up =
             self.link.listed_until.since(self.now.mono) > LISTED_BURST * LISTED_COST_NS;
@@ -67,7 +67,7 @@ impl Turn<'_> {
         is_used_up
     }
 
-    /// Takes this many listed orders or instruments from the allowance.
+    /// Counts this many listed orders or instruments against the rate limit on lists.
     pub(super) fn count_listed(&mut self, count: usize) {
         let from = self.link.listed_until.max(self.now.mono);
         self.link.listed_until = Nanos(from.0 + count as u64 * LISTED_COST_NS);

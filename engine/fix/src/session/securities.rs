@@ -17,16 +17,16 @@ const REQUEST_ID_BYTES_MAX: usize = 64;
 /// What the firm has subscribed to on this connection.
 #[derive(Debug, Default)]
 pub(super) struct Subscriptions {
-    /// SecurityStatusReqID, and the phase and listing that were last sent.
+    /// Subscriptions to status: the SecurityStatusReqID, and the phase and listing last sent.
     status: HashMap<SymbolId, (Box<[u8]>, TradingPhase, Listing)>,
-    /// SecurityReqID, and the one instrument that was asked for.
+    /// The subscription to the SecurityList: its SecurityReqID, and its instrument (`None`: all).
     list: Option<(Box<[u8]>, Option<SymbolId>)>,
     /// The number of definitions and lists sent.
     answers: u64,
 }
 
 impl Turn<'_> {
-    /// SecurityDefinitionRequest: one instrument, or with type 3 and no symbol, all.
+    /// Answers a SecurityDefinitionRequest, for one instrument or for all.
     pub(super) fn on_definition_request(&mut self, message: &Message<'_>, known: &Instruments) {
         let version = self.config.version;
         let is_list = matches!(message.code(tag::SECURITY_REQUEST_TYPE), Some(b'3' | b'8'))
@@ -65,7 +65,7 @@ impl Turn<'_> {
         format!("{}-{}", self.now.utc.0 / 1_000, self.peer.subscriptions.answers)
     }
 
-    /// SecurityListRequest: all instruments, or one.
+    /// Answers a SecurityListRequest, for one instrument or all, or ends the subscription.
     pub(super) fn on_list_request(&mut self, message: &Message<'_>, known: &Instruments) {
         let id = message.get(tag::SECURITY_REQ_ID).unwrap_or_default();
         let (found, symbol): (Vec<_>, _) =
@@ -94,8 +94,8 @@ impl Turn<'_> {
         self.list(Some(message), id, Ok((last, found.len(), true)));
     }
 
-    /// Sends a SecurityList: some instruments, their total and whether they are the last; or else
-    /// a SecurityRequestResult (560).
+    /// Sends a SecurityList. `content` has this message's instruments, the length of the whole list
+    /// and whether this is its last part; or as an error, the SecurityRequestResult (560).
     fn list(
         &mut self,
         to: Option<&Message<'_>>,
@@ -141,7 +141,7 @@ impl Turn<'_> {
         });
     }
 
-    /// SecurityStatusRequest.
+    /// Answers a SecurityStatusRequest, and begins or ends a subscription if it asks for that.
     pub(super) fn on_status_request(&mut self, message: &Message<'_>, known: &Instruments) {
         let id = message.get(tag::SECURITY_STATUS_REQ_ID).unwrap_or_default();
         let Some(instrument) = known.named_by(message) else {
@@ -169,7 +169,7 @@ impl Turn<'_> {
     }
 
     fn security_status(&mut self, to: Option<&Message<'_>>, id: &[u8], instrument: &Instrument) {
-        // FIX 4.2 has no status for a call phase but Price Indication.
+        // FIX 4.2 lacks statuses for pre-open and auctions, so they get Price Indication (5).
         let (status, old_status, text) = match (instrument.notice.listing, instrument.notice.phase)
         {
             (Listing::Delisted, _) => (19, 19, "Delisted"),

@@ -63,13 +63,13 @@ impl Close {
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Status {
     pub is_logged_on: bool,
-    /// This connection began at number 1 because its Logon asked for that, or every Logon does.
+    /// True if this connection's Logon reset the sequence numbers, on request or by configuration.
     pub was_reset_by_logon: bool,
-    /// The next number of the firm and of the venue, as far as this gateway has read the log.
+    /// The next MsgSeqNum of the firm and of the venue, as far as this gateway has read the log.
     pub next_in: u64,
     pub next_out: u64,
     pub live_orders: u64,
-    /// Messages that wait for the firm to read.
+    /// How many messages are still to be sent to the firm.
     pub unsent: u64,
     pub received: u64,
     /// All messages sent, including those in `resent`.

@@ -1,4 +1,4 @@
-//! Sends the fold's messages, serves resends, and notes which reports the firm has.
+//! Sends a session's stored messages, serves resends, and logs which reports the firm has received.
 //!
 //! Invariants: a resend is read from the store as the firm takes it, and covers only what was sent
 //! before. So a gap fill never overtakes a message, and a large request takes no memory.

@@ -1,4 +1,4 @@
-//! Runs QuickFIX's acceptance definitions for an acceptor, in virtual time.
+//! Runs QuickFIX's acceptance test scripts ("definitions") for an acceptor, in virtual time.
 //!
 //! They are read from GAVEL_DATA, in `data/quickfix/acceptance/{fix42,fix44,fix50sp2}`. Fields are
 //! compared as a set, without BodyLength, CheckSum and Text. Times only have to be there.

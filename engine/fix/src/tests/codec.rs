@@ -116,7 +116,7 @@ fn a_logon_has_its_password_and_is_refused_aloud_only_where_that_is_harmless() {
     );
 }
 
-/// Whatever the bytes, each step of the reader consumes some, and more bytes change no message.
+/// On any input, `split` makes progress, and later bytes do not change a message that it has found.
 #[test]
 fn fuzz_fix_parser() {
     bolero::check!().for_each(|noise: &[u8]| {

@@ -8,7 +8,7 @@ use roxmltree::{Document, Node};
 use std::collections::{HashMap, HashSet};
 use std::sync::OnceLock;
 
-/// A field of a message; for the count of a group, with the group's fields.
+/// A field that a message may have. If it counts a repeating group, `group` has the group's fields.
 struct Member {
     tag: String,
     is_required: bool,
@@ -18,11 +18,11 @@ struct Member {
 struct Dictionary {
     /// The type and the allowed values, by tag.
     fields: HashMap<String, (String, Vec<String>)>,
-    /// The members by MsgType, and those of `header` and `trailer`.
+    /// The allowed fields by MsgType, and under the keys `header` and `trailer`.
     messages: HashMap<String, Vec<Member>>,
 }
 
-/// The messages that the gateway sends. Expanding all would take seconds.
+/// The MsgTypes that the gateway sends. Only these are loaded, because loading all takes seconds.
 const SENT: &str = "0 1 2 3 4 5 8 9 A B BZ D d f j r y";
 
 fn elements<'a>(node: Node<'a, 'a>) -> impl Iterator<Item = Node<'a, 'a>> {
@@ -96,7 +96,7 @@ impl Dictionary {
         if has_format && is_allowed { Ok(()) } else { Err(format!("{tag}={value} is invalid")) }
     }
 
-    /// Takes the fields that belong to `members` from the front. In a group they must be in order.
+    /// Checks and removes the leading fields of `rest` that are `members`. A group's are ordered.
     fn take(
         &self,
         members: &[Member],

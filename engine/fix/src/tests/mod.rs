@@ -89,14 +89,14 @@ struct Rig {
     delivered: u64,
     /// The node takes only this many more requests.
     requests_left: usize,
-    /// The firm reads what is sent.
+    /// Whether the firm reads from its connection. If not, the gateway can send nothing.
     is_reading: bool,
-    /// What the firm receives is checked against the dictionaries.
+    /// Whether the messages that the firm receives are checked against QuickFIX's dictionaries.
     is_checked: bool,
     unread: Vec<u8>,
     received: VecDeque<Received>,
     closed: Option<Close>,
-    /// The firm's next number.
+    /// The firm's next MsgSeqNum.
     number: u64,
 }
 
@@ -122,8 +122,8 @@ impl Rig {
         Self::logged_on_with(Config::new(version, "FIRM", "GAVEL"))
     }
 
-    /// Switches off the check against the dictionaries, for a firm whose invalid values the answers
-    /// repeat.
+    /// A logged-on rig without the check against the dictionaries, for tests that send invalid
+    /// values, which the answers repeat.
     fn unchecked(version: Version) -> Self {
         let mut rig =
             Self { is_checked: false, ..Self::new(Config::new(version, "FIRM", "GAVEL")) };
@@ -206,7 +206,7 @@ impl Rig {
         assert_eq!(self.received, []);
     }
 
-    /// The firm's connection breaks, and what it has not taken is lost.
+    /// Breaks the firm's connection, and discards the unread messages of both directions.
     fn cut(&mut self) {
         self.session.disconnect(self.now());
         self.unread.clear();
@@ -214,7 +214,7 @@ impl Rig {
         self.received.clear();
     }
 
-    /// The gateway dies. Another one, which knows nothing, gets the next Logon.
+    /// Replaces the gateway with one that has no state, as after a crash.
     fn kill_gateway(&mut self) {
         (self.session, self.link) = (Session::new(self.config.clone()), None);
         self.requests_left = usize::MAX;

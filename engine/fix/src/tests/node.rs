@@ -1,4 +1,4 @@
-//! The real machine, with each session's reports in memory.
+//! A node for tests: the real matching machine, with each session's reports kept in memory.
 //!
 //! The simulator includes this file too, so it takes the names of gavel-fix from its parent module.
 
@@ -114,12 +114,12 @@ impl Node {
         }
     }
 
-    /// The slot and the next number of a session.
+    /// A session's slot, and the sequence number that its next command must have.
     fn turn_of(&self, session: usize) -> (SessionSlot, SeqNo) {
         (SessionSlot(session as u32), self.machine.sessions()[session].expected_seq)
     }
 
-    /// Applies a request of the gateway, as it comes out of the binary protocol.
+    /// Applies a gateway's request, after checking that the binary protocol carries it unchanged.
     pub(super) fn submit(&mut self, session: usize, request: &Request) {
         let (slot, seq) = self.turn_of(session);
         self.apply(match request {
@@ -135,7 +135,7 @@ impl Node {
         });
     }
 
-    /// The binary client enters a limit order for AMZN.
+    /// Enters a limit order for AMZN as the binary client, the counterparty of the FIX sessions.
     pub(super) fn other(&mut self, side: Side, qty: u64, cents: i64) {
         let (slot, seq) = self.turn_of(self.reports.len() - 1);
         let order = NewOrder {

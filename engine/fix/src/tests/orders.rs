@@ -8,7 +8,7 @@ use gavel_types::{
     Side,
 };
 
-/// Picks the fields of FIX 4.2, 4.4 or 5.0 SP2.
+/// Picks the entry for the rig's version from those for FIX 4.2, 4.4 and 5.0 SP2.
 fn by(rig: &Rig, fields: [&'static str; 3]) -> &'static str {
     fields[rig.config.version as usize]
 }
@@ -194,7 +194,7 @@ fn a_bust_names_its_fill(rig: &mut Rig) {
     rig.expect(&all).has("11=6|37=5");
 }
 
-/// Answers a request with this report, in the place of the machine.
+/// Sends `request`, fakes `report` as the node's answer, and returns what the firm receives.
 fn answer(rig: &mut Rig, request: &str, report: Report) -> super::Received {
     rig.requests_left = 1;
     rig.order(request);

@@ -6,7 +6,7 @@ use gavel_types::{BusinessReject, BusinessRejectReason, Nanos, SeqNo, Side};
 
 const ORDER: &str = "11=A|55=AMZN|54=1|38=5|40=2|44=10|59=1|60=NOW";
 
-/// A session with a resting order A, whose report had number 2.
+/// A session with a resting order of ClOrdID A, whose ExecutionReport had MsgSeqNum 2.
 fn with_order() -> Rig {
     let mut rig = Rig::logged_on(Version::Fix44);
     rig.send(&format!("D|{ORDER}")).expect("34=2|150=0");
@@ -193,7 +193,7 @@ fn a_reset_keeps_undelivered_fills_and_live_orders() {
         rig.expect("34=2|97=Y|43=|150=F|11=A|32=2");
         rig.expect_nothing();
     }
-    // The firm is still there ten seconds later, so it has the fill.
+    // A message from the firm ten seconds after the fill makes the fill count as received.
     rig.send("0").pass(10_000);
     rig.send("0").cut();
     rig.number = 1;
