@@ -21,7 +21,7 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering::Relaxed;
 
 impl Service {
-    /// The main thread calls this ten times a second, with the UTC that the log follows.
+    /// Does the periodic work, ten times a second. `utc` is from the clock that stamps the log.
     pub(crate) fn tick(&self, handles: &mut Handles, utc: Nanos) {
         self.examiner.monitor().tick(handles.applied.read().index, self.clock.mono());
         self.thaw_overdue(utc);

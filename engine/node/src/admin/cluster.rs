@@ -222,7 +222,7 @@ impl Cluster {
         dry(expected, silent.map(|peer| RuleRefusal::OldRules(NodeId(peer.node))))
     }
 
-    /// Any member takes this request: a standby passes it on to the primary.
+    /// Begins a comparison of all members' state. A standby passes the request on to the primary.
     fn verify(self: &Arc<Self>, wait_seconds: Option<u32>, dry_run: bool) -> Begun {
         let before = self.status()?;
         before.leader.ok_or_else(|| not_primary(before.node, None))?;
@@ -242,7 +242,7 @@ impl Cluster {
         }))
     }
 
-    /// Sends a request whose result is known in advance.
+    /// Sends a request to the replicator. `expected` is the answer once it has taken effect.
     fn propose(self: &Arc<Self>, request: Request, before: Status, expected: Applied) -> Begun {
         self.ask(request)?;
         Ok(self.pending((request, before, None), expected.clone(), move |_, effect| {
@@ -264,7 +264,7 @@ impl Cluster {
         })
     }
 
-    /// The progress of an accepted request. `conclude` turns its effect into the answer.
+    /// Builds a `Progress` that awaits a request's effect, which `conclude` turns into the answer.
     fn pending(
         self: &Arc<Self>,
         (request, before, timeout): (Request, Status, Option<Duration>),
@@ -339,7 +339,7 @@ fn sentence(why: &Unfinished) -> String {
     format!("Not done: {why}.")
 }
 
-/// The result of a dry run for which the replicator has no check of its own.
+/// Ends a dry run: fails with `refusal` if there is one, and else answers with `expected`.
 fn dry(expected: Applied, refusal: Option<RuleRefusal>) -> Begun {
     refusal.map_or(Ok(expected.into()), |why| Err(refused("refused", &refusals::rule(why))))
 }
@@ -366,7 +366,7 @@ fn addition(join: &Join) -> Result<members::Change, Problem> {
     Ok(members::Change::Add { node: join.node, address, orders, role, replaces: join.replaces })
 }
 
-/// The node `to`, or else the voter with the longest log, if it answers and has caught up.
+/// Picks the next primary: `to`, or the reachable voter with the longest log. Fails if it lags.
 fn successor(view: &Replication, to: Option<u8>, lag_ms_max: u32) -> Result<u8, Problem> {
     let fits = |peer: &&Peer| peer.voter && peer.reachable && to.is_none_or(|to| to == peer.node);
     let best = view.peers.iter().filter(fits).max_by_key(|peer| peer.match_index);

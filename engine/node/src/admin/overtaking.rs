@@ -1,7 +1,8 @@
-//! Keeps a change that has waited for the shadow from undoing a later one that has not.
+//! Keeps a change that has waited for the shadow from undoing a later *stop*: here, any change that
+//! skips that wait, such as a suspension or a new limit.
 //!
 //! An operator asks to resume an instrument, gets no answer, and suspends it again. The suspension
-//! is answered at once. The first request must then not list the instrument.
+//! is answered at once. The first request must then not resume the instrument.
 //!
 //! Limits: [`KEPT`].
 
@@ -27,13 +28,13 @@ enum Subject {
     AccountLimits(u64),
 }
 
-/// The recent changes that do not wait for the shadow, oldest first, with the times at which they
-/// began and were received.
+/// The recent stops, oldest first: when each began, when it was received, and what it sets.
 #[derive(Default)]
 pub(super) struct Stops(VecDeque<(Instant, Instant, Subject)>);
 
 impl Stops {
-    /// Remembers a change before it is made, also one that turns out to change nothing.
+    /// Remembers `change` if it is a stop, even one that changes nothing. Call it before the
+    /// change.
     pub(super) fn note(&mut self, change: &Change, venue: &InForce, received: Instant) {
         while self.0.front().is_some_and(|(began, ..)| began.elapsed() > KEPT) {
             self.0.pop_front();
@@ -42,7 +43,7 @@ impl Stops {
         self.0.extend(named(change, venue).into_iter().map(|it| (began, received, it)));
     }
 
-    /// Refuses a draft that would overwrite what a later request has set.
+    /// Refuses a draft, requested at `received`, that would overwrite what a later stop has set.
     pub(super) fn check(
         &self,
         draft: &Draft,
@@ -61,7 +62,7 @@ impl Stops {
     }
 }
 
-/// The settings that a change names; none unless the change skips the wait for the shadow.
+/// The settings that `change` sets if it is a stop; otherwise none.
 fn named(change: &Change, venue: &InForce) -> Vec<Subject> {
     let symbol = |word: &str| venue.symbol(word).ok().map(|it| u64::from(it.0));
     let subject = match change {
@@ -106,7 +107,7 @@ fn overwritten(step: &VenueCommand, after: &InForce) -> Option<Subject> {
     }
 }
 
-/// The names of the firms that a quick stop limits.
+/// The names of the firms whose entries `change` amends, as a stop does to set their limits.
 pub(super) fn firms_of(change: &VenueChange) -> impl Iterator<Item = &str> {
     let firms = if let VenueChange::Amend(file) = change { &file.firm[..] } else { &[] };
     firms.iter().filter_map(|it| it.name.as_deref())

@@ -1,8 +1,8 @@
 //! Busts a trade: finds it in the store, checks it, and logs its entry for the register.
 //!
 //! Invariants: the register keeps a bust's entry while its day lasts, and the machine refuses a
-//! second bust of a trade that has one. A bust is therefore made for no revision. The entries of
-//! earlier days go with the next bust, or when the register is half full.
+//! second bust of a trade that has one. A bust therefore needs no check of the register's revision.
+//! The entries of earlier days are removed with the next bust, or when the register is half full.
 
 use crate::admin::service::Service;
 use crate::history::request::lacks;
@@ -50,7 +50,7 @@ impl Service {
 
     fn find_unbusted(&self, id: TrdMatchId) -> Result<Trade, Problem> {
         let early = self.find_stored(id, self.registrar.ask_at_once(|_, stored| stored.cloned())?);
-        // A shadow that is behind may not have reached the trade.
+        // Try again after waiting for the shadow, which may not have stored the trade yet.
         early.or_else(|_| {
             self.find_stored(id, self.registrar.ask_with_trades(|_, stored| stored.cloned())?)
         })

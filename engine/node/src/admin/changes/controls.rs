@@ -2,7 +2,7 @@
 //!
 //! Invariants: success is reported only once the record is committed in the term that wrote it,
 //! whatever the acknowledgement rule; one command is under way at a time. None waits for the
-//! shadow, or is made for a revision.
+//! shadow, or is refused because the register has changed meanwhile.
 
 use crate::admin::service::Service;
 use crate::observe::tables;
@@ -23,7 +23,7 @@ use std::sync::Arc;
 struct Resolved {
     scope: KillScope,
     target: u32,
-    /// True if the target is a firm. The scope is then ignored.
+    /// True if `target` is a firm's id. The field `scope` is then ignored.
     is_firm: bool,
     /// The session's UUID, if the target is a session and the matching rules in force can name a
     /// session by UUID.
@@ -39,10 +39,10 @@ struct Resolved {
     venue_orders: u64,
 }
 
-/// A command that is committed.
+/// The outcome of a committed command.
 struct Done {
     index: u64,
-    /// The number of orders that the command has cancelled; `None` while its work goes on.
+    /// The number of orders that the command has cancelled; `None` if it has not finished.
     cancelled: Option<u64>,
 }
 
@@ -143,8 +143,8 @@ impl Service {
         Ok(Applied::new(session.connection.is_some(), summary))
     }
 
-    /// The venue's tables. If `word` is the UUID of a session that the register names and that has
-    /// not logged on, they include that session.
+    /// The current state of the venue's symbols, accounts and sessions. If `word` is the UUID of a
+    /// session that the register names and that has not logged on, that session is added.
     pub(in crate::admin) fn venue_expecting(&self, word: &str) -> Result<Arc<Venue>, Problem> {
         let mut venue = self.examiner.venue()?;
         let expected = self

@@ -1,4 +1,5 @@
-//! What two clusters must agree on for a symbol to move, and the entry that moves with it.
+//! The *settings* that go with a symbol that moves to another cluster, as named texts. Both
+//! clusters must agree on them, except on the *entry*: the symbol's name, calendar and state.
 //!
 //! Invariants: a symbol whose name and hours come from the configuration is described as builds
 //! without the register describe it, so it can move to them and from them.
@@ -24,7 +25,7 @@ const CALENDAR: &str = "calendar ";
 const FIRM: &str = "firm ";
 
 impl Service {
-    /// The settings of a symbol whose orders were entered with these keys.
+    /// The settings to send with `symbol`. `keys` are the client keys that entered its orders.
     pub(in crate::admin) fn settings_of_move(
         &self,
         symbol: SymbolId,

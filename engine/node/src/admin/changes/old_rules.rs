@@ -21,10 +21,10 @@ use gavel_types::{
 };
 use std::hash::{BuildHasher, RandomState};
 
-/// With fewer free slots than this, the session may be evicted once it is older than
-/// [`AWAITED_NS`].
+/// With fewer free slots than this in the table of sessions, the operator's session may be evicted
+/// once it is older than [`AWAITED_NS`].
 const FREE_SLOTS_MIN: usize = 8;
-/// How long the session must be certain to stay, for a command to reach the log (ns).
+/// The time allowed for a command to reach the log. The session is reused only if it lasts so long.
 const MARGIN_NS: u64 = 2_000_000_000;
 
 impl Service {
@@ -32,7 +32,7 @@ impl Service {
     pub(super) fn require_writable(&self) -> Result<(), Problem> {
         self.registrar.require_primary()?;
         if self.registrar.has_register() {
-            // Every build that follows these matching rules reads operators' commands.
+            // Every build that has the register also reads Operator records.
             return Ok(());
         }
         let sample = self.examiner.monitor().readers.replicator.last.counts;
@@ -67,7 +67,7 @@ impl Service {
         }
     }
 
-    /// Logs a command in the session, and waits until it is applied and committed.
+    /// Logs a command in the operator's session, and waits until it is applied and committed.
     pub(in crate::admin) fn log_in_session(
         &self,
         command: impl FnOnce(SessionSlot, SeqNo) -> Command,

@@ -1,8 +1,10 @@
-//! Reads and changes of instruments, calendars, firms and keys.
+//! Changes instruments, calendars, firms and keys. To *plan* a change is to work out its steps from
+//! a copy of the venue's state, normally the shadow's. A *stop*, or *quick stop*, is an emergency
+//! stop such as revoking a key; see [`VenueChange::is_quick_stop`].
 //!
 //! Invariants: changes are planned one at a time, for the committed state; only a stop goes ahead
-//! while the shadow is behind. One is planned again if something that it depends on has changed
-//! meanwhile. When it is answered, this node's names and keys follow it.
+//! while the shadow is behind. A change is planned again if something that it depends on has
+//! changed meanwhile. When it is answered, this node's copy of the names and keys includes it.
 //! Limits: [`ATTEMPTS_MAX`].
 //! Not here: what a request means (gavel-venue).
 
@@ -29,7 +31,7 @@ struct Planned<'a> {
     venue: Arc<InForce>,
     plan: Plan,
     after: InForce,
-    /// The lock `stopping`, if the change is a stop that was planned without the shadow.
+    /// Holds `Service::stopping` until the commit, if this is a stop planned without the shadow.
     turn: Option<MutexGuard<'a, ()>>,
 }
 
@@ -100,7 +102,7 @@ impl Service {
     }
 
     /// Waits until this node's copy of the names and keys includes a committed change. After a
-    /// timeout, the keeper still updates the copy in the background.
+    /// timeout it is updated in the background. `is_read`: the change was planned with the shadow.
     fn follow(&self, change: &VenueChange, is_read: bool) {
         if is_read {
             let _ = self.registrar.read_in_force(Consistency::Stale);
@@ -121,7 +123,7 @@ impl Service {
         gavel_venue::Context { has_feed, ..context(self.clock.now().utc) }
     }
 
-    /// Plans a change for a new copy of the committed state.
+    /// Plans a change from a fresh copy of the committed state, for which it waits for the shadow.
     fn plan_change(&self, change: &VenueChange) -> Result<Planned<'_>, Problem> {
         let venue = self.registrar.read_register(Consistency::Linearizable)?;
         require_founded(&venue)?;
@@ -154,7 +156,7 @@ impl Service {
         Ok(Planned { venue: Arc::new(venue), plan, after, turn })
     }
 
-    /// A copy of the committed register's entries. The caller holds `stopping`.
+    /// Copies the register's entries from the executor. The caller must hold `self.stopping`.
     fn executors_register(&self) -> Result<Register, Problem> {
         let copy = Arc::clone(&lock(&self.registrar.queries).copy);
         *lock(&copy) = Some(Register::for_copy());
@@ -163,7 +165,7 @@ impl Service {
         answer.map(|_| register)
     }
 
-    /// Asks the machine whether it would take a plan.
+    /// Fails if the shadow's machine would refuse the plan. Nothing is logged.
     fn check_plan(&self, plan: &Plan, venue: &InForce) -> Result<(), Problem> {
         if plan.changes.is_empty() {
             return Ok(());
@@ -174,8 +176,8 @@ impl Service {
             .map_err(|why| refusal(why, venue))
     }
 
-    /// If a plan's new definitions would cancel many orders in one record, cancels those orders
-    /// first, over several records. Returns their number, as `Registrar::finish` does.
+    /// Cancels the orders that a plan's new instrument definitions do not fit, over several log
+    /// records, ahead of the plan. Returns their number; `None` if the cancels may be unfinished.
     fn clear_first(
         &self,
         plan: &Plan,

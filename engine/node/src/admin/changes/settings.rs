@@ -31,7 +31,7 @@ fn is_reloadable(key: &str) -> bool {
 }
 
 impl Service {
-    /// The configuration keys in force, ignoring command-line flags.
+    /// Each configuration key's value in force, and whether the file sets it. Flags are ignored.
     fn keys_in_force(&self) -> BTreeMap<String, (String, bool)> {
         let mut keys = effective_keys(&self.start.text);
         let reloaded = effective_keys(&self.examiner.loaded().text);
@@ -59,8 +59,7 @@ impl Service {
     /// The configuration keys that the register overrules, each with the verb of `gavel venue` that
     /// shows the value in force.
     fn overruled(&self) -> Vec<(&'static str, &'static str)> {
-        // Refresh the copy of the register through the keeper, which gives up soon if the shadow is
-        // stuck.
+        // Refresh this node's copy of the register. The call gives up soon if the shadow is stuck.
         let _ = self.registrar.keep(None);
         let venue = self.registrar.in_force();
         let keys = lock(&self.registrar.files).keys.clone();
@@ -137,7 +136,7 @@ impl Service {
         Ok(())
     }
 
-    /// Says what a reload does with these keys of the key file.
+    /// Describes for the operator what a reload would do if the clients' key file held `keys`.
     fn describe_keys(&self, keys: Vec<SessionKey>) -> Result<String, Problem> {
         let (venue, is_primary, mut files) = (
             self.registrar.in_force(),
@@ -173,7 +172,7 @@ impl Service {
         Ok(summary)
     }
 
-    /// Asks the keeper to apply the key file, and logs the outcome as an event.
+    /// Puts the client keys read from `path` in force, and reports the outcome as an event.
     pub(crate) fn reload_keys(&self, path: &Path, keys: Vec<SessionKey>) {
         let (count, path) = (keys.len(), path.display());
         let kept = self.registrar.keep(Some(keys.clone()));

@@ -1,7 +1,7 @@
 //! A symbol's definition, trading phase and price bands.
 //!
-//! Invariants: a request is laid over the committed settings, so what it leaves out stays. Success
-//! is reported only once the committed settings show the change.
+//! Invariants: a setting that a request leaves out keeps its committed value. Success is reported
+//! only once the committed settings show the change.
 
 use crate::admin::service::Service;
 use crate::observe::queries::Query;
@@ -163,8 +163,9 @@ impl Service {
         }
     }
 
-    /// Logs the draft, unless it changes nothing, and answers with the settings in force. Under
-    /// matching rules without the register, it logs the command instead.
+    /// Changes a symbol's settings from `before` to `after`, unless they are equal. It logs
+    /// `draft`, or `command` under matching rules without the register. `is_in_force` checks the
+    /// result.
     fn change_symbol(
         &self,
         (before, mut after): (Option<SymbolSettings>, SymbolSettings),
@@ -276,7 +277,7 @@ fn overlay(old: DefineSymbol, new: &Definition) -> Result<DefineSymbol, Problem>
     })
 }
 
-/// Explains the book's verdict on a definition.
+/// Turns the book's refusal of a symbol's definition into an error for the operator.
 fn check(result: SteeringResult) -> Result<(), Problem> {
     Err(match result {
         SteeringResult::Done => return Ok(()),

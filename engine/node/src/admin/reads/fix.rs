@@ -30,14 +30,14 @@ use std::ops::ControlFlow::{Break, Continue};
 use std::sync::Arc;
 use std::time::Duration;
 
-/// Most trades of a page of fills, and most chunks that are read for it.
+/// Most trades in a page of fills, and most chunks of the trade store that are read for one page.
 const PAGE_TRADES_MAX: usize = 2_048;
 const PAGE_CHUNKS_MAX: usize = 256;
-/// A page of reports ends with the chunk that passes this size.
+/// A page of reports takes whole chunks of the report store until it has at least this many bytes.
 const PAGE_BYTES_MAX: usize = 256 << 10;
 /// Longest wait for the shadow. A gateway then asks another node.
 const SHADOW_WAIT: Duration = Duration::from_secs(1);
-/// Longest wait for the shadow's revision.
+/// Longest wait for the shadow to tell the register's revision; then the executor's is used.
 const REVISION_WAIT: Duration = Duration::from_millis(20);
 const DAY_NS: u64 = 86_400_000_000_000;
 
@@ -87,8 +87,8 @@ impl Service {
         Ok(FixTable { revision, requires_keys: venue.requires_keys(), sessions })
     }
 
-    /// A revision after which no entry of the register has changed. FIX logons wait for this
-    /// answer, so it is read from the executor's next sample if the shadow is busy.
+    /// A revision after which no entry of the register has changed. FIX logons wait for this, so if
+    /// the shadow is busy it is taken from the counters that the executor publishes next.
     fn last_change(&self) -> Option<u64> {
         let asked = self.registrar.ask_within(REVISION_WAIT, |machine, _| machine.changed_at().1);
         asked.ok().or_else(|| {
@@ -185,8 +185,8 @@ impl Service {
             room -= 1;
             if room == 0 { Break(()) } else { Continue(()) }
         });
-        // An order that rests while its account changes hands trades for the new firm. Its
-        // session's reports and its ClOrdID remain the old firm's.
+        // If an account passes to another firm, its resting orders trade for the new firm. Hide
+        // their session and ClOrdID, which belong to the old firm.
         for fill in fills.iter_mut().filter(|it| foreign.contains(&it.session)) {
             (fill.session, fill.cl_ord_id) = ([0; 16], fill.order_id);
         }

@@ -151,12 +151,12 @@ fn depth(machine: &Sessioned<Book>, names: &SymbolNames, name: &str) -> Result<D
     Ok(Depth { name: names.of(machine, symbol).as_str().into(), bids, asks })
 }
 
-/// What a position limit bounds: the size of the position if all orders of one side were filled.
+/// The largest size that a position can reach if all its buy orders, or all its sell orders, fill.
 fn reach(CountedPosition { net, open: [buys, sells], .. }: &CountedPosition) -> u128 {
     (net + i128::from(*buys)).max(i128::from(*sells) - net).unsigned_abs()
 }
 
-/// The firms that have not left, each with its largest positions.
+/// Each firm's use of its limits, and its largest positions. Firms that have left are omitted.
 fn firms(machine: &Sessioned<Book>, names: &SymbolNames) -> Vec<FirmExposure> {
     let (book, register) = (machine.machine(), machine.register());
     let mut held = BTreeMap::<FirmId, Vec<CountedPosition>>::new();

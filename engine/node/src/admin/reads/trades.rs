@@ -22,8 +22,8 @@ use gavel_types::Nanos;
 use std::ops::ControlFlow::{Break, Continue};
 use std::sync::Arc;
 
-/// Most chunks that one page of trades reads. A page of a rare symbol or firm may therefore be
-/// short.
+/// Most chunks of the trade store that are read for one page of trades. A page for a symbol or firm
+/// with few trades may therefore be short.
 const PAGE_CHUNKS_MAX: usize = 512;
 
 impl Service {
@@ -77,7 +77,8 @@ impl Service {
     }
 }
 
-/// A page's text, the end of its scan, and the key at which the next page of sums begins.
+/// A page's text; how far the store was read; for positions or summaries, the next page's first
+/// key.
 type Answer = (String, Scanned, Option<u128>);
 
 fn trades(selection: &Selection, store: &mut Store, query: &TradeQuery) -> Answer {
