@@ -72,7 +72,7 @@ pub(crate) async fn health(hub: &Rc<Hub>, query: &str, is_user: bool) -> (Status
     (status, body)
 }
 
-/// `/livez`, `/readyz` and their single checks; `None` for any other path.
+/// Answers `/livez`, `/readyz` or one check, such as `/readyz/non_learner`; else returns `None`.
 pub(crate) async fn checks(hub: &Rc<Hub>, path: &str, query: &str) -> Option<(StatusCode, String)> {
     let (probe, only) = path.get(1..)?.split_once('/').unwrap_or((path.get(1..)?, ""));
     let names = match probe {
@@ -103,7 +103,7 @@ pub(crate) async fn checks(hub: &Rc<Hub>, path: &str, query: &str) -> Option<(St
     })
 }
 
-/// gRPC's health check. As in etcd, it needs no leader, and knows only the server as a whole.
+/// Answers gRPC's health check. As in etcd, it needs no leader, and a named `service` is unknown.
 pub(crate) fn serving_status(hub: &Hub, service: &str) -> HealthResponse {
     let status = match copy_refusal(hub) {
         _ if !service.is_empty() => ServingStatus::SERVICE_UNKNOWN,

@@ -1,7 +1,7 @@
-//! What each call needs of a role.
+//! Decides which calls to the directory a user's role permits.
 //!
-//! Invariants: a call that is not listed needs the role admin; a range is allowed only if one
-//! prefix holds all of it; a transaction needs the rights of both its branches.
+//! Invariants: a call that is not listed needs the role admin; a range is allowed only if one of
+//! the role's key prefixes holds all of it; a transaction needs the rights of both its branches.
 
 use gavel_config::DirectoryRole;
 use gavel_directory::Bytes;
@@ -34,7 +34,7 @@ fn one(key: &[u8]) -> Span<'_> {
 }
 
 impl Role {
-    /// A built-in role or one of `defined`. An unknown name, like viewer, has no keys.
+    /// Finds a role in `defined` or among the built-in ones. Any other name may access no key.
     pub(crate) fn named(name: &str, defined: &[DirectoryRole]) -> Self {
         let all = || vec![Bytes::default()];
         let prefixes = |texts: &[String]| texts.iter().map(Bytes::new).collect();

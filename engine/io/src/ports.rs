@@ -9,9 +9,9 @@ use std::ops::RangeInclusive;
 use std::sync::LazyLock;
 use std::sync::atomic::{AtomicU32, Ordering};
 
-/// Most services have their usual ports below this one.
+/// The lowest port that is chosen. Most services have their usual ports below it.
 const FIRST_PORT: u16 = 12_000;
-/// The range of outgoing connections, unless the host says otherwise.
+/// Linux's default range of local ports for outgoing connections; used if /proc does not tell.
 const USUAL_OUTGOING: RangeInclusive<u16> = 32_768..=60_999;
 
 /// The index of the next port to try. It begins at random, so that two processes rarely try the

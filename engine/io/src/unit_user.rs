@@ -1,4 +1,4 @@
-//! Lets root's `--check` see the files as the user of the package's unit will.
+//! Makes `--check`, when root runs it, read files as the user of the packaged systemd unit.
 //!
 //! Root can read a secret that belongs to root, and the unit cannot.
 
@@ -7,7 +7,7 @@ use rustix::thread::{set_thread_groups, set_thread_res_gid, set_thread_res_uid};
 use std::io;
 use std::path::Path;
 
-/// The configuration and the user of each unit in tools/package.
+/// The configuration file and the user of each systemd unit in tools/package.
 const UNITS: [(&str, &str); 3] = [
     ("/etc/gavel/gavel.toml", "gavel"),
     ("/etc/gavel/gavel-directory.toml", "gavel"),

@@ -23,7 +23,7 @@ pub struct WriteBack {
 }
 
 impl WriteBack {
-    /// Takes a file of this length, whose next write goes to its end.
+    /// Wraps a file that is `bytes` long and positioned at its end.
     #[must_use]
     pub fn new(file: File, bytes: u64) -> Self {
         Self { file, bytes, started_bytes: bytes, settled_bytes: bytes }

@@ -10,7 +10,8 @@ use core::sync::atomic::{AtomicU64, Ordering, fence};
 /// The tag of a slot that is empty, or being written.
 const NO_TAG: u64 = 0;
 
-/// Makes a table of `slots` entries, each a tag and `words` words. All its memory is touched.
+/// Makes a table of `slots` entries, and touches all its memory. An entry has `words` 64-bit words
+/// and a *tag*, a number by which readers tell it from other entries in the same slot.
 ///
 /// # Panics
 /// If `slots` is no power of two.

@@ -3,8 +3,8 @@
 //! A node with a new disk would otherwise say that no key exists, and a watch from "now" would be
 //! sent the whole history as news.
 //!
-//! Invariants: the node has caught up once it has applied a read index that this process asked for;
-//! watch requests keep their order.
+//! Invariants: the node has caught up once it has applied the log up to a commit index that it got
+//! from the leader after its start; watch requests keep their order.
 //! Limits: [`PENDING_BYTES_MAX`].
 
 use super::{Caller, Channel, Log, Responder};
@@ -15,7 +15,7 @@ use crate::validate::require;
 use alloc::collections::{BTreeSet, VecDeque};
 use gavel_types::Index;
 
-/// Memory of a waiting request beside its keys.
+/// The bytes of memory that are counted for a waiting request, in addition to its keys.
 const OVERHEAD_BYTES: usize = 256;
 
 #[derive(Default)]
@@ -25,15 +25,15 @@ pub(super) struct Joining {
     index: Option<Index>,
     /// Watch requests that wait, each with its size.
     watches: VecDeque<(Caller, WatchRequest, usize)>,
-    /// The channels that have had a request in `watches`.
+    /// The client channels from which a request has been put into `watches`.
     channels: BTreeSet<Channel>,
     bytes: usize,
 }
 
 impl Joining {
-    /// True if a watch request must wait until the node has caught up. If the node had caught up
-    /// before its restart, its store is only stale. Then just a watch from "now" waits, and the
-    /// requests behind it on its channel.
+    /// True if a watch request must wait until the node has caught up. `is_trusted` says that the
+    /// node had caught up before its restart, so its store is only stale. Then just a watch from
+    /// "now" waits, and the later requests of the same channel.
     pub(super) fn must_wait(
         &self,
         from: Channel,

@@ -23,7 +23,7 @@ impl Key {
         blake3::Hasher::new_keyed(&self.0)
     }
 
-    /// Tells keys apart without revealing them.
+    /// A hash that tells keys apart without revealing them.
     pub(super) fn fingerprint(&self) -> u64 {
         let digest = self.hasher().update(b"fingerprint").finalize();
         u64::from_le_bytes(*digest.as_bytes().first_chunk().expect("a digest has 32 bytes"))

@@ -23,7 +23,8 @@ pub struct Lookup {
 }
 
 impl Lookup {
-    /// Addresses of the same IP family as `own` are preferred; IPv4 if `own` is a wildcard address.
+    /// Prepares to look up `address`. Results of the IP family of this node's address `own` come
+    /// first; IPv4 if `own` is a wildcard address.
     #[must_use]
     pub fn new(address: Address, own: SocketAddr) -> Self {
         let prefers_ipv6 = own.is_ipv6() && !own.ip().is_unspecified();
@@ -36,7 +37,7 @@ impl Lookup {
         &self.address
     }
 
-    /// Starts a look-up, unless one began within `age_max`, and takes the result of one that ended.
+    /// Collects a finished look-up's result, and starts a new one if the last is `age_max` old.
     pub fn refresh(&mut self, age_max: Duration) {
         if let Some(ended) = self.running.take_if(|thread| thread.is_finished()) {
             match ended.join().expect("a look-up does not panic") {
@@ -66,7 +67,7 @@ impl Lookup {
     }
 }
 
-/// Blocks for as long as the name service takes.
+/// Looks up the IP addresses of `address`. Blocks for as long as the name service takes.
 fn resolve(address: &Address) -> io::Result<Vec<SocketAddr>> {
     match address {
         Address::Ip(address) => Ok(vec![*address]),

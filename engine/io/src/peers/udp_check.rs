@@ -1,8 +1,8 @@
 //! Finds out whether datagrams reach a peer. A send succeeds also when a firewall drops them.
 //!
-//! At each tick a node sends its peer a probe: a datagram of the greatest length. On the stream it
-//! sends a report, which says whether the peer's probes arrive. While they do not, the peer sends
-//! every datagram on the stream too.
+//! At each tick a node sends its peer a probe: a datagram of the greatest length. On their TCP
+//! stream it sends a report, which says whether the peer's probes arrive. While they do not, the
+//! peer sends every datagram on the stream too.
 //!
 //! Invariants: a probe counts as lost only if a report arrived on the stream in the same tick, so a
 //! peer that is down or paused is not mistaken for a firewall.
@@ -43,7 +43,7 @@ impl UdpCheck {
         (self.has_report, self.is_lost_outbound) = (true, report.first() == Some(&1));
     }
 
-    /// Judges the last tick, and returns the report for the peer.
+    /// Updates `is_lost_inbound` from what came since the last tick. Returns the report to send.
     pub(super) fn tick(&mut self) -> [u8; 1] {
         let is_lost = !std::mem::take(&mut self.has_probe);
         if std::mem::take(&mut self.has_report) || !is_lost {

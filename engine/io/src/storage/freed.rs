@@ -26,7 +26,7 @@ pub(super) struct Freed {
     /// The freed segments that have the right size for reuse, oldest first.
     whole: Vec<SegmentNo>,
     useless: Vec<SegmentNo>,
-    /// The number of segments that are needed.
+    /// The number of segments that the log still uses.
     needed: usize,
 }
 
@@ -55,7 +55,7 @@ impl Freed {
         self.whole.first().copied()
     }
 
-    /// The segments to remove, in order.
+    /// The segments to remove, in order. Up to `kept_min` reusable ones stay even on a full disk.
     pub(super) fn surplus(self, kept_min: usize, is_short_of_room: bool) -> Vec<SegmentNo> {
         let kept = if is_short_of_room { kept_min } else { kept_min.max(self.needed) };
         let more = self.whole.len().saturating_sub(kept);
@@ -82,7 +82,7 @@ pub(super) fn is_short_of_room(directory: &Path) -> bool {
 mod tests {
     use super::*;
 
-    /// The surplus among segments 1 to 10, of which 2 has the wrong size.
+    /// The segments to remove from a log of segments 1 to 10, of which number 2 has the wrong size.
     fn surplus(free_below: u64, is_short_of_room: bool) -> Vec<u64> {
         let info = |n| SegmentInfo { segment: SegmentNo(n), bytes: if n == 2 { 1 } else { 64 } };
         let listed: Vec<_> = (1..=10).map(info).collect();

@@ -1,8 +1,8 @@
 //! Writes on the calling thread, for a log on tmpfs or ramfs. Such a write is a copy and waits for
 //! no device, whereas io_uring hands it and its sync to a kernel worker.
 //!
-//! Inputs -> outputs: a job -> its result, at the next poll.
-//! Limits: as many jobs as buffers.
+//! Inputs -> outputs: a write (a job) -> its result, at the next poll.
+//! Limits: one job for each of the log store's write buffers.
 //! Not here: short writes and errors (the store judges results).
 
 use super::store::{Deed, Job, Landed};

@@ -49,7 +49,7 @@ impl Ioctls {
         self.ask(name, libc::SIOCGIFMTU, 0).map(|mtu| mtu as usize)
     }
 
-    /// A setting that the driver does not report counts as off.
+    /// Reads an interface's ethtool settings. One that the driver does not report counts as off.
     pub(super) fn driver(&self, name: &str) -> Driver {
         let ethtool = |command| {
             let mut words: [u32; 9] = [command, 0, 0, 0, 0, 0, 0, 0, 0];

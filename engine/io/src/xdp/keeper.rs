@@ -19,10 +19,10 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-/// The interval at which the loader is asked.
+/// The interval at which the loader is asked for the state of each interface.
 const INTERVAL: Duration = Duration::from_millis(250);
-/// The pause after offered sockets could not be used. Each attempt maps and frees their memory,
-/// which interrupts the hot threads.
+/// The pause before asking again after the loader's sockets could not be set up. Each attempt maps
+/// and frees their memory, which interrupts the hot threads.
 const BACKOFF: Duration = Duration::from_secs(10);
 /// How long a dropped frame counts as recent.
 const DROPS_LAST: Duration = Duration::from_secs(60);
@@ -138,7 +138,7 @@ impl Keeper {
         self.is_loader_old = false;
         let mut refusal = None;
         for port in &mut self.ports {
-            // A loader hangs up after some refusals. The refusal is then the better explanation.
+            // The loader hangs up after some refusals. Report the refusal then, not the I/O error.
             let asked = port.ask(&link, &self.greeting);
             self.is_loader_old |= asked.map_err(|error| refusal.take().unwrap_or(error))?;
             if port.state.mode.is_none() {
@@ -212,8 +212,8 @@ impl Port {
         Ok(is_old)
     }
 
-    /// Counts the kernel's drops, and notices sockets that the kernel has unbound. That also
-    /// happens to an interface that left the namespace and returned with its program.
+    /// Counts the frames that the kernel has dropped, and gives the sockets up if it has unbound
+    /// one. It does so when an interface leaves the namespace, even if the interface returns.
     fn check_sockets(&mut self) {
         let statistics = self.sockets.iter().flat_map(xdp_statistics);
         let drops: u64 = statistics.map(|it| it.rx_dropped + it.rx_ring_full.unwrap_or(0)).sum();
@@ -252,7 +252,7 @@ impl Port {
     }
 }
 
-/// Gives the offered sockets their memory and rings.
+/// Sets up the memory and the rings of the sockets that the loader has sent.
 fn set_up(offer: Message) -> io::Result<Vec<Socket>> {
     if offer.lacks_sockets {
         let what = "a socket did not reach the node. Raise its LimitNOFILE (ulimit -n)";

@@ -24,7 +24,7 @@ impl Number {
 
 #[derive(Default)]
 pub(crate) struct Meter {
-    // The hot thread writes this counter and the following ones, up to the keeper's.
+    // The hot thread writes the counters from here to `kernel_connections`.
     pub(super) received_frames: Number,
     pub(super) sent_frames: Number,
     /// Frames that the node dropped for lack of buffer space.
@@ -54,7 +54,7 @@ pub struct Counts {
     pub sent_bytes: u64,
     /// Open connections of clients through AF_XDP.
     pub connections: u64,
-    /// Open connections of clients on other hosts that the kernel serves.
+    /// Open connections of clients on other hosts that use the kernel's TCP in place of AF_XDP.
     pub kernel_connections: u64,
 }
 

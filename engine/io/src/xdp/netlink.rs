@@ -11,11 +11,11 @@ use std::io;
 use std::net::Ipv4Addr;
 use std::os::fd::{AsRawFd, OwnedFd, RawFd};
 
-/// How often a dump is tried while interfaces change during it.
+/// The most tries of a netlink dump (a listing), which fails if interfaces change during it.
 const ATTEMPTS: usize = 8;
-/// The kernel fills a datagram of a dump with at most 32 KiB.
+/// The size of the receive buffer. The kernel puts at most 32 KiB of a dump into one datagram.
 const DATAGRAM_BYTES: usize = 64 << 10;
-/// A driver's message is cut to this length, so that it fits into the loader's answer.
+/// A driver's error message is cut to this length, to fit into the loader's answer to the node.
 const REASON_CHARS: usize = 120;
 
 /// The sizes of `nlmsghdr`, `ifinfomsg` and `ifaddrmsg`.
@@ -142,7 +142,7 @@ fn attribute(mut list: &[u8], name: u16) -> Option<&[u8]> {
     }
 }
 
-/// An attribute, whose value is a multiple of four bytes long.
+/// Encodes a netlink attribute. The length of `value` must be a multiple of four.
 fn encode(name: u16, value: &[u8]) -> Vec<u8> {
     [&(4 + value.len() as u16).to_ne_bytes()[..], &name.to_ne_bytes(), value].concat()
 }
@@ -173,7 +173,7 @@ fn dump(kind: u16, request: &[u8]) -> io::Result<Vec<Vec<u8>>> {
     dumped.unwrap_or_else(|| Err(io::Error::other("the interfaces keep changing")))
 }
 
-/// Returns `None` if the kernel's list changed during the dump.
+/// One attempt of [`dump`]. Returns `None` if the kernel's list changed meanwhile.
 fn try_dump(kind: u16, request: &[u8]) -> io::Result<Option<Vec<Vec<u8>>>> {
     let socket = send(kind, libc::NLM_F_DUMP, request)?;
     let (mut messages, mut datagram) = (Vec::new(), vec![0; DATAGRAM_BYTES]);
@@ -205,7 +205,7 @@ fn u32_at(bytes: &[u8], at: usize) -> Option<u32> {
     bytes.get(at..)?.first_chunk().copied().map(u32::from_ne_bytes)
 }
 
-/// A C string as printable ASCII, so that it keeps its length whatever its bytes are.
+/// Converts a C string to text of the same length, with `?` for each byte that is not printable.
 fn text(bytes: &[u8]) -> String {
     let name = bytes.iter().take_while(|byte| **byte != 0);
     name.map(|byte| if (b' '..=b'~').contains(byte) { char::from(*byte) } else { '?' }).collect()

@@ -19,7 +19,7 @@ use super::packet::{DOT1Q, TAGS_MAX};
 use super::{MTU_MAX, QUEUES_MAX, Redirect};
 use std::net::Ipv4Addr;
 
-/// Virtual interfaces that receive frames as a card does, and not from an interface below them.
+/// The kinds of interface that get frames directly, not from another interface. "" is a real card.
 const CARD_KINDS: [&str; 5] = ["", "veth", "tun", "netkit", "dsa"];
 
 /// The network interfaces of a host, and what its kernel can do.
@@ -38,20 +38,20 @@ pub(super) struct Plan {
     /// bond passes a native program on to its members, whose frames its sockets would refuse.
     pub(super) is_stacked: bool,
     pub(super) queues: usize,
-    /// The MTU of the named interface.
+    /// The MTU of the configured interface.
     pub(super) card_mtu: usize,
     /// The least MTU among the interface and the VLANs that have the node's IP addresses.
     pub(super) mtu: usize,
     pub(super) has_lro: bool,
-    /// The VLAN tags of TCP and of UDP frames, outermost first; `None` without such an address.
+    /// The VLAN tags, outermost first, for the TCP and the UDP address; `None` if it is absent.
     pub(super) tags: [Option<Vec<Tag>>; 2],
     /// Why no traffic can arrive for now, and the cure. The program stays attached meanwhile.
     pub(super) obstacle: Option<String>,
 }
 
 impl Plan {
-    /// The cause and the cure of a driver's refusal; `None` if the driver has no XDP at all. Some
-    /// drivers give only an error number as their `reason`; the card's settings then pick the cure.
+    /// Tells the operator why the driver of interface `name` refused the XDP program, and what to
+    /// try; `None` if it has no XDP at all. If `reason` names no cause, the card's settings decide.
     pub(super) fn drawback(&self, name: &str, reason: &str) -> Option<String> {
         let names = |word| reason.to_lowercase().contains(word);
         if names("does not support xdp in native mode") {
@@ -186,11 +186,11 @@ impl Host<'_> {
         Ok(tags)
     }
 
-    /// Refuses a stacked interface above one whose GRO makes packets larger than a frame.
+    /// Fails if a card below `named` merges packets (GRO), which then exceed an AF_XDP frame.
     fn refuse_merging(&self, named: &Interface) -> Result<(), String> {
         let mut lower: Vec<_> = self.below(named).collect();
         let mut merging = Vec::new();
-        // The kernel allows no loop of interfaces; the bound does not rely on that.
+        // The kernel allows no cycle of interfaces, but the walk is bounded in any case.
         for _ in 0..self.interfaces.len() {
             let Some(next) = lower.pop() else { break };
             lower.extend(self.below(next));

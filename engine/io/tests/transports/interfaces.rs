@@ -9,7 +9,7 @@ use std::io::{Read, Write};
 use std::net::TcpStream;
 use std::process::Command;
 
-/// Moves the server's address from "wire" to "upper".
+/// Commands that move the server's IP address from the interface "wire" to "upper", stacked on it.
 const TO_UPPER: &str =
     "ip address flush dev wire; ip address add 198.18.0.1/24 dev upper; ip link set upper up";
 const BRIDGE: &str = "ip link add upper type bridge; ip link set wire master upper";
@@ -33,7 +33,7 @@ fn is_linux_at_least(wanted: [u32; 2]) -> bool {
     is_new
 }
 
-/// A network, if the kernel has this type of interface.
+/// A test network; `None` if AF_XDP is unavailable or the kernel lacks this kind of interface.
 fn network_with(kind: &str) -> Option<Network> {
     let network = can_bypass().then(Network::new)?;
     let tried = Command::new("ip").args(["link", "add", "probe", "type", kind]).output().unwrap();
@@ -44,7 +44,7 @@ fn network_with(kind: &str) -> Option<Network> {
     (!is_unknown).then_some(network)
 }
 
-/// Sends ten full segments in each direction.
+/// Sends ten full TCP segments in each direction, and checks that they arrive.
 fn burst(server: &mut Server, client: &mut TcpStream, conn: ConnId) {
     let bytes: Vec<u8> = (0..14_600).map(|at| (at % 251) as u8).collect();
     client.write_all(&bytes).unwrap();

@@ -41,7 +41,7 @@ struct Dialler<'a> {
     node: NodeId,
     /// The requests that have been carried out.
     done: Asked,
-    /// The last probe that was answered with a refusal.
+    /// The value of `Asked::probes` when a refused connection was last reported.
     refused: u32,
     connected_to: Option<Address>,
     /// The address at which the node last authenticated.

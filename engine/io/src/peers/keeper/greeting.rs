@@ -1,4 +1,5 @@
-//! Both sides of the handshake on a socket, and the thread that accepts.
+//! The handshake by which two nodes prove that they know the cluster's key: the side that dials,
+//! the side that accepts, and the thread that accepts connections.
 //!
 //! Invariants: unauthenticated connections cannot keep a member out. A handshake (greeting) ends
 //! after [`GREETING`] however slowly its bytes come. At [`GREETINGS_MAX`], the host with the most
@@ -120,7 +121,7 @@ fn greet(
     timed.read_exact(hello.as_mut_bytes()).ok()?;
     let (node, keys) = (NodeId(hello.from), lock(&shared.keys).clone());
     let refuse = |why| shared.refusals.add(address, node, why);
-    // Any id that knows the key is welcome: it may have joined while this node was down.
+    // Accept any node id with the key, even an unknown one: it may have joined the cluster lately.
     let is_other = (1..NODES_MAX).contains(&usize::from(node.0)) && node != shared.id;
     let answer = answer(shared).ok()?.with_history(shared.history.load(Ordering::Relaxed));
     let welcome = hello.welcome(&keys, &shared.cluster, shared.id, answer);
@@ -140,7 +141,8 @@ fn greet(
     Some((node, session))
 }
 
-/// The dialler's side, up to the acceptor's proof. Returns the dialler's proof and the session.
+/// The dialling node's side of the handshake. Returns its proof, which the caller has yet to send,
+/// and the session with the connection's key.
 pub(super) fn challenge(
     shared: &Shared,
     node: NodeId,

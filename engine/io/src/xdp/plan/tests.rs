@@ -5,7 +5,7 @@ use std::net::SocketAddrV4;
 
 const ORDERS: SocketAddrV4 = SocketAddrV4::new(Ipv4Addr::new(198, 18, 0, 1), 9_010);
 const DOT1AD: u16 = 0x88A8;
-/// A card as its driver sets it up.
+/// The default settings of a typical network card.
 const CARD: Driver = Driver { channels: Some(4), strips_tags: true, has_gro: true, has_lro: false };
 const KEEPS_TAGS: Driver = Driver { strips_tags: false, ..CARD };
 
