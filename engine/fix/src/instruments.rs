@@ -1,8 +1,11 @@
 //! The venue's instruments, by name and by id.
 
-use crate::codec::{Message, integer, msg_type, tag};
+use crate::codec::{Message, integer, tag};
 use gavel_types::{InstrumentNotice, SymbolId};
 use std::collections::{BTreeMap, HashMap};
+
+/// The SecurityIDSource (22) of the venue's own ids.
+const EXCHANGE_SYMBOL: &[u8] = b"8";
 
 /// The instruments that a gateway knows. All its sessions share them.
 #[derive(Debug, Default)]
@@ -65,9 +68,8 @@ impl Instruments {
     pub(crate) fn named_by(&self, message: &Message<'_>) -> Option<&Instrument> {
         let (id, source) = (message.get(tag::SECURITY_ID), message.get(tag::SECURITY_ID_SOURCE));
         let Some(name) = message.get(tag::SYMBOL).filter(|name| *name != b"[N/A]") else {
-            return self.by_digits(
-                id.filter(|_| source.is_none_or(|source| source == msg_type::EXECUTION_REPORT))?,
-            );
+            return self
+                .by_digits(id.filter(|_| source.is_none_or(|source| source == EXCHANGE_SYMBOL))?);
         };
         let other = id.filter(|_| source == Some(b"8")).and_then(|id| self.by_digits(id));
         let agrees = |it: &&Instrument| other.is_none_or(|other| other.notice == it.notice);

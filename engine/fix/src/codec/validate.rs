@@ -1,7 +1,7 @@
 //! Checks a message against the dictionary, for a session-level Reject.
 
 use super::dictionary::{self, Format, is_header, is_trailer};
-use super::{BadDecimal, Field, Message, Tag, Version, decimal, integer, msg_type, tag, timestamp};
+use super::{BadDecimal, Field, Message, Tag, Version, decimal, integer, tag, timestamp};
 
 /// SessionRejectReason (373).
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -144,10 +144,7 @@ fn check_value(format: Format, value: &[u8]) -> Result<(), Reason> {
         Format::Integer => (integer(value).is_some(), Reason::Format),
         Format::Decimal => (decimal(value, 0) != Err(BadDecimal::Format), Reason::Format),
         Format::Time => (timestamp(value).is_some(), Reason::Format),
-        Format::Flag => (
-            matches!(value, msg_type::MARKET_DATA_REQUEST_REJECT | msg_type::LIST_STATUS),
-            Reason::Format,
-        ),
+        Format::Flag => (matches!(value, b"Y" | b"N"), Reason::Format),
         Format::Code(_) if value.len() > 1 => (false, Reason::Format),
         Format::Code(codes) => (codes.as_bytes().contains(&value[0]), Reason::Value),
         Format::Word(words) => (words.split(' ').any(|it| it.as_bytes() == value), Reason::Value),

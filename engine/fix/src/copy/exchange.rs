@@ -29,9 +29,9 @@ pub(super) struct Exchange<P> {
     batch: Vec<Item>,
     /// The index of the last log record that the latest page of fills covers, wholly or in part.
     needed: u64,
-    /// The node that is asked to confirm that a session has no more reports. Not a Raft witness.
-    witness: usize,
-    /// What the node `witness` has answered, if that shows that it has the record `needed`.
+    /// The node that is asked to confirm that a session has no more reports.
+    confirmer: usize,
+    /// What the node `confirmer` has answered, if that shows that it has the record `needed`.
     progress: Option<Progress>,
 }
 
@@ -44,7 +44,7 @@ struct Progress {
 
 impl<P: Port> Exchange<P> {
     pub(super) fn new(port: P, task: Task) -> Self {
-        Self { port, task, batch: Vec::new(), needed: 0, witness: 0, progress: None }
+        Self { port, task, batch: Vec::new(), needed: 0, confirmer: 0, progress: None }
     }
 
     /// Adds an item to the batch. A full batch is sent, which waits while the connection is behind.
@@ -86,9 +86,9 @@ impl<P: Port> Exchange<P> {
             if !page.is_empty() || planted!(it.task, CopyTrustsLaggard) {
                 return Ok(page);
             }
-            let first = it.ask_witness(of, from);
+            let first = it.ask_confirmer(of, from);
             (1..it.port.node_count())
-                .fold(first, |page, _| page.or_else(|_| it.ask_witness(of, from)))
+                .fold(first, |page, _| page.or_else(|_| it.ask_confirmer(of, from)))
         };
         self.insist(ask).await
     }
@@ -99,22 +99,26 @@ impl<P: Port> Exchange<P> {
         self.progress.as_ref()?.ends.get(&of.0).copied()
     }
 
-    /// Asks the node `self.witness` for reports. If it lags or fails, the next one takes its place.
-    fn ask_witness(&mut self, of: SessionUuid, from: ReportsFrom) -> Result<Vec<Stored>, Refusal> {
+    /// Asks the node `self.confirmer` for reports. If it lags or fails, the next one takes its place.
+    fn ask_confirmer(
+        &mut self,
+        of: SessionUuid,
+        from: ReportsFrom,
+    ) -> Result<Vec<Stored>, Refusal> {
         let page =
-            self.check_witness().and_then(|()| self.port.reports(Some(self.witness), of, from));
+            self.check_confirmer().and_then(|()| self.port.reports(Some(self.confirmer), of, from));
         if page.is_err() {
-            (self.witness, self.progress) = ((self.witness + 1) % self.port.node_count(), None);
+            (self.confirmer, self.progress) = ((self.confirmer + 1) % self.port.node_count(), None);
         }
         page
     }
 
-    /// Fails unless the node `self.witness` has applied the record `self.needed`. The test is a
+    /// Fails unless the node `self.confirmer` has applied the record `self.needed`. The test is a
     /// request for the fills after that record, which a node that lags refuses.
-    fn check_witness(&mut self) -> Result<(), Refusal> {
+    fn check_confirmer(&mut self) -> Result<(), Refusal> {
         if self.progress.as_ref().is_none_or(|it| self.port.now().mono.since(it.at) > PROGRESS_NS) {
             let page =
-                self.port.fills(Some(self.witness), &format!("{}_end", self.needed), true)?;
+                self.port.fills(Some(self.confirmer), &format!("{}_end", self.needed), true)?;
             let (at, ends) = (self.port.now().mono, page.sessions.into_iter().collect());
             self.progress = Some(Progress { at, ends });
         }
