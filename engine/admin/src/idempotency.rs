@@ -7,18 +7,19 @@
 use crate::call::{Call, Reply};
 use gavel_api::{Problem, lock, sha256_hex};
 use std::collections::VecDeque;
-use std::sync::Mutex;
+use std::sync::{Arc, Mutex, OnceLock};
 
 const KEYS_MAX: usize = 4_096;
 
 #[derive(Default)]
-pub(crate) struct Answers(Mutex<VecDeque<Answer>>);
+pub(crate) struct Answers(Mutex<VecDeque<Arc<Answer>>>);
 
 struct Answer {
     /// Digest of the user's name and the idempotency key.
     key: String,
     request_hash: String,
-    reply: Reply,
+    /// Empty while the change is under way. A repeat of the request then waits for it.
+    reply: OnceLock<Reply>,
 }
 
 impl Answers {
@@ -27,22 +28,54 @@ impl Answers {
         let key = call.header("idempotency-key").filter(|_| call.is_dry_run() == Ok(false));
         let Some(key) = key else { return change() };
         let key = sha256_hex(format!("{}\n{key}", call.user().name).as_bytes());
-        let request_hash = call.hash(&call.body);
-        if let Some(first) = lock(&self.0).iter().find(|answer| answer.key == key) {
-            if first.request_hash != request_hash {
+        self.answer(
+            Answer { key, request_hash: call.hash(&call.body), reply: OnceLock::new() },
+            change,
+        )
+    }
+
+    fn answer(&self, own: Answer, change: impl FnOnce() -> Reply) -> Reply {
+        let (own, mut answers) = (Arc::new(own), lock(&self.0));
+        if let Some(first) = answers.iter().find(|answer| answer.key == own.key).cloned() {
+            drop(answers);
+            if first.request_hash != own.request_hash {
                 let detail = "This Idempotency-Key was used for another request.";
                 return Problem::new(422, "idempotency_key_reused", detail).into();
             }
-            return first.reply.clone().with("idempotent-replayed", "true");
+            return first.reply.wait().clone().with("idempotent-replayed", "true");
         }
-        let reply = change();
-        if !(400..500).contains(&reply.status) {
-            let mut answers = lock(&self.0);
-            if answers.len() == KEYS_MAX {
-                answers.pop_front();
-            }
-            answers.push_back(Answer { key, request_hash, reply: reply.clone() });
+        answers.push_back(Arc::clone(&own));
+        drop(answers);
+        let reply = own.reply.get_or_init(change).clone();
+        let mut answers = lock(&self.0);
+        if (400..500).contains(&reply.status) {
+            answers.retain(|answer| answer.key != own.key);
+        } else if answers.len() > KEYS_MAX {
+            answers.pop_front();
         }
         reply
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_key_is_taken_while_its_change_is_under_way() {
+        let answers = Answers::default();
+        let asked = |hash: &str| Answer {
+            key: "k".into(),
+            request_hash: hash.into(),
+            reply: OnceLock::new(),
+        };
+        let repeat = |hash| answers.answer(asked(hash), || panic!("a second change")).status;
+        std::thread::scope(|threads| {
+            answers.answer(asked("a"), || {
+                assert_eq!(repeat("b"), 422);
+                threads.spawn(|| assert_eq!(repeat("a"), 503));
+                Problem::new(503, "unconfirmed", "It may have happened.").into()
+            });
+        });
     }
 }
