@@ -1,4 +1,4 @@
-//! What a host gives the core at its start: the options, and what was found on the disk.
+//! The options and stored state with which the *host*, the calling program, starts the Raft core.
 
 use crate::clock::Timing;
 use crate::config::{ConfigAt, DiskId};
@@ -38,12 +38,12 @@ pub struct Options {
     pub priority: u8,
     /// Ask before an election whether it would be won (Thesis 9.6).
     pub pre_vote: bool,
-    /// A leader that no majority answers steps down, and a voter that hears from a leader refuses
-    /// votes (Thesis 6.2, 4.2.3).
+    /// Whether a leader steps down when no majority answers it, and a voter refuses to vote while
+    /// it hears from a leader (Thesis 6.2, 4.2.3).
     pub check_quorum: bool,
-    /// The host ticks many times between two heartbeats. A silent leader is then detected soon
-    /// after one timeout, not after up to two, and a gap between ticks counts as a pause of the
-    /// host.
+    /// True if the host ticks many times between two heartbeats. A silent leader is then detected
+    /// soon after one timeout, not after up to two, and a long gap between ticks is taken to mean
+    /// that the host was paused.
     pub ticks_often: bool,
     /// The seed for election timeouts.
     pub seed: u64,
@@ -83,11 +83,11 @@ pub struct Start<'a> {
     pub runs: &'a [TermRun],
     /// The last compacted entry.
     pub base: LogId,
-    /// Where the log ends. All of it is durable.
+    /// The index of the log's last entry. The whole log must be durable.
     pub last: Index,
     /// The known commit index.
     pub commit: Index,
-    /// The configurations of snapshot and log, by rising index; the last ones suffice.
+    /// The memberships recorded in the snapshot and the log, oldest first. Old ones may be omitted.
     pub configs: &'a [ConfigAt],
     /// The last entry that the log may have had before it was damaged (SAFETY 3). For an undamaged
     /// log, `LogId::default()`.

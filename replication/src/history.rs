@@ -11,7 +11,8 @@
 //! | a newer history | this member stops permanently, and so does every member that it informs |
 //! | an older history, or none | the peer is not added, and its messages do not count |
 //!
-//! A summary is a peer's periodic message about its data directory and settings.
+//! A *summary* is a peer's periodic message about its data directory and settings. An *old copy* is
+//! a data directory that was put back to an earlier state.
 //!
 //! Inputs -> outputs: peers' summaries and handshakes -> which peers are ignored; [`Directories`].
 //! Invariants: a node with a log of its own takes nothing from a cluster that it does not belong
@@ -42,7 +43,7 @@ pub fn first_term(known: Term, utc: Nanos) -> Term {
     let micros = utc.0 / 1_000;
     match micros > known.0 {
         true => Term(micros),
-        // The clock is behind the log's terms, but its low bits still tell two attempts apart.
+        // The clock is behind the log's terms. Adding its low bits keeps two restores distinct.
         false => Term(known.0 + TERMS_PER_GENERATION + micros % TERMS_PER_GENERATION),
     }
 }
@@ -82,18 +83,18 @@ pub struct Directories {
     pub outside: NodeSet,
     /// Nodes of another cluster with the same name and generation.
     pub foreign: NodeSet,
-    /// Old copies that have not been added again.
+    /// Nodes whose data directory is an old copy, and that the leader has not added again yet.
     pub stale: NodeSet,
     /// True if this node's data directory was recently found to be an old copy.
     pub was_stale: bool,
     pub empty: NodeSet,
-    /// Intended voters that do not vote.
+    /// Nodes that the roster lists as voters, but that cannot vote now.
     pub without_vote: NodeSet,
     /// Voters that cannot lead.
     pub unfit: NodeSet,
     /// Nodes that would found a cluster with other members than this node would.
     pub other_peers: NodeSet,
-    /// Intended voters that are not connected.
+    /// Nodes that the roster lists as voters, but that are not connected.
     pub absent: NodeSet,
 }
 
@@ -141,7 +142,7 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
         }
     }
 
-    /// The input by which this node founds a cluster now.
+    /// The Raft input that makes this node found a new cluster, whose history begins now.
     pub(crate) fn founding_input(&self) -> Input<'static> {
         let now_s = u32::try_from(self.utc.0 / 1_000_000_000).unwrap_or(u32::MAX);
         let generation = now_s.max(self.history.origin.generation.0.saturating_add(1));
@@ -168,8 +169,8 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
         is_same
     }
 
-    /// Compares histories by handshake, for nodes that do not list this one and so send it no
-    /// summary.
+    /// Stops this member for good if a peer's connection handshake shows a newer history. This
+    /// covers peers that do not list this node, and so send it no summary.
     pub(crate) fn compare_handshakes(&mut self) {
         let own = self.history_generation().0;
         self.peers.set_history(own);

@@ -1,9 +1,9 @@
 //! Recognises a member whose data directory was put back to an older copy, or lost a confirmed
 //! write.
 //!
-//! Each start of a node draws a token, and its vote file keeps the last [`INCARNATIONS_KEPT`]. Each
-//! peer keeps, in its own vote file, the newest start and token that it has seen of that node, and
-//! how far that node's log was committed and durable. An old copy shows in one of three ways:
+//! Each start of a node draws a random *token*, and its vote file keeps the last
+//! [`INCARNATIONS_KEPT`]. Each peer's vote file keeps the newest start and token seen of that node,
+//! and how far that node's log was committed and durable. An old copy shows in one of three ways:
 //!
 //! | the node reports | the copy is from |
 //! |---|---|
@@ -17,7 +17,8 @@
 //! directory and settings.
 //!
 //! Inputs -> outputs: peers' summaries -> barred nodes, a new name for this node's disk.
-//! Invariants: a peer of which a token is known takes part in no election before it is checked.
+//! Invariants: once a peer's token is known, its election messages count only after its current
+//! process has sent a summary.
 //! Limits: [`INCARNATIONS_KEPT`], [`WRITE_EVERY_NS`]. A copy that is newer than all that a peer has
 //! seen cannot be recognised by that peer.
 //! Source: SAFETY 15.
@@ -38,9 +39,9 @@ const INCARNATIONS_KEPT: usize = 16;
 /// Minimum time between two vote file writes that only record peers' progress.
 const WRITE_EVERY_NS: u64 = 1_000_000_000;
 
-/// The token of a start by a build without tokens.
+/// Stands in for the token of a start by an older build, which drew none.
 const UNKNOWN: u16 = 0;
-/// The token of a start that ended before it wrote a vote, so that no peer has seen it.
+/// Stands in for the token of a start that never wrote the vote file, so that no peer has seen it.
 const SILENT: u16 = 1;
 
 /// The lowest random disk id. Lower ids are assigned explicitly.
@@ -71,7 +72,7 @@ struct Known {
 pub(crate) struct StoredIncarnations {
     incarnation: U32,
     tokens: [U16; INCARNATIONS_KEPT],
-    /// The nodes of `peers`, by rising id. Their disks are those of the vote's configuration.
+    /// A bit for each node in `peers`, which is sorted by node id. Disk ids are in the membership.
     nodes: U32,
     peers: [StoredPeer; MEMBERS_MAX - 1],
 }
@@ -96,8 +97,8 @@ pub(crate) struct Incarnations {
 }
 
 impl Incarnations {
-    /// Draws the token for a new start. `stored` is what the previous process wrote under this
-    /// configuration, if anything.
+    /// Loads the known tokens, and draws one for the new start `life`. `stored` holds the vote
+    /// file's [`StoredIncarnations`], if any, and `config` is that file's membership.
     pub(crate) fn begin(stored: &[u8], config: &Config, life: Incarnation, seed: u64) -> Self {
         let random = mix(seed);
         let known = [Known::default(); NODES_MAX];
@@ -148,7 +149,7 @@ impl Incarnations {
         self.known.get(usize::from(node.0)).filter(|it| it.disk == disk && disk != DiskId::NONE)
     }
 
-    /// True if a summary contradicts what is known of that disk.
+    /// True if `node`'s summary shows an old copy, in one of the three ways in the module's table.
     fn is_old_copy(&self, node: NodeId, summary: &Summary) -> bool {
         let Some(known) = self.of(node, DiskId(summary.disk)) else { return false };
         let starts_since = (summary.incarnation as u16).wrapping_sub(known.life) as i16;
@@ -204,8 +205,8 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
         }
     }
 
-    /// Renames this node's disk if a peer bars it, or if the leader has replaced it by a disk that
-    /// this data directory knows nothing of.
+    /// Takes a new disk id if the summary's sender bars the current one, or is a leader whose newer
+    /// membership lists another disk id for this node.
     pub(crate) fn check_own_disk(&mut self, summary: &Summary) {
         let (own, counted) = (self.raft.disk(), DiskId(summary.your_disk));
         let is_replaced = summary.says(Fact::Leads)

@@ -5,7 +5,7 @@
 //! caught up. Otherwise a transfer that outlasts two snapshots would be followed by another, for
 //! ever.
 //!
-//! Inputs -> outputs: peers' progress and requests for parts -> [`crate::Needed`].
+//! Inputs -> outputs: peers' progress and requests for snapshot parts -> [`crate::Needed`].
 //! Limits: [`STALLED_NS`]. On a full disk nothing is kept for other members.
 //! Not here: removing files (gavel-pipeline).
 
@@ -19,7 +19,7 @@ use gavel_types::{Index, Nanos, NodeId, planted};
 /// a restart with the largest book.
 const STALLED_NS: u64 = 300_000_000_000;
 
-/// A member that catches up by a snapshot of this leader.
+/// The snapshot that this leader keeps for one lagging member, and that member's progress.
 #[derive(Clone, Copy, Debug)]
 struct Hold {
     snapshot: Index,
@@ -42,7 +42,7 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
         }
     }
 
-    /// Tells the log's owner what members still need. Called once per heartbeat interval.
+    /// Publishes which records and snapshots must be kept. Called once per heartbeat interval.
     pub(crate) fn publish_needed(&mut self) {
         let (raft, needed) = (&self.raft, &self.links.snapshots.needed);
         let others = raft.config().replicas().without(NodeSet::one(raft.id()));

@@ -1,11 +1,11 @@
-//! What every node tells each peer about its data directory and its settings.
+//! The *summary*: a message that tells each peer about a node's data directory and settings.
 //!
 //! A summary is the first frame on a new stream, and is repeated every [`SUMMARY_HEARTBEATS`]. It
 //! is sent outside the consensus protocol, so it also passes between nodes that do not count each
 //! other as members. Builds that do not know it ignore it.
 //!
-//! Inputs -> outputs: this node's state -> summaries; peers' summaries -> the checks below.
-//! Invariants: a summary names only a start and a disk that are in the vote file.
+//! Inputs -> outputs: this node's state -> summaries; peers' summaries -> checks of their disks.
+//! Invariants: no summary is sent before its incarnation and disk id are durable in the vote file.
 //! Not here: old copies of a disk (incarnations.rs), other histories (history.rs), limits
 //! (versions.rs), scrubbing (verify/scrub.rs).
 //! Source: SAFETY 11, 15, 16.
@@ -23,8 +23,8 @@ use zerocopy::{FromBytes, Immutable, IntoBytes, KnownLayout};
 /// Heartbeats between two summaries.
 const SUMMARY_HEARTBEATS: u64 = 4;
 
-/// Heartbeats after which the summary of an undialled node expires, since no event reports its
-/// disconnection.
+/// Heartbeats after which a summary expires if this node does not itself connect to the sender. No
+/// event reports the disconnection of such a sender.
 const UNLISTED_HEARTBEATS: u64 = 64;
 
 /// One fact about the sender: a bit of [`Summary::facts`].
@@ -32,23 +32,23 @@ const UNLISTED_HEARTBEATS: u64 = 64;
 pub(crate) enum Fact {
     /// The sender belongs to no cluster yet.
     IsOutside,
-    /// The sender votes, by its own configuration.
+    /// The sender is a voter according to the membership that it knows.
     Votes,
     Leads,
     /// The sender has seen a newer history.
     IsSuperseded,
     /// The sender's data directory is of another cluster with the same generation.
     IsForeign,
-    /// The sender's data directory is an old copy that has not been added again.
+    /// The sender's data directory is an outdated copy, and the leader has not re-added it yet.
     IsStale,
     /// The sender considers the receiver's data directory an old copy.
     BarsYou,
-    /// The sender cannot lead: its log is damaged, or it is unfit.
+    /// The sender cannot lead: its log is damaged, or it has a fault such as a full disk.
     CannotLead,
     /// The sender's log is damaged to an unknown extent. Only a record of a newer term resolves
     /// that.
     NeedsNewTerm,
-    /// A term that the sender began now would have larger limits than the log has.
+    /// If the sender became leader now, it would raise the venue's limits that the log records.
     RaisesLimits,
     /// The sender has found damage on its disk since it started.
     FoundDamage,
@@ -56,7 +56,7 @@ pub(crate) enum Fact {
     IsDamaged,
 }
 
-/// The body of a summary note, which describes its sender. A later build may append fields.
+/// The wire layout of a summary. A later build may append fields.
 #[derive(
     Clone, Copy, Debug, Default, PartialEq, Eq, FromBytes, IntoBytes, Immutable, KnownLayout,
 )]
@@ -66,7 +66,7 @@ pub(crate) struct Summary {
     pub(crate) held: u64,
     /// How far the sender's log is committed and durable.
     pub(crate) kept: u64,
-    /// The index of the sender's configuration.
+    /// The log index of the newest membership that the sender knows.
     pub(crate) config: u64,
     /// How long a new leader must wait for the sender's lease to expire.
     lease_ns: u64,
@@ -76,7 +76,7 @@ pub(crate) struct Summary {
     pub(crate) generation: u32,
     pub(crate) disk: u32,
     pub(crate) incarnation: u32,
-    /// The receiver's disk in the sender's configuration.
+    /// The disk id that the sender's membership lists for the receiver.
     pub(crate) your_disk: u32,
     facts: u32,
     /// The limits that the sender has memory for, in the order of `VenueLimits::named`.
@@ -106,7 +106,7 @@ pub(crate) struct Summaries {
     /// because a lease outlives its holder's connection.
     leases_ns: [(u64, u64); NODES_MAX],
     own_lease_ns: u64,
-    /// The peers that are due a summary.
+    /// The peers to which a summary is still to be sent.
     due: NodeSet,
     heartbeats: u64,
 }
@@ -226,8 +226,8 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
         }
     }
 
-    /// SAFETY 11: a new leader waits for the longest lease that any member may hold. A voter passes
-    /// on what it has heard, since the winner may have started after the holder was cut off.
+    /// Records the lease times in a summary. SAFETY 11: a new leader waits for the longest lease of
+    /// any member. Peers relay these times, because a new leader may never have heard the old one.
     fn hear_lease(&mut self, from: NodeId, summary: &Summary) {
         let (dialled, leases) = (self.dialled(), &mut self.summaries.leases_ns);
         leases[usize::from(from.0)] = (summary.lease_ns, summary.longest_lease_ns);

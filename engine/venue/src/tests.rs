@@ -1,4 +1,4 @@
-//! Plans against the real machine: a file is planned, committed, and read back.
+//! Tests that plan the change for a venue file, commit it to the real machine, and read it back.
 
 use crate::{Context, InForce, Plan, Seed, SeedPlan, file, plan, renewal, show};
 use gavel_api::Problem;
@@ -252,7 +252,7 @@ fn hours_become_calendars_that_are_renewed_and_changed_by_the_file() {
         phases(&venue),
         [TradingPhase::Closed, TradingPhase::Closed, TradingPhase::Continuous]
     );
-    // Noon of a Tuesday, after the schedules have run out.
+    // Advance to noon of a Tuesday 30 weeks later, past the last calendar turn that is in the log.
     venue.pass(16 + 24 * 7 * 30);
     assert_eq!(phases(&venue), [TradingPhase::Closed; 3]);
     let (renewed, failure) = renewal(&venue.in_force(), venue.context());

@@ -5,7 +5,7 @@ use gavel_config::{Flaw, parse_decimal};
 use gavel_text::{Marks, plain};
 use gavel_types::{Nanos, Price};
 
-/// A quantity of `10^-scale` units as a decimal number, without trailing zeros.
+/// Formats `units * 10^-scale` as a decimal number, without trailing zeros.
 #[must_use]
 pub fn quantity(units: u64, scale: u8) -> String {
     crate::Amount::new(units, scale).to_string()
@@ -17,7 +17,7 @@ pub fn instant(at: Nanos) -> String {
     gavel_text::utc(at.0).to_string()
 }
 
-/// The name of an enum's variant, as JSON and labels write it.
+/// The name of an enum's variant in snake case, as used in JSON and in metrics' labels.
 #[must_use]
 pub fn snake_case(variant: &dyn std::fmt::Debug) -> String {
     let mut name = String::new();
@@ -42,10 +42,10 @@ pub(crate) fn digits(key: &'static str, text: &str) -> Result<(String, String), 
     Ok((whole.into(), fraction.into()))
 }
 
-/// Reads a decimal number as a quantity of `10^-scale` units.
+/// Parses a decimal number and multiplies it by `10^scale`: "0.5" with scale 2 gives 50.
 ///
 /// # Errors
-/// If it is no such quantity; the flaw names `key`.
+/// If the result is not a whole number that fits a `u64`. The error names the setting `key`.
 pub fn parse_quantity(key: &'static str, text: &str, scale: u8) -> Result<u64, Flaw> {
     let ((whole, fraction), width) = (digits(key, text)?, usize::from(scale));
     if fraction.len() > width {

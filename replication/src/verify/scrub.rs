@@ -1,8 +1,7 @@
-//! Scrubbing: on an operator's verification, every member rereads its log and snapshots to find
-//! damage.
+//! Scrubbing: at `gavel cluster verify`, each member rereads its log and snapshots to find damage.
 //!
-//! Inputs -> outputs: requests, in this node and in peers' summaries -> requests to the shadow;
-//! the shadow's counters -> who has finished, and who found damage.
+//! Inputs -> outputs: scrub requests of this node and of its peers -> requests to the shadow; the
+//! shadow's counters -> which members have finished, and which found damage.
 //! Not here: reading and repairing (gavel-pipeline, the shadow).
 
 use crate::builds::READS_SUMMARIES;
@@ -14,20 +13,20 @@ use gavel_raft::NodeSet;
 use gavel_raft::limits::NODES_MAX;
 use gavel_types::{NodeId, planted};
 
-/// The shadow's ends of the scrubbing counters.
+/// The counters by which the shadow receives scrub requests and reports the results.
 #[derive(Debug)]
 pub struct ScrubEnds {
     /// How often a scrubbing pass at full speed was requested.
     pub asked: Counter<u64>,
-    /// The last request for which a scrubbing pass has ended.
+    /// The highest value of `asked` whose scrubbing pass has ended.
     pub done: CounterWriter<u64>,
     /// How often damage was found.
     pub found: CounterWriter<u64>,
-    /// How many of those findings are repaired.
+    /// How many of the cases counted in `found` are repaired.
     pub repaired: CounterWriter<u64>,
 }
 
-/// The replicator's ends of the scrubbing counters.
+/// The replicator's side of the counters in [`ScrubEnds`].
 #[derive(Debug)]
 pub(super) struct ScrubLinks {
     asked: CounterWriter<u64>,
@@ -44,7 +43,7 @@ pub(super) fn links() -> (ScrubEnds, ScrubLinks) {
     )
 }
 
-/// Scrubbing, as one member sees it.
+/// The progress and results of all members' scrubbing, as far as this node knows them.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct ScrubStatus {
     /// Members that have not finished the pass that this node asked for last.

@@ -1,10 +1,10 @@
-//! A public key that a key file has replaced stays out.
+//! Tests that an outdated key file cannot make a replaced public key valid again.
 
 use super::*;
 use crate::ClientKey;
 use gavel_types::KeyRole;
 
-/// An entry of a key file, whose public key consists of the byte `public`.
+/// A key file's entry with this id. Its public key is the byte `public`, repeated 32 times.
 fn entry(id: u8, public: u8) -> String {
     key(public, "a").replace(&format!("id = {public}"), &format!("id = {id}"))
 }

@@ -1,4 +1,4 @@
-//! Withdrawals and stops that must hold, whatever files, restores and other changes do.
+//! Tests that no key file, restore or other change undoes a key's withdrawal or an emergency stop.
 
 use super::*;
 use crate::plan_stop;

@@ -1,4 +1,4 @@
-//! The client's flow on an established session: sequence numbers, retransmit requests, its end.
+//! Handles client messages on an established session: numbering, retransmit requests, finishing.
 //!
 //! Not here: Negotiate and Establish (ask.rs).
 
@@ -47,7 +47,7 @@ impl Acceptor {
         Verdict::Log(Command::finish(session.slot, SeqNo(0), &body))
     }
 
-    /// Logs an application message under its implicit sequence number: its position in the flow.
+    /// Accepts an application message for the log, and advances the expected sequence number.
     fn application(&mut self, mut session: Established, command: Command) -> Verdict {
         let seq = session.next;
         if session.is_finished || seq > SEQ_MAX {

@@ -13,7 +13,7 @@ pub(super) fn decode(frame: &Frame<'_>) -> ClientMessage {
     }
 }
 
-/// What is logged in the place of a memo that is refused.
+/// The message that is logged instead of a refused memo, so that the client gets a reject.
 #[must_use]
 pub fn refuse_memo(reason: BusinessRejectReason) -> ClientMessage {
     let ref_template = wire::Memo::ID;

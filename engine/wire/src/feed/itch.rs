@@ -1,7 +1,7 @@
 //! Nasdaq TotalView-ITCH 5.0: the thirteen message types that Gavel sends, and GLIMPSE's G.
 //!
 //! Invariants: only the specification's types and code letters are used, because parsers stop at
-//! any other. The caller sends no instrument here that `FeedChannel::obstacle` objects to.
+//! any other. The caller passes only instruments that fit ITCH (see `FeedChannel::obstacle`).
 //! Source: Nasdaq TotalView-ITCH 5.0, sections 1.1 to 1.6; GLIMPSE 5.0.
 
 use super::{Body, Buffer, Message, OrderRef, ascii_number, number_in_ascii};
@@ -10,7 +10,7 @@ use gavel_types::{
     SystemEventCode, TradingState, TrdMatchId,
 };
 
-/// The length of the longest message, I.
+/// The length of the longest message, the Net Order Imbalance Indicator (type I).
 pub const MESSAGE_BYTES_MAX: usize = 50;
 
 /// An instrument's name, padded with spaces.
@@ -36,7 +36,7 @@ pub fn stock(name: &str) -> Stock {
     core::array::from_fn(|at| name.as_bytes().get(at).copied().unwrap_or(b' '))
 }
 
-/// The bytes of a message so far.
+/// The buffer into which a message is encoded, and the number of bytes written so far.
 struct Writer<'a>(&'a mut Buffer, usize);
 
 impl Writer<'_> {
@@ -65,7 +65,7 @@ impl Writer<'_> {
 /// Encodes a message about the instrument `stock`, and returns its length.
 #[inline]
 pub fn encode(message: &Message, stock: Stock, out: &mut Buffer) -> usize {
-    // Locate, a tracking number of 0, and six bytes of time.
+    // Every header has the type, the stock locate, a tracking number of 0, and six bytes of time.
     let head = |out, kind: u8| {
         let locate = (message.instrument as u16).to_be_bytes();
         Writer(out, 0).put([kind]).put(locate).long(message.time_ns & ((1 << 48) - 1))
@@ -102,7 +102,7 @@ pub fn encode(message: &Message, stock: Stock, out: &mut Buffer) -> usize {
             head(out, b'Q').long(qty.0).put(stock).price(price).long(trade.0).put([cross.code()])
         }
         Body::Broken { trade } => head(out, b'B').long(trade.0),
-        // There is one book, so the far, near and reference prices are the same.
+        // An auction has no separate book, so ITCH's far, near and reference prices are the same.
         Body::Imbalance { paired, surplus, side, price, cross } => {
             let variation = if side == ImbalanceSide::NoCross { b' ' } else { b'L' };
             let shares = head(out, b'I').long(paired.0).long(surplus.0).put([side.code()]);

@@ -1,4 +1,5 @@
 //! The public feed's formats: its messages as ITCH 5.0 or as SBE, in MoldUDP64 or SoupBinTCP.
+//! The *wide* channel uses SBE, and carries the instruments that do not fit ITCH's fields.
 //!
 //! Inputs -> outputs: a [`Message`] <-> its bytes on either channel.
 //! Invariants: no bytes panic a decoder; no value is rounded.
@@ -17,7 +18,7 @@ use gavel_types::{
 /// A buffer for the longest message.
 pub type Buffer = [u8; FEED_MESSAGE_BYTES_MAX];
 
-/// The public name of a displayed order: the number of the message that added it.
+/// The public id of a displayed order: the sequence number of the message that added it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct OrderRef(pub u64);
 
@@ -34,9 +35,9 @@ pub struct Message {
 /// What a message says. The letters are ITCH's message types.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Body {
-    /// S: a step of the session.
+    /// S: a system event, such as the start or end of market hours.
     System(SystemEventCode),
-    /// R: names an instrument. ITCH has no tick, which reads as 0.0001.
+    /// R: defines an instrument. ITCH has no field for `tick`, so there it is decoded as 0.0001.
     Instrument { name: Name<32>, lot: Qty, tick: Price, qty_scale: u8 },
     /// H: an instrument's state.
     State(TradingState),
@@ -44,9 +45,9 @@ pub enum Body {
     Added { order: OrderRef, side: Side, qty: Qty, price: Price },
     /// E: a displayed order traded at its own price. It is gone when nothing is left of it.
     Executed { order: OrderRef, qty: Qty, trade: TrdMatchId },
-    /// C: a displayed order traded in an auction. The volume counts with the [`Body::Cross`].
+    /// C: a displayed order traded in an auction. Count its volume only from [`Body::Cross`].
     Crossed { order: OrderRef, qty: Qty, trade: TrdMatchId, price: Price },
-    /// X: an order displays `qty` less, and keeps its place.
+    /// X: an order's displayed quantity falls by `qty`. It keeps its place in the queue.
     Reduced { order: OrderRef, qty: Qty },
     /// D: an order left the book.
     Deleted { order: OrderRef },
@@ -58,9 +59,9 @@ pub enum Body {
     Cross { qty: Qty, price: Price, trade: TrdMatchId, cross: CrossType },
     /// B: a trade was busted.
     Broken { trade: TrdMatchId },
-    /// I: what an auction would do now.
+    /// I: the price, matched quantity and surplus that an auction would have if it ended now.
     Imbalance { paired: Qty, surplus: Qty, side: ImbalanceSide, price: Price, cross: CrossType },
-    /// G: ends a snapshot. The feed goes on with the message `next`.
+    /// G: ends a snapshot. `next` is the sequence number of the first live message after it.
     SnapshotEnd { next: u64 },
 }
 
@@ -73,7 +74,7 @@ pub fn decode(channel: FeedChannel, bytes: &[u8]) -> Option<Message> {
     }
 }
 
-/// Reads a number that is written in ASCII, with spaces on either side. Only spaces read as 0.
+/// Parses an ASCII number that may be padded with spaces on either side. A blank field gives 0.
 fn ascii_number(text: &[u8]) -> Option<u64> {
     text.trim_ascii().iter().try_fold(0_u64, |number, byte| {
         number.checked_mul(10)?.checked_add(char::from(*byte).to_digit(10)?.into())

@@ -10,9 +10,9 @@ pub type SessionName = [u8; 10];
 pub const HEADER_BYTES: usize = 20;
 /// The longest packet. It fits an Ethernet frame in a tunnel, and the buffers of common handlers.
 pub const PACKET_BYTES_MAX: usize = 1_400;
-/// The count that marks the end of a session.
+/// The value of [`Header::count`] that marks the end of a session.
 pub const END_OF_SESSION: u16 = u16::MAX;
-/// Message numbers are below this: a day of twelve million messages a second.
+/// Message numbers are below this. It suffices for a day at twelve million messages a second.
 pub const NUMBER_END: u64 = 1 << 40;
 
 /// The header of a packet. Alone, sent to a re-request server, it asks for messages.
@@ -27,7 +27,7 @@ pub struct Header {
 }
 
 impl Header {
-    /// Reads a header that is all of `bytes`; `None` if that is no header with a valid number.
+    /// Decodes a header; `None` if `bytes` has the wrong length or `first` is out of range.
     #[must_use]
     pub fn read(bytes: &[u8]) -> Option<Self> {
         let (session, rest) = bytes.split_first_chunk()?;
@@ -95,7 +95,7 @@ impl Default for PacketWriter {
 }
 
 impl PacketWriter {
-    /// Empties the packet. Without messages it is a heartbeat.
+    /// Starts an empty packet at the message number `first`. If it stays empty, it is a heartbeat.
     pub fn begin(&mut self, session: SessionName, first: u64) {
         (self.header, self.len) = (Header { session, first, count: 0 }, HEADER_BYTES);
     }
@@ -118,7 +118,7 @@ impl PacketWriter {
         self.header
     }
 
-    /// The packet so far.
+    /// Writes the header, and returns the packet's bytes.
     pub fn finish(&mut self) -> &[u8] {
         self.buffer[..HEADER_BYTES].copy_from_slice(&self.header.bytes());
         &self.buffer[..self.len]

@@ -1,4 +1,4 @@
-//! SoupBinTCP: the packets in which GLIMPSE sends a snapshot.
+//! SoupBinTCP: the packets in which GLIMPSE, the feed's snapshot service, sends the books.
 //!
 //! Limits: [`PACKET_BYTES_MAX`].
 //! Source: Nasdaq SoupBinTCP 4.00.
@@ -6,13 +6,13 @@
 use super::mold::SessionName;
 use super::{ascii_number, number_in_ascii};
 
-/// The longest packet that is read, with its length. Nothing that GLIMPSE needs comes near it.
+/// Most bytes of a received packet, including its length field. GLIMPSE's packets are far shorter.
 pub const PACKET_BYTES_MAX: usize = 1_024;
 /// Each side sends something at least this often (s).
 pub const HEARTBEAT_S: u64 = 1;
 /// A side that has heard nothing for this long closes the connection (s).
 pub const TIMEOUT_S: u64 = 15;
-/// In a login: whichever session is current.
+/// The session name by which a Login Request asks for the current session.
 pub const ANY_SESSION: SessionName = [b' '; 10];
 /// The code of Login Rejected for a session that is not available.
 pub const NO_SUCH_SESSION: u8 = b'S';
@@ -44,11 +44,11 @@ pub enum Packet<'a> {
     Debug(&'a [u8]),
 }
 
-/// The error for bytes that are no packet. The stream cannot be read further.
+/// The error for an invalid packet. The stream cannot be read further.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Garbled;
 
-/// Splits the first packet off a stream, with its length; `None` if it is not complete yet.
+/// Decodes a stream's first packet. Returns it and its size in bytes; `None` if it is incomplete.
 ///
 /// # Errors
 /// [`Garbled`]: close the connection.

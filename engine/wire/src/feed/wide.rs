@@ -1,4 +1,5 @@
-//! The wide channel's messages: SBE's message header and a root block, without SOFH.
+//! The codec of the feed's wide channel, which carries the instruments that do not fit ITCH.
+//! A message is SBE's message header and a root block, without a SOFH frame.
 //!
 //! Source: templates 200 to 213 of `schema/gavel.xml`.
 
@@ -24,7 +25,7 @@ pub const MESSAGE_BYTES_MAX: usize = size_of::<Header>() + size_of::<FeedInstrum
 
 const _: () = assert!(MESSAGE_BYTES_MAX <= size_of::<Buffer>());
 
-/// A field's value in a [`Body`], and its form `W` in a block.
+/// Converts a field of a [`Body`] to and from its wire type `W`.
 trait Value<W>: Sized {
     fn write(self) -> W;
     fn read(from: W) -> Option<Self>;

@@ -1,4 +1,4 @@
-//! Notices: the sequenced messages that came with version 3 of the schema.
+//! Notices: the reports of instruments, busts and memos, which need version 3 of the schema.
 //!
 //! Inputs -> outputs: a report -> its frame; a frame -> a [`NoticeBody`], or its *stand-in*.
 //! Invariants: a client that cannot read a notice gets a stand-in with the same number: a
@@ -40,7 +40,7 @@ pub fn is_notice(template: u16) -> bool {
     (wire::SecurityDefinition::ID..=wire::MemoReport::ID).contains(&template)
 }
 
-/// Decodes a notice's body. [`super::decode`] gives its number and stamps, with its stand-in.
+/// Decodes a notice's body. For its report number and stamps, call [`super::decode`].
 ///
 /// # Errors
 /// [`DecodeFault`] if the frame is invalid, or not a notice.

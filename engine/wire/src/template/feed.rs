@@ -14,7 +14,7 @@ block! {
 }
 
 templates! {
-    /// A step of the session; ITCH S.
+    /// A system event, such as the start or end of market hours; ITCH S.
     200 FeedSystemEvent(13) {
         lead: Lead,
         system_event_code: u8,
@@ -55,7 +55,7 @@ templates! {
         trd_match_id: U64,
         last_px: I64,
     };
-    /// An order displays less; ITCH X.
+    /// An order's displayed quantity was reduced; ITCH X.
     206 FeedOrderReduced(28) {
         lead: Lead,
         order_ref: U64,
@@ -66,7 +66,7 @@ templates! {
         lead: Lead,
         order_ref: U64,
     };
-    /// An order lost its place; ITCH U.
+    /// An order was replaced, and rests at the end of a queue under a new reference; ITCH U.
     208 FeedOrderReplaced(44) {
         lead: Lead,
         order_ref: U64,
@@ -94,7 +94,7 @@ templates! {
         lead: Lead,
         trd_match_id: U64,
     };
-    /// What an auction would do now; ITCH I.
+    /// The result that an auction would have if it ended now; ITCH I.
     212 FeedImbalance(38) {
         lead: Lead,
         paired_qty: U64,
@@ -103,7 +103,7 @@ templates! {
         indicative_px: I64,
         cross_type: u8,
     };
-    /// Where to join the feed; GLIMPSE G.
+    /// Ends a snapshot, and gives the number of the first live message after it; GLIMPSE G.
     213 FeedSnapshotEnd(20) {
         lead: Lead,
         next_seq_no: U64,

@@ -1,4 +1,4 @@
-//! The macros that declare a block or a template together with the description of its layout.
+//! Macros that declare the struct of an SBE block or message, and a table of its fields' offsets.
 
 macro_rules! block {
     ($(#[$doc:meta])* $name:ident($bytes:literal) { $($field:ident: $ty:ty),* $(,)? }) => {

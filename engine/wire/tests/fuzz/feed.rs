@@ -73,7 +73,7 @@ fn a_login_may_pad_its_number_on_either_side() {
     assert_eq!(soup::split(b"GET / HTTP/1.1"), Err(soup::Garbled));
 }
 
-/// Arbitrary bytes, or a valid sample with a few bytes changed, which passes the first checks.
+/// Makes a decoder's input from the fuzzer's `bytes`: those bytes, or a slightly corrupted sample.
 fn spoil(samples: &[Vec<u8>], bytes: &[u8]) -> Vec<u8> {
     let Some((pick, changes)) = bytes.split_first().filter(|(pick, _)| **pick % 4 != 0) else {
         return bytes.to_vec();

@@ -1,4 +1,4 @@
-//! A sample of each notice.
+//! A sample of each notice: an instrument, the end of a list of instruments, a bust and a memo.
 
 use super::{ENVELOPE, framed, numbered, stamp};
 use gavel_types::*;
