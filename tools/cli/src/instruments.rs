@@ -1,4 +1,4 @@
-//! A venue's instruments as a client of the order port learns them, and symbols by name.
+//! Fetches a venue's instruments through the order port, and looks them up by name or id.
 //!
 //! Not here: the admin API's list, which has calendars and bands too.
 
@@ -9,7 +9,7 @@ use gavel_types::{InstrumentNotice, SymbolId};
 use gavel_venue::{Amount, InForce};
 use std::time::Duration;
 
-/// The SecurityReqID of the request, which distinguishes its reject from those of orders.
+/// The SecurityReqID with which instruments are requested. It tells a reject from that of an order.
 pub(crate) const REQUEST: u64 = u64::MAX - 2;
 
 /// The instruments of a venue; `None` if its node or its matching rules are too old to list them.
@@ -17,7 +17,8 @@ pub(crate) const REQUEST: u64 = u64::MAX - 2;
 pub(crate) struct Listed(pub(crate) Option<Vec<InstrumentNotice>>);
 
 impl Listed {
-    /// Asks an established client that reads notices. Other notices are dropped.
+    /// Fetches the list through `client`, which must be established and have called `read_notices`.
+    /// Notices that are not part of the list, such as busts, are dropped.
     pub(crate) fn ask(
         client: &mut Client,
         within: Duration,
@@ -38,7 +39,7 @@ impl Listed {
             is_answered.map_err(outcome::judge)?,
             "the node has not listed its instruments within {within:?}"
         );
-        // A resumed session also gets its earlier lists.
+        // A resumed session may also receive the answers to earlier requests. Keep the last list.
         let (mut gathered, mut newest) = (Vec::new(), None);
         while let Some(notice) = client.take_notice() {
             match notice.body {
@@ -53,7 +54,7 @@ impl Listed {
         Ok(Self(newest.filter(|_| !is_refused)))
     }
 
-    /// Takes an instrument's present definition.
+    /// Adds an instrument to the list, or replaces its definition.
     pub(crate) fn update(&mut self, new: InstrumentNotice) {
         let all = self.0.get_or_insert_default();
         all.retain(|old| old.symbol != new.symbol);
@@ -69,7 +70,7 @@ impl Listed {
         self.find(symbol).map_or(0, |it| it.qty_scale)
     }
 
-    /// A quantity in the instrument's own units.
+    /// Converts `qty`, a count of the instrument's smallest units, to a decimal amount.
     pub(crate) fn amount(&self, symbol: SymbolId, qty: impl Into<i128>) -> Amount {
         Amount::new(qty, self.scale(symbol))
     }
@@ -79,13 +80,13 @@ impl Listed {
         self.name(symbol).map_or_else(|| symbol.to_string(), |name| format!("{symbol} ({name})"))
     }
 
-    /// A symbol's name, fit for a terminal.
+    /// An instrument's name, made safe to print on a terminal; `None` if no name is known.
     pub(crate) fn name(&self, symbol: SymbolId) -> Option<String> {
         let name = self.find(symbol).map(|it| it.name.as_str()).filter(|name| !name.is_empty());
         name.map(|name| gavel_text::printable(name).to_string())
     }
 
-    /// The symbol that a word means, as in the admin API. An id need not be listed.
+    /// Resolves a name or id by the admin API's rules. An id is accepted even if it is not listed.
     pub(crate) fn resolve(&self, word: &str) -> Result<SymbolId> {
         let named = |name: &str| {
             self.0
@@ -110,7 +111,7 @@ pub(crate) mod tests {
     use super::*;
     use gavel_types::{Listing, Name, Price, Qty, StpInstruction, TradingPhase};
 
-    /// A coin with eight decimals.
+    /// A sample instrument whose quantities have eight decimals.
     pub(crate) fn coin(id: u32, name: &str) -> InstrumentNotice {
         InstrumentNotice {
             tick: Price(5),

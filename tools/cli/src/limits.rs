@@ -1,4 +1,5 @@
-//! The flags of risk limits. A verb that takes them names the owner in a group of flags `whose`.
+//! The flags of risk limits. A verb that uses them must have a clap group `whose`, with the
+//! arguments that select the account, session or firm.
 
 use anyhow::{Error, Result};
 use gavel_client::RiskLimits;
@@ -37,7 +38,7 @@ pub(crate) struct LimitArgs {
 }
 
 impl LimitArgs {
-    /// The limits for the order port, where 0 stands for one that is left out.
+    /// The limits as they are sent to the order port. A flag that was not given becomes 0.
     pub(crate) fn on_wire(&self) -> Result<RiskLimits> {
         let decimal = |text: Option<&str>| parse_decimal(text.unwrap_or("0")).map_err(Error::msg);
         Ok(RiskLimits {

@@ -31,7 +31,7 @@ fn page() -> String {
         let mut command = program.command();
         command.build();
         let name = command.get_name().to_owned();
-        // Each noun of `gavel` gets a section; its other verbs share the first.
+        // Each group of verbs, such as `gavel venue`, gets a section. The rest share the first.
         let is_noun = |it: &&Command| name == "gavel" && it.has_subcommands();
         let own = verbs(&command).filter(|it| !is_noun(it));
         let mut rows: Vec<_> = own.flat_map(|it| leaves(&name, it)).collect();
@@ -57,13 +57,13 @@ fn verbs(command: &Command) -> impl Iterator<Item = &Command> {
     command.get_subcommands().filter(is_public).filter(|it| it.get_name() != "help")
 }
 
-/// Every command line that can be run at or below `command`, with its words.
+/// Each runnable command at or below `command`, with its full name, such as "gavel venue book".
 fn leaves<'a>(parent: &str, command: &'a Command) -> Vec<(String, &'a Command)> {
     let words = format!("{parent} {}", command.get_name());
     let own = (!command.is_subcommand_required_set()).then(|| (words.clone(), command));
     let below = verbs(command).flat_map(|it| leaves(&words, it));
     let mut all: Vec<_> = own.into_iter().chain(below).collect();
-    // A noun with flags of its own, which go before its verb, needs a row for them.
+    // A group of verbs that has flags of its own needs a row for those flags.
     let has_own_flags = arguments(command).any(|it| !it.is_global_set());
     if command.is_subcommand_required_set() && has_own_flags {
         all.insert(0, (words, command));

@@ -17,7 +17,7 @@ const DEFAULT_ADDRESS: &str = "127.0.0.1:8080";
 const POLL: Duration = Duration::from_millis(100);
 /// Longest time for one request, unless the verb has its own.
 pub(super) const TIMEOUT: Duration = Duration::from_secs(60);
-/// Longest wait for a quick answer of one node, where another could be asked instead.
+/// The timeout of a short request when another node can be asked instead.
 pub(super) const QUICK: Duration = Duration::from_secs(5);
 /// Most times that a change is sent again because another node has become the primary.
 const HANDOVERS_MAX: usize = 5;
@@ -42,12 +42,12 @@ impl UserArgs {
 }
 
 impl Node {
-    /// The node that `--admin` means.
+    /// Finds the node that `--admin` names. Of several, it prefers the primary.
     pub(super) fn find(args: &Connection, timeout: Duration) -> Result<Self> {
         Self::among(Self::places(args.admin.clone()), &args.user, timeout)
     }
 
-    /// The places that `--admin` or `$GAVEL_ADMIN` lists. `None` stands for the default one.
+    /// The URLs or data directories in `--admin` or `$GAVEL_ADMIN`. `None` means the default node.
     pub(super) fn places(admin: Option<String>) -> Vec<Option<String>> {
         match admin.or_else(|| std::env::var("GAVEL_ADMIN").ok()) {
             Some(list) if list.contains(',') && !Path::new(&list).is_dir() => {

@@ -18,7 +18,7 @@ pub(crate) fn next_session(change: &ChangeArgs) -> Result<Outcome> {
     super::post(change, "feed/session", json!({}))
 }
 
-/// The feed of each node of `--admin` that answers.
+/// Asks each node in `--admin` for its feed's status. Fails only if none answers.
 pub(crate) fn of_nodes(connection: &Connection) -> Result<Vec<Feed>> {
     at(connection.admin.clone(), &connection.user)
 }

@@ -103,7 +103,7 @@ struct ShareArgs {
 }
 
 impl ShareArgs {
-    /// A node of an earlier release refuses the field `shares`, so it is sent only if it is needed.
+    /// True if no share is given. The request then omits `shares`, which older nodes refuse.
     fn is_empty(&self) -> bool {
         *self == Self::default()
     }
@@ -150,7 +150,7 @@ pub(crate) struct KeyArgs {
     id: Option<u64>,
 }
 
-/// The public key in a file, or else the argument itself. A secret's file is never sent.
+/// The `public_key` value in the file `argument`, or `argument` itself if there is no such file.
 fn public_key(argument: &str) -> Result<String> {
     if !Path::new(argument).is_file() {
         return Ok(argument.into());
@@ -214,7 +214,7 @@ pub(super) fn all_limits(change: &ChangeArgs) -> Result<Outcome> {
     })
 }
 
-/// Shows the limits of a firm, or changes the named ones.
+/// Sets the firm's limits that are given in `named`. If none is given, shows its limits.
 pub(super) fn limits(name: &str, named: &LimitArgs, change: &ChangeArgs) -> Result<Outcome> {
     let body = json!(named);
     if body.as_object().is_some_and(|limits| !limits.values().all(Value::is_null)) {

@@ -19,7 +19,6 @@ use serde_json::{Value, json};
 use std::io::IsTerminal;
 use std::path::{Path, PathBuf};
 
-/// Most bytes of a password.
 const PASSWORD_BYTES_MAX: usize = 256;
 
 #[derive(Debug, clap::Subcommand)]
@@ -181,7 +180,7 @@ impl SessionArgs {
     }
 }
 
-/// The hash of the password in a file. Spaces and line ends around it are no part of it.
+/// Hashes the password in a file (`-` for standard input), ignoring surrounding whitespace.
 fn hash(file: &Path) -> Result<String> {
     let is_input = file == Path::new("-");
     if is_input && std::io::stdin().is_terminal() {
@@ -252,7 +251,7 @@ pub(crate) fn run(verb: &FixVerb) -> Result<Outcome> {
     }
 }
 
-/// The session that a word means, with its definition or the one that an open gateway gave it.
+/// Finds a FIX session by name or UUID. One that is not in the register is found by SenderCompID.
 fn find(node: &Node, word: &str) -> Result<(FixSession, FixSessionState)> {
     let all = FixSessions::deserialize(node.read("fix/sessions")?)?.sessions;
     let has_name = |it: &FixSession| it.name.as_deref() == Some(word);

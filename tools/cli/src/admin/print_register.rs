@@ -85,7 +85,7 @@ pub(super) fn audit(answer: &Value) -> Lines {
     Ok(lines)
 }
 
-/// The parts of a change that its summary does not have, indented.
+/// An indented line for each of `changes` that the text `summary` does not already contain.
 pub(super) fn parts<'a>(
     summary: &'a str,
     changes: &'a [String],

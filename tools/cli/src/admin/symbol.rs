@@ -1,5 +1,5 @@
-//! The verbs of `gavel venue` that change one instrument's phase or bands, or define it in raw
-//! quantities. The node parses and checks the values.
+//! The verbs of `gavel venue` that change one instrument's phase or bands, or define it with
+//! quantities in its smallest units. The node parses and checks the values.
 
 use super::args::ChangeArgs;
 use super::send;

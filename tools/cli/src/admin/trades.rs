@@ -27,7 +27,7 @@ const FOLLOW_TIMEOUT: Duration = Duration::from_secs(5);
 /// How long an export waits for nodes that are behind or without a primary: for its first page, and
 /// for a later one.
 const PATIENCE: [Duration; 2] = [Duration::from_secs(5), Duration::from_secs(120)];
-/// Sums over many days read every trade.
+/// The timeout for one page. It is long because positions and summaries may read days of trades.
 const EXPORT_TIMEOUT: Duration = Duration::from_secs(600);
 
 #[derive(Debug, clap::Subcommand)]
@@ -139,7 +139,7 @@ fn parameter(name: &str, value: &Option<String>) -> String {
 }
 
 impl ExportArgs {
-    /// The request for all that these arguments select.
+    /// The query for the day, instrument and format in these arguments, with no other filter.
     fn query(&self) -> TradeQuery {
         let is_csv = !self.json && self.format == "csv";
         TradeQuery {
@@ -182,9 +182,9 @@ struct Reader<'a> {
     args: &'a ExportArgs,
     /// The name of the JSON field that holds the rows, with `--json`.
     field: &'static str,
-    /// With `--follow`: the path that asks for more, without its cursor.
+    /// With `--follow`: the URL path that polls for new trades, without its `after` parameter.
     follows: Option<String>,
-    /// The place in `--admin` of the node that answered last.
+    /// The index, in the list of `--admin`, of the node that answered last.
     nth: usize,
     pages: u64,
     has_rows: bool,
@@ -246,7 +246,7 @@ impl<'a> Reader<'a> {
         Ok(std::io::stdout().flush()?)
     }
 
-    /// Asks each node in turn, and again while some node may yet answer: with `--follow`, forever.
+    /// Gets a page from any node. Retries temporary failures: with `--follow`, without a deadline.
     fn fetch(&mut self, path: &str) -> Result<Page> {
         let (nodes, mut has_told) = (self.args.places().len().max(1), false);
         let deadline = Instant::now() + PATIENCE[usize::from(self.pages > 0)];
@@ -260,11 +260,11 @@ impl<'a> Reader<'a> {
                 self.nth = (self.nth + 1) % nodes;
             }
             let status = |error: &Error| error.downcast_ref::<Problem>().map(|it| it.status);
-            // A node that was never reached is more likely misspelt than down.
+            // Retry silent nodes only after the first page: before it, a wrong address is likelier.
             let may_pass = |error: &Error| status(error).map_or(self.pages > 0, |it| it == 503);
             let is_late = self.follows.is_none() && Instant::now() >= deadline;
             let is_final = is_late || !errors.iter().any(may_pass);
-            // A node's refusal says more than another node's silence.
+            // Report a node's refusal in preference to a failure to reach another node.
             errors.sort_by_key(|error| status(error).unwrap_or(u16::MAX));
             if is_final {
                 return Err(errors.remove(0));
@@ -276,7 +276,7 @@ impl<'a> Reader<'a> {
         }
     }
 
-    /// A data directory is looked up each time, because a restarted node may have another port.
+    /// Gets a page from the node `self.nth`. Looks its URL up anew, since a restart may change it.
     fn ask(&self, path: &str) -> Result<Page> {
         let timeout = if self.follows.is_some() { FOLLOW_TIMEOUT } else { EXPORT_TIMEOUT };
         let place = self.args.places().get(self.nth).cloned();

@@ -54,7 +54,7 @@ pub(super) fn run(verb: &FileVerb) -> Result<Outcome> {
     }
 }
 
-/// Puts file and line before a refusal that points at an entry.
+/// If the node has refused an entry of the venue file, prefixes the error with its file and line.
 fn with_line(mut error: anyhow::Error, read: &file::Read) -> anyhow::Error {
     if let Some(Problem { pointer: Some(pointer), detail, .. }) = error.downcast_mut() {
         *detail = format!("{}: {detail}", read.place(pointer));

@@ -12,7 +12,7 @@ use gavel_types::TradingDay;
 use indicatif::HumanBytes;
 use serde_json::{Value, json};
 
-/// One file, or the files of records that follow each other and end on one day.
+/// A line of the listing: one file, or consecutive files of records that end on the same UTC day.
 struct Row {
     first_file: u64,
     first_record: u64,

@@ -9,7 +9,8 @@ use gavel_node::stored::{History, StoredArchive};
 use serde_json::json;
 use std::path::Path;
 
-/// Prints an export as a node's would be printed. `field` names its rows in `--json`.
+/// Prints trades, positions or a summary from the archive in `folder`, in the same format as from a
+/// node. With `--json`, `field` is the name of the JSON field that holds the rows.
 pub(crate) fn run(
     folder: &Path,
     (export, query): (Export, TradeQuery),

@@ -31,7 +31,7 @@ pub(crate) struct VerifyArgs {
 }
 
 pub(super) fn run(args: &VerifyArgs) -> Result<Outcome> {
-    // The node's head is read first, because the archive may grow meanwhile.
+    // Read the head that the node expects before the archive, which may grow in between.
     let mut expected = args.head.clone();
     expected.extend(args.data.as_deref().map(Expected::of_node).transpose()?);
     let dir = &args.which.dir;

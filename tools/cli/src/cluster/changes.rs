@@ -1,7 +1,7 @@
 //! Changes of a cluster through a member's control socket: transfer, rule, verify and upgrade.
 //!
 //! Inputs -> outputs: a data directory and a request -> its effect, as text or JSON.
-//! Invariants: the node checks and audits the change; a node of an older build only makes it.
+//! Invariants: the node checks the change and adds it to its audit trail, unless its build is old.
 //! Limits: [`BUSY_MAX`].
 //! Not here: when a change counts as in force (gavel-node, `control::await_effect`).
 
@@ -25,7 +25,7 @@ const BUSY_PAUSE: Duration = Duration::from_millis(100);
 
 /// Where a change is sent, and the operator's options for it.
 pub(crate) struct Socket<'a> {
-    /// A member's data directory, or a directory of several.
+    /// A member's data directory, or a folder that holds several members' data directories.
     pub(crate) dir: &'a Path,
     pub(crate) dry_run: bool,
     pub(crate) reason: Option<&'a str>,

@@ -118,7 +118,7 @@ fn bare(endpoints: &str) -> String {
     endpoints.replace("https://", "").replace("http://", "").replace('/', "")
 }
 
-/// Endpoints as etcdctl takes them.
+/// Resolves a comma-separated list of `HOST:PORT`, each with or without `http://` or `https://`.
 pub(super) fn resolve(text: &str) -> Result<Vec<SocketAddr>> {
     crate::session::resolve(&bare(text))
 }

@@ -1,6 +1,6 @@
 //! `gavel feed`: the public market data feed.
 //!
-//! Inputs -> outputs: the lines, a log, an archive or a file -> messages in words, or an ITCH file.
+//! Inputs -> outputs: the live feed, a log, an archive or a file -> readable text, or an ITCH file.
 //! Invariants: a file holds one session, each message once and in order.
 //! Not here: the subscriber (gavel-client), the admin API's answers (admin/feed.rs).
 

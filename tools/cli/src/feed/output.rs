@@ -1,4 +1,4 @@
-//! Where `gavel feed read` puts messages: on standard output in words, or into files.
+//! The output of `gavel feed read`: readable text on standard output, or files of raw messages.
 
 use super::{ReadArgs, words};
 use crate::outcome::Outcome;
@@ -26,7 +26,7 @@ pub(super) struct Output<'a> {
     /// Messages printed or written.
     count: u64,
     has_symbol: bool,
-    /// What is missing or wrong, in words.
+    /// A description of each gap or contradiction found in the feed.
     pub(super) flaws: Vec<String>,
 }
 
@@ -53,7 +53,7 @@ impl<'a> Output<'a> {
         self.args.count == Some(self.count)
     }
 
-    /// Starts with empty books, and with another file if the last one has messages.
+    /// Begins a feed session: empties the books, and opens a new file if the last one has messages.
     pub(super) fn begin(&mut self, session: SessionName, by_snapshot: bool) -> Result<()> {
         if self.is_full() {
             return Ok(());

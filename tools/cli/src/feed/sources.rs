@@ -1,4 +1,4 @@
-//! Where `gavel feed read` gets messages: from the lines, from a replay of the log, from a file.
+//! Where `gavel feed read` gets messages: from the live feed, a replay of the log, or a file.
 
 use super::ReadArgs;
 use super::output::Output;
@@ -18,7 +18,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{Duration, Instant};
 
-/// The longest wait for a session at the start. Later the reader waits for ever.
+/// The longest wait to join the live feed. Once it is joined, no silence causes a timeout.
 const JOIN_WITHIN: Duration = Duration::from_secs(10);
 const POLL: Duration = Duration::from_millis(100);
 
@@ -66,7 +66,7 @@ pub(super) fn live(args: &ReadArgs, output: &mut Output<'_>) -> Result<()> {
     Ok(())
 }
 
-/// Replays an archive or a data directory, which makes the messages again.
+/// Regenerates the feed's messages by replaying an archive or a data directory.
 pub(super) fn history(folder: &Path, args: &ReadArgs, output: &mut Output<'_>) -> Result<()> {
     let (span, day) = args.period.of_sessions()?;
     let mut player = Replay { output, channel: args.channel, day, session: None, is_past: false };
@@ -85,11 +85,11 @@ pub(super) fn history(folder: &Path, args: &ReadArgs, output: &mut Output<'_>) -
 struct Replay<'a, 'b> {
     output: &'a mut Output<'b>,
     channel: FeedChannel,
-    /// Only the sessions of this day (YYMMDD).
+    /// If set, only the feed sessions of this day (YYMMDD) are output.
     day: Option<u32>,
-    /// The session that the output has begun.
+    /// The feed session whose messages are being output.
     session: Option<FeedSession>,
-    /// A session of a later day has begun.
+    /// True once a session of a day after `day` has begun, so that the replay can stop.
     is_past: bool,
 }
 
@@ -143,7 +143,7 @@ impl Player for Replay<'_, '_> {
     }
 }
 
-/// Reads a file in Nasdaq's form. The numbers are the messages' places in the file.
+/// Reads a file of length-prefixed messages (Nasdaq's format), and numbers them from 1.
 pub(super) fn file(path: &Path, channel: FeedChannel, output: &mut Output<'_>) -> Result<()> {
     let name = path.display();
     let mut file = BufReader::new(File::open(path).with_context(|| format!("cannot read {name}"))?);

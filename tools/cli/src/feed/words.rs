@@ -1,4 +1,4 @@
-//! A message of the feed in words, after its letter in ITCH.
+//! Formats a feed message as readable text, preceded by the letter of its ITCH message type.
 
 use crate::journal;
 use gavel_client::feed::{Body, Instrument, Message, Trade};
@@ -8,7 +8,7 @@ use gavel_types::{
     CrossType, FeedChannel, ImbalanceSide, Nanos, Price, Qty, Side, SystemEventCode, TradingState,
 };
 
-/// The time, the instrument and the message. ITCH's time of day is that of `feed.zone`.
+/// Formats a line: time, instrument, message. On ITCH the time is the time of day in `feed.zone`.
 pub(super) fn line(
     channel: FeedChannel,
     message: &Message,

@@ -1,4 +1,4 @@
-//! `gavel data audit`: the log's audit trail, also the entries that a node's state has dropped.
+//! `gavel data audit`: prints the audit trail from the log, including entries that nodes dropped.
 //!
 //! Invariants: entries are printed once, in order.
 
@@ -32,7 +32,7 @@ pub(crate) struct AuditArgs {
 
 struct Trail {
     span: Span,
-    /// The last entry that was looked at.
+    /// The number of the last audit entry that was read.
     seen: u64,
     /// The instruments with which the venue began, for their names.
     configured: Vec<SymbolSpec>,

@@ -1,10 +1,10 @@
-//! `gavel data journal orphans`: the requests that a replaced primary cut off its log.
+//! `gavel data journal orphans`: the client requests that a former primary truncated from its log
+//! after a failover, and archived in the folder `orphans/`.
 //!
-//! Inputs -> outputs: a data directory -> each client request in `orphans/`, and whether it is
-//! lost.
+//! Inputs -> outputs: a data directory -> each request in `orphans/`, and whether it is lost.
 //! Invariants: a node archives only what it may have acknowledged. Whether a report reached the
 //! client is not recorded; a request that the present log holds is not lost.
-//! Limits: the memory of one machine. The log is compared as far back as it is kept.
+//! Limits: holds one replayed state in memory. Only the log that is still on disk is searched.
 
 use super::{Source, words};
 use crate::outcome::Outcome;
@@ -92,7 +92,7 @@ fn requests(log: &StoredLog, settings: &Settings, records: &[LogRecord]) -> Vec<
     records.iter().filter(is_request).map(orphan).collect()
 }
 
-/// Marks the requests that the cluster kept, or that their clients sent again.
+/// Sets `logged_at` for each orphan that the present log holds, because it survived or was resent.
 fn find_in_log(log: &StoredLog, orphans: &mut [Orphan]) -> Result<()> {
     let key = |record: &LogRecord| (record.command.session, record.command.client_seq);
     let mut places: BTreeMap<_, Vec<usize>> = BTreeMap::new();

@@ -1,4 +1,4 @@
-//! Moments and periods of the log, as an operator names them.
+//! Parses `--day`, `--from` and `--to`, which select a part of the log by record index or time.
 
 use super::words;
 use anyhow::{Result, ensure};
@@ -35,7 +35,7 @@ impl std::str::FromStr for When {
     }
 }
 
-/// Nanoseconds since 1970. A time without an offset is in UTC.
+/// Parses an RFC 3339 time into nanoseconds since 1970. A time without an offset is in UTC.
 fn instant(text: &str) -> Option<u64> {
     let (date, time) = text.split_at_checked("YYYY-MM-DDT".len())?;
     let (local, offset) = time.split_at(time.find(['+', '-']).unwrap_or(time.len()));
@@ -84,8 +84,8 @@ impl Period {
         self.day.or(self.from).or(self.to).is_some()
     }
 
-    /// The span for the feed. With `--day` it covers that date in every time zone, and comes with
-    /// the date as sessions name it (YYMMDD).
+    /// The span of the log to replay for `gavel feed read`, and the date of `--day` as YYMMDD. With
+    /// `--day`, the span is widened to cover that date in every time zone.
     pub(crate) fn of_sessions(&self) -> Result<(Span, Option<u32>)> {
         let Some(When(Span { until: Moment::Time(last), .. })) = self.day else {
             return Ok((self.span()?, None));
@@ -103,7 +103,7 @@ impl Period {
         missing
     }
 
-    /// As [`Self::missing`], but prints nothing.
+    /// As [`Self::missing`], but does not print the descriptions that it returns.
     pub(crate) fn lacks(&self, played: &Played) -> Vec<String> {
         let (start, last) = (played.start, played.end.last);
         let gaps = played.gaps.iter().map(|gap| format!("records {} to {}", gap.first, gap.last));

@@ -1,4 +1,4 @@
-//! The steps of a change of the venue, in words.
+//! Decodes the log records that make up a change of the register, its *steps*, for display.
 
 use super::words::{operator, steered};
 use gavel_types::{

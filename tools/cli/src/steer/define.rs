@@ -1,5 +1,5 @@
-//! The arguments of `gavel venue steer define-symbol`. The wire's request has every value, so those
-//! that are left out are taken from the symbol as it is.
+//! The arguments of `gavel venue steer define-symbol`. The request must carry a whole definition,
+//! so values without a flag are taken from the instrument's current definition.
 
 use anyhow::{Context, Result};
 use clap::Args;
@@ -54,7 +54,7 @@ impl DefineArgs {
             && self.lot.and(self.qty_max).and(self.qty_scale).and(self.stp).is_some()
     }
 
-    /// The named values, laid over `old`, or over the defaults of a new symbol.
+    /// The definition to send. Values without a flag come from `old`, or else from the defaults.
     pub(super) fn rules(&self, old: Option<&InstrumentNotice>) -> Result<SymbolRules> {
         let needed = "a new symbol needs --tick and --price-max";
         let tick = self.tick.or(old.map(|it| it.tick)).context(needed)?;

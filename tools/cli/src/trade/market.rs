@@ -1,4 +1,5 @@
-//! The market as the public feed tells it: the book, and everybody's trades.
+//! Follows the public feed for `gavel trade`, to show the book and all participants' trades.
+//! The *blotter* holds what that verb displays, including the selected instrument.
 
 use super::TradeArgs;
 use super::blotter::{Blotter, Tone};
@@ -57,7 +58,7 @@ impl Market {
         })
     }
 
-    /// Waits for the snapshots. A timeout is an error only if flags have named the feed.
+    /// Waits for each channel's first snapshot. A timeout is an error only if `is_required`.
     pub(super) fn await_books(&mut self, blotter: &mut Blotter, is_required: bool) -> Result<()> {
         let is_current = |it: &Self| it.channels.iter().all(|(_, it)| it.position().is_some());
         let within = if is_required { super::CONNECT_WITHIN } else { WAIT };
@@ -86,7 +87,7 @@ impl Market {
         Ok(())
     }
 
-    /// Reads what has arrived, and notes the trades and busts in the blotter's symbol.
+    /// Reads the feed, and adds the selected instrument's trades and busts to the blotter.
     pub(super) fn poll(&mut self, blotter: &mut Blotter, timeout: Duration) -> Result<()> {
         let (symbol, name) = (blotter.symbol, name_in_itch(blotter));
         for (channel, subscriber) in &mut self.channels {
@@ -138,7 +139,7 @@ impl Market {
     }
 }
 
-/// True if a node that listens at `orders` is one of `venue`.
+/// True if the listening address `orders` is in `venue`. A wildcard address matches by port alone.
 fn is_among(orders: SocketAddr, venue: &[SocketAddr]) -> bool {
     venue
         .iter()
@@ -149,7 +150,7 @@ fn name_in_itch(blotter: &Blotter) -> String {
     blotter.listed.name(blotter.symbol).unwrap_or_else(|| format!("#{}", blotter.symbol))
 }
 
-/// ITCH knows an instrument by its name, the wide channel by its SecurityID.
+/// True if the feed's `instrument` is `symbol`: by name on ITCH, by id (`key`) on the wide channel.
 fn is_symbol(
     channel: FeedChannel,
     (key, instrument): (u32, &Instrument),

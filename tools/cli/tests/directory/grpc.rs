@@ -1,4 +1,4 @@
-//! The port against the specifications of gRPC, WebSocket and etcd's probes.
+//! Tests a directory node against the specifications of gRPC, WebSocket and etcd's health probes.
 
 use crate::{TIMEOUT, client, http, is_installed, start, until};
 use gavel_lab::Signal;
@@ -47,7 +47,7 @@ fn faulty_and_compressed_calls_get_the_status_of_the_specification() {
     assert_eq!(client(&cluster.endpoints()).get("k").unwrap().unwrap().version, 2);
 }
 
-/// An HTTP/2 connection, frame by frame.
+/// A minimal HTTP/2 client that sends and reads single frames.
 struct Frames(TcpStream);
 
 impl Frames {
@@ -86,13 +86,13 @@ impl Frames {
         );
     }
 
-    /// The stream of the next response.
+    /// Waits for the next response, and returns its stream id.
     fn answered(&mut self) -> Option<u8> {
         self.find(|(kind, _)| *kind == Self::HEADERS).map(|(_, stream)| stream)
     }
 }
 
-/// Each frame's type and stream.
+/// Yields the type and stream id of each frame received.
 impl Iterator for Frames {
     type Item = (u8, u8);
 

@@ -1,4 +1,4 @@
-//! Locks that are asked for twice, nodes that are new or removed, and what operators are told.
+//! Tests of the directory: repeated lock calls, new and removed nodes, health reports and metrics.
 
 use crate::commands::{gavel, succeed};
 use crate::{GAVEL, Running, TIMEOUT, client, http, leader, metric, send, start, until};
@@ -43,7 +43,7 @@ fn a_repeated_lock_call_that_is_given_up_leaves_the_holder_its_lock() {
     assert_eq!(candidates(&mut reader), [b"job/1"]);
 }
 
-/// The status of a serializable read; `None` if it waits.
+/// The HTTP status line of a serializable read at this node; `None` if none comes within 300 ms.
 fn local_read(at: SocketAddr) -> Option<String> {
     let read = send(at, "POST /v3/kv/range", r#"{"key":"aw==","serializable":true}"#);
     read.set_read_timeout(Some(Duration::from_millis(300))).unwrap();
@@ -74,7 +74,7 @@ fn a_node_with_a_new_disk_serves_nothing_until_it_has_caught_up_once() {
     writer.put("k", "new").unwrap();
     assert!(results.next().unwrap().contains(r#""version":"3""#));
 
-    // From now on the node's copy is at worst stale, and is served without a majority.
+    // Having caught up once, the node serves serializable reads even without a majority.
     until("the mark is gone", || (!cluster.nodes[2].data().join("joining").exists()).then_some(()));
     writer.put("k", "so that the disk knows the others to be committed").unwrap();
     client(&[at]).get("k").unwrap();

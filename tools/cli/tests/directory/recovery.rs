@@ -1,4 +1,4 @@
-//! Backup, restore and the loss of a majority, by the commands of a matching cluster.
+//! Tests that a directory recovers from a backup, and from its last surviving node.
 
 use crate::{GAVEL, SMALL, client, folder, start, until};
 use gavel_lab::Signal;
@@ -32,7 +32,7 @@ fn keys_and_revisions_come_back_from_a_backup_and_from_the_last_survivor() {
     first.put("symbol", "east").unwrap();
     let before = first.get("symbol").unwrap();
     assert!(before.is_some());
-    // A backup holds what is on the node's disk, which may be behind what it has applied.
+    // A backup holds only what is on the node's disk, so let the disk catch up first.
     assert!(succeeds(dir.path(), "cluster verify node-1"));
     let audit = std::fs::read_to_string(dir.path().join("node-1/audit.jsonl")).unwrap();
     assert!(audit.contains("POST /admin/verify"), "a node without an admin API audits: {audit}");

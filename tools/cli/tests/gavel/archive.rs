@@ -27,7 +27,7 @@ fn text(venue: &Venue, line: &str) -> String {
     String::from_utf8(gavel(&venue.path(""), &line.split(' ').collect::<Vec<_>>()).stdout).unwrap()
 }
 
-/// Some columns of each row of a CSV file without quotes.
+/// For each row of `csv`, which must have no quoting, the columns in the comma-separated `names`.
 fn columns(csv: &str, names: &str) -> Vec<String> {
     let mut rows = csv.lines().map(|line| line.split(',').collect::<Vec<_>>());
     let header = rows.next().unwrap();
@@ -74,7 +74,7 @@ fn an_archive_survives_a_crash_answers_alone_and_shows_every_kind_of_damage() {
     assert_eq!(trade_with(node.addr(), &[], script).0, 1);
     venue.snapshot("data", || node.signal(Signal::USR1).unwrap());
     wait("a snapshot ends the delay", || archive_of(&venue, "data")["index"].as_u64() > Some(0));
-    // One trade is busted, so that the archive's rows have both states.
+    // Bust one trade, so that the exports have both a busted and a valid trade.
     let first = venue.json(0, "venue trades --admin data")["trades"][0].clone();
     let id = first["trade_id"].as_str().unwrap();
     venue.json(0, &format!("venue bust {id} --reason mistake --admin data"));

@@ -24,7 +24,7 @@ fn roles(nodes: &PrivateCluster) -> (SocketAddr, [SocketAddr; 2]) {
     (primary, standbys.try_into().unwrap())
 }
 
-/// Waits until the node on this directory has a finding, and returns its advice.
+/// Waits until the node on `data` reports the finding `code`, and returns the action it advises.
 pub(crate) fn advice(data: &Path, code: &str) -> String {
     wait(code, &mut || findings(data)?.into_iter().find(|finding| finding.code == code)).action
 }
@@ -36,7 +36,7 @@ pub(crate) fn findings(data: &Path) -> Option<Vec<Finding>> {
     }
 }
 
-/// Waits until all three vote, and have the same state.
+/// Waits until all three nodes are voters, and checks that they have the same state.
 fn heal(dir: &Path, nodes: &PrivateCluster) {
     wait("all vote", &mut || {
         let peers = status(&data(nodes, leader(nodes)))?.peers;
@@ -77,7 +77,7 @@ fn an_old_image_elects_nobody_with_a_restarted_standby_and_joins_again_by_itself
     assert_eq!(book["book"]["bids"][0]["qty"], 55, "all ten orders are there");
 }
 
-/// Runs `gavel cluster alone`, and returns its refusal.
+/// Runs `gavel cluster alone` on a data directory. If it fails, returns its standard error.
 fn leave(data: &Path) -> Result<(), String> {
     let text = std::fs::read_to_string(data.with_extension("toml")).unwrap();
     let name = text.lines().find_map(|line| line.strip_prefix("name = ")).unwrap();

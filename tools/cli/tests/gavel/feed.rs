@@ -30,7 +30,8 @@ fn session(venue: &Venue) -> Option<String> {
     shown["channels"][0]["session"].as_str().map(String::from)
 }
 
-/// The status of `gavel feed read`, and its lines without numbers and times, or its complaint.
+/// Runs `gavel feed read`. Returns its exit status, and its lines without numbers and times or, if
+/// it fails, its standard error.
 fn read(venue: &Venue, flags: &str) -> (i32, Vec<String>) {
     let line = format!("feed read {flags}");
     let ended = gavel(&venue.path(""), &line.split(' ').collect::<Vec<_>>());
@@ -157,7 +158,7 @@ fn a_subscriber_that_has_missed_a_whole_session_takes_a_snapshot() {
     assert_eq!(joins, [true, false, true]);
 }
 
-/// The obstacle that a subscriber reports after it has tried for a while to join the feed.
+/// Starts a subscriber that cannot join the feed, and returns the reason that it gives.
 fn obstacle(config: FeedConfig) -> String {
     let mut subscriber = Subscriber::join(config).unwrap();
     wait("the subscriber knows its obstacle", || {

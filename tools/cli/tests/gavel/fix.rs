@@ -105,7 +105,7 @@ fn a_firm_and_its_drop_copies_go_on_at_other_gateways_when_the_primarys_host_die
     assert!(events.contains("B: it is logged on at another gateway"), "{events}");
 }
 
-/// Creates NAME.pem and NAME.key: a certificate of the authority `ca`, or that authority's own.
+/// Creates NAME.pem and NAME.key, signed by ca.key. The name "ca" creates that authority itself.
 pub(crate) fn certify(venue: &Venue, name: &str) -> Identity {
     let mut line = format!(
         "req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -days 2 -subj /CN={name} \
@@ -154,7 +154,8 @@ pub(crate) fn guarded(venue: &Venue) -> (PrivateCluster, PrivateGateways) {
     (cluster, gateways)
 }
 
-/// `b` and `without_store` are two FIX engines for the session B. `b` must be logged on.
+/// Checks that a Logon refused for its low MsgSeqNum cancels the session's orders at once. Both
+/// engines use session B: `b` is logged on, and `without_store` starts again at number 1.
 fn a_refused_logon_cancels_at_once(
     venue: &Venue,
     at: SocketAddr,

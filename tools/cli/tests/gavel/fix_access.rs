@@ -10,7 +10,7 @@ use std::fs;
 use std::path::Path;
 use std::process::Command;
 
-/// Sends an order with a credential that has just been withdrawn.
+/// Checks that a firm whose credential was just withdrawn is disconnected, and enters no order.
 #[track_caller]
 fn is_shut_out(venue: &Venue, firm: &mut Firm, name: &str) {
     firm.order("11=late|54=1|38=1|44=9");

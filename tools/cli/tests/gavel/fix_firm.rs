@@ -1,4 +1,4 @@
-//! A firm's FIX engine for tests: it keeps its numbers, and checks those of the gateway.
+//! A firm's FIX engine for tests: it tracks its own sequence numbers, and checks the gateway's.
 
 use crate::venue::WITHIN;
 use std::io::{BufRead, BufReader, Read, Write};
@@ -67,7 +67,7 @@ impl Firm {
         answer
     }
 
-    /// Logs on, and asks for what was missed.
+    /// Logs on, and sends a ResendRequest if the answer's MsgSeqNum shows a gap.
     #[track_caller]
     pub(crate) fn log_on(&mut self, gateway: SocketAddr, more: &str) {
         let answer = self.try_log_on(gateway, more).expect("the Logon is answered").has("35=A");
@@ -112,7 +112,7 @@ impl Firm {
         }
     }
 
-    /// The next message in the order of the numbers, past gap fills.
+    /// Reads the message with the next expected MsgSeqNum. Gap fills are applied, not returned.
     #[track_caller]
     pub(crate) fn next(&mut self) -> Message {
         loop {
@@ -128,7 +128,7 @@ impl Firm {
         }
     }
 
-    /// Checks that nothing more has come.
+    /// Checks that no message is pending: the next one must be the answer to a TestRequest.
     #[track_caller]
     pub(crate) fn is_quiet(&mut self) {
         self.send("1", "112=QUIET|");

@@ -1,4 +1,4 @@
-//! Runs the commands of the manual's first month, and kills the primary after each.
+//! Runs the commands of docs/start/first-month.md, and kills the primary after each.
 
 use crate::rule::leader;
 use crate::venue::{GAVEL, Venue, wait};

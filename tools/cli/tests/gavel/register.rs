@@ -107,7 +107,7 @@ fn an_instrument_is_one_thing_however_it_was_listed() {
     assert!(said.contains("symbol 7 was added to the configuration after the log began"), "{said}");
 }
 
-/// The data directory and the address of the member that leads, apart from `but`.
+/// Waits for a primary whose address is not `but`, and returns its data directory and address.
 fn primary<'a>(
     venue: &Venue,
     members: &'a [(String, SocketAddr)],

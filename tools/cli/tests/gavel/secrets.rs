@@ -32,7 +32,7 @@ const READERS: [&str; 19] = [
     "fix serve --check --config gateway-tls.toml",
 ];
 
-/// Runs every reader with `name` for X, and checks that none repeats a part of the secret.
+/// Runs each of `READERS` with `name` for X, and checks that none prints a part of `secret`.
 fn check(venue: &Venue, name: &str, secret: &str) {
     for (file, text) in [
         ("keys.toml", "[sessions]\nkeys = '''X'''"),
