@@ -18,7 +18,7 @@ FIRST_PRICE = 1_000_000
 # The book holds about this many orders.
 USUAL_ORDERS = 200
 OTHER = {"B": "S", "S": "B"}
-# Multiplied by this, the better of two prices is the lower.
+# Sorting by price times this sign puts the best price of a side first.
 SIGN = {"B": -1, "S": 1}
 
 
@@ -47,7 +47,7 @@ class Book:
         return [it for it in self.queue(side) if SIGN[side] * (order.price - it.price) >= 0]
 
     def enter(self, order: Order) -> str:
-        """Trades an order, rests what is left of it, and returns its fills for the script."""
+        """Matches an order and rests its remainder. Returns the fills as `id:qty:price|...`."""
         fills = []
         for resting in self.within_reach(order):
             if qty := min(order.qty, resting.qty):

@@ -9,7 +9,7 @@ use gavel_wire::server::NoticeBody;
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct Notice {
-    /// Notices and reports share the session's numbers.
+    /// The notice's number in the session's sequence of reports.
     pub number: ReportNo,
     /// Index, term and time of the log record that produced the notice.
     pub stamp: Stamp,
@@ -27,7 +27,7 @@ pub struct Notice {
 pub struct Instruments(InstrumentQuery);
 
 impl Instruments {
-    /// Asks for all instruments. `request_id` is not 0.
+    /// Asks for all instruments. `request_id` must not be 0.
     #[must_use]
     pub const fn all(request_id: u64) -> Self {
         Self(InstrumentQuery { request_id, symbol: None, subscribes: None })

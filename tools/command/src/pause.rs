@@ -22,12 +22,12 @@ pub struct Wait {
 }
 
 impl Wait {
-    /// Polls until `holds` is true or fails. A timeout's error names `what` was awaited.
+    /// Polls until `holds` returns true or an error. `what` names the condition in a timeout error.
     pub fn until(self, what: &str, mut holds: impl FnMut() -> Result<bool>) -> Result<()> {
         self.find(what, || Ok(holds()?.then_some(())))
     }
 
-    /// As [`Wait::until`], for a value.
+    /// As [`Wait::until`], but polls until `look` returns a value, and returns that value.
     pub fn find<T>(self, what: &str, mut look: impl FnMut() -> Result<Option<T>>) -> Result<T> {
         let began = Instant::now();
         loop {

@@ -76,11 +76,11 @@ struct DemoReport {
     reports: u64,
     /// Messages scheduled per second.
     rate: u64,
-    /// Messages that were answered before the kill.
+    /// The latency of messages that were answered before the kill.
     before: LatencyUs,
-    /// Messages that were due after the node had recovered.
+    /// The latency of messages that were due after the node had recovered.
     after: LatencyUs,
-    /// Messages that the kill and the recovery delayed.
+    /// The latency of messages that the kill and the recovery delayed.
     delayed: LatencyUs,
     /// From the kill to the first answer to a message first sent after it.
     outage_ms: f64,
@@ -166,7 +166,7 @@ struct Latencies {
     after: Histogram<u64>,
     delayed: Histogram<u64>,
     killed: Option<Instant>,
-    /// The first answer to a message first submitted after the kill.
+    /// When the first answer came to a message that was first submitted after the kill.
     recovered: Option<Instant>,
 }
 
@@ -184,7 +184,7 @@ impl Latencies {
     }
 }
 
-/// Returns the report, and a description of each fault.
+/// Runs the demonstration. Returns its report, and a description of each fault found.
 fn demo(args: &DemoArgs) -> Result<(DemoReport, Vec<String>)> {
     let bar = progress::bar(args.orders, "demo");
     let before = Histogram::new_with_bounds(1, LATENCY_MAX_NS, 3)?;

@@ -3,7 +3,7 @@
 //!
 //! Inputs -> outputs: a verb's arguments -> a report on standard output, and an outcome.
 //! Invariants: only what a client received is judged; with `--json` the report is one line.
-//! Limits: a replay's memory follows what is in flight and live, not the length of its script.
+//! Limits: a replay's memory grows with unanswered messages and live orders, not with its script.
 //! Not here: starting nodes and generating orders (gavel-lab), the tree of verbs (gavel-cli).
 #![forbid(unsafe_code)]
 

@@ -3,7 +3,7 @@
 //! and report.
 //!
 //! Inputs -> outputs: a [`Preset`] -> running nodes under load -> an [`Ending`].
-//! Limits: memory for the messages of the run.
+//! Limits: all messages of a run are kept in memory.
 //! Not here: the checks of each report (gavel-lab's `Fleet`). `drill storm` has a checker of its
 //! own, which shares no code with the engine.
 
@@ -28,7 +28,7 @@ pub(crate) struct Preset {
     pub(crate) keys: String,
     pub(crate) sessions: usize,
     pub(crate) seed: u64,
-    /// Messages a second of [`Runner::step`].
+    /// The messages per second that [`Runner::step`] sends.
     pub(crate) rate: u64,
 }
 
@@ -57,7 +57,7 @@ pub(crate) struct Runner {
     books_different: Vec<String>,
 }
 
-/// The checks at the end of a drill.
+/// The results of the checks at the end of a drill.
 pub(crate) struct Ending {
     /// The stopped nodes, whose files exist until this is dropped.
     pub(crate) cluster: PrivateCluster,
@@ -111,7 +111,7 @@ impl Runner {
         Ok(())
     }
 
-    /// Makes one step, and returns the time of its first answer to a message due after `since`.
+    /// Calls [`Self::step`]. Returns when it first got an answer to a message due after `since`.
     pub(crate) fn answer_after(&mut self, since: Instant) -> Result<Option<Instant>> {
         let mut first = None;
         self.step(&mut |it| first = first.or((it.due > since).then_some(it.answered)))?;

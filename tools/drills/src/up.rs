@@ -18,7 +18,7 @@ use std::path::{Path, PathBuf};
 use std::sync::atomic::Ordering;
 use std::time::{Duration, Instant};
 
-/// The longest wait for a primary before the next commands are printed.
+/// The longest wait for a primary before the suggested commands are printed for the user.
 const PRIMARY_WITHIN: Duration = Duration::from_secs(10);
 
 /// Arguments of `gavel cluster up`.
@@ -108,7 +108,7 @@ fn print_next_commands(cluster: &PrivateCluster) -> Result<()> {
     let admin = urls?.join(",");
     println!("Next, from another terminal:\n  export GAVEL_ADMIN={admin}");
     let mut trade = format!("gavel trade --connect {}", joined(&orders));
-    // An admin API with users refuses to list the instruments. The commands then name none.
+    // If the admin API needs a login, this request fails, and the commands name no instrument.
     if let Ok(all) = instruments(cluster) {
         if all.is_empty() {
             println!("  gavel venue instrument add ACME --tick 0.01");
@@ -133,7 +133,7 @@ fn instruments(cluster: &PrivateCluster) -> Result<Vec<Symbol>> {
     cluster.with_admin(cluster.addrs()[0], |client| {
         let ask = |request| client.send(request, &[], "").map_err(|why| anyhow!(why));
         let began = Instant::now();
-        // Clients can name instruments once the audit trail has the founding of the venue.
+        // Instruments have names only once the register is founded, which is the first audit entry.
         let is_early = |it: Response| it.status == 503 || it.json().is_ok_and(|it| it["last"] == 0);
         while is_early(ask("GET /admin/venue/audit")?) && began.elapsed() < PRIMARY_WITHIN {
             pause(Duration::from_millis(10));

@@ -15,7 +15,7 @@ use std::time::{Duration, Instant};
 
 /// The time that a connection has for the TLS handshake and its Logon.
 const LOGON_TIMEOUT: Duration = Duration::from_secs(10);
-/// The time for which a Logon may then wait for the check of its password.
+/// The longest time for which a received Logon may wait for the check of its password.
 const CHECK_TIMEOUT: Duration = Duration::from_secs(60);
 /// Most threads beyond `connections_max`, of connections that were replaced and have not ended yet.
 const ENDING_MAX: usize = 64;
@@ -30,7 +30,7 @@ pub(crate) struct Connections {
     unknown: Mutex<BTreeMap<u64, (Instant, Arc<TcpStream>)>>,
 }
 
-/// A connection's place among those that are counted. Dropping it frees the place.
+/// One connection's slot among the `connections_max` that are allowed. Dropping it frees the slot.
 pub(crate) struct Place {
     gateway: Arc<Gateway>,
     number: u64,
@@ -43,12 +43,12 @@ impl Place {
         unknown.entry(self.number).and_modify(|it| it.0 = Instant::now() + CHECK_TIMEOUT);
     }
 
-    /// Before [`Self::keep`]: true if the connection has timed out or was replaced.
+    /// True if the connection has timed out or was replaced. Valid only before [`Self::keep`].
     pub(crate) fn is_lost(&self) -> bool {
         !lock(&self.gateway.connections.unknown).contains_key(&self.number)
     }
 
-    /// The firm has logged on: the connection neither times out nor is replaced.
+    /// Marks the connection as logged on, so that it neither times out nor is replaced.
     pub(crate) fn keep(&self) {
         lock(&self.gateway.connections.unknown).remove(&self.number);
     }
@@ -79,7 +79,7 @@ impl Connections {
     }
 }
 
-/// Ends the read that a connection's thread waits in. The firm may have closed it already.
+/// Shuts a socket down, which wakes the thread that reads it. It may be closed already.
 fn end(socket: &TcpStream) {
     let _ = socket.shutdown(Shutdown::Both);
 }

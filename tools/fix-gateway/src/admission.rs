@@ -22,7 +22,7 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering::{Relaxed, SeqCst};
 use std::time::{Duration, Instant};
 
-/// The longest time for which a Logon waits for a gateway that has just started.
+/// The longest time for which a Logon waits for a newly started gateway to become ready.
 const READY_WAIT: Duration = Duration::from_secs(3);
 
 /// Why a connection got no session.
@@ -39,7 +39,7 @@ pub(crate) enum Refusal {
 }
 
 impl Refusal {
-    /// The labels of the metric, in the order of the variants.
+    /// Each variant's label in the metric of refused Logons, in the order of the variants.
     pub(crate) const NAMES: [&str; 8] = [
         "no_room",
         "no_logon",
@@ -51,7 +51,7 @@ impl Refusal {
         "node",
     ];
 
-    /// What the firm is told, where a Logout can be sent.
+    /// The text of the Logout that tells the firm of this refusal.
     fn text(self) -> &'static str {
         match self {
             Self::Unknown | Self::Credentials => "Unknown session, or wrong credentials",
@@ -61,7 +61,7 @@ impl Refusal {
     }
 }
 
-/// A connection whose firm has shown who it is.
+/// A connection whose Logon has passed authentication.
 pub(crate) struct Admitted {
     pub(crate) stream: Stream,
     pub(crate) peer: SocketAddr,
@@ -69,11 +69,11 @@ pub(crate) struct Admitted {
     /// The bytes that followed the Logon.
     pub(crate) input: Vec<u8>,
     pub(crate) entry: Arc<Entry>,
-    /// The gateway's count of reloads before the certificate was checked.
+    /// How often the gateway had reloaded its TLS files before it checked the client certificate.
     pub(crate) reloads: u64,
 }
 
-/// Serves a new connection to its end.
+/// Reads and authenticates a new connection's Logon, then serves the connection until it ends.
 pub(crate) fn admit(
     gateway: &Arc<Gateway>,
     socket: Arc<TcpStream>,
@@ -121,7 +121,7 @@ pub(crate) fn refuse(gateway: &Gateway, peer: SocketAddr, refusal: Refusal, why:
     rest.inspect(|rest| event(format_args!("Refused {peer}: {why}{rest}.")));
 }
 
-/// The first message; `None` if the connection ends before its first byte, as a health check does.
+/// Reads the Logon; `None` if the connection ends before its first byte, as a health check's does.
 fn read_logon(
     gateway: &Gateway,
     stream: &mut Stream,
@@ -188,7 +188,7 @@ fn identify(
     }
 }
 
-/// Checks that a connection has the certificate that its session needs, by the files in force.
+/// Checks the client certificate that `session` requires, if any, against the current TLS files.
 pub(crate) fn check_certificate(
     gateway: &Gateway,
     stream: &Stream,
@@ -203,7 +203,7 @@ pub(crate) fn check_certificate(
     }
 }
 
-/// The session that an open gateway makes for these names.
+/// Defines a session for comp ids that the register lacks; `None` unless `keys.open` admits them.
 fn open_entry(keys: &Keys, names: CompIds<'_>) -> Option<Entry> {
     let [version, sender, target] = names.map(String::from);
     let is_named = keys.open_senders.is_empty() || keys.open_senders.contains(&sender);

@@ -1,8 +1,8 @@
 //! The thread of one firm's connection. It gives gavel-fix the socket, the register and the
-//! metrics, and waits between the connection's turns.
+//! metrics, and runs its driver in a loop. Each pass of that loop is a *turn*.
 //!
-//! Invariants: the thread blocks only in its wait for both sockets, and for the register when a
-//! binary connection begins.
+//! Invariants: the thread blocks only to wait for the firm's and the node's sockets, and to confirm
+//! that its copy of the register is current when it has connected to a node.
 //! Not here: what a turn does ([`gavel_fix::driver`]).
 
 use crate::admission::{Admitted, Refusal, check_certificate, refuse};
@@ -27,14 +27,14 @@ use std::time::Duration;
 
 /// The longest wait between two turns.
 const WAIT: Duration = Duration::from_millis(100);
-/// With this many connections the timers run less often, since each run wakes a thread.
+/// From this many connections on, [`WAIT_IN_A_CROWD`] replaces [`WAIT`], to wake fewer threads.
 const CROWD: usize = 256;
 const WAIT_IN_A_CROWD: Duration = Duration::from_millis(250);
-/// The longest wait of a drop copy, and of a session that is over its rate.
+/// The longest wait between two turns of a drop copy, or of a session that exceeds its rate limit.
 const WAIT_BRIEFLY: Duration = Duration::from_millis(10);
-/// The longest time for which a firm that is logged on waits for the register after a failover.
+/// After a failover, the longest wait for a node to confirm that the register's copy is current.
 const FAILOVER_WAIT: Duration = Duration::from_millis(500);
-/// The interval at which the scheduled resets are computed again.
+/// The longest interval between two computations of when a session's sequence numbers are reset.
 const SCHEDULE_NS: u64 = 3_600_000_000_000;
 
 /// The socket, the register's entry and the counters of one firm's connection.
@@ -46,13 +46,13 @@ struct Firm<'a> {
     peer: SocketAddr,
     stream: Stream,
     copy: Option<DropCopy<ReaderThread>>,
-    /// The gateway's count of reloads at the last check of the certificate.
+    /// How often the gateway had reloaded its TLS files at the last check of the certificate.
     reloads: u64,
     register_version: u64,
     instrument_changes: usize,
-    /// When the scheduled resets are to be looked at again (UTC).
+    /// When to compute the times of the session's sequence number resets again (UTC).
     schedule_due: Nanos,
-    /// The session's counters as the gateway's metrics have them.
+    /// The session's counters at the time when they were last added to the gateway's metrics.
     counted: Status,
 }
 

@@ -1,4 +1,5 @@
-//! The thread of a drop copy's reader, and its requests to the admin API.
+//! A drop copy's *reader*: a thread that fetches fills and reports from the nodes' admin API, and
+//! passes them in batches to the drop copy's connection.
 //!
 //! Limits: [`BATCHES_MAX`].
 //! Not here: what is read and copied, and when a request is repeated ([`gavel_fix::copy`]).
@@ -82,7 +83,7 @@ struct AdminApi<'a> {
 }
 
 impl AdminApi<'_> {
-    /// The answer to `GET /admin/PATH`, from this node or from any.
+    /// Sends `GET /admin/PATH` to the node with this index in the setting `admin`, or else to any.
     fn read<T: DeserializeOwned>(&self, node: Option<usize>, path: &str) -> Result<T, Problem> {
         let Some(node) = node else { return self.gateway.nodes.read(path) };
         let silent = |why: &dyn std::fmt::Display| {

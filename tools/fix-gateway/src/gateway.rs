@@ -1,4 +1,4 @@
-//! What all threads of a gateway share, and its events.
+//! The state that all threads of a FIX gateway share, and its event lines for the operator.
 
 use crate::acceptor::Connections;
 use crate::instruments::Listing;
@@ -23,8 +23,8 @@ use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 /// Longest time for one request to a node's admin API.
 const ADMIN_TIMEOUT: Duration = Duration::from_secs(3);
 
-/// The keep-alive interval of binary sessions. After two of them, the primary frees the sessions
-/// of a gateway whose host has fallen silent.
+/// The keep-alive interval of the gateway's binary sessions at the primary. After two silent
+/// intervals, the primary frees those sessions for other gateways.
 const KEEPALIVE_MS: u32 = 1_000;
 
 pub(crate) struct Gateway {
@@ -85,12 +85,12 @@ impl Gateway {
         self.register.version() > 0 && self.listing.is_complete() && !self.is_stopping()
     }
 
-    /// True if the gateway has a key and the venue takes none. No node would answer it.
+    /// True if the gateway has a key but the venue's authentication is off, so no node accepts it.
     pub(crate) fn has_unwanted_key(&self) -> bool {
         self.key.is_some() && !self.register.requires_keys.load(Relaxed)
     }
 
-    /// The configuration of a binary session. It tries to connect for as long as it exists.
+    /// The client configuration for a binary session at the primary. It retries connecting forever.
     pub(crate) fn client_config(&self, session: SessionUuid) -> ClientConfig {
         let addrs = lock(&self.order_ports).clone();
         let usual = ClientConfig::new(addrs[0], session);

@@ -1,7 +1,8 @@
-//! The venue's instruments, from one binary session that lists them and subscribes.
+//! Keeps the gateway's list of instruments current, through a subscription at the primary.
 //!
-//! Invariants: the list is asked for again on every connection, so no change is missed. Gateways
-//! take the first of [`SESSION_IDS`] that is free, so restarts leave no sessions behind.
+//! Invariants: the list is asked for again on every connection, so no change is missed. The
+//! subscription uses the first free one of [`SESSION_IDS`] fixed session ids, so restarts leave no
+//! unused sessions at the node.
 //! Limits: [`CHANGES_KEPT`].
 
 use crate::gateway::{Gateway, Trouble};
@@ -14,8 +15,7 @@ use std::sync::atomic::{AtomicBool, Ordering::SeqCst};
 use std::sync::{Arc, Mutex, PoisonError, RwLock, RwLockReadGuard};
 use std::time::Duration;
 
-/// The changes that are kept for the sessions' subscriptions: four for each instrument of a full
-/// venue.
+/// Most instrument changes kept for FIX sessions to read: four per instrument of a full venue.
 const CHANGES_KEPT: usize = 65_536;
 const SESSION_IDS: u8 = 64;
 const RETRY: Duration = Duration::from_millis(20);
@@ -24,7 +24,7 @@ const RETRY_AFTER_REFUSAL: Duration = Duration::from_secs(1);
 #[derive(Default)]
 pub(crate) struct Listing {
     instruments: RwLock<Instruments>,
-    /// The number of changes so far, and the newest of them.
+    /// The count of all instrument changes so far, and the last [`CHANGES_KEPT`] changes.
     changes: Mutex<(usize, VecDeque<InstrumentNotice>)>,
     is_complete: AtomicBool,
     pub(crate) has_primary: AtomicBool,
@@ -83,7 +83,7 @@ pub(crate) fn follow(gateway: &Arc<Gateway>) {
     }
 }
 
-/// Waits, and says why, while the gateway has a key and the venue takes none.
+/// Warns the operator and waits, while the gateway has a key but the venue's authentication is off.
 fn await_keys(gateway: &Gateway, trouble: &mut Trouble) {
     if gateway.has_unwanted_key() {
         // The first copy of the register may be a stale one.

@@ -1,4 +1,4 @@
-//! The calls by which a program asks for notices and takes them.
+//! The calls by which a program receives *notices*: reports of instruments, busts and memos.
 
 use super::Client;
 #[cfg(doc)]
@@ -15,8 +15,8 @@ impl Client {
         self.session.read_notices();
     }
 
-    /// The oldest notice that has arrived and was not taken. The queue allocates as it grows, and
-    /// [`Client::checkpoint`] counts its notices as delivered.
+    /// Removes the oldest notice from the queue of received ones. That queue allocates as it grows,
+    /// and [`Client::checkpoint`] counts the notices still in it as delivered.
     pub fn take_notice(&mut self) -> Option<crate::Notice> {
         self.session.take_notice()
     }

@@ -10,8 +10,8 @@ use mio::{Interest, Token};
 use std::os::fd::{AsRawFd, BorrowedFd};
 
 impl Client {
-    /// Queues a memo, as [`Client::submit`] does a message. It comes back as a notice, so call
-    /// [`Client::read_notices`] first: otherwise the node refuses it.
+    /// Queues a memo for sending. Once it is logged, [`Client::take_notice`] returns it. Call
+    /// [`Client::read_notices`] first: otherwise the node refuses the memo.
     ///
     /// # Errors
     /// [`SubmitError`]: the memo was not queued.
@@ -19,9 +19,9 @@ impl Client {
         self.session.submit_memo(memo)
     }
 
-    /// Says that other processes may use the session whenever this one is not connected. The first
-    /// Establish then delivers no earlier report, and a later one drops the unanswered messages:
-    /// [`Event::Established`] names the first number that the engine lacks.
+    /// Declares that other processes may use the session while this one is disconnected. The first
+    /// connection then skips all earlier reports, and a reconnection drops unanswered messages
+    /// instead of resending them. [`Event::Established`] gives the next expected sequence number.
     ///
     /// # Panics
     /// If the client is already connected: call this before the first [`Client::poll`].

@@ -1,9 +1,9 @@
-//! Puts the packets of one session in order, whichever line or server they come from, and decides
-//! what to ask for again. It has no sockets and no clock.
+//! Puts the packets of one feed session in order, from either line or a re-request server, and
+//! decides which lost messages to re-request. It has no sockets and no clock.
 //!
-//! Invariants: each message is delivered once, in order. Packets are compared by their messages'
-//! numbers, because lines, nodes and answers cut them differently. A gap is not asked for again
-//! before its pause has passed.
+//! Invariants: each message is delivered once, in order. Duplicates are detected by message number,
+//! because different sources group the same messages into different packets. A re-request is
+//! repeated only after a delay.
 //! Limits: [`HELD_BYTES_MAX`]; [`REQUESTS_MAX`] requests are open at a time.
 
 use gavel_types::Nanos;
@@ -14,14 +14,14 @@ use std::collections::BTreeMap;
 pub const HELD_BYTES_MAX: usize = 64 << 20;
 /// Most gaps that are asked for at one time.
 const REQUESTS_MAX: usize = 16;
-/// The messages that one request asks for: about what fits in an answer.
+/// Most messages that one re-request asks for: about as many as fit in one packet.
 const REQUEST_MESSAGES: u64 = 32;
-/// How long the other line may take to fill a gap (ns).
+/// The delay before a new gap is re-requested, in which the other line may still fill it (ns).
 const OTHER_LINE_NS: u64 = 2_000_000;
 /// The pause before a request is repeated at the next server (ns). It doubles, [`DOUBLINGS`] times.
 const RETRY_NS: u64 = 10_000_000;
 const DOUBLINGS: u32 = 5;
-/// A gap that is asked for this often in vain cannot be mended. That takes about three seconds.
+/// After this many unanswered re-requests, about three seconds, a gap's messages count as lost.
 const TRIES_MAX: u32 = 14;
 /// The pause between two requests of [`Arbiter::ask_beyond`], for messages after the last known one
 /// (ns).
@@ -38,7 +38,7 @@ pub enum Source {
 /// How the arbiter has classified a datagram.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Heard {
-    /// A heartbeat, the end, or a packet with a message that was not delivered yet.
+    /// A heartbeat, an end-of-session packet, or a packet with a message not delivered before.
     Taken,
     /// All its messages were delivered before.
     Duplicate,
@@ -47,7 +47,7 @@ pub enum Heard {
     Malformed,
 }
 
-/// Missing messages, up to `end`.
+/// A run of missing messages that ends before the number `end`, and when to re-request it.
 #[derive(Clone, Copy, Debug)]
 struct Gap {
     end: u64,
@@ -62,16 +62,16 @@ pub struct Arbiter {
     /// The number of the next message to deliver, and the number after the last that exists.
     next: u64,
     high: u64,
-    /// The session ends before this number.
+    /// The number after the session's last message, once the session's end is known.
     end: Option<u64>,
-    /// The messages of the packets behind a gap, by their first number.
+    /// The payloads of packets that wait for an earlier gap to fill, by first message number.
     held: BTreeMap<u64, Vec<u8>>,
     held_bytes: usize,
     gaps: BTreeMap<u64, Gap>,
     servers: usize,
     /// The server that answered last.
     server: usize,
-    /// The set of servers that have said that they do not keep the message `next`.
+    /// A bit for each re-request server that has answered that it no longer has the message `next`.
     too_old: u64,
     /// The last request of [`Arbiter::ask_beyond`]: the number of its first message, when it may be
     /// repeated, and the number of repeats so far.
@@ -79,7 +79,7 @@ pub struct Arbiter {
 }
 
 impl Arbiter {
-    /// A receiver that goes on with the message `next`, and has 1 to 64 re-request servers.
+    /// Starts at the message number `next`. `servers` is the count of re-request servers, 1 to 64.
     #[must_use]
     pub fn new(session: SessionName, next: u64, servers: usize) -> Self {
         assert!((1..=64).contains(&servers), "a set of servers is one word");
@@ -111,7 +111,7 @@ impl Arbiter {
         self.end = Some(self.next);
     }
 
-    /// True if the next message cannot be had: only a snapshot helps.
+    /// True if no re-request server supplies the next message, so that a snapshot is needed.
     #[must_use]
     pub fn is_lost(&self) -> bool {
         self.too_old.count_ones() as usize == self.servers
@@ -188,8 +188,8 @@ impl Arbiter {
         }
     }
 
-    /// Asks for the messages after the last that is known, if that is due. Call it while the lines
-    /// carry only another session: no heartbeat reveals that a session's last packets are lost.
+    /// Periodically re-requests the messages after the last known one. Call it while the lines
+    /// carry only another session, since no heartbeat then reveals this session's lost packets.
     pub fn ask_beyond(&mut self, now: Nanos, send: impl FnOnce(usize, Header)) {
         let (first, (asked, due, repeats)) = (self.next, self.beyond);
         if self.end.is_some() || !self.gaps.is_empty() || asked == first && now < due {

@@ -20,7 +20,7 @@ pub struct Order {
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Level {
     pub qty: Qty,
-    /// The orders by reference. References rise with time, so this order is their priority.
+    /// The level's orders in time priority: an order that was added later has a higher reference.
     pub orders: BTreeSet<OrderRef>,
 }
 
@@ -58,7 +58,7 @@ pub struct Trade {
     pub id: TrdMatchId,
     pub price: Price,
     pub qty: Qty,
-    /// `None` in an auction, and if the resting order was hidden.
+    /// The incoming order's side; `None` in an auction, or if the resting order was hidden.
     pub aggressor: Option<Side>,
 }
 
@@ -167,7 +167,7 @@ impl Books {
         Ok(())
     }
 
-    /// Takes a quantity from an order, or all of it, and returns the order as it was.
+    /// Reduces an order by `qty`, or removes it if that is `None`. Returns the order as it was.
     fn take(
         &mut self,
         instrument: u32,

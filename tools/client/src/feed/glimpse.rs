@@ -1,6 +1,6 @@
-//! One connection to a GLIMPSE server, which never blocks.
+//! A non-blocking connection that fetches a snapshot of the feed's books from a GLIMPSE server.
 //!
-//! Limits: [`ANSWER_TIMEOUT`] of silence; [`READ_BYTES_PER_CALL`], so that the lines are read too.
+//! Limits: [`ANSWER_TIMEOUT`]; [`READ_BYTES_PER_CALL`], so that the live feed is read in between.
 
 use gavel_types::FeedChannel;
 use gavel_wire::feed::mold::SessionName;
@@ -67,7 +67,7 @@ impl Glimpse {
         if !self.unsent.is_empty() {
             match self.stream.write(&self.unsent) {
                 Ok(bytes) => drop(self.unsent.drain(..bytes)),
-                // A server that has sent everything may have closed: what it sent is still read.
+                // After login, ignore write errors: the server may have sent everything and closed.
                 Err(error) if error.kind() == ErrorKind::WouldBlock || self.session.is_some() => {}
                 Err(error) => return Err(error.to_string()),
             }

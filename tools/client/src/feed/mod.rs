@@ -7,7 +7,8 @@
 //! GLIMPSE: the session's name, and snapshots ----------/
 //! ```
 //!
-//! Invariants: only the session that GLIMPSE names is read, and only from the configured groups.
+//! Invariants: only the feed session that GLIMPSE, the snapshot server, reports as current is read,
+//! and only from the configured multicast groups.
 //! Limits: [`HELD_BYTES_MAX`] behind a gap. Unlike the order client, a subscriber allocates.
 //! Source: docs/clients/market-data.md.
 //!
@@ -47,12 +48,12 @@ pub use subscriber::Subscriber;
 use gavel_types::FeedChannel;
 use std::net::{Ipv4Addr, SocketAddr, SocketAddrV4};
 
-/// Where one channel of a venue's feed is.
+/// The addresses and options with which to subscribe to one channel of a venue's feed.
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct FeedConfig {
     pub channel: FeedChannel,
-    /// The lines: multicast groups, or this host's own addresses if the venue sends to a list.
+    /// The lines' addresses: multicast groups, or this host's own if the venue sends by unicast.
     pub lines: Vec<SocketAddrV4>,
     /// This host's address on each line's network; the last one serves all further lines. If there
     /// is none, the address from which the first GLIMPSE server is reached.
@@ -61,12 +62,12 @@ pub struct FeedConfig {
     pub rerequest: Vec<SocketAddr>,
     /// The GLIMPSE server of each node.
     pub glimpse: Vec<SocketAddr>,
-    /// Deliver every message of a session from its first, or fail: no snapshot is taken.
+    /// If true, each session is read from its first message, never by snapshot; a loss is an error.
     pub is_whole: bool,
 }
 
 impl FeedConfig {
-    /// The ITCH channel at these addresses, joined by a snapshot.
+    /// A configuration for the ITCH channel at these addresses, which starts from a snapshot.
     #[must_use]
     pub fn new(
         lines: Vec<SocketAddrV4>,
@@ -78,7 +79,7 @@ impl FeedConfig {
     }
 }
 
-/// What a subscriber tells its application. The books that come with it are up to date.
+/// An event for the application. The [`Books`] passed along with it already include its effect.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum FeedEvent<'a> {
@@ -99,7 +100,7 @@ pub struct FeedCounts {
     /// message.
     pub packets: u64,
     pub duplicates: u64,
-    /// Packets of other sessions, and datagrams that are no packets. Both are dropped.
+    /// Dropped packets of other sessions or unknown senders. The next field counts invalid packets.
     pub foreign: u64,
     pub malformed: u64,
     pub rerequests: u64,
@@ -116,8 +117,8 @@ pub enum FeedError {
     Addresses,
     #[error("the line {line} cannot be joined on the interface {interface}: {error}")]
     Line { line: SocketAddrV4, interface: Ipv4Addr, error: std::io::Error },
-    /// Messages are lost for good. Without [`FeedConfig::is_whole`], a snapshot replaces them
-    /// instead.
+    /// The message with this number cannot be recovered. It occurs only with
+    /// [`FeedConfig::is_whole`]: otherwise the subscriber takes a snapshot.
     #[error("no re-request server has given message {0}: none keeps it, or none answers this host")]
     Lost(u64),
     #[error("the feed contradicts itself: {0}")]

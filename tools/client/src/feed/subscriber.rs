@@ -1,4 +1,5 @@
-//! The subscriber's sockets, and when it asks GLIMPSE for the session or for a snapshot.
+//! The feed's subscriber: reads the sockets, and decides when to ask GLIMPSE, the snapshot server,
+//! for the current session's name or for a snapshot.
 
 use super::glimpse::{Glimpse, Progress};
 use super::{Arbiter, Books, FeedConfig, FeedCounts, FeedError, FeedEvent, Heard, Source};
@@ -14,13 +15,13 @@ use std::time::{Duration, Instant};
 
 /// The receive buffer that each socket asks for. Linux grants at most `net.core.rmem_max`.
 const RECEIVE_BYTES: usize = 32 << 20;
-/// Most datagrams that are read from each socket between two looks at the gaps.
+/// Most datagrams read from each socket before the subscriber checks for messages to re-request.
 const PACKETS_PER_TURN: usize = 256;
 /// After this much silence, two heartbeats are missing and the session may have ended.
 const SILENCE: Duration = Duration::from_millis(2_500);
-/// The pause before the next GLIMPSE server is asked, and the longest sleep.
+/// The delay before GLIMPSE is retried at the next server; also the longest wait on the sockets.
 const PAUSE: Duration = Duration::from_millis(100);
-/// The pause after GLIMPSE has answered, since each answer costs the venue a snapshot.
+/// The least time from a GLIMPSE answer to the next request, since each costs the venue a snapshot.
 const PAUSE_AFTER_ANSWER: Duration = Duration::from_millis(500);
 
 /// What GLIMPSE is to be asked for.
@@ -52,7 +53,7 @@ pub struct Subscriber {
     /// When the subscriber's session was last heard on a line, and the first other session since
     /// then.
     heard: (Instant, Option<SessionName>),
-    /// When a re-request server last brought something new.
+    /// When a re-request server last sent an answer that was not a duplicate.
     answered: Instant,
     /// The previous session, whose late packets may still arrive.
     last_session: Option<SessionName>,
@@ -61,7 +62,7 @@ pub struct Subscriber {
 }
 
 impl Subscriber {
-    /// Joins the lines. The session is found while [`Subscriber::poll`] is called.
+    /// Opens the sockets and joins the lines. [`Subscriber::poll`] then finds the current session.
     ///
     /// # Errors
     /// If an address is missing, or a line cannot be joined.
@@ -137,7 +138,7 @@ impl Subscriber {
     /// Delivers what has arrived. If nothing has, waits for it, at most for `timeout`.
     ///
     /// # Errors
-    /// [`FeedError`]: join again.
+    /// [`FeedError`]: this subscriber cannot go on. Make a new one with [`Subscriber::join`].
     pub fn poll(&mut self, timeout: Duration, on_event: Handler<'_>) -> Result<(), FeedError> {
         let began = Instant::now();
         loop {
@@ -227,7 +228,7 @@ impl Subscriber {
         outcome.map(drop)
     }
 
-    /// Asks for gaps, and decides whether GLIMPSE is needed. Returns the time to the next request.
+    /// Sends due re-requests, and decides whether to ask GLIMPSE. Returns the time to the next one.
     fn mend(&mut self, on_event: Handler<'_>) -> Result<Option<Duration>, FeedError> {
         let now = self.now();
         let Some(arbiter) = &mut self.arbiter else { return Ok(None) };
@@ -259,7 +260,7 @@ impl Subscriber {
         Ok(due.map(|due| Duration::from_nanos(due.since(now))))
     }
 
-    /// Advances the connection to GLIMPSE, if one is needed. True if it has brought something.
+    /// Connects to GLIMPSE or reads from it, if an answer is needed. True if that made progress.
     fn ask_glimpse(&mut self, on_event: Handler<'_>) -> Result<bool, FeedError> {
         let Some(need) = self.need.filter(|_| Instant::now() >= self.turn.1) else {
             return Ok(false);
@@ -331,7 +332,7 @@ impl Subscriber {
             .try_for_each(|bytes| deliver(books, channel, (None, bytes), on_event).map(drop))
     }
 
-    /// Empties the books for a session that is read after a snapshot, or from its first message.
+    /// Starts a session with empty books, at the message number `after_snapshot`, or else at 1.
     fn begin(&mut self, session: SessionName, after_snapshot: Option<u64>, on_event: Handler<'_>) {
         let (next, servers) = (after_snapshot.unwrap_or(1), self.config.rerequest.len());
         self.last_session = self.arbiter.as_ref().map(Arbiter::session);

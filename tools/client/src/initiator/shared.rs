@@ -1,7 +1,7 @@
 //! A session that passes between processes, which learn its state from its reports.
 //!
-//! Invariants: a message is sent on one connection only. A report that is delivered again answers
-//! no message.
+//! Invariants: a message is never resent after a reconnection. A replayed report does not count as
+//! the answer to a pending message.
 
 use super::{Initiator, Standing, State};
 use gavel_types::{ReportNo, SeqNo};

@@ -1,4 +1,4 @@
-//! Takes the application's messages into the queue of those that wait for their answer.
+//! Queues the application's messages for sending. Each stays in the queue until it is answered.
 
 use super::finish::Finish;
 use super::{Initiator, Standing, State};

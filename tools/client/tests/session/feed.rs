@@ -1,5 +1,5 @@
-//! Random flow with every order type and phase: after each record, the books that a subscriber
-//! builds from the feed equal what the naive book displays.
+//! Random orders of every type in every phase: after each record, the books that a subscriber
+//! builds from the feed equal what the reference book displays.
 
 use crate::flow::{Flow, SESSIONS, plan};
 use gavel_book::Book;
@@ -13,7 +13,7 @@ use gavel_wire::feed::decode;
 use std::collections::BTreeSet;
 use zerocopy::{FromZeros, TryFromBytes};
 
-/// Seeds of the short form. GAVEL_FEED_SEEDS asks for more.
+/// The default number of seeds to run. The environment variable GAVEL_FEED_SEEDS overrides it.
 const SEEDS: u64 = 24;
 const RECORDS: u64 = 1_500;
 
@@ -34,7 +34,7 @@ fn zeroed<T: TryFromBytes>() -> T {
     T::try_read_from_prefix(&Command::new_zeroed().body).ok().unwrap().0
 }
 
-/// An outbox with few free slots, so that records pause.
+/// Collects reports and feed messages. It has little room, so the machine pauses within records.
 #[derive(Default)]
 struct Heard(Slots, Vec<FeedMessage>);
 
@@ -174,7 +174,7 @@ impl Venue {
         }
     }
 
-    /// An instrument in the books of its channel, where it must be listed once.
+    /// The subscriber's books that hold `symbol`, and its entry there, which must be the only one.
     fn find(&self, symbol: SymbolId) -> (&Books, &Instrument) {
         let (notice, state) =
             (self.naive.instrument_notice(symbol), self.naive.machine().symbol_state(symbol));
@@ -190,7 +190,7 @@ impl Venue {
         (books, found)
     }
 
-    /// Restarts the first node from a snapshot, whose GLIMPSE must give the subscriber's books.
+    /// Saves and restores the first node. Its feed snapshot must equal the subscriber's books.
     fn restart(&mut self) {
         let mut saved = Saved(Vec::new(), 0);
         self.nodes[0].save(&mut saved);

@@ -59,7 +59,7 @@ impl Venue {
         self.socket.send_to(&packet(self.session, number, code), self.line).unwrap();
     }
 
-    /// Polls the subscriber until `is_done`. The server has the messages that `kept` gives.
+    /// Runs servers and subscriber until `is_done`. `kept` answers re-requests, by message number.
     fn serve(&mut self, kept: impl Fn(u64) -> Option<SystemEventCode>, is_done: fn(&Self) -> bool) {
         let (began, mut request) = (Instant::now(), [0; HEADER_BYTES]);
         while !is_done(self) {
@@ -94,7 +94,7 @@ fn the_lost_rest_of_a_session_is_asked_for_as_long_as_answers_come() {
     venue.publish(1, StartOfMessages);
     venue.session = SECOND;
     venue.publish(1, StartOfMessages);
-    // The answers take longer than a session may be silent.
+    // The answers take 3 s in all, longer than the subscriber's timeout for a silent session.
     let began = Instant::now();
     let kept = |number: u64| {
         let code = if number == 30 { EndOfMessages } else { StartOfMarketHours };

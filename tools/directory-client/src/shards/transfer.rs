@@ -1,6 +1,7 @@
-//! Moves one shard: freeze at the old group, install at the new, delete at the old.
+//! Moves a shard of keys from one directory cluster, or *group*, to another: freezes it at the old
+//! group, installs it at the new, and deletes it at the old. A *controller* drives these steps.
 //!
-//! A group keeps each shard's state in a key whose value only grows: the change's number, then the
+//! A group keeps each shard's state in a key whose value only grows: the move's number, then the
 //! step. Every write of a move is a transaction on that value. So any controller can finish what
 //! another began, and a controller that is late changes nothing.
 //!
@@ -46,7 +47,7 @@ pub(super) fn reserve(group: &mut Directory) -> Result<()> {
     if lacks_room(&reserved) { Ok(()) } else { reserved.map(drop) }
 }
 
-/// Records a step, also in a group that is full. Returns whether its condition held.
+/// Runs `step`, deleting the filler key if the group is full. True if the step's condition held.
 fn record(group: &mut Directory, step: TxnRequest) -> Result<bool> {
     let mut recorded = group.txn(step.clone());
     if lacks_room(&recorded) {
@@ -85,7 +86,7 @@ impl Move {
         )
     }
 
-    /// Returns false if the new group has no room, and the shard stays at the old one.
+    /// Performs the move. Returns false if the new group has no room, so that the shard stays.
     pub(super) fn run(self, from: Option<&mut Directory>, to: &mut Directory) -> Result<bool> {
         let Some(from) = from else {
             return record(to, self.reach(INSTALLED)).map(|_| true);

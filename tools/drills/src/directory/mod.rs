@@ -1,4 +1,4 @@
-//! A private directory, and measurements of a running one.
+//! Verbs that start a directory cluster on this machine, or benchmark a running one.
 
 pub mod bench;
 pub mod scale;

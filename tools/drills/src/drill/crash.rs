@@ -67,7 +67,7 @@ struct CrashReport {
     kills: u64,
     /// Kills that hit the node while it was recovering from the previous one.
     kills_in_recovery: u64,
-    /// Segment rotations.
+    /// How often the log moved on to a new segment file.
     rotations: u64,
     snapshots: u64,
     /// Recoveries that needed a snapshot, because the first segment had been recycled.
@@ -175,13 +175,13 @@ impl Traces {
         Ok(())
     }
 
-    /// The last two segments are not rotations: one is being written, and one is prepared.
+    /// The number of finished segments: all but the one being written and the one prepared next.
     fn rotations(&self) -> u64 {
         self.last_segment.saturating_sub(2)
     }
 }
 
-/// The number in a file's name.
+/// Parses the hexadecimal number between `prefix` and `suffix` in a file's name.
 fn number(name: &str, prefix: &str, suffix: &str) -> Option<u64> {
     let digits = name.strip_prefix(prefix)?.strip_suffix(suffix)?;
     u64::from_str_radix(digits, 16).ok()
@@ -198,7 +198,7 @@ struct Crashes {
     settled_ms: Vec<f64>,
 }
 
-/// Returns the report, and a description of each fault.
+/// Runs the drill. Returns its report, and a description of each fault found.
 fn drill(args: &CrashArgs) -> Result<(CrashReport, Vec<String>)> {
     let every = args.snapshot_every;
     let busy = format!("[journal]\nsegment_mib = 1\n\n[snapshots]\nevery_records = {every}\n");

@@ -1,4 +1,4 @@
-//! One failure of the primary under load, and its return.
+//! Makes the primary fail once under load, measures the outage, and brings the node back.
 //!
 //! | failure | what clients and other nodes see | how the primary returns |
 //! |---|---|---|
@@ -26,7 +26,7 @@ use std::time::{Duration, Instant};
 
 /// Longest outage that is waited for.
 const OUTAGE_MAX: Duration = Duration::from_secs(30);
-/// The wait for an event whose time is measured.
+/// Polls at short intervals, so that the time of the awaited event is measured precisely.
 const TIMED: Wait = Wait { within: OUTAGE_MAX, every: Duration::from_micros(200) };
 /// How long orders flow without a failure before the next one, at least and at most.
 const CALM: Duration = Duration::from_millis(250);
@@ -35,9 +35,9 @@ const CALM_MAX: Duration = Duration::from_secs(60);
 const POLL: Duration = Duration::from_millis(20);
 /// How long a paused node stays stopped, and the least time of a partition.
 const AWAY: Duration = Duration::from_millis(1_000);
-/// Under the rule `local`, the primary is first cut off from its peers only, and may go on alone
-/// for this long (`cluster.local_ms_max`). That provokes a rollback. The time is longer than a disk
-/// write on a busy machine, and shorter than a lease.
+/// Under the acknowledgement rule `local`, how long a partitioned primary still reaches its clients
+/// (`cluster.local_ms_max`). What it acknowledges meanwhile is rolled back. The time is longer than
+/// a disk write on a busy machine, and shorter than a lease.
 pub(super) const ALONE_MAX: Duration = Duration::from_millis(100);
 
 /// How the primary fails.
@@ -112,7 +112,7 @@ pub(crate) fn trial(kill: Kill, runner: &mut Runner) -> Result<Trial> {
     Ok(Trial { outage, detected, refused })
 }
 
-/// Lets orders flow for [`CALM`], and on until every session trades and every node follows.
+/// Trades for [`CALM`], and then until every session is established and every node has caught up.
 pub(super) fn await_healthy(runner: &mut Runner) -> Result<()> {
     let began = Instant::now();
     runner.trade_for(CALM)?;

@@ -24,7 +24,7 @@ use std::time::{Duration, Instant};
 
 /// The longest wait for a subscriber to have the last message.
 const CATCH_UP_MAX: Duration = Duration::from_secs(60);
-/// The longest time for which orders flow between two steps (ms).
+/// The longest time for which orders flow after a subscriber joins, before the drill goes on (ms).
 const STEP_MS_MAX: u64 = 200;
 
 /// Arguments of `gavel lab drill feed`.
@@ -61,7 +61,7 @@ struct FeedReport {
     messages_bad: usize,
     /// Acknowledged orders that a failover has taken back.
     rolled_back: u64,
-    /// Orders and reports that the sessions miss.
+    /// The count of missing orders and reports, contradictory reports, and books that differ.
     lost: u64,
     rerequests: u64,
     snapshots: u64,

@@ -12,7 +12,7 @@ use std::sync::mpsc::{Receiver, Sender, TryRecvError, channel};
 use std::thread::JoinHandle;
 use std::time::{Duration, Instant, SystemTime};
 
-/// The longest wait for each of the session's last messages.
+/// After the replay, the longest wait for each feed message that is still outstanding.
 const TIMEOUT: Duration = Duration::from_secs(60);
 const POLL: Duration = Duration::from_millis(20);
 
@@ -54,8 +54,8 @@ impl Recorder {
         Ok(Self { end, thread })
     }
 
-    /// Waits for the messages that the primary has made so far. A private venue's session is ended
-    /// first, so that the file is that of a whole day.
+    /// Waits until the file has every message that the primary has made so far. If `is_private`
+    /// (the replay started the nodes), first ends the feed session, so the file holds a whole day.
     pub(super) fn finish(self, primary: &Client, is_private: bool) -> Result<Recorded> {
         let mut end = u64::MAX;
         if is_private {

@@ -1,6 +1,6 @@
 //! `--trades-out`: the replayed day's trades, as `gavel venue trades` prints them.
 //!
-//! Invariants: every running node is asked, and a node whose bytes differ is a disagreement.
+//! Invariants: every running node is asked, and all must return the same bytes.
 //! Limits: one page in memory.
 
 use crate::cluster::PrivateCluster;
@@ -13,7 +13,7 @@ use std::fs::File;
 use std::io::{Write, sink};
 use std::time::{Duration, Instant};
 
-/// How long a node may answer that it is behind.
+/// How long a request is retried while the node answers 503, as it does until it has caught up.
 const TIMEOUT: Duration = Duration::from_secs(120);
 const RETRY: Duration = Duration::from_millis(50);
 
@@ -49,7 +49,7 @@ pub(super) fn export(urls: &[String], symbol: u32, mut file: File) -> Result<Exp
     Ok(Exported { trades, trades_nodes: urls.len(), trades_same })
 }
 
-/// Returns the number of rows, and their digest.
+/// Writes the node's trades in `symbol` to `to` as CSV. Returns the row count and the rows' digest.
 fn copy(url: &str, symbol: u32, to: &mut impl Write) -> Result<(u64, Vec<u8>)> {
     let failed = |error| anyhow!("the trades of {}: {error}", url.trim());
     let client = Client::new(url, &Credentials::default()).map_err(failed)?;

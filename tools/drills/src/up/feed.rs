@@ -31,7 +31,7 @@ pub(crate) fn await_session(cluster: &PrivateCluster) -> Result<bool> {
     Ok(cluster.feed(FeedChannel::Itch).is_some())
 }
 
-/// The feed's words in a node's line of the ready file, each after a space.
+/// The feed's addresses as ` key=value` pairs, for node `id`'s line in `--ready-file`.
 pub(super) fn ready_words(cluster: &PrivateCluster, id: u8) -> String {
     let mut words = String::new();
     for (channel, lines, prefix) in

@@ -60,7 +60,7 @@ pub(super) fn start(args: &UpArgs, cluster: &PrivateCluster) -> Result<PrivateGa
     Ok(gateways)
 }
 
-/// What a node's line in the ready file says of its gateway.
+/// The ` key=value` pairs that describe `node`'s gateway, for the node's line in `--ready-file`.
 pub(super) fn ready_words(gateways: &PrivateGateways, node: SocketAddr) -> String {
     let Some(it) = gateways.0.iter().find(|it| it.node == node) else { return String::new() };
     format!(" fix={} fix_metrics={} fix_process={}", it.fix, it.metrics, it.process())
