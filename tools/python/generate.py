@@ -40,7 +40,7 @@ SPECIAL = {
 }
 # Fields, by tag, whose bytes are text.
 TEXT = {"55": "Text32"}
-# The classes of the entries of repeating groups.
+# The name of the class for an entry of each repeating group.
 ENTRIES = {"TermRuns": "TermRun", "Bids": "Level", "Asks": "Level"}
 # Every report begins with this many fields, MsgSeqNum to PossResend.
 REPORT_FIELDS = 8
@@ -118,7 +118,7 @@ class Module:
         return alias, size
 
     def fields(self, block: Element) -> list[list[str]]:
-        """The lines of each field of a message or a group."""
+        """The lines of Python that declare each field of a message or a group."""
         fields, offset = [], 0
         for field in block.findall("field"):
             alias, size = self.annotation(field)

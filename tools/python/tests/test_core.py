@@ -160,7 +160,7 @@ class Stage:
         )
 
     def begin(self, orders: int = 0, answered: int = 0) -> Link:
-        """Establishes the session at A, with orders 1 to `orders`, the first ones answered."""
+        """Establishes the session at A, submits `orders` orders, answers the first `answered`."""
         link = self.accept(A)
         self.negotiate(link)
         self.ack(link, 1, 1)
@@ -226,7 +226,7 @@ def test_a_rollback_names_what_is_lost_and_halts_until_it_is_confirmed(
 ) -> None:
     stage = Stage(A, history_max=kept)
     stage.cut(stage.begin(orders=4, answered=3))
-    # The log is as long as before, and has other records from 15 on.
+    # The node's log is long enough, but its records from index 15 on are of another term.
     log = runs((1, 1), (2, 15))
     stage.reject(stage.accept(A), "ROLLED_BACK", report=9, end=99, log=log)
     [rollback] = stage.events(gavel.RolledBack)

@@ -22,14 +22,14 @@ FAILOVERS = int(os.environ.get("GAVEL_FAILOVERS", "4"))
 FAILURES = ("crash", "pause", "transfer", "cut off")
 # How long a primary that is cut off runs on alone.
 ALONE_S = 0.02
-# The orders that are under way at any time.
+# The most orders in flight.
 WINDOW = 64
 # The answers that must come from a primary before it is made to fail.
 ANSWERS_BETWEEN = 200
 
 
 class Trader:
-    """Buys and sells one at a time, and keeps what the events say."""
+    """Sends buys and sells of quantity 1 in turn, and records reports and rollbacks."""
 
     def __init__(self, client: gavel.Client) -> None:
         self.client = client

@@ -50,7 +50,7 @@ def trade(client: gavel.Client, instruments: list[gavel.Instrument], dice: rando
 
 
 def mark(client: gavel.Client, instrument: gavel.Instrument) -> object:
-    """Rests a bid at a price of its own, and returns the node's book after it."""
+    """Enters a bid at price 1 as a marker in the feed, and returns the node's book after it."""
     client.request(instrument.order(m.Side.BUY, 1, 1))
     book = client.request(instrument.book(64))
     assert isinstance(book, m.MarketDataSnapshotFullRefresh)

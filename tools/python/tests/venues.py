@@ -76,7 +76,7 @@ class Cluster:
         self.nodes = [dict(w.split("=") for w in line.split()) for line in ready.splitlines()]
 
     def all(self, field: str) -> str:
-        """A field of the ready file, of all nodes, with commas."""
+        """Each node's value of `field` in the ready file, joined by commas."""
         return ",".join(node[field] for node in self.nodes)
 
     def pid(self, order_address: object) -> int:

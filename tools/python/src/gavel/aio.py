@@ -28,7 +28,7 @@ class AsyncClient(Desk):
 
     def __init__(self, addresses: Addresses, options: Options | None = None) -> None:
         super().__init__(addresses, options)
-        # Tasks queue here for room, so that they keep their order and an answer wakes only one.
+        # Tasks queue here in `submit`, so that they keep their order and an answer wakes only one.
         self._turns: deque[asyncio.Future[None]] = deque()
 
     async def __aenter__(self) -> "AsyncClient":

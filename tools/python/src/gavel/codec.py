@@ -44,7 +44,7 @@ def to_decimal(mantissa: int, decimals: int = PRICE_DECIMALS) -> Decimal:
 
 
 def as_decimal(value: Decimal | int | str) -> Decimal:
-    """A number as a Decimal. A float is refused, because 0.1 is not what its writer means."""
+    """A number as a Decimal. A float is refused, because it cannot hold 0.1 exactly."""
     if isinstance(value, bool) or not isinstance(value, Decimal | int | str):
         raise TypeError(f'{value!r} is a {type(value).__name__}: give a Decimal, or text as "9.5"')
     try:
@@ -195,7 +195,7 @@ class Application(Message):
 
 
 class _Layout:
-    """The bytes of one class of block."""
+    """Encodes and decodes one subclass of `Block`."""
 
     def __init__(self, block: type[Block]) -> None:
         self.block = block
@@ -256,7 +256,7 @@ class Schema:
         self.templates = {c.TEMPLATE: c for c in classes if hasattr(c, "TEMPLATE")}
 
     def encode(self, message: Message) -> bytes:
-        """A message behind its SBE header. TypeError or ValueError names a field that is wrong."""
+        """Encodes the SBE header and the message. TypeError or ValueError names a wrong field."""
         layout = _layout(type(message))
         header = _HEADER.pack(layout.struct.size, message.TEMPLATE, self.id, self.version)
         return header + layout.write(message)

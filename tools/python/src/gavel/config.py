@@ -25,7 +25,7 @@ class Mark(NamedTuple):
 
 @dataclass(frozen=True)
 class Checkpoint:
-    """A session's position. Its bytes are those of the Rust SDK's checkpoint."""
+    """Where to resume a session. It is stored in the same format as the Rust SDK's."""
 
     next_seq: int = 1  # the number of the next message
     last: Mark = field(default_factory=Mark)  # the last report that the application has taken
@@ -53,14 +53,14 @@ class Options:
     resume: Checkpoint | None = None
     # The key to sign on with, in a venue that has keys.
     key: Key | None = None
-    # The rule that this session's reports wait for, where the cluster's own is weaker.
+    # The acknowledgement rule for this session's reports, if stricter than the cluster's.
     ack: AckRule | None = None
     # When the venue cancels the session's live orders, and how long it waits before it does.
     cancel_on_disconnect: CancelOnDisconnectType = CancelOnDisconnectType.DO_NOT_CANCEL
     cancel_window_s: float = 0
-    # False keeps the client from following a node to an address that it was not given.
+    # Whether the client follows a redirect to an address that it was not given.
     follow: bool = True
-    # Neither side is silent for longer than this.
+    # The longest time for which the client or the node may send nothing, not even a heartbeat.
     keepalive_s: float = 5
     # How long a node may take to answer a session message.
     answer_timeout_s: float = 10
@@ -69,7 +69,7 @@ class Options:
     give_up_after_s: float = 60
     # The most requests that wait for their answers; `submit` waits for room.
     in_flight_max: int = 1_024
-    # The newest reports that are kept, so that a rollback can name what it has lost.
+    # How many of the newest reports are kept, so that `RolledBack` can list the lost ones.
     history_max: int = 65_536
     # The most events that the application may leave unread.
     unread_max: int = 1_048_576

@@ -153,7 +153,7 @@ class Desk:
             self._driver.kick()
 
     def _listed(self) -> list[Instrument]:
-        """The instruments, after the answer to a request for all of them."""
+        """Caches and returns the instruments whose definitions the session has received."""
         with self._driver.lock:
             found = [Instrument(*pair) for pair in sorted(self._session.definitions.items())]
         self._instruments = {key: one for one in found for key in (one.id, one.name)}
@@ -173,7 +173,7 @@ class Desk:
 
 
 def in_time(result: T | None, missed: str, request: Request | None = None) -> T:
-    """The result of a wait, which must not have timed out."""
+    """Returns `result`. If that is None, raises `WaitTimeoutError` with the text `missed`."""
     if result is None:
         raise WaitTimeoutError(missed, request)
     return result

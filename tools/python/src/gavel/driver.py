@@ -60,7 +60,7 @@ class Driver:
         self.apply()
 
     def apply(self, method: Callable[..., None] | None = None, *arguments: Any) -> None:
-        """Gives the machine an input, if there is one, and does what follows from it."""
+        """Calls the machine's `method`, if given, and its `step`; then does the I/O it asks for."""
         with self.lock:
             try:
                 moment = now()

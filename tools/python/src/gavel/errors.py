@@ -53,7 +53,7 @@ class FeedError(GavelError):
 
 
 class UnreadError(GavelError):
-    """The application has left too many events unread. If `request` is set, it is under way."""
+    """Too many events are unread. If `request` is set, it was submitted and may be applied."""
 
     def __init__(self, text: str, request: Request | None = None) -> None:
         super().__init__(text)

@@ -54,11 +54,11 @@ class Instrument:
         return (self.definition and self.definition.symbol) or str(self.id)
 
     def qty(self, units: Number) -> int:
-        """A quantity in the instrument's own unit, such as "0.25", as messages count it."""
+        """Converts an amount such as "0.25" to the whole number that messages carry."""
         return to_mantissa(units, self._scale())
 
     def units(self, qty: int) -> Decimal:
-        """A quantity from a report, in the instrument's own unit."""
+        """Converts a message's whole-number quantity to an amount such as 0.25."""
         return to_decimal(qty, self._scale())
 
     def _scale(self) -> int:
@@ -150,7 +150,7 @@ def replace(
 ) -> m.OrderCancelReplaceRequest:
     """Changes an order; what is not named is as in `order`. `qty` includes what has filled.
 
-    Once the venue has accepted the result, that names the order.
+    Once the venue has accepted the returned request, pass that as `order` in later calls.
     """
     return m.OrderCancelReplaceRequest(
         cl_ord_id=_id(cl_ord_id),

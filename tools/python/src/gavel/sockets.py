@@ -12,7 +12,7 @@ from typing import Any
 from gavel.address import Address
 from gavel.core.link import Link, Machine, Transport
 
-# The receive buffer that a line asks for. The system grants up to its own limit.
+# The receive buffer of a socket that listens to the feed. The system may grant less.
 LINE_BUFFER_BYTES = 16 << 20
 
 

@@ -28,7 +28,7 @@ def is_answer(report: m.Report) -> bool:
 
 
 def fits(report: m.Report, request: Request) -> bool:
-    """True if an answer names this request."""
+    """True if `report` is of a kind that answers `request`, and carries that request's id."""
     asked = request.message
     match report:
         case m.ExecutionReportNew() | m.ExecutionReportRejected():

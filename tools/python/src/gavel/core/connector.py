@@ -1,8 +1,8 @@
 """Keeps a session connected to the leader: makes connections, gives them up, and probes.
 
 A partitioned or paused node falls silent without breaking its connections. While an answer is
-overdue, a second connection sends Establish to the other nodes in turn. The first connection stays
-in use until a newer leader is known.
+overdue, a second connection, the *probe*, sends Establish to the other nodes in turn. The *main*
+connection stays in use until a newer leader is known.
 """
 
 import math
@@ -22,7 +22,7 @@ from gavel.events import Disconnected
 
 # The silence before the first probe, in seconds. A working node answers far sooner.
 QUIET_S = 0.03
-# The pause between two probes is the length of the silence divided by this, within the bounds.
+# The pause between probes is the silence so far / SILENCE_PART, kept between these MIN and MAX.
 SILENCE_PART, PROBE_PAUSE_MIN_S, PROBE_PAUSE_MAX_S = 8, 0.005, 1.0
 # How long a probed node may take to accept, and then to answer. A new leader is silent until the
 # old one's lease has ended.
@@ -54,7 +54,7 @@ class Connector(Machine):
         self._probe: _Connection | None = None
         self._dial_at = -math.inf
         self._probe_at = self._silent_since = self._closing_until = math.inf
-        # Since when there has been no session; None until the first step.
+        # Since when the session has not been established; None until `step` is called.
         self._lost_at: float | None = None
         self._served_since: float | None = None
         # How the last connection to each address ended, since the session was lost.
@@ -172,7 +172,10 @@ class Connector(Machine):
             self._lose(now, ending)
 
     def _lose(self, now: Now, ending: Ending, answer: Message | None = None) -> None:
-        """Ends the main connection, and switches to a probe if it can. The probe got `answer`."""
+        """Ends the main connection, and switches to the probe if it can.
+
+        `answer` is the probe's reply to Establish, if it has one.
+        """
         main, session = self._main, self.session
         assert main, "only a connection that exists is lost"
         if self._closing_until < math.inf:
@@ -258,7 +261,7 @@ class Connector(Machine):
                 self._probe_later(now)
 
     def _names_successor(self, named: m.Redirect | m.NewLeaderEvent) -> bool:
-        # A silent node that was elected again closes its connections itself.
+        # If the silent node itself is named, stay: after a re-election it closes the connection.
         leader = Address(named.primary_address, named.primary_port)
         is_other = self._main is not None and not self._main.node.is_at(leader)
         return is_other and self.session.outranks(named.primary_term, named.generation)

@@ -35,10 +35,10 @@ class Ending(Exception):  # noqa: N818 - most connections end without an error
 
 
 def broken(rule: str) -> Ending:
-    """The node has broken a rule that exactly-once delivery depends on."""
+    """The ending for a node that has broken a rule on which exactly-once delivery depends."""
     return Ending(f"the node broke the protocol: {rule}", Next.STOP, TerminationCode.INVALID_STATE)
 
 
 def silent(reason: str) -> Ending:
-    """The node has not sent what it owes in time."""
+    """The ending for a node that has not sent an answer or a heartbeat in time."""
     return Ending(reason, Next.AVOID, TerminationCode.KEEPALIVE_TIMEOUT)

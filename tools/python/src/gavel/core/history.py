@@ -18,7 +18,7 @@ def _survives(mark: Mark, reject: EstablishmentReject) -> bool:
 
 
 class History:
-    """Reports in the order of the log, so that those of a rollback are the last ones."""
+    """The newest reports, oldest first, each with the request that it answered."""
 
     def __init__(self, before: Mark, reports_max: int) -> None:
         self._reports: deque[tuple[Report, Request | None]] = deque()

@@ -1,7 +1,7 @@
 """A session's reports, put in order: every number once, ascending, without a gap.
 
-At most one RetransmitRequest is open. Reports of a sender whose term is not the highest that was
-heard are dropped.
+At most one RetransmitRequest is outstanding (*open*). Reports from a node in a lower term than the
+highest seen are dropped.
 """
 
 import math
@@ -14,7 +14,7 @@ from gavel.events import HistoryLost
 
 # The most reports that one request asks for.
 REQUEST_MAX = 65_536
-# The most live reports that wait for a gap to close. Further ones are asked for again.
+# The most reports that are buffered behind a gap. Further ones are dropped, and requested later.
 EARLY_MAX = 65_536
 # The pause after RequestLimitExceeded, in seconds.
 RETRY_S = 0.01
@@ -93,7 +93,7 @@ class Inflow:
         return min(self._early, default=self._end)
 
     def request(self, now: float) -> tuple[int, int]:
-        """Opens a request, and returns its first number and its count."""
+        """Notes a RetransmitRequest for the gap as sent, and returns its first number and count."""
         count = min(self._gap_end() - self.next, self._request_max)
         self._open = _Open(self.next, self.next + count, now)
         return self.next, count

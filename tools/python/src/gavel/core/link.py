@@ -49,7 +49,7 @@ class HangUp(NamedTuple):
 
 
 class Machine(ABC):
-    """A state machine with connections. It ignores news of a link that it has hung up."""
+    """A state machine that asks for sockets. It ignores events of a link after `hang_up`."""
 
     def __init__(self) -> None:
         # What the owner of the sockets does next, in this order.
@@ -59,11 +59,11 @@ class Machine(ABC):
 
     @property
     def is_halted(self) -> bool:
-        """True if nothing that a caller waits for can happen."""
+        """True if the machine has stopped, or cannot go on until the application acts."""
         return self.stopped is not None
 
     def take_settled(self) -> Sequence[object]:
-        """The requests that have got their outcome since the last call, to wake their callers."""
+        """Takes the requests whose answers came or were lost, so that their callers are woken."""
         return ()
 
     def dial(self, link: Link) -> Link:

@@ -14,7 +14,7 @@ from gavel.core.ending import Ending, Next
 
 # A cluster has no more nodes than this, so no more addresses are learned.
 NODES_MAX = 31
-# The connect timeout for each of several nodes. It doubles with each timeout of that node.
+# The first and the longest connect timeout, if there are several nodes. Each timeout doubles it.
 PATIENCE_S, PATIENCE_MAX_S = 0.1, 5.0
 # A node that did not answer is left out for this multiple of its connect timeout.
 SILENCE_FACTOR = 8
@@ -33,7 +33,7 @@ class Node:
     peer: Address | None = None
     patience_s: float = PATIENCE_S
     silent_until: float = -math.inf
-    # Connections that were tried since the last pause.
+    # How often this node was tried since the last pause.
     asked: int = 0
 
     def is_at(self, address: Address | None) -> bool:
@@ -75,7 +75,10 @@ class Route:
     def after(
         self, node: Node, ending: Ending, *, served_s: float | None, away_s: float, now: float
     ) -> float:
-        """The pause after a connection to `node`, which carried the session for `served_s`."""
+        """Notes that a connection has ended, and returns the seconds to wait before the next.
+
+        `served_s` is how long it carried the session, `away_s` how long there has been no session.
+        """
         if served_s is not None:
             self._rest()
             self._pause_s, node.patience_s = PAUSE_MIN_S, PATIENCE_S

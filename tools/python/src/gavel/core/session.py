@@ -59,7 +59,7 @@ class Session:
         self.id = session_id
         self.options = options
         self.state = State.OFFLINE
-        # What the caller takes: bytes to send, events, and requests that have their outcome.
+        # Outputs for the caller: bytes to send, events, and requests whose answer came or was lost.
         self.out = bytearray()
         self.events: deque[Event] = deque()
         self.settled: list[Request] = []
@@ -68,7 +68,7 @@ class Session:
         self.pending: deque[Request] = deque()
         self.next_seq = start.next_seq
         self.inflow = Inflow(start.last)
-        # The rollback that waits for its confirmation.
+        # A rollback that the application has not confirmed yet.
         self.rollback: RolledBack | None = None
         # True from the first EstablishmentAck on: requests can be numbered.
         self.has_begun = False
@@ -80,9 +80,9 @@ class Session:
         self._unsent = self.next_seq
         # Reports from this number on answer the pending requests; earlier ones answer others.
         self._answers_from = 0
-        # The node's next report and next expected request when it last acknowledged Establish.
+        # From the last EstablishmentAck: the numbers of the node's next report and next request.
         self._acked = (0, 0)
-        # Reports below this number came before the end of the session's flow.
+        # From FinishedReceiving: the session is over once all reports below this number have come.
         self._finished_at: int | None = None
         self._generation = 0
         # The term of the node that answered Establish last.
@@ -98,7 +98,7 @@ class Session:
         self._has_negotiated = self._has_said_finished = False
         self._heard = self._spoke = self._asked_at = now
         self._keepalive_s = self.options.keepalive_s
-        # The Timestamp that the answer to the open session message must repeat.
+        # The Timestamp of the last session-layer request. Its answer must repeat it.
         self._timestamp = 0
         self._asked_seq = 0
 
@@ -140,7 +140,7 @@ class Session:
         self.rollback, self._finished_at, self._must_renumber = None, None, True
 
     def on_connected(self, now: Now, address: Address, inquiry: Inquiry | None = None) -> None:
-        """Begins the handshake, or goes on with the one that a probe began as `inquiry`."""
+        """Begins the handshake, or awaits the answer to `inquiry` if that was sent already."""
         self._reset_connection(address, now.mono)
         if inquiry:
             self._nonce = inquiry.nonce
@@ -174,7 +174,7 @@ class Session:
         self._asked_at, self._timestamp = now.mono, now.utc_ns
 
     def _opening(self) -> tuple[int, Mark]:
-        """The first request and the last report that an Establish names."""
+        """What an Establish says now: the oldest pending request's number, and the last report."""
         oldest = self.pending[0].seq if self.pending else self.next_seq
         return 1 if self._must_renumber else oldest, self.inflow.last
 
@@ -200,7 +200,7 @@ class Session:
         return Inquiry(establish, nonce), before + m.SCHEMA.frame(establish)
 
     def is_current(self, inquiry: Inquiry) -> bool:
-        """True if nothing was delivered since `inquiry` was sent."""
+        """True if an Establish sent now would name the same request and report as `inquiry`."""
         said = inquiry.establish
         last = Mark(said.last_term, said.last_index, said.last_seq_num)
         return (said.next_seq_no, last) == self._opening()
@@ -354,7 +354,7 @@ class Session:
                 raise broken(f"{type(message).__name__} answers no request")
 
     def _on_history_lost(self, lost: HistoryLost) -> None:
-        """Gives up the answers to the requests that the node had handled before this connection."""
+        """Reports lost history, and fails the pending requests whose answers may lie in it."""
         self.events.append(lost)
         self._history.miss(lost.first + lost.count - 1)
         if lost.first + lost.count <= self._answers_from:

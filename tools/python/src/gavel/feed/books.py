@@ -38,7 +38,7 @@ class Trade(NamedTuple):
 @dataclass(slots=True)
 class _Queue:
     qty: int
-    # Quantities by reference, in the order in which they trade.
+    # Each order's quantity by its order reference, in time priority.
     orders: dict[int, int]
 
 
@@ -80,7 +80,7 @@ class _Side:
 
 
 class Book:
-    """What one instrument displays."""
+    """The displayed orders and the trading state of one instrument."""
 
     def __init__(self, instrument: m.FeedInstrument) -> None:
         self.instrument = instrument

@@ -9,7 +9,7 @@ _MOLD = struct.Struct(">10sQH")
 _LENGTH = struct.Struct(">H")
 _END_OF_SESSION = 0xFFFF
 
-# Any user and password, a blank session for the current one, and all messages from the first.
+# The Login Request: a dummy user, no password, the current session (blank), from message 1.
 SOUP_LOGIN = _LENGTH.pack(47) + b"L" + b"gavel".ljust(6 + 10 + 10) + b"1".rjust(20)
 SOUP_HEARTBEAT = _LENGTH.pack(1) + b"R"
 

@@ -19,7 +19,7 @@ PRICE_DECIMALS = 4
 _HEADER = struct.Struct(">cH2x6s")
 _SIDES = {b"B": m.Side.BUY, b"S": m.Side.SELL}
 _STATES = {b"T": m.TradingState.TRADING, b"Q": m.TradingState.CALL}
-# Why an instrument is in the state H. Any other reason is a halt.
+# The reasons that refine ITCH's trading state H (halted). With any other it is a plain halt.
 _REASONS = {b"    ": m.TradingState.CLOSED, b"D   ": m.TradingState.DELISTED}
 
 

@@ -37,7 +37,7 @@ class _Reader:
         interface: str | Sequence[str] = "",
         unread_max: int = 1_048_576,
     ) -> None:
-        """`lines` are the groups of lines A and B; `glimpse` and `rerequest`, every node's servers.
+        """`lines` are the multicast addresses; `glimpse` and `rerequest`, all nodes' servers.
 
         `interface` is this host's IP address on the lines' network, or one for each line. By
         default it is the address from which this host reaches the first GLIMPSE server.
@@ -64,7 +64,7 @@ class _Reader:
         self._subscriber = Subscriber(sources, self._decode, unread_max)
         self._driver = Driver(self._subscriber)
         self._market = Market()
-        # The session of the books, and the number of the next message that they need.
+        # The feed session from which the books were built, and the next message number to apply.
         self._session, self._next = "", 0
 
     @property
@@ -87,7 +87,7 @@ class _Reader:
         return False if subscriber.stopped else None
 
     def _apply(self, queued: _Queued) -> FeedEvent | None:
-        """The event for the application; None for a message from a newer schema."""
+        """Applies an item to the books, and returns its event; None for an unknown message type."""
         try:
             if isinstance(queued, Numbered):
                 self._next = queued.number + 1

@@ -19,7 +19,7 @@ from gavel.feed.events import SessionEnded, Silent
 from gavel.feed.framing import Packet
 from gavel.messages import FeedSnapshotEnd
 
-# How long a gap waits for the other line, in seconds.
+# Seconds to wait for the other line to fill a gap, before the messages are requested.
 GRACE_S = 0.002
 # How long a request waits for its answer. It doubles with each request that gets none.
 ANSWER_S, ANSWER_MAX_S = 0.02, 0.5
@@ -27,7 +27,7 @@ ANSWER_S, ANSWER_MAX_S = 0.02, 0.5
 REQUESTS_MAX = 8
 # The messages that a request asks for at most. The answer has those that fit one packet.
 REQUEST_COUNT = 1_000
-# The silence after which a session may be over. Heartbeats come every second.
+# Seconds of silence before `Silent` is reported. Heartbeats come every second.
 SILENCE_S = 2.5
 # How long a GLIMPSE server may take to accept, and how long it may be silent after that.
 CONNECT_S, GLIMPSE_S = 1.0, 5.0
