@@ -1,4 +1,5 @@
 //! The profiles and planted bugs of all worlds, by their names on the command line.
+//! A *world* is a simulated system, such as one node; a *profile* is its settings and faults.
 //!
 //! Invariants: no two profiles have the same name, nor do two bugs.
 

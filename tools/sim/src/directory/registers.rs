@@ -1,4 +1,5 @@
-//! Uses directory keys as registers, and checks the clients' history for linearizability.
+//! Checks that clients' gets, puts and compare-and-swaps of directory keys are linearizable. A
+//! *register* here is one key with its value, not the venue's register.
 //!
 //! Unlike check.rs, this check ignores revisions: it sees only calls and replies, in their order.
 //! The search is that of the crate `todc-utils`.
@@ -15,7 +16,7 @@ use todc_utils::{Action, History, WGLChecker};
 
 const KEYS: usize = 3;
 
-/// Few values, so that a compare-and-swap often succeeds.
+/// The number of different values written. It is small, so that a compare-and-swap often succeeds.
 const VALUES: u64 = 6;
 
 /// How many calls and replies a violation shows.
@@ -95,10 +96,10 @@ impl Registers {
         call
     }
 
-    /// Records the reply to a client's operation, if it began one here.
+    /// Records the reply to a client's operation, if that came from [`Registers::begin`].
     pub(super) fn end(&mut self, client: u64, reply: &Reply) {
         let Some((key, ask)) = self.open.remove(&client) else { return };
-        // No client writes 0, so the search rejects a value that is not a number.
+        // A value that is no number becomes 0, which no client writes, so the check fails.
         let number = |value: &[u8]| String::from_utf8_lossy(value).parse().unwrap_or(0);
         let answer = match reply {
             Reply::Range(it) => Answer::Holds(it.kvs.first().map(|kv| number(&kv.value))),

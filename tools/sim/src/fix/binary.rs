@@ -13,7 +13,7 @@ pub(super) struct Binary {
     cluster: SharedCluster,
     gateway: usize,
     session: usize,
-    /// The loss of the connection cancels the session's orders.
+    /// Whether the session's orders are cancelled when the connection is lost.
     cancels: bool,
     conn: Option<ConnId>,
     last: LastReport,
@@ -126,7 +126,7 @@ impl BinarySession for Binary {
         Ok(())
     }
 
-    /// The simulated node treats a logout as any other end of a connection.
+    /// Does nothing: the drop ends the connection, and the simulated node needs no logout.
     fn close(self) {}
 
     fn instruments(&self) -> impl Deref<Target = Instruments> {

@@ -27,9 +27,9 @@ pub(super) struct Line {
     /// Requests that the gateway has submitted, and that are not in the log yet.
     pub(super) requests: VecDeque<Request>,
     pub(super) heard: Nanos,
-    /// The node knows that the connection has ended.
+    /// True once the node can see that the connection has ended.
     pub(super) is_closed: bool,
-    /// The gateway has lost the connection, perhaps without the node's knowledge.
+    /// True once the gateway has lost the connection, perhaps without the node's knowledge.
     is_cut: bool,
 }
 
@@ -39,7 +39,7 @@ pub(super) struct Cluster {
     pub(super) lines: [Option<Line>; SESSIONS],
     /// Until when each gateway can reach no node.
     pub(super) cut_off_until: [Nanos; GATEWAYS],
-    /// The end of the election, while there is no primary.
+    /// When the next primary begins to serve; `None` while there is a primary.
     elected_at: Option<Nanos>,
 }
 

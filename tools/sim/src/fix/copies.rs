@@ -1,12 +1,12 @@
-//! The application behind a drop copy's engine. It checks the copies against the node's reports.
+//! The firm that receives the drop copy. It checks the copies against the node's reports.
 //!
 //! | checker | rule |
 //! |---|---|
 //! | drop-copy | every execution and bust arrives, in the log's order; a repeat has PossResend |
 //! | content | a copy has the ClOrdID, Account, CumQty and AvgPx of its original |
 //!
-//! A reset makes the gateway send the day again. If the connection ends during that, the manual
-//! allows the next connection to send the rest without PossResend. No other repeat may lack it.
+//! After a sequence reset the gateway sends the day's copies again. If the connection ends during
+//! that, the next one may send the rest without PossResend. No other repeat may lack it.
 
 use super::cluster::Cluster;
 use super::desk::{ACCOUNT, Desk, Execution, executions};

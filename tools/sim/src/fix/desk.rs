@@ -22,7 +22,7 @@ pub(super) const ACCOUNT: &str = "HOUSE";
 /// span several checkpoints.
 const STAYS: &str = "S";
 
-/// What the firm and the node must agree on.
+/// The fields of an execution report that are compared between the firm and the node.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct Execution {
     pub(super) exec_id: u64,
@@ -42,7 +42,7 @@ impl Execution {
 
 #[derive(Debug, Default)]
 pub(super) struct Desk {
-    /// The node may lose history. PossResend could then double an order, so it is not used.
+    /// Whether the node may lose old reports. If so, no order is resent: it could be entered twice.
     pub(super) loses_history: bool,
     pub(super) requests: u64,
     /// The unanswered orders, cancels and replaces, by ClOrdID.
@@ -99,7 +99,8 @@ impl Desk {
         request
     }
 
-    /// A reset discards the messages that were not answered. The desk sends the orders again.
+    /// At a sequence reset, forgets unanswered cancels and replaces, and queues unanswered orders
+    /// to be sent again, unless the node may lose history.
     pub(super) fn on_reset(&mut self) {
         self.open.retain(|_, request| request.starts_with('D') && !self.loses_history);
         self.doubtful = self.open.values().cloned().collect();

@@ -1,4 +1,4 @@
-//! A firm's FIX engine, which behaves as common engines do. It checks the venue's numbers.
+//! A firm's FIX engine, which behaves as common engines do. It checks the venue's MsgSeqNums.
 //!
 //! | checker | rule |
 //! |---|---|
@@ -42,16 +42,16 @@ pub(super) struct Engine {
     next_in: u64,
     /// The application messages since the last reset: when each was first sent, and its fields.
     sent: BTreeMap<u64, (Nanos, String)>,
-    /// The content of the venue's messages since the last reset, by number.
+    /// A fingerprint of each message received since the last sequence reset, by MsgSeqNum.
     ledger: HashMap<u64, u64>,
     early: BTreeMap<u64, Message>,
     /// When the engine asked for the resend of the gap that is still open.
     gap_since: Option<Nanos>,
     heard: Nanos,
     spoke: Nanos,
-    /// Logons have ResetSeqNumFlag until one is answered.
+    /// If true, Logons carry ResetSeqNumFlag. The answer to a Logon clears it.
     pub(super) wants_reset: bool,
-    /// The next order is damaged on its way.
+    /// If true, the next application message is corrupted when it is sent.
     pub(super) garbles: bool,
     uses_next_expected: bool,
 }
@@ -142,7 +142,7 @@ impl Engine {
     }
 
     /// Sends a message whose `fields` begin with the value of MsgType. While the firm is not
-    /// logged on, an application message only takes its number.
+    /// logged on, an application message is only numbered and stored for a resend.
     fn send(&mut self, time: Nanos, fields: &str) {
         let number = self.next_out;
         self.next_out += 1;

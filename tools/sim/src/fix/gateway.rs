@@ -58,7 +58,7 @@ impl Gateway {
         self.dead_until = until;
     }
 
-    /// Changes the register so that the firm must leave, if it is connected here.
+    /// Simulates an operator's logout of session `id`, if its firm is connected to this gateway.
     pub(super) fn dismiss(&mut self, id: usize, how: Dismissal) {
         self.seats[id].connection.iter_mut().for_each(|it| it.host.dismissal = Some(how));
     }
@@ -71,7 +71,7 @@ impl Gateway {
         }
     }
 
-    /// A new link for a session; `None` while the session has one.
+    /// Opens a session's link to the cluster; `None` if this gateway has one for it already.
     fn link(&mut self, id: usize, cancels: bool, random: &mut Random) -> Option<Link<Binary>> {
         let Seat { connection: None, draining: None, kept } = &mut self.seats[id] else {
             return None;
@@ -101,7 +101,7 @@ impl Gateway {
         self.seats.iter_mut().enumerate().for_each(|(id, seat)| seat.turn(id, turn));
     }
 
-    /// Begins a connection, unless the session has one. The second session cancels on disconnect.
+    /// Serves a Logon; false if the session is in use here. Only session 1 cancels on disconnect.
     fn serve(
         &mut self,
         id: usize,

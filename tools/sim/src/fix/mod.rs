@@ -2,7 +2,7 @@
 //! production's sessions, connections, links and drop copies.
 //!
 //! The cluster is reduced to what the rule `quorum` promises: a request is in the log or is lost
-//! with all after it, and no report is taken back. The venue's world tests that promise.
+//! with all after it, and no report is taken back. The `venue-` profiles test that promise.
 //!
 //! Inputs -> outputs: a seed, a profile, an optional planted bug -> the first broken invariant.
 //! Not here: sockets, TLS, passwords and the SDK, which tests of real processes cover.
@@ -33,10 +33,10 @@ pub struct Profile {
     pub name: &'static str,
     /// The description that `--list` prints.
     pub about: &'static str,
-    /// The node drops old reports. A firm may then miss reports, provided that it is told of the
-    /// loss.
+    /// Whether the node drops old reports. A firm may then miss reports, provided that it is told
+    /// of the loss.
     loses_history: bool,
-    /// The drop copy covers several sessions, and further faults are aimed at it.
+    /// Whether the drop copy covers several sessions, and further faults are aimed at it.
     harms_copies: bool,
 }
 

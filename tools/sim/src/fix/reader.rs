@@ -1,4 +1,5 @@
-//! Runs production's reader of a drop copy in virtual time, against the simulated nodes' stores.
+//! Runs a drop copy's *reader*, the task that fetches stored fills and reports from the nodes, in
+//! virtual time. It hands them in batches to the firm's connection.
 
 use super::cluster::{Cluster, SharedCluster};
 use super::stores::{self, NODES};
@@ -50,8 +51,8 @@ struct Nodes {
 }
 
 impl Nodes {
-    /// Asks one node, or all in turn. `answer` gets the last record that the node has applied. One
-    /// request in ten is lost, so the reader often changes nodes.
+    /// Asks the node `only`, or else all in turn. `answer` computes a node's reply from the index
+    /// of its last applied record. One request in ten is lost, so the reader often changes nodes.
     fn ask<T>(
         &mut self,
         only: Option<usize>,
@@ -79,7 +80,7 @@ impl Port for Nodes {
         NODES
     }
 
-    /// Always returns the start of the log, because a run lies within one trading day.
+    /// The cursor and time at which the day began: the log's start, as a run lies within one day.
     fn day(&mut self, _: bool) -> Result<(String, Nanos), Refusal> {
         self.ask(None, |_, _, _| Some(("0_end".into(), Nanos(0))))
     }

@@ -28,7 +28,7 @@ pub(super) struct Shadow {
 pub(super) struct Stores {
     /// The sessions whose reports the drop copy gets.
     pub(super) copied: &'static [usize],
-    /// The drop copy also gets the execution reports that are no fills.
+    /// Whether the drop copy gets all execution reports, or only fills.
     pub(super) copies_all: bool,
     pub(super) shadows: [Shadow; NODES],
     /// Each trade and bust in the order of the log, with its sides in the order of their ExecIDs.
@@ -61,7 +61,7 @@ impl Stores {
         }
     }
 
-    /// Busts a random trade, unless it is busted already. The binary client is not told.
+    /// Busts a random trade, unless it is busted already. Only FIX sessions get a report of it.
     pub(super) fn bust(&mut self, node: &mut Node, random: &mut Random) {
         let Some(&row) = self.rows.get(random.index(self.rows.len())) else { return };
         let Fill { time, trade, .. } = row[0];

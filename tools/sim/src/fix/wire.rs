@@ -10,12 +10,12 @@ use std::rc::Rc;
 pub(super) struct Wire {
     pub(super) to_gateway: Vec<u8>,
     pub(super) to_firm: Vec<u8>,
-    /// One side has closed. The other one notices when it has read the rest.
+    /// True once one side has closed. The other one notices when it has read the rest.
     pub(super) is_closed: bool,
-    /// Nothing arrives any more, and neither side is told.
+    /// True once the connection silently drops all that is written to it.
     pub(super) is_dead: bool,
-    /// The firm has sent Logout. A gateway takes that as receipt of all that it sent before, so
-    /// the faults spare those bytes.
+    /// True once the firm has sent Logout. A gateway then assumes that the firm has received all
+    /// earlier messages, so [`Wire::cut`] drops no bytes on their way to the firm.
     pub(super) has_logout: bool,
 }
 

@@ -1,4 +1,4 @@
-//! The scheduler of a run with FIX gateways: faults under load, a calm, and the final checks.
+//! Schedules a run with FIX gateways: trading under faults, time to recover, and the final checks.
 
 use super::cluster::{Cluster, SharedCluster};
 use super::desk::{Desk, check_not_doubled};
@@ -46,7 +46,7 @@ pub(super) struct World {
     cluster: SharedCluster,
     gateways: [Gateway; GATEWAYS],
     engines: Vec<Engine>,
-    /// Each session's last scheduled reset.
+    /// The time of each session's last scheduled reset of its sequence numbers.
     reset_times: [Nanos; SESSIONS],
     loses_history: bool,
     harms_copies: bool,
@@ -60,7 +60,7 @@ pub(super) struct World {
     random: Random,
 }
 
-/// What a gateway or a firm needs for its turn.
+/// What a gateway or a firm is given each time the scheduler runs it.
 pub(super) struct Turn<'a> {
     pub(super) now: Now,
     pub(super) random: &'a mut Random,
@@ -97,8 +97,8 @@ impl World {
         let configs: [Config; SESSIONS] = std::array::from_fn(|id| Config {
             service: if id == DROP_COPY { Service::DropCopy } else { Service::Orders },
             takes_any_account: true,
-            // Reports that the firm may lack are kept up to eight times `resend_bytes`, so 64 KiB
-            // covers a trading session. A drop copy gets the whole day again after each reset.
+            // 64 KiB is enough for a trading session, whose store may grow eightfold rather than
+            // drop a report. A drop copy needs more: it gets the whole day again after each reset.
             resend_bytes: if id == DROP_COPY {
                 32 << 20
             } else {
@@ -228,7 +228,7 @@ impl World {
         Ok(())
     }
 
-    /// Kills the drop copy's gateway, so that only some of its copies reach the log.
+    /// If `ambush` is set, kills the drop copy's gateway while copies are on their way to the log.
     fn spring_ambush(&mut self) {
         let (cluster, now) = (self.cluster.borrow(), self.now());
         let line = cluster.lines[DROP_COPY].as_ref().filter(|line| line.requests.len() >= 6);

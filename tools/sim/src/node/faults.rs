@@ -2,7 +2,6 @@
 //!
 //! Not here: their injection (fault_schedule.rs).
 
-/// A kind of fault.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Fault {
     /// The host fails between two duty cycles.

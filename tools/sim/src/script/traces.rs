@@ -1,4 +1,4 @@
-//! The profile that runs random traces of the consensus core, on its in-memory hosts.
+//! The profile that runs the consensus core alone, on *traces*: random sequences of events.
 
 use crate::shared::check::Violation;
 use crate::shared::outcome::{ASSERTION, Outcome, Setup, violation_of};

@@ -23,7 +23,6 @@ pub fn take_injected() -> Vec<InjectedFault> {
     INJECTED.with(|injected| injected.take())
 }
 
-/// A fault that was injected.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct InjectedFault {
     pub number: u64,

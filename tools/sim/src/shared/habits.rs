@@ -7,7 +7,7 @@ use gavel_client::ClientConfig;
 use gavel_client::initiator::Initiator;
 use gavel_types::Random;
 
-/// The habits of a world's clients.
+/// The behaviour of all simulated clients of a run.
 #[derive(Clone, Copy, Debug)]
 pub struct Habits {
     /// One submission in this many is followed by Terminate and an absence; 0 for never.
@@ -20,7 +20,7 @@ pub struct Habits {
     pub cod_window_ms: u64,
     /// True if idle sessions expire. A client without a checkpoint then begins a new session.
     pub is_forgotten: bool,
-    /// True if clients read notices, and ask for instruments.
+    /// True if clients ask for instruments, and read the optional reports such as busts.
     pub reads_notices: bool,
 }
 

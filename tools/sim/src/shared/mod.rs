@@ -1,4 +1,4 @@
-//! The parts that several worlds use: simulated clients and ports, checkers, the numbering of
+//! The parts that several simulations use: simulated clients and ports, checkers, the numbering of
 //! faults, and the outcome of a run.
 
 pub mod check;

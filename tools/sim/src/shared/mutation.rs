@@ -97,8 +97,8 @@ impl Mutation {
         }
     }
 
-    /// The same bug in the session rules, if it is one. The oracle's machine gets it too, so that a
-    /// checker must find it without comparing the two machines.
+    /// This bug as gavel-session names it, if it lies in that crate. It is also planted in the
+    /// machine that computes the expected results, so comparing the two machines cannot find it.
     #[must_use]
     pub fn of_rules(self) -> Option<gavel_session::Mutation> {
         match self {

@@ -1,4 +1,4 @@
-//! What every world is given, and what it returns.
+//! The inputs and the result of a run, in any *world* (a simulated system, such as one node).
 
 use super::check::{Shared, Sights, Verdict, Violation};
 use super::fault_schedule::InjectedFault;
@@ -6,7 +6,7 @@ use super::reduction::Reduction;
 use std::collections::BTreeMap;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 
-/// The checker's name for a failed assertion of the product.
+/// Stands in place of a checker's name when the violation is a failed assertion.
 pub const ASSERTION: &str = "assertion";
 
 /// The inputs of a run that all worlds have.

@@ -13,7 +13,7 @@ pub struct Bug {
     pub(crate) planted: Planted,
 }
 
-/// Where a bug is planted: in the replicator, or in what a host gives to it.
+/// A planted bug: either the component that has it, or a misbehaviour of the simulated host.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Planted {
     Replicator(Mutation),
@@ -33,7 +33,7 @@ pub(crate) enum Planted {
     DamageCut,
     /// A start ignores how far the vote file says that the log was durable.
     MarkIgnored,
-    /// The rule `local` releases records beyond its bounds.
+    /// Under the rule `local`, reports may run ten times as far ahead of commit as is configured.
     BoundNotEnforced,
     /// A member keeps running after its executor has applied records that were truncated.
     RestartIgnored,

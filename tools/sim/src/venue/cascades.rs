@@ -40,7 +40,7 @@ impl World {
         Some(())
     }
 
-    /// Makes the others suspect a running primary, and crashes its successor once it is elected.
+    /// Resets the primary's connections to provoke an election, and crashes the winner.
     pub(super) fn usurp(&mut self, hit: Hit) -> Option<()> {
         let (at, _) = self.primary()?;
         self.next_leader_fault = Some(Timed::End);
@@ -64,7 +64,7 @@ impl World {
         Some(())
     }
 
-    /// Schedules the fault that waits for the next leader, if there is one.
+    /// Schedules `next_leader_fault`, if it is set, against member `at`, which was just elected.
     pub(super) fn on_elected(&mut self, at: usize) {
         if let Some(fault) = self.next_leader_fault.take().filter(|_| self.is_storm) {
             let draw = self.random.word();

@@ -25,7 +25,7 @@ use gavel_types::{
 };
 use std::collections::{BTreeSet, VecDeque};
 
-/// Firm n has key n. The first owns account 1, the second account 2; account 3 changes hands.
+/// The number of firms. Firm n has key n and account n; account 3 moves between the firms.
 const FIRMS: u32 = 2;
 /// The length of a trading day (s).
 const DAY_S: u32 = 20;
@@ -41,7 +41,7 @@ pub(super) struct Clerk {
     queue: VecDeque<Command>,
     acts_at: u64,
     requests: u64,
-    /// The requests whose Commit the committed log has applied.
+    /// The request ids of the changes that have taken effect in the committed log.
     applied: BTreeSet<u64>,
     flows: [Flow; FIRMS as usize],
     has_feed: bool,
@@ -344,8 +344,8 @@ impl Clerk {
     }
 }
 
-/// Two calendars, named instruments and two firms. The first calendar has auctions and a break; the
-/// second's days follow each other without a pause.
+/// Drafts the register's first contents: instruments' names, two firms and two calendars. The first
+/// calendar has auctions and a break; the second's days follow each other without a pause.
 fn found(draft: &mut Draft) {
     use TradingPhase::{Closed, ClosingAuction, Continuous, OpeningAuction, PreOpen};
     let with_auctions = [

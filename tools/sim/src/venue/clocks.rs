@@ -25,8 +25,8 @@ impl World {
         self.split(Hit { until: hit.until + hit.draw % UNAWARE_NS, ..hit }, 1 << hit.at)
     }
 
-    /// Makes the other members suspect a running primary. The successor's clocks then jump ahead,
-    /// which shortens its wait for the old lease to expire.
+    /// Resets the primary's connections to provoke an election. The winner's clocks then jump
+    /// ahead, which shortens its wait for the old lease to expire.
     pub(super) fn jump_in_hold_back(&mut self, hit: Hit) -> Option<()> {
         let (at, _) = self.primary()?;
         self.next_leader_fault = Some(Timed::JumpAhead);
@@ -38,7 +38,7 @@ impl World {
         self.members[at].jumped_ns += ns;
     }
 
-    /// Moves both lease clocks of a member forwards or backwards.
+    /// Moves the clocks by which a member times leases, forwards or backwards.
     pub(super) fn jump_clocks(&mut self, hit: Hit) -> Option<()> {
         let clocks = self.setting.wires.clocks(hit.at + 1);
         let ns = (hit.draw % (2 * JUMP_NS_MAX)) as i64 - JUMP_NS_MAX as i64;

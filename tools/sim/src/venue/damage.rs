@@ -93,8 +93,8 @@ impl World {
     /// either has its durable committed records or knows that its log is damaged.
     pub(super) fn check_kept(&self, at: usize) -> Verdict {
         let fail = |what| Err(Violation::new("kept", format!("node {} lost {what}", at + 1)));
-        // Check only these profiles: the others also destroy data in ways that a start cannot
-        // notice.
+        // Check only profiles with these two classes of faults. Others also destroy data in ways
+        // that a starting node cannot notice.
         let is_checked = self.profile.has(Class::Damage) || self.profile.has(Class::Anew);
         let member = &self.members[at];
         let Some(raft) = member.raft().filter(|_| is_checked) else { return Ok(()) };

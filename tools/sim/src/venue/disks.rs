@@ -1,5 +1,5 @@
 //! Disk faults of several steps: a revert to an old image, a lost write, corruption under a running
-//! node, and a snapshot transfer that is too slow.
+//! node, and a snapshot transfer that is too slow. An *image* is a copy of a member's disk.
 //!
 //! Inputs -> outputs: a fault -> its timed steps; verdicts on scrubbing and catching up.
 //! Invariants: each begins in a healthy cluster, and no other fault overlaps with it.
@@ -17,11 +17,11 @@ use gavel_pipeline::snapshot::{self, Plain};
 use gavel_replication::ControlRequest;
 use gavel_types::Term;
 
-/// Long enough for every peer to store what it has seen of a node.
+/// A wait in which all peers store how far a node has got, so that they can notice its revert.
 const LEARNT_NS: u64 = 2_000 * MS;
-/// Long enough for the scrubber's pause, one pass and a repair.
+/// The time in which scrubbing must have found and repaired damage.
 const SCRUBBED_NS: u64 = 12_000 * MS;
-/// How long a slow host stays slow.
+/// How long [`World::slow_transfer`] slows a host down.
 const SLOW_NS: u64 = 40_000 * MS;
 /// The most snapshots that a member may need in one term. It needs a second if the leader deleted
 /// the first before the member asked for it.
@@ -30,15 +30,15 @@ const SNAPSHOTS_IN_A_ROW_MAX: u32 = 2;
 /// A scheduled later step of a disk fault.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Step {
-    /// Continue if the member's log has grown beyond the image.
+    /// Schedules `StopWitness` if the member's log has grown since its image was taken.
     ImageIsOld(Hit),
-    /// Another member goes down for maintenance.
+    /// Stops another member, which has seen the longer log, and schedules `PutBack`.
     StopWitness(Hit),
     /// The two running members crash, and one of them is reverted to the image.
     PutBack(Hit),
     /// The member crashes, and its log is reverted to the image's.
     LoseWrites(Hit),
-    /// The member's files must be intact by now, unless it has restarted since this incarnation.
+    /// Checks that a member (index, incarnation) has repaired its files, unless it has restarted.
     Scrubbed(usize, u64),
 }
 

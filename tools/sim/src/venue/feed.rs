@@ -106,7 +106,7 @@ impl Audience {
         Self { machine, reference, channels: Default::default(), random }
     }
 
-    /// True if the subscriber has every message.
+    /// True if the subscriber has every message of each channel's newest session.
     pub(super) fn is_at_rest(&self) -> bool {
         self.channels.iter().all(|Channel { sessions, subscriber, .. }| {
             let heard = subscriber.as_ref().map(|(_, it)| (it.session(), it.next()));
@@ -125,7 +125,7 @@ impl Audience {
         if is_off || self.machine.feed_is_catching_up() { Ok(()) } else { self.compare(record) }
     }
 
-    /// Compares the displayed orders of all instruments; the instruments' names are not compared.
+    /// Checks that the books built from the feed have the reference book's displayed orders.
     fn compare(&self, record: &LogRecord) -> Verdict {
         let book = self.reference.machine();
         // The feed deletes a delisted instrument's orders before their mass cancel has ended.
@@ -166,7 +166,7 @@ impl Audience {
         }
     }
 
-    /// Judges a packet, and gives it to the subscriber unless it is lost.
+    /// Checks a packet against the committed messages, then delivers it or drops it at random.
     fn receive(
         &mut self,
         channel: FeedChannel,

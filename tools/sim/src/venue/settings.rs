@@ -23,7 +23,7 @@ impl World {
         Some(())
     }
 
-    /// True if all members have a larger limit than the log.
+    /// True if every member is configured with a larger `book.orders_max` than the one in force.
     pub(super) fn can_raise_limit(&self) -> bool {
         self.members.iter().all(|member| member.orders_max > self.history.orders_max)
     }

@@ -6,7 +6,7 @@ use gavel_sim::Trial;
 use gavel_sim::node::{PROFILES, Profile};
 use gavel_sim::shared::countdown::FailCall;
 
-/// Runs a profile until these events were seen, and checks that each run is long enough to count.
+/// Runs a profile until all `wanted` events were seen. Each run must have enough load and faults.
 fn holds(name: &str, wanted: &[&str]) {
     let is_calm = Profile::named(name).unwrap().faults.is_empty();
     run_until_seen(name, 3, wanted, |outcome| {

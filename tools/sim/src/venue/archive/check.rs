@@ -1,8 +1,8 @@
 //! The invariants of the order archive; their checker is `order-archive`.
 //!
 //! - Its files form a chain, and its records are those of the committed log, each once.
-//! - Every record that it lacks lies in a declared gap. There is no gap unless the bound on the log
-//!   could be passed, or the writer's log was lost.
+//! - Every record that it lacks lies in a declared gap. A gap is allowed only if a node keeps a
+//!   limited amount of log for the archive, or has lost its log.
 //! - Its snapshots restore from the archive alone, and the records after them lead to the nodes'
 //!   state.
 //! - It catches up with the log. It is refused only if it is of another history.
@@ -57,7 +57,7 @@ impl World {
         live.map(|member| &member.archive)
     }
 
-    /// True if every archive has reached this record, or is refused for a reason that lasts.
+    /// True if each running archiver has written record `last`, or has refused its folder for good.
     pub(in crate::venue) fn are_archives_at(&self, last: Index) -> bool {
         self.live_archives().all(|HostArchive { status, .. }| {
             matches!(status.trouble, Some(Trouble::Foreign(_) | Trouble::Cut(_)))
@@ -120,7 +120,7 @@ impl World {
         Err(violation(format!("node {} had the records of {:?}", header.node, header.gap)))
     }
 
-    /// Replays from the newest snapshot, with nothing but the archive.
+    /// Checks that the archive's newest snapshot and later records lead to the primary's state.
     fn judge_replay(&self, folder: &Folder, heads: &[Head], records: &[LogRecord]) -> Verdict {
         let (Some(newest), Some((_, primary))) = (heads.last(), self.primary()) else {
             return Ok(());

@@ -58,8 +58,8 @@ impl ArchiveFiles for Folder {
     }
 }
 
-/// One process's access to a folder. Every call may fail, and counts towards the process's planned
-/// crash.
+/// One process's access to a folder. Every call may fail, and the simulator may crash the process
+/// at any of them.
 pub(in crate::venue) struct Mounted {
     pub(super) folder: Folder,
     pub(super) memo: Rc<RefCell<Option<Vec<u8>>>>,

@@ -66,14 +66,14 @@ pub(super) struct HostArchive {
     /// Until this time (ns) the folder fails, or hangs.
     fails_until: u64,
     hangs_until: u64,
-    /// The process's last status.
+    /// The last status that the host's archiver has published.
     status: ArchiveStatus,
-    /// A fault has taken records from this host's log, so its archive may have a gap.
+    /// True if a fault has taken records from this host's log, so that its archive may have a gap.
     is_excused: bool,
 }
 
 impl HostArchive {
-    /// The host's disk was replaced, or reverted to an image.
+    /// Forgets the archiver's saved state, after the host's disk was replaced or reverted.
     pub(super) fn lose_disk(&mut self) {
         self.is_excused |= self.disk > 0;
         (self.memo, self.disk) = (Rc::default(), self.disk + 1);
