@@ -28,7 +28,7 @@ struct Parameter<'a> {
     name: &'a str,
     want: &'a str,
     line: &'a BootLine,
-    /// The text of the knob's `shown_in` file.
+    /// The text of the file in which the kernel shows the value in force, if there is one.
     shown: Option<String>,
     /// The highest CPU number, for which a list may write `N`.
     last_cpu: usize,

@@ -122,7 +122,7 @@ fn tiles_take_whole_cores_on_the_numa_node_of_the_card() {
         (16, Smt::Off, 2, "0", "4-7 |  | 0-3"),
         (16, Smt::Apart, 2, "1", "12-15 | 28-31 | 8-11,24-27"),
         (16, Smt::Off, 2, "-1", "4-7 |  | 0-3"),
-        // The card's node has no CPUs.
+        // The card's NUMA node has no CPUs.
         (16, Smt::Off, 2, "2", "4-7 |  | 0-3"),
     ];
     for (cores, smt, numa_nodes, card_node, expected) in hosts {
@@ -202,7 +202,7 @@ fn cpus_that_an_operator_isolated_are_used_and_stay_isolated() {
 
 #[test]
 fn too_few_isolated_cores_are_refused_with_a_cure_that_works() {
-    // (cores, SMT, NUMA nodes, isolated CPUs, the cores that they make, the CPUs of the cure)
+    // (cores, SMT, NUMA nodes, isolated CPUs, part of the refusal, the CPUs it says to isolate)
     let hosts = [
         (4, Smt::Off, 1, "3", "(3) make 1", "2,3"),
         (4, Smt::Apart, 1, "2-3", "(2,3) make 0", "2,3,6,7"),

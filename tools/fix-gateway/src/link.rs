@@ -1,4 +1,4 @@
-//! The binary session of a FIX session: the SDK's client as a port of gavel-fix.
+//! Connects a FIX session to the primary: the SDK's client as gavel-fix's [`BinarySession`].
 //!
 //! Inputs -> outputs: a session's entry in the register -> its settings and its [`Link`].
 //! Invariants: reports leave the node only when a quorum has their record.
@@ -20,7 +20,7 @@ use std::io;
 use std::ops::Deref;
 use std::time::Duration;
 
-/// The longest wait of a session that has no firm's connection to serve.
+/// The longest wait between two polls of the node, while no firm is connected to the session.
 const TICK: Duration = Duration::from_millis(50);
 
 pub(crate) struct Binary<'a> {
@@ -29,8 +29,8 @@ pub(crate) struct Binary<'a> {
     pub(crate) client: Client,
 }
 
-/// Begins to connect to the primary. `kept` is the session's state from its last connection here. A
-/// visit, which renews a checkpoint while the firm is away, has no cancel on disconnect.
+/// Begins to connect to the primary. `kept` is the session's state from its last connection here.
+/// With `is_visit` the link only renews an absent firm's checkpoint, and its loss cancels no order.
 pub(crate) fn open<'a>(
     gateway: &'a Gateway,
     entry: &Entry,
@@ -59,7 +59,7 @@ pub(crate) fn finish(mut link: Link<Binary<'_>>, is_logout: bool) -> Option<Box<
     link.close(gateway.now(), is_logout)
 }
 
-/// Gives the session its terms in the register.
+/// Applies the register's entry to the session: its settings, and any sequence numbers set there.
 pub(crate) fn configure(session: &mut Session, gateway: &Gateway, entry: &Entry) {
     session.configure(config_of(gateway, entry));
     if let Some((numbers, at_ns)) = entry.terms.numbers {
@@ -69,7 +69,7 @@ pub(crate) fn configure(session: &mut Session, gateway: &Gateway, entry: &Entry)
     }
 }
 
-/// The settings of gavel-fix for a definition.
+/// Converts the register's definition of a FIX session to gavel-fix's settings.
 pub(crate) fn config(definition: &FixSession) -> Config {
     let [version, sender, target] = comp_ids(definition);
     let version = Version::of(version.as_bytes()).unwrap_or(Version::Fix44);

@@ -25,7 +25,7 @@ const DAY_NS: u64 = 86_400_000_000_000;
 #[derive(Default)]
 struct Waiting {
     bytes: Vec<u8>,
-    /// Each piece of `bytes`, with the offset of its end.
+    /// For each call of `add`: its time, session and direction, and where it ends in `bytes`.
     pieces: Vec<(Nanos, Arc<str>, Direction, usize)>,
     is_incomplete: bool,
 }
@@ -34,7 +34,7 @@ pub(crate) struct MessageLog {
     dir: Option<PathBuf>,
     keep_days: u32,
     waiting: Mutex<Waiting>,
-    /// The writer's state: its failure, and the day on which it last removed old files.
+    /// The write failure that was reported, if it lasts, and the day of the last removal of files.
     writer: Mutex<(Trouble, u64)>,
     pub(crate) errors: AtomicU64,
 }
@@ -58,7 +58,7 @@ impl MessageLog {
         self.dir.as_ref().map_or(Ok(()), |dir| append(dir, utc(), ""))
     }
 
-    /// Queues whole messages.
+    /// Queues `bytes`, which are whole FIX messages, for writing. Drops them if the queue is full.
     pub(crate) fn add(&self, session: &Arc<str>, direction: Direction, bytes: &[u8]) {
         if self.dir.is_none() || bytes.is_empty() {
             return;
@@ -104,7 +104,7 @@ impl MessageLog {
     }
 }
 
-/// Opens the file each time, so that an operator may move or remove it.
+/// Appends to the day's file. It is opened each time, so that an operator may move or remove it.
 fn append(dir: &Path, day: Nanos, text: &str) -> io::Result<()> {
     fs::create_dir_all(dir)?;
     let path = dir.join(file_name(day));

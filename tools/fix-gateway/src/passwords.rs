@@ -60,10 +60,9 @@ pub(crate) fn hash_id(hash: &str) -> u64 {
 
 #[derive(Default)]
 struct Known {
-    /// The ticket of each password hash, with the value that the counter `news` had when the ticket
-    /// came.
+    /// The tickets by [`hash_id`], each with the value of `news` at which it was stored.
     tickets: HashMap<u64, (u64, Ticket)>,
-    /// Counts the reasons for an exchange: new tickets, and Logons that found none.
+    /// Rises with each reason to contact the nodes: a new ticket, or a Logon that found no ticket.
     news: u64,
 }
 
@@ -114,7 +113,7 @@ impl Passwords {
             }
         }
         let ticket = ticket()?;
-        // Only a session with wrong passwords must queue, because queuing slows a takeover.
+        // Queue only if the session has had wrong passwords: queuing all Logons slows a takeover.
         let is_paced = self.by_ticket.is_guessed_at(who.1);
         let _turn = if is_paced { Some(self.by_ticket.take(who, has_ended)?) } else { None };
         if ticket.proof != proof {
@@ -154,8 +153,7 @@ impl Passwords {
         self.has_news.notify_all();
     }
 
-    /// Keeps a node's tickets for the given password hashes. Returns true if the node has sent no
-    /// others.
+    /// Stores those tickets in `texts` that are valid for one of `hashes`. True if all were valid.
     fn learn(&self, texts: &[String], hashes: &HashMap<u64, String>) -> bool {
         let is_valid = |it: &Ticket| hashes.get(&it.id).is_some_and(|to| self.is_for(*it, to));
         let valid = texts.iter().filter_map(|it| Ticket::parse(it)).filter(is_valid);
@@ -163,7 +161,7 @@ impl Passwords {
     }
 }
 
-/// Exchanges tickets with the node at this place of `admin`, for as long as the process runs.
+/// Exchanges tickets for ever with one node, whose index in the setting `admin` is `place`.
 /// A node that does not answer is reported by the thread that reads the register.
 pub(crate) fn share(gateway: &Gateway, place: usize) {
     let (own, register) = (&gateway.passwords, &gateway.register);
@@ -181,7 +179,7 @@ pub(crate) fn share(gateway: &Gateway, place: usize) {
             // A ticket may be newer than this gateway's copy of the register.
             let learn = || tickets.is_empty() || own.learn(&tickets, &register.hashes());
             if learn() || register.confirm(CONFIRM_WAIT).then(learn).is_some() {
-                // A node that has started again has lost what it was given before.
+                // A new `run` means that the node restarted and lost its tickets: send all again.
                 given = if run == last.run || given == 0 { news } else { 0 };
                 last = FixTickets { run, count, tickets: Vec::new() };
             }

@@ -26,7 +26,7 @@ pub(crate) const CONFIRM_WAIT: Duration = Duration::from_secs(5);
 pub(crate) struct Entry {
     pub(crate) id: u64,
     pub(crate) terms: FixTerms,
-    /// True for a session that the register lacks, and that an open gateway has admitted.
+    /// True for a session that is not in the register, and was admitted because of `--open`.
     pub(crate) is_open: bool,
 }
 
@@ -36,7 +36,7 @@ impl Entry {
     }
 }
 
-/// The numbers of the last refresh that was asked for, that was tried, and that has succeeded.
+/// Requests to refresh the copy are numbered. These are the last one made, tried and fulfilled.
 #[derive(Clone, Copy, Default)]
 struct Refreshes {
     asked: u64,
@@ -71,8 +71,8 @@ impl Register {
         Arc::clone(&lock(&self.hashes))
     }
 
-    /// Waits until the copy has every change that was answered before the call. Returns false if
-    /// no node has confirmed that in time.
+    /// Waits until the copy has every change of the register that was acknowledged before this
+    /// call. Returns false if no node has confirmed that in time.
     pub(crate) fn confirm(&self, within: Duration) -> bool {
         let (deadline, mut refreshes) = (Instant::now() + within, lock(&self.refreshes));
         let first = refreshes.asked + 1;
@@ -106,7 +106,7 @@ pub(crate) fn follow(gateway: &Arc<Gateway>) {
     let (register, mut revision, mut trouble) = (&gateway.register, None, Trouble::default());
     loop {
         let Refreshes { asked, tried, .. } = *lock(&register.refreshes);
-        // A node that is cut off answers stale reads for ever, but fails a current read.
+        // While firms are connected, allow no stale read: a cut-off node would serve it for ever.
         let is_current = asked > tried || gateway.connections.count() > 0;
         let known = revision.map(|it: u64| format!("&known={it}")).unwrap_or_default();
         let table = gateway.nodes.read_soon(&format!("fix/table?stale={}{known}", !is_current));

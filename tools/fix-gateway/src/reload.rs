@@ -23,7 +23,7 @@ use std::time::Duration;
 
 /// Longest wait for the gateway's answer; less than systemd's default timeout.
 const ANSWER_WAIT: Duration = Duration::from_secs(30);
-/// Most requests that one round of the main thread takes.
+/// Most reload requests that one call of [`Requests::answer`] serves.
 const REQUESTS_MAX: usize = 16;
 /// The beginning of the answer to a reload that has worked.
 const DONE: &str = "The files of TLS are read again";
@@ -32,7 +32,7 @@ fn address(process: u32) -> io::Result<SocketAddr> {
     SocketAddr::from_abstract_name(format!("gavel-fix/{process}"))
 }
 
-/// The user and the process at the other end.
+/// The user id and the process id of the socket's peer.
 fn peer_of(stream: &UnixStream) -> io::Result<(u32, Option<u32>)> {
     let runtime = tokio::runtime::Builder::new_current_thread().enable_io().build()?;
     let _inside = runtime.enter();
@@ -78,13 +78,13 @@ impl Requests {
                 Ok((user, _)) if user == 0 || user == own => reload(gateway, args),
                 _ => "Only root and the gateway's user may reload it.".into(),
             };
-            // The answer fits the socket's buffer. A caller that is gone can read the event.
+            // A short write cannot block. If it fails, the outcome is still in the gateway's log.
             let _ = stream.write_all(answer.as_bytes());
         }
     }
 }
 
-/// Reloads, and returns the text of its event.
+/// Reloads the certificates and the token. Logs the outcome, and returns the same text.
 pub(crate) fn reload(gateway: &Gateway, args: &ServeArgs) -> String {
     let outcome = replace_files(gateway, args);
     gateway.has_reload_failed.store(outcome.is_err(), SeqCst);

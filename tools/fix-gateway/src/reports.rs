@@ -25,7 +25,7 @@ pub(crate) fn decode(page: &ReportPage, from: u64) -> Option<Vec<Stored>> {
 }
 
 /// The next MsgSeqNum of the firm and of the gateway, as a gateway would find them in the log.
-/// `None` if the node has lost the reports that say them. `read` answers `GET /admin/PATH`.
+/// `None` if the node no longer has the reports needed. `read(PATH)` must fetch `/admin/PATH`.
 ///
 /// # Errors
 /// Those of `read`.

@@ -21,11 +21,11 @@ use tokio::net::{TcpListener, TcpSocket};
 
 /// The longest time for which the sessions may log out when the process stops.
 const STOP_WAIT: Duration = Duration::from_secs(5);
-/// The interval of the main thread, and of the message log's writes.
+/// How often the main thread looks for signals and requests, and the message log is written.
 const EVERY: Duration = Duration::from_millis(50);
-/// The connections that wait to be accepted: all sessions of a dead host come at once.
+/// The listen backlog. It is large because all firms of a dead gateway connect at once.
 const BACKLOG: u32 = 4_096;
-/// A connection's files: its socket, and the binary session's socket, probe and readiness queue.
+/// Open files for each firm: a poller, and sockets to the firm, the primary and a second node.
 const FILES_PER_CONNECTION: u64 = 4;
 
 /// Arguments of `gavel fix serve`.

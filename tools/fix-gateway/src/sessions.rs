@@ -1,7 +1,7 @@
 //! Which sessions a thread of this gateway holds, and the state of those that have just left.
 //!
-//! Invariants: one thread holds a session at a time. Kept state only spares the next Logon a
-//! search of the log.
+//! Invariants: one thread holds a session at a time. The state of a session that has left is only a
+//! cache, which saves its next Logon a search of the log.
 //! Limits: [`TAKE_WAIT`], [`KEPT_FOR`].
 
 use gavel_api::lock;
@@ -48,7 +48,7 @@ pub(crate) struct Held<'a> {
 }
 
 impl Sessions {
-    /// `None` if another thread still holds the session after [`TAKE_WAIT`].
+    /// Claims a session for this thread; `None` if another one still holds it after [`TAKE_WAIT`].
     pub(crate) fn take(&self, id: u64) -> Option<Held<'_>> {
         let is_held =
             |slots: &mut HashMap<u64, Slot>| matches!(slots.get(&id), Some(Slot::Held(_)));
@@ -72,7 +72,7 @@ impl Sessions {
         all
     }
 
-    /// Forgets the sessions that left long ago; all that have left, if there are over `most`.
+    /// Drops cached states older than [`KEPT_FOR`]; all of them if there are over `most` sessions.
     pub(crate) fn forget_old(&self, most: usize) {
         let mut slots = lock(&self.slots);
         let is_full = slots.len() > most;

@@ -88,7 +88,7 @@ pub(crate) struct Settings {
     text: String,
 }
 
-/// What the settings' addresses and files hold at the start.
+/// The result of [`Settings::load`]: the resolved addresses, and the contents of the named files.
 pub(crate) struct Loaded {
     pub(crate) listen: SocketAddr,
     pub(crate) metrics: Option<SocketAddr>,
@@ -199,7 +199,7 @@ impl Settings {
         Ok(Some(dir))
     }
 
-    /// The checker of passwords, whose tickets are made under the gateways' key.
+    /// Makes the password checker, with the secret from the file that the setting `key` names.
     fn passwords(&self) -> Result<Passwords> {
         let secrets = self.text_of("key", &self.keys.key)?.map(|it| gavel_text::secrets(&it));
         let secrets = secrets.transpose()?.unwrap_or_default();
@@ -223,7 +223,7 @@ impl Settings {
         Ok(credentials)
     }
 
-    /// The nodes' addresses. A name without one is passed over, since its host may be down.
+    /// Resolves the nodes' names. One that does not resolve is skipped, since its host may be down.
     fn nodes(&self) -> Result<Vec<SocketAddr>> {
         let (mut all, fix) = (Vec::new(), "Name each node's order port as HOST:PORT");
         for node in &self.keys.nodes {
@@ -243,7 +243,7 @@ impl Settings {
         text.trim().parse().map_err(|_| self.refuse(key, &format!("is {text:?}"), fix))
     }
 
-    /// The path that a key names; `None` if it is empty.
+    /// Expands the variables in `written`, the value of the setting `key`; `None` if it is empty.
     fn path(&self, key: &str, written: &str) -> Result<Option<PathBuf>> {
         let path = (!written.is_empty()).then(|| expand(written, |name| std::env::var(name).ok()));
         path.transpose().map_err(|(what, fix)| self.refuse(key, &what, fix))

@@ -1,6 +1,6 @@
 //! The gateway's counters, and the port that serves metrics, health probes and its sessions.
 //!
-//! Invariants: the port changes nothing and has no users, so only callers on loopback are shown
+//! Invariants: the port is read-only and has no login, so only callers on loopback are shown
 //! the sessions' names and addresses.
 //! Limits: [`REQUESTS_MAX`], [`REQUEST_TIMEOUT`].
 
@@ -19,11 +19,11 @@ use std::time::Duration;
 use tokio::net::TcpListener;
 use tokio::sync::Semaphore;
 
-/// Most connections at a time, and the longest life of one.
+/// Most HTTP connections at a time, and how long each may stay open.
 const REQUESTS_MAX: usize = 64;
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(5);
 
-/// The counters that sum up those of the sessions: name, help, and the session's counter.
+/// A metric that is summed over all sessions: its name, its help text, and one session's value.
 type Sum = (&'static str, &'static str, fn(&Status) -> u64);
 const SUMS: [Sum; 7] = [
     ("logons_total", "Accepted Logons.", |it| it.is_logged_on.into()),
@@ -45,7 +45,7 @@ pub(crate) struct Counts {
 }
 
 impl Counts {
-    /// Adds what a session has done between two of its states.
+    /// Adds the growth of one session's counters, from `before` to `after`, to the totals.
     pub(crate) fn add(&self, before: &Status, after: &Status) {
         for (sum, (_, _, of)) in self.sums.iter().zip(SUMS) {
             sum.fetch_add(of(after).saturating_sub(of(before)), Relaxed);

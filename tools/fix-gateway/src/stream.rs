@@ -7,7 +7,7 @@ use std::sync::Arc;
 use std::time::Duration;
 use tokio_rustls::rustls::ServerConnection;
 
-/// The longest time for which the last bytes wait for a firm that does not read.
+/// How long [`Stream::finish`] tries to send to a firm that does not read.
 const FAREWELL_WAIT: Duration = Duration::from_secs(1);
 
 pub(crate) struct Stream {
@@ -55,7 +55,7 @@ impl Stream {
         }
     }
 
-    /// Takes some of the bytes. With TLS they may wait in memory until [`Stream::flush`] succeeds.
+    /// Writes some bytes, and returns how many. TLS may buffer them until [`Stream::flush`].
     pub(crate) fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
         self.flush()?;
         match &mut self.tls {
@@ -89,7 +89,7 @@ impl Stream {
     }
 }
 
-/// Unread bytes would make the kernel reset the connection, and the firm could lose a Logout.
+/// Discards unread input, or the kernel would send a reset and the firm could lose a Logout.
 impl Drop for Stream {
     fn drop(&mut self) {
         if self.socket.set_nonblocking(true).is_ok() {

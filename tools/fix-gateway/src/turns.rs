@@ -1,4 +1,4 @@
-//! Decides whose password is checked next.
+//! Decides whose password is checked next. A *turn* is the right to check one password.
 //!
 //! Invariants: the waiting Logon whose address and session have had the fewest wrong passwords goes
 //! first, and among equals the earliest. So guesses delay other guesses, and hardly a firm.
@@ -11,7 +11,7 @@ use std::sync::Mutex;
 use std::thread::{self, Thread};
 use std::time::{Duration, Instant};
 
-/// The time after which wrong passwords are forgotten. It also bounds their tables.
+/// The time after which the counts of wrong passwords are cleared, which also bounds their memory.
 const REMEMBERED_FOR: Duration = Duration::from_secs(60);
 /// The interval at which a waiting Logon looks whether it still needs a turn.
 const LOOK_EVERY: Duration = Duration::from_millis(250);
@@ -59,7 +59,7 @@ impl Turns {
         lock(&self.0).wrong_by_session.contains_key(&session)
     }
 
-    /// Waits for a turn, or until `is_needless`.
+    /// Waits for a turn. Gives up, and returns `None`, once `is_needless` returns true.
     pub(crate) fn take(&self, who: Claimant, is_needless: impl Fn() -> bool) -> Option<Turn<'_>> {
         let mut state = lock(&self.0);
         if state.free > 0 {

@@ -1,4 +1,4 @@
-//! Renews the checkpoints of sessions whose firms are away.
+//! *Visits* the sessions of absent firms: opens each at the primary, and renews its checkpoint.
 //!
 //! A node deletes its oldest stored reports first, whoever needs them. A checkpoint holds a
 //! session's numbers and orders, so one that is renewed outlasts any absence.
@@ -15,9 +15,9 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 const AWAY_S: u64 = 300;
-/// The longest pause between two rounds. Its length is random, so that gateways seldom meet.
+/// The longest pause between searches for sessions to visit. Random pauses keep gateways apart.
 const PAUSE_MS_MAX: u64 = 120_000;
-/// The longest time for which a round trusts its list of who is away.
+/// How long a list of absent firms is used before it is fetched again.
 const ROUND: Duration = Duration::from_secs(1);
 
 /// Visits sessions for as long as the process runs.

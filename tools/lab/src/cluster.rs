@@ -201,7 +201,7 @@ impl PrivateCluster {
         status_of(self.data(addr)?)
     }
 
-    /// Where a channel of the feed is, with each node's servers; `None` without a feed.
+    /// The addresses that a subscriber needs for a channel of the feed; `None` without a feed.
     #[must_use]
     pub fn feed(&self, channel: FeedChannel) -> Option<FeedConfig> {
         let nodes: Vec<_> = self.members.iter().filter_map(|it| it.feed.as_ref()).collect();
@@ -293,7 +293,7 @@ impl PrivateCluster {
         hosts.reconnect(id)
     }
 
-    /// The hosts, and the number of the one on which a node runs.
+    /// The network namespaces that stand for hosts, and the number of the one that runs this node.
     pub fn host(&self, addr: SocketAddr) -> Result<(&Hosts, u8)> {
         Ok((self.hosts.as_ref().context("all nodes are on one host")?, self.member(addr)?.id))
     }

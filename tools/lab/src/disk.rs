@@ -54,7 +54,7 @@ impl Disk {
         Ok(began.elapsed().as_nanos() as u64)
     }
 
-    /// One durable write of the blocks that hold `bytes`, which is at most [`WRITE_BYTES_MAX`].
+    /// Durably writes `bytes` bytes, at most [`WRITE_BYTES_MAX`], rounded up to whole blocks.
     ///
     /// # Errors
     /// If the write fails.

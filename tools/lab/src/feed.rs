@@ -1,4 +1,4 @@
-//! The feed of private nodes: their own lines and ports.
+//! Gives private nodes multicast lines and ports of their own for the feed, and subscribes to it.
 
 use anyhow::{Result, ensure};
 use gavel_client::feed::{FeedConfig, Subscriber};
@@ -13,14 +13,14 @@ use toml::{Table, Value};
 /// Each line's key in `[feed]`, and the last byte of its multicast address in a private cluster.
 const LINES: [(&str, u8); 4] = [("a", 1), ("b", 2), ("wide_a", 3), ("wide_b", 4)];
 const SERVERS: [&str; 4] = ["rerequest", "glimpse", "wide_rerequest", "wide_glimpse"];
-/// The longest wait for a session and its snapshot.
+/// The longest time that [`join`] waits for the feed's first snapshot.
 const JOIN_WITHIN: Duration = Duration::from_secs(60);
 
-/// Subscribes to a channel, and waits until the subscriber has its session.
+/// Subscribes to a channel, and waits until the subscriber knows its position in the feed.
 pub fn join(config: FeedConfig) -> Result<Subscriber> {
     let (mut subscriber, began) = (Subscriber::join(config)?, Instant::now());
     while subscriber.position().is_none() {
-        // With `is_whole` no message is lost here: the poll that finds the session delivers none.
+        // A subscriber that reads from message 1 (`is_whole`) gets no message in these polls.
         subscriber.poll(Duration::from_millis(20), &mut |_, _| {})?;
         let why = subscriber.obstacle().unwrap_or("GLIMPSE does not answer");
         ensure!(began.elapsed() < JOIN_WITHIN, "no session of the feed: {why}");
@@ -49,7 +49,7 @@ pub fn enable(configuration: &mut Table) -> Result<&mut Table> {
 /// Gives the nodes of a private cluster their addresses for the feed.
 #[derive(Default)]
 pub(crate) struct Localizer {
-    /// The lines that the first node got.
+    /// The multicast addresses that were chosen for the first node. All nodes use the same.
     lines: Table,
 }
 

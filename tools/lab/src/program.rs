@@ -11,11 +11,11 @@ use std::process::{Command, ExitCode, Stdio};
 /// The first argument that makes a program a node. gaveld's flags follow it.
 const VERB: &str = "node";
 
-/// Set for a private node, whose standard input closes when its parent exits for any reason.
+/// An environment variable that tells a child to exit when its standard input, a pipe, closes.
 const PARENT: &str = "GAVEL_PRIVATE";
 
-/// The system chooses the admin port. On a loopback address of its own it cannot take a port that
-/// is reserved for a node that is down.
+/// The default admin address of a private node: any free port on 127.0.0.2. On 127.0.0.1 it could
+/// take the port of a node that is down and will be restarted.
 const ADMIN_FLAG: &str = "--admin=127.0.0.2:0";
 
 /// Runs this process as a node if `args` are `PROGRAM node --FLAG...`; otherwise returns None.

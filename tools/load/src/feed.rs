@@ -1,4 +1,4 @@
-//! `--feed`: the time from an order to its public message, and who hears of a record first.
+//! `--feed`: times an order's message on the feed, and compares that with the sender's answer.
 //!
 //! Inputs -> outputs: the channels' addresses, answers with their times -> [`FeedTimes`].
 //! Invariants: an answer and a message belong together if they carry the same time. Records that
@@ -40,7 +40,7 @@ pub(crate) struct FeedTimes {
     pub(crate) recoveries: u64,
 }
 
-/// The time in the log of each group of messages, and when the last of them came.
+/// For each log timestamp seen on the feed: when the last message with that timestamp arrived.
 type Heard = Vec<(Nanos, Instant)>;
 
 /// The subscribers of a run, one for each channel.
@@ -119,7 +119,8 @@ fn listen(subscriber: &mut Subscriber, messages: usize, is_over: &AtomicBool) ->
     }
 }
 
-/// A message's time as the log has it. ITCH counts from a midnight, which is on a whole minute.
+/// Converts a feed timestamp, which may count from midnight, to UTC: adds the whole minutes that
+/// bring it closest to `now_ns`.
 fn in_utc(time_ns: u64, now_ns: u64) -> Nanos {
     Nanos(time_ns + (now_ns + MINUTE_NS / 2).saturating_sub(time_ns) / MINUTE_NS * MINUTE_NS)
 }

@@ -22,7 +22,7 @@ use std::time::{Duration, Instant};
 
 /// Bytes of a message and of its answer: about those of an order and of its report.
 const MESSAGE_BYTES: usize = 128;
-/// Connections that are timed to another host, and the timeout of each.
+/// How many TCP handshakes with a remote venue are timed, and the timeout of each.
 const HANDSHAKES: usize = 200;
 const HANDSHAKE_TIMEOUT: Duration = Duration::from_secs(2);
 
@@ -46,7 +46,7 @@ pub(crate) fn measure(
     if scenario.floor_seconds == 0.0 {
         return None;
     }
-    // Only an address of this host can be bound.
+    // The primary is on another host if its IP address cannot be bound here.
     let (what, times) = match primary.filter(|addr| UdpSocket::bind((addr.ip(), 0)).is_err()) {
         Some(addr) => (
             format!("a TCP handshake with {addr}, without that host's disk"),
@@ -113,7 +113,7 @@ struct BareClient {
     waiting: VecDeque<(Instant, Instant)>,
     /// Bytes that the socket has not taken yet.
     unsent: usize,
-    /// Bytes of an incomplete answer.
+    /// How many bytes of the next answer have arrived.
     received: usize,
     input: Vec<u8>,
 }

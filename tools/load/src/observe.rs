@@ -27,8 +27,8 @@ use std::time::SystemTime;
 /// Most messages in flight over all sessions. Further ones are sent late, which counts as the
 /// client's own delay.
 pub(crate) const IN_FLIGHT_MAX: u64 = 1 << 17;
-/// The reference book reads every live order for each message, and each session has its own. Runs
-/// with more messages times sessions than this are checked by the fast book.
+/// The largest run, in messages times sessions, that is checked against the reference book, whose
+/// time grows with that product. Larger runs are checked against production's book.
 const REFERENCE_WORK_MAX: usize = 4_000_000;
 
 /// What the harness saw of a run.
@@ -69,7 +69,7 @@ pub(crate) fn observe(
     let mut warmup =
         Schedule::new(Arrivals::Fixed, schedule.rate(), scenario.warmup, scenario.seed)?;
     warmup.name = "warm-up".into();
-    // The warm-up is a closed loop, so that it ends on time even if the node cannot keep up.
+    // Limit the warm-up's messages in flight, so that it ends on time even if the node is slow.
     warmup.closed = Some(schedule.closed.unwrap_or(in_flight_max(scenario).min(4_096)));
     let messages = warmup.due_ns.len() + schedule.due_ns.len();
     check_count(messages)?;
@@ -140,7 +140,6 @@ impl Run<'_> {
         self.scenario.feed.then(join).transpose()
     }
 
-    /// Establishes the sessions.
     fn fleet(&self, plan: &Plan, access: &Access) -> Result<Fleet> {
         let Scenario { seed, zipf, mix, sessions, .. } = *self.scenario;
         let (sessions, in_flight_max) = (sessions as usize, in_flight_max(self.scenario));
@@ -225,7 +224,7 @@ impl Run<'_> {
         }
         plan.book.conventions = transcript.conventions();
         let (name, faults) = self.replay(transcript, &plan);
-        // No single report shows `requeue_on_decrease`. The whole run must fit one of its values.
+        // No report tells whether the venue has `requeue_on_decrease`, so try the other value too.
         plan.book.conventions.requeue_on_decrease = true;
         if !faults.is_empty() && self.replay(transcript, &plan).1.is_empty() {
             return (format!("{name} with requeue_on_decrease"), Vec::new());

@@ -12,11 +12,11 @@ use std::net::{Ipv4Addr, TcpStream, UdpSocket};
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{Duration, Instant};
 
-/// Most subscribers: `feed.connections_per_client` by default.
+/// The highest value of `--recovering`. It is the default of `feed.connections_per_client`.
 pub(crate) const RECOVERING_MAX: u64 = 128;
 /// The interval at which all subscribers recover together.
 const EVERY: Duration = Duration::from_secs(1);
-/// The messages before its snapshot that each subscriber asks for again.
+/// How many messages each subscriber re-requests: the last ones before its snapshot.
 const LOST_MESSAGES: u64 = 1_000;
 const ANSWER_WITHIN: Duration = Duration::from_secs(10);
 
@@ -57,7 +57,7 @@ impl Storm {
         Ok(stream)
     }
 
-    /// Returns the session, and the number that follows the snapshot.
+    /// Reads a snapshot. Returns the feed session's name, and the number of the next message.
     fn read_snapshot(&self, mut stream: TcpStream) -> Result<(SessionName, u64)> {
         let (mut buffer, mut len, mut name) = (vec![0; 64 << 10], 0, soup::ANY_SESSION);
         loop {

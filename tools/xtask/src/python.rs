@@ -22,7 +22,7 @@ pub(crate) struct PythonArgs {
     failovers: u32,
 }
 
-/// The interpreter of the environment that has the tools; made if necessary.
+/// The Python of the virtual environment with the linters and pytest, which is made if necessary.
 fn interpreter(workspace: &Workspace) -> Result<PathBuf> {
     let folder = workspace.target()?.join("python-venv");
     venv::ensure(workspace, &folder, REQUIREMENTS)?;

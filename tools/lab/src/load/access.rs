@@ -8,7 +8,7 @@ use std::net::SocketAddr;
 /// The cancel-on-disconnect type that covers both a lost connection and Terminate.
 const COD_ALWAYS: u8 = 3;
 
-/// A venue's addresses, and the terms of its sessions.
+/// A venue's addresses, and the key and cancel-on-disconnect settings with which sessions connect.
 #[derive(Clone, Debug, Default)]
 pub struct Access {
     pub addrs: Vec<SocketAddr>,

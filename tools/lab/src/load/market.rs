@@ -11,7 +11,7 @@ use gavel_types::{Price, Random, SymbolId};
 /// The flow trades around this price, 100.00, or as near to it as a symbol allows.
 pub const CENTRE: Price = Price(100_000_000_000);
 
-/// The flow's prices are at most this many steps from their centre.
+/// Generated prices are at most this many price steps from a symbol's initial mid price.
 pub const REACH_STEPS: i64 = 200;
 
 /// The largest quantity of an order, in lots.
@@ -33,7 +33,7 @@ pub(crate) struct Instrument {
     pub(crate) symbol: SymbolId,
     pub(crate) lot: u64,
     pub(crate) lots_max: u64,
-    /// The flow's price step, a multiple of the tick. The other prices are counted in these steps.
+    /// The distance between generated prices, a multiple of the tick; the unit of the fields below.
     step: i64,
     low: i64,
     high: i64,
@@ -56,7 +56,7 @@ impl Instrument {
         })
     }
 
-    /// The price that is `steps` from 0, or the nearest one that the flow may use.
+    /// Converts a number of price steps to a price, clamped to the range from `low` to `high`.
     pub(crate) fn price(&self, steps: i64) -> Price {
         Price(steps.clamp(self.low, self.high) * self.step)
     }
@@ -81,7 +81,7 @@ impl Market {
         self.instruments.iter().map(|instrument| instrument.symbol)
     }
 
-    /// The instrument of an order that this flow entered.
+    /// Looks up an instrument; `None` if no orders are generated for `symbol`.
     pub(crate) fn instrument(&self, symbol: SymbolId) -> Option<Instrument> {
         let at = self.instruments.binary_search_by_key(&symbol, |instrument| instrument.symbol);
         Some(self.instruments[at.ok()?])

@@ -47,7 +47,7 @@ pub const REST: Duration = Duration::from_micros(50);
 
 /// Longest wait for sessions or answers.
 const TIMEOUT: Duration = Duration::from_secs(120);
-/// Longest wait on a deployed venue. It is shorter, because such a venue is not starting up.
+/// Longest wait on a venue that ran before the test. It is shorter, as no start-up is awaited.
 const DEPLOYED_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// One trading session.
@@ -158,7 +158,7 @@ impl Fleet {
         self.desks.iter_mut().for_each(|desk| desk.ledger.reserve(each));
     }
 
-    /// Polls until `done`.
+    /// Polls the sessions until `done` is true, and passes on their answers. Fails on a timeout.
     fn until(
         &mut self,
         answered: &mut impl FnMut(Answer),
@@ -256,7 +256,7 @@ impl Fleet {
         self.desks.iter().find_map(|desk| desk.ledger.faults.first())
     }
 
-    /// Closes the connections.
+    /// Closes the connections, and returns what the sessions have sent and received.
     pub fn close(self) -> Transcript {
         let counts = self.counts();
         let Self { is_deployed, has_rolled_back, .. } = self;

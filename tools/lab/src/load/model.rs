@@ -60,7 +60,8 @@ impl Transcript {
         }
     }
 
-    /// Replays the messages on the reference book or on a second fast book, and compares.
+    /// Replays the messages, and compares the reports with those received. `by_reference` chooses
+    /// the reference book for that, instead of production's.
     #[must_use]
     pub fn replay(&self, plan: &Plan, by_reference: bool) -> Findings {
         let expected = match by_reference {

@@ -59,15 +59,15 @@ pub struct OpenLoop<'a> {
     pub sent: usize,
     /// The limit on `sent`, at which sending stops.
     pub sent_max: usize,
-    /// Closes the loop: a message waits until fewer than this many are in flight, and is timed
-    /// from then.
+    /// If set, the loop is a closed one: a message waits until fewer than this many are in flight,
+    /// and its latency counts from then.
     pub in_flight_max: Option<usize>,
 }
 
 /// The result of [`OpenLoop::step`].
 #[derive(Clone, Copy, Debug)]
 pub struct Step {
-    /// Events that the sessions received.
+    /// The number of events that [`Sessions::poll`] has read.
     pub events: usize,
     /// When the next message is due; None if there is none, or if it must wait for an answer.
     pub next: Option<Instant>,

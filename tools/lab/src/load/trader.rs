@@ -18,7 +18,7 @@ use gavel_types::{
 /// With more live orders than this, a session only cancels.
 const LIVE_MAX: usize = 500;
 
-/// Largest distance of a resting order from the mid price (steps).
+/// Largest distance of a resting order from the mid price, in the instrument's price steps.
 const DEPTH: u64 = 12;
 
 /// Which messages a session sends.
@@ -43,7 +43,7 @@ impl Mix {
     }
 }
 
-/// One session's flow.
+/// Generates the messages of one session.
 pub(crate) struct Trader {
     random: Random,
     mix: Mix,

@@ -52,7 +52,7 @@ impl Admin {
         }
     }
 
-    /// The feed of each node that answers.
+    /// The state and addresses of the feed, as reported by each node that answers.
     pub(super) fn feeds(&self) -> Vec<Feed> {
         let clients = self.0.each().flatten();
         clients.filter_map(|client| gavel_command::feed::ask(&client).ok()).collect()
@@ -94,7 +94,7 @@ pub(super) fn terms(settings: &SymbolSettings, price: Option<Price>) -> Result<T
     }
     let centre = price.map(|price| price.0).or(parse(reference)?).unwrap_or(CENTRE.0);
     let centre = (centre / tick).clamp(first, last);
-    // No two prices of the flow are further apart than the dynamic band allows.
+    // Keep all generated prices within one dynamic price band of each other.
     let reach = REACH_STEPS.min(parse(&bands.dynamic)?.map_or(i64::MAX, |band| band / tick / 2));
     let (low, high) = (first.max(centre - reach), last.min(centre.saturating_add(reach)));
     Ok(Ok(Terms {

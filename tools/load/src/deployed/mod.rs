@@ -39,7 +39,7 @@ pub(crate) struct Deployed {
     admin: Option<Admin>,
 }
 
-/// The prices and quantities that the flow may use in a symbol.
+/// The prices and quantities that generated orders may use in a symbol.
 #[derive(Clone, Copy, Debug)]
 struct Terms {
     /// A multiple of the symbol's tick.

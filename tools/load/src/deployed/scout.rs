@@ -33,10 +33,10 @@ const THROTTLED_PAUSE: Duration = Duration::from_millis(10);
 /// Cancel-on-disconnect windows (ms); the first that the venue allows is used. The longest outlasts
 /// a failover.
 const COD_WINDOWS_MS: [u64; 3] = [2_000, 500, 0];
-/// How many ticks the flow's prices may be from their centre. It is small, because the symbol's
-/// bands are unknown.
+/// How many ticks generated prices may lie to either side of the middle one. It is small, because
+/// the symbol's bands are unknown.
 const REACH_TICKS: i64 = 32;
-/// Lots that are not round numbers are found up to this size.
+/// If no round number is a legal quantity, every quantity up to this one is tried.
 const ODD_LOT_MAX: u64 = 1_000;
 
 pub(super) struct Scout {
@@ -115,7 +115,7 @@ impl Scout {
         }
     }
 
-    /// None if the venue has no such symbol. Else a best price of its book, unless that is empty.
+    /// The best bid, or else the best ask. `Some(None)`: an empty book. `None`: an unknown symbol.
     pub(super) fn best_price(&mut self, symbol: SymbolId) -> Result<Option<Option<Price>>> {
         match self.ask(gavel_lab::requests::query(1, symbol, 1))? {
             Reply::Book(best) => Ok(Some(best)),
@@ -186,7 +186,7 @@ impl Scout {
     /// are in its price band. Fails if a probe has halted the symbol.
     pub(super) fn confirm(&mut self, symbol: SymbolId, terms: Terms) -> Result<Tradable> {
         for price in [terms.low, terms.high] {
-            // A call phase rejects post-only orders.
+            // The order is post-only so that its reject reveals an auction, which takes none.
             let order = Order::limit(ClOrdId(1), symbol, Side::Buy, terms.lot, price).post_only();
             let why = match self.probe(order)? {
                 TooLateToEnter => continue,

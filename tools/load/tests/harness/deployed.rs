@@ -60,7 +60,7 @@ impl Venue {
         format!("--admin {}", urls.join(","))
     }
 
-    /// The primary, and its answer to a request.
+    /// Sends a request to the primary's admin API. Returns the primary's address and its answer.
     fn ask(&self, request: &str, body: &str) -> (SocketAddr, Value) {
         let at = |(_, node, _): (u8, SocketAddr, u32)| {
             let client = Client::new(&self.url(node), &Credentials::default()).unwrap();

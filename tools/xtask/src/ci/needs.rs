@@ -1,6 +1,6 @@
 //! The few things that a host may lack without failing CI, each with the probe that looks for it.
 //!
-//! Invariants: a program that `.ci/packages` installs is not among them, and neither is time.
+//! Invariants: a slow host is no reason to skip, nor is the lack of a program in `.ci/packages`.
 
 use crate::hosts;
 use crate::test::DATA_VARIABLE;
@@ -34,7 +34,7 @@ pub(super) const ROOT: Need = Need {
 /// What `ops-test` needs to start Debian hosts: root, cgroup2, and room on a real disk.
 pub(super) const TEST_HOSTS: Need = Need { probe: hosts::obstacle, phrases: &[] };
 
-/// The architecture of the baseline of instructions.
+/// An x86-64 CPU, because the expected instruction counts were recorded on one.
 pub(super) const X86_64: Need = Need {
     probe: || (std::env::consts::ARCH != "x86_64").then(|| "this is no x86-64 machine".into()),
     phrases: &[],
@@ -73,7 +73,7 @@ fn data(folder: &str) -> Option<String> {
     (!is_there).then(|| format!("{DATA_VARIABLE} has no {folder}"))
 }
 
-/// Asks the kernel, in a new network namespace, for an interface of this type.
+/// Says so if the kernel cannot make network interfaces of this type; otherwise `None`.
 fn interface(kind: &str) -> Option<String> {
     let mut ip = Command::new("unshare");
     let tried = ip.args(["--net", "ip", "link", "add", "probe", "type", kind]).output().ok()?;

@@ -28,7 +28,7 @@ macro_rules! gavel {
     };
 }
 
-/// The file of a day's orders, or that of its books.
+/// The path of a trading day's orders (`script`) or expected books (`book`).
 macro_rules! day_file {
     (recorded script) => {
         "{GAVEL_DATA}/data/lobster/AMZN_5.script.csv.zst"
@@ -58,7 +58,7 @@ macro_rules! replay {
     };
 }
 
-/// A command line in which foreign readers rebuild the books of the last replay's feed.
+/// A command line in which third-party ITCH readers rebuild the books of the last replay's feed.
 macro_rules! readers {
     ($day:tt) => {
         concat!(

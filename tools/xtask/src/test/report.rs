@@ -72,7 +72,7 @@ impl Report {
         self.skips.keys().cloned().collect()
     }
 
-    /// Each reason with its tests.
+    /// A text that lists each reason for a skip, and under it the tests that gave it.
     pub(super) fn skips(&self) -> String {
         let reason = |(reason, tests): (&String, &BTreeSet<String>)| {
             let tests: String = tests.iter().map(|test| format!("      {test}\n")).collect();
@@ -81,7 +81,7 @@ impl Report {
         self.skips.iter().map(reason).collect()
     }
 
-    /// Why the first tests failed.
+    /// A text with the names and panic messages of the first [`FAILURES_SHOWN`] failed tests.
     pub(super) fn failures(&self) -> String {
         let shown = self.failures.iter().take(FAILURES_SHOWN);
         shown.map(|(test, lines)| format!("  {test}\n      {}\n", lines.join("\n      "))).collect()

@@ -10,7 +10,7 @@ use super::{File, Finding, Tree};
 use crate::source::{Source, Token};
 use std::collections::{BTreeMap, BTreeSet};
 
-/// The crates in whose folders the modules form layers.
+/// The crates in which modules must not import each other in a circle.
 const WITHOUT_CIRCLES: &[&str] = &["engine/node/src/", "engine/admin/src/", "engine/api/src/"];
 
 pub(super) fn check(tree: &Tree) -> Vec<Finding> {
@@ -78,8 +78,8 @@ fn circle(tree: &Tree, folder: &str) -> Option<Finding> {
     }
 }
 
-/// The names in `module`, such as `admin/reads/`, that a file uses. `depth` is 1 for a file that
-/// lies directly in that folder.
+/// The names that `file` imports from `module`, a folder such as `admin/reads/`. `depth` is how
+/// deep the file lies in that folder: 1 for directly in it.
 fn imported(file: &File, module: &str, depth: usize) -> BTreeSet<String> {
     let source = Source::new(&file.text);
     let mut tokens = source.tokens();
