@@ -1,5 +1,5 @@
-//! The first record of every start, and in a cluster of every term: all sessions are disconnected
-//! (SAFETY 21), and the limits and rules that it names hold from there on.
+//! Builds AdminStart, the first record of every start and of every leader's term. It disconnects
+//! all sessions (SAFETY 21), and names the limits and matching rules that hold from there on.
 //!
 //! Not here: which limits and rules a cluster's leader chooses (gavel-replication).
 

@@ -1,5 +1,6 @@
-//! The feed agent: takes the executor's messages once their records are committed, keeps them for
-//! re-requests on every node, and at the primary sends them as MoldUDP64.
+//! The feed agent: takes the executor's messages once their records are committed, and keeps them
+//! in each channel's *history* for re-requests. At the primary it also sends them as MoldUDP64 to
+//! each *outlet*: a multicast group, or a subscriber's address.
 //!
 //! Inputs -> outputs: `executor_to_feed`, `commit`, the lease -> the history, packets.
 //! Invariants: no message leaves, or can be asked for, before its record is committed, whatever the
@@ -27,13 +28,13 @@ const MESSAGES_PER_CYCLE: usize = crate::WORK_PER_CYCLE as usize;
 /// The most packets that one channel fills in one duty cycle. They hold more than
 /// [`MESSAGES_PER_CYCLE`] messages.
 const PACKETS_PER_CYCLE: usize = 64;
-/// The messages that a new primary sends again, since the old one may not have sent them.
+/// How many of the newest messages a new primary sends again, in case the old one did not.
 const REPEATED_MESSAGES: u64 = 2_048;
-/// The first heartbeat follows the last packet after this long (ns), so that its loss shows
-/// soon. The interval then doubles, up to [`HEARTBEAT_NS_MAX`].
+/// The time from the last packet to the first heartbeat (ns); short, so that subscribers soon
+/// notice a lost packet. The interval then doubles, up to [`HEARTBEAT_NS_MAX`].
 const HEARTBEAT_NS_MIN: u64 = 25_000_000;
 const HEARTBEAT_NS_MAX: u64 = 900_000_000;
-/// How often the end of a session is sent.
+/// How many times each outlet is sent the End of Session packet.
 const END_REPEATS: usize = 3;
 /// How long a new session waits for a full outlet to take the previous session's last messages
 /// (ns).
@@ -44,13 +45,13 @@ const SESSION_WAIT_NS: u64 = 20_000_000;
 pub struct FeedLinks {
     messages: Reader<FeedMessage>,
     commit: Watermark,
-    /// `None` on a single node, which always sends.
+    /// The leader's lease, without which nothing is sent. `None` on a single node: it always sends.
     lease: Option<Lease>,
     recorders: [Recorder; 2],
 }
 
 impl FeedLinks {
-    /// The links of a node whose machine stands at `status`, and the executor's end of the ring.
+    /// Makes the links for a feed that continues from `status`, and the executor's end of the ring.
     pub(crate) fn new(
         plan: &FeedPlan,
         status: &FeedStatus,
@@ -65,7 +66,7 @@ impl FeedLinks {
         (Self { messages, commit, lease, recorders }, writer)
     }
 
-    /// Keeps a message that recovery has made again.
+    /// Adds to the history a message that recovery has made by replaying the log.
     pub(crate) fn restore(&mut self, message: &FeedMessage) {
         self.recorders[message.channel as usize].record(message);
     }
@@ -85,13 +86,13 @@ impl FeedLinks {
 #[derive(Debug)]
 struct Sender {
     channel: FeedChannel,
-    /// The session that `cursors` are about.
+    /// The feed session whose messages are being sent.
     session: FeedSession,
     /// By outlet: the number of the next message to send.
     cursors: Vec<u64>,
-    /// When the next heartbeat is due, and the interval after it (ns).
+    /// When the next heartbeat is due, and the current interval between heartbeats (ns).
     heartbeat: (Nanos, u64),
-    /// The set of outlets that were sent the session's end.
+    /// A bit for each outlet that was sent End of Session.
     ended: u64,
 }
 
@@ -166,7 +167,8 @@ impl<L: Lines> Feed<L> {
 }
 
 impl Sender {
-    /// Moves the cursors into the present session, and past what will not be sent any more.
+    /// Moves each outlet's position into the current session, past messages that the history has
+    /// dropped, and on a standby past all but the newest [`REPEATED_MESSAGES`].
     fn follow(&mut self, head: &FeedHead, is_leading: bool) {
         if self.session != head.session {
             (self.session, self.ended) = (head.session, 0);
@@ -176,7 +178,7 @@ impl Sender {
         self.cursors.iter_mut().for_each(|cursor| *cursor = head.first.max(repeated).max(*cursor));
     }
 
-    /// Sends what the outlets lack, and returns the number of packets that one of them took.
+    /// Sends each outlet the messages that it lacks. Returns how many packets any outlet accepted.
     fn send(
         &mut self,
         from: &Recorder,

@@ -50,7 +50,7 @@ impl Bench {
         Self { feed: Feed::new(links, Heard::default()), executor, commit, lease }
     }
 
-    /// Makes these messages in the record `index`; with `ends`, then the end of their session.
+    /// Pushes the messages `numbers` as made by record `index`; with `ends`, the session's end too.
     fn make(
         &mut self,
         index: u64,
@@ -72,7 +72,7 @@ impl Bench {
         self.commit.raise(LogPosition { generation: 0, index: Index(index) });
     }
 
-    /// Runs until there is no work, and returns each outlet's packets as (first, count).
+    /// Runs the agent at time `ms` until idle. Returns each outlet's packets as (first, count).
     fn run(&mut self, ms: u64) -> [Vec<(u64, u16)>; 2] {
         while self.feed.duty_cycle(Now { mono: Nanos(ms * MS), utc: Nanos(0) }) > 0 {}
         let packets = core::mem::take(&mut self.feed.lines.packets);

@@ -16,7 +16,7 @@ use gavel_types::{Command, ConnId, Nanos, SeqNo};
 #[derive(Debug)]
 pub(super) struct Holds {
     answers: Reader<Answered>,
-    /// By session slot: the request that is awaited, and the connection that it holds.
+    /// By session slot: the number of the unanswered request, and the connection that is held back.
     awaited: Vec<Option<(SeqNo, ConnId)>>,
 }
 
@@ -35,7 +35,7 @@ impl<P: Ingress> Gateway<P> {
         }
     }
 
-    /// Lets the connections go on whose request is answered.
+    /// Resumes reading from each held connection whose request has been answered.
     pub(super) fn end_holds(&mut self, now: Nanos) {
         while let Some(holds) = &mut self.holds
             && let Some((session, number)) = holds.answers.pop()

@@ -16,40 +16,39 @@ use alloc::collections::VecDeque;
 use gavel_link::{Counter, Watermark};
 use gavel_types::{Body, Command, ConnId, InstrumentQuery, Nanos};
 
-/// The quantum while commands are cheap. A plain order weighs 1.
+/// The largest quantum, in units of *weight*: an estimate of work, in which a plain order is 1.
 pub(super) const QUANTUM_MAX: usize = 256;
 /// The weight of a logon, a retransmission or a change of a setting, beyond that of its frame.
 pub(super) const SESSION_WEIGHT: usize = 47;
 /// The weight of a request that may end many orders, beyond that of its frame.
 const MASS_WEIGHT: usize = 63;
-/// A depth query weighs as much as one order for each this many levels of a side.
+/// A depth query weighs 1 more for every this many price levels that it asks for.
 const LEVELS_PER_WEIGHT: usize = 8;
-/// A connection's first turn may take at most the quantum divided by this.
+/// The turn of a connection without a backlog takes at most the quantum divided by this.
 const FIRST_TURNS_PER_QUANTUM: usize = 8;
-/// A connection has the whole quantum once no other has been heard for this long (ns).
+/// One turn may take the whole quantum once no other connection has sent for this long (ns).
 const ALONE_NS: u64 = 1_000_000_000;
 
 /// How far sequencer and executor have come.
 #[derive(Debug)]
 pub(crate) struct Progress {
-    /// The entries that the sequencer has taken from the gateway's ring.
+    /// How many commands the sequencer has taken from the gateway's ring.
     pub(crate) taken: Counter,
     /// The index of the last record that the sequencer has given to the executor. It is raised
     /// before `taken`.
     pub(crate) given: Counter,
     pub(crate) applied: Watermark,
-    /// The executor's work, apart from Ticks.
+    /// The executor's total work so far, without Ticks, in the units of [`WORK_PER_CYCLE`].
     pub(crate) worked: Counter,
 }
 
-/// What one duty cycle has taken.
+/// The commands that the gateway has taken from clients in one duty cycle.
 #[derive(Clone, Copy, Debug)]
 struct Batch {
     weight: usize,
-    /// The total number of entries in the gateway's ring so far, at the end of the duty cycle.
+    /// How many commands the gateway had pushed into its ring in all, at the end of the duty cycle.
     pushed: u64,
-    /// The log index by which all the batch's entries are logged; `None` until the sequencer has
-    /// taken them.
+    /// A log index at or after the batch's last command; `None` until the sequencer has taken that.
     last: Option<u64>,
 }
 
@@ -61,7 +60,7 @@ pub(super) struct Share {
     batches: VecDeque<Batch>,
     unapplied: usize,
     quantum: usize,
-    /// The executor's work when the last batch was applied.
+    /// The value of [`Progress::worked`] when a batch was last found to be applied.
     worked: u64,
     /// The weight that this duty cycle may take, and has taken.
     budget: usize,
@@ -130,8 +129,7 @@ impl Share {
         self.quantum = fitting.clamp(lowest, highest);
     }
 
-    /// Ends a duty cycle. The argument is the total number of entries that the gateway has pushed
-    /// so far.
+    /// Ends a duty cycle. `pushed` is how many commands the gateway has pushed so far in all.
     pub(super) fn end_cycle(&mut self, pushed: u64) {
         if self.spent > 0 && self.progress.is_some() {
             self.batches.push_back(Batch { weight: self.spent, pushed, last: None });
@@ -139,7 +137,7 @@ impl Share {
         }
     }
 
-    /// Lets busy connections take at least one frame, whatever the others have taken in this cycle.
+    /// Raises a budget that this cycle has used up, so that a backlogged connection gets one frame.
     pub(super) fn reserve_for_busy(&mut self) {
         if self.budget > 0 {
             self.budget = self.budget.max(self.spent + 1);
@@ -175,7 +173,7 @@ impl Share {
     }
 }
 
-/// What a command weighs beyond its frame.
+/// The weight that a costly command has in addition to that of an ordinary frame.
 pub(super) fn extra_weight(command: &Command) -> usize {
     match command.parse() {
         Ok(Body::MarketData(query)) => match InstrumentQuery::of(query) {

@@ -34,9 +34,9 @@ pub(super) enum Turn {
     Again,
     /// The turn was too short for the connection's input.
     Busy,
-    /// Nothing to do until the next event.
+    /// The connection leaves the queue until something new happens to it, such as more input.
     Rest,
-    /// Skipped, because the rings are too full or the cycle's budget is spent.
+    /// Skipped, because the rings are too full or this duty cycle may take no more input.
     PassedOver,
 }
 
@@ -49,7 +49,7 @@ pub(super) struct Input {
 }
 
 impl Input {
-    /// Makes a gateway's read buffers. The last one always stays free for the next read.
+    /// Makes the read buffers: [`LONG_READS_MAX`] that connections may keep, and one to spare.
     pub(super) fn pool() -> Vec<Self> {
         let new = |_| Self { bytes: vec![0xA5; READ_BYTES_MAX].into(), from: 0, to: 0 };
         (0..=LONG_READS_MAX).map(new).collect()
@@ -76,7 +76,7 @@ impl<P: Ingress> Gateway<P> {
         moved
     }
 
-    /// Gives a turn to the first connections of one queue.
+    /// Gives turns to the busy connections, or to the others. Adds the frames handled to `moved`.
     fn serve(&mut self, is_busy: bool, now: Nanos, moved: &mut usize) {
         let (queue, mut place) = (usize::from(is_busy), 0);
         for _ in 0..TURNS_PER_CYCLE.min(self.ready[queue].len()) {

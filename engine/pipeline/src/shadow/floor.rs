@@ -1,6 +1,6 @@
-//! The first segment of the log that is kept: for snapshots, and within a bound for the archive.
+//! Computes the floor: the first log segment that a snapshot or the archiver still needs.
 //!
-//! The shadow enforces the bound, because the archiver's thread may hang.
+//! The shadow limits how many segments are kept for the archiver, whose thread may hang.
 
 use gavel_contract::SegmentNo;
 use gavel_link::{Counter, CounterWriter};

@@ -4,7 +4,7 @@
 //! because no order waits then.
 //!
 //! Inputs -> outputs: the time, and how much of the log is unread -> the record to read up to.
-//! Invariants: no record waits longer than [`WAIT_NS_MAX`] for its turn.
+//! Invariants: no record waits longer than [`WAIT_NS_MAX`] to be read.
 //! Not here: the size of one read (gavel-journal's tail).
 
 use gavel_journal::tail::READ_BYTES;
@@ -32,7 +32,7 @@ pub(super) struct Backlog {
 pub(super) struct Pace {
     /// The record that the shadow is to reach, and when that was decided.
     target: (Index, Nanos),
-    /// The last record that was durable and committed at the previous call, and since when.
+    /// The latest value of [`Backlog::limit`], and the time at which it last changed.
     limit: (Index, Nanos),
 }
 
@@ -44,7 +44,7 @@ impl Pace {
         }
         if backlog.is_awaited || now.since(self.limit.1) >= IDLE_NS {
             self.target = (backlog.limit, now);
-            // A member's log may end with blocks that hold no record.
+            // Read past the last record too: a member's log may end with blocks that hold none.
             return LogPosition::INDEX_MAX;
         }
         let is_due = backlog.bytes >= READ_BYTES || now.since(self.target.1) >= WAIT_NS_MAX;
@@ -61,8 +61,8 @@ mod tests {
 
     const MS: u64 = 1_000_000;
 
-    /// The milliseconds in which the shadow reads, while the log grows by a record of `bytes` in
-    /// each of the first `growing_ms`.
+    /// The times (ms) at which the shadow reads, if the log grows by one record of `bytes` every
+    /// millisecond until `growing_ms`.
     fn reads(bytes: usize, growing_ms: u64, until_ms: u64) -> Vec<u64> {
         let (mut pace, mut applied) = (Pace::default(), Index(0));
         let is_read = |ms: &u64| {

@@ -63,7 +63,7 @@ pub(super) struct Scrubber {
     pass: Option<Pass>,
     /// When the next step is due (monotone).
     due_at: Option<Nanos>,
-    /// The request that is being carried out.
+    /// The number of the replicator's request for a pass, while that pass is under way.
     request: Option<u64>,
     damage: Option<Damage>,
 }
@@ -73,7 +73,7 @@ impl Scrubber {
         Self { bytes_per_s, pass: None, due_at: None, request: None, damage: None }
     }
 
-    /// What was found and is not repaired yet.
+    /// The damage that was found and is not repaired yet.
     pub(super) fn damage(&self) -> Option<Damage> {
         self.damage
     }
@@ -86,7 +86,7 @@ impl Scrubber {
         }
     }
 
-    /// Takes the next step if it is due. True if it read anything.
+    /// Checks the next part of the files if that is due. True if it read anything.
     pub(super) fn step<R: LogReader, F: FileStore, C: Codec>(
         &mut self,
         now: Nanos,
@@ -141,7 +141,7 @@ impl Pass {
         }
     }
 
-    /// Reads the next part, and returns its length. None if the pass is over.
+    /// Checks the next part of a file, and returns the bytes read. `None` if the pass is over.
     fn read<R: LogReader, F: FileStore, C: Codec>(
         &mut self,
         files: Files<'_, R>,

@@ -41,7 +41,7 @@ impl<R: LogReader> Source<R> {
         }
     }
 
-    /// Tells the supplier that the log can be read from here on.
+    /// Tells a member's supplier the reader's position, as a point from which the log can be read.
     pub(super) fn announce_point(&mut self) {
         if let Self::Member { tail, points, .. } = self
             && points.has_room(1)

@@ -48,11 +48,11 @@ pub(super) fn restore<M: OrderMachine, F: FileStore, C: Codec>(
     Ok(Restored { machine, point, reports_file: 0, snapshot: None })
 }
 
-/// Removes half-written snapshots, and selects those to keep: `taken`, and older valid ones. Newer
-/// ones are damaged, or they would have been taken. Older ones are verified in full, because a
-/// crash can undo the removal of a damaged one; counting it as valid could discard log that the
-/// last valid snapshot needs. Also returns whether the log before the oldest kept snapshot is
-/// unusable.
+/// Removes half-written snapshots, and selects those to keep: `taken`, which recovery restored, and
+/// older valid ones. Newer ones are damaged, or recovery would have used them. Older ones are
+/// verified in full, because a crash can undo the removal of a damaged one; counting it as valid
+/// could discard log that the last valid snapshot needs. Also returns whether the log before the
+/// oldest kept snapshot is unusable.
 pub(super) fn clean_up<F: FileStore, C: Codec>(
     context: &mut Context<F, C>,
     sizes: &Sizes,

@@ -21,12 +21,12 @@ pub(crate) struct ArchiverEnds {
     pub(crate) fed: Fed,
     pub(crate) needed: CounterWriter<SegmentNo>,
     pub(crate) asks: CounterWriter,
-    /// The last record at which a majority had the shadow's digest; None on a single node.
+    /// The last record at which a majority's state matched the shadow's; `None` on a single node.
     pub(crate) confirmed: Option<Counter>,
 }
 
 impl ToArchive {
-    /// Passes on a block that ends at `point`, if there is room for it.
+    /// Gives the archiver the records of the log block that ends at `point`, if they fit its rings.
     pub(super) fn offer(&mut self, block: &[LogRecord], point: LogPoint) {
         if !block.is_empty() && self.blocks.has_room(1) && self.records.free() >= block.len() {
             block.iter().for_each(|record| self.records.push(*record));

@@ -9,15 +9,15 @@ use zerocopy::{FromBytes, FromZeros, Immutable, IntoBytes, KnownLayout};
 /// Most trades and busts in a chunk.
 pub const CHUNK_ROWS: usize = 512;
 pub(super) const HEAD_BYTES: usize = size_of::<Head>();
-/// The last byte is the version of the format.
+/// Identifies a chunk's head. The last byte is the version of the format.
 const MAGIC: [u8; 4] = *b"GVT\x01";
 
-/// A position in the sequence of trades, with what had happened up to there.
+/// A position in the sequence of trades and busts, with a summary of those up to it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, FromBytes, IntoBytes, Immutable, KnownLayout)]
 #[repr(C)]
 pub(super) struct Mark {
     pub(super) index: Index,
-    /// The highest trade id.
+    /// The highest trade id up to this position.
     pub(super) trade: TrdMatchId,
     pub(super) nth: u32,
     /// A digest of the register's busts at the last snapshot.
@@ -42,8 +42,7 @@ impl Mark {
     }
 }
 
-/// A set of symbols and firms that may hold more than was put into it: a Bloom filter with one
-/// hash.
+/// A Bloom filter, with one hash, of symbols and firms. It lets a search skip chunks.
 #[derive(
     Clone, Copy, Debug, Default, PartialEq, Eq, FromBytes, IntoBytes, Immutable, KnownLayout,
 )]
@@ -111,14 +110,14 @@ impl Head {
         Self { rows: rows.len() as u16, ..head }
     }
 
-    /// Adds the size and the checksums.
+    /// Completes the head with both checksums and the size of `packed`, the compressed rows.
     pub(super) fn sealed(self, packed: &[u8]) -> Self {
         let (packed_bytes, body_crc) = (packed.len() as u32, crc32c::crc32c(packed));
         let head = Self { packed_bytes, body_crc, ..self };
         Self { crc: head.checksum(), ..head }
     }
 
-    /// `None` if the bytes are no intact head.
+    /// Parses a head; `None` if its length, magic or checksum is wrong.
     pub(super) fn read(bytes: &[u8]) -> Option<Self> {
         let head = Self::read_from_bytes(bytes).ok()?;
         (head.magic == MAGIC && head.crc == head.checksum()).then_some(head)

@@ -18,12 +18,12 @@ use gavel_types::{
     TradingDay, TrdMatchId, VenueStep,
 };
 
-/// Most fills that wait to become trades.
+/// Most fills that are held in memory before they are paired into trades.
 const FILLS_MAX: usize = 1 << 16;
-/// The fills for which memory is kept between records.
+/// The capacity to which the buffer of fills shrinks between records.
 const FILLS_KEPT: usize = 4_096;
 
-/// Names instruments by the register; before it has their entry, by the configuration.
+/// Finds instruments' names: in the register, or in the configuration if the register has no entry.
 #[derive(Clone, Debug, Default)]
 pub struct SymbolNames(BTreeMap<SymbolId, Name<64>>);
 
@@ -62,15 +62,15 @@ struct KnownDay {
 pub struct Collector {
     names: SymbolNames,
     stamp: Option<Stamp>,
-    /// The current record has another part.
+    /// True if the current record is only partly applied.
     is_paused: bool,
     /// The number of trades in the earlier parts of the current record.
     earlier: u32,
     fills: Vec<Fill>,
     /// The trades that the record may bust, ascending. None of them was busted before.
     busts: Vec<TrdMatchId>,
-    /// If the record may change definitions: the scales before it. A new scale cancels all orders,
-    /// so the record's trades have the old one.
+    /// The quantity scale, before the current record, of each symbol that the record may redefine.
+    /// A new scale cancels all orders, so the record's trades have the old one.
     scales_before: BTreeMap<SymbolId, u8>,
     days: BTreeMap<CalendarId, KnownDay>,
     /// If the record fires turns: each calendar's trading day before it. The auction that a turn
@@ -241,7 +241,7 @@ impl Collector {
         Trade { aggressor, cum_qty, leaves_qty, ..named }
     }
 
-    /// Adds the names and the scale in force to the facts of a trade.
+    /// Builds a [`Trade`], adding the instrument's and the firms' names and the quantity scale.
     fn named<M: OrderMachine>(
         &self,
         machine: &Sessioned<M>,
@@ -275,8 +275,8 @@ impl Collector {
         }
     }
 
-    /// An instrument's trading day. `now` must not fall from one call to the next. A schedule is
-    /// searched only once for each of its turns.
+    /// An instrument's trading day at `now`. The answer is cached until the calendar's next turn,
+    /// so `now` must not fall from one call to the next.
     pub fn day<M: OrderMachine>(
         &mut self,
         machine: &Sessioned<M>,

@@ -37,13 +37,13 @@ pub struct Trade {
     pub id: TrdMatchId,
     /// The record that made the trade or the bust.
     pub index: Index,
-    /// When the trade happened (UTC), also in its bust.
+    /// When the trade happened (UTC). A bust has the time of the trade that it cancels.
     pub time: Nanos,
     pub price: Price,
     pub qty: Qty,
     /// The buyer, then the seller.
     pub sides: [BustSide; 2],
-    /// The buyer's and the seller's order after the trade; zero in a bust.
+    /// The filled quantity of the buyer's and of the seller's order after the trade; 0 in a bust.
     pub cum_qty: [Qty; 2],
     pub leaves_qty: [Qty; 2],
     pub symbol: SymbolId,
@@ -84,8 +84,8 @@ impl Trade {
     }
 }
 
-/// A position in the sequence of all trades and busts. Its text is `INDEX_NTH`, `INDEX_end` for
-/// the end of a record, or `0`. No other plain number is one, so a trade's id cannot pass for it.
+/// A position in the sequence of all trades and busts. Its text is `INDEX_NTH`, `INDEX_end` (after
+/// a record) or `0` (the start). Other bare numbers are refused, as they may be trade ids.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Cursor {
     pub index: Index,

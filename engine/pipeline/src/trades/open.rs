@@ -42,7 +42,7 @@ impl TradeStore {
             }
         }
         let (mut busts, mut loss) = (BTreeMap::new(), None);
-        // A chunk whose busts cannot be read becomes a gap: their trades must not pass as traded.
+        // An unreadable chunk with busts becomes a gap, or busted trades would silently seem valid.
         chunks.retain(|chunk| {
             let rows = (chunk.head.busts > 0).then(|| Piece::written(*chunk).read(files, codec));
             let rows = rows.unwrap_or(Ok(Vec::new())).map_err(|why| loss = Some(why));

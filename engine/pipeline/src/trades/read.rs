@@ -31,7 +31,7 @@ pub(super) struct StoredFile {
     pub(super) chunks: Arc<Vec<ChunkAt>>,
 }
 
-/// What a store holds at one moment. A clone shares the index of every file.
+/// The store's index and its unwritten *rows* (trades and busts) at one moment.
 #[derive(Clone, Debug)]
 pub struct StoredTrades {
     /// The index of each file, oldest first.

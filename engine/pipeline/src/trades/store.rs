@@ -1,4 +1,4 @@
-//! Writes trades to files, a chunk at a time.
+//! Writes *rows* (trades and busts) to files, in compressed chunks.
 //!
 //! Inputs -> outputs: the shadow's trades and busts -> chunks; a copy of the index for readers.
 //! Invariants: before a snapshot, every row up to it is written and synced. Nothing else is synced,
@@ -30,16 +30,16 @@ pub(crate) struct TradeStore {
     pub(super) stored: StoredTrades,
     /// The number of the file that the next chunk goes to.
     pub(super) number: u64,
-    /// The next snapshot needs a chunk even without rows: to record a gap, or to supersede chunks
-    /// that were left unused at the start.
+    /// True if a chunk, even an empty one, must be written before the next snapshot: to record a
+    /// gap, or to supersede the chunks that opening the store found after its snapshot.
     pub(super) owes_chunk: bool,
     /// The files with data that is not yet durable.
     pub(super) unsynced: Vec<u64>,
-    /// Why trades were lost, until the operator is told.
+    /// The error that made the store lose trades; kept until it is reported to the operator.
     pub(super) loss: Option<String>,
 }
 
-/// The store's end mark, advanced to the machine's last record.
+/// The position after the machine's last record. `end` is the position after the last stored row.
 pub(super) fn mark_of<M: OrderMachine>(machine: &Sessioned<M>, end: Mark) -> Mark {
     let digests = machine.register().ids(Table::Bust).map(|id| xxh3_64(id.as_bytes()) as u32);
     Mark {
@@ -127,7 +127,7 @@ impl TradeStore {
         Ok(())
     }
 
-    /// Writes the first `rows` gathered rows as a chunk.
+    /// Writes the oldest `rows` of the rows that wait in memory as one chunk.
     fn write(
         &mut self,
         head: Head,

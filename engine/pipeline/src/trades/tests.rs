@@ -59,7 +59,7 @@ impl Bench {
         self.store.settle(&machine(self.last), &mut self.files, &mut Plain).is_ok()
     }
 
-    /// The ids of the gaps and of the damaged pieces, after checking that the rest is as made.
+    /// The first and last trade id of each gap or damaged chunk. Asserts that the rest is intact.
     fn missing(&mut self) -> Vec<(u64, u64)> {
         let stored = self.store.stored();
         let (mut gaps, mut rows) = (stored.gaps(Cursor::START), Vec::new());

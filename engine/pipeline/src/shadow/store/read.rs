@@ -9,7 +9,7 @@ use gavel_types::{Index, ReportNo, SessionSlot};
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum ReportsFrom {
     Number(ReportNo),
-    /// The first report of a record after this one.
+    /// At the first report that was made by a log record after this index.
     After(Index),
 }
 
@@ -24,8 +24,8 @@ pub struct StoredReports {
 }
 
 impl ReportStore {
-    /// The chunk with the wanted report, which may begin earlier; the oldest chunk if that report
-    /// is lost. `None` if the session has no report from there on.
+    /// Reads a stored run of reports that includes the one at `from`, and may begin earlier. If
+    /// that report is lost, reads the oldest run. `None` if the session has none from there on.
     pub(crate) fn read(
         &mut self,
         (slot, from): (SessionSlot, ReportsFrom),
