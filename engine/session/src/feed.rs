@@ -34,16 +34,16 @@ use gavel_types::{
 };
 use publisher::Sink;
 
-/// The most reports, and with them events, of one call of the machine.
+/// Most reports that one call of the machine may put into [`Staging`].
 const STAGED_REPORTS: usize = 2 * BURST;
 const STAGED_EVENTS: usize = STAGED_REPORTS * EVENTS_PER_REPORT;
 
-// A call's messages must fit in one burst. An event makes at most three on average, because an
-// announcement or a cross that makes more comes with events that make none. The session layer adds
-// a few events of its own.
+// One call's messages must fit in `FEED_BURST`. An event makes at most three on average: one that
+// announces an instrument or ends an auction makes more, but comes with events that make none. The
+// session layer adds at most `BURST` events of its own.
 const _: () = assert!(3 * (STAGED_EVENTS + BURST) + tasks::MESSAGES_PER_CALL <= FEED_BURST);
 
-/// Where the feed stands.
+/// The feed's current session, and its next message numbers.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct FeedStatus {
     pub session: FeedSession,
@@ -53,8 +53,8 @@ pub struct FeedStatus {
     pub next: [u64; 2],
 }
 
-/// The outbox that collects the book's events for the feed. It is the only such type, so the book's
-/// code for events is compiled once.
+/// An outbox that holds the book's reports and events until the feed has read them. No other outbox
+/// keeps events, so the book's code for events is compiled once.
 #[derive(Debug, Default)]
 pub(crate) struct Staging {
     /// Each report, with its account if it is a fill.
@@ -97,7 +97,7 @@ impl Outbox for Staging {
     }
 }
 
-/// Tells the feed of something that only the session layer knows.
+/// Gives the feed an event that the book does not make: a bust, or a change of an instrument.
 pub(crate) fn tell<O: Outbox>(out: &mut O, kind: EventKind, symbol: SymbolId, other: u64) {
     if O::KEEPS_EVENTS {
         out.event(&Event { symbol, kind: kind.code(), other, ..Event::default() });
@@ -116,13 +116,13 @@ impl<M: OrderMachine> Sessioned<M> {
         M::HAS_VENUE && self.has_register()
     }
 
-    /// True if the feed leaves long work to later Ticks, and so has such work in its state.
+    /// True if the rules in force let the feed spread long work over later Tick records.
     pub(crate) fn feed_works_in_steps(&self) -> bool {
         self.regime.rules >= RulesVersion::BOUNDED
     }
 
-    /// Notes the request of a Feed record, and pauses. The next call then runs with the feed on,
-    /// and changes the feed's session.
+    /// Begins to apply a Feed record: notes the requested change of session, and pauses. The change
+    /// is made when the record is resumed.
     #[cold]
     pub(crate) fn ask_feed(&mut self, stamp: Stamp, command: &FeedCommand) -> StepResult {
         if !self.has_feed() || command.ends != self.feed.status.session {
@@ -153,7 +153,7 @@ impl<M: OrderMachine> Sessioned<M> {
         self.publish(progress, &mut Sink(O::KEEPS_MESSAGES.then_some(&mut keep)))
     }
 
-    /// Runs the machine into the staging outbox.
+    /// Applies `record`, or resumes the paused one, into [`Staging`], with room for `room` reports.
     fn stage(&mut self, record: Option<&LogRecord>, room: usize) -> StepResult {
         let mut staging = core::mem::take(&mut self.staging);
         staging.room = room.min(STAGED_REPORTS);
@@ -168,7 +168,7 @@ impl<M: OrderMachine> Sessioned<M> {
         progress
     }
 
-    /// Publishes the staged events and, once the machine is done, what the record has left to do.
+    /// Publishes the staged events. Once the machine has finished the record, runs tasks.rs too.
     fn publish(&mut self, progress: StepResult, sink: &mut Sink<'_>) -> StepResult {
         let is_amid_walks = self.feed.has_steps_left();
         for nth in 0..self.staging.events.len() {

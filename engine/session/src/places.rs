@@ -120,7 +120,7 @@ impl<M: OrderMachine> Sessioned<M> {
         if share.admits(held, free) {
             return true;
         }
-        // Operators' sessions may exceed the ordinary limit, so that one eviction is not enough.
+        // Evict only if one eviction makes room: operators' sessions may have overfilled the table.
         if let Some((.., slot)) = own.filter(|_| known <= self.sessions_max + free) {
             self.forget(slot);
             return true;
@@ -148,14 +148,14 @@ impl<M: OrderMachine> Sessioned<M> {
             || share.admits(self.by_conn.iter().filter(is_own).count() as u32, free)
     }
 
-    /// True if an ordinary slot is free, or will be after evictions at any time.
+    /// True if an unreserved slot is free, or can be freed by evictions whatever the time is.
     pub(super) fn has_sure_room(&self) -> bool {
         let needed = (self.by_uuid.len() + 1).saturating_sub(self.sessions_max as usize);
         self.idle(Nanos(0)).take(needed).count() == needed
     }
 
-    /// True if the slot has a session that cannot be evicted, even after its time to establish has
-    /// passed.
+    /// True if the slot's session cannot be evicted, even after the grace period ([`AWAITED_NS`])
+    /// of a new session.
     #[must_use]
     pub fn is_pinned(&self, slot: SessionSlot) -> bool {
         self.sessions[slot.0 as usize].is_negotiated() && !self.is_idle(super::NEVER, slot)
@@ -167,7 +167,7 @@ impl<M: OrderMachine> Sessioned<M> {
         self.sessions[slot.0 as usize].is_kept || self.machine.live_orders(slot) > 0
     }
 
-    /// True if the session keeps its slot for the sake of its limits or its kill switch.
+    /// True if the session has risk limits, a stop or a kill switch, and so must keep its slot.
     pub(super) fn is_held(&self, slot: SessionSlot) -> bool {
         self.has_register() && self.machine.has_controls(slot)
     }

@@ -61,7 +61,7 @@ pub struct Register {
     revisions: Box<Revisions>,
     /// True if a firm has an entry: orders' accounts are checked only then.
     pub(crate) has_firms: bool,
-    /// The firms that have not left.
+    /// The number of firms that have not left the venue.
     active_firms: usize,
     receipt: Option<ChangeReceipt>,
 }
@@ -108,7 +108,7 @@ impl Register {
         &self.staged.steps
     }
 
-    /// The rows in use.
+    /// The number of rows in use. A *row* is the fixed-size unit in which entries are stored.
     #[must_use]
     pub fn rows(&self) -> usize {
         self.rows.len()
@@ -148,7 +148,7 @@ impl Register {
         self.first(Table::Instrument, symbol.0.into())
     }
 
-    /// As [`Self::instrument`], with a guess of the entry's rank among the rows.
+    /// As [`Self::instrument`]. `guess` is the entry's likely position among the rows.
     fn instrument_at(&self, symbol: SymbolId, guess: &mut usize) -> Option<InstrumentEntry> {
         self.rows.first_at(Table::Instrument, symbol.0.into(), guess)?.read()
     }
@@ -158,13 +158,13 @@ impl Register {
         self.instrument(symbol).map_or(Listing::Listed, |entry| entry.listing)
     }
 
-    /// The calendar of a symbol's entry; without an entry, the venue's.
+    /// The calendar that a symbol follows: the one in its entry, or else the venue's default.
     #[must_use]
     pub fn calendar_of(&self, symbol: SymbolId) -> CalendarId {
         self.calendar_at(symbol, &mut 0)
     }
 
-    /// As [`Self::calendar_of`], with a guess of the entry's rank among the rows.
+    /// As [`Self::calendar_of`], with `guess` as in [`Self::instrument_at`].
     fn calendar_at(&self, symbol: SymbolId, guess: &mut usize) -> CalendarId {
         let own = self.instrument_at(symbol, guess).map(|entry| entry.calendar);
         own.unwrap_or_else(|| self.settings().unwrap_or_default().calendar)
@@ -187,7 +187,7 @@ impl Register {
         self.schedule(calendar).take_while(|turn| turn.at() <= now).last()
     }
 
-    /// The trading day of a calendar that began last by `now`; if it has none, the date in UTC.
+    /// The trading day of a calendar's last turn up to `now`; without such a turn, the date in UTC.
     #[must_use]
     pub fn trading_day(&self, calendar: CalendarId, now: Nanos) -> TradingDay {
         self.turn_at(calendar, now).map_or(TradingDay::utc(now), |turn| turn.day)
@@ -210,12 +210,12 @@ impl Register {
         self.active_firms > 1 && self.settings().is_some_and(|it| it.sharing == Sharing::On)
     }
 
-    /// A firm's share of the table that `set` picks.
+    /// A firm's share of one shared table. `set` reads that table's field of a [`SharesEntry`].
     pub(crate) fn share(&self, firm: FirmId, set: fn(&SharesEntry) -> u32) -> Share {
         Share::of(set(&self.shares(firm)), firm != FirmId::NONE && self.has_default_shares())
     }
 
-    /// Derives what follows from the firms' entries.
+    /// Recomputes `has_firms` and `active_firms` from the firms' entries.
     fn count_firms(&mut self) {
         let firms = || self.rows.table(Table::Firm).filter_map(VenueCommand::read::<FirmEntry>);
         (self.has_firms, self.active_firms) =
@@ -232,7 +232,7 @@ impl Register {
         self.first(Table::Key, key_id)
     }
 
-    /// The text that was stored with a key.
+    /// The text of a key's entry: its name and other facts that the machine does not read.
     #[must_use]
     pub fn key_text(&self, key_id: u64) -> String {
         text(self.rows.entry(Table::Key, key_id).skip(1))
@@ -244,7 +244,7 @@ impl Register {
         self.first(Table::Fix, session.fix_id()?)
     }
 
-    /// The text that was stored with a FIX session.
+    /// The text of a FIX session's entry: its settings, which the machine does not read.
     #[must_use]
     pub fn fix_text(&self, fix_id: u64) -> String {
         text(self.rows.entry(Table::Fix, fix_id).skip(1))

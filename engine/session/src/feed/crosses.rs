@@ -1,4 +1,4 @@
-//! Sums the trades of an uncross, which the feed tells as one cross when the phase changes.
+//! Sums the trades of an uncross into a *cross*: the one message that reports an auction's volume.
 //!
 //! Invariants: an uncross may take many records, between which other symbols uncross and the
 //! session changes. Its cross has the whole volume all the same.
@@ -8,8 +8,8 @@ use gavel_types::{CrossType, Event, Price, Qty, SymbolId, TrdMatchId};
 use gavel_wire::feed::Body;
 use zerocopy::{Immutable, IntoBytes, TryFromBytes};
 
-/// Added to the first TrdMatchID of an auction to number its cross. A bust names one pair, and must
-/// not be taken for the whole cross.
+/// A cross's match number is this plus its first TrdMatchID. Without the offset, a bust of that one
+/// trade would look like a bust of the whole cross.
 const CROSS_NUMBERS: u64 = 1 << 62;
 
 #[derive(Clone, Copy, Debug, TryFromBytes, IntoBytes, Immutable)]
@@ -29,7 +29,7 @@ impl Publisher {
         self.crosses.binary_search_by_key(&symbol, |cross| cross.symbol)
     }
 
-    /// The cross of the instrument at `at`, which is begun if there is none.
+    /// The unpublished cross of `self.instruments[at]`. An empty one is added if there is none.
     fn cross_of(&mut self, at: usize) -> &mut Cross {
         let (symbol, kind) = (self.instruments[at].address.symbol, self.instruments[at].cross);
         let rank = self.rank_of_cross(symbol).unwrap_or_else(|rank| {
@@ -40,7 +40,7 @@ impl Publisher {
         &mut self.crosses[rank]
     }
 
-    /// Takes a Trade event of an uncross.
+    /// Adds one trade of an uncross to the cross of `self.instruments[at]`.
     pub(super) fn add_to_cross(&mut self, at: usize, trade: &Event) {
         let cross = self.cross_of(at);
         if cross.qty == Qty(0) {
@@ -53,7 +53,7 @@ impl Publisher {
         self.rank_of_cross(symbol).is_ok_and(|rank| self.crosses[rank].qty > Qty(0))
     }
 
-    /// Notes the kind of every auction that is under way, before a session's end forgets it.
+    /// Saves each running auction's type in its cross, before a new session clears `instruments`.
     pub(super) fn keep_kinds_of_crosses(&mut self) {
         for rank in 0..self.places.len() {
             let at = self.places[rank].1 as usize;

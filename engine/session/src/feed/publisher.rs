@@ -1,4 +1,5 @@
-//! Turns the book's events into numbered messages.
+//! Turns the book's events into numbered messages. An instrument's *place* (`at`) is its index in
+//! [`Publisher::instruments`]. A *walk* adds or deletes a whole book's orders in steps (walks.rs).
 //!
 //! Invariants: a message names no firm and no OrderID. An order's reference is the number of the
 //! message that added it, so an iceberg's refill looks like any new order. An all-or-none order has
@@ -18,15 +19,15 @@ use gavel_types::{
 use gavel_wire::feed::{Body, Buffer, Message, OrderRef, itch, wide};
 use zerocopy::{Immutable, IntoBytes, TryFromBytes};
 
-/// ITCH's last time of a day (ns). A session that outlives its day stays there.
+/// ITCH's highest timestamp (ns after midnight). Messages after the session's day all carry it.
 const LAST_TIME_NS: u64 = 86_400_000_000_000 - 1;
-/// A term that rises by this much shows a restore, or a member that went on alone: the first term
-/// after either is a time in microseconds.
+/// A term that jumps by this much begins a new history: after a restore or `cluster alone`, the
+/// first term is a time in microseconds.
 const HISTORY_TERMS: u64 = 1 << 16;
-/// Words of the set of stock locates.
+/// The length, in 64-bit words, of a bit set of all *stock locates*: ITCH's instrument numbers.
 pub(super) const LOCATE_WORDS: usize = (1 << 16) / 64;
 
-/// Takes the encoded messages, if the caller keeps them.
+/// The callback that receives each encoded message. With `None`, messages are only counted.
 pub(super) struct Sink<'a>(pub(super) Option<&'a mut dyn FnMut(&FeedMessage)>);
 
 /// How messages name an instrument.
@@ -109,38 +110,38 @@ pub(crate) struct Publisher {
     pub(super) instruments: Vec<Instrument>,
     /// Each instrument's place in `instruments`, ascending by symbol.
     pub(super) places: Vec<(SymbolId, u32)>,
-    /// By the low half of an OrderID: the reference of its last Add, plus `reference_base`. A value
-    /// up to that base means that the session does not display the order.
+    /// By the low 32 bits of an OrderID: the order's reference plus `reference_base`. A value up to
+    /// `reference_base` means that the current session does not display the order.
     pub(super) references: Vec<u64>,
     pub(super) reference_base: u64,
     /// The stock locates that the session has used, as a set of bits.
     pub(super) locates: Vec<u64>,
     /// The places of the instruments whose imbalance may have changed, oldest first.
     pub(super) stale: VecDeque<u32>,
-    /// The log time up to which the allowance for imbalances is spent.
+    /// Rate-limits imbalance messages: each advances this log time, and waits if it is far ahead.
     pub(super) imbalances_until: Nanos,
     /// An order that was just replaced. Its next event decides whether the feed sends Order Replace
     /// or Order Delete. `None` between records.
     replaced: Option<(Address, OrderId)>,
-    /// The auctions whose end is not told yet, ascending by symbol.
+    /// The totals of auctions whose Cross Trade message is not published yet, ascending by symbol.
     pub(super) crosses: Vec<Cross>,
-    /// The symbols that may have changed, ascending.
+    /// The symbols whose name, definition or state may differ from what was published, ascending.
     pub(super) changed: VecDeque<SymbolId>,
-    /// The number of the symbol that a new session announces next.
+    /// While a new session announces its instruments: the next one's position among all symbols.
     pub(super) announcing: Option<usize>,
-    /// The places of the instruments that are waiting or leaving, in the order of their walks.
+    /// The places of the instruments that are queued for a walk. The first is being walked.
     pub(super) walks: VecDeque<u32>,
     pub(super) cursor: Cursor,
-    /// The places of the instruments that are withdrawn.
+    /// The places of the instruments in [`Stage::Withdrawn`], which wait to be announced again.
     pub(super) withdrawn: VecDeque<u32>,
     /// The steps of walks and announcements that the current record may still take.
     pub(super) steps_left: usize,
-    /// During an event of an instrument that is leaving ITCH: its directory on the wide channel.
+    /// If the current event's instrument is moving to the wide channel: its new directory message.
     pub(super) widened: Option<Body>,
     /// The feed session that begins once the current record is applied.
     pub(super) asked: Option<FeedCommand>,
-    /// The session belongs to a history that was given up. Its numbers may have been used for other
-    /// messages, so it gets no more.
+    /// True if the session began in an earlier history, as before a restore. Its next numbers may
+    /// have been published already with other content, so it sends no more messages.
     pub(super) is_abandoned: bool,
     #[cfg(feature = "mutate")]
     pub(crate) mutation: Option<crate::Mutation>,
@@ -219,8 +220,8 @@ impl Publisher {
         self.references[slot] = reference.map_or(0, |it| self.reference_base + it.0);
     }
 
-    /// Publishes one event. Those of an instrument that is not announced yet are left out, because
-    /// its announcement shows the book as they leave it.
+    /// Publishes one event of the book. It is skipped if its instrument is not announced yet,
+    /// because the walk after the announcement will show its effect.
     pub(super) fn on_event(&mut self, event: &Event, sink: &mut Sink<'_>) {
         let kind = EventKind::from_code(event.kind).expect("a machine makes only known events");
         if self.status.session == FeedSession::NONE || self.is_abandoned {
@@ -302,7 +303,7 @@ impl Publisher {
         [directory, Body::State(state), trade].into_iter().for_each(|it| self.send(to, it, sink));
     }
 
-    /// Deletes a replaced order that did not rest again at once.
+    /// Publishes Order Delete for a replaced order that has not re-entered the book, if any.
     #[inline]
     pub(super) fn flush_replaced(&mut self, sink: &mut Sink<'_>) {
         if let Some((to, id)) = self.replaced.take()
@@ -313,7 +314,7 @@ impl Publisher {
         }
     }
 
-    /// Publishes the instrument's new state.
+    /// Stores an instrument's phase and listing, and publishes its trading state if that changes.
     pub(super) fn on_phase(
         &mut self,
         at: usize,
@@ -336,7 +337,7 @@ impl Publisher {
         }
     }
 
-    /// Queues an instrument for a new imbalance, if it is in a call phase.
+    /// Queues an instrument for a new imbalance message, if it is collecting orders for an auction.
     #[inline]
     pub(super) fn mark_stale(&mut self, at: usize) {
         let instrument = &mut self.instruments[at];
@@ -345,7 +346,7 @@ impl Publisher {
         }
     }
 
-    /// Gives a message its channel's next number.
+    /// Encodes a message under its channel's next number, and passes it to `sink`.
     #[inline]
     pub(super) fn send(&mut self, to: Address, body: Body, sink: &mut Sink<'_>) {
         if let Some(keep) = &mut sink.0 {

@@ -1,4 +1,4 @@
-//! The feed's snapshot: the messages that give a late subscriber the books of an early one.
+//! The feed's snapshot: the messages from which a subscriber that joins late builds the books.
 //!
 //! Not for a hot thread: it allocates, and takes time proportional to the live orders.
 
@@ -41,7 +41,7 @@ impl<M: OrderMachine> Sessioned<M> {
             orders.extend(resting.filter_map(|it| {
                 Some((feed.reference_of(it.order_id)?, Side::from_code(it.side)?, it.qty, it.price))
             }));
-            // References rise, so this sorts the orders as the feed has added them.
+            // An order's reference is the number of its Add message, so this restores feed order.
             orders.sort_unstable_by_key(|(order, ..)| *order);
             for (order, side, qty, price) in orders.drain(..) {
                 send(to, Body::Added { order, side, qty, price });

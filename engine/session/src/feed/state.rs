@@ -1,8 +1,8 @@
 //! The feed's part of a snapshot, which follows the inner machine from version 4 of the rules on.
 //!
 //! ```text
-//! | session | unless that is none: head | instruments | references | locates | stale places |
-//! | from version 5 on: the head of the work in steps | walks | withdrawn places | crosses    |
+//! | session | unless that is none: head | instruments | references | locates | imbalances   |
+//! | from version 5 on: StepsHead | queue of walks | queue of withdrawn instruments | crosses |
 //! ```
 //!
 //! It is outside the node digest, because the naive book makes no events. Members compare the
@@ -33,7 +33,7 @@ struct Head {
 struct StepsHead {
     reference_base: u64,
     cursor: Cursor,
-    /// The number of the next symbol to announce, plus 1; 0 if there is none.
+    /// [`Publisher::announcing`] plus 1, or 0 for `None`.
     announcing: u32,
     crosses: u32,
 }
@@ -129,7 +129,7 @@ impl Publisher {
     }
 }
 
-/// Reads a queue that holds the place of each instrument that `is_queued`.
+/// Reads a queue of indexes into `instruments`, one for each instrument that satisfies `is_queued`.
 fn restore_queue(
     instruments: &[Instrument],
     is_queued: impl Fn(&Instrument) -> bool,

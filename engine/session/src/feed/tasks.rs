@@ -25,19 +25,19 @@ use xxhash_rust::xxh3::xxh3_64;
 use zerocopy::IntoBytes;
 
 const STEPS_PER_CALL: usize = 64;
-/// The most messages of one call. A change of the session makes ten, and happens once; any other
-/// step makes four at most.
+/// Most messages of one call of `run_tasks`. A change of the session makes ten, and happens at most
+/// once; any other step makes four at most.
 pub(super) const MESSAGES_PER_CALL: usize = 10 + 4 * STEPS_PER_CALL;
 
 /// Imbalance messages are limited to one in this much log time, for all instruments together (ns),
 /// so that their cost does not grow with the rate of orders.
 const IMBALANCE_NS: u64 = 250_000;
-/// The further log time that an imbalance uses up for each price level that it reads (ns).
+/// Added to [`IMBALANCE_NS`] for each price level that was read to compute the imbalance (ns).
 const IMBALANCE_LEVEL_NS: u64 = 2_000;
-/// The allowance that can be saved up (ns): a quiet auction tells every change at once.
+/// Most unused time that the imbalances' rate limit saves up (ns), so a short burst is not delayed.
 const IMBALANCE_BURST_NS: u64 = 256 * IMBALANCE_NS;
 
-/// An instrument as the feed should tell it.
+/// An instrument's current description and channel, which the feed may not have published yet.
 pub(super) struct Wanted {
     notice: InstrumentNotice,
     pub(super) channel: FeedChannel,
@@ -54,7 +54,7 @@ impl Wanted {
         xxh3_64(&self.notice.name.0) ^ self.channel as u64
     }
 
-    /// A digest of the rest of the directory message.
+    /// A digest of the directory message's lot, scale and, on the wide channel, tick.
     fn details(&self) -> u64 {
         let InstrumentNotice { lot, tick, qty_scale, .. } = self.notice;
         let tick = if self.channel == FeedChannel::Wide { tick.0 as u64 } else { 0 };
@@ -63,7 +63,7 @@ impl Wanted {
 }
 
 impl<M: OrderMachine> Sessioned<M> {
-    /// Does what the record has left to do. Called again after each pause.
+    /// Publishes pending session changes, instruments and imbalances. Called again after a pause.
     #[inline]
     pub(super) fn run_tasks(&mut self, sink: &mut Sink<'_>) -> StepResult {
         let feed = &self.feed;
@@ -79,7 +79,7 @@ impl<M: OrderMachine> Sessioned<M> {
         StepResult::Paused
     }
 
-    /// Takes the next step. False if the record has none left.
+    /// Does one step of the most urgent pending task. False if the current record may do no more.
     fn run_task(&mut self, sink: &mut Sink<'_>) -> bool {
         let is_bounded = self.feed_works_in_steps();
         let feed = &mut self.feed;
@@ -135,8 +135,8 @@ impl<M: OrderMachine> Sessioned<M> {
         Some(Wanted { notice, channel: FeedChannel::of(&definition, notice.name.as_str()) })
     }
 
-    /// Notes that an instrument may differ from what the feed has published. If a new instrument
-    /// has taken its place in the book, it is forgotten at once, to make room in the feed's tables.
+    /// Queues an instrument for comparison with what the feed has published. If the book no longer
+    /// has it, it is delisted and removed at once, to make room in the feed's tables.
     #[cold]
     pub(super) fn note_for_feed(&mut self, symbol: SymbolId, sink: &mut Sink<'_>) {
         let (exists, feed) = (self.machine.symbol_state(symbol).is_some(), &mut self.feed);
@@ -231,7 +231,7 @@ impl<M: OrderMachine> Sessioned<M> {
         feed.begin_walk(at, Stage::Waiting);
     }
 
-    /// Publishes the imbalance that has waited longest, unless it is what was told last.
+    /// Publishes the imbalance of the instrument that has waited longest, unless it is unchanged.
     fn tell_imbalance(&mut self, sink: &mut Sink<'_>) {
         let (is_bounded, feed) = (self.feed_works_in_steps(), &mut self.feed);
         let at = feed.stale.pop_front().expect("an imbalance is due") as usize;
@@ -320,7 +320,7 @@ impl Publisher {
         }
         self.is_on = command.day != 0;
         if self.is_on && is_bounded {
-            // Raising the base drops every reference without a pass over them.
+            // Order references up to the base are void, so this drops them all without a loop.
             self.reference_base += self.status.next[0].max(self.status.next[1]);
             self.keep_kinds_of_crosses();
         } else {
@@ -346,8 +346,8 @@ impl Publisher {
         self.tell_both(&[StartOfMessages], sink);
     }
 
-    /// An unused stock locate: the symbol's id if possible, else the highest. `None` once all are
-    /// used; the instrument is then on the wide channel until the next session.
+    /// Allocates a stock locate (ITCH's instrument number): the symbol's id if free, else the
+    /// highest free one. With `None`, the instrument is on the wide channel until the next session.
     fn take_locate(&mut self, symbol: SymbolId) -> Option<u16> {
         let is_free = |it: &u16| self.locates[usize::from(it / 64)] & 1 << (it % 64) == 0;
         let highest = || {
@@ -360,8 +360,8 @@ impl Publisher {
         Some(locate)
     }
 
-    /// Delists an instrument that has no orders. The last instrument of the table moves into its
-    /// place.
+    /// Publishes an instrument that has no orders as delisted, and removes it from `instruments`,
+    /// whose last entry moves to its index.
     fn forget(&mut self, symbol: SymbolId, sink: &mut Sink<'_>) {
         let rank_of = |places: &[(SymbolId, u32)], of| places.binary_search_by_key(&of, |it| it.0);
         let Ok(rank) = rank_of(&self.places, symbol) else { return };
@@ -385,7 +385,7 @@ impl Publisher {
         self.crosses.retain(|cross| cross.symbol != symbol);
     }
 
-    /// Stores what the feed has published about an instrument, and returns the instrument's place.
+    /// Stores what the feed has published about an instrument. Returns its index in `instruments`.
     pub(super) fn store(&mut self, instrument: Instrument) -> usize {
         let symbol = instrument.address.symbol;
         match self.place_of(symbol) {

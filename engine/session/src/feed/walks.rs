@@ -3,14 +3,14 @@
 //! A *walk* goes through one instrument's resting orders in priority. From version 5 of the rules
 //! on, a record takes [`STEPS_PER_RECORD`] steps at most, and Ticks take the rest. Meanwhile:
 //!
-//! | in an instrument that       | is told                                                       |
+//! | in an instrument that       | the feed publishes                                            |
 //! |-----------------------------|---------------------------------------------------------------|
 //! | is not announced yet        | its name and state, before its first event                    |
-//! | has orders that are not out | their trades, as hidden ones; a new order once it is its turn |
-//! | is leaving its name         | the same, under the old name; no new order                    |
+//! | has orders not shown yet    | their trades as hidden; a new order once the walk reaches it  |
+//! | is being renamed            | trades, under the old name; no new order                      |
 //!
 //! Invariants: an order that the feed displays is live, with that quantity. Each queue is displayed
-//! from its front, without a gap. Every trade is told.
+//! from its front, without a gap. Every trade is published.
 //! Not here: what begins a walk (tasks.rs).
 
 use super::publisher::{Publisher, Sink, Stage};
@@ -20,9 +20,9 @@ use gavel_types::{Event, EventKind, FeedChannel, OrderId, Side, TradingState};
 use gavel_wire::feed::Body;
 use zerocopy::{FromBytes, Immutable, IntoBytes};
 
-/// The orders that one record may read for the feed.
+/// Most steps that one record takes. A walk reads one order in each step.
 pub(super) const STEPS_PER_RECORD: usize = 64;
-/// The steps that the announcement of an instrument counts as.
+/// Announcing one instrument uses up this many of a record's steps.
 pub(super) const STEPS_PER_ANNOUNCEMENT: usize = 4;
 
 /// Where the walk through the first instrument of [`Publisher::walks`] stands.
@@ -35,7 +35,7 @@ pub(super) struct Cursor {
     reached: Level,
 }
 
-/// A price level's place in a walk: bids first, and the best price of each side first.
+/// A key that sorts price levels as a walk visits them: bids first, and each side from its best.
 type Level = [i64; 2];
 
 impl Cursor {
@@ -50,7 +50,7 @@ fn level_of(event: &Event) -> Level {
 }
 
 impl<M: OrderMachine> Sessioned<M> {
-    /// Takes one step of the walk through the instrument at `at`.
+    /// Shows or withdraws the next order of the instrument with the index `at`, or ends its walk.
     pub(super) fn walk(&mut self, at: usize, sink: &mut Sink<'_>) {
         let feed = &mut self.feed;
         let instrument = feed.instruments[at];
@@ -63,7 +63,7 @@ impl<M: OrderMachine> Sessioned<M> {
                 if instrument.state() != TradingState::Delisted {
                     feed.send(to, Body::State(TradingState::Delisted), sink);
                 }
-                // The instrument's new name may be one that another instrument has yet to give up.
+                // Announce it after all walks: another instrument may still have its new name.
                 feed.withdrawn.push_back(at as u32);
             }
             return;
@@ -89,7 +89,7 @@ impl<M: OrderMachine> Sessioned<M> {
             self.announce(event.symbol, sink);
         }
         if event.order_id == self.feed.cursor.after && event.kind != EventKind::Reduce.code() {
-            // The order may have left its place, so the walk cannot go on from it.
+            // The walk's last order may have moved or gone, so restart at the front of the book.
             self.feed.cursor.after = OrderId(0);
         }
         let told = self.feed.place_of(event.symbol).map(|at| self.feed.instruments[at]);

@@ -25,8 +25,8 @@ const TAG_ACCOUNT: u32 = 1;
 struct Concerned([u64; 256]);
 
 impl Concerned {
-    /// Finds what a change's steps name. With `is_all`, which older rules need, every session
-    /// counts as concerned.
+    /// Collects the keys, FIX sessions and firms that `steps` name. With `is_all` (rules before
+    /// version 5), or if the venue's settings change, the set holds everything.
     fn by(steps: &[VenueCommand], is_all: bool) -> Self {
         let mut set = Self([0; _]);
         if is_all || steps.iter().any(|it| it.table == Table::Settings.code()) {
@@ -123,8 +123,8 @@ impl<M: OrderMachine> Sessioned<M> {
         session.key_id == key_id || is_of_firm && role.may_trade() || self.is_fix(&session.uuid)
     }
 
-    /// Gives each session that the staged change concerns the firm and the role that its key has
-    /// now. Notes the sessions that may now have orders for another firm's accounts.
+    /// Updates the firm and the role of each session that the change being committed may affect.
+    /// Marks the sessions that may now have orders for another firm's accounts.
     pub(super) fn review_sessions(&mut self) {
         let concerned = Concerned::by(&self.register.staged.steps, !self.has_shares());
         let mut regrouped = [false; FIRMS_MAX as usize + 1];
@@ -152,8 +152,7 @@ impl<M: OrderMachine> Sessioned<M> {
         }
     }
 
-    /// True for an order of a firm's session for one of the firm's accounts, and of a session
-    /// without a firm for an account without one.
+    /// True if the order's account and its session belong to the same firm, or both to none.
     #[inline(always)]
     pub(crate) fn is_for_own_account(&self, record: &LogRecord, order: &NewOrder) -> bool {
         let firm = self.sessions[record.command.session.0 as usize].firm;
@@ -183,7 +182,7 @@ impl<M: OrderMachine> Sessioned<M> {
         self.refuse_account(record, out)
     }
 
-    /// True if a replace names a *stray*: an order whose account or key has changed hands since.
+    /// True if a replace names a *stray*: an order for an account outside its session's firm.
     #[inline(always)]
     pub(crate) fn names_stray(&self, record: &LogRecord, replace: &ReplaceOrder) -> bool {
         let slot = record.command.session;
@@ -228,8 +227,8 @@ impl<M: OrderMachine> Sessioned<M> {
         self.refuse(record, &refusal(command, BusinessRejectReason::NotAuthorized), out);
     }
 
-    /// The revision at which the venue changed last, and that at which the register's entries did.
-    /// Under older rules, both are the newest.
+    /// The revisions of the last change of anything in the venue, and of the last change of the
+    /// register's entries. Before version 5 of the rules, both are the current revision.
     #[must_use]
     pub fn changed_at(&self) -> (u64, u64) {
         let (Revisions { any, entries, .. }, last) =

@@ -1,5 +1,5 @@
 //! The audit trail of what changed the venue through the log. It is part of the state, so it is the
-//! same on every node, and a snapshot's checksums protect both its ends.
+//! same on every node, and a snapshot's checksums show if entries are cut from either end.
 //!
 //! Invariants: entries are numbered 1, 2, 3 ... and keep their numbers. The newest
 //! [`AUDIT_ENTRIES_KEPT`] are always there.
@@ -28,7 +28,7 @@ pub struct AuditEntry {
 pub enum AuditCause {
     /// A committed change, with its note.
     Change(Vec<u8>),
-    /// An administrative request on the order port, granted or not. The key is 0 without keys.
+    /// An administrative request by a client, granted or not. `key_id` is 0 without authentication.
     Request { key_id: u64, command: Command },
     /// An administrative request from a key whose role does not allow it.
     Refused { key_id: u64, command: Command },
@@ -47,14 +47,13 @@ struct Head {
 
 const HEAD_BYTES: usize = size_of::<Head>();
 const CHANGE: u32 = CommandKind::Venue.code() as u32;
-/// Added to the kind of a request that was refused for its role.
+/// A flag in [`Head::kind`]: the request was refused because its key's role does not allow it.
 const REFUSED: u32 = 1 << 8;
-/// The kind of a head that stands for dropped entries between kept ones.
+/// The [`Head::kind`] of a placeholder for a run of dropped entries.
 const GAP: u32 = 1 << 9;
-/// Authors are counted in this many groups. Two that fall into one group have one share.
+/// Authors are hashed into this many groups. A full trail treats each group as one author.
 const GROUPS: usize = 256;
-/// A full trail frees its capacity divided by this at once, because each thinning reads the whole
-/// trail.
+/// A full trail frees its capacity divided by this at once, because making room reads all of it.
 const THINNED_PART: usize = 16;
 
 impl Head {
@@ -78,11 +77,11 @@ pub(super) struct Trail {
     /// Each entry's head, then its note or its command.
     bytes: VecDeque<u8>,
     pub(super) capacity: usize,
-    /// The number of entries before the first head.
+    /// How many entries have been dropped from the front of the trail.
     dropped: u64,
     /// The number of the newest entry.
     pub(super) last: u64,
-    /// The newest entry's date in UTC, and the bytes of that date's entries. No rule reads it.
+    /// The newest entry's date in UTC, and the bytes of that date's entries. Only for monitoring.
     pub(super) latest_day: (TradingDay, usize),
 }
 
@@ -92,13 +91,13 @@ impl Trail {
         Self { bytes, capacity, dropped: 0, last: 0, latest_day }
     }
 
-    /// Adds a change. Without an author, it makes room as the rules before version 5 do.
+    /// Adds a change. If `author` is `None`, a full trail drops the oldest entries of any author.
     pub(super) fn add_change(&mut self, stamp: Stamp, author: Option<u64>, note: &[u8]) {
         let (bytes, is_shared) = (note.len() as u32, author.is_some());
         self.add(Head { stamp, author: author.unwrap_or(0), bytes, kind: CHANGE }, note, is_shared);
     }
 
-    /// Adds a request. Unless `is_shared`, it makes room as the rules before version 5 do.
+    /// Adds a request. Unless `is_shared`, a full trail drops the oldest entries of any author.
     pub(super) fn add_request(
         &mut self,
         stamp: Stamp,
@@ -186,7 +185,7 @@ impl Trail {
         })
     }
 
-    /// Each whole entry's head, and where its bytes begin.
+    /// For each complete entry: the offset of its note or command in `bytes`, and its head.
     fn heads(&self) -> impl Iterator<Item = (usize, Head)> + '_ {
         let mut at = 0;
         core::iter::from_fn(move || {
@@ -239,7 +238,7 @@ fn request(stamp: Stamp, key_id: u64, kind: u32) -> Head {
     Head { stamp, author: key_id, bytes: size_of::<Command>() as u32, kind }
 }
 
-/// The newest date and its bytes, once an entry is added.
+/// The new value of [`Trail::latest_day`] after the entry with this head is added.
 fn with_entry((day, bytes): (TradingDay, usize), head: &Head) -> (TradingDay, usize) {
     let own = TradingDay::utc(head.stamp.time);
     (own, head.size() + if own == day { bytes } else { 0 })

@@ -26,8 +26,8 @@ pub enum ChangeRefusal {
     Incomplete,
     /// The change has more than [`CHANGE_STEPS_MAX`] steps.
     TooLarge,
-    /// The register would have more than [`REGISTER_ROWS_MAX`] rows, or its reserve for stops is
-    /// used up.
+    /// The register would have more than [`REGISTER_ROWS_MAX`] rows, or the further rows that are
+    /// reserved for emergency stops are used up.
     RegisterFull,
     /// A step is malformed, or its id is out of range.
     Invalid { step: VenueStep, id: u64 },
@@ -35,22 +35,22 @@ pub enum ChangeRefusal {
     Refused { step: VenueStep, id: u64, why: SteeringResult },
     /// The symbol is moving between clusters, or has left this one.
     Moving(SymbolId),
-    /// The symbol is suspended or delisted, and cannot have the phase.
+    /// A step asks for a phase that a suspended or delisted symbol may not have.
     NotListed(SymbolId),
     /// The trade is busted already.
     Busted(TrdMatchId),
 }
 
-/// What the steps checked so far will have done.
+/// The combined effect that the steps checked so far would have.
 #[derive(Default)]
 struct Tally<'a> {
     additions: Additions,
     /// Rows added, less those removed.
     rows: i64,
-    /// The part of `rows` that may come from the reserve for stops.
+    /// How many of `rows` belong to emergency stops, which may use the register's reserved rows.
     stop_rows: i64,
     previous: Option<&'a VenueCommand>,
-    /// The instrument whose entry was stored last.
+    /// The symbol and the listing of the last instrument entry among the steps.
     listing: Option<(SymbolId, Listing)>,
 }
 
@@ -95,13 +95,13 @@ impl<M: OrderMachine> Sessioned<M> {
         }
     }
 
-    /// Most rows, with the reserve for stops if the rules have one.
+    /// Most rows of the register, including any that the rules reserve for emergency stops.
     pub(super) fn rows_max(&self) -> usize {
         let reserve = if self.has_shares() { STOP_ROWS_MAX } else { 0 };
         if M::HAS_VENUE { REGISTER_ROWS_MAX + reserve } else { 0 }
     }
 
-    /// True for a row that busts a trade, restricts a firm, or stops an instrument that exists.
+    /// True for an emergency stop's row: a bust, a firm's shares, a suspension or a delisting.
     fn is_stop(&self, table: Table, row: &VenueCommand) -> bool {
         let stops = |entry: InstrumentEntry| {
             entry.listing != Listing::Listed
@@ -211,7 +211,7 @@ pub(super) fn symbol_of(step: &VenueCommand) -> Option<SymbolId> {
         .then_some(SymbolId(step.id as u32))
 }
 
-/// The amendment that a step carries; `None` if it has none, or a malformed one.
+/// What a step asks the inner machine to change; `None` if nothing, or if the step is malformed.
 pub(super) fn amendment_of(step: &VenueCommand) -> Option<Amendment> {
     Some(match step.step {
         VenueStep::Define => Amendment::Define { definition: step.read()?, cancels: false },
@@ -226,7 +226,7 @@ pub(super) fn amendment_of(step: &VenueCommand) -> Option<Amendment> {
     })
 }
 
-/// True if a row fits its table.
+/// True if a row's id, part number and payload are valid for its table.
 pub(super) fn is_valid(row: &VenueCommand) -> bool {
     let is_up_to = |most: u32| (1..=u64::from(most)).contains(&row.id);
     let Some(table) = Table::from_code(row.table) else { return false };

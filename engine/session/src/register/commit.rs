@@ -1,4 +1,4 @@
-//! Stages the steps of a change, and applies them at its Commit.
+//! Collects (*stages*) the steps of a change of the venue, and applies them at its Commit record.
 //!
 //! Inputs -> outputs: Venue records -> rows, amendments, the reports that those cause, a receipt.
 //! Invariants: no other record is applied between a change's first step and its last.
@@ -21,7 +21,7 @@ use gavel_types::{
 
 const STEPS_PER_CALL: usize = 16;
 
-/// The outcome of a change. It is not saved.
+/// The outcome of a change. Snapshots do not hold it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct ChangeReceipt {
     pub request_id: u64,
@@ -30,7 +30,7 @@ pub struct ChangeReceipt {
     pub outcome: Result<(), ChangeRefusal>,
     /// The live orders that the change ended: cancelled, expired, or filled by an uncross.
     pub cancelled: u32,
-    /// False while later records have steps of the change to do; `cancelled` is incomplete then.
+    /// False while later records must still finish the change's work, and add to `cancelled`.
     pub is_finished: bool,
     /// The register's revision after the Commit.
     pub revision: u64,
@@ -41,7 +41,7 @@ pub struct ChangeReceipt {
 pub(super) struct Staged {
     /// The request id of the change's Begin record; 0 if no change is being logged.
     pub(super) request_id: u64,
-    /// The steps logged since Begin, notes and those that found no room included.
+    /// How many steps were logged since Begin, including Note steps and those beyond the limit.
     pub(super) logged: u64,
     pub(super) steps: Vec<VenueCommand>,
     pub(super) note: Vec<u8>,
@@ -54,10 +54,10 @@ pub(super) struct Staged {
 #[derive(Clone, Copy, Debug)]
 struct Applying {
     next: usize,
-    /// How many parts of the step `next` are done, for steps that take several.
+    /// If the step `next` cancels a firm's orders: the session slot at which to continue.
     parts: u32,
     live_before: u32,
-    /// The symbol that the latest steps changed. Subscribers hear of it once, after the last.
+    /// The symbol that the latest steps changed. One notice goes out after the last such step.
     changed: Option<SymbolId>,
     has_ended: bool,
 }
@@ -92,8 +92,8 @@ impl Staged {
 }
 
 impl<M: OrderMachine> Sessioned<M> {
-    /// The outcome of the last Commit. Once the steps that it has left to later records are done,
-    /// it counts the orders that those have ended too.
+    /// The outcome of the last Commit. Once later records have finished the change's work,
+    /// `cancelled` includes the orders that they ended.
     #[must_use]
     pub fn change_receipt(&self) -> Option<ChangeReceipt> {
         let receipt = self.register.receipt?;
@@ -226,7 +226,7 @@ impl<M: OrderMachine> Sessioned<M> {
         StepResult::Done
     }
 
-    /// Derives what follows from the entries in force.
+    /// Updates what is derived from the register: shares, sessions' rights, the next turn.
     fn after_change(&mut self, stamp: Stamp) {
         let changes =
             |table: Table| self.register.staged.steps.iter().any(|it| it.table == table.code());
@@ -302,8 +302,8 @@ impl<M: OrderMachine> Sessioned<M> {
         StepResult::Done
     }
 
-    /// Runs the next of the mass cancels that must precede a step. `parts` of them are done.
-    /// Returns the new count, or `None` if none is left.
+    /// Before a firm's kill switch or mass cancel, cancels the orders of its next session from slot
+    /// `parts` on. Returns the slot after that session; `None` if no session is left.
     fn cancel_for(
         &mut self,
         stamp: Stamp,
@@ -312,7 +312,7 @@ impl<M: OrderMachine> Sessioned<M> {
         out: &mut impl Outbox,
     ) -> Option<(u32, StepResult)> {
         match amendment_of(step)? {
-            // A session of the firm may have orders for other accounts, from before its key joined.
+            // Cancel by session too: orders from before a key joined the firm have other accounts.
             Amendment::FirmControl(OperatorCommand {
                 action: OperatorAction::Kill | OperatorAction::MassCancel,
                 target,

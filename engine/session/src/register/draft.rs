@@ -14,11 +14,11 @@ use gavel_types::{
 };
 use zerocopy::IntoBytes;
 
-/// The revision in a Commit that applies whatever has changed meanwhile.
+/// A Commit that names this revision is never refused as outdated.
 pub(super) const ANY_REVISION: u64 = u64::MAX;
 
-/// The steps of a change. Those about a new symbol must follow its definition before the next
-/// definition, and an instrument's entry must precede the steps that depend on it.
+/// The steps of a change. A new symbol's steps must come after its definition and before any other
+/// definition. An instrument's entry must precede the steps that depend on it.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Draft {
     steps: Vec<VenueCommand>,
@@ -37,7 +37,8 @@ impl Draft {
         self.commands_by(0, request_id, revision, note)
     }
 
-    /// As [`Draft::commands`]. Changes with the same `author` have one share of the audit trail.
+    /// As [`Draft::commands`], with an `author`. A full audit trail trims its busiest authors
+    /// first.
     #[must_use]
     pub fn commands_by(
         &self,
@@ -72,7 +73,7 @@ impl Draft {
         self.put(Table::Calendar, calendar.0.into(), &[text.as_bytes()])
     }
 
-    /// Replaces a calendar's turns. Those that are past have no effect but on [`Draft::align`].
+    /// Replaces a calendar's turns. Past turns do not fire, but [`Draft::align`] reads them.
     pub fn schedule(&mut self, calendar: CalendarId, turns: &[Turn]) -> &mut Self {
         self.put(Table::Schedule, calendar.0.into(), &[turns.as_bytes()])
     }
@@ -94,25 +95,24 @@ impl Draft {
         self.put(Table::Accounts, firm.0.into(), &[accounts.as_bytes()])
     }
 
-    /// Stores a key, and text about it that no rule reads.
+    /// Stores a key, and text about it that the machine keeps but does not read.
     pub fn key(&mut self, key_id: u64, entry: &KeyEntry, text: &str) -> &mut Self {
         self.put(Table::Key, key_id, &[entry.as_bytes(), text.as_bytes()])
     }
 
-    /// Stores a FIX session, and text about it that no rule reads.
+    /// Stores a FIX session, and text about it that the machine keeps but does not read.
     pub fn fix_session(&mut self, fix_id: u64, entry: &FixEntry, text: &str) -> &mut Self {
         self.put(Table::Fix, fix_id, &[entry.as_bytes(), text.as_bytes()])
     }
 
-    /// Replaces a FIX session's rights, and keeps its text. That takes no further row.
+    /// Replaces a FIX session's rights, and keeps its text. This works in a full register too.
     pub fn fix_rights(&mut self, fix_id: u64, entry: &FixEntry) -> &mut Self {
         let step = VenueCommand::new(VenueStep::Revise, fix_id, entry.as_bytes());
         self.steps.push(VenueCommand { table: Table::Fix.code(), ..step });
         self
     }
 
-    /// Busts a trade. `sides` are the buyer and the seller. It is refused while the register has
-    /// an entry for the trade.
+    /// Busts a trade. `sides` are the buyer and the seller. A second bust of a trade is refused.
     pub fn bust(
         &mut self,
         trade: TrdMatchId,

@@ -1,4 +1,5 @@
-//! Tells the inner machine which instruments and firms have ended, so that it reuses their room.
+//! Tells the inner machine which instruments are delisted and which firms have left, so that it can
+//! reuse their *places* (slots) in its fixed-size tables.
 //!
 //! Inputs -> outputs: the steps of a change -> Keep, Delist and Leave amendments.
 //! Invariants: a symbol that a change defines or lists keeps its place throughout that change.
@@ -12,7 +13,7 @@ use gavel_types::{
 };
 
 impl<M: OrderMachine> Sessioned<M> {
-    /// Before the staged change applies, keeps the places of the symbols that it needs.
+    /// Before a change applies, protects the places of the symbols that it needs from reuse.
     pub(super) fn keep_places(&mut self, stamp: Stamp) {
         if self.has_shares() {
             for symbol in self.register.staged.steps.iter().filter_map(kept_by) {
@@ -21,7 +22,7 @@ impl<M: OrderMachine> Sessioned<M> {
         }
     }
 
-    /// After a change is applied, frees the room of the instruments and firms that it has ended.
+    /// After a change, frees the places of the instruments and firms that it delisted or removed.
     pub(super) fn give_back(&mut self, stamp: Stamp) {
         if !self.has_shares() {
             return;
@@ -39,8 +40,8 @@ impl<M: OrderMachine> Sessioned<M> {
         }
     }
 
-    /// Ends the limits and switches of the FIX sessions that the staged change has removed, since
-    /// those would keep their slots.
+    /// Clears the limits, stops and kill switches of the FIX sessions that a change has removed,
+    /// because a session with any of those never frees its slot.
     pub(super) fn release_removed_sessions(&mut self, stamp: Stamp) {
         use OperatorAction::{Release, SetLimits, Start};
         for nth in 0..if self.has_shares() { self.register.staged.steps.len() } else { 0 } {
@@ -57,7 +58,7 @@ impl<M: OrderMachine> Sessioned<M> {
         }
     }
 
-    /// Frees the room of the instruments and firms that had ended under older rules.
+    /// At the upgrade to version 5, frees the places of all delisted instruments and removed firms.
     pub(super) fn give_back_all(&mut self, stamp: Stamp) {
         let rows = &self.register.rows;
         for row in rows.table(Table::Instrument).filter(|row| kept_by(row).is_none()) {

@@ -15,8 +15,8 @@ use gavel_types::{
     Listing, LogRecord, Name, Report, SessionSlot, Side, Stamp, SymbolId, TrdMatchId, planted,
 };
 
-/// The instruments that a list tells between two pauses. Pauses count against the executor's duty
-/// cycle, so the reports of earlier records leave while a long list is made.
+/// Most instruments that are listed between two pauses. A pause can end the executor's duty cycle,
+/// so the reports of earlier records leave while a long list is made.
 const INSTRUMENTS_PER_CALL: usize = 16;
 
 /// The notices of the current record that are not made yet.
@@ -26,7 +26,7 @@ pub(crate) struct Notices {
     pub(crate) may_have_subscribers: bool,
     /// The slots of the subscribers, ascending, and of some sessions that have ceased to be one.
     subscribers: Vec<SessionSlot>,
-    /// A symbol that has changed.
+    /// A symbol that has changed, and of which subscribers have not been told yet.
     pub(crate) changed: Option<SymbolId>,
     /// The symbol that subscribers are being told of, and the next one's place in `subscribers`.
     telling: Option<(SymbolId, usize)>,
@@ -55,7 +55,7 @@ impl Notices {
 }
 
 impl<M: OrderMachine> Sessioned<M> {
-    /// Tells the subscribers of the symbols that have changed. Pauses without setting `pause`.
+    /// Sends subscribers a notice of each changed symbol. The caller must record a pause.
     pub(crate) fn tell(&mut self, stamp: Stamp, out: &mut impl Outbox) -> StepResult {
         while self.notices.may_have_subscribers {
             let next = self.notices.telling.take().or_else(|| {
@@ -128,7 +128,7 @@ impl<M: OrderMachine> Sessioned<M> {
         self.notice_at(symbol, &mut 0)
     }
 
-    /// As [`Self::instrument_notice`], with a guess of the entry's rank among the register's rows.
+    /// As [`Self::instrument_notice`]. `guess` is the entry's likely position in the register.
     fn notice_at(&self, symbol: SymbolId, guess: &mut usize) -> Option<InstrumentNotice> {
         use crate::moves::MoveState::{Discarded, Released};
         let state = self.machine.symbol_state(symbol)?;
@@ -182,9 +182,9 @@ impl<M: OrderMachine> Sessioned<M> {
         }
     }
 
-    /// The session that is told of a bust: the one that traded. If that has ended, has lost its
-    /// key or reads no notices, the firm's first connected one that does, or else its first. A
-    /// FIX session is told of its own busts only.
+    /// The session that is told of a bust: the one that traded. If that has ended, has lost its key
+    /// or reads no notices, another session of the firm that reads notices, preferably one with a
+    /// valid key and a connection. A FIX session is told of its own busts only.
     fn reader_of(&self, side: &BustSide) -> Option<SessionSlot> {
         let reads = |it: &Session| it.reads_notices && !(it.is_finished && it.conn.is_none());
         let is_of_firm = |it: &Session| side.firm != FirmId::NONE && it.firm == side.firm;

@@ -4,7 +4,7 @@
 //! Inputs -> outputs: applied changes and requests -> whether a change's revision is still good.
 //! Invariants: a stop overwrites no definition, band or limit, so no request of the order port
 //! outdates it. Nothing is remembered before version 5 of the rules.
-//! Limits: subjects share [`SUBJECTS`] counters; two that collide merely outdate each other.
+//! Limits: settings are hashed to [`SUBJECTS`] counters; a collision only outdates a change early.
 
 use gavel_contract::{BadState, StateSink, StateSource};
 use gavel_types::{
@@ -23,7 +23,7 @@ enum Subject {
     FirmLimits,
 }
 
-/// Each field is the number of the last audit entry that changed its subject.
+/// When each part of the venue last changed, as a *revision*: the number of an audit entry.
 #[derive(Clone, Debug)]
 pub(super) struct Revisions {
     /// The last change of anything in the venue.
@@ -39,7 +39,7 @@ impl Revisions {
         Self { any: revision, entries: revision, subjects: [revision; SUBJECTS] }
     }
 
-    /// Writes the table. While all subjects have one revision, it writes that once.
+    /// Writes the revisions to a snapshot. If all subjects have the same one, it is written once.
     pub(super) fn save(&self, out: &mut impl StateSink) {
         let is_uniform = self.subjects.iter().all(|it| *it == self.subjects[0]);
         out.put([self.any, self.entries, is_uniform.into()].as_bytes());

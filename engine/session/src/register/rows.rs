@@ -1,7 +1,8 @@
-//! The register's rows, sorted by table, id and part, in memory that is allocated once.
+//! The register's rows, sorted by table, id and part, in memory that is allocated once. A row's
+//! *rank* is its position in that order.
 //!
-//! The order is a gap buffer: the unused room lies where the last row came or went. The rows of an
-//! entry, and entries with neighbouring ids, therefore move nothing.
+//! The order is a gap buffer: the unused room lies where a row was last added or removed. Storing
+//! the rows of one entry, or entries with neighbouring ids, therefore moves no other row.
 //!
 //! Invariants: an entry's parts are 0, 1, 2 ... without a gap.
 //! Limits: the capacity given. An edit moves four bytes for each row between it and the last edit.
@@ -15,7 +16,7 @@ use gavel_types::{Table, VenueCommand, VenueStep};
 #[derive(Clone, Debug)]
 pub(super) struct Rows {
     slab: Vec<VenueCommand>,
-    /// Outside `gap`: the places in `slab` that are in use, in the rows' order.
+    /// Indexes into `slab`, in the rows' sort order. The elements within `gap` are unused.
     sorted: Vec<u32>,
     gap: Range<usize>,
     free: Vec<u32>,
@@ -33,7 +34,7 @@ impl Rows {
         self.slab.resize(self.sorted.len(), VenueCommand::new(VenueStep::Put, 1, &[]));
     }
 
-    /// Takes over the rows of a table that is no larger, without allocating.
+    /// Replaces the rows by those of `other`. It allocates nothing unless `other` is larger.
     pub(super) fn copy_from(&mut self, other: &Self) {
         self.slab.clone_from(&other.slab);
         self.sorted.clone_from(&other.sorted);

@@ -1,8 +1,8 @@
 //! Limits, stops and kill switches of a session that is named by its id.
 //!
 //! Inputs -> outputs: a SessionControl step -> the same command for the session's slot.
-//! Invariants: a session that does not exist yet gets a slot as a dormant one, so its first order
-//! is checked. A dormant session that loses its last control gives its slot back.
+//! Invariants: a session that does not exist yet gets a placeholder slot, so its first order is
+//! checked. The placeholder is freed once it has no limit, stop or kill switch left.
 
 use super::check::ChangeRefusal;
 use crate::Sessioned;
@@ -45,8 +45,8 @@ impl<M: OrderMachine> Sessioned<M> {
         let is_new =
             self.slot(&uuid).is_none() && restricts(control) && self.finds_room(stamp.time, &ask);
         if is_new {
-            // The new session's first report makes the stores forget those of the slot's former
-            // session.
+            // Creating the session makes a report, on which the report store drops the reports of
+            // the slot's previous session.
             self.create(stamp, &ask, out);
         }
         let Some(slot) = self.slot(&uuid) else { return StepResult::Done };

@@ -2,7 +2,7 @@
 //!
 //! Inputs -> outputs: a firm's new order -> it goes on, or is rejected as BookFull.
 //! Invariants: everything here follows from the register and the sessions, so it is not saved.
-//! Limits: an order costs one comparison until the table is crowded or holds as many orders as the
+//! Limits: an order costs one comparison until the table is 3/4 full or holds as many orders as the
 //! smallest fixed share. From then on it may read a count of each session of its firm.
 //! Not here: the shares of sessions and connections (places.rs), of levels and positions (the inner
 //! machine), of accounts and rows (gavel-venue).
@@ -33,7 +33,7 @@ pub(crate) struct OrderShares {
     /// The number of live orders in the venue below which no firm's share needs to be checked.
     checked_from: u32,
     has_default: bool,
-    /// By firm: its fixed share or 0, and the first of its sessions.
+    /// By firm: its fixed share of live orders (0 if none), and the head of its list of sessions.
     firms: Vec<(u32, SessionSlot)>,
     /// Each session slot's neighbours in its firm's list.
     links: Vec<Link>,
@@ -98,7 +98,7 @@ impl<M: OrderMachine> Sessioned<M> {
             .orders_max
     }
 
-    /// True if the order could rest or be deferred, and its session's firm has used up its share.
+    /// True if the order could stay live, resting or queued, and its firm has used up its share.
     #[inline(always)]
     pub(crate) fn exceeds_share(&self, record: &LogRecord, order: &NewOrder) -> bool {
         self.machine.all_live_orders() >= self.order_shares.checked_from

@@ -15,7 +15,7 @@ use zerocopy::{FromBytes, FromZeros, Immutable, IntoBytes, TryFromBytes};
 #[derive(FromBytes, IntoBytes, Immutable)]
 #[repr(C)]
 struct Head {
-    /// The time up to which turns are applied.
+    /// The log time up to which the calendars' turns have been applied.
     turned: Nanos,
     rows: u64,
     request_id: u64,

@@ -23,21 +23,21 @@ const SYMBOLS_PER_CALL: usize = 64;
 
 #[derive(Debug)]
 pub(crate) struct Turns {
-    /// The first turn after `done`, or [`NEVER`].
+    /// The time of the first turn after `done`, or [`NEVER`].
     pub(crate) due: Nanos,
     /// All turns up to this time are applied.
     pub(super) done: Nanos,
     /// The time up to which turns were applied before the last pass over the symbols, and the time
     /// of that pass. Rules before version 5 do not keep it.
     pub(super) last_pass: [Nanos; 2],
-    /// The progress of a pass over the symbols: twice the number of the next symbol, plus 1 once
-    /// that symbol's day has ended.
+    /// The next step of the running pass over the symbols. Step 2n ends the trading day of the n-th
+    /// symbol, and step 2n + 1 sets its new phase.
     pass: Option<usize>,
     /// The due turns of each calendar, during a pass.
     by_calendar: Vec<Due>,
     /// The due turns of the symbol that the pass has reached.
     of_symbol: Due,
-    /// The likely rank of the next symbol's row in the register. A wrong one only costs a search.
+    /// The likely position of the next symbol's row in the register. A wrong one costs a search.
     next_row: usize,
 }
 
@@ -64,7 +64,7 @@ impl Turns {
         }
     }
 
-    /// Takes all turns up to `done` as applied, and finds the next.
+    /// Marks all turns up to the time `done` as applied, and finds when the next is due.
     pub(super) fn go_on(&mut self, register: &Register, done: Nanos) {
         let turns = calendars(register).flat_map(|calendar| register.schedule(calendar));
         let due = turns.map(|turn| turn.at()).filter(|at| *at > done).min();
@@ -179,8 +179,8 @@ impl<M: OrderMachine> Sessioned<M> {
         self.machine.apply(&LogRecord { stamp, command }, &mut numbering)
     }
 
-    /// The time up to which calendars' turns had been applied before the present ones. `None`
-    /// unless a record of this time fires turns, or may continue their phase changes.
+    /// A time just before the turns that a record at `now` fires, or whose phase changes it may
+    /// continue: the time up to which turns were applied before them. `None` if there are none.
     #[must_use]
     #[inline]
     pub fn turned_before(&self, now: Nanos) -> Option<Nanos> {
@@ -200,7 +200,7 @@ impl<M: OrderMachine> Sessioned<M> {
         }
     }
 
-    /// Applies an Align step.
+    /// Moves a listed symbol to its calendar's current phase; a halted one only with `ends_halt`.
     pub(super) fn align(
         &mut self,
         stamp: Stamp,

@@ -105,7 +105,7 @@ fn step(random: &mut Random, venue: &Cluster, draft: &mut Draft) {
     };
 }
 
-/// Lists or delists a contract, or sets a firm's shares.
+/// Adds a random step that lists or delists an instrument, or sets a firm's shares.
 fn step_of_tables(random: &mut Random, venue: &Cluster, draft: &mut Draft) {
     let (id, firm) = (random.between(3, 6) as u32, FirmId(random.between(1, 2) as u32));
     let [orders, levels, positions] = [40, 4, 3].map(|most| random.below(most) as u32);
@@ -116,7 +116,7 @@ fn step_of_tables(random: &mut Random, venue: &Cluster, draft: &mut Draft) {
     };
 }
 
-/// With `is_tight`, the firms share tables that are often full.
+/// Runs one seed's orders and changes. With `is_tight`, the book's tables are small and often full.
 fn run(seed: u64, is_tight: bool) {
     let (orders_max, levels_max, pages_max) = (24, 3, 4 + seed as u32 % 8);
     let (symbols_max, accounts_max, positions_max) = (4, 2, 6);

@@ -1,4 +1,4 @@
-//! What has ended gives its room back: delisted instruments, their positions, and accounts.
+//! Tests that the table slots of delisted instruments, their positions, and accounts are reused.
 
 use crate::cluster::{ADMIN, Cluster, OTHER, SYMBOL, plan, zeroed};
 use crate::venue::{admit_firms, bust, entry, firm, order};
@@ -8,7 +8,7 @@ use gavel_types::OperatorAction::{Kill, MassCancel, Release, SetLimits};
 use gavel_types::*;
 use gavel_wire::client::Application;
 
-/// Two planned symbols and places for two more; the first firm has a position limit.
+/// A venue with two configured symbols and room for two more. Firm 1 has a position limit.
 fn small() -> Cluster {
     let plan =
         BookPlan { symbols_max: 4, positions_max: 2, accounts_max: 2, ..plan(&[SYMBOL, OTHER]) };

@@ -22,7 +22,7 @@ pub(crate) fn order(name: u64, side: Side, qty: u64, price: i64) -> NewOrder {
     NewOrder { qty: Qty(qty), ..limit(name, side, price * UNIT) }
 }
 
-/// A message as ITCH's letter and its numbers; one of the wide channel begins with `w`.
+/// A message as text: its ITCH type letter, then its fields. The prefix `w` marks the wide channel.
 fn words(sent: &FeedMessage) -> String {
     let wide = if sent.channel == FeedChannel::Wide { "w" } else { "" };
     let Some(message) = decode(sent.channel, sent.bytes()) else { return format!("{wide}end") };

@@ -1,4 +1,4 @@
-//! A new session and a renamed instrument are told in steps, while large books trade.
+//! Tests that the feed republishes large, trading books in steps after a new session or a rename.
 
 use crate::cluster::{ADMIN, Cluster, OTHER, SYMBOL, phase, zeroed};
 use crate::feed::{on_itch, order};
@@ -17,7 +17,7 @@ const TRADED: [SymbolId; 3] = [SYMBOL, OTHER, SymbolId(SYMBOLS)];
 /// An order's instrument, side code, price and quantity.
 type Shown = (u32, u8, Price, Qty);
 
-/// A subscriber of one channel, which takes no message that does not fit its books.
+/// A subscriber of one channel. It panics on a message that contradicts its books.
 #[derive(Clone, Debug, Default, PartialEq)]
 struct Subscriber {
     instruments: BTreeMap<u32, TradingState>,
@@ -25,7 +25,7 @@ struct Subscriber {
 }
 
 impl Subscriber {
-    /// Returns the volume that the message prints.
+    /// Applies a message to the books, and returns the traded volume that it reports.
     fn apply(&mut self, channel: FeedChannel, bytes: &[u8]) -> u64 {
         let Some(message) = decode(channel, bytes) else { return 0 };
         let at = message.instrument;
@@ -93,7 +93,7 @@ impl Run {
         run
     }
 
-    /// Enters an order. It trades if its price reaches far enough beyond the middle.
+    /// Enters a random order, priced `reach` ticks more aggressively than a passive one.
     fn enter(&mut self, reach: u64) {
         let (random, name) = (&mut self.random, self.next_name);
         let (side, away) = (random.pick(Side::ALL), random.between(1, 6) as i64 - reach as i64);
@@ -172,7 +172,7 @@ impl Run {
         }
     }
 
-    /// Gives the subscribers the new messages, and checks what holds after every record.
+    /// Applies the new messages and returns their count. The books must match the feed's snapshot.
     fn check(&mut self) -> usize {
         for (_, report) in self.venue.reports.drain(..) {
             if let Ok(ReportBody::Trade(fill)) = report.parse() {
@@ -194,7 +194,7 @@ impl Run {
         messages.len()
     }
 
-    /// Lets Ticks finish the work, and checks that the feed then shows every queue in its order.
+    /// Applies Ticks until the feed shows every order of the book. Returns the number of Ticks.
     fn finish(&mut self) -> usize {
         let mut ticks = 0;
         self.check();
@@ -214,7 +214,7 @@ impl Run {
             let all = std::iter::successors(after(OrderId(0)), |it| after(it.order_id));
             all.filter(|it| it.flags == 0).map(|it| (it.side, it.price, it.qty)).collect()
         });
-        // A peak that is refilled in its place looks like a new order, so peaks are sorted.
+        // Ignore where icebergs' peaks are queued: the feed shows a refill in place as a new order.
         let sorted = |mut books: Vec<Vec<(u8, Price, Qty)>>| {
             let place = |it: &(u8, Price, Qty)| (it.0, it.1, it.2.min(Qty(3)));
             books.iter_mut().for_each(|orders| orders.sort_by_key(place));

@@ -8,7 +8,7 @@ use gavel_types::limits::{AUDIT_BYTES_MAX, AUDIT_ENTRIES_KEPT, NOTE_BYTES_MAX};
 use gavel_types::*;
 use gavel_wire::client::Application;
 
-/// Two firms under the default shares, each with one connected session of sixteen.
+/// A venue with 16 session slots and default shares. Each of its two firms has one session.
 pub(crate) fn sharing(plan: BookPlan) -> Cluster {
     let mut venue = admit_firms(Cluster::with_slots(plan, 16));
     venue.must(|draft| draft.settings(&SettingsEntry { sharing: Sharing::On, ..zeroed() }));
@@ -19,7 +19,7 @@ fn is_connected(venue: &Cluster, client: u8) -> bool {
     venue.fast.sessions().iter().any(|it| it.conn == Some(ConnId(client.into())))
 }
 
-/// Runs a firm's script in a new session for each client. Returns how many got in.
+/// Connects and disconnects each client; with `rests` it leaves an order. Returns how many got in.
 fn scripts(venue: &mut Cluster, firm: u8, clients: std::ops::Range<u8>, rests: bool) -> usize {
     let got_in = clients.filter(|&client| {
         venue.connect(client, firm.into(), 0);

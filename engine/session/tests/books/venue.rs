@@ -102,7 +102,7 @@ impl Cluster {
         self.change(write).unwrap();
     }
 
-    /// Establishes the session of `client` again, as a client of schema version 3 or 2.
+    /// Establishes the session of `client` again with this key. True if that is accepted.
     pub(crate) fn reconnect(&mut self, client: u8, key_id: u64, reads_notices: bool) -> bool {
         let (uuid, conn) = (SessionUuid([client; 16]), ConnId(client.into()));
         self.apply(Command::disconnect(
@@ -134,7 +134,7 @@ impl Cluster {
         self.fast.machine().symbol_state(symbol).unwrap().phase
     }
 
-    /// The reports since the last call, in words, each after its client.
+    /// The reports since the last call, each as text of the form `CLIENT: WHAT`.
     pub(crate) fn heard(&mut self) -> Vec<String> {
         let words = |(client, report): (u8, Report)| {
             let what = match report.parse().unwrap() {
@@ -160,7 +160,7 @@ impl Cluster {
         std::mem::take(&mut self.reports).into_iter().map(words).collect()
     }
 
-    /// Enters an order, and returns what it caused.
+    /// Enters an order, and returns its reports as [`Self::heard`] does.
     pub(crate) fn try_order(&mut self, client: u8, order: NewOrder) -> Vec<String> {
         self.heard();
         self.enter(client, order);
