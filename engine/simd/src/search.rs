@@ -76,7 +76,7 @@ fn rposition_by(tags: &[u16], wanted: u16, equal: impl Fn(&Block) -> u32) -> Opt
         }
         rest = before;
     }
-    // The first block covers the remainder, and otherwise only tags that did not match.
+    // Less than a block is left. Search the whole first block: its other tags are known to differ.
     equal(first).checked_ilog2().map(|lane| lane as usize)
 }
 
@@ -122,7 +122,7 @@ mod tests {
     use proptest::prelude::*;
 
     proptest! {
-        /// Searches again before each match, so that lengths, alignments and lanes all vary.
+        /// Repeats the search on the tags before each match, so that lengths and lanes vary.
         #[test]
         fn every_instruction_set_finds_what_the_scalar_search_finds(
             mut tags in proptest::collection::vec(any::<u16>(), 0..600),

@@ -124,13 +124,13 @@ pub(crate) fn plain_lines(text: &str) -> String {
     plain
 }
 
-/// Line (from 1) of what follows these bytes, whatever ends its lines.
+/// The number (from 1) of the line in which `before` ends. Lines may end with LF, CR or both.
 fn line_after(before: &[u8]) -> usize {
     let count = |end: u8| before.iter().filter(|byte| **byte == end).count();
     count(b'\n').max(count(b'\r')) + 1
 }
 
-/// The UTF-16 that a file's first bytes announce; None for UTF-8 and code pages.
+/// Detects UTF-16 from a file's first bytes; `None` for other text. Refuses archives and the like.
 fn encoding(head: &[u8]) -> Result<Option<&'static Encoding>, Flaw> {
     const UNPACK: &str = "Unpack it first";
     let (what, fix) = match head {

@@ -35,7 +35,7 @@ pub use table::{Row, Table};
 #[cfg(feature = "times")]
 pub use time::{parse_utc, utc, utc_now};
 
-/// Longest line. The longest in a recorded trading day lists one order's fills, at 25 bytes each.
+/// Most bytes of a line. A recorded trading day has an order's fills on one line, at 25 bytes each.
 pub const LINE_BYTES_MAX: usize = 1 << 20;
 
 /// Longest text after decompression. It bounds what a small compressed file may expand to.

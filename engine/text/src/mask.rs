@@ -9,7 +9,7 @@ use std::path::Path;
 /// The text that replaces a secret.
 pub const MASK: &str = "(hidden)";
 
-/// The shortest token, and so the shortest run of hexadecimal digits that is taken for a secret.
+/// The shortest run of hexadecimal digits that is taken for a secret. No access token is shorter.
 const HEX_CHARS_MIN: usize = 16;
 /// The shortest run of letters and digits that is taken for a secret. It is longer than the symbol
 /// of a listed option, which has 21 characters.
@@ -45,7 +45,7 @@ fn is_random(word: &str) -> bool {
     is_base64 || word.split(|it: char| !it.is_ascii_alphanumeric()).any(is_random_run)
 }
 
-/// True if a key of TOML or JSON, or a text with such keys, speaks of a secret.
+/// True if the text contains "password", "secret" or "token", in upper or lower case.
 #[must_use]
 pub fn names_secret(text: &str) -> bool {
     let has =
@@ -53,7 +53,7 @@ pub fn names_secret(text: &str) -> bool {
     has(b"password") || has(b"secret") || has(b"token")
 }
 
-/// A message of serde about `input`, without the value that it quotes if that may be a secret.
+/// Masks secrets in `said`, an error message of serde about `input`.
 #[must_use]
 pub fn parser_message(said: &str, input: &str) -> String {
     match said.rsplit_once(", expected") {

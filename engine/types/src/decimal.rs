@@ -11,8 +11,8 @@ const DECIMALS: usize = 9;
 pub struct Decimal(pub i128);
 
 impl Price {
-    /// The price as a decimal number. `Price` itself displays its count of billionths, and released
-    /// programs print that.
+    /// The price for display as a decimal number. `Price` itself displays its count of billionths,
+    /// which the output of released programs depends on.
     #[must_use]
     pub const fn decimal(self) -> Decimal {
         Decimal(self.0 as i128)

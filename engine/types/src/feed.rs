@@ -21,13 +21,13 @@ code! {
     FeedChannel {
         /// Nasdaq TotalView-ITCH 5.0.
         Itch = 0,
-        /// SBE with Gavel's own widths, for instruments that ITCH cannot hold.
+        /// SBE messages with 64-bit prices and quantities, for instruments that ITCH cannot hold.
         Wide = 1,
     }
 }
 
 impl FeedChannel {
-    /// Both channels, by their codes.
+    /// Both channels, in the order of their codes.
     pub const BOTH: [Self; 2] = [Self::Itch, Self::Wide];
 
     /// The channel's name in the configuration, the admin API and on the command line.
@@ -70,7 +70,7 @@ impl FeedChannel {
 }
 
 code! {
-    /// A step of a session of the feed. The codes are ITCH's.
+    /// The event code of ITCH's System Event message, which marks a stage of the feed's session.
     SystemEventCode {
         StartOfMessages = b'O',
         /// Sent after the messages that announce the instruments and their states.

@@ -1,4 +1,4 @@
-//! The condition behind which a crate keeps a planted bug, for tests of the checkers.
+//! The switch for *planted* bugs: deliberate ones, which test that the simulator finds them.
 
 /// True if the field `mutation` of `$owner` holds this variant of the calling crate's `Mutation`.
 ///

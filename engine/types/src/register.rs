@@ -23,7 +23,7 @@ code! {
         Settings = 1,
         /// By symbol: an [`InstrumentEntry`].
         Instrument = 2,
-        /// By calendar: its definition as text, which no rule reads.
+        /// By calendar: its definition as text, which the machine does not read.
         Calendar = 3,
         /// By calendar: its [`Turn`]s, ascending.
         Schedule = 4,
@@ -31,11 +31,11 @@ code! {
         Firm = 5,
         /// By firm: its accounts.
         Accounts = 6,
-        /// By key id: a [`KeyEntry`], then text that no rule reads.
+        /// By key id: a [`KeyEntry`], then text that the machine does not read.
         Key = 7,
         /// By TrdMatchID: a [`BustEntry`], then a [`BustSide`] for the buyer and the seller.
         Bust = 8,
-        /// By [`SessionUuid::fix_id`]: a [`FixEntry`], then text that no rule reads.
+        /// By [`SessionUuid::fix_id`]: a [`FixEntry`], then text that the machine does not read.
         Fix = 9,
         /// By firm: a [`SharesEntry`].
         Shares = 10,
@@ -109,17 +109,17 @@ macro_rules! row {
 }
 
 row! {
-    /// What holds for the whole venue.
+    /// The settings of the whole venue.
     #[derive(Default)]
     SettingsEntry {
         /// The calendar of every symbol that has no entry.
         calendar: CalendarId,
-        /// Only a key of the register that is not revoked opens a session.
+        /// If true, a session can be opened only with a key of the register that is not revoked.
         requires_keys: bool,
         sharing: Sharing,
         /// Must be zero.
         reserved: [u8; 2],
-        /// The connections that firms share; 0 unless the primary has fewer of them than sessions.
+        /// How many connections the firms share; 0 if the primary has one for every session.
         connections_max: u32,
     }
 }
@@ -142,7 +142,7 @@ row! {
         /// The self-trade prevention for the firm's orders that ask for the default. With any value
         /// but `Default`, all the firm's accounts count as one owner.
         stp: StpInstruction,
-        /// The firm has left the venue. The entry stays for its name.
+        /// True if the firm has left the venue. Its entry stays, to keep its name on record.
         has_left: bool,
         /// Must be zero.
         reserved: [u8; 2],
@@ -153,20 +153,20 @@ row! {
     /// The shares that an operator has set for a firm; 0 where none is set.
     #[derive(Default)]
     SharesEntry {
-        /// Sessions, connected or not.
+        /// Most sessions, connected or not.
         sessions: u32,
-        /// Sessions with a connection.
+        /// Most sessions with a connection.
         connections: u32,
-        /// Live orders.
+        /// Most live orders.
         orders: u32,
-        /// Orders that the firm has added to books while the tables of price levels or pages were
-        /// nearly full.
+        /// Most resting orders that the firm has entered while the books' room for price levels was
+        /// nearly used up.
         levels: u32,
-        /// Counted positions, of the firm and of its accounts.
+        /// Most positions that are tracked for risk limits, of the firm and of its accounts.
         positions: u32,
-        /// Accounts that the firm owns.
+        /// Most accounts that the firm may own.
         accounts: u32,
-        /// Rows of the register that the firm's accounts, keys and FIX sessions take.
+        /// Most rows of the register that the firm's accounts, keys and FIX sessions may take.
         rows: u32,
     }
 }
@@ -217,7 +217,7 @@ row! {
         qty: Qty,
         symbol: SymbolId,
         day: TradingDay,
-        /// The scale of `qty`. It is used only after the symbol's definition has been dropped.
+        /// The decimal places of `qty`. Used only once the symbol's definition has been dropped.
         qty_scale: u8,
         /// Must be zero.
         reserved: u8,
@@ -239,8 +239,8 @@ row! {
     }
 }
 row! {
-    /// An instant at which a calendar changes the phase of its instruments. A calendar's turns
-    /// end with one to Closed.
+    /// An instant at which a calendar changes the phase of its instruments. A calendar's last turn
+    /// begins the phase Closed.
     Turn {
         /// Seconds since 1970 (UTC); 0 in the padding of the last row.
         at_s: u32,

@@ -13,7 +13,7 @@ const HELD_PER_FREE: u64 = 3;
 pub enum Share {
     /// The firm may fill the table.
     Unlimited,
-    /// The firm may hold three times what is free.
+    /// The firm may hold up to three times as many places of the table as are still free.
     Default,
     /// The firm may hold this many places.
     Fixed(u32),

@@ -15,9 +15,9 @@ use jiff::tz::{AmbiguousOffset, Offset, TimeZone};
 use jiff::{SignedDuration, Timestamp};
 use std::collections::{BTreeMap, BTreeSet};
 
-/// The days ahead for which a new schedule has turns.
+/// A newly computed schedule (a calendar's list of turns) reaches this many days ahead.
 const SCHEDULE_DAYS: u32 = 100;
-/// The days back for which a new schedule has turns, so that the last trading day is among them.
+/// A new schedule reaches this many days back, so that it includes the latest trading day.
 const PAST_DAYS: u32 = 14;
 const BREAKS_MAX: usize = 8;
 /// Most holidays, and most half days, of one calendar.
@@ -43,7 +43,7 @@ pub(crate) struct Rules {
 }
 
 impl Rules {
-    /// Checks everything but the zone, which depends on the host.
+    /// Validates a calendar's document, except for its time zone, which depends on the host.
     pub(crate) fn parse(given: &Calendar) -> Result<Self, Flaw> {
         let (weekdays, day) = (weekdays(given.weekdays.as_deref())?, day(given)?);
         let (mut holidays, mut half_days, mut halves) =
@@ -118,7 +118,7 @@ impl Rules {
     }
 }
 
-/// The calendar that does what these `[[hours]]` do.
+/// Converts an `[[hours]]` section of a node's configuration to a calendar.
 pub(crate) fn of_hours(name: &str, hours: &TradingHours) -> Calendar {
     let sign = if hours.utc_offset_s < 0 { '-' } else { '+' };
     Calendar {
@@ -223,7 +223,7 @@ fn next_after(before: u32, time: u32) -> u32 {
     before + (time + DAY_S - 1 - before % DAY_S) % DAY_S + 1
 }
 
-/// An ordinary day, cut off at the end of a half day.
+/// The phases of a half day: those of the ordinary `day`, cut off at the earlier end.
 fn shorten(day: &Day, half: &HalfDay) -> Result<Day, Flaw> {
     let start_of = |phase| day.iter().find(|(_, it)| *it == phase).map(|(at, _)| *at);
     let (begins, usual_end) =
@@ -284,7 +284,7 @@ fn time(key: &'static str, text: &Option<Scalar>) -> Result<Option<u32>, Flaw> {
     given.map(|text| time_of_day(&text.0).ok_or_else(|| flaw(text))).transpose()
 }
 
-/// Seconds after midnight; 24:00 is midnight.
+/// Parses `HH:MM` or `HH:MM:SS` into seconds after midnight. `24:00` gives 0.
 pub(crate) fn time_of_day(text: &str) -> Option<u32> {
     let number = |part: &str| {
         part.parse::<u32>().ok().filter(|it| *it < 60 && part.len() <= 2 && !part.starts_with('+'))

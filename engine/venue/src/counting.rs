@@ -1,7 +1,7 @@
 //! Finds the accounts and firms whose resting orders are to be counted before a change.
 //!
-//! The book counts a party's orders from its first limit on, in steps. An order under a limit on
-//! live orders or position cannot wait for those steps, and would have its record finish them.
+//! The book counts an account's or a firm's orders over several records once it gets a limit. A new
+//! order that needs the count would force all that work into one record, so counting goes first.
 
 use crate::InForce;
 use gavel_session::register::Draft;
@@ -13,7 +13,7 @@ use gavel_types::{
 const COUNTED_AT_ONCE_MAX: u64 = 8_192;
 
 impl InForce {
-    /// The resting orders of all instruments.
+    /// The number of resting orders in all instruments.
     #[must_use]
     pub fn orders(&self) -> u64 {
         self.symbols.values().map(|(_, orders)| u64::from(*orders)).sum()

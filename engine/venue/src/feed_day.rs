@@ -7,8 +7,8 @@ use jiff::Timestamp;
 
 const HALF_DAY_NS: i128 = 12 * 3_600_000_000_000;
 
-/// The date at `now` in a zone, as the decimal number YYMMDD, and its midnight. Midnight is taken
-/// as twelve hours before noon, so that trading hours read as on the wall after the clocks change.
+/// The date at `now` in a zone, as the decimal number YYMMDD, and its midnight. That is taken as
+/// noon less 12 hours, so that daytime timestamps match local time on the day of a clock change.
 ///
 /// # Errors
 /// If the host does not know the zone.

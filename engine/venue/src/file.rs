@@ -31,7 +31,7 @@ const DECIMALS: [&str; 9] = [
 const WHOLES: [&str; 2] = ["id", "qty_scale"];
 const WORDS: [&str; 3] = ["stp", "state", "band_action"];
 const NAMES: [&str; 2] = ["name", "calendar"];
-/// Other titles of columns.
+/// Alternative column titles, each with the standard title that it means.
 const ALIASES: [(&str, &str); 5] = [
     ("symbol", "name"),
     ("ticker", "name"),
@@ -136,7 +136,7 @@ fn with_first_fields(text: &str) -> String {
     text.split_inclusive(['\n', '\r']).map(quoted).collect()
 }
 
-/// The instruments of a table, and the place of each. An empty field is left out.
+/// Reads a table's instruments, and the file and line of each. An empty field counts as not given.
 fn table(mut table: Table) -> Result<(Vec<Instrument>, Vec<String>)> {
     let columns = table.next_row()?.map_or(Ok(Vec::new()), |row| columns(&row));
     let columns = columns.map_err(|why| anyhow!("{}: {why:#}.", table.place()))?;
@@ -149,7 +149,7 @@ fn table(mut table: Table) -> Result<(Vec<Instrument>, Vec<String>)> {
     Ok((instruments, places))
 }
 
-/// The key of each column; `None` for remarks, and for one without a title, such as a row's index.
+/// The instrument field that each column sets; `None` for a column of remarks or without a title.
 fn columns(titles: &Row<'_>) -> Result<Vec<Option<&'static str>>> {
     let known = || NAMES.iter().chain(&WHOLES).chain(&DECIMALS).chain(&WORDS).copied();
     // The error does not show a first row that has only one field: the user may have given a file

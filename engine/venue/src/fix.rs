@@ -1,7 +1,7 @@
 //! What the definition of a FIX session means: its id, its password and its resets.
 //!
-//! Invariants: a session's id follows from all that must not change, so a firm never finds another
-//! firm's reports in its session.
+//! Invariants: a session's id is a hash of its version, comp ids, firm and kind, so a firm never
+//! finds another firm's reports in its session.
 //! Limits: [`FIX_SESSIONS_MAX`], [`ACCOUNT_NAMES_MAX`].
 //! Source: RFC 8018 (PBKDF2).
 
@@ -20,9 +20,9 @@ pub const FIX_SESSIONS_MAX: usize = 8_192;
 /// Most accounts to which one session gives names.
 pub const ACCOUNT_NAMES_MAX: usize = 10_000;
 
-/// The TargetCompID of a session that names none, and of an open gateway.
+/// The TargetCompID of a session that sets none, and of a gateway that takes unregistered sessions.
 pub const DEFAULT_TARGET: &str = "GAVEL";
-/// The BeginStrings; the first is that of a session that names none.
+/// The supported values of BeginString. The first is the default.
 pub const VERSIONS: [&str; 3] = ["FIX.4.4", "FIX.4.2", "FIXT.1.1"];
 /// The values of `cancel_on_disconnect`, in the order of CancelOnDisconnectType.
 pub const CANCEL_TYPES: [&str; 4] = ["never", "disconnect", "logout", "both"];
@@ -45,7 +45,7 @@ pub fn comp_ids(session: &FixSession) -> CompIds<'_> {
         .map(|it| it.as_deref().unwrap_or_default())
 }
 
-/// True if the credentials with which a firm has logged on under `old` may not hold under `new`.
+/// True if `new` sets another password or certificate than `old`, so earlier logons may be invalid.
 #[must_use]
 pub fn withdraws(old: &FixSession, new: &FixSession) -> bool {
     let is_new = |old: &Option<String>, new: &Option<String>| new.is_some() && new != old;
@@ -92,7 +92,7 @@ impl PasswordHash {
         Some(Self { iterations: NonZeroU32::new(iterations)?, salt: hex(salt)?, hash })
     }
 
-    /// True for the password that was hashed. The time that it takes says nothing about the hash.
+    /// True if `password` is the one that was hashed. The comparison takes constant time.
     #[must_use]
     pub fn admits(&self, password: &[u8]) -> bool {
         let (salt, hash) = (self.salt.to_be_bytes(), self.hash.map(u128::to_be_bytes));

@@ -36,7 +36,7 @@ const VALUE_CHARS_MAX: usize = 120;
 /// What a plan needs of the node.
 #[derive(Clone, Copy, Debug)]
 pub struct Context {
-    /// UTC.
+    /// The current time (UTC).
     pub now: Nanos,
     /// Says whether 32 bytes are a public key that may be trusted.
     pub is_key: fn(&[u8; 32]) -> bool,
@@ -52,15 +52,15 @@ pub struct Plan {
     pub clearing: Draft,
     /// Each difference in a sentence; empty if the venue is as requested.
     pub changes: Vec<String>,
-    /// The change sets limits or bands, or takes a key or an account from a firm that has controls,
-    /// or removes a FIX session that has some.
+    /// True if the change affects risk controls: it sets limits, bands or shares, takes a key or an
+    /// account from a firm with limits or a stop, or removes a FIX session with those.
     pub touches_risk: bool,
     /// The change lets somebody administer the venue through the order port, act for every FIX
     /// session, or read the drop copy of the whole venue.
     pub grants_admin: bool,
     /// The ids of the FIX sessions whose password or certificate the change withdraws.
     pub withdrawn_fix: Vec<u64>,
-    /// The instruments, calendars, firms and keys that the request does not name.
+    /// How many existing instruments, calendars, firms, keys and FIX sessions the request omits.
     pub left_out: usize,
 }
 
@@ -81,7 +81,7 @@ struct Planner<'a> {
     plan: Plan,
 }
 
-/// An entry of a request.
+/// Where an entry stands in a request, for error messages.
 #[derive(Clone)]
 struct Place {
     section: &'static str,
@@ -120,8 +120,8 @@ pub fn plan_ahead(
     Ok((plan, after))
 }
 
-/// Plans a [quick stop](VenueChange::is_quick_stop), and returns the state after it too. It needs
-/// only the register's entries and the settings that it overwrites to be current.
+/// Plans a [quick stop](VenueChange::is_quick_stop), and returns the state after it too. `venue`
+/// may be out of date, except for the register's entries and the settings that the stop overwrites.
 ///
 /// # Errors
 /// As [`plan`].
@@ -223,7 +223,7 @@ impl<'a> Planner<'a> {
         Self { before, after: before.clone(), context, expects, plan: Plan::default() }
     }
 
-    /// Notes the changes by which an operator could evade the controls of another role.
+    /// Sets [`Plan::grants_admin`] and [`Plan::touches_risk`] for changes of keys and accounts.
     fn note_rights(&mut self) {
         let (before, after) = (self.before, &self.after);
         let is_controlled =
@@ -364,7 +364,7 @@ fn check_name(key: &'static str, name: &str) -> Result<(), Flaw> {
     Err(Flaw { key, what, fix })
 }
 
-/// The fields in which two documents differ, as `key old -> new`; without `old`, all of the new.
+/// Lists the fields that differ, as `key old -> new`. Without `old`, lists the fields of `new`.
 fn differences<T: serde::Serialize>(old: Option<&T>, new: &T) -> String {
     fn shown(value: &Value) -> String {
         let text = match value {

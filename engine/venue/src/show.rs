@@ -1,4 +1,4 @@
-//! What is in force, as the documents that a request would have.
+//! Converts the venue's current state to the documents of the admin API and the venue file.
 
 use crate::calendar::{date_of, unless_empty};
 use crate::state::{ClientKey, FirmInForce, InForce};
@@ -14,7 +14,7 @@ use gavel_types::{
 };
 use std::collections::BTreeMap;
 
-/// Most turns that a calendar is listed with.
+/// Most upcoming turns that are shown for one calendar.
 const NEXT_TURNS_MAX: usize = 10;
 
 /// The venue as a document. Values that a new entry would have anyway are left out.

@@ -1,4 +1,4 @@
-//! A copy of what is in force, which other threads may read while the machine goes on.
+//! A copy of the venue's register and settings, which other threads read while the machine goes on.
 
 use gavel_api::Problem;
 use gavel_api::model::{Calendar, FixSession, FixTerms, Listing};
@@ -29,7 +29,7 @@ pub struct InForce {
     pub rows: usize,
     /// The settings of the whole venue; `None` until it is founded.
     pub settings: Option<SettingsEntry>,
-    /// The keys by id, with those that are revoked.
+    /// The keys by id, including revoked ones.
     pub keys: BTreeMap<u64, ClientKey>,
     /// The ids of the keys that have a session.
     pub(crate) keys_in_use: BTreeSet<u64>,
@@ -80,14 +80,14 @@ pub struct ClientKey {
     pub firm: FirmId,
     pub is_revoked: bool,
     pub is_gateway: bool,
-    /// As [`gavel_types::KeyEntry::is_final`].
+    /// True if an operator has revoked the key by name, so that no key file brings it back.
     pub is_final: bool,
     pub(crate) origin: KeyOrigin,
-    /// The fingerprints of the public keys that this id had before, oldest first.
+    /// The first eight bytes of each public key that this id had before, oldest first.
     pub(crate) replaced: Vec<u64>,
 }
 
-/// The last change of a key, apart from its revocation. Earlier releases have not recorded it.
+/// When and how a key last changed, apart from its revocation. Zero for keys of earlier releases.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(crate) struct KeyOrigin {
     /// One more than the register's revision for which the change was planned.
@@ -99,7 +99,7 @@ pub(crate) struct KeyOrigin {
 /// A FIX session of the register.
 #[derive(Clone, Debug, PartialEq)]
 pub struct FixInForce {
-    /// The session's terms. The register stores them as JSON, without the firm's name.
+    /// The session's settings. The register stores them as JSON, without the firm's name.
     pub terms: FixTerms,
     pub firm: FirmId,
     pub(crate) is_connected: bool,
@@ -180,8 +180,8 @@ impl InForce {
         venue
     }
 
-    /// Replaces the register's entries by newer ones. What this copy has of the book and of the
-    /// sessions stays as old as it is.
+    /// Refreshes this copy's register entries from `register`. What was copied from the book and
+    /// the sessions, such as limits and order counts, is not refreshed.
     pub fn take_entries(&mut self, register: &Register) {
         let ids = |table| register.ids(table);
         (self.revision, self.rows) = (register.revision(), register.rows());
@@ -237,7 +237,7 @@ impl InForce {
         Self::resolve(word, |name| self.named(name), |id| self.symbols.contains_key(&id))
     }
 
-    /// As [`Self::symbol`], with the caller's own names and symbols.
+    /// As [`Self::symbol`], but looks names and ids up with the given functions.
     ///
     /// # Errors
     /// As for [`Self::symbol`].
@@ -288,8 +288,8 @@ impl InForce {
         self.listing(symbol) == Listing::Delisted && !self.symbols.contains_key(&symbol)
     }
 
-    /// The session with this UUID, if the register names it: as a FIX session, or as one to which a
-    /// valid key is tied.
+    /// Parses `word` as a session's UUID. `None` unless that is a FIX session of the register, or a
+    /// session to which a valid key is tied.
     #[must_use]
     pub fn expected_session(&self, word: &str) -> Option<SessionUuid> {
         let uuid = *parse_sessions(&[word.into()]).ok()?.first()?;
@@ -319,7 +319,7 @@ impl InForce {
         own.unwrap_or(self.settings.unwrap_or_default().calendar)
     }
 
-    /// A symbol's entry; without one, an entry that would change nothing.
+    /// A symbol's register entry; if it has none, one with its current name, calendar and listing.
     pub(crate) fn entry(&self, symbol: SymbolId) -> Entry {
         let name = self.name(symbol).unwrap_or_default().into();
         Entry { name, calendar: self.calendar_id(symbol), listing: self.listing(symbol) }
@@ -407,7 +407,7 @@ impl InForce {
     }
 }
 
-/// The refusal of a name that the register lacks. `verb` lists the names of its kind.
+/// The error for an unknown name. It suggests the command `gavel VERB`, which lists the known ones.
 pub(crate) fn unknown(kind: &str, name: &str, verb: &str) -> Problem {
     Problem::not_found(format!("There is no {kind} {name:?}. `gavel {verb}` lists them."))
 }
@@ -430,7 +430,7 @@ fn calendar(register: &Register, id: u64) -> (CalendarId, (Calendar, Vec<Turn>))
     (id, (calendar, register.schedule(id).collect()))
 }
 
-/// A firm's entry, with the limits and the orders that it has in `older`.
+/// Reads a firm from the register. Its controls and its order count are copied from `older`.
 fn firm(register: &Register, id: u64, older: &InForce) -> Option<(FirmId, FirmInForce)> {
     let id = FirmId(id as u32);
     let (stored, older) = (register.firm(id)?, older.firms.get(&id));
@@ -470,12 +470,12 @@ fn key(register: &Register, key_id: u64) -> Option<ClientKey> {
     })
 }
 
-/// A FIX session's entry, with the state that it has in `older`.
+/// Reads a FIX session from the register. Its connection, orders and controls are as in `older`.
 fn fix_session(register: &Register, id: u64, older: &InForce) -> Option<(u64, FixInForce)> {
     let (uuid, older) = (SessionUuid::of_fix(id), older.fix.get(&id));
     let mut terms: FixTerms = serde_json::from_str(&register.fix_text(id)).ok()?;
     let entry = register.fix_session(&uuid)?;
-    // Disabling a session leaves its text as it is.
+    // The stored JSON is not rewritten when a session is disabled, so take that from the entry.
     terms.definition.disabled = entry.is_disabled.then_some(true);
     let session = FixInForce {
         terms,

@@ -160,8 +160,8 @@ body! {
     }
 }
 body! {
-    /// Bytes that a client keeps in the log. No rule reads them: they come back as a report of
-    /// the session, in order with its other reports.
+    /// Bytes that a client keeps in the log. The machine does not interpret them: they come back as
+    /// a report of the session, in order with its other reports.
     Memo {
         bytes: [u8; MEMO_BYTES],
     }

@@ -14,10 +14,10 @@ code! {
     VenueStep {
         /// Begins the change whose request id is `id`, and drops an unfinished one.
         Begin = 1,
-        /// The next `part` bytes of the note that the audit trail keeps.
+        /// Appends the payload's first `part` bytes to the change's note for the audit trail.
         Note = 2,
-        /// Ends the change `id`. The payload is the revision that it was made for, the number of
-        /// steps since Begin, and a number that stands for its author.
+        /// Applies the change `id`. The payload is the register's revision from which it was
+        /// drafted, the number of steps since Begin, and a number that identifies its author.
         Commit = 3,
         /// Stores row `part` of the entry `id` in `table`. Row 0 removes the former entry first.
         Put = 16,
@@ -87,8 +87,8 @@ impl VenueCommand {
 
 /// SecurityListRequest: asks for instruments, and for notices of their changes.
 ///
-/// It is logged as a [`MarketDataQuery`] of depth 0. Builds and rules without instruments reject
-/// that alike, so a client may send it while a cluster is being upgraded.
+/// It is logged as a [`MarketDataQuery`] of depth 0. Older builds and older rules reject that in
+/// the same way, so a client may send it while a cluster is being upgraded.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct InstrumentQuery {
     /// SecurityReqID (FIX tag 320).

@@ -1,4 +1,4 @@
-//! Between a report's bytes and its typed body: a constructor for each kind, and the parser.
+//! Converts between a report's bytes and its typed body: a constructor for each kind, and a parser.
 
 use super::*;
 use crate::Memo;
@@ -16,7 +16,7 @@ pub enum ReportBody<'a> {
     EstablishmentRefused(&'a EstablishmentRefused),
     /// The connection ends.
     ConnectionClosed(&'a ConnectionClosed),
-    /// NotApplied.
+    /// FIXP's NotApplied: a range of the client's message numbers was not applied.
     NotApplied(&'a NotAppliedRange),
     /// BusinessMessageReject.
     BusinessReject(&'a BusinessReject),
@@ -34,7 +34,7 @@ pub enum ReportBody<'a> {
     CancelReject(&'a CancelReject),
     /// MarketDataSnapshotFullRefresh, one part.
     MarketData(&'a MarketDataPart),
-    /// FinishedReceiving.
+    /// FIXP's FinishedReceiving: the answer to the client's FinishedSending.
     FlowFinished(&'a FlowFinished),
     /// OrderMassActionReport.
     MassAction(&'a MassActionReport),
@@ -94,7 +94,7 @@ constructors! {
     establishment_refused(EstablishmentRefused, EstablishmentRefused),
     /// The connection ends.
     connection_closed(ConnectionClosed, ConnectionClosed),
-    /// NotApplied.
+    /// FIXP's NotApplied: a range of the client's message numbers was not applied.
     not_applied(NotApplied, NotAppliedRange),
     /// BusinessMessageReject.
     business_reject(BusinessReject, BusinessReject),
@@ -110,9 +110,9 @@ constructors! {
     exec_rejected(Rejected, ExecRejected),
     /// OrderCancelReject.
     cancel_reject(CancelReject, CancelReject),
-    /// MarketDataSnapshotFullRefresh, one part; set `part` and `parts` after.
+    /// One part of a MarketDataSnapshotFullRefresh. The caller then sets `part` and `parts`.
     market_data(MarketData, MarketDataPart),
-    /// FinishedReceiving.
+    /// FIXP's FinishedReceiving: the answer to the client's FinishedSending.
     flow_finished(FlowFinished, FlowFinished),
     /// OrderMassActionReport.
     mass_action(MassAction, MassActionReport),

@@ -1,4 +1,4 @@
-//! Plans changes of calendars, and the renewal of their schedules.
+//! Plans changes of calendars, and the renewal of their *schedules*: their precomputed turns.
 
 use super::{Context, Expects, Place, Plan, Planner, check_name, differences};
 use crate::calendar::{DAY_S, Rules, date_of};
@@ -13,7 +13,7 @@ use std::collections::BTreeSet;
 
 /// A schedule is renewed once it lacks a phase change that is due within this number of days.
 const RENEW_DAYS: u32 = 90;
-/// The longest time from a plan to its commit.
+/// The longest time that is assumed to pass between planning a change and committing it (ns).
 const COMMIT_NS_MAX: u64 = 60_000_000_000;
 
 /// Extends the schedules that run short, and corrects those that the tz database has outdated.
@@ -87,7 +87,7 @@ impl Planner<'_> {
         }
         let turns = rules.turns(now)?;
         let phase = phase_at(&turns, now);
-        // The machine skips a new turn that falls between this plan and its commit.
+        // Look ahead too: the machine never fires a new turn that is already past at the commit.
         let phases = [phase, phase_at(&turns, Nanos(now.0 + COMMIT_NS_MAX))];
         let is_shifted = old.is_some_and(|(_, old)| phases != [phase_at(old, now); 2]);
         let verb = if old.is_some() { "changes" } else { "is added" };
@@ -122,7 +122,7 @@ impl Planner<'_> {
         self.after.calendars.entry(id).or_default().1 = turns;
     }
 
-    /// The calendar with this name; for an empty name, none.
+    /// The id of the calendar with this name; [`CalendarId::NONE`] for an empty name.
     pub(super) fn calendar_id(&self, name: &str) -> Result<CalendarId, Flaw> {
         let found =
             if name.is_empty() { Some(CalendarId::NONE) } else { self.after.calendar_named(name) };

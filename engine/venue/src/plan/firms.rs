@@ -154,7 +154,7 @@ impl Planner<'_> {
         Ok(())
     }
 
-    /// Says how limits change. Returns false if they do not.
+    /// Adds a sentence about the changed limits to the plan. Returns false if they are unchanged.
     fn describe_limits(&mut self, whose: &str, old: &RiskLimits, new: &RiskLimits) -> bool {
         if old == new {
             return false;

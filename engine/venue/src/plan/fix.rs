@@ -1,7 +1,7 @@
 //! Plans the addition, change and removal of FIX sessions, and their sequence numbers.
 //!
 //! Invariants: no two sessions have the same name, or log on under the same version and comp ids.
-//! The sessions of a firm that has left are disabled. No description of a change has a hash.
+//! The sessions of a firm that has left are disabled. No description shows a password's hash.
 
 use super::firms::firm_named;
 use super::{Place, Planner, check_name, differences};
@@ -60,7 +60,7 @@ impl Planner<'_> {
         Ok(())
     }
 
-    /// Stores new sessions. They come after the removals, so one may take another's comp ids.
+    /// Drafts new sessions. It runs after the removals, so a removed session's comp ids are free.
     fn add_fix_sessions(&mut self, added: Vec<(Place, FixInForce)>) -> Result<(), Problem> {
         let names = |it: &FixInForce| comp_ids(&it.terms.definition).map(String::from);
         let mut taken: BTreeSet<_> = self.after.fix.values().map(names).collect();
@@ -173,7 +173,7 @@ impl Planner<'_> {
         }
     }
 
-    /// Stores a session and says what changes, unless nothing does.
+    /// Adds a session's new entry and a description of the change to the plan, if it has changed.
     fn put_fix(&mut self, id: u64, new: FixInForce) {
         let old = self.after.fix.get(&id);
         if old.is_some_and(|old| old.terms == new.terms) {

@@ -20,19 +20,19 @@ use gavel_types::{
 };
 use std::collections::{BTreeMap, BTreeSet};
 
-/// The highest price of a new instrument that names none.
+/// The default `price_max` of a new instrument.
 const PRICE_MAX: Price = Price(1_000_000_000 * 1_000_000_000);
-/// The largest quantity of a new instrument that names none, in its own units.
+/// The default `qty_max` of a new instrument, in whole units.
 const QTY_MAX: u64 = 1_000_000_000;
 
 /// Most *former* instruments whose names the register keeps. A former instrument is a delisted one
 /// whose place in the book has gone to a new instrument.
 const FORMER_MAX: usize = 16_384;
 
-/// Most orders that a new definition cancels in its own record.
+/// Most orders that a redefinition cancels in one record. For more, a mass cancel goes first.
 const CANCELS_AT_ONCE_MAX: u32 = 1_024;
 
-/// The start of the sentence that counts an instrument's orders.
+/// In the description of a change, the words that precede the number of an instrument's orders.
 pub(super) const RESTING: &str = " Its resting orders";
 
 impl Planner<'_> {
@@ -81,7 +81,7 @@ impl Planner<'_> {
         Ok(())
     }
 
-    /// A former instrument has no definition, so only its name and its calendar can change.
+    /// Plans a new name or calendar for a former instrument, which has nothing else to change.
     fn rename_former(&mut self, symbol: SymbolId, given: &Instrument) -> Result<(), Flaw> {
         let old = self.after.entry(symbol);
         let new = self.overlay_entry(&old, given)?;
@@ -219,7 +219,7 @@ impl Planner<'_> {
         Ok(Entry { name, calendar, listing: given.state.unwrap_or(old.listing) })
     }
 
-    /// Drafts the phase that a new entry calls for, and returns it if there is one.
+    /// Drafts the phase change that a new listing state or calendar needs, and returns that phase.
     fn set_phase(
         &mut self,
         symbol: SymbolId,
@@ -355,7 +355,7 @@ fn definition(
     Ok(new)
 }
 
-/// The scale, the lot and the largest quantity.
+/// The new `qty_scale`, `lot` and `qty_max`: from the request, else from `old`, else the defaults.
 fn quantities(
     old: Option<&DefineSymbol>,
     given: &Instrument,
@@ -417,7 +417,7 @@ fn bands(old: SetBands, given: &Instrument) -> Result<SetBands, Flaw> {
     Ok(new)
 }
 
-/// The settings of a symbol that has just been defined.
+/// The settings of a symbol that has just been defined: phase Closed, and no price bands.
 #[must_use]
 pub fn closed(definition: DefineSymbol) -> SymbolSettings {
     let (request_id, symbol, reserved) = (0, definition.symbol, [0; 3]);

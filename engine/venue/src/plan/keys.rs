@@ -35,7 +35,7 @@ pub(super) fn replaced(venue: &InForce) -> BTreeMap<u64, u64> {
     replaced
 }
 
-/// A valid key without a firm, as the register would hold it.
+/// Converts a key to the register's form, as not revoked and without a firm.
 pub(super) fn unowned(key: &SessionKey) -> ClientKey {
     let mut key = key.clone();
     let is_gateway = key.sessions.pop_if(|it| *it == gavel_config::ALL_FIX_SESSIONS).is_some();
@@ -50,8 +50,8 @@ pub(super) fn unowned(key: &SessionKey) -> ClientKey {
     }
 }
 
-/// The key that a word means: a name, an id, or `id:ID`. A valid key's name comes before a revoked
-/// one's.
+/// The id of the key that `word` names: as a name, an id, or `id:ID`. If a valid and a revoked key
+/// have the same name, it is the valid one.
 pub(super) fn find(venue: &InForce, word: &str) -> Result<u64, Problem> {
     let mut keys = venue.valid_keys().chain(venue.keys.values());
     let named = keys.find(|it| it.key.name == word).map(|it| it.key.identity.key_id);
@@ -228,7 +228,7 @@ impl Planner<'_> {
         Ok(())
     }
 
-    /// Stores a key and says what changes, unless nothing does.
+    /// Adds a key's new entry and a description of the change to the plan, if it has changed.
     pub(super) fn put_key(&mut self, new: ClientKey) {
         self.put_key_from(new, false);
     }
@@ -243,7 +243,7 @@ impl Planner<'_> {
         if old == Some(&new) {
             return;
         }
-        // A revocation keeps the key's text, so that it needs no further row.
+        // A revocation keeps `origin`, so that the entry does not grow and fits a full register.
         if !is_revoked {
             new.origin = KeyOrigin { revision: self.before.revision + 1, is_file };
         }
@@ -263,7 +263,7 @@ impl Planner<'_> {
         self.store_key(new);
     }
 
-    /// The replaced public keys of an id, after `new` has taken the place of `old`.
+    /// The fingerprints of a key id's earlier public keys, after `new` has replaced `old`.
     fn replaced_with(&self, old: &ClientKey, new: &SessionKey) -> Vec<u64> {
         let mut replaced = old.replaced.clone();
         if old.key.public_key != new.public_key && self.has_spare_rows() {
@@ -274,8 +274,8 @@ impl Planner<'_> {
         replaced
     }
 
-    /// True if the register has room for two more rows for every key. Without that room, storing a
-    /// key's history could make the withdrawal of a key fail.
+    /// True if the register has room for two more rows for every key. Otherwise no optional facts
+    /// are stored with keys, since a full register could then refuse a key's withdrawal.
     pub(super) fn has_spare_rows(&self) -> bool {
         self.before.rows + 2 * self.before.keys.len() < REGISTER_ROWS_MAX / 8 * 7
     }

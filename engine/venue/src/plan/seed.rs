@@ -33,18 +33,18 @@ const HOURS: &str = "hours";
 pub struct Seed {
     names: BTreeMap<u32, String>,
     calendars: BTreeMap<String, Calendar>,
-    /// The calendars of the symbols whose hours are not the default.
+    /// By symbol: the name of its calendar, if its hours are not the default.
     followed: BTreeMap<u32, String>,
     /// The entries of the key file; `None` without `sessions.keys`.
     keys: Option<BTreeMap<u64, Key>>,
-    /// The keys that this node's file has had, and has withdrawn.
+    /// The ids of the keys that were revoked because they were removed from this node's key file.
     withdrawn: BTreeSet<u64>,
-    /// The fingerprints of the public keys that this node's file has had, and has replaced.
+    /// The first eight bytes of each public key that an edit of this node's key file has replaced.
     replaced: BTreeSet<u64>,
-    /// By key: the revision of its last change, when register and file last agreed.
+    /// By key id: the revision of the key's last change, as of when register and file last matched.
     agreed: BTreeMap<u64, u64>,
-    /// The keys without a firm that an earlier release has logged, and that the node found without
-    /// a last seed, as after a restore. Any of them may come from an older version of the file.
+    /// The ids of the keys of unknown origin and without a firm that the register held when the
+    /// node had no stored seed, as after a restore. They may come from an older key file.
     inherited: BTreeSet<u64>,
 }
 
@@ -52,16 +52,16 @@ pub struct Seed {
 #[derive(Debug)]
 pub struct SeedPlan {
     pub plan: Plan,
-    /// What to keep as the last seed, once the change is committed.
+    /// The seed that the node is to store once the change is committed.
     pub taken: Seed,
-    /// The parts of the files that the register overrules.
+    /// A warning for each edit of the files that is ignored because the register overrules it.
     pub ignored: Vec<String>,
-    /// What will be in force.
+    /// The venue's state after the change.
     pub after: InForce,
 }
 
 impl Seed {
-    /// `keys` are those of the file `sessions.keys`.
+    /// Builds the seed from a node's configuration and the `keys` of its file `sessions.keys`.
     #[must_use]
     pub fn new(settings: &Settings, keys: &[SessionKey]) -> Self {
         let mut seed = Self::default();
@@ -129,9 +129,9 @@ impl Seed {
         venue.name(symbol).unwrap_or_default() == name && venue.listing(symbol) == Listing::Listed
     }
 
-    /// A substitute for the last seed, at a node that has stored none: the current files count as
-    /// taken. But if the venue has no keys, the files' keys count as new, so that the venue is not
-    /// left without authentication by mistake.
+    /// A substitute for the stored seed, at a node that has none: it assumes that the register
+    /// already reflects the files. But if the venue has no keys, the files' keys count as new, so
+    /// that the venue is not left without authentication by mistake.
     #[must_use]
     pub fn presumed(&self, venue: &InForce) -> Self {
         let keys = self.keys.clone().filter(|_| !venue.keys.is_empty());

@@ -51,7 +51,7 @@ impl Planner<'_> {
         Ok(())
     }
 
-    /// Stores a firm's shares and says what changes, unless nothing does.
+    /// Adds a firm's new shares and a description of the change to the plan, if they have changed.
     pub(super) fn put_shares(&mut self, id: FirmId, new: &FirmInForce) -> Result<(), Flaw> {
         let old = self.before.firms.get(&id).map(|it| it.shares).unwrap_or_default();
         if old != new.shares {

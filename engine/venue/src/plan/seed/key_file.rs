@@ -58,8 +58,8 @@ impl Seed {
             .collect()
     }
 
-    /// Marks as taken each entry of `file` that matches the register, because another node has
-    /// logged it. Also copies those entries into `read`, this node's last reading of the file.
+    /// Records in this seed the edits of `file` that another node has logged already, so that they
+    /// are not planned again. Applies them to `read` too, this node's last reading of the file.
     pub fn follow_keys(
         &mut self,
         read: &mut Vec<SessionKey>,
@@ -84,7 +84,7 @@ impl Seed {
         read.extend(logged.into_values().cloned());
     }
 
-    /// The register's keys that are as the file says.
+    /// The register's valid keys that match their entries in this seed's key file.
     fn agreeing<'a>(&self, venue: &'a InForce) -> impl Iterator<Item = &'a ClientKey> {
         let entry = |it: &ClientKey| self.keys.as_ref()?.get(&it.key.identity.key_id);
         venue.valid_keys().filter(move |it| entry(it) == Some(&show::key(it, None)))
@@ -96,7 +96,7 @@ impl Seed {
         entry.is_some_and(|it| it.public_key == show::key(key, None).public_key)
     }
 
-    /// Notes the public keys that were in the last file, and that this one replaces.
+    /// Adds to `self.replaced` the public keys of the `last` key file that the change replaces.
     fn note_replaced(&mut self, last: &Self, before: &InForce, after: &InForce) {
         let filed = before.valid_keys().filter(|it| last.has_public_key_of(it));
         self.replaced.extend(filed.map(|it| fingerprint(&it.key.public_key)));
@@ -141,9 +141,8 @@ fn keep_unedited(key: &mut ClientKey, stored: &ClientKey, (had, has): (&Key, &Ke
 }
 
 impl Planner<'_> {
-    /// Marks keys that an earlier release has logged as coming from the key file, if they match the
-    /// file or are `inherited`. A reload then fails if such a key stays valid although the file
-    /// omits it.
+    /// Marks keys of unknown origin as coming from the key file, if they match the file or their id
+    /// is in `inherited`. A reload then fails if such a key stays valid although the file omits it.
     pub(super) fn claim_keys(&mut self, seed: &Seed, inherited: &BTreeSet<u64>) {
         let may_claim = self.before.has_shares && self.has_spare_rows();
         let id = |it: &ClientKey| it.key.identity.key_id;
@@ -177,7 +176,7 @@ impl Planner<'_> {
         let had = last.keys.clone().unwrap_or_default();
         let is_from_file = |key: &ClientKey| last.has_public_key_of(key);
         let Some(has) = &new.keys else { return self.without_key_file(last, is_fresh) };
-        // After a restore, the register may have an earlier public key of an entry.
+        // Match by name too: after a restore, the register may have an entry's earlier public key.
         let is_gone = |key: &&ClientKey| {
             let id = key.key.identity.key_id;
             let has_name = had.get(&id).is_some_and(|it| it.name.as_ref() == Some(&key.key.name));
