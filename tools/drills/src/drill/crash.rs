@@ -122,7 +122,7 @@ pub(crate) fn run(args: &CrashArgs) -> Result<Outcome> {
     }
     let met = !args.over_snapshots || report.is_over_snapshots();
     if !met {
-        eprintln!("gavel: the storm met no rotation, no snapshot, or no start from one");
+        eprintln!("gavel: the drill met no rotation, no snapshot, or no start from one");
     }
     Ok(Outcome::success_if(report.agrees() && met))
 }
@@ -216,7 +216,7 @@ fn drill(args: &CrashArgs) -> Result<(CrashReport, Vec<String>)> {
         traces: Traces::default(),
         settled_ms: Vec::new(),
     };
-    let bar = progress::bar(args.kills, "storm");
+    let bar = progress::bar(args.kills, "crashes");
     if args.over_snapshots {
         crashes.trade_until_recycled(args.spell_ms)?;
     }
