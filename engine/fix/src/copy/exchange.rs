@@ -99,7 +99,7 @@ impl<P: Port> Exchange<P> {
         self.progress.as_ref()?.ends.get(&of.0).copied()
     }
 
-    /// Asks the node `self.confirmer` for reports. If it lags or fails, the next one takes its place.
+    /// Asks the confirming node for reports. If it lags or fails, the next one takes its place.
     fn ask_confirmer(
         &mut self,
         of: SessionUuid,
