@@ -82,7 +82,8 @@ impl Book {
         self.recount_slots(self.bounds.recount_step);
     }
 
-    /// Advances a recount by a number of order slots. A run of other accounts' slots counts as one.
+    /// Scans up to `slots` more order slots. Skipping a whole block that has no order to recount
+    /// costs one slot of that budget.
     pub(crate) fn recount_slots(&mut self, slots: u64) {
         if !self.risk.is_recounting() {
             return;
@@ -135,8 +136,8 @@ impl Book {
         }
     }
 
-    /// The position of an order's account, if that is counted and no other position or count needs
-    /// an update for the order.
+    /// A shortcut to the position of the order's account. `None` if there is no such position, any
+    /// firm is tracked, or a recount is under way.
     #[inline(always)]
     fn only_position(&mut self, slot: Slot) -> Option<(&mut Position, Side)> {
         let Order { account, book, side, .. } = *self.orders.order(slot);

@@ -1,7 +1,7 @@
 //! Replays a stopped node's log, and computes digests of the final state.
 //!
 //! Inputs -> outputs: a log directory and the configuration that it was written under -> digests.
-//! Invariants: the log is locked while it is read. Nothing is changed, except that leftovers of an
+//! Invariants: an owner locks the log to read it. Nothing is changed, except that leftovers of an
 //! interrupted start are removed, as a node would.
 //! Limits: memory for one state machine, as configured.
 //! Not here: repair.
@@ -36,7 +36,7 @@ pub struct LogDigest {
     pub last_term: u64,
     /// Blocks read after the snapshot, if there is one, including blocks without records.
     pub blocks: u64,
-    /// Sessions ever negotiated.
+    /// The session slots that were ever used, including those that are free now.
     pub sessions: u64,
     /// Describes a partly written end of the log, which recovery discards as never acknowledged.
     pub cut: Option<String>,

@@ -163,7 +163,8 @@ impl Draft {
         self
     }
 
-    /// Applies a stop, a kill switch, a mass cancel or limits. `limits` count only for SetLimits.
+    /// Adds an operator's action: stop or start order entry, set or release a kill switch, mass
+    /// cancel, or set limits. Only SetLimits reads `limits`.
     pub fn control(
         &mut self,
         (scope, target): (KillScope, u32),

@@ -1,5 +1,5 @@
-//! Text output shows instruments by name and quantities as decimals. JSON and command-line input
-//! keep quantities as whole numbers.
+//! Answers for people have names and own units, and JSON has smallest units too. An order's
+//! quantity is in smallest units unless `units` follows it.
 
 use crate::gavel;
 use crate::venue::{CONFIG, Venue, trade, trade_with};
