@@ -1,4 +1,4 @@
-//! What the HTTP handlers share, and what HTTP adds to a change: Idempotency-Key and If-Match.
+//! The HTTP handlers' shared state. Applies the headers Idempotency-Key and If-Match to changes.
 
 use crate::access::Role;
 use crate::call::{Call, Reply};

@@ -1,7 +1,7 @@
 //! The handlers of trades, positions, summaries and the market, and the parameters that they take.
 //!
-//! Invariants: an unknown parameter is refused: with a misspelt `firm`, a firm would be sent the
-//! trades of all.
+//! Invariants: an unknown parameter is refused. If it were ignored, misspelling `firm` would export
+//! the trades of all firms.
 //! Source: RFC 8288 (the header Link).
 
 use crate::api::Api;

@@ -1,7 +1,7 @@
-//! Bounds the audit records of changes that a user's role forbids.
+//! Limits how many audit records a user can cause by attempting changes that their role forbids.
 //!
 //! Invariants: an attempt that gets no record is counted, and the next record gives the count.
-//! Limits: [`RECORDS_MAX`].
+//! Limits: [`RECORDS_MAX`] records in a row for each user, then one per [`RECORD_EVERY`].
 
 use std::collections::HashMap;
 use std::time::{Duration, Instant};

@@ -1,8 +1,8 @@
 //! TLS 1.3 for the server and the client, from PEM text.
 //!
-//! Invariants: a client's certificate never ends a handshake, because many clients send theirs to
-//! any server that asks, also when they log on with a password. It is judged when it is needed, by
-//! the files that are in force then.
+//! Invariants: an invalid client certificate does not fail the handshake: many clients send one to
+//! any server that asks, even when they log on with a password. A certificate is verified only when
+//! it is used to identify the client, against the CA file in force at that time.
 //! Not here: reading files, and which certificate belongs to which user (access.rs).
 
 mod authorities;

@@ -21,7 +21,7 @@
 //! | `exit`    | exit statuses, and `Failure`                                              |
 //!
 //! Inputs -> outputs: a command line -> a serving process and its exit status.
-//! Invariants: see [`boot`].
+//! Invariants: no client is served before recovery has ended; a failed log write ends the node.
 //! Limits: those of the configuration, printed at start.
 //! Not here: anything that the simulator must run too; that is in gavel-pipeline.
 #![forbid(unsafe_code)]

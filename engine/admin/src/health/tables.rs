@@ -38,8 +38,8 @@ pub(super) fn check(found: &mut Findings, venue: &VenueSummary) {
     }
 }
 
-/// The tables that are at least three quarters full. From there on, a firm can reach its default
-/// share of the table.
+/// The tables that are at least three quarters full, which is when default shares can begin to
+/// refuse a firm's requests.
 fn crowded(tables: &[TableUse]) -> impl Iterator<Item = &TableUse> {
     tables.iter().filter(|it| it.capacity > 0 && it.used * 4 >= it.capacity * 3)
 }

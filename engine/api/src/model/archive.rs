@@ -18,7 +18,7 @@ documents! {
         pub stalled: bool,
         /// The gaps that the archive has recorded since it began.
         pub gaps: u64,
-        /// The newest of them.
+        /// The newest gap, if there is one.
         pub last_gap: Option<ArchiveGap>,
     }
 

@@ -20,9 +20,9 @@ documents! {
         pub sent_frames: u64,
         /// Frames that were redirected to the node and lost.
         pub dropped_frames: u64,
-        /// Some were lost in the last minute.
+        /// True if frames were dropped in the last minute.
         pub dropped_recently: bool,
-        /// The clients' share; null if only peers use this interface.
+        /// The clients' traffic; null if only the cluster's other nodes use this interface.
         pub orders: Option<BypassedOrders>,
     }
 

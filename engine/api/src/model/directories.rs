@@ -11,7 +11,7 @@ documents! {
         pub newest: Vec<u8>,
         /// Members of an older history, which is not served again.
         pub superseded: Vec<u8>,
-        /// Nodes with a log that belong to no cluster: restored, alone, or a single node's.
+        /// Nodes with a log but no cluster: after a restore, `cluster alone` or single-node use.
         pub outside: Vec<u8>,
         /// Nodes of another cluster with the same name.
         pub foreign: Vec<u8>,

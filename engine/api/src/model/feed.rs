@@ -27,9 +27,9 @@ documents! {
         pub first: u64,
         /// The number of the next message that will be published.
         pub next: u64,
-        /// The same, counting messages whose records are not committed yet.
+        /// `next`, plus the number of messages that wait for their records to be committed.
         pub next_made: u64,
-        /// Where the lines go.
+        /// The destinations of the channel's lines A and B.
         pub outlets: Vec<FeedOutlet>,
         /// This node's re-request server (UDP).
         pub rerequest: String,

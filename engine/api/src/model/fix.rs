@@ -18,7 +18,7 @@ documents! {
         pub next_out: Option<u64>,
     }
 
-    /// A FIX session with what operators have asked of it.
+    /// A FIX session's definition, and the operators' settings for its sequence numbers.
     pub struct FixTerms {
         /// The session's definition.
         pub definition: FixSession,
@@ -28,19 +28,19 @@ documents! {
         pub numbers: Option<(FixNumbers, u64)>,
     }
 
-    /// A FIX session of the register, or one that an open gateway has taken.
+    /// A FIX session of the register, or of an *open* gateway, which accepts unregistered ones.
     pub struct FixSessionState {
         /// The session's definition, without the password hash; none at an open gateway.
         pub definition: Option<FixSession>,
-        /// The UUID of the session that carries it.
+        /// The UUID of the binary session that gateways use for this FIX session.
         pub session: String,
-        /// A gateway has it.
+        /// True if a gateway is connected to the node for this session.
         pub connected: bool,
-        /// Since when no gateway has had it (s); none if it never logged on.
+        /// How long the session has been without a gateway (s); none if it never logged on.
         pub away_s: Option<u64>,
         /// The session's resting orders.
         pub live_orders: u32,
-        /// The number of the next report of the session that carries it.
+        /// The number of the next report in the binary session `session`.
         pub next_report: u64,
     }
 
@@ -56,7 +56,7 @@ documents! {
         pub revision: u64,
         /// Clients must sign with a key; otherwise they must not.
         pub requires_keys: bool,
-        /// Each session after the id in its UUID; none if the caller has this revision.
+        /// Pairs of a session's id (part of its UUID) and terms; none if the caller is up to date.
         pub sessions: Option<Vec<(u64, FixTerms)>>,
     }
 
@@ -103,15 +103,15 @@ documents! {
     pub struct FixFills {
         /// In the order of the log.
         pub fills: Vec<FixFill>,
-        /// The `after` of the next page.
+        /// The cursor to send as the parameter `after` to get the next page.
         pub cursor: String,
         /// Every fill up to and including this record is in this page or before it.
         pub whole_until: u64,
         /// The node has no more for now.
         pub finished: bool,
-        /// The trades that the node lacks, in words.
+        /// A message that says which trades the node lacks, if any.
         pub missing: Option<String>,
-        /// In the answer to `day`: when that day began (Unix ns).
+        /// If the request had no `after`: when the day that it asked for began (Unix ns).
         pub day_begins_ns: u64,
         /// The UUID and the next report number of each session of the firm.
         pub sessions: Vec<([u8; 16], u64)>,
@@ -146,14 +146,14 @@ pub enum ReportsFrom {
 }
 
 documents! {
-    /// Tickets for a node, or from it.
+    /// Proofs of checked passwords (*tickets*), which FIX gateways exchange through a node.
     #[derive(Default)]
     #[serde(default, deny_unknown_fields)]
     pub struct FixTickets {
-        /// Tells this run of the node from its others. A gateway repeats the last that it got.
+        /// A random id that changes when the node restarts. A gateway sends the last that it got.
         pub run: u32,
-        /// How many tickets the node has had in that run. A gateway repeats it too, and gets the
-        /// later ones.
+        /// How many tickets the node has stored since it started. A gateway sends the last count
+        /// that it got, and receives only the tickets stored since.
         pub count: u32,
         /// Texts that only gateways can read.
         pub tickets: Vec<String>,

@@ -12,8 +12,8 @@ macro_rules! limits {
             #[serde(default, deny_unknown_fields)]
             pub struct Limits {$($(#[$about])* $(#[$form])? pub $field: $whole,)+}
 
-            /// Pre-trade risk limits; 0 removes one. They hold in every instrument, so quantities
-            /// are the whole numbers that orders carry.
+            /// A change of pre-trade risk limits; 0 removes one. Limits apply to all instruments,
+            /// so quantities are integers as sent in orders, not scaled by `qty_scale`.
             #[derive(Default)]
             #[serde(deny_unknown_fields)]
             pub struct LimitChange {$(

@@ -30,7 +30,7 @@ documents! {
         pub total: usize,
         /// The requested part of them.
         pub instruments: Vec<MarketLine>,
-        /// False while the node counts the day's trades, and if it lacks some.
+        /// False if the node is still summing the day's trades, or lacks some of them.
         pub volumes_complete: bool,
         /// The book that `depth_of` names.
         pub depth: Option<Depth>,
@@ -88,8 +88,8 @@ documents! {
         pub firms: Vec<FirmExposure>,
     }
 
-    /// A firm's use of its limits. Orders and positions are counted from its first limit or switch
-    /// on.
+    /// A firm's use of its limits. Its orders and positions are counted only once it has had a
+    /// limit, a kill switch or a stop of order entry.
     pub struct FirmExposure {
         /// The firm's name.
         pub name: String,
@@ -99,14 +99,14 @@ documents! {
         pub stopped: bool,
         /// Live orders; null if they are not counted.
         pub orders: Option<u32>,
-        /// The limit on them.
+        /// The firm's limit on live orders.
         pub orders_max: Option<u32>,
         /// The largest positions.
         pub positions: Vec<FirmPosition>,
         /// The number of instruments with a position.
         pub positions_total: usize,
-        /// The largest share of a limit in use: of live orders, or of a position with its open
-        /// orders.
+        /// The highest ratio of use to limit, among the firm's live orders and its positions. A
+        /// position includes its open orders here.
         pub used_ratio: f64,
     }
 
@@ -116,7 +116,7 @@ documents! {
         pub symbol: String,
         /// Bought less sold.
         pub net: String,
-        /// The limit on it.
+        /// The firm's position limit.
         pub max: Option<String>,
     }
 }

@@ -56,7 +56,7 @@ documents! {
         pub leaves_qty: u64,
         /// Tag 14.
         pub cum_qty: u64,
-        /// A quantity of 1 is 10^-qty_scale units of the instrument, as it is defined now.
+        /// A quantity of 1 is 10^-qty_scale units of the instrument; null once the order has ended.
         pub qty_scale: Option<u8>,
         /// `qty` in the instrument's own units. The three decimals are null once the order has
         /// ended, because the scale may have changed since.

@@ -11,19 +11,19 @@ documents! {
         Connections,
         /// Live orders.
         Orders,
-        /// Price levels of the fullest ladder.
+        /// Price levels of the fullest *ladder*: one instrument's bids, asks, buy or sell stops.
         Levels,
-        /// Pages of neighbouring prices.
+        /// Pages of the books' price index; each covers a range of neighbouring prices.
         Pages,
-        /// Counted positions.
+        /// Positions of accounts and firms that are tracked for risk limits.
         Positions,
         /// Accounts with limits or a kill switch.
         Accounts,
         /// Accounts that firms own.
         FirmAccounts,
-        /// Instruments that cannot give up their place.
+        /// Instruments, except delisted ones that a new instrument may replace.
         Instruments,
-        /// Firms, with those that have left.
+        /// Firms, including those that have left the venue.
         Firms,
         /// FIX sessions of the register.
         FixSessions,

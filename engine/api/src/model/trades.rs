@@ -51,6 +51,6 @@ pub struct ExportPage {
     pub cursor: String,
     /// The request for the next page, if there is one.
     pub next: Option<TradeQuery>,
-    /// The trades that the node lacks, in words.
+    /// A message that says which trades the node lacks, if any.
     pub missing: Option<String>,
 }

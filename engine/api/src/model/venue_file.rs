@@ -70,7 +70,7 @@ entries! {
         calendar: String,
         /// Clients must sign with a key. The venue's first key turns this on.
         requires_keys: bool,
-        /// Where no share is set, one of several firms holds at most three times what is free.
+        /// With several firms, a share that is not set is three times the table's free entries.
         default_shares: bool,
     }
 
@@ -139,7 +139,7 @@ entries! {
         holidays: Vec<Scalar>,
         /// Days that end early.
         half_days: Vec<HalfDay>,
-        /// Removes the calendar, which no instrument may have.
+        /// Removes the calendar. Refused while an instrument uses it.
         removed: bool,
     }
 
@@ -171,7 +171,7 @@ entries! {
         stp: String,
         /// The firm has left: it has no accounts and no orders, and its keys are revoked.
         removed: bool,
-        /// Removing it may cancel resting orders. Without this, that is refused if it would.
+        /// Lets `removed` cancel resting orders. Without this, a firm with orders is not removed.
         cancel_orders: bool,
         /// Limits of all its accounts together.
         limits: LimitChange,
@@ -187,9 +187,9 @@ entries! {
         connections: u32,
         /// Live orders.
         orders: u32,
-        /// Orders that it rests while their side, or the pages, are three quarters full.
+        /// Resting orders entered while their side's levels, or `book.pages_max`, were 3/4 used.
         levels: u32,
-        /// Counted positions, of the firm and of its accounts.
+        /// Positions that are tracked for risk limits, of the firm and of its accounts.
         positions: u32,
         /// Accounts that it owns.
         accounts: u32,
@@ -220,7 +220,7 @@ entries! {
         public_key: String,
         /// The only sessions that it may open; empty for any.
         sessions: Vec<String>,
-        /// The key opens no session, for good.
+        /// The key is permanently revoked, and can open no session.
         revoked: bool,
     }
 
@@ -243,21 +243,21 @@ entries! {
         certificate: String,
         /// When its sequence numbers begin at 1 again: a time of day as HH:MM, or logon.
         reset: Scalar,
-        /// The time zone of that time; by default UTC.
+        /// The time zone of `reset`; by default UTC.
         reset_zone: String,
-        /// The weekdays of that time, mon to sun; by default all.
+        /// The weekdays on which `reset` applies, mon to sun; by default all.
         reset_days: Vec<String>,
-        /// The accounts that Account (tag 1) may name by a text.
+        /// Names that the firm may send in Account (tag 1), each with its account's number.
         accounts: BTreeMap<String, u32>,
         /// When its orders are cancelled: never (by default), disconnect, logout or both.
         cancel_on_disconnect: String,
-        /// How long it has to log on again before that (ms); by default 2,000.
+        /// The time to log on again before `cancel_on_disconnect` acts (ms); by default 2,000.
         cancel_after_ms: u32,
         /// Makes it a drop copy of its firm: fills (with busts), or all execution reports.
         drop_copy: String,
         /// The session is logged out, and cannot log on. Its resting orders stay.
         disabled: bool,
-        /// Removes the session, which may have no resting orders.
+        /// Removes the session. Refused while it has resting orders.
         removed: bool,
     }
 }
@@ -285,7 +285,7 @@ documents! {
         pub day: String,
     }
 
-    /// A firm with its switches.
+    /// A firm's definition, and whether it is blocked from trading.
     pub struct FirmState {
         /// The firm's accounts and limits.
         pub firm: Firm,

@@ -1,10 +1,10 @@
-//! The result of comparing the members' digests.
+//! The result of verification: in each *round*, the members compare digests of their state.
 
 documents! {
     /// What verification has found, as one member sees it.
     #[derive(Default, Eq)]
     pub struct Verification {
-        /// The record of the newest round; 0 before the first.
+        /// The index of the record at which digests were last compared; 0 if they never were.
         pub index: u64,
         /// True if every member with a copy of the log reported the same digest at `index`.
         pub agree: bool,

@@ -1,8 +1,8 @@
 //! The authorities of clients' certificates, and what they have revoked.
 //!
-//! Invariants: every revocation list counts, however many an authority has and in whatever order.
-//! rustls-webpki reads only an issuer's first list, and none for an authority that it trusts, so it
-//! checks the lists' form and the certificates' paths, and revocation is looked up here. A list's
+//! Invariants: every revocation list in the CA file applies. rustls-webpki would read only an
+//! issuer's first list, and never revoke a trusted authority. So this module looks up revocations
+//! itself, and leaves only the lists' syntax and the certificate chains to that library. A list's
 //! signature is not checked: a user who can write the file can also add an authority.
 
 use super::{ClientChain, certificates, out_of_date, provider, separated, unsupported};

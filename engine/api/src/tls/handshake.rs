@@ -1,7 +1,7 @@
 //! One connection's handshake, which takes any client certificate and notes whether the client has
 //! proved that it has the certificate's key.
 //!
-//! Invariants: no session is resumed, so each chain comes with a signature of its own connection.
+//! Invariants: TLS sessions are never resumed, so a client proves its key on every connection.
 
 use super::provider;
 use std::sync::Arc;

@@ -28,7 +28,7 @@ enum Subject {
     AccountLimits(u64),
 }
 
-/// The recent stops, oldest first: when each began, when it was received, and what it sets.
+/// The recent stops, oldest first: when handling began, when the request arrived, and what it sets.
 #[derive(Default)]
 pub(super) struct Stops(VecDeque<(Instant, Instant, Subject)>);
 
@@ -86,8 +86,8 @@ fn named(change: &Change, venue: &InForce) -> Vec<Subject> {
     Vec::from_iter(subject)
 }
 
-/// The setting in which a step could undo a stop. `None` for a step that only takes rights away: a
-/// delisting, the disabling of a FIX session, or a firm's removal.
+/// The setting that `step` overwrites, if that could undo a stop. `None` for a step that only takes
+/// rights away: a delisting, the disabling of a FIX session, or a firm's removal.
 fn overwritten(step: &VenueCommand, after: &InForce) -> Option<Subject> {
     let (id, is_of) = (step.id, |table: Table| step.table == table.code());
     let is_listed = || after.listing(SymbolId(id as u32)) == Listing::Listed;

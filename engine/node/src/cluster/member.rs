@@ -40,7 +40,7 @@ pub(crate) struct Member {
     pub(crate) control: Arc<ReplicatorHandle>,
     /// The state of the connections to the other nodes.
     pub(crate) peers: Arc<gavel_io::peers::AddressBook>,
-    /// A helper process that holds this node's memory at exit, so that peers notice a kill at once.
+    /// A process that shares the node's memory, so that a killed node's sockets close at once.
     pub(crate) memory: Option<MemoryHolder>,
 }
 

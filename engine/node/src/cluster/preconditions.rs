@@ -59,7 +59,7 @@ fn late(status: &Status, node: u8, commit: u64) -> Option<String> {
     Some(format!("node {node} cannot lead: {why}. Node {} stays the primary", status.node))
 }
 
-/// The reason to refuse an acknowledgement rule that needs more `copies` than voters answer.
+/// The reason to refuse an acknowledgement rule if fewer than `copies` voters are reachable.
 fn too_few(status: &Status, copies: usize) -> Option<String> {
     let up = 1 + status.peers.iter().filter(|peer| peer.votes && peer.answers).count();
     (up < copies && copies <= status.voters).then(|| {

@@ -1,7 +1,7 @@
 //! Events for changes in a cluster that are not findings: a new leader, new matching rules, a
 //! member that matches the others again.
 //!
-//! Limits: a leader that comes and goes between two polls shows only in the term.
+//! Limits: the status is polled, so a leader that comes and goes between two polls gets no event.
 
 use super::handle::ReplicatorHandle;
 use crate::control::Status;

@@ -64,7 +64,7 @@ pub fn ask(data: &Path, request: Request) -> io::Result<Answer> {
     send(data, &request.into())
 }
 
-/// As [`ask`], with options. Without any, the bare request is sent, which every build reads.
+/// Sends a request and returns the answer. Unused options are left out, for the sake of old builds.
 ///
 /// # Errors
 /// As [`ask`].

@@ -1,8 +1,8 @@
 //! Replays a stopped node's log, and computes digests of the final state.
 //!
 //! Inputs -> outputs: a log directory and the configuration that it was written under -> digests.
-//! Invariants: an owner locks the log to read it. Nothing is changed, except that leftovers of an
-//! interrupted start are removed, as a node would.
+//! Invariants: the log is locked during the replay if this process's user owns the directory.
+//! Nothing is changed, except that leftovers of an interrupted start are removed, as a node would.
 //! Limits: memory for one state machine, as configured.
 //! Not here: repair.
 

@@ -1,8 +1,8 @@
 //! The vote file: a member's durable consensus state, written by its own thread.
 //!
-//! Inputs -> outputs: vote bodies with rising sequence numbers -> the file `vote` in the data
+//! Inputs -> outputs: numbered *bodies* (encoded consensus states) -> the file `vote` in the data
 //! directory, in the journal's vote format; at the next start, the newest body.
-//! Invariants: a sequence number is reported durable only after its slot is synced.
+//! Invariants: a body's number is reported as durable only after the body is synced to the disk.
 //! Limits: one write in flight; a newer body replaces a waiting one.
 //! Not here: what a body means (replication).
 

@@ -1,7 +1,7 @@
 //! The GLIMPSE server of one channel: a snapshot over SoupBinTCP for each login.
 //!
 //! Invariants: one thread serves all clients in turns, and never waits for one of them.
-//! Limits: [`CONNECTIONS_MAX`], `feed.connections_per_client`, [`LIFE_MAX`], SoupBinTCP's timeout.
+//! Limits: [`CONNECTIONS_MAX`] connections, `feed.connections_per_client` from one IP address.
 
 use super::Channel;
 use super::snapshot::{Snapshot, Snapshots};

@@ -6,7 +6,7 @@
 //! ```
 //!
 //! Invariants: the servers answer only `feed.networks`, and no hot thread waits for them.
-//! Not here: the messages (gavel-session), the lines' packets (gavel-pipeline), sessions (admin).
+//! Not here: messages (gavel-session), sending (gavel-pipeline), starting sessions (venue/feed.rs).
 
 mod glimpse;
 mod rerequest;

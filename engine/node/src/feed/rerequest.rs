@@ -2,7 +2,7 @@
 //!
 //! Invariants: a request gets one packet at most, and none from outside `feed.networks`:
 //! a forged source could otherwise turn the server against a third party.
-//! Limits: `feed.requests_per_s` for each client address, with a burst of [`BURST`]'s worth.
+//! Limits: each client address may send `feed.requests_per_s` requests a second, on average.
 
 use super::Channel;
 use gavel_config::FeedSettings;

@@ -22,7 +22,7 @@ const TURN_BYTES: usize = 16 << 10;
 /// least [`PAUSE_MIN`].
 const PAUSE_FACTOR: u32 = 4;
 const PAUSE_MIN: Duration = Duration::from_millis(20);
-/// The longest pause between snapshots. A slow one was mostly waiting, not loading the shadow.
+/// Caps the pause, because a very slow snapshot has mostly waited and cost the shadow little work.
 const PAUSE_MAX: Duration = Duration::from_secs(2);
 
 /// The state of a channel between two messages, as the bytes that answer a login.
@@ -36,7 +36,7 @@ pub(crate) struct Snapshot {
 }
 
 impl Snapshot {
-    /// `None` if the feed has no session.
+    /// Encodes the channel's current state from `machine`; `None` if the feed has no session.
     pub(crate) fn of(machine: &Sessioned<Book>, channel: FeedChannel) -> Option<Self> {
         let (status, mut bytes, mut ends) = (machine.feed(), Vec::new(), Vec::new());
         let session = Some(status.session).filter(|it| *it != FeedSession::NONE)?;

@@ -1,9 +1,9 @@
 //! Trades, positions and summaries from an order archive, as a node would answer them.
 //!
-//! A replay collects the trades into a spool file. Only then is it known which of them are busted,
-//! and what the names in the request mean.
+//! A replay first writes the trades to a temporary file, the *spool*. Only at its end is it known
+//! which trades are busted, and which instrument and firm the request's names refer to.
 //!
-//! Limits: the memory of one machine, of the busts, and of the sums.
+//! Limits: memory holds the venue's state, the busted trades and the sums, but no other trades.
 
 use super::request::select;
 use super::selection::Selection;

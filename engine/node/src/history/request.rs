@@ -1,6 +1,6 @@
-//! Turns a request for trades into a selection, and missing trades into a refusal.
+//! Resolves a request for trades into a [`Selection`], and builds the error about missing trades.
 //!
-//! Limits: [`GAPS_NAMED_MAX`].
+//! Limits: a message lists at most [`GAPS_NAMED_MAX`] ranges of missing trades.
 
 use super::parse_date;
 use super::selection::{Days, Missing, Selection};

@@ -28,7 +28,7 @@ pub(crate) enum Query {
     /// Checks an instrument's definition without applying it.
     Define(DefineSymbol),
     Move(SymbolId),
-    /// Starts exporting the book of a symbol that moves to another cluster, by move number.
+    /// Starts exporting the book of a symbol that leaves this cluster. The `u32` numbers the move.
     Export(SymbolId, u32),
     /// Asks only for the applied index.
     Position,

@@ -8,7 +8,7 @@
 //!
 //! Invariants: a reload has failed if it has logged `reload_failed`. A systemd credential is a copy
 //! made at startup, so rereading one counts as a failure too: withdrawn keys would stay valid.
-//! Limits: [`ANSWER_MAX`].
+//! Limits: `gaveld --reload` waits at most [`ANSWER_MAX`] for the node's answer.
 //! Not here: what is reloaded (run/reload.rs).
 //! Source: systemd.service(5), `ExecReload=`; systemd.exec(5), `LoadCredential=`.
 

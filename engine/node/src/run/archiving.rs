@@ -1,8 +1,8 @@
 //! Runs a node's archiver, and watches it from the main thread.
 //!
-//! Invariants: only the archiver's own thread touches the folder, so one that hangs stalls nothing
-//! else. That thread is never joined.
-//! Limits: [`DRAIN_TIME`] at a stop.
+//! Invariants: only the archiver's thread touches the archive's folder, so a hanging file system
+//! stalls nothing else. That thread is never joined.
+//! Limits: a stopping node waits at most [`DRAIN_TIME`] for its last records to be archived.
 
 use super::background::{self, Priority};
 use crate::disk::archive_folder::{MEMO, OwnFolder};
@@ -117,7 +117,7 @@ impl Archiving {
     pub(super) fn drain(&mut self) {
         self.handles.drain.set(true);
         let (began, mut troubled_at) = (Instant::now(), None);
-        // A failing archiver gets two more attempts.
+        // If the archiver is failing, wait only as long as two more attempts take.
         let has_time = |since: Option<Instant>| since.is_none_or(|at| at.elapsed() < 2 * RETRY);
         while !self.status.is_drained && began.elapsed() < DRAIN_TIME && has_time(troubled_at) {
             std::thread::park_timeout(Duration::from_millis(2));

@@ -2,7 +2,7 @@
 //! until the clock has caught up, and timers fire late.
 //!
 //! Inputs -> outputs: the last record's time at start, then clock samples -> the clock's lag.
-//! Invariants: the answer changes once when the clock falls behind, and once when it has caught up.
+//! Invariants: the reported lag is set when the clock falls behind, and stays until it catches up.
 //! Limits: steps below [`LEAST_NS`] are normal for time daemons and are ignored. Changes between
 //! two samples are not seen.
 //! Source: SAFETY 21.

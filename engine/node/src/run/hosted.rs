@@ -43,7 +43,7 @@ pub trait Service {
     /// The address that clients connect to.
     fn address(&self) -> SocketAddr;
 
-    /// A waker that the node calls when new records or a read index are ready for the replica.
+    /// A waker that the node calls when new records are ready, or a linearizable read may proceed.
     fn waker(&self) -> Waker;
 
     /// Reloads the service's files, and returns once they are in force.
@@ -133,7 +133,7 @@ pub fn serve(start: &Start, service: StartService<'_>) -> Result<(), Failure> {
     Ok(())
 }
 
-/// The sequencer, which also wakes the service when records or a read index wait for it.
+/// The sequencer, which also wakes the service for new records and for reads that may proceed.
 struct Waking {
     sequencer: Sequencer,
     reads: ReadIndex,

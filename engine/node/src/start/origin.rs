@@ -1,7 +1,7 @@
 //! Paths from flags and configuration keys: their expansion, and reading the files that they name.
 //!
 //! Invariants: every error names the flag, or the file and line, that caused it.
-//! Limits: [`gavel_text::FILE_BYTES_MAX`] for each file, and the budget of parse_budget.rs.
+//! Limits: a file must fit [`gavel_text::FILE_BYTES_MAX`] and the parser's memory budget.
 
 use super::parse_budget;
 use gavel_config::{ConfigError, expand, line_of};

@@ -4,7 +4,7 @@
 //! the text's punctuation, before it is parsed.
 //!
 //! Invariants: the resource check at startup includes this budget (preflight.rs).
-//! Limits: [`BASE_BYTES`], plus twice the cost of the files read at startup.
+//! Limits: a reloaded file may cost [`BASE_BYTES`] plus twice the cost of the startup files.
 
 use gavel_config::ConfigError;
 use gavel_io::confines::Confines;

@@ -2,7 +2,7 @@
 //!
 //! Invariants: a closure runs between two duty cycles, once the shadow has applied every record
 //! that this node knew to be committed at the call; only an emergency stop may read older state.
-//! Limits: [`CHANGE_TIMEOUT`]. The shadow does not answer while it writes a snapshot.
+//! Limits: a read times out after [`CHANGE_TIMEOUT`]. None runs while the shadow writes a snapshot.
 //! Not here: confirming with the primary that this node is current (current.rs).
 
 use super::answering::{Committed, Question};
@@ -39,7 +39,7 @@ impl Registrar {
         self.ask_within(CHANGE_TIMEOUT, read)
     }
 
-    /// As [`Registrar::ask_with_trades`], with another timeout.
+    /// Runs `read` on the committed state and the stored trades, waiting at most `timeout`.
     pub(crate) fn ask_within<T: Send + 'static>(
         &self,
         timeout: Duration,
@@ -48,7 +48,7 @@ impl Registrar {
         self.ask_stores(timeout, |state| read(state.machine(), state.trades()))
     }
 
-    /// As [`Registrar::ask_within`], with the stored reports too.
+    /// Runs `read` on the committed state, stored trades and reports, waiting at most `timeout`.
     pub(crate) fn ask_stores<T: Send + 'static>(
         &self,
         timeout: Duration,

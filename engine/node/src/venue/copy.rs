@@ -49,7 +49,7 @@ impl Registrar {
         })
     }
 
-    /// As [`Self::symbol_id`], for a firm.
+    /// Finds a firm by name. Waits for the shadow only if the cached copy lacks the name.
     pub(crate) fn firm_id(&self, name: &str) -> Result<FirmId, Problem> {
         self.in_force().firm(name).or_else(|_| self.read_in_force(Consistency::Stale)?.firm(name))
     }

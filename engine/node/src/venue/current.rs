@@ -1,13 +1,13 @@
-//! Queries of the executor that show everything that any node has acknowledged.
+//! Linearizable reads of the executor's state: they show all that any node has acknowledged.
 //!
 //! ```text
-//! read index -> applied here -> the executor answers, after record i -> i is committed -> reply
+//! get the primary's commit index -> apply up to it -> query after record i -> i commits -> reply
 //! ```
 //!
 //! A primary's executor runs ahead of the commit index, hence the last step. A node that executed
 //! a record which is then replaced restarts before its commit index passes it.
 //!
-//! Invariants: no read is a record of the log.
+//! Invariants: a read writes nothing to the log.
 //! Limits: two seconds for each step.
 //! Source: SAFETY 9.
 

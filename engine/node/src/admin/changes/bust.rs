@@ -1,7 +1,7 @@
 //! Busts a trade: finds it in the store, checks it, and logs its entry for the register.
 //!
-//! Invariants: the register keeps a bust's entry while its day lasts, and the machine refuses a
-//! second bust of a trade that has one. A bust therefore needs no check of the register's revision.
+//! Invariants: the register lists each bust until its trading day ends, and the machine refuses to
+//! bust a listed trade again. A bust therefore needs no check of the register's revision.
 //! The entries of earlier days are removed with the next bust, or when the register is half full.
 
 use crate::admin::service::Service;

@@ -1,4 +1,4 @@
-//! Stops, kill switches, mass cancels, limits and disconnects. All of them go through the log.
+//! Logs stops of order entry, kill switches, mass cancels and limits; also disconnects sessions.
 //!
 //! Invariants: success is reported only once the record is committed in the term that wrote it,
 //! whatever the acknowledgement rule; one command is under way at a time. None waits for the

@@ -163,9 +163,9 @@ impl Service {
         }
     }
 
-    /// Changes a symbol's settings from `before` to `after`, unless they are equal. It logs
-    /// `draft`, or `command` under matching rules without the register. `is_in_force` checks the
-    /// result.
+    /// Changes a symbol's settings from `before` to `after`, unless they are equal. Logs `draft`;
+    /// if the matching rules are too old to support the register, logs `command` instead.
+    /// `is_in_force` says whether the settings that are read back show the change.
     fn change_symbol(
         &self,
         (before, mut after): (Option<SymbolSettings>, SymbolSettings),

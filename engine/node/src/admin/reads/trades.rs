@@ -5,7 +5,7 @@
 //!
 //! Invariants: all pages of one export show the state after the same record. An answer that lacks
 //! trades is refused, unless the caller accepts that; then it names them.
-//! Limits: [`PAGE_CHUNKS_MAX`] for a page of trades. A page of sums reads all the selected trades.
+//! Limits: [`PAGE_CHUNKS_MAX`]; but each page of positions or summaries reads all selected trades.
 
 use crate::admin::service::Service;
 use crate::history::request::{lacks, named, select};
@@ -77,8 +77,8 @@ impl Service {
     }
 }
 
-/// A page's text; how far the store was read; for positions or summaries, the next page's first
-/// key.
+/// A page's text, how far the trade store was read, and the sort key of the next page's first row
+/// (only for positions and summaries).
 type Answer = (String, Scanned, Option<u128>);
 
 fn trades(selection: &Selection, store: &mut Store, query: &TradeQuery) -> Answer {

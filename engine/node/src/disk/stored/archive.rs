@@ -79,7 +79,7 @@ impl StoredArchive {
         Ok(())
     }
 
-    /// Visits the records of a span, and the header of each gap in it.
+    /// Calls `visit` with each record of `span` as `Ok`, and with each gap file's header as `Err`.
     ///
     /// # Errors
     /// If a file is missing or damaged.

@@ -1,8 +1,8 @@
 //! A venue's past, replayed from a data directory or from an archive in the same way.
 //!
-//! Inputs -> outputs: a folder, a [`Span`] -> its records, each given to a [`Player`] with the
-//! machine; the state at its end, and what was missing.
-//! Limits: the memory of one machine. A replay begins at the last snapshot before the span.
+//! Inputs -> outputs: a folder and a range of records ([`Span`]) -> a call of the [`Player`] for
+//! each record; then the final state, and the ranges of records that were missing.
+//! Limits: a replay holds the venue's state in memory, and begins at a snapshot before the range.
 
 use super::archive::StoredArchive;
 use super::replay::{Moment, Played, Player, Run, Span};

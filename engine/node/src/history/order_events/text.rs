@@ -20,7 +20,7 @@ const HEADER: &str = "time,record,nth,event,reason,firm,account,key,session,symb
 const NO_TERMS: &[u8; 12] = b",,,,,,,,,,,,";
 /// The buffered rows are written out once they take this many bytes.
 const WRITE_BYTES: usize = 256 << 10;
-/// More than the longest row: two names whose every byte is a quote, and 31 numbers or words.
+/// Room for the longest row: 31 numbers or words, and two names that CSV escaping may double.
 const ROW_BYTES_MAX: usize = 2_048;
 
 /// Writes the header, and the batches until their sender is gone. Returns the number of events.

@@ -211,7 +211,7 @@ impl Tracker {
         });
     }
 
-    /// The numbers of the labels for the sender's and the instrument's columns. Makes missing ones.
+    /// The numbers of the sender's and the instrument's labels (see [`Batch`]), made on first use.
     fn labels(
         &mut self,
         machine: &State,

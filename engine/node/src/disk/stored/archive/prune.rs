@@ -1,7 +1,7 @@
 //! Removes the beginning of an archive.
 //!
-//! Invariants: what stays begins with a snapshot and all records after it. The file [`MARK`] is
-//! durable first, so removed files are never taken for lost ones. The oldest are removed first.
+//! Invariants: a snapshot and all later records remain. Files go oldest first, and only after
+//! [`MARK`] durably names the first one kept, so that they are never mistaken for lost files.
 
 use super::StoredArchive;
 use crate::disk::archive_folder::{FILES_PER_SUBFOLDER, Folder};

@@ -1,6 +1,6 @@
 //! Checks every file of an archive, the chain of their hashes, and that no newest files are lost.
 //!
-//! Limits: [`LISTED_MAX`] problems and gaps are listed; all are counted.
+//! Limits: the result lists at most [`LISTED_MAX`] problems and as many gaps, but counts them all.
 
 use super::{Files, StoredArchive, head_text};
 use crate::disk::archive_folder::MEMO;
@@ -34,7 +34,7 @@ impl Expected {
     /// The newest file that the node of this data directory has seen.
     ///
     /// # Errors
-    /// If the directory has no intact memo.
+    /// If the node's note of the archive's newest file is missing or damaged.
     pub fn of_node(data: &Path) -> Result<Self> {
         let path = data.join(MEMO);
         let name = path.display();
