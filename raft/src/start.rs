@@ -36,7 +36,7 @@ pub struct Options {
     pub window: Window,
     /// The election priority. [`PRIORITY_MAX`] campaigns first; a lower one waits longer.
     pub priority: u8,
-    /// Ask before an election whether it would be won (Thesis 9.6).
+    /// Ask before an election whether it would be won (Ongaro's Raft thesis, 9.6).
     pub pre_vote: bool,
     /// Whether a leader steps down when no majority answers it, and a voter refuses to vote while
     /// it hears from a leader (Thesis 6.2, 4.2.3).

@@ -1,9 +1,9 @@
 //! Detects peers whose log belongs to another history. A restore, `gavel cluster alone` and a new
 //! cluster each begin a history.
 //!
-//! A history's generation is the time at which it began, in seconds. A history that continues an
-//! older log takes that time in microseconds as its first term. Elections are far rarer than one a
-//! microsecond, so no other history has reached that term, and (term, index) names one record for
+//! Here a *generation* names a history: the time at which it began, in seconds. One that continues
+//! an older log takes that time in microseconds as its first term. Elections are far rarer than one
+//! a microsecond, so no other history has reached that term, and (term, index) names one record for
 //! ever. Such terms stay below 2^53, which JSON readers and metrics hold exactly.
 //!
 //! | a peer's log is of | then |
@@ -31,9 +31,9 @@ use gavel_types::{Index, Nanos, NodeId, Term, planted};
 /// than passes between two status requests.
 const RENAMED_NS: u64 = 30_000_000_000;
 
-/// Older builds counted generations from 1, so two clusters may share a generation below this
-/// value. Higher generations are timestamps, so a member whose peers were all replaced still
-/// belongs to its cluster.
+/// Generations below this value come from older builds, which counted from 1. Two clusters may
+/// share one, so disk ids must tell them apart. Higher generations are timestamps, and identify a
+/// cluster by themselves.
 const COUNTED_GENERATIONS: u32 = 1 << 20;
 
 /// The first term of a history that begins now. `known` is the highest term that the previous
@@ -51,8 +51,8 @@ pub fn first_term(known: Term, utc: Nanos) -> Term {
 /// The history of a data directory that belongs to no cluster.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Origin {
-    /// The data directory's history, or the previous one if it has not served since it was restored
-    /// or left its cluster.
+    /// The history that the node has begun by logging a record after a restore, or after leaving
+    /// its cluster. Until it has done so, the history that its data directory came from.
     generation: ClusterGeneration,
     has_served: bool,
 }
@@ -103,9 +103,9 @@ pub(crate) struct History {
     origin: Origin,
     /// The peers whose last summary was of another history.
     pub(crate) others: NodeSet,
-    /// True if this data directory seems to belong to another cluster: a leader does not list its
-    /// disk id, and no peer has a disk id that it knows. The generation cannot show this, because
-    /// all clusters that older builds founded have the same one.
+    /// True if this node seems to belong to another cluster: a leader's membership lacks this
+    /// node's disk id, and no peer's disk id is in this node's membership. The generation cannot
+    /// show this, because all clusters that older builds founded have the same one.
     pub(crate) is_foreign: bool,
     /// When this node's data directory was last found to be an old copy.
     pub(crate) renamed_at: Option<Nanos>,
@@ -192,8 +192,8 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
             it.generation == generation && it.says(Fact::Leads) && it.your_disk != disk.0
         });
         let known = self.summaries.nodes(|node, it| config.disk_of(node).0 == it.disk);
-        // Require this node's own disk in its configuration: a node that catches up passes through
-        // old configurations, which know none of the current disks.
+        // A node that catches up replays old memberships, which lack the current disk ids, and
+        // would seem foreign. So judge only by a membership that has this node's own disk id.
         config.disk_of(self.raft.id()) == disk && !disowning.is_empty() && known.is_empty()
     }
 

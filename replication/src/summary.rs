@@ -37,7 +37,7 @@ pub(crate) enum Fact {
     Leads,
     /// The sender has seen a newer history.
     IsSuperseded,
-    /// The sender's data directory is of another cluster with the same generation.
+    /// The sender's data directory is from another cluster, whose history has the same number.
     IsForeign,
     /// The sender's data directory is an outdated copy, and the leader has not re-added it yet.
     IsStale,
@@ -72,7 +72,7 @@ pub(crate) struct Summary {
     lease_ns: u64,
     /// The longest `lease_ns` that other nodes have reported to the sender.
     longest_lease_ns: u64,
-    /// The history that the sender's log belongs to; 0 if none.
+    /// The number of the history that the sender's log belongs to; 0 if none.
     pub(crate) generation: u32,
     pub(crate) disk: u32,
     pub(crate) incarnation: u32,
@@ -155,7 +155,7 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
         self.send_summaries();
     }
 
-    /// Sends the due summaries, once this start's random token and the disk id are durable.
+    /// Sends the due summaries, once this node's incarnation and disk id are durable.
     #[inline]
     pub(crate) fn send_summaries(&mut self) {
         if self.summaries.due.is_empty() || !self.votes.is_identity_durable() {

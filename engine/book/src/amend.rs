@@ -1,6 +1,6 @@
 //! Amendments: the parts of an operator's change of the venue.
 //!
-//! Inputs -> outputs: an [`Amendment`] -> whether it would be refused; the reports of its orders.
+//! Inputs -> outputs: an [`Amendment`] -> whether it would be refused; reports on affected orders.
 //! Invariants: an amendment does what the administrative command of the same name does, without a
 //! SteeringReport.
 //! Not here: the order of amendments, and making them all or nothing (the session layer).
@@ -173,8 +173,8 @@ impl Book {
         Step::Done
     }
 
-    /// Starts to track an account if the table has a free place. It evicts no other account,
-    /// because that would drop positions which the operator's next change may need.
+    /// Starts to count an account's orders and positions, if the table of accounts has room. It
+    /// evicts no account, as that would drop positions which the operator's next change may need.
     fn count_account(&mut self, account: Account) {
         if self.risk.accounts.len() < self.regime.limits.accounts_max as usize
             && let Ok(at) = self.track_account(account, 0)
@@ -211,7 +211,7 @@ impl Book {
             OperatorAction::SetLimits => {
                 let asked = as_set_risk(&OperatorCommand { scope: KillScope::Account, ..*command });
                 let limits = Limits::of(&asked.expect("an account can have limits"));
-                // A firm that never had limits stays untracked.
+                // Empty limits are no reason to start counting a firm's orders and positions.
                 if limits != Limits::default() || self.risk.firms.firm(firm).is_tracked {
                     let newest = self.risk.recent.newest;
                     self.track_firm(firm).limit(limits, now, newest);

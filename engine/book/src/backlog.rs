@@ -1,7 +1,7 @@
 //! A symbol's backlog: the work that earlier records have left unfinished, and the *deferred*
 //! orders, which are accepted but not matched until that work is done.
 //!
-//! Inputs -> outputs: a symbol and a budget -> the reports of its next actions.
+//! Inputs -> outputs: a symbol and a record's *budget* (its allowance of work) -> reports.
 //! Invariants: a symbol trades only when no mass cancel and no expiry has anything left to do in
 //! it. Its deferred orders and phase changes take effect in the order of the log.
 //! Limits: [`CHANGES_MAX`] phase changes; as many deferred orders as there are order slots.

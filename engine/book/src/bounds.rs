@@ -19,7 +19,7 @@ pub(crate) struct Bounds {
     pub(crate) bulk_step: u64,
     /// The budget of each of a Tick's three steps: expiries, mass cancels and symbols' backlogs.
     pub(crate) tick_step: u64,
-    /// The budget that a request spends on its symbol's backlog before it is handled itself.
+    /// The budget that a request first spends on work that earlier records left in its symbol.
     pub(crate) aid_step: u64,
     /// The most trades and prevented self-trades of one incoming order.
     pub(crate) sweep_max: u64,
@@ -43,7 +43,7 @@ pub(crate) struct Bounds {
 }
 
 impl Bounds {
-    /// The bounds under `rules`. `step_reports` is the plan's budget of a request for one order.
+    /// The bounds under `rules`. `step_reports` is the configured value of [`Self::step`].
     pub(crate) fn of(rules: RulesVersion, step_reports: u32) -> Self {
         let step = u64::from(step_reports);
         let since_5 = |bound| if rules >= RulesVersion::BOUNDED { bound } else { ANY };

@@ -3,8 +3,8 @@
 //!
 //! An account's *mark* is the low 16 bits of its id.
 //!
-//! Invariants: the mark of a live order's account is stored for its slot, and flagged as seen. A
-//! mark that is shared or out of date costs time and changes no outcome, so none is saved.
+//! Invariants: each live order's slot has its account's mark, and that mark is flagged as used. A
+//! stale mark, or one that two accounts share, only slows a recount, so snapshots omit the marks.
 //! Not here: the recount (tracking.rs).
 
 use crate::orders::Slot;
@@ -19,8 +19,8 @@ const RUN_SLOTS: usize = 64;
 
 #[derive(Debug)]
 pub(crate) struct Carried {
-    /// Two tables in one vector, which saves eight instructions per order. The first, by mark, is
-    /// [`NOTED`] if any order has had that mark. The second, by slot, is its last order's mark.
+    /// Two tables, kept in one vector to save eight instructions per order. The first is indexed by
+    /// mark, and holds [`NOTED`] once an order has had it. The second has each slot's latest mark.
     table: Vec<u16>,
 }
 

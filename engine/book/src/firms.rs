@@ -1,9 +1,9 @@
 //! Firms: which accounts they own, their risk state and their self-trade prevention.
 //!
 //! Inputs -> outputs: an account -> its firm.
-//! Invariants: a firm is *tracked* from its first limit or switch on. Its live orders and positions
-//! are counted only then, so other firms' orders pay nothing for them.
-//! Limits: [`FIRMS_MAX`], and the accounts given at construction.
+//! Invariants: a firm is *tracked* from its first limit, kill switch or stop of order entry. Only
+//! then are its live orders and positions counted, so other firms' orders avoid that cost.
+//! Limits: [`FIRMS_MAX`] firms, which together own at most the `accounts_max` of [`Firms::new`].
 //! Not here: names and keys (the session layer's register), the checks (risk.rs).
 
 use crate::risk::{AccountIndex, Party, UNLIMITED};

@@ -1,8 +1,8 @@
 //! Counts the orders and levels that each call into the book reads, and asserts an upper bound.
 //!
-//! Invariants: from version 5 of the rules on, a call reads at most a constant, which follows from
-//! the plan, plus [`READS_PER_REPORT`] for each execution report. Only work that RULES.md, *Steps*,
-//! names as having no budget is exempt.
+//! Invariants: from version 5 of the rules on, a call makes at most `Book::reads_max` reads, plus
+//! [`READS_PER_REPORT`] for each execution report. The only exception is work that must finish
+//! within one record, which RULES.md lists under *Steps*.
 //! Limits: it counts only with the feature `verify`, and costs nothing without.
 
 #[cfg(feature = "verify")]

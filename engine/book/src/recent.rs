@@ -4,7 +4,7 @@
 //! Invariants: entries are numbered from 1 in the order of time. A search follows one hash bucket
 //! from its newest entry, and ends at the first that is too old, so nothing is ever removed.
 //! Limits: the newest [`recent_max`] entries.
-//! Not here: each party's last order, which is all that rules before version 5 know (risk.rs).
+//! Not here: the check against each party's last order, the only one before version 5 (risk.rs).
 
 use alloc::vec;
 use alloc::vec::Vec;

@@ -1,11 +1,11 @@
-//! Frees *places* (table entries) for reuse: those of delisted symbols, of accounts without
-//! *controls* (limits or a kill switch), and the positions of both and of firms that have left. A
-//! *party* is an account or a firm; it is *tracked* while its orders and positions are counted.
+//! Frees *places* (table entries) of delisted symbols and of accounts without *controls* (limits or
+//! a kill switch). It also removes their positions, and those of firms that have left. A *party* is
+//! an account or a firm; it is *tracked* while its orders and positions are counted.
 //!
 //! Invariants: a symbol or an account loses its place only when a new one needs it, the lowest id
 //! first. Nothing is given back before version 5 of the rules.
-//! Limits: ending a symbol's positions looks up each tracked party, and ending a party's looks up
-//! each symbol, unless the positions are fewer.
+//! Limits: removing a symbol's positions costs a lookup per tracked party, and removing a party's
+//! costs one per symbol. If the table of positions is shorter than that, it is scanned instead.
 //! Source: RULES.md, "What has ended".
 
 use crate::book::Book;
@@ -24,7 +24,7 @@ pub(crate) struct Reusable {
     delisted: VecDeque<SymbolId>,
     /// The tracked accounts that have neither limits nor a kill switch, ascending.
     released: VecDeque<Account>,
-    /// The number of the plan's symbols. They keep their places, since a snapshot begins with them.
+    /// How many symbols the book was created with. They keep the first places, as snapshots expect.
     planned: usize,
     /// The symbol that has lost its place in the current record, until that is published.
     replaced: Option<SymbolId>,

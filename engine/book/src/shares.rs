@@ -1,4 +1,4 @@
-//! Firms' shares of price levels and of counted positions.
+//! Firms' shares of price levels, and of the table of positions that risk limits use.
 //!
 //! A *ladder* is the price levels of one side of a symbol. It is *crowded* while it, or the table
 //! of pages that index prices, is three quarters full. An order queued in a crowded ladder is
@@ -96,8 +96,8 @@ impl Book {
         self.bound_fast_path();
     }
 
-    /// Sets the thresholds that keep the fast path out of full ladders, or with shares, crowded
-    /// ones.
+    /// Sets the thresholds at which orders leave the fast path: at a crowded ladder if any firm's
+    /// share of levels is limited, and otherwise at a full ladder.
     pub(crate) fn bound_fast_path(&mut self) {
         let (levels_max, pages_max) = (self.regime.limits.levels_max, self.regime.limits.pages_max);
         let uncrowded = (pages_max + 1 - Share::crowded_from(pages_max)).max(PAGES_PER_KEY_MAX);

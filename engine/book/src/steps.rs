@@ -56,7 +56,7 @@ pub(crate) struct Work {
     pub(crate) owed: Vec<u32>,
     /// True if the last call into the book left orders live that are past their expiry time.
     pub(crate) is_overdue: bool,
-    /// True while a halt that found the queue of phase changes full finishes the symbol's backlog.
+    /// True while a symbol's backlog is finished at once, to fit a halt into its full phase queue.
     pub(crate) awaits_halt: bool,
     /// The index of the record that the budget is for, and the value of `serial` when it began.
     record: (Index, u64),

@@ -5,11 +5,11 @@
 //! Inputs -> outputs: orders that begin, change, trade and end -> each party's counts.
 //! Invariants: unless a recount is under way, an order has RISK_TRACKED exactly if its account or
 //! its firm is tracked. No outcome depends on how far a recount has come.
-//! Limits: `accounts_max`, `positions_max`. Tracking a new party, or moving a tracked firm's
-//! accounts, begins a recount, unless the account has no orders: a scan of the order slots, a step
-//! in each Tick. For an account it reads only that account's orders, for a firm all. An order of
-//! the party under a limit on live orders or position finishes the scan at once; so the admin API
-//! has the party counted before it logs such a limit.
+//! Limits: `accounts_max` accounts and `positions_max` positions. Each Tick continues a recount by
+//! a fixed number of order slots. A firm's recount reads all orders; an account's skips those
+//! of other accounts. If a stale party has a limit on live orders or position, its next order must
+//! finish the recount at once. To avoid that delay, the admin API starts tracking the party before
+//! it logs such a limit.
 //! Not here: the checks (risk.rs).
 
 use crate::book::Book;

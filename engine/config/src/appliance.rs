@@ -2,8 +2,8 @@
 //!
 //! Inputs -> outputs: a node's settings and the host's [`Hardware`] -> a [`Topology`], or a refusal
 //! with its cure.
-//! Invariants: agents that share an AF_XDP device share a tile. Isolating the CPUs that are chosen
-//! on a host without isolated CPUs does not change the choice, so a reboot moves no tile.
+//! Invariants: agents that share an AF_XDP device share a tile. If a host without isolated CPUs is
+//! rebooted with the chosen CPUs isolated, the same CPUs are chosen again.
 //! Limits: [`TILES_MIN`] to six tiles, all on one NUMA node.
 //! Not here: reading the host, and isolating CPUs (gavel-tuning).
 

@@ -144,8 +144,8 @@ impl Check<'_> {
         text.parse().map_err(|_| self.refuse("feed", 0, key, what(), "Write it as IP:PORT"))
     }
 
-    /// Checks a recovery server's address. A wildcard or a multicast group is refused, because a
-    /// subscriber accepts answers only from the address that it has asked.
+    /// Checks the address of a re-request or GLIMPSE server. A wildcard or a multicast group is
+    /// refused, because a subscriber accepts answers only from the address that it has asked.
     fn feed_server(&self, key: &str, text: &str) -> Result<SocketAddrV4, ConfigError> {
         let address = self.feed_address(key, text)?;
         if address.ip().is_multicast() || address.ip().is_unspecified() {

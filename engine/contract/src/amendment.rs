@@ -37,12 +37,12 @@ pub enum Amendment {
     Own(Account, FirmId),
     /// Takes the account from this firm. Does nothing if the account now belongs to another firm.
     Disown(Account, FirmId),
-    /// The firm has left the venue: its counted positions end.
+    /// The firm has left the venue: the positions kept for its risk limits are removed.
     Leave(FirmId),
-    /// The account's firm has left the venue: the account's counted positions end too.
+    /// The account's firm has left the venue: the account's positions are removed too.
     Close(Account),
-    /// The symbol is delisted: its counted positions end, and a new symbol may take its slot in the
-    /// table of symbols.
+    /// The symbol is delisted: all positions in it are removed, and a new symbol may take its slot
+    /// in the table of symbols.
     Delist(SymbolId),
     /// No new symbol may take this symbol's slot in the table, even if it was delisted.
     Keep(SymbolId),

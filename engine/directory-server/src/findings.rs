@@ -1,6 +1,6 @@
 //! Findings (problems that need an operator's attention) that only a directory node can have.
 //!
-//! Invariants: /health, /readyz, Status, the metrics and the events show one list.
+//! Invariants: /health, /readyz, the call Status, metrics and events all show the same findings.
 //! Not here: the findings about the cluster and the disk, and the events (gavel-node).
 
 use crate::hub::Hub;

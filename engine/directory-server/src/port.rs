@@ -2,7 +2,7 @@
 //! a *mailbox* that buffers responses until the connection writes them.
 //!
 //! Invariants: every request of a client passes [`Port::admit`]; all unsent bytes are counted; a
-//! channel that was ended gets nothing but the reason.
+//! channel that the server has ended is sent only the error that ended it.
 //! Limits: [`MAILBOX_BYTES`], [`BUFFERED_BYTES_MAX`], [`RECEIVING_BYTES_MAX`].
 
 use crate::access::{Access, Caller, Credential};

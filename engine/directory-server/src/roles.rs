@@ -1,7 +1,7 @@
 //! Decides which calls to the directory a user's role permits.
 //!
-//! Invariants: a call that is not listed needs the role admin; a range is allowed only if one of
-//! the role's key prefixes holds all of it; a transaction needs the rights of both its branches.
+//! Invariants: a call without a rule here needs the role admin; a key range must lie within one of
+//! the role's prefixes; a transaction needs the rights for both its success and failure branches.
 
 use gavel_config::DirectoryRole;
 use gavel_directory::Bytes;

@@ -60,7 +60,7 @@ pub enum Service {
     Orders,
     /// Sends copies of a firm's reports, and takes no order.
     DropCopy,
-    /// Sends orders and security definitions back, as QuickFIX's acceptance definitions expect.
+    /// Sends orders and security definitions back, as QuickFIX's acceptance tests expect.
     Echo,
 }
 

@@ -47,8 +47,8 @@ impl Report {
             | Self::Status(_)
             | Self::CancelReject(_)
             | Self::MassAction(_) => true,
-            // A reject that names no message is the node's substitute for a notice, and answers no
-            // request.
+            // A reject with `ref_seq` 0 answers no request: the node sends it in place of a notice,
+            // such as a bust, to a client that does not take notices.
             Self::BusinessReject(reject) => reject.ref_seq.0 != 0,
             Self::Canceled(exec) => matches!(
                 CancelReason::from_code(exec.order.detail),

@@ -37,8 +37,8 @@ impl Openings for NodeOpenings {
     }
 
     fn has_instruments_of(&self, start: &AdminStart) -> bool {
-        // The first release logs only a digest of its limits, so recovery has to search for limits
-        // that match it.
+        // Gavel's first version logged only a digest of its limits. Such a record passes here, and
+        // recovery searches for limits that match the digest.
         let is_comparable = start.regime.has_limits() && start.configuration != 0;
         !is_comparable || start.configuration == self.given.digest(&start.regime)
     }

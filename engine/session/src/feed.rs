@@ -9,9 +9,9 @@
 //! ```
 //!
 //! Inputs -> outputs: Feed records, the book's events -> [`FeedMessage`]s.
-//! Invariants: without a session a record costs one comparison. With one, the messages of a record
-//! do not depend on where it pauses.
-//! Limits: [`FEED_BURST`] messages a call.
+//! Invariants: while the feed has no session, it costs one comparison per record. A record makes
+//! the same messages wherever the machine pauses in it.
+//! Limits: one call of `apply` or `resume` makes at most [`FEED_BURST`] messages.
 //! Not here: waiting for the commit, and sending (gavel-pipeline).
 
 mod crosses;

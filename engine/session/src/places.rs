@@ -4,7 +4,7 @@
 //! Inputs -> outputs: a Negotiate -> whether a slot is free after eviction.
 //! Invariants: a session with a connection or a live order is never evicted; none is evicted unless
 //! that makes room; reserved slots go to operators and FIX gateways only.
-//! Limits: scans every session, but only when the slots are crowded or the firm has a fixed share.
+//! Limits: scans every session, but only if 3/4 of the slots are used or the firm has a set share.
 //! Not here: expiry by timer (timers.rs).
 
 use super::{AWAITED_NS, Session, Sessioned};
@@ -148,7 +148,7 @@ impl<M: OrderMachine> Sessioned<M> {
             || share.admits(self.by_conn.iter().filter(is_own).count() as u32, free)
     }
 
-    /// True if an unreserved slot is free, or can be freed by evictions whatever the time is.
+    /// True if an unreserved slot is free, or can be freed without evicting a just-created session.
     pub(super) fn has_sure_room(&self) -> bool {
         let needed = (self.by_uuid.len() + 1).saturating_sub(self.sessions_max as usize);
         self.idle(Nanos(0)).take(needed).count() == needed

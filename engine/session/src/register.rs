@@ -89,7 +89,7 @@ impl Register {
         Self { rows, ..Self::new(false) }
     }
 
-    /// Takes over the entries and the revision of another register, without allocating.
+    /// Copies the entries and the revision of another register, without allocating.
     pub fn copy_entries(&mut self, other: &Self) {
         self.rows.copy_from(&other.rows);
         self.trail.last = other.trail.last;
@@ -164,7 +164,7 @@ impl Register {
         self.calendar_at(symbol, &mut 0)
     }
 
-    /// As [`Self::calendar_of`], with `guess` as in [`Self::instrument_at`].
+    /// The calendar that a symbol follows. `guess` is its entry's likely position among the rows.
     fn calendar_at(&self, symbol: SymbolId, guess: &mut usize) -> CalendarId {
         let own = self.instrument_at(symbol, guess).map(|entry| entry.calendar);
         own.unwrap_or_else(|| self.settings().unwrap_or_default().calendar)

@@ -1,7 +1,7 @@
 //! Searches an array of tags (16-bit hashes) for a value, with AVX2 where the CPU has it.
 //!
 //! Inputs -> outputs: tags and a value -> the position of the last tag that equals it.
-//! Invariants: every instruction set gives the result of `Iterator::rposition`, the scalar twin. An
+//! Invariants: every instruction set gives the same result as `Iterator::rposition`. An
 //! [`Isa`] exists only for instructions that the CPU and the operating system support.
 //! Not here: what the tags mean; AVX-512, which was no faster than AVX2 (bench `scans`).
 

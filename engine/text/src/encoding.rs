@@ -2,7 +2,7 @@
 //!
 //! Inputs -> outputs: bytes -> UTF-8, as a stream or as a whole text.
 //! Invariants: an encoding is taken from a byte-order mark, or from zero bytes that only UTF-16
-//! has. A whole text is never read in a code page, because it may hold paths and names.
+//! has. A file that is read whole must be Unicode: a guessed code page could garble its paths.
 //! Limits: [`FILE_BYTES_MAX`].
 
 use encoding_rs::{Encoding, UTF_16BE, UTF_16LE};

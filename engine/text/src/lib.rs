@@ -6,8 +6,8 @@
 //! lines, rows of fields, numbers. Times are read and written here too.
 //! Invariants: compression, encoding, line ends, separators and number formats do not change the
 //! result. Ambiguous input is refused with file, line and cause.
-//! Limits: [`FILE_BYTES_MAX`] of a whole text; [`LINE_BYTES_MAX`], [`TEXT_BYTES_MAX`] and
-//! [`PIPE_BYTES_MAX`] of one that is read by lines, with memory for one line.
+//! Limits: [`FILE_BYTES_MAX`] for a file that is read whole. For one that is read a line at a time:
+//! [`LINE_BYTES_MAX`], [`TEXT_BYTES_MAX`] and [`PIPE_BYTES_MAX`].
 //! Not here: what the text means.
 #![forbid(unsafe_code)]
 

@@ -2,7 +2,7 @@
 //!
 //! An operator may hand a key or a token file to any reader, or write a secret where the name of
 //! its file belongs. The error then goes to a terminal, a journal or an audit trail.
-//! Not here: a password that looks like a word. A reader that may meet one quotes nothing.
+//! Not here: a password that looks like a word. Code that may read one must not quote its input.
 
 use std::path::Path;
 

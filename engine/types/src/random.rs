@@ -1,7 +1,7 @@
 //! Seeded pseudo-random numbers, for timeouts, tests, workloads and the simulator. Not for secrets.
 //!
 //! Inputs -> outputs: a seed -> the same numbers on every machine.
-//! Invariants: no method changes what it draws, since recorded seeds and workloads depend on that.
+//! Invariants: a method's numbers must never change: recorded seeds and workloads depend on them.
 //! Source: SplitMix64 (Steele, Lea and Flood 2014); xorshift64* (Vigna 2016).
 
 /// The SplitMix64 generator.

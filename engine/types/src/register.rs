@@ -2,7 +2,7 @@
 //!
 //! An entry has a table and an id, and is one or more rows of [`ROW_BYTES`]. The layouts here are
 //! the rows that the rules read; they are part of the log's and the snapshots' formats.
-//! Not here: the register itself (gavel-session), the text of calendars and keys (gavel-config).
+//! Not here: the register itself (gavel-session), the text of calendars and keys (gavel-venue).
 
 use crate::order::code;
 use crate::{

@@ -2,8 +2,8 @@
 //!
 //! Inputs -> outputs: a calendar's document and the host's tz database -> its turns.
 //! Invariants: a trading day has the date on which it begins or ends, and lasts at most 24 hours of
-//! local time. A time that a clock change skips means the change itself; one that it repeats means
-//! its first occurrence. So turns never fall.
+//! local time. A time that daylight saving skips means the moment of the clock change; one that
+//! occurs twice means its first occurrence. So the turns are always in time order.
 //! Limits: [`BREAKS_MAX`], [`DATES_MAX`], [`SCHEDULE_DAYS`].
 
 use gavel_api::model::{Calendar, HalfDay, Scalar};

@@ -1,4 +1,4 @@
-//! The operator's side of the venue: its document, its calendars, and the plan of a change.
+//! The operator's side of the venue: the venue file, calendars, and the drafting of changes.
 //!
 //! ```text
 //! the machine --> InForce --show--> VenueFile <--> TOML, CSV
@@ -8,8 +8,8 @@
 //!
 //! Inputs -> outputs: the committed state and a request -> the records of one change, or a refusal
 //! that points at the entry.
-//! Invariants: what a request leaves out stays. No plan ends a kill switch or a stop, and none
-//! cancels an order without `cancel_orders`. The plan for what [`show`] gives is empty.
+//! Invariants: what a request omits is unchanged. No change ends a kill switch or a stop, and none
+//! cancels an order without `cancel_orders`. Applying the output of [`show`] changes nothing.
 //! Limits: [`NAME_BYTES_MAX`]; those of the register (gavel-types).
 //! Not here: logging a change (gavel-node), applying it (gavel-session).
 #![forbid(unsafe_code)]

@@ -1,4 +1,4 @@
-//! Finds the change that brings the venue to what a request says.
+//! Computes a *plan*: here, the change that brings the venue to what an operator's request says.
 //!
 //! Inputs -> outputs: what is in force, and a request -> a draft, and its changes in words.
 //! Invariants: a plan is made for one revision, and is checked as a whole, so two entries may swap

@@ -21,9 +21,9 @@ pub struct InForce {
     pub revision: u64,
     /// The log time of that revision.
     pub revised_at: Nanos,
-    /// The matching rules in force have the register.
+    /// True if the matching rules in force support the register.
     pub has_register: bool,
-    /// True if the matching rules in force have shares.
+    /// True if the matching rules in force support firms' shares.
     pub has_shares: bool,
     /// The rows of the register that are in use.
     pub rows: usize,
@@ -87,10 +87,11 @@ pub struct ClientKey {
     pub(crate) replaced: Vec<u64>,
 }
 
-/// When and how a key last changed, apart from its revocation. Zero for keys of earlier releases.
+/// When and how a key last changed, apart from revocation. Zero if an older build stored the key.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(crate) struct KeyOrigin {
-    /// One more than the register's revision for which the change was planned.
+    /// A stamp that reveals a change of the key: the register's revision before that change, plus
+    /// 1.
     pub(crate) revision: u64,
     /// True if the change came from a node's key file.
     pub(crate) is_file: bool,
@@ -104,7 +105,7 @@ pub struct FixInForce {
     pub firm: FirmId,
     pub(crate) is_connected: bool,
     pub(crate) orders: u32,
-    /// The session has limits, a stop or a kill switch.
+    /// True if the session has risk limits, its order entry is stopped, or its kill switch is on.
     pub(crate) is_controlled: bool,
 }
 
@@ -155,7 +156,7 @@ impl InForce {
         let mut venue = Self {
             revised_at: (register.audit(register.revision().saturating_sub(1)).last())
                 .map_or(Nanos(0), |it| it.stamp.time),
-            // Until its first AdminStart record, a machine has the build's rules, not the log's.
+            // A new machine assumes the newest rules, until a record sets its rules and limits.
             has_register: machine.has_register() && machine.regime().has_limits(),
             has_shares: machine.has_shares() && machine.regime().has_limits(),
             keys_in_use: sessions.map(|it| it.key_id).collect(),

@@ -1,6 +1,6 @@
-//! Firms' shares in the naive book, and the room that ended symbols and accounts give back. A
-//! *ladder* is the price levels of one side of a symbol. It is *crowded* while it or the table of
-//! pages is three quarters full; an order queued then is *charged* to its firm's share of levels.
+//! Firms' shares in the naive book, and the reuse of symbols' and accounts' table entries. A
+//! *ladder* is the price levels of one side of a symbol. It is *crowded* while it, or the price
+//! index (pages), is 3/4 full; an order queued then is *charged* to its firm's share of levels.
 //!
 //! Source: RULES.md, "Shares" and "What has ended".
 
@@ -65,7 +65,7 @@ impl ReferenceBook {
         self.share(firm, |it| it.levels).admits(held.count() as u32, room as u32)
     }
 
-    /// How many more all-or-none orders fit in the symbol, if `order` is one and 3/4 are taken.
+    /// The symbol's free all-or-none places, if 3/4 of them are used and `order` is all-or-none.
     fn crowded_all_or_none_room(&self, order: &Order) -> Option<usize> {
         let is_alike = |o: &&Order| o.symbol == order.symbol && o.rests() && o.is_all_or_none();
         let used = order.is_all_or_none().then(|| self.live.iter().filter(is_alike).count())?;

@@ -35,7 +35,7 @@ pub(super) struct Work {
     pub(super) looks: u64,
     /// The total work, in looks, at which the budget is used up; `None` if it is unlimited.
     pub(super) stop: Option<u128>,
-    /// True while a halt that found the queue of phase changes full finishes the symbol's work.
+    /// True while a symbol's work is finished at once, to fit a halt into its full phase queue.
     pub(super) awaits_halt: bool,
 }
 

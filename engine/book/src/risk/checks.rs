@@ -2,7 +2,7 @@
 //!
 //! Inputs -> outputs: two parties and a request -> the first reason to reject it, if any.
 //! Invariants: a check changes nothing.
-//! Not here: positions, and the charge for a request that passes (risk.rs).
+//! Not here: position limits, and counting an accepted request against the rate limit (risk.rs).
 
 use super::party::{Memory, Party, TOKEN, Wish};
 use crate::recent::{Recent, Sender};

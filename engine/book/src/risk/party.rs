@@ -130,7 +130,7 @@ impl Party {
     pub(super) fn is_duplicate(&self, wish: &Wish, (sender, recent): (Sender, &Recent)) -> bool {
         let within = self.duplicate_ns();
         let (last, at) = &self.last;
-        // If the party's last order is too old, so are all its recent ones.
+        // No search is needed if even the party's newest order is too old to have a duplicate.
         wish.now.since(*at) < within
             && wish.memory != Memory::None
             && (*last == wish.fields.fields

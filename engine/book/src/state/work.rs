@@ -5,7 +5,7 @@
 //! SectionHead mass cancels  a MassCancel each, oldest first
 //! SectionHead backlogs      a BacklogRow for each symbol that has one, in the order of the symbols
 //! SectionHead deferrals     a Deferral for each deferred order, in the order of their rows
-//! SectionHead listed        the symbols that Ticks serve, in their turn
+//! SectionHead listed        the symbols with work left, in the order in which Ticks resume it
 //! SectionHead disowned      each account that a firm lost during its mass cancel, and that firm
 //! SectionHead since         for each position, the last TrdMatchID before it was counted
 //! ```

@@ -87,8 +87,8 @@ pub(crate) fn is_trailer(tag: Tag) -> bool {
     matches!(tag, 10 | 89 | 93)
 }
 
-/// True if the version has this tag. The fields of a logon and of self-trade prevention are taken
-/// in the versions that lack them, too.
+/// True if the version defines this tag. Username, Password, NextExpectedMsgSeqNum and the fields
+/// of self-trade prevention are accepted in every version.
 pub(super) fn has_tag(version: Version, kind: &[u8], tag: Tag) -> bool {
     let last = match version {
         Version::Fix42 => 446,

@@ -2,7 +2,7 @@
 
 use super::{Message, SECRET_TAGS, SOH, Split, Tag, split, tag};
 
-/// Fields that are masked in a message with a password, because they reveal its length or its sum.
+/// Fields that are masked in a message with a password: they reveal its length or its byte sum.
 const TELLING_TAGS: [Tag; 6] = [
     tag::BODY_LENGTH,
     tag::CHECK_SUM,

@@ -1,4 +1,4 @@
-//! Writes fields and whole messages, without allocating.
+//! Writes fields and whole messages. Only a text with control characters causes an allocation.
 
 use super::frame::checksum;
 use super::value::date;

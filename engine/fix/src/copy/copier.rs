@@ -7,9 +7,9 @@ use gavel_types::Stamp;
 
 /// Tracks the orders of one session, FIX or binary. It may begin at any of the session's reports.
 ///
-/// An order that was entered before the first report read has the node's numeric ClOrdID, unless a
-/// checkpoint names it first. Its AvgPx is that of the fills that were read, and its reports say
-/// so. Give it memos only if they are a FIX session's: those of other sessions are a client's own.
+/// An order entered before the first report read is incomplete, unless a checkpoint supplies it:
+/// its ClOrdID is the node's number, and its AvgPx covers only the fills read, as Text (58) says.
+/// Pass in memos only for a FIX session; a binary client's memos have an unknown format.
 #[derive(Debug, Default)]
 pub(crate) struct Copier {
     reader: Reader,

@@ -31,7 +31,7 @@ pub(super) struct Exchange<P> {
     needed: u64,
     /// The node that is asked to confirm that a session has no more reports.
     confirmer: usize,
-    /// What the node `confirmer` has answered, if that shows that it has the record `needed`.
+    /// The answer by which node `confirmer` has shown that it has applied the record `needed`.
     progress: Option<Progress>,
 }
 

@@ -38,7 +38,7 @@ const MARK_NS: u64 = 60_000_000_000;
 struct Position {
     /// The index of the log record that made the report.
     index: u64,
-    /// Orders the reports of one record: the ExecID, or for a bust a number above every ExecID.
+    /// The sort key within one record: the ExecID, or for a bust a number above every ExecID.
     key: u64,
 }
 

@@ -25,8 +25,8 @@ pub trait Reading {
 /// answers, which may be further behind than the node that answered last.
 pub trait Port {
     fn node_count(&self) -> usize;
-    /// The cursor before the current day, and the time at which that day began. In a venue without
-    /// a calendar, `wants_kept` gives the start of all stored trades.
+    /// The cursor before the current trading day, and when that day began. Without a calendar, that
+    /// is the UTC day; or, if `wants_kept` is set, the cursor is before the oldest stored trade.
     fn day(&mut self, wants_kept: bool) -> Result<(String, Nanos), Refusal>;
     /// The fills after the cursor `after`. A node refuses if it has not applied the cursor's
     /// record. Unless `is_partial` is set, it also refuses if it has lost some of the trades.

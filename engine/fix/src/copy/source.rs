@@ -17,7 +17,7 @@ use std::collections::{HashMap, HashSet, VecDeque};
 const LOOKBACK_MIN: u64 = 2_048;
 /// The most reports to go back at once. A FIX session has a checkpoint within that many.
 const LOOKBACK_MAX: u64 = 1 << 20;
-/// The most memos that precede one order; the longest FIX message needs so many.
+/// The most memos that precede one order: enough for the fields of the longest FIX message.
 const MEMOS_MAX: u64 = 128;
 
 pub(super) struct Source {
@@ -28,7 +28,7 @@ pub(super) struct Source {
     is_dry: bool,
     /// The number of the session's next report at the last [`Source::wake`].
     end: Option<u64>,
-    /// The number of the session's next report at the node that last had no further reports.
+    /// The session's next report number, according to the node that confirmed the last empty page.
     dry_end: Option<u64>,
     /// The number and the time of the first report that was read.
     first: Option<(u64, Nanos)>,

@@ -17,7 +17,7 @@ pub trait Host {
     fn is_stopping(&self) -> bool;
     /// True if a reload since the last call has made the firm's certificate invalid.
     fn has_withdrawn_certificate(&mut self) -> bool;
-    /// Waits until the gateway's copy of the register is current; only briefly with `is_brief`.
+    /// Waits until the gateway's copy of the register is current; `is_brief` shortens the timeout.
     /// Returns whether a node has confirmed the copy, and the time after the wait. `None` if the
     /// session has no credentials in the register.
     fn confirm_register(&mut self, is_brief: bool) -> Option<(bool, Now)>;

@@ -71,8 +71,8 @@ pub struct Kept {
 pub struct Link<B> {
     pub binary: B,
     pub session: Session,
-    /// The report from which the session wants to read again, while the binary session is still
-    /// delivering missing reports.
+    /// The first report that the session wants to have again. The request waits here until the
+    /// binary session has delivered its missing reports.
     replay: Option<ReportNo>,
     heard: Vec<(ReportNo, Heard)>,
     /// An operator has ended the binary connection.

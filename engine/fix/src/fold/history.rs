@@ -22,8 +22,8 @@ const HELD_MAX: usize = 1 << 18;
 const CHECKPOINT_NS: u64 = 600 * SECOND_NS;
 const CHECKPOINT_RECORDS: u64 = 1 << 20;
 
-/// The least number of reports between two checkpoints, for each live order. An order takes about
-/// one memo of a checkpoint, so this bounds their share of the log.
+/// Between two checkpoints that are due by count, at least this many reports pass per live order.
+/// Each order adds about one memo to a checkpoint, so this limits checkpoints' part of the log.
 const REPORTS_PER_ORDER: u64 = 8;
 
 /// The search for a checkpoint.

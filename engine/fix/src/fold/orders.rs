@@ -1,7 +1,7 @@
 //! A session's orders, with what the node's reports lack: their FIX fields and the value traded.
 //!
 //! Inputs -> outputs: a report, and the request that it answers -> an [`Execution`].
-//! Limits: every live order; [`RETIRED_MAX`] ClOrdIDs that are no longer those of a live order.
+//! Limits: all live orders are kept, and the last [`RETIRED_MAX`] ClOrdIDs that went out of use.
 
 use super::execution::{Event, Execution};
 use super::record::{Asked, Item, Terms, item_as, item_of};

@@ -1,7 +1,7 @@
 //! The *records* in which a FIX session logs its decisions, and how they are cut into memos.
 //!
 //! A memo's first byte has its flags, and the other 87 are the next bytes of a record. Integers are
-//! LEB128, and a text follows its length. This format is stored: add kinds, and change none.
+//! LEB128; texts have a length prefix. Logs keep this format: add kinds of record, but change none.
 
 use crate::report::Memo;
 use gavel_types::{Nanos, OrderId, Price, Qty};
@@ -182,7 +182,7 @@ pub(crate) enum Entry<'a> {
     Delivered(u64),
     Send(Outgoing<'a>),
     Greeting(Greeting<'a>),
-    /// How far a drop copy has got, and the ExecutionReport that it sends there, if any.
+    /// The position that a drop copy has reached, and the ExecutionReport to send for it, if any.
     Copy([u8; 16], Option<Outgoing<'a>>),
     /// The FIX fields of an order or other request, which the gateway submits to the node next.
     Request(Asked<'a>),

@@ -1,5 +1,5 @@
-//! Turns a firm's request into a message for the node, and a record of the FIX fields that the
-//! answer must repeat. The steps for all requests are here, and those for a NewOrderSingle.
+//! Turns a firm's request into a message for the node, and memos with the FIX fields that the
+//! answer must repeat. This file has the steps common to all requests, and reads a NewOrderSingle.
 //!
 //! Invariants: no field that changes how an order trades is ignored, and no number is rounded.
 //! Limits: [`TEXT_BYTES_MAX`], [`ECHO_BYTES_MAX`].

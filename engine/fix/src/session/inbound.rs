@@ -112,7 +112,7 @@ impl Turn<'_> {
         if self.peer.leaving.is_some()
             && !matches!(kind, msg_type::LOGOUT | msg_type::RESEND_REQUEST)
         {
-            // During a logout, the message is not counted, so the next Logon asks for it again.
+            // A message that comes during a logout is not counted, so the next Logon asks for it.
             return Step::Done;
         }
         if self.peer.leaving.is_none() && !self.is_of_this_session(message, number) {

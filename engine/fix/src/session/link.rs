@@ -1,8 +1,8 @@
 //! The requests that a session has made and the log has not confirmed.
 //!
-//! The log takes a session's requests in order, and answers each with one report. After a failover
-//! of the primary, the reports that were missed confirm the first ones, and the rest is submitted
-//! again. A reported memo that is not the oldest unconfirmed request is another gateway's.
+//! The node logs a session's requests in order, and *confirms* each with one report. After a
+//! failover, the missed reports show which requests were logged; the rest are submitted again. A
+//! reported memo that differs from the oldest unconfirmed request was written by another gateway.
 
 use crate::fold::record::{self, Item, Record};
 use crate::{Report, Request};
@@ -29,7 +29,7 @@ pub(super) struct Link {
     /// How many requests of the queue were submitted on the current connection to the node.
     submitted: usize,
     pub(super) is_up: bool,
-    /// For the rate limit on lists of orders or instruments: when it is fully restored (monotone).
+    /// When the lists of orders or instruments sent so far stop counting against their rate limit.
     pub(super) listed_until: gavel_types::Nanos,
     bytes: Vec<u8>,
 }

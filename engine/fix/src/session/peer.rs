@@ -255,7 +255,7 @@ impl Turn<'_> {
             }
             return;
         }
-        // A fifth of the interval is allowed for transmission.
+        // The firm's heartbeat may be late by a fifth of the heartbeat interval.
         let (silence, patience) = (now.since(peer.heard), peer.heartbeat_ns / 5 * 6);
         if silence >= 2 * patience {
             peer.ended = Some(Close::Silent);
@@ -273,8 +273,8 @@ impl Turn<'_> {
         }
     }
 
-    /// Asks again for a gap that does not shrink: the firm's own gap fill may have covered the
-    /// request before it was read.
+    /// Repeats the ResendRequest while the missing messages do not come, since the firm may have
+    /// skipped it. After [`RESEND_REQUESTS_MAX`] requests, logs the firm out.
     fn watch_gap(&mut self) {
         let Peer { gap, next_in, heartbeat_ns, outflow, .. } = &mut *self.peer;
         let is_all_sent =

@@ -8,8 +8,8 @@ use crate::fold::record::{Asked, Entry};
 use gavel_types::{Nanos, OrderId, OrderRejectReason, OrderStatusQuery};
 use gavel_wire::client::Application;
 
-/// The rate limit on lists, whose entries take room in the log: a session may be sent one order or
-/// instrument each millisecond, with a burst of `LISTED_BURST`.
+/// A *list* answers a request for many orders' status, or for instruments. Its entries are logged,
+/// so a session gets one entry a millisecond on average, with a burst of `LISTED_BURST`.
 const LISTED_COST_NS: u64 = 1_000_000;
 const LISTED_BURST: u64 = 10_000;
 

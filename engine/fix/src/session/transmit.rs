@@ -1,7 +1,7 @@
 //! Sends a session's stored messages, serves resends, and logs which reports the firm has received.
 //!
-//! Invariants: a resend is read from the store as the firm takes it, and covers only what was sent
-//! before. So a gap fill never overtakes a message, and a large request takes no memory.
+//! Invariants: a resend covers only messages that were sent before, so no gap fill skips an unsent
+//! one. It is produced only as fast as the firm reads, so a large request takes no extra memory.
 //! Limits: [`RESENDS_MAX`].
 
 use super::Close;

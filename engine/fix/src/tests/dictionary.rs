@@ -96,7 +96,7 @@ impl Dictionary {
         if has_format && is_allowed { Ok(()) } else { Err(format!("{tag}={value} is invalid")) }
     }
 
-    /// Checks and removes the leading fields of `rest` that are `members`. A group's are ordered.
+    /// Checks and removes the leading `members` of `rest`. With `is_group`, their order matters.
     fn take(
         &self,
         members: &[Member],

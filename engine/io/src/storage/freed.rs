@@ -2,7 +2,7 @@
 //!
 //! A reused segment needs no pre-writing. A removal can hold up the log's writes for a long time,
 //! above all on a file system mounted with `discard`. So the log keeps one freed segment for each
-//! segment in use, which lasts until the next snapshot frees more.
+//! segment in use. That supply lasts until the next snapshot frees more.
 //!
 //! Inputs -> outputs: a directory and the first segment still needed -> segments below it.
 //! Limits: on a nearly full disk ([`SHORT_BELOW`]) only `freed_segments_max` are kept.

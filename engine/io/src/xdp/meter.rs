@@ -24,7 +24,7 @@ impl Number {
 
 #[derive(Default)]
 pub(crate) struct Meter {
-    // The hot thread writes the counters from here to `kernel_connections`.
+    // The counters of traffic and connections are written by the hot thread.
     pub(super) received_frames: Number,
     pub(super) sent_frames: Number,
     /// Frames that the node dropped for lack of buffer space.
@@ -33,7 +33,7 @@ pub(crate) struct Meter {
     pub(crate) sent_bytes: Number,
     pub(crate) connections: Number,
     pub(crate) kernel_connections: Number,
-    // The keeper writes this counter and the following ones.
+    // The counters that describe the sockets are written by the keeper.
     pub(super) kernel_drops: Number,
     pub(super) mtu: Number,
     pub(crate) sockets: Number,

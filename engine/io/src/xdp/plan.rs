@@ -3,8 +3,8 @@
 //! | the configured interface is        | the XDP program runs                                    |
 //! |------------------------------------|---------------------------------------------------------|
 //! | a card                             | in its driver, if the driver accepts it                 |
-//! | a card below the address's VLANs   | the same; it matches the tags, which answers repeat     |
-//! | stacked: VLAN, bond, bridge, ...   | in generic mode; the kernel tags and picks the member   |
+//! | a card whose VLAN has the address  | in its driver too; it checks each frame's VLAN tags     |
+//! | stacked: VLAN, bond, bridge, ...   | in generic mode; the kernel adds tags and picks a card  |
 //!
 //! Inputs -> outputs: a [`Redirect`] and the [`Host`] -> a [`Plan`], or a cause and its cure.
 //! Limits: [`TAGS_MAX`], [`QUEUES_MAX`].
@@ -43,15 +43,15 @@ pub(super) struct Plan {
     /// The least MTU among the interface and the VLANs that have the node's IP addresses.
     pub(super) mtu: usize,
     pub(super) has_lro: bool,
-    /// The VLAN tags, outermost first, for the TCP and the UDP address; `None` if it is absent.
+    /// The VLAN tags, outermost first, of the TCP and UDP addresses; `None` for an absent address.
     pub(super) tags: [Option<Vec<Tag>>; 2],
     /// Why no traffic can arrive for now, and the cure. The program stays attached meanwhile.
     pub(super) obstacle: Option<String>,
 }
 
 impl Plan {
-    /// Tells the operator why the driver of interface `name` refused the XDP program, and what to
-    /// try; `None` if it has no XDP at all. If `reason` names no cause, the card's settings decide.
+    /// A message that the driver of interface `name` refused the XDP program, with a cure chosen
+    /// from the kernel's `reason` or else the card's settings. `None` if the driver has no XDP.
     pub(super) fn drawback(&self, name: &str, reason: &str) -> Option<String> {
         let names = |word| reason.to_lowercase().contains(word);
         if names("does not support xdp in native mode") {

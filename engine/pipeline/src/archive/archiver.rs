@@ -11,7 +11,7 @@
 //!
 //! Invariants: log segments are freed only once the node has durably noted them as archived.
 //! After any failure the same step is tried again, so the archive heals without a restart.
-//! Limits: [`BLOCKS_PER_CYCLE`] blocks or one file in a duty cycle.
+//! Limits: a duty cycle reads at most [`BLOCKS_PER_CYCLE`] log blocks, and writes at most one file.
 
 mod resume;
 
@@ -86,7 +86,7 @@ impl<R: LogReader, F: FileStore, C: Codec, A: ArchiveFolder> Archiver<R, F, C, A
     /// Makes the archiver of a node whose shadow has not run yet. No port is called.
     ///
     /// # Panics
-    /// If the plan's files are too large.
+    /// If `plan.file_records` exceeds [`FILE_RECORDS_MAX`].
     pub fn new<M, P: PortTypes>(
         node: &mut Assembly<M, P>,
         (node_plan, plan): (&Plan, ArchivePlan),
@@ -165,7 +165,7 @@ impl<R: LogReader, F: FileStore, C: Codec, A: ArchiveFolder> Archiver<R, F, C, A
         Ok(blocks)
     }
 
-    /// Reads log blocks into the pending records. Returns their count, and any failure to read.
+    /// Adds log blocks to the pending records. Returns the number of blocks, and any read failure.
     fn gather(
         &mut self,
         head: &Head,

@@ -12,7 +12,7 @@
 //! Invariants: a file appears whole, under the next free number, and never replaces another, so
 //! several nodes may share a folder. Each file names the hash of the one before. Records follow
 //! each other without a repeat, and only a gap file skips any.
-//! Limits: those of the [`ArchivePlan`]; one file of records in memory.
+//! Limits: [`ArchivePlan`] bounds the delay and the log kept. Memory holds one file's records.
 //! Not here: paths and system calls, replay and export (gavel-node).
 
 mod archiver;

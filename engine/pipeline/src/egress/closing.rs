@@ -4,7 +4,7 @@
 //! partly sent frame, and Terminate.
 //!
 //! Invariants: Terminate is the last message, and never begins inside another frame.
-//! Limits: [`DRAIN_NS`] for the pending output, then [`FAREWELL_NS`].
+//! Limits: a client has [`DRAIN_NS`] to read its output, and [`FAREWELL_NS`] more once abandoned.
 
 use super::link::{LinkState, Pumped};
 use super::{DRAIN_NS, Egress, Left, NEVER};

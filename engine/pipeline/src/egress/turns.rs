@@ -5,7 +5,7 @@
 //! budget, because a send to each of hundreds would hold up the whole tile.
 //!
 //! Invariants: a connection is in each queue at most once.
-//! Limits: [`PROMPT_REPORTS`], [`DEFERRED_BYTES_PER_CYCLE`], [`DEFERRED_CYCLES`].
+//! Limits: deferred connections share a budget of [`DEFERRED_BYTES_PER_CYCLE`] in each duty cycle.
 //! Not here: what one turn sends (link.rs).
 
 use super::{Egress, Left};
@@ -38,7 +38,7 @@ impl<P: Port> Egress<P> {
         }
     }
 
-    /// Runs this duty cycle's turns. Counts those not blocked, plus one if the budget ran out.
+    /// Runs this cycle's turns. Returns how many were not blocked, plus one if the budget ran out.
     pub(super) fn pump_all(&mut self, now: Nanos) -> usize {
         let (mut i, mut moved) = (0, 0);
         while let Some(&at) = self.dirty.get(i) {

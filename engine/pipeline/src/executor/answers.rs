@@ -4,7 +4,7 @@
 //!
 //! Inputs -> outputs: such requests, as they are applied -> their session and number, once the
 //! machine owes the session no answer. That includes refused requests and duplicates.
-//! Limits: one request for each session; a later one replaces it.
+//! Limits: only the newest such request of each session is tracked.
 
 use alloc::vec::Vec;
 use gavel_link::Writer;

@@ -3,7 +3,7 @@
 //! A machine that works in steps does one step in each Tick, and wants the next at once. The
 //! executor asks for it when the last is applied, so clients' records get in between.
 //!
-//! Inputs -> outputs: the time at which the machine wants a Tick -> the same, to the sequencer.
+//! Inputs -> outputs: the time at which the machine wants a Tick -> a request to the sequencer.
 //! Invariants: every applied Tick is followed by a request, because the sequencer logs one Tick for
 //! each request.
 //! Limits: a client's report queues behind the outputs of at most [`STEPS_IN_RINGS`] steps.

@@ -1,5 +1,5 @@
-//! The feed's newest committed messages, from which packets are filled: the feed's own, and the
-//! answers to re-requests on other threads.
+//! The feed's *history*: its newest committed messages. The feed agent fills its packets from them,
+//! and other threads answer *re-requests*: subscribers' requests for messages that they missed.
 //!
 //! Invariants: a reader never holds back the writer. A session's messages stay readable after its
 //! end, until newer ones overwrite them.
@@ -11,7 +11,7 @@ use gavel_wire::feed::mold::{Header, NUMBER_END, PacketWriter, SessionName};
 use gavel_wire::feed::{itch, wide};
 use xxhash_rust::xxh3::xxh3_64;
 
-/// The 8-byte words of a stored message, by channel. ITCH's fill a cache line with the tag (below).
+/// The length of a stored message in 8-byte words, by channel. ITCH's fits one cache line.
 const WORDS: [usize; 2] =
     [itch::MESSAGE_BYTES_MAX.div_ceil(8), wide::MESSAGE_BYTES_MAX.div_ceil(8)];
 /// Each message is stored with a 64-bit *tag*. From the lowest bit: the message's number, its
@@ -55,7 +55,7 @@ pub struct FeedHistory {
 }
 
 impl FeedHistory {
-    /// The memory that both channels together take for each of `feed.history_messages`.
+    /// Memory of both histories, per unit of the setting `feed.history_messages`.
     pub const BYTES_PER_MESSAGE: usize = 8 * (1 + WORDS[0] + 1 + WORDS[1]);
 
     /// The channel's current session, and the range of its messages that are kept.
@@ -141,7 +141,7 @@ impl Recorder {
         self.key = xxh3_64(&self.name);
     }
 
-    /// Stores a committed message. A session skips numbers only after a repair of the executor.
+    /// Stores a committed message. Numbers skip only after the executor's state was replaced.
     #[inline]
     pub(crate) fn record(&mut self, message: &FeedMessage) {
         let FeedMessage { session, number, len, .. } = *message;

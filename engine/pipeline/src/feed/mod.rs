@@ -3,8 +3,8 @@
 //! each *outlet*: a multicast group, or a subscriber's address.
 //!
 //! Inputs -> outputs: `executor_to_feed`, `commit`, the lease -> the history, packets.
-//! Invariants: no message leaves, or can be asked for, before its record is committed, whatever the
-//! acknowledgement rule. No outlet and no reader holds back the executor.
+//! Invariants: no message leaves, or can be asked for, before its record is committed, even where
+//! reports may leave earlier. No outlet and no reader holds back the executor.
 //! Limits: [`MESSAGES_PER_CYCLE`], [`PACKETS_PER_CYCLE`]; nothing is allocated after the start.
 //! Not here: the messages and their numbers (gavel-session), sockets.
 

@@ -1,8 +1,8 @@
 //! Holds a connection's input back while the machine works on its mass cancel, kill switch or phase
 //! change. A client may rely on such a request being finished before its next one.
 //!
-//! Invariants: a hold waits for the executor, not for the disk. The client's keep-alive does not
-//! run meanwhile.
+//! Invariants: a hold ends when the executor has answered the request, even if the record is not
+//! durable yet. A held connection is not timed out for silence.
 //! Not here: when a request counts as answered (executor/answers.rs).
 
 use super::{Conn, Gateway};

@@ -4,10 +4,10 @@
 //! order. The gateway therefore takes only about as much as the executor applies in one duty cycle
 //! (the *quantum*), and leaves the rest of a flood in its sender's socket.
 //!
-//! Inputs -> outputs: the weight of each frame, the progress of sequencer and executor -> the
-//! weight that a duty cycle and a connection's turn may take.
-//! Invariants: nothing is taken while one and a half quanta are not applied yet. The quantum
-//! follows the work that commands really caused, since an order's weight does not show its trades.
+//! Inputs -> outputs: each frame's *weight* (estimated work), the progress of sequencer and
+//! executor -> the weight that a duty cycle and a connection's turn may take.
+//! Invariants: nothing is taken while 1.5 quanta or more wait for the executor. The quantum adapts
+//! to the work that commands really caused, since an order's weight does not count its trades.
 //! Limits: [`QUANTUM_MAX`].
 //! Not here: whose turn it is (turns.rs); refusing a message (throttle.rs).
 

@@ -5,8 +5,8 @@
 //!
 //! Invariants: a connection that is passed over keeps its place; bytes that were read are kept
 //! until their frames are handled.
-//! Limits: [`TURNS_PER_CYCLE`] for each of the two queues; [`READ_BYTES_MAX`] a read. While
-//! [`LONG_READS_MAX`] connections keep the rest of such a read, the others read [`HELD_BYTES`].
+//! Limits: [`TURNS_PER_CYCLE`], [`READ_BYTES_MAX`]. At most [`LONG_READS_MAX`] connections keep a
+//! large buffer of unhandled input; while that many do, the others read at most [`HELD_BYTES`].
 //! Not here: the length of a turn (share.rs); what a frame means.
 
 use super::{Conn, Gateway, HELD_BYTES};

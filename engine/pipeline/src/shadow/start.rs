@@ -19,8 +19,8 @@ pub(super) struct Restored<M> {
     pub(super) snapshot: Option<Index>,
 }
 
-/// Restores the snapshot that recovery used, if any. If that has become unreadable since, falls
-/// back to an older one or to the log's beginning; the log is complete from the oldest kept
+/// Restores `taken`, the snapshot that recovery used, if any. If that has become unreadable since,
+/// falls back to an older one or to the log's beginning; the log is complete from the oldest kept
 /// snapshot on.
 pub(super) fn restore<M: OrderMachine, F: FileStore, C: Codec>(
     taken: Option<Index>,

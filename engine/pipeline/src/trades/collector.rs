@@ -2,8 +2,8 @@
 //!
 //! Inputs -> outputs: a machine and its next record -> the record's trades, then its busts.
 //! Invariants: no result depends on an earlier record, so a collector may begin at any snapshot.
-//! Limits: [`FILLS_MAX`] fills in memory. A record with more is applied in parts, and the trades of
-//! a part have the names that are in force at its end.
+//! Limits: [`FILLS_MAX`] fills in memory. A record with more is applied in parts. Trades get the
+//! names that their instrument and firms have at the end of their part.
 
 use super::Trade;
 use alloc::collections::BTreeMap;

@@ -1,8 +1,8 @@
 //! Rebuilds the trade store's index at startup from the heads of its chunks.
 //!
-//! Invariants: chunks that end after the snapshot are left unused: they may be torn, and the log
-//! regenerates them. Writing continues in a new file, and of two chunks with the same rows the one
-//! in the later file counts. A store that ends before the snapshot's trades do has a gap.
+//! Invariants: chunks that end after the restored snapshot are ignored: they may be torn, and the
+//! log regenerates them. Writing continues in a new file, whose chunks replace older ones with the
+//! same trades. If trades up to the snapshot are missing from the store, it records a gap.
 
 use super::Collector;
 use super::chunk::{HEAD_BYTES, Head, Mark};

@@ -4,7 +4,7 @@
 //! Invariants: before a snapshot, every row up to it is written and synced. Nothing else is synced,
 //! because the log regenerates the rest. Rows that cannot be written wait in memory and make the
 //! snapshot fail, so the log is kept for them.
-//! Limits: `bytes_max` on disk; [`WAITING_ROWS_MAX`] rows in memory, after which they are a gap.
+//! Limits: `bytes_max` on disk. Once [`WAITING_ROWS_MAX`] rows wait in memory, they are dropped.
 //! Not here: opening (open.rs), reading (read.rs).
 
 use super::Trade;
@@ -30,8 +30,8 @@ pub(crate) struct TradeStore {
     pub(super) stored: StoredTrades,
     /// The number of the file that the next chunk goes to.
     pub(super) number: u64,
-    /// True if a chunk, even an empty one, must be written before the next snapshot: to record a
-    /// gap, or to supersede the chunks that opening the store found after its snapshot.
+    /// True if a chunk, even an empty one, must be written before the next snapshot: to record lost
+    /// rows, or to supersede chunks that were newer than the snapshot restored at startup.
     pub(super) owes_chunk: bool,
     /// The files with data that is not yet durable.
     pub(super) unsynced: Vec<u64>,

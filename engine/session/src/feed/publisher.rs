@@ -70,7 +70,7 @@ pub(super) enum Stage {
 #[repr(C)]
 pub(super) struct Instrument {
     pub(super) address: Address,
-    /// Digests of the instrument's name, of its last directory message, and of its last imbalance.
+    /// Digests of the name, of the last Stock Directory message, and of the last imbalance.
     pub(super) name: u64,
     pub(super) directory: u64,
     pub(super) imbalance: u64,
@@ -118,7 +118,7 @@ pub(crate) struct Publisher {
     pub(super) locates: Vec<u64>,
     /// The places of the instruments whose imbalance may have changed, oldest first.
     pub(super) stale: VecDeque<u32>,
-    /// Rate-limits imbalance messages: each advances this log time, and waits if it is far ahead.
+    /// The rate limit's clock: each imbalance advances it, and waits while it is far in the future.
     pub(super) imbalances_until: Nanos,
     /// An order that was just replaced. Its next event decides whether the feed sends Order Replace
     /// or Order Delete. `None` between records.
@@ -136,7 +136,7 @@ pub(crate) struct Publisher {
     pub(super) withdrawn: VecDeque<u32>,
     /// The steps of walks and announcements that the current record may still take.
     pub(super) steps_left: usize,
-    /// If the current event's instrument is moving to the wide channel: its new directory message.
+    /// If the current event's instrument is moving to the wide channel: the message that names it.
     pub(super) widened: Option<Body>,
     /// The feed session that begins once the current record is applied.
     pub(super) asked: Option<FeedCommand>,
@@ -277,7 +277,7 @@ impl Publisher {
                 None => Body::Crossed { order, qty, trade, price },
                 Some(_) => Body::Reduced { order, qty },
             },
-            // The auction's cross message reports this volume.
+            // An auction trade of an order that is not shown yet counts only in the cross message.
             (EventKind::Execute, None) if is_auction && stage != Stage::Shown => return,
             (EventKind::Execute, Some(order)) => Body::Executed { order, qty, trade },
             (EventKind::Execute, None) => {

@@ -5,8 +5,8 @@
 //! | from version 5 on: StepsHead | queue of walks | queue of withdrawn instruments | crosses |
 //! ```
 //!
-//! It is outside the node digest, because the naive book makes no events. Members compare the
-//! feed's numbers when they verify their state.
+//! The digest of a node's state leaves this part out, because the reference book makes no events.
+//! Members compare the feed's message numbers when they verify their state.
 
 use super::FeedStatus;
 use super::crosses::Cross;

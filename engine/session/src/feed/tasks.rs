@@ -4,7 +4,7 @@
 //! Invariants: once the walks are done (walks.rs), a subscriber that applies all messages has every
 //! displayed order under its instrument's present name and channel. A stock locate is never reused
 //! within a session.
-//! Limits: [`STEPS_PER_CALL`] between two pauses; an imbalance every [`IMBALANCE_NS`] on average.
+//! Limits: pauses after [`STEPS_PER_CALL`] steps; about one imbalance message per [`IMBALANCE_NS`].
 
 use super::FeedStatus;
 use super::publisher::{Address, Instrument, Publisher, Sink, Stage};
@@ -54,7 +54,7 @@ impl Wanted {
         xxh3_64(&self.notice.name.0) ^ self.channel as u64
     }
 
-    /// A digest of the directory message's lot, scale and, on the wide channel, tick.
+    /// A digest of the published lot, scale and, on the wide channel, tick.
     fn details(&self) -> u64 {
         let InstrumentNotice { lot, tick, qty_scale, .. } = self.notice;
         let tick = if self.channel == FeedChannel::Wide { tick.0 as u64 } else { 0 };

@@ -3,9 +3,9 @@
 //!
 //! Invariants: entries are numbered 1, 2, 3 ... and keep their numbers. The newest
 //! [`AUDIT_ENTRIES_KEPT`] are always there.
-//! Limits: the capacity given. A full trail drops the oldest entries of the *authors* (keys and
-//! admin users) that hold the most of it; before version 5 of the rules, the oldest of all. They
-//! stay only in the log.
+//! Limits: a fixed number of bytes. A full trail drops the oldest entries of the *authors* (keys
+//! and admin users) that use the most bytes; before version 5 of the rules, the oldest of all.
+//! Dropped entries stay only in the log.
 
 use alloc::collections::VecDeque;
 use alloc::vec::Vec;

@@ -1,7 +1,7 @@
 //! Checks a whole change before any of it is applied.
 //!
 //! Inputs -> outputs: the steps of a change and the present state -> a [`ChangeRefusal`], or none.
-//! Invariants: the check changes nothing, and a dry run makes the same one as a Commit.
+//! Invariants: checking changes nothing. A dry run and a Commit apply the same checks.
 
 use super::endings::kept_by;
 use super::{accounts_in, turns_in};

@@ -1,7 +1,7 @@
 //! Collects (*stages*) the steps of a change of the venue, and applies them at its Commit record.
 //!
 //! Inputs -> outputs: Venue records -> rows, amendments, the reports that those cause, a receipt.
-//! Invariants: no other record is applied between a change's first step and its last.
+//! Invariants: a Commit applies all of its change's steps before any other record is applied.
 //! Limits: a Commit pauses after [`STEPS_PER_CALL`] steps, so that other agents get their turn.
 
 use super::check::{ChangeRefusal, allows, amendment_of, symbol_of};

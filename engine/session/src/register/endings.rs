@@ -3,7 +3,7 @@
 //!
 //! Inputs -> outputs: the steps of a change -> Keep, Delist and Leave amendments.
 //! Invariants: a symbol that a change defines or lists keeps its place throughout that change.
-//! Nothing is given back before version 5 of the rules.
+//! No place is freed before version 5 of the rules.
 
 use crate::Sessioned;
 use gavel_contract::{Amendment, Discard, OrderMachine, StepResult};

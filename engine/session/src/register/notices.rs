@@ -2,7 +2,7 @@
 //!
 //! Inputs -> outputs: a request for instruments, a changed symbol, a Bust step -> reports.
 //! Invariants: only a session whose last Establish named schema version 3 or later gets a notice.
-//! A change is told within the record that made it.
+//! Subscribers are notified of a change by the same record that makes it.
 //! Limits: a change of a symbol costs a report for each subscriber.
 
 use crate::numbering::Numbering;
@@ -55,7 +55,7 @@ impl Notices {
 }
 
 impl<M: OrderMachine> Sessioned<M> {
-    /// Sends subscribers a notice of each changed symbol. The caller must record a pause.
+    /// Sends subscribers a notice of each changed symbol. On Paused, the caller sets `self.pause`.
     pub(crate) fn tell(&mut self, stamp: Stamp, out: &mut impl Outbox) -> StepResult {
         while self.notices.may_have_subscribers {
             let next = self.notices.telling.take().or_else(|| {

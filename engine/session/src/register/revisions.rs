@@ -1,10 +1,10 @@
-//! Remembers when each part of the venue changed last, so that a change is outdated only by what
-//! it depends on: the register's entries, and the definitions, bands and limits that it overwrites.
+//! Remembers when each part of the venue changed last. A drafted change is refused as *outdated*
+//! only if a register entry, or a definition, band or limit that it overwrites, has changed since.
 //!
-//! Inputs -> outputs: applied changes and requests -> whether a change's revision is still good.
-//! Invariants: a stop overwrites no definition, band or limit, so no request of the order port
+//! Inputs -> outputs: applied changes and requests -> whether a drafted change is outdated.
+//! Invariants: an emergency stop overwrites no definition, band or limit, so no client's request
 //! outdates it. Nothing is remembered before version 5 of the rules.
-//! Limits: settings are hashed to [`SUBJECTS`] counters; a collision only outdates a change early.
+//! Limits: settings are hashed to [`SUBJECTS`] counters; a collision may refuse a valid change.
 
 use gavel_contract::{BadState, StateSink, StateSource};
 use gavel_types::{

@@ -5,7 +5,7 @@
 //! the rows of one entry, or entries with neighbouring ids, therefore moves no other row.
 //!
 //! Invariants: an entry's parts are 0, 1, 2 ... without a gap.
-//! Limits: the capacity given. An edit moves four bytes for each row between it and the last edit.
+//! Limits: a fixed number of rows. An edit takes time in proportion to its distance from the last.
 
 use alloc::vec;
 use alloc::vec::Vec;

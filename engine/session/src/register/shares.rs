@@ -2,8 +2,8 @@
 //!
 //! Inputs -> outputs: a firm's new order -> it goes on, or is rejected as BookFull.
 //! Invariants: everything here follows from the register and the sessions, so it is not saved.
-//! Limits: an order costs one comparison until the table is 3/4 full or holds as many orders as the
-//! smallest fixed share. From then on it may read a count of each session of its firm.
+//! Limits: the check is one comparison until the venue's live orders reach 3/4 of their limit, or
+//! the smallest fixed share. From then on it may sum the orders of all of the firm's sessions.
 //! Not here: the shares of sessions and connections (places.rs), of levels and positions (the inner
 //! machine), of accounts and rows (gavel-venue).
 

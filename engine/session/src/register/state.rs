@@ -2,7 +2,7 @@
 //!
 //! ```text
 //! | head | rows, sorted | staged steps | staged note | audit trail |
-//! | from version 5: revisions | the last pass of the calendars |
+//! | from version 5: revisions | the time span of the calendar turns that were applied last |
 //! ```
 
 use super::check::is_valid;

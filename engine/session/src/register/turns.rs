@@ -1,8 +1,8 @@
 //! Calendars: moves symbols to their next phase when log time reaches a turn.
 //!
 //! Inputs -> outputs: the time of a record -> phase changes, before that record is applied.
-//! Invariants: no order is handled in a phase whose turn has passed. After downtime a missed day
-//! ends, and a symbol goes straight to the current phase. A halt is never ended here.
+//! Invariants: no order is handled in a phase that should have ended. After downtime, a day whose
+//! close was missed is closed, and the symbol goes straight to the current phase. No halt is ended.
 //! Limits: each turn costs a pass over all symbols, [`SYMBOLS_PER_CALL`] at a time.
 
 use super::Register;
@@ -179,8 +179,8 @@ impl<M: OrderMachine> Sessioned<M> {
         self.machine.apply(&LogRecord { stamp, command }, &mut numbering)
     }
 
-    /// A time just before the turns that a record at `now` fires, or whose phase changes it may
-    /// continue: the time up to which turns were applied before them. `None` if there are none.
+    /// If a record at `now` applies calendar turns, or may continue their phase changes: a time
+    /// before those turns, at which the calendars still had their previous phase. Otherwise `None`.
     #[must_use]
     #[inline]
     pub fn turned_before(&self, now: Nanos) -> Option<Nanos> {

@@ -10,7 +10,8 @@ use gavel_wire::feed::{Body, decode};
 use std::collections::BTreeMap;
 
 const ORDERS: u64 = 2_400;
-/// More symbols than one record announces. Orders rest in the first two and in the last.
+/// So many symbols that the feed needs several records to publish their definitions. Orders rest in
+/// the first two and in the last.
 const SYMBOLS: u32 = 200;
 const TRADED: [SymbolId; 3] = [SYMBOL, OTHER, SymbolId(SYMBOLS)];
 
@@ -214,7 +215,7 @@ impl Run {
             let all = std::iter::successors(after(OrderId(0)), |it| after(it.order_id));
             all.filter(|it| it.flags == 0).map(|it| (it.side, it.price, it.qty)).collect()
         });
-        // Ignore where icebergs' peaks are queued: the feed shows a refill in place as a new order.
+        // Ignore the queue position of icebergs: the feed shows every refill as a new order.
         let sorted = |mut books: Vec<Vec<(u8, Price, Qty)>>| {
             let place = |it: &(u8, Price, Qty)| (it.0, it.1, it.2.min(Qty(3)));
             books.iter_mut().for_each(|orders| orders.sort_by_key(place));

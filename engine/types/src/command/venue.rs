@@ -46,7 +46,7 @@ code! {
         SessionControl = 27,
         /// Begins to count the orders and positions of account `id`, ahead of its first limit.
         CountAccount = 28,
-        /// As `CountAccount`, for firm `id`.
+        /// Begins to count the orders and positions of firm `id`, ahead of its first limit.
         CountFirm = 29,
     }
 }

@@ -1,6 +1,6 @@
-//! Takes a node's own files into the register: `[[symbol]]` names, `[[hours]]` and `sessions.keys`.
+//! Copies a node's *seed* into the register: its `[[symbol]]` names, `[[hours]]` and key file.
 //!
-//! Inputs -> outputs: the files as they are and as the node last took them -> the change between.
+//! Inputs -> outputs: the current seed and the one that was copied last -> a change of the venue.
 //! Invariants: only a difference between the two is planned, so a file that is merely out of date
 //! undoes nothing.
 //! Not here: the rules for keys (seed/key_file.rs).
@@ -41,7 +41,7 @@ pub struct Seed {
     withdrawn: BTreeSet<u64>,
     /// The first eight bytes of each public key that an edit of this node's key file has replaced.
     replaced: BTreeSet<u64>,
-    /// By key id: the revision of the key's last change, as of when register and file last matched.
+    /// By key id: the revision that the register's key had when it last matched the key file.
     agreed: BTreeMap<u64, u64>,
     /// The ids of the keys of unknown origin and without a firm that the register held when the
     /// node had no stored seed, as after a restore. They may come from an older key file.

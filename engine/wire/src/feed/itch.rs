@@ -1,4 +1,4 @@
-//! Nasdaq TotalView-ITCH 5.0: the thirteen message types that Gavel sends, and GLIMPSE's G.
+//! Nasdaq TotalView-ITCH 5.0: the 13 message types that Gavel sends, and GLIMPSE's End of Snapshot.
 //!
 //! Invariants: only the specification's types and code letters are used, because parsers stop at
 //! any other. The caller passes only instruments that fit ITCH (see `FeedChannel::obstacle`).

@@ -1,4 +1,4 @@
-//! Examples for RULES.md, "Steps", with a step of four reports.
+//! Examples for RULES.md, "Steps". Here a *step*, the work allowed in one record, is four reports.
 
 use super::*;
 

@@ -2,9 +2,9 @@
 //!
 //! Terms: a *probe* is a connection attempt that checks whether a node's process is alive.
 //! Invariants: a refusal is reported only for an attempt that began after the probe was requested
-//! (SAFETY 12). A host name may resolve to an address that the node has left. For a named node, a
-//! refusal therefore counts only at an address where the process that last connected to this node
-//! has authenticated.
+//! (SAFETY 12). A host name may resolve to an address that the peer has left. So for a peer known
+//! by name, a refusal counts only at the address where it last authenticated, and only if it has
+//! not connected to this node since, as it would after a restart elsewhere.
 //! Limits: [`DIAL`], [`LOOKUP_EVERY`].
 
 use super::super::lookup::Lookup;

@@ -1,7 +1,7 @@
 //! Compares a node's key file with the register's keys, and plans the file's changes.
 //!
-//! Invariants: a revoked or replaced key returns only if this node's file withdrew it, and an
-//! operator has just put it back. Only the fields of an entry that were edited are taken.
+//! Invariants: a revoked or replaced key becomes valid again only if this node's file withdrew it,
+//! and an operator has just put it back. Only an entry's edited fields reach the register.
 
 use super::{Planner, Seed};
 use crate::plan::keys::{fingerprint, replaced, unowned};
