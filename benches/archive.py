@@ -4,7 +4,7 @@
 Usage: cargo build --release && benches/archive.py [--records 10000000] [--dir FOLDER]
 
 A private node fills the archive under gavel-load. The archive gets no snapshot but its first, so
-that `gavel data state` replays every record. The rows go to a file, about 300 bytes a record.
+that `gavel data state` replays every record. The export is a CSV file, about 300 bytes a record.
 Exit status 1 if the export takes more than twice the replay.
 """
 

@@ -58,7 +58,7 @@ class Book:
         return "|".join(fills)
 
     def levels(self, side: str) -> list[str]:
-        """Price and quantity of the best levels. A missing level has LOBSTER's placeholder."""
+        """Price and quantity of the best levels. A missing one is +-9999999999,0, as in LOBSTER."""
         sums: dict[int, int] = {}
         for order in self.queue(side):
             sums[order.price] = sums.get(order.price, 0) + order.qty

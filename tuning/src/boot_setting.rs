@@ -1,7 +1,7 @@
 //! Judges a boot parameter by what the kernel makes of it, not by its spelling.
 //!
 //! Inputs -> outputs: a knob (a host setting), the kernel's command lines and files -> its state.
-//! Invariants: where a file shows the kernel's set of CPUs, that file decides.
+//! Invariants: if the kernel shows a parameter's CPUs in a file, that overrides the command line.
 //! Source: Documentation/admin-guide/kernel-parameters.rst, kernel/sched/isolation.c.
 
 use crate::boot_line::{self, BootLine, THEN};

@@ -1,9 +1,9 @@
 //! Reads a host's cores, its isolated CPUs and the NUMA node of a network card.
 //!
 //! Inputs -> outputs: the host's /sys -> the facts from which the topology `appliance` is derived.
-//! Invariants: a fact that the kernel does not state is no error: a CPU then is a core of its own
-//! on NUMA node 0.
-//! Limits: [`LAYERS_MAX`] interfaces on top of each other.
+//! Invariants: a missing file in /sys is no error. By default a CPU counts as a core of its own, on
+//! NUMA node 0.
+//! Limits: a card is searched for through at most [`LAYERS_MAX`] layers of VLANs and bonds.
 //! Not here: the derivation (gavel-config).
 //! Source: Linux, Documentation/ABI: sysfs-devices-system-cpu, sysfs-bus-pci.
 
@@ -64,8 +64,8 @@ pub(crate) fn device_node(host: &impl Files, folder: &str) -> Option<usize> {
     places.iter().find_map(|place| number(host, &format!("{folder}/{place}")))
 }
 
-/// The NUMA node of an interface. A VLAN or a bond has that of the first card below it, by name, so
-/// that a bond's failover moves no tile.
+/// The NUMA node of an interface. For a VLAN or a bond it is that of the underlying card whose name
+/// sorts first, not of the active one, so that a bond's failover moves no tile.
 fn card_node(host: &impl Files, interface: &str) -> Option<usize> {
     let mut layer = vec![format!("/sys/class/net/{interface}")];
     for _ in 0..LAYERS_MAX {

@@ -1,4 +1,4 @@
-//! Notices: instruments and busts, for a program that has asked for them.
+//! *Notices*: reports of instruments, busts and memos, which a client gets only if it opts in.
 
 use gavel_types::{InstrumentQuery, ReportNo, Stamp, SymbolId};
 use gavel_wire::client::Application;

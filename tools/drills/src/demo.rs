@@ -2,7 +2,7 @@
 //!
 //! Inputs -> outputs: a number of orders and a rate -> what clients saw: latency, the outage, and
 //! whether anything was lost.
-//! Invariants: the load is an open loop, so latency counts from when a message was due.
+//! Invariants: messages follow a fixed schedule, and latency counts from when each one was due.
 //! Not here: measurements that check their own validity (gavel-load).
 
 mod cluster;

@@ -2,8 +2,8 @@
 //! and local clusters to try things on.
 //!
 //! Inputs -> outputs: a verb's arguments -> a report on standard output, and an outcome.
-//! Invariants: only what a client received is judged; with `--json` the report is one line.
-//! Limits: a replay's memory grows with unanswered messages and live orders, not with its script.
+//! Invariants: checks rest on what clients received. With `--json` the report is one line.
+//! Limits: `replay` streams its input, and keeps unanswered messages and live orders in memory.
 //! Not here: starting nodes and generating orders (gavel-lab), the tree of verbs (gavel-cli).
 #![forbid(unsafe_code)]
 

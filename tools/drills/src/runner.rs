@@ -111,7 +111,7 @@ impl Runner {
         Ok(())
     }
 
-    /// Calls [`Self::step`]. Returns when it first got an answer to a message due after `since`.
+    /// Runs one [`Self::step`]. Gives the time of its first answer to a message due after `since`.
     pub(crate) fn answer_after(&mut self, since: Instant) -> Result<Option<Instant>> {
         let mut first = None;
         self.step(&mut |it| first = first.or((it.due > since).then_some(it.answered)))?;

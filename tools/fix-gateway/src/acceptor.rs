@@ -17,7 +17,7 @@ use std::time::{Duration, Instant};
 const LOGON_TIMEOUT: Duration = Duration::from_secs(10);
 /// The longest time for which a received Logon may wait for the check of its password.
 const CHECK_TIMEOUT: Duration = Duration::from_secs(60);
-/// Most threads beyond `connections_max`, of connections that were replaced and have not ended yet.
+/// How far the thread count may exceed `connections_max` while replaced connections still close.
 const ENDING_MAX: usize = 64;
 /// The pause after a failed accept, such as at the limit of open files.
 const RETRY: Duration = Duration::from_millis(100);

@@ -203,7 +203,7 @@ pub(crate) fn check_certificate(
     }
 }
 
-/// Defines a session for comp ids that the register lacks; `None` unless `keys.open` admits them.
+/// Defines a session for comp ids that the register lacks, if the setting `open` admits them.
 fn open_entry(keys: &Keys, names: CompIds<'_>) -> Option<Entry> {
     let [version, sender, target] = names.map(String::from);
     let is_named = keys.open_senders.is_empty() || keys.open_senders.contains(&sender);

@@ -1,4 +1,4 @@
-//! The state that all threads of a FIX gateway share, and its event lines for the operator.
+//! The state that all threads of a FIX gateway share, and its logging to standard error.
 
 use crate::acceptor::Connections;
 use crate::instruments::Listing;

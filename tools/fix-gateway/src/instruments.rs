@@ -97,8 +97,8 @@ fn await_keys(gateway: &Gateway, trouble: &mut Trouble) {
     }
 }
 
-/// Follows the instruments in one binary session. Returns `Ok` if another gateway has that
-/// session's id.
+/// Keeps the instruments current through `session` until that fails. `Ok` means that the caller
+/// should try another session id, usually because another gateway uses this one.
 fn subscribe(
     gateway: &Gateway,
     session: SessionUuid,

@@ -7,8 +7,8 @@
 //! ```
 //!
 //! Inputs -> outputs: firms' connections and a cluster -> orders, reports, a message log, metrics.
-//! Invariants: the process keeps nothing that must survive it. No session waits for another one
-//! or for a disk once it has logged on, and for the admin API only briefly after a failover.
+//! Invariants: no session's state is lost with the process. Once logged on, a session never waits
+//! for another session or a disk. It waits for the admin API only briefly, after a failover.
 //! Limits: docs/reference/limits.md.
 //! Not here: the rules of FIX, sequence numbers, takeovers, and what a connection or a drop copy
 //! decides (gavel-fix); what a session may do (the node).

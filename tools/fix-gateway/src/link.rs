@@ -52,7 +52,7 @@ pub(crate) fn open<'a>(
     Ok(link)
 }
 
-/// Serves the session until it needs the node no more, and then [closes](Link::close) the link.
+/// Completes pending work at the node, closes the link, and returns the state for the next Logon.
 pub(crate) fn finish(mut link: Link<Binary<'_>>, is_logout: bool) -> Option<Box<Kept>> {
     let gateway = link.binary.gateway;
     while link.drain(gateway.now()) && link.binary.client.wait(TICK).is_ok() {}

@@ -2,7 +2,7 @@
 //!
 //! Inputs -> outputs: the sessions' bytes -> lines of time, session, direction and message.
 //! Invariants: no session waits for the disk. What cannot be written is counted and reported.
-//! Only files with the log's own names are removed.
+//! The removal of old files touches only those named `fix-YYYY-MM-DD.log`.
 //! Limits: [`WAITING_BYTES_MAX`].
 
 use crate::gateway::{Trouble, utc};

@@ -8,10 +8,10 @@
 //! gateway <--POST /admin/fix/tickets--> every node <--> the other gateways
 //! ```
 //!
-//! Invariants: tickets exist in memory only, and each holds for one hash. Without
-//! the gateways' key nobody can make a ticket or test a guess against one; in a venue without keys,
-//! the role `gateway` of the admin API guards them. Slow hashes take half of the cores at most.
-//! Limits: [`WRONG_PAUSE`], [`EVERY`].
+//! Invariants: tickets exist in memory only, and each is valid for one stored hash. Without the
+//! gateways' key nobody can make a ticket or test a guess against one. In a venue without keys,
+//! only the admin API's role `gateway` protects them. Slow hashes use at most half of the cores.
+//! Limits: [`WRONG_PAUSE`] after a wrong password, [`EVERY`] between exchanges of tickets.
 
 use crate::gateway::Gateway;
 use crate::register::CONFIRM_WAIT;

@@ -1,8 +1,8 @@
 //! The gateway's copy of the register's FIX sessions, and the thread that keeps it current.
 //!
-//! Invariants: one request is under way at a time, however many firms log on. While no node
-//! answers, the last copy stays in force for the firms that are logged on, and admits no other.
-//! Limits: [`EVERY`], [`PAUSE`], [`CONFIRM_WAIT`].
+//! Invariants: one request to the nodes runs at a time, however many firms log on. While no node
+//! answers, firms that are logged on keep trading under the last copy, and new Logons are refused.
+//! Limits: requests are [`PAUSE`] to [`EVERY`] apart. A Logon waits at most [`CONFIRM_WAIT`].
 
 use crate::gateway::{Gateway, Trouble};
 use crate::passwords::hash_id;

@@ -1,7 +1,7 @@
 //! Reads the gateway's certificates and its token again, and says whether that has worked.
 //!
 //! ```text
-//! gavel fix reload PID --an abstract Unix socket--> the gateway --> a line --> exit status
+//! gavel fix reload PID --an abstract Unix socket--> the gateway --> its answer --> exit status
 //! ```
 //!
 //! SIGHUP does the same without an answer.

@@ -1,7 +1,7 @@
-//! Which sessions a thread of this gateway holds, and the state of those that have just left.
+//! Tracks which FIX sessions this gateway's threads hold, and caches recently disconnected ones.
 //!
-//! Invariants: one thread holds a session at a time. The state of a session that has left is only a
-//! cache, which saves its next Logon a search of the log.
+//! Invariants: one thread holds a session at a time. Cached state may be dropped at any time: it
+//! only saves the session's next Logon from rebuilding that state from the log.
 //! Limits: [`TAKE_WAIT`], [`KEPT_FOR`].
 
 use gavel_api::lock;

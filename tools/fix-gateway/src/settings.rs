@@ -1,7 +1,7 @@
 //! The gateway's configuration: its file, the flags that override it, and the files that it names.
 //!
 //! Invariants: default.toml has every key at its default. Passwords cross a network only under TLS
-//! or with `allow_plaintext`. An open gateway listens on loopback only.
+//! or with `allow_plaintext`. `open`, which admits unregistered sessions, needs a loopback address.
 
 use crate::ServeArgs;
 use crate::passwords::Passwords;

@@ -1,7 +1,7 @@
 //! Decides whose password is checked next. A *turn* is the right to check one password.
 //!
 //! Invariants: the waiting Logon whose address and session have had the fewest wrong passwords goes
-//! first, and among equals the earliest. So guesses delay other guesses, and hardly a firm.
+//! first, and among equals the earliest. So password guessing hardly delays a genuine Logon.
 //! Limits: [`REMEMBERED_FOR`].
 
 use gavel_api::lock;

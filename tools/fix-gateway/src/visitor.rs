@@ -1,10 +1,10 @@
 //! *Visits* the sessions of absent firms: opens each at the primary, and renews its checkpoint.
 //!
-//! A node deletes its oldest stored reports first, whoever needs them. A checkpoint holds a
-//! session's numbers and orders, so one that is renewed outlasts any absence.
+//! A checkpoint holds a session's numbers and orders, and is one of the stored reports, of which a
+//! node deletes the oldest. Renewing it keeps it from deletion, however long the firm stays away.
 //!
-//! Invariants: only a session that no gateway has had for [`AWAY_S`] is visited, which is longer
-//! than any cancel-on-disconnect waits. A visit restarts that time, so only one gateway makes it.
+//! Invariants: a session is visited only after [`AWAY_S`] seconds without a connection, longer than
+//! any cancel-on-disconnect delay. A visit resets that time, so other gateways do not repeat it.
 
 use crate::gateway::Gateway;
 use crate::link;
@@ -15,7 +15,7 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 const AWAY_S: u64 = 300;
-/// The longest pause between searches for sessions to visit. Random pauses keep gateways apart.
+/// The longest pause between searches for sessions to visit. It is random, to stagger the gateways.
 const PAUSE_MS_MAX: u64 = 120_000;
 /// How long a list of absent firms is used before it is fetched again.
 const ROUND: Duration = Duration::from_secs(1);

@@ -281,7 +281,7 @@ impl PrivateCluster {
         self.node(addr)?.signal(signal)
     }
 
-    /// Silently disconnects a node from these networks. It must have a host of its own.
+    /// Silently disconnects a node from these networks. It must run in its own network namespace.
     pub fn cut(&self, addr: SocketAddr, nets: &[Net]) -> Result<()> {
         let (hosts, id) = self.host(addr)?;
         hosts.cut(id, nets)

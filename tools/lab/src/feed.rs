@@ -20,7 +20,7 @@ const JOIN_WITHIN: Duration = Duration::from_secs(60);
 pub fn join(config: FeedConfig) -> Result<Subscriber> {
     let (mut subscriber, began) = (Subscriber::join(config)?, Instant::now());
     while subscriber.position().is_none() {
-        // A subscriber that reads from message 1 (`is_whole`) gets no message in these polls.
+        // Ignoring events is safe with `is_whole`: message 1 is delivered only after this loop.
         subscriber.poll(Duration::from_millis(20), &mut |_, _| {})?;
         let why = subscriber.obstacle().unwrap_or("GLIMPSE does not answer");
         ensure!(began.elapsed() < JOIN_WITHIN, "no session of the feed: {why}");

@@ -2,7 +2,7 @@
 //!
 //! Inputs -> outputs: a setup -> child processes on real TCP and a real disk; a seed -> orders,
 //! their latencies, and the differences between their reports and a reference run.
-//! Invariants: no child process outlives its parent; only what a client received is judged.
+//! Invariants: no child process outlives its parent; checks use only what clients received.
 //! Not here: scenarios and their reports (gavel-drills, gavel-load, gavel-benches).
 #![forbid(unsafe_code)]
 

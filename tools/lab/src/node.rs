@@ -3,7 +3,7 @@
 //! Inputs -> outputs: a binary and a [`Setup`] -> a process and its order address.
 //! Invariants: the process does not outlive its [`PrivateNode`]; a restart keeps the data directory
 //! and the address.
-//! Limits: [`READY_MAX`] from start to serving.
+//! Limits: a node must serve within [`READY_MAX`] of its start.
 //! Not here: the command line that each kind of binary needs (program.rs).
 
 use crate::{Signal, program};
@@ -53,7 +53,7 @@ pub struct PrivateNode {
     line: Vec<OsString>,
     data: PathBuf,
     output: Option<PathBuf>,
-    /// Holds the ready file, and the data directory unless the setup names one.
+    /// Holds the file that the node writes once it serves, and by default the data directory.
     scratch: tempfile::TempDir,
     addr: Option<SocketAddr>,
     child: Option<Child>,

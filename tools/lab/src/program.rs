@@ -1,7 +1,7 @@
 //! How a program is run as a private node: `gaveld` directly, any other as `PROGRAM node FLAGS`.
 //!
 //! A program that calls [`run_as_node`] first in `main` can start nodes with nothing else built.
-//! It only links gavel-node, whose generic code is compiled once, in that crate.
+//! That adds little build time: the node's generic code is compiled only once, in gavel-node.
 
 use anyhow::{Context, Result, bail};
 use std::ffi::OsString;

@@ -1,8 +1,8 @@
 //! `--feed`: times an order's message on the feed, and compares that with the sender's answer.
 //!
 //! Inputs -> outputs: the channels' addresses, answers with their times -> [`FeedTimes`].
-//! Invariants: an answer and a message belong together if they carry the same time. Records that
-//! were sequenced together share one, and the last of their messages counts for all.
+//! Invariants: an answer is paired with the feed message that has the same log timestamp. If
+//! several messages have that timestamp, the arrival of the last one is used.
 
 use crate::recovery::Storm;
 use crate::results::{Percentiles, histogram};

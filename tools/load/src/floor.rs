@@ -1,7 +1,7 @@
 //! The floor: the least latency that the venue's host allows, measured just before a run.
 //!
-//! On this host it is a bare server that reads what has arrived, writes it durably and sends it
-//! back, under the run's schedule. Of another host, only the network's round trip can be measured.
+//! For this host, the run's schedule is sent to a *bare server*, which only writes what it receives
+//! durably and echoes it. For another host, only the network's round trip can be measured.
 //! Not here: replication. The floor of a cluster is that of one node.
 
 use crate::args::{Faults, Scenario};

@@ -214,9 +214,9 @@ impl Run<'_> {
         (format!("differences from {book}"), transcript.replay(plan, by_reference).faults)
     }
 
-    /// As [`Run::replay`], for a venue whose optional matching behaviours are unknown. With other
-    /// traders, or after a rollback, only each session's own reports can be checked against each
-    /// other.
+    /// As [`Run::replay`], but infers the venue's conventions from its reports. With other traders,
+    /// refused messages or a rollback, a replay is impossible: it then only looks for
+    /// contradictions within each session's reports.
     fn check_from_outside(&self, transcript: &Transcript, mut plan: Plan) -> (String, Vec<String>) {
         let is_disturbed = transcript.has_rolled_back || transcript.counts.refused > 0;
         if self.scenario.target.allow_other_orders || is_disturbed {

@@ -1,6 +1,6 @@
-"""A client trades while the primary fails again and again; the venue's export is the judge.
+"""A client trades through repeated failovers; its fills must equal the venue's exported trades.
 
-GAVEL_FAILOVERS sets how often it fails under each rule.
+GAVEL_FAILOVERS sets the number of failovers under each acknowledgement rule.
 """
 
 import csv

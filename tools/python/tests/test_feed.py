@@ -1,4 +1,4 @@
-"""Both readers against the feed of a real cluster, whose own books and trades are the judge."""
+"""`Feed` and `AsyncFeed` on a real cluster: their books and trades must equal the cluster's."""
 
 import asyncio
 import os

@@ -37,7 +37,7 @@ impl Kind {
         Self::all().into_iter().find(|kind| kind.name() == name)
     }
 
-    /// The profile with this name, or the profiles of this group.
+    /// The profile with this name, or all profiles of a group such as `venue-all`.
     #[must_use]
     pub fn chosen(name: &str) -> Option<Vec<Self>> {
         let is_chosen = |kind: &Self| match name {

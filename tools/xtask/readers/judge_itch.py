@@ -1,10 +1,10 @@
-"""Has two foreign readers rebuild the books of an ITCH file of one instrument.
+"""Checks an ITCH file of one instrument with two third-party readers, itch-book and meatpy.
 
     judge_itch.py FILE [SCRIPT BOOK]
 
-itch-book counts unknown and duplicate references. meatpy keeps the queues, and objects to an
-execution out of turn. With the script of a recorded day and the exchange's books, every book that
-the script asks for must appear, in order, among those that itch-book has built.
+itch-book counts unknown and duplicate order references; meatpy checks executions' time priority.
+SCRIPT is a day's replay script, and BOOK the expected books. Every row of BOOK that SCRIPT refers
+to must appear, in order, among the books that itch-book has built.
 """
 
 import datetime

@@ -1,11 +1,11 @@
-//! Gavel's order book beside published order books, on the workloads W1 to W3.
+//! Times Gavel's order book and published ones (*peers*), on gavel-matching's workloads W1 to W3.
 //!
 //! Inputs -> outputs: a number of operations and of rounds -> a table of nanoseconds an operation;
-//! exit status 1 if a book's trades differ from those of the textbook book.
+//! exit status 1 if a book's trades differ from those of the naive [`TextBook`].
 //! Invariants: one thread and one allocator; the books take turns within each round; operations are
 //! converted before the clock starts; every trade is counted and hashed.
-//! Limits: one symbol. Not every peer can change an order, so all peers get a cancel and a new
-//! order instead, and reductions lose their priority in every book, Gavel's included.
+//! Limits: one symbol. Some peers cannot change an order, so all peers get a cancel and a new one.
+//! To keep the trades equal, an order whose quantity is reduced loses its priority in Gavel too.
 //! Not here: reports, sessions and the log (the workspace's benches).
 #![forbid(unsafe_code)]
 

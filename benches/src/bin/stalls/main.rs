@@ -1,8 +1,8 @@
 //! `stalls`: how long one firm's requests, or an operator's, keep a quiet client waiting.
 //!
 //! A private node with the feed on holds a large book. A quiet client sends one order at a time in
-//! an instrument of its own, while one costly thing after the other happens (rows.rs). A row's
-//! figure is the most CPU time that the hot thread used during one of that client's waits.
+//! an instrument of its own, while costly scenarios, the *rows* (rows.rs), run one by one. A row's
+//! *figure* is the most CPU time that the hot thread used while that client awaited one answer.
 //!
 //! A row fails if its figure is above [`LIMIT_MS`]. A figure above [`GOAL_MS`] also fails if it is
 //! over [`GROWTH_MAX`] times the figure for a tenth of the orders. A cluster's hot thread polls

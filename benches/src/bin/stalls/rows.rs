@@ -13,7 +13,7 @@ use anyhow::Result;
 pub(crate) struct Row {
     pub(crate) name: &'static str,
     pub(crate) about: &'static str,
-    /// Runs the row. Returns the hot thread's most CPU time in one wait of the quiet client (ms).
+    /// Runs the row. Returns the quiet client's longest wait, in CPU time of the hot thread (ms).
     pub(crate) run: fn(&mut Venue) -> Result<f64>,
     /// False if a second run on the same venue would find less to do.
     pub(crate) is_repeatable: bool,

@@ -1,7 +1,7 @@
 //! `gavel venue trades`, `positions`, `summary` and `bust`.
 //!
-//! Invariants: a page is printed whole or not at all, and the next one is asked for by its cursor.
-//! So any node can continue where another one stopped, without a gap or a repeat.
+//! Invariants: rows are fetched in pages, each printed whole or not at all. The next page is asked
+//! for by cursor, so any node can continue where another one stopped, without a gap or a repeat.
 //! Limits: one page in memory.
 
 use super::args::{ChangeArgs, UserArgs};

@@ -1,7 +1,7 @@
 //! `gavel feed`: the public market data feed.
 //!
 //! Inputs -> outputs: the live feed, a log, an archive or a file -> readable text, or an ITCH file.
-//! Invariants: a file holds one session, each message once and in order.
+//! Invariants: each output file holds one session of the feed, with each message once and in order.
 //! Not here: the subscriber (gavel-client), the admin API's answers (admin/feed.rs).
 
 mod output;

@@ -2,8 +2,8 @@
 //! after a failover, and archived in the folder `orphans/`.
 //!
 //! Inputs -> outputs: a data directory -> each request in `orphans/`, and whether it is lost.
-//! Invariants: a node archives only what it may have acknowledged. Whether a report reached the
-//! client is not recorded; a request that the present log holds is not lost.
+//! Invariants: `orphans/` holds only requests that the node may have acknowledged; whether it did
+//! is not recorded. A request counts as lost unless the present log holds it too.
 //! Limits: holds one replayed state in memory. Only the log that is still on disk is searched.
 
 use super::{Source, words};

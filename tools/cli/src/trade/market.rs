@@ -11,8 +11,8 @@ use gavel_types::{FeedChannel, MdLevel, Qty, Side, SymbolId, TrdMatchId};
 use std::net::SocketAddr;
 use std::time::{Duration, Instant};
 
-/// The longest wait for the feed's first snapshots, and for a script's own trade to appear in the
-/// feed.
+/// The longest wait for the feed's first snapshots, and for the feed to publish a trade that this
+/// session has made.
 const WAIT: Duration = Duration::from_secs(2);
 const POLL: Duration = Duration::from_millis(2);
 
@@ -27,8 +27,8 @@ pub(super) struct Market {
 }
 
 impl Market {
-    /// Subscribes to the feed that the flags name. Without such flags, asks the default admin API
-    /// for its feed, and subscribes if that node's order address is in `venue`.
+    /// Subscribes to the feed that the flags name. Without such flags, uses the feed of the default
+    /// admin API's node, if that node takes orders at one of the addresses in `venue`.
     pub(super) fn join(args: &TradeArgs, venue: &[SocketAddr]) -> Result<Self> {
         let nodes = || admin::feed::at(args.admin.clone(), &UserArgs::default());
         let configs = if args.addresses.is_given() {

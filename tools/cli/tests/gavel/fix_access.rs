@@ -1,4 +1,4 @@
-//! Credentials at FIX gateways: their withdrawal, their cost, and what one firm sees of another.
+//! Tests FIX gateways: withdrawn credentials, shared password checks, and privacy between firms.
 
 use crate::fix::{PASSWORD, certify, guarded, metrics, one_node, run};
 use crate::fix_firm::Firm;

@@ -166,7 +166,7 @@ fn a_key_that_is_revoked_at_the_primary_stays_revoked_after_a_failover() {
     fs::write(venue.path("keys.toml"), &fresh).unwrap();
     venue.json(0, &format!("node config reload --admin {data}"));
     // Keep `fresh` in the key file, which all nodes share: a standby that has seen that key there
-    // would take its removal as a withdrawal.
+    // would take its removal as a request to revoke it.
     fs::write(venue.path("keys.toml"), format!("{leaked}{fresh}")).unwrap();
     let (standby, _) = members.iter().find(|(other, _)| other != data).unwrap();
     let reloaded = venue.json(0, &format!("node config reload --admin {standby}"));

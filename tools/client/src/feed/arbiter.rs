@@ -10,7 +10,7 @@ use gavel_types::Nanos;
 use gavel_wire::feed::mold::{self, Blocks, END_OF_SESSION, Header, SessionName};
 use std::collections::BTreeMap;
 
-/// Most bytes of packets that wait behind a gap. Later ones are dropped, and asked for again.
+/// Most bytes of packets kept until an earlier gap is filled. More are dropped and re-requested.
 pub const HELD_BYTES_MAX: usize = 64 << 20;
 /// Most gaps that are asked for at one time.
 const REQUESTS_MAX: usize = 16;

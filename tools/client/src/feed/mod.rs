@@ -9,7 +9,7 @@
 //!
 //! Invariants: only the feed session that GLIMPSE, the snapshot server, reports as current is read,
 //! and only from the configured multicast groups.
-//! Limits: [`HELD_BYTES_MAX`] behind a gap. Unlike the order client, a subscriber allocates.
+//! Limits: [`HELD_BYTES_MAX`] of out-of-order packets. Unlike the order client, this one allocates.
 //! Source: docs/clients/market-data.md.
 //!
 //! # Example
@@ -55,8 +55,8 @@ pub struct FeedConfig {
     pub channel: FeedChannel,
     /// The lines' addresses: multicast groups, or this host's own if the venue sends by unicast.
     pub lines: Vec<SocketAddrV4>,
-    /// This host's address on each line's network; the last one serves all further lines. If there
-    /// is none, the address from which the first GLIMPSE server is reached.
+    /// This host's address on each line's network. If there are more lines, the rest use the last
+    /// address. If it is empty, all use the local address that reaches the first GLIMPSE server.
     pub interfaces: Vec<Ipv4Addr>,
     /// The re-request server of each node.
     pub rerequest: Vec<SocketAddr>,

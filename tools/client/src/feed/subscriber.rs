@@ -228,7 +228,7 @@ impl Subscriber {
         outcome.map(drop)
     }
 
-    /// Sends due re-requests, and decides whether to ask GLIMPSE. Returns the time to the next one.
+    /// Sends due re-requests, and returns the time until the next. Also schedules GLIMPSE requests.
     fn mend(&mut self, on_event: Handler<'_>) -> Result<Option<Duration>, FeedError> {
         let now = self.now();
         let Some(arbiter) = &mut self.arbiter else { return Ok(None) };

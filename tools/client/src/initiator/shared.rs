@@ -1,4 +1,4 @@
-//! A session that passes between processes, which learn its state from its reports.
+//! Lets several processes use one session in turn. Each learns the session's state from reports.
 //!
 //! Invariants: a message is never resent after a reconnection. A replayed report does not count as
 //! the answer to a pending message.

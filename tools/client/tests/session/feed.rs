@@ -79,7 +79,7 @@ struct Venue {
     /// True if an iceberg may have been refilled without losing its priority, which the feed cannot
     /// express.
     has_refills_in_place: bool,
-    /// The kinds of message that were met on each channel.
+    /// Each pair of channel and message type that the feed has published so far.
     met: BTreeSet<(u8, String)>,
 }
 

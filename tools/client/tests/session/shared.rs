@@ -10,7 +10,7 @@ use gavel_wire::client::ClientMessage;
 
 const MEMO: Memo = Memo { bytes: [9; 88] };
 
-/// A client that has taken over a session with 10 reports and 4 messages.
+/// A client that has taken over a session in which another sent 4 messages and got 10 reports.
 fn taken_over() -> ClientSide {
     let mut client = ClientSide::new(&config());
     client.initiator.read_notices();

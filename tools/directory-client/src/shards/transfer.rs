@@ -5,9 +5,9 @@
 //! step. Every write of a move is a transaction on that value. So any controller can finish what
 //! another began, and a controller that is late changes nothing.
 //!
-//! Invariants: the new group's state decides a move, once: installed, or refused for lack of room.
-//! The old group deletes the shard only after it is installed, and serves it again only after a
-//! refusal.
+//! Invariants: the new group records a move's final outcome: installed, or refused for lack of
+//! room. The old group deletes the shard only after it is installed, and serves it again only after
+//! a refusal.
 
 use crate::{Bytes, ClientError, Directory, Error, Result};
 use gavel_directory::etcd::*;
@@ -40,14 +40,14 @@ pub(super) fn lacks_room<T>(result: &Result<T>) -> bool {
     matches!(result, Err(ClientError::Refused(Error::NoSpace)))
 }
 
-/// Writes the filler key into a group, if the group's quota has room for it.
+/// Writes [`RESERVE_KEY`] into a group, if the group's quota has room for it.
 pub(super) fn reserve(group: &mut Directory) -> Result<()> {
     let put = Op::Put(PutRequest::new(RESERVE_KEY, vec![b'.'; RESERVE_BYTES]));
     let reserved = group.txn(TxnRequest::when(Compare::modified_at(RESERVE_KEY, 0), [put]));
     if lacks_room(&reserved) { Ok(()) } else { reserved.map(drop) }
 }
 
-/// Runs `step`, deleting the filler key if the group is full. True if the step's condition held.
+/// Runs the transaction, deleting [`RESERVE_KEY`] if the group is full. True if its condition held.
 fn record(group: &mut Directory, step: TxnRequest) -> Result<bool> {
     let mut recorded = group.txn(step.clone());
     if lacks_room(&recorded) {

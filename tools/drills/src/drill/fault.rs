@@ -162,8 +162,8 @@ fn fail(
     Ok((failed, None))
 }
 
-/// A planned handover under load. Its outage is the longest time without any answer until orders
-/// that were due after it are answered.
+/// Makes the primary hand over under load. The outage is the longest pause between two answers,
+/// measured until an order that was due after the handover is answered.
 fn transfer(primary: SocketAddr, runner: &mut Runner) -> Result<Trial> {
     let data = runner.cluster.data(primary).context("a node has a directory")?.to_owned();
     runner.longest_gap = Duration::ZERO;

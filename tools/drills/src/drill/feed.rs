@@ -121,7 +121,7 @@ fn drill(args: &FeedArgs) -> Result<FeedReport> {
     })
 }
 
-/// Runs a subscriber until it has the messages before `end`.
+/// Starts a thread that reads the feed up to the message number `end`, exclusive, once that is set.
 fn subscribe(config: FeedConfig, end: Arc<AtomicU64>) -> JoinHandle<Result<Heard>> {
     std::thread::spawn(move || {
         let (mut subscriber, mut messages, mut since) =

@@ -1,4 +1,4 @@
-//! How the sessions of a load reach a venue.
+//! The addresses and settings with which the load generator's sessions connect to a venue.
 
 use anyhow::{Context, Result};
 use gavel_client::{Client, ClientConfig, Follow, Key};

@@ -33,7 +33,7 @@ pub(crate) struct Instrument {
     pub(crate) symbol: SymbolId,
     pub(crate) lot: u64,
     pub(crate) lots_max: u64,
-    /// The distance between generated prices, a multiple of the tick; the unit of the fields below.
+    /// The gap between generated prices, a multiple of the tick. Bounds and `mid` count such steps.
     step: i64,
     low: i64,
     high: i64,

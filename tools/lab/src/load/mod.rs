@@ -88,7 +88,7 @@ pub struct Shape {
 }
 
 impl Fleet {
-    /// Sessions that send the balanced mix, evenly over the symbols.
+    /// Creates sessions that send the orders of [`Mix::Balanced`], evenly over all instruments.
     pub fn new(
         plan: &Plan,
         addrs: Vec<SocketAddr>,

@@ -1,11 +1,11 @@
-//! The uninterrupted run: an in-process machine applies the same messages in the order in which the
-//! engine answered them.
+//! Replays a load run on an in-process machine, in the order in which the node answered the
+//! messages. This replay is the *uninterrupted run*, with which the real one is compared.
 //!
 //! Inputs -> outputs: every session's answered messages -> each session's report digest, and the
 //! book digest.
 //! Invariants: it shares only the machine's code with the node: no log, no network, no recovery. So
 //! a difference shows that one of those lost, repeated or changed something.
-//! Limits: memory for the messages of the run.
+//! Limits: all messages of the run are kept in memory.
 //! Not here: whether the machine itself is right (its own tests, and `gavel lab replay`).
 
 use super::ledger::{Answered, Counts, Ledger};

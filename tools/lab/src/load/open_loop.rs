@@ -3,7 +3,7 @@
 //! Inputs -> outputs: a schedule and sessions -> the times of each answered message.
 //! Invariants: a message that is sent late keeps its scheduled time, so a stall counts against
 //! every message that it delays.
-//! Not here: waiting between two steps, which each caller does as suits its measurement.
+//! Not here: waiting between calls of [`OpenLoop::step`], which is left to the caller.
 //! Source: Gil Tene, wrk2, on coordinated omission.
 
 use anyhow::Result;

@@ -56,7 +56,7 @@ impl ReportDigest {
     }
 }
 
-/// Clears the venue's ids in the kinds of reports that the generated flow gets.
+/// Zeroes the ids that the venue assigns, in the kinds of reports that a load run can get.
 fn clear_ids(body: &mut SequencedBody<'_>) {
     let clear = |order: &mut OrderState, exec_id: &mut ExecId| {
         (order.order_id, *exec_id) = (OrderId(0), ExecId(0));

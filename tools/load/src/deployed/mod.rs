@@ -1,10 +1,10 @@
 //! A venue that runs already: its addresses, the symbols that a run may trade, and its counters.
 //!
-//! Inputs -> outputs: `--connect` and its flags -> the sessions' settings, and a plan with the
-//! chosen symbols, their prices narrowed to those that the generated orders may use.
+//! Inputs -> outputs: `--connect` and its flags -> the sessions' settings, and the chosen symbols,
+//! each with the prices and quantities that generated orders may use.
 //! Invariants: the survey (the inspection of the symbols before a run) enters no order that can
 //! trade or rest; it refuses symbols with live orders before it sends a priced order to any symbol.
-//! Limits: [`SYMBOLS_MAX`], [`IDS_PROBED`].
+//! Limits: by default [`SYMBOLS_MAX`] symbols; without `--admin`, ids up to [`IDS_PROBED`].
 //! Not here: the run itself (observe.rs).
 
 mod admin;

@@ -3,8 +3,8 @@
 //! A probe is an order whose ExpireTime has passed, so the venue always rejects it. It checks
 //! quantity, price, phase and band before that time (RULES.md of the book, *A new order*), so the
 //! reject's reason says which of them are legal.
-//! Invariants: no probe trades or rests. A probe for quantity and tick is a stop order without a
-//! limit, which no band applies to. Only [`Scout::confirm`] sends limit prices.
+//! Invariants: no probe trades or rests. Quantities and ticks are probed with stop orders without a
+//! limit price, to which price bands do not apply. Only [`Scout::confirm`] sends limit prices.
 //! Not here: dynamic bands and kill switches, which the venue checks after the ExpireTime.
 
 use super::{Terms, Tradable};
@@ -186,7 +186,7 @@ impl Scout {
     /// are in its price band. Fails if a probe has halted the symbol.
     pub(super) fn confirm(&mut self, symbol: SymbolId, terms: Terms) -> Result<Tradable> {
         for price in [terms.low, terms.high] {
-            // The order is post-only so that its reject reveals an auction, which takes none.
+            // An auction refuses post-only orders, so the reject's reason reveals an auction.
             let order = Order::limit(ClOrdId(1), symbol, Side::Buy, terms.lot, price).post_only();
             let why = match self.probe(order)? {
                 TooLateToEnter => continue,

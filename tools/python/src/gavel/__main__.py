@@ -16,7 +16,7 @@ TIMEOUT_S = 10
 
 
 class NoTradeError(Exception):
-    """The venue is there, and the two orders did not fill each other."""
+    """The venue was reached, but the two orders did not fill each other."""
 
 
 def choose(client: gavel.Client, name: str | None) -> gavel.Instrument:

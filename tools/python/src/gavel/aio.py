@@ -101,7 +101,7 @@ class AsyncClient(Desk):
         in_time(await self._driver.until(self._poll_finished, timeout), NOT_FINISHED)
 
     async def close(self, timeout: float = CLOSE_S) -> None:
-        """Waits for outstanding answers, then disconnects. `unanswered` has those that lack one."""
+        """Waits for outstanding answers, then disconnects. Open requests stay in `unanswered`."""
         try:
             if self.unanswered:
                 await self._driver.until(self._poll_drained, timeout)

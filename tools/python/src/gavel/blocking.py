@@ -77,7 +77,7 @@ class Client(Desk):
         in_time(self._driver.wait(self._poll_finished, timeout), NOT_FINISHED)
 
     def close(self, timeout: float = CLOSE_S) -> None:
-        """Waits for outstanding answers, then disconnects. `unanswered` has those that lack one."""
+        """Waits for outstanding answers, then disconnects. Open requests stay in `unanswered`."""
         if self.unanswered:
             self._driver.wait(self._poll_drained, timeout)
         self._begin_close()

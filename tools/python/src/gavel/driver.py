@@ -41,7 +41,7 @@ class Driver:
         self._waiters: dict[object, list[asyncio.Future[None]]] = {}
 
     def kick(self) -> None:
-        """Has the loop run the machine, after a caller has changed it under `lock`."""
+        """Schedules a `step` of the machine. Call it after changing the machine under `lock`."""
         if not self._loop or self._is_kicked or self._loop.is_closed():
             return
         self._is_kicked = True

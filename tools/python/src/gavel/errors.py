@@ -22,7 +22,7 @@ class RejectedError(GavelError):
 
 
 class WaitTimeoutError(GavelError, TimeoutError):
-    """A call's timeout has passed. If `request` is set, the client goes on sending it."""
+    """A call has timed out. If `request` is set, it was submitted and may still be applied."""
 
     def __init__(self, text: str, request: Request | None = None) -> None:
         super().__init__(text)

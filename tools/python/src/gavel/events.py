@@ -10,7 +10,7 @@ from gavel.messages import IntakeStatus, Report
 
 @dataclass(eq=False, slots=True)
 class Request:
-    """A message that was submitted. The client sends it until the venue has applied it, once."""
+    """A submitted message. The client resends it as needed; the venue applies it only once."""
 
     message: Application
     # The request's sequence number. A rollback gives the unanswered requests new numbers.
@@ -60,7 +60,7 @@ class RolledBack:
     unanswered: tuple[Request, ...]
     # The last report that is still valid.
     surviving: Mark
-    # False if more may be lost than is named: the loss reaches beyond the reports that were kept.
+    # False if `requests` and `reports` may be incomplete, because the client lacks older reports.
     is_complete: bool
 
 

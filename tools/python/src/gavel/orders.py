@@ -86,7 +86,7 @@ class Instrument:
         smp_id: int | None = None,
         cl_ord_id: int | None = None,
     ) -> m.NewOrderSingle:
-        """A limit order; without `price` a market order; with `stop_px` a stop order of either."""
+        """A limit order, or a market order if `price` is None. `stop_px` makes it a stop order."""
         if stop_px is None:
             ord_type = m.OrdType.MARKET if price is None else m.OrdType.LIMIT
         else:
@@ -203,7 +203,7 @@ def list_instruments(*, subscribe: bool = False) -> m.SecurityListRequest:
 
 
 def _name(order: Order) -> int:
-    """The order's ClOrdID. The answer to a cancel has that of the cancel in `cl_ord_id`."""
+    """The order's ClOrdID. In a cancel's report, `cl_ord_id` may be the cancel request's id."""
     return order.orig_cl_ord_id if isinstance(order, m.ExecutionReportCanceled) else order.cl_ord_id
 
 

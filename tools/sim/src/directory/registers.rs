@@ -2,7 +2,7 @@
 //! *register* here is one key with its value, not the venue's register.
 //!
 //! Unlike check.rs, this check ignores revisions: it sees only calls and replies, in their order.
-//! The search is that of the crate `todc-utils`.
+//! The crate `todc-utils` searches for an order of the operations that explains the replies.
 //! Source: Herlihy and Wing 1990 (the definition, and that keys can be judged one by one).
 
 use crate::shared::check::{Verdict, Violation};
@@ -124,8 +124,8 @@ impl Registers {
 
 /// True if some order of the operations respects real time and gives the same answers.
 ///
-/// An operation without a reply ends last, with any answer. It may thus take effect at any time
-/// after its call, or so late that nobody sees it.
+/// An operation without a reply is treated as if it ended last, and any answer is accepted. It may
+/// thus take effect at any time after its call, or so late that nobody sees it.
 fn is_linearizable(events: &[Event]) -> bool {
     let (mut actions, mut last_call, mut open) = (Vec::new(), BTreeMap::new(), BTreeMap::new());
     for (at, &event @ (client, _, answer)) in events.iter().enumerate() {

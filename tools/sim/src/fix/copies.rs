@@ -29,7 +29,7 @@ pub(super) struct Copies {
     received: Vec<(Original, Message)>,
     /// Each original's place in `received`.
     places: HashMap<Original, usize>,
-    /// The index in `received` that follows the copy that arrived last.
+    /// The index in `received` of the latest arrival, plus 1. A repeated copy moves it back.
     next: usize,
     /// True once the session's sequence numbers have been reset. Only then may a copy arrive twice.
     pub(super) was_reset: bool,

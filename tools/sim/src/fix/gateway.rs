@@ -23,7 +23,7 @@ pub(super) struct Gateway {
     pub(super) paused_until: Nanos,
 }
 
-/// One session at one gateway. At most one of the fields is set.
+/// A gateway's state for one FIX session. At most one of the fields is set.
 #[derive(Default)]
 struct Seat {
     connection: Option<Connection<Binary, Firm>>,
@@ -63,7 +63,7 @@ impl Gateway {
         self.seats[id].connection.iter_mut().for_each(|it| it.host.dismissal = Some(how));
     }
 
-    /// Renews the checkpoint of a session, unless this gateway holds it.
+    /// Opens an idle session only to renew its checkpoint. Does nothing if it is open here already.
     pub(super) fn visit(&mut self, id: usize, now: Now, random: &mut Random) {
         if let Some(mut link) = self.link(id, false, random) {
             link.session.visit(now);

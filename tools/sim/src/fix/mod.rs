@@ -1,8 +1,8 @@
 //! Three FIX gateways between firms' engines and production's machine. The gateways run
 //! production's sessions, connections, links and drop copies.
 //!
-//! The cluster is reduced to what the rule `quorum` promises: a request is in the log or is lost
-//! with all after it, and no report is taken back. The `venue-` profiles test that promise.
+//! The cluster is one machine that keeps the promise of the acknowledgement rule `quorum`: a crash
+//! loses only the newest requests, never a sent report. The `venue-` profiles test real clusters.
 //!
 //! Inputs -> outputs: a seed, a profile, an optional planted bug -> the first broken invariant.
 //! Not here: sockets, TLS, passwords and the SDK, which tests of real processes cover.

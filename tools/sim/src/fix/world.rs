@@ -97,8 +97,8 @@ impl World {
         let configs: [Config; SESSIONS] = std::array::from_fn(|id| Config {
             service: if id == DROP_COPY { Service::DropCopy } else { Service::Orders },
             takes_any_account: true,
-            // 64 KiB is enough for a trading session, whose store may grow eightfold rather than
-            // drop a report. A drop copy needs more: it gets the whole day again after each reset.
+            // A trading session's resend store may grow eightfold, so 64 KiB drops no report. A
+            // drop copy needs more: it gets the whole day again after each sequence reset.
             resend_bytes: if id == DROP_COPY {
                 32 << 20
             } else {

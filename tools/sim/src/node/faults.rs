@@ -1,4 +1,4 @@
-//! The kinds of faults of a single node. All are within the fault model.
+//! The faults that are injected into a single node and its clients. The node must tolerate all.
 //!
 //! Not here: their injection (fault_schedule.rs).
 

@@ -56,7 +56,7 @@ impl World {
         Some(())
     }
 
-    /// Stalls the disks of two members, and crashes one with records that it has only received.
+    /// Stalls two members' disks, and crashes one before the records that it received are durable.
     pub(super) fn crash_unsynced(&mut self, hit: Hit) -> Option<()> {
         self.stall_disk(hit)?;
         self.agenda.push((self.time() + hit.draw % (200 * MS), Timed::End(hit.other)));

@@ -4,7 +4,8 @@
 //! It follows the committed log with a machine of its own, drafts each change against that, and
 //! feeds the records to the primary as the admin API does. It also trades for the firms, in
 //! sessions without a connection, because simulated clients have no keys.
-//! Invariants: see [`Clerk::judge`], and `judge_order` for each accepted order.
+//! Invariants: each applied change is in the audit trail once. No order is accepted for an unlisted
+//! instrument or another firm's account, or from a revoked key or a stopped or killed firm.
 
 use super::fault_schedule::Class;
 use super::variety;
@@ -94,7 +95,7 @@ impl World {
             clerk.acts_at = time + clerk.random.below(ACT_NS);
             clerk.act();
         }
-        // Send one record a turn, so that faults can fall into the middle of a change.
+        // Send one record per call, so that faults can fall into the middle of a change.
         let ring = &mut process.node.handles.control;
         let command = clerk.queue.pop_front_if(|_| ring.has_room(1));
         Ok(command.map(|command| ring.push(command)).is_some())
@@ -159,8 +160,8 @@ impl Clerk {
         }
     }
 
-    /// Checks an accepted order against the register's entries. The check is independent, because
-    /// the machine admits orders without reading those entries.
+    /// Checks that the register allows an order that was accepted. This does not repeat the
+    /// machine's own check, which does not read the register's entries.
     fn judge_order(&self, record: &LogRecord) -> Verdict {
         let Ok(Body::NewOrder(order)) = record.command.parse() else { return Ok(()) };
         let (register, index) = (self.machine.register(), record.stamp.index);

@@ -1,7 +1,7 @@
 //! Damage to a standby's log that recovery must notice, and the check of what a restart keeps.
 //!
-//! Invariants: only blocks are damaged that a later block or the vote file records as durable.
-//! Other damage cannot be told from a torn write.
+//! Invariants: a block is damaged only if a later block or the *vote file* (the stored hard state)
+//! records it as durable. Other damage cannot be told from a torn write.
 //! Source: SAFETY 1, 3.
 
 use super::fault_schedule::{Class, Hit};

@@ -2,7 +2,7 @@
 //! node, and a snapshot transfer that is too slow. An *image* is a copy of a member's disk.
 //!
 //! Inputs -> outputs: a fault -> its timed steps; verdicts on scrubbing and catching up.
-//! Invariants: each begins in a healthy cluster, and no other fault overlaps with it.
+//! Invariants: each of these faults begins in a healthy cluster, and overlaps with no other fault.
 //! Not here: the check that nothing is lost (check.rs); backups (restore.rs).
 //! Source: SAFETY 3, 15.
 
@@ -17,7 +17,7 @@ use gavel_pipeline::snapshot::{self, Plain};
 use gavel_replication::ControlRequest;
 use gavel_types::Term;
 
-/// A wait in which all peers store how far a node has got, so that they can notice its revert.
+/// Long enough for all peers to store a member's progress, by which they later detect its revert.
 const LEARNT_NS: u64 = 2_000 * MS;
 /// The time in which scrubbing must have found and repaired damage.
 const SCRUBBED_NS: u64 = 12_000 * MS;
@@ -63,7 +63,7 @@ impl World {
     }
 
     /// Makes a standby lose its latest writes. The primary is spared, since it may have one of only
-    /// two copies.
+    /// two copies of a committed record.
     pub(super) fn lose_write(&mut self, hit: Hit) -> Option<()> {
         let at = if self.primary()?.0 == hit.at { hit.other } else { hit.at };
         self.operator.image = Some(self.members[at].image()?);
@@ -155,8 +155,8 @@ impl World {
             self.end(at, if at == hit.at { 0 } else { 5_000 * MS });
         }
         self.members[hit.at].put_back(&image);
-        // Restart the node up to three times, so that its start count may reach the one that its
-        // peers have seen.
+        // Peers can detect a revert by an incarnation that has fallen. Restart the node up to three
+        // times, so that its incarnation may catch up and hide that.
         for restart in 1..=hit.draw >> 4 & 3 {
             self.agenda.push((self.time() + restart * 150 * MS, Timed::End(hit.at)));
         }

@@ -1,8 +1,8 @@
 //! A backup that is restored again and again, and old members that return afterwards.
 //!
-//! Invariants: no term of an abandoned history is used again (check.rs); members of an abandoned
-//! history commit nothing beside a newer one; clients are told what a restore has undone.
-//! Not here: the backup's files (gavel-node): a backup is the image of a disk without its vote.
+//! Invariants: a restore abandons the old history. Its terms are never reused (check.rs), and its
+//! members commit nothing while a newer history runs. Clients are told what a restore has undone.
+//! Not here: backup files (gavel-node). A simulated backup is a copy of a disk, without the vote.
 //! Source: SAFETY 16, 18.
 
 use super::fault_schedule::{Hit, Timed};

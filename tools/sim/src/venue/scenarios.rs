@@ -43,7 +43,7 @@ fn a_new_cluster_outlives_its_founder() {
     }
 }
 
-// Raft thesis 6.4; SAFETY 9.
+// A read must be confirmed by peers, not by a lease alone (Raft thesis 6.4; SAFETY 9).
 #[test]
 fn a_leader_whose_clock_stood_still_answers_no_read_by_its_lease() {
     let (mut world, at) = founded(1);

@@ -1,7 +1,7 @@
 //! Settings that are changed node by node amid faults, and a virtual machine that is paused.
 //!
-//! Invariants: differing limits stop no member (check.rs); a limit takes effect once all members
-//! have it.
+//! Invariants: members keep running while their configured limits differ (check.rs); a raised limit
+//! takes effect once all members are configured with it.
 //! Source: SAFETY 9, 11.
 
 use super::fault_schedule::Hit;

@@ -7,8 +7,8 @@ use gavel_types::{
     DefineSymbol, ITCH_PRICE_UNIT, NewOrder, OrdType, Price, Qty, Random, SymbolId, exec_inst,
 };
 
-/// The only instrument whose prices fit ITCH. It receives the orders for instruments 1 and 2. Its
-/// id is chosen so that it follows the calendar with auctions.
+/// The only instrument whose prices fit ITCH. It receives the orders for instruments 1 and 2.
+/// changes.rs assigns calendars by id, and this id gets the one with auctions.
 pub(super) const ITCH_SYMBOL: SymbolId = SymbolId(SYMBOLS + 4);
 /// The factor that scales the clients' tick of 10 to ITCH's price unit.
 const FACTOR: i64 = ITCH_PRICE_UNIT.0 / 10;

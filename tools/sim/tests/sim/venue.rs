@@ -10,7 +10,7 @@ fn holds(test: &str, wanted: &[&str]) {
     run_until_seen(&name, 1, wanted, |outcome| {
         assert!(outcome.commands >= 5_000 && outcome.recovered_ns.is_some(), "{name}");
         assert_eq!(outcome.injected.len() >= 5, test != "calm", "{name}");
-        // SAFETY 8: a report names the rule that its record met.
+        // SAFETY 8: a report names the acknowledgement rule that its record met.
         let met = |rule: &str| outcome.sights.0.contains_key(rule);
         assert!(test.ends_with("local") || !met("met local"), "{name}");
         assert!(test != "quorum" || !met("met held"), "{name}");

@@ -4,7 +4,7 @@
 //! Invariants: a step or a test is skipped only for something that a probe has found missing on
 //! this host. Any other skip, and every exit status but 0, is a failure. A failure is named, with
 //! the command that repeats it.
-//! Limits: without `--long`, 70 minutes on two slow cores, from an empty target directory.
+//! Limits: without `--long`, it takes up to 70 minutes on two slow cores, with a full build.
 //! Not here: the list of steps (runs.rs); what a host may lack (needs.rs).
 
 mod needs;

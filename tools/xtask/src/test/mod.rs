@@ -3,7 +3,7 @@
 //! Inputs -> outputs: the checkout, `GAVEL_DATA` -> exit status, one summary line.
 //! Invariants: nothing is installed outside the checkout; a test that could not run is named, with
 //! its reason.
-//! Limits: one `.venv`, for the versions in the requirements file that it was made from.
+//! Limits: the tests share one Python environment, `.venv`, with the packages in [`REQUIREMENTS`].
 
 mod report;
 

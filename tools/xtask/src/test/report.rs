@@ -2,7 +2,7 @@
 //!
 //! A test that lacks a program, a right or data prints a line `SKIPPED: reason` and returns, so the
 //! test runner counts it as passed.
-//! Limits: [`SLOWEST_SHOWN`], [`FAILURES_SHOWN`], [`FAILURE_LINES`].
+//! Limits: it shows only the [`SLOWEST_SHOWN`] slowest tests and [`FAILURES_SHOWN`] failures.
 
 use std::collections::{BTreeMap, BTreeSet};
 

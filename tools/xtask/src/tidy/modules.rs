@@ -1,8 +1,8 @@
-//! Rules about the module tree: every file is compiled, and in some crates the modules of no folder
-//! import each other in a circle.
+//! Rules about the module tree: every file must be declared by a `mod`, and in some crates the
+//! modules of one folder must not import each other in a circle.
 //!
-//! Limits: an import is a path that reaches the folder from `crate::`, or by `super::`. A name that
-//! the folder's own module defines or re-exports is not followed, and neither is a method call.
+//! Limits: only paths that begin with `crate::` or `super::` count as imports. A circle is missed
+//! if it runs through a method call, or a name that the parent module defines or re-exports.
 
 use super::documents::resolved;
 use super::tree::module_folder;

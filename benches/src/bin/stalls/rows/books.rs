@@ -10,7 +10,7 @@ use gavel_types::{KillAction, Nanos, TimeInForce, TradingPhase};
 use serde_json::{Value, json};
 use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 
-/// The time from setting a calendar to its close (s).
+/// How far in the future [`close`] schedules the end of the trading day (s).
 const CLOSE_LEAD_S: u64 = 3;
 
 /// The method and path of the admin request that changes the instrument [`LARGE`].

@@ -1,7 +1,7 @@
 """Which report answers which request.
 
-A node applies a session's messages in order, and answers each with exactly one report of a kind
-that is never unsolicited. So the next answer belongs to the oldest request, and must name it.
+A node applies a session's messages in order, and sends exactly one answer to each. Answers differ
+in kind from unsolicited reports, so the next one is for the oldest request, and must carry its id.
 """
 
 import dataclasses

@@ -22,7 +22,7 @@ from gavel.events import Disconnected
 
 # The silence before the first probe, in seconds. A working node answers far sooner.
 QUIET_S = 0.03
-# The pause between probes is the silence so far / SILENCE_PART, kept between these MIN and MAX.
+# The pause between probes is the silence so far divided by SILENCE_PART, within these bounds.
 SILENCE_PART, PROBE_PAUSE_MIN_S, PROBE_PAUSE_MAX_S = 8, 0.005, 1.0
 # How long a probed node may take to accept, and then to answer. A new leader is silent until the
 # old one's lease has ended.
@@ -261,7 +261,7 @@ class Connector(Machine):
                 self._probe_later(now)
 
     def _names_successor(self, named: m.Redirect | m.NewLeaderEvent) -> bool:
-        # If the silent node itself is named, stay: after a re-election it closes the connection.
+        # Ignore a redirect to the silent node: if it was re-elected, it will close our connection.
         leader = Address(named.primary_address, named.primary_port)
         is_other = self._main is not None and not self._main.node.is_at(leader)
         return is_other and self.session.outranks(named.primary_term, named.generation)

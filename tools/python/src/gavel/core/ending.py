@@ -10,7 +10,7 @@ class Next(Enum):
     """What the client does after a connection has ended."""
 
     OTHERS = auto()  # tries the nodes in turn
-    AVOID = auto()  # likewise, but leaves this silent node out for a while
+    AVOID = auto()  # tries the nodes in turn, but skips the one that fell silent for a while
     LEADER = auto()  # goes to the node that was named
     SAME = auto()  # tries this node again after a pause
     HALT = auto()  # waits for the application to confirm a rollback

@@ -1,7 +1,7 @@
 """Which node to connect to next, and when.
 
-Between two pauses no node is tried twice, so neither a loop of redirects nor a redirect to a dead
-node keeps a client busy. A newly elected node that names itself is tried once more.
+The client tries each node once and then pauses, so it cannot spin on a loop of redirects or on a
+redirect to a dead node. Only a newly elected node that redirects to itself gets a second try.
 """
 
 import math

@@ -2,9 +2,9 @@
 
     OFFLINE -> (UNCHALLENGED) -> (NEGOTIATING) -> ESTABLISHING -> ESTABLISHED -> OFFLINE
 
-A request stays pending until its answer is delivered, and Establish names the oldest one. So an
-answer that comes by retransmission finds its request, and a request that a node had handled is
-sent again if the next leader lacks it. A method raises `Ending` to end the connection.
+A request stays pending until its answer is delivered, so even a retransmitted answer finds it.
+Establish carries the oldest pending number, and the client resends every pending request that the
+node lacks, even if an earlier leader had it. A method raises `Ending` to end the connection.
 """
 
 import itertools
@@ -78,7 +78,7 @@ class Session:
         self._must_renumber = False
         # The number of the next request to send on this connection.
         self._unsent = self.next_seq
-        # Reports from this number on answer the pending requests; earlier ones answer others.
+        # Only reports from this number on are matched with pending requests.
         self._answers_from = 0
         # From the last EstablishmentAck: the numbers of the node's next report and next request.
         self._acked = (0, 0)
@@ -312,7 +312,7 @@ class Session:
         self._negotiate(now)
 
     def _on_established(self, now: Now, ack: m.EstablishmentAck) -> None:
-        # The node skips unseen sequence numbers below the one that Establish named.
+        # If Establish named a higher number than the node expected, the node skips ahead to it.
         expected = max(ack.next_expected_seq_no, self._asked_seq)
         self.inflow.on_established(ack.next_seq_no)
         if self._must_renumber or not self.has_begun:

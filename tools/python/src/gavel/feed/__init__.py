@@ -5,7 +5,7 @@
 | `reader` | `Feed` and `AsyncFeed`: what an application calls |
 | `subscriber` | without I/O: lines, re-requests and snapshots -> each message once, in order |
 | `framing` | MoldUDP64 and SoupBinTCP |
-| `itch` | ITCH 5.0 messages, read as the wide channel's |
+| `itch` | decoding ITCH 5.0 into the `Feed...` classes of `gavel.messages` |
 | `books` | books and trades from messages |
 | `events` | what the application is told |
 """

@@ -27,7 +27,7 @@ class RestingOrder(NamedTuple):
 
 
 class Trade(NamedTuple):
-    """A trade, or the whole of an auction. The trades of a feed add up to its volume."""
+    """One trade, or an auction's total. Summing `qty` counts all traded volume exactly once."""
 
     price: Decimal
     qty: int

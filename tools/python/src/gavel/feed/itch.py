@@ -1,8 +1,8 @@
-"""ITCH 5.0 messages, read as the messages of the wide channel that mean the same.
+"""Decodes ITCH 5.0 into the message classes of the feed's other channel, the *wide* one (SBE).
 
-So one set of classes serves both channels. What ITCH does not have is missing from them too:
-`security_id` is the locate, `transact_time` counts from the feed's midnight, and an instrument's
-`tick_increment` and `qty_scale` are 0.
+So one set of classes serves both channels. Some fields differ, because ITCH carries less:
+`security_id` is ITCH's Stock Locate, `transact_time` counts from the feed's midnight, and an
+instrument's `tick_increment` and `qty_scale` are 0.
 """
 
 import functools

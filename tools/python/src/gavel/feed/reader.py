@@ -37,7 +37,7 @@ class _Reader:
         interface: str | Sequence[str] = "",
         unread_max: int = 1_048_576,
     ) -> None:
-        """`lines` are the multicast addresses; `glimpse` and `rerequest`, all nodes' servers.
+        """`lines` are multicast addresses; `glimpse` serve snapshots, `rerequest` lost messages.
 
         `interface` is this host's IP address on the lines' network, or one for each line. By
         default it is the address from which this host reaches the first GLIMPSE server.
@@ -126,7 +126,7 @@ class _Reader:
 
 
 class Feed(_Reader):
-    """One channel of a venue's feed. A thread of its own receives; one thread reads the events."""
+    """One channel of a feed. It receives in the background; read its events from one thread."""
 
     def __enter__(self) -> "Feed":
         try:

@@ -1,8 +1,8 @@
 """A feed's messages, each once and in order: datagrams, bytes and times in; a queue out.
 
-The lines are arbitrated by message number. A gap that the other line does not fill is requested,
-from one node after the other. A snapshot begins the stream, and begins it again when a gap cannot
-be mended, the session has ended or was replaced, or the application has fallen too far behind.
+Each message is taken from the line that brings it first; one that both lack is requested from the
+nodes in turn. A snapshot (GLIMPSE) begins the stream, and begins it again when a gap cannot be
+filled, the session has ended or was replaced, or the application has fallen too far behind.
 """
 
 import math

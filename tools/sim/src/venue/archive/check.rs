@@ -1,11 +1,11 @@
-//! The invariants of the order archive; their checker is `order-archive`.
+//! Checks the order archive. Violations of these invariants are reported as `order-archive`:
 //!
 //! - Its files form a chain, and its records are those of the committed log, each once.
 //! - Every record that it lacks lies in a declared gap. A gap is allowed only if a node keeps a
 //!   limited amount of log for the archive, or has lost its log.
 //! - Its snapshots restore from the archive alone, and the records after them lead to the nodes'
 //!   state.
-//! - It catches up with the log. It is refused only if it is of another history.
+//! - It catches up with the log. An archiver refuses its folder only if it holds another history.
 
 use super::folder::Folder;
 use super::{HostArchive, UNBOUNDED_BYTES};

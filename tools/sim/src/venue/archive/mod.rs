@@ -149,7 +149,7 @@ impl Member {
 impl World {
     /// While faults are injected, now and then makes a host's folder fail or hang for some seconds.
     /// Afterwards tells the archivers to write without delay. Otherwise they might never all be up
-    /// to date at once, because verification keeps adding records.
+    /// to date at once, because the members' periodic comparison of states keeps adding records.
     pub(super) fn disturb_archives(&mut self) {
         if !self.is_storm {
             let processes = self.members.iter_mut().filter_map(|member| member.process.as_mut());
