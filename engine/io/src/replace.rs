@@ -26,6 +26,8 @@ pub fn replace(path: &Path, bytes: &[u8], care: Care) -> io::Result<()> {
     let half = path.with_added_extension("tmp");
     let mode = if care == Care::DurablePrivate { 0o600 } else { 0o666 };
     let is_durable = care != Care::Visible;
+    // A temporary file that an earlier process left would keep its permissions.
+    let _ = fs::remove_file(&half);
     let mut file =
         OpenOptions::new().write(true).create(true).truncate(true).mode(mode).open(&half)?;
     let written =
@@ -49,6 +51,7 @@ mod tests {
         let dir = tempfile::tempdir().unwrap();
         let (file, folder) = (dir.path().join("a.txt"), dir.path().join("b"));
         replace(&file, b"the first text", Care::Visible).unwrap();
+        fs::write(dir.path().join("a.txt.tmp"), "left over").unwrap();
         replace(&file, b"another", Care::DurablePrivate).unwrap();
         assert_eq!(fs::read(&file).unwrap(), b"another");
         assert_eq!(fs::metadata(&file).unwrap().permissions().mode() & 0o777, 0o600);
