@@ -49,13 +49,23 @@ impl Program {
 
 /// Prints a completion script.
 pub(crate) fn completions(args: &CompletionsArgs) -> Result<Outcome> {
-    let mut command = args.program.command();
+    let mut command = args.program.command().mut_subcommands(without_hidden_verbs);
     let (name, mut script) = (command.get_name().to_owned(), Vec::new());
     clap_complete::generate(args.shell, &mut command, name, &mut script);
     // The generated bash script splits file names at spaces and inserts them unquoted. With that
     // code removed, bash completes file names itself, and quotes them.
     print!("{}", String::from_utf8(script)?.replace(r#"$(compgen -f "${cur}")"#, ""));
     Ok(Outcome::Success)
+}
+
+/// A noun such as `venue` without its hidden verbs, which clap would offer as completions.
+fn without_hidden_verbs(noun: clap::Command) -> clap::Command {
+    let verbs = noun.get_subcommands().filter(|verb| !verb.is_hide_set()).cloned();
+    clap::Command::new(&*noun.get_name().to_owned().leak())
+        .about(noun.get_about().cloned().unwrap_or_default())
+        .args(noun.get_arguments())
+        .groups(noun.get_groups())
+        .subcommands(verbs.map(without_hidden_verbs))
 }
 
 /// Writes a page for every program and verb.

@@ -178,6 +178,7 @@ fn bash_completes_verbs_and_is_left_to_quote_file_names_itself() {
     };
     assert_eq!(complete(&["data", "journal", "dif"]), "diff\n");
     assert_eq!(complete(&["st"]), "status\n", "former spellings are not offered");
+    assert_eq!(complete(&["venue", "st"]), "stop-orders\nstart-orders\n", "`steer` is hidden");
     assert_eq!(complete(&["trade", "--key", "x"]), "\n");
     assert!(!venue.path("ran").exists());
 }
