@@ -76,9 +76,14 @@ pub fn run(args: &UpArgs) -> Result<Outcome> {
         println!("node {id}  orders on {orders}  status page {admin}  process {process}");
     }
     let mut gateways = fix::start(args, &cluster)?;
-    println!("{nodes} nodes run; one of them leads, and the others follow it. Ctrl-C stops them.");
+    let several = format!(
+        "{nodes} nodes run; one of them leads, and the others follow it. Ctrl-C stops them."
+    );
+    println!("{}", if nodes == 1 { "One node runs. Ctrl-C stops it." } else { &several });
     print_next_commands(&cluster)?;
-    println!("Kill one of the processes (kill -9), and the others go on.");
+    if nodes >= 3 {
+        println!("Kill one of the processes (kill -9), and the others go on.");
+    }
     if let Some(path) = &args.ready_file {
         publish(path, &cluster, &gateways)?;
     }

@@ -50,7 +50,9 @@ pub(super) fn start(args: &UpArgs, cluster: &PrivateCluster) -> Result<PrivateGa
     let gateways = PrivateGateways::start(&binary, cluster, config)?;
     for (gateway, id) in gateways.0.iter().zip(1..) {
         let (fix, process, events) = (gateway.fix, gateway.process(), gateway.events());
-        println!("gateway {id}  FIX on {fix}  process {process}  events in {}", events.display());
+        let (metrics, events) = (gateway.metrics, events.display());
+        println!("gateway {id}  FIX on {fix}  process {process}  events in {events}");
+        println!("  its sessions: gavel fix sessions --gateway {metrics}");
     }
     if config.is_none() {
         println!(
