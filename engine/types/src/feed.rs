@@ -61,8 +61,8 @@ impl FeedChannel {
                 "its name has a space or is not ASCII",
             ),
             (is_fine, "its tick has more than 4 decimals"),
-            (price_max > ITCH_PRICE_MAX, "its price_max is above 200000"),
             (qty_scale > 0, "its quantities have decimals"),
+            (price_max > ITCH_PRICE_MAX, "its price_max is above 200000"),
             (qty_max.0 > u32::MAX.into(), "its qty_max is above 4294967295"),
         ];
         obstacles.into_iter().find_map(|(holds, why)| holds.then_some(why))
