@@ -4,12 +4,12 @@
 
 use crate::outcome;
 use anyhow::{Result, anyhow, ensure};
-use gavel_client::{Client, Event, Instruments, NoticeBody, Sequenced, SequencedBody};
+use gavel_client::{Client, Event, Instruments, Notice, NoticeBody, Sequenced, SequencedBody};
 use gavel_types::{InstrumentNotice, SymbolId};
 use gavel_venue::{Amount, InForce};
 use std::time::Duration;
 
-/// The SecurityReqID with which instruments are requested. It tells a reject from that of an order.
+/// The SecurityReqID of requests for instruments, so that their reject is not taken for an order's.
 pub(crate) const REQUEST: u64 = u64::MAX - 2;
 
 /// The instruments of a venue; `None` if its node or its matching rules are too old to list them.
@@ -18,12 +18,12 @@ pub(crate) struct Listed(pub(crate) Option<Vec<InstrumentNotice>>);
 
 impl Listed {
     /// Fetches the list through `client`, which must be established and have called `read_notices`.
-    /// Notices that are not part of the list, such as busts, are dropped.
+    /// Also returns all notices received, including the old ones that a resumed session is resent.
     pub(crate) fn ask(
         client: &mut Client,
         within: Duration,
         on_event: &mut impl FnMut(Event<'_>),
-    ) -> Result<Self> {
+    ) -> Result<(Self, Vec<Notice>)> {
         let seq = client.submit(&Instruments::all(REQUEST).message())?;
         let mut is_refused = false;
         let mut sink = |event: Event<'_>| match event {
@@ -41,7 +41,8 @@ impl Listed {
         );
         // A resumed session may also receive the answers to earlier requests. Keep the last list.
         let (mut gathered, mut newest) = (Vec::new(), None);
-        while let Some(notice) = client.take_notice() {
+        let notices = Vec::from_iter(std::iter::from_fn(|| client.take_notice()));
+        for notice in &notices {
             match notice.body {
                 NoticeBody::Instrument(instrument) => gathered.push(instrument),
                 NoticeBody::InstrumentsEnd(end) => {
@@ -51,7 +52,7 @@ impl Listed {
                 _ => {}
             }
         }
-        Ok(Self(newest.filter(|_| !is_refused)))
+        Ok((Self(newest.filter(|_| !is_refused)), notices))
     }
 
     /// Adds an instrument to the list, or replaces its definition.

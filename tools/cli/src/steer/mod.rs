@@ -146,7 +146,7 @@ fn connect(args: &SteerArgs) -> Result<Client> {
 /// definition that would reset values of a symbol that it has.
 fn instruments(client: &mut Client, args: &SteerArgs) -> Result<Listed> {
     let Some(word) = args.request.symbol() else { return Ok(Listed::default()) };
-    let listed = Listed::ask(client, args.timeout(), &mut |_| {})?;
+    let (listed, _) = Listed::ask(client, args.timeout(), &mut |_| {})?;
     if listed.0.is_none()
         && matches!(&args.request, args::Request::DefineSymbol(it) if !it.names_all())
     {

@@ -10,10 +10,11 @@ use crate::instruments::Listed;
 use anyhow::{Context, Result, ensure};
 use gavel_client::{Application, Event, MassCancel, NoticeBody, Order, Sequenced, SequencedBody};
 use gavel_types::{
-    Account, CancelOrder, ClOrdId, InstrumentNotice, MassActionResponse, MdLevel, Nanos, OrderId,
-    OrderState, Price, Qty, ReplaceOrder, Side, SymbolId, TimeInForce, TrdMatchId,
+    Account, CancelOrder, ClOrdId, ExecId, MassActionResponse, MdLevel, Nanos, OrderId, OrderState,
+    Price, Qty, ReplaceOrder, ReportNo, Side, SymbolId, TimeInForce, TrdMatchId,
 };
-use std::collections::BTreeMap;
+use gavel_venue::Amount;
+use std::collections::{BTreeMap, BTreeSet};
 
 /// ClOrdIDs of cancels and replaces lie above this, so that orders count 1, 2, 3.
 const REQUESTS_FROM: u64 = 1_000_000_000;
@@ -43,7 +44,7 @@ pub(super) struct Blotter {
     pub(super) listed: Listed,
     /// The executions that a resumed session receives before the list of instruments, without
     /// which their quantities cannot be shown. `None` once the list has come.
-    early: Option<Vec<(Nanos, Execution)>>,
+    early: Option<Vec<(ReportNo, Nanos, Execution)>>,
     account: Account,
     /// Bids and asks, or why there are none.
     pub(super) book: Result<[Vec<MdLevel>; 2], String>,
@@ -53,7 +54,9 @@ pub(super) struct Blotter {
     /// The time in force of each order that this process sent, since reports do not carry it.
     times_in_force: BTreeMap<ClOrdId, TimeInForce>,
     /// The net position in each symbol.
-    pub(super) positions: BTreeMap<SymbolId, i128>,
+    pub(super) positions: BTreeMap<SymbolId, Amount>,
+    /// The quantity of each fill. Its bust repeats it without naming the scale of that time.
+    fills: BTreeMap<ExecId, Amount>,
     /// The session's newest trade.
     pub(super) last_trade: Option<TrdMatchId>,
     last_order: u64,
@@ -75,6 +78,7 @@ impl Blotter {
             numbers: BTreeMap::new(),
             times_in_force: BTreeMap::new(),
             positions: BTreeMap::new(),
+            fills: BTreeMap::new(),
             last_trade: None,
             last_order: 0,
             last_request: REQUESTS_FROM,
@@ -84,13 +88,22 @@ impl Blotter {
         }
     }
 
-    /// Takes the list of instruments, and then the executions that have waited for it.
-    pub(super) fn on_listed(&mut self, listed: Listed) {
+    /// Takes the list of instruments, and then the session's past in its order. Each execution thus
+    /// gets the scale that the session had last been told of.
+    pub(super) fn on_listed(&mut self, listed: Listed, past: Vec<gavel_client::Notice>) {
         self.listed = listed;
-        for (time, execution) in self.early.take().into_iter().flatten() {
+        let early = self.early.take().unwrap_or_default();
+        let used: BTreeSet<_> = early.iter().filter_map(|it| Some(it.2.order?.symbol)).collect();
+        let is_unused = |it| matches!(it, NoticeBody::Instrument(it) if !used.contains(&it.symbol));
+        let mut past = past.into_iter().filter(|it| !is_unused(it.body)).peekable();
+        for (number, time, execution) in early {
+            while let Some(notice) = past.next_if(|it| it.number < number) {
+                self.on_notice(&notice);
+            }
             let (tone, text) = self.on_execution(&execution);
             self.notices.push(Notice { time: Some(time), tone, text });
         }
+        past.for_each(|notice| self.on_notice(&notice));
         self.notices.sort_by_key(|notice| notice.time);
     }
 
@@ -200,27 +213,29 @@ impl Blotter {
         }
     }
 
-    /// Takes an instrument's definition, and converts the position if its scale has changed.
-    fn on_instrument(&mut self, new: InstrumentNotice) {
-        let (old, scale) = (self.listed.scale(new.symbol), new.qty_scale);
-        let factor = 10_i128.pow(old.abs_diff(scale).into());
-        if let Some(net) = self.positions.get_mut(&new.symbol) {
-            *net = if scale > old { net.saturating_mul(factor) } else { *net / factor };
-        }
-        self.listed.update(new);
+    fn move_position(&mut self, symbol: SymbolId, qty: Amount, rises: bool) {
+        let net = self.positions.entry(symbol).or_default();
+        *net = if rises { net.plus(qty) } else { net.minus(qty) }.unwrap_or(*net);
     }
 
     /// Follows a changed instrument, and takes a busted fill out of the position.
     pub(super) fn on_notice(&mut self, notice: &gavel_client::Notice) {
         let bust = match notice.body {
             NoticeBody::Bust(bust) => bust,
-            NoticeBody::Instrument(new) => return self.on_instrument(new),
+            NoticeBody::Instrument(new) => return self.listed.update(new),
             _ => return,
         };
-        let (sign, side) = if bust.side == Side::Buy { (1, "purchase") } else { (-1, "sale") };
-        *self.positions.entry(bust.symbol).or_default() -= sign * i128::from(bust.last_qty.0);
+        let side = if bust.side == Side::Buy { "purchase" } else { "sale" };
         let (trade, price) = (bust.trd_match_id, bust.last_px.decimal());
-        let qty = self.listed.amount(bust.symbol, bust.last_qty.0);
+        let qty = match self.fills.remove(&bust.exec_ref_id) {
+            Some(qty) => {
+                self.move_position(bust.symbol, qty, bust.side != Side::Buy);
+                qty.to_string()
+            }
+            // The fill was another session's, so its scale is not known.
+            None if self.listed.scale(bust.symbol) == 0 => bust.last_qty.to_string(),
+            None => format!("{} smallest units", bust.last_qty),
+        };
         let place = self.elsewhere(bust.symbol);
         let text = format!("trade {trade} is busted: the {side} of {qty} @ {price}{place} is void");
         self.notices.push(Notice { time: Some(notice.stamp.time), tone: Tone::Fill, text });
@@ -233,7 +248,8 @@ impl Blotter {
                 return;
             }
             SequencedBody::BusinessReject(reject) if reject.ref_id == BOOK_REQUEST => {
-                self.book = Err(format!("no book: {:?}", reject.reason));
+                let (reason, symbol) = (reject.reason, self.listed.label(self.symbol));
+                self.book = Err(format!("no book: {reason:?} (instrument {symbol})"));
                 return;
             }
             SequencedBody::BusinessReject(reject) if reject.ref_tag == TAG_ACCOUNT => (
@@ -251,7 +267,7 @@ impl Blotter {
             }
             body => match (Execution::of(body), &mut self.early) {
                 (Some(execution), Some(early)) => {
-                    return early.push((report.stamp.time, execution));
+                    return early.push((report.number, report.stamp.time, execution));
                 }
                 (Some(execution), None) => self.on_execution(&execution),
                 (None, _) => return,
@@ -281,9 +297,9 @@ impl Blotter {
         }
         if let Some(trade) = &execution.trade {
             self.last_trade = Some(trade.trd_match_id);
-            let sign = if trade.order.side == Side::Buy { 1 } else { -1 };
-            *self.positions.entry(trade.order.symbol).or_default() +=
-                sign * i128::from(trade.last_qty.0);
+            let qty = self.listed.amount(trade.order.symbol, trade.last_qty.0);
+            self.fills.insert(trade.exec_id, qty);
+            self.move_position(trade.order.symbol, qty, trade.order.side == Side::Buy);
         }
         let symbol = execution.order.map_or(self.symbol, |order| order.symbol);
         let words = execution.words(self.listed.scale(symbol));

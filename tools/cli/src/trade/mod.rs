@@ -127,9 +127,10 @@ impl<'a> Desk<'a> {
             "no session with {}: {why}. --connect names a running node's orders.listen",
             args.connect
         );
-        let listed = Listed::ask(&mut client, ANSWER_WITHIN, &mut |it| blotter.on_event(&it))?;
+        let (listed, notices) =
+            Listed::ask(&mut client, ANSWER_WITHIN, &mut |it| blotter.on_event(&it))?;
         blotter.symbol = listed.resolve(&args.symbol)?;
-        blotter.on_listed(listed);
+        blotter.on_listed(listed, notices);
         let is_script = !(io::stdin().is_terminal() && io::stdout().is_terminal());
         let mut desk = Self { args, uuid, client, blotter, market, is_script };
         desk.ask_for_book()?;

@@ -140,8 +140,7 @@ impl Screen {
         let free = usize::from(height.saturating_sub(4));
         let market = (free * 2 / 3).min(2 * usize::from(desk.args.levels) + 2);
         let blotter = &desk.blotter;
-        let position = blotter.positions.get(&blotter.symbol).unwrap_or(&0);
-        let position = blotter.listed.amount(blotter.symbol, *position);
+        let position = blotter.positions.get(&blotter.symbol).copied().unwrap_or_default();
         frame.width = width / 2;
         let title =
             format!("Instrument {}, position {position}", blotter.listed.label(blotter.symbol));
