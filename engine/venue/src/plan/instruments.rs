@@ -1,7 +1,7 @@
 //! Plans the listing, change, suspension and delisting of instruments.
 //!
-//! Invariants: a definition that changes passes the checks of `[[symbol]]`. A value that is not
-//! named keeps its meaning: quantities follow a new scale, and bounds move inwards to a new tick.
+//! Invariants: a changed definition is checked like `[[symbol]]` in the configuration. Omitted
+//! values adapt: quantities are rescaled, and price bounds are rounded inwards to a new tick.
 
 use super::calendars::phase_at;
 use super::{Place, Planner, check_name, differences, would_cancel};
@@ -53,6 +53,8 @@ impl Planner<'_> {
                 if let Some((id, owner)) = one.id.zip(known.and_then(|id| self.before.name(id))) {
                     problem.detail =
                         format!("The instrument {owner} exists already, with id {id}.");
+                } else if let Some(id) = one.id.filter(|_| problem.status == 404) {
+                    return crate::InForce::unknown_symbol(&id.to_string());
                 }
                 problem
             })?;

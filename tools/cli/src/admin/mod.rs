@@ -13,7 +13,7 @@ mod instrument;
 mod market;
 pub(crate) mod node_verbs;
 mod print;
-mod print_register;
+pub(crate) mod print_register;
 mod screen;
 mod symbol;
 mod top;

@@ -106,12 +106,10 @@ pub(super) fn book(answer: &Value) -> Lines {
 
 pub(super) fn order(answer: &Value) -> Lines {
     let fields = "cl_ord_id order_id symbol side status price qty cum_qty leaves_qty index name";
-    let mut scale = &answer["qty_scale"];
     if answer["leaves_qty"] == 0 {
         eprintln!("An ended order counts smallest units. `gavel data trace` shows its own units.");
-        scale = &Value::Null;
     }
-    let order = in_units(answer, "qty cum_qty leaves_qty", scale);
+    let order = in_units(answer, "qty cum_qty leaves_qty", &answer["qty_scale"]);
     Ok(table(&fields.to_uppercase(), std::iter::once(cells(&order, fields))))
 }
 

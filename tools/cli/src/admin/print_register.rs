@@ -1,6 +1,6 @@
 //! The API's answers about calendars, firms, keys and the log's audit trail, as lines of text.
 
-use super::print::{Lines, cells, table};
+use super::print::{Lines, cells, symbol, table};
 use gavel_api::model::{Calendars, Firms, VenueAudit, VenueFile};
 use gavel_text::printable;
 use serde::Deserialize;
@@ -85,11 +85,12 @@ pub(super) fn audit(answer: &Value) -> Lines {
     Ok(lines)
 }
 
-/// An indented line for each of `changes` that the text `summary` does not already contain.
-pub(super) fn parts<'a>(
-    summary: &'a str,
-    changes: &'a [String],
-) -> impl Iterator<Item = String> + 'a {
-    let others = changes.iter().filter(|change| !summary.contains(*change));
-    others.map(|change| format!("  {}", printable(change)))
+/// Indented lines for each of `changes` that the text `summary` does not already contain. A change
+/// of phase or bands is logged as the instrument's settings in JSON, which become tables.
+pub(crate) fn parts(summary: &str, changes: &[String]) -> Vec<String> {
+    let lines = changes.iter().filter(|change| !summary.contains(*change)).flat_map(|change| {
+        let settings = change.parse::<Value>().ok().filter(|it| it["definition"].is_object());
+        settings.and_then(|it| symbol(&it).ok()).unwrap_or_else(|| vec![printable(change)])
+    });
+    lines.map(|line| format!("  {line}")).collect()
 }

@@ -1,9 +1,10 @@
-//! `gavel data audit`: prints the audit trail from the log, including entries that nodes dropped.
+//! `gavel data audit`: prints the audit trail from the log, even entries too old for nodes to keep.
 //!
 //! Invariants: entries are printed once, in order.
 
 use super::Source;
 use super::period::Period;
+use crate::admin::print_register::parts;
 use crate::outcome::Outcome;
 use anyhow::Result;
 use gavel_api::model::VenueAuditEntry;
@@ -97,8 +98,5 @@ fn print(VenueAuditEntry { number, index, time, note }: &VenueAuditEntry) {
     let line =
         format!("{number:>6}  {time}  record {index:<8} {}: {}{reason}", note.user, note.summary);
     println!("{}", printable(&line));
-    note.changes
-        .iter()
-        .filter(|change| !note.summary.contains(*change))
-        .for_each(|change| println!("        {}", printable(change)));
+    parts(&note.summary, &note.changes).iter().for_each(|line| println!("      {line}"));
 }

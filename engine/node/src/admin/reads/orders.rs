@@ -50,10 +50,9 @@ impl Service {
         self.registrar.catch_up(how)?;
         let answer = self.registrar.query(Query::Order(owner, ClOrdId(cl_ord_id)), how)?;
         let order = answer.order.ok_or_else(unknown)?;
-        let qty_scale = self.qty_scale(order.symbol)?;
         // Changing an instrument's `qty_scale` cancels all its orders, so only a live order is
         // certain to have the current scale.
-        let own_scale = qty_scale.filter(|_| order.leaves_qty > Qty(0));
+        let qty_scale = self.qty_scale(order.symbol)?.filter(|_| order.leaves_qty > Qty(0));
         Ok(model::Order {
             index: answer.index.0,
             order_id: order.order_id.0,
@@ -67,9 +66,9 @@ impl Service {
             leaves_qty: order.leaves_qty.0,
             cum_qty: order.cum_qty.0,
             qty_scale,
-            qty_decimal: decimal(order.qty, own_scale),
-            leaves_qty_decimal: decimal(order.leaves_qty, own_scale),
-            cum_qty_decimal: decimal(order.cum_qty, own_scale),
+            qty_decimal: decimal(order.qty, qty_scale),
+            leaves_qty_decimal: decimal(order.leaves_qty, qty_scale),
+            cum_qty_decimal: decimal(order.cum_qty, qty_scale),
         })
     }
 
