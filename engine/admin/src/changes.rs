@@ -15,7 +15,7 @@ use crate::call::Call;
 use crate::node::{Caller, Progress};
 use crate::redact;
 use crate::shares::Shares;
-use gavel_api::model::{Applied, AuditRecord, Change, Operation, OperationState};
+use gavel_api::model::{Applied, AuditRecord, Change, Note, Operation, OperationState};
 use gavel_api::{Problem, lock};
 use std::path::Path;
 use std::sync::{Arc, Mutex, mpsc};
@@ -108,8 +108,9 @@ impl Changes {
         };
         let record = audit_record(call, &body(false))?;
         let (request, reason) = (record.request.clone(), record.reason.clone());
-        let caller =
-            &Caller { user: call.user().clone(), request, reason, received: call.received };
+        let (user, idempotency) = (call.user().name.clone(), crate::idempotency::digests(call));
+        let note = Note { user, request, reason, idempotency, ..Note::default() };
+        let caller = &Caller { user: call.user().clone(), note, received: call.received };
         let change = admit(call, role).and(parsed).and_then(check);
         if dry_run {
             return Ok(Outcome::Applied(Applied {

@@ -3,6 +3,7 @@
 //! Invariants: a change that was refused can be retried under the same key, and one that may have
 //! happened cannot.
 //! Limits: [`KEYS_MAX`] answers are kept, in memory.
+//! Not here: keys from before a failover or a restart, which the node finds in its log.
 
 use crate::call::{Call, Reply};
 use gavel_api::{Problem, lock, sha256_hex};
@@ -22,16 +23,17 @@ struct Answer {
     reply: OnceLock<Reply>,
 }
 
+/// Digests of the user's Idempotency-Key and of the request; `None` without a key, or in a dry run.
+pub(crate) fn digests(call: &Call) -> Option<[String; 2]> {
+    let key = call.header("idempotency-key").filter(|_| call.is_dry_run() == Ok(false))?;
+    Some([sha256_hex(format!("{}\n{key}", call.user().name).as_bytes()), call.hash(&call.body)])
+}
+
 impl Answers {
     /// Runs `change`, or returns the stored reply if the call's Idempotency-Key was seen before.
     pub(crate) fn once(&self, call: &Call, change: impl FnOnce() -> Reply) -> Reply {
-        let key = call.header("idempotency-key").filter(|_| call.is_dry_run() == Ok(false));
-        let Some(key) = key else { return change() };
-        let key = sha256_hex(format!("{}\n{key}", call.user().name).as_bytes());
-        self.answer(
-            Answer { key, request_hash: call.hash(&call.body), reply: OnceLock::new() },
-            change,
-        )
+        let Some([key, request_hash]) = digests(call) else { return change() };
+        self.answer(Answer { key, request_hash, reply: OnceLock::new() }, change)
     }
 
     fn answer(&self, own: Answer, change: impl FnOnce() -> Reply) -> Reply {
@@ -39,8 +41,7 @@ impl Answers {
         if let Some(first) = answers.iter().find(|answer| answer.key == own.key).cloned() {
             drop(answers);
             if first.request_hash != own.request_hash {
-                let detail = "This Idempotency-Key was used for another request.";
-                return Problem::new(422, "idempotency_key_reused", detail).into();
+                return Problem::key_reused().into();
             }
             return first.reply.wait().clone().with("idempotent-replayed", "true");
         }

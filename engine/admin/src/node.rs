@@ -17,8 +17,8 @@ use std::time::Instant;
 #[derive(Clone, Debug)]
 pub struct Caller {
     pub(crate) user: access::User,
-    pub(crate) request: String,
-    pub(crate) reason: Option<String>,
+    /// The note to log with the change, without its summary.
+    pub(crate) note: Note,
     pub(crate) received: Instant,
 }
 
@@ -32,8 +32,7 @@ impl Caller {
     /// The note to log with the caller's change.
     #[must_use]
     pub fn note(&self, summary: impl Into<String>) -> Note {
-        let Self { user, request, reason, .. } = self.clone();
-        Note { user: user.name, request, reason, summary: summary.into(), changes: Vec::new() }
+        Note { summary: summary.into(), ..self.note.clone() }
     }
 
     /// Checks that the caller has `role`, for a change that needs more rights than its route does.
@@ -83,7 +82,13 @@ pub trait Node: Send + Sync {
     /// As `status`, but cheaper for the executor: the result's field `venue` may be a second old.
     fn health(&self) -> Status;
 
-    /// Sessions, members and symbols, read after the call began.
+    /// Waits until this node has all that any node acknowledged before the call.
+    ///
+    /// # Errors
+    /// If no primary confirms that in time.
+    fn catch_up(&self) -> Result<(), Problem>;
+
+    /// Sessions, accounts (`members`) and symbols, read after the call began.
     ///
     /// # Errors
     /// If the executor does not answer.
@@ -167,8 +172,8 @@ pub trait Node: Send + Sync {
     /// If the consistency cannot be had in time.
     fn fix_sessions(&self, how: Consistency) -> Result<FixSessions, Problem>;
 
-    /// The FIX sessions with their secrets. They are left out if the register's revision is
-    /// `known`.
+    /// The FIX sessions with their secrets. `known` is the revision of the register that the caller
+    /// already has; if it is still current, the answer omits the sessions.
     ///
     /// # Errors
     /// If the consistency cannot be had in time, or the venue is not founded yet.

@@ -3,6 +3,7 @@
 use crate::api::Api;
 use crate::call::{Call, Reply, ok};
 use crate::health::{self, ProbeKind};
+use crate::route::{Parameter, Values};
 use base64::Engine;
 use gavel_api::Problem;
 use gavel_api::model::{
@@ -95,7 +96,16 @@ pub(crate) fn consistency(call: &Call) -> Result<Consistency, Problem> {
     Ok(if is_stale { Consistency::Stale } else { Consistency::Linearizable })
 }
 
-pub(crate) fn symbols(api: &Api, _: &Call) -> Result<Reply, Problem> {
+/// The parameter of the reads that were released as stale ones, and stay so by default.
+pub(crate) const CONFIRM: &[Parameter] =
+    &[("stale", Values::Flag, "If false, the primary confirms that the answer is current")];
+
+fn confirm_if_asked(api: &Api, call: &Call) -> Result<(), Problem> {
+    if call.query("stale")? == Some(false) { api.node.catch_up() } else { Ok(()) }
+}
+
+pub(crate) fn symbols(api: &Api, call: &Call) -> Result<Reply, Problem> {
+    confirm_if_asked(api, call)?;
     ok(&Symbols { symbols: api.node.venue()?.symbols.clone() })
 }
 
@@ -103,11 +113,13 @@ pub(crate) fn symbol(api: &Api, call: &Call) -> Result<Reply, Problem> {
     ok(&api.node.symbol(&call.parameter, consistency(call)?)?)
 }
 
-pub(crate) fn kill_switches(api: &Api, _: &Call) -> Result<Reply, Problem> {
+pub(crate) fn kill_switches(api: &Api, call: &Call) -> Result<Reply, Problem> {
+    confirm_if_asked(api, call)?;
     ok(&KillSwitches { kill_switches: api.node.venue()?.kill_switches() })
 }
 
-pub(crate) fn all_limits(api: &Api, _: &Call) -> Result<Reply, Problem> {
+pub(crate) fn all_limits(api: &Api, call: &Call) -> Result<Reply, Problem> {
+    confirm_if_asked(api, call)?;
     let venue = api.node.venue()?;
     let accounts = venue.members.iter().map(|member| (member.account.to_string(), &member.limits));
     let sessions = venue.sessions.iter().map(|session| (session.id.clone(), &session.limits));
@@ -117,6 +129,7 @@ pub(crate) fn all_limits(api: &Api, _: &Call) -> Result<Reply, Problem> {
 }
 
 pub(crate) fn limits(api: &Api, call: &Call) -> Result<Reply, Problem> {
+    confirm_if_asked(api, call)?;
     let limits = api.node.limits(&call.parameter)?;
     Ok(Reply::json(200, &limits).with("etag", format!("\"{}\"", limits.version)))
 }

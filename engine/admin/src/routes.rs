@@ -43,19 +43,23 @@ pub(crate) static ROUTES: &[Route] = &[
     read::<Sessions>(SESSIONS, "The sessions", reads::sessions).stale(),
     read::<Book>(BOOK, "The best price levels of a symbol", reads::book).stale(),
     read::<Order>(ORDER, "An order of a session", reads::order).role(Risk).stale(),
-    read::<reads::Symbols>("GET /admin/symbols", "The symbols", reads::symbols),
+    read::<reads::Symbols>("GET /admin/symbols", "The symbols", reads::symbols)
+        .query(reads::CONFIRM),
     read::<SymbolSettings>(SYMBOL, "A symbol's definition, phase and bands", reads::symbol).stale(),
     read::<reads::KillSwitches>(
         "GET /admin/kill_switch",
         "Active kill switches",
         reads::kill_switches,
-    ),
-    read::<reads::AllLimits>("GET /admin/limits", "All risk limits", reads::all_limits),
+    )
+    .query(reads::CONFIRM),
+    read::<reads::AllLimits>("GET /admin/limits", "All risk limits", reads::all_limits)
+        .query(reads::CONFIRM),
     read::<MemberLimits>(
         "GET /admin/limits/{member}",
         "Risk limits of an account or a session",
         reads::limits,
-    ),
+    )
+    .query(reads::CONFIRM),
     read::<String>("GET /admin/trades", "A page of trades", |api, call| {
         exports::export(api, call, Export::Trades)
     })

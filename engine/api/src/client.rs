@@ -51,10 +51,16 @@ pub struct Response {
 }
 
 impl Response {
+    /// True if this is the stored answer to an earlier request with the same Idempotency-Key.
+    #[must_use]
+    pub fn is_replayed(&self) -> bool {
+        self.headers.contains_key("idempotent-replayed")
+    }
+
     /// The JSON of a successful response.
     ///
     /// # Errors
-    /// The node's problem, or one that says that the server is no Gavel node.
+    /// The error that the node sent, or `foreign_server` if the body cannot be parsed.
     pub fn json(&self) -> Result<Value, Problem> {
         let foreign = |_| {
             let detail = format!("HTTP {} from a server that is no Gavel node.", self.status);
@@ -78,7 +84,7 @@ pub struct Page {
     pub cursor: String,
     /// The path and query of the next page, if there is one.
     pub next: Option<String>,
-    /// The trades that the node lacks, in words.
+    /// A message that says which trades the node lacks, if any.
     pub missing: Option<String>,
 }
 
@@ -97,8 +103,8 @@ pub struct Client {
 }
 
 impl Client {
-    /// `url` is `http://HOST:PORT`, `https://HOST:PORT` or `HOST:PORT`; the last uses TLS if an
-    /// authority is given.
+    /// `url` is `http://HOST:PORT`, `https://HOST:PORT` or `HOST:PORT`; the last uses TLS if
+    /// `credentials` has a CA certificate.
     ///
     /// # Errors
     /// If the URL or the credentials cannot be used.

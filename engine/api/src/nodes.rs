@@ -1,9 +1,9 @@
 //! A client of several nodes of one venue. It reads from the first node that answers, and finds
 //! the primary for a change. Each node is given as a *place*: an admin URL or a data directory.
 //!
-//! Invariants: the node that answered last is asked first, for [`DETOUR`]; then the first of the
-//! list again. Connections are kept between reads.
-//! Limits: [`SOON`], [`ELECTION`], [`SILENCE`].
+//! Invariants: nodes are asked in the order of the list, but one that answers after another has
+//! failed is asked first for the time [`DETOUR`]. Connections are kept between reads.
+//! Limits: the timeouts [`SOON`] for quick reads, [`ELECTION`] and [`SILENCE`] to find the primary.
 
 use crate::client::{Client, Credentials};
 use crate::{Problem, URL_FILE, lock};
@@ -52,6 +52,13 @@ pub fn is_directory(place: &str) -> bool {
 #[must_use]
 pub fn is_unavailable(problem: &Problem) -> bool {
     matches!(problem.status, 503 | 504) || matches!(&*problem.code, "not_primary" | "stopping")
+}
+
+/// Asks a node whether it is the primary. A removed one fails, so that a member is used instead.
+fn is_primary(client: &Client) -> Result<bool, crate::client::Error> {
+    let answer = client.send("GET /primary", &[], "")?;
+    let is_removed = answer.body.contains(r#""code":"removed""#);
+    if is_removed { Err("it is removed from its cluster".into()) } else { Ok(answer.status == 200) }
 }
 
 impl Nodes {
@@ -152,8 +159,7 @@ impl Nodes {
             let sender = sender.clone();
             std::thread::spawn(move || {
                 loop {
-                    let answer = client.send("GET /primary", &[], "");
-                    let answer = answer.map(|it| (Arc::clone(&client), it.status == 200));
+                    let answer = is_primary(&client).map(|leads| (Arc::clone(&client), leads));
                     let is_standby = matches!(answer, Ok((_, false)));
                     if sender.send((place, answer)).is_err() || !is_standby {
                         return;

@@ -63,6 +63,13 @@ impl Problem {
         Self::new(409, code, detail)
     }
 
+    /// 422: the request's Idempotency-Key is that of another request.
+    #[must_use]
+    pub fn key_reused() -> Self {
+        let detail = "This Idempotency-Key was used for another request.";
+        Self::new(422, "idempotency_key_reused", detail)
+    }
+
     /// 422: a well-formed value cannot be used.
     #[must_use]
     pub fn invalid(detail: impl AsRef<str>) -> Self {

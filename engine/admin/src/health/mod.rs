@@ -61,7 +61,7 @@ pub fn assess(status: &mut Status, lag_max_seconds: f64) {
 pub fn failures(status: &Status, kind: ProbeKind) -> Vec<Finding> {
     let fails = |finding: &&Finding| match (kind, finding.code.as_str()) {
         (_, "agent_stalled")
-        | (ProbeKind::Primary, "stopping" | "disk_full" | "rule_unmet")
+        | (ProbeKind::Primary, "stopping" | "disk_full" | "rule_unmet" | "removed")
         | (ProbeKind::Ready, "stopping" | "maintenance" | "taking_over")
         | (ProbeKind::Ready, "joining" | "leaving" | "catching_up") => true,
         (ProbeKind::Ready | ProbeKind::Healthy, _) => finding.severity == Critical,

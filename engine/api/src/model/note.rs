@@ -14,9 +14,13 @@ documents! {
         pub reason: Option<String>,
         /// The change in a sentence.
         pub summary: String,
-        /// The parts of the change; of a large one, the first.
+        /// A description of each part of the change. A long list is cut short.
         #[serde(skip_serializing_if = "Vec::is_empty")]
         pub changes: Vec<String>,
+        /// Digests of the request's Idempotency-Key and of the request. No answer shows them.
+        #[schemars(skip)]
+        #[serde(skip_serializing_if = "Option::is_none")]
+        pub idempotency: Option<[String; 2]>,
     }
 
     /// One entry of the log's audit trail.

@@ -2,9 +2,19 @@
 //! behind other changes. A command that lifts a stop does not queue either: otherwise it could run
 //! after a later stop, and lift that stop by mistake.
 
-use super::{Change, Firm, FixSession, Instrument, Listing, VenueChange, VenueFile};
+use super::{Change, Firm, FixSession, Instrument, Listing, Phase, VenueChange, VenueFile};
 
 impl Change {
+    /// True for any stop, whether or not it waits for the shadow; false for lifting a stop.
+    #[must_use]
+    pub fn is_stop(&self) -> bool {
+        match self {
+            Self::StartOrders(_) | Self::Release(_) => false,
+            Self::SetPhase(_, new) => matches!(new.phase, Phase::Halt | Phase::Closed),
+            _ => self.is_quick_stop() || self.is_slow_stop(),
+        }
+    }
+
     /// True for a stop that must wait for the shadow: a bust, the removal of a firm or FIX session,
     /// a stop within a venue file, or a delisting without `cancel_orders`.
     #[must_use]

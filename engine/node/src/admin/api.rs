@@ -50,6 +50,10 @@ impl Node for Service {
         self.examine(false)
     }
 
+    fn catch_up(&self) -> Result<(), Problem> {
+        self.registrar.catch_up(Consistency::Linearizable)
+    }
+
     fn venue(&self) -> Result<Arc<Venue>, Problem> {
         self.examiner.venue()
     }
@@ -141,20 +145,21 @@ impl Node for Service {
         if !dry_run {
             lock(&self.stops).note(change, &self.registrar.in_force(), caller.received());
         }
-        let control = |action, scope| self.control(action, scope, caller, dry_run);
+        let once = |make: &dyn Fn() -> _| self.registrar.once((change, caller.note("")), make);
+        let control = |action, scope| once(&|| self.control(action, scope, caller, dry_run));
         let applied = match change {
             Change::StopOrders(scope) => control(OperatorAction::Stop, scope),
             Change::StartOrders(scope) => control(OperatorAction::Start, scope),
             Change::Kill(scope) => control(OperatorAction::Kill, scope),
             Change::Release(scope) => control(OperatorAction::Release, scope),
             Change::MassCancel(scope) => control(OperatorAction::MassCancel, scope),
-            Change::SetLimits(member, limits) => self.set_limits(member, limits, caller, dry_run),
-            Change::Disconnect(session) => self.disconnect(session, dry_run),
-            Change::DefineSymbol(symbol, new) => self.define_symbol(symbol, new, caller, dry_run),
-            Change::SetPhase(symbol, new) => self.set_phase(symbol, new, caller, dry_run),
-            Change::SetBands(symbol, new) => self.set_bands(symbol, new, caller, dry_run),
-            Change::Venue(change) => self.change_venue(change, caller, dry_run),
-            Change::Bust(trade) => self.bust(*trade, caller, dry_run),
+            Change::SetLimits(of, new) => once(&|| self.set_limits(of, new, caller, dry_run)),
+            Change::Disconnect(session) => once(&|| self.disconnect(session, dry_run)),
+            Change::DefineSymbol(of, new) => once(&|| self.define_symbol(of, new, caller, dry_run)),
+            Change::SetPhase(of, new) => once(&|| self.set_phase(of, new, caller, dry_run)),
+            Change::SetBands(of, new) => once(&|| self.set_bands(of, new, caller, dry_run)),
+            Change::Venue(change) => once(&|| self.change_venue(change, caller, dry_run)),
+            Change::Bust(trade) => once(&|| self.bust(*trade, caller, dry_run)),
             Change::Transfer(_)
             | Change::Promote
             | Change::Maintenance(_)
@@ -165,7 +170,7 @@ impl Node for Service {
             | Change::Upgrade
             | Change::Verify(_) => return self.cluster.begin(change, dry_run),
             Change::Move(step) => self.move_symbol(step, caller, dry_run),
-            Change::FeedSession => self.registrar.next_feed_session(dry_run),
+            Change::FeedSession => once(&|| self.registrar.next_feed_session(dry_run)),
             Change::Snapshot => self.take_snapshot(dry_run),
             Change::Backup => self.back_up(dry_run),
             Change::Reload => {

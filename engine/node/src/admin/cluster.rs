@@ -1,5 +1,5 @@
 //! Changes of the cluster: leadership, maintenance, members, the acknowledgement rule, upgrades and
-//! verification. Every node has them, also without an admin API, and so has a directory node.
+//! verification. Every node accepts them, even a directory node or one without an admin API.
 //!
 //! Invariants: leadership goes only to a node that is reachable and caught up; no request here can
 //! make a primary without a majority.
@@ -113,7 +113,7 @@ impl Cluster {
         let changed = self.examiner.is_in_maintenance.load(Relaxed) != enabled;
         let result = move |leader: Option<u8>| {
             let state = if enabled { "maintenance" } else { "service" };
-            let mut summary = format!("This node is in {state}.");
+            let mut summary = format!("This node is in {state}. Its id is {}.", view.node);
             summary.extend(leader.map(|leader| format!(" Node {leader} is the primary.")));
             Applied { leader, ..Applied::new(changed, summary) }
         };

@@ -3,7 +3,7 @@
 //! Invariants: an outcome is reported only once the change's last record is committed in the term
 //! that wrote it, whatever the acknowledgement rule. One change is under way at a time. Nothing
 //! here waits for the shadow.
-//! Limits: [`CHANGE_TIMEOUT`] for room in the log, and again for the commit.
+//! Limits: each wait, for room in the log or for the commit, lasts at most [`CHANGE_TIMEOUT`].
 
 use super::registrar::Registrar;
 use crate::observe::observers::ExecutorSample;
@@ -37,7 +37,7 @@ impl Registrar {
         self.monitor().readers.executor.last.counts.has_register
     }
 
-    /// True if the matching rules in force support firms' shares, and controls by session id.
+    /// True if the rules in force have firms' shares, and limits and kill switches by session id.
     pub(crate) fn has_shares(&self) -> bool {
         self.monitor().readers.executor.last.counts.has_shares
     }
@@ -120,7 +120,7 @@ impl Registrar {
         let counting = self.in_force().counting(draft, orders);
         if !counting.steps().is_empty() {
             let summary = "Resting orders are counted, ahead of a first limit.".into();
-            let note = Note { summary, changes: Vec::new(), ..note.clone() };
+            let note = Note { summary, changes: Vec::new(), idempotency: None, ..note.clone() };
             self.finish(self.commit(&counting, None, &note)?);
         }
         Ok(())

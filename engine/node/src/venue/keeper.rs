@@ -7,9 +7,9 @@
 //! the log          --keys, names-------> the authenticator, the admin API (at every node)
 //! ```
 //!
-//! Invariants: the keys that a node accepts are the register's, with the changes of its own file
-//! that are not logged yet. Every change is made for a revision, and is planned again if it fails.
-//! Limits: [`EVERY`], [`RENEW_EVERY_NS`].
+//! Invariants: a node accepts the register's keys, amended by edits of its key file that are not
+//! logged yet. A change is drafted from one revision of the register, and redrafted if it fails.
+//! Limits: a round runs at intervals of [`EVERY`]; calendars are checked every [`RENEW_EVERY_NS`].
 //! Not here: what a change of the files means (gavel-venue).
 
 use super::ask::SHADOW_WAIT;
@@ -50,7 +50,7 @@ struct Keeper {
     renewed: Nanos,
     /// The last audit entry that was searched for admin URLs.
     scanned: u64,
-    /// The node was the primary in the last round.
+    /// True once this node, as the primary, has seen all changes of the former primary.
     was_primary: bool,
     /// The key file's modification time and the register's revision, when the two were last
     /// compared.
@@ -91,6 +91,8 @@ pub(crate) fn start(
             loop {
                 keeper.round(requests.recv_timeout(EVERY).ok());
                 keeper.registrar.keep_feed();
+                // Load the logged Idempotency-Keys. After a timeout, the next round tries again.
+                let _ = keeper.registrar.read_keyed(super::ask::STOP_WAIT);
             }
         })
         .map(drop)
@@ -107,7 +109,8 @@ impl Keeper {
         if registrar.examiner.diagnosis.facts().is_stopping {
             return;
         }
-        self.refresh();
+        let (was_primary, is_primary) = (self.was_primary, registrar.is_primary());
+        self.was_primary = (self.refresh() || was_primary) && is_primary;
         let (venue, now) = (registrar.in_force(), registrar.clock.now().utc);
         let state = Some((venue.revision, venue.has_register, registrar.is_primary()));
         if now.0.abs_diff(self.renewed.0) >= RENEW_EVERY_NS
@@ -115,7 +118,7 @@ impl Keeper {
         {
             (self.renewed, self.seen) = (Nanos(0), None);
         }
-        if !std::mem::replace(&mut self.was_primary, registrar.is_primary()) && !is_reload {
+        if !was_primary && !is_reload {
             self.follow_key_file(&venue);
         }
         if done.is_none() && self.seen == state {
@@ -152,26 +155,26 @@ impl Keeper {
     }
 
     /// Updates the node's cached copy of the register, if the executor has applied a change since.
-    fn refresh(&mut self) {
+    /// False if the shadow is too far behind for that.
+    fn refresh(&mut self) -> bool {
         let (registrar, venue, after) = (&self.registrar, self.registrar.in_force(), self.scanned);
         let sample = registrar.monitor().readers.executor.last.counts;
         if sample.changed_at <= after
             && (sample.has_register, sample.has_shares) == (venue.has_register, venue.has_shares)
         {
-            return;
+            return true;
         }
         let symbols = Arc::clone(&registrar.configured);
         let read = move |machine: &Sessioned<Book>| {
             (InForce::of(machine, &symbols), trail::admin_urls(machine.register(), after))
         };
         // Ignore a timeout: a health rule reports a slow shadow, and the next round tries again.
-        if let Ok((venue, urls)) =
-            registrar.ask_within(SHADOW_WAIT, move |machine, _| read(machine))
-        {
-            self.scanned = venue.revision;
-            lock(&registrar.admin_urls).extend(urls);
-            registrar.take_in_force(Arc::new(venue));
-        }
+        let copied = registrar.ask_within(SHADOW_WAIT, move |machine, _| read(machine));
+        let Ok((venue, urls)) = copied else { return false };
+        self.scanned = venue.revision;
+        lock(&registrar.admin_urls).extend(urls);
+        registrar.take_in_force(Arc::new(venue));
+        true
     }
 
     fn keep(&mut self, is_fresh: bool) -> Result<(), Problem> {
@@ -283,8 +286,8 @@ impl Keeper {
     ) -> Result<ChangeReceipt, Problem> {
         let node = self.registrar.monitor().replication(&self.registrar.start).node;
         let (user, changes) = (trail::node_name(node), plan.changes.clone());
-        let note =
-            Note { user, request: request.into(), reason: None, summary: summary.into(), changes };
+        let (request, summary) = (request.into(), summary.into());
+        let note = Note { user, request, summary, changes, ..Note::default() };
         let receipt = self.registrar.commit(&plan.draft, Some(venue.revision), &note)?;
         receipt.outcome.map(|()| receipt).map_err(|why| refusal(why, venue))
     }

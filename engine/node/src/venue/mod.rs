@@ -19,6 +19,7 @@ mod feed;
 pub(crate) mod files;
 mod keeper;
 mod registrar;
+mod repeats;
 pub(crate) mod trail;
 
 pub(crate) use registrar::Registrar;

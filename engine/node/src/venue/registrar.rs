@@ -58,6 +58,8 @@ pub(crate) struct Registrar {
     keeper: Sender<Request>,
     /// The admin URL of each member that has been the primary.
     pub(super) admin_urls: Mutex<BTreeMap<u8, String>>,
+    /// The logged changes that had an Idempotency-Key, and the term in which they were read.
+    pub(super) keyed: Mutex<(Option<u64>, super::trail::Keyed)>,
 }
 
 impl Registrar {
@@ -89,6 +91,7 @@ impl Registrar {
             files: Mutex::new(found.files),
             keeper,
             admin_urls: Mutex::new(found.admin_urls),
+            keyed: Mutex::default(),
         }
     }
 

@@ -3,9 +3,9 @@
 //!
 //! Not here: the node's own trail of attempts, `audit.jsonl` (gavel-admin).
 
-use gavel_api::model::{Note, VenueAuditEntry};
+use gavel_api::model::{Applied, Note, VenueAuditEntry};
 use gavel_session::register::{AuditCause, AuditEntry, Register};
-use gavel_types::{Body, Command, KillScope, Price, SymbolId};
+use gavel_types::{Body, Command, KillScope, Nanos, Price, Stamp, SymbolId};
 use gavel_venue::{InForce, instant, snake_case};
 use std::collections::BTreeMap;
 
@@ -28,13 +28,30 @@ pub(super) fn announcement(node: u8, url: &str) -> Note {
 
 /// The admin URL of each node that has announced one in an audit entry numbered above `after`.
 pub(super) fn admin_urls(register: &Register, after: u64) -> BTreeMap<u8, String> {
-    let announced = |entry: AuditEntry| {
-        let AuditCause::Change(bytes) = entry.cause else { return None };
-        let note: Note = serde_json::from_slice(&bytes).ok()?;
+    let announced = |(_, note): (_, Note)| {
         let node = note.user.strip_prefix("node ")?.parse().ok()?;
         (note.request == ANNOUNCEMENT).then_some((node, note.summary))
     };
-    register.audit(after).filter_map(announced).collect()
+    notes(register, after).filter_map(announced).collect()
+}
+
+/// Maps an Idempotency-Key's digest to (request's digest, time logged, answer to a repeat).
+pub(super) type Keyed = BTreeMap<String, (String, Nanos, Applied)>;
+
+pub(super) fn keyed_changes(register: &Register) -> Keyed {
+    let keyed = notes(register, 0).filter_map(|(stamp, note)| {
+        let [key, request] = note.idempotency?;
+        let first = Applied::new(true, format!("This was done before. {}", note.summary));
+        Some((key, (request, stamp.time, Applied { index: Some(stamp.index.0), ..first })))
+    });
+    keyed.collect()
+}
+
+fn notes(register: &Register, after: u64) -> impl Iterator<Item = (Stamp, Note)> {
+    register.audit(after).filter_map(|entry| {
+        let AuditCause::Change(bytes) = entry.cause else { return None };
+        Some((entry.stamp, serde_json::from_slice(&bytes).ok()?))
+    })
 }
 
 /// Converts an audit entry for the admin API. Names of keys and instruments come from `venue`.
@@ -65,6 +82,7 @@ pub fn document(
             of_key(key_id, format!("Asked for {asked}, and was refused for its role."))
         }
     };
+    let note = Note { idempotency: None, ..note };
     VenueAuditEntry { number, index: stamp.index.0, time: instant(stamp.time), note }
 }
 

@@ -51,7 +51,8 @@ pub(crate) struct ChangeArgs {
     /// A note for the audit trail.
     #[arg(long, value_name = "TEXT")]
     pub(super) reason: Option<String>,
-    /// Repeating the command with this key does not repeat the change.
+    /// Repeating the command with this key does not repeat the change. A key of a `cluster` or
+    /// `node` verb is known only to the node that took it.
     #[arg(long, value_name = "KEY")]
     pub(super) idempotency_key: Option<String>,
     #[command(flatten)]

@@ -58,7 +58,7 @@ impl Node {
         }
     }
 
-    /// The primary among the nodes at these places, or else the first that answers.
+    /// The primary among the nodes at these URLs or data directories, else the first that answers.
     pub(super) fn among(
         places: Vec<Option<String>>,
         user: &UserArgs,
@@ -89,6 +89,9 @@ impl Node {
     ) -> Result<Value> {
         let response =
             self.client.send(request, headers, body).map_err(|error| self.silent(&error))?;
+        if response.is_replayed() {
+            eprintln!("This key was used before, so nothing is changed now. The answer then was:");
+        }
         Ok(response.json()?)
     }
 

@@ -28,8 +28,10 @@ pub(crate) fn at(admin: Option<String>, user: &UserArgs) -> Result<Vec<Feed>> {
     let (mut feeds, mut failure) = (Vec::new(), anyhow!("--admin names no node"));
     for place in Node::places(admin) {
         let node = Node::among(vec![place], user, QUICK);
-        match node.and_then(|node| Ok(Feed::deserialize(node.read("feed")?)?)) {
-            Ok(feed) => feeds.push(feed),
+        match node.and_then(|node| Ok((Feed::deserialize(node.read("feed")?)?, node))) {
+            // Subscribers ask the first node for the session, and only the primary's is current.
+            Ok((feed, node)) if node.call("GET /primary", &[], "").is_ok() => feeds.insert(0, feed),
+            Ok((feed, _)) => feeds.push(feed),
             Err(error) => failure = error,
         }
     }

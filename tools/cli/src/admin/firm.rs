@@ -201,9 +201,9 @@ pub(super) fn run_key(verb: &KeyVerb) -> Result<Outcome> {
 }
 
 /// Lists the limits of accounts, sessions and firms.
-pub(super) fn all_limits(change: &ChangeArgs) -> Result<Outcome> {
+pub(super) fn all_limits(stale: bool, change: &ChangeArgs) -> Result<Outcome> {
     call(&change.connection, |node| {
-        let mut all = node.read("limits")?;
+        let mut all = node.read(&format!("limits?stale={stale}"))?;
         // A node without the register has no firms, and refuses to list them.
         let firms = node.read("firms?stale=true").unwrap_or_default();
         let firms = firms["firms"].as_array().into_iter().flatten().map(|it| &it["firm"]);
@@ -215,13 +215,18 @@ pub(super) fn all_limits(change: &ChangeArgs) -> Result<Outcome> {
 }
 
 /// Sets the firm's limits that are given in `named`. If none is given, shows its limits.
-pub(super) fn limits(name: &str, named: &LimitArgs, change: &ChangeArgs) -> Result<Outcome> {
+pub(super) fn limits(
+    name: &str,
+    named: &LimitArgs,
+    stale: bool,
+    change: &ChangeArgs,
+) -> Result<Outcome> {
     let body = json!(named);
     if body.as_object().is_some_and(|limits| !limits.values().all(Value::is_null)) {
         return send(change, &format!("PATCH /admin/firms/{}/limits", encode(name)), body);
     }
     call(&change.connection, |node| {
-        let firms = node.read("firms")?;
+        let firms = node.read(&format!("firms?stale={stale}"))?;
         let found =
             firms["firms"].as_array().into_iter().flatten().find(|it| it["firm"]["name"] == name);
         let found =

@@ -1,7 +1,7 @@
 //! The verbs of `gavel venue` for instruments and calendars. The node parses and checks the values.
 
 use super::args::{ChangeArgs, ReadArgs};
-use super::{post, print, print_register, read, send};
+use super::{post, print, print_register, send};
 use crate::outcome::Outcome;
 use anyhow::Result;
 use clap::builder::PossibleValuesParser;
@@ -176,7 +176,7 @@ pub(super) fn run_calendar(verb: &CalendarVerb) -> Result<Outcome> {
 pub(super) fn run(verb: &InstrumentVerb) -> Result<Outcome> {
     let (Named { symbol, change }, body) = match verb {
         InstrumentVerb::Show { symbol: None, read: args } => {
-            return read(&args.connection, "symbols", print::symbols);
+            return args.read("symbols", print::symbols);
         }
         InstrumentVerb::Show { symbol: Some(symbol), read: args } => {
             return args.read(&format!("symbols/{}", encode(symbol)), print::symbol);

@@ -1,6 +1,6 @@
 //! `gavel venue`: symbols, sessions, orders, limits and kill switches of a running venue.
 
-use super::args::{ChangeArgs, Connection, OrderEntryArgs, ReadArgs, ScopedArgs};
+use super::args::{ChangeArgs, OrderEntryArgs, ReadArgs, ScopedArgs};
 use super::client::Node;
 use super::firm::{self, FirmVerb, KeyVerb};
 use super::instrument::{self, CalendarVerb, InstrumentVerb};
@@ -71,6 +71,9 @@ pub(crate) enum VenueVerb {
         /// A firm's name, instead.
         #[arg(long, value_name = "NAME", group = "whose")]
         firm: Option<String>,
+        /// Accept this node's state without confirming that it is current.
+        #[arg(long)]
+        stale: bool,
         #[command(flatten)]
         limits: LimitArgs,
         #[command(flatten)]
@@ -99,7 +102,7 @@ pub(crate) enum KillVerb {
     Off(ScopedArgs),
     /// List the active kill switches.
     #[command(alias = "show")]
-    List(Connection),
+    List(ReadArgs),
 }
 
 pub(crate) fn run(verb: &VenueVerb) -> Result<Outcome> {
@@ -124,10 +127,12 @@ pub(crate) fn run(verb: &VenueVerb) -> Result<Outcome> {
         V::Disconnect { session, change } => {
             post(change, &format!("session/{}/disconnect", encode(session)), json!({}))
         }
-        V::Limits { firm: Some(name), limits, change, .. } => firm::limits(name, limits, change),
-        V::Limits { party: None, change, .. } => firm::all_limits(change),
-        V::Limits { party: Some(party), limits, change, .. } => {
-            call(&change.connection, |node| party_limits(node, party, limits, change))
+        V::Limits { firm: Some(name), limits, stale, change, .. } => {
+            firm::limits(name, limits, *stale, change)
+        }
+        V::Limits { party: None, stale, change, .. } => firm::all_limits(*stale, change),
+        V::Limits { party: Some(party), limits, stale, change, .. } => {
+            call(&change.connection, |node| party_limits(node, party, limits, *stale, change))
         }
         V::StopOrders(args) => post(&args.change, "stop_accepting_orders", json!(args.scope())),
         V::StartOrders(args) => post(&args.change, "start_accepting_orders", json!(args.scope())),
@@ -135,9 +140,7 @@ pub(crate) fn run(verb: &VenueVerb) -> Result<Outcome> {
         V::KillSwitch(KillVerb::Off(args)) => {
             send(&args.change, "DELETE /admin/kill_switch", json!(args.scope()))
         }
-        V::KillSwitch(KillVerb::List(connection)) => {
-            read(connection, "kill_switch", print::kill_switches)
-        }
+        V::KillSwitch(KillVerb::List(args)) => args.read("kill_switch", print::kill_switches),
         V::MassCancel(args) => post(&args.change, "mass_cancel", json!(args.scope())),
         V::Steer(args) => steer::run(args),
     }
@@ -149,12 +152,14 @@ fn party_limits(
     node: &Node,
     party: &str,
     named: &LimitArgs,
+    stale: bool,
     change: &ChangeArgs,
 ) -> Result<Answer> {
     let path = format!("limits/{}", encode(party));
-    let mut current = node.read(&path)?;
     let mut named: serde_json::Map<_, _> = serde_json::from_value(json!(named))?;
     named.retain(|_, value| !value.is_null());
+    // A change may start from a stale read: the primary refuses it if the limits have changed.
+    let mut current = node.read(&format!("{path}?stale={}", stale || !named.is_empty()))?;
     if named.is_empty() {
         return Ok((current, |member| print::limits(&json!({ "members": [member] }))));
     }

@@ -95,6 +95,39 @@ fn a_change_follows_a_handover_and_a_verb_for_a_standby_refuses_a_list() {
 }
 
 #[test]
+fn an_idempotency_key_outlives_the_primary_that_took_it() {
+    let (mut cluster, all) = (Cluster::start(), &[1, 2, 3]);
+    let add = "venue instrument add SAP --tick 1 --idempotency-key a";
+    let release = "venue kill-switch off --account 7 --idempotency-key r";
+    cluster.change(all, add);
+    let (dead, _) = cluster.change(all, release);
+    cluster.change(all, "venue kill-switch on --account 7");
+    cluster.nodes.kill(cluster.nodes.addrs()[usize::from(dead) - 1]).unwrap();
+    cluster.change(all, release);
+    let (_, active) = cluster.until(all, "kill-switch list", |_, it| it["error"].is_null());
+    assert_eq!(active["kill_switches"][0]["target"], 7, "the repeat has lifted a later stop");
+    cluster.change(all, add);
+    cluster.until(all, &add.replace("SAP", "BMW"), |_, no| no["code"] == "idempotency_key_reused");
+}
+
+#[test]
+fn a_removed_node_does_not_pass_its_state_off_as_the_venues() {
+    let (mut cluster, rest) = (Cluster::start(), &[2, 3]);
+    cluster.change(&[1, 2, 3], "transfer --to 2");
+    cluster.change(rest, "leave 1");
+    cluster.until(&[1], "status", |_, status| finds(status, "removed"));
+    for line in
+        ["venue kill-switch list", "venue limits", "venue limits 7", "venue instrument show"]
+    {
+        assert_eq!(cluster.run(1, line).1["code"], "not_current", "{line}");
+        assert_eq!(cluster.run(1, &format!("{line} --stale")).0, 0, "{line}");
+    }
+    cluster.nodes.kill(cluster.nodes.addrs()[1]).unwrap();
+    let (_, status) = gavel_json(cluster.dir.path(), &["status", "--admin", "node-1,node-3"]);
+    assert_eq!(status["replication"]["node"], 3);
+}
+
+#[test]
 fn a_planned_switchover_follows_the_runbook() {
     let (cluster, all) = (Cluster::start(), &[1, 2, 3]);
     let (old, _) = cluster.change(all, "stop-orders");

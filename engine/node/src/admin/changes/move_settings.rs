@@ -1,8 +1,8 @@
 //! The *settings* that go with a symbol that moves to another cluster, as named texts. Both
 //! clusters must agree on them, except on the *entry*: the symbol's name, calendar and state.
 //!
-//! Invariants: a symbol whose name and hours come from the configuration is described as builds
-//! without the register describe it, so it can move to them and from them.
+//! Invariants: a symbol whose name and trading hours come from the configuration is sent without an
+//! entry, so it can move to and from clusters of older builds, which have no register.
 
 use crate::admin::service::Service;
 use crate::venue::commit::refusal;
@@ -115,9 +115,11 @@ impl Service {
             SymbolId(asked.symbol),
             &entry,
             context(self.clock.now().utc),
-        )?;
+        )
+        .map_err(|why| Problem::conflict("settings_differ", why.detail))?;
         if let Some(change) = plan.changes.first().filter(|_| !dry_run) {
-            let note = Note { changes: vec![text.clone()], ..caller.note(change) };
+            let note =
+                Note { changes: vec![text.clone()], idempotency: None, ..caller.note(change) };
             let receipt = self.registrar.commit(&plan.draft, Some(venue.revision), &note)?;
             receipt.outcome.map_err(|why| refusal(why, &venue))?;
         }

@@ -31,7 +31,7 @@ struct Planned<'a> {
     venue: Arc<InForce>,
     plan: Plan,
     after: InForce,
-    /// Holds `Service::stopping` until the commit, if this is a stop planned without the shadow.
+    /// For a stop planned without the shadow: the lock that makes such stops commit one at a time.
     turn: Option<MutexGuard<'a, ()>>,
 }
 
@@ -176,8 +176,8 @@ impl Service {
             .map_err(|why| refusal(why, venue))
     }
 
-    /// Cancels the orders that a plan's new instrument definitions do not fit, over several log
-    /// records, ahead of the plan. Returns their number; `None` if the cancels may be unfinished.
+    /// Before a change is logged, cancels the orders that its new instrument definitions would not
+    /// allow. Returns how many were cancelled; `None` if the cancels may be unfinished.
     fn clear_first(
         &self,
         plan: &Plan,
@@ -186,6 +186,8 @@ impl Service {
     ) -> Result<Option<u64>, Problem> {
         self.check_plan(plan, venue)?;
         let note = caller.note("The orders that new definitions do not fit are cancelled.");
+        // Omit the request's Idempotency-Key, or a retry would take the whole change as done.
+        let note = Note { idempotency: None, ..note };
         let receipt = self.registrar.commit(&plan.clearing, None, &note)?;
         receipt.outcome.map_err(|why| refusal(why, venue))?;
         Ok(self.registrar.finish(receipt))

@@ -1,6 +1,6 @@
 //! Emergency stops must work while the shadow's thread is frozen, which these tests do by ptrace.
 
-use super::{Api, configure, eventually, start, url};
+use super::{Api, eventually, start, url};
 use crate::support::{Config, Node, Place};
 use serde_json::json;
 use std::fs::Permissions;
@@ -61,7 +61,7 @@ fn changes_of_a_firms_limits_add_up_while_the_shadow_stands_still() {
 
 /// Starts three members, the first as the primary. `started` is called with each node before the
 /// next one starts.
-fn cluster(mut started: impl FnMut(&Node)) -> [(Place, Node, Api); 3] {
+fn cluster(config: &Config, mut started: impl FnMut(&Node)) -> [(Place, Node, Api); 3] {
     let places = [(); 3].map(|()| Place::new(&Config::default()));
     let key = places[0].path().join("cluster.key");
     std::fs::write(&key, "5a".repeat(32)).unwrap();
@@ -71,7 +71,7 @@ fn cluster(mut started: impl FnMut(&Node)) -> [(Place, Node, Api); 3] {
     let (peers, mut ids) = ([1, 2, 3].map(peer).join(","), 1..);
     let members = places.map(|place| {
         let own = format!("node = {}\nkey = {key:?}\npeers = [{peers}]", ids.next().unwrap());
-        configure(&place, &format!("[cluster]\nname = 'c'\n{PATIENT}\n{own}"));
+        place.configure(&format!("{}[cluster]\nname = 'c'\n{PATIENT}\n{own}\n", config.text()));
         let (node, api) = (place.start(), Api::of(&place));
         started(&node);
         (place, node, api)
@@ -92,7 +92,7 @@ fn hand_over(members: &[(Place, Node, Api); 3], to: usize) {
 
 #[test]
 fn stops_get_through_at_a_new_primary_whose_shadow_has_missed_changes() {
-    let members = cluster(|_| ());
+    let members = cluster(&Config::default(), |_| ());
     let [(.., old), (_, node, new), _] = &members;
     old.ok("POST /admin/firms", r#"{"name":"first"}"#);
     let stop_all = || {
@@ -126,9 +126,41 @@ fn stops_get_through_at_a_new_primary_whose_shadow_has_missed_changes() {
 }
 
 #[test]
+fn a_new_primary_takes_no_keyed_release_until_its_shadow_is_back_and_then_follows_the_key_file() {
+    let file = tempfile::NamedTempFile::new().unwrap();
+    let sessions = format!("keys = {:?}", file.path());
+    let members = cluster(&Config { sessions, ..Config::default() }, |_| ());
+    let [(.., old), (place, node, new), _] = &members;
+    old.ok("POST /admin/firms", r#"{"name":"first"}"#);
+    new.ok("GET /admin/firms", "");
+    if !hold_shadow(node.id()) {
+        return eprintln!("SKIPPED: a child cannot be traced");
+    }
+    let entry = format!("[[key]]\nid = 1\nname = 'added'\npublic_key = '{PUBLIC_KEY}'");
+    std::fs::write(&file, entry).unwrap();
+    let reloaded = old.status("POST /admin/config/reload", "");
+    hand_over(&members, 2);
+    let switch = |method: &str| {
+        let key = [("idempotency-key", method)];
+        new.send(&format!("{method} /admin/kill_switch"), &key, r#"{"scope":"venue"}"#).0
+    };
+    // The refusals take a second, in which the keeper's wait for the shadow times out too.
+    let (killed, released) = (switch("POST"), ["DELETE"; 5].map(switch));
+    release_shadow(node.id());
+    assert_eq!((reloaded, killed, released), (200, 200, [409; 5]));
+    eventually("the release is taken", || switch("DELETE") == 200);
+    eventually("the node knows that its file's key is logged", || {
+        std::fs::read_to_string(place.data().join("taken.json"))
+            .is_ok_and(|it| it.contains("added"))
+    });
+}
+
+#[test]
 fn stops_get_through_at_a_new_primary_whose_shadow_has_missed_the_founding() {
     let (mut nth, mut is_held) = (1.., false);
-    let members = cluster(|node| is_held |= nth.next() == Some(2) && hold_shadow(node.id()));
+    let members = cluster(&Config::default(), |node| {
+        is_held |= nth.next() == Some(2) && hold_shadow(node.id())
+    });
     if !is_held {
         return eprintln!("SKIPPED: a child cannot be traced");
     }
