@@ -55,7 +55,8 @@ impl Directory {
 
     /// A symbol's cluster, and the revision since which the map says so.
     pub fn assignment(&mut self, symbol: SymbolId) -> Result<(String, i64)> {
-        let unknown = || ClientError::Invalid(format!("symbol {symbol} is not in the map"));
+        let unknown =
+            || ClientError::Invalid(format!("symbol {symbol} is not in the map: assign it first"));
         let kv = self.get(symbol_key(symbol))?.ok_or_else(unknown)?;
         Ok((parse(&kv, &kv.value, "a cluster's name")?, kv.mod_revision))
     }

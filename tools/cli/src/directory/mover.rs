@@ -115,7 +115,8 @@ fn is_in(status: &MoveStatus, state: &str, record: &Move) -> bool {
 fn check_same_instrument(record: &Move, source: &MoveStatus, target: &MoveStatus) -> Result<()> {
     let Move { symbol, from, to, .. } = record;
     let Some((name, other)) = source.name.as_ref().zip(target.name.as_ref()) else { return Ok(()) };
-    let is_same = name == other || target.state == "released" || *other == format!("GVL{symbol}");
+    let has_left = matches!(&*target.state, "released" | "discarded");
+    let is_same = name == other || has_left || *other == format!("GVL{symbol}");
     let detail = format!(
         "The id {symbol} is {name} in {from} and {other} in {to}. If they are one instrument, \
          rename it in {to} first."

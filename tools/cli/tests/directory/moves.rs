@@ -146,7 +146,12 @@ fn a_move_replaces_a_sample_but_no_other_instrument_with_its_id() {
     succeed(&mut venue.symbols("move 1 west"));
     change("change ETH --name ETHER --admin west");
     succeed(&mut venue.symbols("move 1 east"));
-    change("show ETHER --admin east");
+
+    // A name that is taken at the target is a refusal, and does not block the next try.
+    change("change ETHER --name SAP --admin east");
+    assert_eq!(venue.symbols("move 1 west").status().unwrap().code(), Some(1));
+    change("change SAP --name BMW --admin west");
+    succeed(&mut venue.symbols("move 1 west"));
 }
 
 #[test]
