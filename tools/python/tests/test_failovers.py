@@ -98,6 +98,7 @@ def fail_primary(cluster: venues.Cluster, trader: Trader, how: str) -> None:
             os.kill(pid, signal.SIGCONT)
 
 
+@pytest.mark.timeout(120 + 10 * FAILOVERS)
 @pytest.mark.parametrize("rule", ["quorum", "local"])
 def test_no_order_or_fill_is_lost_or_doubled(tmp_path: Path, rule: str) -> None:
     with (

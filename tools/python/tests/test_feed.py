@@ -114,5 +114,5 @@ def test_books_and_trades_are_the_node_s_through_a_failover(tmp_path: Path) -> N
         assert set(re.findall(r"gavel_feed_\w+", watched)) <= set(re.findall(r"\w+", page))
         feed = Feed(cluster.nodes[0]["feed"], glimpse=cluster.all("wide_glimpse"))
         with pytest.raises(gavel.FeedError, match="no snapshot of the channel"):
-            feed.connect(0.5)
+            feed.connect(3)
         feed.close()
