@@ -5,7 +5,6 @@
 //! Limits: bolero's random engine on stable Rust; no coverage guidance.
 
 use crate::cli::FuzzArgs;
-use crate::source::Source;
 use crate::steps::{Outcome, Steps};
 use crate::tidy::Tree;
 use crate::workspace::{Package, Workspace};
@@ -84,7 +83,7 @@ fn targets(tree: &Tree, packages: &[Package]) -> Vec<Target> {
         let inside = |package: &&Package| file.path.starts_with(&format!("{}/", package.folder));
         let package = packages.iter().filter(inside).max_by_key(|package| package.folder.len());
         let Some(package) = package else { continue };
-        let source = Source::new(&file.text);
+        let source = file.source();
         let names = source.tokens().windows(6).filter_map(target_name).collect::<Vec<_>>();
         let package = &package.name;
         targets.extend(names.into_iter().map(|name| Target { package: package.clone(), name }));

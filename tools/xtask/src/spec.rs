@@ -7,7 +7,6 @@
 //! Limits: only citations are matched. Planted bugs show whether a test checks what it cites.
 //! Not here: whether a rule of safety exists (tidy).
 
-use crate::source::Source;
 use crate::tidy::{File, Tree};
 use crate::workspace::Workspace;
 use anyhow::Result;
@@ -93,7 +92,7 @@ fn clauses(tree: &Tree) -> BTreeMap<Clause, Sites> {
 /// Comments with their line's number, and whether it belongs to a test.
 fn comments(file: &File) -> Vec<(usize, String, bool)> {
     if file.path.ends_with(".rs") {
-        let source = Source::new(&file.text);
+        let source = file.source();
         let lines = source.comments.lines().enumerate();
         lines.map(|(i, line)| (i + 1, line.to_owned(), source.in_test(i + 1))).collect()
     } else if file.path.ends_with(".txt") {

@@ -4,7 +4,6 @@
 //! Limits: a citation on one line: `SAFETY 3`, `SAFETY 1 to 4`, `SAFETY 8, 17-20`.
 
 use super::{Finding, Tree};
-use crate::source::Source;
 
 const RULES: &str = "docs/internals/safety.md";
 
@@ -13,7 +12,7 @@ pub(super) fn check(tree: &Tree) -> Vec<Finding> {
     let rules = tree.file(RULES).map_or("", |file| file.text.as_str());
     let mut findings = Vec::new();
     for file in tree.rust_files() {
-        let source = Source::new(&file.text);
+        let source = file.source();
         for (i, line) in source.comments.lines().enumerate() {
             for number in cited_rules(line) {
                 if !rules.contains(&format!("| SAFETY {number} |")) {

@@ -7,7 +7,7 @@
 use super::documents::resolved;
 use super::tree::module_folder;
 use super::{File, Finding, Tree};
-use crate::source::{Source, Token};
+use crate::source::Token;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// The crates in which modules must not import each other in a circle.
@@ -34,7 +34,7 @@ fn undeclared(tree: &Tree) -> Vec<Finding> {
     for file in tree.rust_files() {
         let beside = file.path.rsplit_once('/').map_or("", |(folder, _)| folder);
         let home = if is_root(file) { beside } else { module_folder(&file.path) };
-        let source = Source::new(&file.text);
+        let source = file.source();
         for it in source.tokens().windows(3).filter(|it| it[0].text == "mod" && it[2].text == ";") {
             declared.insert(format!("{home}/{}.rs", it[1].text));
             declared.insert(format!("{home}/{}/mod.rs", it[1].text));
@@ -81,7 +81,7 @@ fn circle(tree: &Tree, folder: &str) -> Option<Finding> {
 /// The names that `file` imports from `module`, a folder such as `admin/reads/`. `depth` is how
 /// deep the file lies in that folder: 1 for directly in it.
 fn imported(file: &File, module: &str, depth: usize) -> BTreeSet<String> {
-    let source = Source::new(&file.text);
+    let source = file.source();
     let mut tokens = source.tokens();
     tokens.retain(|token| !source.in_test(token.line));
     let begins = |at: usize, words: &[&str]| {

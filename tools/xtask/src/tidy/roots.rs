@@ -4,7 +4,6 @@
 
 use super::layers::room_of;
 use super::{File, Finding, Tree};
-use crate::source::Source;
 use crate::workspace::{Package, RootKind};
 
 /// Folders that may contain unsafe code, and what for.
@@ -39,7 +38,7 @@ pub(super) fn check(tree: &Tree, packages: &[Package]) -> Vec<Finding> {
 }
 
 fn check_attributes(package: &Package, file: &File, findings: &mut Vec<Finding>) {
-    let attributes: String = Source::new(&file.text).code.split_whitespace().collect();
+    let attributes: String = file.source().code.split_whitespace().collect();
     let is_core = room_of(package).is_some_and(|room| room.layer.is_core());
     let no_std = ["#![no_std]", "#![cfg_attr(not(test),no_std)]"];
     if is_core && !no_std.iter().any(|attribute| attributes.contains(attribute)) {

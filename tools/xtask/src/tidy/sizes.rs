@@ -4,7 +4,6 @@
 //! Not here: the length of functions (clippy.toml); the layout of code (rustfmt).
 
 use super::{File, Finding, Tree};
-use crate::source::Source;
 
 /// Most lines of a file apart from its tests.
 const STORY_LINES_MAX: usize = 500;
@@ -45,7 +44,7 @@ fn check_length(tree: &Tree, file: &File, findings: &mut Vec<Finding>) {
         return;
     }
     let tests = match file.path.ends_with(".rs") {
-        true => Source::new(&file.text).is_test.iter().filter(|is_test| **is_test).count(),
+        true => file.source().is_test.iter().filter(|is_test| **is_test).count(),
         false => 0,
     };
     let story = all - tests;
@@ -64,7 +63,7 @@ fn check_width(file: &File, findings: &mut Vec<Finding>) {
     }
     let numbers: Vec<usize> = match file.path.ends_with(".rs") {
         true => {
-            let source = Source::new(&file.text);
+            let source = file.source();
             let lines = source.code.lines().zip(source.comments.lines()).enumerate();
             // The closing quote and what follows on the same line belong to the quoted text.
             let code_is_wide = |code: &str| wide(code.trim_end_matches(['"', ')', ',', ';', '#']));

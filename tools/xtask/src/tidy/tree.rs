@@ -6,6 +6,7 @@
 
 use crate::source::Source;
 use anyhow::{Context, Result, bail};
+use std::cell::OnceCell;
 use std::collections::BTreeSet;
 use std::path::Path;
 use std::process::Command;
@@ -17,9 +18,19 @@ pub(crate) struct File {
     pub(crate) path: String,
     /// The contents; empty if the file is not UTF-8.
     pub(crate) text: String,
+    source: OnceCell<Source>,
 }
 
 impl File {
+    fn new(path: &str, text: String) -> Self {
+        Self { path: path.to_owned(), text, source: OnceCell::new() }
+    }
+
+    /// The text, lexed as Rust. It is lexed once for all rules.
+    pub(crate) fn source(&self) -> &Source {
+        self.source.get_or_init(|| Source::new(&self.text))
+    }
+
     /// The file name without its folders.
     pub(crate) fn name(&self) -> &str {
         self.path.rsplit('/').next().unwrap_or(&self.path)
@@ -64,7 +75,7 @@ impl Tree {
             let bytes =
                 std::fs::read(&full).with_context(|| format!("cannot read {}", full.display()))?;
             let text = String::from_utf8(bytes).unwrap_or_default();
-            files.push(File { path: path.to_owned(), text });
+            files.push(File::new(path, text));
         }
         Ok(Self::new(files))
     }
@@ -83,11 +94,7 @@ impl Tree {
     /// For tests: a tree made from paths and texts in memory.
     #[cfg(test)]
     pub(crate) fn of(files: &[(&str, &str)]) -> Self {
-        let file = |(path, text): &(&str, &str)| File {
-            path: (*path).to_owned(),
-            text: (*text).to_owned(),
-        };
-        Self::new(files.iter().map(file).collect())
+        Self::new(files.iter().map(|&(path, text)| File::new(path, text.into())).collect())
     }
 
     /// All files, by path.
@@ -127,7 +134,7 @@ fn test_only_modules(files: &[File]) -> BTreeSet<String> {
             continue;
         }
         let home = module_folder(&file.path);
-        for name in Source::new(&file.text).test_modules() {
+        for name in file.source().test_modules() {
             let (alone, below) = (format!("{home}/{name}.rs"), format!("{home}/{name}/"));
             let belongs = |other: &&File| other.path == alone || other.path.starts_with(&below);
             found.extend(files.iter().filter(belongs).map(|other| other.path.clone()));

@@ -61,7 +61,7 @@ pub(super) fn check(tree: &Tree) -> Vec<Finding> {
         check_file_name(file, &mut findings);
     }
     for file in tree.rust_files() {
-        let source = Source::new(&file.text);
+        let source = file.source();
         let tokens = source.tokens();
         let is_test_file = tree.is_test_file(file);
         for (at, token) in tokens.iter().enumerate() {
@@ -71,7 +71,7 @@ pub(super) fn check(tree: &Tree) -> Vec<Finding> {
             }
             check_name(file, &tokens[at..], &mut findings);
         }
-        check_marks(file, &source, &mut findings);
+        check_marks(file, source, &mut findings);
     }
     findings
 }
