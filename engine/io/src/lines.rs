@@ -1,14 +1,17 @@
 //! The feed's outlets: one UDP socket for each multicast group or subscriber.
 //!
 //! Invariants: a destination that takes nothing (a dead link, an unanswered ARP request) fills only
-//! its own socket. No socket is connected, so an ICMP error of one packet does not fail the next.
-//! Source: ip(7), udp(7).
+//! its own socket. An ICMP error about one packet does not cost the next. A socket names its
+//! interface only by its address, so the interface may come late or be made anew.
+//! Source: ip(7), udp(7), netdevice(7).
 
+use crate::xdp::{Ioctls, set_option};
 use gavel_contract::Lines;
 use gavel_types::FeedChannel;
 use socket2::{Domain, SockAddr, Socket, Type};
 use std::io::ErrorKind::{Interrupted, WouldBlock};
-use std::net::{Ipv4Addr, SocketAddrV4};
+use std::net::{Ipv4Addr, SocketAddrV4, TcpListener, UdpSocket};
+use std::os::fd::AsRawFd;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicI32, AtomicU64, Ordering::Relaxed};
 
@@ -38,21 +41,26 @@ pub struct UdpLines([Vec<Outlet>; 2]);
 
 impl UdpLines {
     /// Adds an outlet that sends from this host's address `interface`, and returns its counts.
+    /// While the host lacks that address, the outlet's packets count as errors.
     ///
     /// # Errors
-    /// If the host has no such address.
+    /// If no socket can be made.
     pub fn add(
         &mut self,
         channel: FeedChannel,
         (interface, to): (Ipv4Addr, SocketAddrV4),
         ttl: u32,
     ) -> std::io::Result<Arc<OutletCounts>> {
-        let socket = Socket::new(Domain::IPV4, Type::DGRAM, None)?;
-        socket.bind(&SocketAddrV4::new(interface, 0).into())?;
+        // Linux sends multicast on the interface that has the source address at that moment.
+        // IP_MULTICAST_IF would keep the interface's index, which changes when it is made anew.
+        let socket = bound(Type::DGRAM, SocketAddrV4::new(interface, 0), true)?;
         socket.set_nonblocking(true)?;
         socket.set_send_buffer_size(SEND_BYTES)?;
+        // Without IP_RECVERR, a packet that the interface's queue refuses counts as sent. The
+        // option also keeps ICMP errors in the receive buffer, which nobody reads.
+        set_option(socket.as_raw_fd(), (libc::IPPROTO_IP, libc::IP_RECVERR), &1_i32)?;
+        socket.set_recv_buffer_size(0)?;
         if to.ip().is_multicast() {
-            socket.set_multicast_if_v4(&interface)?;
             socket.set_multicast_ttl_v4(ttl)?;
         }
         let counts = Arc::<OutletCounts>::default();
@@ -72,7 +80,12 @@ impl Lines for UdpLines {
 
     fn send(&mut self, channel: FeedChannel, outlet: usize, packet: &[u8]) -> bool {
         let Outlet { socket, to, counts } = &self.0[channel as usize][outlet];
-        let (count, number) = match socket.send_to(packet, to) {
+        let sent = socket.send_to(packet, to).or_else(|error| match error.raw_os_error() {
+            Some(libc::EAGAIN | libc::ENOBUFS) => Err(error),
+            // The error may be an ICMP answer to an earlier packet, which fails only one send.
+            _ => socket.send_to(packet, to),
+        });
+        let (count, number) = match sent {
             Err(error) if matches!(error.kind(), WouldBlock | Interrupted) => {
                 counts.last_error.store(libc::ENOBUFS, Relaxed);
                 return false;
@@ -86,10 +99,61 @@ impl Lines for UdpLines {
     }
 }
 
+/// Why no packet can leave from this host's `address`; `None` if no cause is known. A send does not
+/// tell: it succeeds without a carrier. This call blocks while an interface is being changed.
+#[must_use]
+pub fn link_fault(address: Ipv4Addr) -> Option<&'static str> {
+    match Ioctls::new().and_then(|it| it.flags_at(address)).ok()? {
+        Some(flags) if flags & libc::IFF_UP == 0 => Some("the interface is down"),
+        Some(flags) if flags & libc::IFF_RUNNING == 0 => Some("the interface has no carrier"),
+        Some(_) => None,
+        // A route can make an address local that no interface lists, such as 127.0.0.2.
+        None => {
+            let probe = Socket::new(Domain::IPV4, Type::DGRAM, None).ok()?;
+            probe.set_multicast_if_v4(&address).is_err().then_some("no interface has this address")
+        }
+    }
+}
+
+/// The socket of a re-request server. With `may_be_late`, the host need not have the address yet.
+///
+/// # Errors
+/// If the address cannot be bound.
+pub fn udp_server(address: SocketAddrV4, may_be_late: bool) -> std::io::Result<UdpSocket> {
+    bound(Type::DGRAM, address, may_be_late).map(UdpSocket::from)
+}
+
+/// The socket of a GLIMPSE server. With `may_be_late`, the host need not have the address yet.
+///
+/// # Errors
+/// If the address cannot be bound.
+pub fn tcp_server(address: SocketAddrV4, may_be_late: bool) -> std::io::Result<TcpListener> {
+    let socket = bound(Type::STREAM, address, may_be_late)?;
+    socket.listen(libc::SOMAXCONN)?;
+    Ok(socket.into())
+}
+
+fn bound(kind: Type, address: SocketAddrV4, may_be_late: bool) -> std::io::Result<Socket> {
+    let socket = Socket::new(Domain::IPV4, kind, None)?;
+    socket.set_reuse_address(kind == Type::STREAM)?;
+    socket.set_freebind_v4(may_be_late)?;
+    socket.bind(&address.into())?;
+    Ok(socket)
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
     use std::os::unix::net::UnixDatagram;
+
+    #[test]
+    fn a_subscriber_that_does_not_listen_costs_no_packet() {
+        let port = crate::ports::free_address().unwrap().port();
+        let (mut lines, own) = (UdpLines::default(), Ipv4Addr::LOCALHOST);
+        let counts = lines.add(FeedChannel::Itch, (own, SocketAddrV4::new(own, port)), 1).unwrap();
+        assert!((0..2).all(|_| lines.send(FeedChannel::Itch, 0, b"packet")));
+        assert_eq!((counts.packets.load(Relaxed), counts.errors.load(Relaxed)), (2, 0));
+    }
 
     // UDP on loopback never runs out of room; a Unix socket that is not read does.
     #[test]

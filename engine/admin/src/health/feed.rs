@@ -1,11 +1,11 @@
-//! Findings about the market data feed at the primary. They are warnings, because trading goes on.
+//! Findings about the market data feed. They are warnings, because trading goes on.
 
 use super::findings::Findings;
 use gavel_api::model::Feed;
 use gavel_api::model::Severity::Warning;
 
-pub(super) fn check(found: &mut Findings, feed: &Feed) {
-    if let Some(obstacle) = &feed.obstacle {
+pub(super) fn check(found: &mut Findings, feed: &Feed, is_primary: bool) {
+    if is_primary && let Some(obstacle) = &feed.obstacle {
         found.add(Warning, "feed_no_session", "The feed has no session.".to_owned(), obstacle);
     }
     let outlets = feed.channels.iter().flat_map(|channel| &channel.outlets);
@@ -13,7 +13,8 @@ pub(super) fn check(found: &mut Findings, feed: &Feed) {
         .filter_map(|it| Some(format!("{} from {} ({})", it.to, it.interface, it.error.as_ref()?)));
     if let failing @ [_, ..] = &failing.collect::<Vec<_>>()[..] {
         let summary = format!("The feed cannot send to {}.", failing.join(", "));
-        let action = "Check that interface's link and routes, and the host's packet filter.";
+        let action =
+            "Check that interface's address, link and routes, and the host's packet filter.";
         found.add(Warning, "feed_line_failing", summary, action);
     }
 }
@@ -29,9 +30,13 @@ mod tests {
         let outlets =
             vec![FeedOutlet::default(), FeedOutlet { to, error, ..FeedOutlet::default() }];
         let channels = vec![FeedChannel { outlets, ..FeedChannel::default() }];
-        let mut found = Findings::new(Vec::new());
-        check(&mut found, &Feed { obstacle: Some("Upgrade.".into()), channels, ..Feed::default() });
-        let found = found.finish();
+        let feed = Feed { obstacle: Some("Upgrade.".into()), channels, ..Feed::default() };
+        let [found, at_standby] = [true, false].map(|is_primary| {
+            let mut found = Findings::new(Vec::new());
+            check(&mut found, &feed, is_primary);
+            found.finish()
+        });
+        assert!(at_standby.iter().map(|it| &it.code).eq(["feed_line_failing"]));
         assert!(found.iter().map(|it| &it.code).eq(["feed_no_session", "feed_line_failing"]));
         assert!(found[1].summary.contains("239.0.0.1:9 from  (Network is down)."));
     }

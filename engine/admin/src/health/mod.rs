@@ -50,8 +50,7 @@ pub fn assess(status: &mut Status, lag_max_seconds: f64) {
     tables::check(&mut found, &status.venue);
     storage::check(&mut found, status);
     status.archive.iter().for_each(|it| archive::check(&mut found, it, status.time));
-    let sent_feed = status.feed.iter().filter(|_| status.replication.primary);
-    sent_feed.for_each(|it| feed::check(&mut found, it));
+    status.feed.iter().for_each(|it| feed::check(&mut found, it, status.replication.primary));
     status.findings = found.finish();
     status.healthy = status.findings.iter().all(|finding| finding.severity != Critical);
 }

@@ -5,6 +5,7 @@
 
 use super::checked;
 use std::io;
+use std::net::Ipv4Addr;
 use std::os::fd::AsRawFd;
 use std::os::unix::net::UnixDatagram;
 
@@ -13,6 +14,8 @@ const ETHTOOL_GGRO: u32 = 0x2B;
 const ETHTOOL_GCHANNELS: u32 = 0x3C;
 const ETH_FLAG_RXVLAN: u32 = 1 << 8;
 const ETH_FLAG_LRO: u32 = 1 << 15;
+/// Most IPv4 addresses of the host among which an interface is sought.
+const ADDRESSES_MAX: usize = 1_024;
 
 /// The ethtool settings of an interface that matter to AF_XDP.
 #[derive(Clone, Copy, Debug, Default)]
@@ -26,17 +29,25 @@ pub(super) struct Driver {
 }
 
 /// `struct ifreq`.
+#[derive(Clone, Default)]
 #[repr(C)]
 struct Request {
     name: [u8; libc::IFNAMSIZ],
     value: [u64; 3],
 }
 
+/// `struct ifconf`.
+#[repr(C)]
+struct Listing {
+    bytes: libc::c_int,
+    requests: *mut Request,
+}
+
 /// A socket on which ioctls about interfaces are made.
-pub(super) struct Ioctls(UnixDatagram);
+pub(crate) struct Ioctls(UnixDatagram);
 
 impl Ioctls {
-    pub(super) fn new() -> io::Result<Self> {
+    pub(crate) fn new() -> io::Result<Self> {
         UnixDatagram::unbound().map(Self)
     }
 
@@ -47,6 +58,23 @@ impl Ioctls {
 
     pub(super) fn mtu(&self, name: &str) -> io::Result<usize> {
         self.ask(name, libc::SIOCGIFMTU, 0).map(|mtu| mtu as usize)
+    }
+
+    /// The flags (`IFF_UP` and so on) of the interface that has `address`; `None` if none has it.
+    pub(crate) fn flags_at(&self, address: Ipv4Addr) -> io::Result<Option<i32>> {
+        let mut all = vec![Request::default(); ADDRESSES_MAX];
+        let bytes = size_of_val(&all[..]) as libc::c_int;
+        let mut listing = Listing { bytes, requests: all.as_mut_ptr() };
+        let (fd, what) = (self.0.as_raw_fd(), libc::SIOCGIFCONF);
+        // SAFETY: the kernel writes to the listing, and at most `bytes` to the requests in `all`.
+        checked(unsafe { libc::ioctl(fd, what as _, &raw mut listing) })?;
+        all.truncate(listing.bytes as usize / size_of::<Request>());
+        // Each value is a `sockaddr_in`, whose address follows the family and the port.
+        let found = all.iter().find(|it| it.value[0].to_ne_bytes()[4..] == address.octets());
+        let Some(found) = found else { return Ok(None) };
+        let name = std::ffi::CStr::from_bytes_until_nul(&found.name).map_err(io::Error::other)?;
+        let flags = self.ask(name.to_str().map_err(io::Error::other)?, libc::SIOCGIFFLAGS, 0)?;
+        Ok(Some(flags as i32))
     }
 
     /// Reads an interface's ethtool settings. One that the driver does not report counts as off.

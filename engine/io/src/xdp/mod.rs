@@ -27,10 +27,11 @@ mod socket;
 
 pub use device::Device;
 pub(crate) use device::{Link, frame_buffer};
+pub(crate) use driver::Ioctls;
 pub use keeper::{Keeper, State};
 pub use loader::Loader;
 pub use meter::Counts;
-pub(crate) use socket::FRAME_BYTES;
+pub(crate) use socket::{FRAME_BYTES, set_option};
 
 use std::fmt;
 use std::io;

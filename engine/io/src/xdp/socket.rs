@@ -206,7 +206,7 @@ impl<T: Copy> Ring<T> {
     }
 }
 
-pub(super) fn set_option<T>(fd: RawFd, (level, option): (i32, i32), value: &T) -> io::Result<()> {
+pub(crate) fn set_option<T>(fd: RawFd, (level, option): (i32, i32), value: &T) -> io::Result<()> {
     let (at, bytes) = (std::ptr::from_ref(value).cast(), size_of::<T>() as u32);
     // SAFETY: the kernel reads the value, which is borrowed for the call.
     checked(unsafe { libc::setsockopt(fd, level, option, at, bytes) }).map(drop)

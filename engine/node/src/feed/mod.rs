@@ -9,21 +9,23 @@
 //! Not here: messages (gavel-session), sending (gavel-pipeline), starting sessions (venue/feed.rs).
 
 mod glimpse;
+mod outlets;
 mod rerequest;
 mod snapshot;
 
 pub(crate) use snapshot::Snapshot;
 
-use crate::exit::Failure;
+use crate::exit::{self, Failure};
 use gavel_api::model;
 use gavel_config::FeedSettings;
 use gavel_io::cpu;
-use gavel_io::lines::{OutletCounts, UdpLines};
+use gavel_io::lines::{UdpLines, tcp_server, udp_server};
 use gavel_pipeline::{Feed, FeedHistory, FeedLinks};
 use gavel_session::FeedStatus;
 use gavel_types::{FeedChannel, FeedSession};
+use outlets::Outlet;
 use std::collections::BTreeMap;
-use std::net::{SocketAddr, TcpListener, UdpSocket};
+use std::net::{Ipv4Addr, SocketAddr, TcpListener, UdpSocket};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
 
@@ -35,7 +37,7 @@ pub(crate) struct Sockets {
     settings: FeedSettings,
     lines: UdpLines,
     /// By channel: each destination of the feed's packets, with its counts of packets and errors.
-    outlets: [Vec<(model::FeedOutlet, Arc<OutletCounts>)>; 2],
+    outlets: [Vec<Outlet>; 2],
     servers: Vec<(UdpSocket, TcpListener)>,
 }
 
@@ -61,7 +63,7 @@ impl<const N: usize> Tally<N> {
 struct Channel {
     channel: FeedChannel,
     history: FeedHistory,
-    outlets: Vec<(model::FeedOutlet, Arc<OutletCounts>)>,
+    outlets: Vec<Outlet>,
     /// The addresses of the re-request server and of the GLIMPSE server.
     servers: [String; 2],
     requests: Tally<6>,
@@ -90,7 +92,7 @@ pub(crate) fn name_of(session: FeedSession, channel: FeedChannel) -> String {
 impl Sockets {
     pub(crate) fn open(settings: &FeedSettings) -> Result<Self, Failure> {
         let (mut lines, mut servers) = (UdpLines::default(), Vec::new());
-        let mut outlets = [Vec::new(), Vec::new()];
+        let mut outlets: [Vec<Outlet>; 2] = [Vec::new(), Vec::new()];
         for (channel, addresses) in FeedChannel::BOTH.into_iter().zip(&settings.channels) {
             for (at, (line, key)) in
                 [("a", "interface"), ("b", "interface_b")].into_iter().enumerate()
@@ -99,18 +101,21 @@ impl Sockets {
                 for to in &addresses.lines[at] {
                     let counts = lines.add(channel, (interface, *to), settings.ttl);
                     let counts = counts.map_err(|error| refusal(key, &interface, &error))?;
-                    let [line, to, interface] =
-                        [line.into(), to.to_string(), interface.to_string()];
-                    let outlet = model::FeedOutlet { line, to, interface, ..Default::default() };
-                    outlets[channel as usize].push((outlet, counts));
+                    outlets[channel as usize].push(Outlet::new(line, (interface, *to), counts));
                 }
             }
+        }
+        // A server may wait for a line's address, because a finding tells while that is missing.
+        let may_be_late = |ip: &Ipv4Addr| outlets.iter().flatten().any(|it| it.interface == *ip);
+        for (channel, addresses) in FeedChannel::BOTH.into_iter().zip(&settings.channels) {
             let prefix = if channel == FeedChannel::Wide { "wide_" } else { "" };
             let refuse = |key, address, error| refusal(&format!("{prefix}{key}"), &address, &error);
             let (udp, tcp) = (addresses.rerequest, addresses.glimpse);
             servers.push((
-                UdpSocket::bind(udp).map_err(|error| refuse("rerequest", udp, error))?,
-                TcpListener::bind(tcp).map_err(|error| refuse("glimpse", tcp, error))?,
+                udp_server(udp, may_be_late(udp.ip()))
+                    .map_err(|error| refuse("rerequest", udp, error))?,
+                tcp_server(tcp, may_be_late(tcp.ip()))
+                    .map_err(|error| refuse("glimpse", tcp, error))?,
             ));
         }
         Ok(Self { settings: settings.clone(), lines, outlets, servers })
@@ -118,7 +123,7 @@ impl Sockets {
 
     /// The ITCH channel's addresses, as text to print at startup.
     pub(crate) fn describe(&self) -> String {
-        let lines: Vec<_> = self.outlets[0].iter().map(|(outlet, _)| outlet.to.as_str()).collect();
+        let lines: Vec<_> = self.outlets[0].iter().map(|outlet| outlet.to.to_string()).collect();
         let [rerequest, glimpse] = addresses_of(&self.servers[0]);
         format!("ITCH to {}; re-requests on {rerequest}, GLIMPSE on {glimpse}", lines.join(" and "))
     }
@@ -147,7 +152,7 @@ fn refusal(key: &str, address: &dyn std::fmt::Display, error: &std::io::Error) -
         std::io::ErrorKind::AddrNotAvailable => "Name an address that `ip address` shows",
         _ => "Choose another port, or stop the program that has it",
     };
-    Failure::usage(format!("feed.{key}: {address} cannot be used: {error}. {cure}"))
+    Failure::new(exit::ADDRESS, format!("feed.{key}: {address} cannot be used: {error}. {cure}"))
 }
 
 impl Servers {
@@ -161,6 +166,10 @@ impl Servers {
             spawn("gavel-rerequest", move || rerequest::serve(&udp, &own, &settings))?;
             let (snapshot, name) = (snapshot.clone(), channel.channel);
             glimpse::start(tcp, Arc::clone(channel), &self.settings, move || snapshot(name))?;
+        }
+        if !self.settings.interfaces.iter().all(Ipv4Addr::is_loopback) {
+            let figures = Arc::clone(&self.figures);
+            spawn("gavel-lines", move || outlets::watch(&figures))?;
         }
         Ok(())
     }
@@ -191,16 +200,7 @@ impl Figures {
 
     /// Each channel's figures. `made` is the executor's position in the feed, which includes
     /// messages that are not committed yet.
-    pub(crate) fn channels(&self, made: &FeedStatus) -> Vec<model::FeedChannel> {
-        let outlet = |(outlet, counts): &(model::FeedOutlet, Arc<OutletCounts>)| {
-            let error = Some(counts.last_error.load(Relaxed)).filter(|number| *number != 0);
-            model::FeedOutlet {
-                packets: counts.packets.load(Relaxed),
-                errors: counts.errors.load(Relaxed),
-                error: error.map(|number| std::io::Error::from_raw_os_error(number).to_string()),
-                ..outlet.clone()
-            }
-        };
+    pub(crate) fn channels(&self, made: &FeedStatus, is_primary: bool) -> Vec<model::FeedChannel> {
         let figures = |it: &Arc<Channel>| {
             let (head, [rerequest, glimpse]) = (it.history.head(), it.servers.clone());
             let next_made =
@@ -211,7 +211,7 @@ impl Figures {
                 first: head.first,
                 next: head.next,
                 next_made: next_made.max(head.next),
-                outlets: it.outlets.iter().map(outlet).collect(),
+                outlets: it.outlets.iter().map(|outlet| outlet.figures(is_primary)).collect(),
                 rerequest,
                 glimpse,
                 requests: it.requests.read(),

@@ -159,7 +159,7 @@ impl Examiner {
         }
         status.bypass = bypass::figures();
         status.archive = facts.archive;
-        status.feed = self.feed_figures();
+        status.feed = self.feed_figures(status.replication.primary);
         status.stopping = facts.is_stopping;
         status.maintenance = self.is_in_maintenance.load(Relaxed);
         status.host.clock_behind_seconds = facts.clock_behind.map(|by| by.as_secs_f64());
@@ -186,7 +186,7 @@ impl Examiner {
         status
     }
 
-    fn feed_figures(&self) -> Option<Feed> {
+    fn feed_figures(&self, is_primary: bool) -> Option<Feed> {
         let (figures, settings) = (self.feed.as_ref()?, &self.start.settings);
         let sample = self.monitor().readers.executor.last.counts;
         let members = settings.cluster.iter().flat_map(|cluster| cluster.member_addresses());
@@ -196,7 +196,7 @@ impl Examiner {
             enabled: true,
             orders,
             obstacle: (!sample.has_register).then(|| old_rules().detail),
-            channels: figures.channels(&sample.feed),
+            channels: figures.channels(&sample.feed, is_primary),
         })
     }
 }

@@ -10,7 +10,7 @@ use std::process::{Child, Command, Stdio};
 const ORDERS: &str = "198.18.0.1:9010";
 
 /// A child process that is killed when dropped.
-struct Process(Child);
+pub(super) struct Process(Child);
 
 impl Drop for Process {
     fn drop(&mut self) {
@@ -20,7 +20,7 @@ impl Drop for Process {
 }
 
 /// A process that holds a new network namespace; `None` without root.
-fn namespace() -> Option<Process> {
+pub(super) fn namespace() -> Option<Process> {
     let mut command = Command::new("unshare");
     command.args(["--net", "sh", "-c", "echo; exec cat"]);
     let mut holder = Process(command.stdin(Stdio::piped()).stdout(Stdio::piped()).spawn().ok()?);
@@ -28,7 +28,7 @@ fn namespace() -> Option<Process> {
 }
 
 /// Moves the calling thread into the holder's namespace, and runs a script there.
-fn enter(holder: &Process, script: &str) {
+pub(super) fn enter(holder: &Process, script: &str) {
     let namespace = std::fs::File::open(format!("/proc/{}/ns/net", holder.0.id())).unwrap();
     move_into_link_name_space(namespace.as_fd(), Some(LinkNameSpaceType::Network)).unwrap();
     assert!(Command::new("sh").args(["-ec", script]).status().unwrap().success(), "{script}");

@@ -1,11 +1,12 @@
-//! The feed of a real single node: what it needs at the start, and how it counts its clients.
+//! The feed of a real single node: what it needs at the start, its links, and its clients.
 
+use super::bypass::{enter, namespace};
 use super::{configure, eventually, start};
 use crate::support::node::run;
 use crate::support::{Client, Config, Place, say};
 use gavel_wire::feed::soup::{ANY_SESSION, Packet};
 use std::io::Write;
-use std::net::{TcpStream, UdpSocket};
+use std::net::{TcpListener, TcpStream, UdpSocket};
 use std::process::Command;
 
 /// A `[feed]` section whose servers take free ports. Each test adds line `a`; the others are off.
@@ -54,5 +55,45 @@ fn a_glimpse_client_that_leaves_early_has_not_failed() {
     let counts = || ["sent", "left", "failed"].map(count);
     eventually("all have ended", || counts().iter().sum::<u64>() == 3);
     assert_eq!(counts(), [0, 2, 1]);
+    node.kill();
+}
+
+#[test]
+fn a_port_that_is_still_in_use_ends_the_node_with_a_status_that_is_restarted() {
+    let (place, holder) =
+        (Place::new(&Config::default()), TcpListener::bind("127.0.0.1:0").unwrap());
+    let taken = format!("wide_glimpse = '{}'", holder.local_addr().unwrap());
+    configure(&place, &format!("{}a = []", FEED.replace("wide_glimpse = '127.0.0.1:0'", &taken)));
+    place.run(&[]).assert(5, &["feed.wide_glimpse", "stop the program that has it"]);
+}
+
+#[test]
+fn a_line_that_is_late_or_dead_is_told_and_is_used_when_its_interface_is_made_anew() {
+    let Some(host) = namespace() else {
+        return eprintln!("SKIPPED: a network namespace needs root");
+    };
+    let plug_in = "ip link add eth0 up type veth peer wire; ip link set wire up; \
+        ip address add 198.18.0.1/24 dev eth0";
+    enter(&host, "ip link set lo up");
+    let feed = FEED.replace("127.0.0.1", "198.18.0.1");
+    let (_place, node, api) =
+        start(&format!("{feed}interface = '198.18.0.1'\na = ['239.195.0.1:9030']"));
+    let itch = || api.ok("GET /admin/feed", "")["channels"][0].take();
+    // Waits until the line's error has these words, and then until the named count rises.
+    let shows = |error: &str, count: &str| {
+        eventually(error, || itch()["outlets"][0]["error"].to_string().contains(error));
+        let before = itch()["outlets"][0][count].as_u64();
+        eventually(count, || itch()["outlets"][0][count].as_u64() > before);
+    };
+    shows("no interface has this address", "errors");
+    enter(&host, plug_in);
+    shows("null", "packets");
+    TcpStream::connect(itch()["glimpse"].as_str().unwrap()).unwrap();
+    enter(&host, "ip link set wire down");
+    shows("no carrier", "errors");
+    enter(&host, &format!("ip link delete eth0; {plug_in}"));
+    shows("null", "packets");
+    enter(&host, "tc qdisc add dev eth0 root pfifo limit 0");
+    shows("No buffer space", "errors");
     node.kill();
 }
