@@ -12,6 +12,7 @@ use crate::admin::{self, ChangeArgs, Connection};
 use crate::journal::period::Period;
 use crate::outcome::Outcome;
 use anyhow::{Result, ensure};
+use gavel_client::feed::FeedEvent;
 use gavel_command::feed::{FeedArgs, parse_channel};
 use gavel_types::FeedChannel;
 use output::Output;
@@ -61,6 +62,17 @@ pub(crate) fn run(verb: &FeedVerb) -> Result<Outcome> {
         FeedVerb::Show(connection) => admin::feed::show(connection),
         FeedVerb::Read(args) => read(args),
         FeedVerb::NextSession(change) => admin::feed::next_session(change),
+    }
+}
+
+/// The words for an event that tells of one line; `None` for any other event.
+pub(crate) fn news_of_line(event: FeedEvent<'_>) -> Option<String> {
+    match event {
+        FeedEvent::LineSilent { line } => {
+            Some(format!("the line {line} is silent: check its address, interface and network"))
+        }
+        FeedEvent::LineHeard { line } => Some(format!("the line {line} is heard again")),
+        _ => None,
     }
 }
 

@@ -45,7 +45,7 @@ pub(super) fn live(args: &ReadArgs, output: &mut Output<'_>) -> Result<()> {
             }
             FeedEvent::Message { number, bytes, .. } => taken = output.message(number, bytes),
             FeedEvent::Ended => is_ended = true,
-            _ => {}
+            _ => super::news_of_line(event).iter().for_each(|news| eprintln!("gavel: {news}")),
         });
         std::mem::replace(&mut taken, Ok(())).and_then(|()| output.flush())?;
         match polled {

@@ -93,6 +93,9 @@ impl Market {
         for (channel, subscriber) in &mut self.channels {
             subscriber.poll(timeout, &mut |event, books| {
                 self.changes += 1;
+                if let Some(news) = crate::feed::news_of_line(event) {
+                    blotter.note(Tone::Plain, format!("feed: {news}"));
+                }
                 let FeedEvent::Message { message, trade, .. } = event else { return };
                 if let Body::Executed { trade, .. }
                 | Body::Crossed { trade, .. }

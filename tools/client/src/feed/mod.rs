@@ -90,6 +90,11 @@ pub enum FeedEvent<'a> {
     Message { number: Option<u64>, bytes: &'a [u8], message: Message, trade: Option<Trade> },
     /// The session has ended. The subscriber goes on to the next one.
     Ended,
+    /// This line has carried nothing of the session for 2.5 seconds, while another line has. The
+    /// books are current, but depend on the other lines.
+    LineSilent { line: SocketAddrV4 },
+    /// A line that was reported as silent carries the session again.
+    LineHeard { line: SocketAddrV4 },
 }
 
 /// A subscriber's counts of packets, re-requests and snapshots.

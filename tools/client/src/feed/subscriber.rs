@@ -19,6 +19,8 @@ const RECEIVE_BYTES: usize = 32 << 20;
 const PACKETS_PER_TURN: usize = 256;
 /// After this much silence, two heartbeats are missing and the session may have ended.
 const SILENCE: Duration = Duration::from_millis(2_500);
+/// The longest time between two packets of a line that works.
+const HEARTBEAT: Duration = Duration::from_secs(1);
 /// The delay before GLIMPSE is retried at the next server; also the longest wait on the sockets.
 const PAUSE: Duration = Duration::from_millis(100);
 /// The least time from a GLIMPSE answer to the next request, since each costs the venue a snapshot.
@@ -34,6 +36,15 @@ enum Need {
 
 type Handler<'a> = &'a mut dyn FnMut(FeedEvent<'_>, &Books);
 
+/// What is known of one line.
+#[derive(Clone, Debug)]
+struct Line {
+    /// When the line's group is joined again, unless the line carries the session before.
+    rejoin_at: Instant,
+    /// For how long only other lines have carried the session.
+    missed: Duration,
+}
+
 /// A subscriber of one channel.
 #[derive(Debug)]
 pub struct Subscriber {
@@ -42,6 +53,7 @@ pub struct Subscriber {
     events: Events,
     /// The lines' sockets, and last the one for re-requests.
     sockets: Vec<UdpSocket>,
+    lines: Vec<Line>,
     buffer: Box<[u8]>,
     arbiter: Option<Arbiter>,
     books: Books,
@@ -73,8 +85,7 @@ impl Subscriber {
         }
         let mut sockets = Vec::new();
         for (at, line) in config.lines.iter().copied().enumerate() {
-            let given = config.interfaces.get(at).or(config.interfaces.last()).copied();
-            let interface = given.unwrap_or_else(|| address_towards(config.glimpse[0]));
+            let interface = interface_of(&config, at);
             sockets.push(open(line, interface).map_err(|error| FeedError::Line {
                 line,
                 interface,
@@ -90,6 +101,10 @@ impl Subscriber {
         }
         Ok(Self {
             need: Some(if config.is_whole { Need::Session } else { Need::Snapshot }),
+            lines: vec![
+                Line { rejoin_at: now + SILENCE, missed: Duration::ZERO };
+                config.lines.len()
+            ],
             config,
             poll,
             events: Events::with_capacity(8),
@@ -179,7 +194,7 @@ impl Subscriber {
                     server().map(Source::Server)
                 };
                 match source {
-                    Some(source) => self.on_packet(len, source, now, on_event)?,
+                    Some(source) => self.on_packet(len, (at, source), now, on_event)?,
                     None => self.counts.foreign += 1,
                 }
             }
@@ -188,13 +203,49 @@ impl Subscriber {
             }
             rounds += 1;
         }
+        self.rejoin_silent_lines(self.began + Duration::from_nanos(now.0))?;
         Ok(rounds > 0)
+    }
+
+    /// Gives each silent group a new socket, because a membership ends with its interface. If the
+    /// group cannot be joined now, the old socket stays until the next attempt.
+    fn rejoin_silent_lines(&mut self, now: Instant) -> std::io::Result<()> {
+        for (at, line) in self.lines.iter_mut().enumerate() {
+            let group = self.config.lines[at];
+            if now < line.rejoin_at || !group.ip().is_multicast() {
+                continue;
+            }
+            line.rejoin_at = now + SILENCE;
+            if let Ok(mut socket) = open(group, interface_of(&self.config, at)) {
+                self.poll.registry().register(&mut socket, Token(0), Interest::READABLE)?;
+                self.sockets[at] = socket;
+            }
+        }
+        Ok(())
+    }
+
+    /// Notes that the line with index `heard` carries the session, and reports each line that has
+    /// fallen silent or is back.
+    fn on_line_heard(&mut self, heard: usize, now: Instant, on_event: Handler<'_>) {
+        // A pause of all lines, or of the application, counts as one heartbeat at most.
+        let passed = now.saturating_duration_since(self.heard.0).min(HEARTBEAT);
+        self.heard = (now, None);
+        self.lines[heard].rejoin_at = now + SILENCE;
+        for (at, state) in self.lines.iter_mut().enumerate() {
+            let (line, was_silent) = (self.config.lines[at], state.missed >= SILENCE);
+            state.missed = if at == heard { Duration::ZERO } else { state.missed + passed };
+            match (was_silent, state.missed >= SILENCE) {
+                (false, true) => on_event(FeedEvent::LineSilent { line }, &self.books),
+                (true, false) => on_event(FeedEvent::LineHeard { line }, &self.books),
+                _ => {}
+            }
+        }
     }
 
     fn on_packet(
         &mut self,
         len: usize,
-        source: Source,
+        (at, source): (usize, Source),
         now: Nanos,
         on_event: Handler<'_>,
     ) -> Result<(), FeedError> {
@@ -214,7 +265,7 @@ impl Subscriber {
             Heard::Taken | Heard::Duplicate if source == Source::Line => {
                 counts.packets += 1;
                 counts.duplicates += u64::from(heard == Heard::Duplicate);
-                self.heard = (self.began + Duration::from_nanos(now.0), None);
+                self.on_line_heard(at, self.began + Duration::from_nanos(now.0), on_event);
             }
             Heard::Taken => self.answered = Instant::now(),
             Heard::Duplicate => {}
@@ -369,6 +420,12 @@ fn open(line: SocketAddrV4, interface: Ipv4Addr) -> std::io::Result<UdpSocket> {
         socket.join_multicast_v4(line.ip(), &interface)?;
     }
     Ok(UdpSocket::from_std(socket.into()))
+}
+
+/// This host's present address on the network of the line with index `at`.
+fn interface_of(config: &FeedConfig, at: usize) -> Ipv4Addr {
+    let given = config.interfaces.get(at).or(config.interfaces.last()).copied();
+    given.unwrap_or_else(|| address_towards(config.glimpse[0]))
 }
 
 /// This host's address on the route to a server. Nothing is sent.

@@ -1,4 +1,4 @@
-//! The feed's subscriber at the end of a session, against a scripted line and scripted servers.
+//! The feed's subscriber when a session or a line ends, against scripted lines and servers.
 
 use gavel_client::feed::{Body, FeedConfig, FeedEvent, Message, SessionName, Subscriber};
 use gavel_types::SystemEventCode::{EndOfMessages, StartOfMarketHours, StartOfMessages};
@@ -8,6 +8,7 @@ use gavel_wire::feed::mold::{HEADER_BYTES, Header, PacketWriter};
 use gavel_wire::feed::soup::Packet;
 use std::io::Write;
 use std::net::{Ipv4Addr, SocketAddrV4, TcpListener, TcpStream, UdpSocket};
+use std::process::Command;
 use std::time::{Duration, Instant};
 
 const FIRST: SessionName = *b"2701040010";
@@ -35,11 +36,19 @@ struct Venue {
     /// the session's end.
     numbers: Vec<u64>,
     is_ended: bool,
+    /// The lines that the subscriber reports as silent.
+    silent: Vec<SocketAddrV4>,
+    /// Sockets that keep sending heartbeats, each to a line.
+    beating: Vec<(UdpSocket, SocketAddrV4)>,
 }
 
 impl Venue {
     /// A venue whose subscriber wants every message, and has joined the first session.
     fn joined() -> Self {
+        Self::joined_with(|_| {})
+    }
+
+    fn joined_with(change: impl FnOnce(&mut FeedConfig)) -> Self {
         let socket = UdpSocket::bind("127.0.0.1:0").unwrap();
         let glimpse = TcpListener::bind("127.0.0.1:0").unwrap();
         socket.set_nonblocking(true).and(glimpse.set_nonblocking(true)).unwrap();
@@ -47,10 +56,21 @@ impl Venue {
         let line = SocketAddrV4::new(Ipv4Addr::new(127, 0, 0, 2), udp.port());
         let mut config = FeedConfig::new(vec![line], vec![udp], vec![tcp]);
         config.is_whole = true;
+        change(&mut config);
         let (subscriber, session) = (Subscriber::join(config).unwrap(), FIRST);
-        let (logins, numbers, is_ended) = Default::default();
-        let mut venue =
-            Self { socket, line, glimpse, logins, session, subscriber, numbers, is_ended };
+        let (logins, numbers, is_ended, silent, beating) = Default::default();
+        let mut venue = Self {
+            socket,
+            line,
+            glimpse,
+            logins,
+            session,
+            subscriber,
+            numbers,
+            is_ended,
+            silent,
+            beating,
+        };
         venue.serve(|_| None, |it| it.subscriber.position().is_some());
         venue
     }
@@ -77,13 +97,21 @@ impl Venue {
                     self.socket.send_to(&packet(session, first, code), from).unwrap();
                 }
             }
-            let timeout = Duration::from_millis(10);
-            let polled = self.subscriber.poll(timeout, &mut |event, _| match event {
-                FeedEvent::Message { number, .. } => self.numbers.extend(number),
-                FeedEvent::Ended => self.is_ended = true,
-                _ => {}
-            });
-            polled.unwrap();
+            for (socket, line) in &self.beating {
+                let heartbeat = Header { session: self.session, first: 1, count: 0 };
+                socket.send_to(&heartbeat.bytes(), line).unwrap();
+            }
+            // The first poll takes the heartbeats, and the second one waits.
+            for timeout in [Duration::ZERO, Duration::from_millis(10)] {
+                let polled = self.subscriber.poll(timeout, &mut |event, _| match event {
+                    FeedEvent::Message { number, .. } => self.numbers.extend(number),
+                    FeedEvent::Ended => self.is_ended = true,
+                    FeedEvent::LineSilent { line } => self.silent.push(line),
+                    FeedEvent::LineHeard { line } => self.silent.retain(|it| *it != line),
+                    _ => {}
+                });
+                polled.unwrap();
+            }
         }
     }
 }
@@ -111,4 +139,48 @@ fn a_session_ends_with_its_last_message_if_the_packets_that_end_it_are_lost() {
     venue.publish(2, EndOfMessages);
     venue.serve(|_| None, |it| it.is_ended);
     assert_eq!(venue.numbers, [1, 2]);
+}
+
+/// True in a process with a network of its own. Otherwise runs the calling test in such a process.
+fn has_own_network(test: &str) -> bool {
+    const MARK: &str = "TEST_HAS_OWN_NETWORK";
+    if std::env::var_os(MARK).is_some() {
+        return true;
+    }
+    if !Command::new("unshare").args(["--net", "true"]).status().is_ok_and(|it| it.success()) {
+        eprintln!("SKIPPED: a network namespace needs root");
+        return false;
+    }
+    let mut command = Command::new("unshare");
+    command.arg("--net").arg(std::env::current_exe().unwrap()).arg(test).env(MARK, "1");
+    let output = command.output().unwrap();
+    assert!(String::from_utf8_lossy(&output.stdout).contains("ok. 1 passed"), "{output:?}");
+    false
+}
+
+#[test]
+fn a_silent_line_is_reported_and_is_heard_on_an_interface_that_was_made_anew() {
+    if !has_own_network("a_silent_line_is_reported") {
+        return;
+    }
+    let plug_in = |before: &str| {
+        let script = format!(
+            "{before}; ip link add eth0 up type veth peer wire; ip link set wire up; \
+             ip address add 198.18.0.1/24 dev eth0"
+        );
+        assert!(Command::new("sh").arg("-ec").arg(script).status().unwrap().success());
+    };
+    let own = Ipv4Addr::new(198, 18, 0, 1);
+    let group = SocketAddrV4::new(Ipv4Addr::new(239, 195, 0, 2), 9_031);
+    plug_in("ip link set lo up");
+    let mut venue = Venue::joined_with(|config| {
+        config.lines.push(group);
+        config.interfaces.push(own);
+    });
+    plug_in("ip link delete eth0");
+    venue.beating.push((venue.socket.try_clone().unwrap(), venue.line));
+    venue.serve(|_| None, |it| !it.silent.is_empty());
+    assert_eq!(venue.silent, [group]);
+    venue.beating.push((UdpSocket::bind((own, 0)).unwrap(), group));
+    venue.serve(|_| None, |it| it.silent.is_empty());
 }
