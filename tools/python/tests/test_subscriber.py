@@ -13,7 +13,7 @@ import gavel
 from gavel import messages as m
 from gavel.address import Address
 from gavel.codec import DecodeError
-from gavel.core.link import Dial, Link, Now, Send, Transport
+from gavel.core.link import Dial, HangUp, Link, Now, Send, Transport
 from gavel.feed import Joined, Level, SessionEnded, Silent, Trade, Update, itch
 from gavel.feed.books import ContradictionError, Market
 from gavel.feed.subscriber import Numbered, Snapshot, Sources, Subscriber
@@ -53,6 +53,7 @@ class Stage:
         self.subscriber = Subscriber(Sources(self.lines, NODES, NODES), itch.decode, unread_max)
         self.time = self.deadline = 0.0
         self.dialled: list[Link] = []
+        self.udp: list[Link] = []  # the UDP sockets that are dialled and not hung up
         self.requests: list[tuple[Link, int, int]] = []
         self.step()
 
@@ -61,6 +62,10 @@ class Stage:
         for action in self.subscriber.actions:
             if isinstance(action, Dial) and action.link.transport is Transport.STREAM:
                 self.dialled.append(action.link)
+            elif isinstance(action, Dial):
+                self.udp.append(action.link)
+            elif isinstance(action, HangUp) and action.link.transport is not Transport.STREAM:
+                self.udp.remove(action.link)
             elif isinstance(action, Send) and action.link.transport is Transport.ASK:
                 first, count = struct.unpack(">10xQH", action.payload)
                 self.requests.append((action.link, first, count))
@@ -189,6 +194,60 @@ def test_books_that_wait_in_vain_for_a_snapshot_are_said_to_be_old() -> None:
         stage.say(stage.lines[0], packet(9, 0))
         stage.glimpse(soup(b"JA"))
     assert stage.take() == [Silent()]
+
+
+def test_one_silent_line_is_told_and_a_pause_of_both_is_not(
+    caplog: pytest.LogCaptureFixture,
+) -> None:
+    stage = joined()
+    subscriber, (a, b) = stage.subscriber, stage.lines
+    for time, silent in [(60, []), (61, []), (62, [a.address]), (63, [a.address])]:
+        stage.time = time
+        stage.say(b, packet(1, 0))
+        stage.say(a, packet(1, 0, NEXT_DAY))
+        assert subscriber.links.silent_lines == silent
+    stage.say(a, packet(1, 0))
+    assert (subscriber.links.silent_lines, subscriber.counters.line_failures) == ([], 1)
+    assert caplog.messages == [
+        "the feed's line 239.0.0.1:9 is silent",
+        "the feed's line 239.0.0.1:9 is heard again",
+    ]
+
+
+def test_a_silent_group_is_joined_again_until_its_interface_is_back() -> None:
+    stage = joined()
+    subscriber, (a, b) = stage.subscriber, stage.lines
+    stage.time = 2
+    stage.say(b, packet(1, 0))
+    stage.wake()
+    [failed] = stage.udp[4:]
+    subscriber.on_lost(Now(stage.time, 0), failed, "No such device")
+    stage.step()
+    stage.wake()
+    [new] = stage.udp[4:]
+    assert (stage.udp[0], new.address) == (a, a.address)
+    subscriber.on_open(Now(stage.time, 0), new, new.address)
+    subscriber.on_lost(Now(stage.time, 0), a, "closed")
+    stage.say(new, packet(1, 1))
+    assert (stage.take(), a in stage.udp, subscriber.stopped) == ([1], False, None)
+
+
+@pytest.mark.parametrize("was_open", [True, False])
+def test_a_socket_for_requests_that_fails_or_stays_deaf_is_replaced(was_open: bool) -> None:
+    stage = joined()
+    old = stage.udp[2]
+    if was_open:
+        stage.say(stage.lines[0], packet(2, 0))
+        stage.wake()
+    else:
+        stage.subscriber.on_lost(Now(0, 0), old, "Network is unreachable")
+    stage.say(stage.lines[0], packet(1, 1))
+    stage.wake()
+    [new] = stage.udp[4:]
+    stage.subscriber.on_open(Now(stage.time, 0), new, new.address)
+    stage.say(stage.lines[0], packet(3, 0))
+    stage.wake()
+    assert (stage.requests[-1], old in stage.udp) == ((new, 2, 1), False)
 
 
 def test_an_application_that_falls_behind_gets_a_snapshot() -> None:

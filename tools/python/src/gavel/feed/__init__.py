@@ -4,6 +4,7 @@
 |---|---|
 | `reader` | `Feed` and `AsyncFeed`: what an application calls |
 | `subscriber` | without I/O: lines, re-requests and snapshots -> each message once, in order |
+| `links` | which lines are silent, and when a UDP socket is replaced |
 | `framing` | MoldUDP64 and SoupBinTCP |
 | `itch` | decoding ITCH 5.0 into the `Feed...` classes of `gavel.messages` |
 | `books` | books and trades from messages |

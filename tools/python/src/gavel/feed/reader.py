@@ -10,7 +10,7 @@ from collections.abc import AsyncIterator, Iterator, Mapping, Sequence
 from typing import Literal
 
 from gavel import messages as m
-from gavel.address import Addresses, parse_addresses
+from gavel.address import Address, Addresses, parse_addresses
 from gavel.codec import DecodeError, UnknownTemplateError
 from gavel.core.link import CLOSED, Link, Transport
 from gavel.driver import Driver
@@ -76,6 +76,12 @@ class _Reader:
     def counters(self) -> Counters:
         with self._driver.lock:
             return dataclasses.replace(self._subscriber.counters)
+
+    @property
+    def silent_lines(self) -> list[Address]:
+        """The lines that carry nothing of the session, although another line does."""
+        with self._driver.lock:
+            return self._subscriber.links.silent_lines
 
     def _poll(self) -> _Queued | bool | None:
         """The next queued item; None if there is none yet, False if the feed is closed."""

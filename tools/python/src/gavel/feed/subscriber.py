@@ -17,6 +17,7 @@ from gavel.core.link import Link, Machine, Now, Transport
 from gavel.feed import framing
 from gavel.feed.events import SessionEnded, Silent
 from gavel.feed.framing import Packet
+from gavel.feed.links import SILENCE_S, Links
 from gavel.messages import FeedSnapshotEnd
 
 # Seconds to wait for the other line to fill a gap, before the messages are requested.
@@ -27,8 +28,6 @@ ANSWER_S, ANSWER_MAX_S = 0.02, 0.5
 REQUESTS_MAX = 8
 # The messages that a request asks for at most. The answer has those that fit one packet.
 REQUEST_COUNT = 1_000
-# Seconds of silence before `Silent` is reported. Heartbeats come every second.
-SILENCE_S = 2.5
 # How long a GLIMPSE server may take to accept, and how long it may be silent after that.
 CONNECT_S, GLIMPSE_S = 1.0, 5.0
 HEARTBEAT_S = 1.0
@@ -58,6 +57,7 @@ class Counters:
     snapshots: int = 0
     foreign: int = 0  # packets of another session
     malformed: int = 0  # datagrams that are no MoldUDP64 packet
+    line_failures: int = 0  # how often a line has fallen silent while another was heard
 
 
 @dataclass
@@ -86,11 +86,10 @@ class Subscriber(Machine):
         self.counters = Counters()
         # Why the last snapshot from each server has failed.
         self.failures: dict[Address, str] = {}
+        self.links = Links(self, sources.lines, sources.rerequest)
         self._sources = sources
         self._decode = decode
         self._unread_max = unread_max
-        self._requesters = [Link(address, Transport.ASK) for address in sources.rerequest]
-        self._is_listening = False
         self._session = b""
         # False while a snapshot is needed; packets are held meanwhile.
         self._is_following = False
@@ -114,30 +113,29 @@ class Subscriber(Machine):
     def step(self, now: Now) -> float:
         if self.stopped:
             return math.inf
-        if not self._is_listening:
-            self._is_listening = True
-            for link in [*self._sources.lines, *self._requesters]:
-                self.dial(link)
         if self._is_following and now.mono >= self._ask_at:
             self._ask(now)
+        links_at = self.links.step(now)
         if not self._is_silent and now.mono >= self._heard_at + SILENCE_S:
             self._is_silent = True
             self.queue.append(Silent())
         silent_at = math.inf if self._is_silent else self._heard_at + SILENCE_S
-        return min(silent_at, self._ask_at if self._is_following else self._step_glimpse(now))
+        mend_at = self._ask_at if self._is_following else self._step_glimpse(now)
+        return min(links_at, silent_at, mend_at)
 
     def on_open(self, now: Now, link: Link, peer: Address) -> None:
         if self._glimpse and link is self._glimpse.link:
             self.send(link, framing.SOUP_LOGIN)
             self._glimpse.due = now.mono + GLIMPSE_S
             self._glimpse.heartbeat_at = now.mono + HEARTBEAT_S
+        elif not self.stopped:
+            self.links.on_open(now, link)
 
     def on_lost(self, now: Now, link: Link, reason: str) -> None:
         if self._glimpse and link is self._glimpse.link:
             self._fail_glimpse(now, self._glimpse, reason)
-        elif link.transport is Transport.LISTEN:
-            on = f" on the interface {link.interface}" if link.interface else ""
-            self.stopped = self.stopped or f"cannot listen to {link.address}{on}: {reason}"
+        elif not self.stopped:
+            self.links.on_lost(now, link, reason)
 
     def on_bytes(self, now: Now, link: Link, received: bytes) -> None:
         if link.transport is Transport.STREAM:
@@ -149,10 +147,13 @@ class Subscriber(Machine):
         except DecodeError:
             self.counters.malformed += 1
             return
+        self.links.on_packet(now, link)
         if not self._is_following:
             self._held.append(packet)
             return
         if link.transport is Transport.LISTEN and packet.session == self._session:
+            after_s = now.mono - self._heard_at
+            self.counters.line_failures += self.links.on_session_heard(link, after_s)
             self._heard_at, self._is_silent = now.mono, False
         if packet.session != self._session:
             self.counters.foreign += 1
@@ -191,13 +192,12 @@ class Subscriber(Machine):
             self.rejoin()
 
     def _ask(self, now: Now) -> None:
-        if self._unanswered >= REQUESTS_MAX or self._too_old >= len(self._requesters):
+        if self._unanswered >= REQUESTS_MAX or self._too_old >= len(self._sources.rerequest):
             self.rejoin()
             return
         self._request_turn += bool(self._unanswered)
-        link = self._requesters[self._request_turn % len(self._requesters)]
         count = min(self._end - self._next, REQUEST_COUNT)
-        self.send(link, framing.rerequest(self._session, self._next, count))
+        self.links.ask(now, self._request_turn, framing.rerequest(self._session, self._next, count))
         self.counters.requests += 1
         self._ask_at = now.mono + min(ANSWER_S * 2**self._unanswered, ANSWER_MAX_S)
         self._unanswered += 1
