@@ -37,7 +37,7 @@ pub(crate) static ROUTES: &[Route] = &[
         .media("text/plain"),
     read::<Status>("GET /admin/status", "The state of the node", |api, _| ok(&api.node.status())),
     read::<Replication>("GET /admin/replication_status", "Role, term and lag", |api, _| {
-        ok(&api.node.status().replication)
+        ok(&api.node.health().replication)
     }),
     read::<reads::Latency>("GET /admin/latency", "Latency by stage", reads::latency),
     read::<Sessions>(SESSIONS, "The sessions", reads::sessions).stale(),

@@ -36,7 +36,13 @@ fn each_probe_fails_for_its_own_reasons() {
 
 /// The cluster as node 1 of three sees it, given its member state and its links to nodes 2 and 3.
 fn member(state: &str, links: [Link; 2]) -> Replication {
-    let member = |node, state: &str, link| ClusterMember { node, state: state.into(), link };
+    let member = |node, state: &str, link| ClusterMember {
+        node,
+        state: state.into(),
+        link,
+        orders: None,
+        admin_url: None,
+    };
     Replication {
         node: 1,
         cluster: Some("east".into()),

@@ -197,6 +197,12 @@ documents! {
         pub state: String,
         /// The result of the last attempt to connect to it.
         pub link: Link,
+        /// Where clients reach the member, as HOST:PORT; null for a witness.
+        #[serde(default)]
+        pub orders: Option<String>,
+        /// The URL of the member's admin API; null unless the member has told this node one.
+        #[serde(default)]
+        pub admin_url: Option<String>,
     }
 
     /// The result of an attempt to connect to a member.

@@ -8,6 +8,7 @@
 
 use super::compression::{Compressor, decompress};
 use super::express::{DEFERRAL, EXPRESS, Merger};
+use super::label::Label;
 use super::seal::{
     COMPRESSED, DATAGRAM_HEAD_BYTES, DatagramHead, FRAME_HEAD_BYTES, FrameHead, PLAIN, PROBE_LANE,
     REPORT, Session,
@@ -91,10 +92,10 @@ impl Outgoing {
         self.push_kind(PLAIN, head, body)
     }
 
-    /// Queues a report on whether the peer's datagrams arrive (udp_check.rs). It is dropped if the
-    /// buffer is full.
-    pub(super) fn push_report(&mut self, report: &[u8]) {
-        self.push_kind(REPORT, report, &[]);
+    /// Queues a report on whether the peer's datagrams arrive (udp_check.rs), with this node's
+    /// label (label.rs). It is dropped if the buffer is full.
+    pub(super) fn push_report(&mut self, report: &[u8], label: &[u8]) {
+        self.push_kind(REPORT, report, label);
     }
 
     fn push_kind(&mut self, kind: u8, head: &[u8], body: &[u8]) -> bool {
@@ -202,6 +203,8 @@ pub(super) struct Incoming {
     buffer: Box<[u8]>,
     merger: Merger,
     pub(super) udp: UdpCheck,
+    /// The label in the peer's last report. It outlasts the connection.
+    pub(super) label: Option<Label>,
     taken: usize,
     end: usize,
     pub(super) is_readable: bool,
@@ -220,6 +223,7 @@ impl Incoming {
             buffer,
             merger: Merger::new(),
             udp: UdpCheck::default(),
+            label: None,
             taken: 0,
             end: 0,
             is_readable: false,
@@ -308,7 +312,10 @@ impl Incoming {
             }
             self.taken += FRAME_HEAD_BYTES + bytes;
             match self.merger.on_stream(session.stream_frames) {
-                true if head.kind == REPORT => self.udp.on_report(frame),
+                true if head.kind == REPORT => {
+                    self.udp.on_report(frame);
+                    self.label = Label::of_report(frame);
+                }
                 true => break (head, frame),
                 false => {}
             }

@@ -22,6 +22,7 @@ pub use addresses::{AddressBook, DialResult};
 pub use watch::{PeerTrouble, PeerWatch};
 
 use super::key::{ClusterKey, KEYS_MAX, Key};
+use super::label::Label;
 use super::refusal::{PeerCounts, Refusals};
 use super::seal::Session;
 use super::{NODES_MAX, Peer, PeerOptions};
@@ -33,7 +34,7 @@ use std::net::{SocketAddr, TcpListener, TcpStream, UdpSocket};
 use std::os::fd::AsRawFd;
 use std::sync::atomic::{AtomicBool, AtomicU32, AtomicU64, Ordering};
 use std::sync::mpsc::{Receiver, SyncSender, sync_channel};
-use std::sync::{Arc, Mutex};
+use std::sync::{Arc, Mutex, OnceLock};
 use std::thread::{self, JoinHandle};
 use std::time::Duration;
 
@@ -107,6 +108,8 @@ struct Shared {
     /// The generation of this node's history (a restore or a new cluster begins a new one), sent to
     /// dialling peers in the handshake.
     history: AtomicU32,
+    /// The text that this node tells its peers (label.rs).
+    label: OnceLock<String>,
     slots: [Slot; NODES_MAX],
     threads: Mutex<Vec<JoinHandle<()>>>,
     is_over: AtomicBool,
@@ -148,6 +151,7 @@ impl Keeper {
             keys: Mutex::new(options.key.clone()),
             fingerprints: options.key.0.each_ref().map(Key::fingerprint).map(AtomicU64::new),
             history: AtomicU32::new(0),
+            label: OnceLock::new(),
             slots: Default::default(),
             threads: Mutex::default(),
             is_over: AtomicBool::new(false),
@@ -203,6 +207,17 @@ impl Keeper {
     pub(super) fn set_udp_lost(&self, node: NodeId, lost: [bool; 2]) {
         let flags = self.shared.slot(node).udp_lost.iter();
         flags.zip(lost).for_each(|(flag, is_lost)| flag.store(is_lost, Ordering::Relaxed));
+    }
+
+    pub(super) fn own_label(&self) -> &[u8] {
+        self.shared.label.get().map_or("", String::as_str).as_bytes()
+    }
+
+    /// Publishes a peer's label. If a reader holds the lock, the next tick does it.
+    pub(super) fn note_label(&self, node: NodeId, label: Option<Label>) {
+        if let Ok(mut published) = self.shared.slot(node).label.try_lock() {
+            *published = label;
+        }
     }
 
     pub(super) fn id(&self) -> NodeId {

@@ -22,6 +22,7 @@ mod datagrams;
 mod express;
 mod keeper;
 mod key;
+mod label;
 mod lookup;
 mod refusal;
 mod seal;
@@ -274,7 +275,7 @@ impl PeerNet {
         None
     }
 
-    /// Ends the connections of a key that was withdrawn, and checks that datagrams arrive.
+    /// Ends the connections of a key that was withdrawn, checks datagrams, and exchanges labels.
     #[cold]
     fn tick(&mut self) {
         for peer in &mut self.peers {
@@ -288,8 +289,9 @@ impl PeerNet {
             if peer.out.session().is_some_and(|session| session.checks_udp) {
                 let probe = (self.keeper.id(), PROBE_LANE);
                 peer.send_datagram(&self.udp, probe, &[0; DATAGRAM_BYTES_MAX], &[]);
-                peer.out.push_report(&peer.into.udp.tick());
+                peer.out.push_report(&peer.into.udp.tick(), self.keeper.own_label());
             }
+            self.keeper.note_label(peer.id, peer.into.label);
             let check = &peer.into.udp;
             let lost = [check.is_lost_inbound, check.is_lost_outbound];
             self.keeper.set_udp_lost(peer.id, lost.map(|is_lost| is_lost && peer.is_up));

@@ -63,6 +63,9 @@ pub(crate) fn start(
     }
     let member = examiner.start.settings.cluster.as_ref().zip(listener.as_ref());
     let url = member.map(|(cluster, listener)| listener.url_at(&cluster.own().orders));
+    if let Some(url) = &url {
+        crate::cluster::network::announce_admin_url(url);
+    }
     let node = (Arc::clone(examiner), replicator.clone());
     let registrar = crate::venue::start(node, handles, ends, found, url)?;
     let service = Arc::new(Service::new(&control.cluster, registrar, handles));

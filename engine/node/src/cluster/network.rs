@@ -29,6 +29,18 @@ pub(super) fn watch(network: PeerWatch) {
     NETWORK.get_or_init(|| network);
 }
 
+/// Tells the other members where this node's admin API is.
+pub(crate) fn announce_admin_url(url: &str) {
+    if let Some(network) = NETWORK.get() {
+        network.set_label(url);
+    }
+}
+
+/// The admin URL that a member has announced.
+pub(crate) fn admin_url(node: NodeId) -> Option<String> {
+    NETWORK.get()?.label(node)
+}
+
 /// What is wrong between this node and its peers; nothing on a single node.
 pub(crate) fn troubles() -> Vec<LinkTrouble> {
     let shown = |trouble| match trouble {

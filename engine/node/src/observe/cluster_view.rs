@@ -79,9 +79,6 @@ impl ClusterView {
             }
         });
         let (slowest, pending) = (slowest(sample), pending_limits(&status.limits));
-        let members = status.roster.entries().map(crate::control::members::Member::from);
-        let members =
-            members.map(|it| ClusterMember { node: it.node, state: it.state, link: Link::Unknown });
         let count = |copies| if let Copies::Of(count) = copies { usize::from(count) } else { 0 };
         Replication {
             node: status.node.0,
@@ -119,9 +116,20 @@ impl ClusterView {
             repairing: status.is_unsure,
             state_hash: state_hash(&status.verification),
             peers: peers.collect(),
-            members: members.collect(),
+            members: status.roster.entries().map(member).collect(),
             ..Replication::default()
         }
+    }
+}
+
+/// A member, without what only the peer network knows of it.
+fn member(entry: &gavel_replication::RosterEntry) -> ClusterMember {
+    ClusterMember {
+        node: entry.node.0,
+        state: crate::control::members::Member::from(entry).state,
+        link: Link::Unknown,
+        orders: (entry.role != MemberRole::Witness).then(|| entry.orders.to_string()),
+        admin_url: None,
     }
 }
 

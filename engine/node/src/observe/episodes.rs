@@ -21,6 +21,7 @@ const AT_ONCE: &[&str] = &[
     "log_repair",
     "maintenance",
     "old_copy",
+    "order_address_differs",
     "orders_stopped",
     "port_unprotected",
     "removed",

@@ -182,8 +182,27 @@ impl Examiner {
         for member in &mut replication.members {
             let dial = self.peers.as_ref().and_then(|peers| peers.last_dial(NodeId(member.node)));
             member.link = dial.map_or(Link::Unknown, link);
+            member.admin_url = network::admin_url(NodeId(member.node));
         }
+        status.findings.extend(self.order_address_finding(&status.replication));
         status
+    }
+
+    /// A warning if the cluster lists an order address for this node that its configuration lacks.
+    fn order_address_finding(&self, view: &Replication) -> Option<Finding> {
+        let settings = &self.start.settings;
+        let own = settings.cluster.as_ref()?.own().orders;
+        let listed = view.member(view.node).filter(|it| it.state != "removed")?.orders.as_ref()?;
+        if [own.to_string(), settings.listen.to_string()].contains(listed) {
+            return None;
+        }
+        let summary = format!(
+            "When this node leads, the cluster sends clients to {listed}, but its order address \
+             in cluster.peers is {own}."
+        );
+        let action = "If the cluster's address is wrong, run `gavel cluster remove`, and add this \
+                      node again with the right --orders. Otherwise correct cluster.peers.";
+        Some(Finding::new(Severity::Warning, "order_address_differs", summary, action))
     }
 
     fn feed_figures(&self, is_primary: bool) -> Option<Feed> {

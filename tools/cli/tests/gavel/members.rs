@@ -1,6 +1,8 @@
 //! Members of a cluster of real processes join and leave while a client trades.
 
+use crate::fix::one_node;
 use crate::rule::{WITHIN, binary, cluster, connect, leader, status, submit, trade, wait};
+use crate::venue::Venue;
 use crate::{gavel, gavel_json, place};
 use gavel_client::{Client, Event};
 use gavel_lab::node::{PrivateNode, Setup};
@@ -149,4 +151,21 @@ fn a_standby_that_asks_for_the_lead_gets_it() {
         ask(standby, Request::Promote).ok()?;
         status(standby).filter(|status| status.serves)
     });
+}
+
+#[test]
+fn a_node_that_is_added_with_a_mistyped_order_address_says_so() {
+    let venue = Venue::new();
+    let (dir, _first) = (venue.path(""), one_node(&venue));
+    let (_second, options) = newcomer(&dir, 2);
+    let (flags, _) = options.rsplit_once(' ').unwrap();
+    operate(&dir, &format!("add nodes 2 {flags} 127.0.0.1:9 --role learner --wait 10"));
+    let finding = |node: u8| {
+        let status = venue.attempt(&format!("status --admin nodes/node-{node}")).1;
+        let findings = status["findings"].as_array()?;
+        findings.iter().find(|it| it["code"] == "order_address_differs").cloned()
+    };
+    let found = wait("node 2 warns", &mut || finding(2));
+    assert!(found["summary"].as_str().unwrap().contains("127.0.0.1:9,"), "{found}");
+    assert_eq!(finding(1), None);
 }

@@ -6,6 +6,7 @@
 //! on threads that may allocate, once per id.
 //! Not here: who the members are (replication).
 
+use super::super::label::Label;
 use super::super::{NODES_MAX, Peer};
 use super::dialler::dial;
 use super::{News, Shared};
@@ -31,6 +32,7 @@ pub(super) struct Slot {
     pub(super) lookup_failure: Mutex<Option<String>>,
     /// Whether datagrams are dropped: from the node, and to the node.
     pub(super) udp_lost: [AtomicBool; 2],
+    pub(super) label: Mutex<Option<Label>>,
     pub(super) has_buffers: Mutex<bool>,
     pub(super) last_dial: Mutex<Option<DialResult>>,
     dialler: OnceLock<Thread>,

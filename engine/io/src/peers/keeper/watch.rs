@@ -62,6 +62,21 @@ impl PeerWatch {
         self.0.slot(node).accepts.load(Ordering::Relaxed)
     }
 
+    /// Sets this node's *label*, a short text that its peers are told. Only the first call counts.
+    pub fn set_label(&self, text: &str) {
+        self.0.label.get_or_init(|| text.to_owned());
+    }
+
+    /// The label of this node, or the one that a peer has told last.
+    #[must_use]
+    pub fn label(&self, node: NodeId) -> Option<String> {
+        if node == self.0.id {
+            return self.0.label.get().cloned();
+        }
+        let label = *lock(&self.0.slot(node).label);
+        label.map(|it| it.text())
+    }
+
     /// Accepts these keys from now on. Connections under another key end at the next tick.
     /// Returns true if the keys are not those that were in force.
     pub fn set_keys(&self, keys: ClusterKey) -> bool {
