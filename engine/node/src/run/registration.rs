@@ -37,7 +37,8 @@ pub(crate) fn start(
     }
     let url = settings.admin_url.clone().or_else(|| Some(admin?.url_at(&orders)));
     let lookup = Lookup::new(orders, listening);
-    let registration = Registration { settings, url, lookup, puts: Vec::new(), lease: Value::Null };
+    let registration =
+        Registration { settings, url, lookup, listening, puts: Vec::new(), lease: Value::Null };
     thread::Builder::new().name("gavel-register".into()).spawn(|| registration.run()).map(drop)
 }
 
@@ -46,6 +47,8 @@ struct Registration {
     url: Option<String>,
     /// Resolves the node's order address, because the directory lists only IP addresses.
     lookup: Lookup,
+    /// The address of the order port's socket.
+    listening: SocketAddr,
     /// The put requests for the node's entries in the directory, with no lease id filled in yet.
     puts: Vec<Value>,
     /// The id of the lease on the node's entries; null until they are stored.
@@ -82,8 +85,9 @@ impl Registration {
     fn follow_address(&mut self, period: Duration) {
         let orders = loop {
             self.lookup.refresh(period);
-            match self.lookup.found().first() {
-                Some(orders) => break *orders,
+            let given = self.lookup.address().ip();
+            match given.or_else(|| for_clients(self.lookup.found(), self.listening)) {
+                Some(orders) => break orders,
                 None => thread::park_timeout(LOOKUP_POLL),
             }
         };
@@ -96,6 +100,17 @@ impl Registration {
         let puts: Vec<_> = keys.into_iter().filter_map(put).collect();
         if puts != self.puts {
             (self.puts, self.lease) = (puts, Value::Null);
+            let name = self.lookup.address();
+            if name.ip().is_none()
+                && orders.ip().is_loopback()
+                && self.listening.ip().is_unspecified()
+            {
+                event!(
+                    ConfigSuspect,
+                    "{name} means loopback on this host, so the directory lists {orders}, which \
+                     clients on other hosts cannot reach. Set directory.orders"
+                );
+            }
         }
     }
 
@@ -120,6 +135,16 @@ impl Registration {
         event!(Registered, "registered at {endpoint} under {}", self.settings.cluster);
         Ok(())
     }
+}
+
+/// Chooses the address to list among those of the node's own name. That name may mean loopback on
+/// this host alone, as on Debian. The IP address on which the node listens then takes its place.
+fn for_clients(found: &[SocketAddr], listening: SocketAddr) -> Option<SocketAddr> {
+    let mut orders = *found.iter().min_by_key(|it| it.ip().is_loopback())?;
+    if orders.ip().is_loopback() && !listening.ip().is_unspecified() {
+        orders.set_ip(listening.ip());
+    }
+    Some(orders)
 }
 
 fn post(client: &Client, token: Option<&str>, path: &str, body: &Value) -> Result<Value, Error> {
@@ -153,5 +178,22 @@ fn log_in(client: &Client, login: &DirectoryLogin) -> Result<Option<String>, Err
         Ok(answer) => Ok(answer["token"].as_str().map(String::from)),
         Err(error) if error.to_string().contains("authentication is not enabled") => Ok(None),
         Err(error) => Err(error),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_name_that_means_loopback_here_is_listed_at_an_address_for_other_hosts() {
+        let at = |text: &str| text.parse::<SocketAddr>().unwrap();
+        let [local, own, public, any] =
+            ["127.0.1.1:7", "10.0.0.1:7", "192.0.2.1:7", "0.0.0.0:7"].map(at);
+        assert_eq!(for_clients(&[local], own), Some(own));
+        assert_eq!(for_clients(&[local, own], any), Some(own));
+        assert_eq!(for_clients(&[public], own), Some(public));
+        assert_eq!(for_clients(&[local], any), Some(local));
+        assert_eq!(for_clients(&[], own), None);
     }
 }
