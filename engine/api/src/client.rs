@@ -140,6 +140,14 @@ impl Client {
         &self.url
     }
 
+    pub(crate) fn has_tls(&self) -> bool {
+        self.tls.is_some()
+    }
+
+    pub(crate) fn is_on_loopback(&self) -> bool {
+        crate::is_loopback(&self.host)
+    }
+
     /// Makes this client keep its connections between reads.
     pub(crate) fn keeping_connections(self, timeout: Duration) -> Self {
         Self { timeout, kept: Some(Mutex::default()), ..self }

@@ -2,11 +2,16 @@
 //! the primary for a change. Each node is given as a *place*: an admin URL or a data directory.
 //!
 //! Invariants: nodes are asked in the order of the list, but one that answers after another has
-//! failed is asked first for the time [`DETOUR`]. Connections are kept between reads.
+//! failed is asked first for the time [`DETOUR`]. A node that a [`Nodes::survey`] has found to be
+//! removed is asked last. Connections are kept between reads.
 //! Limits: the timeouts [`SOON`] for quick reads, [`ELECTION`] and [`SILENCE`] to find the primary.
 
+mod members;
+
 use crate::client::{Client, Credentials};
+use crate::model::Probe;
 use crate::{Problem, URL_FILE, lock};
+use members::{Members, Place};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 use std::path::Path;
@@ -25,20 +30,21 @@ const PROBE_EVERY: Duration = Duration::from_millis(50);
 /// first.
 const DETOUR: Duration = Duration::from_secs(30);
 
+/// The pause between two calls of [`Nodes::survey`] in a program that keeps running.
+pub const SURVEY_EVERY: Duration = Duration::from_secs(1);
+
 /// The admin APIs of a venue's nodes.
 pub struct Nodes {
-    places: Vec<String>,
     /// Longest time for one request to one node.
     timeout: Duration,
-    clients: Mutex<Clients>,
+    known: Mutex<Known>,
     /// The index of the place to ask first, and when it became the first.
     first: Mutex<(usize, Instant)>,
 }
 
-struct Clients {
+struct Known {
     credentials: Credentials,
-    /// For each place that has been asked: its URL at that time, and the client of that URL.
-    by_place: Vec<Option<(String, Arc<Client>)>>,
+    members: Members,
 }
 
 /// True if a place is a data directory and no URL.
@@ -57,7 +63,8 @@ pub fn is_unavailable(problem: &Problem) -> bool {
 /// Asks a node whether it is the primary. A removed one fails, so that a member is used instead.
 fn is_primary(client: &Client) -> Result<bool, crate::client::Error> {
     let answer = client.send("GET /primary", &[], "")?;
-    let is_removed = answer.body.contains(r#""code":"removed""#);
+    let is_removed = serde_json::from_str::<Probe>(&answer.body)
+        .is_ok_and(|probe| probe.reasons.iter().any(|it| it.code == "removed"));
     if is_removed { Err("it is removed from its cluster".into()) } else { Ok(answer.status == 200) }
 }
 
@@ -69,19 +76,28 @@ impl Nodes {
     #[must_use]
     pub fn new(places: Vec<String>, credentials: Credentials, timeout: Duration) -> Self {
         assert!(!places.is_empty(), "a venue has a node");
-        let clients = Clients { credentials, by_place: vec![None; places.len()] }.into();
-        Self { places, timeout, clients, first: Mutex::new((0, Instant::now())) }
+        let known = Mutex::new(Known { credentials, members: Members::new(places) });
+        Self { timeout, known, first: Mutex::new((0, Instant::now())) }
     }
 
     /// Uses other credentials from now on, and closes the connections that were made with the old
     /// ones.
     pub fn set_credentials(&self, credentials: Credentials) {
-        *lock(&self.clients) = Clients { credentials, by_place: vec![None; self.places.len()] };
+        let mut known = lock(&self.known);
+        known.credentials = credentials;
+        known.members.places.iter_mut().for_each(|place| place.client = None);
+    }
+
+    /// The number of places: the given ones, and then those that surveys have added. A place keeps
+    /// its index, so the number never falls.
+    #[must_use]
+    pub fn count(&self) -> usize {
+        lock(&self.known).members.places.len()
     }
 
     /// The client of each place, or the reason why there is none.
     pub fn each(&self) -> impl Iterator<Item = Result<Arc<Client>, Problem>> {
-        (0..self.places.len()).map(|place| self.client(place))
+        (0..self.count()).map(|place| self.client(place))
     }
 
     /// The client of the node that says that it is the primary.
@@ -96,7 +112,7 @@ impl Nodes {
     /// # Errors
     /// If no node answers.
     pub fn primary_or_any(&self) -> Result<Arc<Client>, Problem> {
-        if self.places.len() == 1 { self.client(0) } else { self.probe().map(|(client, _)| client) }
+        if self.count() == 1 { self.client(0) } else { self.probe().map(|(client, _)| client) }
     }
 
     /// The answer to `GET /admin/PATH`.
@@ -113,8 +129,16 @@ impl Nodes {
     /// # Errors
     /// As [`Self::read`].
     pub fn read_soon<T: DeserializeOwned>(&self, path: &str) -> Result<T, Problem> {
-        let soon = (self.places.len() > 1).then(|| self.read_within(SOON, path));
+        let soon = (self.count() > 1).then(|| self.read_within(SOON, path));
         soon.and_then(Result::ok).map_or_else(|| self.read(path), Ok)
+    }
+
+    /// Sends `GET /admin/PATH` to the node with the index `place`, and returns its answer.
+    ///
+    /// # Errors
+    /// If the node refuses or does not answer.
+    pub fn read_at<T: DeserializeOwned>(&self, place: usize, path: &str) -> Result<T, Problem> {
+        self.send(place, self.timeout, (&format!("GET /admin/{path}"), ""))
     }
 
     /// Sends `POST /admin/PATH` to the node with the index `place`, and returns its answer.
@@ -202,7 +226,8 @@ impl Nodes {
         let (first, since) = *lock(&self.first);
         let first = if since.elapsed() < DETOUR { first } else { 0 };
         let mut problems = Vec::new();
-        for at in (first..self.places.len()).chain(0..first) {
+        let turns = lock(&self.known).members.turns(first);
+        for at in turns {
             match ask(at) {
                 Ok(answer) => {
                     if at != first {
@@ -234,23 +259,33 @@ impl Nodes {
     /// The client of a place. A data directory's URL is read each time, because a restart of its
     /// node may change it.
     fn client(&self, place: usize) -> Result<Arc<Client>, Problem> {
-        let url = match &self.places[place] {
-            folder if is_directory(folder) => gavel_text::read(&Path::new(folder).join(URL_FILE))
-                .map_err(|why| self.silent(place, &why))?,
-            url => url.clone(),
+        self.open(place).map_err(|why| self.silent(place, &why))
+    }
+
+    fn open(&self, place: usize) -> Result<Arc<Client>, crate::client::Error> {
+        let Place { name, is_withdrawn, .. } = lock(&self.known).members.places[place].clone();
+        if is_withdrawn {
+            return Err("that address is no longer in use".into());
+        }
+        let url = match is_directory(&name) {
+            true => {
+                gavel_text::read(&Path::new(&name).join(URL_FILE)).map_err(|why| why.to_string())?
+            }
+            false => name,
         };
-        let Clients { credentials, by_place } = &mut *lock(&self.clients);
-        if let Some((_, client)) = by_place[place].as_ref().filter(|(known, _)| *known == url) {
+        let Known { credentials, members } = &mut *lock(&self.known);
+        let kept = &mut members.places[place].client;
+        if let Some(client) = kept.as_ref().filter(|it| it.url() == url.trim()) {
             return Ok(Arc::clone(client));
         }
-        let client = Client::new(&url, credentials).map_err(|why| self.silent(place, &why))?;
-        let client = Arc::new(client.keeping_connections(self.timeout));
-        by_place[place] = Some((url, Arc::clone(&client)));
+        let client = Arc::new(Client::new(&url, credentials)?.keeping_connections(self.timeout));
+        *kept = Some(Arc::clone(&client));
         Ok(client)
     }
 
     fn silent(&self, place: usize, why: &dyn std::fmt::Display) -> Problem {
-        Problem::new(504, "no_answer", format!("No answer from {}: {why}.", self.places[place]))
+        let name = lock(&self.known).members.places[place].name.clone();
+        Problem::new(504, "no_answer", format!("No answer from {name}: {why}."))
     }
 }
 
