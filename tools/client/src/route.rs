@@ -238,6 +238,15 @@ impl Route {
         }
     }
 
+    /// Replaces the nodes. The one tried last and the one to try next stay.
+    pub(crate) fn replace(&mut self, addrs: &[SocketAddr]) {
+        let kept = [self.at, self.named].map(|at| at.map(|at| self.nodes[at].addr));
+        self.nodes.retain(|node| addrs.contains(&node.addr) || kept.contains(&Some(node.addr)));
+        addrs.iter().for_each(|addr| self.add(*addr));
+        [self.at, self.named] =
+            kept.map(|addr| self.nodes.iter().position(|node| Some(node.addr) == addr));
+    }
+
     /// Directs the next attempt to the address that was tried last.
     pub(crate) fn stay(&mut self) {
         self.named = self.at;

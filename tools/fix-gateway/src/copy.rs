@@ -83,17 +83,10 @@ struct AdminApi<'a> {
 }
 
 impl AdminApi<'_> {
-    /// Sends `GET /admin/PATH` to the node with this index in the setting `admin`, or else to any.
+    /// Sends `GET /admin/PATH` to the node with this index in `gateway.nodes`, or else to any.
     fn read<T: DeserializeOwned>(&self, node: Option<usize>, path: &str) -> Result<T, Problem> {
-        let Some(node) = node else { return self.gateway.nodes.read(path) };
-        let silent = |why: &dyn std::fmt::Display| {
-            let place = &self.gateway.settings.keys.admin[node];
-            Problem::new(504, "no_answer", format!("No answer from {place}: {why}."))
-        };
-        let client = self.gateway.nodes.each().nth(node).expect("the node is one of `admin`")?;
-        let response = client.send(&format!("GET /admin/{path}"), &[], "");
-        serde_json::from_value(response.map_err(|why| silent(&why))?.json()?)
-            .map_err(|why| silent(&why))
+        let nodes = &self.gateway.nodes;
+        node.map_or_else(|| nodes.read(path), |node| nodes.read_at(node, path))
     }
 
     fn read_fills(&self, node: Option<usize>, query: &str) -> Result<FixFills, Refusal> {
@@ -104,7 +97,7 @@ impl AdminApi<'_> {
 
 impl Port for AdminApi<'_> {
     fn node_count(&self) -> usize {
-        self.gateway.settings.keys.admin.len()
+        self.gateway.nodes.count()
     }
 
     fn day(&mut self, wants_kept: bool) -> Result<(String, Nanos), Refusal> {

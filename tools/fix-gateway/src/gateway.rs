@@ -2,15 +2,16 @@
 
 use crate::acceptor::Connections;
 use crate::instruments::Listing;
+use crate::members::OrderPorts;
 use crate::message_log::MessageLog;
 use crate::passwords::Passwords;
 use crate::register::Register;
 use crate::sessions::Sessions;
 use crate::settings::{Loaded, Settings};
 use crate::status::Counts;
+use gavel_api::Refusals;
 use gavel_api::nodes::Nodes;
 use gavel_api::tls::ServerTls;
-use gavel_api::{Refusals, lock};
 use gavel_client::{ClientConfig, Key};
 use gavel_fix::Now;
 use gavel_types::{Nanos, SessionUuid};
@@ -43,8 +44,7 @@ pub(crate) struct Gateway {
     pub(crate) log: MessageLog,
     pub(crate) counts: Counts,
     pub(crate) is_stopping: Arc<AtomicBool>,
-    /// The nodes' order ports, that of the last known primary first.
-    order_ports: Mutex<Vec<SocketAddr>>,
+    pub(crate) order_ports: OrderPorts,
     key: Option<Key>,
     origin: Instant,
 }
@@ -65,7 +65,7 @@ impl Gateway {
             log: MessageLog::new(loaded.log_dir, settings.keys.log_keep_days),
             counts: Counts::default(),
             is_stopping: Arc::default(),
-            order_ports: Mutex::new(loaded.nodes),
+            order_ports: OrderPorts::new(loaded.nodes),
             key: loaded.key,
             origin: Instant::now(),
             settings,
@@ -92,21 +92,15 @@ impl Gateway {
 
     /// The client configuration for a binary session at the primary. It retries connecting forever.
     pub(crate) fn client_config(&self, session: SessionUuid) -> ClientConfig {
-        let addrs = lock(&self.order_ports).clone();
-        let usual = ClientConfig::new(addrs[0], session);
+        let usual = ClientConfig::new(SocketAddr::from(([0, 0, 0, 0], 0)), session);
         ClientConfig {
-            addrs,
+            addrs: self.order_ports.addresses(),
             key: self.key.clone(),
             keepalive_ms: KEEPALIVE_MS,
             acknowledged_max: 1,
             give_up_after_ms: u32::MAX,
             ..usual
         }
-    }
-
-    /// Makes new binary sessions try this node first.
-    pub(crate) fn note_primary(&self, primary: SocketAddr) {
-        lock(&self.order_ports).sort_by_key(|port| *port != primary);
     }
 }
 

@@ -7,7 +7,7 @@
 
 use crate::gateway::{Gateway, Trouble};
 use gavel_api::lock;
-use gavel_client::{Client, ClientError, DisconnectReason, Event, NoticeBody};
+use gavel_client::{Client, ClientError, DisconnectReason, Event, Follow, NoticeBody};
 use gavel_fix::Instruments;
 use gavel_types::{AckRule, EstablishmentRejectCode, InstrumentNotice, SessionUuid, SymbolId};
 use std::collections::{HashMap, VecDeque};
@@ -60,8 +60,8 @@ impl Listing {
 /// Follows the instruments for as long as the process runs.
 pub(crate) fn follow(gateway: &Arc<Gateway>) {
     // Wait for the first copy of the register, because instruments have no names before the venue
-    // is founded.
-    while gateway.register.version() == 0 {
+    // is founded. A client also needs an address to begin with.
+    while gateway.register.version() == 0 || gateway.order_ports.addresses().is_empty() {
         std::thread::sleep(RETRY);
     }
     let (mut known, mut trouble, mut nth) = (HashMap::new(), Trouble::default(), 0);
@@ -106,13 +106,14 @@ fn subscribe(
     trouble: &mut Trouble,
 ) -> Result<(), String> {
     let listing = &gateway.listing;
-    let mut client =
-        Client::connect(gateway.client_config(session)).map_err(|it| it.to_string())?;
+    let mut client = Client::connect_following(gateway.client_config(session), Follow::Any)
+        .map_err(|it| it.to_string())?;
     client.require_ack(AckRule::Quorum);
     client.read_notices();
     client.share_session();
-    let mut lost_at = gateway.now().mono;
+    let (mut lost_at, mut ports_seen) = (gateway.now().mono, 0);
     loop {
+        gateway.order_ports.update(&mut client, &mut ports_seen);
         let (mut is_new, mut is_taken) = (false, false);
         let polled = client.poll(&mut |event| match event {
             Event::Established(_) => is_new = true,
@@ -130,7 +131,7 @@ fn subscribe(
         }
         if is_new && client.submit(&gavel_client::Instruments::all(1).subscribe().message()).is_ok()
         {
-            client.address().into_iter().for_each(|primary| gateway.note_primary(primary));
+            gateway.order_ports.note_primary(client.address());
             client.flush();
         }
         while let Some(notice) = client.take_notice() {

@@ -21,6 +21,7 @@ mod copy;
 mod gateway;
 mod instruments;
 mod link;
+mod members;
 mod message_log;
 mod passwords;
 mod register;

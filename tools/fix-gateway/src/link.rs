@@ -7,7 +7,7 @@ use crate::gateway::Gateway;
 use crate::register::Entry;
 use gavel_api::model::FixSession;
 use gavel_client::{
-    Checkpoint, Client, ClientConfig, ClientError, DisconnectReason, Event, LastReport,
+    Checkpoint, Client, ClientConfig, ClientError, DisconnectReason, Event, Follow, LastReport,
 };
 use gavel_fix::driver::{self, BinarySession, Kept, Link};
 use gavel_fix::{Config, Instruments, Numbers, Report, Request, Service, Session, Version};
@@ -27,6 +27,8 @@ pub(crate) struct Binary<'a> {
     gateway: &'a Gateway,
     config: ClientConfig,
     pub(crate) client: Client,
+    /// The version of the gateway's order ports that `client` has.
+    ports_seen: u64,
 }
 
 /// Begins to connect to the primary. `kept` is the session's state from its last connection here.
@@ -46,7 +48,8 @@ pub(crate) fn open<'a>(
         cod_window_ms: window_ms.unwrap_or(0).into(),
         ..gateway.client_config(SessionUuid::of_fix(entry.id))
     };
-    let binary = |last| Ok(Binary { gateway, client: connect(&config, last)?, config });
+    let binary =
+        |last| Ok(Binary { gateway, client: connect(&config, last)?, config, ports_seen: 0 });
     let mut link = Link::new(config_of(gateway, entry), kept, binary)?;
     configure(&mut link.session, gateway, entry);
     Ok(link)
@@ -119,7 +122,8 @@ pub(crate) fn explain(error: ClientError) -> String {
 
 fn connect(config: &ClientConfig, last: LastReport) -> io::Result<Client> {
     let resume = (last.number.0 > 0).then_some(Checkpoint { next_seq: SeqNo(1), last });
-    let mut client = Client::connect(ClientConfig { resume, ..config.clone() })?;
+    let mut client =
+        Client::connect_following(ClientConfig { resume, ..config.clone() }, Follow::Any)?;
     client.require_ack(AckRule::Quorum);
     client.read_notices();
     client.share_session();
@@ -144,6 +148,7 @@ fn translate(event: Event<'_>) -> Option<driver::Event> {
 
 impl BinarySession for Binary<'_> {
     fn poll(&mut self, sink: &mut impl FnMut(driver::Event)) {
+        self.gateway.order_ports.update(&mut self.client, &mut self.ports_seen);
         let polled = self.client.poll(&mut |it| translate(it).into_iter().for_each(&mut *sink));
         if let Err(why) = polled {
             sink(driver::Event::Failed(explain(why)));
@@ -196,6 +201,7 @@ impl BinarySession for Binary<'_> {
     }
 
     fn reconnect(&mut self) -> io::Result<()> {
+        self.config.addrs = self.gateway.order_ports.addresses();
         self.client = connect(&self.config, self.last_report())?;
         Ok(())
     }

@@ -161,7 +161,7 @@ impl Passwords {
     }
 }
 
-/// Exchanges tickets for ever with one node, whose index in the setting `admin` is `place`.
+/// Exchanges tickets for ever with one node, whose index in `gateway.nodes` is `place`.
 /// A node that does not answer is reported by the thread that reads the register.
 pub(crate) fn share(gateway: &Gateway, place: usize) {
     let (own, register) = (&gateway.passwords, &gateway.register);

@@ -6,7 +6,7 @@
 use crate::gateway::{Gateway, event, spawn};
 use crate::reload::{Requests, reload};
 use crate::settings::{DEFAULT_TOML, Settings};
-use crate::{acceptor, instruments, passwords, register, status, visitor};
+use crate::{acceptor, instruments, members, register, status, visitor};
 use anyhow::{Context, Result};
 use gavel_io::replace::{Care, replace};
 use gavel_io::unit_user;
@@ -84,6 +84,9 @@ pub fn serve(args: &ServeArgs) -> Result<()> {
         event(format_args!("{refusal}"));
     }
     if args.check {
+        if loaded.nodes.iter().all(|(_, found)| found.is_empty()) {
+            return Err(settings.refuse("nodes", "has no address", "Check the names"));
+        }
         println!("The configuration is valid.");
         return Ok(());
     }
@@ -145,9 +148,8 @@ fn start(
         spawn(gateway, "fix-metrics", move |it| runtime.block_on(status::serve(it, listener)))?;
     }
     spawn(gateway, "fix-register", register::follow)?;
-    for place in 0..gateway.settings.keys.admin.len() {
-        spawn(gateway, "fix-tickets", move |gateway| passwords::share(gateway, place))?;
-    }
+    spawn(gateway, "fix-members", members::follow)?;
+    spawn(gateway, "fix-names", members::look_up)?;
     spawn(gateway, "fix-instruments", instruments::follow)?;
     spawn(gateway, "fix-visitor", visitor::run)?;
     spawn(gateway, "fix-log", |gateway| {

@@ -4,6 +4,7 @@
 //! or with `allow_plaintext`. `open`, which admits unregistered sessions, needs a loopback address.
 
 use crate::ServeArgs;
+use crate::members::Resolved;
 use crate::passwords::Passwords;
 use anyhow::{Result, anyhow};
 use gavel_api::client::{Client, Credentials};
@@ -92,7 +93,7 @@ pub(crate) struct Settings {
 pub(crate) struct Loaded {
     pub(crate) listen: SocketAddr,
     pub(crate) metrics: Option<SocketAddr>,
-    pub(crate) nodes: Vec<SocketAddr>,
+    pub(crate) nodes: Resolved,
     pub(crate) key: Option<Key>,
     pub(crate) passwords: Passwords,
     pub(crate) credentials: Credentials,
@@ -223,17 +224,19 @@ impl Settings {
         Ok(credentials)
     }
 
-    /// Resolves the nodes' names. One that does not resolve is skipped, since its host may be down.
-    fn nodes(&self) -> Result<Vec<SocketAddr>> {
+    /// Resolves the nodes' names. One may have no address yet, since its host may be down.
+    fn nodes(&self) -> Result<Resolved> {
         let (mut all, fix) = (Vec::new(), "Name each node's order port as HOST:PORT");
         for node in &self.keys.nodes {
+            let mut addresses = Vec::new();
             match node.trim().to_socket_addrs() {
-                Ok(found) => all.extend(found),
+                Ok(found) => addresses.extend(found),
                 Err(why) if why.kind() == std::io::ErrorKind::InvalidInput => {
                     return Err(self.refuse("nodes", &format!("has {node:?}"), fix));
                 }
                 Err(why) => crate::gateway::event(format_args!("{node} has no address: {why}.")),
             }
+            all.push((node.trim().to_owned(), addresses));
         }
         if all.is_empty() { Err(self.refuse("nodes", "has no address", fix)) } else { Ok(all) }
     }

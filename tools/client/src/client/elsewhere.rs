@@ -97,6 +97,16 @@ impl Client {
         Some(std::os::fd::AsRawFd::as_raw_fd(stream))
     }
 
+    /// Replaces the addresses that are tried, up to 31, when the members or their addresses have
+    /// changed. The current connection stays. An empty list changes nothing.
+    pub fn set_addresses(&mut self, addrs: &[SocketAddr]) {
+        if !addrs.is_empty() {
+            self.route.replace(addrs);
+            // The node that is being probed may have left the route.
+            self.elsewhere.visit = None;
+        }
+    }
+
     /// Counts of the probes sent to other nodes while the serving node was silent.
     #[must_use]
     pub fn probes(&self) -> Probes {

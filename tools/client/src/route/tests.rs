@@ -153,3 +153,16 @@ fn the_other_nodes_are_probed_in_turn_while_one_is_silent() {
     alone.next();
     assert_eq!((alone.route.has_others(), beside(&mut alone)), (false, None));
 }
+
+#[test]
+fn addresses_can_be_replaced_any_number_of_times() {
+    let mut trip = Trip::new(3, Follow::Configured);
+    assert_eq!(trip.next(), 1);
+    for port in 4..100 {
+        let here = trip.route.address();
+        trip.route.replace(&[node(port)]);
+        assert_eq!(trip.route.address(), here);
+        trip.lose(DisconnectReason::PeerClosed);
+        assert_eq!(trip.next(), port);
+    }
+}
