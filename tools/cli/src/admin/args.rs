@@ -18,7 +18,7 @@ pub(crate) struct Connection {
     pub(crate) json: bool,
 }
 
-#[derive(Debug, Default, clap::Args)]
+#[derive(Clone, Debug, Default, clap::Args)]
 pub(crate) struct UserArgs {
     /// A file with a user's token.
     #[arg(long, value_name = "FILE")]

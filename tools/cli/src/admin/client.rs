@@ -4,7 +4,7 @@ use super::args::{ChangeArgs, Connection, UserArgs};
 use crate::pause::pause;
 use anyhow::{Context, Result, anyhow, ensure};
 use gavel_api::client::{Client, Credentials, encode};
-use gavel_api::nodes::{Nodes, is_directory};
+use gavel_api::nodes::{Nodes, SURVEY_EVERY, is_directory};
 use gavel_api::{Problem, URL_FILE};
 use serde_json::Value;
 use std::path::Path;
@@ -80,6 +80,11 @@ impl Node {
         Some(Self { client: self.all.as_ref()?.primary()?, ..self.clone() })
     }
 
+    /// The primary or any other node that answers, if `--admin` lists several.
+    pub(super) fn substitute(&self) -> Option<Self> {
+        Some(Self { client: self.all.as_ref()?.primary_or_any().ok()?, ..self.clone() })
+    }
+
     /// Sends one request. A refusal is an error of type [`Problem`].
     pub(super) fn call(
         &self,
@@ -136,6 +141,29 @@ impl Node {
             None => Ok(answer["result"].take()),
         }
     }
+}
+
+/// Starts a thread that follows the members of the cluster at these places until the process ends.
+pub(super) fn follow_members(places: Vec<Option<String>>, user: &UserArgs) -> Result<Arc<Nodes>> {
+    let name = |place: Option<String>| match place {
+        Some(dir) if Path::new(&dir).is_dir() => Ok(format!("{dir}/")),
+        Some(url) => Ok(url),
+        None => url_at(None),
+    };
+    let names = places.into_iter().map(name).collect::<Result<_>>()?;
+    let nodes = Arc::new(Nodes::new(names, user.credentials()?, QUICK));
+    let (surveyed, user) = (Arc::clone(&nodes), user.clone());
+    std::thread::spawn(move || {
+        loop {
+            surveyed.survey();
+            pause(SURVEY_EVERY);
+            // A token or a certificate may have been renewed.
+            if let Ok(credentials) = user.credentials() {
+                surveyed.set_credentials(credentials);
+            }
+        }
+    });
+    Ok(nodes)
 }
 
 /// The admin URL for a place, which is a URL or a data directory. `None` means the default node.

@@ -41,10 +41,13 @@ pub(super) fn run(node: &Node) -> Result<Outcome> {
 fn watch(node: &Node, is_over: &AtomicBool) -> Result<()> {
     execute!(stdout(), EnterAlternateScreen, DisableLineWrap, Hide)?;
     let (mut lines, mut due, mut scroll) = (Vec::new(), Instant::now(), 0_usize);
-    let mut chosen = 0;
+    let (mut node, mut chosen) = (node.clone(), 0);
     while !is_over.load(Ordering::Relaxed) {
         if Instant::now() >= due {
-            lines = fetch(node, &mut chosen).unwrap_or_else(|error| {
+            lines = fetch(&node, &mut chosen).unwrap_or_else(|error| {
+                if let Some(other) = node.substitute() {
+                    node = other;
+                }
                 vec![screen::banner("NO STATUS", Color::Red, &format!("{error:#}"))]
             });
             due = Instant::now() + REFRESH;

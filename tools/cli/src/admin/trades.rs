@@ -5,7 +5,7 @@
 //! Limits: one page in memory.
 
 use super::args::{ChangeArgs, UserArgs};
-use super::client::Node;
+use super::client::{Node, follow_members};
 use super::{post, refused};
 use crate::archive;
 use crate::outcome::Outcome;
@@ -14,10 +14,12 @@ use anyhow::{Error, Result, anyhow, ensure};
 use gavel_api::Problem;
 use gavel_api::client::{Page, encode};
 use gavel_api::model::{Consistency, Export, RowFormat, TradeQuery};
+use gavel_api::nodes::Nodes;
 use gavel_text::printable;
 use serde_json::json;
 use std::io::Write;
 use std::path::PathBuf;
+use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 /// The pause between two requests of `--follow`.
@@ -131,7 +133,7 @@ pub(crate) fn run(verb: &TradeVerb) -> Result<Outcome> {
         TradeVerb::Positions { by, .. } => (format!("{first}&by={by}"), None),
         _ => (first, None),
     };
-    Reader::new(args, name, follows).print(first)
+    Reader::new(args, name, follows)?.print(first)
 }
 
 fn parameter(name: &str, value: &Option<String>) -> String {
@@ -159,13 +161,14 @@ impl ExportArgs {
         }
     }
 
-    /// The nodes of `--admin`, or else of $GAVEL_ADMIN.
-    fn places(&self) -> Vec<String> {
+    /// The nodes of `--admin`, or else of $GAVEL_ADMIN. `None` means the default node.
+    fn places(&self) -> Vec<Option<String>> {
         match std::env::var("GAVEL_ADMIN") {
             Ok(list) if self.admin.is_empty() => {
-                list.split(',').map(|it| it.trim().into()).collect()
+                list.split(',').map(|it| Some(it.trim().into())).collect()
             }
-            _ => self.admin.clone(),
+            _ if self.admin.is_empty() => vec![None],
+            _ => self.admin.iter().cloned().map(Some).collect(),
         }
     }
 
@@ -184,7 +187,9 @@ struct Reader<'a> {
     field: &'static str,
     /// With `--follow`: the URL path that polls for new trades, without its `after` parameter.
     follows: Option<String>,
-    /// The index, in the list of `--admin`, of the node that answered last.
+    /// With `--follow`: the nodes of `--admin`, and then the cluster's other members.
+    members: Option<Arc<Nodes>>,
+    /// The index, in [`Self::places`], of the node that answered last.
     nth: usize,
     pages: u64,
     has_rows: bool,
@@ -193,8 +198,18 @@ struct Reader<'a> {
 }
 
 impl<'a> Reader<'a> {
-    fn new(args: &'a ExportArgs, field: &'static str, follows: Option<String>) -> Self {
-        Self { args, field, follows, nth: 0, pages: 0, has_rows: false, missing: Vec::new() }
+    fn new(args: &'a ExportArgs, field: &'static str, follows: Option<String>) -> Result<Self> {
+        let members = follows.is_some().then(|| follow_members(args.places(), &args.user));
+        let (members, missing) = (members.transpose()?, Vec::new());
+        Ok(Self { args, field, follows, members, nth: 0, pages: 0, has_rows: false, missing })
+    }
+
+    /// The nodes to ask now; at least one.
+    fn places(&self) -> Vec<Option<String>> {
+        let given = self.args.places();
+        let Some(members) = &self.members else { return given };
+        let places = members.places().into_iter();
+        places.map(|(at, url)| given.get(at).cloned().unwrap_or(Some(url))).collect()
     }
 
     fn print(mut self, mut path: String) -> Result<Outcome> {
@@ -248,16 +263,26 @@ impl<'a> Reader<'a> {
 
     /// Gets a page from any node. Retries temporary failures: with `--follow`, without a deadline.
     fn fetch(&mut self, path: &str) -> Result<Page> {
-        let (nodes, mut has_told) = (self.args.places().len().max(1), false);
+        let (given, mut has_told) = (self.args.places(), false);
         let deadline = Instant::now() + PATIENCE[usize::from(self.pages > 0)];
         loop {
-            let mut errors = Vec::new();
-            for _ in 0..nodes {
-                match self.ask(path) {
+            let (places, mut errors, mut unreached) = (self.places(), Vec::new(), Vec::new());
+            for _ in 0..places.len() {
+                self.nth %= places.len();
+                let place = &places[self.nth];
+                match self.ask(place.clone(), path) {
                     Ok(page) => return Ok(page),
-                    Err(error) => errors.push(error),
+                    Err(error) if given.contains(place) || error.is::<Problem>() => {
+                        errors.push(error)
+                    }
+                    Err(error) => unreached.push(error),
                 }
-                self.nth = (self.nth + 1) % nodes;
+                self.nth += 1;
+            }
+            // A member that was not given may be out of reach for good. Its silence is no reason
+            // to wait once another node has refused.
+            if errors.is_empty() {
+                errors = unreached;
             }
             let status = |error: &Error| error.downcast_ref::<Problem>().map(|it| it.status);
             // Retry silent nodes only after the first page: before it, a wrong address is likelier.
@@ -276,10 +301,9 @@ impl<'a> Reader<'a> {
         }
     }
 
-    /// Gets a page from the node `self.nth`. Looks its URL up anew, since a restart may change it.
-    fn ask(&self, path: &str) -> Result<Page> {
+    /// Gets a page from one node. Looks its URL up anew, since a restart may change it.
+    fn ask(&self, place: Option<String>, path: &str) -> Result<Page> {
         let timeout = if self.follows.is_some() { FOLLOW_TIMEOUT } else { EXPORT_TIMEOUT };
-        let place = self.args.places().get(self.nth).cloned();
         if self.follows.is_none() && self.nth + 1 < self.args.places().len() {
             // A page may take minutes, so first check with a quick request that the node is not
             // frozen.

@@ -98,6 +98,8 @@ pub(super) fn register(args: &RegisterArgs) -> Result<Outcome> {
                 while let Err(error) = keep_listed(&mut directory, args, node, is_over) {
                     eprintln!("gavel: {node} is not registered: {error}");
                     pause(Duration::from_secs(1));
+                    // A new client looks the names of the endpoints up again.
+                    directory = args.connection.client().unwrap_or(directory);
                 }
             });
         }

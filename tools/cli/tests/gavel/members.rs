@@ -1,15 +1,19 @@
 //! Members of a cluster of real processes join and leave while a client trades.
 
-use crate::fix::one_node;
+use crate::fix::{PASSWORD, one_node, run};
+use crate::fix_firm::Firm;
 use crate::rule::{WITHIN, binary, cluster, connect, leader, status, submit, trade, wait};
+use crate::trades::Follower;
 use crate::venue::Venue;
 use crate::{gavel, gavel_json, place};
 use gavel_client::{Client, Event};
+use gavel_lab::gateways::PrivateGateways;
 use gavel_lab::node::{PrivateNode, Setup};
 use gavel_node::control::{Request, ask};
 use serde_json::Value;
 use std::net::SocketAddr;
 use std::path::Path;
+use std::process::Command;
 use std::sync::mpsc::{RecvTimeoutError, channel};
 use std::time::Duration;
 
@@ -168,4 +172,46 @@ fn a_node_that_is_added_with_a_mistyped_order_address_says_so() {
     let found = wait("node 2 warns", &mut || finding(2));
     assert!(found["summary"].as_str().unwrap().contains("127.0.0.1:9,"), "{found}");
     assert_eq!(finding(1), None);
+}
+
+#[test]
+fn a_gateway_and_a_follower_of_trades_go_on_when_the_only_node_that_they_were_given_is_replaced() {
+    let venue = Venue::new();
+    let (dir, mut old) = (venue.path(""), one_node(&venue));
+    let gateways = PrivateGateways::start(&binary(), &old, None).unwrap();
+    std::fs::write(venue.path("password"), "open sesame").unwrap();
+    run(&venue, "fix add FILLS --drop-copy fills --password-file password");
+    let mut follow = Command::new(binary());
+    // With --stale, a removed node would go on answering that nothing is new.
+    follow.current_dir(&dir).args("venue trades --follow --stale --admin nodes/node-1".split(' '));
+    let out = std::fs::File::create(venue.path("out")).unwrap();
+    let _follower = Follower(follow.stdout(out).spawn().unwrap());
+    let followed = || std::fs::read_to_string(venue.path("out")).unwrap().lines().count();
+    wait("the header is printed", &mut || (followed() == 1).then_some(()));
+    let [mut seller, mut buyer, mut fills] = ["S", "B", "FILLS"].map(Firm::new);
+    let at = gateways.0[0].fix;
+    seller.log_on(at, "");
+    seller.order("11=ask|54=2|38=10|44=10");
+    seller.next().has("150=0");
+
+    let (_second, options) = newcomer(&dir, 2);
+    operate(&dir, &format!("add nodes 2 {options} --wait 10"));
+    wait("node 1 names the admin API of a standby", &mut || {
+        let status = venue.attempt("status --admin nodes/node-1").1;
+        status["replication"]["members"][1]["admin_url"].is_string().then_some(())
+    });
+    operate(&dir, "remove nodes 1 --wait 10");
+    // A Logon needs the confirmation of a member's admin API.
+    fills.log_on(at, PASSWORD);
+    buyer.log_on(at, "");
+    for qty in [1_usize, 2] {
+        if qty == 2 {
+            old.kill(old.addrs()[0]).unwrap();
+        }
+        buyer.order(&format!("11=bid-{qty}|54=1|38={qty}|44=10"));
+        for report in [seller.next(), fills.next(), fills.next()] {
+            report.has(&format!("150=F|32={qty}"));
+        }
+        wait("the trade is followed", &mut || (followed() == 1 + qty).then_some(()));
+    }
 }

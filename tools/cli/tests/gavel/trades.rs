@@ -7,7 +7,7 @@ use std::fs::{self, File};
 use std::path::Path;
 use std::process::{Child, Command};
 
-struct Follower(Child);
+pub(crate) struct Follower(pub(crate) Child);
 
 impl Drop for Follower {
     fn drop(&mut self) {

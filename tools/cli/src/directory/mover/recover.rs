@@ -72,6 +72,12 @@ fn follow(connection: &Connection, args: &MoverArgs, directory: &mut Directory) 
         loop {
             settling.retain(|_, thread| !thread.is_finished());
             let symbols = directory.moving_symbols().map_err(|error| back_off(error.into()));
+            // A new client looks the names of the endpoints up again.
+            if symbols.is_err()
+                && let Ok(client) = connection.client()
+            {
+                *directory = client;
+            }
             for symbol in symbols.unwrap_or_default() {
                 if settling.len() < SETTLING_MAX
                     && !settling.contains_key(&symbol)
