@@ -85,7 +85,10 @@ impl Nodes {
     pub fn set_credentials(&self, credentials: Credentials) {
         let mut known = lock(&self.known);
         known.credentials = credentials;
-        known.members.places.iter_mut().for_each(|place| place.client = None);
+        let old: Vec<_> = known.members.places.iter_mut().map(|it| it.client.take()).collect();
+        // Dropping a client waits for its name look-ups, so the lock is released first.
+        drop(known);
+        drop(old);
     }
 
     /// The number of places: the given ones, and then those that surveys have added. A place keeps

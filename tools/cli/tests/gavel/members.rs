@@ -200,6 +200,10 @@ fn a_gateway_and_a_follower_of_trades_go_on_when_the_only_node_that_they_were_gi
         let status = venue.attempt("status --admin nodes/node-1").1;
         status["replication"]["members"][1]["admin_url"].is_string().then_some(())
     });
+    wait("the gateway knows node 2", &mut || {
+        let events = std::fs::read_to_string(gateways.0[0].events()).ok()?;
+        events.contains("also uses the member").then_some(())
+    });
     operate(&dir, "remove nodes 1 --wait 10");
     // A Logon needs the confirmation of a member's admin API.
     fills.log_on(at, PASSWORD);
