@@ -1,14 +1,19 @@
 //! One call of etcd's API, over gRPC or JSON: requests in, frames of response messages out.
 
 use crate::access::Caller;
+use crate::grpc::status_of;
 use crate::hub::Hub;
 use crate::port::{Framing, Port};
 use crate::{concurrency, maintenance, probes};
 use gavel_directory::Error;
 use gavel_directory::protocol::{Call, Method};
+use std::pin::Pin;
 use std::rc::Rc;
 use std::task::{Context, Poll};
+use std::time::Duration;
 use tokio::task::{JoinHandle, spawn_local};
+use tokio::time::{Sleep, sleep};
+use tonic::Status;
 
 /// A stream takes no further requests while so many bytes of its responses are unread.
 const BACKLOG_BYTES_MAX: usize = 1 << 20;
@@ -34,6 +39,7 @@ pub(crate) struct Exchange {
     is_input_over: bool,
     /// Runs a call that takes several steps.
     task: Option<JoinHandle<()>>,
+    deadline: Option<Pin<Box<Sleep>>>,
 }
 
 impl Exchange {
@@ -43,6 +49,7 @@ impl Exchange {
         method: &Method,
         caller: Caller,
         needs_leader: bool,
+        timeout: Option<Duration>,
     ) -> Result<Self, Error> {
         let shape = match method.json_path {
             "watch" => Shape::Endless,
@@ -62,7 +69,8 @@ impl Exchange {
         if needs_leader || may_last {
             port.describe(needs_leader, may_last);
         }
-        Ok(Self { port, shape, requests: 0, is_input_over: false, task: None })
+        let deadline = timeout.map(|it| Box::pin(sleep(it)));
+        Ok(Self { port, shape, requests: 0, is_input_over: false, task: None, deadline })
     }
 
     pub(crate) fn is_stream(&self) -> bool {
@@ -107,7 +115,22 @@ impl Exchange {
     }
 
     /// The next whole frames; None when the call is complete.
-    pub(crate) fn poll_output(&self, cx: &Context<'_>) -> Poll<Result<Option<Vec<u8>>, Error>> {
+    pub(crate) fn poll_output(
+        &mut self,
+        cx: &mut Context<'_>,
+    ) -> Poll<Result<Option<Vec<u8>>, Status>> {
+        let output = self.poll_frames(cx);
+        // A busy stream may always have output, so its deadline comes first. A single response is
+        // still passed on, because it may grant a lock.
+        if (output.is_pending() || self.is_stream())
+            && self.deadline.as_mut().is_some_and(|it| it.as_mut().poll(cx).is_ready())
+        {
+            return Poll::Ready(Err(Status::deadline_exceeded("context deadline exceeded")));
+        }
+        output.map_err(status_of)
+    }
+
+    fn poll_frames(&self, cx: &Context<'_>) -> Poll<Result<Option<Vec<u8>>, Error>> {
         match self.port.poll_take(cx) {
             Poll::Pending
                 if self.is_input_over

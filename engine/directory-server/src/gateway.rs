@@ -37,6 +37,12 @@ impl From<Error> for Refusal {
     }
 }
 
+impl From<tonic::Status> for Refusal {
+    fn from(status: tonic::Status) -> Self {
+        Self(status.code() as u16, status.message().into())
+    }
+}
+
 impl Refusal {
     pub(crate) fn invalid(what: impl ToString) -> Self {
         Self(Error::Malformed.grpc_code(), what.to_string())
@@ -45,6 +51,7 @@ impl Refusal {
     pub(crate) fn status(&self) -> StatusCode {
         match self.0 {
             3 | 9 | 11 => StatusCode::BAD_REQUEST,
+            4 => StatusCode::GATEWAY_TIMEOUT,
             5 => StatusCode::NOT_FOUND,
             7 => StatusCode::FORBIDDEN,
             8 => StatusCode::TOO_MANY_REQUESTS,
@@ -85,7 +92,10 @@ impl JsonCall {
     }
 
     /// Polls for the next line of the response; `None` when the call is complete.
-    pub(crate) fn poll_line(&mut self, cx: &Context<'_>) -> Poll<Result<Option<String>, Refusal>> {
+    pub(crate) fn poll_line(
+        &mut self,
+        cx: &mut Context<'_>,
+    ) -> Poll<Result<Option<String>, Refusal>> {
         if self.lines.is_empty() {
             let bytes = ready!(self.exchange.poll_output(cx))?.unwrap_or_default();
             let (mut rest, fields) = (&bytes[..], json::fields_of(Reply::descriptors(), self.tag));

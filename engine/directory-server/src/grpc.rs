@@ -23,7 +23,6 @@ use std::rc::Rc;
 use std::sync::Arc;
 use std::task::{Context, Poll, ready};
 use std::time::Duration;
-use tokio::time::{Instant, Sleep, sleep_until};
 use tonic::codec::{BufferSettings, CompressionEncoding, DecodeBuf, Decoder};
 use tonic::codec::{EncodeBody, EncodeBuf, Encoder};
 use tonic::{Code, Status, Streaming};
@@ -33,6 +32,8 @@ static GRPC_ENCODING: HeaderName = HeaderName::from_static("grpc-encoding");
 static GRPC_MESSAGE: HeaderName = HeaderName::from_static("grpc-message");
 static GRPC_TIMEOUT: HeaderName = HeaderName::from_static("grpc-timeout");
 static HAS_LEADER: HeaderName = HeaderName::from_static("hasleader");
+/// Most digits that gRPC allows in a timeout.
+const TIMEOUT_DIGITS_MAX: usize = 8;
 /// tonic's buffers begin small, because every call allocates two.
 const BUFFER_BYTES: usize = 256;
 /// Messages that are ready together are sent in one batch, up to this size.
@@ -48,7 +49,7 @@ pub(crate) fn concerns(request: &Request<Received>) -> bool {
         || METHODS.iter().any(|it| it.grpc_path == request.uri().path())
 }
 
-fn status_of(error: Error) -> Status {
+pub(crate) fn status_of(error: Error) -> Status {
     Status::new(Code::from_i32(error.grpc_code().into()), error.text())
 }
 
@@ -102,17 +103,17 @@ pub(crate) fn begin(
         refusal(status_of(if is_auth { Error::UsersAreConfigured } else { Error::Unimplemented }))
     })?;
     let encoding = encoding(headers).map_err(refusal)?;
-    let deadline = deadline(headers).map_err(refusal)?.map(|at| Box::pin(sleep_until(at)));
+    let timeout = timeout(headers, TIMEOUT_DIGITS_MAX).map_err(refusal)?;
     let needs_leader = headers.get(&HAS_LEADER).is_some_and(|value| value == "true");
     let caller = hub.access.borrow().caller(peer, Credential::of(headers));
-    let exchange = Exchange::new(hub, method, caller, needs_leader);
+    let exchange = Exchange::new(hub, method, caller, needs_leader, timeout);
     let exchange = exchange.map_err(|error| refusal(status_of(error)))?;
     let partial = Arc::new(hub.partial());
     let decoder = Calls { tag: method.tag, partial: Arc::clone(&partial) };
     let body = Counted { body, partial };
     let requests = Streaming::new_request(decoder, body, encoding, Some(FRAME_BYTES_MAX));
     let (requests, ready) = (Some(requests), Bytes::new());
-    Ok(Box::new(Responses { exchange, requests, only: None, first: None, ready, deadline }))
+    Ok(Box::new(Responses { exchange, requests, only: None, first: None, ready }))
 }
 
 /// Waits for the first message, so that an early refusal needs no body.
@@ -138,23 +139,23 @@ fn encoding(headers: &HeaderMap) -> Result<Option<CompressionEncoding>, Status> 
     }
 }
 
-fn deadline(headers: &HeaderMap) -> Result<Option<Instant>, Status> {
+/// The time that the header `grpc-timeout` gives a call, if the request has that header.
+pub(crate) fn timeout(headers: &HeaderMap, digits_max: usize) -> Result<Option<Duration>, Status> {
     let Some(value) = headers.get(&GRPC_TIMEOUT) else { return Ok(None) };
     let timeout = value.as_bytes().split_last().and_then(|(unit, digits)| {
-        let count: u32 = str::from_utf8(digits).ok().filter(|it| it.len() <= 8)?.parse().ok()?;
-        let unit = match unit {
-            b'H' => Duration::from_secs(3_600),
-            b'M' => Duration::from_secs(60),
-            b'S' => Duration::from_secs(1),
-            b'm' => Duration::from_millis(1),
-            b'u' => Duration::from_micros(1),
-            b'n' => Duration::from_nanos(1),
+        let digits = str::from_utf8(digits).ok().filter(|it| it.len() <= digits_max)?;
+        let unit_ns: u64 = match unit {
+            b'H' => 3_600_000_000_000,
+            b'M' => 60_000_000_000,
+            b'S' => 1_000_000_000,
+            b'm' => 1_000_000,
+            b'u' => 1_000,
+            b'n' => 1,
             _ => return None,
         };
-        unit.checked_mul(count)
+        Some(Duration::from_nanos(unit_ns.saturating_mul(digits.parse().ok()?)))
     });
-    let timeout = timeout.ok_or_else(|| Status::internal("malformed grpc-timeout"))?;
-    Ok(Instant::now().checked_add(timeout))
+    timeout.map(Some).ok_or_else(|| Status::internal("malformed grpc-timeout"))
 }
 
 /// The response messages of a call. Polling it also takes the call's requests.
@@ -168,7 +169,6 @@ pub(crate) struct Responses {
     first: Option<Bytes>,
     /// Frames from the exchange that are not passed on yet.
     ready: Bytes,
-    deadline: Option<Pin<Box<Sleep>>>,
 }
 
 impl Responses {
@@ -207,16 +207,10 @@ impl Stream for Responses {
             self.receive(next)?;
         }
         if self.ready.is_empty() {
-            match self.exchange.poll_output(cx).map_err(status_of)? {
-                Poll::Ready(Some(frames)) => self.ready = frames.into(),
-                Poll::Ready(None) => return Poll::Ready(None),
-                Poll::Pending => {
-                    let Some(deadline) = &mut self.deadline else { return Poll::Pending };
-                    ready!(deadline.as_mut().poll(cx));
-                    let passed = Status::deadline_exceeded("context deadline exceeded");
-                    return Poll::Ready(Some(Err(passed)));
-                }
-            }
+            let Some(frames) = ready!(self.exchange.poll_output(cx))? else {
+                return Poll::Ready(None);
+            };
+            self.ready = frames.into();
         }
         let len = self.ready.get_u32_le() as usize;
         Poll::Ready(Some(Ok(self.ready.split_to(len))))

@@ -8,7 +8,7 @@ use crate::gateway::{self, JsonCall, Refusal};
 use crate::hub::{Hub, race};
 use crate::listen::{Connection, GREETING};
 use crate::maintenance::{CLUSTER_VERSION, VERSION};
-use crate::{metrics, probes};
+use crate::{grpc, metrics, probes};
 use gavel_directory::Error;
 use gavel_directory::protocol::{METHODS, Method};
 use hyper::body::{Body, Bytes, Frame, SizeHint};
@@ -138,7 +138,12 @@ async fn call<B: Input>(
     let headers = request.headers();
     let needs_leader = headers.get("grpc-metadata-hasleader").is_some_and(|value| value == "true");
     let caller = hub.access.borrow().caller(peer, Credential::of(headers));
-    let call = match Exchange::new(hub, method, caller, needs_leader) {
+    // Over JSON, a timeout may have any number of digits, and zero means no deadline.
+    let timeout = match grpc::timeout(headers, usize::MAX) {
+        Ok(timeout) => timeout.filter(|it| !it.is_zero()),
+        Err(status) => return refuse(&Refusal::invalid(status.message()), request.into_body()),
+    };
+    let call = match Exchange::new(hub, method, caller, needs_leader, timeout) {
         Ok(exchange) => JsonCall::new(hub, exchange, method.tag),
         Err(error) => return refuse(&error.into(), request.into_body()),
     };

@@ -164,6 +164,31 @@ fn a_watch_over_a_websocket_has_one_message_a_frame_and_no_history_from_a_negati
 }
 
 #[test]
+fn a_json_call_ends_at_its_deadline_and_its_candidate_leaves_the_queue() {
+    let (_dir, cluster) = start(1);
+    let (node, mut directory) = (cluster.nodes[0].addr(), client(&cluster.endpoints()));
+    let post = |path: &str, timeout: &str, body: &str| {
+        let (mut stream, mut answer) = (TcpStream::connect(node).unwrap(), String::new());
+        stream.set_read_timeout(Some(TIMEOUT)).unwrap();
+        let headers = format!("Grpc-Timeout: {timeout}\r\nContent-Length: {}", body.len());
+        let request = format!("POST /v3/{path} HTTP/1.0\r\n{headers}\r\n\r\n{body}");
+        stream.write_all(request.as_bytes()).unwrap();
+        stream.read_to_string(&mut answer).unwrap();
+        answer
+    };
+    let [holder, waiter] = [(); 2].map(|()| directory.grant(10 * TIMEOUT).unwrap());
+    // The lock's name is "job" in base64.
+    let lock = |lease: i64| format!(r#"{{"name":"am9i","lease":"{lease}"}}"#);
+    assert_eq!(&post("lock/lock", "60000000000n", &lock(holder))[9..12], "200");
+    assert_eq!(&post("lock/lock", "200m", &lock(waiter))[9..12], "504");
+    let key = format!("job/{waiter:x}");
+    until("the candidate leaves", || directory.get(&key).unwrap().is_none().then_some(()));
+    let watched = post("watch", "100m", r#"{"create_request":{"key":"aw=="}}"#);
+    assert!(watched.contains("context deadline exceeded"), "{watched}");
+    assert_eq!(&post("kv/range", "soon", r#"{"key":"aw=="}"#)[9..12], "400");
+}
+
+#[test]
 fn probes_answer_as_etcds_do() {
     let (_dir, cluster) = start(1);
     let get = |path: &str| http(cluster.nodes[0].addr(), &format!("GET {path}"), "");
