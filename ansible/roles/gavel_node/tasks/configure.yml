@@ -8,6 +8,15 @@
     mode: "0700"
   when: not gavel_host.running
 
+- name: Look at the folder of the order archive
+  ansible.builtin.stat:
+    path: "{{ gavel_node_settings.archive.dir }}"
+    follow: true
+  register: gavel_node_archive_folder
+  when: gavel_node_settings.archive.dir | default('') != ''
+
+# A folder that members share through its group keeps its owner and mode. Otherwise the hosts would
+# take it from each other, and a file server may refuse root the change.
 - name: Create the folder of the order archive
   ansible.builtin.file:
     path: "{{ gavel_node_settings.archive.dir }}"
@@ -15,7 +24,9 @@
     owner: gavel
     group: gavel
     mode: "0750"
-  when: gavel_node_settings.archive.dir | default('') != ''
+  when:
+    - gavel_node_settings.archive.dir | default('') != ''
+    - gavel_node_archive_folder.stat.mode | default('') is not match('[23].7')
 
 - name: Write the secrets
   ansible.builtin.copy:

@@ -3,13 +3,14 @@
 //!
 //! ```text
 //! FOLDER/000000012/000000012345.gva    file 12,345; a thousand files share a subfolder
-//! FOLDER/draft-DISK-NONCE              a file that a node is still writing
+//! FOLDER/draft-DISK-NONCE              a file or subfolder that a node is still making
 //! FOLDER/pruned                        the number of the first file that is kept
 //! DATA/archive.head                    the memo
 //! ```
 //!
 //! Invariants: a file is never replaced or written to once it has its name. Nothing stays open
-//! between two files, so a folder may be mounted again.
+//! between two files, so a folder may be mounted again. If the folder's group may write to it,
+//! that group can use every file and subfolder, whichever user has made it.
 //! Not here: what the files hold (gavel-pipeline).
 
 use gavel_contract::{StoreFault, StoreFaultKind};
@@ -17,11 +18,11 @@ use gavel_io::files::read_at;
 use gavel_io::replace::{Care, replace};
 use gavel_io::write_back::WriteBack;
 use gavel_pipeline::archive::{ArchiveFiles, ArchiveFolder, ChainHash, Hash};
-use rustix::fs::{CWD, RenameFlags, renameat_with};
+use rustix::fs::{CWD, OFlags, RenameFlags, renameat_with};
 use sha2::Digest;
-use std::fs::{self, DirBuilder, File};
+use std::fs::{self, DirBuilder, File, Permissions};
 use std::io::{self, ErrorKind};
-use std::os::unix::fs::{DirBuilderExt, OpenOptionsExt};
+use std::os::unix::fs::{DirBuilderExt, MetadataExt, OpenOptionsExt, PermissionsExt, fchown};
 use std::path::{Path, PathBuf};
 use std::time::SystemTime;
 
@@ -76,6 +77,63 @@ impl Folder {
         found.retain(|number| number / FILES_PER_SUBFOLDER == subfolder);
         Ok(found)
     }
+
+    /// The folder's group, if that may write to it. Members that are different users need this.
+    fn writing_group(&self) -> Option<u32> {
+        fs::metadata(&self.0).ok().filter(|it| it.mode() & 0o020 != 0).map(|it| it.gid())
+    }
+
+    /// Lets the [writing group](Self::writing_group) read a file, or write to a subfolder.
+    pub(super) fn share(&self, path: &Path) {
+        if let Some(group) = self.writing_group() {
+            // Ignore a failure: some file systems have no modes, and a member that is locked out
+            // reports that itself.
+            let _ = open_to_group(path, group);
+        }
+    }
+
+    /// Shares the newest subfolder and its files, which an earlier release may have made private.
+    fn share_newest(&self) {
+        let Some(newest) = self.subfolders().unwrap_or_default().pop() else { return };
+        for number in self.files(newest).unwrap_or_default() {
+            self.share(&self.path(number));
+        }
+        self.share(&self.subfolder(newest * FILES_PER_SUBFOLDER));
+    }
+
+    /// Makes a subfolder if it is missing. A shared one is prepared under the name `draft`, so that
+    /// a crash cannot leave one that locks the other members out.
+    fn make_subfolder(&self, subfolder: &Path, draft: &Path) -> io::Result<()> {
+        let make = |path: &Path| DirBuilder::new().recursive(true).mode(0o750).create(path);
+        if !subfolder.is_dir() && self.writing_group().is_some() {
+            make(draft)?;
+            self.share(draft);
+            // On NFS only a plain rename moves a folder. That replaces no folder that has files.
+            let named = name_once(draft, subfolder).or_else(|error| {
+                if subfolder.is_dir() { Err(error) } else { fs::rename(draft, subfolder) }
+            });
+            if named.is_err() {
+                fs::remove_dir(draft)?;
+            }
+        }
+        make(subfolder)
+    }
+}
+
+fn open_to_group(path: &Path, group: u32) -> io::Result<()> {
+    let file =
+        File::options().read(true).custom_flags(OFlags::NOFOLLOW.bits() as i32).open(path)?;
+    let found = file.metadata()?;
+    if found.gid() != group {
+        fchown(&file, None, Some(group))?;
+    }
+    let rights = if found.is_dir() { 0o070 } else { 0o040 };
+    if found.mode() & rights == rights {
+        return Ok(());
+    }
+    // The systemd unit forbids a mode with the set-group-ID bit. A subfolder does not need that
+    // bit, because its files get their group as drafts in the folder above.
+    file.set_permissions(Permissions::from_mode((found.mode() & 0o777) | rights))
 }
 
 /// The numbers in those file names of a directory that have the given count of digits and the given
@@ -132,7 +190,7 @@ impl OwnFolder {
         Self { folder, memo: data.join(MEMO), prefix, draft: None, is_swept: false }
     }
 
-    /// Makes the folder if it is missing, and removes this node's old drafts.
+    /// Makes the folder if it is missing, removes this node's old drafts, and shares its files.
     fn sweep(&self) -> io::Result<()> {
         let root = &self.folder.0;
         if !root.is_dir() {
@@ -143,7 +201,10 @@ impl OwnFolder {
         for entry in entries.filter(|it| it.file_name().to_string_lossy().starts_with(&self.prefix))
         {
             // Ignore a failure: a leftover draft only wastes space.
-            let _ = fs::remove_file(entry.path());
+            let _ = fs::remove_file(entry.path()).or_else(|_| fs::remove_dir(entry.path()));
+        }
+        if self.folder.writing_group().is_some() {
+            self.folder.share_newest();
         }
         Ok(())
     }
@@ -172,6 +233,7 @@ impl ArchiveFolder for OwnFolder {
         let path = root.join(format!("{}{nonce:x}", self.prefix));
         let file = File::options().write(true).create_new(true).mode(0o440).open(&path);
         self.is_swept = file.is_ok();
+        self.folder.share(&path);
         self.draft = Some((path, WriteBack::new(file.map_err(fault("writing to", root))?, 0)));
         Ok(())
     }
@@ -186,7 +248,7 @@ impl ArchiveFolder for OwnFolder {
         let (subfolder, path) = (self.folder.subfolder(number), self.folder.path(number));
         let named = file.sync().and_then(|()| {
             drop(file);
-            DirBuilder::new().recursive(true).mode(0o750).create(subfolder)?;
+            self.folder.make_subfolder(&subfolder, &draft.with_extension("folder"))?;
             name_once(&draft, &path)
         });
         // Ignore a failure: if the draft was renamed, there is nothing to remove.

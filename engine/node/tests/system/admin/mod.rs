@@ -5,6 +5,7 @@ mod bypass;
 mod certificates;
 mod feed;
 mod foreign;
+mod hosts;
 mod requests;
 mod roles;
 mod shares;

@@ -50,6 +50,7 @@ impl StoredArchive {
             let mark = self.folder.0.join(MARK);
             let marked = replace(&mark, format!("{first}\n").as_bytes(), Care::Durable);
             marked.with_context(|| format!("cannot write {}", mark.display()))?;
+            self.folder.share(&mark);
         }
         let mut pruned = Pruned { files: 0, bytes: 0, start };
         let subfolders = self.folder.subfolders()?.into_iter();
