@@ -6,13 +6,13 @@
 //! occurs twice means its first occurrence. So the turns are always in time order.
 //! Limits: [`BREAKS_MAX`], [`DATES_MAX`], [`SCHEDULE_DAYS`].
 
+use crate::zone::{resolve, zone};
 use gavel_api::model::{Calendar, HalfDay, Scalar};
 use gavel_config::{Flaw, WEEKDAYS};
 use gavel_contract::TradingHours;
 use gavel_types::{Nanos, TradingDay, TradingPhase, Turn};
+use jiff::SignedDuration;
 use jiff::civil::{Date, DateTime, date};
-use jiff::tz::{AmbiguousOffset, Offset, TimeZone};
-use jiff::{SignedDuration, Timestamp};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// A newly computed schedule (a calendar's list of turns) reaches this many days ahead.
@@ -23,7 +23,6 @@ const BREAKS_MAX: usize = 8;
 /// Most holidays, and most half days, of one calendar.
 const DATES_MAX: usize = 1_000;
 pub(crate) const DAY_S: u32 = 86_400;
-const OFFSET_MAX_S: u32 = 14 * 3_600;
 const WORKDAYS: u8 = 0b001_1111;
 const EPOCH: Date = date(1970, 1, 1);
 
@@ -134,30 +133,6 @@ pub(crate) fn of_hours(name: &str, hours: &TradingHours) -> Calendar {
 /// The date of a day number, counted from 1970-01-01.
 pub(crate) fn date_of(number: u32) -> Date {
     EPOCH.saturating_add(SignedDuration::from_hours(24 * i64::from(number)))
-}
-
-pub(crate) fn resolve(zone: &TimeZone, local: DateTime) -> Option<Timestamp> {
-    let found = zone.to_ambiguous_timestamp(local);
-    let (is_skipped, earlier) =
-        (matches!(found.offset(), AmbiguousOffset::Gap { .. }), found.earlier().ok()?);
-    if is_skipped { zone.following(earlier).next().map(|it| it.timestamp()) } else { Some(earlier) }
-}
-
-pub(crate) fn zone(name: &str) -> Result<TimeZone, Flaw> {
-    let fixed = name.split_at_checked(1).and_then(|(sign, rest)| {
-        let seconds = time_of_day(rest).filter(|seconds| *seconds <= OFFSET_MAX_S)? as i32;
-        let sign = [("+", 1), ("-", -1)].iter().find(|(known, _)| *known == sign)?.1;
-        Offset::from_seconds(sign * seconds).ok()
-    });
-    let found = match fixed {
-        Some(offset) => Some(TimeZone::fixed(offset)),
-        None if name == "UTC" => Some(TimeZone::UTC),
-        None => TimeZone::get(name).ok().filter(|zone| !zone.is_unknown()),
-    };
-    found.ok_or_else(|| {
-        let what = format!("is {name:?}, which the node's tz database does not have");
-        Flaw::new("zone", what, "Write a name such as Europe/Berlin, or an offset such as +01:00; the node's host needs the package tzdata")
-    })
 }
 
 pub(crate) fn weekdays(names: Option<&[String]>) -> Result<u8, Flaw> {
@@ -315,6 +290,7 @@ pub(crate) fn unless_empty<T>(list: Vec<T>) -> Option<Vec<T>> {
 mod tests {
     use super::*;
     use crate::instant;
+    use jiff::Timestamp;
 
     /// The turns of the trading day with this date, as `MM-DDTHH:MM Phase` in UTC.
     fn turns(calendar: &str, on: &str) -> String {

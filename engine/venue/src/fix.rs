@@ -5,7 +5,8 @@
 //! Limits: [`FIX_SESSIONS_MAX`], [`ACCOUNT_NAMES_MAX`].
 //! Source: RFC 8018 (PBKDF2).
 
-use crate::calendar::{date_of, resolve, time_of_day, weekdays, zone};
+use crate::calendar::{date_of, time_of_day, weekdays};
+use crate::zone::{resolve, zone};
 use gavel_api::model::{FixSession, FixTerms, PASSWORD_HASH_PREFIX};
 use gavel_types::{FirmId, Nanos, TradingDay};
 use jiff::SignedDuration;

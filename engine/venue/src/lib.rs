@@ -26,6 +26,7 @@ mod state;
 #[cfg(test)]
 mod tests;
 mod units;
+mod zone;
 
 pub use amount::Amount;
 pub use feed_day::feed_day;
@@ -36,3 +37,4 @@ pub use plan::{
 pub use show::{calendars, firms, keys, shares, show};
 pub use state::{ClientKey, FixInForce, InForce};
 pub use units::{instant, parse_quantity, quantity, snake_case};
+pub use zone::check_zone;

@@ -465,3 +465,4 @@ fn only_an_admin_opens_a_drop_copy_of_the_whole_venue_and_a_new_credential_withd
 mod replaced_keys;
 mod shares;
 mod stops;
+mod zones;

@@ -4,6 +4,7 @@ use super::{Context, Expects, Place, Plan, Planner, check_name, differences};
 use crate::calendar::{DAY_S, Rules, date_of};
 use crate::state::InForce;
 use crate::units::{instant, snake_case};
+use crate::zone::check_zone;
 use gavel_api::Problem;
 use gavel_api::model::{Calendar, Listing};
 use gavel_config::Flaw;
@@ -84,6 +85,9 @@ impl Planner<'_> {
             Rules::parse(&overlay(old.map(|(it, _)| it.clone()).unwrap_or_default(), given))?;
         if old.is_some_and(|(old, _)| *old == rules.document) {
             return Ok((id, false));
+        }
+        if old.is_none_or(|(old, _)| old.zone != rules.document.zone) {
+            check_zone(rules.document.zone.as_deref().unwrap_or_default())?;
         }
         let turns = rules.turns(now)?;
         let phase = phase_at(&turns, now);

@@ -5,12 +5,13 @@
 
 use super::firms::firm_named;
 use super::{Place, Planner, check_name, differences};
-use crate::calendar::{clock, time_of_day, weekday_names, weekdays, zone};
+use crate::calendar::{clock, time_of_day, weekday_names, weekdays};
 use crate::fix::{
     ACCOUNT_NAMES_MAX, CANCEL_TYPES, DEFAULT_TARGET, FIX_SESSIONS_MAX, PasswordHash,
     RESET_AT_LOGON, VERSIONS, comp_ids, fix_id, withdraws,
 };
 use crate::state::FixInForce;
+use crate::zone::check_zone;
 use gavel_api::Problem;
 use gavel_api::model::{FixNumbers, FixSession, FixTerms};
 use gavel_config::Flaw;
@@ -254,7 +255,12 @@ fn overlay(old: &FixSession, given: &FixSession) -> Result<FixSession, Flaw> {
         ..FixSession::default()
     };
     check(&new)?;
-    with_schedule(new, given)
+    let new = with_schedule(new, given)?;
+    // Check only a new zone, so that a host that lacks the old one can still disable the session.
+    if let Some(name) = new.reset_zone.as_deref().filter(|_| new.reset_zone != old.reset_zone) {
+        check_zone(name).map_err(|flaw| Flaw { key: "reset_zone", ..flaw })?;
+    }
+    Ok(new)
 }
 
 fn one_of(key: &'static str, word: Option<String>, all: &[&str]) -> Result<Option<String>, Flaw> {
@@ -313,8 +319,6 @@ fn with_schedule(new: FixSession, given: &FixSession) -> Result<FixSession, Flaw
     let seconds = time_of_day(time).ok_or_else(|| {
         Flaw::new("reset", format!("is {time:?}"), "Write a time of day as HH:MM, or logon")
     })?;
-    zone(new.reset_zone.as_deref().unwrap_or("UTC"))
-        .map_err(|flaw| Flaw { key: "reset_zone", ..flaw })?;
     let days = new.reset_days.as_deref().map(|names| weekdays(Some(names))).transpose();
     let reset_days = days.map_err(|flaw| Flaw { key: "reset_days", ..flaw })?.map(weekday_names);
     Ok(FixSession { reset: Some(clock(seconds).into()), reset_days, ..new })

@@ -10,7 +10,7 @@ use std::net::{TcpListener, TcpStream, UdpSocket};
 use std::process::Command;
 
 /// A `[feed]` section whose servers take free ports. Each test adds line `a`; the others are off.
-const FEED: &str = "[feed]\nenabled = true\nhistory_messages = 4096\n\
+pub(super) const FEED: &str = "[feed]\nenabled = true\nhistory_messages = 4096\n\
     b = []\nwide_a = []\nwide_b = []\nrerequest = '127.0.0.1:0'\nglimpse = '127.0.0.1:0'\n\
     wide_rerequest = '127.0.0.1:0'\nwide_glimpse = '127.0.0.1:0'\n";
 

@@ -1,7 +1,9 @@
 //! A real single node on hosts that differ in their users or their tz database.
 
+use super::feed::FEED;
 use super::{Api, configure, eventually};
-use crate::support::{Config, Place};
+use crate::support::node::run;
+use crate::support::{Config, Node, Place};
 use std::fs::{self, Permissions};
 use std::os::unix::fs::{MetadataExt, PermissionsExt};
 use std::process::Command;
@@ -28,4 +30,40 @@ fn a_group_that_may_write_to_the_archive_can_continue_it_whatever_the_nodes_umas
             fs::set_permissions(&path, Permissions::from_mode(mode & 0o700)).unwrap();
         }
     }
+}
+
+/// Writes a zone with a constant offset from UTC into the node's tz database (RFC 8536, version 1).
+fn install_zone(place: &Place, name: &str, offset_s: i32) {
+    let folder = place.path().join("zones");
+    let counts = [0, 0, 0, 0, 1, 4].map(u32::to_be_bytes);
+    let parts: [&[u8]; 5] =
+        [b"TZif", &[0; 16], counts.as_flattened(), &offset_s.to_be_bytes(), b"\0\0LOC\0"];
+    fs::create_dir_all(&folder).unwrap();
+    fs::write(folder.join(name), parts.concat()).unwrap();
+}
+
+fn start_with_zones(place: &Place) -> (Node, Api) {
+    let mut command = place.command();
+    command.env("TZDIR", place.path().join("zones"));
+    (place.start_by(command), Api::of(place))
+}
+
+#[test]
+fn a_tz_database_that_is_installed_after_the_start_is_found() {
+    let place = Place::new(&Config::default());
+    let (_node, api) = start_with_zones(&place);
+    let add = || api.status("PATCH /admin/calendars/day", r#"{"zone":"Atlantis","ends":"17:00"}"#);
+    assert_eq!(add(), 422);
+    install_zone(&place, "Atlantis", 3_600);
+    eventually("the zone is found", || add() == 200);
+}
+
+#[test]
+fn a_check_warns_of_a_feed_in_the_hosts_own_zone() {
+    let place = Place::new(&Config::default());
+    configure(&place, &format!("{FEED}a = []\nzone = 'localtime'"));
+    install_zone(&place, "localtime", 0);
+    let mut command = place.command();
+    command.env("TZDIR", place.path().join("zones")).arg("--check");
+    run(command).assert(0, &["another zone on each host"]);
 }
