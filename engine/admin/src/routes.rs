@@ -224,6 +224,7 @@ pub(crate) static ROUTES: &[Route] = &[
     change("PATCH /admin/calendars/{name}", "Add or change a calendar", venue_routes::set_calendar)
         .takes::<Calendar>(),
     change("DELETE /admin/calendars/{name}", "Remove a calendar", venue_routes::remove_calendar),
+    change("POST /admin/tzdata/adopt", "Adopt the tz database", venue_routes::adopt_tzdata),
     change("POST /admin/firms", "Admit a firm", venue_routes::admit_firm).needs::<Firm>().large(),
     change("PATCH /admin/firms/{name}", "Change or remove a firm", venue_routes::change_firm)
         .takes::<Firm>()

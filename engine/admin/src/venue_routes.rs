@@ -51,6 +51,11 @@ pub(crate) fn set_calendar(call: &Call) -> Parsed {
     change(VenueChange::Apply(VenueFile { calendar: vec![calendar], ..VenueFile::default() }))
 }
 
+pub(crate) fn adopt_tzdata(call: &Call) -> Parsed {
+    let Empty {} = call.json()?;
+    change(VenueChange::AdoptTzdata)
+}
+
 pub(crate) fn remove_calendar(call: &Call) -> Parsed {
     let Empty {} = call.json()?;
     let (name, removed) = (Some(call.parameter.clone()), Some(true));

@@ -6,6 +6,10 @@
 //! occurs twice means its first occurrence. So the turns are always in time order.
 //! Limits: [`BREAKS_MAX`], [`DATES_MAX`], [`SCHEDULE_DAYS`].
 
+mod logged;
+
+pub(crate) use logged::LoggedTurns;
+
 use crate::zone::{resolve, zone};
 use gavel_api::model::{Calendar, HalfDay, Scalar};
 use gavel_config::{Flaw, WEEKDAYS};
@@ -89,31 +93,31 @@ impl Rules {
     pub(crate) fn turns(&self, now: Nanos) -> Result<Vec<Turn>, Flaw> {
         let zone = zone(self.document.zone.as_deref().unwrap_or_default())?;
         let (today, mut turns) = (u32::from(TradingDay::utc(now).0), Vec::new());
-        // Subtract a second, so that a day that ends at midnight does not count as passing
-        // midnight.
-        let midnights = (self.day[self.day.len() - 1].0 - 1) / DAY_S;
-        let early_s = i64::from(self.document.dated_by_end.map_or(0, |_| midnights * DAY_S));
         for number in today.saturating_sub(PAST_DAYS)..=today + SCHEDULE_DAYS {
             let date = date_of(number);
             let is_weekday = self.weekdays >> date.weekday().to_monday_zero_offset() & 1 == 1;
             if !is_weekday || self.holidays.contains(&date) {
                 continue;
             }
-            let phases = self.half_days.get(&date).unwrap_or(&self.day).iter().enumerate();
-            let turn = |(nth, &(after_s, phase)): (usize, &(u32, TradingPhase))| {
-                let local =
-                    DateTime::from(date) + SignedDuration::from_secs(i64::from(after_s) - early_s);
-                let at_s = u32::try_from(resolve(&zone, local)?.as_second()).ok()?;
-                Some(Turn {
-                    at_s,
-                    day: TradingDay(number.try_into().ok()?),
-                    phase,
-                    begins_day: nth == 0,
-                })
-            };
-            turns.extend(phases.map(turn).collect::<Option<Vec<_>>>().into_iter().flatten());
+            let Ok(day) = u16::try_from(number).map(TradingDay) else { break };
+            let of_day = self.phases(day).enumerate().map(|(nth, (local, phase))| {
+                Some(Turn { at_s: resolve(&zone, local)?, day, phase, begins_day: nth == 0 })
+            });
+            turns.extend(of_day.collect::<Option<Vec<_>>>().into_iter().flatten());
         }
         Ok(turns)
+    }
+
+    /// The phases of a trading day, each with the local time at which it begins.
+    fn phases(&self, day: TradingDay) -> impl Iterator<Item = (DateTime, TradingPhase)> {
+        // Subtract a second, so that a day that ends at midnight does not count as passing
+        // midnight.
+        let midnights = (self.day[self.day.len() - 1].0 - 1) / DAY_S;
+        let early_s = i64::from(self.document.dated_by_end.map_or(0, |_| midnights * DAY_S));
+        let date = date_of(day.0.into());
+        self.half_days.get(&date).unwrap_or(&self.day).iter().map(move |&(after_s, phase)| {
+            (DateTime::from(date) + SignedDuration::from_secs(i64::from(after_s) - early_s), phase)
+        })
     }
 }
 

@@ -5,12 +5,13 @@
 //! Limits: [`FIX_SESSIONS_MAX`], [`ACCOUNT_NAMES_MAX`].
 //! Source: RFC 8018 (PBKDF2).
 
-use crate::calendar::{date_of, time_of_day, weekdays};
-use crate::zone::{resolve, zone};
-use gavel_api::model::{FixSession, FixTerms, PASSWORD_HASH_PREFIX};
-use gavel_types::{FirmId, Nanos, TradingDay};
-use jiff::SignedDuration;
-use jiff::civil::DateTime;
+mod schedule;
+
+pub use schedule::resets;
+pub(crate) use schedule::{ResetSchedule, ResetTimes};
+
+use gavel_api::model::{FixSession, PASSWORD_HASH_PREFIX};
+use gavel_types::FirmId;
 use ring::rand::{SecureRandom, SystemRandom};
 use ring::{digest, pbkdf2};
 use std::num::NonZeroU32;
@@ -109,32 +110,12 @@ impl std::fmt::Display for PasswordHash {
     }
 }
 
-/// A session's scheduled resets from eight days before `now` to eight days after it, ascending.
-///
-/// # Errors
-/// If this host's tz database lacks the session's zone.
-pub fn resets(terms: &FixTerms, now: Nanos) -> Result<Vec<Nanos>, String> {
-    let FixSession { reset, reset_zone, reset_days, .. } = &terms.definition;
-    let Some(after_s) = reset.as_ref().and_then(|it| time_of_day(&it.0)) else {
-        return Ok(Vec::new());
-    };
-    let name = reset_zone.as_deref().unwrap_or("UTC");
-    let zone = zone(name).map_err(|_| format!("this host's tz database lacks the zone {name}"))?;
-    let days = reset_days.as_deref().and_then(|it| weekdays(Some(it)).ok()).unwrap_or(u8::MAX);
-    let today = u32::from(TradingDay::utc(now).0);
-    let dates = (today.saturating_sub(8)..=today + 8).map(date_of);
-    let instants =
-        dates.filter(|it| days >> it.weekday().to_monday_zero_offset() & 1 == 1).map(|it| {
-            let local = DateTime::from(it) + SignedDuration::from_secs(after_s.into());
-            u64::try_from(resolve(&zone, local)?.as_nanosecond()).ok().map(Nanos)
-        });
-    Ok(instants.flatten().filter(|at| at.0 > terms.reset_since_ns).collect())
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
     use crate::instant;
+    use gavel_api::model::FixTerms;
+    use gavel_types::Nanos;
 
     #[test]
     fn a_hash_admits_its_password_only() {
@@ -175,7 +156,8 @@ mod tests {
         // Wednesday, 4 March 2026. The clocks change on the Sunday after it.
         let now = Nanos(1_772_625_600_000_000_000);
         let times = |reset_since_ns| {
-            let terms = FixTerms { definition: definition.clone(), reset_since_ns, numbers: None };
+            let (definition, reset_times) = (definition.clone(), Vec::new());
+            let terms = FixTerms { definition, reset_since_ns, reset_times, numbers: None };
             resets(&terms, now).unwrap().into_iter().map(instant).collect::<Vec<_>>()
         };
         assert_eq!(times(0), ["2026-03-01T22:00:00Z", "2026-03-08T21:00:00Z"]);

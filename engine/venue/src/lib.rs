@@ -32,7 +32,7 @@ pub use amount::Amount;
 pub use feed_day::feed_day;
 pub use plan::{
     COUNTING, Context, NAME_BYTES_MAX, Plan, Seed, SeedPlan, arrival, closed, plan, plan_ahead,
-    plan_stop, renewal, shared_connections,
+    plan_stop, renewal, shared_connections, tzdata_difference,
 };
 pub use show::{calendars, firms, keys, shares, show};
 pub use state::{ClientKey, FixInForce, InForce};

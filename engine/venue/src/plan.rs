@@ -10,12 +10,13 @@ mod firms;
 mod fix;
 mod instruments;
 mod keys;
+mod schedules;
 mod seed;
 mod shares;
 
-pub use calendars::renewal;
 pub use firms::COUNTING;
 pub use instruments::closed;
+pub use schedules::{renewal, tzdata_difference};
 pub use seed::{Seed, SeedPlan};
 pub use shares::shared_connections;
 
@@ -161,6 +162,10 @@ fn planned<'a>(
         }
         VenueChange::FixNumbers(name, numbers) => {
             planner.set_fix_numbers(name, *numbers)?;
+            return Ok(planner);
+        }
+        VenueChange::AdoptTzdata => {
+            planner.adopt_tzdata()?;
             return Ok(planner);
         }
         VenueChange::Revoke(word) => {

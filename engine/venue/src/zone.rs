@@ -5,14 +5,21 @@
 //! Not here: the instants that the log holds, which count even if this host would compute others.
 
 use crate::calendar::time_of_day;
+use crate::units::instant;
 use gavel_api::lock;
 use gavel_config::Flaw;
-use jiff::Timestamp;
+use gavel_types::Nanos;
 use jiff::civil::DateTime;
 use jiff::tz::{AmbiguousOffset, Offset, TimeZone, TimeZoneDatabase};
 use std::sync::Mutex;
 use std::time::{Duration, Instant};
 
+/// A schedule is renewed once it lacks an instant that is due within this number of days.
+pub(crate) const RENEW_DAYS: u32 = 90;
+/// A host whose database disagrees with a schedule extends it only when so few days are left.
+pub(crate) const LAST_DAYS: u32 = 14;
+/// The longest time that is assumed to pass between planning a change and committing it (ns).
+pub(crate) const COMMIT_NS_MAX: u64 = 60_000_000_000;
 const OFFSET_MAX_S: u32 = 14 * 3_600;
 /// How long an opened database is used. Opening it lists all of its files.
 const KEEP: Duration = Duration::from_secs(10);
@@ -57,17 +64,51 @@ pub(crate) fn fixed(name: &str) -> Option<TimeZone> {
     Offset::from_seconds(sign * seconds).ok().map(TimeZone::fixed)
 }
 
+/// Makes the next look-up open the host's database again.
+pub(crate) fn forget_database() {
+    *lock(&DATABASE) = None;
+}
+
 fn database(age_max: Duration) -> TimeZoneDatabase {
     let mut kept = lock(&DATABASE);
     kept.take_if(|(_, opened)| opened.elapsed() >= age_max);
     kept.get_or_insert_with(|| (TimeZoneDatabase::from_env(), Instant::now())).0.clone()
 }
 
-/// The instant of a local time. A time that daylight saving skips means the moment of the clock
-/// change; one that occurs twice means its first occurrence.
-pub(crate) fn resolve(zone: &TimeZone, local: DateTime) -> Option<Timestamp> {
+/// The instant of a local time (Unix s). A time that daylight saving skips means the moment of the
+/// clock change; one that occurs twice means its first occurrence.
+pub(crate) fn resolve(zone: &TimeZone, local: DateTime) -> Option<u32> {
     let found = zone.to_ambiguous_timestamp(local);
     let (is_skipped, earlier) =
         (matches!(found.offset(), AmbiguousOffset::Gap { .. }), found.earlier().ok()?);
-    if is_skipped { zone.following(earlier).next().map(|it| it.timestamp()) } else { Some(earlier) }
+    let at = if is_skipped { zone.following(earlier).next()?.timestamp() } else { earlier };
+    at.as_second().try_into().ok()
+}
+
+/// One local time as two instants (Unix s): the log's, and the one by this host's database.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Instants {
+    pub(crate) logged_s: u32,
+    pub(crate) host_s: u32,
+}
+
+impl Instants {
+    pub(crate) fn differ(self) -> bool {
+        self.logged_s != self.host_s
+    }
+
+    /// True if either instant may have passed when a change that is planned now is committed.
+    pub(crate) fn is_due(self, now: Nanos) -> bool {
+        nanos(self.logged_s.min(self.host_s)).0 <= now.0 + COMMIT_NS_MAX
+    }
+}
+
+impl std::fmt::Display for Instants {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        write!(f, "from {} to {}", instant(nanos(self.logged_s)), instant(nanos(self.host_s)))
+    }
+}
+
+pub(crate) fn nanos(seconds: u32) -> Nanos {
+    Nanos(u64::from(seconds) * 1_000_000_000)
 }

@@ -215,6 +215,6 @@ fn open_entry(keys: &Keys, names: CompIds<'_>) -> Option<Entry> {
         target_comp_id: Some(target),
         ..FixSession::default()
     };
-    let terms = FixTerms { definition, reset_since_ns: 0, numbers: None };
+    let terms = FixTerms { definition, reset_since_ns: 0, reset_times: Vec::new(), numbers: None };
     Some(Entry { id: fix_id(names, FirmId::NONE, false), terms, is_open: true })
 }

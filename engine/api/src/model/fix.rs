@@ -24,6 +24,10 @@ documents! {
         pub definition: FixSession,
         /// When its schedule of resets was set (Unix ns). Earlier resets do not count.
         pub reset_since_ns: u64,
+        /// The instants of its resets in a named zone, as runs of days. Each pair is a run's last
+        /// date (days since 1970), and the seconds from a date's midnight in UTC to its reset.
+        #[serde(default, skip_serializing_if = "Vec::is_empty")]
+        pub reset_times: Vec<(u32, i32)>,
         /// The numbers that an operator set last, and when (Unix ns).
         pub numbers: Option<(FixNumbers, u64)>,
     }

@@ -333,4 +333,6 @@ pub enum VenueChange {
     Revoke(String),
     /// Set the sequence numbers of the FIX session with this name.
     FixNumbers(String, super::FixNumbers),
+    /// Compute the coming turns and FIX resets again, from the primary's tz database.
+    AdoptTzdata,
 }

@@ -40,6 +40,8 @@ pub(crate) struct Facts {
     pub(crate) audit_error: Option<String>,
     /// Why the node cannot found the register, log edits of its own files, or renew calendars.
     pub(crate) venue_error: Option<String>,
+    /// The findings about local times to which this host gives other instants than the log does.
+    pub(crate) of_zones: Vec<Finding>,
     /// At the primary: the names of valid keys that came from another version of the key file, and
     /// that this node's key file omits or gives other rights.
     pub(crate) outlasting_keys: Vec<String>,

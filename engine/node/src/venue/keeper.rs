@@ -2,7 +2,7 @@
 //!
 //! ```text
 //! the node's files --what has changed--> the log (at the primary): founding, names, hours, keys
-//! the tz database  --new turns---------> the log (at the primary)
+//! the tz database  --new turns, resets-> the log (at the primary)
 //! [feed], the date --sessions----------> the log (at the primary)
 //! the log          --keys, names-------> the authenticator, the admin API (at every node)
 //! ```
@@ -22,7 +22,7 @@ use crate::events::event;
 use crate::keys::KeySender;
 use crate::start::credentials::read_keys;
 use crate::wait::wait_briefly;
-use gavel_api::model::Note;
+use gavel_api::model::{Finding, Note, Severity};
 use gavel_api::{Problem, lock};
 use gavel_book::Book;
 use gavel_contract::Clock;
@@ -181,6 +181,7 @@ impl Keeper {
         let may_log = self.registrar.has_register() && self.registrar.is_primary();
         let taken = self.take_files(may_log, is_fresh);
         self.note_outlasting_keys(may_log);
+        self.compare_zones();
         let has_failed = self.registrar.examiner.diagnosis.facts().venue_error.is_some();
         if self.renewed == Nanos(0) || has_failed {
             let renewed = self.renew(may_log).and_then(|()| self.registrar.forget_busts(may_log));
@@ -191,6 +192,25 @@ impl Keeper {
         }
         taken?;
         if may_log { self.announce().and_then(|()| self.share_connections()) } else { Ok(()) }
+    }
+
+    /// Compares the log with this host's tz database, whenever the schedules are checked. While
+    /// they differ it does so after each change too, so that the finding ends with its cause.
+    fn compare_zones(&self) {
+        let (registrar, diagnosis) = (&self.registrar, &self.registrar.examiner.diagnosis);
+        let former = diagnosis.facts().of_zones;
+        if self.renewed != Nanos(0) && former.is_empty() {
+            return;
+        }
+        let action = "The log's times stay in force. Update tzdata on every member. If this \
+                      finding remains, run `gavel venue calendar adopt-tzdata`.";
+        let found =
+            gavel_venue::tzdata_difference(&registrar.in_force(), registrar.clock.now().utc)
+                .map(|summary| Finding::new(Severity::Warning, "tzdata_differs", summary, action));
+        let findings = Vec::from_iter(found);
+        if findings != former {
+            diagnosis.note(|facts| facts.of_zones = findings);
+        }
     }
 
     fn note_outlasting_keys(&self, may_log: bool) {
@@ -255,7 +275,7 @@ impl Keeper {
         Ok(())
     }
 
-    /// Renews the calendars' schedules. A standby only checks that it could.
+    /// Renews the schedules of calendars and FIX sessions. A standby only checks that it could.
     fn renew(&self, may_log: bool) -> Result<(), Problem> {
         let venue = self.registrar.in_force();
         let (plan, failure) = gavel_venue::renewal(&venue, context(self.registrar.clock.now().utc));

@@ -1,52 +1,15 @@
-//! Plans changes of calendars, and the renewal of their *schedules*: their precomputed turns.
+//! Plans changes of calendars and of their *schedules*: their precomputed turns.
 
-use super::{Context, Expects, Place, Plan, Planner, check_name, differences};
-use crate::calendar::{DAY_S, Rules, date_of};
-use crate::state::InForce;
-use crate::units::{instant, snake_case};
-use crate::zone::check_zone;
+use super::{Place, Planner, check_name, differences};
+use crate::calendar::{LoggedTurns, Rules, date_of};
+use crate::units::snake_case;
+use crate::zone::{COMMIT_NS_MAX, check_zone};
 use gavel_api::Problem;
 use gavel_api::model::{Calendar, Listing};
 use gavel_config::Flaw;
 use gavel_types::limits::CALENDARS_MAX;
 use gavel_types::{CalendarId, Nanos, Table, TradingPhase, Turn};
 use std::collections::BTreeSet;
-
-/// A schedule is renewed once it lacks a phase change that is due within this number of days.
-const RENEW_DAYS: u32 = 90;
-/// The longest time that is assumed to pass between planning a change and committing it (ns).
-const COMMIT_NS_MAX: u64 = 60_000_000_000;
-
-/// Extends the schedules that run short, and corrects those that the tz database has outdated.
-/// Also returns why a calendar cannot be renewed, if one cannot.
-#[must_use]
-pub fn renewal(venue: &InForce, context: Context) -> (Plan, Option<String>) {
-    let (mut planner, mut failure) = (Planner::new(venue, context, Expects::Either), None);
-    let (now, mut shifted) = (context.now, BTreeSet::new());
-    let soon = Nanos(now.0 + u64::from(RENEW_DAYS * DAY_S) * 1_000_000_000);
-    for (id, (calendar, old)) in &venue.calendars {
-        let name = venue.calendar_name(*id);
-        let turns = match Rules::parse(calendar).and_then(|rules| rules.turns(now)) {
-            Ok(turns) => turns,
-            Err(flaw) => {
-                let until = old.last().map_or_else(|| instant(now), |turn| instant(turn.at()));
-                let why = Place::new("calendar", 0, Some(name)).refuse(flaw);
-                failure = Some(format!("{why} Its turns end at {until}."));
-                continue;
-            }
-        };
-        let is_near = |turn: &&Turn| now < turn.at() && turn.at() <= soon;
-        let is_shifted = phase_at(old, now) != phase_at(&turns, now);
-        if is_shifted || !old.iter().filter(is_near).eq(turns.iter().filter(is_near)) {
-            shifted.extend(is_shifted.then_some(*id));
-            let until = turns.last().map_or_else(|| instant(soon), |turn| instant(turn.at()));
-            planner.say(format!("Calendar {name} is scheduled until {until}."));
-            planner.put_schedule(*id, turns);
-        }
-    }
-    planner.align(&shifted);
-    (planner.plan, failure)
-}
 
 /// The phase that a schedule has at this time.
 pub(super) fn phase_at(turns: &[Turn], now: Nanos) -> TradingPhase {
@@ -86,10 +49,14 @@ impl Planner<'_> {
         if old.is_some_and(|(old, _)| *old == rules.document) {
             return Ok((id, false));
         }
-        if old.is_none_or(|(old, _)| old.zone != rules.document.zone) {
-            check_zone(rules.document.zone.as_deref().unwrap_or_default())?;
-        }
-        let turns = rules.turns(now)?;
+        let logged = match old.filter(|(old, _)| old.zone == rules.document.zone) {
+            Some((old, turns)) => LoggedTurns::of(&Rules::parse(old)?, turns, now)?,
+            None => {
+                check_zone(rules.document.zone.as_deref().unwrap_or_default())?;
+                LoggedTurns::default()
+            }
+        };
+        let turns = logged.schedule(&rules, now)?;
         let phase = phase_at(&turns, now);
         // Look ahead too: the machine never fires a new turn that is already past at the commit.
         let phases = [phase, phase_at(&turns, Nanos(now.0 + COMMIT_NS_MAX))];
@@ -121,7 +88,7 @@ impl Planner<'_> {
         free.ok_or_else(|| Flaw::new("name", what, "Remove a calendar first"))
     }
 
-    fn put_schedule(&mut self, id: CalendarId, turns: Vec<Turn>) {
+    pub(super) fn put_schedule(&mut self, id: CalendarId, turns: Vec<Turn>) {
         self.plan.draft.schedule(id, &turns);
         self.after.calendars.entry(id).or_default().1 = turns;
     }

@@ -8,7 +8,7 @@ use super::{Place, Planner, check_name, differences};
 use crate::calendar::{clock, time_of_day, weekday_names, weekdays};
 use crate::fix::{
     ACCOUNT_NAMES_MAX, CANCEL_TYPES, DEFAULT_TARGET, FIX_SESSIONS_MAX, PasswordHash,
-    RESET_AT_LOGON, VERSIONS, comp_ids, fix_id, withdraws,
+    RESET_AT_LOGON, ResetSchedule, VERSIONS, comp_ids, fix_id, withdraws,
 };
 use crate::state::FixInForce;
 use crate::zone::check_zone;
@@ -151,7 +151,13 @@ impl Planner<'_> {
         let kept = old.filter(|_| schedule(&had) == schedule(&definition));
         let reset_since_ns = kept.map_or(self.context.now.0, |it| it.terms.reset_since_ns);
         let numbers = old.and_then(|it| it.terms.numbers);
-        let terms = FixTerms { definition, reset_since_ns, numbers };
+        let is_same_time = had.reset == definition.reset && had.reset_zone == definition.reset_zone;
+        let mut terms = FixTerms { definition, reset_since_ns, reset_times: Vec::new(), numbers };
+        if let Some(old) = old.filter(|_| is_same_time) {
+            terms.reset_times.clone_from(&old.terms.reset_times);
+        } else if let Some(new) = ResetSchedule::of(&terms).filter(|it| it.needs_tzdata()) {
+            terms.reset_times = new.adopted(self.context.now)?;
+        }
         Ok(FixInForce { terms, firm, is_connected: false, orders: 0, is_controlled: false })
     }
 
@@ -199,7 +205,7 @@ impl Planner<'_> {
         self.store_fix(id, new);
     }
 
-    fn store_fix(&mut self, id: u64, new: FixInForce) {
+    pub(super) fn store_fix(&mut self, id: u64, new: FixInForce) {
         let FixSession { drop_copy, disabled, .. } = &new.terms.definition;
         let role = if drop_copy.is_some() { KeyRole::Read } else { KeyRole::Trade };
         let entry =

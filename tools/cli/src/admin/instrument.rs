@@ -122,6 +122,8 @@ pub(crate) enum CalendarVerb {
         #[command(flatten)]
         change: ChangeArgs,
     },
+    /// Compute the coming turns and FIX resets again, from the primary's tz database.
+    AdoptTzdata(ChangeArgs),
 }
 
 #[derive(Debug, clap::Args, serde::Serialize)]
@@ -170,6 +172,7 @@ pub(super) fn run_calendar(verb: &CalendarVerb) -> Result<Outcome> {
         CalendarVerb::Remove { name, change } => {
             send(change, &format!("DELETE /admin/calendars/{}", encode(name)), json!({}))
         }
+        CalendarVerb::AdoptTzdata(change) => post(change, "tzdata/adopt", json!({})),
     }
 }
 
