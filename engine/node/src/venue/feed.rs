@@ -1,13 +1,14 @@
 //! The feed's sessions, which the primary logs, and its snapshots.
 //!
 //! Invariants: the primary's `[feed]` decides whether there is a session. A command names the
-//! session that it ends, so one that is logged twice does nothing the second time.
+//! session that it ends, so one that is logged twice does nothing the second time. A session
+//! lasts its day even if a later primary puts midnight at another instant.
 
 use super::commit::not_committed;
 use super::registrar::Registrar;
 use crate::feed::Snapshot;
 use crate::wait::{CHANGE_TIMEOUT, wait};
-use gavel_api::model::Applied;
+use gavel_api::model::{Applied, Finding, Severity};
 use gavel_api::{Problem, lock};
 use gavel_contract::Clock;
 use gavel_session::FeedStatus;
@@ -15,6 +16,7 @@ use gavel_types::{Command, FeedChannel, FeedCommand, FeedSession, Nanos};
 
 /// How far this node's clock may lag without ending a feed session that is dated the next day (ns).
 const CLOCK_LAG_NS: u64 = 60_000_000_000;
+const HALF_DAY_NS: u64 = 12 * 3_600_000_000_000;
 
 impl Registrar {
     /// The feed's session and message numbers, as the executor last published them.
@@ -34,7 +36,7 @@ impl Registrar {
         let (FeedStatus { session, midnight, .. }, now) =
             (self.feed_status(), self.clock.now().utc);
         let mut days = [now, Nanos(now.0 + CLOCK_LAG_NS)].into_iter().map(|at| self.feed_day(at));
-        if days.any(|day| day == Some((session.day(), midnight))) {
+        if days.any(|day| day == Some((session.day(), midnight))) || self.has_foreign_session(now) {
             return true;
         }
         // Wait for the venue's founding, which names the instruments, unless that has failed.
@@ -44,6 +46,29 @@ impl Registrar {
             self.log_feed_session(session);
         }
         false
+    }
+
+    /// True while a session runs that was begun with another midnight than this node gives its
+    /// date. It runs until its own day is over and this node's date is another.
+    fn has_foreign_session(&self, now: Nanos) -> bool {
+        let FeedStatus { session, midnight, .. } = self.feed_status();
+        if self.start.settings.feed.is_none() || session.day() == 0 {
+            return false;
+        }
+        let noon = Nanos(midnight.0 + HALF_DAY_NS);
+        let is_today = now.0.abs_diff(noon.0) < HALF_DAY_NS
+            || self.feed_day(now).is_none_or(|(day, _)| day == session.day());
+        is_today && self.feed_day(noon) != Some((session.day(), midnight))
+    }
+
+    /// The finding that this node disagrees with the running session about its midnight.
+    pub(super) fn feed_zone_finding(&self) -> Option<Finding> {
+        let summary = "The feed's session counts from another midnight than this node's feed.zone \
+                       and tz database give.";
+        let action = "Give all members the same feed.zone and tzdata. The next session follows the \
+                      primary's, and `gavel feed next-session` begins it now.";
+        self.has_foreign_session(self.clock.now().utc)
+            .then(|| Finding::new(Severity::Warning, "feed_zone_differs", summary, action))
     }
 
     /// Logs a command to end the session `ends` and begin today's, unless the log is busy.

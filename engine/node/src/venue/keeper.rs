@@ -207,7 +207,7 @@ impl Keeper {
         let found =
             gavel_venue::tzdata_difference(&registrar.in_force(), registrar.clock.now().utc)
                 .map(|summary| Finding::new(Severity::Warning, "tzdata_differs", summary, action));
-        let findings = Vec::from_iter(found);
+        let findings = Vec::from_iter(found.into_iter().chain(registrar.feed_zone_finding()));
         if findings != former {
             diagnosis.note(|facts| facts.of_zones = findings);
         }

@@ -7,6 +7,7 @@ use crate::support::{Config, Node, Place};
 use std::fs::{self, Permissions};
 use std::os::unix::fs::{MetadataExt, PermissionsExt};
 use std::process::Command;
+use std::time::SystemTime;
 
 #[test]
 fn a_group_that_may_write_to_the_archive_can_continue_it_whatever_the_nodes_umask() {
@@ -66,4 +67,30 @@ fn a_check_warns_of_a_feed_in_the_hosts_own_zone() {
     let mut command = place.command();
     command.env("TZDIR", place.path().join("zones")).arg("--check");
     run(command).assert(0, &["another zone on each host"]);
+}
+
+#[test]
+fn another_tz_database_is_a_finding_and_changes_neither_the_hours_nor_the_feeds_session() {
+    let place = Place::new(&Config::default());
+    configure(&place, &format!("{FEED}a = []\nzone = 'Atlantis'"));
+    // It is noon in the zone, so neither a turn nor a midnight comes during the test.
+    let offset_s = 43_200 - (SystemTime::UNIX_EPOCH.elapsed().unwrap().as_secs() % 86_400) as i32;
+    install_zone(&place, "Atlantis", offset_s);
+    let session = |api: &Api| api.ok("GET /admin/feed", "")["channels"][0]["session"].take();
+    let turns = |api: &Api| api.ok("GET /admin/calendars", "")["calendars"][0]["next"].take();
+    let (node, api) = start_with_zones(&place);
+    api.ok("PATCH /admin/calendars/day", r#"{"zone":"Atlantis","ends":"17:00"}"#);
+    eventually("the feed has a session", || session(&api).is_string());
+    let before = (session(&api), turns(&api));
+    node.stop();
+
+    install_zone(&place, "Atlantis", offset_s - 3_600);
+    let (_node, api) = start_with_zones(&place);
+    let finds = |code: &str| api.ok("GET /admin/status", "").to_string().contains(code);
+    eventually("the node warns", || finds("tzdata_differs") && finds("feed_zone_differs"));
+    eventually("the feed has a session", || session(&api).is_string());
+    assert_eq!((session(&api), turns(&api)), before);
+    api.ok("POST /admin/tzdata/adopt", "");
+    assert_ne!(turns(&api), before.1);
+    eventually("the warning ends", || !finds("tzdata_differs"));
 }
