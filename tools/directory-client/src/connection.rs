@@ -62,6 +62,8 @@ pub struct Directory {
     /// How long the present silence had lasted when its last probes ended.
     probed_after: Duration,
     last_failure: String,
+    /// The deadline of the running call, if that makes several requests.
+    call_deadline: Option<Instant>,
     session: u64,
     last_id: u64,
     /// Boxed, because the map moves its values with every removal.
@@ -84,6 +86,7 @@ impl Directory {
             probes: None,
             probed_after: Duration::ZERO,
             last_failure: "timed out".into(),
+            call_deadline: None,
             session: crate::random_name(),
             last_id: 0,
             pending: BTreeMap::new(),
@@ -115,6 +118,14 @@ impl Directory {
         self.finished.pop_front()
     }
 
+    /// Runs `step`, whose requests fail at `deadline` at the latest.
+    pub(crate) fn until<T>(&mut self, deadline: Instant, step: impl FnOnce(&mut Self) -> T) -> T {
+        self.call_deadline = Some(deadline);
+        let result = step(self);
+        self.call_deadline = None;
+        result
+    }
+
     pub(crate) fn is_idle(&self) -> bool {
         self.pending.is_empty()
     }
@@ -140,6 +151,7 @@ impl Directory {
         }
         self.link.iter_mut().for_each(|link| link.send(&request));
         let deadline = now + self.config.timeout.min(TIMEOUT_MAX);
+        let deadline = self.call_deadline.map_or(deadline, |it| it.min(deadline));
         self.pending.insert(request.id, Box::new(Pending { request, deadline, is_awaited }));
     }
 
@@ -217,6 +229,9 @@ impl Directory {
         let address = address.ok_or_else(|| io::Error::other("no endpoint is configured"))?;
         // Limit the wait, because a host without power never refuses the connection.
         let limit = self.probe_delay().saturating_mul(4).min(self.config.silence);
+        let limit = self.pending.values().next().map_or(limit, |oldest| {
+            limit.min(oldest.deadline.saturating_duration_since(Instant::now()).max(WAIT_MAX))
+        });
         let stream = TcpStream::connect_timeout(address, limit)?;
         let link = self.link.insert(open_link(&self.config, stream)?);
         self.watches.resume(link.as_mut());

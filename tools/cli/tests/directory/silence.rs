@@ -2,10 +2,11 @@
 
 use crate::{TIMEOUT, client, config, leader, start};
 use gavel_directory_client::etcd::{PutRequest, WatchCreate};
+use gavel_directory_client::shards::{Change, Sharded};
 use gavel_directory_client::{Api, Call, ClientError, Directory};
 use gavel_lab::Signal;
 use std::net::{SocketAddr, TcpListener, TcpStream};
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 /// A client whose requests time out before `silence` has passed, so only probes can save them.
 fn prober(endpoints: &[SocketAddr], api: Api, timeout: Duration) -> Directory {
@@ -63,4 +64,28 @@ fn a_host_that_accepts_no_connection_is_skipped() {
     // Once the backlog is full, the kernel drops further attempts.
     while TcpStream::connect_timeout(&dead, Duration::from_millis(100)).is_ok() {}
     prober(&[dead, cluster.nodes[0].addr()], Api::Binary, TIMEOUT / 3).put("k", "v").unwrap();
+}
+
+/// A client whose timeout is far shorter than its patience with a silent node.
+fn hasty(endpoints: &[SocketAddr]) -> Directory {
+    let mut config = config(endpoints, Api::Binary);
+    (config.timeout, config.silence) = (Duration::from_millis(500), 4 * TIMEOUT);
+    Directory::new(config)
+}
+
+#[test]
+fn a_call_ends_at_its_timeout_while_it_connects_or_its_shard_is_silent() {
+    let ((_one, root), (_two, group)) = (start(1), start(1));
+    let mut controller = client(&root.endpoints());
+    controller.add_group(1, &group.endpoints()).unwrap();
+    controller.change_shards(Change::Join(1)).unwrap();
+    group.nodes[0].suspend().unwrap();
+    let listener = TcpListener::bind("127.0.0.1:0").unwrap();
+    let dead = listener.local_addr().unwrap();
+    while TcpStream::connect_timeout(&dead, Duration::from_millis(100)).is_ok() {}
+    let began = Instant::now();
+    hasty(&[dead]).get("k").unwrap_err();
+    Sharded::new(hasty(&root.endpoints())).get("k").unwrap_err();
+    group.nodes[0].signal(Signal::CONT).unwrap();
+    assert!(began.elapsed() < TIMEOUT / 4, "{:?}", began.elapsed());
 }

@@ -65,25 +65,33 @@ impl Sharded {
 
     fn call(&mut self, key: &[u8], make: impl FnOnce(Vec<u8>) -> Call) -> Result<Reply> {
         self.last_id += 1;
-        let (id, shard, began) = (self.last_id, shard_of(key), Instant::now());
+        let (id, shard) = (self.last_id, shard_of(key));
+        let deadline = Instant::now() + self.root.config.timeout.min(TIMEOUT_MAX);
         let call = make([shard_prefix(shard).as_bytes(), key].concat());
         let request = Request { id, call, session: self.session, first_unanswered: id, shard };
         let (silence, mut cause) = (self.root.config.silence, String::from("no group has joined"));
-        while began.elapsed() < self.root.config.timeout.min(TIMEOUT_MAX) {
+        let mut has_read_map = false;
+        while Instant::now() < deadline {
             for endpoints in self.map.candidates(shard) {
                 let group = self.groups.entry(endpoints.into()).or_insert_with(|| {
                     let Config { tls, user, .. } = self.root.config.clone();
                     let timeout = silence * 3 / 2;
                     Directory::new(Config { timeout, silence, tls, user, ..Config::new(endpoints) })
                 });
-                group.enqueue(request.clone(), true);
+                group.until(deadline, |it| it.enqueue(request.clone(), true));
                 match group.wait_for(id) {
                     Err(ClientError::Refused(Error::WrongShard)) => cause = "it is moving".into(),
                     Err(ClientError::Unavailable(why)) => cause = why,
                     result => return result,
                 }
             }
-            let map = self.root.shard_map()?;
+            let is_late = Instant::now() >= deadline;
+            let map = match self.root.until(deadline, Directory::shard_map) {
+                // The time has run out, and `cause` says on what it was spent.
+                Err(ClientError::Unavailable(_)) if has_read_map || is_late => break,
+                map => map?,
+            };
+            has_read_map = true;
             if std::mem::replace(&mut self.map, map) == self.map {
                 crate::back_off();
             }
