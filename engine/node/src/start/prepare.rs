@@ -50,8 +50,10 @@ pub(crate) fn prepare(args: Args, mut notes: Vec<String>) -> Result<Start, Confi
     if let Some(archive) = &mut settings.archive {
         archive.dir = absolute(&key("archive.dir").path(&archive.dir, &mut notes)?);
     }
-    if let Some(feed) = &settings.feed {
-        check_feed_zone(&feed.zone, &key("feed.zone"), &mut notes)?;
+    if let Some(Err(flaw)) =
+        settings.feed.as_ref().map(|it| gavel_venue::feed_day(&it.zone, gavel_types::Nanos(0)))
+    {
+        return Err(key("feed.zone").refuse(&flaw.what, &flaw.fix));
     }
     let origin = match &args.topology {
         Some(_) => Origin::flag("--topology"),
@@ -99,21 +101,6 @@ fn configuration(args: &Args, notes: &mut Vec<String>) -> Result<(String, String
     let origin = Origin::flag("--config");
     let path = origin.path(written, notes)?;
     Ok((path.display().to_string(), origin.text(&path)?))
-}
-
-/// Refuses a zone that the host lacks. One that depends on the host, such as `localtime`, only gets
-/// a note, because earlier releases start with it.
-fn check_feed_zone(
-    zone: &str,
-    origin: &Origin<'_>,
-    notes: &mut Vec<String>,
-) -> Result<(), ConfigError> {
-    let Err(flaw) = gavel_venue::check_zone(zone) else { return Ok(()) };
-    if gavel_venue::feed_day(zone, gavel_types::Nanos(0)).is_err() {
-        return Err(origin.refuse(&flaw.what, &flaw.fix));
-    }
-    notes.push(format!("{} {}. {}", origin.name, flaw.what, flaw.fix));
-    Ok(())
 }
 
 fn trace_path(written: &Path, notes: &mut Vec<String>) -> Result<PathBuf, ConfigError> {

@@ -10,6 +10,11 @@ pub(crate) fn log(start: &Start) {
     for warning in start.settings.feed.iter().flat_map(|feed| feed.warnings()) {
         event!(ConfigSuspect, "{warning}");
     }
+    // A zone such as `localtime` is not refused, because earlier releases start with it.
+    let checked = start.settings.feed.as_ref().map(|feed| gavel_venue::check_zone(&feed.zone));
+    if let Some(Err(flaw)) = checked {
+        event!(ConfigSuspect, "feed.zone {}. {}", flaw.what, flaw.fix);
+    }
     for note in &start.notes {
         event!(PathAmbiguous, "{note}");
     }

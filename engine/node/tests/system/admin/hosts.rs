@@ -22,10 +22,11 @@ fn a_group_that_may_write_to_the_archive_can_continue_it_whatever_the_nodes_umas
         let (before, mut command) = (files().count(), Command::new("sh"));
         command.args(["-c", "umask 077 && exec \"$0\" \"$@\"", env!("CARGO_BIN_EXE_gaveld")]);
         place.arguments(&mut command, &place.data());
-        let node = place.start_by(command);
+        let mut node = place.start_by(command);
         Api::of(&place).ok("POST /admin/kill_switch", r#"{"scope":"venue"}"#);
         eventually("a file is archived", || files().count() > before);
-        node.stop();
+        node.terminate();
+        node.wait().assert(0, &[]);
         for (path, mode) in files().map(|it| (it, 0o440)).chain([(subfolder.clone(), 0o770)]) {
             assert_eq!(fs::metadata(&path).unwrap().mode() & 0o777, mode, "{case}: {path:?}");
             fs::set_permissions(&path, Permissions::from_mode(mode & 0o700)).unwrap();
@@ -82,7 +83,7 @@ fn another_tz_database_is_a_finding_and_changes_neither_the_hours_nor_the_feeds_
     api.ok("PATCH /admin/calendars/day", r#"{"zone":"Atlantis","ends":"17:00"}"#);
     eventually("the feed has a session", || session(&api).is_string());
     let before = (session(&api), turns(&api));
-    node.stop();
+    node.kill();
 
     install_zone(&place, "Atlantis", offset_s - 3_600);
     let (_node, api) = start_with_zones(&place);
