@@ -1,0 +1,257 @@
+//! What each party must be told, according to the committed log and the reference book.
+//!
+//! Inputs -> outputs: the archive's records -> each party's statements, the feed's messages, and
+//! the positions.
+//! Invariants: the nodes' stores of reports and trades, and the code of exports and gateways, are
+//! not used here. The session layer and the feed's encoder are those of production.
+
+use super::site::{FIRMS, PYTHON_FIRM};
+use super::statement::Statement;
+use anyhow::{Result, ensure};
+use gavel_book::reference::ReferenceBook;
+use gavel_client::feed::SessionName;
+use gavel_contract::{Machine, OrderMachine, Outbox, Plan};
+use gavel_node::history::Amount;
+use gavel_node::stored::{Moment, Span, StoredArchive};
+use gavel_session::Sessioned;
+use gavel_types::{
+    Account, CancelReason, ExecTrade, FeedChannel, FeedMessage, FirmId, Index, LogRecord, Nanos,
+    OrderId, OrderState, Qty, Report, ReportBody, Side, SymbolId,
+};
+use std::collections::{BTreeMap, HashMap};
+use std::path::Path;
+
+/// The party whose statements are the rows of the export of trades.
+pub(super) const CLEARING: &str = "clearing";
+/// The decimals in which positions are summed: more than any instrument of the drill has.
+const SUM_SCALE: u8 = 9;
+
+pub(super) struct Truth {
+    machine: Sessioned<ReferenceBook>,
+    /// The statements for each party, by its name.
+    statements: BTreeMap<String, Vec<Statement>>,
+    /// The messages of each feed session. A message's number is its index plus 1.
+    pub(super) feed: HashMap<SessionName, Vec<Vec<u8>>>,
+    /// The quantity scale that each order was accepted under.
+    scales: HashMap<OrderId, u8>,
+    /// The quantities bought and sold, with [`SUM_SCALE`] decimals.
+    positions: BTreeMap<(Account, SymbolId), [i128; 2]>,
+}
+
+/// All that one record makes. A fill comes with its order's account.
+#[derive(Default)]
+struct Made {
+    reports: Vec<(Report, Account)>,
+    messages: Vec<FeedMessage>,
+}
+
+impl Outbox for Made {
+    const KEEPS_MESSAGES: bool = true;
+
+    fn free(&self) -> usize {
+        usize::MAX
+    }
+
+    fn push(&mut self, report: Report) {
+        self.fill(report, Account(0));
+    }
+
+    fn fill(&mut self, report: Report, account: Account) {
+        self.reports.push((report, account));
+    }
+
+    fn message(&mut self, message: &FeedMessage) {
+        self.messages.push(*message);
+    }
+}
+
+impl Truth {
+    pub(super) fn new(plan: &Plan) -> Self {
+        let machine = Sessioned::new(&plan.session, ReferenceBook::new(&plan.book));
+        let (statements, feed, scales, positions) = Default::default();
+        Self { machine, statements, feed, scales, positions }
+    }
+
+    /// Applies the records that the archive has gained, and returns the index of the last.
+    pub(super) fn read(&mut self, archive: &Path) -> Result<Index> {
+        if StoredArchive::is_in(archive) {
+            let span = Span { after: Moment::Index(self.machine.applied()), until: Moment::END };
+            let mut is_whole = true;
+            StoredArchive::open(archive)?.read(span, |record| match record {
+                Ok(record) if is_whole => self.apply(record),
+                _ => is_whole = false,
+            })?;
+            ensure!(is_whole, "the archive has a gap after record {}", self.machine.applied());
+        }
+        Ok(self.machine.applied())
+    }
+
+    /// The number of orders that were accepted.
+    pub(super) fn orders(&self) -> usize {
+        self.scales.len()
+    }
+
+    pub(super) fn trades(&self) -> usize {
+        self.of(CLEARING).iter().filter(|it| it.subject.ends_with("traded")).count()
+    }
+
+    pub(super) fn of(&self, party: &str) -> &[Statement] {
+        self.statements.get(party).map_or(&[], Vec::as_slice)
+    }
+
+    /// The name of a channel's current session.
+    pub(super) fn feed_session(&self, channel: FeedChannel) -> SessionName {
+        self.machine.feed().session.name(channel)
+    }
+
+    /// The positions, sorted by account and instrument.
+    pub(super) fn positions(&self) -> Vec<Statement> {
+        let held = self.positions.iter().filter(|(_, sums)| **sums != [0; 2]);
+        let statements = held.map(|((account, symbol), sums)| Statement {
+            subject: format!("position {account} {symbol}"),
+            content: sums.map(|sum| Amount::new(sum, SUM_SCALE).to_string()).join(" "),
+        });
+        statements.collect()
+    }
+
+    fn apply(&mut self, record: &LogRecord) {
+        let (mut made, mut first_fill) = (Made::default(), None);
+        self.machine.apply_whole(record, &mut made);
+        for message in made.messages.iter().filter(|it| it.len > 0) {
+            let session = self.feed.entry(message.session.name(message.channel)).or_default();
+            session.push(message.bytes().to_vec());
+        }
+        for (report, account) in made.reports.iter().filter(|(it, _)| it.is_sequenced()) {
+            let body = report.parse().expect("the machine makes only reports that can be read");
+            match body {
+                ReportBody::New(new) => {
+                    let state = self.machine.machine().symbol_state(new.order.symbol);
+                    let scale = state.map_or(0, |it| it.definition.qty_scale);
+                    self.scales.insert(new.order.order_id, scale);
+                }
+                ReportBody::Trade(fill) => match first_fill.take() {
+                    None => first_fill = Some((fill, *account)),
+                    Some(first) => self.trade([first, (fill, *account)], record.stamp.time),
+                },
+                ReportBody::Bust(bust) => {
+                    let (order, qty) = (bust.order_id, bust.last_qty);
+                    self.count((bust.account, bust.symbol), bust.side, order, -i128::from(qty.0));
+                    if bust.side == Side::Buy {
+                        let (price, qty) = (bust.last_px.decimal(), self.units(order, qty));
+                        let subject = format!("trade {} busted", bust.trd_match_id);
+                        let content = format!("{price} {qty} {order}");
+                        self.owe(CLEARING.into(), Statement { subject, content });
+                    }
+                }
+                _ => {}
+            }
+            self.deliver(report, body);
+        }
+    }
+
+    fn owe(&mut self, party: String, statement: Statement) {
+        self.statements.entry(party).or_default().push(statement);
+    }
+
+    fn firm_name(&self, firm: FirmId) -> String {
+        self.machine.register().firm(firm).map(|it| it.name.as_str().into()).unwrap_or_default()
+    }
+
+    /// A quantity of this order, in its instrument's own units.
+    fn units(&self, order: OrderId, qty: Qty) -> Amount {
+        Amount::new(qty.0, self.scales[&order])
+    }
+
+    /// Adds a quantity of this order to what an account has bought or sold.
+    fn count(&mut self, position: (Account, SymbolId), side: Side, order: OrderId, qty: i128) {
+        let sum = &mut self.positions.entry(position).or_default()[usize::from(side == Side::Sell)];
+        *sum += qty * 10_i128.pow((SUM_SCALE - self.scales[&order]).into());
+    }
+
+    /// Adds a trade to the export and the positions. The aggressor's fill, if any, is the first.
+    fn trade(&mut self, mut fills: [(&ExecTrade, Account); 2], time: Nanos) {
+        let ExecTrade { order, last_px, last_qty, trd_match_id, .. } = *fills[0].0;
+        let aggressor = match (order.detail, order.side) {
+            (b'Y', Side::Buy) => "buy",
+            (b'Y', Side::Sell) => "sell",
+            _ => "",
+        };
+        let instrument = self.machine.register().instrument(order.symbol);
+        let name = instrument.as_ref().map_or("", |it| it.name.as_str());
+        let (price, qty) = (last_px.decimal(), self.units(order.order_id, last_qty));
+        let mut content =
+            format!("{:.9} {name} {price} {qty} {aggressor}", gavel_text::utc(time.0));
+        fills.sort_by_key(|(fill, _)| fill.order.side == Side::Sell);
+        for (ExecTrade { order, .. }, account) in fills {
+            let firm = self.firm_name(self.machine.machine().firm_of(account));
+            content += &format!(" {firm} {account} {}", order.order_id);
+            self.count((account, order.symbol), order.side, order.order_id, last_qty.0.into());
+        }
+        let subject = format!("trade {trd_match_id} traded");
+        self.owe(CLEARING.into(), Statement { subject, content });
+    }
+
+    /// Adds a report to the statements of its session, and of its firm's drop copy.
+    fn deliver(&mut self, report: &Report, body: ReportBody<'_>) {
+        let session = &self.machine.sessions()[report.session.0 as usize];
+        let (firm, is_fix) = (self.firm_name(session.firm), session.uuid.fix_id().is_some());
+        if let (PYTHON_FIRM, ReportBody::Trade(fill)) = (firm.as_str(), body) {
+            let content = format!("{} {} {}", fill.order.order_id, fill.last_qty, fill.last_px.0);
+            let subject = format!("execution {}", fill.exec_id);
+            return self.owe(format!("{firm}-python"), Statement { subject, content });
+        }
+        let Some((_, copied)) = FIRMS.into_iter().find(|(name, _)| *name == firm) else { return };
+        if !is_fix {
+            let (subject, stamp) = (format!("report {}", report.number), report.stamp);
+            let content = format!("{stamp:?} {body:?}");
+            self.owe(format!("{firm}-binary"), Statement { subject, content });
+        }
+        let Some(execution) = self.execution(body) else { return };
+        if copied == "all" || matches!(body, ReportBody::Trade(_) | ReportBody::Bust(_)) {
+            self.owe(format!("{firm}-copy"), execution.clone());
+        }
+        if is_fix {
+            self.owe(format!("{firm}-fix"), execution);
+        }
+    }
+
+    /// A report's fields in FIX 4.4, if it tells of a bust or of a change to an accepted order.
+    fn execution(&self, body: ReportBody<'_>) -> Option<Statement> {
+        let mut fill = String::new();
+        let (order, exec_id, exec_type) = match body {
+            ReportBody::New(it) => (it.order, it.exec_id, b'0'),
+            ReportBody::Replaced(it) => (it.order, it.exec_id, b'5'),
+            ReportBody::Triggered(it) => (it.order, it.exec_id, b'D'),
+            ReportBody::Restated(it) => (it.order, it.exec_id, b'D'),
+            ReportBody::Canceled(it) => {
+                let cl_ord_id = match CancelReason::from_code(it.order.detail)? {
+                    CancelReason::Requested | CancelReason::ReplacedToFilled => {
+                        it.request_cl_ord_id
+                    }
+                    _ => it.order.cl_ord_id,
+                };
+                (OrderState { cl_ord_id, ..it.order }, it.exec_id, it.order.ord_status.code())
+            }
+            ReportBody::Trade(it) => {
+                let qty = self.units(it.order.order_id, it.last_qty);
+                fill = format!("32={qty}|31={}|527={}|", it.last_px.decimal(), it.trd_match_id);
+                (it.order, it.exec_id, b'F')
+            }
+            ReportBody::Bust(it) => {
+                let (order, price) = (it.order_id, it.last_px.decimal());
+                let content =
+                    format!("37={order}|32={}|31={price}|", self.units(order, it.last_qty));
+                return Some(Statement { subject: format!("bust {}", it.exec_ref_id), content });
+            }
+            _ => return None,
+        };
+        let OrderState { order_id, cl_ord_id, side, ord_status, .. } = order;
+        let [kind, status, side] = [exec_type, ord_status.code(), side.code()].map(char::from);
+        let [leaves, cum] = [order.leaves_qty, order.cum_qty].map(|it| self.units(order_id, it));
+        let content = format!(
+            "11={cl_ord_id}|37={order_id}|150={kind}|39={status}|54={side}|151={leaves}|14={cum}|\
+             {fill}"
+        );
+        Some(Statement { subject: format!("execution {exec_id}"), content })
+    }
+}
