@@ -114,7 +114,8 @@ impl PrivateGateway {
         }
     }
 
-    fn start(&mut self) -> Result<()> {
+    /// Starts the process, without waiting until it takes Logons.
+    pub fn start(&mut self) -> Result<()> {
         let ready = self.files.with_extension("ready");
         // A killed gateway leaves its ready file behind.
         let _ = fs::remove_file(&ready);

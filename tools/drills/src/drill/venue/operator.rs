@@ -1,0 +1,199 @@
+//! An operator, who goes through situations in random order, and through all before any repeats.
+
+use super::site::{self, FIRMS, INSTRUMENTS, NODES, PATIENCE, Site};
+use super::situations::{Situation, Step};
+use crate::drill::fault::is_whole;
+use crate::pause::{Wait, pause};
+use anyhow::{Context, Result, bail};
+use gavel_api::lock;
+use gavel_client::Key;
+use gavel_lab::Signal;
+use gavel_types::Random;
+use std::net::SocketAddr;
+use std::time::{Duration, Instant, SystemTime};
+
+/// The longest pause before a step (ms). Orders flow meanwhile.
+const PAUSE_MS_MAX: u64 = 300;
+/// The longest time for which a node is frozen (ms).
+const FROZEN_MS_MAX: u64 = 1_000;
+const RECOVERY: Wait = Wait { within: PATIENCE, every: Duration::from_millis(50) };
+
+pub(super) struct Operator<'a> {
+    site: &'a Site,
+    random: Random,
+    situations: Vec<Situation>,
+    /// The situations that are left before any repeats.
+    deck: Vec<Situation>,
+    /// The order address and the peer address of each node.
+    addresses: Vec<(SocketAddr, SocketAddr)>,
+    /// The index of the chosen node.
+    node: usize,
+    /// The trades that this operator has busted.
+    busted: Vec<String>,
+    /// The number of situations begun, and of commands accepted.
+    pub(super) begun: u64,
+    pub(super) accepted: u64,
+}
+
+impl<'a> Operator<'a> {
+    pub(super) fn new(site: &'a Site, situations: Vec<Situation>, random: Random) -> Self {
+        let cluster = lock(&site.cluster);
+        let both = |orders| Some((orders, cluster.peer_addr(orders)?));
+        let addresses = cluster.addrs().into_iter().filter_map(both).collect();
+        let (deck, node, busted, begun, accepted) = Default::default();
+        Self { site, random, situations, deck, addresses, node, busted, begun, accepted }
+    }
+
+    /// Begins one situation after another until this time, and finishes the last.
+    pub(super) fn work(&mut self, until: Instant) -> Result<()> {
+        while !self.situations.is_empty() && Instant::now() < until {
+            if self.deck.is_empty() {
+                self.deck.clone_from(&self.situations);
+            }
+            let (name, steps) = self.deck.swap_remove(self.random.index(self.deck.len()));
+            self.begun += 1;
+            self.node = self.random.index(NODES.into());
+            if self.random.one_in(2) && !matches!(steps[0], Step::Change(_)) {
+                self.node = self.site.primary().map_or(self.node, |it| usize::from(it.node - 1));
+            }
+            let choices = self.random.split();
+            for step in steps {
+                pause(Duration::from_millis(self.random.below(PAUSE_MS_MAX)));
+                self.take(*step, choices.clone()).with_context(|| format!("situation {name}"))?;
+            }
+        }
+        Ok(())
+    }
+
+    fn take(&mut self, step: Step, choices: Random) -> Result<()> {
+        match step {
+            Step::Change(words) => self.change(&self.fill(words, choices)?),
+            Step::Run(words) => self.run(&self.fill(words, choices)?),
+            Step::Try(words) => {
+                let words = self.fill(words, choices)?;
+                self.site.note(&format!("gavel {words}"));
+                self.accepted += u64::from(self.site.gavel(&words).is_ok());
+                Ok(())
+            }
+            Step::Bust => self.bust(),
+            Step::Recover => self.recover(),
+            Step::Next => {
+                self.node = (self.node + 1) % self.addresses.len();
+                Ok(())
+            }
+            Step::Kill
+            | Step::KillAll
+            | Step::Stop
+            | Step::Freeze
+            | Step::Erase
+            | Step::KillGateway => self.inflict(step),
+        }
+    }
+
+    /// Replaces a command's placeholders. The same `choices` give the same values.
+    fn fill(&self, words: &str, mut choices: Random) -> Result<String> {
+        let (symbol, (firm, _)) = (choices.index(2), choices.pick(&FIRMS));
+        let (orders, peers) = self.addresses[self.node];
+        let now = SystemTime::UNIX_EPOCH.elapsed()?.as_secs();
+        let mut filled = String::new();
+        for (nth, piece) in words.split(['{', '}']).enumerate() {
+            filled += &match piece {
+                _ if nth % 2 == 0 => piece.into(),
+                "symbol" => format!("id:{}", symbol + 1),
+                "name" => INSTRUMENTS[symbol].0.into(),
+                "firm" => firm.into(),
+                "session" => site::session_of(firm).to_string(),
+                "n" => self.begun.to_string(),
+                "key" => gavel_text::hex(&Key::from_seed(&site::secret(&mut choices)).public()),
+                "node" => (self.node + 1).to_string(),
+                "peers" => peers.to_string(),
+                "orders" => orders.to_string(),
+                seconds => {
+                    let at = now + seconds.parse::<u64>()?;
+                    format!("{:02}:{:02}:{:02}", at / 3_600 % 24, at / 60 % 60, at % 60)
+                }
+            };
+        }
+        Ok(filled)
+    }
+
+    fn change(&mut self, words: &str) -> Result<()> {
+        self.run(&format!("{words} --idempotency-key {}", self.accepted))
+    }
+
+    fn run(&mut self, words: &str) -> Result<()> {
+        self.site.note(&format!("gavel {words}"));
+        self.site.insist(words)?;
+        self.accepted += 1;
+        Ok(())
+    }
+
+    fn bust(&mut self) -> Result<()> {
+        // The clearing job may fail during a fault. It must succeed at the next quiet point.
+        let _ = self.site.clear();
+        let today = || gavel_text::utc_now().to_string()[.."YYYY-MM-DD".len()].to_owned();
+        let (day, cleared) = (today(), lock(&self.site.cleared));
+        // The trading day of instrument 3 follows a calendar, and may have another date.
+        let rows = cleared.iter().filter(|it| it.get("day") == day && it.get("symbol_id") != "3");
+        let mut trades: Vec<_> = rows.map(|it| it.get("trade_id").to_owned()).collect();
+        drop(cleared);
+        trades.retain(|id| !self.busted.contains(id));
+        let Some(trade) = trades.get(self.random.index(trades.len())) else { return Ok(()) };
+        self.busted.push(trade.clone());
+        let result = self.change(&format!("venue bust {trade} --reason drill"));
+        if today() == day { result } else { Ok(()) }
+    }
+
+    fn inflict(&mut self, step: Step) -> Result<()> {
+        self.site.note(&format!("{step:?} at node {}", self.node + 1));
+        let (mut cluster, (addr, _)) = (lock(&self.site.cluster), self.addresses[self.node]);
+        if let Some(what) = cluster.ended()? {
+            bail!(what);
+        }
+        match step {
+            Step::KillGateway => lock(&self.site.gateways).0[self.node].kill(),
+            Step::Stop => cluster.node(addr)?.stop()?,
+            Step::KillAll => {
+                self.addresses.iter().try_for_each(|(addr, _)| cluster.send_kill(*addr))?;
+                self.addresses.iter().try_for_each(|(addr, _)| cluster.kill(*addr))?;
+            }
+            Step::Freeze => {
+                cluster.suspend(addr)?;
+                pause(Duration::from_millis(self.random.below(FROZEN_MS_MAX)));
+                cluster.signal(addr, Signal::CONT)?;
+            }
+            Step::Erase => {
+                cluster.kill(addr)?;
+                std::fs::remove_dir_all(cluster.node(addr)?.data())?;
+                cluster.restart(addr)?;
+            }
+            _ => cluster.kill(addr)?,
+        }
+        Ok(())
+    }
+
+    fn recover(&self) -> Result<()> {
+        let stopped = |addr: &SocketAddr| lock(&self.site.cluster).process(*addr).is_none();
+        for addr in self.addresses.iter().map(|it| it.0).filter(stopped) {
+            lock(&self.site.cluster).restart(addr)?;
+        }
+        for gateway in lock(&self.site.gateways).0.iter_mut().filter(|it| it.process() == 0) {
+            gateway.start()?;
+        }
+        RECOVERY.until("every node to be ready", || {
+            let mut cluster = lock(&self.site.cluster);
+            if let Some(what) = cluster.ended()?.or(lock(&self.site.gateways).bring_back()?) {
+                bail!(what);
+            }
+            let is_ready = |addr| {
+                let probe = cluster.with_admin(addr, |client| {
+                    Ok(client.send("GET /readyz", &[], "").is_ok_and(|it| it.status == 200))
+                });
+                probe.unwrap_or(false)
+            };
+            Ok(is_whole(&cluster) && cluster.addrs().into_iter().all(is_ready))
+        })?;
+        self.site.note("every node is ready");
+        Ok(())
+    }
+}

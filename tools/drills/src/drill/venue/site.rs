@@ -1,0 +1,170 @@
+//! The venue under test: three nodes with a feed and a shared archive, and a FIX gateway for each.
+
+use super::clearing::{self, Row};
+use crate::cluster::{ClusterSetup, PrivateCluster};
+use crate::pause::pause;
+use anyhow::{Context, Result, ensure};
+use gavel_api::lock;
+use gavel_client::Key;
+use gavel_contract::Plan;
+use gavel_lab::gateways::PrivateGateways;
+use gavel_lab::node::{own_binary, scratch_dir};
+use gavel_node::control::Status;
+use gavel_text::hex;
+use gavel_types::{Random, SessionUuid};
+use std::fs::{self, File};
+use std::io::Write;
+use std::os::unix::fs::OpenOptionsExt;
+use std::path::{Path, PathBuf};
+use std::process::Command;
+use std::sync::Mutex;
+use std::time::{Duration, Instant};
+
+pub(super) const NODES: u8 = 3;
+/// The name and the quantity scale of each instrument of venue.toml. Their ids count from 1.
+pub(super) const INSTRUMENTS: [(&str, u8); 3] = [("ACME", 0), ("COIN", 3), ("DAY", 0)];
+/// The firms that have a binary session, a FIX session and a drop copy, and what the copy gets.
+pub(super) const FIRMS: [(&str, &str); 2] = [("alpha", "all"), ("beta", "fills")];
+pub(super) const PYTHON_FIRM: &str = "gamma";
+/// The password of every FIX session.
+pub(super) const PASSWORD: &str = "only for this drill";
+/// How long the venue may take to recover from a fault, or refuse a command.
+pub(super) const PATIENCE: Duration = Duration::from_secs(60);
+const RETRY: Duration = Duration::from_millis(100);
+/// The number of steps that a failure's story has.
+const STORY_LINES: usize = 40;
+
+/// Small nodes that reuse their log within seconds, and archive it within one.
+const NODE_CONFIG: &str = "feed.enabled = true
+book = { sample_instruments = false, orders_max = 65536, symbols_max = 1024, pages_max = 16384 }
+journal = { segment_mib = 1, block_kib_max = 64 }
+snapshots.every_records = 2000
+archive.delay_s = 1
+";
+
+pub(super) struct Site {
+    pub(super) gateways: Mutex<PrivateGateways>,
+    pub(super) cluster: Mutex<PrivateCluster>,
+    pub(super) plan: Plan,
+    pub(super) dir: PathBuf,
+    /// The trades and busts that the clearing job has fetched so far.
+    pub(super) cleared: Mutex<Vec<Row>>,
+    story: Mutex<Vec<String>>,
+    began: Instant,
+    _scratch: tempfile::TempDir,
+}
+
+impl Site {
+    /// Starts the nodes, lists instruments and firms, and starts the gateways.
+    pub(super) fn open(kept_in: Option<&Path>, random: &mut Random) -> Result<Self> {
+        let scratch = scratch_dir()?;
+        let dir = std::path::absolute(kept_in.unwrap_or(&scratch.path().join("venue")))?;
+        fs::create_dir(&dir).with_context(|| format!("{} cannot be made", dir.display()))?;
+        let quoted = |name| toml::Value::from(dir.join(name).display().to_string());
+        let [archive, backups, key] = ["archive", "backups", "gateway.key"].map(quoted);
+        let (config, fix_config) = (dir.join("node.toml"), dir.join("fix.toml"));
+        let folders = format!("archive.dir = {archive}\nadmin.backup_dir = {backups}\n");
+        fs::write(&config, [NODE_CONFIG, &folders].concat())?;
+        fs::write(&fix_config, format!("key = {key}\n"))?;
+        fs::create_dir(dir.join("backups"))?;
+        let plan = crate::digest::settings(Some(&config))?.plan;
+        let (ack, config) = ("quorum".into(), Some(config));
+        let setup = ClusterSetup { nodes: NODES, ack, dir: Some(dir.clone()), config };
+        let cluster = PrivateCluster::start(&setup)?;
+        crate::up::feed::await_session(&cluster)?;
+        let (gateways, cleared, story) = Default::default();
+        let (cluster, began) = (Mutex::new(cluster), Instant::now());
+        let site = Self { gateways, cluster, plan, dir, cleared, story, began, _scratch: scratch };
+        site.found(random)?;
+        let started =
+            PrivateGateways::start(&own_binary()?, &lock(&site.cluster), Some(&fix_config))?;
+        *lock(&site.gateways) = started;
+        Ok(site)
+    }
+
+    /// Writes the keys and the operators' files, and applies the venue file.
+    fn found(&self, random: &mut Random) -> Result<()> {
+        let mut text = String::from(include_str!("venue.toml"));
+        for name in [FIRMS[0].0, FIRMS[1].0, PYTHON_FIRM, "gateway"] {
+            let secret = secret(random);
+            let path = self.dir.join(format!("{name}.key"));
+            let mut file = File::options().write(true).create_new(true).mode(0o600).open(path)?;
+            file.write_all(hex(&secret).as_bytes())?;
+            let public = hex(&Key::from_seed(&secret).public());
+            let right = if name == "gateway" { "role" } else { "firm" };
+            text += &format!("[[key]]\nname = '{name}'\n{right} = '{name}'\n");
+            text += &format!("public_key = '{public}'\n");
+        }
+        fs::write(self.dir.join("password"), PASSWORD)?;
+        let hash = self.gavel("fix hash-password password")?;
+        for (firm, copied) in FIRMS {
+            let both = format!("[[fix_session]]\nfirm = '{firm}'\npassword_hash = '{hash}'\n");
+            text += &format!("{both}name = '{firm}-fix'\n");
+            text += &format!("{both}name = '{firm}-copy'\ndrop_copy = '{copied}'\n");
+        }
+        fs::write(self.dir.join("venue.toml"), text)?;
+        fs::write(self.dir.join("ticks.csv"), "name,tick\nACME,0.01\nCOIN,0.01\n")?;
+        self.insist("venue apply venue.toml").map(drop)
+    }
+
+    /// Runs `gavel` with these words in the venue's directory, and returns what it printed. A verb
+    /// without `--admin` is given all nodes.
+    pub(super) fn gavel(&self, words: &str) -> Result<String> {
+        let nodes: Vec<_> = (1..=NODES).map(|id| format!("./node-{id}")).collect();
+        let mut command = Command::new(own_binary()?);
+        command.current_dir(&self.dir).env("GAVEL_ADMIN", nodes.join(","));
+        let output = command.args(words.split_whitespace()).output()?;
+        let [printed, complaint] =
+            [&output.stdout, &output.stderr].map(|it| String::from_utf8_lossy(it));
+        let last = complaint.lines().last().or(printed.lines().last()).unwrap_or_default();
+        ensure!(output.status.success(), "`gavel {words}` fails: {last}");
+        Ok(printed.trim().into())
+    }
+
+    /// Repeats a command until it succeeds, as an operator does during a failover.
+    pub(super) fn insist(&self, words: &str) -> Result<String> {
+        let began = Instant::now();
+        loop {
+            match self.gavel(words) {
+                Err(_) if began.elapsed() < PATIENCE => pause(RETRY),
+                result => return result,
+            }
+        }
+    }
+
+    /// Runs the clearing job once: it fetches what has happened since its last row's cursor.
+    pub(super) fn clear(&self) -> Result<()> {
+        let mut cleared = lock(&self.cleared);
+        let cursor = cleared.last().map_or("0", |row| row.get("cursor"));
+        let text = self.gavel(&format!("venue trades --format jsonl --after {cursor}"))?;
+        cleared.extend(clearing::rows(&text)?);
+        Ok(())
+    }
+
+    /// The status of the node that serves clients, if one does.
+    pub(super) fn primary(&self) -> Option<Status> {
+        let cluster = lock(&self.cluster);
+        cluster.addrs().into_iter().filter_map(|addr| cluster.status(addr)).find(|it| it.serves)
+    }
+
+    /// Adds a step to the story.
+    pub(super) fn note(&self, what: &str) {
+        lock(&self.story).push(format!("{:>7.1} s  {what}", self.began.elapsed().as_secs_f64()));
+    }
+
+    /// The last steps, one a line.
+    pub(super) fn story(&self) -> String {
+        let story = lock(&self.story);
+        story[story.len().saturating_sub(STORY_LINES)..].join("\n")
+    }
+}
+
+/// The secret of a new key.
+pub(super) fn secret(random: &mut Random) -> [u8; 32] {
+    std::array::from_fn(|_| random.word() as u8)
+}
+
+/// The id of a firm's binary session.
+pub(super) fn session_of(firm: &str) -> SessionUuid {
+    SessionUuid(std::array::from_fn(|at| firm.as_bytes()[at % firm.len()]))
+}

@@ -1,0 +1,215 @@
+//! What the operators do. A *situation* is a series of steps after which the venue trades again.
+//!
+//! A command may have these placeholders. All but `{+N}` keep their value through a situation.
+//!
+//! | placeholder | stands for |
+//! |---|---|
+//! | `{symbol}`, `{name}` | the id and the name of an instrument without a calendar |
+//! | `{firm}`, `{session}` | a firm, and its binary session |
+//! | `{n}`, `{key}` | a number and a public key that were not used before |
+//! | `{+N}` | the time of day in N seconds |
+//! | `{node}`, `{peers}`, `{orders}` | the id and the addresses of the chosen node |
+
+use Step::{
+    Bust, Change, Erase, Freeze, Kill, KillAll, KillGateway, Next, Recover, Run, Stop, Try,
+};
+
+/// A situation's name and its steps.
+pub(super) type Situation = (&'static str, &'static [Step]);
+
+#[derive(Clone, Copy, Debug)]
+pub(super) enum Step {
+    /// A change of the venue. It is repeated under one Idempotency-Key until it is accepted.
+    Change(&'static str),
+    /// A command that is repeated until it succeeds.
+    Run(&'static str),
+    /// A command that may be refused, such as the disconnection of a session that is away.
+    Try(&'static str),
+    /// Busts any trade of the day that the clearing job knows.
+    Bust,
+    /// SIGKILL for the chosen node, which is the primary more often than not.
+    Kill,
+    KillAll,
+    /// SIGTERM for the chosen node.
+    Stop,
+    /// SIGSTOP for the chosen node, and SIGCONT within a second.
+    Freeze,
+    /// Kills the chosen node, and starts it with an empty data directory.
+    Erase,
+    /// SIGKILL for the chosen node's FIX gateway.
+    KillGateway,
+    /// Starts all that is down, and waits until every node is ready.
+    Recover,
+    /// Chooses the next node.
+    Next,
+}
+
+/// Situations that run only if they are named, each with the fault of the venue that it shows.
+pub(super) const SWITCHED_OFF: &[(&str, &str)] = &[
+    ("new-disks", "a member that joins by a snapshot lacks the earlier reports and trades"),
+    ("rejoin", "a member that joins by a snapshot lacks the earlier reports and trades"),
+    ("scale", "a drop copy tells earlier fills in an instrument's new scale"),
+];
+
+#[rustfmt::skip]
+pub(super) const CHANGES: &[Situation] = &[
+    ("auction", &[
+        Change("venue phase {symbol} opening-auction"),
+        Change("venue phase {symbol} continuous"),
+    ]),
+    ("halt", &[Change("venue phase {symbol} halt"), Change("venue phase {symbol} continuous")]),
+    ("close", &[
+        Change("venue phase {symbol} closing-auction"),
+        Change("venue phase {symbol} closed"),
+        Change("venue phase {symbol} pre-open --reference 100"),
+        Change("venue phase {symbol} continuous"),
+    ]),
+    ("day", &[Change(
+        "venue calendar set quick --opening-auction {+1} --begins {+2} --closing-auction {+7} \
+         --ends {+8}",
+    )]),
+    ("suspension", &[
+        Change("venue instrument suspend {symbol}"),
+        Change("venue instrument resume {symbol}"),
+    ]),
+    ("delisting", &[
+        Change("venue instrument delist {symbol} --cancel-orders"),
+        Change("venue instrument resume {symbol}"),
+    ]),
+    ("rename", &[
+        Change("venue instrument change {symbol} --name NEW{n}"),
+        Change("venue instrument change {symbol} --name {name}"),
+    ]),
+    ("tick", &[
+        Change("venue instrument change {symbol} --tick 0.05 --cancel-orders"),
+        Change("venue apply ticks.csv --cancel-orders"),
+    ]),
+    ("scale", &[
+        Change("venue instrument change COIN --qty-scale 4 --lot 0.0001 --cancel-orders"),
+        Change("venue instrument change COIN --qty-scale 3 --lot 0.001 --cancel-orders"),
+    ]),
+    ("listing", &[
+        Change("venue instrument add X{n} --tick 0.01"),
+        Change("venue instrument delist X{n}"),
+    ]),
+    ("calendar", &[
+        Change("venue calendar set spare --ends 17:30"),
+        Change("venue calendar adopt-tzdata"),
+        Change("venue calendar remove spare"),
+    ]),
+    ("bands", &[
+        Change("venue bands {symbol} --low 99.95 --high 100.05 --dynamic 0.03"),
+        Change("venue bands {symbol} --low 0 --high 0 --dynamic 0"),
+    ]),
+    ("limits", &[
+        Change("venue limits --firm {firm} --orders-max 10 --position-max 200"),
+        Change("venue limits --firm {firm} --orders-max 0 --position-max 0"),
+    ]),
+    ("shares", &[Change("venue firm default-shares off"), Change("venue firm default-shares on")]),
+    ("self-trade", &[
+        Change("venue firm change {firm} --stp decrement"),
+        Change("venue firm change {firm} --stp="),
+    ]),
+    ("stop-orders", &[Change("venue stop-orders"), Change("venue start-orders")]),
+    ("kill-switch", &[
+        Change("venue kill-switch on --firm {firm}"),
+        Change("venue kill-switch off --firm {firm}"),
+    ]),
+    ("mass-cancel", &[Change("venue mass-cancel --symbol {symbol}")]),
+    ("bust", &[Bust, Bust]),
+    ("disconnect", &[
+        Try("venue disconnect {session}"),
+        Try("fix disconnect {firm}-fix"),
+        Try("fix disconnect {firm}-copy"),
+    ]),
+    ("disable", &[
+        Change("fix change {firm}-fix --disable"),
+        Change("fix change {firm}-fix --enable"),
+    ]),
+    ("new-firm", &[
+        Change("venue firm admit guest{n} --accounts 900{n}"),
+        Change("venue key add guest{n} --firm guest{n} --public-key {key}"),
+        Change("fix add guest{n} --firm guest{n} --certificate guest{n}"),
+        Change("fix set-numbers guest{n} --next-in 5 --next-out 7"),
+        Change("fix remove guest{n}"),
+        Change("venue key revoke guest{n}"),
+        Change("venue firm remove guest{n} --cancel-orders"),
+    ]),
+    ("feed-session", &[Change("feed next-session")]),
+];
+
+#[rustfmt::skip]
+pub(super) const FAULTS: &[Situation] = &[
+    ("crash", &[Kill, Recover]),
+    ("dead-host", &[KillGateway, Kill, Recover]),
+    ("dead-gateways", &[KillGateway, Next, KillGateway, Recover]),
+    ("power-cut", &[KillAll, Recover]),
+    ("freeze", &[Freeze, Recover]),
+    ("rolling-restart", &[Stop, Recover, Next, Stop, Recover, Next, Stop, Recover]),
+    ("transfer", &[Run("cluster transfer"), Recover]),
+    ("takeover", &[Next, Try("cluster takeover --admin ./node-{node}"), Recover]),
+    ("drain", &[
+        Run("cluster drain --admin ./node-{node}"),
+        Run("cluster drain --undo --admin ./node-{node}"),
+        Recover,
+    ]),
+    ("rule", &[Run("cluster rule held"), Run("cluster transfer"), Run("cluster rule quorum")]),
+    ("learner", &[Run("cluster demote . {node}"), Run("cluster promote . {node}"), Recover]),
+    ("backup", &[
+        Run("node config reload --admin ./node-{node}"),
+        Run("node take-snapshot --admin ./node-{node}"),
+        Run("node take-backup --admin ./node-{node}"),
+        Run("cluster verify"),
+    ]),
+    ("new-disks", &[Erase, Recover, Next, Erase, Recover, Next, Erase, Recover]),
+    ("rejoin", &[
+        Run("cluster remove . {node}"),
+        Erase,
+        Run("cluster add . {node} --address {peers} --orders {orders}"),
+        Recover,
+    ]),
+];
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// The verbs that change a venue and that no situation uses, each with the reason.
+    const UNUSED: &[(&str, &str)] = &[
+        ("cluster replace", "it needs a fourth node"),
+        ("cluster upgrade", "the drill's firms need the newest matching rules from the start"),
+        ("cluster alone", "the judge cannot follow a rollback"),
+        ("data restore", "the judge cannot follow a rollback"),
+        ("data archive prune", "the judge compares the whole archive's trades"),
+        ("directory symbols move", "it needs a second cluster; `gavel lab drill move` has one"),
+    ];
+
+    /// The page is generated from the command line's definition. A verb that has `--dry-run`
+    /// changes something.
+    #[test]
+    fn every_verb_that_changes_the_venue_is_used_or_listed_with_a_reason() {
+        let page = include_str!("../../../../../docs/reference/commands.md");
+        let is_used = |verb: &str| {
+            CHANGES.iter().chain(FAULTS).flat_map(|it| it.1).any(|step| match step {
+                Change(words) | Run(words) | Try(words) => {
+                    format!("{words} ").starts_with(&format!("{verb} "))
+                }
+                Bust => verb == "venue bust",
+                _ => false,
+            })
+        };
+        let mut verbs = Vec::new();
+        for row in page.lines().filter_map(|line| line.strip_prefix("| `gavel ")) {
+            let verb = row.split(['`', '<', '[']).next().unwrap().trim();
+            let is_listed = UNUSED.iter().any(|(unused, _)| *unused == verb);
+            if is_listed || row.contains("`--dry-run`") {
+                assert_ne!(is_used(verb), is_listed, "use `{verb}` in a situation, or list it");
+                verbs.push(verb);
+            }
+        }
+        assert!(verbs.contains(&"venue apply"), "the page has another form");
+        for (verb, _) in UNUSED {
+            assert!(verbs.contains(verb), "there is no verb `{verb}`");
+        }
+    }
+}
