@@ -1,0 +1,105 @@
+//! The venue's clients: firms that trade, their drop copies, and subscribers of the feed. Each
+//! keeps what it is told, for the judge.
+
+mod binary;
+mod fix;
+mod fix_engine;
+mod python;
+mod requests;
+mod subscriber;
+
+use super::site::{FIRMS, Site};
+use super::statement::Statement;
+use crate::pause::pause;
+use anyhow::{Context, Result};
+use gavel_types::{FeedChannel, Random};
+use std::time::{Duration, Instant};
+use subscriber::Listener;
+
+/// The most requests of a session that wait for their answers.
+const IN_FLIGHT_MAX: usize = 64;
+/// The pause between two polls of all parties.
+const POLL: Duration = Duration::from_millis(2);
+/// What is still missing after all sessions have heard nothing for this long counts as lost.
+const SILENCE_MAX: Duration = Duration::from_secs(20);
+
+/// A firm's session, in any protocol.
+pub(super) trait Session {
+    /// The name under which the log's statements for this session are found.
+    fn name(&self) -> &str;
+
+    /// Takes one random action, which is usually to send a request.
+    fn act(&mut self) -> Result<()>;
+
+    /// Connects, reads and writes, without waiting.
+    fn poll(&mut self) -> Result<()>;
+
+    fn told(&self) -> &[Statement];
+
+    /// The number of requests that wait for their answers.
+    fn unanswered(&self) -> usize;
+
+    /// The first fault that the session has noticed by itself.
+    fn complaint(&self) -> Option<&str>;
+}
+
+pub(super) struct Parties {
+    pub(super) sessions: Vec<Box<dyn Session>>,
+    pub(super) subscribers: Vec<Listener>,
+    pub(super) has_python: bool,
+}
+
+impl Parties {
+    /// Begins to connect all parties.
+    pub(super) fn connect(site: &Site, random: &mut Random) -> Result<Self> {
+        let mut sessions: Vec<Box<dyn Session>> = Vec::new();
+        for (firm, _) in FIRMS {
+            sessions.push(Box::new(binary::Firm::connect(site, firm, random.split())?));
+            for is_copy in [false, true] {
+                sessions.push(Box::new(fix::Firm::new(site, firm, is_copy, random.split())));
+            }
+        }
+        let python = python::Firm::start(site, random.split())?;
+        let has_python = python.is_some();
+        sessions.extend(python.map(|it| Box::new(it) as Box<dyn Session>));
+        let subscribers = FeedChannel::BOTH.into_iter().map(|it| Listener::join(site, it));
+        Ok(Self { sessions, subscribers: subscribers.collect::<Result<_>>()?, has_python })
+    }
+
+    /// Lets each session act up to `rate` times a second.
+    pub(super) fn trade_while(&mut self, rate: u32, goes_on: impl Fn() -> bool) -> Result<()> {
+        let mut due = Instant::now();
+        while goes_on() {
+            if Instant::now() >= due {
+                due += Duration::from_secs(1) / rate;
+                for it in self.sessions.iter_mut().filter(|it| it.unanswered() < IN_FLIGHT_MAX) {
+                    it.act().with_context(|| it.name().to_owned())?;
+                }
+            }
+            self.poll()?;
+        }
+        Ok(())
+    }
+
+    /// Polls until `is_done`, or until no session has been told anything for [`SILENCE_MAX`].
+    pub(super) fn listen_until(&mut self, is_done: impl Fn(&Self) -> bool) -> Result<()> {
+        let (mut heard, mut count) = (Instant::now(), 0);
+        while !is_done(self) && heard.elapsed() < SILENCE_MAX {
+            self.poll()?;
+            let now: usize = self.sessions.iter().map(|it| it.told().len()).sum();
+            if now > count {
+                (heard, count) = (Instant::now(), now);
+            }
+        }
+        Ok(())
+    }
+
+    fn poll(&mut self) -> Result<()> {
+        for session in &mut self.sessions {
+            session.poll().with_context(|| session.name().to_owned())?;
+        }
+        self.subscribers.iter_mut().try_for_each(Listener::poll)?;
+        pause(POLL);
+        Ok(())
+    }
+}

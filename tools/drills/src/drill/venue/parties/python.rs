@@ -1,0 +1,98 @@
+//! A firm that sends limit orders through the Python client, in a process that runs python_firm.py.
+
+use super::Session;
+use super::requests::Requests;
+use crate::drill::venue::site::{PYTHON_FIRM, Site};
+use crate::drill::venue::statement::Statement;
+use crate::session::joined;
+use anyhow::{Context, Result};
+use gavel_api::lock;
+use gavel_client::Application;
+use gavel_types::{NewOrder, OrdType, Random};
+use std::io::{BufRead, BufReader, Write};
+use std::process::{Child, Command, Stdio};
+use std::sync::mpsc::{Receiver, channel};
+
+pub(super) struct Firm {
+    name: String,
+    child: Child,
+    /// The lines that the process has printed.
+    lines: Receiver<String>,
+    requests: Requests,
+    unanswered: usize,
+    told: Vec<Statement>,
+    complaint: Option<String>,
+}
+
+impl Firm {
+    /// Starts the process; `None` if `python3` cannot import the package.
+    pub(super) fn start(site: &Site, random: Random) -> Result<Option<Self>> {
+        let probe = Command::new("python3").args(["-c", "from gavel import Client"]).output();
+        if !probe.is_ok_and(|it| it.status.success()) {
+            return Ok(None);
+        }
+        let mut command = Command::new("python3");
+        command.args(["-u", "-c", include_str!("python_firm.py")]);
+        command.arg(joined(&lock(&site.cluster).addrs()));
+        command.arg(site.dir.join(format!("{PYTHON_FIRM}.key")));
+        let mut child = command.stdin(Stdio::piped()).stdout(Stdio::piped()).spawn()?;
+        let output = BufReader::new(child.stdout.take().context("a pipe was asked for")?);
+        let (sender, lines) = channel();
+        std::thread::spawn(move || {
+            output.lines().map_while(Result::ok).try_for_each(|line| sender.send(line))
+        });
+        let (name, requests) = (format!("{PYTHON_FIRM}-python"), Requests::new(random));
+        let (unanswered, told, complaint) = Default::default();
+        Ok(Some(Self { name, child, lines, requests, unanswered, told, complaint }))
+    }
+}
+
+impl Session for Firm {
+    fn name(&self) -> &str {
+        &self.name
+    }
+
+    fn act(&mut self) -> Result<()> {
+        if let Application::NewOrder(order) = self.requests.next()
+            && let NewOrder { ord_type: OrdType::Limit, symbol, side, qty, price, .. } = order
+        {
+            let line = format!("{symbol} {side:?} {qty} {}\n", price.decimal());
+            let input = self.child.stdin.as_mut().context("a pipe was asked for")?;
+            input.write_all(line.as_bytes()).context("the process has ended")?;
+            self.unanswered += 1;
+        }
+        Ok(())
+    }
+
+    fn poll(&mut self) -> Result<()> {
+        for line in self.lines.try_iter() {
+            if let Some((subject, content)) = line.split_once(": ") {
+                self.told.push(Statement { subject: subject.into(), content: content.into() });
+            } else if line == "answered" && self.unanswered > 0 {
+                self.unanswered -= 1;
+            } else {
+                self.complaint.get_or_insert(format!("did not expect this event: {line}"));
+            }
+        }
+        Ok(())
+    }
+
+    fn told(&self) -> &[Statement] {
+        &self.told
+    }
+
+    fn unanswered(&self) -> usize {
+        self.unanswered
+    }
+
+    fn complaint(&self) -> Option<&str> {
+        self.complaint.as_deref()
+    }
+}
+
+impl Drop for Firm {
+    fn drop(&mut self) {
+        // The process may have ended already.
+        let _ = self.child.kill().and_then(|()| self.child.wait());
+    }
+}

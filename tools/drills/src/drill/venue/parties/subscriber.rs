@@ -1,0 +1,91 @@
+//! A subscriber of one channel of the feed. It may skip messages by taking a snapshot, so the judge
+//! compares each message that it got, and its books.
+
+use crate::drill::venue::site::Site;
+use crate::drill::venue::statement::{Statement, difference};
+use crate::drill::venue::truth::Truth;
+use anyhow::{Context, Result};
+use gavel_api::lock;
+use gavel_client::feed::{Books, FeedEvent, SessionName, Subscriber, decode};
+use gavel_types::{FeedChannel, Side};
+use std::time::Duration;
+
+pub(in crate::drill::venue) struct Listener {
+    name: String,
+    channel: FeedChannel,
+    subscriber: Subscriber,
+    session: SessionName,
+    /// The messages since the last quiet point, each with its session and number.
+    messages: Vec<(SessionName, u64, Vec<u8>)>,
+}
+
+impl Listener {
+    pub(super) fn join(site: &Site, channel: FeedChannel) -> Result<Self> {
+        let config = lock(&site.cluster).feed(channel).context("the nodes have a feed")?;
+        let (name, subscriber) =
+            (format!("the {} subscriber", channel.name()), Subscriber::join(config)?);
+        Ok(Self { name, channel, subscriber, session: [0; 10], messages: Vec::new() })
+    }
+
+    pub(super) fn poll(&mut self) -> Result<()> {
+        let polled = self.subscriber.poll(Duration::ZERO, &mut |event, _| match event {
+            FeedEvent::Joined { session, .. } => self.session = session,
+            FeedEvent::Message { number: Some(number), bytes, .. } => {
+                self.messages.push((self.session, number, bytes.to_vec()));
+            }
+            _ => {}
+        });
+        polled.with_context(|| self.name.clone())
+    }
+
+    /// True if the subscriber has the last message that `truth` knows, or is in a later session.
+    pub(in crate::drill::venue) fn has_reached(&self, truth: &Truth) -> bool {
+        self.subscriber.position().is_some_and(|(session, next)| {
+            let is_current = session == truth.feed_session(self.channel);
+            truth.feed.get(&session).is_none_or(|all| is_current && next > all.len() as u64)
+        })
+    }
+
+    pub(in crate::drill::venue) fn describe_lag(&self) -> String {
+        let (next, why) = (self.subscriber.position().map(|it| it.1), self.subscriber.obstacle());
+        format!("{} stays before message {next:?}: {}", self.name, why.unwrap_or("none comes"))
+    }
+
+    /// Describes the first message or price level that is not the log's.
+    pub(in crate::drill::venue) fn difference(&mut self, truth: &Truth) -> Option<String> {
+        let (name, read) = (&self.name, |bytes: &Vec<u8>| decode(self.channel, bytes));
+        let logged = |session| truth.feed.get(&session).map_or(&[][..], Vec::as_slice);
+        for (session, number, bytes) in self.messages.drain(..) {
+            let right = logged(session).get(number as usize - 1);
+            if right != Some(&bytes) {
+                let (told, right) = (read(&bytes), right.and_then(read));
+                return Some(format!("{name} has {number} as {told:?}, and the log as {right:?}"));
+            }
+        }
+        let ((session, next), mut books) = (self.subscriber.position()?, Books::default());
+        for message in logged(session).iter().take(next as usize - 1).filter_map(read) {
+            if let Err(why) = books.apply(&message) {
+                return Some(format!("the log's feed contradicts itself: {why}"));
+            }
+        }
+        let right = levels(&books);
+        let what = difference(&levels(self.subscriber.books()), &right, right.len())?;
+        Some(format!("{name} {what}"))
+    }
+}
+
+/// The state of each instrument, and each of its price levels.
+fn levels(books: &Books) -> Vec<Statement> {
+    let mut all = Vec::new();
+    for (_, instrument) in books.listed() {
+        let name = instrument.name();
+        all.push(Statement { subject: name.into(), content: format!("{:?}", instrument.state) });
+        for side in [Side::Buy, Side::Sell] {
+            all.extend(instrument.levels(side).map(|(price, level)| Statement {
+                subject: format!("{name} {side:?} at {}", price.decimal()),
+                content: format!("{level:?}"),
+            }));
+        }
+    }
+    all
+}
