@@ -18,6 +18,7 @@ mod moves;
 mod report;
 mod steady;
 mod storm;
+mod venue;
 mod watch;
 
 pub use fault::Kill;
@@ -56,6 +57,8 @@ pub enum DrillVerb {
     Move(moves::MoveDrillArgs),
     /// Lose packets, a line and primaries, and compare every subscriber of the feed with the log.
     Feed(feed::FeedArgs),
+    /// Use a whole venue through changes and faults, and compare all that it tells with its log.
+    Venue(venue::VenueArgs),
     /// Read the book of one node, for `drill storm`.
     #[command(hide = true)]
     Reader { data: PathBuf },
@@ -144,6 +147,7 @@ pub fn run(verb: &DrillVerb) -> Result<Outcome> {
         DrillVerb::Reader { data } => return storm::readers::serve(data),
         DrillVerb::Move(args) => return moves::run(args),
         DrillVerb::Feed(args) => return feed::run(args),
+        DrillVerb::Venue(args) => return venue::run(args),
         DrillVerb::Watch(args) => return watch::run(args),
     };
     if args.kill == Kill::Partition {

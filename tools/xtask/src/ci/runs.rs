@@ -92,6 +92,7 @@ pub(super) const ROUTINE: &[Run] = &[
     run("generated-itch", readers!(generated)),
     run("day-4096", replay!(recorded, "--pipeline 4096")).needs(&[RECORDED_DAY]),
     run("failover", gavel!("lab drill failover --trials 5 --json")),
+    run("venue", gavel!("lab drill venue --seconds 15 --json")),
 ];
 
 /// What `--long` runs: everything that [`ROUTINE`] leaves out or runs only briefly.
@@ -111,6 +112,7 @@ pub(super) const LONG: &[Run] = &[
     run("day-itch", readers!(recorded)).needs(&[RECORDED_DAY]),
     run("feed-drill", gavel!("lab drill feed --ack local --trials 3 --json")).needs(&[ROOT]),
     run("cluster-storm", gavel!("lab drill storm --seconds 0")).needs(&[ROOT]),
+    run("venue-long", gavel!("lab drill venue --seconds 180 --seed 2 --json")),
     run("demo-cluster", "cargo xtask demo cluster"),
     run("storm", gavel!("lab drill crash --kills 20 --over-snapshots")),
     run("demo", "cargo xtask demo --orders 20000"),

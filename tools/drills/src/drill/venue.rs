@@ -1,0 +1,122 @@
+//! `gavel lab drill venue`: a whole venue in use, and one judge of what every party was told.
+//!
+//! ```text
+//! firms' orders (parties/) ------+                       +--> reports, drop copies, feed
+//! changes (situations.rs) -------+--> nodes, gateways ---+--> exports (clearing.rs)
+//! faults (situations.rs) --------+    (site.rs)          +--> archive --> truth.rs --> judge.rs
+//! ```
+//!
+//! A run is a series of rounds. In a round, orders, changes and faults happen at the same time.
+//! After it comes a *quiet point*, at which nothing new is sent and the judge compares.
+//!
+//! Invariants: the venue is driven only through its ports, the verbs of `gavel`, and signals.
+//! Limits: all that the parties were told stays in memory.
+//! Not here: faults of networks and file systems, which need root (storm.rs).
+
+mod clearing;
+mod judge;
+mod operator;
+mod parties;
+mod site;
+mod situations;
+mod statement;
+mod truth;
+
+use crate::outcome::Outcome;
+use crate::output;
+use anyhow::{Context, Result};
+use clap::builder::PossibleValuesParser;
+use gavel_types::Random;
+use operator::Operator;
+use parties::Parties;
+use site::Site;
+use situations::{CHANGES, FAULTS, SWITCHED_OFF, Situation};
+use std::path::PathBuf;
+use std::time::{Duration, Instant};
+use truth::Truth;
+
+/// The time of trading between two quiet points.
+const ROUND: Duration = Duration::from_secs(15);
+
+/// Arguments of `gavel lab drill venue`.
+#[derive(Clone, Debug, clap::Args)]
+pub struct VenueArgs {
+    /// How long the firms trade. The judge's time comes on top.
+    #[arg(long, default_value_t = 60, value_parser = clap::value_parser!(u64).range(1..=3_600))]
+    seconds: u64,
+    /// Chooses faults and orders. Their timing differs from run to run.
+    #[arg(long, default_value_t = 1)]
+    seed: u64,
+    /// Requests per second of each trading session.
+    #[arg(long, default_value_t = 100, value_parser = clap::value_parser!(u32).range(1..=500))]
+    rate: u32,
+    /// Only these changes and faults, even if they are switched off.
+    #[arg(long, value_name = "NAME", value_delimiter = ',',
+          value_parser = PossibleValuesParser::new(CHANGES.iter().chain(FAULTS).map(|it| it.0)))]
+    situations: Vec<String>,
+    /// Keep the venue's files in this new directory.
+    #[arg(long, value_name = "DIR")]
+    dir: Option<PathBuf>,
+    /// Print one line of JSON.
+    #[arg(long)]
+    json: bool,
+}
+
+impl VenueArgs {
+    fn chosen(&self, all: &[Situation]) -> Vec<Situation> {
+        let is_chosen = |(name, _): &Situation| match &self.situations[..] {
+            [] => SWITCHED_OFF.iter().all(|(off, _)| off != name),
+            named => named.iter().any(|it| it == name),
+        };
+        all.iter().copied().filter(is_chosen).collect()
+    }
+}
+
+pub(super) fn run(args: &VenueArgs) -> Result<Outcome> {
+    let mut random = Random::new(args.seed);
+    let site = Site::open(args.dir.as_deref(), &mut random)?;
+    let mut parties = Parties::connect(&site, &mut random)?;
+    let mut truth = Truth::new(&site.plan);
+    let mut operators =
+        [CHANGES, FAULTS].map(|all| Operator::new(&site, args.chosen(all), random.split()));
+    let (mut left, mut disagreements) = (Duration::from_secs(args.seconds), Vec::new());
+    while !left.is_zero() && disagreements.is_empty() {
+        let began = Instant::now();
+        let played = play_round(&mut parties, &mut operators, args.rate, began + left.min(ROUND));
+        left = left.saturating_sub(began.elapsed());
+        disagreements = played
+            .and_then(|()| judge::quiet_point(&site, &mut parties, &mut truth))
+            .unwrap_or_else(|error| vec![format!("{error:#}")]);
+    }
+    if !disagreements.is_empty() {
+        eprintln!("Seed {} fails. The last steps were:\n{}", args.seed, site.story());
+        disagreements.iter().for_each(|what| eprintln!("DISAGREES: {what}"));
+    }
+    let report = serde_json::json!({
+        "seed": args.seed,
+        "orders": truth.orders(),
+        "trades": truth.trades(),
+        "changes": operators[0].accepted,
+        "faults": operators[1].begun,
+        "disagreements": disagreements.len(),
+        "python": parties.has_python,
+    });
+    output::print(&report, args.json, output::print_fields)?;
+    Ok(Outcome::success_if(disagreements.is_empty()))
+}
+
+/// Trades while each operator works on a thread of its own. No situation begins after `until`.
+fn play_round(
+    parties: &mut Parties,
+    operators: &mut [Operator<'_>; 2],
+    rate: u32,
+    until: Instant,
+) -> Result<()> {
+    std::thread::scope(|scope| {
+        let working = operators.each_mut().map(|it| scope.spawn(move || it.work(until)));
+        parties.trade_while(rate, || {
+            Instant::now() < until || working.iter().any(|it| !it.is_finished())
+        })?;
+        working.into_iter().try_for_each(|it| it.join().ok().context("an operator panicked")?)
+    })
+}

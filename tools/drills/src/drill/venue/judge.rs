@@ -1,0 +1,93 @@
+//! The judge: compares what every party was told with the committed log.
+//!
+//! The log grows even at a quiet point, because orders expire and days end. So the judge reads it
+//! twice. A party must have all that the first reading gives, and nothing beyond the second.
+
+use super::clearing::{self, Row};
+use super::parties::Parties;
+use super::site::{NODES, PATIENCE, Site};
+use super::statement::{Statement, difference};
+use super::truth::{CLEARING, Truth};
+use crate::pause::Wait;
+use anyhow::Result;
+use gavel_api::lock;
+use std::time::Duration;
+
+const WAIT: Wait = Wait { within: PATIENCE, every: Duration::from_millis(20) };
+
+/// Waits until all is delivered, and describes each party's first disagreement with the log.
+pub(super) fn quiet_point(
+    site: &Site,
+    parties: &mut Parties,
+    truth: &mut Truth,
+) -> Result<Vec<String>> {
+    site.note("quiet point");
+    parties.listen_until(|all| all.sessions.iter().all(|it| it.unanswered() == 0))?;
+    read_log(site, truth)?;
+    let owed: Vec<_> = parties.sessions.iter().map(|it| truth.of(it.name()).len()).collect();
+    parties.listen_until(|all| {
+        all.sessions.iter().zip(&owed).all(|(it, owed)| it.told().len() >= *owed)
+            && all.subscribers.iter().all(|it| it.has_reached(truth))
+    })?;
+    let behind = parties.subscribers.iter().filter(|it| !it.has_reached(truth));
+    let mut found: Vec<_> = behind.map(|it| it.describe_lag()).collect();
+
+    let trades_owed = truth.of(CLEARING).len();
+    let (trades, positions) = (trade_exports(site), exports(site, "positions --day all"));
+    read_log(site, truth)?;
+
+    for (session, owed) in parties.sessions.iter().zip(owed) {
+        let (name, unanswered) = (session.name(), session.unanswered());
+        let differs = difference(session.told(), truth.of(name), owed);
+        let waits = (unanswered > 0).then(|| format!("has no answer to {unanswered} requests"));
+        let all = [session.complaint().map(String::from), differs, waits];
+        found.extend(all.into_iter().flatten().map(|what| format!("{name} {what}")));
+    }
+    found.extend(parties.subscribers.iter_mut().filter_map(|it| it.difference(truth)));
+    let mut compare = |name: String, told: Result<Vec<Statement>>, logged: &[Statement], owed| {
+        found.extend(match told {
+            Ok(told) => difference(&told, logged, owed).map(|what| format!("{name} {what}")),
+            Err(error) => Some(format!("{error:#}")),
+        });
+    };
+    for (name, told) in trades {
+        compare(name, told, truth.of(CLEARING), trades_owed);
+    }
+    // Sums cannot be compared if an auction has traded between the two readings of the log.
+    if truth.of(CLEARING).len() == trades_owed {
+        let logged = truth.positions();
+        for (name, rows) in positions {
+            let told = rows.map(|rows| {
+                let mut told: Vec<_> = rows.iter().map(Row::position).collect();
+                told.sort_by(|one, other| one.subject.cmp(&other.subject));
+                told
+            });
+            compare(name, told, &logged, logged.len());
+        }
+    }
+    Ok(found)
+}
+
+/// Reads the archive up to the primary's present commit index.
+fn read_log(site: &Site, truth: &mut Truth) -> Result<()> {
+    let committed = WAIT.find("a primary", || Ok(site.primary()))?.commit;
+    WAIT.until("the archive", || Ok(truth.read(&site.dir.join("archive"))?.0 >= committed))
+}
+
+/// The rows of a verb of `gavel venue` from each node and from the archive, each with its command.
+fn exports(site: &Site, verb: &str) -> Vec<(String, Result<Vec<Row>>)> {
+    let nodes = (1..=NODES).map(|id| format!("--admin ./node-{id}"));
+    let all = nodes.chain(["--archive archive".into()]).map(|source| {
+        let text = site.gavel(&format!("venue {verb} {source} --format jsonl"));
+        (format!("`gavel venue {verb} {source}`"), text.and_then(|it| clearing::rows(&it)))
+    });
+    all.collect()
+}
+
+/// The trades and busts as each node, the archive and the clearing job have them.
+fn trade_exports(site: &Site) -> Vec<(String, Result<Vec<Statement>>)> {
+    let trades = |rows: &[Row]| rows.iter().map(Row::trade).collect::<Vec<_>>();
+    let job = ("the clearing job".into(), site.clear().map(|()| trades(&lock(&site.cleared))));
+    let all = exports(site, "trades --after 0").into_iter();
+    all.map(|(name, rows)| (name, rows.map(|it| trades(&it)))).chain([job]).collect()
+}
