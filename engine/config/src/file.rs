@@ -98,8 +98,8 @@ section!(Snapshots {
     scrub_mib_per_s: u32 = 1,
     write_mib_per_s_max: u32 = 0,
 });
-section!(Reports { store_mib: u32 = 1_024, gather_mib: u32 = 16, pages: usize = 16 });
-section!(Trades { store_mib: u32 = 1_024 });
+section!(Reports { store_mib: u32 = 2_048, gather_mib: u32 = 16, pages: usize = 16 });
+section!(Trades { store_mib: u32 = 3_072 });
 section!(Archive {
     dir: String = String::new(),
     delay_s: u32 = 30,

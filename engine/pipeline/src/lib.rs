@@ -20,6 +20,7 @@ mod configuration;
 mod connection;
 mod counts;
 mod decided;
+mod delta;
 mod egress;
 mod executor;
 mod feed;

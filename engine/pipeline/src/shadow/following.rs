@@ -217,6 +217,9 @@ impl<M: OrderMachine, R: LogReader> Following<M, R> {
                 }
             }
         }
+        // Under older rules a node can go back to a build that cannot read differences.
+        store.packs_deltas = machine.regime().rules >= RulesVersion::BOUNDED;
+        trades.iter_mut().for_each(|trades| trades.packs_deltas = store.packs_deltas);
     }
 
     fn tell_faults<F, C>(&mut self, context: &mut Context<F, C>) {

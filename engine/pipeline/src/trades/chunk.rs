@@ -3,14 +3,20 @@
 //! Invariants: a head has a checksum of itself and one of its rows. All numbers are little endian.
 
 use super::{Cursor, Trade};
+use crate::delta::{self, Packer};
+use alloc::vec::Vec;
+use core::mem::offset_of;
+use gavel_contract::Codec;
 use gavel_types::{FirmId, Index, SymbolId, TradingDay, TrdMatchId};
-use zerocopy::{FromBytes, FromZeros, Immutable, IntoBytes, KnownLayout};
+use zerocopy::{FromBytes, FromZeros, Immutable, IntoBytes, KnownLayout, TryFromBytes};
 
 /// Most trades and busts in a chunk.
 pub const CHUNK_ROWS: usize = 512;
 pub(super) const HEAD_BYTES: usize = size_of::<Head>();
 /// Identifies a chunk's head. The last byte is the version of the format.
 const MAGIC: [u8; 4] = *b"GVT\x01";
+/// In version 1 the rows are packed with the codec, in version 2 as differences.
+const MAGIC_DELTAS: [u8; 4] = *b"GVT\x02";
 
 /// A position in the sequence of trades and busts, with a summary of those up to it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, FromBytes, IntoBytes, Immutable, KnownLayout)]
@@ -110,20 +116,69 @@ impl Head {
         Self { rows: rows.len() as u16, ..head }
     }
 
-    /// Completes the head with both checksums and the size of `packed`, the compressed rows.
-    pub(super) fn sealed(self, packed: &[u8]) -> Self {
-        let (packed_bytes, body_crc) = (packed.len() as u32, crc32c::crc32c(packed));
-        let head = Self { packed_bytes, body_crc, ..self };
-        Self { crc: head.checksum(), ..head }
+    /// Packs the rows. Returns the head with its checksums and size, and the whole chunk.
+    pub(super) fn sealed(
+        self,
+        rows: &[Trade],
+        as_deltas: bool,
+        codec: &mut impl Codec,
+    ) -> (Self, Vec<u8>) {
+        let mut packed = Vec::new();
+        let magic = if as_deltas {
+            pack_deltas(rows, &mut packed);
+            MAGIC_DELTAS
+        } else {
+            codec.pack(rows.as_bytes(), &mut packed);
+            MAGIC
+        };
+        let (packed_bytes, body_crc) = (packed.len() as u32, crc32c::crc32c(&packed));
+        let head = Self { magic, packed_bytes, body_crc, ..self };
+        let head = Self { crc: head.checksum(), ..head };
+        (head, [head.as_bytes(), &packed].concat())
+    }
+
+    /// The rows of this head's chunk; `None` if `packed` is not its body.
+    pub(super) fn unpack(&self, packed: &[u8], codec: &mut impl Codec) -> Option<Vec<Trade>> {
+        let (raw_bytes, mut raw) = (usize::from(self.rows) * size_of::<Trade>(), Vec::new());
+        if crc32c::crc32c(packed) != self.body_crc {
+            return None;
+        }
+        match self.magic {
+            MAGIC_DELTAS => delta::unpack(packed, raw_bytes, &mut raw)?,
+            _ => codec.unpack(packed, raw_bytes, &mut raw).ok()?,
+        }
+        raw.chunks(size_of::<Trade>()).map(|row| Trade::try_read_from_bytes(row).ok()).collect()
     }
 
     /// Parses a head; `None` if its length, magic or checksum is wrong.
     pub(super) fn read(bytes: &[u8]) -> Option<Self> {
         let head = Self::read_from_bytes(bytes).ok()?;
-        (head.magic == MAGIC && head.crc == head.checksum()).then_some(head)
+        ([MAGIC, MAGIC_DELTAS].contains(&head.magic) && head.crc == head.checksum()).then_some(head)
     }
 
     fn checksum(&self) -> u32 {
         crc32c::crc32c(&self.as_bytes()[size_of::<u32>()..])
+    }
+}
+
+/// Packs a row's numbers against the last row's, a side against the last of its session, and a name
+/// against the last of its id, so that a chunk has each name about once.
+fn pack_deltas(rows: &[Trade], into: &mut Vec<u8>) {
+    const SESSIONS: usize = 47;
+    const SYMBOLS: usize = 47;
+    const FIRMS: usize = 31;
+    let mut packer = Packer::new(into);
+    for row in rows {
+        let bytes = row.as_bytes();
+        packer.put(0, &bytes[..offset_of!(Trade, sides)]);
+        for side in &row.sides {
+            let id = u128::from_le_bytes(side.session.0);
+            packer.put(2 + (id ^ (id >> 64)) as usize % SESSIONS, side.as_bytes());
+        }
+        packer.put(1, &bytes[offset_of!(Trade, cum_qty)..offset_of!(Trade, symbol_name)]);
+        packer.put(2 + SESSIONS + row.symbol.0 as usize % SYMBOLS, &row.symbol_name.0);
+        for (side, name) in row.sides.iter().zip(&row.firm_names) {
+            packer.put(2 + SESSIONS + SYMBOLS + side.firm.0 as usize % FIRMS, &name.0);
+        }
     }
 }

@@ -68,7 +68,15 @@ impl TradeStore {
             busts: Arc::new(busts),
         };
         let number = found.last().map_or(1, |(number, _)| number.saturating_add(1));
-        let mut store = Self { bytes_max, stored, number, owes_chunk, unsynced: Vec::new(), loss };
+        let mut store = Self {
+            bytes_max,
+            packs_deltas: false,
+            stored,
+            number,
+            owes_chunk,
+            unsynced: Vec::new(),
+            loss,
+        };
         store.evict(files);
         Ok(store)
     }

@@ -14,7 +14,6 @@ use alloc::vec::Vec;
 use core::ops::RangeInclusive;
 use gavel_contract::{Codec, FileName, FileStore};
 use gavel_types::{Index, TradingDay, TrdMatchId};
-use zerocopy::TryFromBytes;
 
 /// A chunk, and where it is.
 #[derive(Clone, Copy, Debug)]
@@ -160,19 +159,11 @@ impl Piece<'_> {
             return Ok(rows.to_vec());
         }
         let ChunkAt { head, file, offset_bytes } = self.at;
-        let (mut packed, mut raw) = (vec![0; head.packed_bytes as usize], Vec::new());
+        let mut packed = vec![0; head.packed_bytes as usize];
         let read =
             files.read(FileName::Trades(file), offset_bytes + HEAD_BYTES as u64, &mut packed);
         let is_whole = read.map_err(|fault| fault.facts)? == packed.len();
-        let raw_bytes = usize::from(head.rows) * size_of::<Trade>();
-        let is_intact = is_whole
-            && crc32c::crc32c(&packed) == head.body_crc
-            && codec.unpack(&packed, raw_bytes, &mut raw).is_ok();
-        let mut rows = Vec::with_capacity(head.rows.into());
-        rows.extend(raw.chunks_exact(size_of::<Trade>()).flat_map(Trade::try_read_from_bytes));
-        if !is_intact || rows.len() != usize::from(head.rows) {
-            return Err(format!("trade file {file} is damaged after byte {offset_bytes}"));
-        }
-        Ok(rows)
+        let rows = head.unpack(&packed, codec).filter(|_| is_whole);
+        rows.ok_or_else(|| format!("trade file {file} is damaged after byte {offset_bytes}"))
     }
 }

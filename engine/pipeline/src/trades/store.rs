@@ -8,7 +8,7 @@
 //! Not here: opening (open.rs), reading (read.rs).
 
 use super::Trade;
-use super::chunk::{CHUNK_ROWS, HEAD_BYTES, Head, Mark};
+use super::chunk::{CHUNK_ROWS, Head, Mark};
 use super::read::{ChunkAt, StoredFile, StoredTrades};
 use alloc::string::String;
 use alloc::sync::Arc;
@@ -27,6 +27,8 @@ const FILES_IN_BOUND: u64 = 16;
 #[derive(Debug)]
 pub(crate) struct TradeStore {
     pub(super) bytes_max: u64,
+    /// True if new chunks are packed as differences, and not with the codec.
+    pub(crate) packs_deltas: bool,
     pub(super) stored: StoredTrades,
     /// The number of the file that the next chunk goes to.
     pub(super) number: u64,
@@ -135,13 +137,11 @@ impl TradeStore {
         files: &mut impl FileStore,
         codec: &mut impl Codec,
     ) -> Result<(), StoreFault> {
-        let mut packed = Vec::new();
-        codec.pack(self.stored.gathered[..rows].as_bytes(), &mut packed);
-        let (head, number) = (head.sealed(&packed), self.number);
+        let (head, whole) = head.sealed(&self.stored.gathered[..rows], self.packs_deltas, codec);
+        let number = self.number;
         let name = FileName::Trades(number);
         let is_new = self.stored.files.last().is_none_or(|file| file.number != number);
         let created = if is_new { files.create(name) } else { Ok(()) };
-        let whole = [head.as_bytes(), &packed].concat();
         if let Err(fault) = created.and_then(|()| files.append(name, &whole)) {
             if is_new {
                 // Ignore the error: the next attempt replaces the file.
@@ -164,7 +164,7 @@ impl TradeStore {
             file: number,
             offset_bytes: file.bytes,
         });
-        file.bytes += (HEAD_BYTES + packed.len()) as u64;
+        file.bytes += whole.len() as u64;
         if file.bytes >= self.bytes_max / FILES_IN_BOUND {
             self.number += 1;
         }

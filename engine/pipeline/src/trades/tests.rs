@@ -84,6 +84,7 @@ fn after_any_crash_a_start_from_either_snapshot_has_every_trade_once() {
         let (mut random, mut bench, mut snapshots) =
             (Random::new(seed), Bench::new(LARGE), vec![0]);
         for round in 0..8 {
+            bench.store.packs_deltas = round % 2 == 0;
             bench.trade_until(bench.last + random.below(700) as u64);
             if random.below(2) == 0 {
                 assert!(bench.settle());

@@ -1,6 +1,11 @@
-//! The header of a chunk of stored reports.
+//! A chunk of stored reports: its header, and how its frames are packed.
 
+use crate::delta::{self, Packer};
+use alloc::vec::Vec;
+use gavel_contract::Codec;
 use gavel_types::{Index, ReportNo, SessionSlot, SessionUuid};
+use gavel_wire::frame::PREAMBLE_BYTES;
+use gavel_wire::server::MAX_SERVER_FRAME_BYTES;
 use zerocopy::little_endian::{U32, U64};
 use zerocopy::{FromBytes, Immutable, IntoBytes, KnownLayout, Unaligned};
 
@@ -94,6 +99,48 @@ impl ChunkBytes {
             && chunk.first.0.checked_add(u64::from(chunk.count)).is_some();
         (good && bounded).then_some(chunk)
     }
+}
+
+/// Packs whole frames, as differences or with the codec. Returns the id of the packing.
+pub(super) fn pack(
+    frames: &[u8],
+    as_deltas: bool,
+    codec: &mut impl Codec,
+    into: &mut Vec<u8>,
+) -> u8 {
+    if !as_deltas {
+        codec.pack(frames, into);
+        return codec.id();
+    }
+    let (mut packer, mut rest) = (Packer::new(into), frames);
+    while !rest.is_empty() {
+        let (frame, after) = rest.split_at(frame_bytes(rest).unwrap_or(rest.len()));
+        // Frames of one length are nearly always messages of one kind.
+        packer.put(frame.len(), frame);
+        rest = after;
+    }
+    delta::CODEC
+}
+
+/// Undoes the packing with this id. `None` if it is unknown, or the bytes are not of it.
+pub(super) fn unpack(
+    (id, raw_bytes): (u8, u32),
+    packed: &[u8],
+    codec: &mut impl Codec,
+    into: &mut Vec<u8>,
+) -> Option<()> {
+    match id {
+        delta::CODEC => delta::unpack(packed, raw_bytes as usize, into),
+        id if id == codec.id() => codec.unpack(packed, raw_bytes as usize, into).ok(),
+        _ => None,
+    }
+}
+
+/// The length of the first frame, from its SOFH header. None if that length is invalid.
+pub(super) fn frame_bytes(bytes: &[u8]) -> Option<usize> {
+    let length = u32::from_be_bytes(*bytes.first_chunk::<4>()?) as usize;
+    let bounded = length > PREAMBLE_BYTES && length <= MAX_SERVER_FRAME_BYTES;
+    (bounded && length <= bytes.len()).then_some(length)
 }
 
 #[cfg(test)]

@@ -42,7 +42,7 @@ const CHUNK_WEIGHT_MIN: u64 = 4_096;
 /// A new file is started at `bytes_max` divided by this, because eviction removes whole files.
 const FILES_IN_BOUND: u64 = 8;
 /// Most bytes of a compressed chunk.
-const PACKED_BYTES_MAX: usize = PAGE_BYTES + PAGE_BYTES / 16;
+const PACKED_BYTES_MAX: usize = PAGE_BYTES + PAGE_BYTES / 2;
 
 const _: () = assert!(PAGE_BYTES >= 2 * MAX_SERVER_FRAME_BYTES);
 
@@ -131,6 +131,8 @@ struct StoredFile {
 #[derive(Debug)]
 pub(crate) struct ReportStore {
     plan: ReportStorePlan,
+    /// True if new chunks are packed as differences, and not with the codec.
+    pub(crate) packs_deltas: bool,
     /// By session slot.
     histories: Vec<History>,
     /// Oldest first.
@@ -154,6 +156,7 @@ impl ReportStore {
     fn empty(plan: ReportStorePlan) -> Self {
         Self {
             plan,
+            packs_deltas: false,
             histories: Vec::new(),
             files: VecDeque::new(),
             number: 1,
@@ -224,6 +227,8 @@ impl ReportStore {
         let slot = report.session;
         if self.histories[slot.0 as usize].gathered.len() + bytes > PAGE_BYTES {
             self.flush(slot, files, codec);
+            // A busy session's buffer would be copied again and again while it grows.
+            self.histories[slot.0 as usize].gathered.reserve_exact(PAGE_BYTES);
         }
         let history = &mut self.histories[slot.0 as usize];
         assert!(report.number == history.next, "a session's reports come without a gap");
@@ -254,7 +259,7 @@ impl ReportStore {
         if history.gathered_count == 0 {
             return;
         }
-        codec.pack(&history.gathered, &mut self.packed);
+        let codec = chunk::pack(&history.gathered, self.packs_deltas, codec, &mut self.packed);
         assert!(self.packed.len() <= PACKED_BYTES_MAX, "packing does not make much more of it");
         let chunk = Chunk {
             uuid: history.uuid,
@@ -266,7 +271,7 @@ impl ReportStore {
             raw_bytes: history.gathered.len() as u32,
             packed_bytes: self.packed.len() as u32,
             body_crc: crc32c::crc32c(&self.packed),
-            codec: codec.id(),
+            codec,
         };
         let written = self.append(&chunk, files);
         let history = &mut self.histories[slot.0 as usize];

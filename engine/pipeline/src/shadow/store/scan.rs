@@ -1,6 +1,6 @@
 //! Reads a file of stored reports sequentially, for tools.
 
-use super::chunk::{CHUNK_HEAD_BYTES, ChunkBytes};
+use super::chunk::{CHUNK_HEAD_BYTES, ChunkBytes, unpack};
 use alloc::vec::Vec;
 use gavel_contract::{Codec, FileName, FileStore};
 use gavel_types::SessionSlot;
@@ -26,7 +26,7 @@ pub fn scan_reports(
         if crc32c::crc32c(&packed) != chunk.body_crc {
             return None;
         }
-        codec.unpack(&packed, chunk.raw_bytes as usize, &mut raw).ok()?;
+        unpack((chunk.codec, chunk.raw_bytes), &packed, codec, &mut raw)?;
         let mut rest = raw.as_slice();
         while let Some(frame) = split_server(rest).ok()? {
             if let ServerMessage::Sequenced(report) = server::decode(&frame).ok()? {

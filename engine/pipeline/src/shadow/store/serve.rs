@@ -3,6 +3,7 @@
 //! Terms: a *page* is a buffer of reports read back from disk; *envelope stamps* are the term and
 //! log progress put on a report when it is sent.
 
+use super::chunk::{frame_bytes, unpack};
 use super::{ChunkAt, PAGE_BYTES, ReportStore};
 use crate::stored_pages::{Fetch, Flow, Page};
 use alloc::format;
@@ -10,9 +11,8 @@ use alloc::string::String;
 use alloc::vec::Vec;
 use gavel_contract::{Codec, FileName, FileStore};
 use gavel_types::ReportNo;
-use gavel_wire::frame::PREAMBLE_BYTES;
 use gavel_wire::numbers::Numbers;
-use gavel_wire::server::{self, MAX_SERVER_FRAME_BYTES, RETOLD_GROWTH_MAX, Stamps};
+use gavel_wire::server::{self, RETOLD_GROWTH_MAX, Stamps};
 
 /// The store's result for a [`Fetch`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -81,12 +81,8 @@ impl ReportStore {
         if there < packed_bytes || crc32c::crc32c(&self.packed) != chunk.body_crc {
             return Err(format!("{}: a chunk of stored reports is damaged", place()));
         }
-        if chunk.codec != codec.id() {
-            return Err(format!("{}: packed by codec {}", place(), chunk.codec));
-        }
-        codec
-            .unpack(&self.packed, chunk.raw_bytes as usize, frames)
-            .map_err(|bad| format!("{}: {bad}", place()))?;
+        unpack((chunk.codec, chunk.raw_bytes), &self.packed, codec, frames)
+            .ok_or_else(|| format!("{}: codec {} cannot unpack it", place(), chunk.codec))?;
         assert!(frames.len() <= PAGE_BYTES, "a chunk fits in a page");
         Ok(())
     }
@@ -159,11 +155,4 @@ impl Page {
             self.from_bytes += frame_bytes(self.frames()).unwrap_or(0);
         }
     }
-}
-
-/// The length of the first frame, from its SOFH header. None if that length is invalid.
-fn frame_bytes(bytes: &[u8]) -> Option<usize> {
-    let length = u32::from_be_bytes(*bytes.first_chunk::<4>()?) as usize;
-    let bounded = length > PREAMBLE_BYTES && length <= MAX_SERVER_FRAME_BYTES;
-    (bounded && length <= bytes.len()).then_some(length)
 }

@@ -328,7 +328,8 @@ fn fetched_reports_match_the_model_under_random_faults_and_crashes() {
         let mut bench = Bench::new(ReportStorePlan { bytes_max, gather_bytes_max, pages: 1 }, 3);
         // The durable snapshots: their sessions and their last report file.
         let mut snapshots = vec![(bench.sessions.clone(), 0)];
-        for _ in 0..12 {
+        for round in 0..12 {
+            bench.store.packs_deltas = round % 3 == 0;
             if faulty && random.one_in(2) {
                 let kind = [StoreFaultKind::Full, StoreFaultKind::Io][random.below(2)];
                 bench.disk.fail_file_call_after(random.below(12) as u64, kind);
