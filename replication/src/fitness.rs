@@ -5,7 +5,8 @@
 //! | unfit | a full or stalled disk, a stalled tile, a wrong state or clock | never | hands over |
 //! | reluctant | maintenance, a recent [`Impairment`] | if no other node wins | hands over |
 //!
-//! A reluctant node must campaign in the end: it may have the only log that can win.
+//! A node that fetches stored reports or trades is reluctant too. A reluctant node must campaign
+//! in the end: it may have the only log that can win.
 //!
 //! Inputs -> outputs: this node's condition, what peers advertise -> the core's fitness, handovers.
 //! Invariants: a leader hands over by itself only to a fit and willing node, so the lead does not
@@ -59,6 +60,7 @@ pub(crate) struct Fitness {
     impaired: Option<(Impairment, u64)>,
     reach_spells: u32,
     is_clock_off: bool,
+    lacks_history: bool,
     /// The value of `beats` until which the node counts as stalled: unable to answer orders.
     stalled_until: u64,
     /// A committed record that the disk lacks, and since when.
@@ -112,7 +114,10 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
 
     /// True if another node should lead rather than this one.
     pub(crate) fn declines_lead(&self) -> bool {
-        self.is_unfit() || self.fitness.in_maintenance || self.fitness.impairment().is_some()
+        self.is_unfit()
+            || self.fitness.in_maintenance
+            || self.fitness.lacks_history
+            || self.fitness.impairment().is_some()
     }
 
     /// True if the cluster has had no leader for so long that any node is better than none.
@@ -123,6 +128,7 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
 
     /// Checks for a stalled disk, a wrong clock and poor reachability, once per heartbeat interval.
     pub(crate) fn look_at_impairment(&mut self) {
+        self.fitness.lacks_history = self.is_fetching_history();
         let (config, durable) = (self.raft.config(), self.raft.durable().index);
         let is_clock_off = self.pings.is_clock_off(config) && !planted!(self, ClockTrusted);
         let trusts_disk = planted!(self, StallIgnored) || config.witnesses.has(self.raft.id());

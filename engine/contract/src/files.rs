@@ -22,6 +22,11 @@ pub enum FileName {
     Trades(u64),
 }
 
+impl FileName {
+    /// Files of reports and trades that came from other members are numbered from here.
+    pub const FETCHED: u64 = 0xF << 60;
+}
+
 /// A directory entry.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct FileInfo {

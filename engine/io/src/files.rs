@@ -6,6 +6,7 @@
 //! snap-<index>.gvs.part    a snapshot that is still being received from another node
 //! rep-<number>.gvr         stored reports
 //! trd-<number>.gvt         stored trades
+//! rep-, trd-<number>.gvf   the same, fetched from other members; older builds ignore them
 //! (indexes and numbers have 16 hex digits)
 //! ```
 //!
@@ -203,6 +204,8 @@ pub fn text(name: FileName) -> String {
         FileName::Snapshot(Index(index)) => format!("snap-{index:016x}.gvs"),
         FileName::SnapshotHalf(Index(index)) => format!("snap-{index:016x}.gvs.tmp"),
         FileName::SnapshotPart(Index(index)) => format!("snap-{index:016x}.gvs.part"),
+        FileName::Reports(number @ FileName::FETCHED..) => format!("rep-{number:016x}.gvf"),
+        FileName::Trades(number @ FileName::FETCHED..) => format!("trd-{number:016x}.gvf"),
         FileName::Reports(number) => format!("rep-{number:016x}.gvr"),
         FileName::Trades(number) => format!("trd-{number:016x}.gvt"),
     }
@@ -246,7 +249,8 @@ mod tests {
             (FileName::Snapshot(Index(0xAB)), "snap-00000000000000ab.gvs"),
             (FileName::SnapshotHalf(Index(1)), "snap-0000000000000001.gvs.tmp"),
             (FileName::SnapshotPart(Index(2)), "snap-0000000000000002.gvs.part"),
-            (FileName::Reports(u64::MAX), "rep-ffffffffffffffff.gvr"),
+            (FileName::Reports(u64::MAX), "rep-ffffffffffffffff.gvf"),
+            (FileName::Reports(2), "rep-0000000000000002.gvr"),
             (FileName::Trades(3), "trd-0000000000000003.gvt"),
         ];
         for (name, written) in names {

@@ -16,6 +16,7 @@ mod audit;
 mod authenticator;
 mod batch;
 mod calendar;
+mod chunks;
 mod configuration;
 mod connection;
 mod counts;
@@ -70,8 +71,11 @@ pub use sequencer::{
     COMMANDS_PER_CYCLE, MemberLinks, MemberTail, NextRecord, RestartCause, RestartRequest,
     Sequencer, SequencerLinks, StepGuard, TailLimits,
 };
+pub use shadow::history::HistoryState;
+pub use shadow::search::HistoryStage;
 pub use shadow::store::read::{ReportsFrom, StoredReports};
 pub use shadow::store::scan::scan_reports;
+pub use shadow::stores::{StoresFound, check_stores};
 pub use shadow::{
     BLOCKS_PER_CYCLE, FETCHES_PER_CYCLE, NEWS_MAX, NewMachine, Shadow, ShadowCounts, ShadowLinks,
     ShadowNews, ShadowPorts, TruncationLinks,

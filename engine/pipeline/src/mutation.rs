@@ -41,4 +41,8 @@ pub enum Mutation {
     ArchiveGapShort,
     /// The feed sends whatever the executor made, committed or not.
     FeedAheadOfCommit,
+    /// A member fetches the trades that it lacks, but not the reports.
+    ReportsNotFetched,
+    /// A chunk of trades that is cut for another member loses its last row.
+    FetchLosesTrade,
 }

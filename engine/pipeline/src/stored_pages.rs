@@ -94,4 +94,6 @@ pub(crate) enum Answer {
     Filled,
     /// The wanted report is not stored. `oldest` is the session's oldest report that is.
     Gone { oldest: ReportNo },
+    /// The wanted report is being fetched from another member: ask again.
+    Later,
 }

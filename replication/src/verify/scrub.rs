@@ -8,7 +8,7 @@ use crate::builds::READS_SUMMARIES;
 use crate::replicator::Replicator;
 use crate::summary::{Fact, Summary};
 use gavel_contract::{Peers, TailArchive, VoteStore};
-use gavel_link::{Counter, CounterWriter, counter};
+use gavel_link::{Counter, CounterWriter, Flag, FlagWriter, counter, flag};
 use gavel_raft::NodeSet;
 use gavel_raft::limits::NODES_MAX;
 use gavel_types::{NodeId, planted};
@@ -24,6 +24,8 @@ pub struct ScrubEnds {
     pub found: CounterWriter<u64>,
     /// How many of the cases counted in `found` are repaired.
     pub repaired: CounterWriter<u64>,
+    /// Set while stored reports or trades are fetched from a member that has more of them.
+    pub fetching: FlagWriter,
 }
 
 /// The replicator's side of the counters in [`ScrubEnds`].
@@ -33,13 +35,27 @@ pub(super) struct ScrubLinks {
     done: Counter<u64>,
     found: Counter<u64>,
     repaired: Counter<u64>,
+    fetching: Flag,
 }
 
 pub(super) fn links() -> (ScrubEnds, ScrubLinks) {
     let (asked, done, found, repaired) = (counter(), counter(), counter(), counter());
+    let fetching = flag();
     (
-        ScrubEnds { asked: asked.1, done: done.0, found: found.0, repaired: repaired.0 },
-        ScrubLinks { asked: asked.0, done: done.1, found: found.1, repaired: repaired.1 },
+        ScrubEnds {
+            asked: asked.1,
+            done: done.0,
+            found: found.0,
+            repaired: repaired.0,
+            fetching: fetching.0,
+        },
+        ScrubLinks {
+            asked: asked.0,
+            done: done.1,
+            found: found.1,
+            repaired: repaired.1,
+            fetching: fetching.1,
+        },
     )
 }
 
@@ -91,6 +107,10 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
         let (number, local) = request(node);
         let is_done = self.links.verify.scrub.done.read() >= local;
         (request(self.raft.id()).0, if is_done { number } else { 0 })
+    }
+
+    pub(crate) fn is_fetching_history(&self) -> bool {
+        self.links.verify.scrub.fetching.is_set()
     }
 
     pub(crate) fn has_found_damage(&self) -> bool {

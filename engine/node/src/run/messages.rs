@@ -78,13 +78,19 @@ pub(crate) fn shadow(news: &ShadowNews) {
         ),
         ShadowNews::ReportsLost { sessions, why } => event!(
             ReportsLost,
-            "stored reports of {sessions} sessions are lost: {why}. A client that asks for them \
-             gets the number of the oldest available report. Trading continues"
+            "stored reports of {sessions} sessions are lost: {why}. Unless another member has \
+             them, a client that asks gets the number of the oldest available report. \
+             Trading continues"
         ),
         ShadowNews::TradesLost { why } => event!(
             TradesLost,
-            "stored trades are lost: {why}. Whoever asks this node for them is told so; export \
-             them from another node. Trading continues"
+            "stored trades are lost: {why}. A member fetches them from the others; until then \
+             whoever asks for them is told so. Trading continues"
+        ),
+        ShadowNews::HistoryDamaged { what } => event!(
+            DiskDamage,
+            "{what}. A member fetches that part from the others; on a single node only a backup \
+             or the archive has it. Check this disk"
         ),
         ShadowNews::Damaged { what } => event!(
             DiskDamage,

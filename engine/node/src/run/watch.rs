@@ -57,6 +57,7 @@ impl Watch {
                 ShadowNews::Damaged { what } => self.diagnosis.note(|it| {
                     (it.damage, it.damage_found) = (Some(what), it.damage_found + 1);
                 }),
+                ShadowNews::HistoryDamaged { .. } => self.diagnosis.note(|it| it.damage_found += 1),
                 ShadowNews::DamageRepaired { .. } => self.diagnosis.note(|it| it.damage = None),
                 _ => {}
             }

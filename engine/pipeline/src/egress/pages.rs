@@ -179,6 +179,11 @@ impl<P: Port> Egress<P> {
                 link.moved_at = now;
                 self.mark(at);
             }
+            Answer::Later => {
+                self.pages.free.push(page);
+                link.moved_at = now;
+                self.mark(at);
+            }
             Answer::Gone { oldest } => {
                 self.pages.free.push(page);
                 self.miss(at, flow, oldest);

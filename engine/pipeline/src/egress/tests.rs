@@ -100,7 +100,8 @@ impl Bench {
         let start = EgressStart { sender_term: Term(1), term_runs: vec![run] };
         let egress = Egress::new(plan, links, wire.clone(), start);
         let mut files = MemoryDisk::new(4_096).files();
-        let store = ReportStore::open(plan.reports, &mut files, &sessions(SESSIONS), 0).unwrap();
+        let store = ReportStore::open(plan.reports, &mut files, &sessions(SESSIONS), (0, Index(0)))
+            .unwrap();
         Self {
             egress,
             wire,

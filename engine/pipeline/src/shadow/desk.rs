@@ -3,16 +3,20 @@
 //! Inputs -> outputs: empty pages -> filled pages, or the answer that the reports are gone.
 //! Invariants: every page is returned exactly once. A request waits only until the shadow has
 //! applied the record that released the wanted reports. It is never answered from an earlier
-//! session with the same id.
+//! session with the same id. Reports that another member may have are never said to be gone.
 //! Limits: one request per page.
 
 use super::store::{Found, ReportStore};
 use super::{Context, FETCHES_PER_CYCLE};
 use crate::stored_pages::{Answer, Fetch, Fetched};
+use alloc::collections::BTreeSet;
 use alloc::vec::Vec;
 use gavel_contract::{Codec, FileStore};
 use gavel_link::{Reader, Writer};
-use gavel_types::Index;
+use gavel_types::{Index, Nanos};
+
+/// How long a request for reports that are being fetched keeps its page from other connections.
+const PARKED_NS: u64 = 20_000_000;
 
 #[derive(Debug)]
 pub(super) struct Desk {
@@ -20,6 +24,15 @@ pub(super) struct Desk {
     fetched: Writer<Fetched>,
     /// Requests for records that the shadow has not applied yet.
     waiting: Vec<Fetch>,
+    /// True if absent reports are fetched from other members.
+    pub(super) has_peers: bool,
+    /// True while they are sought there.
+    pub(super) is_lacking: bool,
+    /// Requests for such reports, and when they go back to egress (monotone).
+    parked: Vec<Fetch>,
+    parked_until: Nanos,
+    /// The slots of the sessions whose clients have asked for such reports.
+    pub(super) urgent: BTreeSet<u32>,
     /// A planted bug: every page skips its first report.
     #[cfg(feature = "mutate")]
     pub(super) skips_one: bool,
@@ -32,6 +45,11 @@ impl Desk {
             fetches,
             fetched,
             waiting: Vec::with_capacity(pages),
+            has_peers: false,
+            is_lacking: false,
+            parked: Vec::new(),
+            parked_until: Nanos(0),
+            urgent: BTreeSet::new(),
             #[cfg(feature = "mutate")]
             skips_one: false,
         }
@@ -40,6 +58,26 @@ impl Desk {
     /// True if a request waits for the shadow to apply more records.
     pub(super) fn has_waiting(&self) -> bool {
         !self.waiting.is_empty()
+    }
+
+    /// True if what the stores lack may still come from another member.
+    pub(super) fn may_get_more(&self, store: &ReportStore) -> bool {
+        self.has_peers && (self.is_lacking || store.is_torn)
+    }
+
+    /// Tells egress to repeat the parked requests, if that is due. Returns how many.
+    pub(super) fn return_parked(&mut self, now: Nanos) -> usize {
+        if !self.is_lacking {
+            self.urgent.clear();
+        } else if now < self.parked_until {
+            return 0;
+        }
+        self.parked_until = Nanos(now.0 + PARKED_NS);
+        let count = self.parked.len();
+        while let Some(fetch) = self.parked.pop() {
+            self.give_back(fetch, Answer::Later);
+        }
+        count
     }
 
     /// Answers the requests that are ready, in order. Returns how many it served.
@@ -101,6 +139,11 @@ impl Desk {
                 }
                 Answer::Filled
             }
+            Found::Gone(_) if self.may_get_more(store) => {
+                self.urgent.insert(fetch.slot.0);
+                self.parked.push(fetch);
+                return;
+            }
             Found::Gone(oldest) => Answer::Gone { oldest },
             Found::Unknown if applied < fetch.released => {
                 self.waiting.push(fetch);
@@ -119,6 +162,7 @@ impl Desk {
     /// Answers every request with Gone. Used once the shadow has stopped.
     pub(super) fn refuse_all(&mut self) -> usize {
         let mut refused = 0;
+        self.waiting.append(&mut self.parked);
         while let Some(fetch) = self.waiting.pop().or_else(|| self.fetches.pop()) {
             let answer = Answer::Gone { oldest: fetch.until };
             self.give_back(fetch, answer);

@@ -6,6 +6,7 @@ use super::scrub::{Damage, Files, Scrubber};
 use super::source::Source;
 use super::start::{Restored, clean_up, restore};
 use super::store::ReportStore;
+use super::stores::Stores;
 use super::{BLOCKS_PER_CYCLE, Context, ShadowNews, Sizes, TruncationLinks};
 use crate::configuration::Given;
 use crate::snapshot::{self, Header, Written};
@@ -102,8 +103,8 @@ impl<M: OrderMachine, R: LogReader> Following<M, R> {
         let segments = origin.log.segments().unwrap_or_default();
         let has_first =
             segments.first().is_none_or(|it| it.segment == LogPoint::ORIGIN.end.segment);
-        let sessions = machine.sessions();
-        let store = ReportStore::open(sizes.reports, &mut context.files, sessions, reports_file);
+        let (sessions, last) = (machine.sessions(), (reports_file, machine.applied()));
+        let store = ReportStore::open(sizes.reports, &mut context.files, sessions, last);
         let store = store.map_err(text)?;
         let (bytes_max, as_of) = (sizes.trades_bytes_max, (&machine, point.last.time));
         let open = || TradeStore::open(bytes_max, as_of, &mut context.files, &mut context.codec);
@@ -138,6 +139,14 @@ impl<M: OrderMachine, R: LogReader> Following<M, R> {
 
     pub(super) fn machine(&self) -> &Sessioned<M> {
         &self.machine
+    }
+
+    pub(super) fn stores<'a, F, C>(
+        &'a mut self,
+        context: &'a mut Context<F, C>,
+    ) -> Stores<'a, F, C> {
+        let (applied, Context { files, codec, .. }) = (self.applied(), context);
+        Stores { reports: &mut self.store, trades: self.trades.as_mut(), applied, files, codec }
     }
 
     /// True if a snapshot was requested and is not written yet.

@@ -24,12 +24,15 @@ mod auditor;
 mod desk;
 mod floor;
 mod following;
+pub(crate) mod history;
 mod kept;
 mod pace;
 mod scrub;
+pub(crate) mod search;
 mod source;
 mod start;
 pub(crate) mod store;
+pub(crate) mod stores;
 #[cfg(test)]
 mod tests;
 mod to_archive;
@@ -109,6 +112,8 @@ pub enum ShadowNews {
     ReportsLost { sessions: u64, why: String },
     /// Trades could not be stored, or stored ones cannot be read.
     TradesLost { why: String },
+    /// A check found stored reports or trades damaged.
+    HistoryDamaged { what: String },
     /// A file beside the log could not be removed, or is damaged. Nothing depends on it.
     Litter {
         /// The file and the error.
@@ -234,6 +239,7 @@ pub struct Shadow<M, R, F, C> {
     context: Context<F, C>,
     repair: Option<repair::Source<M>>,
     desk: Desk,
+    care: history::Care,
     durable: Watermark,
     commit: Watermark,
     asked: Counter,
@@ -315,6 +321,7 @@ where
             },
             repair: None,
             desk: Desk::new(fetches, fetched, plan.reports.pages),
+            care: history::Care::default(),
             durable,
             commit,
             asked,
@@ -425,7 +432,8 @@ where
         match following.follow(limit, target, &mut self.context) {
             Ok(blocks) => {
                 let asked = (asked, limit);
-                let scrubbed = following.scrub(now, &mut self.context);
+                // A requested pass ends with the log, so the stores come first.
+                let scrubbed = !self.care.is_verifying && following.scrub(now, &mut self.context);
                 if !self.context.auditor.as_ref().is_some_and(|auditor| auditor.is_in_doubt) {
                     let (plan, desk) = (&self.sizes.snapshot, &mut self.desk);
                     following.keep(now, asked, plan, &mut self.context, desk);
@@ -460,9 +468,9 @@ where
                     unreachable!("it was fresh a moment ago")
                 };
                 self.begin(origin);
-                1
+                1 + self.tend_history(now)
             }
-            State::Following(_) => self.follow(now),
+            State::Following(_) => self.tend_history(now) + self.follow(now),
             State::Stopped => self.desk.refuse_all(),
         }
     }

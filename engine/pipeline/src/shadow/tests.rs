@@ -64,6 +64,9 @@ fn assert_snapshots_true(rig: &LogRig) {
     }
 }
 
+/// The error of `fetch_all` if a request waits.
+const NO_ANSWER: ReportNo = ReportNo(0);
+
 /// Fetches all reports of a session. Returns their count or, if some are gone, the oldest stored
 /// number.
 fn fetch_all(rig: &mut LogRig, slot: u32) -> Result<usize, ReportNo> {
@@ -86,7 +89,7 @@ fn fetch_all(rig: &mut LogRig, slot: u32) -> Result<usize, ReportNo> {
             page: page.take().unwrap(),
         });
         rig.turn();
-        let fetched = rig.fetched.pop().expect("it was answered");
+        let fetched = rig.fetched.pop().filter(|it| it.answer != Answer::Later).ok_or(NO_ANSWER)?;
         let Answer::Filled = fetched.answer else {
             let Answer::Gone { oldest } = fetched.answer else { unreachable!() };
             return Err(oldest);
@@ -106,6 +109,35 @@ fn the_shadow_follows_the_log_and_reaches_the_same_state() {
     assert_eq!(machine.node_digest(), rig.truth.node_digest());
     assert_eq!(rig.shadowed.read().index, rig.truth.applied());
     assert_eq!((snapshots(&rig), rig.floor.read()), (vec![], SegmentNo(0)));
+}
+
+#[test]
+fn a_request_for_damaged_reports_waits_until_a_peer_gives_or_denies_them() {
+    for is_given in [true, false] {
+        let [mut rig, mut peer] = [plan(), plan()].map(rig_of);
+        rig.shadow.fetch_history();
+        orders(&mut rig, 110);
+        orders(&mut peer, 110);
+        assert!(rig.disk.flip_file_bit(FileName::Reports(1), 80, 0));
+        let peers = gavel_raft::NodeSet::of(&[2]);
+        for _ in 0..2 {
+            assert_eq!(fetch_all(&mut rig, 0), Err(NO_ANSWER));
+            assert!(rig.shadow.lacks_history() && rig.shadow.history_request(peers).is_some());
+            assert!(!rig.shadow.take_history(None), "the peer is silent");
+        }
+        while let Some((_, request)) = rig.shadow.history_request(peers) {
+            let given = peer.shadow.give_history(&request).unwrap();
+            let answer = if is_given { &given[..] } else { &stores::NOTHING[..] };
+            assert!(rig.shadow.take_history(Some(answer)));
+        }
+        rig.turn();
+        while let Some(fetched) = rig.fetched.pop() {
+            assert_eq!(fetched.answer, Answer::Later);
+        }
+        let fetched = fetch_all(&mut rig, 0);
+        assert!(fetched.is_ok() == is_given && fetched != Err(NO_ANSWER));
+        assert!(!rig.shadow.lacks_history());
+    }
 }
 
 #[test]

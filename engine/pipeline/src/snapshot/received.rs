@@ -10,8 +10,7 @@
 //! Invariants: a file gets its final name only when all of it is durable. A crash at any moment
 //! leaves either the finished snapshot, or the `.part` file from which adoption is repeated.
 //! Limits: [`CHUNK_BYTES`] in memory.
-//! Not here: stored reports, which are not transferred. A request for older reports is rejected
-//! with the oldest available number.
+//! Not here: stored reports and trades, which the shadow fetches afterwards.
 
 use super::format::{CHUNK_BYTES, HEADER_BYTES, Header, HeaderBytes, MACHINE_VERSION_1};
 use super::read::{BadSnapshot, check_file, header_of};
@@ -63,6 +62,13 @@ pub(crate) fn adopt(
 fn copy(files: &mut impl FileStore, header: &Header) -> Result<(), StoreFault> {
     let index = header.index();
     let (part, half) = (FileName::SnapshotPart(index), FileName::SnapshotHalf(index));
+    // Stored reports may be those of an earlier session with the id of a present one. The start
+    // removes the others, because the header names no file.
+    for file in files.list()? {
+        if matches!(file.name, FileName::Reports(number) if number >= FileName::FETCHED) {
+            files.remove(file.name)?;
+        }
+    }
     files.create(half)?;
     files.append(half, HeaderBytes::of(header).as_bytes())?;
     let (mut bytes, mut at) = (vec![0; CHUNK_BYTES], HEADER_BYTES as u64);

@@ -3,6 +3,7 @@
 //! Invariants: a head has a checksum of itself and one of its rows. All numbers are little endian.
 
 use super::{Cursor, Trade};
+use crate::chunks::ChunkHead;
 use crate::delta::{self, Packer};
 use alloc::vec::Vec;
 use core::mem::offset_of;
@@ -158,6 +159,22 @@ impl Head {
 
     fn checksum(&self) -> u32 {
         crc32c::crc32c(&self.as_bytes()[size_of::<u32>()..])
+    }
+}
+
+impl ChunkHead for Head {
+    const BYTES: usize = HEAD_BYTES;
+
+    fn parse(bytes: &[u8]) -> Option<Self> {
+        if bytes[offset_of!(Head, magic)] == MAGIC[0] { Self::read(bytes) } else { None }
+    }
+
+    fn body_bytes(&self) -> usize {
+        self.packed_bytes as usize
+    }
+
+    fn body_crc(&self) -> u32 {
+        self.body_crc
     }
 }
 

@@ -18,9 +18,11 @@ mod read;
 mod store;
 #[cfg(test)]
 mod tests;
+mod transfer;
 
 pub use chunk::{CHUNK_ROWS, Filter};
 pub use collector::{Collector, SymbolNames};
+pub(crate) use read::Hole;
 pub use read::{Gap, Piece, StoredTrades};
 pub(crate) use store::TradeStore;
 

@@ -2,18 +2,21 @@
 //!
 //! Invariants: chunks that end after the restored snapshot are ignored: they may be torn, and the
 //! log regenerates them. Writing continues in a new file, whose chunks replace older ones with the
-//! same trades. If trades up to the snapshot are missing from the store, it records a gap.
+//! same trades. If trades up to the snapshot are missing from the store, it records a gap. A
+//! fetched chunk replaces those that it overlaps: it was fetched because they were damaged.
 
 use super::Collector;
 use super::chunk::{HEAD_BYTES, Head, Mark};
-use super::read::{ChunkAt, Piece, StoredFile, StoredTrades};
-use super::store::{TradeStore, differ, mark_of};
+use super::read::{ChunkAt, Piece, StoredTrades};
+use super::store::{StoredFile, TradeStore, differ, mark_of};
+use crate::chunks::{self, Inbox};
 use alloc::collections::BTreeMap;
+use alloc::string::String;
 use alloc::sync::Arc;
 use alloc::vec::Vec;
 use gavel_contract::{Codec, FileName, FileStore, OrderMachine, StoreFault};
 use gavel_session::Sessioned;
-use gavel_types::Nanos;
+use gavel_types::{Index, Nanos};
 
 impl TradeStore {
     /// Opens the store as of `machine`, whose last record has the time `now`.
@@ -26,74 +29,98 @@ impl TradeStore {
         files: &mut impl FileStore,
         codec: &mut impl Codec,
     ) -> Result<Self, StoreFault> {
-        let (mut found, mut chunks, mut owes_chunk) = (Vec::new(), Vec::<ChunkAt>::new(), false);
+        let (mut store, mut flaw) = (Self::empty(bytes_max), None);
         for file in files.list()? {
-            let FileName::Trades(number) = file.name else { continue };
-            let all = heads(files, number, file.bytes);
-            let used = all.partition_point(|chunk| chunk.head.to.index <= machine.applied());
-            owes_chunk |= used < all.len();
-            if let Some(first) = all[..used].first().map(|chunk| chunk.head.from.cursor()) {
-                chunks.truncate(chunks.partition_point(|chunk| chunk.head.to.cursor() <= first));
-            }
-            chunks.extend_from_slice(&all[..used]);
-            let is_regenerated = used == 0 && (!all.is_empty() || file.bytes < HEAD_BYTES as u64);
-            if !is_regenerated || files.remove(file.name).is_err() {
-                found.push((number, file.bytes));
+            if let FileName::Trades(number) = file.name {
+                flaw = store.index_file((number, file.bytes), machine.applied(), files).or(flaw);
             }
         }
-        let (mut busts, mut loss) = (BTreeMap::new(), None);
         // An unreadable chunk with busts becomes a gap, or busted trades would silently seem valid.
-        chunks.retain(|chunk| {
-            let rows = (chunk.head.busts > 0).then(|| Piece::written(*chunk).read(files, codec));
-            let rows = rows.unwrap_or(Ok(Vec::new())).map_err(|why| loss = Some(why));
-            busts.extend(rows.iter().flatten().filter(|it| it.is_bust).map(|it| (it.id, it.index)));
-            rows.is_ok()
-        });
-        let end = chunks.last().map_or(Mark::START, |chunk| chunk.head.to);
-        let mut gathered_from = end;
+        let with_busts: Vec<_> =
+            store.stored.chunks().filter(|it| it.head.busts > 0).copied().collect();
+        for chunk in with_busts {
+            match Piece::written(chunk).read(files, codec) {
+                Ok(rows) => store.stored.note_busts(&rows),
+                Err(why) => {
+                    store.stored.remove(|it| it.place() == chunk.place());
+                    flaw = Some(why);
+                }
+            }
+        }
+        let end = store.stored.chunks().last().map_or(Mark::START, |chunk| chunk.head.to);
+        store.stored.gathered_from = end;
         if differ(&end, &mark_of(machine, end)) {
             let mut days = Collector::default();
             let symbols = (0..).map_while(|nth| machine.machine().nth_symbol(nth));
             let day = symbols.map(|symbol| days.day(machine, symbol, now)).fold(end.day, Ord::max);
-            (gathered_from, owes_chunk) = (Mark { day, ..mark_of(machine, end) }, true);
+            store.stored.gathered_from = Mark { day, ..mark_of(machine, end) };
+            store.owes_chunk = true;
         }
-        let stored_file = |&(number, bytes): &(u64, u64)| {
-            let [from, to] = [number, number + 1].map(|n| chunks.partition_point(|it| it.file < n));
-            StoredFile { number, bytes, chunks: Arc::new(chunks[from..to].to_vec()) }
-        };
-        let stored = StoredTrades {
-            files: found.iter().map(stored_file).collect(),
-            gathered: Vec::new(),
-            gathered_from,
-            busts: Arc::new(busts),
-        };
-        let number = found.last().map_or(1, |(number, _)| number.saturating_add(1));
-        let mut store = Self {
-            bytes_max,
-            packs_deltas: false,
-            stored,
-            number,
-            owes_chunk,
-            unsynced: Vec::new(),
-            loss,
-        };
         store.evict(files);
+        // A flaw that leaves no hole is the torn end of a write, or was repaired.
+        store.loss = flaw.filter(|_| !store.wants().is_empty());
         Ok(store)
     }
-}
 
-/// The chunks of a file, up to its end or to the first head that is damaged or cannot be read.
-fn heads(files: &mut impl FileStore, file: u64, file_bytes: u64) -> Vec<ChunkAt> {
-    let (mut chunks, mut offset_bytes, mut bytes) = (Vec::new(), 0, [0; HEAD_BYTES]);
-    while offset_bytes < file_bytes
-        && let Ok(there) = files.read(FileName::Trades(file), offset_bytes, &mut bytes)
-        && let Some(head) = Head::read(&bytes[..there])
-    {
-        chunks.push(ChunkAt { head, file, offset_bytes });
-        offset_bytes += HEAD_BYTES as u64 + u64::from(head.packed_bytes);
+    fn empty(bytes_max: u64) -> Self {
+        Self {
+            bytes_max,
+            packs_deltas: false,
+            stored: StoredTrades {
+                runs: Vec::new(),
+                is_full: false,
+                gathered: Vec::new(),
+                gathered_from: Mark::START,
+                busts: Arc::default(),
+            },
+            number: 1,
+            owes_chunk: false,
+            files: BTreeMap::new(),
+            inbox: Inbox::new(FileName::Trades),
+            unsynced: Vec::new(),
+            is_in_doubt: false,
+            is_torn: true,
+            damage: None,
+            #[cfg(feature = "mutate")]
+            mutation: None,
+            loss: None,
+        }
     }
-    if offset_bytes > file_bytes {
-        chunks.pop();
+
+    /// Adds a file's chunks up to the record `applied`. Returns what is wrong with the file.
+    fn index_file(
+        &mut self,
+        (number, bytes): (u64, u64),
+        applied: Index,
+        files: &mut impl FileStore,
+    ) -> Option<String> {
+        let (name, is_fetched) = (FileName::Trades(number), number >= FileName::FETCHED);
+        let (all, flaw) = chunks::heads::<Head>(files, name, bytes);
+        let mut used = all.iter().take_while(|(_, head)| head.to.index <= applied).count();
+        self.owes_chunk |= used < all.len();
+        self.inbox.pass(number);
+        if is_fetched && used < all.len() {
+            // At a later start its newer chunks would replace those that the log regenerates now.
+            used = 0;
+        }
+        let is_regenerated = used == 0 && (!all.is_empty() || bytes < HEAD_BYTES as u64);
+        if is_regenerated && files.remove(name).is_ok() {
+            return None;
+        }
+        if !is_fetched {
+            self.number = number + 1;
+            if let Some((_, first)) = all[..used].first() {
+                self.stored.remove(|chunk| chunk.head.to.cursor() > first.from.cursor());
+            }
+        }
+        for &(offset_bytes, head) in &all[..used] {
+            while let Some(replaced) = self.stored.overlapping(&head) {
+                self.stored.remove(|chunk| chunk.place() == replaced.place());
+            }
+            self.stored.insert(ChunkAt { head, file: number, offset_bytes });
+        }
+        let last = all[..used].iter().map(|(_, head)| head.to).max_by_key(Mark::cursor);
+        self.files.insert(number, StoredFile { bytes, last: last.unwrap_or(Mark::START) });
+        flaw
     }
-    chunks
 }

@@ -14,6 +14,10 @@ use alloc::vec::Vec;
 use core::ops::RangeInclusive;
 use gavel_contract::{Codec, FileName, FileStore};
 use gavel_types::{Index, TradingDay, TrdMatchId};
+use zerocopy::{FromBytes, Immutable, IntoBytes};
+
+/// Most chunks in a run of the index. A change copies its run if a reader holds it.
+const RUN_CHUNKS_MAX: usize = 512;
 
 /// A chunk, and where it is.
 #[derive(Clone, Copy, Debug)]
@@ -23,18 +27,33 @@ pub(super) struct ChunkAt {
     pub(super) offset_bytes: u64,
 }
 
-#[derive(Clone, Debug)]
-pub(super) struct StoredFile {
-    pub(super) number: u64,
-    pub(super) bytes: u64,
-    pub(super) chunks: Arc<Vec<ChunkAt>>,
+impl ChunkAt {
+    pub(super) fn place(&self) -> (u64, u64) {
+        (self.file, self.offset_bytes)
+    }
+
+    pub(super) fn bytes(&self) -> u64 {
+        HEAD_BYTES as u64 + u64::from(self.head.packed_bytes)
+    }
 }
+
+/// A [`Gap`] as members tell it to each other.
+#[derive(Clone, Copy, Debug, FromBytes, IntoBytes, Immutable)]
+#[repr(C)]
+pub(crate) struct Hole {
+    pub(super) from: Mark,
+    pub(super) to: Mark,
+}
+
+const _: () = assert!(size_of::<Hole>() == 64);
 
 /// The store's index and its unwritten *rows* (trades and busts) at one moment.
 #[derive(Clone, Debug)]
 pub struct StoredTrades {
-    /// The index of each file, oldest first.
-    pub(super) files: Vec<StoredFile>,
+    /// The chunks, oldest first, in runs that are never empty.
+    pub(super) runs: Vec<Arc<Vec<ChunkAt>>>,
+    /// True once the store has no room for another file.
+    pub(super) is_full: bool,
     /// The newest rows, which are not written yet, and the position after which they begin.
     pub(super) gathered: Vec<Trade>,
     pub(super) gathered_from: Mark,
@@ -79,9 +98,10 @@ impl StoredTrades {
         &self,
         is_before: impl Fn(&Head) -> bool + Copy,
     ) -> impl Iterator<Item = Piece<'_>> {
-        let written = self.files.iter().flat_map(move |file| {
-            &file.chunks[file.chunks.partition_point(|chunk| is_before(&chunk.head))..]
-        });
+        let written = self
+            .runs
+            .iter()
+            .flat_map(move |run| &run[run.partition_point(|chunk| is_before(&chunk.head))..]);
         let head = Head::of(self.gathered_from, &self.gathered);
         let at = ChunkAt { head, file: 0, offset_bytes: 0 };
         let newest = (!is_before(&head)).then_some(Piece { at, gathered: Some(&self.gathered) });
@@ -91,18 +111,81 @@ impl StoredTrades {
     /// The gaps that end after `after`, oldest first.
     #[must_use]
     pub fn gaps(&self, after: Cursor) -> Vec<Gap> {
-        let (mut gaps, mut end) = (Vec::new(), Mark::START);
-        for file in &self.files {
-            let skipped = file.chunks.partition_point(|chunk| chunk.head.to.cursor() <= after);
-            end = file.chunks[..skipped].last().map_or(end, |chunk| chunk.head.to);
-            for ChunkAt { head, .. } in &file.chunks[skipped..] {
-                gaps.extend((head.from != end).then(|| Gap::between(&end, &head.from)));
+        self.holes(after).iter().map(|hole| Gap::between(&hole.from, &hole.to)).collect()
+    }
+
+    /// The gap before the oldest stored trade, if the store's size bound explains it.
+    #[must_use]
+    pub fn evicted(&self) -> Option<Gap> {
+        let first = self.runs.first().map_or(self.gathered_from, |run| run[0].head.from);
+        (self.is_full && first.cursor() > Cursor::START).then(|| Gap::between(&Mark::START, &first))
+    }
+
+    pub(super) fn holes(&self, after: Cursor) -> Vec<Hole> {
+        let (mut holes, mut end) = (Vec::new(), Mark::START);
+        let mut note = |from: Mark, to: Mark| {
+            holes.extend((to.cursor() > from.cursor().max(after)).then_some(Hole { from, to }));
+        };
+        for run in &self.runs {
+            let skipped = run.partition_point(|chunk| chunk.head.to.cursor() <= after);
+            end = run[..skipped].last().map_or(end, |chunk| chunk.head.to);
+            for ChunkAt { head, .. } in &run[skipped..] {
+                note(end, head.from);
                 end = head.to;
             }
         }
-        gaps.extend((self.gathered_from != end).then(|| Gap::between(&end, &self.gathered_from)));
-        gaps.retain(|gap| gap.to > after);
-        gaps
+        note(end, self.gathered_from);
+        holes
+    }
+
+    pub(super) fn chunks(&self) -> impl Iterator<Item = &ChunkAt> {
+        self.runs.iter().flat_map(|run| run.iter())
+    }
+
+    /// The run of the first chunk that ends after `after`, and its position there. If there is no
+    /// such chunk, the end of the last run.
+    fn seek(&self, after: Cursor) -> Option<(usize, usize)> {
+        let is_before = |chunk: &ChunkAt| chunk.head.to.cursor() <= after;
+        let run = self.runs.partition_point(|run| run.last().is_some_and(is_before));
+        let run = run.min(self.runs.len().checked_sub(1)?);
+        Some((run, self.runs[run].partition_point(is_before)))
+    }
+
+    pub(super) fn first_after(&self, after: Cursor) -> Option<ChunkAt> {
+        let (run, at) = self.seek(after)?;
+        self.runs[run].get(at).copied()
+    }
+
+    /// A chunk that covers some of what `head` covers.
+    pub(super) fn overlapping(&self, head: &Head) -> Option<ChunkAt> {
+        self.first_after(head.from.cursor()).filter(|it| it.head.from.cursor() < head.to.cursor())
+    }
+
+    /// Adds a chunk that overlaps no other.
+    pub(super) fn insert(&mut self, chunk: ChunkAt) {
+        let Some((run, at)) = self.seek(chunk.head.from.cursor()) else {
+            self.runs.push(Arc::new(vec![chunk]));
+            return;
+        };
+        let chunks = Arc::make_mut(&mut self.runs[run]);
+        chunks.insert(at, chunk);
+        if chunks.len() == RUN_CHUNKS_MAX {
+            let later = chunks.split_off(RUN_CHUNKS_MAX / 2);
+            chunks.shrink_to_fit();
+            self.runs.insert(run + 1, Arc::new(later));
+        }
+    }
+
+    pub(super) fn remove(&mut self, matches: impl Fn(&ChunkAt) -> bool) {
+        for run in self.runs.iter_mut().filter(|run| run.iter().any(&matches)) {
+            Arc::make_mut(run).retain(|chunk| !matches(chunk));
+        }
+        self.runs.retain(|run| !run.is_empty());
+    }
+
+    pub(super) fn note_busts(&mut self, rows: &[Trade]) {
+        let busts = rows.iter().filter(|row| row.is_bust).map(|row| (row.id, row.index));
+        Arc::make_mut(&mut self.busts).extend(busts);
     }
 
     /// The record that busted a trade, if one did.

@@ -9,11 +9,13 @@
 
 use super::Trade;
 use super::chunk::{CHUNK_ROWS, Head, Mark};
-use super::read::{ChunkAt, StoredFile, StoredTrades};
+use super::read::{ChunkAt, StoredTrades};
+use crate::chunks::{self, Inbox, Unread};
+use alloc::collections::BTreeMap;
 use alloc::string::String;
 use alloc::sync::Arc;
 use alloc::vec::Vec;
-use gavel_contract::{Codec, FileName, FileStore, OrderMachine, StoreFault};
+use gavel_contract::{Codec, FileName, FileStore, OrderMachine, StoreFault, StoreFaultKind};
 use gavel_session::Sessioned;
 use gavel_types::Table;
 use xxhash_rust::xxh3::xxh3_64;
@@ -23,6 +25,13 @@ use zerocopy::IntoBytes;
 pub(super) const WAITING_ROWS_MAX: usize = 64 * CHUNK_ROWS;
 /// A new file is started at `bytes_max` divided by this, because eviction removes whole files.
 const FILES_IN_BOUND: u64 = 16;
+
+#[derive(Clone, Copy, Debug)]
+pub(super) struct StoredFile {
+    pub(super) bytes: u64,
+    /// The end of the newest chunk in the file.
+    pub(super) last: Mark,
+}
 
 #[derive(Debug)]
 pub(crate) struct TradeStore {
@@ -35,8 +44,19 @@ pub(crate) struct TradeStore {
     /// True if a chunk, even an empty one, must be written before the next snapshot: to record lost
     /// rows, or to supersede chunks that were newer than the snapshot restored at startup.
     pub(super) owes_chunk: bool,
-    /// The files with data that is not yet durable.
-    pub(super) unsynced: Vec<u64>,
+    /// The files, by number.
+    pub(super) files: BTreeMap<u64, StoredFile>,
+    pub(super) inbox: Inbox,
+    /// The written chunks that are not yet durable, oldest first.
+    pub(super) unsynced: Vec<ChunkAt>,
+    /// True if a sync of some of `unsynced` has failed.
+    pub(super) is_in_doubt: bool,
+    /// Set at the start and by each loss, until the shadow has looked what is lacking.
+    pub(crate) is_torn: bool,
+    /// What a check found, until it is reported to the operator.
+    pub(crate) damage: Option<String>,
+    #[cfg(feature = "mutate")]
+    pub(crate) mutation: Option<crate::Mutation>,
     /// The error that made the store lose trades; kept until it is reported to the operator.
     pub(super) loss: Option<String>,
 }
@@ -86,15 +106,15 @@ impl TradeStore {
         {
             let lost = core::mem::take(&mut self.stored.gathered);
             self.stored.gathered_from = Head::of(self.stored.gathered_from, &lost).to;
-            (self.owes_chunk, self.loss) = (true, Some(fault.facts));
+            (self.owes_chunk, self.is_torn, self.loss) = (true, true, Some(fault.facts));
         }
     }
 
     /// Writes and syncs every row, before a snapshot of `machine`.
     ///
     /// # Errors
-    /// [`StoreFault`] if a write or a sync failed. After a failed sync the chunks stay in the
-    /// index: their checksums tell a reader if they are not on the disk.
+    /// [`StoreFault`] if a write or a sync failed. After a failed sync the next call writes the
+    /// chunks again.
     pub(crate) fn settle<M: OrderMachine>(
         &mut self,
         machine: &Sessioned<M>,
@@ -109,12 +129,66 @@ impl TradeStore {
             head.to = to;
             self.write(head, 0, files, codec)?;
         }
-        let unsynced = core::mem::take(&mut self.unsynced);
-        if unsynced.is_empty() {
+        if self.is_in_doubt {
+            self.write_again(files)?;
+        }
+        let mut numbers: Vec<u64> = self.unsynced.iter().map(|chunk| chunk.file).collect();
+        numbers.dedup();
+        if numbers.is_empty() {
             return Ok(());
         }
-        let synced = unsynced.iter().try_for_each(|number| files.sync(FileName::Trades(*number)));
-        synced.and_then(|()| files.sync_directory()).inspect_err(|_| self.number += 1)
+        let synced = numbers.iter().try_for_each(|number| files.sync(FileName::Trades(*number)));
+        let synced = synced.and_then(|()| files.sync_directory());
+        match synced {
+            Ok(()) => self.unsynced.clear(),
+            Err(_) => (self.is_in_doubt, self.number) = (true, self.number + 1),
+        }
+        synced
+    }
+
+    /// Copies the chunks that a failed sync covered, and all later ones, to a new file. A second
+    /// sync of the same file could succeed without writing anything.
+    fn write_again(&mut self, files: &mut impl FileStore) -> Result<(), StoreFault> {
+        self.number += 1;
+        let (old, first, mut copies) = (self.unsynced.clone(), self.number, Vec::new());
+        let copied = old.iter().try_for_each(|chunk| -> Result<(), StoreFault> {
+            match self.load(chunk, files) {
+                Ok(whole) => copies.push(self.append(chunk.head, &whole, files)?),
+                Err(Unread::Damaged(_)) => {}
+                Err(Unread::Unavailable) => {
+                    let facts = "the files of trades cannot be read".into();
+                    return Err(StoreFault { kind: StoreFaultKind::Io, facts });
+                }
+            }
+            Ok(())
+        });
+        if copied.is_err() {
+            (first..=self.number).for_each(|number| self.remove_file(number, files));
+            self.number += 1;
+            return copied;
+        }
+        self.stored.remove(|it| old.binary_search_by_key(&it.place(), ChunkAt::place).is_ok());
+        copies.iter().for_each(|copy| self.stored.insert(*copy));
+        (self.unsynced, self.is_in_doubt) = (copies, false);
+        for chunk in old.iter().filter(|chunk| chunk.offset_bytes == 0) {
+            self.remove_file(chunk.file, files);
+        }
+        Ok(())
+    }
+
+    /// Reads and checks a whole chunk, and gives it up if it is damaged.
+    pub(super) fn load(
+        &mut self,
+        chunk: &ChunkAt,
+        files: &mut impl FileStore,
+    ) -> Result<Vec<u8>, Unread> {
+        let place = (FileName::Trades(chunk.file), chunk.offset_bytes);
+        let loaded = chunks::load::<Head>(files, place, chunk.head.packed_bytes);
+        if let Err(Unread::Damaged(what)) = &loaded {
+            self.forget(|it| it.place() == chunk.place());
+            (self.is_torn, self.damage) = (true, Some(what.clone()));
+        }
+        loaded.map(|(_, whole)| whole)
     }
 
     fn write_gathered(
@@ -138,11 +212,26 @@ impl TradeStore {
         codec: &mut impl Codec,
     ) -> Result<(), StoreFault> {
         let (head, whole) = head.sealed(&self.stored.gathered[..rows], self.packs_deltas, codec);
-        let number = self.number;
-        let name = FileName::Trades(number);
-        let is_new = self.stored.files.last().is_none_or(|file| file.number != number);
+        let chunk = self.append(head, &whole, files)?;
+        self.stored.insert(chunk);
+        self.unsynced.push(chunk);
+        self.stored.gathered.drain(..rows);
+        (self.stored.gathered_from, self.owes_chunk) = (head.to, false);
+        self.evict(files);
+        Ok(())
+    }
+
+    fn append(
+        &mut self,
+        head: Head,
+        whole: &[u8],
+        files: &mut impl FileStore,
+    ) -> Result<ChunkAt, StoreFault> {
+        let name = FileName::Trades(self.number);
+        let offset_bytes = self.files.get(&self.number).map_or(0, |file| file.bytes);
+        let is_new = offset_bytes == 0;
         let created = if is_new { files.create(name) } else { Ok(()) };
-        if let Err(fault) = created.and_then(|()| files.append(name, &whole)) {
+        if let Err(fault) = created.and_then(|()| files.append(name, whole)) {
             if is_new {
                 // Ignore the error: the next attempt replaces the file.
                 let _ = files.remove(name);
@@ -152,41 +241,48 @@ impl TradeStore {
             }
             return Err(fault);
         }
-        if is_new {
-            self.stored.files.push(StoredFile { number, bytes: 0, chunks: Arc::default() });
-        }
-        if self.unsynced.last() != Some(&number) {
-            self.unsynced.push(number);
-        }
-        let file = self.stored.files.last_mut().expect("the file was begun");
-        Arc::make_mut(&mut file.chunks).push(ChunkAt {
-            head,
-            file: number,
-            offset_bytes: file.bytes,
-        });
-        file.bytes += whole.len() as u64;
-        if file.bytes >= self.bytes_max / FILES_IN_BOUND {
+        let chunk = ChunkAt { head, file: self.number, offset_bytes };
+        if self.count(&chunk) {
             self.number += 1;
         }
-        self.stored.gathered.drain(..rows);
-        (self.stored.gathered_from, self.owes_chunk) = (head.to, false);
-        self.evict(files);
-        Ok(())
+        Ok(chunk)
+    }
+
+    /// Counts a chunk that was written. True if its file is now long enough.
+    pub(super) fn count(&mut self, chunk: &ChunkAt) -> bool {
+        let file =
+            self.files.entry(chunk.file).or_insert(StoredFile { bytes: 0, last: Mark::START });
+        file.bytes += chunk.bytes();
+        file.last = core::cmp::max_by_key(file.last, chunk.head.to, Mark::cursor);
+        file.bytes >= self.bytes_max / FILES_IN_BOUND
     }
 
     /// Removes the oldest files while the store is too large, but never the newest.
     pub(super) fn evict(&mut self, files: &mut impl FileStore) {
-        let stored = &mut self.stored;
-        let mut bytes: u64 = stored.files.iter().map(|file| file.bytes).sum();
-        while bytes > self.bytes_max && stored.files.len() > 1 {
-            let oldest = stored.files.remove(0);
+        let mut bytes: u64 = self.files.values().map(|file| file.bytes).sum();
+        let file_bytes_max = self.bytes_max / FILES_IN_BOUND + chunks::SEARCH_BYTES;
+        self.stored.is_full |= bytes + file_bytes_max.min(self.bytes_max / 2) > self.bytes_max;
+        while bytes > self.bytes_max && self.files.len() > 1 {
+            let oldest = self.files.iter().min_by_key(|(_, file)| file.last.cursor());
+            let (&number, &oldest) = oldest.expect("there are files");
             bytes -= oldest.bytes;
-            // Ignore the error: the next start finds the file, and removes it again.
-            let _ = files.remove(FileName::Trades(oldest.number));
-            self.unsynced.retain(|number| *number != oldest.number);
-            if let Some(last) = oldest.chunks.last() {
-                Arc::make_mut(&mut stored.busts).retain(|trade, _| *trade > last.head.to.trade);
-            }
+            self.remove_file(number, files);
+            // A fetched file may have filled a hole in a newer one, whose older chunks go too.
+            self.forget(|chunk| chunk.head.from.cursor() < oldest.last.cursor());
+            Arc::make_mut(&mut self.stored.busts).retain(|trade, _| *trade > oldest.last.trade);
         }
+    }
+
+    pub(super) fn remove_file(&mut self, number: u64, files: &mut impl FileStore) {
+        // Ignore the error: the next start finds the file, and counts it against the bound.
+        let _ = files.remove(FileName::Trades(number));
+        self.files.remove(&number);
+        self.inbox.pass(number);
+        self.forget(|chunk| chunk.file == number);
+    }
+
+    fn forget(&mut self, matches: impl Fn(&ChunkAt) -> bool) {
+        self.unsynced.retain(|chunk| !matches(chunk));
+        self.stored.remove(matches);
     }
 }

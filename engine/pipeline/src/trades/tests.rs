@@ -197,3 +197,70 @@ fn busts_outlast_a_start_and_a_reader_skips_what_it_does_not_want() {
     wanted.add_firm(FirmId(4));
     assert_eq!(count([0, 9], &wanted), 0);
 }
+
+#[test]
+fn trades_are_durable_once_a_snapshot_succeeds_after_a_failed_sync() {
+    // The last rows are written, and then the file and its name are synced.
+    for (calls, seed) in (0..3).flat_map(|calls| (0..4).map(move |seed| (calls, seed))) {
+        let mut bench = Bench::new(LARGE);
+        bench.trade_until(700);
+        bench.disk.fail_file_call_after(calls, StoreFaultKind::Io);
+        assert!(bench.settle() || bench.settle());
+        assert_eq!(Bench::open(bench.disk.crash(seed), LARGE, 700).missing(), [], "{calls}");
+    }
+}
+
+/// Copies to `bench` what it lacks and `giver` has, a chunk or two at a time.
+fn fetch(bench: &mut Bench, giver: &mut Bench) {
+    loop {
+        let given = giver.store.give(&bench.store.wants(), 1, &mut giver.files, &mut Plain);
+        if bench.store.take_given(&given.unwrap(), &mut bench.files, &mut Plain).unwrap() == 0 {
+            break;
+        }
+    }
+    bench.store.close_inbox(&mut bench.files);
+}
+
+#[test]
+fn a_gap_is_filled_from_a_store_with_other_chunks_and_stays_filled() {
+    let mut giver = Bench::new(LARGE);
+    giver.store.packs_deltas = true;
+    giver.trade_until(2_000);
+    for (had, snapshot) in [(0, 1_900), (100, 300), (700, 1_536), (1_600, 2_000)] {
+        let mut bench = Bench::new(LARGE);
+        bench.trade_until(had);
+        assert!(bench.settle());
+        bench = Bench::open(bench.disk.crash(1), LARGE, snapshot);
+        bench.trade_until(2_600);
+        fetch(&mut bench, &mut giver);
+        assert_eq!(bench.missing(), []);
+        assert_eq!(Bench::open(bench.disk.crash(2), LARGE, snapshot).missing(), []);
+    }
+}
+
+#[test]
+fn scrubbing_finds_a_damaged_head_or_body_and_a_fetch_repairs_it_for_good() {
+    for offset_bytes in [50, 5_000, 250_000] {
+        let [mut bench, mut giver] = [LARGE; 2].map(Bench::new);
+        bench.trade_until(1_100);
+        giver.trade_until(1_100);
+        assert!(bench.settle() && bench.disk.flip_file_bit(FileName::Trades(1), offset_bytes, 3));
+        let mut place = Cursor::START;
+        while bench.store.scrub(&mut place, Index(1_100), &mut bench.files).is_some() {}
+        assert!(bench.store.damage.is_some() && bench.store.wants().len() == 1);
+        fetch(&mut bench, &mut giver);
+        assert_eq!(Bench::open(bench.disk.crash(1), LARGE, 1_100).missing(), []);
+    }
+}
+
+#[test]
+fn a_fetch_ends_at_the_bound_and_the_rest_counts_as_evicted() {
+    let mut giver = Bench::new(LARGE);
+    giver.trade_until(5_000);
+    let mut bench = Bench::open(MemoryDisk::new(4_096), 1 << 20, 5_000);
+    assert_eq!(bench.store.stored().evicted(), None);
+    fetch(&mut bench, &mut giver);
+    bench = Bench::open(bench.disk.crash(1), 1 << 20, 5_000);
+    assert!(bench.store.wants().is_empty() && bench.store.stored().evicted().is_some());
+    assert!(matches!(bench.missing()[..], [(1, 2_000..4_000)]));
+}

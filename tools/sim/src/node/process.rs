@@ -203,6 +203,7 @@ impl Node {
                 ShadowNews::AlreadyThere { .. } => "a snapshot asked for that is there",
                 ShadowNews::GaveUp { .. } => "a snapshot given up",
                 ShadowNews::ReportsLost { .. } => "stored reports lost",
+                ShadowNews::HistoryDamaged { .. } => "stored history damaged",
                 ShadowNews::TradesLost { .. } => "stored trades lost",
                 ShadowNews::Litter { .. } => "a file that could not be removed",
                 ShadowNews::Diverged { .. }

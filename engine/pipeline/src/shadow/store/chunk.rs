@@ -1,5 +1,6 @@
 //! A chunk of stored reports: its header, and how its frames are packed.
 
+use crate::chunks::ChunkHead;
 use crate::delta::{self, Packer};
 use alloc::vec::Vec;
 use gavel_contract::Codec;
@@ -98,6 +99,22 @@ impl ChunkBytes {
             && chunk.packed_bytes as usize <= super::PACKED_BYTES_MAX
             && chunk.first.0.checked_add(u64::from(chunk.count)).is_some();
         (good && bounded).then_some(chunk)
+    }
+}
+
+impl ChunkHead for Chunk {
+    const BYTES: usize = CHUNK_HEAD_BYTES;
+
+    fn parse(bytes: &[u8]) -> Option<Self> {
+        if bytes.starts_with(&MAGIC) { ChunkBytes::read(bytes) } else { None }
+    }
+
+    fn body_bytes(&self) -> usize {
+        self.packed_bytes as usize
+    }
+
+    fn body_crc(&self) -> u32 {
+        self.body_crc
     }
 }
 

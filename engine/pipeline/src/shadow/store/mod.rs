@@ -19,11 +19,14 @@
 mod chunk;
 mod open;
 pub(crate) mod read;
+mod retention;
 pub(crate) mod scan;
 mod serve;
 #[cfg(test)]
 mod tests;
+mod transfer;
 
+use crate::chunks::Inbox;
 pub(crate) use crate::stored_pages::PAGE_BYTES;
 use alloc::collections::VecDeque;
 use alloc::string::String;
@@ -35,6 +38,7 @@ use gavel_types::limits::MD_PARTS_MAX;
 use gavel_types::{AckRule, Index, Report, ReportNo, SessionSlot, SessionUuid};
 use gavel_wire::server::{self, Envelope, MAX_SERVER_FRAME_BYTES};
 pub(crate) use serve::Found;
+pub(crate) use transfer::Want;
 use zerocopy::IntoBytes;
 
 /// The minimum size that a chunk counts as against `bytes_max`.
@@ -89,6 +93,8 @@ struct History {
     next: ReportNo,
     /// The chunks on disk, oldest first.
     chunks: VecDeque<ChunkAt>,
+    /// Older chunks, oldest first, that a hole parts from `chunks`. They are not served.
+    stranded: Vec<ChunkAt>,
     /// The newest reports, as whole frames that are not yet written.
     gathered: Vec<u8>,
     gathered_count: u32,
@@ -102,6 +108,7 @@ impl History {
             uuid,
             next,
             chunks: VecDeque::new(),
+            stranded: Vec::new(),
             gathered: Vec::new(),
             gathered_count: 0,
             gathered_from: Index(0),
@@ -112,6 +119,10 @@ impl History {
     /// Number of the first report that is not on the disk.
     const fn gathered_first(&self) -> ReportNo {
         ReportNo(self.next.0 - self.gathered_count as u64)
+    }
+
+    fn lacks_start(&self) -> bool {
+        self.oldest().0 > 1 && self.uuid != SessionUuid::default()
     }
 
     fn oldest(&self) -> ReportNo {
@@ -125,6 +136,17 @@ struct StoredFile {
     number: u64,
     bytes: u64,
     weight_bytes: u64,
+    /// No report in the file is of a later record.
+    last_index: Index,
+}
+
+impl StoredFile {
+    fn count(&mut self, chunk: &Chunk) {
+        let bytes = CHUNK_HEAD_BYTES as u64 + u64::from(chunk.packed_bytes);
+        self.bytes += bytes;
+        self.weight_bytes += bytes.max(CHUNK_WEIGHT_MIN);
+        self.last_index = self.last_index.max(chunk.last_index);
+    }
 }
 
 /// The index and write buffers of the report store.
@@ -135,8 +157,17 @@ pub(crate) struct ReportStore {
     pub(crate) packs_deltas: bool,
     /// By session slot.
     histories: Vec<History>,
-    /// Oldest first.
+    /// The file being fetched is the first, and the one being written the last.
     files: VecDeque<StoredFile>,
+    inbox: Inbox,
+    /// The newest record of the files that were evicted since the start.
+    evicted: Index,
+    /// Set at the start and by each loss, until the shadow has looked what is lacking.
+    pub(crate) is_torn: bool,
+    /// True if a fault has cost reports since the start.
+    was_torn: bool,
+    /// What a check found, until it is reported to the operator.
+    pub(crate) damage: Option<String>,
     /// Number of the file that the next chunk goes to.
     number: u64,
     is_begun: bool,
@@ -159,6 +190,11 @@ impl ReportStore {
             packs_deltas: false,
             histories: Vec::new(),
             files: VecDeque::new(),
+            inbox: Inbox::new(FileName::Reports),
+            evicted: Index(0),
+            is_torn: true,
+            was_torn: false,
+            damage: None,
             number: 1,
             is_begun: false,
             unsynced: Vec::new(),
@@ -253,7 +289,7 @@ impl ReportStore {
     }
 
     /// Writes a session's buffered reports as a chunk. If that fails, the session's stored history
-    /// is dropped, because it must not have a gap.
+    /// is stranded, because it must not have a gap.
     fn flush(&mut self, slot: SessionSlot, files: &mut impl FileStore, codec: &mut impl Codec) {
         let history = &mut self.histories[slot.0 as usize];
         if history.gathered_count == 0 {
@@ -281,7 +317,8 @@ impl ReportStore {
         match written {
             Ok(at) => history.chunks.push_back(at),
             Err(fault) => {
-                history.chunks.clear();
+                history.strand(history.chunks.len());
+                self.tear();
                 self.losses += 1;
                 self.fault = Some(fault.facts);
             }
@@ -315,8 +352,7 @@ impl ReportStore {
         }
         let file = self.files.back_mut().expect("a file that was begun is known");
         let at = ChunkAt::of(chunk, file.number, file.bytes);
-        file.bytes += self.whole.len() as u64;
-        file.weight_bytes += (self.whole.len() as u64).max(CHUNK_WEIGHT_MIN);
+        file.count(chunk);
         if file.weight_bytes >= self.plan.bytes_max / FILES_IN_BOUND {
             self.turn_page();
         }
@@ -341,7 +377,8 @@ impl ReportStore {
         files.create(FileName::Reports(self.number))?;
         self.is_begun = true;
         self.unsynced.push(self.number);
-        self.files.push_back(StoredFile { number: self.number, bytes: 0, weight_bytes: 0 });
+        let file = self.new_file(self.number);
+        self.files.push_back(file);
         Ok(())
     }
 
@@ -349,36 +386,6 @@ impl ReportStore {
     fn turn_page(&mut self) {
         self.number += 1;
         self.is_begun = false;
-    }
-
-    fn evict(&mut self, files: &mut impl FileStore) {
-        let mut weight: u64 = self.files.iter().map(|file| file.weight_bytes).sum();
-        while weight > self.plan.bytes_max {
-            weight -= self.files.front().map_or(0, |file| file.weight_bytes);
-            if !self.drop_oldest(files) {
-                return;
-            }
-        }
-    }
-
-    /// Removes the oldest file, unless it is the one being written. False if there is none.
-    fn drop_oldest(&mut self, files: &mut impl FileStore) -> bool {
-        let Some(oldest) = self.files.front().copied() else { return false };
-        if self.is_begun && oldest.number == self.number {
-            return false;
-        }
-        if let Err(fault) = files.remove(FileName::Reports(oldest.number)) {
-            // Drop the file from the index anyway; the next start finds it and may remove it.
-            self.fault = Some(fault.facts);
-        }
-        self.files.pop_front();
-        self.unsynced.retain(|number| *number != oldest.number);
-        for history in &mut self.histories {
-            while history.chunks.front().is_some_and(|chunk| chunk.file == oldest.number) {
-                history.chunks.pop_front();
-            }
-        }
-        true
     }
 
     /// Writes and syncs all buffered reports, before a snapshot. Returns the number of the last
@@ -395,7 +402,9 @@ impl ReportStore {
         self.flush_all(files, codec);
         let synced = self.sync(files);
         if let Err(fault) = &synced {
-            self.forget_unsynced(files);
+            while let Some(number) = self.unsynced.pop() {
+                self.lose_file(number, files);
+            }
             self.fault = Some(fault.facts.clone());
         }
         self.unsynced.clear();
@@ -419,20 +428,5 @@ impl ReportStore {
             files.sync(FileName::Reports(*number))?;
         }
         files.sync_directory()
-    }
-
-    fn forget_unsynced(&mut self, files: &mut impl FileStore) {
-        let Some(first) = self.unsynced.first().copied() else { return };
-        for history in &mut self.histories {
-            if history.chunks.back().is_some_and(|chunk| chunk.file >= first) {
-                history.chunks.clear();
-                self.losses += 1;
-            }
-        }
-        while self.files.back().is_some_and(|file| file.number >= first) {
-            let file = self.files.pop_back().expect("there is a last one");
-            // If the removal fails, the next start detects the gap in report numbers.
-            let _ = files.remove(FileName::Reports(file.number));
-        }
     }
 }

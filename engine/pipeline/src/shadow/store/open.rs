@@ -1,15 +1,18 @@
 //! Rebuilds the report store's index at startup from the chunk headers.
 
-use super::chunk::{CHUNK_HEAD_BYTES, Chunk, ChunkBytes};
-use super::{CHUNK_WEIGHT_MIN, ChunkAt, History, ReportStore, StoredFile};
-use alloc::format;
+use super::chunk::Chunk;
+use super::{ChunkAt, History, ReportStore, StoredFile};
+use crate::chunks;
 use alloc::vec::Vec;
-use gavel_contract::{FileInfo, FileName, FileStore, ReportStorePlan, StoreFault};
+use core::cmp::Reverse;
+use gavel_contract::{FileName, FileStore, ReportStorePlan, StoreFault};
 use gavel_session::Session;
+use gavel_types::Index;
 
 impl ReportStore {
-    /// Opens the store up to file `last`, as recorded by the snapshot that `sessions` come from.
-    /// Later files are removed; replay regenerates their reports.
+    /// Opens the store as of the snapshot that `sessions` come from, which is of the record
+    /// `applied` and names the file `last`. Later files are removed; replay regenerates their
+    /// reports.
     ///
     /// # Errors
     /// [`StoreFault`] if the files cannot be listed, or one cannot be removed.
@@ -17,85 +20,68 @@ impl ReportStore {
         plan: ReportStorePlan,
         files: &mut impl FileStore,
         sessions: &[Session],
-        last: u64,
+        (last, applied): (u64, Index),
     ) -> Result<Self, StoreFault> {
         let mut store = Self::empty(plan);
-        let last = if store.is_off() { 0 } else { last };
-        store.number = last + 1;
+        store.number = if store.is_off() { 1 } else { last + 1 };
         for (slot, session) in sessions.iter().enumerate() {
             store.go_on(slot, session.uuid, session.next_number);
         }
-        let mut found = numbers(&files.list()?);
-        found.sort_unstable_by_key(|(number, _)| *number);
-        for (number, bytes) in found {
-            if number > last {
-                files.remove(FileName::Reports(number))?;
-            } else {
-                store.scan(files, sessions, number, bytes);
+        for file in files.list()? {
+            let FileName::Reports(number) = file.name else { continue };
+            let is_fetched = number >= FileName::FETCHED;
+            store.inbox.pass(number);
+            if store.is_off() || (number > last && !is_fetched) {
+                files.remove(file.name)?;
+                continue;
             }
-        }
-        for (history, session) in store.histories.iter_mut().zip(sessions) {
-            // Chunks that do not end at the session's next number belong to an earlier session with
-            // the same id.
-            if history.chunks.back().is_some_and(|chunk| chunk.end() != session.next_number) {
-                history.chunks.clear();
+            let (heads, flaw) = chunks::heads::<Chunk>(files, file.name, file.bytes);
+            if is_fetched && heads.iter().any(|(_, chunk)| chunk.last_index > applied) {
+                files.remove(file.name)?;
+                continue;
             }
+            store.index_file(number, file.bytes, &heads);
+            store.was_torn |= flaw.is_some();
+            store.fault = flaw.or(store.fault.take());
         }
+        store.histories.iter_mut().for_each(History::arrange);
         store.evict(files);
         Ok(store)
     }
 
-    /// Indexes a file's chunks, up to its end or to the first damaged one.
-    fn scan(&mut self, files: &mut impl FileStore, sessions: &[Session], number: u64, bytes: u64) {
-        let mut file = StoredFile { number, bytes, weight_bytes: 0 };
-        let mut at = 0;
-        while at < bytes {
-            let mut head = [0; CHUNK_HEAD_BYTES];
-            let read = files.read(FileName::Reports(number), at, &mut head);
-            let chunk = match read {
-                Ok(there) => ChunkBytes::read(&head[..there]),
-                Err(fault) => {
-                    self.fault = Some(fault.facts);
-                    break;
-                }
-            };
-            let whole = |chunk: &Chunk| CHUNK_HEAD_BYTES as u64 + u64::from(chunk.packed_bytes);
-            let Some(chunk) = chunk.filter(|chunk| whole(chunk) <= bytes - at) else {
-                let what = "stored reports are damaged, and left unused, from there on";
-                self.fault = Some(format!("report file {number}, byte {at}: {what}"));
-                break;
-            };
-            let session = sessions.get(chunk.slot.0 as usize);
-            if session.is_some_and(|session| session.uuid == chunk.uuid) {
-                self.histories[chunk.slot.0 as usize].take_in(&chunk, number, at);
+    fn index_file(&mut self, number: u64, bytes: u64, heads: &[(u64, Chunk)]) {
+        let mut file = self.new_file(number);
+        for (offset_bytes, chunk) in heads {
+            file.count(chunk);
+            let history = self.histories.get_mut(chunk.slot.0 as usize);
+            if let Some(history) = history.filter(|history| history.uuid == chunk.uuid) {
+                history.stranded.push(ChunkAt::of(chunk, number, *offset_bytes));
             }
-            file.weight_bytes += whole(&chunk).max(CHUNK_WEIGHT_MIN);
-            at += whole(&chunk);
         }
-        file.weight_bytes = file.weight_bytes.max(bytes);
-        self.files.push_back(file);
+        self.files.push_back(StoredFile {
+            bytes,
+            weight_bytes: file.weight_bytes.max(bytes),
+            ..file
+        });
     }
 }
 
 impl History {
-    /// Adds a chunk to the index. A later chunk wins, since it either repeats the same reports or
-    /// belongs to a later session with the same id. Earlier chunks that do not lead up to it are
-    /// dropped.
-    fn take_in(&mut self, chunk: &Chunk, file: u64, offset_bytes: u64) {
-        while self.chunks.back().is_some_and(|known| known.first >= chunk.first) {
-            self.chunks.pop_back();
+    /// Chooses among the chunks that were found, from the newest back to report 1. Those before
+    /// that belong to an earlier session with the same id. Of two copies the later file's wins,
+    /// because it was fetched to replace the other.
+    fn arrange(&mut self) {
+        let mut found: Vec<ChunkAt> = core::mem::take(&mut self.stranded);
+        found.sort_unstable_by_key(|it| Reverse((it.last_index, it.end(), it.file)));
+        if found.first().is_some_and(|newest| newest.end() > self.next) {
+            return;
         }
-        if self.chunks.back().is_some_and(|known| known.end() != chunk.first) {
-            self.chunks.clear();
+        for chunk in found {
+            if self.stranded.last().is_none_or(|later| chunk.end() <= later.first) {
+                self.stranded.push(chunk);
+            }
         }
-        self.chunks.push_back(ChunkAt::of(chunk, file, offset_bytes));
+        self.stranded.reverse();
+        self.rejoin();
     }
-}
-
-fn numbers(listed: &[FileInfo]) -> Vec<(u64, u64)> {
-    let reports = listed.iter().filter_map(|info| match info.name {
-        FileName::Reports(number) => Some((number, info.bytes)),
-        _ => None,
-    });
-    reports.collect()
 }

@@ -87,14 +87,12 @@ impl ReportStore {
         Ok(())
     }
 
-    /// Drops an unreadable chunk and all older ones, because a history must not have a gap.
+    /// Drops an unreadable chunk and strands all older ones: a history must not have a gap.
     pub(super) fn lose_up_to(&mut self, slot: usize, chunk: usize, why: String) -> Found {
-        let history = &mut self.histories[slot];
-        let lost = history.chunks.len().min(chunk + 1);
-        history.chunks.drain(..lost);
+        self.lose_chunk(slot, chunk);
         self.losses += 1;
         self.fault = Some(why);
-        Found::Gone(history.oldest())
+        Found::Gone(self.histories[slot].oldest())
     }
 }
 

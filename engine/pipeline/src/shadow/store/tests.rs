@@ -31,7 +31,7 @@ impl Bench {
         let disk = MemoryDisk::new(4_096);
         let mut files = disk.files();
         let sessions = crate::testing::sessions(sessions);
-        let store = ReportStore::open(plan, &mut files, &sessions, 0).unwrap();
+        let store = ReportStore::open(plan, &mut files, &sessions, (0, Index(0))).unwrap();
         let said = sessions.iter().map(|_| Vec::new()).collect();
         Self { disk, files, store, sessions, said, index: 0, page: Some(Page::new()) }
     }
@@ -110,7 +110,13 @@ impl Bench {
             said.truncate(session.next_number.0 as usize - 1);
         }
         self.files = self.disk.files();
-        self.store = ReportStore::open(self.store.plan, &mut self.files, &sessions, last).unwrap();
+        self.store = ReportStore::open(
+            self.store.plan,
+            &mut self.files,
+            &sessions,
+            (last, Index(self.index)),
+        )
+        .unwrap();
         self.sessions = sessions;
     }
 }
@@ -368,4 +374,68 @@ fn fetched_reports_match_the_model_under_random_faults_and_crashes() {
             }
         }
     }
+}
+
+/// Copies to `bench` what it lacks and `giver` has. Returns the bytes.
+fn copy(bench: &mut Bench, giver: &mut Bench) -> u64 {
+    let mut bytes = 0;
+    loop {
+        let (wants, _) = bench.store.wants(0, &[1].into());
+        let span = [bench.store.horizon(), Index(bench.index)];
+        let given = giver.store.give(wants, span, 1, &mut giver.files, &mut Plain).unwrap();
+        match bench.store.take_given(&given, &mut bench.files).unwrap() {
+            0 => break,
+            taken => bytes += taken,
+        }
+    }
+    bench.store.close_inbox(&mut bench.files);
+    bytes
+}
+
+/// A store with the first `count` reports of two sessions.
+fn filled(plan: ReportStorePlan, count: usize) -> Bench {
+    let mut bench = Bench::new(plan, 2);
+    (0..count).for_each(|n| bench.tell(usize::from(n % 50 == 0)));
+    bench
+}
+
+#[test]
+fn an_empty_store_gets_all_reports_from_one_that_is_ahead_and_keeps_them() {
+    let (mut bench, mut giver) = (filled(PLAN, 3_000), filled(PLAN, 5_000));
+    giver.store.packs_deltas = true;
+    bench.reopen(bench.sessions.clone(), 0);
+    assert!(bench.store.has_holes());
+    copy(&mut bench, &mut giver);
+    bench.disk = bench.disk.crash(1);
+    bench.reopen(bench.sessions.clone(), 0);
+    assert_eq!((bench.fetch_all(0), bench.fetch_all(1), bench.store.may_lack()), (1, 1, false));
+}
+
+#[test]
+fn only_the_damaged_chunk_is_fetched_and_its_copy_wins_at_a_start() {
+    for offset_bytes in [10, 500] {
+        let (mut bench, mut giver) = (filled(PLAN, 5_000), filled(PLAN, 5_000));
+        let (last, bad) = (bench.settle(), bench.store.histories[0].chunks[2]);
+        bench.disk.flip_file_bit(FileName::Reports(bad.file), bad.offset_bytes + offset_bytes, 3);
+        let mut place = (0, ReportNo(0));
+        while bench.store.scrub(&mut place, Index(5_000), &mut bench.files).is_some() {}
+        assert!(bench.store.damage.is_some());
+        assert!(copy(&mut bench, &mut giver) < PACKED_BYTES_MAX as u64);
+        assert_eq!(bench.fetch_all(0), 1);
+        bench.reopen(bench.sessions.clone(), last);
+        assert_eq!((bench.fetch_all(0), bench.fetch_all(1)), (1, 1));
+    }
+}
+
+#[test]
+fn evicted_reports_are_not_lacking_and_those_of_a_later_session_are_not_given() {
+    let mut small = filled(ReportStorePlan { bytes_max: 400_000, ..PLAN }, 10_000);
+    let last = small.settle();
+    small.reopen(small.sessions.clone(), last);
+    assert!(small.fetch_all(0) > 1 && !small.store.may_lack());
+    let (mut bench, mut giver) = (filled(PLAN, 100), filled(PLAN, 0));
+    bench.reopen(bench.sessions.clone(), 0);
+    giver.index = 100;
+    (0..200).for_each(|_| giver.tell(0));
+    assert_eq!(copy(&mut bench, &mut giver), 0);
 }

@@ -1,0 +1,147 @@
+//! What the stores of reports and of trades share: files of *chunks*, each a head and a body with a
+//! checksum each.
+//!
+//! Limits: [`SEARCH_BYTES`].
+//! Not here: what a chunk holds, and which chunks count (each store's index).
+
+use alloc::format;
+use alloc::string::String;
+use alloc::vec;
+use alloc::vec::Vec;
+use gavel_contract::{FileName, FileStore, StoreFault};
+
+/// How far the next head is sought after a damaged one: more than the longest chunk.
+pub(crate) const SEARCH_BYTES: u64 = 256 << 10;
+
+pub(crate) trait ChunkHead: Sized {
+    const BYTES: usize;
+
+    /// Parses exactly [`Self::BYTES`] bytes; `None` if they are no intact head.
+    fn parse(bytes: &[u8]) -> Option<Self>;
+
+    fn body_bytes(&self) -> usize;
+
+    fn body_crc(&self) -> u32;
+}
+
+/// Why a chunk was not read.
+#[derive(Debug)]
+pub(crate) enum Unread {
+    Damaged(String),
+    /// No file can be read at present, as when the process has too many open.
+    Unavailable,
+}
+
+fn damage(name: FileName, offset_bytes: u64) -> String {
+    match name {
+        FileName::Reports(n) => format!("report file {n:#x} is damaged after byte {offset_bytes}"),
+        FileName::Trades(n) => format!("trade file {n:#x} is damaged after byte {offset_bytes}"),
+        _ => unreachable!("only the stores have chunks"),
+    }
+}
+
+/// The intact heads of a file with their offsets, and what else is in it, if anything.
+pub(crate) fn heads<H: ChunkHead>(
+    files: &mut impl FileStore,
+    name: FileName,
+    file_bytes: u64,
+) -> (Vec<(u64, H)>, Option<String>) {
+    let (mut found, mut flaw, mut at, mut bytes) = (Vec::new(), None, 0, vec![0; H::BYTES]);
+    while at < file_bytes {
+        let is_read = files.read(name, at, &mut bytes).is_ok_and(|there| there == H::BYTES);
+        let end = |head: &H| at + (H::BYTES + head.body_bytes()) as u64;
+        if let Some(head) = H::parse(&bytes).filter(|head| is_read && end(head) <= file_bytes) {
+            let next = end(&head);
+            found.push((at, head));
+            at = next;
+            continue;
+        }
+        flaw = Some(damage(name, at));
+        let mut rest = vec![0; SEARCH_BYTES.min(file_bytes - at) as usize];
+        let there = files.read(name, at + 1, &mut rest).unwrap_or(0);
+        match rest[..there].windows(H::BYTES).position(|bytes| H::parse(bytes).is_some()) {
+            Some(skipped) => at += 1 + skipped as u64,
+            None => break,
+        }
+    }
+    (found, flaw)
+}
+
+/// Takes the first chunk off `bytes`, if it is intact. Returns its head and all of its bytes.
+pub(crate) fn take<'a, H: ChunkHead>(bytes: &mut &'a [u8]) -> Option<(H, &'a [u8])> {
+    let all: &'a [u8] = bytes;
+    let head = H::parse(all.get(..H::BYTES)?)?;
+    let (whole, rest) = all.split_at_checked(H::BYTES + head.body_bytes())?;
+    if crc32c::crc32c(&whole[H::BYTES..]) != head.body_crc() {
+        return None;
+    }
+    *bytes = rest;
+    Some((head, whole))
+}
+
+/// Reads and checks a whole chunk. A failed read is tried once more.
+pub(crate) fn load<H: ChunkHead>(
+    files: &mut impl FileStore,
+    (name, offset_bytes): (FileName, u64),
+    body_bytes: u32,
+) -> Result<(H, Vec<u8>), Unread> {
+    let mut whole = vec![0; H::BYTES + body_bytes as usize];
+    let read = files.read(name, offset_bytes, &mut whole);
+    match read.or_else(|_| files.read(name, offset_bytes, &mut whole)) {
+        Ok(there) => {
+            let head = take::<H>(&mut &whole[..there]).map(|(head, _)| head);
+            Ok((head.ok_or_else(|| Unread::Damaged(damage(name, offset_bytes)))?, whole))
+        }
+        Err(_) if files.list().is_err() => Err(Unread::Unavailable),
+        Err(fault) => {
+            Err(Unread::Damaged(format!("{}: {}", damage(name, offset_bytes), fault.facts)))
+        }
+    }
+}
+
+/// The file that takes the chunks fetched from other members.
+#[derive(Debug)]
+pub(crate) struct Inbox {
+    name: fn(u64) -> FileName,
+    pub(crate) number: u64,
+    /// 0 until the file is begun.
+    bytes: u64,
+}
+
+impl Inbox {
+    pub(crate) fn new(name: fn(u64) -> FileName) -> Self {
+        Self { name, number: FileName::FETCHED, bytes: 0 }
+    }
+
+    /// Makes sure that no more is written to the file with this number, or to an earlier one.
+    pub(crate) fn pass(&mut self, number: u64) {
+        if number >= self.number {
+            (self.number, self.bytes) = (number.saturating_add(1), 0);
+        }
+    }
+
+    /// Appends a chunk, and returns its offset. After a fault the file must be closed.
+    pub(crate) fn append(
+        &mut self,
+        whole: &[u8],
+        files: &mut impl FileStore,
+    ) -> Result<u64, StoreFault> {
+        let (name, offset_bytes) = ((self.name)(self.number), self.bytes);
+        if offset_bytes == 0 {
+            files.create(name)?;
+        }
+        files.append(name, whole)?;
+        self.bytes += whole.len() as u64;
+        Ok(offset_bytes)
+    }
+
+    /// Makes the file durable, and begins another. The error names a file that must be given up.
+    pub(crate) fn close(&mut self, files: &mut impl FileStore) -> Result<(), u64> {
+        if self.bytes == 0 {
+            return Ok(());
+        }
+        let number = self.number;
+        self.pass(number);
+        files.sync((self.name)(number)).and_then(|()| files.sync_directory()).map_err(|_| number)
+    }
+}

@@ -1,0 +1,214 @@
+//! The shadow's care of its *history*, the stored reports and trades: it scrubs them, fetches what
+//! it lacks from other members, and gives them what they lack.
+//!
+//! Inputs -> outputs: requests and answers as bytes, which the caller carries between members.
+//! Invariants: while a member may still get a report, no client is told that it is gone.
+//! Limits: the Plan's rate of scrubbing, [`SCRUB_STEP_BYTES`], [`SCRUB_REST_NS`].
+//! Not here: the messages (stores.rs), whom to ask (search.rs).
+
+use super::search::{HistoryStage, Search};
+use super::stores::{NOTHING, Pass};
+use super::{Shadow, ShadowNews, State};
+use crate::trades::Collector;
+use alloc::vec::Vec;
+use gavel_contract::{Codec, FileName, FileStore, LogReader, Now, OrderMachine};
+use gavel_raft::NodeSet;
+use gavel_types::{Nanos, NodeId, TrdMatchId, planted};
+
+/// Bytes that are checked in one duty cycle; exceeded by one chunk at most.
+const SCRUB_STEP_BYTES: u64 = 256 << 10;
+/// A chunk counts as at least this many bytes, because the disk reads no less.
+const SCRUB_CHUNK_BYTES_MIN: u64 = 4_096;
+/// The pause between two passes.
+const SCRUB_REST_NS: u64 = 10_000_000_000;
+/// How often the evicted trades are compared with the trading day.
+const EVICTION_CHECK_NS: u64 = 1_000_000_000;
+
+/// The state of a node's stored reports and trades.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct HistoryState {
+    pub stage: HistoryStage,
+    /// True if [`Shadow::history_request`] should be called.
+    pub has_request: bool,
+    /// The last evicted trade, if trades of a current trading day are evicted.
+    pub evicted_today: Option<TrdMatchId>,
+}
+
+#[derive(Debug, Default)]
+pub(super) struct Care {
+    /// The time of the last duty cycle (monotone).
+    now: Nanos,
+    search: Option<Search>,
+    /// How often damage was found that is not repaired.
+    unrepaired: u64,
+    pass: Option<Pass>,
+    scrub_at: Option<Nanos>,
+    /// The replicator's last request for a pass, and whether that pass is under way.
+    scrubs_asked: u64,
+    pub(super) is_verifying: bool,
+    evicted_today: Option<TrdMatchId>,
+    eviction_check_at: Nanos,
+}
+
+impl Care {
+    fn stage(&self) -> HistoryStage {
+        self.search.as_ref().map_or(HistoryStage::Whole, |search| search.stage(self.now))
+    }
+}
+
+impl<M: OrderMachine, R: LogReader, F: FileStore, C: Codec> Shadow<M, R, F, C> {
+    /// Says, before the first duty cycle, that the caller carries this shadow's requests to the
+    /// other members. Otherwise what it lacks is lost.
+    pub fn fetch_history(&mut self) {
+        self.desk.has_peers = true;
+    }
+
+    /// `None` until the stores are open.
+    #[must_use]
+    pub fn history_state(&self) -> Option<HistoryState> {
+        let Care { now, search, evicted_today, .. } = &self.care;
+        let has_request = !self.is_stopped() && search.as_ref().is_some_and(|it| it.is_due(*now));
+        let state =
+            HistoryState { stage: self.care.stage(), has_request, evicted_today: *evicted_today };
+        (!matches!(self.state, State::Fresh(_))).then_some(state)
+    }
+
+    /// True while reports or trades are absent that another member may have.
+    #[must_use]
+    pub fn lacks_history(&self) -> bool {
+        matches!(&self.state, State::Following(it) if self.desk.may_get_more(&it.store))
+    }
+
+    /// The next request, and to which of `peers` it goes: the other members that hold data. The
+    /// outcome must be passed to [`Shadow::take_history`].
+    pub fn history_request(&mut self, peers: NodeSet) -> Option<(NodeId, Vec<u8>)> {
+        self.review_history();
+        let State::Following(following) = &mut self.state else { return None };
+        let search = self.care.search.as_mut()?;
+        let Some(node) = search.choose(peers, self.care.now) else {
+            following.stores(&mut self.context).close_inboxes();
+            return None;
+        };
+        let (mut wants, next_slot) = following.store.wants(search.slot, &self.desk.urgent);
+        if planted!(self.context, ReportsNotFetched) {
+            wants.clear();
+        }
+        search.next_slot = next_slot;
+        Some((node, following.stores(&mut self.context).request(search.as_of, &wants)))
+    }
+
+    /// Answers another member's request. `None` if it should ask again later.
+    pub fn give_history(&mut self, request: &[u8]) -> Option<Vec<u8>> {
+        let State::Following(following) = &mut self.state else { return None };
+        if self.context.auditor.as_ref().is_some_and(|auditor| auditor.is_in_doubt) {
+            return None;
+        }
+        #[cfg(feature = "mutate")]
+        following.trades.iter_mut().for_each(|trades| trades.mutation = self.context.mutation);
+        let answer = following.stores(&mut self.context).answer(request)?;
+        self.review_history();
+        // A member that is fetching may soon have what is wanted, so it does not deny.
+        (answer != NOTHING || self.care.stage() != HistoryStage::Fetching).then_some(answer)
+    }
+
+    /// Takes the answer to the last request, or notes that none came. True if it was of use.
+    pub fn take_history(&mut self, answer: Option<&[u8]>) -> bool {
+        self.review_history();
+        let State::Following(following) = &mut self.state else { return false };
+        let Some(search) = self.care.search.as_mut().filter(|it| it.asked.is_some()) else {
+            return false;
+        };
+        let mut stores = following.stores(&mut self.context);
+        let taken = answer.and_then(|answer| stores.take(answer));
+        search.hear(taken, self.care.now);
+        let is_whole = !stores.may_lack();
+        if is_whole || taken.is_none_or(|bytes| bytes == 0) {
+            stores.close_inboxes();
+        }
+        if is_whole {
+            self.care.search = None;
+        }
+        self.review_history();
+        taken.is_some()
+    }
+
+    /// The history's part of a duty cycle. Returns the work done.
+    pub(super) fn tend_history(&mut self, now: Now) -> usize {
+        self.care.now = now.mono;
+        let scrubbed = self.scrub_history();
+        self.review_history();
+        if now.mono >= self.care.eviction_check_at {
+            self.care.eviction_check_at = Nanos(now.mono.0 + EVICTION_CHECK_NS);
+            self.care.evicted_today = self.evicted_today(now.utc);
+        }
+        usize::from(scrubbed) + self.desk.return_parked(now.mono)
+    }
+
+    fn evicted_today(&self, utc: Nanos) -> Option<TrdMatchId> {
+        let (gap, machine) = (self.trades()?.evicted()?, self.machine()?);
+        let mut symbols = (0..).map_while(|nth| machine.machine().nth_symbol(nth));
+        let mut days = Collector::default();
+        let is_today = symbols.any(|symbol| days.day(machine, symbol, utc) <= gap.days[1]);
+        is_today.then_some(TrdMatchId(*gap.ids.end()))
+    }
+
+    /// Begins a search after a loss, and tells operator, desk and replicator how things stand.
+    fn review_history(&mut self) {
+        let State::Following(following) = &mut self.state else { return };
+        let (care, mut stores) = (&mut self.care, following.stores(&mut self.context));
+        if stores.take_tear() && self.desk.has_peers {
+            care.search = stores.may_lack().then(|| Search::new(stores.applied, care.now));
+        }
+        let damage = stores.take_damage();
+        let (found, search) = (u64::from(damage.is_some()), care.search.as_ref());
+        if let Some(what) = damage {
+            self.context.links.tell(ShadowNews::HistoryDamaged { what });
+        }
+        self.desk.is_lacking = care.stage() != HistoryStage::Whole;
+        let Some(auditor) = &mut self.context.auditor else { return };
+        let should_not_lead = search.is_some_and(|it| it.should_not_lead(care.now));
+        if auditor.scrub.fetching.is_set() != should_not_lead {
+            auditor.scrub.fetching.set(should_not_lead);
+        }
+        if found > 0 {
+            auditor.scrub.found.add(found);
+            care.unrepaired += found;
+        }
+        if care.unrepaired > 0 && !self.desk.is_lacking && search.is_none_or(|it| it.has_fetched) {
+            auditor.scrub.repaired.add(core::mem::take(&mut care.unrepaired));
+        }
+    }
+
+    /// Checks the next chunks if that is due. True if it read anything.
+    fn scrub_history(&mut self) -> bool {
+        let State::Following(following) = &mut self.state else { return false };
+        let (care, rate) = (&mut self.care, self.sizes.snapshot.scrub_bytes_per_s);
+        let asked = self.context.auditor.as_ref().map_or(0, |it| it.scrub.asked.read());
+        if asked > care.scrubs_asked && !care.is_verifying {
+            (care.scrubs_asked, care.is_verifying, care.pass) = (asked, true, None);
+        }
+        let rested = Nanos(care.now.0 + SCRUB_REST_NS);
+        if !care.is_verifying && (rate == 0 || care.now < *care.scrub_at.get_or_insert(rested)) {
+            return false;
+        }
+        let mut stores = following.stores(&mut self.context);
+        if care.pass.is_none() {
+            for file in stores.files.list().unwrap_or_default() {
+                if matches!(file.name, FileName::Reports(_) | FileName::Trades(_)) {
+                    stores.files.uncache(file.name);
+                }
+            }
+        }
+        let (mut pass, mut bytes) = (care.pass.take().unwrap_or(Pass::new(stores.applied)), 0);
+        while let Some(read) = stores.scrub(&mut pass) {
+            bytes += read.max(SCRUB_CHUNK_BYTES_MIN);
+            if bytes >= SCRUB_STEP_BYTES {
+                let pause_ns = bytes * 1_000_000_000 / rate.max(1);
+                (care.pass, care.scrub_at) = (Some(pass), Some(Nanos(care.now.0 + pause_ns)));
+                return true;
+            }
+        }
+        (care.is_verifying, care.scrub_at) = (false, Some(rested));
+        bytes > 0
+    }
+}

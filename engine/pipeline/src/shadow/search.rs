@@ -1,0 +1,153 @@
+//! A member's search for the history that it lacks: whom it asks, and when it stops lacking.
+//!
+//! Invariants: a member lacks until it has everything, or every other member has *denied* having
+//! more. Silence is no denial. One member is asked for as long as it gives.
+//! Limits: [`PATIENCE_NS`], [`ASK_AGAIN_NS`], [`BRIEF_NS`].
+//! Not here: what is asked (stores.rs).
+
+use gavel_raft::NodeSet;
+use gavel_types::{Index, Nanos, NodeId};
+
+/// A search that gets nothing for this long counts as waiting.
+const PATIENCE_NS: u64 = 5_000_000_000;
+/// Denials are forgotten after this long, because a member may have regained something.
+const ASK_AGAIN_NS: u64 = 20_000_000_000;
+/// A fetch that ends within this time is not worth a change of the primary.
+const BRIEF_NS: u64 = 1_000_000_000;
+
+/// Whether a member has the stored reports and trades that it should have.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub enum HistoryStage {
+    /// It has all that its bounds allow and that any member has.
+    #[default]
+    Whole,
+    Fetching,
+    /// It lacks some, and these members have not said whether they have them.
+    Waiting(NodeSet),
+}
+
+#[derive(Debug)]
+pub(super) struct Search {
+    /// All that is lacking was made by this record.
+    pub(super) as_of: Index,
+    /// The first session slot that the current member is asked about.
+    pub(super) slot: u32,
+    /// The first slot that did not fit into the last request.
+    pub(super) next_slot: Option<u32>,
+    pub(super) has_fetched: bool,
+    /// The member whose answer is awaited.
+    pub(super) asked: Option<NodeId>,
+    /// The lowest id that may be asked next, until all have had their turn.
+    turn: u8,
+    peers: NodeSet,
+    denied: NodeSet,
+    /// All members have denied once, and none has given anything since.
+    is_settled: bool,
+    began: Nanos,
+    moved_at: Nanos,
+    denied_at: Nanos,
+}
+
+impl Search {
+    pub(super) fn new(as_of: Index, now: Nanos) -> Self {
+        Self {
+            as_of,
+            slot: 0,
+            next_slot: None,
+            has_fetched: false,
+            asked: None,
+            turn: 0,
+            peers: NodeSet::EMPTY,
+            denied: NodeSet::EMPTY,
+            is_settled: false,
+            began: now,
+            moved_at: now,
+            denied_at: now,
+        }
+    }
+
+    pub(super) fn stage(&self, now: Nanos) -> HistoryStage {
+        if self.is_settled {
+            HistoryStage::Whole
+        } else if now.since(self.moved_at) < PATIENCE_NS {
+            HistoryStage::Fetching
+        } else {
+            HistoryStage::Waiting(self.peers.without(self.denied))
+        }
+    }
+
+    /// True if another member has shown that it has more, and so is the better primary.
+    pub(super) fn should_not_lead(&self, now: Nanos) -> bool {
+        self.has_fetched
+            && self.stage(now) == HistoryStage::Fetching
+            && now.since(self.began) >= BRIEF_NS
+    }
+
+    /// False if [`Search::choose`] has nobody to ask.
+    pub(super) fn is_due(&self, now: Nanos) -> bool {
+        !self.is_settled
+            || !self.peers.without(self.denied).is_empty()
+            || now.since(self.denied_at) >= ASK_AGAIN_NS
+    }
+
+    /// The member to ask next, of the other members that hold data.
+    pub(super) fn choose(&mut self, peers: NodeSet, now: Nanos) -> Option<NodeId> {
+        if now.since(self.denied_at) >= ASK_AGAIN_NS {
+            (self.denied, self.denied_at) = (NodeSet::EMPTY, now);
+        }
+        let open = peers.without(self.denied);
+        self.peers = peers;
+        self.is_settled |= open.is_empty();
+        self.asked = open.iter().find(|node| node.0 >= self.turn).or(open.iter().next());
+        let node = self.asked?;
+        if node.0 != self.turn {
+            (self.turn, self.slot) = (node.0, 0);
+        }
+        Some(node)
+    }
+
+    /// Notes how many needed bytes the asked member gave; `None` if it gave no usable answer.
+    pub(super) fn hear(&mut self, taken: Option<u64>, now: Nanos) {
+        let Some(node) = self.asked.take() else { return };
+        match (taken, self.next_slot) {
+            (Some(1..), _) => {
+                if self.stage(now) != HistoryStage::Fetching {
+                    self.began = now;
+                }
+                (self.has_fetched, self.is_settled, self.moved_at) = (true, false, now);
+            }
+            (Some(0), Some(slot)) => self.slot = slot,
+            // A settled search tries a silent member once in each round.
+            (None, _) if !self.is_settled => (self.turn, self.slot) = (node.0 + 1, 0),
+            _ => {
+                self.denied.insert(node);
+                (self.denied_at, self.slot) = (now, 0);
+            }
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_member_lacks_until_all_others_have_denied_or_are_removed() {
+        let (both, late) = (NodeSet::of(&[2, 3]), Nanos(PATIENCE_NS));
+        let mut search = Search::new(Index(9), Nanos(0));
+        for (node, taken) in [(2, None), (3, Some(7)), (3, Some(0)), (2, None), (2, None)] {
+            assert_eq!(search.choose(both, Nanos(0)), Some(NodeId(node)));
+            search.hear(taken, Nanos(0));
+        }
+        let shuns = [0, BRIEF_NS, PATIENCE_NS].map(|ns| search.should_not_lead(Nanos(ns)));
+        assert_eq!(shuns, [false, true, false]);
+        assert_eq!(search.stage(late), HistoryStage::Waiting(NodeSet::of(&[2])));
+        assert_eq!(search.choose(NodeSet::of(&[3]), late), None);
+        assert_eq!((search.stage(late), search.is_due(late)), (HistoryStage::Whole, false));
+        let again = Nanos(ASK_AGAIN_NS);
+        assert!(search.is_due(again) && search.choose(both, again).is_some());
+        assert_eq!(search.stage(again), HistoryStage::Whole);
+        search.hear(Some(1), again);
+        assert_eq!(search.stage(again), HistoryStage::Fetching);
+    }
+}
