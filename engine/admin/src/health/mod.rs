@@ -63,6 +63,7 @@ pub fn failures(status: &Status, kind: ProbeKind) -> Vec<Finding> {
         | (ProbeKind::Primary, "stopping" | "disk_full" | "rule_unmet" | "removed")
         | (ProbeKind::Ready, "stopping" | "maintenance" | "taking_over")
         | (ProbeKind::Ready, "joining" | "leaving" | "catching_up") => true,
+        (ProbeKind::Ready, "history_fetching") => !status.replication.primary,
         (ProbeKind::Ready | ProbeKind::Healthy, _) => finding.severity == Critical,
         (ProbeKind::Live | ProbeKind::Primary, _) => false,
     };

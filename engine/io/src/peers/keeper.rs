@@ -14,11 +14,13 @@
 //! Not here: frames.
 
 mod addresses;
+mod calls;
 mod dialler;
 pub(super) mod greeting;
 mod watch;
 
 pub use addresses::{AddressBook, DialResult};
+pub use calls::CallLink;
 pub use watch::{PeerTrouble, PeerWatch};
 
 use super::key::{ClusterKey, KEYS_MAX, Key};
@@ -110,6 +112,8 @@ struct Shared {
     history: AtomicU32,
     /// The text that this node tells its peers (label.rs).
     label: OnceLock<String>,
+    /// Answers other members' calls (calls.rs).
+    handler: OnceLock<calls::Handler>,
     slots: [Slot; NODES_MAX],
     threads: Mutex<Vec<JoinHandle<()>>>,
     is_over: AtomicBool,
@@ -152,6 +156,7 @@ impl Keeper {
             fingerprints: options.key.0.each_ref().map(Key::fingerprint).map(AtomicU64::new),
             history: AtomicU32::new(0),
             label: OnceLock::new(),
+            handler: OnceLock::new(),
             slots: Default::default(),
             threads: Mutex::default(),
             is_over: AtomicBool::new(false),

@@ -30,7 +30,7 @@ mod seal;
 mod tests;
 mod udp_check;
 
-pub use keeper::{AddressBook, DialResult, PeerFault, PeerTrouble, PeerWatch};
+pub use keeper::{AddressBook, CallLink, DialResult, PeerFault, PeerTrouble, PeerWatch};
 pub use key::{ClusterKey, KeyFault};
 pub use lookup::{Lookup, listen_address};
 pub use refusal::{PeerCounts, Refusal, Stranger};

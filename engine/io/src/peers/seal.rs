@@ -37,6 +37,9 @@ const REFUSED: u8 = 0;
 
 const MAGIC: [u8; 4] = *b"GVLP";
 
+/// Ends the nonce of a dialler that wants a connection for calls, and of an acceptor that agrees.
+const CALLS: [u8; 8] = *b"GVLCALLS";
+
 /// Kinds of stream frames: a message, an LZ4-compressed message, or a report for udp_check.rs.
 pub(super) const PLAIN: u8 = 0;
 pub(super) const COMPRESSED: u8 = 1;
@@ -95,6 +98,13 @@ impl Answer {
         self
     }
 
+    pub(super) fn for_calls(mut self, is_for_calls: bool) -> Self {
+        if is_for_calls {
+            self.nonce[32 - CALLS.len()..].copy_from_slice(&CALLS);
+        }
+        self
+    }
+
     fn history(&self) -> Option<u32> {
         self.nonce.first_chunk().filter(|_| self.version >= 4).copied().map(u32::from_le_bytes)
     }
@@ -126,6 +136,10 @@ impl Hello {
             configuration,
             nonce,
         }
+    }
+
+    pub(super) fn wants_calls(&self) -> bool {
+        self.nonce.ends_with(&CALLS)
     }
 
     /// A keyed digest of `purpose` and both handshake messages. Only members can compute it.
@@ -237,6 +251,8 @@ pub(super) struct Session {
     pub(super) checks_udp: bool,
     /// The generation of the acceptor's history, as sent in the handshake.
     pub(super) history: Option<u32>,
+    /// Both sides have agreed that the connection is for calls.
+    pub(super) is_for_calls: bool,
     pub(super) stream_frames: u64,
     /// The last count on the datagram lane and on the probe lane.
     datagrams: [u64; 2],
@@ -278,6 +294,7 @@ impl Session {
             fingerprint: key.fingerprint(),
             checks_udp: answer.version >= 4,
             history: answer.history(),
+            is_for_calls: answer.nonce.ends_with(&CALLS),
             stream_frames: 0,
             datagrams: [0; 2],
         }

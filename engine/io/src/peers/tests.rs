@@ -325,3 +325,20 @@ fn connections_that_say_nothing_do_not_keep_a_member_out() {
     let waits = newest.peek(&mut [0]).map_err(|error| error.kind());
     assert_eq!(waits, Err(io::ErrorKind::WouldBlock), "the member did not wait for its end");
 }
+
+#[test]
+fn a_call_is_answered_beside_the_stream_and_only_within_one_history_and_key() {
+    let (at, mut into) = ([free_address(), free_address()], vec![0; PEER_FRAME_BYTES_MAX]);
+    let [mut one, mut two] = [1, 2].map(|id| PeerNet::new(&options(id, at, 7)).unwrap());
+    until(&mut [&mut one, &mut two], &mut into, |event| *event == PeerEvent::Up(NodeId(2)));
+    two.peer_watch().answer_calls(|request| request.repeat(100_000));
+    let mut link = one.peer_watch().connect_for_calls(NodeId(2)).unwrap();
+    assert!(link.call(b"ab").unwrap() == b"ab".repeat(100_000));
+    assert!(link.call(b"").unwrap().is_empty());
+    assert!(one.send(NodeId(2), Lane::Stream, b"x", b""));
+    until(&mut [&mut two, &mut one], &mut into, is_frame);
+    two.set_history(9);
+    assert!(one.peer_watch().connect_for_calls(NodeId(2)).is_err());
+    two.peer_watch().set_keys(ClusterKey::new([8; 32]));
+    assert!(link.call(b"ab").is_err());
+}

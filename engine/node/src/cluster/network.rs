@@ -29,6 +29,11 @@ pub(super) fn watch(network: PeerWatch) {
     NETWORK.get_or_init(|| network);
 }
 
+/// The process's peer network; `None` on a single node.
+pub(crate) fn peers() -> Option<&'static PeerWatch> {
+    NETWORK.get()
+}
+
 /// Tells the other members where this node's admin API is.
 pub(crate) fn announce_admin_url(url: &str) {
     if let Some(network) = NETWORK.get() {

@@ -53,6 +53,8 @@ pub(crate) struct Facts {
     pub(crate) clock_behind: Option<Duration>,
     pub(crate) clock_ahead: Option<Duration>,
     pub(crate) archive: Option<gavel_api::model::Archive>,
+    /// The findings about stored reports and trades that the node lacks.
+    pub(crate) of_history: Vec<Finding>,
     /// The findings of a hosted service.
     pub(crate) of_service: Vec<Finding>,
 }

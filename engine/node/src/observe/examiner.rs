@@ -140,6 +140,7 @@ impl Examiner {
         status.version = env!("CARGO_PKG_VERSION").into();
         status.time = unix_seconds(SystemTime::now());
         status.findings = facts.of_service;
+        status.findings.extend(facts.of_history);
         status.findings.extend(facts.of_zones);
         status.findings.extend(reload_result::finding());
         status.findings.extend(facts.venue_error.map(|why| {

@@ -72,6 +72,9 @@ pub fn serve(start: &Start) -> Result<(), Failure> {
     let mut recovered =
         storage.recover((start, &life.clock), (&settings.plan, make), ports, peers)?;
     recovered.readiness.extend(readiness);
+    if recovered.member.is_some() {
+        recovered.node.shadow.fetch_history();
+    }
     let archive = Archiving::attach(&mut recovered.node, settings, &storage.directory)?;
     let (handles, locking) = (&recovered.node.handles, Instant::now());
     let locked = memory::lock_all();

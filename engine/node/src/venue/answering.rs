@@ -1,14 +1,16 @@
 //! Lets other threads read the shadow's state. Each sends a *question*: a closure that the shadow
 //! runs between its duty cycles.
 
+use gavel_api::lock;
 use gavel_book::Book;
 use gavel_contract::{Agent, Codec, FileStore, LogReader, Now};
 use gavel_pipeline::trades::StoredTrades;
-use gavel_pipeline::{ReportsFrom, Shadow, StoredReports};
+use gavel_pipeline::{HistoryState, ReportsFrom, Shadow, StoredReports};
+use gavel_raft::NodeSet;
 use gavel_session::Sessioned;
-use gavel_types::{Index, SessionSlot};
+use gavel_types::{Index, NodeId, SessionSlot};
 use std::sync::mpsc::{Receiver, Sender, channel};
-use std::sync::{Arc, OnceLock};
+use std::sync::{Arc, Mutex, OnceLock};
 use std::thread::{self, Thread};
 use std::time::Instant;
 
@@ -17,6 +19,11 @@ pub(crate) trait Committed {
     fn machine(&self) -> &Sessioned<Book>;
     fn trades(&self) -> Option<&StoredTrades>;
     fn reports(&mut self, slot: SessionSlot, from: ReportsFrom) -> Option<StoredReports>;
+    /// True while reports or trades are absent that another member may have.
+    fn lacks_history(&self) -> bool;
+    fn history_request(&mut self, peers: NodeSet) -> Option<(NodeId, Vec<u8>)>;
+    fn give_history(&mut self, request: &[u8]) -> Option<Vec<u8>>;
+    fn take_history(&mut self, answer: Option<&[u8]>) -> bool;
 }
 
 impl<R: LogReader, F: FileStore, C: Codec> Committed for Shadow<Book, R, F, C> {
@@ -30,6 +37,22 @@ impl<R: LogReader, F: FileStore, C: Codec> Committed for Shadow<Book, R, F, C> {
 
     fn reports(&mut self, slot: SessionSlot, from: ReportsFrom) -> Option<StoredReports> {
         Shadow::reports(self, slot, from)
+    }
+
+    fn lacks_history(&self) -> bool {
+        Shadow::lacks_history(self)
+    }
+
+    fn history_request(&mut self, peers: NodeSet) -> Option<(NodeId, Vec<u8>)> {
+        Shadow::history_request(self, peers)
+    }
+
+    fn give_history(&mut self, request: &[u8]) -> Option<Vec<u8>> {
+        Shadow::give_history(self, request)
+    }
+
+    fn take_history(&mut self, answer: Option<&[u8]>) -> bool {
+        Shadow::take_history(self, answer)
     }
 }
 
@@ -48,6 +71,8 @@ pub(crate) struct Asker {
     pub(super) questions: Sender<Question>,
     /// The shadow's thread, once it runs.
     pub(super) thread: Arc<OnceLock<Thread>>,
+    /// The state of the stores after the last duty cycle; `None` until they are open.
+    pub(super) history: Arc<Mutex<Option<HistoryState>>>,
 }
 
 /// The shadow, which answers questions between its duty cycles.
@@ -55,13 +80,15 @@ pub(crate) struct Answering<R, F, C> {
     shadow: Shadow<Book, R, F, C>,
     questions: Receiver<Question>,
     waiting: Vec<Question>,
+    history: Arc<Mutex<Option<HistoryState>>>,
     thread: Arc<OnceLock<Thread>>,
 }
 
 pub(crate) fn answering<R, F, C>(shadow: Shadow<Book, R, F, C>) -> (Answering<R, F, C>, Asker) {
     let ((sender, questions), thread) = (channel(), Arc::default());
-    let asker = Asker { questions: sender, thread: Arc::clone(&thread) };
-    (Answering { shadow, questions, waiting: Vec::new(), thread }, asker)
+    let asker = Asker { questions: sender, thread: Arc::clone(&thread), history: Arc::default() };
+    let history = Arc::clone(&asker.history);
+    (Answering { shadow, questions, waiting: Vec::new(), history, thread }, asker)
 }
 
 impl<R: LogReader, F: FileStore, C: Codec> Agent for Answering<R, F, C> {
@@ -75,6 +102,7 @@ impl<R: LogReader, F: FileStore, C: Codec> Agent for Answering<R, F, C> {
         self.waiting.retain(|it| !self.shadow.is_stopped() && Instant::now() < it.deadline);
         self.shadow.hurry(!self.waiting.is_empty());
         let work = self.shadow.duty_cycle(now);
+        *lock(&self.history) = self.shadow.history_state();
         let Some(applied) = self.shadow.machine().map(Sessioned::applied) else { return work };
         let due = self.waiting.extract_if(.., |it| it.index <= applied);
         work + due.map(|question| (question.read)(&mut self.shadow)).count()

@@ -68,7 +68,7 @@ impl Registrar {
         })
     }
 
-    fn ask_after<T: Send + 'static>(
+    pub(super) fn ask_after<T: Send + 'static>(
         &self,
         index: Index,
         timeout: Duration,

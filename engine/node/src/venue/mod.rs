@@ -16,6 +16,7 @@ pub(crate) mod commit;
 mod copy;
 mod current;
 mod feed;
+mod fetcher;
 pub(crate) mod files;
 mod keeper;
 mod registrar;
@@ -30,7 +31,8 @@ use crate::observe::Examiner;
 use gavel_pipeline::Handles;
 use std::sync::Arc;
 
-/// Starts the thread of keeper.rs on the caller's CPUs. A primary logs `admin_url` for its peers.
+/// Starts the threads of keeper.rs and fetcher.rs on the caller's CPUs. A primary logs
+/// `admin_url` for its peers.
 pub(crate) fn start(
     node: (Arc<Examiner>, Option<Arc<ReplicatorHandle>>),
     handles: &mut Handles,
@@ -41,5 +43,6 @@ pub(crate) fn start(
     let (keeper, requests) = std::sync::mpsc::channel();
     let registrar = Arc::new(Registrar::new(node, handles, (asker, keeper), found));
     keeper::start(&registrar, authenticator, admin_url, requests)?;
+    fetcher::start(&registrar)?;
     Ok(registrar)
 }

@@ -48,6 +48,7 @@ const SLEEPERS: &[(&str, &str)] = &[
     ("engine/node/src/observe/", "the period of the diagnosis, and polls of another process"),
     ("engine/node/src/cluster/", "the replicator wakes no other thread, so its results are polled"),
     ("engine/node/src/feed/outlets.rs", "polls the links: a node may open no netlink socket"),
+    ("engine/node/src/venue/fetcher.rs", "a bound on speed, and polls of the shadow's state"),
     ("engine/node/src/control/effect.rs", "polls the status of another process"),
     ("engine/node/src/disk/backup/currency.rs", "polls the status of another process"),
     ("engine/node/src/run/", "idle strategies, and the period of a lease's renewal"),

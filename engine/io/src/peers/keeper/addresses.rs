@@ -13,6 +13,7 @@ use super::{News, Shared};
 use gavel_contract::Address;
 use gavel_types::NodeId;
 use std::io;
+use std::net::SocketAddr;
 use std::sync::atomic::{AtomicBool, AtomicU32, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
 use std::thread::{self, Thread};
@@ -28,6 +29,8 @@ pub(super) struct Slot {
     pub(super) accepts: AtomicU32,
     /// The address to dial; `None` while the node is not dialled.
     pub(super) address: Mutex<Option<Address>>,
+    /// The address at which the node last authenticated.
+    pub(super) proved_at: Mutex<Option<SocketAddr>>,
     /// The DNS error for the node's host name, kept while the node is unreachable.
     pub(super) lookup_failure: Mutex<Option<String>>,
     /// Whether datagrams are dropped: from the node, and to the node.

@@ -114,13 +114,14 @@ impl Dialler<'_> {
         if self.done == asked {
             return Ok(());
         }
-        let (proof, session) = challenge(shared, node, &stream).inspect_err(|_| {
+        let (proof, session) = challenge(shared, node, &stream, false).inspect_err(|_| {
             if is_dialling {
                 note(DialResult::NoHandshake);
             }
         })?;
         note(DialResult::Connected);
         (self.proved_at, self.done.accepts) = (Some(at), asked.accepts);
+        *lock(&shared.slot(node).proved_at) = Some(at);
         shared.refusals.forget(node);
         if is_dialling {
             stream.write_all(&proof)?;

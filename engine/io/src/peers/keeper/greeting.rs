@@ -10,6 +10,7 @@ use super::super::NODES_MAX;
 use super::super::refusal::Stranger;
 use super::super::seal::{Answer, Hello, Proof, VERSIONS, Welcome};
 use super::addresses::lock;
+use super::calls::CallLink;
 use super::{News, PAUSE, Shared};
 use gavel_types::NodeId;
 use std::cmp::Reverse;
@@ -71,7 +72,12 @@ pub(super) fn accept(shared: &Arc<Shared>, listener: &TcpListener) {
         let run = move || {
             let news = greet(&shared, &stream, address);
             forget(&all);
-            if let Some((node, session)) = news {
+            drop(all);
+            let Some((node, session)) = news else { return };
+            if session.is_for_calls {
+                // After any failure the peer connects again.
+                let _ = CallLink::new(stream, session).and_then(|link| link.serve(&shared));
+            } else {
                 shared.slot(node).accepts.fetch_add(1, Ordering::AcqRel);
                 shared.slot(node).wake();
                 // If the connection cannot be handed over, the peer dials again.
@@ -124,7 +130,8 @@ fn greet(
     // Accept any node id with the key, even an unknown one: it may have joined the cluster lately.
     let is_other = (1..NODES_MAX).contains(&usize::from(node.0)) && node != shared.id;
     let answer = answer(shared).ok()?.with_history(shared.history.load(Ordering::Relaxed));
-    let welcome = hello.welcome(&keys, &shared.cluster, shared.id, answer);
+    let welcome =
+        hello.welcome(&keys, &shared.cluster, shared.id, answer.for_calls(hello.wants_calls()));
     let welcome = match welcome.and_then(|it| is_other.then_some(it).ok_or(Stranger::Id(node))) {
         Ok(welcome) => welcome,
         Err(why) => {
@@ -147,9 +154,11 @@ pub(super) fn challenge(
     shared: &Shared,
     node: NodeId,
     mut stream: &TcpStream,
+    is_for_calls: bool,
 ) -> io::Result<(Proof, super::Session)> {
     let (mut timed, address) = (Timed::new(stream)?, stream.peer_addr()?);
-    let hello = Hello::new(&shared.cluster, shared.id, node, answer(shared)?);
+    let hello =
+        Hello::new(&shared.cluster, shared.id, node, answer(shared)?.for_calls(is_for_calls));
     stream.write_all(hello.as_bytes())?;
     let mut welcome = Welcome::new_zeroed();
     timed.read_exact(welcome.answer.as_mut_bytes())?;

@@ -8,9 +8,13 @@ use super::super::key::ClusterKey;
 use super::super::refusal::Refusal;
 use super::super::udp_check::TICK;
 use super::addresses::lock;
+use super::calls::{CONNECT, CallLink};
+use super::greeting::challenge;
 use super::{NODES_MAX, News, Shared};
 use gavel_contract::Address;
 use gavel_types::NodeId;
+use std::io::{self, Write};
+use std::net::TcpStream;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
@@ -75,6 +79,27 @@ impl PeerWatch {
         }
         let label = *lock(&self.0.slot(node).label);
         label.map(|it| it.text())
+    }
+
+    /// Has `handler` answer other members' calls, on a thread for each. Only the first one counts.
+    pub fn answer_calls(&self, handler: impl Fn(Vec<u8>) -> Vec<u8> + Send + Sync + 'static) {
+        let _ = self.0.handler.set(Box::new(handler));
+    }
+
+    /// Opens a connection for calls.
+    ///
+    /// # Errors
+    /// If the node is not reached, has another history, or runs a build without calls.
+    pub fn connect_for_calls(&self, node: NodeId) -> io::Result<CallLink> {
+        let address = lock(&self.0.slot(node).proved_at).ok_or(io::ErrorKind::NotConnected)?;
+        let mut stream = TcpStream::connect_timeout(&address, CONNECT)?;
+        let (proof, session) = challenge(&self.0, node, &stream, true)?;
+        if !session.is_for_calls || session.history != Some(self.0.history.load(Ordering::Relaxed))
+        {
+            return Err(io::ErrorKind::Unsupported.into());
+        }
+        stream.write_all(&proof)?;
+        CallLink::new(stream, session)
     }
 
     /// Accepts these keys from now on. Connections under another key end at the next tick.

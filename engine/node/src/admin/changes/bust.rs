@@ -61,7 +61,8 @@ impl Service {
         if store.stored.busted_by(id).is_some() {
             return Err(busted_already(id));
         }
-        let cure = "Hand over to a node that has it: `gavel cluster transfer`.";
+        let cure = "`gavel status` shows whether this node is fetching it. Otherwise hand over \
+                    to a node that has it: `gavel cluster transfer`.";
         let found = store.stored.find(id, &mut store.files, &mut store.codec).map_err(|why| {
             Problem::conflict("trades_missing", format!("Trade {id} cannot be read: {why}. {cure}"))
         })?;

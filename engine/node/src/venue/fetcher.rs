@@ -1,0 +1,151 @@
+//! The thread that carries the shadow's requests for stored reports and trades to the other
+//! members, and makes findings of what the stores lack.
+//!
+//! Invariants: no hot thread takes part. An empty answer means "ask again later".
+//! Limits: [`BYTES_PER_S`], [`POLL`], [`RETRY`], [`SHADOW_TIMEOUT`].
+//! Not here: what is asked, and of whom (gavel-pipeline); the connection (gavel-io).
+
+use super::answering::Committed;
+use super::registrar::Registrar;
+use crate::cluster::network;
+use crate::control::members::Role;
+use gavel_api::lock;
+use gavel_api::model::{Finding, Severity};
+use gavel_io::cpu;
+use gavel_io::files::DataFiles;
+use gavel_io::peers::CallLink;
+use gavel_pipeline::{HistoryStage, HistoryState, snapshot};
+use gavel_raft::NodeSet;
+use gavel_types::{Index, NodeId};
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+use std::{io, thread};
+
+/// The rate of a fetch: a GiB in 32 seconds, and a quarter of a link of 1 Gbit/s.
+const BYTES_PER_S: f64 = 32.0 * 1_024.0 * 1_024.0;
+/// The interval at which the shadow's state is read, and the pause after a call that failed.
+const POLL: Duration = Duration::from_millis(50);
+/// That pause once no member has given anything for a while.
+const RETRY: Duration = Duration::from_millis(500);
+/// The longest wait for a shadow, which may be writing a snapshot.
+const SHADOW_TIMEOUT: Duration = Duration::from_secs(2);
+
+struct Fetcher {
+    registrar: Arc<Registrar>,
+    state: HistoryState,
+    link: Option<(NodeId, CallLink)>,
+}
+
+/// Starts the thread on the caller's CPUs, and begins to answer other members.
+pub(super) fn start(registrar: &Arc<Registrar>) -> io::Result<()> {
+    let mut fetcher =
+        Fetcher { registrar: Arc::clone(registrar), state: HistoryState::default(), link: None };
+    if let Some(peers) = network::peers() {
+        let giver = Arc::clone(registrar);
+        peers.answer_calls(move |request| {
+            on_shadow(&giver, move |shadow| shadow.give_history(&request)).unwrap_or_default()
+        });
+        // A node that has just joined must not seem whole while its shadow starts.
+        if has_received_snapshot(registrar) {
+            fetcher.show(HistoryState { stage: HistoryStage::Fetching, ..HistoryState::default() });
+        }
+    }
+    thread::Builder::new().name("gavel-history".into()).spawn(move || fetcher.run()).map(drop)
+}
+
+fn has_received_snapshot(registrar: &Registrar) -> bool {
+    let mut files = DataFiles::new(&registrar.start.settings.data_dir, 0);
+    let newest = snapshot::list(&mut files).unwrap_or_default().first().copied();
+    newest.is_some_and(|index| snapshot::header(&mut files, index).is_ok_and(|it| it.begins_log))
+}
+
+fn on_shadow<T: Send + 'static>(
+    registrar: &Registrar,
+    work: impl FnOnce(&mut dyn Committed) -> Option<T> + Send + 'static,
+) -> Option<T> {
+    registrar.ask_after(Index(0), SHADOW_TIMEOUT, work).ok()?
+}
+
+impl Fetcher {
+    fn run(mut self) {
+        // If the priority cannot be lowered, other threads are only slower.
+        let _ = cpu::step_back();
+        cpu::shorten_slice();
+        loop {
+            let state = lock(&self.registrar.asker.history).unwrap_or(self.state);
+            self.show(state);
+            let began = Instant::now();
+            let pause = match state.has_request.then(|| self.exchange()).flatten() {
+                Some(bytes) => Duration::from_secs_f64(bytes as f64 / BYTES_PER_S),
+                None => {
+                    self.link = None;
+                    if matches!(state.stage, HistoryStage::Waiting(_)) { RETRY } else { POLL }
+                }
+            };
+            thread::park_timeout(pause.saturating_sub(began.elapsed()));
+        }
+    }
+
+    fn show(&mut self, state: HistoryState) {
+        if std::mem::replace(&mut self.state, state) != state {
+            self.registrar.examiner.diagnosis.note(|facts| facts.of_history = findings(&state));
+        }
+    }
+
+    /// Carries one request and its answer. Returns the answer's size, if it was of use.
+    fn exchange(&mut self) -> Option<usize> {
+        let (status, mut peers) = (self.registrar.replicator.as_ref()?.status()?, NodeSet::EMPTY);
+        for member in status.members.iter().filter(|it| it.node != status.node) {
+            if member.role != Role::Witness && member.state != "removed" {
+                peers.insert(NodeId(member.node));
+            }
+        }
+        let (node, request) =
+            on_shadow(&self.registrar, move |shadow| shadow.history_request(peers))?;
+        let answer = self.call(node, &request).filter(|answer| !answer.is_empty());
+        let bytes = answer.as_ref().map_or(0, Vec::len);
+        on_shadow(&self.registrar, move |shadow| {
+            shadow.take_history(answer.as_deref()).then_some(bytes)
+        })
+    }
+
+    fn call(&mut self, node: NodeId, request: &[u8]) -> Option<Vec<u8>> {
+        if self.link.as_ref().is_none_or(|(linked, _)| *linked != node) {
+            self.link = Some((node, network::peers()?.connect_for_calls(node).ok()?));
+        }
+        self.link.as_mut()?.1.call(request).ok()
+    }
+}
+
+fn findings(state: &HistoryState) -> Vec<Finding> {
+    let lack = match state.stage {
+        HistoryStage::Whole => None,
+        HistoryStage::Fetching => Some((
+            "history_fetching",
+            "This node lacks stored reports or trades, and fetches them from the others.".into(),
+            "Wait. Until it has them, do not reseed or remove another member.",
+        )),
+        HistoryStage::Waiting(nodes) => {
+            let nodes: Vec<String> = nodes.iter().map(|node| format!("node {node}")).collect();
+            let summary = format!(
+                "This node lacks stored reports or trades, and cannot get them from: {}. Clients \
+                 that ask it for them wait.",
+                nodes.join(", ")
+            );
+            let action = "Such a member may have the last copy: start or upgrade it, and check \
+                          this node's disk for room. Reseed or remove it only if its data is lost.";
+            Some(("history_missing", summary, action))
+        }
+    };
+    let evicted = state.evicted_today.map(|id| {
+        let summary = format!(
+            "Trades of the current trading day, up to id {id}, no longer fit into the store. This \
+             node cannot export or bust them."
+        );
+        ("trades_evicted", summary, "Raise trades.store_mib. Export them from the archive.")
+    });
+    let finding = |(code, summary, action): (&str, String, &str)| {
+        Finding::new(Severity::Warning, code, summary, action)
+    };
+    lack.into_iter().chain(evicted).map(finding).collect()
+}
