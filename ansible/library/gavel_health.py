@@ -18,6 +18,7 @@ options:
   members: {description: Members that must be ready., type: list, elements: dict, required: true}
   timeout_s: {description: How long to wait., type: int, required: true}
   data_dir: {description: If given, digests are compared through the node on it., type: path}
+  whole_history: {description: No member may lack stored reports or trades., type: bool}
 """
 
 POLL_INTERVAL_S = 0.2
@@ -71,6 +72,24 @@ def survey(api, members):
     return next(iter(primaries), None), problems
 
 
+def history_problems(api: AdminApi, members: list[dict]) -> list[str]:
+    """What these members lack, of which another member may have the last copy."""
+    problems = []
+    for member in members:
+        try:
+            findings = api.get(member, "/admin/status")[1]["findings"]
+        except (OSError, ValueError, KeyError, http.client.HTTPException) as error:
+            problems.append(f"{member['host']} does not give its status ({error}).")
+            continue
+        problems += [
+            f"{member['host']}: {finding['summary']} If the target's data is lost anyway, add "
+            "-e gavel_accept_history_loss=true."
+            for finding in findings
+            if finding["code"] in ("history_fetching", "history_missing")
+        ]
+    return problems
+
+
 def peer_problems(replication, members):
     peers = {peer["node"]: peer for peer in replication["peers"]}
     for member in members:
@@ -104,6 +123,7 @@ def main():
             "members": {"type": "list", "elements": "dict", "required": True},
             "timeout_s": {"type": "int", "required": True},
             "data_dir": {"type": "path"},
+            "whole_history": {"type": "bool"},
         },
         supports_check_mode=True,
     )
@@ -114,6 +134,8 @@ def main():
     deadline = time.monotonic() + module.params["timeout_s"]
     while True:
         primary, problems = survey(api, module.params["members"])
+        if not problems and module.params["whole_history"]:
+            problems = history_problems(api, module.params["members"])
         if not problems:
             break
         if time.monotonic() > deadline:

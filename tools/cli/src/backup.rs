@@ -21,7 +21,7 @@ pub(crate) struct BackupArgs {
     /// The node's configuration, if the data directory keeps none.
     #[arg(long, value_name = "FILE")]
     config: Option<PathBuf>,
-    /// Exit with 0, not 1, if the node is a member that is cut off, behind or removed.
+    /// Exit with 0, not 1, if the node is cut off, behind or removed, or lacks history.
     #[arg(long)]
     allow_stale: bool,
     /// Print one line of JSON.
@@ -94,9 +94,7 @@ fn report(done: &str, json: bool, work: impl FnOnce() -> Result<Manifest>) -> Re
     }
     if let Some(why) = &manifest.stale {
         let why = printable(why);
-        eprintln!(
-            "gavel: WARNING: this backup may lack acknowledged records. Its node said: {why}"
-        );
+        eprintln!("gavel: WARNING: this backup may lack acknowledged records or history. {why}");
     }
     Ok(manifest)
 }

@@ -10,5 +10,6 @@
   gavel_health:
     members: "{{ gavel_others }}"
     timeout_s: "{{ gavel_preflight_timeout_s }}"
+    whole_history: "{{ not gavel_accept_history_loss | default(false) | bool }}"
   register: gavel_cluster_health
   when: not (ansible_check_mode and gavel_host.status.get('leader') == gavel_cluster_target.id)

@@ -82,3 +82,34 @@ fn following_goes_on_through_a_failover_and_every_node_and_a_backup_give_the_sam
     let _restored = PrivateNode::start_as(GAVEL.into(), &setup).unwrap();
     assert_eq!(run("venue trades --admin restored"), day);
 }
+
+#[test]
+fn a_member_fetches_damaged_and_absent_history_and_is_not_backed_up_as_whole_before() {
+    let venue = Venue::new();
+    let mut cluster = venue.cluster(Path::new(GAVEL));
+    let (dir, addrs) = (venue.path(""), cluster.addrs());
+    let run = |line: &str| gavel(&dir, &line.split(' ').collect::<Vec<_>>());
+    let succeed = |line: &str| wait(line, || run(line).status.success());
+    let has_trades = || {
+        let csv = String::from_utf8(run("venue trades --admin nodes/node-3").stdout).unwrap();
+        states(&csv) == ["1 traded", "2 traded"]
+    };
+    trade(addrs[0], "sell 5 @ 10\nbuy 2 @ 10\nbuy 1 @ 10\n");
+    wait("the member has the trades", has_trades);
+    succeed("node take-snapshot --admin nodes/node-3");
+    cluster.kill(addrs[2]).unwrap();
+    fs::remove_file(venue.path("nodes/node-3/rep-0000000000000001.gvr")).unwrap();
+    let file = venue.path("nodes/node-3/trd-0000000000000001.gvt");
+    let mut bytes = fs::read(&file).unwrap();
+    bytes[290] ^= 1;
+    fs::write(&file, bytes).unwrap();
+    assert_eq!(run("data backup nodes/node-3 rotten").status.code(), Some(1));
+    assert_eq!(run("data restore rotten --check").status.code(), Some(1));
+
+    cluster.restart(addrs[2]).unwrap();
+    succeed("cluster verify nodes/node-3 --wait 30");
+    wait("the trades are fetched", has_trades);
+    cluster.kill(addrs[2]).unwrap();
+    let whole = run("data backup nodes/node-3 whole");
+    assert!(whole.status.success(), "{whole:?}");
+}

@@ -57,6 +57,10 @@ impl Service {
             let _ = gavel_io::cpu::step_back();
             let manifest = backup::create(&self.start.settings.data_dir, &path)
                 .map_err(|error| Problem::conflict("backup_failed", format!("{error:#}")))?;
+            if let Some(why) = &manifest.stale {
+                let detail = format!("The backup in {} is not whole. {why}", path.display());
+                return Err(Problem::conflict("not_current", detail));
+            }
             applied.index = Some(manifest.index);
         }
         Ok(Applied { path: Some(path.display().to_string()), ..applied })

@@ -4,6 +4,7 @@
 //! [`GRACE`] does not make a backup stale.
 
 use crate::control::{Answer, Request, ask};
+use gavel_pipeline::StoresFound;
 use std::path::Path;
 use std::time::{Duration, Instant};
 
@@ -24,6 +25,18 @@ pub fn why_stale(data: &Path) -> Option<String> {
     }
 }
 
+/// Why a backup whose stored reports and trades were found so is not whole. A running member says
+/// by its findings whether others have what it lacks; a stopped one cannot.
+pub(super) fn why_incomplete(found: StoresFound, data: &Path, is_member: bool) -> Option<String> {
+    match found {
+        StoresFound::Damaged(what) => Some(format!("Its {what}.")),
+        StoresFound::Lacking if is_member && ask(data, Request::Status).is_err() => {
+            Some("It lacks stored reports or trades that other members may have.".into())
+        }
+        StoresFound::Lacking | StoresFound::Whole => None,
+    }
+}
+
 fn doubt(data: &Path) -> Option<String> {
     let Answer::Status(status) = ask(data, Request::Status).ok()? else { return None };
     let Ok(Answer::Findings(findings)) = ask(data, Request::Findings) else {
@@ -31,7 +44,7 @@ fn doubt(data: &Path) -> Option<String> {
         return status.leader.is_none().then(|| "This node knows no primary.".into());
     };
     let mut doubts = findings.into_iter().filter(|finding| match finding.code.as_str() {
-        "joining" | "catching_up" => true,
+        "joining" | "catching_up" | "history_fetching" | "history_missing" => true,
         // On a leader these findings stop order entry, but its log is still current.
         "disk_full" | "rule_unmet" if status.role == "leader" => false,
         _ => finding.severity == gavel_api::model::Severity::Critical,

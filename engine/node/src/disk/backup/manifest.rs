@@ -30,7 +30,8 @@ pub struct Manifest {
     pub version: String,
     /// The backup holds every record that was durable on the source node at this time (RFC 3339).
     pub created: String,
-    /// Why the source node may have lacked records that its cluster had acknowledged by then.
+    /// Why the source node may have lacked records that its cluster had acknowledged by then,
+    /// or stored reports or trades.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub stale: Option<String>,
     /// The name of the source node's cluster.

@@ -57,7 +57,7 @@ pub fn create_under(data: &Path, config: Option<&Path>, to: &Path) -> Result<Man
         let before = snapshots();
         attempts += 1;
         match attempt(data, config, to, stale.clone()) {
-            Ok(manifest) if stale.is_some() => return Ok(manifest),
+            Ok(manifest) if manifest.stale.is_some() => return Ok(manifest),
             Ok(manifest) => {
                 // The directory may be read-only or full; the backup is good all the same.
                 let _ = note_time(data, &manifest);
@@ -137,8 +137,14 @@ fn attempt(
         files,
         ..Manifest::default()
     };
-    let proved = restore::unpack(to, &manifest, &mut Target::new(&to.join("check.tmp"))?);
+    let mut copy = Target::new(&to.join("check.tmp"))?;
+    let proved = restore::unpack(to, &manifest, &mut copy);
     [manifest.digest, manifest.book_digest] = proved.context("the copy cannot be replayed")?;
+    let found = StoredLog::open(&copy.path)?.check_stores()?;
+    drop(copy);
+    if manifest.stale.is_none() {
+        manifest.stale = currency::why_incomplete(found, data, manifest.cluster.is_some());
+    }
     target.sync()?;
     target.write(manifest::NAME, (serde_json::to_string_pretty(&manifest)? + "\n").as_bytes())?;
     target.keep()?;
@@ -159,13 +165,14 @@ fn open_snapshot(data: &Path, index: Index) -> Result<Option<((String, File), u6
 }
 
 /// Opens, one at a time, the `meta` files, a directory node's marker, the trade files, and the
-/// report files up to number `reports_file`. Later reports are regenerated from the log.
+/// report files that were fetched or have a number up to `reports_file`. Later reports are
+/// regenerated from the log.
 fn other_files(
     data: &Path,
     reports_file: u64,
 ) -> Result<impl Iterator<Item = (String, io::Result<File>)>> {
     let is_needed = |name: &String| match parse(name) {
-        Some(FileName::Reports(number)) => number <= reports_file,
+        Some(FileName::Reports(number)) => number <= reports_file || number >= FileName::FETCHED,
         Some(FileName::Trades(_)) => true,
         _ => name == "meta" || name == kind::MARKER || name.starts_with("meta.started-"),
     };

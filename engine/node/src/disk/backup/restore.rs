@@ -10,6 +10,7 @@ use crate::disk::stored::{self, StoredLog};
 use crate::disk::votes;
 use anyhow::{Result, ensure};
 use gavel_journal::LogPoint;
+use gavel_pipeline::StoresFound;
 use gavel_raft::ClusterGeneration;
 use gavel_types::Term;
 use std::path::Path;
@@ -32,9 +33,13 @@ pub fn restore(backup: &Path, data: &Path) -> Result<Manifest> {
 /// Restores a backup into `scratch`, and removes it again.
 ///
 /// # Errors
-/// As [`restore`].
+/// As [`restore`]. Damaged reports or trades fail this check, though they prevent no restore.
 pub fn check(backup: &Path, scratch: &Path) -> Result<Manifest> {
-    prove(backup, scratch).map(|(manifest, _)| manifest)
+    let (manifest, target) = prove(backup, scratch)?;
+    match StoredLog::open(&target.path)?.check_stores()? {
+        StoresFound::Damaged(what) => Err(Damaged(what).into()),
+        StoresFound::Whole | StoresFound::Lacking => Ok(manifest),
+    }
 }
 
 /// True if a restore into this directory is running, or was interrupted.

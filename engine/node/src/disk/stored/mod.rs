@@ -25,7 +25,7 @@ use gavel_io::codec::Zstd;
 use gavel_io::files::DataFiles;
 use gavel_io::storage::TailingReader;
 use gavel_journal::{LogPoint, Recovered};
-use gavel_pipeline::{Given, Vouched, snapshot};
+use gavel_pipeline::{Given, StoresFound, Vouched, check_stores, snapshot};
 use gavel_session::Sessioned;
 use gavel_types::{Index, LogRecord, Stamp};
 pub use history::History;
@@ -161,6 +161,21 @@ impl StoredLog {
         }
         let plan = kind::hosted_plan(settings);
         self.replay_into(Directory::default(), &plan, (from, None)).map(of)
+    }
+
+    /// Reads the stored reports and trades that a start would use. It removes the others, so it is
+    /// for a copy of a data directory.
+    pub(crate) fn check_stores(&self) -> Result<StoresFound> {
+        let index = self.starts()?.next().map_or(Index(0), |start| start.last.index);
+        if index == Index(0) || kind::is_hosted(&self.directory) {
+            return Ok(StoresFound::Whole);
+        }
+        let (_, settings) = configuration(&self.directory, None)?;
+        let plan = &settings.plan;
+        let machine = self.restore(Book::new(&plan.book), plan, index)?;
+        let (mut files, mut codec) = (DataFiles::new(&self.directory, 0), Zstd::new()?);
+        let header = snapshot::header(&mut files, index).map_err(|why| anyhow!("{why}"))?;
+        Ok(check_stores(plan, (&machine, header.reports_file), &mut files, &mut codec)?)
     }
 
     /// A machine with the state of the snapshot of this record; the empty state for record 0.
