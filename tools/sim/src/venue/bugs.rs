@@ -19,6 +19,7 @@ pub(crate) enum Planted {
     Replicator(Mutation),
     Archiver(InPipeline),
     Feed(InPipeline),
+    Shadow(InPipeline),
     /// In the session layer of every executor.
     Session(gavel_session::Mutation),
     /// The disk reports log writes as durable, and loses them in a crash.
@@ -136,4 +137,10 @@ pub const BUGS: &[Bug] = &[
     host_bug("mark-ignored", "venue-disks", Planted::MarkIgnored),
     host_bug("bound-not-enforced", "venue-local", Planted::BoundNotEnforced),
     host_bug("orphan-applied", "venue-local", Planted::RestartIgnored),
+    host_bug(
+        "stores-skip-reports",
+        "venue-hardware",
+        Planted::Shadow(InPipeline::ReportsNotFetched),
+    ),
+    host_bug("stores-lose-trade", "venue-hardware", Planted::Shadow(InPipeline::FetchLosesTrade)),
 ];

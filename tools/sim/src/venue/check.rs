@@ -18,6 +18,7 @@
 //! | time | no record is stamped far in the future |
 //! | register | a change applies once and is audited; no order passes that the register forbids |
 //! | feed | see feed.rs |
+//! | stores | all members come to store the same reports and trades (stores.rs) |
 //! | oracle | every member's state equals the reference machine's on the committed log |
 //!
 //! Inputs -> outputs: a member after its replicator's turn, the venue at rest -> verdicts.

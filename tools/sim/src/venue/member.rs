@@ -37,6 +37,7 @@ use std::rc::Rc;
 pub(super) const AGENTS: usize = 10;
 /// The replicator's index among the agents.
 pub(super) const REPLICATOR: usize = 3;
+pub(super) const SHADOW: usize = 6;
 const SUPPLIER: usize = 7;
 const ARCHIVER: usize = 9;
 /// How long a slow host takes to store one part of a snapshot.
@@ -227,6 +228,10 @@ impl Member {
         if let Some(Planted::Session(mutation)) = setting.planted {
             node.executor.plant(mutation);
         }
+        if let Some(Planted::Shadow(mutation)) = setting.planted {
+            node.shadow.plant(mutation);
+        }
+        node.shadow.fetch_history();
         let mut parts = node.member.take().expect("the node was assembled as a member");
         let vote = self.votes.borrow().stored.clone();
         self.former.into_iter().for_each(|former| parts.found.comes_from(former));
@@ -390,7 +395,7 @@ impl Member {
                 node.egress.duty_cycle(now)
                     + process.feed.as_mut().map_or(0, |it| it.0.duty_cycle(now))
             }
-            6 => node.shadow.duty_cycle(now),
+            SHADOW => node.shadow.duty_cycle(now),
             ARCHIVER => self.archive_turn(now, setting),
             SUPPLIER => {
                 let (work, time) = (process.supplier.duty_cycle(now), setting.wires.now.get());

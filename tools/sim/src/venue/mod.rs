@@ -29,6 +29,7 @@ mod restore;
 #[cfg(test)]
 mod scenarios;
 mod settings;
+mod stores;
 mod upgrade;
 mod variety;
 pub(crate) mod world;

@@ -9,7 +9,7 @@ use super::archive::Archives;
 use super::bugs::Planted;
 use super::check::History;
 use super::fault_schedule::{Class, Timed};
-use super::member::{AGENTS, Member, Process, REPLICATOR};
+use super::member::{AGENTS, Member, Process, REPLICATOR, SHADOW};
 use super::operator::Operator;
 use super::profile::Profile;
 use super::settings::ORDERS_STEP;
@@ -136,7 +136,7 @@ fn client_limits(mut habits: Habits, may_roll_back: bool) -> ClientLimits {
         // rollback.
         habits.finishes_one_in = 0;
     }
-    // Reports may be lost, because a snapshot transfer does not include stored reports.
+    // Reports may be lost, because a fault may hit the last member that has them.
     ClientLimits { history_may_be_lost: true, act_ns: 330 * MS, habits }
 }
 
@@ -220,10 +220,12 @@ impl World {
         self.come_to_rest()?;
         self.recovered_ns = Some(self.time().saturating_sub(calm_began));
         self.judge()?;
+        self.compare_stores()?;
         // Recovery from the disks must give the same state.
         (0..self.members.len()).for_each(|at| self.end(at, 0));
         self.come_to_rest()?;
-        self.judge()
+        self.judge()?;
+        self.compare_stores()
     }
 
     fn is_storm_over(&self) -> bool {
@@ -335,6 +337,9 @@ impl World {
                 continue;
             }
             worked |= member.turn(agent, now, &self.setting);
+            if agent == SHADOW {
+                self.carry_history(at);
+            }
             if agent == REPLICATOR && self.is_checked {
                 self.check_member(at)?;
                 self.check_reads(at)?;

@@ -108,6 +108,7 @@ fn every_bug_of_a_fix_session_is_found() {
 fn checkers_of(bug: &venue::Bug) -> &'static [&'static str] {
     match bug.name {
         name if name.starts_with("archive-") => &["order-archive", "liveness"],
+        name if name.starts_with("stores-") => &["stores"],
         name if name.starts_with("feed-") => &["feed"],
         _ if bug.profile == "venue-disks" => &["kept", "recovery", "liveness"],
         _ => &[],
