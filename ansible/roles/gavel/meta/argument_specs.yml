@@ -84,6 +84,9 @@ argument_specs:
       gavel_confirm:
         type: str
         description: The cluster's name, for destructive playbooks. Give it with -e.
+      gavel_accept_history_loss:
+        type: bool
+        description: Go on although another member lacks stored reports or trades. Give it with -e.
       gavel_rollback_to:
         type: str
         description: The version that rollback.yml installs. Give it with -e.
