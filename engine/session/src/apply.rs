@@ -78,6 +78,7 @@ impl<M: OrderMachine> Machine for Sessioned<M> {
             + self.register.memory_bytes()
             + self.order_shares.memory_bytes()
             + self.feed.memory_bytes()
+            + self.rollbacks.memory_bytes()
             + self.term_runs.capacity() * size_of::<TermRun>()
     }
 }
@@ -142,7 +143,9 @@ impl<M: OrderMachine> Sessioned<M> {
         out: &mut impl Outbox,
     ) -> StepResult {
         assert!(record.stamp.index == self.applied.next(), "records are applied in log order");
-        self.note_term(record.stamp);
+        if self.term_runs.last().is_none_or(|run| run.term != record.stamp.term) {
+            self.begin_term(record);
+        }
         let progress = if record.stamp.time < self.turns.due {
             self.dispatch(record, out)
         } else {
@@ -304,15 +307,18 @@ impl<M: OrderMachine> Sessioned<M> {
         progress
     }
 
-    fn note_term(&mut self, stamp: Stamp) {
-        let last = self.term_runs.last().map(|run| run.term);
-        assert!(last.is_none_or(|term| term <= stamp.term), "terms never fall along the log");
-        if last != Some(stamp.term) {
-            if self.term_runs.len() == TERM_RUNS_MAX {
-                self.term_runs.remove(0);
-                self.term_runs[0].first_index = Index(1);
-            }
-            self.term_runs.push(TermRun { term: stamp.term, first_index: stamp.index });
+    /// Notes the first record of a term.
+    #[cold]
+    fn begin_term(&mut self, record: &LogRecord) {
+        let (stamp, last) = (record.stamp, self.term_runs.last().map(|run| run.term));
+        assert!(last.is_none_or(|term| term < stamp.term), "terms never fall along the log");
+        if self.term_runs.len() == TERM_RUNS_MAX {
+            self.term_runs.remove(0);
+            self.term_runs[0].first_index = Index(1);
+        }
+        self.term_runs.push(TermRun { term: stamp.term, first_index: stamp.index });
+        if last.is_some_and(|term| term.is_of_other_history(stamp.term)) {
+            self.note_new_history(record);
         }
     }
 

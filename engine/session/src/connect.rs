@@ -24,6 +24,7 @@ impl<M: OrderMachine> Sessioned<M> {
     pub(super) fn start(&mut self, stamp: Stamp, start: &AdminStart) -> StepResult {
         let had_shares = self.has_shares();
         self.note_who_is_away(stamp, start);
+        self.rollbacks.note_start(stamp, self.regime.rules);
         if self.has_shares() && !had_shares {
             self.upgrade_register(stamp);
         }
@@ -155,6 +156,9 @@ impl<M: OrderMachine> Sessioned<M> {
         match is_admitted.and_then(|_| self.may_establish(ask)) {
             Ok(slot) => self.bind(stamp, slot, ask, out),
             Err((code, known)) => {
+                if let (EstablishmentRejectCode::RolledBack, Some(slot)) = (code, known) {
+                    self.note_lost_report(stamp, slot, ask);
+                }
                 let (next_number, expected_seq) = known.map_or((ReportNo(0), SeqNo(0)), |slot| {
                     let session = &self.sessions[slot.0 as usize];
                     (session.next_number, session.expected_seq)

@@ -55,12 +55,14 @@ pub mod moves;
 mod numbering;
 mod places;
 pub mod register;
+mod rollbacks;
 mod state;
 #[cfg(test)]
 mod tests;
 mod timers;
 
 pub use feed::FeedStatus;
+pub use rollbacks::Rollback;
 pub use timers::TICK_NS;
 
 use alloc::vec::Vec;
@@ -248,6 +250,7 @@ pub struct Sessioned<M> {
     feed: feed::Publisher,
     staging: feed::Staging,
     term_runs: Vec<TermRun>,
+    rollbacks: rollbacks::Rollbacks,
     applied: Index,
     pause: Option<Pause>,
     #[cfg(feature = "mutate")]
@@ -279,6 +282,7 @@ impl<M: OrderMachine> Sessioned<M> {
             notices: Notices::new(places),
             order_shares: OrderShares::new(places),
             term_runs: Vec::with_capacity(TERM_RUNS_MAX),
+            rollbacks: rollbacks::Rollbacks::new(),
             applied: Index(0),
             pause: None,
             #[cfg(feature = "mutate")]

@@ -45,8 +45,8 @@ use gavel_types::limits::{
 };
 use gavel_types::{
     Account, BustEntry, BustSide, CalendarId, FirmEntry, FirmId, FixEntry, InstrumentEntry,
-    KeyEntry, Listing, Nanos, SessionUuid, SettingsEntry, Share, SharesEntry, Sharing, SymbolId,
-    Table, TradingDay, TrdMatchId, Turn, VenueCommand,
+    KeyEntry, Listing, Nanos, SessionUuid, SettingsEntry, Share, SharesEntry, Sharing, Stamp,
+    SymbolId, Table, TradingDay, TrdMatchId, Turn, VenueCommand,
 };
 use revisions::Revisions;
 use rows::Rows;
@@ -100,6 +100,12 @@ impl Register {
     #[must_use]
     pub fn revision(&self) -> u64 {
         self.trail.last
+    }
+
+    /// Adds an entry to the audit trail that the machine itself has caused.
+    pub(crate) fn add_note(&mut self, stamp: Stamp, note: &[u8]) {
+        self.trail.add_change(stamp, Some(0), note);
+        self.revisions.note_change(self.trail.last, &[]);
     }
 
     /// The steps of the change that has no Commit yet.

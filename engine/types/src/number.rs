@@ -89,6 +89,19 @@ number! {
     Term(u64) without Display
 }
 
+impl Term {
+    /// A term that jumps by this much begins a new history: after a restore or `cluster alone`, the
+    /// first term is a time in microseconds.
+    const HISTORY_TERMS: u64 = 1 << 16;
+
+    /// True if a new history began between the terms of two records.
+    #[must_use]
+    #[inline]
+    pub const fn is_of_other_history(self, other: Self) -> bool {
+        self.0.abs_diff(other.0) >= Self::HISTORY_TERMS
+    }
+}
+
 /// GENERATION:NUMBER, or the number alone in generation 0. A width aligns it to the right.
 impl core::fmt::Display for Term {
     fn fmt(&self, f: &mut core::fmt::Formatter<'_>) -> core::fmt::Result {

@@ -4,6 +4,7 @@
 //! Not here: the node's own trail of attempts, `audit.jsonl` (gavel-admin).
 
 use gavel_api::model::{Applied, Note, VenueAuditEntry};
+use gavel_session::Rollback;
 use gavel_session::register::{AuditCause, AuditEntry, Register};
 use gavel_types::{Body, Command, KillScope, Nanos, Price, Stamp, SymbolId};
 use gavel_venue::{InForce, instant, snake_case};
@@ -70,6 +71,12 @@ pub fn document(
         ..Note::default()
     };
     let note = match cause {
+        AuditCause::Change(bytes) if Rollback::is_note(&bytes) => Note {
+            user: node_name(0),
+            request: "rollback".into(),
+            summary: String::from_utf8_lossy(&bytes).into(),
+            ..Note::default()
+        },
         AuditCause::Change(bytes) => serde_json::from_slice(&bytes).unwrap_or_else(|_| Note {
             summary: String::from_utf8_lossy(&bytes).into(),
             ..Note::default()

@@ -21,9 +21,6 @@ use zerocopy::{Immutable, IntoBytes, TryFromBytes};
 
 /// ITCH's highest timestamp (ns after midnight). Messages after the session's day all carry it.
 const LAST_TIME_NS: u64 = 86_400_000_000_000 - 1;
-/// A term that jumps by this much begins a new history: after a restore or `cluster alone`, the
-/// first term is a time in microseconds.
-const HISTORY_TERMS: u64 = 1 << 16;
 /// The length, in 64-bit words, of a bit set of all *stock locates*: ITCH's instrument numbers.
 pub(super) const LOCATE_WORDS: usize = (1 << 16) / 64;
 
@@ -190,14 +187,21 @@ impl Publisher {
     #[inline]
     pub(super) fn on_record(&mut self, stamp: Stamp, is_tick: bool) {
         self.steps_left = if is_tick { STEPS_PER_RECORD } else { 0 };
-        let is_new_history = stamp.term.0.abs_diff(self.stamp.term.0) >= HISTORY_TERMS;
-        if is_new_history {
+        if stamp.term.is_of_other_history(self.stamp.term) {
+            self.abandon();
+        }
+        self.stamp = stamp;
+    }
+
+    /// Replaces the session, if there is one, without another message in it.
+    #[cold]
+    pub(crate) fn abandon(&mut self) {
+        if self.is_on {
             let FeedStatus { session, midnight, .. } = self.status;
             let (ends, day) = (session, session.day());
             self.asked = Some(FeedCommand { ends, midnight, day, reserved: [0; 4] });
             self.is_abandoned = true;
         }
-        self.stamp = stamp;
     }
 
     #[inline]

@@ -3,6 +3,7 @@
 //! ```text
 //! | head | rows, sorted | staged steps | staged note | audit trail |
 //! | from version 5: revisions | the time span of the calendar turns that were applied last |
+//! | from version 5: rollbacks |
 //! ```
 
 use super::check::is_valid;
@@ -45,6 +46,7 @@ impl<M: OrderMachine> Sessioned<M> {
         if self.has_shares() {
             self.register.revisions.save(out);
             out.put(self.turns.last_pass.as_bytes());
+            self.rollbacks.save(out);
         }
     }
 
@@ -82,6 +84,7 @@ impl<M: OrderMachine> Sessioned<M> {
         if has_shares {
             register.revisions.restore(from)?;
             from.take(self.turns.last_pass.as_mut_bytes())?;
+            self.rollbacks.restore(from)?;
         }
         register.count_firms();
         self.turns.go_on(&self.register, head.turned);

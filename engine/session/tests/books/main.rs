@@ -13,6 +13,7 @@ mod firms;
 mod fix;
 mod moves;
 mod moves_property;
+mod rollbacks;
 mod shares;
 mod stops;
 mod venue;

@@ -1,0 +1,145 @@
+//! The rollbacks that a log has been through, from version 5 of the rules on.
+//!
+//! | cause                                        | how the log shows it                        |
+//! |----------------------------------------------|---------------------------------------------|
+//! | a restore, `cluster alone`, a new cluster    | the term jumps                              |
+//! | an old image of the data directory is served | a client returns with a report that is lost |
+//!
+//! Invariants: each rollback is in the audit trail, and begins a new session of the feed. Clients
+//! cause at most one for each start of a leader.
+//! Limits: [`ROLLBACKS_MAX`].
+//! Not here: uncommitted records that a failover drops. They never reach the feed or an export.
+
+use crate::Sessioned;
+use alloc::vec::Vec;
+use gavel_contract::{BadState, OrderMachine, StateSink, StateSource};
+use gavel_types::{Body, EstablishSession, Index, LogRecord, RulesVersion, SessionSlot, Stamp};
+use zerocopy::{FromBytes, FromZeros, Immutable, IntoBytes};
+
+/// Most rollbacks that are remembered. Beyond that the oldest is forgotten.
+const ROLLBACKS_MAX: usize = 1_024;
+
+const NEW_HISTORY: &[u8] = b"A new history begins: the venue was restored from a backup, went on \
+    with one node, or founded a new cluster. Whatever had followed the previous record is undone.";
+const OLD_IMAGE: &[u8] = b"A client has returned with a report that the log lacks: the venue was \
+    started on an old image of its data. Whatever had followed that image is undone.";
+
+/// The beginning of a history, whose records may have the indexes of lost ones.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, FromBytes, IntoBytes, Immutable)]
+#[repr(C)]
+pub struct Rollback {
+    /// The history's first record.
+    pub first_index: Index,
+    /// What tells the history from others: the time at which it began (µs, UTC).
+    pub name: u64,
+}
+
+impl Rollback {
+    fn at(first: Stamp) -> Self {
+        // A history's first term is a time too, and differs even if the clock is behind the log.
+        Self { first_index: first.index, name: first.term.0.max(first.time.0 / 1_000) }
+    }
+
+    /// True if this note of the audit trail tells of a rollback. Such a note is plain text.
+    #[must_use]
+    pub fn is_note(note: &[u8]) -> bool {
+        note == NEW_HISTORY || note == OLD_IMAGE
+    }
+}
+
+#[derive(Debug)]
+pub(crate) struct Rollbacks {
+    list: Vec<Rollback>,
+    /// The last AdminStart.
+    started: Stamp,
+}
+
+impl Rollbacks {
+    pub(crate) fn new() -> Self {
+        Self { list: Vec::with_capacity(ROLLBACKS_MAX), started: Stamp::default() }
+    }
+
+    /// Notes an AdminStart. Nothing is kept under rules whose snapshots have no place for it.
+    pub(crate) fn note_start(&mut self, stamp: Stamp, rules: RulesVersion) {
+        self.started = stamp;
+        if rules < RulesVersion::BOUNDED {
+            self.started = Stamp::default();
+            self.list.clear();
+        }
+    }
+
+    pub(crate) fn memory_bytes(&self) -> usize {
+        self.list.capacity() * size_of::<Rollback>()
+    }
+
+    pub(crate) fn save(&self, out: &mut impl StateSink) {
+        out.put(self.started.as_bytes());
+        out.put((self.list.len() as u64).as_bytes());
+        self.list.iter().for_each(|rollback| out.put(rollback.as_bytes()));
+    }
+
+    pub(crate) fn restore(&mut self, from: &mut impl StateSource) -> Result<(), BadState> {
+        let (bad, mut count) = (BadState::new("the list of rollbacks is invalid"), 0_u64);
+        from.take(self.started.as_mut_bytes())?;
+        from.take(count.as_mut_bytes())?;
+        (count <= ROLLBACKS_MAX as u64).then_some(()).ok_or(bad)?;
+        self.list.resize(count as usize, Rollback::new_zeroed());
+        self.list.iter_mut().try_for_each(|rollback| from.take(rollback.as_mut_bytes()))?;
+        self.list.is_sorted_by_key(|it| it.first_index).then_some(()).ok_or(bad)
+    }
+}
+
+impl<M: OrderMachine> Sessioned<M> {
+    /// The rollbacks that led to this state, oldest first.
+    #[must_use]
+    pub fn rollbacks(&self) -> &[Rollback] {
+        &self.rollbacks.list
+    }
+
+    /// Notes that `first` begins a new history. Call it before that record fires any timer.
+    pub(crate) fn note_new_history(&mut self, first: &LogRecord) {
+        let rules = match first.command.parse() {
+            Ok(Body::AdminStart(start)) => start.regime.rules,
+            _ => self.regime.rules,
+        };
+        if rules >= RulesVersion::BOUNDED {
+            let rollback = Rollback::at(first.stamp);
+            self.note_rollback(rollback, first.stamp, NEW_HISTORY);
+        }
+    }
+
+    /// Notes an old image, if nothing else explains why `ask` is refused as rolled back.
+    #[cold]
+    pub(crate) fn note_lost_report(
+        &mut self,
+        stamp: Stamp,
+        slot: SessionSlot,
+        ask: &EstablishSession,
+    ) {
+        let started = self.rollbacks.started;
+        let newest = self.rollbacks.list.last().map_or(Index(0), |it| it.first_index);
+        // A failover may drop uncommitted reports of earlier terms. A FIX session gets none such.
+        let is_no_failover = ask.last_term >= stamp.term || ask.uuid.fix_id().is_some();
+        let is_returning = self.sessions[slot.0 as usize].away_since <= started.time;
+        if newest < started.index
+            && started.index <= ask.last_index
+            && is_no_failover
+            && is_returning
+            && !ask.last_term.is_of_other_history(stamp.term)
+        {
+            self.note_rollback(Rollback::at(started), stamp, OLD_IMAGE);
+            self.feed.abandon();
+        }
+    }
+
+    fn note_rollback(&mut self, rollback: Rollback, stamp: Stamp, note: &[u8]) {
+        let list = &mut self.rollbacks.list;
+        if list.len() == ROLLBACKS_MAX {
+            list.remove(0);
+        }
+        list.push(rollback);
+        if M::HAS_VENUE {
+            self.register.add_note(stamp, note);
+        }
+    }
+}

@@ -1,0 +1,63 @@
+//! What a new history and an old image leave in the state.
+
+use crate::cluster::{Cluster, SYMBOL, limit, plan, zeroed};
+use gavel_session::Rollback;
+use gavel_session::register::AuditCause;
+use gavel_types::*;
+
+const BACKUP_US: u64 = 1_800_000_000_000_000;
+
+/// A venue with a feed and one resting order.
+fn backup(rules: RulesVersion) -> Cluster {
+    let mut venue = Cluster::new(plan(&[SYMBOL]));
+    venue.now = Nanos(BACKUP_US * 1_000);
+    venue.start(rules);
+    venue.change_session(270_115);
+    venue.enter(1, limit(1, Side::Buy, 5));
+    venue
+}
+
+fn restored(rules: RulesVersion, after_s: u64) -> Cluster {
+    let (mut venue, now_us) = (backup(rules), BACKUP_US + after_s * 1_000_000);
+    (venue.term, venue.now) = (Term(now_us), Nanos(now_us * 1_000));
+    venue.start(rules);
+    venue.restart();
+    venue
+}
+
+/// The number of rollbacks in the state, and in the audit trail.
+fn noted(venue: &Cluster) -> [usize; 2] {
+    let causes = venue.fast.register().audit(0).map(|entry| entry.cause);
+    let notes =
+        causes.filter(|it| matches!(it, AuditCause::Change(note) if Rollback::is_note(note)));
+    [venue.fast.rollbacks().len(), notes.count()]
+}
+
+#[test]
+fn a_restore_is_in_the_audit_trail_unless_the_rules_are_older() {
+    assert_eq!(noted(&restored(RulesVersion::CURRENT, 1)), [1, 1]);
+    assert_eq!(noted(&restored(RulesVersion::REGISTER, 1)), [0, 0]);
+}
+
+#[test]
+fn a_lost_report_reveals_an_old_image_once_unless_a_failover_explains_it() {
+    for (term, rollbacks) in [(1, 1), (2, 0)] {
+        let mut venue = backup(RulesVersion::CURRENT);
+        venue.term = Term(term);
+        venue.start(RulesVersion::CURRENT);
+        venue.restart();
+        let before = venue.fast.feed().session;
+        let ask = EstablishSession {
+            uuid: SessionUuid([1; 16]),
+            last_term: Term(1),
+            last_index: Index(99),
+            last_number: ReportNo(2),
+            ..zeroed()
+        };
+        for _ in 0..2 {
+            venue.apply(Command::establish(SessionSlot::NONE, SeqNo(0), &ask));
+        }
+        assert_eq!(noted(&venue), [rollbacks; 2]);
+        assert_eq!(venue.fast.feed().session != before, rollbacks == 1);
+    }
+}
