@@ -14,6 +14,7 @@ use crate::bounds::Bounds;
 use crate::cl_ord_ids::ClOrdIds;
 use crate::digest::StateDigest;
 use crate::ended::Ended;
+use crate::leap;
 use crate::levels::Levels;
 use crate::matching::Sweep;
 use crate::moves::Handover;
@@ -447,6 +448,12 @@ impl Machine for Book {
         let mut digest = StateDigest::new();
         self.for_each_live(|order| digest.order(order, session_key(order.session)));
         digest.finish()
+    }
+
+    fn begin_history(&mut self, began_us: u64) {
+        let Counters { exec, trd_match, mass } = &mut self.counters;
+        [*exec, *trd_match, *mass] = leap::counters([*exec, *trd_match, *mass], began_us);
+        self.orders.leap(leap::generations(self.orders.leapt(), self.now, began_us));
     }
 
     fn memory_bytes(&self) -> usize {

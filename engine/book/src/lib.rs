@@ -48,6 +48,7 @@ mod fast_path;
 mod fillable;
 mod firms;
 mod ladder;
+mod leap;
 mod levels;
 mod lifecycle;
 mod lookup;

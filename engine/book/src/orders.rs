@@ -8,6 +8,9 @@
 //! Not here: queues (levels.rs), ClOrdIDs (cl_ord_ids.rs), the orders of a session
 //! (session_orders.rs).
 
+mod generations;
+mod restore;
+
 use crate::carried::Carried;
 use crate::levels::LevelId;
 use crate::meter::Meter;
@@ -183,6 +186,13 @@ impl Node {
         self.level == DEFERRED
     }
 
+    /// Skips generations of a free slot. False if that retires it.
+    #[inline]
+    fn skip(&mut self, generations: u32) -> bool {
+        self.generation = self.generation.saturating_add(generations);
+        self.generation < GENERATION_END
+    }
+
     /// True if the slot is never taken again.
     pub(crate) fn is_retired(&self) -> bool {
         self.generation == GENERATION_END
@@ -222,6 +232,13 @@ pub(crate) struct Orders {
     live: u32,
     /// The number of retired slots.
     retired: u32,
+    /// The generations that every slot has skipped when new histories began.
+    leapt: u32,
+    /// By slot: the generations that it has yet to skip, because its order was live at a leap.
+    owed: Vec<u32>,
+    /// A slot that is released below this generation owes nothing and is not retired. It is 0 after
+    /// a leap, so that a venue without one pays for no second test.
+    plain_below: u32,
     pub(crate) carried: Carried,
     pub(crate) meter: Meter,
 }
@@ -247,6 +264,9 @@ impl Orders {
             extras,
             live: 0,
             retired: 0,
+            leapt: 0,
+            owed: vec![0; orders_max as usize],
+            plain_below: GENERATION_END,
             carried: Carried::new(orders_max),
             meter: Meter::default(),
         }
@@ -304,7 +324,9 @@ impl Orders {
         node.level = VACATED;
         node.generation += 1;
         self.live -= 1;
-        if node.generation < GENERATION_END {
+        if node.generation < self.plain_below
+            || node.skip(core::mem::take(&mut self.owed[slot.index()]))
+        {
             node.next = self.free;
             self.free = slot;
         } else {
@@ -414,7 +436,7 @@ impl Orders {
     /// The number of slots ever used. They form a prefix of the slab, because unused slots are
     /// taken in ascending order and only when no other is free.
     pub(crate) fn used(&self) -> u32 {
-        self.nodes.partition_point(|node| node.is_live() || node.generation > 1) as u32
+        self.nodes.partition_point(|node| node.is_live() || node.generation > self.leapt + 1) as u32
     }
 
     /// The number of allocated slots.
@@ -433,65 +455,16 @@ impl Orders {
     }
 
     pub(crate) fn memory_bytes(&self) -> usize {
-        size_of_val(&self.nodes[..]) + size_of_val(&self.extras[..]) + self.carried.memory_bytes()
+        size_of_val(&self.nodes[..])
+            + size_of_val(&self.extras[..])
+            + size_of_val(&self.owed[..])
+            + self.carried.memory_bytes()
     }
 
     /// Free slots in the order in which they will be taken.
     pub(crate) fn free_slots(&self) -> impl Iterator<Item = Slot> + '_ {
         let some = |slot: Slot| (slot != Slot::NIL).then_some(slot);
         core::iter::successors(some(self.free), move |&slot| some(self.node(slot).next))
-    }
-}
-
-/// Restoring a slab takes three steps, in this order: the generations of the used slots, the free
-/// list, the live orders. A method returns false if its input is inconsistent.
-impl Orders {
-    /// Restores a used slot's generation, and marks the slot as neither live nor free yet.
-    pub(crate) fn restore_generation(&mut self, slot: Slot, generation: u32) -> bool {
-        let node = &mut self.nodes[slot.index()];
-        node.generation = generation;
-        node.next = NOT_FREE;
-        self.retired += u32::from(generation == GENERATION_END);
-        generation > 0
-    }
-
-    /// Appends a used slot to the free list, after `freed_after` (NIL for the first slot).
-    pub(crate) fn restore_free(&mut self, freed_after: Slot, slot: Slot) -> bool {
-        let node = &mut self.nodes[slot.index()];
-        let was_freed = (2..GENERATION_END).contains(&node.generation);
-        if node.next != NOT_FREE || !was_freed {
-            return false;
-        }
-        node.next = Slot::NIL;
-        if freed_after == Slot::NIL {
-            self.free = slot;
-        } else {
-            self.nodes[freed_after.index()].next = slot;
-        }
-        true
-    }
-
-    /// Appends the never-used slots to the free list, after `freed_last`.
-    pub(crate) fn restore_unused(&mut self, freed_last: Slot, used: u32) {
-        let unused = if used as usize == self.nodes.len() { Slot::NIL } else { Slot(used) };
-        if freed_last == Slot::NIL {
-            self.free = unused;
-        } else {
-            self.nodes[freed_last.index()].next = unused;
-        }
-    }
-
-    /// Marks a slot as live. The caller then stores the order in it.
-    #[inline]
-    pub(crate) fn restore_live(&mut self, slot: Slot) -> bool {
-        let node = &mut self.nodes[slot.index()];
-        if node.generation == GENERATION_END || node.next != NOT_FREE {
-            return false;
-        }
-        node.level = LevelId::NIL;
-        node.next = Slot::NIL;
-        self.live += 1;
-        true
     }
 }
 
@@ -545,6 +518,18 @@ pub(crate) mod tests {
         orders.release(slot);
         assert!(orders.is_full());
         assert_eq!(orders.live(), 0);
+    }
+
+    #[test]
+    fn a_leap_spares_live_handles_and_retires_slots_near_their_end() {
+        let mut orders = Orders::new(3);
+        let live = orders.take(&VACANT);
+        orders.age(Slot(1), GENERATION_END - 5);
+        orders.leap(10);
+        assert_eq!((orders.used(), orders.retired()), (2, 1));
+        assert_eq!(orders.release(live), handle(1, live));
+        let next: Vec<_> = orders.free_slots().map(|slot| orders.id(slot)).collect();
+        assert_eq!(next, [handle(12, live), handle(11, Slot(2))]);
     }
 
     #[test]

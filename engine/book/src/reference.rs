@@ -40,6 +40,7 @@ mod verify;
 
 use crate::Holder;
 use crate::digest::{LiveOrder, StateDigest};
+use crate::leap;
 use crate::recent::Sender;
 use alloc::collections::{BTreeMap, VecDeque};
 use alloc::vec::Vec;
@@ -71,6 +72,10 @@ pub struct ReferenceBook {
     free_slots: Vec<u32>,
     /// Next generation of each slot.
     generations: Vec<u32>,
+    /// The generations that every slot has skipped when new histories began.
+    leapt: u32,
+    /// The generations that a slot skips when its order ends.
+    owed: BTreeMap<u32, u32>,
     /// Risk state of the sessions that a SetRisk or Kill has targeted.
     sessions: BTreeMap<SessionSlot, Party>,
     /// Risk state of the accounts that a SetRisk or Kill has targeted.
@@ -125,6 +130,8 @@ impl ReferenceBook {
             live: Vec::new(),
             free_slots: (0..plan.orders_max).rev().collect(),
             generations: alloc::vec![1; plan.orders_max as usize],
+            leapt: 0,
+            owed: BTreeMap::new(),
             sessions: BTreeMap::new(),
             accounts: BTreeMap::new(),
             firms: BTreeMap::new(),
@@ -263,7 +270,7 @@ impl ReferenceBook {
         self.free_slots.retain(|&slot| slot < after);
         let fresh: Vec<u32> = (before..after).rev().collect();
         self.free_slots.splice(0..0, fresh);
-        self.generations.resize(after as usize, 1);
+        self.generations.resize(after as usize, self.leapt + 1);
         self.plan.orders_max = after;
         self.plan.levels_max = limits.levels_max;
         self.plan.sessions_max = limits.sessions_max;
@@ -332,6 +339,21 @@ impl Machine for ReferenceBook {
         let mut digest = StateDigest::new();
         self.for_each_live(|order| digest.order(order, session_key(order.session)));
         digest.finish()
+    }
+
+    fn begin_history(&mut self, began_us: u64) {
+        [self.execs, self.matches, self.mass_reports] =
+            leap::counters([self.execs, self.matches, self.mass_reports], began_us);
+        let skipped = leap::generations(self.leapt, self.now, began_us);
+        self.leapt += skipped;
+        for order in &self.live {
+            *self.owed.entry(order.id.0 as u32).or_default() += skipped;
+        }
+        self.free_slots.retain(|&slot| {
+            let generation = &mut self.generations[slot as usize];
+            *generation = generation.saturating_add(skipped);
+            *generation < u32::MAX
+        });
     }
 
     fn memory_bytes(&self) -> usize {

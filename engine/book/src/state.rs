@@ -307,6 +307,7 @@ enum Section {
     Listed = 24,
     Disowned = 25,
     PositionsSince = 26,
+    Owed = 27,
 }
 
 impl SectionHead {

@@ -167,6 +167,12 @@ pub trait Machine {
         0
     }
 
+    /// Called before the first record of a history that began at `began_us` (UTC), as after a
+    /// restore. The machine skips the ids that a lost history may have given out until then.
+    fn begin_history(&mut self, began_us: u64) {
+        let _ = began_us;
+    }
+
     /// The machine's memory in bytes, all of it allocated at construction.
     fn memory_bytes(&self) -> usize;
 }

@@ -104,6 +104,7 @@ impl<M: OrderMachine> Sessioned<M> {
         };
         if rules >= RulesVersion::BOUNDED {
             let rollback = Rollback::at(first.stamp);
+            self.machine.begin_history(rollback.name);
             self.note_rollback(rollback, first.stamp, NEW_HISTORY);
         }
     }

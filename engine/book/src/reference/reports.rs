@@ -101,8 +101,9 @@ impl ReferenceBook {
     /// Frees an order's slot for reuse under the next generation, unless generations are exhausted.
     pub(super) fn free(&mut self, id: OrderId) {
         let slot = id.0 as u32;
-        self.generations[slot as usize] += 1;
-        if self.generations[slot as usize] < u32::MAX {
+        let generation = &mut self.generations[slot as usize];
+        *generation = generation.saturating_add(1 + self.owed.remove(&slot).unwrap_or(0));
+        if *generation < u32::MAX {
             self.free_slots.push(slot);
         }
     }

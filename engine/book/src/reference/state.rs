@@ -77,6 +77,10 @@ impl ReferenceBook {
             work::deferral_words(order.deferral).into_iter().for_each(&mut put);
         }
         self.share_words().into_iter().for_each(&mut put);
+        put(self.leapt.into());
+        for order in &self.live {
+            put(self.owed.get(&(order.id.0 as u32)).copied().unwrap_or(0).into());
+        }
     }
 
     fn firm_words(&self) -> Vec<u64> {

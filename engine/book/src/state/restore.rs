@@ -54,6 +54,7 @@ pub(crate) fn restore(book: &mut Book, from: &mut impl StateSource) -> Result<()
     } else {
         take_symbols_1(book, &head, from)?;
     }
+    book.orders.leap(work.map_or(0, |work| work.leapt));
     take_generations(book, &head, from)?;
     take_freed(book, &head, from)?;
     orders::take(book, (&head, &head2), work.map_or(0, |work| work.deferred), from)?;

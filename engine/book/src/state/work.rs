@@ -8,6 +8,7 @@
 //! SectionHead listed        the symbols with work left, in the order in which Ticks resume it
 //! SectionHead disowned      each account that a firm lost during its mass cancel, and that firm
 //! SectionHead since         for each position, the last TrdMatchID before it was counted
+//! SectionHead owed          after a leap of ids: the generations that each used slot must skip
 //! ```
 //!
 //! Invariants: every order, symbol and session that a restored row names exists.
@@ -15,6 +16,7 @@
 use super::{Head, Section, check, put_rows, take_rows};
 use crate::backlog::{Backlog, CHANGES_MAX, Deferral};
 use crate::book::Book;
+use crate::leap::LEAPT_MAX;
 use crate::mass::{MassCancel, Walk};
 use crate::orders::{Slot, flag};
 use crate::phases::Stage;
@@ -39,7 +41,8 @@ pub(super) struct WorkHead {
     pub(super) deferred: u32,
     listed: u32,
     disowned: u32,
-    reserved: u32,
+    /// The generations that every order slot has skipped.
+    pub(super) leapt: u32,
 }
 
 #[derive(Clone, Copy, Debug, TryFromBytes, IntoBytes, Immutable)]
@@ -58,7 +61,8 @@ impl WorkHead {
     pub(super) fn of(book: &Book) -> Option<Self> {
         let work = &book.work;
         let has_since = book.risk.positions.list().iter().any(|it| it.since != 0);
-        (work.serial != 0 || work.is_pending() || has_since).then(|| Self {
+        let leapt = book.orders.leapt();
+        (work.serial != 0 || work.is_pending() || has_since || leapt > 0).then(|| Self {
             serial: work.serial,
             served: work.served,
             cancels: work.cancels.len() as u32,
@@ -66,7 +70,7 @@ impl WorkHead {
             deferred: deferred(book).count() as u32,
             listed: work.listed.len() as u32,
             disowned: work.disowned.len() as u32,
-            reserved: 0,
+            leapt,
         })
     }
 
@@ -80,6 +84,10 @@ impl WorkHead {
         put_rows(out, Section::Disowned, self.disowned, disowned);
         let since = book.risk.positions.list().iter().map(|position| position.since);
         put_rows(out, Section::PositionsSince, since.len() as u32, since);
+        if self.leapt > 0 {
+            let owed = book.orders.owed();
+            put_rows(out, Section::Owed, owed.len() as u32, owed.iter().copied());
+        }
     }
 
     pub(super) fn take(head: &Head, from: &mut impl StateSource) -> Result<Self, BadState> {
@@ -89,7 +97,7 @@ impl WorkHead {
             && work.serial <= SERIAL_MAX
             && work.cancels as usize <= MASS_CANCELS_MAX
             && work.deferred <= head.live
-            && work.reserved == 0;
+            && work.leapt <= LEAPT_MAX;
         check(fits, "a counter is out of range").map(|()| work)
     }
 
@@ -141,7 +149,8 @@ impl WorkHead {
                 Ok(())
             })
         })?;
-        self.take_parties(book, from)
+        self.take_parties(book, from)?;
+        if self.leapt > 0 { take_owed(book, from) } else { Ok(()) }
     }
 
     fn take_parties(&self, book: &mut Book, from: &mut impl StateSource) -> Result<(), BadState> {
@@ -160,6 +169,16 @@ impl WorkHead {
             Ok(())
         })
     }
+}
+
+fn take_owed(book: &mut Book, from: &mut impl StateSource) -> Result<(), BadState> {
+    let used = book.orders.used();
+    let mut slots = (0..used).map(Slot);
+    take_rows(from, Section::Owed, used, |rows: &[u32]| {
+        let mut pairs = rows.iter().zip(slots.by_ref());
+        let fit = pairs.all(|(&row, slot)| book.orders.restore_owed(slot, row));
+        check(fit, "a counter is out of range")
+    })
 }
 
 fn deferred(book: &Book) -> impl Iterator<Item = Slot> + '_ {

@@ -61,3 +61,27 @@ fn a_lost_report_reveals_an_old_image_once_unless_a_failover_explains_it() {
         assert_eq!(venue.fast.feed().session != before, rollbacks == 1);
     }
 }
+
+#[test]
+fn no_id_of_a_lost_history_is_given_out_again() {
+    let (rules, mut seen) = (RulesVersion::CURRENT, std::collections::BTreeSet::new());
+    for mut venue in [backup(rules), restored(rules, 60), restored(rules, 61)] {
+        venue.reports.clear();
+        for name in 2..6 {
+            venue.enter(2, limit(name, Side::Sell, 5));
+            venue.enter(3, limit(name, Side::Buy, 5));
+            venue.restart();
+        }
+        for (client, report) in &venue.reports {
+            let ids = match report.parse().unwrap() {
+                ReportBody::New(new) => vec![("order", new.order.order_id.0)],
+                ReportBody::Trade(fill) if *client == 2 => {
+                    vec![("trade", fill.trd_match_id.0), ("execution", fill.exec_id.0)]
+                }
+                _ => Vec::new(),
+            };
+            ids.into_iter().for_each(|id| assert!(seen.insert(id), "{id:?} is used again"));
+        }
+    }
+    assert_eq!(seen.len(), 3 * 4 * 4);
+}

@@ -10,6 +10,7 @@ use super::super::symbols::{Bands, Symbol, Terms};
 use super::super::{ReferenceBook, kinds};
 use crate::Holder;
 use crate::ended::ENDED_MAX;
+use crate::leap::LEAPT_MAX;
 use crate::moves::Custody;
 use crate::recent::Sender;
 use alloc::vec::Vec;
@@ -51,6 +52,7 @@ impl ReferenceBook {
             self.live.push(order);
         }
         self.take_shares(from)?;
+        self.take_leaps(from)?;
         self.check_slots()?;
         self.check_prices()
     }
@@ -76,6 +78,15 @@ impl ReferenceBook {
             self.work.disowned.insert(lost);
         }
         Ok(())
+    }
+
+    fn take_leaps(&mut self, from: &mut impl StateSource) -> Result<(), BadState> {
+        self.leapt = small(from)?;
+        for order in &self.live {
+            self.owed.insert(order.id.0 as u32, small(from)?);
+        }
+        let fits = self.leapt <= LEAPT_MAX && self.owed.values().all(|owed| *owed <= self.leapt);
+        check(fits, "a counter is out of range")
     }
 
     fn take_slots(&mut self, from: &mut impl StateSource) -> Result<(), BadState> {

@@ -1,0 +1,40 @@
+//! How far ids leap when a new history begins, so that those of a lost history are not used again.
+//!
+//! Nobody knows how far a lost history has counted, and one backup may be restored twice. So
+//! counters leap to a value that grows with the time, faster than a venue counts. The generation in
+//! an OrderID has too few bits for that, and leaps by the square root of the lost time.
+//!
+//! Invariants: no counter falls, and there are two ExecIDs for each TrdMatchID.
+//! Limits: [`TRADES_PER_US`], [`EXECS_PER_US`], [`GENERATIONS_MIN`], [`LEAPT_MAX`].
+
+use gavel_types::Nanos;
+
+/// 2023-01-01 (µs, UTC). Counted from there, a TrdMatchID fits a spreadsheet's 15 digits to 2038.
+const EPOCH_US: u64 = 1_672_531_200_000_000;
+/// A later time counts as this one, so that a wrong clock leaves the counters in their range.
+const AGE_US_MAX: u64 = 1 << 54;
+/// The average rates that a lost history must not have exceeded.
+const TRADES_PER_US: u64 = 2;
+const EXECS_PER_US: u64 = 16;
+/// The leap of a slot's generation if no time was lost.
+const GENERATIONS_MIN: u64 = 1 << 24;
+/// The factor of the root of the lost microseconds: an hour adds 7.7 million, a day 38 million.
+const GENERATIONS_PER_ROOT: u64 = 128;
+/// Most generations that all leaps together skip. One leap takes at most a quarter of the rest.
+pub(crate) const LEAPT_MAX: u32 = 3 << 30;
+
+/// The last ExecID, TrdMatchID and mass action report id of a history that begins at `began_us`.
+pub(crate) fn counters([exec, trade, mass]: [u64; 3], began_us: u64) -> [u64; 3] {
+    let age_us = began_us.saturating_sub(EPOCH_US).min(AGE_US_MAX);
+    let skipped = (age_us * TRADES_PER_US).saturating_sub(trade);
+    let floor = age_us * EXECS_PER_US;
+    [floor.max(exec + 2 * skipped), trade + skipped, floor.max(mass)]
+}
+
+/// How many generations each slot skips. `leapt` is the sum of the earlier leaps, and `last` the
+/// time of the last record that stands.
+pub(crate) fn generations(leapt: u32, last: Nanos, began_us: u64) -> u32 {
+    let lost_us = began_us.saturating_sub(last.0 / 1_000);
+    let wanted = GENERATIONS_MIN + GENERATIONS_PER_ROOT * lost_us.isqrt();
+    wanted.min(u64::from((LEAPT_MAX - leapt) / 4)) as u32
+}
