@@ -290,3 +290,18 @@ fn a_range_read_in_slices_is_of_one_revision_while_writes_go_on() {
         }
     }
 }
+
+#[test]
+fn a_revision_of_a_lost_history_is_refused_and_not_used_again() {
+    let mut rig = Rig::default();
+    rig.call(put("kept", "1")).unwrap();
+    let lost = rig.machine.usage().revision + 1;
+    rig.machine.begin_history(1_800_000_000_000_000);
+    assert!(rig.machine.store.unwatchable() > lost);
+    rig.restart();
+    rig.call(put("new", "2")).unwrap();
+    let read = Call::Range(RangeRequest { revision: lost, ..RangeRequest::key("kept") });
+    assert!(matches!(rig.call(read), Err(Error::Compacted)));
+    rig.restart();
+    assert_eq!(rig.value("kept"), Some(Bytes::new("1")));
+}

@@ -275,6 +275,10 @@ impl Machine for Directory {
         1
     }
 
+    fn begin_history(&mut self, began_us: u64) {
+        self.store.begin_history(began_us);
+    }
+
     fn memory_bytes(&self) -> usize {
         size_of::<Self>() + self.usage().live_bytes + self.usage().history_bytes
     }

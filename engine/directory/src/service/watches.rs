@@ -226,7 +226,7 @@ impl Watches {
         }
         // Each affected group with its first and last revision, keyed by its first watcher.
         let mut touched = BTreeMap::new();
-        if from <= store.versions.trimmed {
+        if from <= store.unwatchable() {
             let all = self.index.by_key.values().chain(self.index.by_prefix.values());
             touched.extend(all.map(|group| (group.first(), (group, from, store.revision))));
         }
@@ -254,7 +254,7 @@ impl Watches {
             let Some(watcher) = stream.watchers.get_mut(&id).filter(|it| it.is_behind()) else {
                 continue;
             };
-            if watcher.next <= store.versions.trimmed {
+            if watcher.next <= store.unwatchable() {
                 self.index.remove((channel, id), &watcher.request);
                 stream.watchers.remove(&id);
                 push(out, channel, compacted(id, store));

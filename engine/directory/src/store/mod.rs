@@ -57,6 +57,8 @@ pub(crate) struct Store {
     pub(crate) quota: Quota,
     leases: Leases,
     trim_at_ms: u64,
+    /// Not replicated: the last revision that this process has skipped for a new history.
+    skipped: i64,
     /// Not replicated: the free bytes when a write was last refused. Reset once more are free.
     refused_at_free_bytes: u64,
     #[cfg(feature = "sim")]
@@ -234,6 +236,18 @@ impl Store {
         self.compacted = revision;
         self.trim_at_ms = self.clock_ms + TRIM_DELAY_MS;
         Ok(Done { header: self.header() })
+    }
+
+    /// Skips and compacts every revision that a lost history may have reached. A directory makes
+    /// less than one a microsecond.
+    pub(crate) fn begin_history(&mut self, began_us: u64) {
+        self.skipped = self.revision.max(began_us as i64);
+        (self.revision, self.compacted) = (self.skipped + 1, self.skipped + 1);
+    }
+
+    /// The last revision from which a running watcher cannot go on.
+    pub(crate) fn unwatchable(&self) -> i64 {
+        self.versions.trimmed.max(self.skipped)
     }
 
     /// When the oldest changes are to be dropped.
