@@ -5,6 +5,7 @@
 //!
 //! Limits: memory holds the venue's state, the busted trades and the sums, but no other trades.
 
+use super::cursors::NamedCursor;
 use super::request::select;
 use super::selection::Selection;
 use super::totals::{Page, Position, Summary};
@@ -15,7 +16,7 @@ use gavel_api::model::{Export, TradeQuery};
 use gavel_book::Book;
 use gavel_contract::{Discard, OrderMachine, Plan, StepResult};
 use gavel_pipeline::trades::{Collector, Cursor, SymbolNames, Trade};
-use gavel_session::Sessioned;
+use gavel_session::{Rollback, Sessioned};
 use gavel_types::{Index, LogRecord, Nanos, Stamp, TradingDay, TrdMatchId};
 use std::collections::BTreeMap;
 use std::fs::File;
@@ -34,6 +35,7 @@ pub struct ArchivedTrades {
     busts: BTreeMap<TrdMatchId, Option<Trade>>,
     selection: Selection,
     query: TradeQuery,
+    rollbacks: Vec<Rollback>,
     /// The records that may hold wanted trades, and that the archive lacks.
     pub missing: Vec<String>,
     /// The archive's last record, if later ones may hold wanted trades.
@@ -100,7 +102,7 @@ impl ArchivedTrades {
             day.is_some() || text == "all",
             "an archive has no day {text:?}: write YYYY-MM-DD or all"
         );
-        let cursor = query.after.as_ref().and_then(|text| text.parse::<Cursor>().ok());
+        let cursor = query.after.as_deref().and_then(NamedCursor::parse).map(|it| it.at);
         // A trading day begins less than two days before its date does in UTC.
         let eve =
             |day: TradingDay| (u64::from(day.0.saturating_sub(2)) * 24 * HOUR_NS).saturating_sub(1);
@@ -126,13 +128,14 @@ impl ArchivedTrades {
             symbols.all(|it| collector.day(&end.machine, it, end.last.time) > day)
         });
         let ends_at = (!is_over).then_some(end.last);
-        Ok(Self { spool: BufReader::new(spool), count, busts, selection, query, missing, ends_at })
+        let (spool, rollbacks) = (BufReader::new(spool), end.machine.rollbacks().to_vec());
+        Ok(Self { spool, count, busts, selection, query, rollbacks, missing, ends_at })
     }
 
     /// The position up to which trades were read.
     #[must_use]
-    pub fn cursor(&self) -> Cursor {
-        Cursor::end_of(self.selection.until)
+    pub fn cursor(&self) -> String {
+        NamedCursor::new(Cursor::end_of(self.selection.until), &self.rollbacks).to_string()
     }
 
     /// Formats the trades, positions or summary, and calls `take` with pieces of whole lines.
@@ -146,8 +149,9 @@ impl ArchivedTrades {
         match export {
             Export::Trades => {
                 let mut rows = Rows::new(format, TRADE_COLUMNS);
+                let rollbacks = std::mem::take(&mut self.rollbacks);
                 self.scan(|trade, is_busted| {
-                    rows.trade(trade, is_busted);
+                    rows.trade(trade, is_busted, &rollbacks);
                     if rows.text.len() >= TEXT_BYTES {
                         take(&std::mem::take(&mut rows.text));
                     }

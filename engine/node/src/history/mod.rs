@@ -7,6 +7,7 @@
 //! Not here: the store (gavel-pipeline); reading the files of a log or an archive (`disk`).
 
 mod archived_trades;
+pub(crate) mod cursors;
 pub mod order_events;
 pub(crate) mod request;
 mod rows;

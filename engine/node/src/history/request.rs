@@ -2,13 +2,14 @@
 //!
 //! Limits: a message lists at most [`GAPS_NAMED_MAX`] ranges of missing trades.
 
+use super::cursors::NamedCursor;
 use super::parse_date;
 use super::selection::{Days, Missing, Selection};
 use gavel_api::Problem;
 use gavel_api::model::TradeQuery;
 use gavel_book::Book;
 use gavel_contract::OrderMachine;
-use gavel_pipeline::trades::{Collector, Cursor, SymbolNames};
+use gavel_pipeline::trades::{Collector, SymbolNames};
 use gavel_session::Sessioned;
 use gavel_types::{FirmId, Index, Nanos, SymbolId, Table};
 use gavel_venue::InForce;
@@ -82,10 +83,12 @@ pub(crate) fn select(
     query: &TradeQuery,
     now: Nanos,
 ) -> Result<Selection, Problem> {
-    let after = query.after.as_ref().map_or(Ok(Cursor::START), |text| {
+    let text = query.after.as_deref().unwrap_or("0");
+    let cursor = NamedCursor::parse(text).ok_or_else(|| {
         let cure = "Take it from the column `cursor`; 0 is the beginning";
-        text.parse().map_err(|_| Problem::invalid(format!("{text:?} is no cursor. {cure}.")))
+        Problem::invalid(format!("{text:?} is no cursor. {cure}."))
     })?;
+    let after = cursor.at;
     let (applied, until) = (machine.applied(), query.until.map_or(machine.applied(), Index));
     if let beyond = after.index.max(until)
         && beyond > applied
@@ -96,6 +99,7 @@ pub(crate) fn select(
         );
         return Err(Problem::conflict("cursor_ahead", detail));
     }
+    cursor.check(machine.rollbacks())?;
     let symbol = query.symbol.as_ref().map(|name| find_symbol(machine, names, name)).transpose()?;
     let firm = query.firm.as_ref().map(|name| find_firm(machine, name)).transpose()?;
     let has_calendars = machine.register().ids(Table::Calendar).next().is_some();

@@ -4,8 +4,10 @@
 //! terminal. Every JSON value is a string or null, so JavaScript rounds nothing.
 
 use super::Amount;
+use super::cursors::NamedCursor;
 use gavel_api::model::RowFormat;
 use gavel_pipeline::trades::Trade;
+use gavel_session::Rollback;
 use gavel_text::{parse_utc, printable, utc};
 use gavel_types::{Account, Side, TradingDay};
 use std::borrow::Cow;
@@ -100,8 +102,8 @@ impl Rows {
         text.push_str(if is_json { "}\n" } else { "\n" });
     }
 
-    /// Adds a trade, under [`TRADE_COLUMNS`].
-    pub fn trade(&mut self, trade: &Trade, is_busted: bool) {
+    /// Adds a trade, under [`TRADE_COLUMNS`]. `rollbacks` give its cursor a history.
+    pub fn trade(&mut self, trade: &Trade, is_busted: bool, rollbacks: &[Rollback]) {
         use Cell::{Empty, Name, Plain};
         let [buyer, seller] = &trade.sides;
         self.row(&[
@@ -128,7 +130,7 @@ impl Rows {
             Plain(&buyer.cl_ord_id),
             Plain(&seller.session),
             Plain(&seller.cl_ord_id),
-            Plain(&trade.cursor()),
+            Plain(&NamedCursor::new(trade.cursor(), rollbacks)),
         ]);
     }
 }

@@ -19,7 +19,7 @@ pub(crate) fn run(
     let (history, is_partial) = (History::Archive(StoredArchive::open(folder)?), query.is_partial);
     let spool = tempfile::tempfile().context("cannot make a temporary file: set TMPDIR")?;
     let trades = progress::during("replaying", || ArchivedTrades::collect(&history, query, spool))?;
-    let (missing, cursor) = (trades.missing.clone(), trades.cursor().to_string());
+    let (missing, cursor) = (trades.missing.clone(), trades.cursor());
     if !missing.is_empty() {
         let lacks = format!("the archive lacks {}", missing.join(", "));
         ensure!(is_partial, "{lacks}. Read another member's, or accept that with --partial");

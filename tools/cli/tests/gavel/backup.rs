@@ -175,3 +175,26 @@ fn damage_is_refused_and_leaves_nothing_behind() {
         assert!(String::from_utf8_lossy(&ended.stderr).contains(part), "{ended:?}");
     }
 }
+
+#[test]
+fn a_cursor_that_a_restore_has_undone_is_refused_however_far_the_log_has_grown() {
+    let venue = Venue::new();
+    let mut node = venue.node("data");
+    let after =
+        |cursor: &str| venue.attempt(&format!("venue trades --after {cursor} --admin data")).1;
+    let newest = || after("0")["cursor"].as_str().unwrap().to_owned();
+    trade(node.addr(), "sell 9 @ 5 gtc\nbuy 1 @ 5");
+    let kept = newest();
+    venue.json(0, "backup data backup");
+    trade(node.addr(), "buy 2 @ 5");
+    let lost = newest();
+    node.kill().unwrap();
+    fs::remove_dir_all(node.data()).unwrap();
+    venue.json(0, "restore backup data");
+    node.restart().and_then(|()| node.wait_ready()).unwrap();
+    trade(node.addr(), &format!("{}buy 3 @ 5", "orders\n".repeat(30)));
+    assert_eq!(after(&lost)["code"], "cursor_rolled_back");
+    let new = after(&kept)["trades"][0].clone();
+    assert!(new["qty"] == "3" && new["trade_id"] != "2", "{new}");
+    assert_eq!(after(new["cursor"].as_str().unwrap())["trades"], serde_json::json!([]));
+}

@@ -8,6 +8,7 @@
 //! Limits: [`PAGE_CHUNKS_MAX`]; but each page of positions or summaries reads all selected trades.
 
 use crate::admin::service::Service;
+use crate::history::cursors::NamedCursor;
 use crate::history::request::{lacks, named, select};
 use crate::history::selection::{Days, Missing, Scanned, Selection, Store};
 use crate::history::totals::{Page, Position, Summary};
@@ -18,6 +19,7 @@ use gavel_contract::Clock;
 use gavel_io::codec::Zstd;
 use gavel_io::files::DataFiles;
 use gavel_pipeline::trades::{Cursor, StoredTrades, Trade};
+use gavel_session::Rollback;
 use gavel_types::Nanos;
 use std::ops::ControlFlow::{Break, Continue};
 use std::sync::Arc;
@@ -47,12 +49,13 @@ impl Service {
         self.registrar.catch_up(query.consistency)?;
         let at = query.at_ns.map_or_else(|| self.clock.now().utc, Nanos);
         let (asked, names) = (query.clone(), Arc::clone(&self.symbol_names));
-        let (selection, stored) = self.registrar.ask_with_trades(move |machine, stored| {
-            (select(machine, &names, &asked, at), stored.cloned())
-        })?;
+        let (selection, stored, rollbacks) =
+            self.registrar.ask_with_trades(move |machine, stored| {
+                (select(machine, &names, &asked, at), stored.cloned(), machine.rollbacks().to_vec())
+            })?;
         let (selection, mut store) = (selection?, self.trade_store(stored)?);
         let (text, scanned, from) = match export {
-            Export::Trades => trades(&selection, &mut store, query),
+            Export::Trades => trades(&selection, &mut store, query, &rollbacks),
             Export::Positions | Export::Summary => sums(export, &selection, &mut store, query)?,
         };
         // A request for all kept trades is not incomplete merely because the oldest were dropped.
@@ -63,9 +66,10 @@ impl Service {
             let cure = "Ask another node, or accept that with partial=true (--partial).";
             return Err(lacks(&scanned.missing, cure));
         }
+        let cursor = NamedCursor::new(scanned.cursor, &rollbacks).to_string();
         let next = (!scanned.is_finished || from.is_some()).then(|| TradeQuery {
             day: query.day.clone().or_else(|| query.after.is_none().then(|| "current".into())),
-            after: if from.is_some() { None } else { Some(scanned.cursor.to_string()) },
+            after: if from.is_some() { None } else { Some(cursor.clone()) },
             from,
             until: Some(selection.until.0),
             at_ns: Some(at.0),
@@ -73,7 +77,7 @@ impl Service {
             ..query.clone()
         });
         let missing = (!scanned.missing.is_empty()).then(|| named(&scanned.missing));
-        Ok(ExportPage { text, cursor: scanned.cursor.to_string(), next, missing })
+        Ok(ExportPage { text, cursor, next, missing })
     }
 }
 
@@ -81,10 +85,15 @@ impl Service {
 /// (only for positions and summaries).
 type Answer = (String, Scanned, Option<u128>);
 
-fn trades(selection: &Selection, store: &mut Store, query: &TradeQuery) -> Answer {
+fn trades(
+    selection: &Selection,
+    store: &mut Store,
+    query: &TradeQuery,
+    rollbacks: &[Rollback],
+) -> Answer {
     let (mut rows, mut room) = (Rows::new(query.format, TRADE_COLUMNS), query.limit);
     let scanned = selection.scan(store, PAGE_CHUNKS_MAX, |trade, is_busted| {
-        rows.trade(trade, is_busted);
+        rows.trade(trade, is_busted, rollbacks);
         room -= 1;
         if room == 0 { Break(()) } else { Continue(()) }
     });

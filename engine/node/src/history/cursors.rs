@@ -1,0 +1,78 @@
+//! The text of an export's cursors, which names their history.
+//!
+//! A cursor is `INDEX_NTH` up to the venue's first rollback, and `INDEX_NTH_HISTORY` after it. So a
+//! cursor stays valid exactly if no rollback has undone its record.
+
+use gavel_api::Problem;
+use gavel_pipeline::trades::Cursor;
+use gavel_session::Rollback;
+use gavel_types::Index;
+use std::fmt;
+
+/// A position among the trades of one history.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) struct NamedCursor {
+    pub(crate) at: Cursor,
+    history: Option<u64>,
+}
+
+impl NamedCursor {
+    pub(crate) fn new(at: Cursor, rollbacks: &[Rollback]) -> Self {
+        let last = rollbacks.iter().rfind(|it| it.first_index <= at.index);
+        Self { at, history: last.map(|it| it.name) }
+    }
+
+    pub(crate) fn parse(text: &str) -> Option<Self> {
+        Some(match text.rsplit_once('_').filter(|(at, _)| at.contains('_')) {
+            Some((at, name)) => Self { at: at.parse().ok()?, history: Some(name.parse().ok()?) },
+            None => Self { at: text.parse().ok()?, history: None },
+        })
+    }
+
+    /// Refuses a cursor whose record these rollbacks have undone.
+    pub(crate) fn check(self, rollbacks: &[Rollback]) -> Result<(), Problem> {
+        if self == Self::new(self.at, rollbacks) {
+            return Ok(());
+        }
+        let next = self.history.map_or(Some(0), |name| {
+            rollbacks.iter().position(|it| it.name == name).map(|nth| nth + 1)
+        });
+        let cure = match next.and_then(|nth| rollbacks.get(nth)) {
+            Some(undoing) => {
+                let stands = Cursor::end_of(Index(undoing.first_index.0 - 1));
+                let stands = Self::new(stands, rollbacks);
+                format!("Discard the rows after the cursor {stands}, and go on from there.")
+            }
+            None => "Discard the rows since the backup, and export those days again.".into(),
+        };
+        let detail = format!("The cursor {self} is of a history that was rolled back. {cure}");
+        Err(Problem::conflict("cursor_rolled_back", detail))
+    }
+}
+
+impl fmt::Display for NamedCursor {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{}", self.at)?;
+        self.history.iter().try_for_each(|name| write!(f, "_{name}"))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_cursor_is_refused_exactly_if_its_record_was_undone() {
+        let rollbacks =
+            [(10, 7), (20, 9)].map(|(at, name)| Rollback { first_index: Index(at), name });
+        for text in ["9_end", "10_0_7", "19_end_7", "25_3_9"] {
+            let cursor = NamedCursor::parse(text).unwrap();
+            assert!(cursor.check(&rollbacks).is_ok() && cursor.to_string() == text, "{text}");
+        }
+        for (text, cure) in [("10_0", " 9_end,"), ("20_0_7", " 19_end_7,"), ("15_0_8", "again")] {
+            let refusal = NamedCursor::parse(text).unwrap().check(&rollbacks).unwrap_err();
+            assert!(refusal.detail.contains(cure), "{refusal}");
+        }
+        assert_eq!(["2", "1_2_", "1_2_3_4"].map(NamedCursor::parse), [None; 3]);
+    }
+}
