@@ -73,11 +73,11 @@ impl Selection {
             Days::All => true,
             Days::On(day) => row.day == *day,
             // Trades of a later day are wanted too, because this node's clock may be behind the
-            // primary's. An instrument that has left the register is given the current day of the
-            // instrument with the lowest id.
+            // primary's. An instrument that has left the register is given the earliest current
+            // day, so that none of its trades is left out where calendars differ.
             Days::Current(days) => days
                 .get(&row.symbol)
-                .or_else(|| days.values().next())
+                .or_else(|| days.values().min())
                 .is_some_and(|day| row.day >= *day),
         };
         is_of_day
@@ -142,5 +142,29 @@ impl fmt::Display for Missing {
         }
         write!(f, " (cursors {from} to {to}, days up to {})", date(days[1]))?;
         self.damage.iter().try_for_each(|why| write!(f, ": {why}"))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use zerocopy::TryFromBytes;
+
+    #[test]
+    fn a_former_instrument_keeps_its_trades_while_any_calendar_is_on_their_day() {
+        let days = [(SymbolId(1), TradingDay(8)), (SymbolId(2), TradingDay(7))];
+        let selection = Selection {
+            days: Days::Current(days.into()),
+            symbol: None,
+            firm: None,
+            after: Cursor::START,
+            until: Index(1),
+            has_bust_rows: false,
+            has_calendars: true,
+        };
+        let blank = Trade::try_read_from_bytes(&[0; size_of::<Trade>()]).ok().unwrap();
+        let of =
+            |day| Trade { index: Index(1), symbol: SymbolId(3), day: TradingDay(day), ..blank };
+        assert_eq!([6, 7].map(|day| selection.wants(&of(day))), [false, true]);
     }
 }
