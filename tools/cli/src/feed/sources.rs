@@ -16,11 +16,12 @@ use std::io::{BufRead, BufReader, Read};
 use std::path::Path;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::time::{Duration, Instant};
+use std::time::{Duration, Instant, UNIX_EPOCH};
 
 /// The longest wait to join the live feed. Once it is joined, no silence causes a timeout.
 const JOIN_WITHIN: Duration = Duration::from_secs(10);
 const POLL: Duration = Duration::from_millis(100);
+const DAY: Duration = Duration::from_secs(86_400);
 
 /// Reads the live feed until a signal comes, `--count` is reached or, with `--from-start`, the
 /// session ends.
@@ -71,10 +72,19 @@ pub(super) fn history(folder: &Path, args: &ReadArgs, output: &mut Output<'_>) -
     let (span, day) = args.period.of_sessions()?;
     let mut player = Replay { output, channel: args.channel, day, session: None, is_past: false };
     let played = History::open(folder, None)?.replay(span, &mut player)?;
-    let is_any = player.session.is_some();
+    let (is_any, last) = (player.session.is_some(), played.end.machine.feed());
+    if day.is_some() && player.wants(last.session) && !played.is_over {
+        let (index, time) = (played.end.last.index, gavel_venue::instant(played.end.last.time));
+        let ends = format!("the folder ends with record {index} ({time}), within the session");
+        // While the session's day lasts, no folder has its end.
+        match UNIX_EPOCH.elapsed()? >= Duration::from_nanos(last.midnight.0) + DAY {
+            true => output.flaws.push(ends),
+            false => eprintln!("gavel: {ends}"),
+        }
+    }
     output.flush()?;
     // With `--day`, the span includes parts of the days before and after, which the folder need not
-    // hold. So only gaps count as missing.
+    // hold. So beside the ends of a session, only gaps count as missing.
     let gaps = played.gaps.iter().map(|gap| format!("records {} to {}", gap.first, gap.last));
     let missing = if day.is_some() { gaps.collect() } else { args.period.lacks(&played) };
     output.flaws.extend(missing.iter().map(|what| format!("the folder lacks the {what}")));
@@ -117,7 +127,10 @@ impl Player for Replay<'_, '_> {
         if !self.wants(session) {
             return Ok(());
         }
-        self.session = Some(session);
+        if self.session.replace(session).is_none() && self.day.is_some() {
+            let index = machine.applied();
+            self.output.flaws.push(format!("the folder lacks the session up to record {index}"));
+        }
         let mut taken = self.output.begin(session.name(self.channel), true);
         machine.feed_snapshot(self.channel, &mut |bytes| {
             if taken.is_ok() {

@@ -1,9 +1,10 @@
 //! The market data feed of real nodes, as its verbs show it.
 
 use crate::gavel;
-use crate::venue::{CONFIG, GAVEL, Venue, trade, trade_with, wait};
+use crate::venue::{CONFIG, GAVEL, Venue, fill_a_segment, trade, trade_with, wait};
 use gavel_client::feed::{FeedConfig, FeedEvent, Subscriber};
-use gavel_lab::cluster::PrivateCluster;
+use gavel_lab::Signal;
+use gavel_lab::cluster::{ClusterSetup, PrivateCluster};
 use gavel_types::FeedChannel;
 use std::net::{SocketAddr, UdpSocket};
 use std::time::Duration;
@@ -197,4 +198,25 @@ fn a_host_outside_the_feeds_networks_gets_no_answer() {
     let alone =
         FeedConfig::new(config.lines.clone(), config.rerequest, config.glimpse[..1].to_vec());
     assert!(obstacle(alone).contains("feed.networks"));
+}
+
+#[test]
+fn a_days_file_is_incomplete_if_the_folder_lacks_the_beginning_of_its_session() {
+    let venue = venue_with_a_feed("");
+    let (dir, config) = (Some(venue.path("nodes")), Some(venue.path("venue.toml")));
+    let setup = ClusterSetup { nodes: 1, ack: "quorum".into(), dir, config };
+    let mut cluster =
+        PrivateCluster::start_with(GAVEL.as_ref(), &setup, None, "retain_mib = 0\n").unwrap();
+    let shown =
+        || venue.attempt("feed show --admin nodes/node-1").1["channels"][0]["session"].clone();
+    wait("the feed has a session", || shown().is_string());
+    let (addr, name) = (cluster.addrs()[0], shown().as_str().unwrap().to_owned());
+    wait("the first segment is recycled", || {
+        fill_a_segment(addr);
+        venue.snapshot("nodes/node-1", || cluster.signal(addr, Signal::USR1).unwrap());
+        !venue.path("nodes/node-1/wal-0000000000000001.seg").exists()
+    });
+    let day = format!("20{}-{}-{}", &name[..2], &name[2..4], &name[4..6]);
+    let read = venue.json(1, &format!("feed read nodes/node-1 --day {day} --out day.itch"));
+    assert!(read["missing"].to_string().contains("lacks the session up to record"), "{read}");
 }
