@@ -178,6 +178,19 @@ def test_a_foreign_session_counts_only_once_the_own_is_silent() -> None:
     assert stage.take() == [Silent(), (NEXT_DAY.decode(), 3)]
 
 
+@pytest.mark.parametrize(
+    "heard", [[packet(2, 0)] * 4, [packet(3, 1)[:-1] + b"9"]], ids=["heartbeats", "other message"]
+)
+def test_a_session_that_goes_back_is_told_and_joined_anew(heard: list[bytes]) -> None:
+    stage = joined()
+    for datagram in [packet(1, 3), *heard]:
+        assert not stage.dialled
+        stage.time += 1
+        stage.say(stage.lines[0], datagram)
+    stage.snapshot(2)
+    assert stage.take() == [1, 2, 3, Silent(), (DAY.decode(), 2)]
+
+
 def test_a_node_that_serves_an_old_session_is_not_the_only_one_asked() -> None:
     stage = Stage()
     assert stage.snapshot(1) == NODES[0]

@@ -9,6 +9,7 @@
 use gavel_types::Nanos;
 use gavel_wire::feed::mold::{self, Blocks, END_OF_SESSION, Header, SessionName};
 use std::collections::BTreeMap;
+use std::ops::Range;
 
 /// Most bytes of packets kept until an earlier gap is filled. More are dropped and re-requested.
 pub const HELD_BYTES_MAX: usize = 64 << 20;
@@ -26,6 +27,10 @@ const TRIES_MAX: u32 = 14;
 /// The pause between two requests of [`Arbiter::ask_beyond`], for messages after the last known one
 /// (ns).
 const BEYOND_NS: u64 = 100_000_000;
+/// A session has gone back if, for this long (ns) and this many heartbeats, the lines name only
+/// numbers that were delivered already.
+const BEHIND_NS: u64 = 2_500_000_000;
+const BEHIND_HEARTBEATS: u32 = 4;
 
 /// Where a packet came from.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -76,6 +81,11 @@ pub struct Arbiter {
     /// The last request of [`Arbiter::ask_beyond`]: the number of its first message, when it may be
     /// repeated, and the number of repeats so far.
     beyond: (u64, Nanos, usize),
+    /// The message before `next`; empty if none was delivered.
+    last: Vec<u8>,
+    /// Since when the lines have been behind `next`, and their heartbeats since then.
+    behind: Option<(Nanos, u32)>,
+    has_gone_back: bool,
 }
 
 impl Arbiter {
@@ -85,7 +95,22 @@ impl Arbiter {
         assert!((1..=64).contains(&servers), "a set of servers is one word");
         let (held, held_bytes, gaps, server, too_old) = Default::default();
         let (high, end, beyond) = (next, None, (0, Nanos(0), 0));
-        Self { session, next, high, end, held, held_bytes, gaps, servers, server, too_old, beyond }
+        Self {
+            session,
+            next,
+            high,
+            end,
+            held,
+            held_bytes,
+            gaps,
+            servers,
+            server,
+            too_old,
+            beyond,
+            last: Vec::new(),
+            behind: None,
+            has_gone_back: false,
+        }
     }
 
     #[must_use]
@@ -111,10 +136,19 @@ impl Arbiter {
         self.end = Some(self.next);
     }
 
-    /// True if no re-request server supplies the next message, so that a snapshot is needed.
+    /// True if the venue uses numbers again that were delivered, as it does on an old image of its
+    /// data. Nothing more is delivered then.
+    #[must_use]
+    pub fn has_gone_back(&self) -> bool {
+        self.has_gone_back
+    }
+
+    /// True if a snapshot is needed: no re-request server supplies the next message, or the session
+    /// has gone back.
     #[must_use]
     pub fn is_lost(&self) -> bool {
-        self.too_old.count_ones() as usize == self.servers
+        self.has_gone_back
+            || self.too_old.count_ones() as usize == self.servers
             || self.gaps.values().next().is_some_and(|gap| gap.tries > TRIES_MAX)
     }
 
@@ -134,7 +168,10 @@ impl Arbiter {
             }
             Source::Server(at) => self.server = at,
             Source::Line if header.count == END_OF_SESSION => self.end = Some(first),
-            Source::Line => {}
+            Source::Line => self.compare(first..end, blocks, now),
+        }
+        if self.has_gone_back {
+            return Heard::Duplicate;
         }
         let is_dropped = first > self.next && self.held_bytes >= HELD_BYTES_MAX;
         let missing_end = if is_dropped { end } else { first };
@@ -165,9 +202,26 @@ impl Arbiter {
         Heard::Taken
     }
 
+    /// Notes whether a packet of a line contradicts what was delivered.
+    fn compare(&mut self, numbers: Range<u64>, mut blocks: Blocks<'_>, now: Nanos) {
+        if numbers.end >= self.next {
+            self.behind = None;
+            if numbers.start < self.next && !self.last.is_empty() {
+                let repeated = blocks.nth((self.next - 1 - numbers.start) as usize);
+                self.has_gone_back |= repeated != Some(&self.last[..]);
+            }
+        } else if numbers.is_empty() {
+            let (since, heartbeats) = self.behind.get_or_insert((now, 0));
+            *heartbeats += 1;
+            self.has_gone_back |=
+                *heartbeats >= BEHIND_HEARTBEATS && now.since(*since) >= BEHIND_NS;
+        }
+    }
+
     fn deliver(&mut self, first: u64, blocks: Blocks<'_>, deliver: &mut dyn FnMut(u64, &[u8])) {
         for message in blocks.skip((self.next - first) as usize) {
             deliver(self.next, message);
+            message.clone_into(&mut self.last);
             (self.next, self.too_old) = (self.next + 1, 0);
         }
     }
@@ -233,7 +287,7 @@ mod tests {
     const SESSION: SessionName = *b"2701040010";
     const MS: u64 = 1_000_000;
 
-    fn packet(session: SessionName, numbers: core::ops::Range<u64>) -> Vec<u8> {
+    fn packet(session: SessionName, numbers: Range<u64>) -> Vec<u8> {
         let mut packet = PacketWriter::default();
         packet.begin(session, numbers.start);
         numbers.for_each(|number| assert!(packet.push(&number.to_le_bytes())));
@@ -268,6 +322,20 @@ mod tests {
         assert_eq!(answer, (Heard::Taken, vec![1, 2, 3, 4, 5]));
         let late = hear(&mut arbiter, &packet(SESSION, 2..5), Source::Line, 14);
         assert_eq!((late, asked(&mut arbiter, 999)), ((Heard::Duplicate, vec![]), vec![]));
+    }
+
+    #[test]
+    fn a_session_that_goes_back_needs_a_snapshot() {
+        let mut arbiter = Arbiter::new(SESSION, 5, 1);
+        for (second, next) in (0..).zip([3, 3, 3, 5, 3, 3, 3, 3]) {
+            assert!(!arbiter.is_lost(), "one line may lag");
+            hear(&mut arbiter, &packet(SESSION, next..next), Source::Line, second * 1_000);
+        }
+        assert!(arbiter.is_lost());
+        let (mut arbiter, mut other) = (Arbiter::new(SESSION, 1, 1), packet(SESSION, 2..4));
+        hear(&mut arbiter, &packet(SESSION, 1..3), Source::Line, 0);
+        other[mold::HEADER_BYTES + 2] ^= 1;
+        assert!(hear(&mut arbiter, &other, Source::Line, 1).1.is_empty() && arbiter.is_lost());
     }
 
     #[test]

@@ -284,6 +284,9 @@ impl Subscriber {
         let now = self.now();
         let Some(arbiter) = &mut self.arbiter else { return Ok(None) };
         if arbiter.is_lost() {
+            if arbiter.has_gone_back() {
+                self.obstacle = Some("the session has gone back to earlier numbers".into());
+            }
             if self.config.is_whole {
                 return Err(FeedError::Lost(arbiter.next()));
             }

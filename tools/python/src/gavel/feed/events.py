@@ -34,7 +34,7 @@ class SessionEnded:
 
 @dataclass(frozen=True)
 class Silent:
-    """The lines are silent, or a snapshot is needed and does not come. The books may be old."""
+    """The books may be old: the lines are silent or have gone back, or no snapshot comes."""
 
 
 FeedEvent = Joined | Update | SessionEnded | Silent

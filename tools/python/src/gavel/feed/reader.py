@@ -101,7 +101,7 @@ class _Reader:
                 return Update(queued.number, message, *self._market.apply(message))
             if isinstance(queued, Snapshot):
                 first = self._next if queued.session == self._session else 1
-                missed = queued.next - first if self._session else 0
+                missed = max(0, queued.next - first) if self._session else 0
                 self._session, self._next = queued.session, queued.next
                 self._market.clear()
                 for message in queued.messages:

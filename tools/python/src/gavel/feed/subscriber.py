@@ -2,9 +2,10 @@
 
 Each message is taken from the line that brings it first; one that both lack is requested from the
 nodes in turn. A snapshot (GLIMPSE) begins the stream, and begins it again when a gap cannot be
-filled, the session has ended or was replaced, or the application has fallen too far behind.
+filled, the session has ended, was replaced or has gone back, or the application is too far behind.
 """
 
+import logging
 import math
 from collections import deque
 from collections.abc import Callable, Sequence
@@ -36,6 +37,11 @@ RETRY_S, RETRY_MAX_S = 0.01, 1.0
 # The most messages that wait for a gap to close, and the most packets that wait for a snapshot.
 # What does not fit is requested later.
 EARLY_MAX, HELD_MAX = 262_144, 16_384
+# A session has gone back if, for SILENCE_S and this many heartbeats, the lines name only numbers
+# that were delivered already.
+BEHIND_HEARTBEATS = 4
+
+_log = logging.getLogger("gavel.feed")
 
 
 class Snapshot(NamedTuple):
@@ -99,6 +105,10 @@ class Subscriber(Machine):
         # `_final` marks the session's end.
         self._next = self._end = 0
         self._final: int | None = None
+        # The message before `_next`; empty after a snapshot.
+        self._last = b""
+        # Since when the lines have been behind `_next`, and their heartbeats since then.
+        self._behind: tuple[float, int] | None = None
         self._heard_at = self._ask_at = math.inf
         self._is_silent = False
         self._unanswered = self._too_old = self._request_turn = 0
@@ -155,6 +165,12 @@ class Subscriber(Machine):
             after_s = now.mono - self._heard_at
             self.counters.line_failures += self.links.on_session_heard(link, after_s)
             self._heard_at, self._is_silent = now.mono, False
+            if self._has_gone_back(now, packet):
+                _log.warning("the feed's session has gone back to earlier numbers")
+                self.queue.append(Silent())
+                self._session, self._is_silent = b"", True
+                self.rejoin()
+                return
         if packet.session != self._session:
             self.counters.foreign += 1
             if now.mono >= self._heard_at + SILENCE_S:
@@ -166,6 +182,18 @@ class Subscriber(Machine):
             self._too_old += 1
             self._ask_at = now.mono
 
+    def _has_gone_back(self, now: Now, packet: Packet) -> bool:
+        """True if the venue uses delivered numbers again, as on an old image of its data."""
+        at = self._next - 1 - packet.first
+        if at < len(packet.messages):
+            self._behind = None
+            return at >= 0 and self._last not in (b"", packet.messages[at])
+        if packet.messages:
+            return False
+        since, heartbeats = self._behind or (now.mono, 0)
+        self._behind = (since, heartbeats + 1)
+        return heartbeats + 1 >= BEHIND_HEARTBEATS and now.mono >= since + SILENCE_S
+
     def _take(self, now: Now, packet: Packet, is_answer: bool = False) -> None:
         before, early = self._next, self._early
         self._end = max(self._end, packet.first + len(packet.messages))
@@ -176,7 +204,8 @@ class Subscriber(Machine):
             if number >= self._next and (is_in_turn or len(early) < EARLY_MAX):
                 early[number] = raw
         while self._next in early:
-            self.queue.append(Numbered(self._next, early.pop(self._next)))
+            self._last = early.pop(self._next)
+            self.queue.append(Numbered(self._next, self._last))
             self._next += 1
         if self._next > before:
             self._unanswered = self._too_old = 0
@@ -264,6 +293,7 @@ class Subscriber(Machine):
         self._next, self._end = first, max(first, self._end if is_same else 0)
         self._heard_at, self._is_silent = now.mono, False
         self._ask_at, self._unanswered, self._too_old = math.inf, 0, 0
+        self._last, self._behind = b"", None
         self.counters.snapshots += 1
         self.queue.append(Snapshot(_name(self._session), first, glimpse.messages))
         held, self._held = self._held, deque(maxlen=HELD_MAX)
