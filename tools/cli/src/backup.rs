@@ -44,6 +44,9 @@ pub(crate) struct RestoreArgs {
     /// Only prove that the backup restores, in a directory under TMPDIR.
     #[arg(long, conflicts_with = "data_dir")]
     check: bool,
+    /// This copy is the venue now. Otherwise its node uses no archive, feed or directory.
+    #[arg(long, conflicts_with = "check")]
+    as_venue: bool,
     /// Print one line of JSON.
     #[arg(long)]
     pub(crate) json: bool,
@@ -70,7 +73,14 @@ pub(crate) fn restore(args: &RestoreArgs) -> Result<Outcome> {
         return Ok(Outcome::Success);
     };
     let done = format!("restored to {}", data.display());
-    report(&done, args.json, || backup::restore(&args.backup_dir, data))?;
+    report(&done, args.json, || backup::restore(&args.backup_dir, data, args.as_venue))?;
+    if !args.as_venue {
+        eprintln!(
+            "gavel: without --as-venue this copy is a rehearsal: its node writes no archive, sends \
+             no feed and registers in no directory. Other members follow their own configuration. \
+             If the copy is the venue now, remove the file `rehearsal` from it."
+        );
+    }
     if !args.json {
         println!("Start the node. In a cluster, start all others with empty data directories.");
     }

@@ -5,6 +5,12 @@
   register: gavel_backup_restored
   changed_when: true
 
+# This does what --as-venue does, which older releases lack.
+- name: Declare the copy to be the venue
+  ansible.builtin.file:
+    path: "{{ gavel_data_dir }}/rehearsal"
+    state: absent
+
 - name: Remove the unpacked backup
   ansible.builtin.file:
     path: "{{ gavel_backup_folder.path }}"

@@ -24,6 +24,7 @@ const AT_ONCE: &[&str] = &[
     "order_address_differs",
     "orders_stopped",
     "port_unprotected",
+    "rehearsal",
     "removed",
     "sessions_stopped",
     "state_mismatch",

@@ -186,6 +186,7 @@ impl Examiner {
             member.link = dial.map_or(Link::Unknown, link);
             member.admin_url = network::admin_url(NodeId(member.node));
         }
+        status.findings.extend(self.start.rehearsal.clone());
         status.findings.extend(self.order_address_finding(&status.replication));
         status
     }

@@ -2,6 +2,7 @@
 
 use super::admin_files::AdminFiles;
 use super::origin::Origin;
+use gavel_api::model::Finding;
 use gavel_config::{ConfigError, Settings, Topology};
 use gavel_contract::SessionKey;
 use std::path::PathBuf;
@@ -14,6 +15,8 @@ pub struct Start {
     pub(crate) config_file: Option<PathBuf>,
     /// The configuration keys that flags override, with their values.
     pub(crate) flags: Vec<(&'static str, String)>,
+    /// What is switched off because the data directory is only a restored copy.
+    pub(crate) rehearsal: Option<Finding>,
     /// The checked configuration.
     pub settings: Settings,
     /// The configuration file's text.

@@ -8,6 +8,7 @@ pub(crate) mod args;
 pub(crate) mod credentials;
 pub mod directory_files;
 mod inputs;
+pub(crate) mod markers;
 pub(crate) mod origin;
 pub(crate) mod parse_budget;
 pub mod preflight;

@@ -6,7 +6,7 @@
 use super::args::Args;
 use super::inputs::Start;
 use super::origin::{COMMAND_LINE, Origin, absolute};
-use super::{admin_files, redirects, topology};
+use super::{admin_files, markers, redirects, topology};
 use gavel_config::{ConfigError, Settings, parse_keys};
 use gavel_io::{cpu, credentials, xdp::Redirect};
 use std::path::{Path, PathBuf};
@@ -21,6 +21,7 @@ pub(crate) fn prepare(args: Args, mut notes: Vec<String>) -> Result<Start, Confi
         None => key("node.data_dir").path(&settings.data_dir, &mut notes)?,
     });
     let flags = apply_flags(&args, &mut settings)?;
+    let rehearsal = markers::confine_rehearsal(&mut settings);
     let keys = match &settings.keys {
         None => Vec::new(),
         Some(written) => {
@@ -50,11 +51,7 @@ pub(crate) fn prepare(args: Args, mut notes: Vec<String>) -> Result<Start, Confi
     if let Some(archive) = &mut settings.archive {
         archive.dir = absolute(&key("archive.dir").path(&archive.dir, &mut notes)?);
     }
-    if let Some(Err(flaw)) =
-        settings.feed.as_ref().map(|it| gavel_venue::feed_day(&it.zone, gavel_types::Nanos(0)))
-    {
-        return Err(key("feed.zone").refuse(&flaw.what, &flaw.fix));
-    }
+    check_zone(&settings, &key("feed.zone"))?;
     let origin = match &args.topology {
         Some(_) => Origin::flag("--topology"),
         None => key("node.topology"),
@@ -69,6 +66,7 @@ pub(crate) fn prepare(args: Args, mut notes: Vec<String>) -> Result<Start, Confi
         redirects: redirects::redirects(&settings, Some(&topology), (&file, &text))?,
         config_file: args.config.map(|_| absolute(Path::new(&file))),
         flags,
+        rehearsal,
         settings,
         text,
         keys,
@@ -101,6 +99,12 @@ fn configuration(args: &Args, notes: &mut Vec<String>) -> Result<(String, String
     let origin = Origin::flag("--config");
     let path = origin.path(written, notes)?;
     Ok((path.display().to_string(), origin.text(&path)?))
+}
+
+fn check_zone(settings: &Settings, origin: &Origin<'_>) -> Result<(), ConfigError> {
+    let Some(feed) = &settings.feed else { return Ok(()) };
+    let day = gavel_venue::feed_day(&feed.zone, gavel_types::Nanos(0));
+    day.map(drop).map_err(|flaw| origin.refuse(&flaw.what, &flaw.fix))
 }
 
 fn trace_path(written: &Path, notes: &mut Vec<String>) -> Result<PathBuf, ConfigError> {

@@ -191,3 +191,23 @@ fn a_cluster_archives_snapshots_with_verification_and_without() {
         });
     }
 }
+
+#[test]
+fn a_restored_copy_continues_the_archive_only_as_the_venue() {
+    let venue = venue("");
+    let mut node = venue.node("data");
+    trade(node.addr(), "sell 9 @ 99 gtc");
+    node.stop().unwrap();
+    venue.json(0, "backup data backup");
+    for (flag, archived) in [("", 0), (" --as-venue", 1)] {
+        fs::remove_dir_all(node.data()).unwrap();
+        venue.json(0, &format!("restore backup data{flag}"));
+        node.restart().and_then(|()| node.wait_ready()).unwrap();
+        trade(node.addr(), "buy 1 @ 99");
+        let findings = venue.attempt("status --admin data").1["findings"].to_string();
+        assert_eq!(findings.contains("rehearsal"), flag.is_empty(), "{findings}");
+        node.stop().unwrap();
+        let read = venue.json(0, "venue trades --archive archive");
+        assert_eq!(read["trades"].as_array().unwrap().len(), archived);
+    }
+}

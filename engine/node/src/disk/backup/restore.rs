@@ -8,6 +8,7 @@ use super::files::Target;
 use super::manifest::{Damaged, Manifest};
 use crate::disk::stored::{self, StoredLog};
 use crate::disk::votes;
+use crate::start::markers::REHEARSAL;
 use anyhow::{Result, ensure};
 use gavel_journal::LogPoint;
 use gavel_pipeline::StoresFound;
@@ -18,12 +19,16 @@ use std::path::Path;
 /// A marker file that exists during a restore, so that no node starts on a partial one.
 const UNFINISHED: &str = "restore-unfinished";
 
-/// Restores a backup into a new or empty data directory.
+/// Restores a backup into a new or empty data directory. Unless `is_venue`, a node on it leaves
+/// the archive, the feed and the directory alone.
 ///
 /// # Errors
 /// [`Damaged`] if the backup fails a check; others if the directory cannot be written.
-pub fn restore(backup: &Path, data: &Path) -> Result<Manifest> {
-    let (manifest, target) = prove(backup, data)?;
+pub fn restore(backup: &Path, data: &Path, is_venue: bool) -> Result<Manifest> {
+    let (manifest, mut target) = prove(backup, data)?;
+    if !is_venue {
+        target.write(REHEARSAL, b"")?;
+    }
     target.sync()?;
     std::fs::remove_file(data.join(UNFINISHED))?;
     target.keep()?;
