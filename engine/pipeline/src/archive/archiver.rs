@@ -131,6 +131,12 @@ impl<R: LogReader, F: FileStore, C: Codec, A: ArchiveFolder> Archiver<R, F, C, A
 
     fn step(&mut self, now: Now) -> Result<usize, Trouble> {
         let Some(head) = self.head.filter(|_| self.is_placed) else {
+            // A node without a committed record may never be admitted to its cluster. It must not
+            // begin a shared archive with its own instruments.
+            if self.source.limit() == Index(0) {
+                self.status.is_drained = self.links.drain.is_set();
+                return Ok(0);
+            }
             return self.resume(now).map(|()| 1);
         };
         let is_draining = self.links.drain.is_set();

@@ -211,3 +211,19 @@ fn a_restored_copy_continues_the_archive_only_as_the_venue() {
         assert_eq!(read["trades"].as_array().unwrap().len(), archived);
     }
 }
+
+#[test]
+fn a_node_that_no_cluster_has_admitted_begins_no_archive() {
+    let venue = venue("");
+    let mut nodes = venue.cluster(GAVEL.as_ref());
+    let addr = nodes.addrs()[0];
+    wait("the cluster begins its archive", || file(&venue, 1).exists());
+    nodes.addrs().into_iter().for_each(|addr| nodes.kill(addr).unwrap());
+    for folder in ["archive", "nodes/node-1"] {
+        fs::remove_dir_all(venue.path(folder)).unwrap();
+    }
+    nodes.restart(addr).unwrap();
+    wait("the node runs", || archive_of(&venue, "nodes/node-1").is_object());
+    nodes.node(addr).unwrap().stop().unwrap();
+    assert!(!file(&venue, 1).exists());
+}
