@@ -16,11 +16,13 @@
 use super::stored::StoredLog;
 pub use super::votes::{is_member, vouched};
 use super::{kind, roster, stored_config, votes};
+use crate::start::markers;
 use gavel_contract::Now;
 use gavel_io::replace::{Care, replace};
 use gavel_io::storage::LogDirectory;
 use gavel_journal::LogPoint;
 use gavel_replication::Stage;
+use gavel_types::Stamp;
 use std::fs::{self, File};
 use std::io::{self};
 use std::path::Path;
@@ -91,7 +93,7 @@ pub fn decide(directory: &Path, typed: &str, now: Now) -> Result<(), String> {
     }
     // The lock ensures that no node runs on the data directory or starts meanwhile.
     let _lock = LogDirectory::open(directory).map_err(|fault| fault.to_string())?;
-    check_log(directory)?;
+    last_record(directory)?;
     let others = others.iter().map(u8::to_string).collect::<Vec<_>>().join(", ");
     let text = format!(
         "# This node was a member of a cluster, and goes on alone: an operator stated that every\n\
@@ -102,13 +104,27 @@ pub fn decide(directory: &Path, typed: &str, now: Now) -> Result<(), String> {
     keep(directory, &text).map_err(|error| format!("{}: {error}", directory.display()))
 }
 
-/// Refuses a log that a single node could not start from, while the operator can still choose
-/// another member's data directory.
-fn check_log(directory: &Path) -> Result<(), String> {
-    let Ok(log) = StoredLog::open(directory) else { return Ok(()) };
+/// As [`decide`], but the node's next start founds a cluster of itself, whatever other peers its
+/// configuration lists.
+///
+/// # Errors
+/// As [`decide`].
+pub fn take_over(directory: &Path, typed: &str, now: Now) -> Result<(), String> {
+    // The marker comes last: a node that is still a member must not take itself for the only one.
+    decide(directory, typed, now)?;
+    replace(&directory.join(markers::TAKEN_OVER), b"", Care::Durable)
+        .map_err(|error| format!("{}: {error}. {}", directory.display(), next_step(directory)))
+}
+
+/// The record with which this member would go on; the default if it has no log.
+///
+/// # Errors
+/// If a single node could not start from the log. The operator can then still choose another.
+pub fn last_record(directory: &Path) -> Result<Stamp, String> {
+    let Ok(log) = StoredLog::open(directory) else { return Ok(Stamp::default()) };
     let start = log.starts().map(|mut starts| starts.next().unwrap_or(LogPoint::ORIGIN));
     let why = match start.and_then(|start| log.read(&start, &mut |_| ())) {
-        Ok(end) if !end.point().is_unsure() => return Ok(()),
+        Ok(end) if !end.point().is_unsure() => return Ok(end.point().last),
         Ok(_) => "it was damaged, and has not been fetched again".into(),
         Err(why) => format!("{why:#}"),
     };
@@ -124,6 +140,7 @@ fn check_log(directory: &Path) -> Result<(), String> {
 fn keep(directory: &Path, text: &str) -> io::Result<()> {
     replace(&directory.join(DECISION), text.as_bytes(), Care::Durable)?;
     fs::rename(directory.join(votes::NAME), directory.join(votes::FORMER))?;
+    markers::end_takeover(directory)?;
     File::open(directory)?.sync_all()
 }
 

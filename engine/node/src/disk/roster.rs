@@ -5,6 +5,7 @@
 //! Invariants: the file is replaced atomically.
 //! Not here: what a roster means (gavel-replication).
 
+use crate::start::markers;
 use gavel_config::ClusterSettings;
 use gavel_io::replace::{Care, replace};
 use gavel_replication::{ROSTER_BYTES_MAX, Roster, RosterEntry};
@@ -59,7 +60,9 @@ pub(crate) fn write(data: &Path, roster: &Roster) -> io::Result<()> {
     let mut buffer = [0; ROSTER_BYTES_MAX];
     let body = roster.encode(&mut buffer);
     let bytes = [MAGIC, body, &crc32c::crc32c(body).to_le_bytes()].concat();
-    replace(&data.join(NAME), &bytes, Care::Durable)
+    replace(&data.join(NAME), &bytes, Care::Durable)?;
+    let has_others = roster.entries().filter(|entry| entry.stays()).count() > 1;
+    if has_others { markers::end_takeover(data) } else { Ok(()) }
 }
 
 #[cfg(test)]

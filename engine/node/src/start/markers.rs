@@ -2,9 +2,14 @@
 
 use gavel_api::model::{Finding, Severity};
 use gavel_config::Settings;
+use gavel_contract::CopyRule;
+use std::io::{self, ErrorKind};
+use std::path::Path;
 
 /// Marks a restored copy that nobody has declared to be the venue.
 pub(crate) const REHEARSAL: &str = "rehearsal";
+/// Marks a member that has taken the venue over, until it has other members again.
+pub(crate) const TAKEN_OVER: &str = "taken-over";
 
 /// Switches off all by which a rehearsal would act as the venue. Returns a finding if any was on.
 pub(super) fn confine_rehearsal(settings: &mut Settings) -> Option<Finding> {
@@ -22,4 +27,25 @@ pub(super) fn confine_rehearsal(settings: &mut Settings) -> Option<Finding> {
     let summary = format!("This node is a restored copy and not the venue, so it ignores {off}.");
     let action = format!("If it is the venue now, remove {} and restart it.", marker.display());
     (!off.is_empty()).then(|| Finding::new(Severity::Warning, "rehearsal", summary, &action))
+}
+
+/// Leaves only this node in `cluster.peers`, if it has taken the venue over.
+pub(super) fn follow_takeover(settings: &mut Settings) {
+    let is_marked = settings.data_dir.join(TAKEN_OVER).exists();
+    let Some(cluster) = settings.cluster.as_mut().filter(|_| is_marked) else { return };
+    let own = cluster.plan.node;
+    cluster.peers.retain(|peer| peer.id == own);
+    cluster.plan.members.retain(|member| member.node == own);
+    if cluster.plan.ack.check(1).is_err() {
+        cluster.plan.ack = CopyRule::QUORUM;
+    }
+    settings.plan.members = cluster.member_addresses();
+}
+
+/// Lets all of `cluster.peers` count again from the next start.
+pub(crate) fn end_takeover(data: &Path) -> io::Result<()> {
+    match std::fs::remove_file(data.join(TAKEN_OVER)) {
+        Err(error) if error.kind() == ErrorKind::NotFound => Ok(()),
+        removed => removed,
+    }
 }

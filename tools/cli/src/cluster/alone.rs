@@ -1,4 +1,4 @@
-//! `gavel cluster alone`: turns a member into a single node after the others are permanently lost.
+//! `gavel cluster alone` and `take-over`: let one member go on after the others are lost for good.
 //!
 //! Inputs -> outputs: a data directory, and the cluster's name as the operator types it -> a single
 //! node's directory.
@@ -7,10 +7,10 @@
 //! Not here: recording the decision (gavel-node, `alone`).
 
 use crate::outcome::Outcome;
-use anyhow::{Context, Result, anyhow};
+use anyhow::{Context, Result, anyhow, ensure};
 use gavel_contract::Clock;
 use gavel_io::clock::SystemClock;
-use gavel_node::alone::{Question, decide, next_step, question};
+use gavel_node::alone::{self, Question, decide, last_record, next_step, question};
 use std::io::Write;
 use std::path::PathBuf;
 
@@ -26,6 +26,48 @@ pub(crate) struct AloneArgs {
     /// Print one line of JSON.
     #[arg(long)]
     pub json: bool,
+}
+
+/// Arguments of `gavel cluster take-over`.
+#[derive(Clone, Debug, clap::Args)]
+pub(crate) struct TakeOverArgs {
+    #[command(flatten)]
+    member: AloneArgs,
+    /// Only name the member's last record. Its node may be running.
+    #[arg(long)]
+    dry_run: bool,
+}
+
+/// Names the member's last record, asks for the cluster's name, and makes the member the venue.
+///
+/// # Errors
+/// If the name is wrong, or the node may not leave.
+pub(super) fn take_over(TakeOverArgs { member, dry_run }: &TakeOverArgs) -> Result<Outcome> {
+    let asked = question(&member.dir).map_err(|why| anyhow!(why))?;
+    let last = last_record(&member.dir).map_err(|why| anyhow!(why))?;
+    let (index, time) = (last.index.0, gavel_venue::instant(last.time));
+    ensure!(index > 0, "{} has no record: choose another member", member.dir.display());
+    let has =
+        format!("This member's last record is {index} ({time}). A takeover loses later ones.");
+    match member.json {
+        true => eprintln!("{has}"),
+        false => println!("{has}"),
+    }
+    if !dry_run {
+        let typed = member.name.clone().map_or_else(|| ask(&asked), Ok)?;
+        let now = SystemClock::new().now();
+        alone::take_over(&member.dir, &typed, now).map_err(|why| anyhow!(why))?;
+    }
+    if member.json {
+        let answer = serde_json::json!({
+            "cluster": asked.cluster, "stopped": asked.others, "changed": !dry_run,
+            "index": index, "term": last.term.0, "time": time,
+        });
+        println!("{answer}");
+    } else if !dry_run {
+        println!("Start the node with its configuration as it is. It serves as the only voter.");
+    }
+    Ok(Outcome::Success)
 }
 
 /// Asks for the name, and takes the node out of its cluster.

@@ -122,6 +122,28 @@ fn old_members_do_not_serve_beside_a_survivor_that_lists_only_itself() {
     }
 }
 
+// SAFETY 16.
+#[test]
+fn a_learner_takes_over_with_its_configuration_and_the_old_site_stops() {
+    let place = place();
+    let (dir, mut nodes) = (place.path(), cluster(place.path(), "quorum"));
+    let (addrs, own) = (nodes.addrs(), data(&nodes, nodes.addrs()[2]));
+    trade(nodes.addrs(), 1, 3);
+    operate(dir, "verify nodes --wait 30");
+    operate(dir, "demote nodes 3");
+    let take_over = |flag| crate::gavel_json(dir, &["cluster", "take-over", "nodes/node-3", flag]);
+    assert_eq!(take_over("--name=private").0, 2, "the node runs");
+    nodes.stop().unwrap();
+    let last = take_over("--dry-run").1["index"].as_u64().unwrap();
+    assert_eq!(take_over("--name=other").0, 2);
+    assert_eq!(take_over("--name=private").1["index"], last);
+    nodes.restart(addrs[2]).unwrap();
+    trade(vec![addrs[2]], 2, 4);
+    nodes.restart(addrs[0]).unwrap();
+    advice(&data(&nodes, addrs[0]), "two_histories");
+    assert!(status(&own).unwrap().serves);
+}
+
 #[test]
 fn a_reload_that_failed_is_a_finding_until_one_succeeds() {
     let place = place();

@@ -1,0 +1,63 @@
+---
+# Makes gavel_target the venue after the main site is lost. No other host is contacted. The
+# confirmation states that every voter is stopped for good. --check names the target's last record.
+- name: Check the inventory
+  ansible.builtin.import_playbook: plays/inventory.yml
+  vars:
+    gavel_steps: [target]
+
+- name: Take the venue over
+  hosts: "{{ gavel_target | default('!all', true) }}"
+  become: true
+  any_errors_fatal: true
+  vars:
+    gavel_take_over: [runuser, -u, gavel, --, gavel, cluster, take-over, "{{ gavel_data_dir }}"]
+  tasks:
+    - name: Look for an earlier run
+      ansible.builtin.stat:
+        path: "{{ gavel_data_dir }}/taken-over"
+      register: gavel_taken_over
+
+    - name: Leave the old cluster
+      when: not gavel_taken_over.stat.exists
+      block:
+        - name: Read the last record
+          ansible.builtin.command:
+            argv: "{{ gavel_take_over + ['--dry-run'] }}"
+          register: gavel_last_record
+          changed_when: false
+          check_mode: false
+
+        - name: Show the last record
+          ansible.builtin.debug:
+            msg: "{{ gavel_last_record.stdout }}"
+
+        - name: Check the confirmation
+          ansible.builtin.import_role:
+            name: gavel
+            tasks_from: confirm
+
+        - name: Stop the node
+          ansible.builtin.systemd_service:
+            name: gavel
+            state: stopped
+
+        - name: Make it the only voter
+          ansible.builtin.command:
+            argv: "{{ gavel_take_over + ['--name=' ~ gavel_confirm] }}"
+          changed_when: true
+
+    - name: Start the node
+      ansible.builtin.systemd_service:
+        name: gavel
+        state: started
+
+    - name: Wait until it serves
+      ansible.builtin.command:
+        argv: [runuser, -u, gavel, --, gavel, cluster, status, "{{ gavel_data_dir }}"]
+      register: gavel_serving
+      until: gavel_serving.rc == 0
+      retries: 120
+      delay: 1
+      changed_when: false
+      when: not ansible_check_mode
