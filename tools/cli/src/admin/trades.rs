@@ -267,10 +267,15 @@ impl<'a> Reader<'a> {
         let deadline = Instant::now() + PATIENCE[usize::from(self.pages > 0)];
         loop {
             let (places, mut errors, mut unreached) = (self.places(), Vec::new(), Vec::new());
+            let mut partial = None;
             for _ in 0..places.len() {
                 self.nth %= places.len();
                 let place = &places[self.nth];
                 match self.ask(place.clone(), path) {
+                    // Another node may still have the trades that this one leaves out.
+                    Ok(page) if page.missing.is_some() => {
+                        partial = partial.or(Some((self.nth, page)))
+                    }
                     Ok(page) => return Ok(page),
                     Err(error) if given.contains(place) || error.is::<Problem>() => {
                         errors.push(error)
@@ -278,6 +283,10 @@ impl<'a> Reader<'a> {
                     Err(error) => unreached.push(error),
                 }
                 self.nth += 1;
+            }
+            if let Some((nth, page)) = partial {
+                self.nth = nth;
+                return Ok(page);
             }
             // A member that was not given may be out of reach for good. Its silence is no reason
             // to wait once another node has refused.

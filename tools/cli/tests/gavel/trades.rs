@@ -2,6 +2,7 @@
 
 use crate::gavel;
 use crate::venue::{GAVEL, Venue, trade, wait};
+use gavel_lab::Signal;
 use gavel_lab::node::{PrivateNode, Setup};
 use std::fs::{self, File};
 use std::path::Path;
@@ -112,4 +113,19 @@ fn a_member_fetches_damaged_and_absent_history_and_is_not_backed_up_as_whole_bef
     cluster.kill(addrs[2]).unwrap();
     let whole = run("data backup nodes/node-3 whole");
     assert!(whole.status.success(), "{whole:?}");
+}
+
+#[test]
+fn an_export_prefers_a_node_that_leaves_no_trade_out() {
+    let venue = Venue::new();
+    let [mut short, whole] = ["short", "whole"].map(|data| venue.node(data));
+    for addr in [short.addr(), whole.addr()] {
+        trade(addr, "sell 5 @ 10\nbuy 2 @ 10\n");
+    }
+    venue.snapshot("short", || short.signal(Signal::USR1).unwrap());
+    short.kill().unwrap();
+    fs::remove_file(venue.path("short/trd-0000000000000001.gvt")).unwrap();
+    short.restart().and_then(|()| short.wait_ready()).unwrap();
+    let sums = venue.json(0, "venue positions --partial --admin short,whole");
+    assert_eq!(sums["positions"][0]["bought"], "2", "{sums}");
 }
