@@ -13,6 +13,7 @@ use crate::history::request::{lacks, named, select};
 use crate::history::selection::{Days, Missing, Scanned, Selection, Store};
 use crate::history::totals::{Page, Position, Summary};
 use crate::history::{Rows, TRADE_COLUMNS};
+use crate::wait::CHANGE_TIMEOUT;
 use gavel_api::Problem;
 use gavel_api::model::{Export, ExportPage, TradeQuery};
 use gavel_contract::Clock;
@@ -20,7 +21,7 @@ use gavel_io::codec::Zstd;
 use gavel_io::files::DataFiles;
 use gavel_pipeline::trades::{Cursor, StoredTrades, Trade};
 use gavel_session::Rollback;
-use gavel_types::Nanos;
+use gavel_types::{Nanos, TradingDay};
 use std::ops::ControlFlow::{Break, Continue};
 use std::sync::Arc;
 
@@ -49,9 +50,11 @@ impl Service {
         self.registrar.catch_up(query.consistency)?;
         let at = query.at_ns.map_or_else(|| self.clock.now().utc, Nanos);
         let (asked, names) = (query.clone(), Arc::clone(&self.symbol_names));
-        let (selection, stored, rollbacks) =
-            self.registrar.ask_with_trades(move |machine, stored| {
-                (select(machine, &names, &asked, at), stored.cloned(), machine.rollbacks().to_vec())
+        let (selection, stored, rollbacks, is_fetching) =
+            self.registrar.ask_stores(CHANGE_TIMEOUT, move |state| {
+                let selection = select(state.machine(), &names, &asked, at);
+                let rollbacks = state.machine().rollbacks().to_vec();
+                (selection, state.trades().cloned(), rollbacks, state.lacks_history())
             })?;
         let (selection, mut store) = (selection?, self.trade_store(stored)?);
         let (text, scanned, from) = match export {
@@ -59,9 +62,13 @@ impl Service {
             Export::Positions | Export::Summary => sums(export, &selection, &mut store, query)?,
         };
         // A request for all kept trades is not incomplete merely because the oldest were dropped.
+        // It is if a member may still supply them, or if some of today's are lost.
         let asks_for_kept = matches!(selection.days, Days::All) && query.after.is_none();
-        let is_expected =
-            |it: &Missing| asks_for_kept && it.gap.from == Cursor::START && it.damage.is_none();
+        let is_expected = |it: &Missing| {
+            let is_dropped = store.stored.evicted().is_some()
+                || (!is_fetching && it.gap.days[1] < TradingDay::utc(at));
+            asks_for_kept && is_dropped && it.gap.from == Cursor::START && it.damage.is_none()
+        };
         if !query.is_partial && !scanned.missing.iter().all(is_expected) {
             let cure = "Ask another node, or accept that with partial=true (--partial).";
             return Err(lacks(&scanned.missing, cure));

@@ -96,8 +96,10 @@ fn trades_are_exported_summed_and_busted_and_a_node_says_what_it_lacks() {
     let (_node, api) = (place.start(), Api::of(&place));
     refuses(&api, "GET /admin/trades?after=0", "trades_missing");
     refuses(&api, "POST /admin/trades/1/bust?reason=x", "trades_missing");
-    for path in ["/admin/trades", "/admin/trades?after=0&partial=true", "/admin/positions"] {
-        assert!(api.0.page(path).unwrap().missing.unwrap().starts_with("trades 1 to 4"), "{path}");
+    for route in ["trades", "positions", "summary"] {
+        refuses(&api, &format!("GET /admin/{route}"), "trades_missing");
+        let path = format!("/admin/{route}?partial=true");
+        assert!(api.0.page(&path).unwrap().missing.unwrap().starts_with("trades 1 to 4"), "{path}");
     }
     assert_eq!(api.ok("GET /admin/market", "")["volumes_complete"], false);
 }
