@@ -93,7 +93,7 @@ mod verify;
 pub use book::Book;
 pub use digest::LiveOrder;
 pub use ended::ENDED_MAX;
-pub use moves::Export;
+pub use moves::{Export, moving_account};
 pub use operator::{Controls, CountedPosition, Holder, Receipt, SymbolSettings, SymbolSummary};
 pub use order_terms::OrderTerms;
 pub use usage::Usage;

@@ -14,6 +14,7 @@ mod import;
 pub(crate) mod rows;
 
 pub use export::Export;
+pub use rows::moving_account;
 
 use crate::book::{Book, Step, Task};
 use crate::orders::{Order, Slot};

@@ -20,6 +20,7 @@ mod counting;
 mod feed_day;
 pub mod file;
 pub mod fix;
+mod owners;
 mod plan;
 mod show;
 mod state;
@@ -30,6 +31,7 @@ mod zone;
 
 pub use amount::Amount;
 pub use feed_day::feed_day;
+pub use owners::{FIRM_SETTING, Owners};
 pub use plan::{
     COUNTING, Context, NAME_BYTES_MAX, Plan, Seed, SeedPlan, arrival, closed, plan, plan_ahead,
     plan_stop, renewal, shared_connections, tzdata_difference,

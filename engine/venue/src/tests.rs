@@ -462,6 +462,7 @@ fn only_an_admin_opens_a_drop_copy_of_the_whole_venue_and_a_new_credential_withd
     }
 }
 
+mod owners;
 mod replaced_keys;
 mod shares;
 mod stops;

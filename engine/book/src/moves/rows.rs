@@ -5,8 +5,8 @@ use crate::orders::flag;
 use crate::symbol::Rules;
 use gavel_contract::{MoveRefusal, MoveRow};
 use gavel_types::{
-    Account, BandAction, ClOrdId, DefineSymbol, Nanos, Price, Qty, Side, StpInstruction, SymbolId,
-    TimeInForce, TradingPhase,
+    Account, BandAction, ClOrdId, DefineSymbol, MoveCommand, MoveStep, Nanos, Price, Qty, Side,
+    StpInstruction, SymbolId, TimeInForce, TradingPhase,
 };
 use zerocopy::{Immutable, IntoBytes, KnownLayout, TryFromBytes};
 
@@ -88,6 +88,15 @@ pub(crate) const INSTRUCTIONS: u8 = flag::POST_ONLY | flag::SLIDES | flag::ALL_O
 
 pub(crate) fn read<T: TryFromBytes>(row: &MoveRow) -> Result<T, MoveRefusal> {
     T::try_read_from_prefix(&row.bytes).map(|(row, _)| row).map_err(|_| MoveRefusal::Damaged)
+}
+
+/// The account of the live order that this step of a move carries; `None` for any other step.
+#[must_use]
+pub fn moving_account(command: &MoveCommand) -> Option<Account> {
+    const AT: usize = core::mem::offset_of!(OrderRow, account);
+    const { assert!(AT + size_of::<Account>() <= MoveCommand::PAYLOAD_BYTES) };
+    let (account, _) = Account::try_read_from_prefix(&command.payload[AT..]).ok()?;
+    (command.step == MoveStep::Order).then_some(account)
 }
 
 impl DefinitionRow {

@@ -245,6 +245,11 @@ impl Orders {
             let text =
                 asked.map_or_else(|| name.to_string().into_bytes(), |it| it.cl_ord_id.into());
             self.former_name = std::mem::replace(&mut order.name, text.into());
+            // An order that has moved here, or is older than the history, has a number as its name.
+            // The request has the text for which that number stands.
+            if let Some(asked) = asked.filter(|it| number_of(it.orig_cl_ord_id) == before) {
+                self.former_name = asked.orig_cl_ord_id.into();
+            }
             // A cancel may reuse the ClOrdID of another live order. That ClOrdID then still names
             // the live order.
             if self.live_under(name).is_none() {

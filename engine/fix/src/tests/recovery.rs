@@ -329,7 +329,7 @@ fn after_lost_history_no_number_falls_and_the_firm_is_told() {
     rig.expect("35=B");
     rig.expect("150=F|97=Y|32=1");
     rig.send(&format!("2|7={next_out}|16={jumped}")).expect(&format!("35=4|36={}", jumped + 1));
-    rig.order("F|11=B|41=A|55=AMZN|54=1").expect("150=4|11=B");
+    rig.order("F|11=B|41=A|55=AMZN|54=1").expect("150=4|11=B|41=A");
     rig.kill_gateway();
     rig.logon("").expect(&format!("35=A|34={}", jumped + 4));
     rig.expect_nothing();

@@ -13,7 +13,7 @@ use gavel_api::{Problem, lock};
 use gavel_book::Holder;
 use gavel_contract::Clock;
 use gavel_types::{FirmId, SymbolId};
-use gavel_venue::{Seed, snake_case};
+use gavel_venue::{FIRM_SETTING, Owners, Seed, snake_case};
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
@@ -21,8 +21,6 @@ use std::sync::Arc;
 const ENTRY: &str = "instrument";
 /// The prefix of the name of a setting that holds a calendar's definition.
 const CALENDAR: &str = "calendar ";
-/// The prefix of the name of a setting that holds a firm's accounts and limits.
-const FIRM: &str = "firm ";
 
 impl Service {
     /// The settings to send with `symbol`. `keys` are the client keys that entered its orders.
@@ -30,6 +28,7 @@ impl Service {
         &self,
         symbol: SymbolId,
         keys: &BTreeSet<u64>,
+        owners: &Owners,
     ) -> impl Iterator<Item = (String, String)> {
         let venue = self.registrar.in_force();
         let is_named_by_file = Seed::new(&self.start.settings, &[]).has_entry_of(&venue, symbol);
@@ -37,7 +36,8 @@ impl Service {
         let mut names: Vec<_> = keys.iter().map(|id| format!("key {id}")).collect();
         names.push("conventions".into());
         let firms = keys.iter().filter_map(|id| venue.firm_name(venue.keys.get(id)?.firm));
-        names.extend(firms.map(|name| format!("{FIRM}{name}")).collect::<BTreeSet<_>>());
+        names.extend(firms.map(|name| format!("{FIRM_SETTING}{name}")).collect::<BTreeSet<_>>());
+        names.extend(owners.settings(&venue));
         let entry = (!is_named_by_file || !self.follows_hours(symbol)).then(|| Instrument {
             name: venue.name(symbol).map(|name| name.to_owned().into()),
             calendar: Some(calendar.clone().unwrap_or_default()),
@@ -150,7 +150,7 @@ impl Service {
             }),
             (_, Some(calendar)) => venue.calendar(calendar).map(json),
             _ => name
-                .strip_prefix(FIRM)
+                .strip_prefix(FIRM_SETTING)
                 .map_or_else(|| self.describe_key(name), |it| venue.firm_terms(it)),
         };
         found.filter(|text| !text.is_empty()).unwrap_or_else(|| "not set".into())

@@ -16,7 +16,7 @@ use gavel_api::{Problem, lock};
 use gavel_contract::{Clock, MoveRefusal};
 use gavel_session::moves::{MoveReceipt, commands_of};
 use gavel_types::{Command, MoveCommand, MoveStep, SymbolId};
-use gavel_venue::snake_case;
+use gavel_venue::{Owners, snake_case};
 use std::collections::BTreeSet;
 use std::ops::ControlFlow;
 use zerocopy::{IntoBytes, TryFromBytes};
@@ -152,8 +152,8 @@ impl Service {
         let freeze = MoveCommand::new(symbol, number, MoveStep::Freeze, 0);
         outcome.map_err(|why| refusal(why, &freeze, &self.registrar.in_force().label(symbol)))?;
         let keys: BTreeSet<u64> = rows.iter().filter_map(|row| row.key_id).collect();
-        let settings = self.settings_of_move(symbol, &keys).collect();
         let commands = commands_of(rows, number);
+        let settings = self.settings_of_move(symbol, &keys, &Owners::of(&commands)).collect();
         let orders = commands.iter().filter(|it| it.step == MoveStep::Order).count() as u64;
         Ok(Pages { of: (symbol, number), settings, commands, orders })
     }
@@ -170,7 +170,11 @@ impl Service {
         };
         let bytes = BASE64_STANDARD.decode(&copy.commands).map_err(|_| invalid())?;
         let commands: Option<Vec<_>> = bytes.chunks(size_of::<MoveCommand>()).map(read).collect();
-        commands.filter(|all| (1..=PAGE_COMMANDS).contains(&all.len())).ok_or_else(invalid)
+        let commands =
+            commands.filter(|all| (1..=PAGE_COMMANDS).contains(&all.len())).ok_or_else(invalid)?;
+        let is_sent = |name: &str| copy.settings.contains_key(name);
+        Owners::of(&commands).check(&self.registrar.in_force(), is_sent)?;
+        Ok(commands)
     }
 }
 
