@@ -117,4 +117,6 @@ pub enum Mutation {
     CopyTrustsLaggard,
     /// A drop copy does not sort the two sides of a bust, so a restart between them can skip one.
     CopyBustsUnsorted,
+    /// A drop copy asks no other node when one lacks a session's older reports.
+    CopyTrustsShortPage,
 }

@@ -33,6 +33,7 @@ const BATCHES_MAX: usize = 4;
 pub(crate) struct ReaderThread {
     gateway: Arc<Gateway>,
     name: String,
+    session: SessionUuid,
     /// `None` until the thread is started.
     batches: Option<Receiver<Batch>>,
     is_over: Arc<AtomicBool>,
@@ -41,7 +42,8 @@ pub(crate) struct ReaderThread {
 impl ReaderThread {
     pub(crate) fn new(gateway: &Arc<Gateway>, entry: &Entry) -> Self {
         let (gateway, name) = (Arc::clone(gateway), entry.name().to_owned());
-        Self { gateway, name, batches: None, is_over: Arc::default() }
+        let session = SessionUuid::of_fix(entry.id);
+        Self { gateway, name, session, batches: None, is_over: Arc::default() }
     }
 }
 
@@ -49,9 +51,10 @@ impl Reading for ReaderThread {
     fn start(&mut self, task: Task) -> bool {
         let (batches, receiver) = sync_channel(BATCHES_MAX);
         self.batches = Some(receiver);
-        let (name, is_over) = (self.name.clone(), Arc::clone(&self.is_over));
+        let (name, session, is_over) = (self.name.clone(), self.session, Arc::clone(&self.is_over));
         let read = move |gateway: &Arc<Gateway>| {
-            let reader = pin!(task.run(AdminApi { gateway, name, batches, is_over, stall: None }));
+            let port = AdminApi { gateway, name, session, batches, is_over, stall: None };
+            let reader = pin!(task.run(port));
             let polled = reader.poll(&mut Context::from_waker(Waker::noop()));
             assert!(polled.is_ready(), "the port blocks, so the reader is never suspended");
         };
@@ -77,6 +80,7 @@ impl Drop for ReaderThread {
 struct AdminApi<'a> {
     gateway: &'a Gateway,
     name: String,
+    session: SessionUuid,
     batches: SyncSender<Batch>,
     is_over: Arc<AtomicBool>,
     stall: Option<Trouble>,
@@ -100,8 +104,12 @@ impl Port for AdminApi<'_> {
         self.gateway.nodes.count()
     }
 
-    fn day(&mut self, wants_kept: bool) -> Result<(String, Nanos), Refusal> {
-        let page = self.read_fills(None, if wants_kept { "day=kept" } else { "day=current" })?;
+    fn session(&self) -> SessionUuid {
+        self.session
+    }
+
+    fn day(&mut self, node: Option<usize>, wants_kept: bool) -> Result<(String, Nanos), Refusal> {
+        let page = self.read_fills(node, if wants_kept { "day=kept" } else { "day=current" })?;
         Ok((page.cursor, Nanos(page.day_begins_ns)))
     }
 

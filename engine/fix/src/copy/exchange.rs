@@ -3,7 +3,8 @@
 //!
 //! Invariants: a request is repeated until a node answers it or the connection ends. A session
 //! counts as having no more reports only if the node that says so has applied all log records of
-//! the last page of fills: a lagging node would say so too early.
+//! the last page of fills: a lagging node would say so too early. Reports count as lost only if every
+//! node that answers lacks them, and a node that answers alone is believed only after a while.
 //! Limits: [`BATCH_ITEMS`], [`PATIENCE_NS`].
 
 use super::port::{Fills, Over, Port, Refusal, ReportsFrom, Stored};
@@ -17,7 +18,7 @@ const BATCH_ITEMS: usize = 1_024;
 const RETRY: Duration = Duration::from_millis(100);
 /// After this time without an answer the drop copy counts as stalled.
 const STALL_NS: u64 = 2 * SECOND_NS;
-/// Trades count as lost when no node has given them for this long.
+/// Trades and reports count as lost when no node has given them for this long.
 const PATIENCE_NS: u64 = 10 * SECOND_NS;
 /// How long a node is trusted to have the records that it has confirmed. The time is short, because
 /// a node that restarts falls back to its last snapshot.
@@ -33,6 +34,38 @@ pub(super) struct Exchange<P> {
     confirmer: usize,
     /// The answer by which node `confirmer` has shown that it has applied the record `needed`.
     progress: Option<Progress>,
+    /// The nodes at which a request has timed out, and when (monotone).
+    silent: HashMap<usize, Nanos>,
+    /// Since when the only node that answers lacks the reports that are asked for (monotone).
+    short_since: Option<Nanos>,
+    /// The other nodes were awaited in vain, and are not awaited again until one has answered.
+    is_alone: bool,
+}
+
+/// Consecutive reports of a session.
+pub(super) struct Page {
+    pub(super) reports: Vec<Stored>,
+    /// The number of the session's next report at the node, if it has told that.
+    pub(super) end: Option<u64>,
+    /// False if reports that were asked for may be missing before the page.
+    pub(super) is_whole: bool,
+}
+
+impl Page {
+    /// The number of the first report or, if the page is empty, of the session's next one.
+    pub(super) fn first(&self) -> Option<u64> {
+        self.reports.first().map(|it| it.number).or(self.end)
+    }
+}
+
+/// The index of the log record that a cursor of fills names.
+pub(super) fn index_of(cursor: &str) -> u64 {
+    cursor.split('_').next().and_then(|it| it.parse().ok()).unwrap_or(0)
+}
+
+/// True if the first of these reports is of the log record `index`, or of an earlier one.
+fn begins_by(reports: &[Stored], index: u64) -> bool {
+    reports.first().is_some_and(|it| it.stamp.index.0 <= index)
 }
 
 struct Progress {
@@ -44,7 +77,17 @@ struct Progress {
 
 impl<P: Port> Exchange<P> {
     pub(super) fn new(port: P, task: Task) -> Self {
-        Self { port, task, batch: Vec::new(), needed: 0, confirmer: 0, progress: None }
+        Self {
+            port,
+            task,
+            batch: Vec::new(),
+            needed: 0,
+            confirmer: 0,
+            progress: None,
+            silent: HashMap::new(),
+            short_since: None,
+            is_alone: false,
+        }
     }
 
     /// Adds an item to the batch. A full batch is sent, which waits while the connection is behind.
@@ -58,13 +101,25 @@ impl<P: Port> Exchange<P> {
     }
 
     pub(super) async fn day(&mut self, wants_kept: bool) -> Result<(String, Nanos), Over> {
-        self.insist(|it, _| it.port.day(wants_kept)).await
+        let day = self.insist(|it, _| it.port.day(None, wants_kept)).await?;
+        if day.1 != Nanos(0) || index_of(&day.0) == 0 {
+            return Ok(day);
+        }
+        // The cursor is that of one node's oldest trade, and another node may keep older ones.
+        let all =
+            (0..self.port.node_count()).filter_map(|at| self.port.day(Some(at), wants_kept).ok());
+        Ok(all.chain([day.clone()]).min_by_key(|it| index_of(&it.0)).unwrap_or(day))
     }
 
     pub(super) async fn fills(&mut self, after: &str) -> Result<Fills, Over> {
         let ask = |it: &mut Self, waited_ns| match it.port.fills(None, after, false) {
             Err(why) if why.lacks_trades && waited_ns > PATIENCE_NS => {
-                it.port.fills(None, after, true)
+                // Of the nodes that lack trades, take the one that goes on with the oldest fill.
+                let pages = (0..it.port.node_count())
+                    .filter_map(|at| it.port.fills(Some(at), after, true).ok());
+                let oldest =
+                    |page: &Fills| page.fills.first().map_or(page.whole_until, |it| it.index);
+                pages.min_by_key(oldest).ok_or(why)
             }
             other => other,
         };
@@ -74,43 +129,92 @@ impl<P: Port> Exchange<P> {
         Ok(page)
     }
 
-    /// Reads a page of a session's reports. If it is empty, the session has no further report in
-    /// the records that the last page of fills covers.
+    /// Reads a page of a session's reports, from any node that has them. If it is empty, no node
+    /// has a further report of the session in the records that the last page of fills covers.
     pub(super) async fn reports(
         &mut self,
         of: SessionUuid,
         from: ReportsFrom,
-    ) -> Result<Vec<Stored>, Over> {
+    ) -> Result<Page, Over> {
+        self.short_since = None;
         let ask = |it: &mut Self, _| {
-            let page = it.port.reports(None, of, from)?;
-            if !page.is_empty() || planted!(it.task, CopyTrustsLaggard) {
-                return Ok(page);
-            }
-            let first = it.ask_confirmer(of, from);
-            (1..it.port.node_count())
-                .fold(first, |page, _| page.or_else(|_| it.ask_confirmer(of, from)))
+            let page = it.page(None, (of, from), None)?;
+            let is_believed = !page.reports.is_empty() || planted!(it.task, CopyTrustsLaggard);
+            if is_believed && page.is_whole { Ok(page) } else { it.survey(of, from) }
         };
         self.insist(ask).await
     }
 
-    /// After an empty page of a session's reports: the number of the session's next report at the
-    /// node that has confirmed the page.
-    pub(super) fn confirmed_end(&self, of: SessionUuid) -> Option<u64> {
-        self.progress.as_ref()?.ends.get(&of.0).copied()
+    /// True if a node is known to have evicted no report after the log record `index`. Nodes evict
+    /// the oldest reports of all sessions together, so an older one of the drop copy shows that.
+    pub(super) async fn keeps_all_after(&mut self, index: u64) -> Result<bool, Over> {
+        let page = self.reports(self.port.session(), ReportsFrom::Number(1)).await?;
+        Ok(begins_by(&page.reports, index))
     }
 
-    /// Asks the confirming node for reports. If it lags or fails, the next one takes its place.
-    fn ask_confirmer(
-        &mut self,
-        of: SessionUuid,
-        from: ReportsFrom,
-    ) -> Result<Vec<Stored>, Refusal> {
-        let page =
-            self.check_confirmer().and_then(|()| self.port.reports(Some(self.confirmer), of, from));
-        if page.is_err() {
-            (self.confirmer, self.progress) = ((self.confirmer + 1) % self.port.node_count(), None);
+    /// Asks the nodes in turn until one gives a whole page. Else returns the page that lacks least.
+    fn survey(&mut self, of: SessionUuid, from: ReportsFrom) -> Result<Page, Refusal> {
+        let (count, mut short) = (self.port.node_count(), Vec::new());
+        let mut text = String::from("Too few nodes answer.");
+        for _ in 0..count {
+            let asked = self.port.now().mono;
+            if self.silent.get(&self.confirmer).is_none_or(|at| asked.since(*at) > PATIENCE_NS) {
+                match self.ask_confirmer(of, from) {
+                    Ok(page) if page.is_whole => return Ok(page),
+                    Ok(page) => short.push(page),
+                    Err(why) => {
+                        let now = self.port.now().mono;
+                        if now.since(asked) > STALL_NS {
+                            self.silent.insert(self.confirmer, now);
+                        }
+                        text = why.text;
+                    }
+                }
+            }
+            (self.confirmer, self.progress) = ((self.confirmer + 1) % count, None);
         }
-        page
+        let now = self.port.now().mono;
+        self.is_alone = short.len() == 1
+            && (self.is_alone
+                || count == 1
+                || now.since(*self.short_since.get_or_insert(now)) > PATIENCE_NS);
+        let is_final = short.len() > 1 || self.is_alone;
+        if !is_final {
+            self.silent.clear();
+        }
+        let best = short.into_iter().min_by_key(Page::first);
+        best.filter(|_| is_final).ok_or(Refusal { text, lacks_trades: false })
+    }
+
+    fn ask_confirmer(&mut self, of: SessionUuid, from: ReportsFrom) -> Result<Page, Refusal> {
+        self.check_confirmer()?;
+        let end = self.progress.as_ref().and_then(|it| it.ends.get(&of.0).copied());
+        self.page(Some(self.confirmer), (of, from), end)
+    }
+
+    /// Reads one node's page up to its first hole, and finds out whether it begins early enough.
+    fn page(
+        &mut self,
+        node: Option<usize>,
+        (of, from): (SessionUuid, ReportsFrom),
+        end: Option<u64>,
+    ) -> Result<Page, Refusal> {
+        let mut reports = self.port.reports(node, of, from)?;
+        if let Some(last) = reports.windows(2).position(|it| it[0].number + 1 != it[1].number) {
+            reports.truncate(last + 1);
+        }
+        let page = Page { reports, end, is_whole: true };
+        let is_whole = match (from, page.first()) {
+            (_, None | Some(0 | 1)) => true,
+            _ if planted!(self.task, CopyTrustsShortPage) => true,
+            (ReportsFrom::Number(number), Some(first)) => first <= number,
+            (ReportsFrom::After(index), Some(first)) => {
+                let before = ReportsFrom::Number(first - 1);
+                begins_by(&page.reports, index)
+                    || begins_by(&self.port.reports(node, of, before)?, index)
+            }
+        };
+        Ok(Page { is_whole, ..page })
     }
 
     /// Fails unless the node `self.confirmer` has applied the record `self.needed`. The test is a

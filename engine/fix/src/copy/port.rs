@@ -25,9 +25,11 @@ pub trait Reading {
 /// answers, which may be further behind than the node that answered last.
 pub trait Port {
     fn node_count(&self) -> usize;
+    /// The drop copy's own session.
+    fn session(&self) -> SessionUuid;
     /// The cursor before the current trading day, and when that day began. Without a calendar, that
     /// is the UTC day; or, if `wants_kept` is set, the cursor is before the oldest stored trade.
-    fn day(&mut self, wants_kept: bool) -> Result<(String, Nanos), Refusal>;
+    fn day(&mut self, node: Option<usize>, wants_kept: bool) -> Result<(String, Nanos), Refusal>;
     /// The fills after the cursor `after`. A node refuses if it has not applied the cursor's
     /// record. Unless `is_partial` is set, it also refuses if it has lost some of the trades.
     fn fills(
@@ -36,7 +38,7 @@ pub trait Port {
         after: &str,
         is_partial: bool,
     ) -> Result<Fills, Refusal>;
-    /// Consecutive reports of a session; none if the node has no more.
+    /// A session's reports in order, without those that the node lacks; none if it has no more.
     fn reports(
         &mut self,
         node: Option<usize>,

@@ -7,7 +7,7 @@
 //! gone. Nothing at or before the starting position is copied.
 //! Limits: [`POLL_MIN`], [`POLL_MAX`], [`STRANGERS_MAX`].
 
-use super::exchange::Exchange;
+use super::exchange::{Exchange, index_of};
 use super::port::{Fill, Fills, Over, Port, Stored};
 use super::source::Source;
 use super::{Item, Position, Task};
@@ -83,8 +83,7 @@ impl Task {
         let is_new = position == Position::default();
         if is_new || self.wants_day {
             let (cursor, begins) = exchange.day(is_new).await?;
-            let index = cursor.split('_').next().and_then(|it| it.parse().ok()).unwrap_or(0_u64);
-            let before = Position::end_of(index.saturating_sub(1));
+            let before = Position::end_of(index_of(&cursor).saturating_sub(1));
             if is_new || before < position {
                 return Ok((cursor, (before, begins)));
             }
@@ -148,8 +147,8 @@ impl<P: Port> Reader<P> {
             let (session, exchange) = (SessionUuid(id), &mut self.exchange);
             let Some(source) = self.sources.get_mut(&id) else { continue };
             let head = source.head(exchange).await?;
-            if let Some((first, last)) = source.lost.take() {
-                let what = format!("the reports {first} to {last} of session {session}");
+            let is_due = head.is_none_or(|(position, _)| position > self.covered);
+            for what in std::mem::take(&mut source.lost).into_iter().filter(|_| is_due) {
                 exchange.push(Item::Gap(what)).await?;
             }
             let Some((position, Stored { stamp, report, .. })) = head else { continue };

@@ -38,9 +38,10 @@ pub(super) struct Source {
     known: HashSet<u64>,
     /// The busts that were read, by the ExecIDs of their fills.
     busts: HashMap<u64, Stored>,
-    /// The first and the last number of reports that the node has lost. The caller clears this, and
-    /// tells the firm.
-    pub(super) lost: Option<(u64, u64)>,
+    /// One more than the highest report number that was fetched or skipped; at first 0.
+    reached: u64,
+    /// Descriptions of reports that no node has. The caller takes them, and tells the firm.
+    pub(super) lost: Vec<String>,
 }
 
 /// The order and the ExecID of an execution report that is neither a bust nor a status.
@@ -64,9 +65,22 @@ impl Source {
     }
 
     fn new(session: SessionUuid, from: ReportsFrom, lookback: Option<u64>) -> Self {
-        let (queue, known, busts) = Default::default();
-        let (is_dry, end, dry_end, first, lost) = (false, None, None, None, None);
-        Self { session, from, queue, is_dry, end, dry_end, first, lookback, known, busts, lost }
+        let (queue, known, busts, lost) = Default::default();
+        let (is_dry, end, dry_end, first, reached) = (false, None, None, None, 0);
+        Self {
+            session,
+            from,
+            queue,
+            is_dry,
+            end,
+            dry_end,
+            first,
+            lookback,
+            known,
+            busts,
+            reached,
+            lost,
+        }
     }
 
     /// Notes `end`, the number of the session's next report, if that is known. The node is asked
@@ -85,21 +99,45 @@ impl Source {
 
     async fn front(&mut self, exchange: &mut Exchange<impl Port>) -> Result<Option<Stored>, Over> {
         if self.queue.is_empty() && !self.is_dry && !self.is_read() {
-            self.queue = exchange.reports(self.session, self.from).await?.into();
-            self.is_dry = self.queue.is_empty();
-            self.dry_end = exchange.confirmed_end(self.session);
+            let page = exchange.reports(self.session, self.from).await?;
+            if let Some(first) = page.first().filter(|_| !page.is_whole) {
+                self.skip_lost(first, exchange).await?;
+            }
+            (self.is_dry, self.dry_end) = (page.reports.is_empty(), page.end);
+            self.queue = page.reports.into();
             if let Some((first, last)) = self.queue.front().zip(self.queue.back()) {
-                if let ReportsFrom::Number(next) = self.from
-                    && next < first.number
-                {
-                    (self.lost, self.lookback) =
-                        (self.first.map(|_| (next, first.number - 1)), None);
-                }
                 self.first.get_or_insert((first.number, first.stamp.time));
                 self.from = ReportsFrom::Number(last.number + 1);
+                self.reached = self.reached.max(last.number + 1);
             }
         }
         Ok(self.queue.front().copied())
+    }
+
+    /// Goes on at report `first`, because no node has those before it. Notes the ones that were to
+    /// be copied, and not those that were wanted only as context.
+    async fn skip_lost(
+        &mut self,
+        first: u64,
+        exchange: &mut Exchange<impl Port>,
+    ) -> Result<(), Over> {
+        let (session, next, last) = (self.session, self.reached, first - 1);
+        match self.from {
+            _ if !exchange.task.wants_all => {}
+            ReportsFrom::Number(_) if next > last => {}
+            ReportsFrom::Number(_) => {
+                self.lost.push(format!("the reports {next} to {last} of session {session}"));
+            }
+            ReportsFrom::After(index) => {
+                let is_kept = exchange.keeps_all_after(index).await?;
+                self.lost.extend((!is_kept).then(|| {
+                    format!("any reports up to {last} of session {session} after record {index}")
+                }));
+            }
+        }
+        (self.from, self.lookback) = (ReportsFrom::Number(first), None);
+        self.reached = next.max(first);
+        Ok(())
     }
 
     /// True if the reading began early enough to include the memos before report `number`, which
@@ -206,7 +244,9 @@ impl Source {
             return Ok(false);
         };
         let from = ReportsFrom::Number(first.saturating_sub(lookback).max(1));
-        *self = Self::new(self.session, from, Some(lookback * 8).filter(|it| *it <= LOOKBACK_MAX));
+        let lookback = Some(lookback * 8).filter(|it| *it <= LOOKBACK_MAX);
+        let (reached, lost) = (self.reached, std::mem::take(&mut self.lost));
+        *self = Self { reached, lost, ..Self::new(self.session, from, lookback) };
         exchange.push(Item::Forget(self.session)).await.map(|()| true)
     }
 }

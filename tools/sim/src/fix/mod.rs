@@ -55,7 +55,7 @@ pub const PROFILES: &[Profile] = &[
     },
     Profile {
         name: "fix-copies",
-        about: "a drop copy of several sessions: takeovers, busts, nodes that lag or restart",
+        about: "a drop copy of several sessions: takeovers, busts, lagging nodes, new disks",
         loses_history: false,
         harms_copies: true,
     },
@@ -84,6 +84,7 @@ pub const BUGS: &[Bug] = &[
     ("fix-copy-repeats-start-of-record", Mutation::CopyRepeatsStartOfRecord),
     ("fix-copy-trusts-laggard", Mutation::CopyTrustsLaggard),
     ("fix-copy-busts-unsorted", Mutation::CopyBustsUnsorted),
+    ("fix-copy-trusts-short-page", Mutation::CopyTrustsShortPage),
 ];
 
 /// The name of the profile in which the checkers find a bug.

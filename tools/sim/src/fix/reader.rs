@@ -2,7 +2,7 @@
 //! virtual time. It hands them in batches to the firm's connection.
 
 use super::cluster::{Cluster, SharedCluster};
-use super::stores::{self, NODES};
+use super::stores::{self, NODES, Shadow};
 use gavel_fix::Now;
 use gavel_fix::copy::{Batch, Fills, Over, Port, Reading, Refusal, ReportsFrom, Stored, Task};
 use gavel_types::{Nanos, Random, SessionUuid};
@@ -51,12 +51,12 @@ struct Nodes {
 }
 
 impl Nodes {
-    /// Asks the node `only`, or else all in turn. `answer` computes a node's reply from the index
-    /// of its last applied record. One request in ten is lost, so the reader often changes nodes.
+    /// Asks the node `only`, or else all in turn. `answer` computes a node's reply from the state
+    /// of its stores. One request in ten is lost, so the reader often changes nodes.
     fn ask<T>(
         &mut self,
         only: Option<usize>,
-        answer: impl Fn(&Cluster, u64, &mut Random) -> Option<T>,
+        answer: impl Fn(&Cluster, Shadow, &mut Random) -> Option<T>,
     ) -> Result<T, Refusal> {
         let cluster = &*self.cluster.borrow();
         for node in (self.first..self.first + NODES).map(|it| it % NODES) {
@@ -65,7 +65,7 @@ impl Nodes {
                 && cluster.is_reachable_from(self.gateway)
                 && shadow.down_until <= cluster.node.time
                 && !self.random.one_in(10)
-                && let Some(answer) = answer(cluster, shadow.applied, &mut self.random)
+                && let Some(answer) = answer(cluster, shadow, &mut self.random)
             {
                 self.first = if only.is_none() { node } else { self.first };
                 return Ok(answer);
@@ -80,13 +80,19 @@ impl Port for Nodes {
         NODES
     }
 
+    fn session(&self) -> SessionUuid {
+        self.cluster.borrow().node.machine.sessions()[super::DROP_COPY].uuid
+    }
+
     /// The cursor and time at which the day began: the log's start, as a run lies within one day.
-    fn day(&mut self, _: bool) -> Result<(String, Nanos), Refusal> {
-        self.ask(None, |_, _, _| Some(("0_end".into(), Nanos(0))))
+    fn day(&mut self, node: Option<usize>, _: bool) -> Result<(String, Nanos), Refusal> {
+        self.ask(node, |_, _, _| Some(("0_end".into(), Nanos(0))))
     }
 
     fn fills(&mut self, node: Option<usize>, after: &str, _: bool) -> Result<Fills, Refusal> {
-        self.ask(node, |it, applied, random| it.stores.fills(&it.node, applied, after, random))
+        self.ask(node, |it, shadow, random| {
+            it.stores.fills(&it.node, shadow.applied, after, random)
+        })
     }
 
     fn reports(
@@ -95,8 +101,8 @@ impl Port for Nodes {
         of: SessionUuid,
         from: ReportsFrom,
     ) -> Result<Vec<Stored>, Refusal> {
-        self.ask(node, |it, applied, random| {
-            Some(stores::reports(&it.node, applied, (of, from), random))
+        self.ask(node, |it, shadow, random| {
+            Some(stores::reports(&it.node, shadow, (of, from), random))
         })
     }
 

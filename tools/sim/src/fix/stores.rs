@@ -1,6 +1,7 @@
 //! The stored trades and reports of three nodes, in pages as the admin API gives them.
 //!
-//! All nodes have the same log. They differ in how much of it they have applied.
+//! All nodes have the same log. They differ in how much of it they have applied, and a node
+//! with a new disk lacks older reports for a while.
 
 use super::SESSIONS;
 use super::node::Node;
@@ -13,6 +14,7 @@ use gavel_types::{
 };
 
 pub(super) const NODES: usize = 3;
+const NEW_DISK_RECORDS: u64 = 5;
 
 /// How far one node has applied the log to its stored trades and reports, and the node's faults.
 #[derive(Clone, Copy, Default)]
@@ -22,6 +24,8 @@ pub(super) struct Shadow {
     pub(super) lags_until: Nanos,
     /// Until this time the node answers no request.
     pub(super) down_until: Nanos,
+    /// Until this time the node has only the reports of its last [`NEW_DISK_RECORDS`] records.
+    pub(super) lacks_until: Nanos,
 }
 
 #[derive(Default)]
@@ -129,7 +133,7 @@ impl Stores {
 /// A page of a session's reports, at a node that has applied the records up to `applied`.
 pub(super) fn reports(
     node: &Node,
-    applied: u64,
+    Shadow { applied, lacks_until, .. }: Shadow,
     (of, from): (SessionUuid, ReportsFrom),
     random: &mut Random,
 ) -> Vec<Stored> {
@@ -140,6 +144,8 @@ pub(super) fn reports(
             count(node, id, index).saturating_sub(random.pick(&[0, 5, 200])) + 1
         }
     };
+    let lacked = if node.time < lacks_until { applied.saturating_sub(NEW_DISK_RECORDS) } else { 0 };
+    let first = first.max(count(node, id, lacked) + 1);
     let stored = |number| {
         let (stamp, report) = node.reports[id][number as usize - 1];
         Stored { number, stamp, report }

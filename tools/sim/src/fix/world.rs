@@ -16,7 +16,7 @@ use gavel_fix::driver::Dismissal;
 use gavel_fix::{Config, Mutation, Now, Service, Version};
 use gavel_types::{Nanos, Random, Side};
 
-pub(crate) const FAULTS: [&str; 18] = [
+pub(crate) const FAULTS: [&str; 19] = [
     "gateway_crash",
     "primary_crash",
     "host_crash",
@@ -35,6 +35,7 @@ pub(crate) const FAULTS: [&str; 18] = [
     "node_lag",
     "node_restart",
     "bust",
+    "node_new_disk",
 ];
 
 const ROUND_NS: u64 = 10 * MS;
@@ -243,9 +244,10 @@ impl World {
     fn inflict(&mut self) -> u64 {
         let (number, mut random) = self.schedule.next_fault();
         let history = 4 * u32::from(self.loses_history);
-        let [takeover, lag, restart, bust] = if self.harms_copies { [12, 6, 4, 6] } else { [0; 4] };
+        let [takeover, lag, restart, bust, disk] =
+            if self.harms_copies { [12, 6, 4, 6, 5] } else { [0; 5] };
         let weights =
-            [6, 3, 3, 3, 3, 5, 2, 3, 3, 1, 3, 2, 1, history, takeover, lag, restart, bust];
+            [6, 3, 3, 3, 3, 5, 2, 3, 3, 1, 3, 2, 1, history, takeover, lag, restart, bust, disk];
         let kind = FAULTS[random.weighted(&weights)];
         let pause_ns = random.pick(&[30, 300, 1_500, 1_500, 4_000, 4_000]) * MS;
         let pause_ns = random.below(pause_ns) + if random.one_in(25) { 20_000 * MS } else { 0 };
@@ -294,6 +296,8 @@ impl World {
         }
         let shadow = &mut cluster.stores.shadows[random.index(NODES)];
         match kind {
+            // Only one node ever loses its disk, so the other two have every report.
+            "node_new_disk" => cluster.stores.shadows[0].lacks_until = until,
             "node_lag" => shadow.lags_until = until,
             "node_restart" => {
                 // The node comes back with the state of a snapshot, and takes time to catch up.

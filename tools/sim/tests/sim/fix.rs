@@ -28,6 +28,7 @@ fn a_drop_copy_gets_every_report_in_order_across_takeovers_and_lagging_nodes() {
         "copy_takeover",
         "node_lag",
         "node_restart",
+        "node_new_disk",
         "an execution is copied",
         "a bust is copied",
         "a copy is repeated with PossResend",
