@@ -96,7 +96,7 @@ pub struct DropCopy<R> {
     has_begun: bool,
     batch: std::vec::IntoIter<Item>,
     copiers: HashMap<[u8; 16], Copier>,
-    /// The position that earlier connections had reached. Copies up to it are sent with PossResend.
+    /// The position that earlier connections may have reached. Copies up to it have PossResend.
     sent_before: Position,
     last: Position,
     /// When the position was last logged (monotone).
@@ -142,7 +142,7 @@ impl<R: Reading> DropCopy<R> {
     /// Starts the reader. A firm that resets its numbers can ask for no resend, so it gets the
     /// whole day again.
     fn begin(&mut self, session: &mut Session, now: Now, position: Position) {
-        (self.has_begun, self.sent_before) = (true, position);
+        (self.has_begun, self.sent_before) = (true, Position::of(session.copied()));
         let task = Task {
             position,
             wants_day: session.status().was_reset_by_logon,

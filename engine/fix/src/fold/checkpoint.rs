@@ -29,6 +29,13 @@ struct Head {
 item_of!(Head: format next_report next_in next_out reports delivered began logon_time cursor
     has_left orders);
 
+/// What follows the orders. Older builds neither write nor read it.
+#[derive(Default)]
+struct Tail {
+    copied: [u8; 16],
+}
+item_of!(Tail: copied);
+
 pub(super) fn write(fold: &Fold, next_report: u64) -> Vec<u8> {
     let (live, mut out) = (fold.orders.live(), Vec::new());
     let head = Head {
@@ -46,25 +53,27 @@ pub(super) fn write(fold: &Fold, next_report: u64) -> Vec<u8> {
     };
     head.write(&mut out);
     live.iter().for_each(|order| order.write(&mut out));
+    Tail { copied: fold.copied }.write(&mut out);
     out
 }
 
-fn parse(mut bytes: &[u8]) -> Option<(Head, Vec<Order>)> {
+fn parse(mut bytes: &[u8]) -> Option<(Head, Vec<Order>, Tail)> {
     let head =
         Head::read(&mut bytes).filter(|it| it.format == FORMAT && it.delivered <= it.reports)?;
     let orders = (0..head.orders).map(|_| Order::read(&mut bytes)).collect::<Option<_>>()?;
-    Some((head, orders))
+    Some((head, orders, Tail::read(&mut bytes).unwrap_or_default()))
 }
 
 /// Decodes a checkpoint. Returns the fold, and the number of the first report to apply to it.
 pub(super) fn read(config: &Config, bytes: &[u8]) -> Option<(Fold, u64)> {
-    let (head, orders) = parse(bytes)?;
+    let (head, orders, tail) = parse(bytes)?;
     let mut fold = Fold {
         next_in: head.next_in,
         began: head.began,
         logon_time: head.logon_time,
         has_left: head.has_left,
         cursor: head.cursor,
+        copied: tail.copied.max(head.cursor),
         store: Store::at(head.next_out, head.reports, head.delivered),
         ..Fold::new()
     };
@@ -79,5 +88,5 @@ pub(super) fn read(config: &Config, bytes: &[u8]) -> Option<(Fold, u64)> {
 
 /// The live orders of a checkpoint.
 pub(crate) fn orders_in(bytes: &[u8]) -> Vec<Order> {
-    parse(bytes).map(|(_, orders)| orders).unwrap_or_default()
+    parse(bytes).map(|(_, orders, _)| orders).unwrap_or_default()
 }

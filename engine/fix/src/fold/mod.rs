@@ -92,6 +92,9 @@ pub(crate) struct Fold {
     pub(crate) has_left: bool,
     /// For a drop copy: the position among the venue's reports up to which it has copied.
     pub(crate) cursor: [u8; 16],
+    /// For a drop copy: the position up to which the firm may have got copies. It is beyond
+    /// `cursor` while a day is repeated, and after the record of what was copied is lost.
+    pub(crate) copied: [u8; 16],
     pub(crate) orders: Orders,
     pub(crate) store: Store,
     /// False if reports are missing, so that the outbound MsgSeqNum is not known.
@@ -113,6 +116,7 @@ impl Fold {
             logon_time: Nanos(0),
             has_left: false,
             cursor: [0; 16],
+            copied: [0; 16],
             orders: Orders::default(),
             store: Store::new(),
             is_exact: true,
@@ -138,9 +142,9 @@ impl Fold {
             }
             Entry::Delivered(_) => {}
             Entry::Send(message) => self.store.push(stamp.time, class_of(&message), message),
-            Entry::Greeting(greeting) => self.greet(config, stamp.time, greeting),
+            Entry::Greeting(greeting) => self.greet(config, stamp, greeting),
             Entry::Copy(cursor, message) => {
-                self.cursor = cursor;
+                (self.cursor, self.copied) = (cursor, self.copied.max(cursor));
                 if let Some(message) = message {
                     self.store.push(stamp.time, Class::Report, message);
                 }
@@ -155,7 +159,13 @@ impl Fold {
         self.next_in = record.next_in;
     }
 
-    fn greet(&mut self, config: &Config, time: Nanos, greeting: Greeting<'_>) {
+    /// Notes that any report up to the log record with this stamp may have been copied.
+    fn doubt_copies(&mut self, stamp: Stamp) {
+        self.copied = (u128::from(stamp.index.0) << 64 | u128::from(u64::MAX)).to_be_bytes();
+    }
+
+    fn greet(&mut self, config: &Config, stamp: Stamp, greeting: Greeting<'_>) {
+        let time = stamp.time;
         self.logon_time = greeting.logon_time;
         self.has_left &= greeting.message.kind != msg_type::LOGON;
         let mut owed = (Vec::new(), 0);
@@ -165,6 +175,7 @@ impl Fold {
             }
             owed = restart.next_out.map_or(owed, |next| self.store.restart(next));
             if restart.is_after_loss {
+                self.doubt_copies(stamp);
                 self.stranded = std::mem::take(&mut owed).0;
                 (self.store.reports, self.store.delivered, self.is_exact) = (0, 0, true);
             }

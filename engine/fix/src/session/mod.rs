@@ -389,6 +389,11 @@ impl Session {
         self.peer().filter(|_| has_room).map(|peer| peer.cursor)
     }
 
+    /// The position up to which the firm of a drop copy may have got copies.
+    pub(crate) fn copied(&self) -> [u8; 16] {
+        self.history.fold.copied
+    }
+
     /// Logs that a drop copy has reached `cursor` and, atomically with that, sends any `execution`.
     pub fn copy(&mut self, now: Now, cursor: [u8; 16], execution: Option<&Execution<'_>>) {
         let Some(mut turn) = self.turn(now) else { return };

@@ -103,3 +103,23 @@ fn a_drop_copy_has_the_parties_that_its_version_allows() {
     let copy = rig.expect("11=A|526=B|528=A");
     assert!(copy.0.contains("|453=2|448=ME|447=D|452=11|448=ALGO|528="), "{copy:?}");
 }
+
+#[test]
+fn a_drop_copy_that_has_lost_its_position_takes_every_older_report_for_a_possible_repeat() {
+    let config = Config::new(Version::Fix44, "RISK", "GAVEL");
+    let mut rig = Rig::logged_on_with(Config { service: Service::DropCopy, ..config });
+    let position = |index: u64| (u128::from(index) << 64).to_be_bytes();
+    let reached = position(rig.node.index);
+    rig.session.copy(rig.now(), reached, None);
+    rig.run();
+    rig.node.oldest[0] = rig.node.reports[0].len() as u64 + 1;
+    // The second gateway takes over while the first one repeats the day.
+    for cursor in [position(0), position(1)] {
+        rig.kill_gateway();
+        rig.logon("").send("0").expect("35=A");
+        assert_eq!(rig.session.copy_cursor(), Some(cursor));
+        assert!((reached..position(rig.node.index + 1)).contains(&rig.session.copied()));
+        rig.session.copy(rig.now(), position(1), None);
+        rig.run();
+    }
+}

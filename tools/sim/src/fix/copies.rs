@@ -4,9 +4,6 @@
 //! |---|---|
 //! | drop-copy | every execution and bust arrives, in the log's order; a repeat has PossResend |
 //! | content | a copy has the ClOrdID, Account, CumQty and AvgPx of its original |
-//!
-//! After a sequence reset the gateway sends the day's copies again. If the connection ends during
-//! that, the next one may send the rest without PossResend. No other repeat may lack it.
 
 use super::cluster::Cluster;
 use super::desk::{ACCOUNT, Desk, Execution, executions};
@@ -49,7 +46,6 @@ impl Copies {
             Original::Bust(_) if place == self.received.len() => "a bust is copied",
             _ if !self.was_reset => return wrong("a copy arrives twice without a reset"),
             _ if message.get(97) == "Y" => "a copy is repeated with PossResend",
-            _ if place == self.next => "a repeat of the day goes on without PossResend",
             _ => return wrong("a copy arrives twice without PossResend"),
         };
         turn.sights().see(sight);
