@@ -103,6 +103,8 @@ pub enum Mutation {
     ReportsUnsorted,
     /// After reconnecting to the node, a session submits requests before it has the missed reports.
     MissingIgnored,
+    /// A firm is let in after a rollback, and is asked for its old orders.
+    RollbackIgnored,
     /// A drop copy omits PossResend from the reports that it sends again after a reset.
     CopyUnflagged,
     /// A restarted drop copy repeats the fills of the log record at which it had stopped.

@@ -187,6 +187,10 @@ impl Host for Firm<'_> {
         }
     }
 
+    fn rollback_time(&self) -> Nanos {
+        self.gateway.register.rollback_time()
+    }
+
     fn follow_schedule(&mut self, session: &mut Session, now: Now) {
         if now.utc < self.schedule_due {
             return;

@@ -52,6 +52,7 @@ pub(crate) fn open<'a>(
         |last| Ok(Binary { gateway, client: connect(&config, last)?, config, ports_seen: 0 });
     let mut link = Link::new(config_of(gateway, entry), kept, binary)?;
     configure(&mut link.session, gateway, entry);
+    link.session.set_rollback_time(gateway.register.rollback_time());
     Ok(link)
 }
 
@@ -141,7 +142,7 @@ fn translate(event: Event<'_>) -> Option<driver::Event> {
         }
         Event::Disconnected(AlreadyEstablished) => driver::Event::Occupied,
         Event::Disconnected(_) => driver::Event::Disconnected,
-        Event::RolledBack { .. } => driver::Event::Failed("the node's log is an older one".into()),
+        Event::RolledBack { .. } => driver::Event::RolledBack,
         _ => return None,
     })
 }
@@ -200,9 +201,9 @@ impl BinarySession for Binary<'_> {
         }
     }
 
-    fn reconnect(&mut self) -> io::Result<()> {
+    fn reconnect(&mut self, last: LastReport) -> io::Result<()> {
         self.config.addrs = self.gateway.order_ports.addresses();
-        self.client = connect(&self.config, self.last_report())?;
+        self.client = connect(&self.config, last)?;
         Ok(())
     }
 

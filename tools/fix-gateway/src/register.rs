@@ -8,6 +8,7 @@ use crate::gateway::{Gateway, Trouble};
 use crate::passwords::hash_id;
 use gavel_api::lock;
 use gavel_api::model::{FixTable, FixTerms};
+use gavel_types::Nanos;
 use gavel_venue::fix::{CompIds, comp_ids};
 use std::collections::HashMap;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering::SeqCst};
@@ -51,6 +52,7 @@ pub(crate) struct Register {
     hashes: Mutex<Arc<HashMap<u64, String>>>,
     /// How often `entries` was replaced.
     version: AtomicU64,
+    rolled_back_ns: AtomicU64,
     pub(crate) is_reachable: AtomicBool,
     pub(crate) requires_keys: AtomicBool,
     refreshes: Mutex<Refreshes>,
@@ -61,6 +63,11 @@ pub(crate) struct Register {
 impl Register {
     pub(crate) fn version(&self) -> u64 {
         self.version.load(SeqCst)
+    }
+
+    /// The time of the newest rollback that a node has named (UTC); 0 if there is none.
+    pub(crate) fn rollback_time(&self) -> Nanos {
+        Nanos(self.rolled_back_ns.load(SeqCst))
     }
 
     pub(crate) fn find(&self, names: CompIds<'_>) -> Option<Arc<Entry>> {
@@ -113,7 +120,8 @@ pub(crate) fn follow(gateway: &Arc<Gateway>) {
         let is_answered = table.is_ok();
         register.is_reachable.store(is_answered, SeqCst);
         match table {
-            Ok(FixTable { revision: new, requires_keys, sessions }) => {
+            Ok(FixTable { revision: new, requires_keys, sessions, rolled_back_ns }) => {
+                register.rolled_back_ns.fetch_max(rolled_back_ns, SeqCst);
                 if let Some(sessions) = sessions.filter(|_| is_current || Some(new) > revision) {
                     register.requires_keys.store(requires_keys, SeqCst);
                     register.replace(sessions);

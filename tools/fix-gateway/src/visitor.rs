@@ -8,6 +8,7 @@
 
 use crate::gateway::Gateway;
 use crate::link;
+use crate::register::CONFIRM_WAIT;
 use gavel_api::model::FixSessions;
 use gavel_venue::fix::comp_ids;
 use std::hash::{BuildHasher, RandomState};
@@ -32,6 +33,10 @@ pub(crate) fn run(gateway: &Arc<Gateway>) {
 fn round(gateway: &Gateway) -> bool {
     let Ok(FixSessions { mut sessions }) = gateway.nodes.read("fix/sessions") else { return false };
     sessions.retain(|it| it.away_s.is_some_and(|away_s| away_s >= AWAY_S));
+    // Only a confirmed copy of the register tells of a rollback.
+    if sessions.is_empty() || !gateway.register.confirm(CONFIRM_WAIT) {
+        return false;
+    }
     sessions.sort_by_key(|it| std::cmp::Reverse(it.away_s));
     let (began, mut has_visited) = (Instant::now(), false);
     for definition in sessions.iter().filter_map(|it| it.definition.as_ref()) {

@@ -62,6 +62,9 @@ documents! {
         pub requires_keys: bool,
         /// Pairs of a session's id (part of its UUID) and terms; none if the caller is up to date.
         pub sessions: Option<Vec<(u64, FixTerms)>>,
+        /// When the venue was last rolled back (Unix ns); 0 if never, and in a stale read.
+        #[serde(default)]
+        pub rolled_back_ns: u64,
     }
 
     /// One side of a trade or of a bust. Prices are in units of 10^-9.

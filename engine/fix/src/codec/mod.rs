@@ -20,7 +20,7 @@ pub use log::for_log;
 pub(crate) use message::{Field, Message};
 pub(crate) use validate::{Fault, Reason, validate};
 pub(crate) use value::{BadDecimal, decimal, integer, timestamp};
-pub(crate) use write::{Put, put_frame};
+pub(crate) use write::{Put, put_frame, time_text};
 
 /// The longest message that a firm may send.
 pub const MESSAGE_BYTES_MAX: usize = 8_192;

@@ -123,3 +123,10 @@ pub(crate) fn put_frame(version: Version, parts: &[&[u8]], out: &mut Vec<u8>) {
     put_digits(out, sum.into(), 3);
     out.push(SOH);
 }
+
+/// A UTCTimestamp, for use within a text.
+pub(crate) fn time_text(time: Nanos) -> String {
+    let mut field = Vec::new();
+    field.time(0, time);
+    String::from_utf8_lossy(&field["0=".len()..field.len() - 1]).into_owned()
+}

@@ -11,6 +11,7 @@
 use super::host::{Direction, Dismissal, Host};
 use super::link::{BinarySession, Link};
 use super::rate::Rate;
+use crate::session::CLOSED_TEXT;
 use crate::{Close, Logon, Now};
 use gavel_types::Nanos;
 use std::io::{self, ErrorKind};
@@ -107,6 +108,7 @@ impl<B: BinarySession, H: Host> Connection<B, H> {
         self.input[..rest.len()].copy_from_slice(rest);
         self.input_bytes = rest.len();
         self.host.follow_schedule(&mut self.link.session, now);
+        self.link.session.set_rollback_time(self.host.rollback_time());
         self.link.session.connect(now, logon, nonce);
     }
 
@@ -136,6 +138,7 @@ impl<B: BinarySession, H: Host> Connection<B, H> {
                 .link
                 .renew(now)
                 .map_or_else(|why| Next::End(why.into()), |()| Next::Reconnected),
+            None if std::mem::take(&mut self.link.is_replaced) => Next::Reconnected,
             None if has_more => Next::Turn,
             None => Next::Wait,
         }
@@ -267,6 +270,9 @@ impl<B: BinarySession, H: Host> Connection<B, H> {
     }
 
     fn follow_register(&mut self, now: Now) {
+        if self.link.session.set_rollback_time(self.host.rollback_time()) {
+            self.expel(now, CLOSED_TEXT);
+        }
         match self.host.follow_register(&mut self.link.session) {
             Some(Dismissal::SendAway(text)) => self.send_away(now, text),
             Some(Dismissal::Expel(text)) => self.expel(now, text),

@@ -28,11 +28,11 @@ pub trait BinarySession {
     fn replay_from(&mut self, from: ReportNo) -> bool;
     /// Sends as many requests as the connection has room for; the rest stay in the iterator.
     fn submit(&mut self, requests: impl Iterator<Item = Request>);
-    /// Drops the connection, and begins a new one that goes on after the last delivered report.
+    /// Drops the connection, and begins a new one that goes on after the report `last`.
     ///
     /// # Errors
     /// If the system has no resources for a connection.
-    fn reconnect(&mut self) -> io::Result<()>;
+    fn reconnect(&mut self, last: LastReport) -> io::Result<()>;
     /// Ends the connection so that the node counts a logout. Dropping it counts as a loss.
     fn close(self);
     /// The instruments that the primary has listed.
@@ -55,6 +55,8 @@ pub enum Event {
     Dismissed,
     /// The primary has refused the connection, because another gateway has the session.
     Occupied,
+    /// The primary has refused the connection, because its log lacks the last delivered report.
+    RolledBack,
     /// The binary session cannot go on, for this reason.
     Failed(String),
 }
@@ -81,6 +83,8 @@ pub struct Link<B> {
     pub(super) is_new: bool,
     /// The primary has last answered that another gateway has the session.
     pub(super) is_elsewhere: bool,
+    /// A rollback has made the link replace its binary connection.
+    pub(super) is_replaced: bool,
     /// Why the binary session cannot go on.
     pub fault: Option<String>,
 }
@@ -102,7 +106,8 @@ impl<B: BinarySession> Link<B> {
         kept: Option<Box<Kept>>,
         connect: impl FnOnce(LastReport) -> io::Result<B>,
     ) -> io::Result<Self> {
-        let (session, last) = match kept.filter(|it| it.last.number.0 > 0) {
+        let kept = kept.filter(|it| it.last.number.0 > 0 || it.session.has_seen_rollback());
+        let (session, last) = match kept {
             Some(mut kept) => {
                 kept.session.configure(config);
                 (kept.session, kept.last)
@@ -117,6 +122,7 @@ impl<B: BinarySession> Link<B> {
             is_dismissed: false,
             is_new: false,
             is_elsewhere: false,
+            is_replaced: false,
             fault: None,
         })
     }
@@ -124,8 +130,8 @@ impl<B: BinarySession> Link<B> {
     /// Replaces the binary connection, so that the requests that the session has given up cannot
     /// reach the log after later ones.
     pub(super) fn renew(&mut self, now: Now) -> io::Result<()> {
-        self.binary.reconnect()?;
-        self.replay = None;
+        self.binary.reconnect(self.binary.last_report())?;
+        (self.replay, self.is_replaced) = (None, false);
         self.session.on_link_lost(now);
         Ok(())
     }
@@ -133,7 +139,7 @@ impl<B: BinarySession> Link<B> {
     /// Gives the session what the node has sent. Returns true if there was anything.
     pub(super) fn poll(&mut self, now: Now) -> bool {
         let Self { binary, session, heard, .. } = self;
-        let (mut is_lost, mut is_new) = (false, false);
+        let (mut is_lost, mut is_new, mut is_rolled_back) = (false, false, false);
         binary.poll(&mut |event| match event {
             Event::Established => (is_new, self.is_elsewhere) = (true, false),
             Event::Report(number, stamp, it) => heard.push((number, Heard::Report(stamp, it))),
@@ -141,6 +147,7 @@ impl<B: BinarySession> Link<B> {
             Event::Disconnected => is_lost = true,
             Event::Dismissed => (is_lost, self.is_dismissed) = (true, true),
             Event::Occupied => (is_lost, self.is_elsewhere) = (true, true),
+            Event::RolledBack => (is_lost, is_rolled_back) = (true, true),
             Event::Failed(why) => _ = self.fault.get_or_insert(why),
         });
         if !planted!(session.config, ReportsUnsorted) {
@@ -166,6 +173,13 @@ impl<B: BinarySession> Link<B> {
             }
         }
         drop(instruments);
+        if is_rolled_back {
+            session.on_rolled_back(now);
+            match binary.reconnect(LastReport::default()) {
+                Ok(()) => self.is_replaced = true,
+                Err(why) => self.fault = Some(why.to_string()),
+            }
+        }
         self.replay = session.take_replay().or(self.replay);
         self.replay.take_if(|from| binary.replay_from(*from));
         has_news || is_new || is_lost

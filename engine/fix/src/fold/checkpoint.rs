@@ -4,7 +4,7 @@
 //! A checkpoint describes the fold after one report, and enters the log some reports later. Sent
 //! messages and ended orders are not in it: a gateway gets those by beginning at an earlier one.
 
-use super::record::{Item, item_of};
+use super::record::{Closure, Item, item_of};
 use super::{Fold, Order, Store};
 use crate::Config;
 use gavel_types::{Nanos, Qty, planted};
@@ -33,8 +33,9 @@ item_of!(Head: format next_report next_in next_out reports delivered began logon
 #[derive(Default)]
 struct Tail {
     copied: [u8; 16],
+    closure: Closure,
 }
-item_of!(Tail: copied);
+item_of!(Tail: copied closure);
 
 pub(super) fn write(fold: &Fold, next_report: u64) -> Vec<u8> {
     let (live, mut out) = (fold.orders.live(), Vec::new());
@@ -53,7 +54,7 @@ pub(super) fn write(fold: &Fold, next_report: u64) -> Vec<u8> {
     };
     head.write(&mut out);
     live.iter().for_each(|order| order.write(&mut out));
-    Tail { copied: fold.copied }.write(&mut out);
+    Tail { copied: fold.copied, closure: fold.closure }.write(&mut out);
     out
 }
 
@@ -74,6 +75,7 @@ pub(super) fn read(config: &Config, bytes: &[u8]) -> Option<(Fold, u64)> {
         has_left: head.has_left,
         cursor: head.cursor,
         copied: tail.copied.max(head.cursor),
+        closure: tail.closure,
         store: Store::at(head.next_out, head.reports, head.delivered),
         ..Fold::new()
     };

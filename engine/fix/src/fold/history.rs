@@ -43,6 +43,8 @@ pub(crate) struct History {
     search: Option<Search>,
     /// The number of the next report to apply; 0 before the first connection to the node.
     next: u64,
+    /// The stamp of the report before `next`, if that was applied.
+    pub(crate) last: Option<Stamp>,
     /// The number of the node's next report when the gateway last connected to it.
     end: u64,
     /// The number of the report from which the fold is being rebuilt; `None` once there is no need
@@ -62,6 +64,7 @@ impl History {
             reader: Reader::default(),
             search: None,
             next: 0,
+            last: None,
             end: u64::MAX,
             first: None,
             replay: None,
@@ -125,7 +128,7 @@ impl History {
             return false;
         }
         self.lost = until.0 - self.next + self.lacking();
-        (self.next, self.first) = (until.0, None);
+        (self.next, self.first, self.last) = (until.0, None, None);
         self.begin_search();
         true
     }
@@ -141,7 +144,7 @@ impl History {
         unsent: u64,
     ) {
         let number = self.next;
-        self.next += 1;
+        (self.next, self.last) = (number + 1, Some(stamp));
         self.checkpoint.get_or_insert((number, stamp));
         match report {
             Report::Memo(memo) if record::is_checkpoint(memo) => {

@@ -28,7 +28,7 @@ use crate::{Config, Instruments, Report};
 use answers::Answer;
 use execution::Event;
 use gavel_types::{ExecId, Nanos, OrderId, Stamp, planted};
-use record::{Asked, Entry, Greeting, Item, Outgoing, Parts, Record};
+use record::{Asked, Closure, Entry, Greeting, Item, Outgoing, Parts, Record, Stage};
 
 const LOST_TEXT: &str = "The venue has lost part of the history of this session. Check your orders \
     by status requests, and your fills against the drop copy.";
@@ -95,6 +95,7 @@ pub(crate) struct Fold {
     /// For a drop copy: the position up to which the firm may have got copies. It is beyond
     /// `cursor` while a day is repeated, and after the record of what was copied is lost.
     pub(crate) copied: [u8; 16],
+    pub(crate) closure: Closure,
     pub(crate) orders: Orders,
     pub(crate) store: Store,
     /// False if reports are missing, so that the outbound MsgSeqNum is not known.
@@ -117,6 +118,7 @@ impl Fold {
             has_left: false,
             cursor: [0; 16],
             copied: [0; 16],
+            closure: Closure::default(),
             orders: Orders::default(),
             store: Store::new(),
             is_exact: true,
@@ -155,6 +157,10 @@ impl Fold {
                 });
             }
             Entry::Status(asked, order) => self.status(config, stamp, &asked, order),
+            Entry::Closure(closure) => {
+                self.closure = closure;
+                self.doubt_copies(stamp);
+            }
         }
         self.next_in = record.next_in;
     }
@@ -170,6 +176,9 @@ impl Fold {
         self.has_left &= greeting.message.kind != msg_type::LOGON;
         let mut owed = (Vec::new(), 0);
         if let Some(restart) = greeting.restart {
+            if self.closure.is_closed() {
+                self.closure.stage = Stage::Confirmed;
+            }
             if self.began.0 == 0 || !planted!(*config, ResetForgotten) {
                 self.began = restart.at;
             }

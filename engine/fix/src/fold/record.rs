@@ -190,6 +190,8 @@ pub(crate) enum Entry<'a> {
     Refused(Asked<'a>, u8, &'a [u8]),
     /// A request that the gateway answers by itself, with the status of this order.
     Status(Asked<'a>, OrderId),
+    /// The session is closed after a rollback, or takes a step towards being open again.
+    Closure(Closure),
 }
 
 macro_rules! entries {
@@ -228,6 +230,7 @@ entries! {
     8 Refused(asked, code, text);
     9 Status(asked, order);
     10 Left;
+    11 Closure(closure);
 }
 
 /// The header field PossResend, for a message that the firm may have had under another number.
@@ -269,6 +272,41 @@ pub(crate) struct Restart {
     pub(crate) is_after_loss: bool,
 }
 item_of!(Restart: at next_out is_after_loss);
+
+/// Where a session stands since the last rollback of the venue.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub(crate) struct Closure {
+    /// When the rollback happened or was noticed (UTC); 0 if there was none.
+    pub(crate) at: Nanos,
+    pub(crate) stage: Stage,
+}
+item_of!(Closure: at stage);
+
+impl Closure {
+    pub(crate) fn since(at: Nanos) -> Self {
+        Self { at, stage: Stage::Closed }
+    }
+
+    pub(crate) fn is_closed(self) -> bool {
+        matches!(self.stage, Stage::Closed | Stage::Told)
+    }
+}
+
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub(crate) enum Stage {
+    #[default]
+    Open = 0,
+    Closed = 1,
+    /// A Logon without ResetSeqNumFlag was refused, so one with that flag is the firm's decision.
+    Told = 2,
+    /// The rollback is confirmed, and the firm is owed the status of its orders.
+    Confirmed = 3,
+}
+
+item_as! {
+    Stage as u8: |it| *it as u8,
+        [Stage::Open, Stage::Closed, Stage::Told, Stage::Confirmed].get(usize::from(it)).copied();
+}
 
 /// The fields of a request that its answer must repeat, and that the node's report lacks.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]

@@ -94,6 +94,12 @@ impl Store {
         self.messages.get(usize::try_from(number.checked_sub(self.first)?).ok()?)
     }
 
+    /// The kept reports from the newest to the oldest, and whether the firm is known to have each.
+    pub(crate) fn newest_reports(&self) -> impl Iterator<Item = (&Stored, bool)> {
+        let reports = self.messages.iter().rev().filter(|it| it.is_report());
+        reports.map(|it| (it, it.reports_before < self.delivered))
+    }
+
     /// True if messages with numbers below [`Self::first`] were sent since the last reset.
     pub(crate) fn lacks_older(&self) -> bool {
         !self.is_whole && self.first > 1

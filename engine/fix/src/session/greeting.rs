@@ -2,9 +2,10 @@
 
 use super::Close;
 use super::peer::{Gap, Turn};
+use super::rollback::CLOSED_TEXT;
 use crate::Logon;
 use crate::codec::{Put, Version, msg_type, tag};
-use crate::fold::record::{Entry, Greeting, Outgoing, POSS_RESEND, Restart};
+use crate::fold::record::{Entry, Greeting, Outgoing, POSS_RESEND, Restart, Stage};
 use crate::fold::{Class, Stored};
 use crate::logon::NUMBER_MAX;
 use gavel_types::{Account, ClOrdId, MassAction, MassActionScope, MassActionType, SymbolId};
@@ -13,7 +14,36 @@ use gavel_wire::client::Application;
 impl Turn<'_> {
     /// Answers a Logon with a Logon or a Logout. The session must have caught up with the log.
     pub(super) fn greet(&mut self, logon: &Logon) {
-        let (due, restart) = self.numbers_for(logon);
+        let mut numbers = self.numbers_for(logon);
+        let closure = self.closure_at(logon, numbers.1.is_none());
+        if closure.is_closed() {
+            numbers = (logon.number, self.confirmation(logon, closure));
+            if numbers.1.is_none() {
+                return self.keep_closed(logon);
+            }
+            self.tell_what_stands(closure);
+        }
+        self.answer_logon(logon, numbers);
+        if closure.stage != Stage::Open && self.peer.leaving.is_none() {
+            self.tell_orders(closure);
+        }
+    }
+
+    /// Refuses a Logon after a rollback that nobody has confirmed.
+    fn keep_closed(&mut self, logon: &Logon) {
+        let mut body = Vec::new();
+        body.words(tag::TEXT, logon.objection.unwrap_or(CLOSED_TEXT));
+        self.note(Entry::Greeting(Greeting {
+            restart: None,
+            message: Outgoing { kind: msg_type::LOGOUT, route: b"", body: &body },
+            logon_time: logon.sent.min(self.now.utc),
+            tells_of_loss: false,
+        }));
+        self.on_refused(Close::RolledBack);
+    }
+
+    /// Answers the Logon of an open session. `due` and `restart` are as from [`Self::numbers_for`].
+    fn answer_logon(&mut self, logon: &Logon, (due, restart): (u64, Option<Restart>)) {
         let next_in = if due == 0 { logon.number } else { due };
         let is_unproven = due == 0 || logon.resets && !self.history.fold.has_numbers();
         let next_out = restart.and_then(|it| it.next_out).unwrap_or(self.history.fold.store.next());
@@ -82,7 +112,11 @@ impl Turn<'_> {
                 reserved: [0; 5],
             }));
         }
-        self.begin_leaving(if fold.has_left { Close::RefusedAfterLogout } else { close });
+        self.begin_leaving(match close {
+            _ if !fold.has_left => close,
+            Close::RolledBack => Close::RolledBackAfterLogout,
+            _ => Close::RefusedAfterLogout,
+        });
         self.peer.leaving.iter_mut().for_each(|leaving| leaving.awaits_reply = false);
     }
 

@@ -5,6 +5,7 @@
 use super::Close;
 use super::greeting::too_low;
 use super::peer::{Step, Turn};
+use super::rollback::CLOSED_TEXT;
 use crate::codec::{
     Field, MESSAGE_BYTES_MAX, Message, Put, Reason, Split, is_header, is_trailer, msg_type, split,
     tag, timestamp, validate,
@@ -119,6 +120,9 @@ impl Turn<'_> {
             return Step::Done;
         }
         match kind {
+            msg_type::LOGOUT if self.closes_at_logout(message, number) => {
+                self.leave(Close::RolledBack, CLOSED_TEXT)
+            }
             msg_type::LOGOUT => self.on_logout(number),
             msg_type::RESEND_REQUEST => self.on_resend_request(message, number),
             msg_type::LOGON if message.is_yes(tag::RESET_SEQ_NUM_FLAG) => {

@@ -12,21 +12,25 @@
 
 mod amend;
 mod entry;
+mod evidence;
 mod greeting;
 mod inbound;
 mod link;
 mod peer;
 mod queries;
+mod rollback;
 mod securities;
 mod status;
 mod transmit;
 
+pub(crate) use rollback::CLOSED_TEXT;
 pub use status::{Close, Status};
 
 use crate::codec::{Field, msg_type};
 use crate::fold::History;
 use crate::fold::record::{Entry, Outgoing, POSS_RESEND, Record, is_checkpoint, is_last};
 use crate::{Config, Execution, Instruments, Logon, Now, Numbers, Report, Request, SECOND_NS};
+use evidence::Evidence;
 use gavel_types::{InstrumentNotice, Nanos, ReportNo, Stamp, planted};
 use link::{Author, Link};
 use peer::{Buffers, Peer, Turn};
@@ -59,6 +63,7 @@ pub struct Session {
     connection: Connection,
     reset_time: Nanos,
     numbers: Option<Numbers>,
+    evidence: Evidence,
     is_visiting: bool,
     /// The unconfirmed requests were given up, so the connection to the node must end before the
     /// session writes again.
@@ -82,6 +87,7 @@ impl Session {
             connection: Connection::None,
             reset_time: Nanos(0),
             numbers: None,
+            evidence: Evidence::default(),
             is_visiting: false,
             is_abandoned: false,
             is_checkpointing: false,
@@ -106,6 +112,36 @@ impl Session {
     /// Passes on the sequence numbers that an operator has set. They apply once, at the next Logon.
     pub fn set_numbers(&mut self, numbers: Numbers) {
         self.numbers = Some(numbers);
+    }
+
+    /// Sets the time of the venue's newest rollback (UTC), as the nodes name it. Returns true if
+    /// the firm was let in before that was known: the caller then [expels](Self::expel) it.
+    pub fn set_rollback_time(&mut self, time: Nanos) -> bool {
+        let is_new = time > std::mem::replace(&mut self.evidence.named, time);
+        let is_in = is_new && self.peer().is_some_and(|peer| peer.leaving.is_none());
+        if is_in {
+            self.evidence.lost = self.evidence.lost.max(time);
+        }
+        is_in
+    }
+
+    /// Tells the session that the primary's log lacks the last report that it has read. It visits
+    /// the primary even without a firm, so that every gateway finds the session closed.
+    pub(crate) fn on_rolled_back(&mut self, now: Now) {
+        self.on_link_lost(now);
+        self.forget_lost_history();
+        self.is_visiting = true;
+    }
+
+    /// Discards a fold that was computed from a history that is lost.
+    pub(crate) fn forget_lost_history(&mut self) {
+        self.on_discontinuity(Close::RolledBack);
+        let last = std::mem::replace(&mut self.history, History::new()).last;
+        self.evidence.lost = self.evidence.lost.max(last.unwrap_or_default().time);
+    }
+
+    pub(crate) fn has_seen_rollback(&self) -> bool {
+        self.evidence.lost.0 > 0
     }
 
     /// True from [`Self::connect`] to [`Self::disconnect`].
@@ -157,6 +193,12 @@ impl Session {
             self.turn(now).into_iter().for_each(|mut turn| turn.greet(&logon));
         } else if is_visiting {
             self.link.push_record(&claim(now.utc.0 ^ now.mono.0.rotate_left(32)));
+            let fold = &self.history.fold;
+            let closure = self.evidence.closure(fold, now.utc);
+            if closure != fold.closure {
+                let entry = Entry::Closure(closure);
+                self.link.push_record(&Record { next_in: fold.next_in, entry });
+            }
         }
     }
 
@@ -171,8 +213,19 @@ impl Session {
     fn turn(&mut self, now: Now) -> Option<Turn<'_>> {
         let Self { config, history, link, counts, buffers, reset_time, numbers, .. } = self;
         let Connection::Open(peer) = &mut self.connection else { return None };
-        let (reset_time, numbers) = (*reset_time, *numbers);
-        Some(Turn { now, config, history, link, peer, counts, buffers, reset_time, numbers })
+        let (reset_time, numbers, evidence) = (*reset_time, *numbers, self.evidence);
+        Some(Turn {
+            now,
+            config,
+            history,
+            link,
+            peer,
+            counts,
+            buffers,
+            reset_time,
+            numbers,
+            evidence,
+        })
     }
 
     /// Reads the firm's messages; returns how many bytes were consumed. Offer the rest again, with

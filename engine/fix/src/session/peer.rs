@@ -1,5 +1,6 @@
 //! The state of one connection of a firm, its timers, and the sending of session-level messages.
 
+use super::evidence::Evidence;
 use super::link::Link;
 use super::securities::Subscriptions;
 use super::transmit::Outflow;
@@ -144,6 +145,7 @@ pub(super) struct Turn<'a> {
     pub(super) buffers: &'a mut Buffers,
     pub(super) reset_time: Nanos,
     pub(super) numbers: Option<Numbers>,
+    pub(super) evidence: Evidence,
 }
 
 /// Whether an inbound message was processed.
@@ -231,7 +233,8 @@ impl Turn<'_> {
     }
 
     pub(super) fn begin_leaving(&mut self, close: Close) {
-        let awaits_reply = !matches!(close, Close::Logout | Close::LogonRefused);
+        let awaits_reply =
+            !matches!(close, Close::Logout | Close::LogonRefused | Close::RolledBack);
         self.peer.leaving = Some(Leaving { close, since: self.now.mono, awaits_reply });
     }
 

@@ -29,6 +29,10 @@ pub enum Close {
     HistoryLost,
     #[error("the cluster does not take FIX sessions yet: run `gavel cluster upgrade`")]
     NotUpgraded,
+    #[error("the venue was rolled back, and nobody has confirmed that for the session")]
+    RolledBack,
+    #[error("the venue was rolled back, and nobody has confirmed that for the session")]
+    RolledBackAfterLogout,
 }
 
 impl Close {
@@ -48,6 +52,7 @@ impl Close {
             Self::TakenOver => "taken_over",
             Self::HistoryLost => "history_lost",
             Self::NotUpgraded => "not_upgraded",
+            Self::RolledBack | Self::RolledBackAfterLogout => "rolled_back",
         }
     }
 
@@ -55,7 +60,10 @@ impl Close {
     /// disconnect tells them apart.
     #[must_use]
     pub const fn is_logout(self) -> bool {
-        matches!(self, Self::Logout | Self::Schedule | Self::RefusedAfterLogout)
+        matches!(
+            self,
+            Self::Logout | Self::Schedule | Self::RefusedAfterLogout | Self::RolledBackAfterLogout
+        )
     }
 }
 

@@ -9,9 +9,10 @@ mod dictionary;
 mod node;
 mod orders;
 mod recovery;
+mod rollbacks;
 mod services;
 
-use crate::codec::Put;
+use crate::codec::time_text;
 use crate::{Close, Config, Instruments, Logon, Now, Report, Request, SECOND_NS, Session, Version};
 use gavel_contract::BookPlan;
 use gavel_types::{Nanos, ReportNo};
@@ -33,12 +34,6 @@ fn frame(version: Version, fields: &str) -> Vec<u8> {
     let head = format!("8={}|9={}|{fields}", version.begin_string(), fields.len());
     let head = head.replace('|', "\x01");
     format!("{head}10={:03}\x01", head.bytes().map(u32::from).sum::<u32>() % 256).into_bytes()
-}
-
-fn time_text(time: Nanos) -> String {
-    let mut field = Vec::new();
-    field.time(0, time);
-    String::from_utf8(field[2..field.len() - 1].to_vec()).unwrap()
 }
 
 /// A message that the firm has received.

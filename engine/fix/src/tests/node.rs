@@ -23,6 +23,7 @@ pub(super) struct Node {
     pub(super) time: Nanos,
     pub(super) index: u64,
     term: u64,
+    log: Vec<LogRecord>,
     /// The reports of each FIX session, and last those of a binary client.
     pub(super) reports: Vec<Vec<(Stamp, Report)>>,
     /// For each FIX session, the number of the oldest report that a gateway can get.
@@ -65,6 +66,7 @@ impl Node {
             time,
             index: 0,
             term: 0,
+            log: Vec::new(),
             reports: vec![Vec::new(); fix_sessions + 1],
             oldest: vec![1; fix_sessions],
         };
@@ -87,6 +89,17 @@ impl Node {
         node
     }
 
+    /// Goes back to the state after the record `index`, as a restore does. Call [`Self::start`]
+    /// next.
+    pub(super) fn roll_back(&mut self, index: u64, book: BookPlan) {
+        let mut older = Self::new(self.log[0].stamp.time, self.oldest.len(), book);
+        for record in self.log.iter().take(index as usize).skip(older.log.len()) {
+            (older.term, older.time) = (record.stamp.term.0, record.stamp.time);
+            older.apply(record.command);
+        }
+        *self = Self { term: self.term, time: self.time, ..older };
+    }
+
     /// Begins a new term, as a new primary does.
     pub(super) fn start(&mut self) {
         self.term += 1;
@@ -106,6 +119,7 @@ impl Node {
     pub(super) fn apply(&mut self, command: Command) {
         self.index += 1;
         let stamp = Stamp { index: Index(self.index), term: Term(self.term), time: self.time };
+        self.log.push(LogRecord { stamp, command });
         let mut made = Vec::new();
         assert_eq!(self.machine.apply(&LogRecord { stamp, command }, &mut made), StepResult::Done);
         for report in made.iter().filter(|report| report.is_sequenced()) {

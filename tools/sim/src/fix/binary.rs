@@ -4,7 +4,7 @@ use super::cluster::SharedCluster;
 use super::wire::arriving;
 use gavel_fix::driver::{BinarySession, Event};
 use gavel_fix::{Instruments, Report, Request};
-use gavel_types::{ConnId, Random, ReportNo};
+use gavel_types::{ConnId, Nanos, Random, ReportNo};
 use gavel_wire::client::LastReport;
 use std::cell::Ref;
 use std::ops::Deref;
@@ -21,6 +21,8 @@ pub(super) struct Binary {
     next: u64,
     /// One more than the highest number that is known to exist.
     end: u64,
+    /// The cluster's last restore before the connection began.
+    restored_at: Nanos,
     random: Random,
 }
 
@@ -33,7 +35,18 @@ impl Binary {
         random: Random,
     ) -> Self {
         let next = if last.number.0 == 0 { 0 } else { last.number.0 + 1 };
-        Self { cluster, gateway, session, cancels, conn: None, last, next, end: next, random }
+        Self {
+            cluster,
+            gateway,
+            session,
+            cancels,
+            conn: None,
+            last,
+            next,
+            end: next,
+            restored_at: Nanos(0),
+            random,
+        }
     }
 
     fn establish(&mut self, sink: &mut impl FnMut(Event)) {
@@ -41,6 +54,15 @@ impl Binary {
         if !cluster.has_primary() || !cluster.is_reachable_from(self.gateway) {
             return;
         }
+        let (reports, LastReport { term, index, number }) =
+            (&cluster.node.reports[self.session], self.last);
+        let is_lost = (number.0 as usize).checked_sub(1).is_some_and(|at| {
+            reports.get(at).is_none_or(|(stamp, _)| (stamp.term, stamp.index) != (term, index))
+        });
+        if is_lost || self.next > reports.len() as u64 + 1 {
+            return sink(Event::RolledBack);
+        }
+        self.restored_at = cluster.restored_at;
         self.conn = cluster.establish((self.gateway, self.session), self.cancels);
         if self.conn.is_none() {
             return sink(Event::Occupied);
@@ -57,6 +79,10 @@ impl BinarySession for Binary {
             return self.establish(sink);
         }
         let cluster = &mut *self.cluster.borrow_mut();
+        if self.restored_at != cluster.restored_at {
+            self.conn = None;
+            return sink(Event::Disconnected);
+        }
         let time = cluster.node.time;
         let is_up = cluster.line(self.session, self.conn).map(|it| it.heard = time).is_some();
         let (reports, oldest) =
@@ -120,9 +146,9 @@ impl BinarySession for Binary {
         }
     }
 
-    fn reconnect(&mut self) -> std::io::Result<()> {
+    fn reconnect(&mut self, last: LastReport) -> std::io::Result<()> {
         let (place, random) = ((self.gateway, self.session), self.random.split());
-        *self = Self::new(self.cluster.clone(), place, self.cancels, self.last, random);
+        *self = Self::new(self.cluster.clone(), place, self.cancels, last, random);
         Ok(())
     }
 

@@ -41,17 +41,23 @@ pub(super) struct Cluster {
     pub(super) cut_off_until: [Nanos; GATEWAYS],
     /// When the next primary begins to serve; `None` while there is a primary.
     elected_at: Option<Nanos>,
+    /// When the cluster was last restored; 0 if never.
+    pub(super) restored_at: Nanos,
+}
+
+fn book() -> BookPlan {
+    BookPlan { pages_max: 64, ..BookPlan::for_orders(1_024) }
 }
 
 impl Cluster {
     pub(super) fn new(time: Nanos, stores: Stores) -> Self {
-        let book = BookPlan { pages_max: 64, ..BookPlan::for_orders(1_024) };
         Self {
-            node: Node::new(time, SESSIONS, book),
+            node: Node::new(time, SESSIONS, book()),
             stores,
             lines: Default::default(),
             cut_off_until: [Nanos(0); GATEWAYS],
             elected_at: None,
+            restored_at: Nanos(0),
         }
     }
 
@@ -73,7 +79,7 @@ impl Cluster {
         if self.lines[session].is_some() {
             return None;
         }
-        let (conn, heard) = (ConnId(self.node.index), self.node.time);
+        let (conn, heard) = (ConnId(self.restored_at.0 + self.node.index), self.node.time);
         let ask = EstablishSession {
             uuid: self.node.machine.sessions()[session].uuid,
             conn,
@@ -119,6 +125,14 @@ impl Cluster {
     /// `elected_at`.
     pub(super) fn crash(&mut self, elected_at: Nanos) {
         (self.lines, self.elected_at) = (Default::default(), Some(elected_at));
+    }
+
+    /// Restores a backup that lacks this many records. It serves from `elected_at`.
+    pub(super) fn restore(&mut self, lost: u64, elected_at: Nanos) {
+        self.crash(elected_at);
+        self.node.roll_back(self.node.index.saturating_sub(lost), book());
+        self.stores = Stores::new(self.stores.copied, self.stores.copies_all);
+        self.restored_at = self.node.time;
     }
 
     pub(super) fn turn(&mut self, time: Nanos, random: &mut Random) {

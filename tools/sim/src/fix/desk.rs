@@ -5,6 +5,7 @@
 //! | once | every request is carried out once, and answered |
 //! | delivery | every execution arrives in order; one that arrives again has PossResend |
 //! | content | an execution has its order's ClOrdID, Account, CumQty and AvgPx |
+//! | rollback | after a restore the firm gets a News message, and has the executions that stand |
 //!
 //! After a News message about lost history, executions may be missing, but no order is doubled.
 
@@ -17,6 +18,9 @@ use std::collections::{BTreeMap, HashMap, HashSet};
 
 /// Account (1) of every order.
 pub(super) const ACCOUNT: &str = "HOUSE";
+
+/// The beginning of the texts that tell a firm of a restore.
+pub(super) const ROLLED_BACK: &str = "The venue was rolled back";
 
 /// The ClOrdID prefix of large orders that are never cancelled or replaced, so that their fills
 /// span several checkpoints.
@@ -56,6 +60,8 @@ pub(super) struct Desk {
     /// The ClOrdID of each execution, by ExecID.
     pub(super) names: HashMap<u64, String>,
     is_told_of_loss: bool,
+    /// After a restore: whether a News message has told of it.
+    is_told_of_restore: Option<bool>,
     /// The first execution with a wrong ClOrdID, Account or Text. It is a violation unless the firm
     /// was told of lost history.
     wrong_text: Option<String>,
@@ -106,6 +112,16 @@ impl Desk {
         self.doubtful = self.open.values().cloned().collect();
     }
 
+    /// Forgets the executions that are not among the restored `reports`, and the open requests.
+    pub(super) fn on_restore(&mut self, reports: &[(Stamp, Report)]) {
+        let standing = executions(reports).len().min(self.executions.len());
+        for void in self.executions.drain(standing..) {
+            self.names.remove(&void.exec_id);
+        }
+        self.open.clear();
+        self.is_told_of_restore = Some(false);
+    }
+
     pub(super) fn take_doubtful(&mut self) -> Vec<String> {
         std::mem::take(&mut self.doubtful)
     }
@@ -120,6 +136,12 @@ impl Desk {
         match message.get(35) {
             "B" if message.get(148).starts_with("Messages") => {
                 turn.sights().see("a resend is too old")
+            }
+            "B" if self.is_told_of_restore.is_some()
+                && message.get(148).starts_with(ROLLED_BACK) =>
+            {
+                turn.sights().see("a firm is told what stands after a restore");
+                self.is_told_of_restore = Some(true);
             }
             "B" if self.loses_history => {
                 turn.sights().see("a firm is told of lost history");
@@ -162,6 +184,8 @@ impl Desk {
             Some((known, _)) => known == former,
             None => message.get(150) == "0",
         };
+        // After a restore, `live` may have an order under a ClOrdID of the lost history.
+        let is_named = is_named || self.is_told_of_restore.is_some();
         if !is_named || message.get(1) != ACCOUNT || message.get(58).starts_with("AvgPx") {
             self.wrong_text.get_or_insert_with(|| message.to_string());
         }
@@ -176,6 +200,9 @@ impl Desk {
     pub(super) fn judge(&self, reports: &[(Stamp, Report)]) -> Verdict {
         if self.is_told_of_loss {
             return Ok(());
+        }
+        if self.is_told_of_restore == Some(false) {
+            return Err(Violation::new("rollback", String::from("no News tells of the restore")));
         }
         let made: Vec<_> = executions(reports).into_iter().map(|(_, it)| it).collect();
         let place = (0..made.len().max(self.executions.len()))

@@ -5,9 +5,10 @@
 //! | numbers | no number falls in either direction, and no message of the firm is rejected |
 //! | ledger | a number has the same content whichever gateway sends it |
 //! | liveness | a ResendRequest is served |
+//! | rollback | after a restore, only a Logon that resets the numbers is let in |
 
 use super::copies::Copies;
-use super::desk::Desk;
+use super::desk::{Desk, ROLLED_BACK};
 use super::wire::{Message, Socket, arriving, frame};
 use super::world::Turn;
 use super::{DROP_COPY, MS};
@@ -54,6 +55,8 @@ pub(super) struct Engine {
     /// If true, the next application message is corrupted when it is sent.
     pub(super) garbles: bool,
     uses_next_expected: bool,
+    /// The venue was restored, and no Logon has been answered since.
+    pub(super) must_confirm: bool,
 }
 
 /// A UTCTimestamp. Runs are shorter than an hour, and begin at `START_UTC_NS`.
@@ -83,6 +86,7 @@ impl Engine {
             wants_reset: false,
             garbles: false,
             uses_next_expected,
+            must_confirm: false,
         }
     }
 
@@ -247,6 +251,15 @@ impl Engine {
     fn receive(&mut self, message: Message, turn: &mut Turn<'_>) -> Verdict {
         let (time, number) = (turn.now.utc, message.number(34));
         let wrong = |checker, what| Err(Violation::new(checker, format!("{what}: {message}")));
+        if self.must_confirm && message.get(58).starts_with(ROLLED_BACK) {
+            turn.see(self.id, "a session is closed after a restore");
+            self.wants_reset = !self.wants_reset;
+            self.hang_up(Nanos(time.0 + turn.random.below(1_000 * MS)));
+            return Ok(());
+        }
+        if std::mem::take(&mut self.must_confirm) && message.get(141) != "Y" {
+            return wrong("rollback", "the firm has not confirmed the restore".into());
+        }
         if number < self.next_in && message.get(43) != "Y" {
             return wrong("numbers", format!("expected {}", self.next_in));
         }

@@ -66,6 +66,7 @@ impl Gateway {
     /// Opens an idle session only to renew its checkpoint. Does nothing if it is open here already.
     pub(super) fn visit(&mut self, id: usize, now: Now, random: &mut Random) {
         if let Some(mut link) = self.link(id, false, random) {
+            link.session.set_rollback_time(self.cluster.borrow().restored_at);
             link.session.visit(now);
             self.seats[id].draining = Some((link, false));
         }
@@ -196,6 +197,10 @@ impl Host for Firm {
 
     fn follow_register(&mut self, _: &mut Session) -> Option<Dismissal> {
         self.dismissal.take()
+    }
+
+    fn rollback_time(&self) -> Nanos {
+        self.cluster.borrow().restored_at
     }
 
     fn follow_schedule(&mut self, session: &mut Session, _: Now) {

@@ -38,6 +38,8 @@ pub struct Profile {
     loses_history: bool,
     /// Whether the drop copy covers several sessions, and further faults are aimed at it.
     harms_copies: bool,
+    /// Whether the cluster is restored from backups.
+    restores: bool,
 }
 
 pub const PROFILES: &[Profile] = &[
@@ -46,18 +48,28 @@ pub const PROFILES: &[Profile] = &[
         about: "three FIX gateways: deaths of gateways, primaries and hosts; pauses, resets",
         loses_history: false,
         harms_copies: false,
+        restores: false,
     },
     Profile {
         name: "fix-history",
         about: "the same faults, and a node that has lost a session's older reports",
         loses_history: true,
         harms_copies: false,
+        restores: false,
     },
     Profile {
         name: "fix-copies",
         about: "a drop copy of several sessions: takeovers, busts, lagging nodes, new disks",
         loses_history: false,
         harms_copies: true,
+        restores: false,
+    },
+    Profile {
+        name: "fix-rollback",
+        about: "the faults of fix, and restores from backups, which the firms must confirm",
+        loses_history: false,
+        harms_copies: false,
+        restores: true,
     },
 ];
 
@@ -77,6 +89,7 @@ pub const BUGS: &[Bug] = &[
     ("fix-poss-resend-entered", Mutation::PossResendEntered),
     ("fix-link-reports-unsorted", Mutation::ReportsUnsorted),
     ("fix-link-missing-ignored", Mutation::MissingIgnored),
+    ("fix-rollback-ignored", Mutation::RollbackIgnored),
     ("fix-copy-unflagged", Mutation::CopyUnflagged),
     ("fix-copy-repeats-fill", Mutation::CopyRepeatsFill),
     ("fix-copy-lacks-order", Mutation::CopyLacksOrder),
@@ -89,7 +102,13 @@ pub const BUGS: &[Bug] = &[
 
 /// The name of the profile in which the checkers find a bug.
 pub(crate) fn profile_of((name, _): &Bug) -> &'static str {
-    if name.starts_with("fix-copy-") { "fix-copies" } else { "fix" }
+    if name.starts_with("fix-copy-") {
+        "fix-copies"
+    } else if name.starts_with("fix-rollback-") {
+        "fix-rollback"
+    } else {
+        "fix"
+    }
 }
 
 const MS: u64 = 1_000_000;

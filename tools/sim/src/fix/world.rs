@@ -16,7 +16,7 @@ use gavel_fix::driver::Dismissal;
 use gavel_fix::{Config, Mutation, Now, Service, Version};
 use gavel_types::{Nanos, Random, Side};
 
-pub(crate) const FAULTS: [&str; 19] = [
+pub(crate) const FAULTS: [&str; 20] = [
     "gateway_crash",
     "primary_crash",
     "host_crash",
@@ -36,6 +36,7 @@ pub(crate) const FAULTS: [&str; 19] = [
     "node_restart",
     "bust",
     "node_new_disk",
+    "restore",
 ];
 
 const ROUND_NS: u64 = 10 * MS;
@@ -51,6 +52,7 @@ pub(super) struct World {
     reset_times: [Nanos; SESSIONS],
     loses_history: bool,
     harms_copies: bool,
+    restores: bool,
     /// A pending fault: the drop copy's gateway dies as soon as it has copies on their way to the
     /// log.
     ambush: Option<Random>,
@@ -123,8 +125,8 @@ impl World {
             false => Stores::new(&[0], true),
         };
         let cluster = SharedCluster::new(Cluster::new(Nanos(START_UTC_NS), stores).into());
-        // A run that loses history has no drop copy, because the copy's cursor would be lost too.
-        let count = if profile.loses_history { DROP_COPY } else { SESSIONS };
+        // A run that loses history has no drop copy, whose checker expects every report once.
+        let count = if profile.loses_history || profile.restores { DROP_COPY } else { SESSIONS };
         let engine = |id: usize| {
             let uses_next_expected = configs[id].version != Version::Fix42 && random.one_in(3);
             Engine::new(
@@ -141,6 +143,7 @@ impl World {
             reset_times: [Nanos(0); SESSIONS],
             loses_history: profile.loses_history,
             harms_copies: profile.harms_copies,
+            restores: profile.restores,
             ambush: None,
             rounds: 0,
             schedule: FaultSchedule::new(setup.seed, &setup.reduction),
@@ -246,8 +249,11 @@ impl World {
         let history = 4 * u32::from(self.loses_history);
         let [takeover, lag, restart, bust, disk] =
             if self.harms_copies { [12, 6, 4, 6, 5] } else { [0; 5] };
-        let weights =
-            [6, 3, 3, 3, 3, 5, 2, 3, 3, 1, 3, 2, 1, history, takeover, lag, restart, bust, disk];
+        let restore = 6 * u32::from(self.restores);
+        let weights = [
+            6, 3, 3, 3, 3, 5, 2, 3, 3, 1, 3, 2, 1, history, takeover, lag, restart, bust, disk,
+            restore,
+        ];
         let kind = FAULTS[random.weighted(&weights)];
         let pause_ns = random.pick(&[30, 300, 1_500, 1_500, 4_000, 4_000]) * MS;
         let pause_ns = random.below(pause_ns) + if random.one_in(25) { 20_000 * MS } else { 0 };
@@ -255,6 +261,7 @@ impl World {
         let needs_step = matches!(kind, "firm_logout" | "firm_asks_again" | "reset_by_schedule");
         if self.reduction.has_fault(number, kind)
             && (!needs_step || self.engines[firm].is_in_step())
+            && (kind != "restore" || self.engines.iter().all(Engine::is_in_step))
         {
             self.schedule.record(number, kind);
             let what = format!("{kind}: gateway {gateway}, firm {firm}");
@@ -284,8 +291,21 @@ impl World {
                 cluster.cut_lines(at, random.one_in(2), random);
                 cluster.cut_off_until[at] = until;
             }
+            "restore" => self.restore(until, random),
             "copy_takeover" => self.ambush = Some(random.split()),
             _ => {}
+        }
+    }
+
+    /// Restores the cluster from a backup. The gateways keep what they know of the lost history.
+    fn restore(&mut self, until: Nanos, random: &mut Random) {
+        let cluster = &mut *self.cluster.borrow_mut();
+        cluster.restore(random.pick(&[3, 30, 300]), until);
+        for (engine, reports) in self.engines.iter_mut().zip(&cluster.node.reports) {
+            engine.socket.iter().for_each(|it| it.borrow_mut().cut(false, random));
+            engine.hang_up(until);
+            engine.desk.on_restore(reports);
+            engine.must_confirm = true;
         }
     }
 

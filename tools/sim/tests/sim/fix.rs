@@ -35,3 +35,10 @@ fn a_drop_copy_gets_every_report_in_order_across_takeovers_and_lagging_nodes() {
     ];
     run_until_seen("fix-copies", 4, &wanted, |outcome| assert!(outcome.answers > 0));
 }
+
+#[test]
+fn after_a_restore_a_firm_must_confirm_and_then_has_the_executions_that_stand() {
+    let wanted =
+        ["a session is closed after a restore", "a firm is told what stands after a restore"];
+    run_until_seen("fix-rollback", 8, &wanted, |outcome| assert!(outcome.answers > 0));
+}

@@ -12,11 +12,11 @@ use crate::history::selection::{Days, Selection};
 use crate::observe::values::old_rules;
 use crate::wait::{CHANGE_TIMEOUT, wait};
 use base64::Engine;
-use gavel_api::Problem;
 use gavel_api::model::{
     Consistency, FillsFrom, FixFill, FixFills, FixSession, FixSessionState, FixSessions, FixTable,
     FixTerms, ReportPage, ReportsFrom,
 };
+use gavel_api::{Problem, lock};
 use gavel_book::Book;
 use gavel_contract::{Clock, OrderMachine};
 use gavel_pipeline::trades::{Cursor, Filter, StoredTrades, Trade};
@@ -40,6 +40,8 @@ const SHADOW_WAIT: Duration = Duration::from_secs(1);
 /// Longest wait for the shadow to tell the register's revision; then the executor's is used.
 const REVISION_WAIT: Duration = Duration::from_millis(20);
 const DAY_NS: u64 = 86_400_000_000_000;
+/// Terms from this one on are times in microseconds. Older builds jumped to lower ones.
+const TIMED_TERMS: u64 = 1 << 50;
 
 impl Service {
     pub(in crate::admin) fn read_fix_sessions(
@@ -64,12 +66,13 @@ impl Service {
         known: Option<u64>,
         how: Consistency,
     ) -> Result<FixTable, Problem> {
-        let mut venue = self.registrar.in_force();
+        let (mut venue, mut rolled_back_ns) = (self.registrar.in_force(), 0);
         if how != Consistency::Stale {
             self.registrar.catch_up(how)?;
             if self.last_change().is_none_or(|it| it > venue.revision) {
                 venue = self.registrar.read_in_force(Consistency::Stale)?;
             }
+            rolled_back_ns = self.last_rollback_ns()?;
         }
         if venue.settings.is_none() {
             self.registrar.read_register(Consistency::Linearizable)?;
@@ -84,7 +87,18 @@ impl Service {
             });
             sessions.collect()
         });
-        Ok(FixTable { revision, requires_keys: venue.requires_keys(), sessions })
+        Ok(FixTable { revision, requires_keys: venue.requires_keys(), sessions, rolled_back_ns })
+    }
+
+    /// The time of the last rollback, or 0. FIX logons wait for this, so if the shadow is busy its
+    /// last answer is repeated. A restore restarts the node, so no answer is from before one.
+    fn last_rollback_ns(&self) -> Result<u64, Problem> {
+        let known = *lock(&self.rolled_back_ns);
+        let wait = if known.is_some() { REVISION_WAIT } else { SHADOW_WAIT };
+        match self.registrar.ask_within(wait, |machine, _| rollback_ns(machine)) {
+            Ok(time_ns) => Ok(*lock(&self.rolled_back_ns).insert(time_ns)),
+            Err(problem) => known.ok_or(problem),
+        }
     }
 
     /// A revision after which no entry of the register has changed. FIX logons wait for this, so if
@@ -230,6 +244,17 @@ impl Service {
         })?;
         Ok(ReportPage { frames: base64::prelude::BASE64_STANDARD.encode(frames) })
     }
+}
+
+/// When the log's newest history replaced an older one (Unix ns); 0 if it has only one.
+fn rollback_ns(machine: &Sessioned<Book>) -> u64 {
+    // Older matching rules keep no list of rollbacks, but there too a history's first term is the
+    // time at which it began.
+    let jump =
+        machine.term_runs().windows(2).rfind(|it| it[0].term.is_of_other_history(it[1].term));
+    let jump_us = jump.map(|it| it[1].term.0).filter(|term| *term >= TIMED_TERMS);
+    let listed_us = machine.rollbacks().last().map(|it| it.name);
+    listed_us.or(jump_us).unwrap_or(0).saturating_mul(1_000)
 }
 
 fn state(machine: &Sessioned<Book>, venue: &InForce, id: u64, now: Nanos) -> FixSessionState {

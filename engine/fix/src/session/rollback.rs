@@ -1,0 +1,128 @@
+//! Keeps a session closed after a rollback of the venue, until its firm or an operator confirms.
+//!
+//! ```text
+//! Open --rollback--> Closed --refused Logon--> Told --Logon with 141=Y--> Confirmed --> Open
+//!                       '-------- a Logon after an operator's numbers --------^
+//! ```
+//!
+//! Invariants: a closed session takes no message of the firm, and none from before the confirming
+//! Logon is ever asked for. The record that opens the session also gives the firm its News message.
+
+use super::peer::Turn;
+use crate::Logon;
+use crate::codec::{Message, SOH, msg_type, tag, time_text};
+use crate::fold::record::{Asked, Closure, Entry, Restart, Stage};
+use crate::fold::{Fold, Stored};
+use crate::logon::NUMBER_MAX;
+use gavel_types::{Nanos, planted};
+
+/// The text of the Logout of a closed session.
+pub(crate) const CLOSED_TEXT: &str = "The venue was rolled back, and may have lost orders and \
+    fills. The session is closed until you confirm that: log on once without ResetSeqNumFlag (141) \
+    and then with it, or ask the venue's operator";
+
+/// How far the venue's MsgSeqNum jumps if nobody has said which one the firm expects.
+const JUMP: u64 = 100_000_000;
+
+impl Turn<'_> {
+    /// Finds and logs the session's closure at a Logon. `goes_on` says that no reset is due.
+    pub(super) fn closure_at(&mut self, logon: &Logon, goes_on: bool) -> Closure {
+        let fold = &self.history.fold;
+        if planted!(*self.config, RollbackIgnored) {
+            return Closure::default();
+        }
+        let mut closure = self.evidence.closure(fold, self.now.utc);
+        let expects_more = goes_on && logon.expects > Some(fold.store.next());
+        if !closure.is_closed() && expects_more && self.is_ahead(logon.number) {
+            closure = self.new_closure();
+        }
+        if closure.is_closed() && !logon.resets {
+            closure.stage = Stage::Told;
+        }
+        if closure != fold.closure {
+            self.note(Entry::Closure(closure));
+        }
+        closure
+    }
+
+    /// Closes the session if this Logout shows that the firm is ahead of the log in both
+    /// directions, as after the start of an old image. Returns true if it does.
+    pub(super) fn closes_at_logout(&mut self, logout: &Message<'_>, number: u64) -> bool {
+        let is_low = logout.get(tag::TEXT).is_some_and(|it| it.starts_with(b"MsgSeqNum too low"));
+        let closes = is_low && self.peer.leaving.is_none() && self.is_ahead(number);
+        if closes {
+            self.note(Entry::Closure(self.new_closure()));
+        }
+        closes
+    }
+
+    /// True if the firm has sent messages that the log lacks, and has not just missed a reset.
+    fn is_ahead(&self, number: u64) -> bool {
+        (2..number).contains(&self.peer.next_in)
+    }
+
+    fn new_closure(&self) -> Closure {
+        let fold = &self.history.fold;
+        Closure::since(self.now.utc.max(fold.began).max(fold.closure.at))
+    }
+
+    /// The reset with which this Logon opens a closed session; `None` if nobody has confirmed.
+    pub(super) fn confirmation(&self, logon: &Logon, closure: Closure) -> Option<Restart> {
+        let fold = &self.history.fold;
+        let numbers = self.numbers.filter(|it| it.at > closure.at);
+        let is_first = fold.is_exact && fold.began.0 == 0 && logon.number == 1;
+        let is_by_firm = logon.resets && closure.stage == Stage::Told;
+        let (is_after_loss, expects) = (!fold.has_numbers(), logon.expects.unwrap_or(1));
+        let safe = if is_after_loss { self.history.safe_next_out() } else { 1 };
+        let next_out = match numbers.and_then(|it| it.next_out).or(logon.expects) {
+            _ if logon.number == 1 => 1,
+            Some(given) => given.max(expects).max(safe).min(NUMBER_MAX),
+            None => fold.store.next().max(safe) + JUMP,
+        };
+        let is_valid = logon.objection.is_none() && expects <= next_out;
+        let at = self.now.utc.max(self.reset_time).max(fold.began);
+        let at = self.numbers.map_or(at, |numbers| numbers.at.max(at));
+        (is_valid && (is_first || is_by_firm || numbers.is_some())).then_some(Restart {
+            at,
+            next_out: Some(next_out),
+            is_after_loss,
+        })
+    }
+
+    /// Logs the News message that says which reports stand. The reset that follows sends it, after
+    /// the reports that the firm is not known to have.
+    pub(super) fn tell_what_stands(&mut self, closure: Closure) {
+        let Fold { store, began, is_exact, .. } = &self.history.fold;
+        let mut text = String::from("The venue was rolled back.");
+        let mut older = store.newest_reports().filter(|(it, _)| it.time < closure.at);
+        if let Some(id) = older.find_map(|(it, _)| exec_id(it)) {
+            text += &format!(" The last report that stands has ExecID {id}.");
+        }
+        let received = store.newest_reports().find(|it| it.1).map(|(it, _)| it.time);
+        let until = received.or((!store.lacks_older()).then_some(*began));
+        text += &match until.filter(|_| *is_exact) {
+            None => " Ask the venue which of your reports are void.".to_owned(),
+            Some(Nanos(0)) => " Earlier reports are void, unless they are sent again.".to_owned(),
+            Some(time) => {
+                format!(" Reports after {} are void, unless they are sent again.", time_text(time))
+            }
+        };
+        self.tell(&(text + " Your earlier messages are not asked for."));
+    }
+
+    /// Sends the status of each live order, and ends the closure.
+    pub(super) fn tell_orders(&mut self, closure: Closure) {
+        let history = self.history;
+        for order in history.fold.orders.live() {
+            let asked = Asked { route: &order.route, ..Asked::default() };
+            self.note(Entry::Status(asked, order.state.order_id));
+        }
+        self.note(Entry::Closure(Closure { stage: Stage::Open, ..closure }));
+    }
+}
+
+fn exec_id(stored: &Stored) -> Option<&str> {
+    let report = Some(stored.message()).filter(|it| it.kind == msg_type::EXECUTION_REPORT)?;
+    let id = report.body.split(|byte| *byte == SOH).find_map(|field| field.strip_prefix(b"17="))?;
+    std::str::from_utf8(id).ok()
+}

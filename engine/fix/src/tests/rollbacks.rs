@@ -1,0 +1,113 @@
+//! Sessions after a restore, and after the start of an old image.
+
+use super::Rig;
+use crate::session::CLOSED_TEXT;
+use crate::{Close, Config, Numbers, Version};
+use gavel_contract::BookPlan;
+use gavel_types::{Nanos, Side};
+
+/// A firm whose order KEPT has survived a rollback, and whose order LOST and its fill have not.
+/// Also returns the ExecID of the last report that stands. The gateway still has its old state.
+fn rolled_back() -> (Rig, String) {
+    let config = Config::new(Version::Fix44, "FIRM", "GAVEL");
+    let mut rig = Rig::logged_on_with(Config { checkpoint_reports: 8, ..config });
+    let kept = rig.order("D|11=KEPT|55=AMZN|54=1|38=5|40=2|44=9|59=1").expect("150=0");
+    rig.node.other(Side::Sell, 100, 1_000);
+    let backup = rig.node.index;
+    rig.pass(1_000);
+    rig.order("D|11=LOST|55=AMZN|54=1|38=7|40=2|44=10").cut();
+    rig.pass(1_000);
+    rig.node.roll_back(backup, BookPlan::for_orders(8_192));
+    rig.node.start();
+    (rig, kept.get("17").unwrap().to_owned())
+}
+
+/// Goes on at a new gateway, to which the nodes name a rollback at this time.
+fn change_gateway(rig: &mut Rig, rollback: Nanos) {
+    rig.kill_gateway();
+    rig.pass(100);
+    rig.session.set_rollback_time(rollback);
+}
+
+#[track_caller]
+fn is_refused(rig: &mut Rig, more: &str) {
+    rig.logon(more).expect(&format!("35=5|58={CLOSED_TEXT}"));
+    rig.expect_nothing();
+    assert_eq!(rig.closed, Some(Close::RolledBack));
+}
+
+#[track_caller]
+fn learns_what_stands(rig: &mut Rig, exec_id: &str) {
+    rig.expect("97=Y|150=0|11=KEPT");
+    let news = rig.expect("35=B");
+    assert!(news.0.contains(&format!("stands has ExecID {exec_id}.")), "{news:?}");
+    rig.expect("150=I|11=KEPT|151=5");
+    rig.expect_nothing();
+    assert_eq!(rig.entered(), 1);
+}
+
+#[test]
+fn an_engine_that_only_reconnects_or_always_resets_stays_out_until_its_firm_confirms() {
+    let (mut rig, exec_id) = rolled_back();
+    let at = rig.node.time;
+    for (number, more) in [(1, "|141=Y"), (1, "|141=Y"), (4, ""), (5, ""), (6, ""), (7, "")] {
+        change_gateway(&mut rig, at);
+        rig.number = number;
+        is_refused(&mut rig, more);
+    }
+    rig.number = 1;
+    rig.logon("|141=Y").expect("35=A|34=1");
+    learns_what_stands(&mut rig, &exec_id);
+    change_gateway(&mut rig, at);
+    rig.logon("").expect("35=A|34=5");
+    rig.expect_nothing();
+}
+
+#[test]
+fn an_operators_numbers_confirm_a_rollback_and_no_old_message_is_asked_for() {
+    let (mut rig, exec_id) = rolled_back();
+    let at = rig.node.time;
+    let numbers = |at| Numbers { at, next_in: Some(3), next_out: Some(500) };
+    change_gateway(&mut rig, at);
+    rig.session.set_numbers(numbers(Nanos(at.0 - 1)));
+    is_refused(&mut rig, "");
+    rig.session.set_numbers(numbers(rig.node.time));
+    rig.logon("").expect("35=A|34=500");
+    learns_what_stands(&mut rig, &exec_id);
+}
+
+#[test]
+fn an_old_image_closes_a_session_once_its_gateway_or_its_firm_shows_a_newer_position() {
+    let witnesses: [fn(&mut Rig); 3] = [
+        |rig| {
+            rig.session.on_rolled_back(rig.now());
+            rig.run();
+        },
+        |rig| {
+            rig.kill_gateway();
+            is_refused(rig, "|789=5");
+        },
+        |rig| {
+            rig.kill_gateway();
+            rig.logon("").send("5|58=MsgSeqNum too low, expecting 5 but received 3");
+        },
+    ];
+    for show in witnesses {
+        let (mut rig, exec_id) = rolled_back();
+        show(&mut rig);
+        change_gateway(&mut rig, Nanos(0));
+        is_refused(&mut rig, "");
+        rig.number = 1;
+        rig.logon("|141=Y").expect("35=A|34=1");
+        learns_what_stands(&mut rig, &exec_id);
+    }
+}
+
+#[test]
+fn a_rollback_before_the_last_logon_at_an_older_build_closes_nothing() {
+    let mut rig = Rig::logged_on(Version::Fix44);
+    let long_ago = Nanos(rig.node.time.0 - crate::SECOND_NS);
+    change_gateway(&mut rig, long_ago);
+    rig.logon("").expect("35=A|34=2");
+    rig.expect_nothing();
+}
