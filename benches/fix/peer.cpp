@@ -3,6 +3,9 @@
 //   peer initiator SETTINGS        sends each input line "TYPE TAG=VALUE|...", prints what comes
 //   peer acceptor SETTINGS         answers each order with one report, until its input ends
 //   peer load PORT NAME N WINDOW   times N orders from a bare socket, WINDOW at a time
+//   peer takeover PORT OTHER PID N WINDOW MS
+//                                  rests N orders, kills the gateway PID after MS milliseconds, and
+//                                  times a Logon and a cancel at the port OTHER
 
 #include <arpa/inet.h>
 #include <netinet/tcp.h>
@@ -15,8 +18,10 @@
 
 #include <algorithm>
 #include <chrono>
+#include <csignal>
 #include <iostream>
 #include <numeric>
+#include <thread>
 
 using Clock = std::chrono::steady_clock;
 
@@ -84,10 +89,10 @@ class Bare {
   int socket_ = socket(AF_INET, SOCK_STREAM, 0);
   std::string name_, input_, output_;
   std::string now_ = FIX::UtcTimeStampConvertor::convert(FIX::UtcTimeStamp());
-  long number_ = 0;
+  long number_;
 
  public:
-  Bare(int port, std::string name) : name_(name) {
+  Bare(int port, std::string name, long sent = 0) : name_(name), number_(sent) {
     sockaddr_in to{AF_INET, htons(port), {htonl(INADDR_LOOPBACK)}, {}};
     int on = 1;
     setsockopt(socket_, IPPROTO_TCP, TCP_NODELAY, &on, sizeof on);
@@ -143,6 +148,31 @@ void load(int port, const std::string& name, long orders, long window) {
             << "}\n";
 }
 
+void takeover(int port, int other, int gateway, long orders, long window, long rest_ms) {
+  Bare before(port, "LARGE");
+  before.queue("A", "98=0|108=600|");
+  while (!before.exchange("\00135=A\001")) continue;
+  auto terms = "|38=1|54=1|55=GVL2|60=" + before.now() + "|";
+  for (long sent = 0, answered = 0; answered < orders;) {
+    for (; sent < std::min(orders, answered + window); ++sent)
+      before.queue("D", "11=order-" + std::to_string(sent) + terms + "40=2|44=100|59=1|");
+    answered += before.exchange("\00135=8\001");
+  }
+  std::this_thread::sleep_for(std::chrono::milliseconds(rest_ms));
+  if (kill(gateway, SIGKILL)) throw std::runtime_error("the gateway has ended already");
+  auto began = Clock::now();
+  Bare after(other, "LARGE", orders + 1);
+  after.queue("A", "98=0|108=600|");
+  while (!after.exchange("\00135=A\001")) continue;
+  // The last order would be the first to be rejected for lack of room. The Logout then ends the
+  // wait for its cancel with an error.
+  after.queue("F", "11=cancel|41=order-" + std::to_string(orders - 1) + terms);
+  after.queue("5", "");
+  while (!after.exchange("\001150=4\001")) continue;
+  std::chrono::duration<double, std::milli> time = Clock::now() - began;
+  std::cout << "{\"cancel_ms\":" << time.count() << "}\n";
+}
+
 int main(int count, char** words) {
   std::string verb = count > 2 ? words[1] : "";
   std::cin.tie(nullptr);
@@ -150,5 +180,8 @@ int main(int count, char** words) {
   else if (verb == "acceptor") accept(FIX::SessionSettings(words[2]));
   else if (verb == "load" && count == 6)
     load(std::stoi(words[2]), words[3], std::stol(words[4]), std::stol(words[5]));
+  else if (verb == "takeover" && count == 8)
+    takeover(std::stoi(words[2]), std::stoi(words[3]), std::stoi(words[4]), std::stol(words[5]),
+             std::stol(words[6]), std::stol(words[7]));
   else return 2;
 }

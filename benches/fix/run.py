@@ -1,12 +1,15 @@
 #!/usr/bin/env python3
 """Tests and times the FIX gateway with QuickFIX, and prints one line of JSON.
 
-Usage: cargo build --release && unshare -rn benches/fix/run.py day|speed [--data FOLDER]
+Usage: cargo build --release && unshare -rn benches/fix/run.py day|speed|takeover [--data FOLDER]
 
 `day` sends a recorded trading day (the script) through QuickFIX to three nodes, and kills the
 primary and its gateway half-way. It compares the fills with the script's, and a drop copy with
 `gavel venue trades`.
 `speed` times the gateway beside a binary session and beside QuickFIX's own acceptor, in turns.
+`takeover` kills the gateway of a session with 20,000 or 200,000 resting orders, and times the way
+from the connection at another gateway to the report of a cancel. `--rest` seconds pass before the
+kill.
 
 It needs g++, libquickfix-dev, zstd, ip, and a network namespace of its own, because QuickFIX's
 acceptor listens on every interface. Exit status 1 if a fill is wrong or a target is missed.
@@ -215,19 +218,42 @@ def speed(args: argparse.Namespace) -> tuple[dict[str, object], bool]:
     return {**runs, **ratios}, slower <= 2.5 and faster >= 3
 
 
+def time_takeover(args: argparse.Namespace, orders: int) -> float:
+    """The milliseconds of one takeover, in a cluster of its own."""
+    with (
+        tempfile.TemporaryDirectory(dir=".") as folder,
+        contextlib.chdir(folder),
+        cluster(args.bin / "gavel", 3) as nodes,
+    ):
+        ports = [node["fix"].split(":")[1] for node in nodes[:2]]
+        words = [*ports, nodes[0]["fix_process"], orders, WINDOW, round(args.rest * 1000)]
+        return round(float(json.loads(output("../peer", "takeover", *words))["cancel_ms"]), 1)
+
+
+def takeover(args: argparse.Namespace) -> tuple[dict[str, object], bool]:
+    runs: dict[str, list[float]] = {}
+    for _ in range(args.runs):
+        for orders in (20_000, 200_000):
+            runs.setdefault(f"cancel_ms_{orders}", []).append(time_takeover(args, orders))
+    small, large = (statistics.median(times) for times in runs.values())
+    return {**runs, "ratio": round(large / small, 2)}, large <= 500 and large <= 1.5 * small
+
+
 def main() -> None:
     def path(text: str) -> pathlib.Path:
         return pathlib.Path(text).resolve()
 
     parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("what", choices=["day", "speed"])
+    verbs = {"day": day, "speed": speed, "takeover": takeover}
+    parser.add_argument("what", choices=list(verbs))
     parser.add_argument("--bin", type=path, default=HERE.parents[1] / "target/release")
     parser.add_argument(
         "--data", type=path, default=path(os.environ.get("GAVEL_DATA", ".")) / "data"
     )
     parser.add_argument("--dir", default="/dev/shm", help="where the logs go")
     parser.add_argument("--nodes", type=int, default=1, help="of speed")
-    parser.add_argument("--runs", type=int, default=5, help="of speed")
+    parser.add_argument("--runs", type=int, default=5, help="of speed and takeover")
+    parser.add_argument("--rest", type=float, default=2, help="of takeover")
     args = parser.parse_args()
     if [name for _, name in socket.if_nameindex()] != ["lo"]:
         sys.exit("run this in a network namespace of its own: unshare -rn")
@@ -237,7 +263,7 @@ def main() -> None:
     with tempfile.TemporaryDirectory(dir=args.dir) as folder, contextlib.chdir(folder):
         build = ["g++", "-std=c++14", "-O2", "-w", str(HERE / "peer.cpp"), "-o", "peer"]
         subprocess.run([*build, "-lquickfix", "-lpthread"], check=True)
-        result, is_good = (day if args.what == "day" else speed)(args)
+        result, is_good = verbs[args.what](args)
     print(json.dumps(result))
     sys.exit(0 if is_good else 1)
 

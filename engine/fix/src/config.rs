@@ -105,6 +105,8 @@ pub enum Mutation {
     MissingIgnored,
     /// A firm is let in after a rollback, and is asked for its old orders.
     RollbackIgnored,
+    /// A gateway that follows a session applies a restored log's reports to the lost history.
+    FollowerMixesHistories,
     /// A drop copy omits PossResend from the reports that it sends again after a reset.
     CopyUnflagged,
     /// A restarted drop copy repeats the fills of the log record at which it had stopped.

@@ -18,6 +18,7 @@ mod acceptor;
 mod admission;
 mod connection;
 mod copy;
+mod follower;
 mod gateway;
 mod instruments;
 mod link;

@@ -6,7 +6,7 @@
 use crate::gateway::{Gateway, event, spawn};
 use crate::reload::{Requests, reload};
 use crate::settings::{DEFAULT_TOML, Settings};
-use crate::{acceptor, instruments, members, register, status, visitor};
+use crate::{acceptor, follower, instruments, members, register, status, visitor};
 use anyhow::{Context, Result};
 use gavel_io::replace::{Care, replace};
 use gavel_io::unit_user;
@@ -119,7 +119,8 @@ pub fn serve(args: &ServeArgs) -> Result<()> {
         }
         requests.answer(&gateway, args);
         gateway.connections.end_unknown(false);
-        gateway.sessions.forget_old(2 * gateway.settings.keys.connections_max);
+        let keys = &gateway.settings.keys;
+        gateway.sessions.forget_old(keys.followed_max.saturating_add(2 * keys.connections_max));
     }
     stop(&gateway);
     args.ready_file.iter().for_each(|path| _ = std::fs::remove_file(path));
@@ -152,6 +153,7 @@ fn start(
     spawn(gateway, "fix-names", members::look_up)?;
     spawn(gateway, "fix-instruments", instruments::follow)?;
     spawn(gateway, "fix-visitor", visitor::run)?;
+    spawn(gateway, "fix-follower", follower::run)?;
     spawn(gateway, "fix-log", |gateway| {
         loop {
             std::thread::sleep(EVERY);

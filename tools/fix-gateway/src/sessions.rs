@@ -1,4 +1,4 @@
-//! Tracks which FIX sessions this gateway's threads hold, and caches recently disconnected ones.
+//! Tracks which FIX sessions this gateway's threads hold, and caches the state of others.
 //!
 //! Invariants: one thread holds a session at a time. Cached state may be dropped at any time: it
 //! only saves the session's next Logon from rebuilding that state from the log.
@@ -50,9 +50,14 @@ pub(crate) struct Held<'a> {
 impl Sessions {
     /// Claims a session for this thread; `None` if another one still holds it after [`TAKE_WAIT`].
     pub(crate) fn take(&self, id: u64) -> Option<Held<'_>> {
+        self.take_within(id, TAKE_WAIT)
+    }
+
+    /// As [`Self::take`], with another time to wait.
+    pub(crate) fn take_within(&self, id: u64, wait: Duration) -> Option<Held<'_>> {
         let is_held =
             |slots: &mut HashMap<u64, Slot>| matches!(slots.get(&id), Some(Slot::Held(_)));
-        let waited = self.freed.wait_timeout_while(lock(&self.slots), TAKE_WAIT, is_held);
+        let waited = self.freed.wait_timeout_while(lock(&self.slots), wait, is_held);
         let (mut slots, _) = waited.unwrap_or_else(PoisonError::into_inner);
         if is_held(&mut slots) {
             return None;

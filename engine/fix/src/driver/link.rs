@@ -4,6 +4,7 @@
 //! requests -> the binary session.
 //! Invariants: the session learns of every new connection before it submits anything on it.
 
+use super::kept::Kept;
 use crate::{Config, Instruments, Now, Report, Request, Session};
 use gavel_types::{ReportNo, Stamp, planted};
 use gavel_wire::client::LastReport;
@@ -61,14 +62,6 @@ pub enum Event {
     Failed(String),
 }
 
-/// A session's state, kept at a gateway between two connections. It spares the next Logon a search
-/// of the log.
-pub struct Kept {
-    session: Session,
-    /// The last report that the session has read. The node confirms that its log still has it.
-    last: LastReport,
-}
-
 /// A FIX session with its binary session.
 pub struct Link<B> {
     pub binary: B,
@@ -106,12 +99,8 @@ impl<B: BinarySession> Link<B> {
         kept: Option<Box<Kept>>,
         connect: impl FnOnce(LastReport) -> io::Result<B>,
     ) -> io::Result<Self> {
-        let kept = kept.filter(|it| it.last.number.0 > 0 || it.session.has_seen_rollback());
         let (session, last) = match kept {
-            Some(mut kept) => {
-                kept.session.configure(config);
-                (kept.session, kept.last)
-            }
+            Some(kept) => kept.resume(config),
             None => (Session::new(config), LastReport::default()),
         };
         Ok(Self {
@@ -180,7 +169,9 @@ impl<B: BinarySession> Link<B> {
                 Err(why) => self.fault = Some(why.to_string()),
             }
         }
-        self.replay = session.take_replay().or(self.replay);
+        // No replay is needed once the reports have come among the missing ones.
+        self.replay =
+            session.take_replay().or(self.replay).filter(|it| session.history.expects(*it));
         self.replay.take_if(|from| binary.replay_from(*from));
         has_news || is_new || is_lost
     }
@@ -208,6 +199,6 @@ impl<B: BinarySession> Link<B> {
             binary.close();
         }
         session.on_link_lost(now);
-        fault.is_none().then(|| Box::new(Kept { session, last }))
+        fault.is_none().then(|| Box::new(Kept::of(session, last)))
     }
 }

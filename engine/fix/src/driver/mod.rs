@@ -11,9 +11,11 @@
 
 mod connection;
 mod host;
+mod kept;
 mod link;
 mod rate;
 
 pub use connection::{Connection, End, Next};
 pub use host::{Direction, Dismissal, Host};
-pub use link::{BinarySession, Event, Kept, Link};
+pub use kept::Kept;
+pub use link::{BinarySession, Event, Link};

@@ -82,6 +82,17 @@ impl History {
         self.next == number.0
     }
 
+    /// The number of the next report to apply; 0 before [`Self::on_established`].
+    pub(crate) fn next(&self) -> u64 {
+        self.next
+    }
+
+    /// Discards the fold, and begins to rebuild it from report `first`, the oldest that there is.
+    pub(crate) fn begin_at(&mut self, first: ReportNo) {
+        *self = Self { next: 1, end: self.end, ..Self::new() };
+        self.on_lost(first);
+    }
+
     /// A safe outbound MsgSeqNum after lost history. Each message follows from a report of its own,
     /// so the count of reports bounds the numbers that were used.
     pub(crate) fn safe_next_out(&self) -> u64 {

@@ -58,7 +58,7 @@ enum Connection {
 #[derive(Debug)]
 pub struct Session {
     pub(crate) config: Config,
-    history: History,
+    pub(crate) history: History,
     link: Link,
     connection: Connection,
     reset_time: Nanos,
@@ -138,10 +138,6 @@ impl Session {
         self.on_discontinuity(Close::RolledBack);
         let last = std::mem::replace(&mut self.history, History::new()).last;
         self.evidence.lost = self.evidence.lost.max(last.unwrap_or_default().time);
-    }
-
-    pub(crate) fn has_seen_rollback(&self) -> bool {
-        self.evidence.lost.0 > 0
     }
 
     /// True from [`Self::connect`] to [`Self::disconnect`].
@@ -416,6 +412,7 @@ impl Session {
         if matches!(report, Report::Memo(memo) if is_checkpoint(memo) && is_last(memo)) {
             self.is_checkpointing = false;
         } else if !self.is_checkpointing
+            && !self.peer().is_some_and(|peer| peer.defers_checkpoint(now, &self.history.fold))
             && let Some(bytes) = self.history.due_checkpoint(&self.config, stamp)
         {
             self.link.push_checkpoint(&bytes);

@@ -20,8 +20,14 @@ const LOGOUT_NS: u64 = 10 * SECOND_NS;
 /// How many ResendRequests are sent for one gap, a heartbeat interval apart.
 const RESEND_REQUESTS_MAX: u32 = 3;
 
+/// For this long after a Logon, no checkpoint with more than this many orders is written.
+const FRESH_NS: u64 = 2 * SECOND_NS;
+const FRESH_ORDERS_MAX: usize = 1_024;
+
 #[derive(Debug)]
 pub(super) struct Peer {
+    /// When the Logon was answered (monotone).
+    since: Nanos,
     /// The next inbound MsgSeqNum. It also counts messages whose receipt is not in the log yet.
     pub(super) next_in: u64,
     /// After lost history: the inbound MsgSeqNum that was taken from the firm's Logon. The firm may
@@ -82,6 +88,7 @@ pub(super) struct Leaving {
 impl Peer {
     pub(super) fn new(now: Now, fold: &Fold, logon: &Logon) -> Self {
         Self {
+            since: now.mono,
             next_in: fold.next_in,
             unproven: None,
             recorded_in: 0,
@@ -113,6 +120,11 @@ impl Peer {
         self.recorded_in = self.next_in;
         let next_in = if self.unproven == Some(self.next_in) { 0 } else { self.next_in };
         Record { next_in, entry }
+    }
+
+    /// True while a checkpoint would hold up the cancels of a firm that has just come back.
+    pub(super) fn defers_checkpoint(&self, now: Now, fold: &Fold) -> bool {
+        now.mono.since(self.since) < FRESH_NS && fold.orders.live_count() > FRESH_ORDERS_MAX
     }
 
     pub(super) fn is_logged_on(&self) -> bool {

@@ -6,6 +6,7 @@
 mod acceptance;
 mod codec;
 mod dictionary;
+mod following;
 mod node;
 mod orders;
 mod recovery;

@@ -6,10 +6,10 @@ use super::reader::Reader;
 use super::wire::{Socket, arriving};
 use super::world::Turn;
 use super::{DROP_COPY, SESSIONS, now_at};
-use gavel_fix::copy::DropCopy;
+use gavel_fix::copy::{DropCopy, Stored};
 use gavel_fix::driver::{Connection, Dismissal, Host, Kept, Link, Next};
 use gavel_fix::{Config, Logon, Now, Session};
-use gavel_types::{Nanos, Random};
+use gavel_types::{Nanos, Random, ReportNo};
 use std::io::{self, ErrorKind};
 
 pub(super) struct Gateway {
@@ -100,6 +100,27 @@ impl Gateway {
             }
         }
         self.seats.iter_mut().enumerate().for_each(|(id, seat)| seat.turn(id, turn));
+        // The other gateways follow nothing, so that they take sessions over from the log alone.
+        if self.number == 0 && turn.random.one_in(10) {
+            self.follow(turn.random.index(SESSIONS), turn);
+        }
+    }
+
+    /// Reads a page of the stored reports of a session that is not open here.
+    fn follow(&mut self, id: usize, turn: &mut Turn<'_>) {
+        let Seat { connection: None, draining: None, kept } = &mut self.seats[id] else { return };
+        let kept = kept.get_or_insert_with(|| Box::new(Kept::new(self.configs[id].clone())));
+        let node = &self.cluster.borrow().node;
+        let end = node.reports[id].len() as u64 + 1;
+        let from = kept.wanted(ReportNo(end));
+        let stored = |number: u64| {
+            let (stamp, report) = node.reports[id][number as usize - 1];
+            Stored { number, stamp, report }
+        };
+        let numbers = (from.max(node.oldest[id])..end).take(turn.random.pick(&[5, 1_000]));
+        if kept.follow(from, &Vec::from_iter(numbers.map(stored)), &node.instruments) {
+            turn.sights().see("a gateway follows a session");
+        }
     }
 
     /// Serves a Logon; false if the session is in use here. Only session 1 cancels on disconnect.

@@ -90,6 +90,7 @@ pub const BUGS: &[Bug] = &[
     ("fix-link-reports-unsorted", Mutation::ReportsUnsorted),
     ("fix-link-missing-ignored", Mutation::MissingIgnored),
     ("fix-rollback-ignored", Mutation::RollbackIgnored),
+    ("fix-rollback-followed", Mutation::FollowerMixesHistories),
     ("fix-copy-unflagged", Mutation::CopyUnflagged),
     ("fix-copy-repeats-fill", Mutation::CopyRepeatsFill),
     ("fix-copy-lacks-order", Mutation::CopyLacksOrder),
