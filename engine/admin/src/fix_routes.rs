@@ -6,7 +6,10 @@ use crate::exports::check;
 use crate::reads::consistency;
 use crate::route::{Parameter, Values};
 use crate::venue_routes::{change, name_in_path};
-use gavel_api::model::{Change, Empty, FillsFrom, FixSession, ReportsFrom, VenueChange, VenueFile};
+use gavel_api::model::{
+    Change, Consistency, Empty, FillsFrom, FixSession, FixVenue, ReportsFrom, VenueChange,
+    VenueFile,
+};
 use gavel_api::{Problem, lock};
 
 const ANY: Values = Values::Between(0, u64::MAX);
@@ -27,7 +30,10 @@ pub(crate) fn sessions(api: &Api, call: &Call) -> Result<Reply, Problem> {
 }
 
 pub(crate) fn table(api: &Api, call: &Call) -> Result<Reply, Problem> {
-    ok(&api.node.fix_table(call.query("known")?, consistency(call)?)?)
+    let how = consistency(call)?;
+    let table = api.node.fix_table(call.query("known")?, how)?;
+    let rollback = if how == Consistency::Stale { None } else { api.node.fix_rollback()? };
+    ok(&FixVenue { table, rollback })
 }
 
 pub(crate) fn tickets(api: &Api, call: &Call) -> Result<Reply, Problem> {

@@ -9,7 +9,9 @@ use gavel_api::model::{
 };
 use gavel_api::model::{Calendars, Firms, Keys, VenueAudit, VenueFile};
 use gavel_api::model::{Export, ExportPage, Exposure, ListQuery, Market, TradeQuery};
-use gavel_api::model::{FillsFrom, FixFills, FixSessions, FixTable, ReportPage, ReportsFrom};
+use gavel_api::model::{
+    FillsFrom, FixFills, FixRollback, FixSessions, FixTable, ReportPage, ReportsFrom,
+};
 use std::sync::Arc;
 use std::time::Instant;
 
@@ -178,6 +180,14 @@ pub trait Node: Send + Sync {
     /// # Errors
     /// If the consistency cannot be had in time, or the venue is not founded yet.
     fn fix_table(&self, known: Option<u64>, how: Consistency) -> Result<FixTable, Problem>;
+
+    /// The venue's newest rollback, as of the last read that was not stale.
+    ///
+    /// # Errors
+    /// If the node cannot tell in time.
+    fn fix_rollback(&self) -> Result<Option<FixRollback>, Problem> {
+        Ok(None)
+    }
 
     /// A page of the fills and busts that the drop copy with this name gets.
     ///

@@ -15,7 +15,7 @@ use gavel_api::model::{
     Calendar, Calendars, Firm, Firms, Instrument, Key, Keys, LimitChange, VenueAudit, VenueFile,
 };
 use gavel_api::model::{Export, Exposure, Feed, Market};
-use gavel_api::model::{FixFills, FixNumbers, FixSession, FixSessions, FixTable, ReportPage};
+use gavel_api::model::{FixFills, FixNumbers, FixSession, FixSessions, FixVenue, ReportPage};
 use gavel_api::{CSV, Problem};
 use schemars::JsonSchema;
 
@@ -111,7 +111,7 @@ pub(crate) static ROUTES: &[Route] = &[
     read::<FixSessions>("GET /admin/fix/sessions", "The FIX sessions", fix_routes::sessions)
         .stale()
         .slow(),
-    read::<FixTable>(
+    read::<FixVenue>(
         "GET /admin/fix/table",
         "The FIX sessions with their password hashes",
         fix_routes::table,

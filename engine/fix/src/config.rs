@@ -75,6 +75,23 @@ pub struct Numbers {
     pub next_out: Option<u64>,
 }
 
+/// The venue's newest rollback, as the nodes name it.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct Rollback {
+    /// When the new history began (UTC); 0 if there was no rollback.
+    pub at: Nanos,
+    /// True if gateways of an older build, which close no session, may have served firms since.
+    pub is_under_old_rules: bool,
+}
+
+impl Rollback {
+    /// A rollback under the current rules.
+    #[must_use]
+    pub fn at(at: Nanos) -> Self {
+        Self { at, is_under_old_rules: false }
+    }
+}
+
 /// A bug that can be planted, to test the simulator's checkers.
 #[cfg(feature = "mutate")]
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -14,7 +14,7 @@ use crate::sessions::{Held, Shown};
 use crate::stream::Stream;
 use gavel_fix::copy::DropCopy;
 use gavel_fix::driver::{Connection, Direction, Dismissal, End, Host, Next};
-use gavel_fix::{Now, Session, Status};
+use gavel_fix::{Now, Rollback, Session, Status};
 use gavel_types::{Nanos, SessionUuid};
 use gavel_venue::fix::{comp_ids, resets, withdraws};
 use std::hash::{BuildHasher, RandomState};
@@ -187,8 +187,8 @@ impl Host for Firm<'_> {
         }
     }
 
-    fn rollback_time(&self) -> Nanos {
-        self.gateway.register.rollback_time()
+    fn rollback(&self) -> Rollback {
+        self.gateway.register.rollback()
     }
 
     fn follow_schedule(&mut self, session: &mut Session, now: Now) {

@@ -7,7 +7,8 @@
 use crate::gateway::{Gateway, Trouble};
 use crate::passwords::hash_id;
 use gavel_api::lock;
-use gavel_api::model::{FixTable, FixTerms};
+use gavel_api::model::{FixTable, FixTerms, FixVenue};
+use gavel_fix::Rollback;
 use gavel_types::Nanos;
 use gavel_venue::fix::{CompIds, comp_ids};
 use std::collections::HashMap;
@@ -52,7 +53,7 @@ pub(crate) struct Register {
     hashes: Mutex<Arc<HashMap<u64, String>>>,
     /// How often `entries` was replaced.
     version: AtomicU64,
-    rolled_back_ns: AtomicU64,
+    rollback: Mutex<Rollback>,
     pub(crate) is_reachable: AtomicBool,
     pub(crate) requires_keys: AtomicBool,
     refreshes: Mutex<Refreshes>,
@@ -65,9 +66,9 @@ impl Register {
         self.version.load(SeqCst)
     }
 
-    /// The time of the newest rollback that a node has named (UTC); 0 if there is none.
-    pub(crate) fn rollback_time(&self) -> Nanos {
-        Nanos(self.rolled_back_ns.load(SeqCst))
+    /// The last rollback that a node has named.
+    pub(crate) fn rollback(&self) -> Rollback {
+        *lock(&self.rollback)
     }
 
     pub(crate) fn find(&self, names: CompIds<'_>) -> Option<Arc<Entry>> {
@@ -120,8 +121,14 @@ pub(crate) fn follow(gateway: &Arc<Gateway>) {
         let is_answered = table.is_ok();
         register.is_reachable.store(is_answered, SeqCst);
         match table {
-            Ok(FixTable { revision: new, requires_keys, sessions, rolled_back_ns }) => {
-                register.rolled_back_ns.fetch_max(rolled_back_ns, SeqCst);
+            Ok(FixVenue {
+                table: FixTable { revision: new, requires_keys, sessions },
+                rollback,
+            }) => {
+                if let Some(it) = rollback {
+                    *lock(&register.rollback) =
+                        Rollback { at: Nanos(it.time_ns), is_under_old_rules: it.under_old_rules };
+                }
                 if let Some(sessions) = sessions.filter(|_| is_current || Some(new) > revision) {
                     register.requires_keys.store(requires_keys, SeqCst);
                     register.replace(sessions);

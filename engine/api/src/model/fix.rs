@@ -62,9 +62,24 @@ documents! {
         pub requires_keys: bool,
         /// Pairs of a session's id (part of its UUID) and terms; none if the caller is up to date.
         pub sessions: Option<Vec<(u64, FixTerms)>>,
-        /// When the venue was last rolled back (Unix ns); 0 if never, and in a stale read.
-        #[serde(default)]
-        pub rolled_back_ns: u64,
+    }
+
+    /// What a FIX gateway needs of the venue before it answers a Logon.
+    pub struct FixVenue {
+        /// The FIX sessions.
+        #[serde(flatten)]
+        pub table: FixTable,
+        /// The newest rollback; none if there was none, and in a stale read.
+        pub rollback: Option<FixRollback>,
+    }
+
+    /// A restore, a `cluster alone`, or the start of an old image.
+    #[derive(Copy)]
+    pub struct FixRollback {
+        /// When the new history began (Unix ns).
+        pub time_ns: u64,
+        /// It happened under older matching rules, so gateways may have let firms in since.
+        pub under_old_rules: bool,
     }
 
     /// One side of a trade or of a bust. Prices are in units of 10^-9.

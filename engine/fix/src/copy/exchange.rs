@@ -3,8 +3,8 @@
 //!
 //! Invariants: a request is repeated until a node answers it or the connection ends. A session
 //! counts as having no more reports only if the node that says so has applied all log records of
-//! the last page of fills: a lagging node would say so too early. Reports count as lost only if every
-//! node that answers lacks them, and a node that answers alone is believed only after a while.
+//! the last page of fills: a lagging node would say so too early. Reports count as lost only if
+//! every node that answers lacks them, and one that answers alone is believed only after a while.
 //! Limits: [`BATCH_ITEMS`], [`PATIENCE_NS`].
 
 use super::port::{Fills, Over, Port, Refusal, ReportsFrom, Stored};

@@ -108,7 +108,7 @@ impl<B: BinarySession, H: Host> Connection<B, H> {
         self.input[..rest.len()].copy_from_slice(rest);
         self.input_bytes = rest.len();
         self.host.follow_schedule(&mut self.link.session, now);
-        self.link.session.set_rollback_time(self.host.rollback_time());
+        self.link.session.set_rollback(self.host.rollback());
         self.link.session.connect(now, logon, nonce);
     }
 
@@ -270,7 +270,7 @@ impl<B: BinarySession, H: Host> Connection<B, H> {
     }
 
     fn follow_register(&mut self, now: Now) {
-        if self.link.session.set_rollback_time(self.host.rollback_time()) {
+        if self.link.session.set_rollback(self.host.rollback()) {
             self.expel(now, CLOSED_TEXT);
         }
         match self.host.follow_register(&mut self.link.session) {

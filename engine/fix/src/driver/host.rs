@@ -1,7 +1,6 @@
 //! The port through which a connection reaches the firm's socket and the rest of its gateway.
 
-use crate::{Now, Session, Status};
-use gavel_types::Nanos;
+use crate::{Now, Rollback, Session, Status};
 use std::io;
 
 /// The process in which a connection runs. Only [`Host::confirm_register`] may wait: reads and
@@ -24,8 +23,8 @@ pub trait Host {
     fn confirm_register(&mut self, is_brief: bool) -> Option<(bool, Now)>;
     /// Applies changes of the session's entry in the register. `Some` if they end the connection.
     fn follow_register(&mut self, session: &mut Session) -> Option<Dismissal>;
-    /// The time of the venue's newest rollback (UTC), which comes with the register; 0 if none.
-    fn rollback_time(&self) -> Nanos;
+    /// The venue's newest rollback, which the gateway learns with the register.
+    fn rollback(&self) -> Rollback;
     /// Tells the session of the latest scheduled reset.
     fn follow_schedule(&mut self, session: &mut Session, now: Now);
     /// Tells the session of the instruments that have changed.

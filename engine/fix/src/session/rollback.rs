@@ -69,7 +69,7 @@ impl Turn<'_> {
     /// The reset with which this Logon opens a closed session; `None` if nobody has confirmed.
     pub(super) fn confirmation(&self, logon: &Logon, closure: Closure) -> Option<Restart> {
         let fold = &self.history.fold;
-        let numbers = self.numbers.filter(|it| it.at > closure.at);
+        let numbers = self.numbers.filter(|it| it.at > closure.at.max(fold.began));
         let is_first = fold.is_exact && fold.began.0 == 0 && logon.number == 1;
         let is_by_firm = logon.resets && closure.stage == Stage::Told;
         let (is_after_loss, expects) = (!fold.has_numbers(), logon.expects.unwrap_or(1));

@@ -2,7 +2,7 @@
 
 use super::Rig;
 use crate::session::CLOSED_TEXT;
-use crate::{Close, Config, Numbers, Version};
+use crate::{Close, Config, Numbers, Rollback, Version};
 use gavel_contract::BookPlan;
 use gavel_types::{Nanos, Side};
 
@@ -26,7 +26,7 @@ fn rolled_back() -> (Rig, String) {
 fn change_gateway(rig: &mut Rig, rollback: Nanos) {
     rig.kill_gateway();
     rig.pass(100);
-    rig.session.set_rollback_time(rollback);
+    rig.session.set_rollback(Rollback::at(rollback));
 }
 
 #[track_caller]
@@ -104,10 +104,13 @@ fn an_old_image_closes_a_session_once_its_gateway_or_its_firm_shows_a_newer_posi
 }
 
 #[test]
-fn a_rollback_before_the_last_logon_at_an_older_build_closes_nothing() {
+fn a_rollback_before_the_last_logon_closes_the_session_unless_it_was_under_old_rules() {
     let mut rig = Rig::logged_on(Version::Fix44);
     let long_ago = Nanos(rig.node.time.0 - crate::SECOND_NS);
-    change_gateway(&mut rig, long_ago);
+    rig.kill_gateway();
+    rig.session.set_rollback(Rollback { at: long_ago, is_under_old_rules: true });
     rig.logon("").expect("35=A|34=2");
     rig.expect_nothing();
+    change_gateway(&mut rig, long_ago);
+    is_refused(&mut rig, "");
 }

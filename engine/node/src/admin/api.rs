@@ -12,7 +12,9 @@ use gavel_api::model::{
 };
 use gavel_api::model::{Calendars, Firms, Keys, VenueAudit, VenueFile};
 use gavel_api::model::{Export, ExportPage, Exposure, ListQuery, Market, TradeQuery};
-use gavel_api::model::{FillsFrom, FixFills, FixSessions, FixTable, ReportPage, ReportsFrom};
+use gavel_api::model::{
+    FillsFrom, FixFills, FixRollback, FixSessions, FixTable, ReportPage, ReportsFrom,
+};
 use gavel_api::{Problem, lock};
 use gavel_contract::Clock;
 use gavel_pipeline::Handles;
@@ -112,6 +114,10 @@ impl Node for Service {
 
     fn fix_table(&self, known: Option<u64>, how: Consistency) -> Result<FixTable, Problem> {
         self.read_fix_table(known, how)
+    }
+
+    fn fix_rollback(&self) -> Result<Option<FixRollback>, Problem> {
+        self.read_rollback()
     }
 
     fn fix_fills(&self, name: &str, from: &FillsFrom) -> Result<FixFills, Problem> {

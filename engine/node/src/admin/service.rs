@@ -37,8 +37,8 @@ pub(crate) struct Service {
     /// The session in which symbols are changed, once there is one.
     pub(super) session: Mutex<Option<SessionUuid>>,
     pub(super) export: Mutex<Option<Pages>>,
-    /// The time of the venue's last rollback (Unix ns, or 0), once the shadow has told it.
-    pub(super) rolled_back_ns: Mutex<Option<u64>>,
+    /// The shadow's last answer about the venue's newest rollback.
+    pub(super) rollback: Mutex<Option<Option<gavel_api::model::FixRollback>>>,
     pub(super) shadowed: Watermark,
     pub(super) snapshot: Watermark,
     pub(super) wants_snapshot: AtomicBool,
@@ -67,7 +67,7 @@ impl Service {
             stops: Mutex::default(),
             session: Mutex::default(),
             export: Mutex::default(),
-            rolled_back_ns: Mutex::default(),
+            rollback: Mutex::default(),
             shadowed: handles.shadowed.clone(),
             snapshot: handles.snapshot.clone(),
             wants_snapshot: false.into(),

@@ -8,7 +8,7 @@ use super::world::Turn;
 use super::{DROP_COPY, SESSIONS, now_at};
 use gavel_fix::copy::{DropCopy, Stored};
 use gavel_fix::driver::{Connection, Dismissal, Host, Kept, Link, Next};
-use gavel_fix::{Config, Logon, Now, Session};
+use gavel_fix::{Config, Logon, Now, Rollback, Session};
 use gavel_types::{Nanos, Random, ReportNo};
 use std::io::{self, ErrorKind};
 
@@ -66,7 +66,7 @@ impl Gateway {
     /// Opens an idle session only to renew its checkpoint. Does nothing if it is open here already.
     pub(super) fn visit(&mut self, id: usize, now: Now, random: &mut Random) {
         if let Some(mut link) = self.link(id, false, random) {
-            link.session.set_rollback_time(self.cluster.borrow().restored_at);
+            link.session.set_rollback(Rollback::at(self.cluster.borrow().restored_at));
             link.session.visit(now);
             self.seats[id].draining = Some((link, false));
         }
@@ -220,8 +220,8 @@ impl Host for Firm {
         self.dismissal.take()
     }
 
-    fn rollback_time(&self) -> Nanos {
-        self.cluster.borrow().restored_at
+    fn rollback(&self) -> Rollback {
+        Rollback::at(self.cluster.borrow().restored_at)
     }
 
     fn follow_schedule(&mut self, session: &mut Session, _: Now) {

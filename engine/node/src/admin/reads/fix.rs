@@ -13,8 +13,8 @@ use crate::observe::values::old_rules;
 use crate::wait::{CHANGE_TIMEOUT, wait};
 use base64::Engine;
 use gavel_api::model::{
-    Consistency, FillsFrom, FixFill, FixFills, FixSession, FixSessionState, FixSessions, FixTable,
-    FixTerms, ReportPage, ReportsFrom,
+    Consistency, FillsFrom, FixFill, FixFills, FixRollback, FixSession, FixSessionState,
+    FixSessions, FixTable, FixTerms, ReportPage, ReportsFrom,
 };
 use gavel_api::{Problem, lock};
 use gavel_book::Book;
@@ -66,13 +66,12 @@ impl Service {
         known: Option<u64>,
         how: Consistency,
     ) -> Result<FixTable, Problem> {
-        let (mut venue, mut rolled_back_ns) = (self.registrar.in_force(), 0);
+        let mut venue = self.registrar.in_force();
         if how != Consistency::Stale {
             self.registrar.catch_up(how)?;
             if self.last_change().is_none_or(|it| it > venue.revision) {
                 venue = self.registrar.read_in_force(Consistency::Stale)?;
             }
-            rolled_back_ns = self.last_rollback_ns()?;
         }
         if venue.settings.is_none() {
             self.registrar.read_register(Consistency::Linearizable)?;
@@ -87,16 +86,16 @@ impl Service {
             });
             sessions.collect()
         });
-        Ok(FixTable { revision, requires_keys: venue.requires_keys(), sessions, rolled_back_ns })
+        Ok(FixTable { revision, requires_keys: venue.requires_keys(), sessions })
     }
 
-    /// The time of the last rollback, or 0. FIX logons wait for this, so if the shadow is busy its
+    /// The venue's newest rollback. FIX logons wait for this, so if the shadow is busy its
     /// last answer is repeated. A restore restarts the node, so no answer is from before one.
-    fn last_rollback_ns(&self) -> Result<u64, Problem> {
-        let known = *lock(&self.rolled_back_ns);
+    pub(in crate::admin) fn read_rollback(&self) -> Result<Option<FixRollback>, Problem> {
+        let known = *lock(&self.rollback);
         let wait = if known.is_some() { REVISION_WAIT } else { SHADOW_WAIT };
-        match self.registrar.ask_within(wait, |machine, _| rollback_ns(machine)) {
-            Ok(time_ns) => Ok(*lock(&self.rolled_back_ns).insert(time_ns)),
+        match self.registrar.ask_within(wait, |machine, _| newest_rollback(machine)) {
+            Ok(newest) => Ok(*lock(&self.rollback).insert(newest)),
             Err(problem) => known.ok_or(problem),
         }
     }
@@ -246,15 +245,15 @@ impl Service {
     }
 }
 
-/// When the log's newest history replaced an older one (Unix ns); 0 if it has only one.
-fn rollback_ns(machine: &Sessioned<Book>) -> u64 {
+fn newest_rollback(machine: &Sessioned<Book>) -> Option<FixRollback> {
     // Older matching rules keep no list of rollbacks, but there too a history's first term is the
     // time at which it began.
     let jump =
         machine.term_runs().windows(2).rfind(|it| it[0].term.is_of_other_history(it[1].term));
     let jump_us = jump.map(|it| it[1].term.0).filter(|term| *term >= TIMED_TERMS);
     let listed_us = machine.rollbacks().last().map(|it| it.name);
-    listed_us.or(jump_us).unwrap_or(0).saturating_mul(1_000)
+    let time_ns = listed_us.or(jump_us)?.saturating_mul(1_000);
+    Some(FixRollback { time_ns, under_old_rules: listed_us.is_none() })
 }
 
 fn state(machine: &Sessioned<Book>, venue: &InForce, id: u64, now: Nanos) -> FixSessionState {
