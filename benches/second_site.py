@@ -121,7 +121,7 @@ class Sites:
         return [*line, "--rate", str(self.args.rate), "--seconds", str(self.args.seconds)]
 
     def last_index(self, node: int) -> int:
-        return int(self.ask(f"cluster take-over node-{node} --dry-run")["index"])
+        return int(self.ask(f"cluster switch-site node-{node} --dry-run")["index"])
 
 
 def measure(sites: Sites) -> dict[str, Any]:
@@ -146,7 +146,7 @@ def measure(sites: Sites) -> dict[str, Any]:
     began = time.monotonic()
     learner.terminate()
     learner.wait()
-    kept = sites.ask(f"cluster take-over node-{LEARNER} --name sites")["index"]
+    kept = sites.ask(f"cluster switch-site node-{LEARNER} --name sites")["index"]
     sites.start(LEARNER)
     until("the second site serves", lambda: sites.succeeds(f"cluster status node-{LEARNER}"))
     trade = [*sites.far, sites.gavel, "trade", "--connect", address(LEARNER, 9010)]

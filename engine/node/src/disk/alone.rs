@@ -109,10 +109,10 @@ pub fn decide(directory: &Path, typed: &str, now: Now) -> Result<(), String> {
 ///
 /// # Errors
 /// As [`decide`].
-pub fn take_over(directory: &Path, typed: &str, now: Now) -> Result<(), String> {
+pub fn switch_site(directory: &Path, typed: &str, now: Now) -> Result<(), String> {
     // The marker comes last: a node that is still a member must not take itself for the only one.
     decide(directory, typed, now)?;
-    replace(&directory.join(markers::TAKEN_OVER), b"", Care::Durable)
+    replace(&directory.join(markers::SWITCH_SITE), b"", Care::Durable)
         .map_err(|error| format!("{}: {error}. {}", directory.display(), next_step(directory)))
 }
 
@@ -140,7 +140,7 @@ pub fn last_record(directory: &Path) -> Result<Stamp, String> {
 fn keep(directory: &Path, text: &str) -> io::Result<()> {
     replace(&directory.join(DECISION), text.as_bytes(), Care::Durable)?;
     fs::rename(directory.join(votes::NAME), directory.join(votes::FORMER))?;
-    markers::end_takeover(directory)?;
+    markers::end_site_switch(directory)?;
     File::open(directory)?.sync_all()
 }
 

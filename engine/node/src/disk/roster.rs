@@ -62,7 +62,7 @@ pub(crate) fn write(data: &Path, roster: &Roster) -> io::Result<()> {
     let bytes = [MAGIC, body, &crc32c::crc32c(body).to_le_bytes()].concat();
     replace(&data.join(NAME), &bytes, Care::Durable)?;
     let has_others = roster.entries().filter(|entry| entry.stays()).count() > 1;
-    if has_others { markers::end_takeover(data) } else { Ok(()) }
+    if has_others { markers::end_site_switch(data) } else { Ok(()) }
 }
 
 #[cfg(test)]

@@ -9,7 +9,7 @@ use std::path::Path;
 /// Marks a restored copy that nobody has declared to be the venue.
 pub(crate) const REHEARSAL: &str = "rehearsal";
 /// Marks a member that has taken the venue over, until it has other members again.
-pub(crate) const TAKEN_OVER: &str = "taken-over";
+pub(crate) const SWITCH_SITE: &str = "switch-site";
 
 /// Switches off all by which a rehearsal would act as the venue. Returns a finding if any was on.
 pub(super) fn confine_rehearsal(settings: &mut Settings) -> Option<Finding> {
@@ -30,8 +30,8 @@ pub(super) fn confine_rehearsal(settings: &mut Settings) -> Option<Finding> {
 }
 
 /// Leaves only this node in `cluster.peers`, if it has taken the venue over.
-pub(super) fn follow_takeover(settings: &mut Settings) {
-    let is_marked = settings.data_dir.join(TAKEN_OVER).exists();
+pub(super) fn follow_site_switch(settings: &mut Settings) {
+    let is_marked = settings.data_dir.join(SWITCH_SITE).exists();
     let Some(cluster) = settings.cluster.as_mut().filter(|_| is_marked) else { return };
     let own = cluster.plan.node;
     cluster.peers.retain(|peer| peer.id == own);
@@ -43,8 +43,8 @@ pub(super) fn follow_takeover(settings: &mut Settings) {
 }
 
 /// Lets all of `cluster.peers` count again from the next start.
-pub(crate) fn end_takeover(data: &Path) -> io::Result<()> {
-    match std::fs::remove_file(data.join(TAKEN_OVER)) {
+pub(crate) fn end_site_switch(data: &Path) -> io::Result<()> {
+    match std::fs::remove_file(data.join(SWITCH_SITE)) {
         Err(error) if error.kind() == ErrorKind::NotFound => Ok(()),
         removed => removed,
     }

@@ -21,7 +21,7 @@ pub(crate) fn prepare(args: Args, mut notes: Vec<String>) -> Result<Start, Confi
         None => key("node.data_dir").path(&settings.data_dir, &mut notes)?,
     });
     let flags = apply_flags(&args, &mut settings)?;
-    markers::follow_takeover(&mut settings);
+    markers::follow_site_switch(&mut settings);
     let rehearsal = markers::confine_rehearsal(&mut settings);
     let keys = match &settings.keys {
         None => Vec::new(),

@@ -1,4 +1,4 @@
-//! `gavel cluster alone` and `take-over`: let one member go on after the others are lost for good.
+//! `gavel cluster alone` and `switch-site`: one member goes on after the others are lost for good.
 //!
 //! Inputs -> outputs: a data directory, and the cluster's name as the operator types it -> a single
 //! node's directory.
@@ -28,9 +28,9 @@ pub(crate) struct AloneArgs {
     pub json: bool,
 }
 
-/// Arguments of `gavel cluster take-over`.
+/// Arguments of `gavel cluster switch-site`.
 #[derive(Clone, Debug, clap::Args)]
-pub(crate) struct TakeOverArgs {
+pub(crate) struct SwitchSiteArgs {
     #[command(flatten)]
     member: AloneArgs,
     /// Only name the member's last record. Its node may be running.
@@ -42,13 +42,13 @@ pub(crate) struct TakeOverArgs {
 ///
 /// # Errors
 /// If the name is wrong, or the node may not leave.
-pub(super) fn take_over(TakeOverArgs { member, dry_run }: &TakeOverArgs) -> Result<Outcome> {
+pub(super) fn switch_site(SwitchSiteArgs { member, dry_run }: &SwitchSiteArgs) -> Result<Outcome> {
     let asked = question(&member.dir).map_err(|why| anyhow!(why))?;
     let last = last_record(&member.dir).map_err(|why| anyhow!(why))?;
     let (index, time) = (last.index.0, gavel_venue::instant(last.time));
     ensure!(index > 0, "{} has no record: choose another member", member.dir.display());
     let has =
-        format!("This member's last record is {index} ({time}). A takeover loses later ones.");
+        format!("This member's last record is {index} ({time}). The switch loses later ones.");
     match member.json {
         true => eprintln!("{has}"),
         false => println!("{has}"),
@@ -56,7 +56,7 @@ pub(super) fn take_over(TakeOverArgs { member, dry_run }: &TakeOverArgs) -> Resu
     if !dry_run {
         let typed = member.name.clone().map_or_else(|| ask(&asked), Ok)?;
         let now = SystemClock::new().now();
-        alone::take_over(&member.dir, &typed, now).map_err(|why| anyhow!(why))?;
+        alone::switch_site(&member.dir, &typed, now).map_err(|why| anyhow!(why))?;
     }
     if member.json {
         let answer = serde_json::json!({

@@ -29,7 +29,7 @@ pub(crate) enum ClusterVerb {
     /// Turn a member into a single node after all others are permanently lost.
     Alone(alone::AloneArgs),
     /// Make a member at a second site the venue, after the first site is lost.
-    TakeOver(alone::TakeOverArgs),
+    SwitchSite(alone::SwitchSiteArgs),
     /// Generate the key that a cluster's nodes share.
     Key {
         /// The file to create.
@@ -48,7 +48,7 @@ pub(crate) fn run(verb: &ClusterVerb) -> Result<Outcome> {
         ClusterVerb::Admin(verb) => admin::cluster::run(verb),
         ClusterVerb::Members(verb) => members::run(verb),
         ClusterVerb::Alone(args) => alone::run(args),
-        ClusterVerb::TakeOver(args) => alone::take_over(args),
+        ClusterVerb::SwitchSite(args) => alone::switch_site(args),
         ClusterVerb::Key { file } => {
             gavel_io::credentials::make_cluster_key(file)
                 .with_context(|| format!("{} cannot be made", file.display()))?;

@@ -131,12 +131,13 @@ fn a_learner_takes_over_with_its_configuration_and_the_old_site_stops() {
     trade(nodes.addrs(), 1, 3);
     operate(dir, "verify nodes --wait 30");
     operate(dir, "demote nodes 3");
-    let take_over = |flag| crate::gavel_json(dir, &["cluster", "take-over", "nodes/node-3", flag]);
-    assert_eq!(take_over("--name=private").0, 2, "the node runs");
+    let switch_site =
+        |flag| crate::gavel_json(dir, &["cluster", "switch-site", "nodes/node-3", flag]);
+    assert_eq!(switch_site("--name=private").0, 2, "the node runs");
     nodes.stop().unwrap();
-    let last = take_over("--dry-run").1["index"].as_u64().unwrap();
-    assert_eq!(take_over("--name=other").0, 2);
-    assert_eq!(take_over("--name=private").1["index"], last);
+    let last = switch_site("--dry-run").1["index"].as_u64().unwrap();
+    assert_eq!(switch_site("--name=other").0, 2);
+    assert_eq!(switch_site("--name=private").1["index"], last);
     nodes.restart(addrs[2]).unwrap();
     trade(vec![addrs[2]], 2, 4);
     nodes.restart(addrs[0]).unwrap();

@@ -179,6 +179,7 @@ mod tests {
         ("cluster replace", "it needs a fourth node"),
         ("cluster upgrade", "the drill's firms need the newest matching rules from the start"),
         ("cluster alone", "the judge cannot follow a rollback"),
+        ("cluster switch-site", "the judge cannot follow a rollback"),
         ("data restore", "the judge cannot follow a rollback"),
         ("data archive prune", "the judge compares the whole archive's trades"),
         ("directory symbols move", "it needs a second cluster; `gavel lab drill move` has one"),

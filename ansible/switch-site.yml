@@ -11,19 +11,19 @@
   become: true
   any_errors_fatal: true
   vars:
-    gavel_take_over: [runuser, -u, gavel, --, gavel, cluster, take-over, "{{ gavel_data_dir }}"]
+    gavel_switch_site: [runuser, -u, gavel, --, gavel, cluster, switch-site, "{{ gavel_data_dir }}"]
   tasks:
     - name: Look for an earlier run
       ansible.builtin.stat:
-        path: "{{ gavel_data_dir }}/taken-over"
-      register: gavel_taken_over
+        path: "{{ gavel_data_dir }}/switch-site"
+      register: gavel_site_switched
 
     - name: Leave the old cluster
-      when: not gavel_taken_over.stat.exists
+      when: not gavel_site_switched.stat.exists
       block:
         - name: Read the last record
           ansible.builtin.command:
-            argv: "{{ gavel_take_over + ['--dry-run'] }}"
+            argv: "{{ gavel_switch_site + ['--dry-run'] }}"
           register: gavel_last_record
           changed_when: false
           check_mode: false
@@ -44,7 +44,7 @@
 
         - name: Make it the only voter
           ansible.builtin.command:
-            argv: "{{ gavel_take_over + ['--name=' ~ gavel_confirm] }}"
+            argv: "{{ gavel_switch_site + ['--name=' ~ gavel_confirm] }}"
           changed_when: true
 
     - name: Start the node
