@@ -6,23 +6,30 @@
 //! | an old image of the data directory is served | a client returns with a report that is lost |
 //!
 //! Invariants: each rollback is in the audit trail, and begins a new session of the feed. Clients
-//! cause at most one for each start of a leader.
+//! cause at most one for each start of a leader, and no firm causes one alone.
 //! Limits: [`ROLLBACKS_MAX`].
 //! Not here: uncommitted records that a failover drops. They never reach the feed or an export.
 
-use crate::Sessioned;
+use crate::apply::Right;
+use crate::{Session, Sessioned};
 use alloc::vec::Vec;
 use gavel_contract::{BadState, OrderMachine, StateSink, StateSource};
-use gavel_types::{Body, EstablishSession, Index, LogRecord, RulesVersion, SessionSlot, Stamp};
+use gavel_types::{
+    Body, EstablishSession, FirmId, Index, KeyRole, LogRecord, RulesVersion, SessionSlot, Stamp,
+};
 use zerocopy::{FromBytes, FromZeros, Immutable, IntoBytes};
 
 /// Most rollbacks that are remembered. Beyond that the oldest is forgotten.
 const ROLLBACKS_MAX: usize = 1_024;
 
+const NO_WITNESS: [u64; 2] = [u64::MAX; 2];
+
 const NEW_HISTORY: &[u8] = b"A new history begins: the venue was restored from a backup, went on \
     with one node, or founded a new cluster. Whatever had followed the previous record is undone.";
 const OLD_IMAGE: &[u8] = b"A client has returned with a report that the log lacks: the venue was \
     started on an old image of its data. Whatever had followed that image is undone.";
+const ONE_WITNESS: &[u8] = b"One firm has returned with a report that the log lacks. Either its \
+    client is wrong, or the venue was started on an old image of its data.";
 
 /// The beginning of a history, whose records may have the indexes of lost ones.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, FromBytes, IntoBytes, Immutable)]
@@ -52,16 +59,22 @@ pub(crate) struct Rollbacks {
     list: Vec<Rollback>,
     /// The last AdminStart.
     started: Stamp,
+    /// Who has shown a lost report since: `[firm, 0]`, or `[0, key]` for a key without a firm.
+    witness: [u64; 2],
 }
 
 impl Rollbacks {
     pub(crate) fn new() -> Self {
-        Self { list: Vec::with_capacity(ROLLBACKS_MAX), started: Stamp::default() }
+        Self {
+            list: Vec::with_capacity(ROLLBACKS_MAX),
+            started: Stamp::default(),
+            witness: NO_WITNESS,
+        }
     }
 
     /// Notes an AdminStart. Nothing is kept under rules whose snapshots have no place for it.
     pub(crate) fn note_start(&mut self, stamp: Stamp, rules: RulesVersion) {
-        self.started = stamp;
+        (self.started, self.witness) = (stamp, NO_WITNESS);
         if rules < RulesVersion::BOUNDED {
             self.started = Stamp::default();
             self.list.clear();
@@ -74,6 +87,7 @@ impl Rollbacks {
 
     pub(crate) fn save(&self, out: &mut impl StateSink) {
         out.put(self.started.as_bytes());
+        out.put(self.witness.as_bytes());
         out.put((self.list.len() as u64).as_bytes());
         self.list.iter().for_each(|rollback| out.put(rollback.as_bytes()));
     }
@@ -81,6 +95,7 @@ impl Rollbacks {
     pub(crate) fn restore(&mut self, from: &mut impl StateSource) -> Result<(), BadState> {
         let (bad, mut count) = (BadState::new("the list of rollbacks is invalid"), 0_u64);
         from.take(self.started.as_mut_bytes())?;
+        from.take(self.witness.as_mut_bytes())?;
         from.take(count.as_mut_bytes())?;
         (count <= ROLLBACKS_MAX as u64).then_some(()).ok_or(bad)?;
         self.list.resize(count as usize, Rollback::new_zeroed());
@@ -118,19 +133,38 @@ impl<M: OrderMachine> Sessioned<M> {
         ask: &EstablishSession,
     ) {
         let started = self.rollbacks.started;
-        let newest = self.rollbacks.list.last().map_or(Index(0), |it| it.first_index);
+        let newest = self.rollbacks.list.last().copied().unwrap_or_else(Rollback::new_zeroed);
         // A failover may drop uncommitted reports of earlier terms. A FIX session gets none such.
         let is_no_failover = ask.last_term >= stamp.term || ask.uuid.fix_id().is_some();
-        let is_returning = self.sessions[slot.0 as usize].away_since <= started.time;
-        if newest < started.index
+        // The newest rollback explains the loss of a session that has been away ever since.
+        let away_since = self.sessions[slot.0 as usize].away_since;
+        let is_returning = away_since <= started.time && away_since.0 / 1_000 > newest.name;
+        if newest.first_index < started.index
             && started.index <= ask.last_index
             && is_no_failover
             && is_returning
             && !ask.last_term.is_of_other_history(stamp.term)
+            && self.add_witness(stamp, slot, ask.role)
         {
             self.note_rollback(Rollback::at(started), stamp, OLD_IMAGE);
             self.feed.abandon();
         }
+    }
+
+    /// Notes that a session has shown a lost report. True if the venue believes that: of a gateway,
+    /// of a client that could halt it anyway, and of a second firm.
+    fn add_witness(&mut self, stamp: Stamp, slot: SessionSlot, role: KeyRole) -> bool {
+        let session = Session { role, ..self.sessions[slot.0 as usize] };
+        if self.is_fix(&session.uuid) || session.may(Right::Steer) {
+            return true;
+        }
+        let key_id = if session.firm == FirmId::NONE { session.key_id } else { 0 };
+        let witness = [u64::from(session.firm.0), key_id];
+        if M::HAS_VENUE && self.rollbacks.witness == NO_WITNESS {
+            self.rollbacks.witness = witness;
+            self.register.add_note(stamp, ONE_WITNESS);
+        }
+        self.rollbacks.witness != witness
     }
 
     fn note_rollback(&mut self, rollback: Rollback, stamp: Stamp, note: &[u8]) {

@@ -1,6 +1,7 @@
 //! What a new history and an old image leave in the state.
 
 use crate::cluster::{Cluster, SYMBOL, limit, plan, zeroed};
+use crate::venue::{SECOND, admit_firms};
 use gavel_session::Rollback;
 use gavel_session::register::AuditCause;
 use gavel_types::*;
@@ -84,4 +85,29 @@ fn no_id_of_a_lost_history_is_given_out_again() {
         }
     }
     assert_eq!(seen.len(), 3 * 4 * 4);
+}
+
+#[test]
+fn an_old_image_takes_the_word_of_two_firms_and_is_not_noted_again_after_a_restart() {
+    let mut venue = Cluster::new(plan(&[SYMBOL]));
+    venue.now = Nanos(BACKUP_US * 1_000);
+    let mut venue = admit_firms(venue);
+    for expected in [[0, 0, 1], [1, 1, 1]] {
+        venue.now.0 += SECOND;
+        venue.start(RulesVersion::CURRENT);
+        let counts = [1_u8, 1, 2].map(|firm| {
+            let ask = EstablishSession {
+                uuid: SessionUuid([firm; 16]),
+                key_id: firm.into(),
+                last_term: Term(1),
+                last_index: Index(999),
+                last_number: ReportNo(2),
+                ..zeroed()
+            };
+            venue.apply(Command::establish(SessionSlot::NONE, SeqNo(0), &ask));
+            venue.restart();
+            venue.fast.rollbacks().len()
+        });
+        assert_eq!(counts, expected);
+    }
 }
