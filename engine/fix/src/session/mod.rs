@@ -120,7 +120,9 @@ impl Session {
     /// the firm was let in before that was known: the caller then [expels](Self::expel) it.
     pub fn set_rollback(&mut self, rollback: Rollback) -> bool {
         let is_new = rollback.at > std::mem::replace(&mut self.evidence.named, rollback).at;
-        let is_in = is_new && self.peer().is_some_and(|peer| peer.leaving.is_none());
+        let is_in = is_new
+            && self.peer().is_some_and(|peer| peer.leaving.is_none())
+            && self.evidence.closure(&self.history.fold, rollback.at).is_closed();
         if is_in {
             self.evidence.lost = self.evidence.lost.max(rollback.at);
         }

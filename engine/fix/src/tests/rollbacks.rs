@@ -107,8 +107,10 @@ fn an_old_image_closes_a_session_once_its_gateway_or_its_firm_shows_a_newer_posi
 fn a_rollback_before_the_last_logon_closes_the_session_unless_it_was_under_old_rules() {
     let mut rig = Rig::logged_on(Version::Fix44);
     let long_ago = Nanos(rig.node.time.0 - crate::SECOND_NS);
+    let old = Rollback { at: long_ago, is_under_old_rules: true };
+    assert!(!rig.session.set_rollback(old), "an upgrade of the nodes expels no firm");
     rig.kill_gateway();
-    rig.session.set_rollback(Rollback { at: long_ago, is_under_old_rules: true });
+    rig.session.set_rollback(old);
     rig.logon("").expect("35=A|34=2");
     rig.expect_nothing();
     change_gateway(&mut rig, long_ago);
