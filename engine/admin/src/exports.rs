@@ -77,12 +77,14 @@ pub(crate) fn export(api: &Api, call: &Call, export: Export) -> Result<Reply, Pr
     };
     check(call, known)?;
     let says = |name, word: &str| call.query::<String>(name).map(|it| it.as_deref() == Some(word));
-    let from = call.query::<String>("from")?.map(|text| text.parse()).transpose();
+    let from = call.query::<String>("from")?;
+    let mut parts = from.iter().flat_map(|text| text.splitn(2, '_'));
+    let (from, history) = (parts.next().map(str::parse::<u128>).transpose(), parts.next());
     let query = TradeQuery {
         day: call.query("day")?,
         symbol: call.query("symbol")?,
         firm: call.query("firm")?,
-        after: call.query("after")?,
+        after: call.query::<String>("after")?.or(history.map(str::to_owned)),
         has_bust_rows: call.query("bust_rows")?,
         is_by_firm: says("by", "firm")?,
         is_partial: call.query("partial")? == Some(true),
@@ -111,11 +113,12 @@ pub(crate) fn export(api: &Api, call: &Call, export: Export) -> Result<Reply, Pr
 
 fn query_string(query: &TradeQuery) -> String {
     let word_if = |is_set: bool, word: &str| is_set.then(|| word.to_owned());
+    let history = query.after.as_ref().map(|it| format!("_{it}")).unwrap_or_default();
     let pairs = [
         ("day", query.day.clone()),
         ("symbol", query.symbol.clone()),
         ("firm", query.firm.clone()),
-        ("after", query.after.clone()),
+        ("after", query.after.clone().filter(|_| query.from.is_none())),
         ("bust_rows", query.has_bust_rows.map(|it| it.to_string())),
         ("by", word_if(query.is_by_firm, "firm")),
         ("partial", word_if(query.is_partial, "true")),
@@ -124,7 +127,7 @@ fn query_string(query: &TradeQuery) -> String {
         ("limit", Some(query.limit.to_string())),
         ("until", query.until.map(|it| it.to_string())),
         ("at_ns", query.at_ns.map(|it| it.to_string())),
-        ("from", query.from.map(|it| it.to_string())),
+        ("from", query.from.map(|it| format!("{it}{history}"))),
     ];
     let given = pairs.into_iter().filter_map(|(name, value)| Some((name, value?)));
     form_urlencoded::Serializer::new(String::new()).extend_pairs(given).finish()

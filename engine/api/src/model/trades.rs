@@ -30,6 +30,7 @@ pub struct TradeQuery {
     pub day: Option<String>,
     pub symbol: Option<String>,
     pub firm: Option<String>,
+    /// A cursor. With `from`: the name of the history of the earlier pages, if it has one.
     pub after: Option<String>,
     pub has_bust_rows: Option<bool>,
     pub is_by_firm: bool,

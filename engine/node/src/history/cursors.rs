@@ -13,7 +13,7 @@ use std::fmt;
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct NamedCursor {
     pub(crate) at: Cursor,
-    history: Option<u64>,
+    pub(crate) history: Option<u64>,
 }
 
 impl NamedCursor {

@@ -47,6 +47,9 @@ impl Service {
         export: Export,
         query: &TradeQuery,
     ) -> Result<ExportPage, Problem> {
+        let mut query = query.clone();
+        let earlier_history = if query.from.is_some() { query.after.take() } else { None };
+        let query = &query;
         self.registrar.catch_up(query.consistency)?;
         let at = query.at_ns.map_or_else(|| self.clock.now().utc, Nanos);
         let (asked, names) = (query.clone(), Arc::clone(&self.symbol_names));
@@ -57,6 +60,12 @@ impl Service {
                 (selection, state.trades().cloned(), rollbacks, state.lacks_history())
             })?;
         let (selection, mut store) = (selection?, self.trade_store(stored)?);
+        let end = NamedCursor::new(Cursor::end_of(selection.until), &rollbacks);
+        let history = end.history.map(|name| name.to_string());
+        if query.from.is_some() && earlier_history != history {
+            let detail = "The earlier pages are of a history that was rolled back. Export again.";
+            return Err(Problem::conflict("cursor_rolled_back", detail));
+        }
         let (text, scanned, from) = match export {
             Export::Trades => trades(&selection, &mut store, query, &rollbacks),
             Export::Positions | Export::Summary => sums(export, &selection, &mut store, query)?,
@@ -76,7 +85,7 @@ impl Service {
         let cursor = NamedCursor::new(scanned.cursor, &rollbacks).to_string();
         let next = (!scanned.is_finished || from.is_some()).then(|| TradeQuery {
             day: query.day.clone().or_else(|| query.after.is_none().then(|| "current".into())),
-            after: if from.is_some() { None } else { Some(cursor.clone()) },
+            after: if from.is_some() { history } else { Some(cursor.clone()) },
             from,
             until: Some(selection.until.0),
             at_ns: Some(at.0),
