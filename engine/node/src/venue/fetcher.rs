@@ -129,7 +129,7 @@ fn findings(state: &HistoryState) -> Vec<Finding> {
             let nodes: Vec<String> = nodes.iter().map(|node| format!("node {node}")).collect();
             let summary = format!(
                 "This node lacks stored reports or trades, and cannot get them from: {}. Clients \
-                 that ask it for them wait.",
+                 that ask it for them wait, and after 30 seconds are told that they are lost.",
                 nodes.join(", ")
             );
             let action = "Such a member may have the last copy: start or upgrade it, and check \

@@ -3,7 +3,7 @@
 //! Inputs -> outputs: empty pages -> filled pages, or the answer that the reports are gone.
 //! Invariants: every page is returned exactly once. A request waits only until the shadow has
 //! applied the record that released the wanted reports. It is never answered from an earlier
-//! session with the same id. Reports that another member may have are never said to be gone.
+//! session with the same id. Requests for reports that another member may have wait for a while.
 //! Limits: one request per page.
 
 use super::store::{Found, ReportStore};
@@ -28,6 +28,8 @@ pub(super) struct Desk {
     pub(super) has_peers: bool,
     /// True while they are sought there.
     pub(super) is_lacking: bool,
+    /// True if that search has been stuck for longer than a client should wait.
+    pub(super) is_overdue: bool,
     /// Requests for such reports, and when they go back to egress (monotone).
     parked: Vec<Fetch>,
     parked_until: Nanos,
@@ -47,6 +49,7 @@ impl Desk {
             waiting: Vec::with_capacity(pages),
             has_peers: false,
             is_lacking: false,
+            is_overdue: false,
             parked: Vec::new(),
             parked_until: Nanos(0),
             urgent: BTreeSet::new(),
@@ -139,7 +142,7 @@ impl Desk {
                 }
                 Answer::Filled
             }
-            Found::Gone(_) if self.may_get_more(store) => {
+            Found::Gone(_) if self.may_get_more(store) && (store.is_torn || !self.is_overdue) => {
                 self.urgent.insert(fetch.slot.0);
                 self.parked.push(fetch);
                 return;

@@ -2,7 +2,7 @@
 //! it lacks from other members, and gives them what they lack.
 //!
 //! Inputs -> outputs: requests and answers as bytes, which the caller carries between members.
-//! Invariants: while a member may still get a report, no client is told that it is gone.
+//! Invariants: no client is told that a report is gone until its search has ended or is overdue.
 //! Limits: the Plan's rate of scrubbing, [`SCRUB_STEP_BYTES`], [`SCRUB_REST_NS`].
 //! Not here: the messages (stores.rs), whom to ask (search.rs).
 
@@ -165,6 +165,7 @@ impl<M: OrderMachine, R: LogReader, F: FileStore, C: Codec> Shadow<M, R, F, C> {
             self.context.links.tell(ShadowNews::HistoryDamaged { what });
         }
         self.desk.is_lacking = care.stage() != HistoryStage::Whole;
+        self.desk.is_overdue = search.is_some_and(|it| it.is_overdue(care.now));
         let Some(auditor) = &mut self.context.auditor else { return };
         let should_not_lead = search.is_some_and(|it| it.should_not_lead(care.now));
         if auditor.scrub.fetching.is_set() != should_not_lead {

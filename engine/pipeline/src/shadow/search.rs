@@ -2,7 +2,7 @@
 //!
 //! Invariants: a member lacks until it has everything, or every other member has *denied* having
 //! more. Silence is no denial. One member is asked for as long as it gives.
-//! Limits: [`PATIENCE_NS`], [`ASK_AGAIN_NS`], [`BRIEF_NS`].
+//! Limits: [`PATIENCE_NS`], [`CLIENT_WAIT_NS`], [`ASK_AGAIN_NS`], [`BRIEF_NS`].
 //! Not here: what is asked (stores.rs).
 
 use gavel_raft::NodeSet;
@@ -10,6 +10,8 @@ use gavel_types::{Index, Nanos, NodeId};
 
 /// A search that gets nothing for this long counts as waiting.
 const PATIENCE_NS: u64 = 5_000_000_000;
+/// After this long, clients are told that the reports are lost: one that waits cannot cancel.
+const CLIENT_WAIT_NS: u64 = 30_000_000_000;
 /// Denials are forgotten after this long, because a member may have regained something.
 const ASK_AGAIN_NS: u64 = 20_000_000_000;
 /// A fetch that ends within this time is not worth a change of the primary.
@@ -44,7 +46,8 @@ pub(super) struct Search {
     /// All members have denied once, and none has given anything since.
     is_settled: bool,
     began: Nanos,
-    moved_at: Nanos,
+    /// When a request first failed after the last progress.
+    stuck_at: Option<Nanos>,
     denied_at: Nanos,
 }
 
@@ -61,7 +64,7 @@ impl Search {
             denied: NodeSet::EMPTY,
             is_settled: false,
             began: now,
-            moved_at: now,
+            stuck_at: None,
             denied_at: now,
         }
     }
@@ -69,11 +72,16 @@ impl Search {
     pub(super) fn stage(&self, now: Nanos) -> HistoryStage {
         if self.is_settled {
             HistoryStage::Whole
-        } else if now.since(self.moved_at) < PATIENCE_NS {
+        } else if self.stuck_at.is_none_or(|at| now.since(at) < PATIENCE_NS) {
             HistoryStage::Fetching
         } else {
             HistoryStage::Waiting(self.peers.without(self.denied))
         }
+    }
+
+    /// True if clients must no longer wait for this search.
+    pub(super) fn is_overdue(&self, now: Nanos) -> bool {
+        self.stuck_at.is_some_and(|at| now.since(at) >= CLIENT_WAIT_NS)
     }
 
     /// True if another member has shown that it has more, and so is the better primary.
@@ -114,11 +122,14 @@ impl Search {
                 if self.stage(now) != HistoryStage::Fetching {
                     self.began = now;
                 }
-                (self.has_fetched, self.is_settled, self.moved_at) = (true, false, now);
+                (self.has_fetched, self.is_settled, self.stuck_at) = (true, false, None);
             }
             (Some(0), Some(slot)) => self.slot = slot,
             // A settled search tries a silent member once in each round.
-            (None, _) if !self.is_settled => (self.turn, self.slot) = (node.0 + 1, 0),
+            (None, _) if !self.is_settled => {
+                (self.turn, self.slot) = (node.0 + 1, 0);
+                self.stuck_at.get_or_insert(now);
+            }
             _ => {
                 self.denied.insert(node);
                 (self.denied_at, self.slot) = (now, 0);
@@ -135,6 +146,7 @@ mod tests {
     fn a_member_lacks_until_all_others_have_denied_or_are_removed() {
         let (both, late) = (NodeSet::of(&[2, 3]), Nanos(PATIENCE_NS));
         let mut search = Search::new(Index(9), Nanos(0));
+        assert_eq!(search.stage(late), HistoryStage::Fetching, "nobody was asked yet");
         for (node, taken) in [(2, None), (3, Some(7)), (3, Some(0)), (2, None), (2, None)] {
             assert_eq!(search.choose(both, Nanos(0)), Some(NodeId(node)));
             search.hear(taken, Nanos(0));

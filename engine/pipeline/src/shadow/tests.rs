@@ -125,6 +125,10 @@ fn a_request_for_damaged_reports_waits_until_a_peer_gives_or_denies_them() {
             assert!(rig.shadow.lacks_history() && rig.shadow.history_request(peers).is_some());
             assert!(!rig.shadow.take_history(None), "the peer is silent");
         }
+        rig.now.0 += 30_000_000_000;
+        rig.turn();
+        while rig.fetched.pop().is_some() {}
+        assert!(fetch_all(&mut rig, 0).is_err_and(|oldest| oldest != NO_ANSWER), "the wait ends");
         while let Some((_, request)) = rig.shadow.history_request(peers) {
             let given = peer.shadow.give_history(&request).unwrap();
             let answer = if is_given { &given[..] } else { &stores::NOTHING[..] };
