@@ -52,6 +52,8 @@ pub(crate) struct Auditor {
     findings: usize,
     /// The shadow's state may be the wrong one, so the shadow must not write snapshots.
     pub(super) is_in_doubt: bool,
+    /// A majority has another state, so what the shadow has stored may be wrong.
+    pub(super) is_outvoted: bool,
     pub(super) scrub: ScrubEnds,
 }
 
@@ -77,6 +79,7 @@ impl Auditor {
             unsent: 0..0,
             findings: 0,
             is_in_doubt: false,
+            is_outvoted: false,
             scrub: ends.scrub,
         };
         (auditor, ends.slices)
@@ -120,6 +123,7 @@ impl Auditor {
     /// the operator before the replicator acts on it.
     pub(super) fn compare(&mut self, mut tell: impl FnMut(ShadowNews)) {
         if let Some(index) = self.outvoted.pop() {
+            self.is_outvoted = true;
             self.unsent = 0..self.compared.len();
             let what = "a majority of the voters has another digest".into();
             tell(ShadowNews::Diverged { index, what });

@@ -100,7 +100,7 @@ impl<M: OrderMachine, R: LogReader, F: FileStore, C: Codec> Shadow<M, R, F, C> {
     /// Answers another member's request. `None` if it should ask again later.
     pub fn give_history(&mut self, request: &[u8]) -> Option<Vec<u8>> {
         let State::Following(following) = &mut self.state else { return None };
-        if self.context.auditor.as_ref().is_some_and(|auditor| auditor.is_in_doubt) {
+        if self.context.auditor.as_ref().is_some_and(|it| it.is_in_doubt || it.is_outvoted) {
             return None;
         }
         #[cfg(feature = "mutate")]

@@ -406,6 +406,11 @@ where
         if let Some(auditor) = &mut self.context.auditor {
             asked += auditor.snapshots_asked.read();
             auditor.compare(|news| self.context.links.tell(news));
+            // An outvoted member restarts, and its reports are then replaced. Trades would stay.
+            if let Some(trades) = following.trades.take_if(|_| auditor.is_outvoted) {
+                let confirmed = Some(auditor.confirmed.read()).filter(|it| *it != u64::MAX);
+                trades.discard_after(Index(confirmed.unwrap_or(0)), &mut self.context.files);
+            }
             let new = || Sessioned::new(&self.sizes.session, (self.new_machine)());
             if self.repair.as_mut().is_some_and(|it| it.serve(following.machine(), new)) {
                 auditor.on_repaired(following.applied());

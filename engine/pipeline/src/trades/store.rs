@@ -17,7 +17,7 @@ use alloc::sync::Arc;
 use alloc::vec::Vec;
 use gavel_contract::{Codec, FileName, FileStore, OrderMachine, StoreFault, StoreFaultKind};
 use gavel_session::Sessioned;
-use gavel_types::Table;
+use gavel_types::{Index, Table};
 use xxhash_rust::xxh3::xxh3_64;
 use zerocopy::IntoBytes;
 
@@ -271,6 +271,18 @@ impl TradeStore {
             self.forget(|chunk| chunk.head.from.cursor() < oldest.last.cursor());
             Arc::make_mut(&mut self.stored.busts).retain(|trade, _| *trade > oldest.last.trade);
         }
+    }
+
+    /// Closes the store, and removes the files that it has written to after the record `confirmed`.
+    /// The next start finds a gap in their place.
+    pub(crate) fn discard_after(self, confirmed: Index, files: &mut impl FileStore) {
+        // Errors are ignored: the repair of the state must go on.
+        for (number, file) in self.files.range(..FileName::FETCHED) {
+            if file.last.index > confirmed {
+                let _ = files.remove(FileName::Trades(*number));
+            }
+        }
+        let _ = files.sync_directory();
     }
 
     pub(super) fn remove_file(&mut self, number: u64, files: &mut impl FileStore) {

@@ -264,3 +264,12 @@ fn a_fetch_ends_at_the_bound_and_the_rest_counts_as_evicted() {
     assert!(bench.store.wants().is_empty() && bench.store.stored().evicted().is_some());
     assert!(matches!(bench.missing()[..], [(1, 2_000..4_000)]));
 }
+
+#[test]
+fn unconfirmed_trades_that_were_discarded_are_a_gap_at_the_next_start() {
+    let mut bench = Bench::new(1 << 20);
+    bench.trade_until(1_100);
+    assert!(bench.settle());
+    bench.store.discard_after(Index(600), &mut bench.files);
+    assert_eq!(Bench::open(bench.disk.crash(1), 1 << 20, 1_100).missing(), [(513, 1_100)]);
+}

@@ -35,7 +35,8 @@ impl Service {
         &self,
         stored: Option<StoredTrades>,
     ) -> Result<Store, Problem> {
-        let off = "This node keeps no trades: trades.store_mib is 0. Ask another node.";
+        let off = "This node keeps no trades: trades.store_mib is 0, or its state is being \
+                   repaired. Ask another node.";
         let stored = stored.ok_or_else(|| Problem::conflict("trades_missing", off))?;
         let codec =
             Zstd::new().map_err(|error| Problem::new(503, "no_memory", error.to_string()))?;
