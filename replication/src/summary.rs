@@ -54,6 +54,8 @@ pub(crate) enum Fact {
     FoundDamage,
     /// The sender has damage on its disk that is not repaired yet.
     IsDamaged,
+    /// Another member may have stored reports or trades that the sender lacks.
+    LacksHistory,
 }
 
 /// The wire layout of a summary. A later build may append fields.
@@ -188,6 +190,7 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
             (Fact::RaisesLimits, self.raises_limits()),
             (Fact::FoundDamage, self.has_found_damage()),
             (Fact::IsDamaged, self.is_damaged()),
+            (Fact::LacksHistory, self.is_lacking_history()),
         ];
         let leases = self.dialled().iter().map(|it| self.summaries.leases_ns[usize::from(it.0)].0);
         let (scrubs_wanted, scrubs_done) = self.scrubs_for(node);

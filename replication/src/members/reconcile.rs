@@ -9,13 +9,15 @@
 //!
 //! Inputs -> outputs: roster, configuration, peers' progress -> the next step.
 //! Invariants: a step follows from replicated state, so the next leader finishes a change. A voter
-//! leaves only while the remaining voters can commit.
+//! leaves only while the remaining voters can commit, and none is removed while it may be giving
+//! the last copy of stored reports or trades.
 //! Limits: one step per heartbeat interval.
 //! Not here: when a configuration is in force (gavel-raft).
 //! Source: Raft thesis 4.2.1, 4.2.2; SAFETY 15.
 
 use super::roster::{Roster, RosterEntry, Stage};
 use crate::replicator::Replicator;
+use crate::summary::Fact;
 use gavel_contract::{MemberRole, Peers, TailArchive, VoteStore};
 use gavel_raft::{Change, Config, DiskId, Input, NodeSet, PeerState};
 use gavel_types::{Index, NodeId, planted};
@@ -56,6 +58,7 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
             return;
         }
         let steps = self.members.roster.entries().filter_map(|it| Some((self.step_for(it)?, *it)));
+        let steps = steps.filter(|(step, it)| *step != Step::Remove || !self.is_source(it));
         let Some((step, entry)) = steps.min_by_key(|(step, _)| *step) else { return };
         if !self.confirm_roster() {
             return;
@@ -108,6 +111,19 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
             MemberRole::Learner if entry.role == MemberRole::Voter => Some(Step::Promote),
             _ => (entry.stage == Stage::Joining).then_some(Step::Finish),
         }
+    }
+
+    /// True if this member answers, and may have history that a staying member lacks.
+    fn is_source(&self, entry: &RosterEntry) -> bool {
+        let (answering, mut lacking) =
+            (self.answering(), self.summaries.saying(Fact::LacksHistory));
+        if self.is_lacking_history() {
+            lacking.insert(self.raft.id());
+        }
+        let staying = self.members.roster.nodes(|it| it.stays() && it.role != MemberRole::Witness);
+        entry.role != MemberRole::Witness
+            && answering.has(entry.node)
+            && !lacking.and(staying).and(answering).is_empty()
     }
 
     fn finish(&mut self, entry: RosterEntry) {

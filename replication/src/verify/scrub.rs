@@ -26,6 +26,8 @@ pub struct ScrubEnds {
     pub repaired: CounterWriter<u64>,
     /// Set while stored reports or trades are fetched from a member that has more of them.
     pub fetching: FlagWriter,
+    /// Set while another member may have stored reports or trades that this one lacks.
+    pub lacking: FlagWriter,
 }
 
 /// The replicator's side of the counters in [`ScrubEnds`].
@@ -36,11 +38,12 @@ pub(super) struct ScrubLinks {
     found: Counter<u64>,
     repaired: Counter<u64>,
     fetching: Flag,
+    lacking: Flag,
 }
 
 pub(super) fn links() -> (ScrubEnds, ScrubLinks) {
     let (asked, done, found, repaired) = (counter(), counter(), counter(), counter());
-    let fetching = flag();
+    let (fetching, lacking) = (flag(), flag());
     (
         ScrubEnds {
             asked: asked.1,
@@ -48,6 +51,7 @@ pub(super) fn links() -> (ScrubEnds, ScrubLinks) {
             found: found.0,
             repaired: repaired.0,
             fetching: fetching.0,
+            lacking: lacking.0,
         },
         ScrubLinks {
             asked: asked.0,
@@ -55,6 +59,7 @@ pub(super) fn links() -> (ScrubEnds, ScrubLinks) {
             found: found.1,
             repaired: repaired.1,
             fetching: fetching.1,
+            lacking: lacking.1,
         },
     )
 }
@@ -111,6 +116,10 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
 
     pub(crate) fn is_fetching_history(&self) -> bool {
         self.links.verify.scrub.fetching.is_set()
+    }
+
+    pub(crate) fn is_lacking_history(&self) -> bool {
+        self.links.verify.scrub.lacking.is_set()
     }
 
     pub(crate) fn has_found_damage(&self) -> bool {

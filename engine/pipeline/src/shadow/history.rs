@@ -61,6 +61,8 @@ impl<M: OrderMachine, R: LogReader, F: FileStore, C: Codec> Shadow<M, R, F, C> {
     /// other members. Otherwise what it lacks is lost.
     pub fn fetch_history(&mut self) {
         self.desk.has_peers = true;
+        // Until its stores are open, a member must not seem whole.
+        self.context.auditor.iter_mut().for_each(|auditor| auditor.scrub.lacking.set(true));
     }
 
     /// `None` until the stores are open.
@@ -167,10 +169,8 @@ impl<M: OrderMachine, R: LogReader, F: FileStore, C: Codec> Shadow<M, R, F, C> {
         self.desk.is_lacking = care.stage() != HistoryStage::Whole;
         self.desk.is_overdue = search.is_some_and(|it| it.is_overdue(care.now));
         let Some(auditor) = &mut self.context.auditor else { return };
-        let should_not_lead = search.is_some_and(|it| it.should_not_lead(care.now));
-        if auditor.scrub.fetching.is_set() != should_not_lead {
-            auditor.scrub.fetching.set(should_not_lead);
-        }
+        auditor.scrub.lacking.set(self.desk.is_lacking);
+        auditor.scrub.fetching.set(search.is_some_and(|it| it.should_not_lead(care.now)));
         if found > 0 {
             auditor.scrub.found.add(found);
             care.unrepaired += found;

@@ -127,7 +127,8 @@ pub(super) fn run(verb: &MemberVerb) -> Result<Outcome> {
 
 const UNFINISHED: &str = "Accepted and not complete yet: the cluster goes on with it. A joining node \
     must run with an empty data directory, the cluster's name and key, and a cluster.peers that \
-    lists itself and the members.";
+    lists itself and the members. A leaving node stays while another member shows \
+    history_fetching or history_missing.";
 
 /// How many failures the active members tolerate.
 fn tolerance(members: &[Member]) -> String {

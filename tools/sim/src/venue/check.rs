@@ -188,7 +188,8 @@ impl World {
             }
             self.see("flagged one-lease");
         }
-        let lacks_voters = led.is_some_and(|(_, voters)| voters.len() < self.members.len());
+        let founders = self.members.len() - self.members[at].roster.nodes(|it| !it.stays()).len();
+        let lacks_voters = led.is_some_and(|(_, voters)| voters.len() < founders);
         if lacks_voters && self.profile.faults.is_empty() {
             return fail("founding", format!("node {} serves before all founders vote", at + 1));
         }

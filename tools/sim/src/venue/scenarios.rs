@@ -1,9 +1,10 @@
 //! Tests of moments that random faults hardly ever hit, each in a venue without other faults.
 
 use super::PROFILES;
-use super::member::REPLICATOR;
+use super::member::{REPLICATOR, SHADOW};
 use super::world::{MS, World};
 use crate::shared::outcome::Setup;
+use gavel_replication::{ControlRequest, MemberChange};
 
 const SEEDS: u64 = 12;
 
@@ -76,4 +77,27 @@ fn a_member_may_stop_in_a_cycle_just_after_reading_its_clocks() {
             until(&mut world, primary_of);
         }
     }
+}
+
+#[test]
+fn a_member_is_not_removed_while_another_may_lack_history() {
+    let (mut world, at) = founded(1);
+    until(&mut world, |world| world.is_whole().then_some(()));
+    let (lacking, leaving) = ((at + 1) % 3, world.members[(at + 2) % 3].id);
+    let process = world.members[lacking].process.as_mut().unwrap();
+    process.asleep_until[SHADOW] = u64::MAX;
+    process.node.shadow.fetch_history();
+    let pass_time = |world: &mut World| {
+        let end = world.time() + 2_000 * MS;
+        until(world, |world| (world.time() >= end).then_some(()));
+    };
+    let is_removed = |world: &World| {
+        world.primary().is_some_and(|(_, it)| !it.replicator.raft().config().members().has(leaving))
+    };
+    pass_time(&mut world);
+    world.ask(at, ControlRequest::Members(MemberChange::Remove(leaving))).unwrap();
+    pass_time(&mut world);
+    assert!(!is_removed(&world));
+    world.members[lacking].process.as_mut().unwrap().asleep_until[SHADOW] = 0;
+    until(&mut world, |world| is_removed(world).then_some(()));
 }
