@@ -4,7 +4,7 @@
 use gavel_api::lock;
 use gavel_book::Book;
 use gavel_contract::{Agent, Codec, FileStore, LogReader, Now};
-use gavel_pipeline::trades::StoredTrades;
+use gavel_pipeline::trades::{Cursor, StoredTrades};
 use gavel_pipeline::{HistoryState, ReportsFrom, Shadow, StoredReports};
 use gavel_raft::NodeSet;
 use gavel_session::Sessioned;
@@ -24,6 +24,7 @@ pub(crate) trait Committed {
     fn history_request(&mut self, peers: NodeSet) -> Option<(NodeId, Vec<u8>)>;
     fn give_history(&mut self, request: &[u8]) -> Option<Vec<u8>>;
     fn take_history(&mut self, answer: Option<&[u8]>) -> bool;
+    fn check_trades(&mut self, place: Cursor);
 }
 
 impl<R: LogReader, F: FileStore, C: Codec> Committed for Shadow<Book, R, F, C> {
@@ -53,6 +54,10 @@ impl<R: LogReader, F: FileStore, C: Codec> Committed for Shadow<Book, R, F, C> {
 
     fn take_history(&mut self, answer: Option<&[u8]>) -> bool {
         Shadow::take_history(self, answer)
+    }
+
+    fn check_trades(&mut self, place: Cursor) {
+        Shadow::check_trades(self, place);
     }
 }
 

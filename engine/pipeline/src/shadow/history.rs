@@ -9,7 +9,7 @@
 use super::search::{HistoryStage, Search};
 use super::stores::{NOTHING, Pass};
 use super::{Shadow, ShadowNews, State};
-use crate::trades::Collector;
+use crate::trades::{Collector, Cursor};
 use alloc::vec::Vec;
 use gavel_contract::{Codec, FileName, FileStore, LogReader, Now, OrderMachine};
 use gavel_raft::NodeSet;
@@ -132,6 +132,16 @@ impl<M: OrderMachine, R: LogReader, F: FileStore, C: Codec> Shadow<M, R, F, C> {
         }
         self.review_history();
         taken.is_some()
+    }
+
+    /// Checks the first chunk of trades after `place`, which a reader has found damaged.
+    pub fn check_trades(&mut self, mut place: Cursor) {
+        let State::Following(following) = &mut self.state else { return };
+        let applied = following.applied();
+        if let Some(trades) = &mut following.trades {
+            trades.scrub(&mut place, applied, &mut self.context.files);
+        }
+        self.review_history();
     }
 
     /// The history's part of a duty cycle. Returns the work done.

@@ -110,6 +110,8 @@ fn a_member_fetches_damaged_and_absent_history_and_is_not_backed_up_as_whole_bef
     cluster.restart(addrs[2]).unwrap();
     succeed("cluster verify nodes/node-3 --wait 30");
     wait("the trades are fetched", has_trades);
+    fs::write(venue.path("nodes/node-3/trd-f000000000000000.gvf"), "").unwrap();
+    wait("an export that meets damage has it repaired", has_trades);
     cluster.kill(addrs[2]).unwrap();
     let whole = run("data backup nodes/node-3 whole");
     assert!(whole.status.success(), "{whole:?}");

@@ -13,6 +13,7 @@ use crate::history::request::{lacks, named, select};
 use crate::history::selection::{Days, Missing, Scanned, Selection, Store};
 use crate::history::totals::{Page, Position, Summary};
 use crate::history::{Rows, TRADE_COLUMNS};
+use crate::venue::ask::SHADOW_WAIT;
 use crate::wait::CHANGE_TIMEOUT;
 use gavel_api::Problem;
 use gavel_api::model::{Export, ExportPage, TradeQuery};
@@ -71,6 +72,14 @@ impl Service {
             Export::Trades => trades(&selection, &mut store, query, &rollbacks),
             Export::Positions | Export::Summary => sums(export, &selection, &mut store, query)?,
         };
+        let damaged = scanned.missing.iter().filter(|it| it.damage.is_some());
+        let places: Vec<Cursor> = damaged.map(|it| it.gap.from).collect();
+        if !places.is_empty() && self.registrar.replicator.is_some() {
+            // The check begins a repair. If the shadow is busy, scrubbing does so later.
+            let _ = self.registrar.ask_stores(SHADOW_WAIT, move |state| {
+                places.into_iter().for_each(|place| state.check_trades(place));
+            });
+        }
         // A request for all kept trades is not incomplete merely because the oldest were dropped.
         // It is if a member may still supply them, or if some of today's are lost.
         let asks_for_kept = matches!(selection.days, Days::All) && query.after.is_none();
