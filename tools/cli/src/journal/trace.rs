@@ -23,7 +23,7 @@ use gavel_session::Sessioned;
 use gavel_text::printable;
 use gavel_types::{Index, LogRecord, Name, OrderId, SessionSlot, Stamp};
 use serde_json::{Value, json};
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 /// Most steps that are shown.
 const STEPS_MAX: usize = 100_000;
@@ -155,17 +155,33 @@ impl Search<'_> {
         let header = snapshot::header(&mut files, snapshot).map_err(|why| anyhow!("{why}"))?;
         let numbers = files.list()?.into_iter().filter_map(|file| match file.name {
             FileName::Reports(number) if number <= header.reports_file => Some(number),
+            FileName::Reports(number @ FileName::FETCHED..) => Some(number),
             _ => None,
         });
-        for number in numbers.collect::<BTreeSet<u64>>() {
+        let numbers: BTreeSet<u64> = numbers.collect();
+        // Fetched files begin with their newest reports, and may repeat those of other files. So a
+        // second pass finds what followed a replace.
+        let is_twice = self.args.cl_ord_id && numbers.last() >= Some(&FileName::FETCHED);
+        let (mut keys, mut taken) = (Vec::new(), BTreeSet::<(Index, SessionSlot, u64)>::new());
+        for &number in numbers.iter().chain(numbers.iter().filter(|_| is_twice)) {
             let scanned = scan_reports(&mut files, &mut codec, number, &mut |session, report| {
+                let key = (report.stamp.index, session, report.number.0);
+                if report.stamp.index > snapshot || taken.contains(&key) {
+                    return;
+                }
                 self.from = self.from.min(report.stamp.index);
                 self.take(report.stamp, session, Execution::of(&report.body), None);
+                if self.steps.len() > keys.len() {
+                    taken.insert(key);
+                    keys.push(key);
+                }
             });
             if scanned.is_none() {
                 eprintln!("gavel: report file {number} is damaged or gone: steps may be missing");
             }
         }
+        let sorted: BTreeMap<_, _> = keys.into_iter().zip(self.steps.drain(..)).collect();
+        self.steps.extend(sorted.into_values());
         Ok(())
     }
 
