@@ -34,6 +34,18 @@ fn each_probe_fails_for_its_own_reasons() {
     assert_eq!(standby(None, 0.0), [true, false, false, false]);
 }
 
+#[test]
+fn only_a_standby_that_gets_history_is_not_ready_for_it() {
+    let is_ready = |code: &str, primary: bool| {
+        let findings = vec![Finding::new(Warning, code, "", "")];
+        let replication = Replication { primary, ..Replication::default() };
+        failures(&Status { findings, replication, ..Status::default() }, ProbeKind::Ready)
+            .is_empty()
+    };
+    assert!(!is_ready("history_fetching", false) && is_ready("history_fetching", true));
+    assert!(is_ready("history_missing", false) && is_ready("trades_evicted", false));
+}
+
 /// The cluster as node 1 of three sees it, given its member state and its links to nodes 2 and 3.
 fn member(state: &str, links: [Link; 2]) -> Replication {
     let member = |node, state: &str, link| ClusterMember {

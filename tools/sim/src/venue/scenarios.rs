@@ -101,3 +101,17 @@ fn a_member_is_not_removed_while_another_may_lack_history() {
     world.members[lacking].process.as_mut().unwrap().asleep_until[SHADOW] = 0;
     until(&mut world, |world| is_removed(world).then_some(()));
 }
+
+#[test]
+fn a_member_notices_that_trades_of_the_day_are_evicted() {
+    let (mut world, at) = founded(1);
+    let small = (at + 1) % 3;
+    world.setting.plan.trades_bytes_max = 1;
+    world.setting.plan.snapshot.every_records = 100;
+    world.end(small, 0);
+    let evicted = |world: &World, at: usize| {
+        world.members[at].process.as_ref()?.node.shadow.history_state()?.evicted_today
+    };
+    until(&mut world, |world| evicted(world, small));
+    assert_eq!(evicted(&world, at), None);
+}
