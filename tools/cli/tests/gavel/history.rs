@@ -43,6 +43,10 @@ fn an_order_is_traced_and_its_book_replayed_also_once_the_log_is_gone() {
     let stored = venue.json(0, &by_id);
     assert_eq!(kinds(&stored), kinds(&life));
     assert_eq!(stored["steps"][2]["trade"], life["steps"][2]["trade"]);
+    let own = venue.path("data/rep-0000000000000001.gvr");
+    std::fs::copy(&own, venue.path("data/rep-f000000000000000.gvf")).unwrap();
+    std::fs::rename(&own, venue.path("data/rep-f000000000000001.gvf")).unwrap();
+    assert_eq!(venue.json(0, &by_id)["steps"], stored["steps"], "fetched reports count once");
     venue.refuses(2, &until(0), "restore an older backup");
     venue.json(0, "snapshot verify data");
     // Where the tests run as root, the directory now belongs to a service's user.
