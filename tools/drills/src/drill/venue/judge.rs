@@ -22,7 +22,7 @@ pub(super) fn quiet_point(
     truth: &mut Truth,
 ) -> Result<Vec<String>> {
     site.note("quiet point");
-    parties.listen_until(|all| all.sessions.iter().all(|it| it.unanswered() == 0))?;
+    parties.settle()?;
     read_log(site, truth)?;
     let owed: Vec<_> = parties.sessions.iter().map(|it| truth.of(it.name()).len()).collect();
     parties.listen_until(|all| {

@@ -4,7 +4,7 @@ use super::site::{self, FIRMS, INSTRUMENTS, NODES, PATIENCE, Site};
 use super::situations::{Situation, Step};
 use crate::drill::fault::is_whole;
 use crate::pause::{Wait, pause};
-use anyhow::{Context, Result, bail};
+use anyhow::{Context, Result, bail, ensure};
 use gavel_api::lock;
 use gavel_client::Key;
 use gavel_lab::Signal;
@@ -117,8 +117,17 @@ impl<'a> Operator<'a> {
         Ok(filled)
     }
 
+    /// Makes a change. After a failure the audit trail says whether it has happened. An
+    /// Idempotency-Key would not: a node that has answered 503 repeats that answer for the key.
     fn change(&mut self, words: &str) -> Result<()> {
-        self.run(&format!("{words} --idempotency-key {}", self.accepted))
+        self.site.note(&format!("gavel {words}"));
+        let reason = format!("(change-{})", self.accepted);
+        site::retry(|| match self.site.gavel(&format!("{words} --reason {reason}")) {
+            Err(error) if !self.site.insist("venue audit --json")?.contains(&reason) => Err(error),
+            _ => Ok(()),
+        })?;
+        self.accepted += 1;
+        Ok(())
     }
 
     fn run(&mut self, words: &str) -> Result<()> {
@@ -140,7 +149,7 @@ impl<'a> Operator<'a> {
         trades.retain(|id| !self.busted.contains(id));
         let Some(trade) = trades.get(self.random.index(trades.len())) else { return Ok(()) };
         self.busted.push(trade.clone());
-        let result = self.change(&format!("venue bust {trade} --reason drill"));
+        let result = self.change(&format!("venue bust {trade}"));
         if today() == day { result } else { Ok(()) }
     }
 
@@ -193,7 +202,22 @@ impl<'a> Operator<'a> {
             };
             Ok(is_whole(&cluster) && cluster.addrs().into_iter().all(is_ready))
         })?;
+        (1..=NODES).try_for_each(|id| site::retry(|| self.check_whole(id)))?;
         self.site.note("every node is ready");
+        Ok(())
+    }
+
+    /// Fails unless a node knows that all vote, and has its history. A ready node may lack both.
+    fn check_whole(&self, id: u8) -> Result<()> {
+        // This read waits for the node's shadow, which is what notices a lack of history.
+        self.site.gavel(&format!("venue show --admin ./node-{id}"))?;
+        let text = self.site.gavel(&format!("cluster status node-{id} --json"))?;
+        let status: serde_json::Value = serde_json::from_str(&text)?;
+        let voters = &status["nodes"][0]["voters"];
+        ensure!(voters.as_u64() == Some(NODES.into()), "node {id} counts {voters} voters");
+        for code in ["history_fetching", "history_missing"] {
+            ensure!(!text.contains(code), "node {id} has the finding {code}");
+        }
         Ok(())
     }
 }

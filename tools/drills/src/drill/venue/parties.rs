@@ -11,7 +11,7 @@ mod subscriber;
 use super::site::{FIRMS, Site};
 use super::statement::Statement;
 use crate::pause::pause;
-use anyhow::{Context, Result};
+use anyhow::{Context, Result, bail};
 use gavel_types::{FeedChannel, Random};
 use std::time::{Duration, Instant};
 use subscriber::Listener;
@@ -34,6 +34,9 @@ pub(super) trait Session {
     /// Connects, reads and writes, without waiting.
     fn poll(&mut self) -> Result<()>;
 
+    /// What the session waits for before it can trade, if anything.
+    fn awaits(&self) -> Option<&'static str>;
+
     fn told(&self) -> &[Statement];
 
     /// The number of requests that wait for their answers.
@@ -50,7 +53,8 @@ pub(super) struct Parties {
 }
 
 impl Parties {
-    /// Begins to connect all parties.
+    /// Connects all parties, and waits for the sessions. A drop copy that came late would begin
+    /// with the current trading day, and not with the first report.
     pub(super) fn connect(site: &Site, random: &mut Random) -> Result<Self> {
         let mut sessions: Vec<Box<dyn Session>> = Vec::new();
         for (firm, _) in FIRMS {
@@ -63,7 +67,23 @@ impl Parties {
         let has_python = python.is_some();
         sessions.extend(python.map(|it| Box::new(it) as Box<dyn Session>));
         let subscribers = FeedChannel::BOTH.into_iter().map(|it| Listener::join(site, it));
-        Ok(Self { sessions, subscribers: subscribers.collect::<Result<_>>()?, has_python })
+        let subscribers = subscribers.collect::<Result<_>>()?;
+        let mut parties = Self { sessions, subscribers, has_python };
+        parties.settle()?;
+        Ok(parties)
+    }
+
+    /// Waits until each session can trade and has its answers. Fails if one cannot trade.
+    pub(super) fn settle(&mut self) -> Result<()> {
+        self.listen_until(|all| {
+            all.sessions.iter().all(|it| it.awaits().is_none() && it.unanswered() == 0)
+        })?;
+        for session in &self.sessions {
+            if let Some(what) = session.awaits() {
+                bail!("{} waits in vain for {what}", session.name());
+            }
+        }
+        Ok(())
     }
 
     /// Lets each session act up to `rate` times a second.

@@ -41,6 +41,8 @@ journal = { segment_mib = 1, block_kib_max = 64 }
 snapshots.every_records = 2000
 archive.delay_s = 1
 ";
+/// Little log is kept for a member that is behind, so one with a new disk must fetch its history.
+const CLUSTER_KEYS: &str = "retain_mib = 1\n";
 
 pub(super) struct Site {
     pub(super) gateways: Mutex<PrivateGateways>,
@@ -70,7 +72,7 @@ impl Site {
         let plan = crate::digest::settings(Some(&config))?.plan;
         let (ack, config) = ("quorum".into(), Some(config));
         let setup = ClusterSetup { nodes: NODES, ack, dir: Some(dir.clone()), config };
-        let cluster = PrivateCluster::start(&setup)?;
+        let cluster = PrivateCluster::start_with(&own_binary()?, &setup, None, CLUSTER_KEYS)?;
         crate::up::feed::await_session(&cluster)?;
         let (gateways, cleared, story) = Default::default();
         let (cluster, began) = (Mutex::new(cluster), Instant::now());
@@ -123,13 +125,7 @@ impl Site {
 
     /// Repeats a command until it succeeds, as an operator does during a failover.
     pub(super) fn insist(&self, words: &str) -> Result<String> {
-        let began = Instant::now();
-        loop {
-            match self.gavel(words) {
-                Err(_) if began.elapsed() < PATIENCE => pause(RETRY),
-                result => return result,
-            }
-        }
+        retry(|| self.gavel(words))
     }
 
     /// Runs the clearing job once: it fetches what has happened since its last row's cursor.
@@ -156,6 +152,17 @@ impl Site {
     pub(super) fn story(&self) -> String {
         let story = lock(&self.story);
         story[story.len().saturating_sub(STORY_LINES)..].join("\n")
+    }
+}
+
+/// Repeats an attempt until it succeeds, or has failed for [`PATIENCE`].
+pub(super) fn retry<T>(attempt: impl Fn() -> Result<T>) -> Result<T> {
+    let began = Instant::now();
+    loop {
+        match attempt() {
+            Err(_) if began.elapsed() < PATIENCE => pause(RETRY),
+            result => return result,
+        }
     }
 }
 

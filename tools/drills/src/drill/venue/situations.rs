@@ -19,7 +19,7 @@ pub(super) type Situation = (&'static str, &'static [Step]);
 
 #[derive(Clone, Copy, Debug)]
 pub(super) enum Step {
-    /// A change of the venue. It is repeated under one Idempotency-Key until it is accepted.
+    /// A change of the venue. It is repeated until it is accepted, or is in the audit trail.
     Change(&'static str),
     /// A command that is repeated until it succeeds.
     Run(&'static str),
@@ -38,18 +38,15 @@ pub(super) enum Step {
     Erase,
     /// SIGKILL for the chosen node's FIX gateway.
     KillGateway,
-    /// Starts all that is down, and waits until every node is ready.
+    /// Starts all that is down, and waits until every node is ready, votes and has its history.
     Recover,
     /// Chooses the next node.
     Next,
 }
 
 /// Situations that run only if they are named, each with the fault of the venue that it shows.
-pub(super) const SWITCHED_OFF: &[(&str, &str)] = &[
-    ("new-disks", "a member that joins by a snapshot lacks the earlier reports and trades"),
-    ("rejoin", "a member that joins by a snapshot lacks the earlier reports and trades"),
-    ("scale", "a drop copy tells earlier fills in an instrument's new scale"),
-];
+pub(super) const SWITCHED_OFF: &[(&str, &str)] =
+    &[("scale", "a drop copy tells earlier fills in an instrument's new scale")];
 
 #[rustfmt::skip]
 pub(super) const CHANGES: &[Situation] = &[
@@ -181,6 +178,7 @@ mod tests {
         ("cluster alone", "the judge cannot follow a rollback"),
         ("cluster switch-site", "the judge cannot follow a rollback"),
         ("data restore", "the judge cannot follow a rollback"),
+        ("cluster switch-site", "it needs a second site; benches/second_site.py has one"),
         ("data archive prune", "the judge compares the whole archive's trades"),
         ("directory symbols move", "it needs a second cluster; `gavel lab drill move` has one"),
     ];

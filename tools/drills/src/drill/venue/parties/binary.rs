@@ -61,6 +61,10 @@ impl Session for Firm {
         Ok(())
     }
 
+    fn awaits(&self) -> Option<&'static str> {
+        (!self.client.is_established()).then_some("its session")
+    }
+
     fn told(&self) -> &[Statement] {
         &self.told
     }

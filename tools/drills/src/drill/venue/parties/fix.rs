@@ -96,6 +96,10 @@ impl Session for Firm {
         Ok(())
     }
 
+    fn awaits(&self) -> Option<&'static str> {
+        (!self.engine.is_logged_on()).then_some("a Logon")
+    }
+
     fn told(&self) -> &[Statement] {
         &self.told
     }

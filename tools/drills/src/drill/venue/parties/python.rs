@@ -77,6 +77,10 @@ impl Session for Firm {
         Ok(())
     }
 
+    fn awaits(&self) -> Option<&'static str> {
+        None
+    }
+
     fn told(&self) -> &[Statement] {
         &self.told
     }
