@@ -7,16 +7,19 @@
 //! ```
 //!
 //! A run is a series of rounds. In a round, orders, changes and faults happen at the same time.
-//! After it comes a *quiet point*, at which nothing new is sent and the judge compares.
+//! After it comes a *quiet point*, at which nothing new is sent and the judge compares. A
+//! rollback may follow (rollback.rs).
 //!
 //! Invariants: the venue is driven only through its ports, the verbs of `gavel`, and signals.
 //! Limits: all that the parties were told stays in memory.
 //! Not here: faults of networks and file systems, which need root (storm.rs).
 
 mod clearing;
+mod ids;
 mod judge;
 mod operator;
 mod parties;
+mod rollback;
 mod site;
 mod situations;
 mod statement;
@@ -29,8 +32,9 @@ use clap::builder::PossibleValuesParser;
 use gavel_types::Random;
 use operator::Operator;
 use parties::Parties;
+use rollback::Rollback;
 use site::Site;
-use situations::{CHANGES, FAULTS, SWITCHED_OFF, Situation};
+use situations::{CHANGES, FAULTS, ROLLBACKS, SWITCHED_OFF, Situation};
 use std::path::PathBuf;
 use std::time::{Duration, Instant};
 use truth::Truth;
@@ -41,7 +45,7 @@ const ROUND: Duration = Duration::from_secs(15);
 /// Arguments of `gavel lab drill venue`.
 #[derive(Clone, Debug, clap::Args)]
 pub struct VenueArgs {
-    /// How long the firms trade. The judge's time comes on top.
+    /// How long the firms trade. The judge's time and the rollbacks come on top.
     #[arg(long, default_value_t = 60, value_parser = clap::value_parser!(u64).range(1..=3_600))]
     seconds: u64,
     /// Chooses faults and orders. Their timing differs from run to run.
@@ -52,7 +56,7 @@ pub struct VenueArgs {
     rate: u32,
     /// Only these changes and faults, even if they are switched off.
     #[arg(long, value_name = "NAME", value_delimiter = ',',
-          value_parser = PossibleValuesParser::new(CHANGES.iter().chain(FAULTS).map(|it| it.0)))]
+          value_parser = PossibleValuesParser::new(situations::all().map(|it| it.0)))]
     situations: Vec<String>,
     /// Keep the venue's files in this new directory.
     #[arg(long, value_name = "DIR")]
@@ -79,6 +83,7 @@ pub(super) fn run(args: &VenueArgs) -> Result<Outcome> {
     let mut truth = Truth::new(&site.plan);
     let mut operators =
         [CHANGES, FAULTS].map(|all| Operator::new(&site, args.chosen(all), random.split()));
+    let mut rollbacks = args.chosen(ROLLBACKS);
     let (mut left, mut disagreements) = (Duration::from_secs(args.seconds), Vec::new());
     while !left.is_zero() && disagreements.is_empty() {
         let began = Instant::now();
@@ -86,6 +91,15 @@ pub(super) fn run(args: &VenueArgs) -> Result<Outcome> {
         left = left.saturating_sub(began.elapsed());
         disagreements = played
             .and_then(|()| judge::quiet_point(&site, &mut parties, &mut truth))
+            .and_then(|found| {
+                if !found.is_empty() || rollbacks.is_empty() {
+                    return Ok(found);
+                }
+                let (name, steps) = rollbacks.swap_remove(random.index(rollbacks.len()));
+                let (parties, truth) = (&mut parties, &mut truth);
+                let mut rollback = Rollback { site: &site, parties, truth, rate: args.rate };
+                rollback.play(&mut operators[1], steps).with_context(|| format!("situation {name}"))
+            })
             .unwrap_or_else(|error| vec![format!("{error:#}")]);
     }
     if !disagreements.is_empty() {

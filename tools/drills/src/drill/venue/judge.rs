@@ -65,11 +65,12 @@ pub(super) fn quiet_point(
             compare(name, told, &logged, logged.len());
         }
     }
+    found.extend(truth.ids.reused.clone());
     Ok(found)
 }
 
 /// Reads the archive up to the primary's present commit index.
-fn read_log(site: &Site, truth: &mut Truth) -> Result<()> {
+pub(super) fn read_log(site: &Site, truth: &mut Truth) -> Result<()> {
     let committed = WAIT.find("a primary", || Ok(site.primary()))?.commit;
     WAIT.until("the archive", || Ok(truth.read(&site.dir.join("archive"))?.0 >= committed))
 }

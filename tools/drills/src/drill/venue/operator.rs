@@ -51,12 +51,7 @@ impl<'a> Operator<'a> {
                 self.deck.clone_from(&self.situations);
             }
             let (name, steps) = self.deck.swap_remove(self.random.index(self.deck.len()));
-            self.begun += 1;
-            self.node = self.random.index(NODES.into());
-            if self.random.one_in(2) && !matches!(steps[0], Step::Change(_)) {
-                self.node = self.site.primary().map_or(self.node, |it| usize::from(it.node - 1));
-            }
-            let choices = self.random.split();
+            let choices = self.begin(steps);
             for step in steps {
                 pause(Duration::from_millis(self.random.below(PAUSE_MS_MAX)));
                 self.take(*step, choices.clone()).with_context(|| format!("situation {name}"))?;
@@ -65,7 +60,17 @@ impl<'a> Operator<'a> {
         Ok(())
     }
 
-    fn take(&mut self, step: Step, choices: Random) -> Result<()> {
+    /// Chooses a situation's node, and returns the source of its other placeholders' values.
+    pub(super) fn begin(&mut self, steps: &[Step]) -> Random {
+        self.begun += 1;
+        self.node = self.random.index(NODES.into());
+        if self.random.one_in(2) && !matches!(steps[0], Step::Change(_)) {
+            self.node = self.site.primary().map_or(self.node, |it| usize::from(it.node - 1));
+        }
+        self.random.split()
+    }
+
+    pub(super) fn take(&mut self, step: Step, choices: Random) -> Result<()> {
         match step {
             Step::Change(words) => self.change(&self.fill(words, choices)?),
             Step::Run(words) => self.run(&self.fill(words, choices)?),
@@ -86,7 +91,11 @@ impl<'a> Operator<'a> {
             | Step::Stop
             | Step::Freeze
             | Step::Erase
+            | Step::Wipe
             | Step::KillGateway => self.inflict(step),
+            Step::CopyArchive | Step::Trade | Step::RevertArchive => {
+                unreachable!("only a rollback has the step {step:?}, and takes it by itself")
+            }
         }
     }
 
@@ -176,6 +185,7 @@ impl<'a> Operator<'a> {
                 std::fs::remove_dir_all(cluster.node(addr)?.data())?;
                 cluster.restart(addr)?;
             }
+            Step::Wipe => std::fs::remove_dir_all(cluster.node(addr)?.data())?,
             _ => cluster.kill(addr)?,
         }
         Ok(())

@@ -23,6 +23,9 @@ const POLL: Duration = Duration::from_millis(2);
 /// What is still missing after all sessions have heard nothing for this long counts as lost.
 const SILENCE_MAX: Duration = Duration::from_secs(20);
 
+/// What a session awaits after [`Session::expect_rollback`].
+const ROLLBACK_NEWS: &str = "the news of the rollback";
+
 /// A firm's session, in any protocol.
 pub(super) trait Session {
     /// The name under which the log's statements for this session are found.
@@ -36,6 +39,10 @@ pub(super) trait Session {
 
     /// What the session waits for before it can trade, if anything.
     fn awaits(&self) -> Option<&'static str>;
+
+    /// Makes the session wait until the venue tells it of a rollback. According to the log, its
+    /// first `standing` statements have survived.
+    fn expect_rollback(&mut self, standing: usize);
 
     fn told(&self) -> &[Statement];
 

@@ -11,7 +11,8 @@
 //! | `{node}`, `{peers}`, `{orders}` | the id and the addresses of the chosen node |
 
 use Step::{
-    Bust, Change, Erase, Freeze, Kill, KillAll, KillGateway, Next, Recover, Run, Stop, Try,
+    Bust, Change, CopyArchive, Erase, Freeze, Kill, KillAll, KillGateway, Next, Recover,
+    RevertArchive, Run, Stop, Trade, Try, Wipe,
 };
 
 /// A situation's name and its steps.
@@ -42,6 +43,14 @@ pub(super) enum Step {
     Recover,
     /// Chooses the next node.
     Next,
+    /// Removes the data directory of the chosen node, which is down.
+    Wipe,
+    /// In a rollback: copies the archive, once it has all that is committed.
+    CopyArchive,
+    /// In a rollback: the firms make the trades that will be lost, and the judge compares.
+    Trade,
+    /// In a rollback: moves the archive away, and puts its copy in its place.
+    RevertArchive,
 }
 
 /// Situations that run only if they are named, each with the fault of the venue that it shows.
@@ -167,6 +176,25 @@ pub(super) const FAULTS: &[Situation] = &[
     ]),
 ];
 
+/// Situations that lose committed records. Each runs once, by itself, after a quiet point.
+#[rustfmt::skip]
+pub(super) const ROLLBACKS: &[Situation] = &[
+    ("restore", &[
+        // The backup's log begins at this snapshot, which the archive's copy must reach.
+        Run("node take-snapshot --admin ./node-{node}"),
+        CopyArchive, Recover,
+        Run("data backup node-{node} backup-{n}"),
+        Trade,
+        KillAll, Wipe, Next, Wipe, Next, Wipe, Next,
+        Run("data restore backup-{n} node-{node} --as-venue"),
+        RevertArchive, Recover,
+    ]),
+];
+
+pub(super) fn all() -> impl Iterator<Item = &'static Situation> {
+    CHANGES.iter().chain(FAULTS).chain(ROLLBACKS)
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -175,9 +203,7 @@ mod tests {
     const UNUSED: &[(&str, &str)] = &[
         ("cluster replace", "it needs a fourth node"),
         ("cluster upgrade", "the drill's firms need the newest matching rules from the start"),
-        ("cluster alone", "the judge cannot follow a rollback"),
-        ("cluster switch-site", "the judge cannot follow a rollback"),
-        ("data restore", "the judge cannot follow a rollback"),
+        ("cluster alone", "a restore rolls the venue back in the same way"),
         ("cluster switch-site", "it needs a second site; benches/second_site.py has one"),
         ("data archive prune", "the judge compares the whole archive's trades"),
         ("directory symbols move", "it needs a second cluster; `gavel lab drill move` has one"),
@@ -189,7 +215,7 @@ mod tests {
     fn every_verb_that_changes_the_venue_is_used_or_listed_with_a_reason() {
         let page = include_str!("../../../../../docs/reference/commands.md");
         let is_used = |verb: &str| {
-            CHANGES.iter().chain(FAULTS).flat_map(|it| it.1).any(|step| match step {
+            all().flat_map(|it| it.1).any(|step| match step {
                 Change(words) | Run(words) | Try(words) => {
                     format!("{words} ").starts_with(&format!("{verb} "))
                 }

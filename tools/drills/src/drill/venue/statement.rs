@@ -13,7 +13,7 @@ pub(super) struct Statement {
 /// Describes the first difference between what a party was `told` and what is `logged` for it. The
 /// party must have the first `owed` statements; later ones may still be on their way.
 pub(super) fn difference(told: &[Statement], logged: &[Statement], owed: usize) -> Option<String> {
-    let at = told.iter().zip(logged).take_while(|(told, logged)| told == logged).count();
+    let at = agreed(told, logged);
     if at == told.len() && at >= owed {
         return None;
     }
@@ -34,6 +34,11 @@ pub(super) fn difference(told: &[Statement], logged: &[Statement], owed: usize) 
     let more = logged.iter().take(owed).skip(at + 1).filter(|it| !heard.contains(&it.subject));
     let Statement { subject, content } = &logged[at];
     Some(format!("lacks {subject} and {} later ones: {content}", more.count()))
+}
+
+/// The number of statements before the first that differs.
+pub(super) fn agreed(told: &[Statement], logged: &[Statement]) -> usize {
+    told.iter().zip(logged).take_while(|(told, logged)| told == logged).count()
 }
 
 #[cfg(test)]

@@ -5,6 +5,7 @@
 //! Invariants: the nodes' stores of reports and trades, and the code of exports and gateways, are
 //! not used here. The session layer and the feed's encoder are those of production.
 
+use super::ids::Ids;
 use super::site::{FIRMS, PYTHON_FIRM};
 use super::statement::Statement;
 use anyhow::{Result, ensure};
@@ -36,6 +37,10 @@ pub(super) struct Truth {
     scales: HashMap<OrderId, u8>,
     /// The quantities bought and sold, with [`SUM_SCALE`] decimals.
     positions: BTreeMap<(Account, SymbolId), [i128; 2]>,
+    /// The ids of this history, and of the lost ones.
+    pub(super) ids: Ids,
+    /// The record of the last order that was accepted.
+    pub(super) last_order: Index,
 }
 
 /// All that one record makes. A fill comes with its order's account.
@@ -68,8 +73,18 @@ impl Outbox for Made {
 impl Truth {
     pub(super) fn new(plan: &Plan) -> Self {
         let machine = Sessioned::new(&plan.session, ReferenceBook::new(&plan.book));
-        let (statements, feed, scales, positions) = Default::default();
-        Self { machine, statements, feed, scales, positions }
+        let (statements, feed, scales, positions, ids) = Default::default();
+        Self { machine, statements, feed, scales, positions, ids, last_order: Index(0) }
+    }
+
+    /// Forgets all but the ids, so that the archive of another history can be read.
+    pub(super) fn start_over(&mut self, plan: &Plan) {
+        *self = Self { ids: std::mem::take(&mut self.ids), ..Self::new(plan) };
+    }
+
+    /// The first record after the last rollback that the log notes; 0 if it notes none.
+    pub(super) fn history_began(&self) -> Index {
+        self.machine.rollbacks().last().map_or(Index(0), |it| it.first_index)
     }
 
     /// Applies the records that the archive has gained, and returns the index of the last.
@@ -123,8 +138,10 @@ impl Truth {
         }
         for (report, account) in made.reports.iter().filter(|(it, _)| it.is_sequenced()) {
             let body = report.parse().expect("the machine makes only reports that can be read");
+            self.ids.note(record.stamp, body);
             match body {
                 ReportBody::New(new) => {
+                    self.last_order = record.stamp.index;
                     let state = self.machine.machine().symbol_state(new.order.symbol);
                     let scale = state.map_or(0, |it| it.definition.qty_scale);
                     self.scales.insert(new.order.order_id, scale);

@@ -1,7 +1,7 @@
 //! A firm that trades through the Rust SDK. The SDK itself checks that each request has one answer.
 
-use super::Session;
 use super::requests::Requests;
+use super::{ROLLBACK_NEWS, Session};
 use crate::drill::venue::site::{Site, session_of};
 use crate::drill::venue::statement::Statement;
 use anyhow::Result;
@@ -15,6 +15,7 @@ pub(super) struct Firm {
     requests: Requests,
     told: Vec<Statement>,
     complaint: Option<String>,
+    expects_rollback: bool,
 }
 
 impl Firm {
@@ -25,7 +26,14 @@ impl Firm {
         let mut client = Client::connect(ClientConfig { addrs, key, ..config })?;
         client.read_notices();
         let (name, requests) = (format!("{firm}-binary"), Requests::new(random));
-        Ok(Self { name, client, requests, told: Vec::new(), complaint: None })
+        Ok(Self {
+            name,
+            client,
+            requests,
+            told: Vec::new(),
+            complaint: None,
+            expects_rollback: false,
+        })
     }
 }
 
@@ -42,9 +50,12 @@ impl Session for Firm {
     }
 
     fn poll(&mut self) -> Result<()> {
-        let mut new = Vec::new();
+        let (mut new, mut standing) = (Vec::new(), None);
         self.client.poll(&mut |event| match event {
             Event::Report(it) => new.push((it.number, format!("{:?} {:?}", it.stamp, it.body))),
+            Event::RolledBack { surviving, .. } if self.expects_rollback => {
+                standing = Some(surviving.number.0 as usize);
+            }
             Event::HistoryLost { .. } | Event::RolledBack { .. } => {
                 self.complaint.get_or_insert_with(|| format!("was told {event:?}"));
             }
@@ -58,11 +69,23 @@ impl Session for Firm {
         for (number, content) in new {
             self.told.push(Statement { subject: format!("report {number}"), content });
         }
+        if let Some(standing) = standing {
+            self.told.truncate(standing);
+            self.client.confirm_rollback();
+            self.expects_rollback = false;
+        }
         Ok(())
     }
 
     fn awaits(&self) -> Option<&'static str> {
+        if self.expects_rollback {
+            return Some(ROLLBACK_NEWS);
+        }
         (!self.client.is_established()).then_some("its session")
+    }
+
+    fn expect_rollback(&mut self, _standing: usize) {
+        self.expects_rollback = true;
     }
 
     fn told(&self) -> &[Statement] {

@@ -2,9 +2,9 @@
 //!
 //! Invariants checked: each request has one answer, and an order is accepted as it was sent.
 
-use super::Session;
-use super::fix_engine::{Engine, Message, timestamp};
+use super::fix_engine::{Engine, Message, ROLLED_BACK, timestamp};
 use super::requests::Requests;
+use super::{ROLLBACK_NEWS, Session};
 use crate::drill::venue::site::{INSTRUMENTS, Site};
 use crate::drill::venue::statement::Statement;
 use anyhow::Result;
@@ -26,7 +26,10 @@ pub(super) struct Firm {
     /// The requests that wait for their answers, by ClOrdID.
     waiting: HashMap<String, Message>,
     told: Vec<Statement>,
+    /// The index in `told` at which each subject was put.
+    places: HashMap<String, usize>,
     complaint: Option<String>,
+    expects_rollback: bool,
 }
 
 impl Firm {
@@ -36,18 +39,25 @@ impl Firm {
         gateways.rotate_left(first);
         let name = format!("{firm}-{}", if is_copy { "copy" } else { "fix" });
         let (engine, requests) = (Engine::new(name, gateways), Requests::new(random));
-        let (waiting, told, complaint) = Default::default();
-        Self { engine, is_copy, requests, waiting, told, complaint }
+        let (waiting, told, places, complaint, expects_rollback) = Default::default();
+        Self { engine, is_copy, requests, waiting, told, places, complaint, expects_rollback }
     }
 
     /// Takes in a message. Returns what is wrong with it, if anything.
     fn take(&mut self, message: &Message) -> Option<&'static str> {
         let (kind, exec_type) = (message.get(35), message.get(150));
+        let is_repeat = message.get(97) == "Y";
+        if kind == "B" && message.0.contains(ROLLED_BACK) && (self.expects_rollback || is_repeat) {
+            self.expects_rollback = false;
+            return None;
+        }
         if kind == "8" && !["8", "I"].contains(&exec_type) {
             let statement = execution(message);
-            if message.get(97) == "Y" && self.told.contains(&statement) {
+            let known = self.places.get(&statement.subject).and_then(|at| self.told.get(*at));
+            if is_repeat && known == Some(&statement) {
                 return None;
             }
+            self.places.insert(statement.subject.clone(), self.told.len());
             self.told.push(statement);
         }
         let cl_ord_id = match (kind, exec_type) {
@@ -55,12 +65,12 @@ impl Firm {
             _ if self.is_copy => return None,
             ("9" | "r", _) | ("8", "0" | "5" | "8") => message.get(11),
             ("8", "4") if !message.get(41).is_empty() => message.get(11),
-            ("8", "I") => message.get(790),
+            ("8", "I") if !message.get(790).is_empty() => message.get(790),
             ("j", _) => message.get(379),
             _ => return None,
         };
         let Some(request) = self.waiting.remove(cl_ord_id) else {
-            return Some("an answer to no waiting request");
+            return (!is_repeat).then_some("an answer to no waiting request");
         };
         let is_same = [55, 54, 38, 40].into_iter().all(|tag| request.get(tag) == message.get(tag));
         (exec_type == "0" && !is_same).then_some("another order than it sent")
@@ -97,7 +107,17 @@ impl Session for Firm {
     }
 
     fn awaits(&self) -> Option<&'static str> {
+        if self.expects_rollback {
+            return Some(ROLLBACK_NEWS);
+        }
         (!self.engine.is_logged_on()).then_some("a Logon")
+    }
+
+    fn expect_rollback(&mut self, standing: usize) {
+        // The old connection may still hold reports of the lost history.
+        self.engine.leave(Duration::ZERO);
+        self.told.truncate(standing);
+        self.expects_rollback = true;
     }
 
     fn told(&self) -> &[Statement] {

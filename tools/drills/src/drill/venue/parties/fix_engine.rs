@@ -1,5 +1,6 @@
 //! A firm's engine for FIX 4.4, which shares no code with the gateway. It logs on at one gateway
-//! after another, never resets its numbers, asks for what it has missed, and resends on request.
+//! after another, asks for what it has missed, and resends on request. It resets its numbers only
+//! to confirm a rollback.
 
 use crate::drill::venue::site::PASSWORD;
 use anyhow::{Context, Result, ensure};
@@ -10,6 +11,8 @@ use std::time::{Duration, Instant};
 
 const RECONNECT: Duration = Duration::from_millis(100);
 const TRAILER: &str = "|10=000|";
+/// How the texts of the Logout and of the News begin that tell of a rollback.
+pub(super) const ROLLED_BACK: &str = "The venue was rolled back";
 
 /// A message with `|` after each field.
 pub(super) struct Message(pub(super) String);
@@ -52,6 +55,8 @@ pub(super) struct Engine {
     /// All messages so far. A message's MsgSeqNum is its index plus 1.
     sent: Vec<Sent>,
     next_in: usize,
+    /// Whether the next Logon has ResetSeqNumFlag.
+    resets: bool,
 }
 
 /// A time in RFC 3339 as a UTCTimestamp.
@@ -62,7 +67,7 @@ pub(super) fn timestamp(time: impl std::fmt::Display) -> String {
 impl Engine {
     pub(super) fn new(comp_id: String, gateways: Vec<SocketAddr>) -> Self {
         let (connects_at, sent) = (Instant::now(), Vec::new());
-        Self { comp_id, gateways, connection: None, connects_at, sent, next_in: 1 }
+        Self { comp_id, gateways, connection: None, connects_at, sent, next_in: 1, resets: false }
     }
 
     pub(super) fn is_logged_on(&self) -> bool {
@@ -111,6 +116,13 @@ impl Engine {
         }
         connection.input = rest.into();
         for message in messages {
+            if message.get(35) == "5" && message.get(58).starts_with(ROLLED_BACK) {
+                // A reset confirms only after a Logon without one was refused.
+                self.resets = !self.resets;
+                self.leave(RECONNECT);
+                return Ok(delivered);
+            }
+            self.resets &= message.get(35) != "A";
             self.answer(&message)?;
             self.put_in_order(message, &mut delivered)?;
         }
@@ -126,7 +138,11 @@ impl Engine {
         socket.set_nodelay(true)?;
         let (input, output, is_logged_on, early) = Default::default();
         self.connection = Some(Connection { socket, input, output, is_logged_on, early });
-        self.send("A", format!("98=0|108=30|554={PASSWORD}|"));
+        if self.resets {
+            (self.sent, self.next_in) = (Vec::new(), 1);
+        }
+        let reset = if self.resets { "141=Y|" } else { "" };
+        self.send("A", format!("98=0|108=30|{reset}554={PASSWORD}|"));
         Ok(())
     }
 

@@ -1,7 +1,7 @@
 //! A firm that sends limit orders through the Python client, in a process that runs python_firm.py.
 
-use super::Session;
 use super::requests::Requests;
+use super::{ROLLBACK_NEWS, Session};
 use crate::drill::venue::site::{PYTHON_FIRM, Site};
 use crate::drill::venue::statement::Statement;
 use crate::session::joined;
@@ -22,6 +22,7 @@ pub(super) struct Firm {
     unanswered: usize,
     told: Vec<Statement>,
     complaint: Option<String>,
+    expects_rollback: bool,
 }
 
 impl Firm {
@@ -42,8 +43,17 @@ impl Firm {
             output.lines().map_while(Result::ok).try_for_each(|line| sender.send(line))
         });
         let (name, requests) = (format!("{PYTHON_FIRM}-python"), Requests::new(random));
-        let (unanswered, told, complaint) = Default::default();
-        Ok(Some(Self { name, child, lines, requests, unanswered, told, complaint }))
+        let (unanswered, told, complaint, expects_rollback) = Default::default();
+        Ok(Some(Self {
+            name,
+            child,
+            lines,
+            requests,
+            unanswered,
+            told,
+            complaint,
+            expects_rollback,
+        }))
     }
 }
 
@@ -70,6 +80,10 @@ impl Session for Firm {
                 self.told.push(Statement { subject: subject.into(), content: content.into() });
             } else if line == "answered" && self.unanswered > 0 {
                 self.unanswered -= 1;
+            } else if let Some(subject) = line.strip_prefix("void ") {
+                self.told.retain(|it| it.subject != subject);
+            } else if line == "RolledBack" && self.expects_rollback {
+                self.expects_rollback = false;
             } else {
                 self.complaint.get_or_insert(format!("did not expect this event: {line}"));
             }
@@ -78,7 +92,11 @@ impl Session for Firm {
     }
 
     fn awaits(&self) -> Option<&'static str> {
-        None
+        self.expects_rollback.then_some(ROLLBACK_NEWS)
+    }
+
+    fn expect_rollback(&mut self, _standing: usize) {
+        self.expects_rollback = true;
     }
 
     fn told(&self) -> &[Statement] {

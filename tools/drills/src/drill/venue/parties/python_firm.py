@@ -24,8 +24,14 @@ def listen(client: gavel.Client) -> None:
         elif isinstance(event, messages.ExecutionReportTrade):
             price = int(event.last_px.scaleb(9))
             print(f"execution {event.exec_id}: {event.order_id} {event.last_qty} {price}")
-        elif isinstance(event, gavel.HistoryLost | gavel.RolledBack):
-            print(type(event).__name__)
+        elif isinstance(event, gavel.RolledBack):
+            for report in event.reports:
+                if isinstance(report, messages.ExecutionReportTrade):
+                    print(f"void execution {report.exec_id}")
+            client.confirm_rollback()
+            print("RolledBack")
+        elif isinstance(event, gavel.HistoryLost):
+            print("HistoryLost")
 
 
 def main() -> None:

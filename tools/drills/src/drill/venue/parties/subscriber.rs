@@ -14,7 +14,8 @@ pub(in crate::drill::venue) struct Listener {
     name: String,
     channel: FeedChannel,
     subscriber: Subscriber,
-    session: SessionName,
+    /// The session that was joined last; `None` from a rollback until the next is joined.
+    session: Option<SessionName>,
     /// The messages since the last quiet point, each with its session and number.
     messages: Vec<(SessionName, u64, Vec<u8>)>,
 }
@@ -24,23 +25,29 @@ impl Listener {
         let config = lock(&site.cluster).feed(channel).context("the nodes have a feed")?;
         let (name, subscriber) =
             (format!("the {} subscriber", channel.name()), Subscriber::join(config)?);
-        Ok(Self { name, channel, subscriber, session: [0; 10], messages: Vec::new() })
+        Ok(Self { name, channel, subscriber, session: None, messages: Vec::new() })
     }
 
     pub(super) fn poll(&mut self) -> Result<()> {
         let polled = self.subscriber.poll(Duration::ZERO, &mut |event, _| match event {
-            FeedEvent::Joined { session, .. } => self.session = session,
+            FeedEvent::Joined { session, .. } => self.session = Some(session),
             FeedEvent::Message { number: Some(number), bytes, .. } => {
-                self.messages.push((self.session, number, bytes.to_vec()));
+                self.messages.extend(self.session.map(|it| (it, number, bytes.to_vec())));
             }
             _ => {}
         });
         polled.with_context(|| self.name.clone())
     }
 
+    /// Makes the subscriber count as behind until it has dropped its books and joined again.
+    pub(in crate::drill::venue) fn expect_rollback(&mut self) {
+        self.session = None;
+    }
+
     /// True if the subscriber has the last message that `truth` knows, or is in a later session.
     pub(in crate::drill::venue) fn has_reached(&self, truth: &Truth) -> bool {
-        self.subscriber.position().is_some_and(|(session, next)| {
+        let position = self.session.and(self.subscriber.position());
+        position.is_some_and(|(session, next)| {
             let is_current = session == truth.feed_session(self.channel);
             truth.feed.get(&session).is_none_or(|all| is_current && next > all.len() as u64)
         })
