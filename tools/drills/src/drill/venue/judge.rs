@@ -5,7 +5,7 @@
 
 use super::clearing::{self, Row};
 use super::parties::Parties;
-use super::site::{NODES, PATIENCE, Site};
+use super::site::{PATIENCE, Site};
 use super::statement::{Statement, difference};
 use super::truth::{CLEARING, Truth};
 use crate::pause::Wait;
@@ -75,9 +75,10 @@ pub(super) fn read_log(site: &Site, truth: &mut Truth) -> Result<()> {
     WAIT.until("the archive", || Ok(truth.read(&site.dir.join("archive"))?.0 >= committed))
 }
 
-/// The rows of a verb of `gavel venue` from each node and from the archive, each with its command.
+/// The rows of a verb of `gavel venue` from each running node and the archive, with the commands.
 fn exports(site: &Site, verb: &str) -> Vec<(String, Result<Vec<Row>>)> {
-    let nodes = (1..=NODES).map(|id| format!("--admin ./node-{id}"));
+    let running: Vec<_> = lock(&site.cluster).nodes().filter(|(.., pid)| *pid != 0).collect();
+    let nodes = running.into_iter().map(|(id, ..)| format!("--admin ./node-{id}"));
     let all = nodes.chain(["--archive archive".into()]).map(|source| {
         let text = site.gavel(&format!("venue {verb} {source} --format jsonl"));
         (format!("`gavel venue {verb} {source}`"), text.and_then(|it| clearing::rows(&it)))

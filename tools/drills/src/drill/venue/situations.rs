@@ -189,6 +189,13 @@ pub(super) const ROLLBACKS: &[Situation] = &[
         Run("data restore backup-{n} node-{node} --as-venue"),
         RevertArchive, Recover,
     ]),
+    ("alone", &[
+        CopyArchive, Recover, Stop,
+        Trade,
+        Next, Kill, Wipe, Next, Kill, Wipe, Next,
+        Run("cluster alone node-{node} --name private"),
+        RevertArchive, Recover,
+    ]),
 ];
 
 pub(super) fn all() -> impl Iterator<Item = &'static Situation> {
@@ -203,7 +210,6 @@ mod tests {
     const UNUSED: &[(&str, &str)] = &[
         ("cluster replace", "it needs a fourth node"),
         ("cluster upgrade", "the drill's firms need the newest matching rules from the start"),
-        ("cluster alone", "a restore rolls the venue back in the same way"),
         ("cluster switch-site", "it needs a second site; benches/second_site.py has one"),
         ("data archive prune", "the judge compares the whole archive's trades"),
         ("directory symbols move", "it needs a second cluster; `gavel lab drill move` has one"),
