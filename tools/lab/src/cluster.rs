@@ -21,6 +21,7 @@ use gavel_api::client::{Client, Credentials};
 use gavel_client::feed::FeedConfig;
 use gavel_config::{FeedSettings, Settings};
 use gavel_contract::ClusterTiming;
+use gavel_io::ports::free_address;
 use gavel_node::control::{Answer, Request, Status, ask};
 use gavel_types::FeedChannel;
 use std::fs;
@@ -163,6 +164,24 @@ impl PrivateCluster {
             member.node.wait_ready().with_context(|| format!("node {}", member.id))?;
         }
         Ok(cluster)
+    }
+
+    /// Starts a further node on loopback, with the next id, for `gavel cluster add` or `replace`.
+    /// Returns it and its peer address. The other methods do not know this node.
+    pub fn spawn_spare(&self, binary: &Path) -> Result<(PrivateNode, SocketAddr)> {
+        let id = self.members.len() as u8 + 1;
+        let (peers, orders) = (free_address()?, free_address()?);
+        let first = gavel_text::read(&config_of(&self.dir, 1))?;
+        let text = Localizer::default().localize(&first, orders.ip(), &config_of(&self.dir, id))?;
+        let mut table: toml::Table = text.parse()?;
+        let own: toml::Table =
+            format!("id = {id}\naddress = '{peers}'\norders = '{orders}'").parse()?;
+        let cluster = crate::config::section(&mut table, "cluster")?;
+        cluster.insert("node".into(), i64::from(id).into());
+        let listed = cluster.get_mut("peers").and_then(toml::Value::as_array_mut);
+        listed.context("a cluster lists its peers")?.push(own.into());
+        let setup = write_node(&self.dir, id, &table.to_string())?;
+        Ok((PrivateNode::spawn_as(binary.to_owned(), &setup, Some(orders))?, peers))
     }
 
     /// The directory that holds all nodes' files.

@@ -8,6 +8,7 @@ use anyhow::{Context, Result, bail, ensure};
 use gavel_api::lock;
 use gavel_client::Key;
 use gavel_lab::Signal;
+use gavel_lab::node::{PrivateNode, own_binary};
 use gavel_types::Random;
 use std::net::SocketAddr;
 use std::time::{Duration, Instant, SystemTime};
@@ -28,6 +29,8 @@ pub(super) struct Operator<'a> {
     addresses: Vec<(SocketAddr, SocketAddr)>,
     /// The index of the chosen node.
     node: usize,
+    /// Node 4 and its peer address, while it runs.
+    spare: Option<(PrivateNode, SocketAddr)>,
     /// The trades that this operator has busted.
     busted: Vec<String>,
     /// The number of situations begun, and of commands accepted.
@@ -40,8 +43,8 @@ impl<'a> Operator<'a> {
         let cluster = lock(&site.cluster);
         let both = |orders| Some((orders, cluster.peer_addr(orders)?));
         let addresses = cluster.addrs().into_iter().filter_map(both).collect();
-        let (deck, node, busted, begun, accepted) = Default::default();
-        Self { site, random, situations, deck, addresses, node, busted, begun, accepted }
+        let (deck, node, spare, busted, begun, accepted) = Default::default();
+        Self { site, random, situations, deck, addresses, node, spare, busted, begun, accepted }
     }
 
     /// Begins one situation after another until this time, and finishes the last.
@@ -82,6 +85,15 @@ impl<'a> Operator<'a> {
             }
             Step::Bust => self.bust(),
             Step::Recover => self.recover(),
+            Step::StartSpare => {
+                self.spare = Some(lock(&self.site.cluster).spawn_spare(&own_binary()?)?);
+                Ok(())
+            }
+            Step::EndSpare => {
+                let (mut node, _) = self.spare.take().context("node 4 was not started")?;
+                node.stop()?;
+                Ok(std::fs::remove_dir_all(node.data())?)
+            }
             Step::Next => {
                 self.node = (self.node + 1) % self.addresses.len();
                 Ok(())
@@ -117,6 +129,10 @@ impl<'a> Operator<'a> {
                 "node" => (self.node + 1).to_string(),
                 "peers" => peers.to_string(),
                 "orders" => orders.to_string(),
+                "spare" => {
+                    let (node, peers) = self.spare.as_ref().context("node 4 was not started")?;
+                    format!("--address {peers} --orders {}", node.addr())
+                }
                 seconds => {
                     let at = now + seconds.parse::<u64>()?;
                     format!("{:02}:{:02}:{:02}", at / 3_600 % 24, at / 60 % 60, at % 60)

@@ -9,10 +9,11 @@
 //! | `{n}`, `{key}` | a number and a public key that were not used before |
 //! | `{+N}` | the time of day in N seconds |
 //! | `{node}`, `{peers}`, `{orders}` | the id and the addresses of the chosen node |
+//! | `{spare}` | the flags with the addresses of node 4 |
 
 use Step::{
-    Bust, Change, CopyArchive, Erase, Freeze, Kill, KillAll, KillGateway, Next, Recover,
-    RevertArchive, Run, Stop, Trade, Try, Wipe,
+    Bust, Change, CopyArchive, EndSpare, Erase, Freeze, Kill, KillAll, KillGateway, Next, Recover,
+    RevertArchive, Run, StartSpare, Stop, Trade, Try, Wipe,
 };
 
 /// A situation's name and its steps.
@@ -45,6 +46,10 @@ pub(super) enum Step {
     Next,
     /// Removes the data directory of the chosen node, which is down.
     Wipe,
+    /// Starts node 4, which is no member yet.
+    StartSpare,
+    /// Stops node 4, and removes its data directory.
+    EndSpare,
     /// In a rollback: copies the archive, once it has all that is committed.
     CopyArchive,
     /// In a rollback: the firms make the trades that will be lost, and the judge compares.
@@ -168,6 +173,16 @@ pub(super) const FAULTS: &[Situation] = &[
         Run("cluster verify"),
     ]),
     ("new-disks", &[Erase, Recover, Next, Erase, Recover, Next, Erase, Recover]),
+    ("replace", &[
+        StartSpare,
+        Run("cluster replace . {node} 4 {spare}"),
+        // Node 4 must not go on leading: the firms and the erased node do not know its addresses.
+        Run("cluster drain --admin ./node-4"),
+        Erase,
+        Run("cluster replace . 4 {node} --address {peers} --orders {orders}"),
+        EndSpare,
+        Recover,
+    ]),
     ("rejoin", &[
         Run("cluster remove . {node}"),
         Erase,
@@ -208,7 +223,6 @@ mod tests {
 
     /// The verbs that change a venue and that no situation uses, each with the reason.
     const UNUSED: &[(&str, &str)] = &[
-        ("cluster replace", "it needs a fourth node"),
         ("cluster upgrade", "the drill's firms need the newest matching rules from the start"),
         ("cluster switch-site", "it needs a second site; benches/second_site.py has one"),
         ("data archive prune", "the judge compares the whole archive's trades"),
