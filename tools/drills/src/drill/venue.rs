@@ -34,7 +34,7 @@ use operator::Operator;
 use parties::Parties;
 use rollback::Rollback;
 use site::Site;
-use situations::{CHANGES, FAULTS, ROLLBACKS, SWITCHED_OFF, Situation};
+use situations::{CHANGES, FAULTS, ROLLBACKS, SWITCHED_OFF, Situation, UPGRADE};
 use std::path::PathBuf;
 use std::time::{Duration, Instant};
 use truth::Truth;
@@ -69,6 +69,7 @@ pub struct VenueArgs {
 impl VenueArgs {
     fn chosen(&self, all: &[Situation]) -> Vec<Situation> {
         let is_chosen = |(name, _): &Situation| match &self.situations[..] {
+            [] if *name == UPGRADE => self.seed.is_multiple_of(2),
             [] => SWITCHED_OFF.iter().all(|(off, _)| off != name),
             named => named.iter().any(|it| it == name),
         };
@@ -78,7 +79,8 @@ impl VenueArgs {
 
 pub(super) fn run(args: &VenueArgs) -> Result<Outcome> {
     let mut random = Random::new(args.seed);
-    let site = Site::open(args.dir.as_deref(), &mut random)?;
+    let has_old_rules = args.chosen(FAULTS).iter().any(|it| it.0 == UPGRADE);
+    let site = Site::open(args.dir.as_deref(), has_old_rules, &mut random)?;
     let mut parties = Parties::connect(&site, &mut random)?;
     let mut truth = Truth::new(&site.plan);
     let mut operators =

@@ -1,7 +1,7 @@
 //! An operator, who goes through situations in random order, and through all before any repeats.
 
 use super::site::{self, FIRMS, INSTRUMENTS, NODES, PATIENCE, Site};
-use super::situations::{Situation, Step};
+use super::situations::{Situation, Step, UPGRADE};
 use crate::drill::fault::is_whole;
 use crate::pause::{Wait, pause};
 use anyhow::{Context, Result, bail, ensure};
@@ -43,13 +43,14 @@ impl<'a> Operator<'a> {
         let cluster = lock(&site.cluster);
         let both = |orders| Some((orders, cluster.peer_addr(orders)?));
         let addresses = cluster.addrs().into_iter().filter_map(both).collect();
-        let (deck, node, spare, busted, begun, accepted) = Default::default();
+        let (deck, situations) = situations.into_iter().partition(|it| it.0 == UPGRADE);
+        let (node, spare, busted, begun, accepted) = Default::default();
         Self { site, random, situations, deck, addresses, node, spare, busted, begun, accepted }
     }
 
     /// Begins one situation after another until this time, and finishes the last.
     pub(super) fn work(&mut self, until: Instant) -> Result<()> {
-        while !self.situations.is_empty() && Instant::now() < until {
+        while !(self.situations.is_empty() && self.deck.is_empty()) && Instant::now() < until {
             if self.deck.is_empty() {
                 self.deck.clone_from(&self.situations);
             }
@@ -85,6 +86,7 @@ impl<'a> Operator<'a> {
             }
             Step::Bust => self.bust(),
             Step::Recover => self.recover(),
+            Step::OfferRules => self.site.offer_rules(),
             Step::StartSpare => {
                 self.spare = Some(lock(&self.site.cluster).spawn_spare(&own_binary()?)?);
                 Ok(())

@@ -43,6 +43,8 @@ archive.delay_s = 1
 ";
 /// Little log is kept for a member that is behind, so one with a new disk must fetch its history.
 const CLUSTER_KEYS: &str = "retain_mib = 1\n";
+/// Holds a node at the oldest matching rules that have firms and FIX sessions.
+const OLD_RULES: &str = "matching_rules_max = 4\n";
 
 pub(super) struct Site {
     pub(super) gateways: Mutex<PrivateGateways>,
@@ -58,7 +60,11 @@ pub(super) struct Site {
 
 impl Site {
     /// Starts the nodes, lists instruments and firms, and starts the gateways.
-    pub(super) fn open(kept_in: Option<&Path>, random: &mut Random) -> Result<Self> {
+    pub(super) fn open(
+        kept_in: Option<&Path>,
+        has_old_rules: bool,
+        random: &mut Random,
+    ) -> Result<Self> {
         let scratch = scratch_dir()?;
         let dir = std::path::absolute(kept_in.unwrap_or(&scratch.path().join("venue")))?;
         fs::create_dir(&dir).with_context(|| format!("{} cannot be made", dir.display()))?;
@@ -72,7 +78,8 @@ impl Site {
         let plan = crate::digest::settings(Some(&config))?.plan;
         let (ack, config) = ("quorum".into(), Some(config));
         let setup = ClusterSetup { nodes: NODES, ack, dir: Some(dir.clone()), config };
-        let cluster = PrivateCluster::start_with(&own_binary()?, &setup, None, CLUSTER_KEYS)?;
+        let keys = [CLUSTER_KEYS, if has_old_rules { OLD_RULES } else { "" }].concat();
+        let cluster = PrivateCluster::start_with(&own_binary()?, &setup, None, &keys)?;
         crate::up::feed::await_session(&cluster)?;
         let (gateways, cleared, story) = Default::default();
         let (cluster, began) = (Mutex::new(cluster), Instant::now());
@@ -107,6 +114,15 @@ impl Site {
         fs::write(self.dir.join("venue.toml"), text)?;
         fs::write(self.dir.join("ticks.csv"), "name,tick\nACME,0.01\nCOIN,0.01\n")?;
         self.insist("venue apply venue.toml").map(drop)
+    }
+
+    /// Takes [`OLD_RULES`] out of each node's configuration.
+    pub(super) fn offer_rules(&self) -> Result<()> {
+        for id in 1..=NODES {
+            let path = self.dir.join(format!("node-{id}.toml"));
+            fs::write(&path, gavel_text::read(&path)?.replace(OLD_RULES, ""))?;
+        }
+        Ok(())
     }
 
     /// Runs `gavel` with these words in the venue's directory, and returns what it printed. A verb

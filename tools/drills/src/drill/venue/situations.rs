@@ -12,8 +12,8 @@
 //! | `{spare}` | the flags with the addresses of node 4 |
 
 use Step::{
-    Bust, Change, CopyArchive, EndSpare, Erase, Freeze, Kill, KillAll, KillGateway, Next, Recover,
-    RevertArchive, Run, StartSpare, Stop, Trade, Try, Wipe,
+    Bust, Change, CopyArchive, EndSpare, Erase, Freeze, Kill, KillAll, KillGateway, Next,
+    OfferRules, Recover, RevertArchive, Run, StartSpare, Stop, Trade, Try, Wipe,
 };
 
 /// A situation's name and its steps.
@@ -46,6 +46,8 @@ pub(super) enum Step {
     Next,
     /// Removes the data directory of the chosen node, which is down.
     Wipe,
+    /// Lets each node offer the newest matching rules from its next start, as a new build does.
+    OfferRules,
     /// Starts node 4, which is no member yet.
     StartSpare,
     /// Stops node 4, and removes its data directory.
@@ -57,6 +59,10 @@ pub(super) enum Step {
     /// In a rollback: moves the archive away, and puts its copy in its place.
     RevertArchive,
 }
+
+/// The situation for which the venue begins under older matching rules. It runs first and once,
+/// because some changes and the rollbacks need the newest.
+pub(super) const UPGRADE: &str = "upgrade";
 
 /// Situations that run only if they are named, each with the fault of the venue that it shows.
 pub(super) const SWITCHED_OFF: &[(&str, &str)] =
@@ -157,6 +163,12 @@ pub(super) const FAULTS: &[Situation] = &[
     ("power-cut", &[KillAll, Recover]),
     ("freeze", &[Freeze, Recover]),
     ("rolling-restart", &[Stop, Recover, Next, Stop, Recover, Next, Stop, Recover]),
+    (UPGRADE, &[
+        OfferRules,
+        Stop, Recover, Next, Stop, Recover, Next, Stop, Recover,
+        Run("cluster upgrade ."),
+        Recover,
+    ]),
     ("transfer", &[Run("cluster transfer"), Recover]),
     ("takeover", &[Next, Try("cluster takeover --admin ./node-{node}"), Recover]),
     ("drain", &[
@@ -223,7 +235,6 @@ mod tests {
 
     /// The verbs that change a venue and that no situation uses, each with the reason.
     const UNUSED: &[(&str, &str)] = &[
-        ("cluster upgrade", "the drill's firms need the newest matching rules from the start"),
         ("cluster switch-site", "it needs a second site; benches/second_site.py has one"),
         ("data archive prune", "the judge compares the whole archive's trades"),
         ("directory symbols move", "it needs a second cluster; `gavel lab drill move` has one"),
