@@ -20,31 +20,22 @@ import select
 import struct
 import subprocess
 import sys
-import tempfile
 import time
 from collections import deque
-from collections.abc import Callable
 from pathlib import Path
 from typing import Any
+
+from rig import Rig, make_parser, until
 
 INSIDE = "GAVEL_SECOND_SITE"
 NEAR, FAR = "198.18.0.1", "198.18.0.2"
 VOTERS, LEARNER = [1, 2, 3], 4
 TUNSETIFF, IFF_TUN_NO_PI = 0x400454CA, 0x1001
 MTU_BYTES = 9_000
-WAIT_S = 120
 
 
 def address(node: int, port: int) -> str:
     return f"{FAR if node == LEARNER else NEAR}:{port + node}"
-
-
-def until(what: str, is_so: Callable[[], bool]) -> None:
-    deadline = time.monotonic() + WAIT_S
-    while not is_so():
-        if time.monotonic() > deadline:
-            sys.exit(f"waited in vain until {what}")
-        time.sleep(0.01)
 
 
 def open_tun(name: bytes) -> int:
@@ -66,13 +57,11 @@ def carry(near: int, far: int, delay_s: float) -> None:
             os.write(target, packet)
 
 
-class Sites:
+class Sites(Rig):
     """Two sites and their link. This process is at the first; `stack` ends all that is started."""
 
     def __init__(self, args: argparse.Namespace, stack: contextlib.ExitStack) -> None:
-        self.args, self.stack = args, stack
-        self.gavel = str(args.bin.resolve() / "gavel")
-        self.folder = Path(stack.enter_context(tempfile.TemporaryDirectory(dir=args.dir))).resolve()
+        super().__init__(args, stack)
         keeper = str(self.spawn(["unshare", "--net", "sleep", "infinity"]).pid)
         namespace = Path(f"/proc/{keeper}/ns/net")
         until("the second site exists", lambda: not namespace.samefile("/proc/self/ns/net"))
@@ -88,12 +77,6 @@ class Sites:
         self.link.start()
         stack.callback(self.link.kill)
 
-    def spawn(self, line: list[str]) -> subprocess.Popen[bytes]:
-        process = subprocess.Popen(line, cwd=self.folder, stdout=sys.stderr)
-        self.stack.enter_context(process)
-        self.stack.callback(process.kill)
-        return process
-
     def start(self, node: int) -> subprocess.Popen[bytes]:
         peers = ", ".join(
             f'{{ id = {it}, address = "{address(it, 9020)}", orders = "{address(it, 9010)}" }}'
@@ -104,16 +87,6 @@ class Sites:
         (self.folder / f"{node}.toml").write_text(text)
         flags = ["--config", f"{node}.toml", "--data", f"node-{node}", "--quiet"]
         return self.spawn([*(self.far if node == LEARNER else []), self.gavel, "node", *flags])
-
-    def run(self, line: list[str], script: str = "") -> subprocess.CompletedProcess[str]:
-        pipe = subprocess.PIPE
-        return subprocess.run(line, cwd=self.folder, input=script, stdout=pipe, text=True)
-
-    def succeeds(self, words: str) -> bool:
-        return self.run([self.gavel, *words.split()]).returncode == 0
-
-    def ask(self, words: str) -> dict[str, Any]:
-        return dict(json.loads(self.run([self.gavel, *words.split(), "--json"]).stdout))
 
     def load(self, name: str) -> list[str]:
         voters = ",".join(address(node, 9010) for node in VOTERS)
@@ -163,10 +136,7 @@ def measure(sites: Sites) -> dict[str, Any]:
 
 
 def main() -> None:
-    parser = argparse.ArgumentParser(description=__doc__)
-    target = Path(__file__).resolve().parents[1] / "target"
-    parser.add_argument("--bin", type=Path, default=target / "release", help="folder of gavel")
-    parser.add_argument("--dir", type=Path, default=Path(), help="where the nodes' data goes")
+    parser = make_parser(__doc__)
     parser.add_argument("--delay-ms", type=float, default=30, help="in each direction")
     parser.add_argument("--rate", type=int, default=5_000, help="orders a second")
     parser.add_argument("--seconds", type=int, default=20, help="of each run; at least 10")
