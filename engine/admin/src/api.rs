@@ -70,7 +70,11 @@ impl Api {
 
     pub(crate) fn change(&self, call: &Call, role: Role, parse: Parse, until: Until) -> Reply {
         let check = |change| self.check_if_match(call, change);
-        self.answers.once(call, || {
+        let led_term = || {
+            let view = self.node.health().replication;
+            (view.cluster.is_none() || view.role == "leader").then_some(view.term)
+        };
+        self.answers.once(call, led_term, || {
             match self.changes.submit(call, (role, parse), &check, &self.begin, until) {
                 Ok(Outcome::Applied(applied)) => Reply::json(200, &applied),
                 Ok(Outcome::Started(operation)) => Reply::json(202, &operation)

@@ -145,7 +145,7 @@ impl<'a> Operator<'a> {
     }
 
     /// Makes a change. After a failure the audit trail says whether it has happened. An
-    /// Idempotency-Key would not: a node that has answered 503 repeats that answer for the key.
+    /// Idempotency-Key would not: a primary that has answered 503 repeats that during its term.
     fn change(&mut self, words: &str) -> Result<()> {
         self.site.note(&format!("gavel {words}"));
         let reason = format!("(change-{})", self.accepted);
