@@ -92,7 +92,7 @@ impl<R: LogReader, F: FileStore, C: Codec, A: ArchiveFolder> Archiver<R, F, C, A
         snapshots: &[snapshot::Header],
         now: Now,
     ) -> Result<(), Trouble> {
-        let Header { number, last, node, .. } = head.header;
+        let Header { number, last, .. } = head.header;
         let lost = Trouble::Lost(format!("this node's log lacks record {}", last.index.next()));
         let mut later = snapshots.iter().rev().filter(|header| header.index() > last.index);
         let Some(newest) = later.clone().next_back() else {
@@ -105,8 +105,8 @@ impl<R: LogReader, F: FileStore, C: Codec, A: ArchiveFolder> Archiver<R, F, C, A
         }
         // A member that shares the folder may still have the records.
         let since = *self.search.lost_since.get_or_insert(now.mono);
-        let is_shared = number > 0 && node != self.writer.author.node.0;
-        if is_shared && now.mono.since(since) < 2 * self.plan.delay_ns {
+        let may_be_shared = number > 0 && self.writer.author.cluster != 0;
+        if may_be_shared && now.mono.since(since) < 2 * self.plan.delay_ns {
             return Err(lost);
         }
         let (files, codec) = (&mut self.files, &mut self.writer.archive.codec);
