@@ -3,12 +3,13 @@
 //! Inputs -> outputs: the archive's records -> each party's statements, the feed's messages, and
 //! the positions.
 //! Invariants: the nodes' stores of reports and trades, and the code of exports and gateways, are
-//! not used here. The session layer and the feed's encoder are those of production.
+//! not used here. The session layer is that of production. So is all that makes the feed.
 
 use super::ids::Ids;
 use super::site::{FIRMS, PYTHON_FIRM};
 use super::statement::Statement;
 use anyhow::{Result, ensure};
+use gavel_book::Book;
 use gavel_book::reference::ReferenceBook;
 use gavel_client::feed::SessionName;
 use gavel_contract::{Machine, OrderMachine, Outbox, Plan};
@@ -29,6 +30,8 @@ const SUM_SCALE: u8 = 9;
 
 pub(super) struct Truth {
     machine: Sessioned<ReferenceBook>,
+    /// The source of the feed's messages, because the reference book makes no market data.
+    publisher: Sessioned<Book>,
     /// The statements for each party, by its name.
     statements: BTreeMap<String, Vec<Statement>>,
     /// The messages of each feed session. A message's number is its index plus 1.
@@ -73,8 +76,9 @@ impl Outbox for Made {
 impl Truth {
     pub(super) fn new(plan: &Plan) -> Self {
         let machine = Sessioned::new(&plan.session, ReferenceBook::new(&plan.book));
+        let publisher = Sessioned::new(&plan.session, Book::new(&plan.book));
         let (statements, feed, scales, positions, ids) = Default::default();
-        Self { machine, statements, feed, scales, positions, ids, last_order: Index(0) }
+        Self { machine, publisher, statements, feed, scales, positions, ids, last_order: Index(0) }
     }
 
     /// Forgets all but the ids, so that the archive of another history can be read.
@@ -116,7 +120,7 @@ impl Truth {
 
     /// The name of a channel's current session.
     pub(super) fn feed_session(&self, channel: FeedChannel) -> SessionName {
-        self.machine.feed().session.name(channel)
+        self.publisher.feed().session.name(channel)
     }
 
     /// The positions, sorted by account and instrument.
@@ -130,9 +134,10 @@ impl Truth {
     }
 
     fn apply(&mut self, record: &LogRecord) {
-        let (mut made, mut first_fill) = (Made::default(), None);
+        let (mut made, mut published, mut first_fill) = (Made::default(), Made::default(), None);
+        self.publisher.apply_whole(record, &mut published);
         self.machine.apply_whole(record, &mut made);
-        for message in made.messages.iter().filter(|it| it.len > 0) {
+        for message in published.messages.iter().filter(|it| it.len > 0) {
             let session = self.feed.entry(message.session.name(message.channel)).or_default();
             session.push(message.bytes().to_vec());
         }
