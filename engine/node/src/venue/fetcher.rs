@@ -102,18 +102,26 @@ impl Fetcher {
         }
         let (node, request) =
             on_shadow(&self.registrar, move |shadow| shadow.history_request(peers))?;
-        let answer = self.call(node, &request).filter(|answer| !answer.is_empty());
+        let answer = self.call(node, &request);
+        if answer.as_ref().is_err_and(|why| why.kind() == io::ErrorKind::Unsupported) {
+            return on_shadow(&self.registrar, |shadow| {
+                shadow.note_outdated_giver();
+                None
+            });
+        }
+        let answer = answer.ok().filter(|answer| !answer.is_empty());
         let bytes = answer.as_ref().map_or(0, Vec::len);
         on_shadow(&self.registrar, move |shadow| {
             shadow.take_history(answer.as_deref()).then_some(bytes)
         })
     }
 
-    fn call(&mut self, node: NodeId, request: &[u8]) -> Option<Vec<u8>> {
-        if self.link.as_ref().is_none_or(|(linked, _)| *linked != node) {
-            self.link = Some((node, network::peers()?.connect_for_calls(node).ok()?));
-        }
-        self.link.as_mut()?.1.call(request).ok()
+    fn call(&mut self, node: NodeId, request: &[u8]) -> io::Result<Vec<u8>> {
+        let link = match self.link.take().filter(|(linked, _)| *linked == node) {
+            Some((_, link)) => link,
+            None => network::peers().ok_or(io::ErrorKind::NotConnected)?.connect_for_calls(node)?,
+        };
+        self.link.insert((node, link)).1.call(request)
     }
 }
 
@@ -129,7 +137,7 @@ fn findings(state: &HistoryState) -> Vec<Finding> {
             let nodes: Vec<String> = nodes.iter().map(|node| format!("node {node}")).collect();
             let summary = format!(
                 "This node lacks stored reports or trades, and cannot get them from: {}. Clients \
-                 that ask it for them wait, and after 30 seconds are told that they are lost.",
+                 that ask it for them wait up to 30 seconds, and are then told that they are lost.",
                 nodes.join(", ")
             );
             let action = "Such a member may have the last copy: start or upgrade it, and check \

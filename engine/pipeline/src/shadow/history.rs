@@ -134,6 +134,13 @@ impl<M: OrderMachine, R: LogReader, F: FileStore, C: Codec> Shadow<M, R, F, C> {
         taken.is_some()
     }
 
+    /// Notes, in place of an answer, that the asked member runs a release without the transfer.
+    pub fn note_outdated_giver(&mut self) {
+        if let Some(search) = &mut self.care.search {
+            search.hear_outdated(self.care.now);
+        }
+    }
+
     /// Checks the first chunk of trades after `place`, which a reader has found damaged.
     pub fn check_trades(&mut self, mut place: Cursor) {
         let State::Following(following) = &mut self.state else { return };

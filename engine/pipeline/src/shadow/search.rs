@@ -43,6 +43,10 @@ pub(super) struct Search {
     turn: u8,
     peers: NodeSet,
     denied: NodeSet,
+    /// The members that ran a release without the transfer when they were last asked.
+    outdated: NodeSet,
+    /// Only such members were left to ask, and none has given anything since.
+    awaits_upgrade: bool,
     /// All members have denied once, and none has given anything since.
     is_settled: bool,
     began: Nanos,
@@ -62,6 +66,8 @@ impl Search {
             turn: 0,
             peers: NodeSet::EMPTY,
             denied: NodeSet::EMPTY,
+            outdated: NodeSet::EMPTY,
+            awaits_upgrade: false,
             is_settled: false,
             began: now,
             stuck_at: None,
@@ -72,7 +78,8 @@ impl Search {
     pub(super) fn stage(&self, now: Nanos) -> HistoryStage {
         if self.is_settled {
             HistoryStage::Whole
-        } else if self.stuck_at.is_none_or(|at| now.since(at) < PATIENCE_NS) {
+        } else if !self.awaits_upgrade && self.stuck_at.is_none_or(|at| now.since(at) < PATIENCE_NS)
+        {
             HistoryStage::Fetching
         } else {
             HistoryStage::Waiting(self.peers.without(self.denied))
@@ -81,7 +88,7 @@ impl Search {
 
     /// True if clients must no longer wait for this search.
     pub(super) fn is_overdue(&self, now: Nanos) -> bool {
-        self.stuck_at.is_some_and(|at| now.since(at) >= CLIENT_WAIT_NS)
+        self.awaits_upgrade || self.stuck_at.is_some_and(|at| now.since(at) >= CLIENT_WAIT_NS)
     }
 
     /// True if another member has shown that it has more, and so is the better primary.
@@ -106,6 +113,7 @@ impl Search {
         let open = peers.without(self.denied);
         self.peers = peers;
         self.is_settled |= open.is_empty();
+        self.awaits_upgrade |= !self.is_settled && open.without(self.outdated).is_empty();
         self.asked = open.iter().find(|node| node.0 >= self.turn).or(open.iter().next());
         let node = self.asked?;
         if node.0 != self.turn {
@@ -114,15 +122,24 @@ impl Search {
         Some(node)
     }
 
+    /// Notes that the asked member cannot answer until it is upgraded.
+    pub(super) fn hear_outdated(&mut self, now: Nanos) {
+        let Some(node) = self.asked else { return };
+        self.hear(None, now);
+        self.outdated.insert(node);
+    }
+
     /// Notes how many needed bytes the asked member gave; `None` if it gave no usable answer.
     pub(super) fn hear(&mut self, taken: Option<u64>, now: Nanos) {
         let Some(node) = self.asked.take() else { return };
+        self.outdated = self.outdated.without(NodeSet::one(node));
         match (taken, self.next_slot) {
             (Some(1..), _) => {
                 if self.stage(now) != HistoryStage::Fetching {
                     self.began = now;
                 }
                 (self.has_fetched, self.is_settled, self.stuck_at) = (true, false, None);
+                self.awaits_upgrade = false;
             }
             (Some(0), Some(slot)) => self.slot = slot,
             // A settled search tries a silent member once in each round.
@@ -161,5 +178,22 @@ mod tests {
         assert_eq!(search.stage(again), HistoryStage::Whole);
         search.hear(Some(1), again);
         assert_eq!(search.stage(again), HistoryStage::Fetching);
+    }
+
+    #[test]
+    fn no_client_waits_for_a_member_of_an_older_release_but_the_lack_stays() {
+        let (both, now) = (NodeSet::of(&[2, 3]), Nanos(0));
+        let mut search = Search::new(Index(9), now);
+        let state = |search: &Search| (search.stage(now), search.is_overdue(now));
+        assert_eq!(search.choose(both, now), Some(NodeId(2)));
+        search.hear_outdated(now);
+        assert_eq!(search.choose(both, now), Some(NodeId(3)));
+        assert_eq!(state(&search), (HistoryStage::Fetching, false));
+        search.hear(Some(0), now);
+        assert_eq!(search.choose(both, now), Some(NodeId(2)));
+        assert_eq!(state(&search), (HistoryStage::Waiting(NodeSet::of(&[2])), true));
+        search.hear(Some(7), now);
+        assert_eq!(search.choose(both, now), Some(NodeId(2)));
+        assert_eq!(state(&search), (HistoryStage::Fetching, false));
     }
 }

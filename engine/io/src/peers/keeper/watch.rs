@@ -89,14 +89,17 @@ impl PeerWatch {
     /// Opens a connection for calls.
     ///
     /// # Errors
-    /// If the node is not reached, has another history, or runs a build without calls.
+    /// If the node is not reached, or has another history. The kind is `Unsupported` if it runs a
+    /// build without calls.
     pub fn connect_for_calls(&self, node: NodeId) -> io::Result<CallLink> {
         let address = lock(&self.0.slot(node).proved_at).ok_or(io::ErrorKind::NotConnected)?;
         let mut stream = TcpStream::connect_timeout(&address, CONNECT)?;
         let (proof, session) = challenge(&self.0, node, &stream, true)?;
-        if !session.is_for_calls || session.history != Some(self.0.history.load(Ordering::Relaxed))
-        {
+        if !session.is_for_calls {
             return Err(io::ErrorKind::Unsupported.into());
+        }
+        if session.history != Some(self.0.history.load(Ordering::Relaxed)) {
+            return Err(io::ErrorKind::InvalidData.into());
         }
         stream.write_all(&proof)?;
         CallLink::new(stream, session)
