@@ -25,6 +25,8 @@ pub enum FileName {
 impl FileName {
     /// Files of reports and trades that came from other members are numbered from here.
     pub const FETCHED: u64 = 0xF << 60;
+    /// Files of reports that a member had before it installed a snapshot are numbered from here.
+    pub const FORMER: u64 = 0xF8 << 56;
 }
 
 /// A directory entry.

@@ -6,7 +6,7 @@
 //! snap-<index>.gvs.part    a snapshot that is still being received from another node
 //! rep-<number>.gvr         stored reports
 //! trd-<number>.gvt         stored trades
-//! rep-, trd-<number>.gvf   the same, fetched from other members; older builds ignore them
+//! rep-, trd-<number>.gvf   the same, fetched or set aside; older builds ignore them
 //! (indexes and numbers have 16 hex digits)
 //! ```
 //!

@@ -99,6 +99,23 @@ pub(crate) fn load<H: ChunkHead>(
     }
 }
 
+/// Makes all files of reports *former* ones, before another member's snapshot is installed. Their
+/// reports may be those of an earlier session with the id of a present one, or of a wrong state.
+pub(crate) fn set_reports_aside(files: &mut impl FileStore) -> Result<(), StoreFault> {
+    let (mut numbers, mut first) = (Vec::new(), FileName::FORMER);
+    for file in files.list()? {
+        match file.name {
+            FileName::Reports(number @ FileName::FORMER..) => first = first.max(number + 1),
+            FileName::Reports(number) => numbers.push(number),
+            _ => {}
+        }
+    }
+    for (from, to) in numbers.into_iter().zip(first..) {
+        files.rename(FileName::Reports(from), FileName::Reports(to))?;
+    }
+    files.sync_directory()
+}
+
 /// The file that takes the chunks fetched from other members.
 #[derive(Debug)]
 pub(crate) struct Inbox {

@@ -178,6 +178,9 @@ impl<M: OrderMachine, R: LogReader, F: FileStore, C: Codec> Shadow<M, R, F, C> {
         if stores.take_tear() && self.desk.has_peers {
             care.search = stores.may_lack().then(|| Search::new(stores.applied, care.now));
         }
+        if care.stage() == HistoryStage::Whole {
+            stores.reports.drop_former(stores.files);
+        }
         let damage = stores.take_damage();
         let (found, search) = (u64::from(damage.is_some()), care.search.as_ref());
         if let Some(what) = damage {

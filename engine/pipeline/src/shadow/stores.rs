@@ -103,13 +103,17 @@ impl<F: FileStore, C: Codec> Stores<'_, F, C> {
         Some([&(reports.len() as u32).to_le_bytes()[..], &reports[..], &trades[..]].concat())
     }
 
-    /// Stores an answer. Returns the bytes that were needed; `None` after a fault.
+    /// Stores an answer, or former reports if it has nothing of use. Returns the bytes that were
+    /// needed; `None` after a fault.
     pub(super) fn take(&mut self, answer: &[u8]) -> Option<u64> {
         let (length, rest) = answer.split_first_chunk::<4>()?;
         let (reports, given) = rest.split_at_checked(u32::from_le_bytes(*length) as usize)?;
         let mut taken = self.reports.take_given(reports, self.files)?;
         if let Some(trades) = &mut self.trades {
             taken += trades.take_given(given, self.files, self.codec)?;
+        }
+        if taken == 0 {
+            return self.reports.salvage(self.applied, ANSWER_BYTES, self.files, self.codec);
         }
         Some(taken)
     }

@@ -14,6 +14,7 @@
 
 use super::format::{CHUNK_BYTES, HEADER_BYTES, Header, HeaderBytes, MACHINE_VERSION_1};
 use super::read::{BadSnapshot, check_file, header_of};
+use crate::chunks;
 use crate::configuration::{Difference, Given};
 use alloc::vec;
 use gavel_contract::{Codec, FileName, FileStore, StoreFault};
@@ -62,13 +63,7 @@ pub(crate) fn adopt(
 fn copy(files: &mut impl FileStore, header: &Header) -> Result<(), StoreFault> {
     let index = header.index();
     let (part, half) = (FileName::SnapshotPart(index), FileName::SnapshotHalf(index));
-    // Stored reports may be those of an earlier session with the id of a present one. The start
-    // removes the others, because the header names no file.
-    for file in files.list()? {
-        if matches!(file.name, FileName::Reports(number) if number >= FileName::FETCHED) {
-            files.remove(file.name)?;
-        }
-    }
+    chunks::set_reports_aside(files)?;
     files.create(half)?;
     files.append(half, HeaderBytes::of(header).as_bytes())?;
     let (mut bytes, mut at) = (vec![0; CHUNK_BYTES], HEADER_BYTES as u64);

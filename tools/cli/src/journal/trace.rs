@@ -155,7 +155,7 @@ impl Search<'_> {
         let header = snapshot::header(&mut files, snapshot).map_err(|why| anyhow!("{why}"))?;
         let numbers = files.list()?.into_iter().filter_map(|file| match file.name {
             FileName::Reports(number) if number <= header.reports_file => Some(number),
-            FileName::Reports(number @ FileName::FETCHED..) => Some(number),
+            FileName::Reports(number @ FileName::FETCHED..FileName::FORMER) => Some(number),
             _ => None,
         });
         let numbers: BTreeSet<u64> = numbers.collect();

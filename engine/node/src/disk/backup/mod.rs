@@ -172,7 +172,9 @@ fn other_files(
     reports_file: u64,
 ) -> Result<impl Iterator<Item = (String, io::Result<File>)>> {
     let is_needed = |name: &String| match parse(name) {
-        Some(FileName::Reports(number)) => number <= reports_file || number >= FileName::FETCHED,
+        Some(FileName::Reports(number)) => {
+            number <= reports_file || (FileName::FETCHED..FileName::FORMER).contains(&number)
+        }
         Some(FileName::Trades(_)) => true,
         _ => name == "meta" || name == kind::MARKER || name.starts_with("meta.started-"),
     };

@@ -17,6 +17,7 @@
 //! Not here: which connection is served when (egress), when a snapshot is due.
 
 mod chunk;
+mod former;
 mod open;
 pub(crate) mod read;
 mod retention;
@@ -28,6 +29,7 @@ mod transfer;
 
 use crate::chunks::Inbox;
 pub(crate) use crate::stored_pages::PAGE_BYTES;
+use alloc::boxed::Box;
 use alloc::collections::VecDeque;
 use alloc::string::String;
 use alloc::vec;
@@ -160,6 +162,8 @@ pub(crate) struct ReportStore {
     /// The file being fetched is the first, and the one being written the last.
     files: VecDeque<StoredFile>,
     inbox: Inbox,
+    /// The reports from before an installed snapshot, while some may be needed (former.rs).
+    former: Option<Box<Self>>,
     /// The newest record of the files that were evicted since the start.
     evicted: Index,
     /// Set at the start and by each loss, until the shadow has looked what is lacking.
@@ -191,6 +195,7 @@ impl ReportStore {
             histories: Vec::new(),
             files: VecDeque::new(),
             inbox: Inbox::new(FileName::Reports),
+            former: None,
             evicted: Index(0),
             is_torn: true,
             was_torn: false,
@@ -326,14 +331,17 @@ impl ReportStore {
         self.evict(files);
     }
 
-    /// Appends the chunk whose body is in `self.packed`. If the disk is full, removes the oldest
-    /// file and retries once.
+    /// Appends the chunk whose body is in `self.packed`. If the disk is full, removes the former
+    /// reports or else the oldest file, and retries once.
     fn append(&mut self, chunk: &Chunk, files: &mut impl FileStore) -> Result<ChunkAt, StoreFault> {
         self.whole.clear();
         self.whole.extend_from_slice(ChunkBytes::of(chunk).as_bytes());
         self.whole.extend_from_slice(&self.packed);
         match self.write(chunk, files) {
-            Err(fault) if fault.kind == StoreFaultKind::Full && self.drop_oldest(files) => {
+            Err(fault)
+                if fault.kind == StoreFaultKind::Full
+                    && (self.drop_former(files) || self.drop_oldest(files)) =>
+            {
                 self.write(chunk, files)
             }
             other => other,

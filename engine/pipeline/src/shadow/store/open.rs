@@ -3,11 +3,12 @@
 use super::chunk::Chunk;
 use super::{ChunkAt, History, ReportStore, StoredFile};
 use crate::chunks;
+use alloc::boxed::Box;
 use alloc::vec::Vec;
 use core::cmp::Reverse;
-use gavel_contract::{FileName, FileStore, ReportStorePlan, StoreFault};
+use gavel_contract::{FileInfo, FileName, FileStore, ReportStorePlan, StoreFault};
 use gavel_session::Session;
-use gavel_types::Index;
+use gavel_types::{Index, ReportNo};
 
 impl ReportStore {
     /// Opens the store as of the snapshot that `sessions` come from, which is of the record
@@ -27,8 +28,9 @@ impl ReportStore {
         for (slot, session) in sessions.iter().enumerate() {
             store.go_on(slot, session.uuid, session.next_number);
         }
-        for file in files.list()? {
-            let FileName::Reports(number) = file.name else { continue };
+        let listed = files.list()?;
+        for file in &listed {
+            let FileName::Reports(number @ 0..FileName::FORMER) = file.name else { continue };
             let is_fetched = number >= FileName::FETCHED;
             store.inbox.pass(number);
             if store.is_off() || (number > last && !is_fetched) {
@@ -46,7 +48,27 @@ impl ReportStore {
         }
         store.histories.iter_mut().for_each(History::arrange);
         store.evict(files);
+        store.former = store.open_former(&listed, files);
         Ok(store)
+    }
+
+    /// Opens the former files, if there are any, as a store whose chunks are all stranded.
+    fn open_former(&self, listed: &[FileInfo], files: &mut impl FileStore) -> Option<Box<Self>> {
+        let mut former: Option<Self> = None;
+        for file in listed {
+            let FileName::Reports(number @ FileName::FORMER..) = file.name else { continue };
+            let store = former.get_or_insert_with(|| {
+                let unended = |it: &History| History::new(it.uuid, ReportNo(u64::MAX));
+                let histories = self.histories.iter().map(unended).collect();
+                Self { histories, ..Self::empty(self.plan) }
+            });
+            let (heads, _) = chunks::heads::<Chunk>(files, file.name, file.bytes);
+            store.index_file(number, file.bytes, &heads);
+        }
+        let mut former = former?;
+        former.histories.iter_mut().for_each(History::arrange);
+        former.evict(files);
+        Some(Box::new(former))
     }
 
     fn index_file(&mut self, number: u64, bytes: u64, heads: &[(u64, Chunk)]) {

@@ -439,3 +439,28 @@ fn evicted_reports_are_not_lacking_and_those_of_a_later_session_are_not_given() 
     (0..200).for_each(|_| giver.tell(0));
     assert_eq!(copy(&mut bench, &mut giver), 0);
 }
+
+#[test]
+fn reports_from_before_an_installed_snapshot_fill_a_gap_unless_they_are_of_an_earlier_session() {
+    for is_same_session in [true, false] {
+        let (mut bench, mut giver) = (filled(PLAN, 3_000), filled(PLAN, 0));
+        giver.index = if is_same_session { 0 } else { 3_000 };
+        (0..5_000).for_each(|n| giver.tell(usize::from(n % 50 == 0)));
+        giver.store.lose_chunk(0, 1);
+        bench.settle();
+        (bench.said, bench.index) = (giver.said.clone(), giver.index);
+        // The second snapshot comes before anything is fetched.
+        for _ in 0..2 {
+            crate::chunks::set_reports_aside(&mut bench.files).unwrap();
+            bench.reopen(giver.sessions.clone(), 0);
+        }
+        copy(&mut bench, &mut giver);
+        let (fetched, as_of) = (bench.fetch_all(0), Index(bench.index));
+        assert!(fetched > 1);
+        while bench.store.salvage(as_of, 1, &mut bench.files, &mut Plain).unwrap() > 0 {}
+        assert!(bench.store.drop_former(&mut bench.files));
+        bench.reopen(giver.sessions.clone(), 0);
+        assert!(bench.store.former.is_none());
+        assert_eq!(bench.fetch_all(0), if is_same_session { 1 } else { fetched });
+    }
+}

@@ -11,7 +11,7 @@ use super::{ChunkAt, FILES_IN_BOUND, ReportStore};
 use crate::chunks::{self, Unread};
 use alloc::collections::{BTreeSet, BinaryHeap};
 use alloc::vec::Vec;
-use gavel_contract::{Codec, FileName, FileStore};
+use gavel_contract::{Codec, FileName, FileStore, StoreFaultKind};
 use gavel_types::{Index, ReportNo, SessionSlot};
 use gavel_wire::frame::split_server;
 use gavel_wire::server::{self, ServerMessage};
@@ -44,20 +44,7 @@ impl ReportStore {
         if !self.may_lack() {
             return (Vec::new(), None);
         }
-        let want = |slot: u32| {
-            let history = self.histories.get(slot as usize).filter(|it| it.lacks_start())?;
-            let (from, before) =
-                history.stranded.last().map_or((1, Index(0)), |it| (it.end().0, it.last_index));
-            let urgency = u32::from(urgent.contains(&slot));
-            Some(Want {
-                uuid: history.uuid.0,
-                from,
-                until: history.oldest().0,
-                before,
-                slot,
-                urgency,
-            })
-        };
+        let want = |slot: u32| self.want(slot, urgent.contains(&slot));
         let mut others = (first..self.histories.len() as u32).filter_map(want);
         let mut wants: Vec<Want> = others.by_ref().take(WANTS_MAX).collect();
         let next = others.next().map(|want| want.slot);
@@ -65,6 +52,15 @@ impl ReportStore {
             urgent.iter().filter(|slot| !(first..next.unwrap_or(u32::MAX)).contains(*slot));
         wants.extend(outside.copied().filter_map(want).take(WANTS_MAX));
         (wants, next)
+    }
+
+    /// The newest reports that a session lacks, if any.
+    pub(super) fn want(&self, slot: u32, is_urgent: bool) -> Option<Want> {
+        let history = self.histories.get(slot as usize).filter(|it| it.lacks_start())?;
+        let (from, before) =
+            history.stranded.last().map_or((1, Index(0)), |it| (it.end().0, it.last_index));
+        let (until, urgency) = (history.oldest().0, u32::from(is_urgent));
+        Some(Want { uuid: history.uuid.0, from, until, before, slot, urgency })
     }
 
     /// About `bytes_max` of wanted chunks that end after the record `horizon` and not after
@@ -205,7 +201,15 @@ impl ReportStore {
             else {
                 continue;
             };
-            let offset_bytes = self.inbox.append(whole, files).ok()?;
+            let offset_bytes = match self.inbox.append(whole, files) {
+                Ok(offset_bytes) => offset_bytes,
+                Err(fault) => {
+                    if fault.kind == StoreFaultKind::Full {
+                        self.drop_former(files);
+                    }
+                    return None;
+                }
+            };
             history.chunks.push_front(ChunkAt::of(&chunk, number, offset_bytes));
             history.rejoin();
             if offset_bytes == 0 {
