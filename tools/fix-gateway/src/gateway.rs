@@ -17,6 +17,7 @@ use gavel_fix::Now;
 use gavel_types::{Nanos, SessionUuid};
 use std::io::Write;
 use std::net::SocketAddr;
+use std::path::PathBuf;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering::Relaxed};
 use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
@@ -27,6 +28,9 @@ const ADMIN_TIMEOUT: Duration = Duration::from_secs(3);
 /// The keep-alive interval of the gateway's binary sessions at the primary. After two silent
 /// intervals, the primary frees those sessions for other gateways.
 const KEEPALIVE_MS: u32 = 1_000;
+
+/// The file in `log_dir` that keeps the cluster's members for the next start.
+const MEMBERS_FILE: &str = "members.json";
 
 pub(crate) struct Gateway {
     pub(crate) settings: Settings,
@@ -45,6 +49,7 @@ pub(crate) struct Gateway {
     pub(crate) counts: Counts,
     pub(crate) is_stopping: Arc<AtomicBool>,
     pub(crate) order_ports: OrderPorts,
+    pub(crate) members_file: Option<PathBuf>,
     key: Option<Key>,
     origin: Instant,
 }
@@ -62,6 +67,7 @@ impl Gateway {
             listing: Listing::default(),
             sessions: Sessions::default(),
             connections: Connections::default(),
+            members_file: loaded.log_dir.as_ref().map(|dir| dir.join(MEMBERS_FILE)),
             log: MessageLog::new(loaded.log_dir, settings.keys.log_keep_days),
             counts: Counts::default(),
             is_stopping: Arc::default(),

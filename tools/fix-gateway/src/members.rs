@@ -5,12 +5,15 @@
 //! Limits: names are looked up every [`LOOKUP_EVERY`], or every [`RETRY`] without a primary.
 //! Not here: which of the addresses that a node names are trusted ([`gavel_api::nodes`]).
 
-use crate::gateway::{Gateway, event, spawn};
+use crate::gateway::{Gateway, Trouble, event, spawn};
 use crate::passwords;
 use gavel_api::lock;
 use gavel_api::nodes::SURVEY_EVERY;
 use gavel_client::Client;
+use std::fs::{self, File};
+use std::io::{self, Write};
 use std::net::{SocketAddr, ToSocketAddrs};
+use std::path::Path;
 use std::sync::atomic::{AtomicU64, Ordering::SeqCst};
 use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
@@ -91,7 +94,9 @@ impl OrderPorts {
 /// Follows the members for as long as the process runs, and starts an exchange of password tickets
 /// with each.
 pub(crate) fn follow(gateway: &Arc<Gateway>) {
-    let mut place = 0;
+    let (mut place, mut trouble) = (0, Trouble::default());
+    let file = gateway.members_file.as_deref();
+    let mut stored = file.and_then(|file| gavel_text::read(file).ok()).unwrap_or_default();
     loop {
         // If the system refuses a thread, the next round tries again.
         while place < gateway.nodes.count()
@@ -100,8 +105,25 @@ pub(crate) fn follow(gateway: &Arc<Gateway>) {
             place += 1;
         }
         gateway.nodes.survey();
+        gateway.nodes.recall(&stored);
+        if let Some((file, learned)) = file.zip(gateway.nodes.learned().filter(|it| *it != stored))
+        {
+            match store(file, &learned) {
+                Ok(()) => stored = learned,
+                Err(why) => trouble.begin(format!("{} cannot be written: {why}.", file.display())),
+            }
+        }
         std::thread::sleep(SURVEY_EVERY);
     }
+}
+
+/// Replaces a file as a whole. Several gateways may share its folder.
+fn store(path: &Path, text: &str) -> io::Result<()> {
+    let half = path.with_extension(format!("{}.tmp", std::process::id()));
+    let mut file = File::create(&half)?;
+    file.write_all(text.as_bytes())?;
+    file.sync_all()?;
+    fs::rename(half, path)
 }
 
 /// Keeps the order ports' addresses current for as long as the process runs.

@@ -9,6 +9,7 @@ use super::Nodes;
 use crate::client::Client;
 use crate::model::Replication;
 use crate::{is_loopback, lock};
+use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
@@ -27,6 +28,7 @@ pub(super) struct Place {
 }
 
 /// The addresses that the cluster names for one member.
+#[derive(Serialize, Deserialize)]
 struct Addresses {
     orders: String,
     admin_url: Option<String>,
@@ -73,6 +75,19 @@ impl Nodes {
         lock(&self.known).members.learn(answers);
     }
 
+    /// The members as a text for [`Nodes::recall`]; `None` if the given places have always led to
+    /// all of them.
+    #[must_use]
+    pub fn learned(&self) -> Option<String> {
+        lock(&self.known).members.learned()
+    }
+
+    /// Uses the members that an earlier process has learned, if it was given the same places and
+    /// none of those has answered a survey.
+    pub fn recall(&self, learned: &str) {
+        lock(&self.known).members.recall(learned);
+    }
+
     /// The members' order addresses as HOST:PORT, as the surveys have found them.
     #[must_use]
     pub fn order_addresses(&self) -> Vec<String> {
@@ -105,6 +120,24 @@ impl Members {
         let mut turns: Vec<_> = all.filter(|at| !self.places[*at].is_withdrawn).collect();
         turns.sort_by_key(|at| self.places[*at].is_removed);
         turns
+    }
+
+    fn given(&self) -> Vec<String> {
+        self.places[..self.given_count].iter().map(|it| it.name.clone()).collect()
+    }
+
+    fn learned(&self) -> Option<String> {
+        let has_added = self.places.len() > self.given_count;
+        serde_json::to_string(&(self.given(), &self.named)).ok().filter(|_| has_added)
+    }
+
+    fn recall(&mut self, learned: &str) {
+        let parsed = serde_json::from_str::<(Vec<String>, BTreeMap<u8, Addresses>)>(learned);
+        let Ok((given, named)) = parsed else { return };
+        if given == self.given() && self.places.iter().all(|it| it.node.is_none()) {
+            self.named = named;
+            self.add_places(&[]);
+        }
     }
 
     fn learn(&mut self, mut answers: Vec<Answer>) {
@@ -251,6 +284,24 @@ mod tests {
             let second = &mut told.view.members[1];
             (second.orders, second.admin_url) = (Some(orders.into()), Some(url.into()));
             assert_eq!(after(&mut Members::new(vec!["given".into()]), told), "given", "{url}");
+        }
+    }
+
+    #[test]
+    fn learned_members_are_recalled_only_if_the_same_given_places_are_all_silent() {
+        let earlier = &mut Members::new(vec!["given".into()]);
+        after(earlier, answer(0, 1, &["active"]));
+        assert_eq!(earlier.learned(), None);
+        after(earlier, answer(0, 2, &["removed", "active"]));
+        for (given, answers, last) in [
+            ("given", vec![], "https://n2"),
+            ("other", vec![], "other"),
+            ("given", vec![answer(0, 1, &["active"])], "given"),
+        ] {
+            let mut members = Members::new(vec![given.into()]);
+            members.learn(answers);
+            members.recall(&earlier.learned().unwrap());
+            assert_eq!(members.places.last().unwrap().name, last);
         }
     }
 }
