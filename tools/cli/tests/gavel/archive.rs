@@ -227,3 +227,26 @@ fn a_node_that_no_cluster_has_admitted_begins_no_archive() {
     nodes.node(addr).unwrap().stop().unwrap();
     assert!(!file(&venue, 1).exists());
 }
+
+#[test]
+fn a_member_that_lacks_the_records_after_its_own_file_waits_before_it_records_a_gap() {
+    let (venue, data) = (venue("delay_s = 600\n"), "nodes/node-1");
+    let (dir, config) = (Some(venue.path("nodes")), Some(venue.path("venue.toml")));
+    let setup = ClusterSetup { nodes: 1, ack: "quorum".into(), dir, config };
+    let mut nodes =
+        PrivateCluster::start_with(GAVEL.as_ref(), &setup, None, "retain_mib = 0\n").unwrap();
+    let addr = nodes.addrs()[0];
+    wait("the log is reused", || {
+        fill_a_segment(addr);
+        venue.snapshot(data, || nodes.signal(addr, Signal::USR1).unwrap());
+        !venue.path(data).join("wal-0000000000000001.seg").exists()
+    });
+    nodes.kill(addr).unwrap();
+    // As after a new disk, the member has no note of the archive, and its log begins later.
+    fs::remove_file(venue.path(data).join("archive.head")).unwrap();
+    let later = (2..).map(|number| file(&venue, number)).take_while(|path| path.exists());
+    later.for_each(|path| fs::remove_file(path).unwrap());
+    nodes.restart(addr).unwrap();
+    wait_for_error(&venue, data, "A gap is about to be recorded");
+    assert!(!file(&venue, 2).exists());
+}
