@@ -122,13 +122,15 @@ impl Cluster {
             return Ok(expected.into());
         }
         let before = hands_over.then(|| self.status()).transpose()?;
-        let file = self.examiner.start.settings.data_dir.join(MAINTENANCE_FILE);
+        let data = &self.examiner.start.settings.data_dir;
+        let file = data.join(MAINTENANCE_FILE);
         let stored = match (enabled, file.exists()) {
             (true, _) => std::fs::File::create(&file).and_then(|file| file.sync_all()),
             (false, true) => std::fs::remove_file(&file),
             (false, false) => Ok(()),
         };
         stored
+            .and_then(|()| std::fs::File::open(data)?.sync_all())
             .map_err(|why| Problem::conflict("storage", format!("{}: {why}.", file.display())))?;
         self.set_maintenance(enabled)?;
         let Some(before) = before else { return Ok(expected.into()) };
