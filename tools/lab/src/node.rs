@@ -246,7 +246,9 @@ impl PrivateNode {
         Ok(())
     }
 
-    fn ready_file(&self) -> PathBuf {
+    /// The file that exists while the node serves.
+    #[must_use]
+    pub fn ready_file(&self) -> PathBuf {
         self.scratch.path().join("ready")
     }
 }

@@ -4,16 +4,18 @@ use crate::disk::orphans::OrphanFiles;
 use crate::disk::votes::VoteFile;
 use crate::events::{self, event};
 use crate::exit;
+use crate::start::ready_file::ReadyFile;
 use gavel_contract::{Agent, Now};
 use gavel_io::hot_alloc;
 use gavel_io::peers::PeerNet;
 use gavel_pipeline::Difference;
 use gavel_replication::{Replicator, ReplicatorFault};
+use std::sync::Arc;
 
-type NodeReplicator = Replicator<PeerNet, VoteFile, OrphanFiles>;
+pub(super) type NodeReplicator = Replicator<PeerNet, VoteFile, OrphanFiles>;
 
 /// The replicator on its tile: a fault ends the process at once.
-pub(crate) struct FailStop(pub(crate) NodeReplicator);
+pub(crate) struct FailStop(pub(crate) NodeReplicator, pub(crate) Arc<ReadyFile>);
 
 impl Agent for FailStop {
     fn name(&self) -> &'static str {
@@ -25,6 +27,7 @@ impl Agent for FailStop {
         let work = self.0.duty_cycle(now);
         if let Some(fault) = self.0.fault() {
             hot_alloc::mark_cold();
+            self.1.remove();
             event!(ReplicationFailed, "{}", describe(fault));
             events::finish();
             std::process::exit(i32::from(status_of(fault)));

@@ -5,7 +5,7 @@
 //! ends (SAFETY 13).
 //! Not here: what a cluster does (replication); a single node (run/recover.rs).
 
-use super::fail_stop::FailStop;
+use super::fail_stop::NodeReplicator;
 use super::handle::ReplicatorHandle;
 use super::{network, roster_updates};
 use crate::disk::ports::{Node, NodePorts};
@@ -45,7 +45,7 @@ pub(crate) struct Member {
 }
 
 /// The agents that a single node has too, the replicator, and the member's other parts.
-type Assembled<M, I, E> = (Node<M, I, E>, FailStop, Member);
+type Assembled<M, I, E> = (Node<M, I, E>, NodeReplicator, Member);
 
 /// Recovers the log up to its commit index, and assembles a member's agents.
 ///
@@ -118,7 +118,7 @@ pub(crate) fn assemble<M: OrderMachine, I: Ingress, E: Egress>(
         peers: Arc::new(address_book),
         memory: hold_memory(),
     };
-    Ok((node, FailStop(replicator), member))
+    Ok((node, replicator, member))
 }
 
 /// Refuses a data directory that has voted as another node, or in another cluster.

@@ -86,7 +86,7 @@ impl Storage {
                 let (node, replicator, member) =
                     member::assemble(cluster, (data, plan), make, logs, incarnation, clock, ports)?;
                 readiness.push(member.readiness);
-                (node, Some((replicator, member)))
+                (node, Some((FailStop(replicator, Arc::clone(&self.ready)), member)))
             }
         };
         stored_config::store(data, &start.text);

@@ -68,3 +68,18 @@ fn new_matching_rules_begin_by_command_once_every_member_has_them() {
     nodes.restart(addrs[0]).unwrap();
     assert!(wait("the old build refuses", &mut || nodes.ended().unwrap()).starts_with("node 1"));
 }
+
+#[test]
+fn a_member_that_ends_for_newer_rules_leaves_no_ready_file() {
+    let place = place();
+    let mut nodes = cluster(place.path(), "quorum");
+    let (addr, config) = (nodes.addrs()[0], place.path().join("nodes/node-1.toml"));
+    crate::rule::trade(nodes.addrs(), 1, 1);
+    operate(place.path(), "verify nodes --wait 30");
+    nodes.kill(addr).unwrap();
+    std::fs::write(&config, std::fs::read_to_string(&config).unwrap() + OLD).unwrap();
+    nodes.restart(addr).unwrap();
+    wait("the member ends", &mut || nodes.ended().unwrap());
+    let ready = nodes.node(addr).unwrap().ready_file();
+    assert!(!ready.exists() && !ready.with_extension("half").exists());
+}
