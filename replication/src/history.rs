@@ -41,11 +41,12 @@ const COUNTED_GENERATIONS: u32 = 1 << 20;
 #[must_use]
 pub fn first_term(known: Term, utc: Nanos) -> Term {
     let micros = utc.0 / 1_000;
-    match micros > known.0 {
+    let least = match micros > known.0 {
         true => Term(micros),
         // The clock is behind the log's terms. Adding its low bits keeps two restores distinct.
         false => Term(known.0 + TERMS_PER_GENERATION + micros % TERMS_PER_GENERATION),
-    }
+    };
+    least.for_history(false)
 }
 
 /// The history of a data directory that belongs to no cluster.
@@ -55,6 +56,8 @@ pub struct Origin {
     /// its cluster. Until it has done so, the history that its data directory came from.
     generation: ClusterGeneration,
     has_served: bool,
+    /// The data directory was restored, or has left a cluster.
+    has_left: bool,
 }
 
 impl Origin {
@@ -65,7 +68,15 @@ impl Origin {
         let has_served = last > left;
         let began_s = u32::try_from(last.0 / 1_000_000).unwrap_or(u32::MAX);
         let own = ClusterGeneration(began_s.max(former.0.saturating_add(1)));
-        Self { generation: if has_served { own } else { former }, has_served }
+        Self { generation: if has_served { own } else { former }, has_served, has_left: true }
+    }
+
+    /// The first term of a cluster that is founded on this data directory in term `known`. A node
+    /// that has served alone loses nothing by that, and its log already shows any earlier loss.
+    fn founding_term(self, known: Term, utc: Nanos) -> Term {
+        let was_always_single = !self.has_left && known <= Term(1);
+        let term = first_term(known, utc);
+        if self.has_served || was_always_single { term.for_history(true) } else { term }
     }
 }
 
@@ -137,7 +148,7 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
     /// The history that this node's log belongs to; 0 if none.
     pub(crate) fn history_generation(&self) -> ClusterGeneration {
         match self.history.origin {
-            Origin { generation, has_served: true } if self.is_outside() => generation,
+            Origin { generation, has_served: true, .. } if self.is_outside() => generation,
             _ => self.raft.hard_state().generation,
         }
     }
@@ -147,7 +158,11 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
         let now_s = u32::try_from(self.utc.0 / 1_000_000_000).unwrap_or(u32::MAX);
         let generation = now_s.max(self.history.origin.generation.0.saturating_add(1));
         let goes_on = self.raft.log().last().index > Index(0) && !planted!(self, TermsReused);
-        let term = if goes_on { first_term(self.raft.term(), self.utc) } else { Term(0) };
+        let term = if goes_on {
+            self.history.origin.founding_term(self.raft.term(), self.utc)
+        } else {
+            Term(0)
+        };
         Input::ForceNewCluster(ClusterGeneration(generation), term)
     }
 
@@ -277,16 +292,38 @@ mod tests {
     }
 
     #[test]
+    fn a_founding_is_a_rollback_unless_the_node_has_served_alone() {
+        let (single, alone) = (Term(1), first_term(Term(1), Nanos(NOW.0 / 2)));
+        let restored = |last| Origin::new(ClusterGeneration(0), single, last);
+        for (origin, last, is_rollback) in [
+            (Origin::default(), single, false),
+            (restored(single), single, true),
+            (restored(alone), alone, false),
+            (Origin::default(), Term(TERMS_PER_GENERATION + 3), true),
+        ] {
+            for micros in 0..1 << 16 {
+                let first = origin.founding_term(last, Nanos(NOW.0 + micros * 1_000));
+                let elected = [1, 200].map(|more| Term(first.0 + more).follows_rollback(last));
+                assert_eq!(elected, [is_rollback; 2]);
+            }
+        }
+    }
+
+    #[test]
     fn a_directory_has_a_history_of_its_own_once_it_has_served() {
         let (former, left) = (ClusterGeneration(1_700_000_000), Term(TERMS_PER_GENERATION + 3));
         assert_eq!(
             Origin::new(former, left, left),
-            Origin { generation: former, has_served: false }
+            Origin { generation: former, has_served: false, has_left: true }
         );
         let alone = Origin::new(former, left, first_term(left, NOW));
         assert_eq!(
             alone,
-            Origin { generation: ClusterGeneration(1_800_000_000), has_served: true }
+            Origin {
+                generation: ClusterGeneration(1_800_000_000),
+                has_served: true,
+                has_left: true
+            }
         );
         let ahead = Origin::new(ClusterGeneration(1_900_000_000), left, first_term(left, NOW));
         assert_eq!(ahead.generation, ClusterGeneration(1_900_000_001));

@@ -317,7 +317,7 @@ impl<M: OrderMachine> Sessioned<M> {
             self.term_runs[0].first_index = Index(1);
         }
         self.term_runs.push(TermRun { term: stamp.term, first_index: stamp.index });
-        if last.is_some_and(|term| term.is_of_other_history(stamp.term)) {
+        if last.is_some_and(|term| stamp.term.follows_rollback(term)) {
             self.note_new_history(record);
         }
     }

@@ -2,7 +2,7 @@
 //!
 //! | cause                                        | how the log shows it                        |
 //! |----------------------------------------------|---------------------------------------------|
-//! | a restore, `cluster alone`, a new cluster    | the term jumps                              |
+//! | a restore, `cluster alone`                   | the term jumps: `Term::follows_rollback`    |
 //! | an old image of the data directory is served | a client returns with a report that is lost |
 //!
 //! Invariants: each rollback is in the audit trail, and begins a new session of the feed. Clients
@@ -24,8 +24,8 @@ const ROLLBACKS_MAX: usize = 1_024;
 
 const NO_WITNESS: [u64; 2] = [u64::MAX; 2];
 
-const NEW_HISTORY: &[u8] = b"A new history begins: the venue was restored from a backup, went on \
-    with one node, or founded a new cluster. Whatever had followed the previous record is undone.";
+const NEW_HISTORY: &[u8] = b"A new history begins: the venue was restored from a backup, or went \
+    on with one node. Whatever had followed the previous record is undone.";
 const OLD_IMAGE: &[u8] = b"A client has returned with a report that the log lacks: the venue was \
     started on an old image of its data. Whatever had followed that image is undone.";
 const ONE_WITNESS: &[u8] = b"One firm has returned with a report that the log lacks. Either its \

@@ -93,6 +93,27 @@ impl Term {
     /// A term that jumps by this much begins a new history: after a restore or `cluster alone`, the
     /// first term is a time in microseconds.
     const HISTORY_TERMS: u64 = 1 << 16;
+    /// A history that has lost nothing logs its first record within this many terms after a
+    /// multiple of `HISTORY_TERMS`. No other history does.
+    const LOSSLESS_TERMS: u64 = 1 << 8;
+
+    /// The lowest term from this one on in which a history of the given kind may begin.
+    #[must_use]
+    pub const fn for_history(self, is_lossless: bool) -> Self {
+        // Elections may raise the term before the first record, so the two kinds keep a distance.
+        let avoided = 2 * Self::LOSSLESS_TERMS;
+        let phase = (self.0 + Self::LOSSLESS_TERMS) % Self::HISTORY_TERMS;
+        match is_lossless {
+            true => Self(self.0.next_multiple_of(Self::HISTORY_TERMS)),
+            false => Self(self.0 + avoided.saturating_sub(phase)),
+        }
+    }
+
+    /// True if records may be lost between one of the term `last` and the next, of this term.
+    #[must_use]
+    pub const fn follows_rollback(self, last: Self) -> bool {
+        self.is_of_other_history(last) && self.0 % Self::HISTORY_TERMS >= Self::LOSSLESS_TERMS
+    }
 
     /// True if a new history began between the terms of two records.
     #[must_use]

@@ -111,3 +111,13 @@ fn an_old_image_takes_the_word_of_two_firms_and_is_not_noted_again_after_a_resta
         assert_eq!(counts, expected);
     }
 }
+
+#[test]
+fn a_single_node_that_becomes_a_cluster_notes_no_rollback() {
+    let rules = RulesVersion::CURRENT;
+    for (mut venue, rollbacks) in [(backup(rules), 0), (restored(rules, 1), 1)] {
+        venue.term = Term(BACKUP_US + 9_000_000).for_history(true);
+        venue.start(rules);
+        assert_eq!(noted(&venue), [rollbacks; 2]);
+    }
+}

@@ -248,8 +248,7 @@ impl Service {
 fn newest_rollback(machine: &Sessioned<Book>) -> Option<FixRollback> {
     // Older matching rules keep no list of rollbacks, but there too a history's first term is the
     // time at which it began.
-    let jump =
-        machine.term_runs().windows(2).rfind(|it| it[0].term.is_of_other_history(it[1].term));
+    let jump = machine.term_runs().windows(2).rfind(|it| it[1].term.follows_rollback(it[0].term));
     let jump_us = jump.map(|it| it[1].term.0).filter(|term| *term >= TIMED_TERMS);
     let listed_us = machine.rollbacks().last().map(|it| it.name);
     let time_ns = listed_us.or(jump_us)?.saturating_mul(1_000);
