@@ -19,6 +19,8 @@ pub struct Config {
     pub takes_any_account: bool,
     /// Whether every Logon resets the sequence numbers of both directions to 1.
     pub resets_on_logon: bool,
+    /// When an operator added the session, or last set its schedule of resets (UTC); 0 if unknown.
+    pub defined_at: Nanos,
     /// Whether the session's orders are cancelled after a lost connection, and after the firm's
     /// Logout. The node cancels them by itself; after a refused Logon the gateway asks it to.
     pub cancels_after_loss: bool,
@@ -44,6 +46,7 @@ impl Config {
             accounts: BTreeMap::new(),
             takes_any_account: false,
             resets_on_logon: false,
+            defined_at: Nanos(0),
             cancels_after_loss: false,
             cancels_after_logout: false,
             resend_bytes: 32 << 20,

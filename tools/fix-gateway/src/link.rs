@@ -90,7 +90,11 @@ pub(crate) fn config(definition: &FixSession) -> Config {
 }
 
 fn config_of(gateway: &Gateway, entry: &Entry) -> Config {
-    let usual = Config { takes_any_account: entry.is_open, ..config(&entry.terms.definition) };
+    let usual = Config {
+        takes_any_account: entry.is_open,
+        defined_at: gavel_types::Nanos(entry.terms.reset_since_ns),
+        ..config(&entry.terms.definition)
+    };
     match entry.is_open && gateway.settings.keys.open_echo {
         true => Config { service: Service::Echo, resets_on_logon: true, ..usual },
         false => usual,

@@ -158,8 +158,10 @@ impl Fold {
             }
             Entry::Status(asked, order) => self.status(config, stamp, &asked, order),
             Entry::Closure(closure) => {
+                if closure.stage != Stage::Open || self.closure.stage != Stage::Open {
+                    self.doubt_copies(stamp);
+                }
                 self.closure = closure;
-                self.doubt_copies(stamp);
             }
         }
         self.next_in = record.next_in;

@@ -145,7 +145,8 @@ impl Turn<'_> {
             _ if self.config.resets_on_logon => (1, restart(Some(1))),
             _ if !fold.is_exact => {
                 // History is lost. Accept the Logon's MsgSeqNum: a resend could double an order.
-                let known = if fold.next_in <= logon.number { fold.next_in } else { 0 };
+                let may_ask = !self.evidence.is_forgotten(fold, self.now.utc);
+                let known = if may_ask && fold.next_in <= logon.number { fold.next_in } else { 0 };
                 (known, restart(Some(safe_next_out)))
             }
             Some(numbers) => {

@@ -8,6 +8,7 @@
 //! Invariants: a closed session takes no message of the firm, and none from before the confirming
 //! Logon is ever asked for. The record that opens the session also gives the firm its News message.
 
+use super::evidence::SETTLED_NS;
 use super::peer::Turn;
 use crate::Logon;
 use crate::codec::{Message, SOH, msg_type, tag, time_text};
@@ -32,6 +33,12 @@ impl Turn<'_> {
             return Closure::default();
         }
         let mut closure = self.evidence.closure(fold, self.now.utc);
+        if closure.is_closed() && self.is_newcomer(logon) {
+            closure.stage = Stage::Open;
+        } else if !closure.is_closed() && self.evidence.is_forgotten(fold, self.now.utc) {
+            // The firm may not have confirmed, so no gateway may ask it for an old message.
+            (closure.at, self.peer.next_in) = (self.evidence.named.at, 0);
+        }
         let expects_more = goes_on && logon.expects > Some(fold.store.next());
         if !closure.is_closed() && expects_more && self.is_ahead(logon.number) {
             closure = self.new_closure();
@@ -43,6 +50,18 @@ impl Turn<'_> {
             self.note(Entry::Closure(closure));
         }
         closure
+    }
+
+    /// True if this is the session's first Logon in the log, and the lost history had none either.
+    fn is_newcomer(&self, logon: &Logon) -> bool {
+        let fold = &self.history.fold;
+        let is_unseen = fold.is_exact && fold.began.0 == 0 && self.evidence.lost.0 == 0;
+        let added_after_ns = self.config.defined_at.since(self.evidence.named.at);
+        // After a reset, an engine that has traded in the lost history has the number 1 too.
+        let may_have_reset = logon.resets || self.config.resets_on_logon || self.reset_time.0 > 0;
+        // A session that is added soon after the rollback may replace one of the lost history.
+        let is_unused = logon.number == 1 && (added_after_ns > 0 || !may_have_reset);
+        is_unseen && !fold.closure.is_closed() && (is_unused || added_after_ns > SETTLED_NS)
     }
 
     /// Closes the session if this Logout shows that the firm is ahead of the log in both
@@ -70,7 +89,8 @@ impl Turn<'_> {
     pub(super) fn confirmation(&self, logon: &Logon, closure: Closure) -> Option<Restart> {
         let fold = &self.history.fold;
         let numbers = self.numbers.filter(|it| it.at > closure.at.max(fold.began));
-        let is_first = fold.is_exact && fold.began.0 == 0 && logon.number == 1;
+        let is_added = self.config.defined_at > closure.at;
+        let is_first = fold.is_exact && fold.began.0 == 0 && (logon.number == 1 || is_added);
         let is_by_firm = logon.resets && closure.stage == Stage::Told;
         let (is_after_loss, expects) = (!fold.has_numbers(), logon.expects.unwrap_or(1));
         let safe = if is_after_loss { self.history.safe_next_out() } else { 1 };

@@ -6,6 +6,8 @@ use crate::{Close, Config, Numbers, Rollback, Version};
 use gavel_contract::BookPlan;
 use gavel_types::{Nanos, Side};
 
+const DAY_NS: u64 = 86_400 * crate::SECOND_NS;
+
 /// A firm whose order KEPT has survived a rollback, and whose order LOST and its fill have not.
 /// Also returns the ExecID of the last report that stands. The gateway still has its old state.
 fn rolled_back() -> (Rig, String) {
@@ -115,4 +117,55 @@ fn a_rollback_before_the_last_logon_closes_the_session_unless_it_was_under_old_r
     rig.expect_nothing();
     change_gateway(&mut rig, long_ago);
     is_refused(&mut rig, "");
+}
+
+/// A session that the log has never seen, and that was added this long after a rollback.
+fn unseen(added_days: i64, number: u64) -> (Rig, Nanos) {
+    let mut rig = Rig::new(Config::new(Version::Fix44, "FIRM", "GAVEL"));
+    let at = Nanos(rig.node.time.0 - 30 * DAY_NS);
+    rig.config.defined_at = Nanos(at.0.wrapping_add_signed(added_days * DAY_NS.cast_signed()));
+    rig.number = number;
+    change_gateway(&mut rig, at);
+    (rig, at)
+}
+
+#[test]
+fn a_new_session_hears_nothing_of_an_earlier_rollback() {
+    for (added_days, more) in [(-1, ""), (1, ""), (1, "|141=Y")] {
+        let (mut rig, at) = unseen(added_days, 1);
+        rig.logon(more).expect("35=A|34=1");
+        rig.expect_nothing();
+        change_gateway(&mut rig, at);
+        rig.logon("").expect("35=A|34=2");
+        rig.expect_nothing();
+    }
+    unseen(20, 3).0.logon("").expect("35=A|34=1");
+}
+
+#[test]
+fn a_session_whose_only_logons_may_be_lost_is_told() {
+    is_refused(&mut unseen(-1, 9).0, "");
+    for (added_days, number, more) in [(-1, 1, "|141=Y"), (1, 9, "")] {
+        let (mut rig, _) = unseen(added_days, number);
+        rig.logon(more).expect("35=A");
+        rig.expect("35=B");
+        rig.expect_nothing();
+    }
+}
+
+#[test]
+fn a_session_without_stored_reports_is_closed_only_by_a_recent_rollback() {
+    for (days, answer) in [(1, "35=5"), (90, "35=A")] {
+        let mut rig = Rig::logged_on(Version::Fix44);
+        let at = Nanos(rig.node.time.0 - days * DAY_NS);
+        (rig.node.oldest[0], rig.number) = (rig.node.reports[0].len() as u64 + 1, 9);
+        for _ in 0..2 {
+            change_gateway(&mut rig, at);
+            rig.logon("").expect(answer);
+            assert!(
+                rig.received.iter().all(|it| it.get("35") != Some("2")),
+                "nothing is asked for"
+            );
+        }
+    }
 }
