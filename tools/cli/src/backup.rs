@@ -77,8 +77,8 @@ pub(crate) fn restore(args: &RestoreArgs) -> Result<Outcome> {
     if !args.as_venue {
         eprintln!(
             "gavel: without --as-venue this copy is a rehearsal: its node writes no archive, sends \
-             no feed and registers in no directory. Other members follow their own configuration. \
-             If the copy is the venue now, remove the file `rehearsal` from it."
+             no feed and registers in no directory. Empty nodes that join it do the same. \
+             If the copy is the venue now, remove the file `rehearsal` before you start it."
         );
     }
     if !args.json {

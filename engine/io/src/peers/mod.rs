@@ -33,7 +33,7 @@ mod udp_check;
 pub use keeper::{AddressBook, CallLink, DialResult, PeerFault, PeerTrouble, PeerWatch};
 pub use key::{ClusterKey, KeyFault};
 pub use lookup::{Lookup, listen_address};
-pub use refusal::{PeerCounts, Refusal, Stranger};
+pub use refusal::{PeerCounts, REHEARSAL_BITS, Refusal, Stranger};
 
 use crate::clock::lease_clocks;
 use crate::xdp::Device;

@@ -9,7 +9,7 @@ use super::seal::VERSIONS;
 use gavel_types::NodeId;
 use std::fmt;
 use std::net::{IpAddr, SocketAddr};
-use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::{Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
@@ -17,6 +17,10 @@ const NAMED_MAX: usize = 64;
 const NAMED_FOR: Duration = Duration::from_secs(60);
 /// A refusal is reported as a current problem for this long. A refused node redials far more often.
 const RECENT_FOR: Duration = Duration::from_secs(3);
+
+/// The nodes of a rehearsal flip these bits of their configuration's digest. So the venue's nodes
+/// refuse them, whatever their build.
+pub const REHEARSAL_BITS: u64 = u64::from_be_bytes(*b"rehearse");
 
 /// Why the other end of a connection is refused.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -35,6 +39,8 @@ pub enum Stranger {
     Id(NodeId),
     /// The peer does not know the cluster key.
     Key,
+    /// Either the peer or this node belongs to a rehearsal, and the other does not.
+    Rehearsal,
     /// The peer has other instruments or conventions.
     Configuration {
         node: NodeId,
@@ -73,6 +79,7 @@ impl Stranger {
                 format!("it calls itself node {node}, which is this node's id or no valid one")
             }
             Self::Key => "it has another key".into(),
+            Self::Rehearsal => "only one of the two nodes belongs to a rehearsal".into(),
             Self::Configuration { node, ours, theirs } => format!(
                 "node {node} would match orders otherwise: the digest of its instruments and \
                  conventions is {theirs:016x}, and {ours:016x} here"
@@ -92,6 +99,10 @@ impl Stranger {
             }
             Self::Id(_) => "Check its cluster.node",
             Self::Key => "Copy one cluster.key file to every node, and reload them",
+            Self::Rehearsal => {
+                "An empty node joins the rehearsal by itself. If the restored copy is the venue \
+                 now, remove the file `rehearsal` from each data directory, and restart those nodes"
+            }
             Self::Configuration { .. } => {
                 "Give all nodes the same [[symbol]], [conventions] and book.sample_instruments, and \
                  start again"
@@ -130,11 +141,14 @@ pub(super) struct Refusals {
     /// The last refusal of each node, indexed by id.
     last: Mutex<[Option<(Refusal, Instant)>; NODES_MAX]>,
     name: fn(Refusal),
+    /// A node that this one dialled was refused as [`Stranger::Rehearsal`].
+    pub(super) has_dialled_rehearsal: AtomicBool,
 }
 
 impl Refusals {
     pub(super) fn new(name: fn(Refusal)) -> Self {
-        Self { counts: Default::default(), named: Mutex::default(), last: Mutex::default(), name }
+        let (counts, named, last, has_dialled_rehearsal) = Default::default();
+        Self { counts, named, last, name, has_dialled_rehearsal }
     }
 
     /// Counts and logs a refusal. Takes locks, so do not call it on a hot thread.
@@ -159,7 +173,7 @@ impl Refusals {
                 elsewhere
             }
             Stranger::Key => key,
-            Stranger::Configuration { .. } => configuration,
+            Stranger::Configuration { .. } | Stranger::Rehearsal => configuration,
         };
         count.fetch_add(1, Ordering::Relaxed);
     }

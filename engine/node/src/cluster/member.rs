@@ -12,13 +12,15 @@ use crate::disk::ports::{Node, NodePorts};
 use crate::disk::{orphans, roster, stored_config, votes};
 use crate::events::event;
 use crate::exit::{self, Failure};
+use crate::start::markers::REHEARSAL;
 use gavel_config::ClusterSettings;
 use gavel_contract::{Egress, Ingress, LogReader, OrderMachine, Plan};
 use gavel_io::clock::{SystemClock, lease_clocks};
 use gavel_io::codec::Zstd;
 use gavel_io::files::DataFiles;
 use gavel_io::memory_holder::MemoryHolder;
-use gavel_io::peers::{ClusterKey, PeerNet, PeerOptions, listen_address};
+use gavel_io::peers::{ClusterKey, PeerNet, PeerOptions, REHEARSAL_BITS, listen_address};
+use gavel_io::replace::{Care, replace};
 use gavel_io::storage::TailingReader;
 use gavel_pipeline::{Given, MemberPorts, NewMachine, ReplicatorInputs, StartMode, Supplier};
 use gavel_raft::Incarnation;
@@ -81,7 +83,8 @@ pub(crate) fn assemble<M: OrderMachine, I: Ingress, E: Egress>(
             member.found.last
         );
     }
-    let configuration = Given::of(plan).instruments();
+    let flipped = if data.join(REHEARSAL).exists() { REHEARSAL_BITS } else { 0 };
+    let configuration = Given::of(plan).instruments() ^ flipped;
     let mut peers = PeerNet::new(&peer_options(cluster, &roster, key, configuration))
         .map_err(|fault| Failure::new(exit::ADDRESS, fault))?;
     xdp.into_iter().for_each(|device| peers.bypass(device));
@@ -119,6 +122,22 @@ pub(crate) fn assemble<M: OrderMachine, I: Ingress, E: Egress>(
         memory: hold_memory(),
     };
     Ok((node, replicator, member))
+}
+
+/// Marks a data directory without a log as a rehearsal's, if its node has never been in a cluster
+/// and one of its own peers is a rehearsal. Returns true if it has: the node must then restart.
+pub(crate) fn join_rehearsal(data: &Path) -> Result<bool, String> {
+    if !network::peers().is_some_and(|peers| peers.has_dialled_rehearsal()) {
+        return Ok(false);
+    }
+    let (marker, vote) = (data.join(REHEARSAL), votes::read_vouched(data, votes::NAME));
+    if marker.exists() || !vote.is_ok_and(|vote| vote.is_none_or(|it| it.term.0 == 0)) {
+        return Ok(false);
+    }
+    replace(&marker, b"", Care::Durable)
+        .map_err(|error| format!("{}: {error}", marker.display()))?;
+    event!(ConfigSuspect, "a peer is a rehearsal, so this empty node restarts as part of it");
+    Ok(true)
 }
 
 /// Refuses a data directory that has voted as another node, or in another cluster.

@@ -127,7 +127,7 @@ fn run(
     }
     // Later allocations are not on the hot path, and must not count as locked memory.
     let _ = memory::lock_no_more();
-    registration::start(start, address, listener.as_ref()).map_err(no_thread)?;
+    registration::start(start, address, listener.as_ref(), &handles.durable).map_err(no_thread)?;
     archive.iter_mut().for_each(|archive| archive.poll(&watch.diagnosis));
     let probed = (readers, if member.is_some() { Agents::Member } else { Agents::Single });
     let mut examiner = Examiner::new(start, probed, &handles, member.as_ref(), &watch.diagnosis);

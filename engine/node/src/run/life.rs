@@ -9,7 +9,7 @@ use super::supervisor::Supervisor;
 use super::watch::Watch;
 use super::{background, messages, tile};
 use crate::admin::Service;
-use crate::cluster::member::Member;
+use crate::cluster::member::{Member, join_rehearsal};
 use crate::events;
 use crate::exit::{self, Failure, no_thread};
 use crate::observe::reload_result;
@@ -90,11 +90,13 @@ impl<'a> Life<'a> {
             if signal == Some(Signal::Stop) {
                 break;
             }
-            if let Some(member) = &mut node.member
-                && let Some(cause) = member.must_restart.cause()
-            {
+            let Some(member) = &mut node.member else { continue };
+            let cause = member.must_restart.cause();
+            let joins = node.handles.durable.read().index.0 == 0
+                && join_rehearsal(&self.start.settings.data_dir).map_err(Failure::directory)?;
+            if joins || cause.is_some() {
                 node.ready.remove();
-                messages::restarting(cause);
+                cause.into_iter().for_each(messages::restarting);
                 events::finish();
                 return Err(reexec(member.memory.take(), &self.start.cpus));
             }

@@ -15,12 +15,13 @@ use gavel_api::client::{Client, Credentials, Error};
 use gavel_api::tls::Identity;
 use gavel_config::{DirectoryLogin, DirectorySettings};
 use gavel_io::peers::Lookup;
+use gavel_link::Watermark;
 use serde_json::{Value, json};
 use std::net::SocketAddr;
 use std::thread;
 use std::time::Duration;
 
-/// The interval at which the result of a DNS lookup is polled.
+/// The interval at which the result of a DNS lookup, or an empty log, is polled.
 const LOOKUP_POLL: Duration = Duration::from_millis(50);
 
 /// Starts the thread on the caller's CPUs. It ends with the process, and the lease runs out.
@@ -28,6 +29,7 @@ pub(crate) fn start(
     start: &Start,
     listening: SocketAddr,
     admin: Option<&Listener>,
+    durable: &Watermark,
 ) -> std::io::Result<()> {
     let Some(settings) = start.settings.directory.clone() else { return Ok(()) };
     let orders = settings.orders.unwrap_or(listening.into());
@@ -39,7 +41,15 @@ pub(crate) fn start(
     let lookup = Lookup::new(orders, listening);
     let registration =
         Registration { settings, url, lookup, listening, puts: Vec::new(), lease: Value::Null };
-    thread::Builder::new().name("gavel-register".into()).spawn(|| registration.run()).map(drop)
+    let durable = durable.clone();
+    let run = move || {
+        // A node without a log may yet turn out to belong to a rehearsal.
+        while durable.read().index.0 == 0 {
+            thread::park_timeout(LOOKUP_POLL);
+        }
+        registration.run();
+    };
+    thread::Builder::new().name("gavel-register".into()).spawn(run).map(drop)
 }
 
 struct Registration {

@@ -25,7 +25,10 @@ pub(super) fn confine_rehearsal(settings: &mut Settings) -> Option<Finding> {
     ];
     let off = parts.into_iter().flatten().collect::<Vec<_>>().join(", ");
     let summary = format!("This node is a restored copy and not the venue, so it ignores {off}.");
-    let action = format!("If it is the venue now, remove {} and restart it.", marker.display());
+    let action = format!(
+        "If it is the venue now, remove {} and restart it. Do so at every member.",
+        marker.display()
+    );
     (!off.is_empty()).then(|| Finding::new(Severity::Warning, "rehearsal", summary, &action))
 }
 

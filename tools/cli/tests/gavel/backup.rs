@@ -128,6 +128,10 @@ fn a_whole_cluster_comes_back_from_one_members_backup() {
     client.confirm_rollback();
     assert!(client.poll_until(WITHIN, &mut |_| {}, Client::is_established).unwrap());
     (4..=5).for_each(|id| buy(&mut client, id));
+    for addr in &addrs {
+        let marker = cluster.data(*addr).unwrap().join("rehearsal");
+        assert!(marker.exists(), "empty nodes become part of the rehearsal");
+    }
     (1..=3).for_each(|node| holds(node, 4));
     assert!(generation() > old_generation, "no term of the old cluster is used again");
     wait("the logs are equal", || venue.attempt("journal diff nodes/node-1 nodes/node-3").0 == 0);

@@ -236,3 +236,28 @@ fn verify_finds_a_rotten_block_on_a_running_standby_and_the_node_repairs_it() {
     assert_eq!(operate(dir, "verify nodes --wait 30")["found_damage"], serde_json::json!([id]));
     wait("the files that a start needs are sound", &mut || journal().then_some(()));
 }
+
+#[test]
+fn a_rehearsal_that_has_traded_does_not_stop_the_venue() {
+    let place = place();
+    let (dir, mut nodes) = (place.path(), cluster(place.path(), "quorum"));
+    trade(nodes.addrs(), 1, 3);
+    operate(dir, "verify nodes --wait 30");
+    let [spare, real @ ..]: [SocketAddr; 3] = nodes.addrs().try_into().unwrap();
+    let own = data(&nodes, spare);
+    nodes.kill(spare).unwrap();
+    let succeeds = |args: &[&str]| gavel(dir, args).status.success();
+    assert!(succeeds(&["data", "backup", "nodes/node-1", "backup", "--allow-stale"]));
+    std::fs::remove_dir_all(&own).unwrap();
+    assert!(succeeds(&["data", "restore", "backup", "nodes/node-1"]));
+    let mut alone = start_alone(&own, dir.join("small.toml"));
+    trade(vec![alone.addr()], 2, 4);
+    alone.stop().unwrap();
+    nodes.restart(spare).unwrap();
+    for addr in real {
+        wait("the rehearsal is refused", &mut || {
+            findings(&data(&nodes, addr))?.into_iter().find(|it| it.action.contains("rehearsal"))
+        });
+    }
+    trade(real.to_vec(), 3, 4);
+}

@@ -7,7 +7,7 @@
 //! Not here: the messages and their proofs (seal.rs).
 
 use super::super::NODES_MAX;
-use super::super::refusal::Stranger;
+use super::super::refusal::{REHEARSAL_BITS, Stranger};
 use super::super::seal::{Answer, Hello, Proof, VERSIONS, Welcome};
 use super::addresses::lock;
 use super::calls::CallLink;
@@ -113,7 +113,11 @@ fn answer(shared: &Shared) -> io::Result<Answer> {
 /// Compares a member's configuration digest with this node's.
 fn compare(shared: &Shared, node: NodeId, theirs: u64) -> Result<(), Stranger> {
     let ours = shared.configuration;
-    if theirs == ours { Ok(()) } else { Err(Stranger::Configuration { node, ours, theirs }) }
+    match theirs ^ ours {
+        0 => Ok(()),
+        REHEARSAL_BITS => Err(Stranger::Rehearsal),
+        _ => Err(Stranger::Configuration { node, ours, theirs }),
+    }
 }
 
 /// The accepting node's side of the handshake. None if the peer is refused, or disconnects early as
@@ -171,6 +175,9 @@ pub(super) fn challenge(
     accepted.and_then(|both| compare(shared, node, theirs).map(|()| both)).map_err(|why| {
         let _ = stream.write_all(&proof);
         shared.refusals.add(address, node, why);
+        if why == Stranger::Rehearsal {
+            shared.refusals.has_dialled_rehearsal.store(true, Ordering::Relaxed);
+        }
         io::ErrorKind::PermissionDenied.into()
     })
 }

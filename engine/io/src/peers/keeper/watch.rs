@@ -59,6 +59,12 @@ impl PeerWatch {
         found
     }
 
+    /// True if this node has dialled a peer, and only one of the two belonged to a rehearsal.
+    #[must_use]
+    pub fn has_dialled_rehearsal(&self) -> bool {
+        self.0.refusals.has_dialled_rehearsal.load(Ordering::Relaxed)
+    }
+
     /// The number of connections accepted from `node`. With each new one, its host name may resolve
     /// to another address.
     #[must_use]
