@@ -3,6 +3,7 @@
 use gavel_types::{
     BusinessReject, CancelReason, CancelReject, ExecBust, ExecCanceled, ExecNew, ExecRejected,
     ExecReplaced, ExecRestated, ExecStatus, ExecTrade, ExecTriggered, MassActionReport, ReportBody,
+    SymbolId,
 };
 use gavel_wire::client::Application;
 use gavel_wire::server::{NoticeBody, SequencedBody};
@@ -33,6 +34,8 @@ pub enum Report {
     CancelReject(CancelReject),
     MassAction(MassActionReport),
     BusinessReject(BusinessReject),
+    /// A notice of this instrument. A FIX session gets one only when it has moved away.
+    Instrument(SymbolId),
     /// A report that means nothing to a FIX session.
     Other,
 }
@@ -79,6 +82,7 @@ impl From<&NoticeBody> for Report {
     fn from(body: &NoticeBody) -> Self {
         match body {
             NoticeBody::Memo(memo) => Self::Memo(memo.bytes),
+            NoticeBody::Instrument(notice) => Self::Instrument(notice.symbol),
             _ => convert!(body, NoticeBody: Bust),
         }
     }
@@ -88,6 +92,9 @@ impl From<ReportBody<'_>> for Report {
     fn from(body: ReportBody<'_>) -> Self {
         if let ReportBody::Memo(memo) = body {
             return Self::Memo(memo.bytes);
+        }
+        if let ReportBody::Instrument(notice) = body {
+            return Self::Instrument(notice.symbol);
         }
         convert!(body, ReportBody: New Trade Canceled Replaced Rejected Triggered Restated Status
             Bust CancelReject MassAction BusinessReject)

@@ -97,6 +97,13 @@ impl<M: OrderMachine> Sessioned<M> {
         } else if let Some(phase) = self.moves.take_deferred(command.symbol) {
             self.take_up(stamp, command.symbol, phase, out)
         } else {
+            let has_left = command.step == MoveStep::Release
+                && self.move_state(command.symbol).0 == MoveState::Released
+                && self.regime.rules >= RulesVersion::BOUNDED;
+            if has_left && self.tell_departure(stamp, command.symbol, out) == StepResult::Paused {
+                self.pause = Some(Pause::Waiting(*record));
+                return StepResult::Paused;
+            }
             let ends = [MoveStep::Open, MoveStep::Thaw, MoveStep::Release].contains(&command.step);
             self.notices.changed = ends.then_some(command.symbol);
             crate::feed::tell(out, gavel_types::EventKind::Change, command.symbol, 0);

@@ -7,7 +7,7 @@
 use super::record::{Closure, Item, item_of};
 use super::{Fold, Order, Store};
 use crate::Config;
-use gavel_types::{Nanos, Qty, planted};
+use gavel_types::{Nanos, Qty, SymbolId, planted};
 
 /// The first byte of a checkpoint. A checkpoint of another format is ignored.
 const FORMAT: u8 = 1;
@@ -34,8 +34,20 @@ item_of!(Head: format next_report next_in next_out reports delivered began logon
 struct Tail {
     copied: [u8; 16],
     closure: Closure,
+    moved: Vec<SymbolId>,
 }
-item_of!(Tail: copied closure);
+item_of!(Tail: copied closure moved);
+
+impl Item<'_> for Vec<SymbolId> {
+    fn write(&self, out: &mut Vec<u8>) {
+        (self.len() as u64).write(out);
+        self.iter().for_each(|symbol| symbol.write(out));
+    }
+
+    fn read(from: &mut &[u8]) -> Option<Self> {
+        (0..u64::read(from)?).map(|_| SymbolId::read(from)).collect()
+    }
+}
 
 pub(super) fn write(fold: &Fold, next_report: u64) -> Vec<u8> {
     let (live, mut out) = (fold.orders.live(), Vec::new());
@@ -54,7 +66,7 @@ pub(super) fn write(fold: &Fold, next_report: u64) -> Vec<u8> {
     };
     head.write(&mut out);
     live.iter().for_each(|order| order.write(&mut out));
-    Tail { copied: fold.copied, closure: fold.closure }.write(&mut out);
+    Tail { copied: fold.copied, closure: fold.closure, moved: fold.moved.clone() }.write(&mut out);
     out
 }
 
@@ -76,6 +88,7 @@ pub(super) fn read(config: &Config, bytes: &[u8]) -> Option<(Fold, u64)> {
         cursor: head.cursor,
         copied: tail.copied.max(head.cursor),
         closure: tail.closure,
+        moved: tail.moved,
         store: Store::at(head.next_out, head.reports, head.delivered),
         ..Fold::new()
     };

@@ -27,11 +27,14 @@ use crate::codec::{Put, is_session_message, msg_type, tag};
 use crate::{Config, Instruments, Report};
 use answers::Answer;
 use execution::Event;
-use gavel_types::{ExecId, Nanos, OrderId, Stamp, planted};
+use gavel_types::{ExecId, Nanos, OrderId, Stamp, SymbolId, planted};
 use record::{Asked, Closure, Entry, Greeting, Item, Outgoing, Parts, Record, Stage};
 
 const LOST_TEXT: &str = "The venue has lost part of the history of this session. Check your orders \
     by status requests, and your fills against the drop copy.";
+
+/// How the News message about moved orders begins. Logs keep this text, and the fold looks for it.
+const MOVED_TEXT: &str = "Orders have moved:";
 
 /// Joins memos into records, and holds a request's record until its answer comes.
 #[derive(Debug, Default)]
@@ -96,6 +99,8 @@ pub(crate) struct Fold {
     /// `cursor` while a day is repeated, and after the record of what was copied is lost.
     pub(crate) copied: [u8; 16],
     pub(crate) closure: Closure,
+    /// The instruments that have moved away with live orders, until the firm is told.
+    moved: Vec<SymbolId>,
     pub(crate) orders: Orders,
     pub(crate) store: Store,
     /// False if reports are missing, so that the outbound MsgSeqNum is not known.
@@ -119,6 +124,7 @@ impl Fold {
             cursor: [0; 16],
             copied: [0; 16],
             closure: Closure::default(),
+            moved: Vec::new(),
             orders: Orders::default(),
             store: Store::new(),
             is_exact: true,
@@ -133,6 +139,17 @@ impl Fold {
         self.is_exact && self.next_in > 0
     }
 
+    /// The text of the next News message about moved orders that the firm is owed. The session
+    /// logs it, so that gateways of older builds give it a number too.
+    pub(crate) fn owed_news(&self, instruments: &Instruments) -> Option<String> {
+        let symbol = *self.moved.first()?;
+        let name = instruments.by_id(symbol).map_or(symbol.to_string(), |it| it.name.clone());
+        Some(format!(
+            "{MOVED_TEXT} {name} went to another cluster with your live orders. They are not \
+             cancelled. The gateways of the cluster that trades it report and cancel them."
+        ))
+    }
+
     fn on_record(&mut self, config: &Config, stamp: Stamp, record: Record<'_>) {
         match record.entry {
             Entry::Claim(_) => return,
@@ -143,7 +160,13 @@ impl Fold {
                 self.store.delivered = count.clamp(self.store.delivered, self.store.reports);
             }
             Entry::Delivered(_) => {}
-            Entry::Send(message) => self.store.push(stamp.time, class_of(&message), message),
+            Entry::Send(message) => {
+                let headline = message.body.strip_prefix(b"148=").unwrap_or_default();
+                if !self.moved.is_empty() && headline.starts_with(MOVED_TEXT.as_bytes()) {
+                    self.moved.remove(0);
+                }
+                self.store.push(stamp.time, class_of(&message), message);
+            }
             Entry::Greeting(greeting) => self.greet(config, stamp, greeting),
             Entry::Copy(cursor, message) => {
                 (self.cursor, self.copied) = (cursor, self.copied.max(cursor));
@@ -233,6 +256,12 @@ impl Fold {
                 Outgoing { kind: msg_type::EXECUTION_REPORT, route, body: &self.body },
             );
             return;
+        }
+        if let Report::Instrument(symbol) = *report
+            && self.orders.forget_moved(symbol)
+            && !self.moved.contains(&symbol)
+        {
+            self.moved.push(symbol);
         }
         let Some(asked) = asked else { return };
         self.answer(config, stamp, asked, |answer, order| match report {

@@ -168,6 +168,15 @@ impl Orders {
         }
     }
 
+    /// Forgets the live orders of an instrument that has moved away. True if there were any.
+    pub(super) fn forget_moved(&mut self, symbol: SymbolId) -> bool {
+        let before = self.by_id.len();
+        self.by_id.retain(|_, order| !order.is_live() || order.state.symbol != symbol);
+        self.by_name.retain(|_, id| self.by_id.contains_key(id));
+        self.live -= before - self.by_id.len();
+        self.by_id.len() < before
+    }
+
     /// Applies a report. `None` if FIX has no ExecutionReport for it.
     pub(crate) fn apply(
         &mut self,

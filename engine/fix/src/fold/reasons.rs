@@ -3,6 +3,7 @@
 use crate::codec::Version;
 use gavel_types::{
     BusinessReject, BusinessRejectReason, CancelReason, CancelRejectReason, OrderRejectReason,
+    routing,
 };
 
 /// The reason code "Other", for a reject that no specific FIX code describes.
@@ -111,6 +112,10 @@ pub(crate) fn business_rejected(reject: &BusinessReject) -> (u8, String) {
         (Why::NotAuthorized, 1) => (UNKNOWN_ACCOUNT, "The firm may not trade for this account"),
         (Why::NotAuthorized, _) => (OTHER, "The session may not do this"),
         (Why::ThrottleLimitExceeded, _) => (OTHER, "Too many messages a second"),
+        (Why::UnknownSymbol, routing::TAG_MOVED) => (
+            OrderRejectReason::UnknownSymbol.code(),
+            "Unknown symbol: it is moving or has moved to another cluster, with its orders",
+        ),
         (Why::UnknownSymbol, _) => (OrderRejectReason::UnknownSymbol.code(), "Unknown symbol"),
         (Why::Other, 11 | 37) => (OTHER, "The order is unknown, or ended long ago"),
         (Why::ConditionallyRequiredFieldMissing, tag) => {

@@ -405,6 +405,13 @@ impl Session {
         if self.peer().is_some_and(|peer| peer.outflow.is_overtaken(&self.history.fold.store)) {
             self.close(Close::SlowReader);
         }
+        if self.link.is_idle()
+            && self.is_current()
+            && self.peer().is_some_and(|peer| peer.is_logged_on())
+            && let Some(text) = self.history.fold.owed_news(instruments)
+        {
+            self.tell(now, &text);
+        }
         self.begin(now);
     }
 

@@ -4,7 +4,7 @@
 
 use super::{Instruments, Report, Request};
 use gavel_book::Book;
-use gavel_contract::{BookPlan, Machine, SessionPlan, StepResult, SymbolSpec};
+use gavel_contract::{BookPlan, Machine, SessionPlan, SymbolSpec};
 use gavel_session::Sessioned;
 use gavel_types::{
     Account, AdminStart, ClOrdId, Command, ConnId, Index, InstrumentNotice, KeyRole, LogRecord,
@@ -121,7 +121,7 @@ impl Node {
         let stamp = Stamp { index: Index(self.index), term: Term(self.term), time: self.time };
         self.log.push(LogRecord { stamp, command });
         let mut made = Vec::new();
-        assert_eq!(self.machine.apply(&LogRecord { stamp, command }, &mut made), StepResult::Done);
+        self.machine.apply_whole(&LogRecord { stamp, command }, &mut made);
         for report in made.iter().filter(|report| report.is_sequenced()) {
             let reports = &mut self.reports[report.session.0 as usize];
             reports.push((stamp, report.parse().expect("a machine's report is valid").into()));

@@ -4,8 +4,8 @@ use super::Rig;
 use crate::{Config, Report, Version};
 use gavel_types::{
     Account, BusinessReject, BusinessRejectReason, CancelReason, CancelReject, CancelRejectReason,
-    Command, ExecBust, ExecCanceled, ExecId, ExecRejected, OrdStatus, OrderRejectReason, SeqNo,
-    Side,
+    Command, ExecBust, ExecCanceled, ExecId, ExecRejected, MoveCommand, MoveStep, OrdStatus,
+    OrderRejectReason, SeqNo, Side, SymbolId,
 };
 
 /// Picks the entry for the rig's version from those for FIX 4.2, 4.4 and 5.0 SP2.
@@ -337,4 +337,26 @@ fn an_order_with_expire_date_lives_to_the_end_of_that_date_in_utc() {
     rig.node.time.0 += 12 * 3_600 * crate::SECOND_NS;
     rig.node.apply(Command::tick());
     rig.expect("150=C|11=B");
+}
+
+#[test]
+fn a_firm_is_told_once_of_its_moved_orders_and_they_are_no_longer_live_here() {
+    for is_away in [false, true] {
+        let mut rig = Rig::logged_on(Version::Fix44);
+        rig.order("D|11=GOES|55=AMZN|54=1|38=5|40=2|44=9").expect("150=0");
+        rig.order("D|11=STAYS|55=BTC|54=1|38=5|40=2|44=9").expect("150=0");
+        for step in [MoveStep::Freeze, MoveStep::Release] {
+            rig.node.apply(Command::move_symbol(&MoveCommand::new(SymbolId(1), 1, step, 1_000)));
+        }
+        if is_away {
+            rig.kill_gateway();
+            rig.logon("").expect("35=A");
+        }
+        assert!(rig.expect("35=B").0.contains("AMZN went to another cluster"));
+        rig.kill_gateway();
+        rig.logon("").expect("35=A");
+        assert!(rig.send("H|11=GOES|55=AMZN|54=1").expect("39=8").0.contains("has moved"));
+        assert_eq!(rig.session.status().live_orders, 1);
+        rig.expect_nothing();
+    }
 }

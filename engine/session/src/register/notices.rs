@@ -1,8 +1,8 @@
 //! Notices: the list of instruments, news of their changes, and busts.
 //!
 //! Inputs -> outputs: a request for instruments, a changed symbol, a Bust step -> reports.
-//! Invariants: only a session whose last Establish named schema version 3 or later gets a notice.
-//! Subscribers are notified of a change by the same record that makes it.
+//! Invariants: only a FIX session, or one whose last Establish named schema version 3 or later,
+//! gets a notice. Subscribers are notified of a change by the same record that makes it.
 //! Limits: a change of a symbol costs a report for each subscriber.
 
 use crate::numbering::Numbering;
@@ -32,6 +32,8 @@ pub(crate) struct Notices {
     telling: Option<(SymbolId, usize)>,
     /// The number of instruments listed so far for the current request.
     pub(crate) listed: Option<usize>,
+    /// The slot at which telling FIX sessions of a symbol that has left goes on.
+    departure_at: usize,
 }
 
 impl Notices {
@@ -43,6 +45,7 @@ impl Notices {
             changed: None,
             telling: None,
             listed: None,
+            departure_at: 0,
         }
     }
 
@@ -78,6 +81,30 @@ impl<M: OrderMachine> Sessioned<M> {
             }
             self.notices.subscribers.retain(|slot| self.sessions[slot.0 as usize].is_subscribed);
             self.notices.may_have_subscribers = !self.notices.subscribers.is_empty();
+        }
+        StepResult::Done
+    }
+
+    /// Tells each FIX session that a symbol has left with its orders, because a gateway knows
+    /// orders only by their session's reports. Such a session gets no other notice of an
+    /// instrument, and older gateways ignore this one. On Paused, the caller sets `self.pause`.
+    pub(crate) fn tell_departure(
+        &mut self,
+        stamp: Stamp,
+        symbol: SymbolId,
+        out: &mut impl Outbox,
+    ) -> StepResult {
+        let Some(notice) = self.instrument_notice(symbol) else { return StepResult::Done };
+        for at in core::mem::take(&mut self.notices.departure_at)..self.sessions.len() {
+            let session = &self.sessions[at];
+            if !session.is_negotiated() || !self.is_fix(&session.uuid) {
+                continue;
+            }
+            if out.free() == 0 {
+                self.notices.departure_at = at;
+                return StepResult::Paused;
+            }
+            self.push(Report::instrument(stamp, SessionSlot(at as u32), &notice), out);
         }
         StepResult::Done
     }
