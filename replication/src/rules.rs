@@ -77,6 +77,11 @@ impl Rules {
         self.now
     }
 
+    /// True if the rule in force is `quorum`, and no other is on its way.
+    pub(crate) fn stays_quorum(&self) -> bool {
+        self.next.iter().chain([&self.now]).all(|it| it.rule == CopyRule::QUORUM)
+    }
+
     /// Records a rule that was appended to the log.
     pub(crate) fn hear(&mut self, at: CopyRuleAt) {
         // A rule is proposed only after the previous one is committed.

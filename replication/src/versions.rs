@@ -175,7 +175,16 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
             false => self.agreed_limits(),
         };
         (self.versions.logged, self.versions.limits) = (rules, limits);
-        self.versions.openings.opening(&Regime { limits, rules })
+        let opening = self.versions.openings.opening(&Regime { limits, rules });
+        if rules >= RulesVersion::BOUNDED
+            && self.rules.stays_quorum()
+            && let Ok(Body::AdminStart(start)) = opening.parse()
+        {
+            let incarnation = start.incarnation | AdminStart::UNDER_QUORUM;
+            let start = AdminStart { incarnation, ..*start };
+            return Command::admin_start(opening.session, opening.client_seq, &start);
+        }
+        opening
     }
 
     /// The other nodes that hold the log, or are about to.

@@ -261,6 +261,7 @@ impl<M: OrderMachine> Sessioned<M> {
             Body::Finish(finish) => self.finish_sending(stamp, slot, finish, out),
             Body::SetAck(ack) => {
                 self.ack = Some(CopyRuleAt { index: stamp.index, rule: (**ack).into() });
+                self.rollbacks.note_rule((**ack).into());
                 StepResult::Done
             }
             Body::Tick => self.tick(stamp, out),
@@ -317,8 +318,8 @@ impl<M: OrderMachine> Sessioned<M> {
             self.term_runs[0].first_index = Index(1);
         }
         self.term_runs.push(TermRun { term: stamp.term, first_index: stamp.index });
-        if last.is_some_and(|term| stamp.term.follows_rollback(term)) {
-            self.note_new_history(record);
+        if let Some(last) = last.filter(|term| term.is_of_other_history(stamp.term)) {
+            self.note_new_history(last, record);
         }
     }
 

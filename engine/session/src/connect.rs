@@ -24,7 +24,7 @@ impl<M: OrderMachine> Sessioned<M> {
     pub(super) fn start(&mut self, stamp: Stamp, start: &AdminStart) -> StepResult {
         let had_shares = self.has_shares();
         self.note_who_is_away(stamp, start);
-        self.rollbacks.note_start(stamp, self.regime.rules);
+        self.rollbacks.note_start(stamp, start, self.regime.rules);
         if self.has_shares() && !had_shares {
             self.upgrade_register(stamp);
         }

@@ -13,9 +13,10 @@
 use crate::apply::Right;
 use crate::{Session, Sessioned};
 use alloc::vec::Vec;
-use gavel_contract::{BadState, OrderMachine, StateSink, StateSource};
+use gavel_contract::{BadState, CopyRule, OrderMachine, StateSink, StateSource};
 use gavel_types::{
-    Body, EstablishSession, FirmId, Index, KeyRole, LogRecord, RulesVersion, SessionSlot, Stamp,
+    AdminStart, Body, EstablishSession, FirmId, Index, KeyRole, LogRecord, RulesVersion,
+    SessionSlot, Stamp, Term,
 };
 use zerocopy::{FromBytes, FromZeros, Immutable, IntoBytes};
 
@@ -23,6 +24,7 @@ use zerocopy::{FromBytes, FromZeros, Immutable, IntoBytes};
 const ROLLBACKS_MAX: usize = 1_024;
 
 const NO_WITNESS: [u64; 2] = [u64::MAX; 2];
+const NO_TERM: Term = Term(u64::MAX);
 
 const NEW_HISTORY: &[u8] = b"A new history begins: the venue was restored from a backup, or went \
     on with one node. Whatever had followed the previous record is undone.";
@@ -61,6 +63,8 @@ pub(crate) struct Rollbacks {
     started: Stamp,
     /// Who has shown a lost report since: `[firm, 0]`, or `[0, key]` for a key without a firm.
     witness: [u64; 2],
+    /// The term since which only committed records were reported, or [`NO_TERM`].
+    quorum_since: Term,
 }
 
 impl Rollbacks {
@@ -69,15 +73,25 @@ impl Rollbacks {
             list: Vec::with_capacity(ROLLBACKS_MAX),
             started: Stamp::default(),
             witness: NO_WITNESS,
+            quorum_since: NO_TERM,
         }
     }
 
     /// Notes an AdminStart. Nothing is kept under rules whose snapshots have no place for it.
-    pub(crate) fn note_start(&mut self, stamp: Stamp, rules: RulesVersion) {
+    pub(crate) fn note_start(&mut self, stamp: Stamp, start: &AdminStart, rules: RulesVersion) {
         (self.started, self.witness) = (stamp, NO_WITNESS);
+        let is_quorum = start.incarnation & AdminStart::UNDER_QUORUM != 0;
+        self.quorum_since = if is_quorum { self.quorum_since.min(stamp.term) } else { NO_TERM };
         if rules < RulesVersion::BOUNDED {
-            self.started = Stamp::default();
+            (self.started, self.quorum_since) = (Stamp::default(), NO_TERM);
             self.list.clear();
+        }
+    }
+
+    /// Notes a change of the acknowledgement rule.
+    pub(crate) fn note_rule(&mut self, rule: CopyRule) {
+        if rule != CopyRule::QUORUM {
+            self.quorum_since = NO_TERM;
         }
     }
 
@@ -88,6 +102,7 @@ impl Rollbacks {
     pub(crate) fn save(&self, out: &mut impl StateSink) {
         out.put(self.started.as_bytes());
         out.put(self.witness.as_bytes());
+        out.put(self.quorum_since.0.as_bytes());
         out.put((self.list.len() as u64).as_bytes());
         self.list.iter().for_each(|rollback| out.put(rollback.as_bytes()));
     }
@@ -96,6 +111,7 @@ impl Rollbacks {
         let (bad, mut count) = (BadState::new("the list of rollbacks is invalid"), 0_u64);
         from.take(self.started.as_mut_bytes())?;
         from.take(self.witness.as_mut_bytes())?;
+        from.take(self.quorum_since.0.as_mut_bytes())?;
         from.take(count.as_mut_bytes())?;
         (count <= ROLLBACKS_MAX as u64).then_some(()).ok_or(bad)?;
         self.list.resize(count as usize, Rollback::new_zeroed());
@@ -111,16 +127,24 @@ impl<M: OrderMachine> Sessioned<M> {
         &self.rollbacks.list
     }
 
-    /// Notes that `first` begins a new history. Call it before that record fires any timer.
-    pub(crate) fn note_new_history(&mut self, first: &LogRecord) {
+    /// Notes that `first` begins a new history after the term `last`. Call it before that record
+    /// fires any timer.
+    pub(crate) fn note_new_history(&mut self, last: Term, first: &LogRecord) {
         let rules = match first.command.parse() {
             Ok(Body::AdminStart(start)) => start.regime.rules,
             _ => self.regime.rules,
         };
-        if rules >= RulesVersion::BOUNDED {
+        if rules < RulesVersion::BOUNDED {
+            return;
+        }
+        if first.stamp.term.follows_rollback(last) {
+            self.rollbacks.quorum_since = NO_TERM;
             let rollback = Rollback::at(first.stamp);
             self.machine.begin_history(rollback.name);
             self.note_rollback(rollback, first.stamp, NEW_HISTORY);
+        } else {
+            // A single node has become a cluster. All that it had reported was committed.
+            self.rollbacks.quorum_since = last;
         }
     }
 
@@ -132,10 +156,16 @@ impl<M: OrderMachine> Sessioned<M> {
         slot: SessionSlot,
         ask: &EstablishSession,
     ) {
-        let started = self.rollbacks.started;
+        let Rollbacks { mut started, quorum_since, .. } = self.rollbacks;
+        // A cluster may have had further elections since it was started on its images.
+        let later = self.term_runs.iter().find(|run| run.term > ask.last_term);
+        started.index = later.map_or(started.index, |run| run.first_index.min(started.index));
+        let is_of_this_history =
+            !ask.last_term.is_of_other_history(stamp.term) || ask.last_term == quorum_since;
         let newest = self.rollbacks.list.last().copied().unwrap_or_else(Rollback::new_zeroed);
-        // A failover may drop uncommitted reports of earlier terms. A FIX session gets none such.
-        let is_no_failover = ask.last_term >= stamp.term || ask.uuid.fix_id().is_some();
+        // A failover may drop reports that were sent uncommitted. A FIX session gets none such.
+        let is_no_failover =
+            ask.last_term >= stamp.term.min(quorum_since) || ask.uuid.fix_id().is_some();
         // The newest rollback explains the loss of a session that has been away ever since.
         let away_since = self.sessions[slot.0 as usize].away_since;
         let is_returning = away_since <= started.time && away_since.0 / 1_000 > newest.name;
@@ -143,7 +173,7 @@ impl<M: OrderMachine> Sessioned<M> {
             && started.index <= ask.last_index
             && is_no_failover
             && is_returning
-            && !ask.last_term.is_of_other_history(stamp.term)
+            && is_of_this_history
             && self.add_witness(stamp, slot, ask.role)
         {
             self.note_rollback(Rollback::at(started), stamp, OLD_IMAGE);

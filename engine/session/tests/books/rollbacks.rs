@@ -2,6 +2,7 @@
 
 use crate::cluster::{Cluster, SYMBOL, limit, plan, zeroed};
 use crate::venue::{SECOND, admit_firms};
+use gavel_contract::CopyRule;
 use gavel_session::Rollback;
 use gavel_session::register::AuditCause;
 use gavel_types::*;
@@ -119,5 +120,32 @@ fn a_single_node_that_becomes_a_cluster_notes_no_rollback() {
         venue.term = Term(BACKUP_US + 9_000_000).for_history(true);
         venue.start(rules);
         assert_eq!(noted(&venue), [rollbacks; 2]);
+    }
+}
+
+#[test]
+fn a_client_reveals_a_clusters_old_images_unless_its_report_may_have_been_uncommitted() {
+    for (rule, is_revealed) in [(CopyRule::QUORUM, true), (CopyRule::LOCAL, false)] {
+        let mut venue = backup(RulesVersion::CURRENT);
+        let (incarnation, regime) = (AdminStart::UNDER_QUORUM, *venue.fast.regime());
+        let elect = |venue: &mut Cluster| {
+            venue.term.0 += 1;
+            let start = AdminStart { incarnation, regime, ..zeroed() };
+            venue.apply(Command::admin_start(SessionSlot::NONE, SeqNo(0), &start));
+            venue.restart();
+        };
+        elect(&mut venue);
+        venue.apply(Command::set_ack(&rule.into()));
+        let ask = EstablishSession {
+            uuid: SessionUuid([1; 16]),
+            last_term: venue.term,
+            last_index: venue.fast.applied().next(),
+            last_number: ReportNo(2),
+            ..zeroed()
+        };
+        (0..2).for_each(|_| elect(&mut venue));
+        venue.apply(Command::establish(SessionSlot::NONE, SeqNo(0), &ask));
+        let first = venue.fast.rollbacks().last().map(|it| it.first_index);
+        assert_eq!(first, is_revealed.then_some(ask.last_index));
     }
 }

@@ -10,7 +10,7 @@ use zerocopy::{Immutable, IntoBytes, KnownLayout, TryFromBytes};
 body! {
     /// A leader begins its term on this node.
     AdminStart {
-        /// The node's process incarnation.
+        /// The node's process incarnation, and the bit [`AdminStart::UNDER_QUORUM`].
         incarnation: u64,
         /// The digest of the configuration that affects reports: instruments and limits. A node
         /// with another digest must not replay this log; 0 = not recorded.
@@ -23,6 +23,13 @@ body! {
         regime: Regime,
     }
 }
+
+impl AdminStart {
+    /// Set from version 5 of the rules on if a cluster's term begins under the acknowledgement rule
+    /// `quorum`. The log does not show a rule that only the configuration gives.
+    pub const UNDER_QUORUM: u64 = 1 << 63;
+}
+
 body! {
     /// How many members of the cluster must have an order before its report may leave, from this
     /// record on.

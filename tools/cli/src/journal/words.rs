@@ -71,7 +71,7 @@ fn said(body: &Body<'_>) -> (&'static str, Value) {
         Body::AdminStart(b) => (
             "start",
             json!({
-                "incarnation": b.incarnation,
+                "incarnation": b.incarnation & !gavel_types::AdminStart::UNDER_QUORUM,
                 "configuration": format!("{:016x}", b.configuration),
                 "idle_expiry_ms": b.idle_expiry_ms,
                 "rules": b.regime.rules.0,
