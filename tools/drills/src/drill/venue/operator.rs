@@ -103,6 +103,7 @@ impl<'a> Operator<'a> {
             Step::Kill
             | Step::KillAll
             | Step::Stop
+            | Step::Start
             | Step::Freeze
             | Step::Erase
             | Step::Wipe
@@ -189,6 +190,7 @@ impl<'a> Operator<'a> {
         match step {
             Step::KillGateway => lock(&self.site.gateways).0[self.node].kill(),
             Step::Stop => cluster.node(addr)?.stop()?,
+            Step::Start => cluster.restart(addr)?,
             Step::KillAll => {
                 self.addresses.iter().try_for_each(|(addr, _)| cluster.send_kill(*addr))?;
                 self.addresses.iter().try_for_each(|(addr, _)| cluster.kill(*addr))?;

@@ -13,7 +13,7 @@
 
 use Step::{
     Bust, Change, CopyArchive, EndSpare, Erase, Freeze, Kill, KillAll, KillGateway, Next,
-    OfferRules, Recover, RevertArchive, Run, StartSpare, Stop, Trade, Try, Wipe,
+    OfferRules, Recover, RevertArchive, Run, Start, StartSpare, Stop, Trade, Try, Wipe,
 };
 
 /// A situation's name and its steps.
@@ -34,6 +34,8 @@ pub(super) enum Step {
     KillAll,
     /// SIGTERM for the chosen node.
     Stop,
+    /// Starts the chosen node, which is down.
+    Start,
     /// SIGSTOP for the chosen node, and SIGCONT within a second.
     Freeze,
     /// Kills the chosen node, and starts it with an empty data directory.
@@ -223,6 +225,20 @@ pub(super) const ROLLBACKS: &[Situation] = &[
         Run("cluster alone node-{node} --name private"),
         RevertArchive, Recover,
     ]),
+    ("switch-site", &[
+        CopyArchive, Recover,
+        Run("cluster demote . {node}"),
+        // This read waits until the node has the record that makes it a learner.
+        Run("venue show --admin ./node-{node}"),
+        Stop,
+        Trade,
+        Next, Kill, Wipe, Next, Kill, Wipe, Next,
+        Run("cluster switch-site node-{node} --name private"),
+        RevertArchive, Start,
+        Next, Start, Run("cluster add . {node} --address {peers} --orders {orders}"),
+        Next, Start, Run("cluster add . {node} --address {peers} --orders {orders}"),
+        Recover,
+    ]),
 ];
 
 pub(super) fn all() -> impl Iterator<Item = &'static Situation> {
@@ -235,7 +251,6 @@ mod tests {
 
     /// The verbs that change a venue and that no situation uses, each with the reason.
     const UNUSED: &[(&str, &str)] = &[
-        ("cluster switch-site", "it needs a second site; benches/second_site.py has one"),
         ("data archive prune", "the judge compares the whole archive's trades"),
         ("directory symbols move", "it needs a second cluster; `gavel lab drill move` has one"),
     ];
