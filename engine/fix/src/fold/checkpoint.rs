@@ -35,17 +35,19 @@ struct Tail {
     copied: [u8; 16],
     closure: Closure,
     moved: Vec<SymbolId>,
+    away: Vec<Order>,
+    left_at: Nanos,
 }
-item_of!(Tail: copied closure moved);
+item_of!(Tail: copied closure moved away left_at);
 
-impl Item<'_> for Vec<SymbolId> {
+impl<'a, T: Item<'a>> Item<'a> for Vec<T> {
     fn write(&self, out: &mut Vec<u8>) {
         (self.len() as u64).write(out);
-        self.iter().for_each(|symbol| symbol.write(out));
+        self.iter().for_each(|item| item.write(out));
     }
 
-    fn read(from: &mut &[u8]) -> Option<Self> {
-        (0..u64::read(from)?).map(|_| SymbolId::read(from)).collect()
+    fn read(from: &mut &'a [u8]) -> Option<Self> {
+        (0..u64::read(from)?).map(|_| T::read(from)).collect()
     }
 }
 
@@ -66,7 +68,14 @@ pub(super) fn write(fold: &Fold, next_report: u64) -> Vec<u8> {
     };
     head.write(&mut out);
     live.iter().for_each(|order| order.write(&mut out));
-    Tail { copied: fold.copied, closure: fold.closure, moved: fold.moved.clone() }.write(&mut out);
+    let tail = Tail {
+        copied: fold.copied,
+        closure: fold.closure,
+        moved: fold.moved.clone(),
+        away: fold.orders.away.values().cloned().collect(),
+        left_at: fold.orders.left_at,
+    };
+    tail.write(&mut out);
     out
 }
 
@@ -92,6 +101,8 @@ pub(super) fn read(config: &Config, bytes: &[u8]) -> Option<(Fold, u64)> {
         store: Store::at(head.next_out, head.reports, head.delivered),
         ..Fold::new()
     };
+    fold.orders.away = tail.away.into_iter().map(|it| (it.state.cl_ord_id, it)).collect();
+    fold.orders.left_at = tail.left_at;
     for mut order in orders {
         if planted!(*config, AvgPxForgotten) {
             (order.traded_value, order.traded_qty) = (0, Qty(0));

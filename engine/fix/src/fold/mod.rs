@@ -258,7 +258,7 @@ impl Fold {
             return;
         }
         if let Report::Instrument(symbol) = *report
-            && self.orders.forget_moved(symbol)
+            && self.orders.note_departure(symbol, stamp.time)
             && !self.moved.contains(&symbol)
         {
             self.moved.push(symbol);

@@ -11,11 +11,13 @@ use gavel_types::{
     ClOrdId, ExecBust, ExecId, Nanos, OrdStatus, OrderId, OrderState, Price, Qty, Side, SymbolId,
     TimeInForce,
 };
-use std::collections::{HashMap, VecDeque};
+use std::collections::{BTreeMap, HashMap, VecDeque};
 use xxhash_rust::xxh3::xxh3_64;
 
 /// How many former ClOrdIDs are remembered: of orders that ended, were replaced or were cancelled.
 const RETIRED_MAX: usize = 65_536;
+/// How long after the last move the orders that have left are remembered.
+const AWAY_NS_MAX: u64 = 30 * 86_400 * crate::SECOND_NS;
 
 /// The number under which the node knows a ClOrdID. Plain digits stand for themselves, and any
 /// other text for its hash. So a request can name an order that is not acknowledged yet.
@@ -131,6 +133,9 @@ pub(crate) struct Orders {
     /// is.
     retired: VecDeque<(ClOrdId, OrderId)>,
     live: usize,
+    /// The orders that have moved to another cluster and may come back, and when the last did.
+    pub(super) away: BTreeMap<ClOrdId, Order>,
+    pub(super) left_at: Nanos,
     /// Holds the order that [`Self::apply`] last returned if `by_id` lacks it, as after a reject.
     passing: Option<Order>,
     /// OrigClOrdID (41) of the execution that [`Self::apply`] last returned.
@@ -168,13 +173,16 @@ impl Orders {
         }
     }
 
-    /// Forgets the live orders of an instrument that has moved away. True if there were any.
-    pub(super) fn forget_moved(&mut self, symbol: SymbolId) -> bool {
-        let before = self.by_id.len();
-        self.by_id.retain(|_, order| !order.is_live() || order.state.symbol != symbol);
+    /// Sets aside the live orders of an instrument that has moved away. True if there were any.
+    pub(super) fn note_departure(&mut self, symbol: SymbolId, time: Nanos) -> bool {
+        let before = self.live;
+        self.away.retain(|_, order| order.state.symbol != symbol);
+        for (_, order) in self.by_id.extract_if(|_, it| it.is_live() && it.state.symbol == symbol) {
+            self.away.insert(order.state.cl_ord_id, order);
+            (self.live, self.left_at) = (self.live - 1, time);
+        }
         self.by_name.retain(|_, id| self.by_id.contains_key(id));
-        self.live -= before - self.by_id.len();
-        self.by_id.len() < before
+        self.live < before
     }
 
     /// Applies a report. `None` if FIX has no ExecutionReport for it.
@@ -198,6 +206,12 @@ impl Orders {
             _ => return None,
         };
         self.former_name = Box::default();
+        if !self.away.is_empty() && time.since(self.left_at) > AWAY_NS_MAX {
+            self.away.clear();
+        }
+        if matches!(event, Event::Restated) {
+            self.follow_return(state);
+        }
         let order = match event {
             Event::Bust(_) if self.by_id.contains_key(&state.order_id) => {
                 &self.by_id[&state.order_id]
@@ -274,6 +288,24 @@ impl Orders {
         self.live -= usize::from(!is_live(&state));
     }
 
+    /// Gives an order its new OrderID, if it has moved to another cluster and has now come back.
+    fn follow_return(&mut self, state: OrderState) {
+        let is_same = |it: &Order| (it.state.symbol, it.state.side) == (state.symbol, state.side);
+        let former = match self.live_under(state.cl_ord_id) {
+            // Before version 5 of the rules, no report tells that an order leaves.
+            Some(live) if is_same(live) && live.state.order_id != state.order_id => {
+                let id = live.state.order_id;
+                self.live -= 1;
+                self.by_id.remove(&id)
+            }
+            Some(_) => None,
+            None => self.away.remove(&state.cl_ord_id).filter(is_same),
+        };
+        if let Some(order) = former {
+            self.adopt(Order { state, ..order });
+        }
+    }
+
     /// The live order whose current ClOrdID this is.
     pub(crate) fn live_under(&self, name: ClOrdId) -> Option<&Order> {
         self.by_name(name).filter(|order| order.is_live() && order.state.cl_ord_id == name)
@@ -307,5 +339,45 @@ fn busted(bust: &ExecBust) -> OrderState {
         ord_status: OrdStatus::Filled,
         detail: 0,
         reserved: 0,
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::Config;
+    use crate::codec::Version;
+    use crate::fold::{Fold, checkpoint};
+    use gavel_types::ExecRestated;
+
+    #[test]
+    fn an_order_that_moves_away_and_back_keeps_its_name_and_is_live_once() {
+        let state = OrderState {
+            order_id: OrderId(1),
+            cl_ord_id: number_of(b"mine"),
+            price: Price(100),
+            qty: Qty(10),
+            leaves_qty: Qty(10),
+            cum_qty: Qty(0),
+            symbol: SymbolId(1),
+            side: Side::Buy,
+            ord_status: OrdStatus::New,
+            detail: 0,
+            reserved: 0,
+        };
+        let (config, instruments) = (Config::new(Version::Fix44, "A", "B"), Instruments::default());
+        let asked = Asked { cl_ord_id: b"mine", ..Asked::default() };
+        let order = OrderState { order_id: OrderId(2), ..state };
+        let report = Report::Restated(ExecRestated { order, exec_id: ExecId(9) });
+        for (is_told, away_ns) in [(false, 1), (true, AWAY_NS_MAX), (true, AWAY_NS_MAX + 1)] {
+            let mut fold = Fold::new();
+            fold.orders.adopt(Order::new(state, Some(&asked), &instruments));
+            assert!(!is_told || fold.orders.note_departure(state.symbol, Nanos(5)));
+            let mut orders =
+                checkpoint::read(&config, &checkpoint::write(&fold, 1)).unwrap().0.orders;
+            assert!(orders.apply(Nanos(5 + away_ns), &report, None, &instruments).is_some());
+            assert_eq!((orders.live_count(), orders.live().len()), (1, 1));
+            assert_eq!(&*orders.by_id(OrderId(2)).unwrap().name == b"mine", away_ns <= AWAY_NS_MAX);
+        }
     }
 }
