@@ -17,6 +17,8 @@
 mod clearing;
 mod ids;
 mod judge;
+mod moved;
+mod neighbour;
 mod operator;
 mod parties;
 mod rollback;
@@ -33,8 +35,8 @@ use gavel_types::Random;
 use operator::Operator;
 use parties::Parties;
 use rollback::Rollback;
-use site::Site;
-use situations::{CHANGES, FAULTS, ROLLBACKS, SWITCHED_OFF, Situation, UPGRADE};
+use site::{Needs, Site};
+use situations::{CHANGES, FAULTS, MOVE, ROLLBACKS, SWITCHED_OFF, Situation, UPGRADE};
 use std::path::PathBuf;
 use std::time::{Duration, Instant};
 use truth::Truth;
@@ -79,8 +81,11 @@ impl VenueArgs {
 
 pub(super) fn run(args: &VenueArgs) -> Result<Outcome> {
     let mut random = Random::new(args.seed);
-    let has_old_rules = args.chosen(FAULTS).iter().any(|it| it.0 == UPGRADE);
-    let site = Site::open(args.dir.as_deref(), has_old_rules, &mut random)?;
+    let needs = Needs {
+        old_rules: args.chosen(FAULTS).iter().any(|it| it.0 == UPGRADE),
+        neighbour: args.chosen(CHANGES).iter().any(|it| it.0 == MOVE),
+    };
+    let site = Site::open(args.dir.as_deref(), needs, &mut random)?;
     let mut parties = Parties::connect(&site, &mut random)?;
     let mut truth = Truth::new(&site.plan);
     let mut operators =
@@ -112,6 +117,7 @@ pub(super) fn run(args: &VenueArgs) -> Result<Outcome> {
         "seed": args.seed,
         "orders": truth.orders(),
         "trades": truth.trades(),
+        "orders_moved": truth.moved.returned,
         "changes": operators[0].accepted,
         "faults": operators[1].begun,
         "disagreements": disagreements.len(),

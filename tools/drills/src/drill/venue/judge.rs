@@ -66,6 +66,7 @@ pub(super) fn quiet_point(
         }
     }
     found.extend(truth.ids.reused.clone());
+    found.extend(truth.moved.wrong.clone());
     Ok(found)
 }
 

@@ -124,6 +124,10 @@ impl<'a> Operator<'a> {
             filled += &match piece {
                 _ if nth % 2 == 0 => piece.into(),
                 "symbol" => format!("id:{}", symbol + 1),
+                "id" => (symbol + 1).to_string(),
+                "directory" => {
+                    self.site.neighbour.as_ref().context("no directory runs")?.endpoint.to_string()
+                }
                 "name" => INSTRUMENTS[symbol].0.into(),
                 "firm" => firm.into(),
                 "session" => site::session_of(firm).to_string(),

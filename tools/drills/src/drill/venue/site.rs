@@ -1,6 +1,7 @@
 //! The venue under test: three nodes with a feed and a shared archive, and a FIX gateway for each.
 
 use super::clearing::{self, Row};
+use super::neighbour::{Neighbour, registration};
 use crate::cluster::{ClusterSetup, PrivateCluster};
 use crate::pause::pause;
 use anyhow::{Context, Result, ensure};
@@ -34,21 +35,29 @@ const RETRY: Duration = Duration::from_millis(100);
 /// The number of steps that a failure's story has.
 const STORY_LINES: usize = 40;
 
-/// Small nodes that reuse their log within seconds, and archive it within one.
-const NODE_CONFIG: &str = "feed.enabled = true
+/// Small nodes that reuse their log within seconds.
+const SMALL_NODE: &str = "
 book = { sample_instruments = false, orders_max = 65536, symbols_max = 1024, pages_max = 16384 }
 journal = { segment_mib = 1, block_kib_max = 64 }
 snapshots.every_records = 2000
-archive.delay_s = 1
 ";
+const FEED_AND_ARCHIVE: &str = "feed.enabled = true\narchive.delay_s = 1\n";
 /// Little log is kept for a member that is behind, so one with a new disk must fetch its history.
 const CLUSTER_KEYS: &str = "retain_mib = 1\n";
 /// Holds a node at the oldest matching rules that have firms and FIX sessions.
 const OLD_RULES: &str = "matching_rules_max = 4\n";
 
+/// What only some situations need.
+#[derive(Clone, Copy)]
+pub(super) struct Needs {
+    pub(super) old_rules: bool,
+    pub(super) neighbour: bool,
+}
+
 pub(super) struct Site {
     pub(super) gateways: Mutex<PrivateGateways>,
     pub(super) cluster: Mutex<PrivateCluster>,
+    pub(super) neighbour: Option<Neighbour>,
     pub(super) plan: Plan,
     pub(super) dir: PathBuf,
     /// The trades and busts that the clearing job has fetched so far.
@@ -60,11 +69,7 @@ pub(super) struct Site {
 
 impl Site {
     /// Starts the nodes, lists instruments and firms, and starts the gateways.
-    pub(super) fn open(
-        kept_in: Option<&Path>,
-        has_old_rules: bool,
-        random: &mut Random,
-    ) -> Result<Self> {
+    pub(super) fn open(kept_in: Option<&Path>, needs: Needs, random: &mut Random) -> Result<Self> {
         let scratch = scratch_dir()?;
         let dir = std::path::absolute(kept_in.unwrap_or(&scratch.path().join("venue")))?;
         fs::create_dir(&dir).with_context(|| format!("{} cannot be made", dir.display()))?;
@@ -72,18 +77,31 @@ impl Site {
         let [archive, backups, key] = ["archive", "backups", "gateway.key"].map(quoted);
         let (config, fix_config) = (dir.join("node.toml"), dir.join("fix.toml"));
         let folders = format!("archive.dir = {archive}\nadmin.backup_dir = {backups}\n");
-        fs::write(&config, [NODE_CONFIG, &folders].concat())?;
+        let neighbour = needs.neighbour.then(|| Neighbour::start(&dir, SMALL_NODE)).transpose()?;
+        let home = neighbour.as_ref().map(|it| registration(it.endpoint, "home"));
+        let home = home.unwrap_or_default();
+        fs::write(&config, [SMALL_NODE, FEED_AND_ARCHIVE, &folders, &home].concat())?;
         fs::write(&fix_config, format!("key = {key}\n"))?;
         fs::create_dir(dir.join("backups"))?;
         let plan = crate::digest::settings(Some(&config))?.plan;
         let (ack, config) = ("quorum".into(), Some(config));
         let setup = ClusterSetup { nodes: NODES, ack, dir: Some(dir.clone()), config };
-        let keys = [CLUSTER_KEYS, if has_old_rules { OLD_RULES } else { "" }].concat();
+        let keys = [CLUSTER_KEYS, if needs.old_rules { OLD_RULES } else { "" }].concat();
         let cluster = PrivateCluster::start_with(&own_binary()?, &setup, None, &keys)?;
         crate::up::feed::await_session(&cluster)?;
         let (gateways, cleared, story) = Default::default();
         let (cluster, began) = (Mutex::new(cluster), Instant::now());
-        let site = Self { gateways, cluster, plan, dir, cleared, story, began, _scratch: scratch };
+        let site = Self {
+            gateways,
+            cluster,
+            neighbour,
+            plan,
+            dir,
+            cleared,
+            story,
+            began,
+            _scratch: scratch,
+        };
         site.found(random)?;
         let started =
             PrivateGateways::start(&own_binary()?, &lock(&site.cluster), Some(&fix_config))?;
@@ -113,6 +131,12 @@ impl Site {
         }
         fs::write(self.dir.join("venue.toml"), text)?;
         fs::write(self.dir.join("ticks.csv"), "name,tick\nACME,0.01\nCOIN,0.01\n")?;
+        if let Some(Neighbour { endpoint, .. }) = &self.neighbour {
+            self.insist("venue apply venue.toml --admin ./neighbour/node-1")?;
+            for id in 1..=INSTRUMENTS.len() {
+                self.insist(&format!("directory symbols assign {id} home --endpoints {endpoint}"))?;
+            }
+        }
         self.insist("venue apply venue.toml").map(drop)
     }
 

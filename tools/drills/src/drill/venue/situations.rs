@@ -5,6 +5,7 @@
 //! | placeholder | stands for |
 //! |---|---|
 //! | `{symbol}`, `{name}` | the id and the name of an instrument without a calendar |
+//! | `{id}`, `{directory}` | that id as a plain number, and the directory's address |
 //! | `{firm}`, `{session}` | a firm, and its binary session |
 //! | `{n}`, `{key}` | a number and a public key that were not used before |
 //! | `{+N}` | the time of day in N seconds |
@@ -65,6 +66,9 @@ pub(super) enum Step {
 /// The situation for which the venue begins under older matching rules. It runs first and once,
 /// because some changes and the rollbacks need the newest.
 pub(super) const UPGRADE: &str = "upgrade";
+
+/// The situation for which a second cluster and a directory run.
+pub(super) const MOVE: &str = "move";
 
 /// Situations that run only if they are named, each with the fault of the venue that it shows.
 pub(super) const SWITCHED_OFF: &[(&str, &str)] =
@@ -155,6 +159,10 @@ pub(super) const CHANGES: &[Situation] = &[
         Change("venue firm remove guest{n} --cancel-orders"),
     ]),
     ("feed-session", &[Change("feed next-session")]),
+    (MOVE, &[
+        Run("directory symbols move {id} neighbour --endpoints {directory}"),
+        Run("directory symbols move {id} home --endpoints {directory}"),
+    ]),
 ];
 
 #[rustfmt::skip]
@@ -250,10 +258,8 @@ mod tests {
     use super::*;
 
     /// The verbs that change a venue and that no situation uses, each with the reason.
-    const UNUSED: &[(&str, &str)] = &[
-        ("data archive prune", "the judge compares the whole archive's trades"),
-        ("directory symbols move", "it needs a second cluster; `gavel lab drill move` has one"),
-    ];
+    const UNUSED: &[(&str, &str)] =
+        &[("data archive prune", "the judge compares the whole archive's trades")];
 
     /// The page is generated from the command line's definition. A verb that has `--dry-run`
     /// changes something.

@@ -6,6 +6,7 @@
 //! not used here. The session layer is that of production. So is all that makes the feed.
 
 use super::ids::Ids;
+use super::moved::Moved;
 use super::site::{FIRMS, PYTHON_FIRM};
 use super::statement::Statement;
 use anyhow::{Result, ensure};
@@ -17,9 +18,10 @@ use gavel_node::history::Amount;
 use gavel_node::stored::{Moment, Span, StoredArchive};
 use gavel_session::Sessioned;
 use gavel_types::{
-    Account, CancelReason, ExecTrade, FeedChannel, FeedMessage, FirmId, Index, LogRecord, Nanos,
-    OrderId, OrderState, Qty, Report, ReportBody, Side, SymbolId,
+    Account, Body, CancelReason, ExecTrade, FeedChannel, FeedMessage, FirmId, Index, LogRecord,
+    Nanos, OrderId, OrderState, Qty, Report, ReportBody, Side, SymbolId,
 };
+use std::collections::hash_map::Entry;
 use std::collections::{BTreeMap, HashMap};
 use std::path::Path;
 
@@ -36,12 +38,13 @@ pub(super) struct Truth {
     statements: BTreeMap<String, Vec<Statement>>,
     /// The messages of each feed session. A message's number is its index plus 1.
     pub(super) feed: HashMap<SessionName, Vec<Vec<u8>>>,
-    /// The quantity scale that each order was accepted under.
+    /// The quantity scale that each order was accepted under, or has arrived with.
     scales: HashMap<OrderId, u8>,
     /// The quantities bought and sold, with [`SUM_SCALE`] decimals.
     positions: BTreeMap<(Account, SymbolId), [i128; 2]>,
     /// The ids of this history, and of the lost ones.
     pub(super) ids: Ids,
+    pub(super) moved: Moved,
     /// The record of the last order that was accepted.
     pub(super) last_order: Index,
 }
@@ -77,8 +80,9 @@ impl Truth {
     pub(super) fn new(plan: &Plan) -> Self {
         let machine = Sessioned::new(&plan.session, ReferenceBook::new(&plan.book));
         let publisher = Sessioned::new(&plan.session, Book::new(&plan.book));
-        let (statements, feed, scales, positions, ids) = Default::default();
-        Self { machine, publisher, statements, feed, scales, positions, ids, last_order: Index(0) }
+        let (statements, feed, scales, positions, ids, moved) = Default::default();
+        let last_order = Index(0);
+        Self { machine, publisher, statements, feed, scales, positions, ids, moved, last_order }
     }
 
     /// Forgets all but the ids, so that the archive of another history can be read.
@@ -107,7 +111,7 @@ impl Truth {
 
     /// The number of orders that were accepted.
     pub(super) fn orders(&self) -> usize {
-        self.scales.len()
+        self.scales.len() - self.moved.returned
     }
 
     pub(super) fn trades(&self) -> usize {
@@ -144,13 +148,9 @@ impl Truth {
         for (report, account) in made.reports.iter().filter(|(it, _)| it.is_sequenced()) {
             let body = report.parse().expect("the machine makes only reports that can be read");
             self.ids.note(record.stamp, body);
+            self.follow_order(report, body);
             match body {
-                ReportBody::New(new) => {
-                    self.last_order = record.stamp.index;
-                    let state = self.machine.machine().symbol_state(new.order.symbol);
-                    let scale = state.map_or(0, |it| it.definition.qty_scale);
-                    self.scales.insert(new.order.order_id, scale);
-                }
+                ReportBody::New(_) => self.last_order = record.stamp.index,
                 ReportBody::Trade(fill) => match first_fill.take() {
                     None => first_fill = Some((fill, *account)),
                     Some(first) => self.trade([first, (fill, *account)], record.stamp.time),
@@ -169,6 +169,35 @@ impl Truth {
             }
             self.deliver(report, body);
         }
+        match record.command.parse() {
+            Ok(Body::Move(step)) => {
+                let (state, _) = self.machine.move_state(step.symbol);
+                self.moved.note_step(step.symbol, state, record.stamp.time);
+            }
+            Ok(request) => self.moved.note_request(record.command.session, &request),
+            Err(_) => {}
+        }
+    }
+
+    /// Notes the state of a report's order, and its scale if the OrderID is new.
+    fn follow_order(&mut self, report: &Report, body: ReportBody<'_>) {
+        let order = match body {
+            ReportBody::New(it) => it.order,
+            ReportBody::Trade(it) => it.order,
+            ReportBody::Canceled(it) => it.order,
+            ReportBody::Replaced(it) => it.order,
+            ReportBody::Triggered(it) => it.order,
+            ReportBody::Restated(it) => it.order,
+            _ => return,
+        };
+        if let Entry::Vacant(scale) = self.scales.entry(order.order_id) {
+            let state = self.machine.machine().symbol_state(order.symbol);
+            scale.insert(state.map_or(0, |it| it.definition.qty_scale));
+            if matches!(body, ReportBody::Restated(_)) {
+                self.moved.note_arrival(report.session, order);
+            }
+        }
+        self.moved.note_order(report.session, order);
     }
 
     fn owe(&mut self, party: String, statement: Statement) {
