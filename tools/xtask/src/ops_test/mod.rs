@@ -75,6 +75,7 @@ const SCENARIOS: &[Scenario] = &[
     ("members", false, lifecycle::members),
     ("five-nodes", false, |lab| lifecycle::example(lab, "five-nodes", 5)),
     ("two-sites", false, |lab| lifecycle::example(lab, "two-sites", 3)),
+    ("switch-site", false, recovery::switch_site),
 ];
 
 /// Runs the scenarios; false if one fails.

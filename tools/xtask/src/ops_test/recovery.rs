@@ -1,6 +1,6 @@
-//! Scenarios of failure: a killed primary, lost disks, an upgrade that does not start.
+//! Scenarios of failure: a killed primary, lost disks, a lost site, an upgrade that does not start.
 
-use super::lab::{CONFIRM, Lab};
+use super::lab::{CONFIRM, Lab, changes};
 use anyhow::{Context, Result, ensure};
 use std::fs;
 
@@ -52,6 +52,25 @@ pub(super) fn replace_node(lab: &Lab) -> Result<()> {
     let status = lab.status(target)?;
     ensure!(status["commit"].as_u64() > before["commit"].as_u64(), "it is behind: {status}");
     ensure!(lab.primary()?.1["voters"] == 3, "it has no vote");
+    Ok(())
+}
+
+/// Needs the hosts of the scenario `two-sites`, where host4 is a learner.
+pub(super) fn switch_site(lab: &Lab) -> Result<()> {
+    let switch = "switch-site.yml -e gavel_target=host4";
+    let before = lab.status(4)?;
+    let printed = lab.play(&format!("{switch} --check"))?;
+    ensure!(printed.contains("last record is"), "{printed}\ncheck mode names no record");
+    super::refusals::expect(lab, switch, &["gavel_confirm=two-sites"])?;
+    ensure!(lab.status(4)?["voters"] == 3, "host4 has left its cluster without a confirmation");
+
+    lab.on_nodes("systemctl stop gavel")?;
+    let confirmed = format!("{switch} -e gavel_confirm=two-sites");
+    lab.play(&confirmed)?;
+    let status = lab.status(4)?;
+    ensure!(status["serves"] == true && status["voters"] == 1, "it is not the venue: {status}");
+    ensure!(status["commit"].as_u64() > before["commit"].as_u64(), "it lacks records: {status}");
+    ensure!(changes(&lab.play(&confirmed)?)? == 0, "the second run reports changes");
     Ok(())
 }
 
