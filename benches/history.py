@@ -4,7 +4,8 @@
 Usage: cargo build --release && benches/history.py [--only disks|fetch] [--mib 1024] [--rate 20000]
 
 `disks` replaces all three disks in turn under load. Every node must then export the same bytes,
-which begin with the export from before, and the first trade must take a bust.
+which begin with the export from before, and the first trade must take a bust. A FIX firm rests an
+order and is away meanwhile, and must then get each fill once. It needs g++ and libquickfix-dev.
 `fetch` stores --mib of trades, and gives a standby a new disk. It prints the time from that node's
 start until it has its history, and the p99 of short runs of gavel-load before and meanwhile.
 All nodes and the load share this machine's CPUs and disk, which needs five times --mib of room.
@@ -21,6 +22,7 @@ import subprocess
 import sys
 import time
 from concurrent.futures import ThreadPoolExecutor
+from pathlib import Path
 from typing import Any
 
 from rig import Rig, make_parser, until
@@ -31,6 +33,9 @@ MIB = 1 << 20
 LONG_RUN_S, SHORT_RUN_S = 15, 4
 RUNS_BEFORE_FETCH = 7
 POLL_S = 0.5
+ADMIN = ",".join(f"./node-{node}" for node in NODES)
+# The FIX firm's instrument, and the fills that its order gets before each new disk.
+AWAY_ID, AWAY_FILLS = 1_000, 100
 FETCH_S_PER_GIB_MAX, P99_RATIO_MAX = 60, 1.2
 UNFINISHED = {"joining", "catching_up", "history_fetching", "history_missing"}
 
@@ -60,6 +65,8 @@ class Cluster(Rig):
         self.output("cluster key key")
         self.nodes = {node: self.start(node) for node in NODES}
         self.await_whole()
+        listed = self.ask(f"venue instrument show --admin {ADMIN}")["symbols"]
+        self.samples = [it["id"] for it in listed]
 
     def start(self, node: int) -> subprocess.Popen[bytes]:
         flags = ["--config", f"{node}.toml", "--data", f"node-{node}", "--quiet"]
@@ -92,6 +99,7 @@ class Cluster(Rig):
     def load(self, rate: int, seconds: int, mix: str = "balanced") -> dict[str, Any]:
         words = f"run --connect {','.join(self.orders.values())} --rate {rate} --mix {mix} --json"
         words += f" --seconds {seconds} --warmup 0.2 --floor-seconds 0 --out load"
+        words += "".join(f" --symbol {it}" for it in self.samples)
         summary = dict(json.loads(self.run([f"{self.gavel}-load", *words.split()]).stdout or "{}"))
         if not summary.get("sent"):
             sys.exit("gavel-load has sent nothing")
@@ -113,6 +121,58 @@ class Cluster(Rig):
         }
 
 
+class AwayFirm:
+    """QuickFIX with one resting order, in an instrument that gavel-load leaves alone."""
+
+    def __init__(self, cluster: Cluster) -> None:
+        self.cluster, self.nodes = cluster, ",".join(cluster.orders.values())
+        source = str(Path(__file__).resolve().parent / "fix/peer.cpp")
+        build = ["g++", "-std=c++14", "-w", source, "-o", "peer", "-lquickfix", "-lpthread"]
+        cluster.run(build).check_returncode()
+        cluster.output(f"venue instrument add AWAY --id {AWAY_ID} --tick 0.01 --admin {ADMIN}")
+        self.visit("D", "rest", "40=2|44=100|59=1")
+
+    def visit(self, kind: str, name: str, fields: str) -> list[dict[str, str]]:
+        """Logs on, sends one request, and logs out after its answer. Returns what has come.
+
+        Each visit has a new gateway, which knows only what the nodes have stored.
+        """
+        cluster, (listen, metrics) = self.cluster, free_addresses(2)
+        words = f"fix serve --open --listen {listen} --metrics {metrics} --nodes {self.nodes}"
+        words += "".join(f" --admin ./node-{node}" for node in NODES)
+        gateway = cluster.spawn([cluster.gavel, *words.split(), "--ready-file", f"{name}.ready"])
+        until("the gateway is ready", (cluster.folder / f"{name}.ready").exists)
+        host, port = listen.split(":")
+        (cluster.folder / "peer.cfg").write_text(
+            "[DEFAULT]\nConnectionType=initiator\nBeginString=FIX.4.4\nFileStorePath=store\n"
+            "StartTime=00:00:00\nEndTime=00:00:00\nHeartBtInt=30\nReconnectInterval=1\n"
+            f"UseDataDictionary=N\nSocketConnectHost={host}\nSocketConnectPort={port}\n"
+            "[SESSION]\nSenderCompID=FIRM\nTargetCompID=GAVEL\n"
+        )
+        received, line = cluster.folder / f"{name}.fix", ["./peer", "initiator", "peer.cfg"]
+        with (
+            received.open("w") as file,
+            subprocess.Popen(
+                line, cwd=cluster.folder, stdin=subprocess.PIPE, stdout=file, text=True
+            ) as peer,
+        ):
+            until("the firm is logged on", lambda: "logon" in received.read_text())
+            print(f"{kind} 11={name}|55=AWAY|54=2|38=1000|{fields}", file=peer.stdin, flush=True)
+            until("the firm has its answer", lambda: f"\x0111={name}\x01" in received.read_text())
+        gateway.terminate()
+        gateway.wait()
+        lines = received.read_text().splitlines()
+        return [dict(field.split("=", 1) for field in it.split("\x01")[:-1]) for it in lines]
+
+    def fill(self) -> None:
+        line = [self.cluster.gavel, "trade", "--connect", self.nodes, "--symbol", str(AWAY_ID)]
+        self.cluster.run(line, "buy 1 @ 100\n" * AWAY_FILLS).check_returncode()
+
+    def collect_trade_ids(self) -> list[str]:
+        """Cancels the order. The report of that follows those of all its fills."""
+        return [it["527"] for it in self.visit("F", "cancel", "41=rest") if it.get("150") == "F"]
+
+
 def replace_under_load(cluster: Cluster, node: int) -> dict[str, Any]:
     reached = int(cluster.status(node)["commit"] + cluster.args.rate)
     load = cluster.pool.submit(cluster.load, cluster.args.rate, LONG_RUN_S)
@@ -125,24 +185,30 @@ def replace_under_load(cluster: Cluster, node: int) -> dict[str, Any]:
 def disks(args: argparse.Namespace, stack: contextlib.ExitStack) -> dict[str, Any]:
     keys = f"journal.segment_mib = 4\nsnapshots.every_records = {3 * args.rate}\n"
     cluster = Cluster(args, stack, keys)
+    firm, replaced = AwayFirm(cluster), []
     export = "venue trades --after 0 --admin ./node-"
     cluster.load(args.rate, LONG_RUN_S)
     cluster.await_whole()
     morning = cluster.output(f"{export}1")
-    replaced = [replace_under_load(cluster, node) for node in NODES]
+    for node in NODES:
+        firm.fill()
+        replaced.append(replace_under_load(cluster, node))
     cluster.await_whole()
     exports = {cluster.output(f"{export}{node}") for node in NODES}
     first = morning.splitlines()[1].split(",")[0]
-    nodes = ",".join(f"./node-{node}" for node in NODES)
+    owed = [row.split(",")[0] for row in min(exports).splitlines() if ",AWAY," in row]
+    told = firm.collect_trade_ids()
     checks = {
         "same_bytes": len(exports) == 1,
         "morning_kept": all(it.startswith(morning) for it in exports),
-        "busted": cluster.succeeds(f"venue bust {first} --reason measurement --admin {nodes}"),
+        "each_fill_once": told == owed and len(owed) == AWAY_FILLS * len(NODES),
+        "busted": cluster.succeeds(f"venue bust {first} --reason measurement --admin {ADMIN}"),
     }
     is_valid = all(it["fetched_mib"] and it["under_load"] and it["correct"] for it in replaced)
     return {
         "disks": replaced,
         "trades": min(it.count("\n") for it in exports) - 1,
+        "fix_fills": len(told),
         **checks,
         "passed": is_valid and all(checks.values()),
     }
