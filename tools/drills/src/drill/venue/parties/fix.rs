@@ -61,6 +61,7 @@ impl Firm {
             self.told.push(statement);
         }
         let cl_ord_id = match (kind, exec_type) {
+            ("B", _) if message.get(148).starts_with("Orders have moved:") => return None,
             ("3" | "B", _) => return Some("a Reject or News"),
             _ if self.is_copy => return None,
             ("9" | "r", _) | ("8", "0" | "5" | "8") => message.get(11),
