@@ -125,7 +125,8 @@ impl Archiving {
             troubled_at = self.status.trouble.as_ref().and(troubled_at.or(Some(Instant::now())));
         }
         let Archive { index, lag_entries, error, .. } = self.shown();
-        if lag_entries > 0 {
+        // A standby may know of committed records that its own log lacks.
+        if lag_entries > 0 && !self.status.is_drained {
             let why = error.unwrap_or_else(|| "The folder is too slow.".into());
             event!(
                 ArchiveIncomplete,
