@@ -84,6 +84,15 @@ pub trait Node: Send + Sync {
     /// As `status`, but cheaper for the executor: the result's field `venue` may be a second old.
     fn health(&self) -> Status;
 
+    /// This node's term, for a caller that has seen the term `seen`. `None` if the node's terms do
+    /// not count as the venue's.
+    ///
+    /// # Errors
+    /// If `seen` is of a newer history than this node's.
+    fn term_since(&self, _seen: u64) -> Result<Option<u64>, Problem> {
+        Ok(None)
+    }
+
     /// Waits until this node has all that any node acknowledged before the call.
     ///
     /// # Errors

@@ -16,6 +16,7 @@ use axum::Router;
 use axum::extract::{FromRequestParts, RawPathParams, Request};
 use axum::http::{HeaderMap, Method};
 use axum::routing::{MethodFilter, on};
+use gavel_api::client::TERM_HEADER;
 use gavel_api::model::Change;
 use gavel_api::tls::{ClientChain, Stream};
 use gavel_api::{Problem, lock};
@@ -193,17 +194,29 @@ async fn handle(
         if !Arc::ptr_eq(&now, &access) {
             call.user = identify(&now, route, &call.headers, &connection)?;
         }
-        match route.handler {
-            Handler::Probe(kind) => Ok(reads::probe(&api, &call, kind)),
-            Handler::Read(read) => {
-                call.user().require(route.role)?;
-                read(&api, &call)
-            }
-            Handler::Change(parse) => Ok(api.change(&call, route.role, parse, Until::InForce)),
-            Handler::Operation(parse) => Ok(api.change(&call, route.role, parse, Until::Started)),
-        }
+        answer(&api, route, &call)
     });
     task.await.map_err(|error| Problem::new(500, "internal", error.to_string()))?
+}
+
+/// Runs a route's handler, unless the caller has seen a newer history than this node's.
+fn answer(api: &Api, route: &Route, call: &Call) -> Result<Reply, Problem> {
+    let seen = call.header(TERM_HEADER).map(|it| it.parse::<u64>()).transpose();
+    let seen = seen.map_err(|_| Problem::malformed(format!("{TERM_HEADER} is not a number.")))?;
+    let term = seen.map(|seen| api.node.term_since(seen)).transpose()?.flatten();
+    let reply = match route.handler {
+        Handler::Probe(kind) => reads::probe(api, call, kind),
+        Handler::Read(read) => {
+            call.user().require(route.role)?;
+            read(api, call).unwrap_or_else(Reply::from)
+        }
+        Handler::Change(parse) => api.change(call, route.role, parse, Until::InForce),
+        Handler::Operation(parse) => api.change(call, route.role, parse, Until::Started),
+    };
+    Ok(match term {
+        Some(term) => reply.with(TERM_HEADER, term.to_string()),
+        None => reply,
+    })
 }
 
 /// Authenticates the caller; `None` for an unauthenticated caller of an open health probe.

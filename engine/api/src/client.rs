@@ -11,6 +11,7 @@ use http_body_util::{BodyExt, Limited};
 use hyper::client::conn::http1::{self, SendRequest};
 use hyper_util::rt::TokioIo;
 use serde_json::Value;
+use std::sync::atomic::{AtomicU64, Ordering::SeqCst};
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 use tokio_rustls::TlsConnector;
@@ -22,6 +23,11 @@ pub const RESPONSE_BYTES_MAX: usize = 64 << 20;
 pub const CURSOR_HEADER: &str = "gavel-cursor";
 /// The HTTP header in which a page of an export says which trades the node lacks.
 pub const MISSING_HEADER: &str = "gavel-missing";
+/// The HTTP header in which an answer gives its node's term, and a request the highest term that
+/// its caller has seen.
+pub const TERM_HEADER: &str = "gavel-term";
+/// The code with which a node refuses a caller that has seen a term of a newer history.
+pub const OLDER_HISTORY: &str = "older_history";
 
 /// Most connections to one node that are kept for later reads.
 const KEPT_MAX: usize = 8;
@@ -39,6 +45,10 @@ pub struct Credentials {
     /// A client certificate.
     pub identity: Option<Identity>,
 }
+
+/// The highest term in the answers of one venue's nodes. Clones share it.
+#[derive(Clone, Debug, Default)]
+pub struct SeenTerm(Arc<AtomicU64>);
 
 /// A response.
 #[derive(Clone, Debug)]
@@ -99,6 +109,8 @@ pub struct Client {
     tls: Option<TlsConnector>,
     /// The open connections that no request uses; `None` if this client keeps none.
     kept: Option<Mutex<Vec<SendRequest<String>>>>,
+    /// The term that each request names and each answer may raise, if this client tracks one.
+    seen: Option<SeenTerm>,
     runtime: tokio::runtime::Runtime,
 }
 
@@ -130,6 +142,7 @@ impl Client {
             token: credentials.token.clone(),
             tls,
             kept: None,
+            seen: None,
             runtime: tokio::runtime::Builder::new_current_thread().enable_all().build()?,
         })
     }
@@ -151,6 +164,11 @@ impl Client {
     /// Makes this client keep its connections between reads.
     pub(crate) fn keeping_connections(self, timeout: Duration) -> Self {
         Self { timeout, kept: Some(Mutex::default()), ..self }
+    }
+
+    /// Makes the node refuse this client's requests once `seen` is of a newer history.
+    pub(crate) fn tracking(self, seen: &SeenTerm) -> Self {
+        Self { seen: Some(seen.clone()), ..self }
     }
 
     /// Sends a request, given as `METHOD /path?query`.
@@ -185,9 +203,19 @@ impl Client {
         if let Some(token) = &self.token {
             request = request.header("authorization", format!("Bearer {token}"));
         }
+        if let Some(seen) = &self.seen {
+            request = request.header(TERM_HEADER, seen.0.load(SeqCst));
+        }
         let request = request.header("content-type", crate::JSON).body(body.to_owned())?;
         let timed = async { tokio::time::timeout(timeout, self.exchange(request)).await };
-        self.runtime.block_on(timed).map_err(|_| format!("no answer in {timeout:?}"))?
+        let response =
+            self.runtime.block_on(timed).map_err(|_| format!("no answer in {timeout:?}"))??;
+        let term =
+            response.headers.get(TERM_HEADER).and_then(|it| it.to_str().ok()?.parse::<u64>().ok());
+        if let Some((seen, term)) = self.seen.as_ref().zip(term) {
+            seen.0.fetch_max(term, SeqCst);
+        }
+        Ok(response)
     }
 
     /// Fetches a page of an export, by its path and query.

@@ -3,12 +3,13 @@
 //!
 //! Invariants: nodes are asked in the order of the list, but one that answers after another has
 //! failed is asked first for the time [`DETOUR`]. A node that a [`Nodes::survey`] has found to be
-//! removed is asked last. Connections are kept between reads.
+//! removed is asked last. Connections are kept between reads. Once a node has answered, nodes of an
+//! older history refuse every request (SAFETY 16).
 //! Limits: the timeouts [`SOON`] for quick reads, [`ELECTION`] and [`SILENCE`] to find the primary.
 
 mod members;
 
-use crate::client::{Client, Credentials};
+use crate::client::{Client, Credentials, OLDER_HISTORY, SeenTerm};
 use crate::model::Probe;
 use crate::{Problem, URL_FILE, lock};
 use members::{Members, Place};
@@ -38,6 +39,7 @@ pub struct Nodes {
     /// Longest time for one request to one node.
     timeout: Duration,
     known: Mutex<Known>,
+    seen: SeenTerm,
     /// The index of the place to ask first, and when it became the first.
     first: Mutex<(usize, Instant)>,
 }
@@ -60,9 +62,13 @@ pub fn is_unavailable(problem: &Problem) -> bool {
     matches!(problem.status, 503 | 504) || matches!(&*problem.code, "not_primary" | "stopping")
 }
 
-/// Asks a node whether it is the primary. A removed one fails, so that a member is used instead.
+/// Asks a node whether it is the primary. One that is removed or of an older history fails, so that
+/// a member is used instead.
 fn is_primary(client: &Client) -> Result<bool, crate::client::Error> {
     let answer = client.send("GET /primary", &[], "")?;
+    if answer.json().is_err_and(|problem| problem.code == OLDER_HISTORY) {
+        return Err("it holds an older history than another node".into());
+    }
     let is_removed = serde_json::from_str::<Probe>(&answer.body)
         .is_ok_and(|probe| probe.reasons.iter().any(|it| it.code == "removed"));
     if is_removed { Err("it is removed from its cluster".into()) } else { Ok(answer.status == 200) }
@@ -77,7 +83,14 @@ impl Nodes {
     pub fn new(places: Vec<String>, credentials: Credentials, timeout: Duration) -> Self {
         assert!(!places.is_empty(), "a venue has a node");
         let known = Mutex::new(Known { credentials, members: Members::new(places) });
-        Self { timeout, known, first: Mutex::new((0, Instant::now())) }
+        Self { timeout, known, seen: SeenTerm::default(), first: Mutex::new((0, Instant::now())) }
+    }
+
+    /// Shares the newest history seen with other readers of the same venue. Call it before the
+    /// first request.
+    #[must_use]
+    pub fn sharing(self, seen: &SeenTerm) -> Self {
+        Self { seen: seen.clone(), ..self }
     }
 
     /// Uses other credentials from now on, and closes the connections that were made with the old
@@ -281,7 +294,8 @@ impl Nodes {
         if let Some(client) = kept.as_ref().filter(|it| it.url() == url.trim()) {
             return Ok(Arc::clone(client));
         }
-        let client = Arc::new(Client::new(&url, credentials)?.keeping_connections(self.timeout));
+        let client = Client::new(&url, credentials)?.keeping_connections(self.timeout);
+        let client = Arc::new(client.tracking(&self.seen));
         *kept = Some(Arc::clone(&client));
         Ok(client)
     }

@@ -6,6 +6,7 @@ use crate::observe::{host, reload_result};
 use crate::wait::{CHANGE_TIMEOUT, wait};
 use gavel_admin::access::Access;
 use gavel_admin::{Caller, Node, Progress};
+use gavel_api::client::OLDER_HISTORY;
 use gavel_api::model::{
     Book, Change, ConfigCheck, Configuration, Consistency, Order, Sessions, SnapshotFile, Status,
     SymbolSettings, Venue,
@@ -18,7 +19,7 @@ use gavel_api::model::{
 use gavel_api::{Problem, lock};
 use gavel_contract::Clock;
 use gavel_pipeline::Handles;
-use gavel_types::{Nanos, OperatorAction};
+use gavel_types::{Nanos, OperatorAction, Term};
 use std::sync::Arc;
 use std::sync::atomic::Ordering::Relaxed;
 
@@ -50,6 +51,25 @@ impl Node for Service {
 
     fn health(&self) -> Status {
         self.examine(false)
+    }
+
+    fn term_since(&self, seen: u64) -> Result<Option<u64>, Problem> {
+        // A rehearsal's high terms must not turn its callers away from the venue.
+        if self.is_rehearsal {
+            return Ok(None);
+        }
+        let is_older = |own: u64| own < seen && Term(own).is_of_other_history(Term(seen));
+        let mut own = self.examiner.monitor().replication(&self.start).term;
+        if is_older(own) {
+            // The last sample may be from before this node joined or began its history.
+            own = self.examiner.replication().term;
+        }
+        if is_older(own) {
+            let detail = "This node does not hold the newest history that its caller has seen. \
+                          If the venue was set up anew, restart the caller.";
+            return Err(Problem::new(503, OLDER_HISTORY, detail));
+        }
+        Ok(Some(own))
     }
 
     fn catch_up(&self) -> Result<(), Problem> {

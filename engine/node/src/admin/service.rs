@@ -8,6 +8,7 @@ use crate::history::volumes::Volumes;
 use crate::observe::export::Pages;
 use crate::observe::{Examiner, host};
 use crate::start::Start;
+use crate::start::markers::REHEARSAL;
 use crate::venue::Registrar;
 use gavel_admin::health;
 use gavel_api::model::{Host, Status};
@@ -27,6 +28,8 @@ const TUNING_INTERVAL: Duration = Duration::from_secs(300);
 
 pub(crate) struct Service {
     pub(super) start: Start,
+    /// The node runs on a restored copy that is not the venue.
+    pub(super) is_rehearsal: bool,
     pub(super) examiner: Arc<Examiner>,
     pub(crate) registrar: Arc<Registrar>,
     pub(super) cluster: Arc<Cluster>,
@@ -59,6 +62,7 @@ impl Service {
         let clock = examiner.monitor().readers.clock.clone();
         Self {
             start: start.clone(),
+            is_rehearsal: start.settings.data_dir.join(REHEARSAL).exists(),
             examiner,
             registrar,
             cluster: Arc::clone(cluster),

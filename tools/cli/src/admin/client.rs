@@ -3,7 +3,7 @@
 use super::args::{ChangeArgs, Connection, UserArgs};
 use crate::pause::pause;
 use anyhow::{Context, Result, anyhow, ensure};
-use gavel_api::client::{Client, Credentials, encode};
+use gavel_api::client::{Client, Credentials, SeenTerm, encode};
 use gavel_api::nodes::{Nodes, SURVEY_EVERY, is_directory};
 use gavel_api::{Problem, URL_FILE};
 use serde_json::Value;
@@ -64,12 +64,22 @@ impl Node {
         user: &UserArgs,
         timeout: Duration,
     ) -> Result<Self> {
+        Self::among_since(places, user, timeout, &SeenTerm::default())
+    }
+
+    /// As [`Self::among`], for a reader that has had answers of this venue before.
+    pub(super) fn among_since(
+        places: Vec<Option<String>>,
+        user: &UserArgs,
+        timeout: Duration,
+        seen: &SeenTerm,
+    ) -> Result<Self> {
         let mut failure = anyhow!("--admin names no node");
         let url = |place| url_at(place).map_err(|error| failure = error).ok();
         let urls: Vec<_> = places.into_iter().filter_map(url).collect();
         ensure!(!urls.is_empty(), failure);
         let are_several = urls.len() > 1;
-        let nodes = Nodes::new(urls, user.credentials()?, timeout);
+        let nodes = Nodes::new(urls, user.credentials()?, timeout).sharing(seen);
         let client = nodes.primary_or_any().map_err(|why| anyhow!("{why} {CURE}"))?;
         Ok(Self { client, all: are_several.then(|| nodes.into()) })
     }
@@ -144,14 +154,18 @@ impl Node {
 }
 
 /// Starts a thread that follows the members of the cluster at these places until the process ends.
-pub(super) fn follow_members(places: Vec<Option<String>>, user: &UserArgs) -> Result<Arc<Nodes>> {
+pub(super) fn follow_members(
+    places: Vec<Option<String>>,
+    user: &UserArgs,
+    seen: &SeenTerm,
+) -> Result<Arc<Nodes>> {
     let name = |place: Option<String>| match place {
         Some(dir) if Path::new(&dir).is_dir() => Ok(format!("{dir}/")),
         Some(url) => Ok(url),
         None => url_at(None),
     };
     let names = places.into_iter().map(name).collect::<Result<_>>()?;
-    let nodes = Arc::new(Nodes::new(names, user.credentials()?, QUICK));
+    let nodes = Arc::new(Nodes::new(names, user.credentials()?, QUICK).sharing(seen));
     let (surveyed, user) = (Arc::clone(&nodes), user.clone());
     std::thread::spawn(move || {
         loop {

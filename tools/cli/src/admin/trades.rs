@@ -12,7 +12,7 @@ use crate::outcome::Outcome;
 use crate::pause::pause;
 use anyhow::{Error, Result, anyhow, ensure};
 use gavel_api::Problem;
-use gavel_api::client::{Page, encode};
+use gavel_api::client::{OLDER_HISTORY, Page, SeenTerm, encode};
 use gavel_api::model::{Consistency, Export, RowFormat, TradeQuery};
 use gavel_api::nodes::Nodes;
 use gavel_text::printable;
@@ -136,6 +136,10 @@ pub(crate) fn run(verb: &TradeVerb) -> Result<Outcome> {
     Reader::new(args, name, follows)?.print(first)
 }
 
+fn is_of_older_history(error: &Error) -> bool {
+    error.downcast_ref::<Problem>().is_some_and(|problem| problem.code == OLDER_HISTORY)
+}
+
 fn parameter(name: &str, value: &Option<String>) -> String {
     value.as_ref().map(|value| format!("&{name}={}", encode(value))).unwrap_or_default()
 }
@@ -189,6 +193,7 @@ struct Reader<'a> {
     follows: Option<String>,
     /// With `--follow`: the nodes of `--admin`, and then the cluster's other members.
     members: Option<Arc<Nodes>>,
+    seen: SeenTerm,
     /// The index, in [`Self::places`], of the node that answered last.
     nth: usize,
     pages: u64,
@@ -199,9 +204,10 @@ struct Reader<'a> {
 
 impl<'a> Reader<'a> {
     fn new(args: &'a ExportArgs, field: &'static str, follows: Option<String>) -> Result<Self> {
-        let members = follows.is_some().then(|| follow_members(args.places(), &args.user));
+        let seen = SeenTerm::default();
+        let members = follows.is_some().then(|| follow_members(args.places(), &args.user, &seen));
         let (members, missing) = (members.transpose()?, Vec::new());
-        Ok(Self { args, field, follows, members, nth: 0, pages: 0, has_rows: false, missing })
+        Ok(Self { args, field, follows, members, seen, nth: 0, pages: 0, has_rows: false, missing })
     }
 
     /// The nodes to ask now; at least one.
@@ -277,6 +283,7 @@ impl<'a> Reader<'a> {
                         partial = partial.or(Some((self.nth, page)))
                     }
                     Ok(page) => return Ok(page),
+                    Err(error) if is_of_older_history(&error) => unreached.push(error),
                     Err(error) if given.contains(place) || error.is::<Problem>() => {
                         errors.push(error)
                     }
@@ -289,7 +296,7 @@ impl<'a> Reader<'a> {
                 return Ok(page);
             }
             // A member that was not given may be out of reach for good. Its silence is no reason
-            // to wait once another node has refused.
+            // to wait once another node has refused, and neither is a node of an older history.
             if errors.is_empty() {
                 errors = unreached;
             }
@@ -319,7 +326,7 @@ impl<'a> Reader<'a> {
             let node = Node::among(vec![place.clone()], &self.args.user, super::client::QUICK)?;
             node.client.send("GET /livez", &[], "").map_err(|error| node.silent(&error))?;
         }
-        let node = Node::among(vec![place], &self.args.user, timeout)?;
+        let node = Node::among_since(vec![place], &self.args.user, timeout, &self.seen)?;
         node.client.page(path).map_err(|error| match error.downcast::<Problem>() {
             Ok(problem) => anyhow!(*problem),
             Err(error) => node.silent(&error),

@@ -2,8 +2,11 @@
 //! damaged.
 
 use crate::members::operate;
-use crate::rule::{cluster, leader, status, trade, wait};
+use crate::rule::{WITHIN, cluster, leader, status, trade, wait};
 use crate::{gavel, place};
+use gavel_api::client::Credentials;
+use gavel_api::model::Replication;
+use gavel_api::nodes::Nodes;
 use gavel_lab::Signal;
 use gavel_lab::cluster::PrivateCluster;
 use gavel_lab::node::{PrivateNode, Setup};
@@ -143,6 +146,17 @@ fn a_learner_takes_over_with_its_configuration_and_the_old_site_stops() {
     nodes.restart(addrs[0]).unwrap();
     advice(&data(&nodes, addrs[0]), "two_histories");
     assert!(status(&own).unwrap().serves);
+
+    // A reader that has seen the new history takes nothing more from the old one.
+    let places = [&data(&nodes, addrs[0]), &own].map(|dir| dir.display().to_string());
+    let reader = Nodes::new(places.to_vec(), Credentials::default(), WITHIN);
+    let view_at = |place| reader.read_at::<Replication>(place, "replication_status");
+    wait("the old site answers", &mut || view_at(0).ok());
+    wait("the new site answers", &mut || view_at(1).ok());
+    assert_eq!(reader.read::<Replication>("replication_status").unwrap().node, 3);
+    nodes.kill(addrs[2]).unwrap();
+    assert_eq!(view_at(0).unwrap_err().code, "older_history");
+    assert!(reader.primary_or_any().is_err());
 }
 
 #[test]
