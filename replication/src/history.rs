@@ -9,6 +9,7 @@
 //! | a peer's log is of | then |
 //! |---|---|
 //! | a newer history | this member stops permanently, and so does every member that it informs |
+//! | a newer history that began on empty disks | neither stops, and each ignores the other |
 //! | an older history, or none | the peer is not added, and its messages do not count |
 //!
 //! A *summary* is a peer's periodic message about its data directory and settings. An *old copy* is
@@ -24,7 +25,7 @@ use crate::replicator::Replicator;
 use crate::summary::{Fact, Summary};
 use gavel_contract::{MemberRole, Peers, TailArchive, VoteStore};
 use gavel_raft::limits::TERMS_PER_GENERATION;
-use gavel_raft::{ClusterGeneration, DiskId, Input, NodeSet};
+use gavel_raft::{ClusterGeneration, DiskId, Input, Message, NodeSet};
 use gavel_types::{Index, Nanos, NodeId, Term, planted};
 
 /// How long the status shows that this data directory was an old copy. Rejoining may take less time
@@ -35,6 +36,26 @@ const RENAMED_NS: u64 = 30_000_000_000;
 /// share one, so disk ids must tell them apart. Higher generations are timestamps, and identify a
 /// cluster by themselves.
 const COUNTED_GENERATIONS: u32 = 1 << 20;
+
+/// The lowest generation that a correct clock gives: a time in 2004.
+const DATED_GENERATIONS: u32 = 1 << 30;
+
+/// True if a member with this generation and term is of a cluster that was founded on empty disks.
+/// Such a cluster counts its terms from [`TERMS_PER_GENERATION`], and not from the clock. It
+/// continues no log, so it replaces none.
+fn began_empty(generation: ClusterGeneration, term: Term) -> bool {
+    generation.0 >= DATED_GENERATIONS && term.0 < 2 * TERMS_PER_GENERATION
+}
+
+/// What a cluster that began empty tells in handshakes, which have room for one number only. It is
+/// below every dated generation, so it stops no peer of an older build either.
+fn undated(generation: u32) -> u32 {
+    COUNTED_GENERATIONS + generation % (DATED_GENERATIONS - COUNTED_GENERATIONS)
+}
+
+fn is_undated(told: u32) -> bool {
+    (COUNTED_GENERATIONS..DATED_GENERATIONS).contains(&told)
+}
 
 /// The first term of a history that begins now. `known` is the highest term that the previous
 /// history is known to have reached.
@@ -92,7 +113,7 @@ pub struct Directories {
     pub superseded: NodeSet,
     /// Nodes with a log but no cluster: restored, made to run alone, or formerly a single node.
     pub outside: NodeSet,
-    /// Nodes of another cluster with the same name and generation.
+    /// Nodes of another cluster with the same name, where neither history replaces the other.
     pub foreign: NodeSet,
     /// Nodes whose data directory is an old copy, and that the leader has not added again yet.
     pub stale: NodeSet,
@@ -153,6 +174,22 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
         }
     }
 
+    /// True if this node's cluster was founded on empty disks.
+    pub(crate) fn began_empty(&self) -> bool {
+        began_empty(self.raft.hard_state().generation, self.raft.term())
+    }
+
+    /// True if a message is of another cluster, and the later of the two began empty. The core
+    /// would stop the earlier one.
+    #[inline]
+    pub(crate) fn is_of_unrelated_cluster(&self, msg: &Message) -> bool {
+        let own = self.raft.hard_state().generation;
+        if msg.generation > own {
+            return began_empty(msg.generation, msg.term) && !self.is_outside();
+        }
+        msg.generation < own && self.began_empty()
+    }
+
     /// The Raft input that makes this node found a new cluster, whose history begins now.
     pub(crate) fn founding_input(&self) -> Input<'static> {
         let now_s = u32::try_from(self.utc.0 / 1_000_000_000).unwrap_or(u32::MAX);
@@ -169,7 +206,7 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
     /// Compares a peer's history with this node's. True if they are the same, or may become so.
     pub(crate) fn compare_history(&mut self, from: NodeId, summary: &Summary) -> bool {
         let (own, is_member) = (self.history_generation().0, !self.is_outside());
-        let is_over = summary.generation > own
+        let is_over = (summary.generation > own && !summary.says(Fact::BeganEmpty))
             || (summary.generation == own && summary.says(Fact::IsSuperseded));
         if is_over {
             self.supersede();
@@ -188,10 +225,30 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
     /// covers peers that do not list this node, and so send it no summary.
     pub(crate) fn compare_handshakes(&mut self) {
         let own = self.history_generation().0;
-        self.peers.set_history(own);
-        if self.dialled().iter().any(|node| self.peers.history_of(node) > own) {
+        let told = if self.began_empty() { undated(own) } else { own };
+        self.peers.set_history(told);
+        if !self.telling(|told| told > own && !is_undated(told)).is_empty() {
             self.supersede();
         }
+    }
+
+    /// The peers whose handshake has told a history that satisfies the predicate.
+    fn telling(&self, matches: impl Fn(u32) -> bool) -> NodeSet {
+        let dialled = self.dialled();
+        let found = dialled.iter().filter(|node| matches(self.peers.history_of(*node)));
+        found.fold(NodeSet::EMPTY, |all, node| all.or(NodeSet::one(node)))
+    }
+
+    /// The peers that are members of a cluster with another generation than this node's cluster.
+    fn other_clusters(&self) -> NodeSet {
+        let own = self.raft.hard_state().generation.0;
+        if own == 0 {
+            return NodeSet::EMPTY;
+        }
+        let is_other =
+            |it: &Summary| !it.says(Fact::IsOutside) && ![0, own].contains(&it.generation);
+        let told = self.telling(|told| is_undated(told) && ![own, undated(own)].contains(&told));
+        self.summaries.nodes(|_, it| is_other(it)).or(told)
     }
 
     fn supersede(&mut self) {
@@ -238,26 +295,28 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
         };
         let heard = dialled.iter().filter_map(|node| self.summaries.of(node));
         let reported = dialled.iter().map(|node| self.peers.history_of(node));
-        let generation =
-            heard.map(|it| it.generation).chain(reported).fold(own.generation, u32::max);
-        let is_newer = |node: &NodeId| {
-            generation > own.generation && self.peers.history_of(*node) == generation
-        };
-        let newer = dialled.iter().filter(is_newer);
-        let newer = newer.fold(NodeSet::EMPTY, |all, node| all.or(NodeSet::one(node)));
+        // The newest history that replaces older ones.
+        let replacing = heard.copied().chain([own]).filter(|it| !it.says(Fact::BeganEmpty));
+        let reported = reported.filter(|told| !is_undated(*told));
+        let generation = replacing.map(|it| it.generation).chain(reported).fold(0, u32::max);
+        let newer = self.telling(|told| generation > own.generation && told == generation);
         let is_superseded = |it: &Summary| {
             it.says(Fact::IsSuperseded) || (!it.says(Fact::IsOutside) && it.generation < generation)
         };
+        let superseded = nodes(&is_superseded).or(self.summaries.nodes(|_, it| is_superseded(it)));
+        let latest = generation.max(own.generation);
+        let newest =
+            nodes(&|it| it.generation == latest && !is_superseded(it) && !is_empty(it)).or(newer);
+        let unrelated = self.other_clusters().without(superseded.or(newest));
         let barred = self.raft.hard_state().barred.and(nodes(&|_| true));
         let voters = self.members.roster.nodes(|it| it.stays() && it.role != MemberRole::Learner);
         Directories {
             members: nodes(&|it| !it.says(Fact::IsOutside)),
             was_stale: self.history.renamed_at.is_some_and(|at| self.mono.since(at) < RENAMED_NS),
-            newest: nodes(&|it| it.generation == generation && !is_superseded(it) && !is_empty(it))
-                .or(newer),
-            superseded: nodes(&is_superseded).or(self.summaries.nodes(|_, it| is_superseded(it))),
+            newest,
+            superseded,
             outside: nodes(&|it| it.says(Fact::IsOutside) && !is_empty(it)),
-            foreign: nodes(&|it| it.says(Fact::IsForeign)),
+            foreign: nodes(&|it| it.says(Fact::IsForeign)).or(unrelated),
             stale: nodes(&|it| it.says(Fact::IsStale)).or(barred).or(self.replaced_disks()),
             empty: nodes(&is_empty),
             without_vote: nodes(&|it| !it.says(Fact::Votes)).or(barred).and(voters),
@@ -289,6 +348,19 @@ mod tests {
         let backup = first_term(Term(1), NOW);
         let [first, second] = [1, 2].map(|s| first_term(backup, Nanos(s * 1_000_000_000)));
         assert!(first.0 > backup.0 + TERMS_PER_GENERATION && second > first);
+    }
+
+    #[test]
+    fn a_cluster_that_began_empty_is_known_by_its_terms_and_by_its_handshake() {
+        let (generation, counted) =
+            (ClusterGeneration(1_800_000_000), Term(TERMS_PER_GENERATION + 3));
+        assert!(began_empty(generation, counted));
+        for utc in [NOW, Nanos(0)] {
+            assert!(!began_empty(generation, first_term(counted, utc)));
+        }
+        for dated in [DATED_GENERATIONS, generation.0, 1 << 31, u32::MAX] {
+            assert!(is_undated(undated(dated)) && !is_undated(dated));
+        }
     }
 
     #[test]

@@ -56,6 +56,8 @@ pub(crate) enum Fact {
     IsDamaged,
     /// Another member may have stored reports or trades that the sender lacks.
     LacksHistory,
+    /// The sender's cluster was founded on empty disks.
+    BeganEmpty,
 }
 
 /// The wire layout of a summary. A later build may append fields.
@@ -191,6 +193,7 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
             (Fact::FoundDamage, self.has_found_damage()),
             (Fact::IsDamaged, self.is_damaged()),
             (Fact::LacksHistory, self.is_lacking_history()),
+            (Fact::BeganEmpty, self.began_empty()),
         ];
         let leases = self.dialled().iter().map(|it| self.summaries.leases_ns[usize::from(it.0)].0);
         let (scrubs_wanted, scrubs_done) = self.scrubs_for(node);

@@ -96,7 +96,7 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
     #[inline]
     pub(crate) fn ignores(&self, msg: &Message) -> bool {
         match msg.body {
-            _ if self.stands_apart() => true,
+            _ if self.stands_apart() || self.is_of_unrelated_cluster(msg) => true,
             Body::PreVoteAnswer { .. } | Body::VoteAnswer { .. } => self.is_unchecked(msg),
             Body::Append(_) => {
                 self.mono < self.verify.repair.fenced_until && !planted!(self, RebuiltUnfenced)

@@ -32,13 +32,16 @@ fn two_histories(found: &mut Findings, view: &Replication) {
         false => name_nodes(newest),
     };
     let summary = format!(
-        "Two histories have met. The newer one, on {newer}, began with a restore, with `gavel \
-         cluster alone` or as a new cluster. The older one, on {older}, is not served again."
+        "Two histories have met. The newer one, on {newer}, began with a restore, a site switch \
+         or `gavel cluster alone`. The older one, on {older}, is not served again."
     );
     let action = format!(
-        "Stop {older}, empty the data directory there, and start again. Do not empty that of \
-         {newer}. If the older history is the right one, see \"When two histories meet\" in \
-         docs/operating/backup.md."
+        "Stop {older}, and move the data directory there aside: it may hold the only copy of \
+         undone records. Keep that of {newer}. Then start one node at a time with an empty data \
+         directory. After a site switch, also move its archive aside, and add it with `gavel \
+         cluster add` before you start the next: together they would found an empty cluster. See \
+         \"The way back\" in docs/operating/second-site.md. If the older history is the right one, \
+         see \"When two histories meet\" in docs/operating/backup.md."
     );
     found.add(severity(view, superseded), "two_histories", summary, &action).explains("no_leader");
 }
@@ -50,8 +53,8 @@ fn other_logs(found: &mut Findings, view: &Replication) {
             "No cluster can be founded: {} each hold a log, and only one may.",
             name_nodes(outside)
         );
-        let action = "Keep the log of one node. Stop the others, empty their data directories and \
-                      start them again. A backup is restored on one node only.";
+        let action = "Keep the log of one node. Stop the others, move their data directories aside \
+                      and start them again. A backup is restored on one node only.";
         found.add(Critical, "several_logs", summary, action).explains("no_leader");
     }
     let absent = &view.directories.absent;
@@ -67,14 +70,16 @@ fn other_logs(found: &mut Findings, view: &Replication) {
     }
     let strangers = [(outside, "was restored, left its cluster or is a single node's")];
     let strangers = strangers.into_iter().filter(|_| !members.is_empty());
-    for (nodes, why) in strangers.chain([(foreign, "is of an earlier cluster of the same name")]) {
+    for (nodes, why) in strangers.chain([(foreign, "is of another cluster of the same name")]) {
         for node in nodes {
             let summary = format!("Node {node} is not admitted: its data directory {why}.");
             let action = format!(
-                "Decide which log is to go on. If that of node {node}: stop all nodes, and empty \
-                 the data directory of {}. If the cluster's: stop node {node}, empty its data \
-                 directory and start it again.",
-                name_nodes(&members.iter().copied().filter(|it| it != node).collect::<Vec<_>>())
+                "Decide which log is to go on. If that of node {node}: stop all nodes, and move \
+                 the data directory of {} aside. If the cluster's: stop node {node} and all that \
+                 share its log, move their data directories aside, and add them one at a time.",
+                name_nodes(
+                    &members.iter().copied().filter(|it| !nodes.contains(it)).collect::<Vec<_>>()
+                )
             );
             let severity = if *node == view.node { Critical } else { Warning };
             found.add(severity, "foreign_log", summary, &action).about(*node);
@@ -201,12 +206,13 @@ mod tests {
     }
 
     #[test]
-    fn both_sides_of_two_histories_name_the_directories_to_empty() {
+    fn both_sides_of_two_histories_name_the_directories_to_move_aside() {
         for (superseded, newest) in [(vec![1, 2], vec![3]), (vec![2, 3], vec![1])] {
-            let emptied = format!("Stop {}, empty", name_nodes(&superseded));
+            let moved = format!("Stop {}, and move", name_nodes(&superseded));
             let status = assessed(None, Directories { superseded, newest, ..Default::default() });
             assert_eq!(status.findings[0].code, "two_histories");
-            assert!(text(&status).contains(&emptied), "{}", text(&status));
+            assert!(text(&status).contains(&moved), "{}", text(&status));
+            assert!(text(&status).contains("`gavel cluster add` before you start the next"));
         }
     }
 

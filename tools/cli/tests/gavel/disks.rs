@@ -97,6 +97,38 @@ fn start_alone(data: &Path, config: PathBuf) -> PrivateNode {
     node
 }
 
+fn list_only_node_1(own: &Path) {
+    let text = std::fs::read_to_string(own.with_extension("toml")).unwrap();
+    let mut config: toml::Table = text.parse().unwrap();
+    config["cluster"]["peers"].as_array_mut().unwrap().truncate(1);
+    std::fs::write(own.with_extension("toml"), config.to_string()).unwrap();
+}
+
+// SAFETY 16.
+#[test]
+fn a_cluster_that_is_founded_on_an_empty_disk_does_not_stop_the_venue() {
+    let place = place();
+    let mut nodes = cluster(place.path(), "quorum");
+    let (addrs, emptied) = (nodes.addrs(), data(&nodes, nodes.addrs()[0]));
+    trade(nodes.addrs(), 1, 3);
+    let now_s = || std::time::UNIX_EPOCH.elapsed().unwrap().as_secs();
+    let founded_s = now_s();
+    heal(place.path(), &nodes);
+    nodes.kill(addrs[0]).unwrap();
+    std::fs::remove_dir_all(&emptied).unwrap();
+    list_only_node_1(&emptied);
+    wait("a new cluster gets a later generation", &mut || (now_s() > founded_s).then_some(()));
+    // The venue is down meanwhile, so that the empty node cannot join it.
+    addrs[1..].iter().for_each(|addr| nodes.kill(*addr).unwrap());
+    nodes.restart(addrs[0]).unwrap();
+    trade(vec![addrs[0]], 2, 1);
+    addrs[1..].iter().for_each(|addr| nodes.restart(*addr).unwrap());
+    for addr in &addrs {
+        assert!(advice(&data(&nodes, *addr), "foreign_log").contains("aside"));
+    }
+    trade(addrs[1..].to_vec(), 3, 1);
+}
+
 // SAFETY 16: once a node goes on alone, its former cluster must not serve again.
 #[test]
 fn old_members_do_not_serve_beside_a_survivor_that_lists_only_itself() {
@@ -107,10 +139,7 @@ fn old_members_do_not_serve_beside_a_survivor_that_lists_only_itself() {
     nodes.stop().unwrap();
     let own = data(&nodes, nodes.addrs()[0]);
     leave(&own).unwrap();
-    let text = std::fs::read_to_string(own.with_extension("toml")).unwrap();
-    let mut config: toml::Table = text.parse().unwrap();
-    config["cluster"]["peers"].as_array_mut().unwrap().truncate(1);
-    std::fs::write(own.with_extension("toml"), config.to_string()).unwrap();
+    list_only_node_1(&own);
     nodes.restart(nodes.addrs()[0]).unwrap();
     trade(vec![nodes.addrs()[0]], 2, 4);
 

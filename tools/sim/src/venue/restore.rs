@@ -18,7 +18,8 @@ impl World {
     /// Takes a backup if there is none, or one time in eight. Otherwise restores it.
     pub(super) fn back_up_or_restore(&mut self, hit: Hit) -> Option<()> {
         if self.operator.backup.is_none() || hit.draw & 7 == 0 {
-            self.operator.backup = Some(self.members[hit.at].image()?);
+            // A cluster that is founded on an empty log is no restore, and stops no old member.
+            self.operator.backup = Some(self.members[hit.at].image().filter(|it| it.kept.0 > 0)?);
             return Some(());
         }
         let images = self.members.iter().map(|member| member.image());
