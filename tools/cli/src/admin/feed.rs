@@ -6,9 +6,14 @@ use super::print::{Lines, table};
 use crate::outcome::Outcome;
 use anyhow::{Result, anyhow};
 use gavel_api::model::Feed;
+use gavel_api::nodes::Nodes;
 use gavel_text::printable;
 use serde::Deserialize;
 use serde_json::{Value, json};
+use std::time::Duration;
+
+/// How long a subscriber waits at its start for a member that `--admin` does not name.
+const MEMBER_TIMEOUT: Duration = Duration::from_secs(2);
 
 pub(crate) fn show(connection: &Connection) -> Result<Outcome> {
     super::read(connection, "feed", lines)
@@ -18,7 +23,8 @@ pub(crate) fn next_session(change: &ChangeArgs) -> Result<Outcome> {
     super::post(change, "feed/session", json!({}))
 }
 
-/// Asks each node in `--admin` for its feed's status. Fails only if none answers.
+/// Asks each node in `--admin` for its feed's status, and then the cluster's other members. Fails
+/// only if none answers.
 pub(crate) fn of_nodes(connection: &Connection) -> Result<Vec<Feed>> {
     at(connection.admin.clone(), &connection.user)
 }
@@ -26,8 +32,10 @@ pub(crate) fn of_nodes(connection: &Connection) -> Result<Vec<Feed>> {
 /// As [`of_nodes`], for an admin URL or data directory in the form that `--admin` takes.
 pub(crate) fn at(admin: Option<String>, user: &UserArgs) -> Result<Vec<Feed>> {
     let (mut feeds, mut failure) = (Vec::new(), anyhow!("--admin names no node"));
+    let mut urls = Vec::new();
     for place in Node::places(admin) {
         let node = Node::among(vec![place], user, QUICK);
+        urls.extend(node.iter().map(|it| it.client.url().to_owned()));
         match node.and_then(|node| Ok((Feed::deserialize(node.read("feed")?)?, node))) {
             // Subscribers ask the first node for the session, and only the primary's is current.
             Ok((feed, node)) if node.call("GET /primary", &[], "").is_ok() => feeds.insert(0, feed),
@@ -35,7 +43,17 @@ pub(crate) fn at(admin: Option<String>, user: &UserArgs) -> Result<Vec<Feed>> {
             Err(error) => failure = error,
         }
     }
-    if feeds.is_empty() { Err(failure) } else { Ok(feeds) }
+    if feeds.is_empty() {
+        return Err(failure);
+    }
+    // The other members' servers keep a subscriber going when the given nodes stop.
+    let nodes = Nodes::new(urls, user.credentials()?, MEMBER_TIMEOUT);
+    let given_count = nodes.count();
+    nodes.survey();
+    feeds.extend(
+        (given_count..nodes.count()).filter_map(|place| nodes.read_at::<Feed>(place, "feed").ok()),
+    );
+    Ok(feeds)
 }
 
 fn lines(answer: &Value) -> Lines {

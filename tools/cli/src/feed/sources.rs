@@ -20,6 +20,8 @@ use std::time::{Duration, Instant, UNIX_EPOCH};
 
 /// The longest wait to join the live feed. Once it is joined, no silence causes a timeout.
 const JOIN_WITHIN: Duration = Duration::from_secs(10);
+/// How long the next session may take to begin before its obstacle is told.
+const NEXT_WITHIN: Duration = Duration::from_secs(2);
 const POLL: Duration = Duration::from_millis(100);
 const DAY: Duration = Duration::from_secs(86_400);
 
@@ -35,6 +37,7 @@ pub(super) fn live(args: &ReadArgs, output: &mut Output<'_>) -> Result<()> {
     }
     let (mut subscriber, began) = (Subscriber::join(config)?, Instant::now());
     let (mut is_joined, mut is_ended, mut said, mut taken) = (false, false, None, Ok(()));
+    let mut ended_at = began;
     while !(stop.load(Ordering::Relaxed) || output.is_full() || is_ended && args.from_start) {
         let polled = subscriber.poll(POLL, &mut |event, _| match event {
             _ if taken.is_err() || is_ended && args.from_start => {}
@@ -45,7 +48,7 @@ pub(super) fn live(args: &ReadArgs, output: &mut Output<'_>) -> Result<()> {
                 (is_joined, is_ended, taken) = (true, false, output.begin(session, by_snapshot));
             }
             FeedEvent::Message { number, bytes, .. } => taken = output.message(number, bytes),
-            FeedEvent::Ended => is_ended = true,
+            FeedEvent::Ended => (is_ended, ended_at) = (true, Instant::now()),
             _ => super::news_of_line(event).iter().for_each(|news| eprintln!("gavel: {news}")),
         });
         std::mem::replace(&mut taken, Ok(())).and_then(|()| output.flush())?;
@@ -59,7 +62,8 @@ pub(super) fn live(args: &ReadArgs, output: &mut Output<'_>) -> Result<()> {
         let obstacle = subscriber.obstacle().map(String::from);
         let why = obstacle.as_deref().unwrap_or("GLIMPSE does not answer");
         ensure!(is_joined || began.elapsed() < JOIN_WITHIN, "no session of the feed: {why}");
-        if is_joined && !is_ended && obstacle.is_some() != said.is_some() {
+        let is_between_sessions = is_ended && ended_at.elapsed() < NEXT_WITHIN;
+        if is_joined && !is_between_sessions && obstacle.is_some() != said.is_some() {
             eprintln!("gavel: {}", obstacle.as_deref().unwrap_or("the feed is heard again"));
             said = obstacle;
         }

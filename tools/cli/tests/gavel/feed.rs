@@ -45,6 +45,30 @@ fn read(venue: &Venue, flags: &str) -> (i32, Vec<String>) {
 }
 
 #[test]
+fn a_reader_reaches_the_next_session_after_its_only_given_node_has_stopped() {
+    let venue = venue_with_a_feed("");
+    let mut cluster = cluster(&venue);
+    wait("node 1 knows the members' admin URLs", || {
+        let status = venue.attempt("status --admin nodes/node-1").1;
+        (0..3_usize).all(|nth| status["replication"]["members"][nth]["admin_url"].is_string())
+    });
+    let out = venue.path("read.txt");
+    let mut reader = std::process::Command::new(GAVEL)
+        .args(["feed", "read", "--admin"])
+        .arg(venue.path("nodes/node-1"))
+        .stdout(std::fs::File::create(&out).unwrap())
+        .spawn()
+        .unwrap();
+    let sessions = || std::fs::read_to_string(&out).unwrap().matches("start of messages").count();
+    wait("the reader has joined", || sessions() > 0);
+    cluster.kill(cluster.addrs()[0]).unwrap();
+    wait("the session ends", || venue.attempt(&format!("feed next-session {NODES}")).0 == 0);
+    wait("the reader has the next session", || sessions() > 1);
+    reader.kill().unwrap();
+    reader.wait().unwrap();
+}
+
+#[test]
 fn the_lines_a_log_and_a_file_tell_the_same_through_a_failover() {
     let venue = venue_with_a_feed("");
     let mut cluster = cluster(&venue);
