@@ -9,6 +9,7 @@
 mod blotter;
 mod command;
 mod market;
+mod names;
 mod screen;
 
 use crate::instruments::{self, Listed};
@@ -23,10 +24,11 @@ use gavel_text::Lines;
 use gavel_types::limits::MD_DEPTH_MAX;
 use gavel_types::{Account, FeedChannel, MarketDataQuery, MdReqId, SessionUuid};
 use market::Market;
+use names::{LOOKUP_EVERY, Names};
 use std::io::{self, IsTerminal};
 use std::path::PathBuf;
 use std::sync::mpsc::{self, Receiver, RecvTimeoutError};
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 /// Longest wait for a session.
 const CONNECT_WITHIN: Duration = Duration::from_secs(10);
@@ -84,6 +86,7 @@ struct Desk<'a> {
     args: &'a TradeArgs,
     uuid: SessionUuid,
     client: Client,
+    names: Names,
     blotter: Blotter,
     market: Market,
     /// A script asks for the book after each command, to know that it has all of its fills.
@@ -114,6 +117,7 @@ impl<'a> Desk<'a> {
             cod_type: if args.cancel_on_disconnect { 3 } else { 0 },
             ..ClientConfig::new(addrs[0], uuid)
         };
+        let names = Names::follow(args.connect.clone(), addrs.clone());
         let mut client = Client::connect_following(ClientConfig { addrs, ..config }, Follow::Any)?;
         client.read_notices();
         let mut why = String::from("no answer");
@@ -132,7 +136,7 @@ impl<'a> Desk<'a> {
         blotter.symbol = listed.resolve(&args.symbol)?;
         blotter.on_listed(listed, notices);
         let is_script = !(io::stdin().is_terminal() && io::stdout().is_terminal());
-        let mut desk = Self { args, uuid, client, blotter, market, is_script };
+        let mut desk = Self { args, uuid, client, names, blotter, market, is_script };
         desk.ask_for_book()?;
         desk.settle()?;
         Ok(desk)
@@ -185,8 +189,20 @@ impl<'a> Desk<'a> {
     /// Reads reports until every message is answered; false if `within` passes first.
     fn poll(&mut self, within: Duration) -> Result<bool> {
         let is_idle = |client: &Client| client.is_established() && client.in_flight() == 0;
-        let polled =
-            self.client.poll_until(within, &mut |event| self.blotter.on_event(&event), is_idle);
+        let began = Instant::now();
+        let polled = loop {
+            if !self.client.is_established()
+                && let Some(addrs) = self.names.moved()
+            {
+                self.client.set_addresses(addrs);
+            }
+            let slice = within.saturating_sub(began.elapsed()).min(LOOKUP_EVERY);
+            let polled =
+                self.client.poll_until(slice, &mut |event| self.blotter.on_event(&event), is_idle);
+            if !matches!(polled, Ok(false)) || began.elapsed() >= within {
+                break polled;
+            }
+        };
         std::iter::from_fn(|| self.client.take_notice()).for_each(|it| self.blotter.on_notice(&it));
         self.market.poll(&mut self.blotter, Duration::ZERO)?;
         ensure!(!self.blotter.is_rolled_back, Broken::RolledBack);
