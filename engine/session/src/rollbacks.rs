@@ -26,8 +26,9 @@ const ROLLBACKS_MAX: usize = 1_024;
 const NO_WITNESS: [u64; 2] = [u64::MAX; 2];
 const NO_TERM: Term = Term(u64::MAX);
 
-const NEW_HISTORY: &[u8] = b"A new history begins: the venue was restored from a backup, or went \
-    on with one node. Whatever had followed the previous record is undone.";
+const NEW_HISTORY: &[u8] = b"A new history begins: the venue was restored from a backup, switched \
+    to another site, or went on with one node. Whatever had followed the previous record is \
+    undone.";
 const OLD_IMAGE: &[u8] = b"A client has returned with a report that the log lacks: the venue was \
     started on an old image of its data. Whatever had followed that image is undone.";
 const ONE_WITNESS: &[u8] = b"One firm has returned with a report that the log lacks. Either its \

@@ -43,6 +43,12 @@ pub struct Question {
 #[must_use]
 pub fn next_step(directory: &Path) -> String {
     let name = directory.display();
+    if directory.join(markers::SWITCH_SITE).exists() {
+        return "Start the node with its configuration as it is. It is the only voter. If the \
+                acknowledgement rule asks for two copies or more, nothing is acknowledged until \
+                you change it with `gavel cluster rule`."
+            .into();
+    }
     match kind::is_hosted(directory) {
         true => format!(
             "Start `gavel directory serve` on {name} with only this node in cluster.peers, then \
@@ -187,6 +193,16 @@ mod tests {
         let decision = fs::read_to_string(directory.join(DECISION)).unwrap();
         assert!(decision.contains("stopped = [1, 3]"), "{decision}");
         assert!(decide(directory, "venue", NOW).unwrap_err().contains("already left"));
+    }
+
+    #[test]
+    fn a_second_site_switch_repeats_the_advice_of_the_first() {
+        let place = tempfile::tempdir().unwrap();
+        of_cluster(place.path());
+        fs::write(place.path().join(votes::NAME), "a vote").unwrap();
+        switch_site(place.path(), "venue", NOW).unwrap();
+        let why = switch_site(place.path(), "venue", NOW).unwrap_err();
+        assert!(why.contains("as it is") && why.contains("gavel cluster rule"), "{why}");
     }
 
     #[test]

@@ -212,9 +212,12 @@ impl<R: LogReader, F: FileStore, C: Codec, A: ArchiveFolder> Archiver<R, F, C, A
         }
         self.forget_head();
         let (own, last) = (own.index, last.index);
-        Err(Trouble::Foreign(format!(
-            "this node's record {own} does not lead to its record {last}"
-        )))
+        Err(Trouble::Foreign(match own == last {
+            true => format!("the archive and this node's log differ in record {last}"),
+            false => format!(
+                "the archive ends with a record {last} that does not fit this node's record {own}"
+            ),
+        }))
     }
 
     /// Makes the file just `added` the head, with the log continuing at `point`. `None` means that

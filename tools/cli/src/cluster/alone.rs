@@ -65,7 +65,7 @@ pub(super) fn switch_site(SwitchSiteArgs { member, dry_run }: &SwitchSiteArgs) -
         });
         println!("{answer}");
     } else if !dry_run {
-        println!("Start the node with its configuration as it is. It serves as the only voter.");
+        println!("{}", next_step(&member.dir));
     }
     Ok(Outcome::Success)
 }

@@ -128,7 +128,9 @@ impl<'a> Desk<'a> {
         let polled = client.poll_until(CONNECT_WITHIN, &mut on_event, Client::is_established);
         ensure!(
             polled.map_err(outcome::judge)?,
-            "no session with {}: {why}. --connect names a running node's orders.listen",
+            "no session with {}: {why}. --connect names a running node's orders.listen. A node \
+             also refuses while it knows no primary, is removed or holds an older history: `gavel \
+             status` there says which",
             args.connect
         );
         let (listed, notices) =
