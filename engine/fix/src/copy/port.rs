@@ -28,7 +28,8 @@ pub trait Port {
     /// The drop copy's own session.
     fn session(&self) -> SessionUuid;
     /// The cursor before the current trading day, and when that day began. Without a calendar, that
-    /// is the UTC day; or, if `wants_kept` is set, the cursor is before the oldest stored trade.
+    /// is the UTC day; or, if `wants_kept` is set, the cursor is before the oldest stored trade,
+    /// and before absent ones that are of today or that the node may still fetch.
     fn day(&mut self, node: Option<usize>, wants_kept: bool) -> Result<(String, Nanos), Refusal>;
     /// The fills after the cursor `after`. A node refuses if it has not applied the cursor's
     /// record. Unless `is_partial` is set, it also refuses if it has lost some of the trades.

@@ -114,11 +114,23 @@ impl StoredTrades {
         self.holes(after).iter().map(|hole| Gap::between(&hole.from, &hole.to)).collect()
     }
 
+    fn leading_gap(&self) -> Option<Gap> {
+        let first = self.runs.first().map_or(self.gathered_from, |run| run[0].head.from);
+        (first.cursor() > Cursor::START).then(|| Gap::between(&Mark::START, &first))
+    }
+
     /// The gap before the oldest stored trade, if the store's size bound explains it.
     #[must_use]
     pub fn evicted(&self) -> Option<Gap> {
-        let first = self.runs.first().map_or(self.gathered_from, |run| run[0].head.from);
-        (self.is_full && first.cursor() > Cursor::START).then(|| Gap::between(&Mark::START, &first))
+        self.leading_gap().filter(|_| self.is_full)
+    }
+
+    /// Where a reader of all kept trades begins. It passes over the gap before the oldest stored
+    /// trade only if that gap ends before `today`, and no fetch may fill it.
+    #[must_use]
+    pub fn kept_from(&self, today: TradingDay, is_fetching: bool) -> Cursor {
+        let has_expired = |gap: &Gap| gap.days[1] < today && (self.is_full || !is_fetching);
+        self.leading_gap().filter(has_expired).map_or(Cursor::START, |gap| gap.to)
     }
 
     pub(super) fn holes(&self, after: Cursor) -> Vec<Hole> {

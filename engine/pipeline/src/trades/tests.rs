@@ -273,3 +273,16 @@ fn unconfirmed_trades_that_were_discarded_are_a_gap_at_the_next_start() {
     bench.store.discard_after(Index(600), &mut bench.files);
     assert_eq!(Bench::open(bench.disk.crash(1), 1 << 20, 1_100).missing(), [(513, 1_100)]);
 }
+
+#[test]
+fn a_reader_of_all_kept_trades_passes_over_none_of_today_and_none_that_may_be_fetched() {
+    let from = |bench: &Bench, today| {
+        [false, true]
+            .map(|fetches| bench.store.stored().kept_from(TradingDay(today), fetches).index.0)
+    };
+    let mut full = Bench::new(1 << 20);
+    full.trade_until(10_000);
+    assert_eq!([from(&full, 3), from(&full, 4)], [[0, 0], [7_168, 7_168]]);
+    let emptied = Bench::open(MemoryDisk::new(4_096), LARGE, 50);
+    assert_eq!([from(&emptied, 0), from(&emptied, 1)], [[0, 0], [50, 0]]);
+}

@@ -153,29 +153,22 @@ impl Service {
         // A drop copy without a firm covers the whole venue.
         let firm = (firm != FirmId::NONE).then_some(firm);
         let wants_day = matches!(from, FillsFrom::Day(_));
-        let (until, (sessions, foreign), day, stored) = self
+        let (until, (sessions, foreign), day, (stored, is_fetching)) = self
             .registrar
-            .ask_within(SHADOW_WAIT, move |machine, stored| {
+            .ask_stores(SHADOW_WAIT, move |state| {
+                let machine = state.machine();
                 // Refuse a disabled or removed session, whose gateway may not know of that yet.
                 machine
                     .register()
                     .fix_session(&SessionUuid::of_fix(id))
                     .filter(|it| !it.is_disabled)?;
-                let of_firm = machine.sessions().iter().filter(|it| {
-                    let is_copy = || {
-                        machine
-                            .register()
-                            .fix_session(&it.uuid)
-                            .is_some_and(|entry| !entry.role.may_trade())
-                    };
-                    it.is_negotiated() && firm.is_none_or(|firm| it.firm == firm) && !is_copy()
-                });
-                let sessions: Vec<_> = of_firm.map(|it| (it.uuid.0, it.next_number.0)).collect();
+                let sessions = trading_sessions(machine, firm);
                 let is_foreign = |of: FirmId| of != FirmId::NONE && firm.is_some_and(|it| it != of);
                 let foreign = machine.sessions().iter().filter(|it| is_foreign(it.firm));
                 let foreign: HashSet<_> = foreign.map(|it| it.uuid.0).collect();
                 let day = wants_day.then(|| current_day(machine, now)).flatten();
-                Some((machine.applied(), (sessions, foreign), day, stored.cloned()))
+                let trades = (state.trades().cloned(), state.lacks_history());
+                Some((machine.applied(), (sessions, foreign), day, trades))
             })?
             .ok_or_else(|| Problem::conflict("disabled", format!("{name} is disabled.")))?;
         let mut store = self.trade_store(stored)?;
@@ -183,9 +176,11 @@ impl Service {
             FillsFrom::After(after, is_partial) => (parse_cursor(after, until)?, *is_partial),
             FillsFrom::Day(wants_kept) => {
                 let utc = (TradingDay::utc(now), Nanos(now.0 - now.0 % DAY_NS));
-                let day = day.or((!wants_kept).then_some(utc));
-                let cursor = before_day(&store.stored, day.map(|it| it.0), until).to_string();
-                let day_begins_ns = day.map_or(0, |it| it.1.0);
+                let (before, day_begins_ns) = match day.or((!wants_kept).then_some(utc)) {
+                    Some((day, begins)) => (before_day(&store.stored, day), begins.0),
+                    None => (store.stored.kept_from(utc.0, is_fetching), 0),
+                };
+                let cursor = before.min(Cursor::end_of(until)).to_string();
                 return Ok(FixFills { cursor, day_begins_ns, ..FixFills::default() });
             }
         };
@@ -245,6 +240,17 @@ impl Service {
     }
 }
 
+/// The id and the next report number of each session of `firm`, or of the venue, that may trade.
+fn trading_sessions(machine: &Sessioned<Book>, firm: Option<FirmId>) -> Vec<([u8; 16], u64)> {
+    let of_firm = machine.sessions().iter().filter(|it| {
+        let is_copy = || {
+            machine.register().fix_session(&it.uuid).is_some_and(|entry| !entry.role.may_trade())
+        };
+        it.is_negotiated() && firm.is_none_or(|firm| it.firm == firm) && !is_copy()
+    });
+    of_firm.map(|it| (it.uuid.0, it.next_number.0)).collect()
+}
+
 fn newest_rollback(machine: &Sessioned<Book>) -> Option<FixRollback> {
     // Older matching rules keep no list of rollbacks, but there too a history's first term is the
     // time at which it began.
@@ -286,20 +292,19 @@ fn current_day(machine: &Sessioned<Book>, now: Nanos) -> Option<(TradingDay, Nan
     days.reduce(|a, b| (a.0.min(b.0), a.1.min(b.1)))
 }
 
-/// A cursor before every trade of `day` or later, those that the store lacks included. Without a
-/// day, the cursor before the oldest trade that is kept.
-fn before_day(stored: &StoredTrades, day: Option<TradingDay>, until: Index) -> Cursor {
-    let days = day.unwrap_or(TradingDay(0))..=TradingDay(u16::MAX);
+/// A cursor before every trade of `day` or later, those that the store lacks included.
+fn before_day(stored: &StoredTrades, day: TradingDay) -> Cursor {
+    let days = day..=TradingDay(u16::MAX);
     let mut pieces = stored.pieces(Cursor::START).peekable();
     let mut before = pieces.peek().map_or(Cursor::START, |piece| piece.extent().from);
     for piece in pieces.take_while(|piece| !piece.may_have(&days, &Filter::default())) {
         before = piece.extent().to;
     }
     let gaps = stored.gaps(Cursor::START);
-    let lacking = gaps.iter().find(|gap| day.is_some_and(|day| gap.days[1] >= day));
+    let lacking = gaps.iter().find(|gap| gap.days[1] >= day);
     let last_lost = gaps.first().filter(|gap| gap.from == Cursor::START).map(|gap| gap.to);
     let before = before.max(last_lost.unwrap_or(Cursor::START));
-    lacking.map_or(before, |gap| gap.from.min(before)).min(Cursor::end_of(until))
+    lacking.map_or(before, |gap| gap.from.min(before))
 }
 
 fn parse_cursor(text: &str, until: Index) -> Result<Cursor, Problem> {

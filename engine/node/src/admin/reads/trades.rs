@@ -81,13 +81,10 @@ impl Service {
             });
         }
         // A request for all kept trades is not incomplete merely because the oldest were dropped.
-        // It is if a member may still supply them, or if some of today's are lost.
+        // It is if a member may still supply them, or if some of today's are among them.
         let asks_for_kept = matches!(selection.days, Days::All) && query.after.is_none();
-        let is_expected = |it: &Missing| {
-            let is_dropped = store.stored.evicted().is_some()
-                || (!is_fetching && it.gap.days[1] < TradingDay::utc(at));
-            asks_for_kept && is_dropped && it.gap.from == Cursor::START && it.damage.is_none()
-        };
+        let kept_from = store.stored.kept_from(TradingDay::utc(at), is_fetching);
+        let is_expected = |it: &Missing| asks_for_kept && it.gap.to <= kept_from;
         if !query.is_partial && !scanned.missing.iter().all(is_expected) {
             let cure = "Ask another node, or accept that with partial=true (--partial).";
             return Err(lacks(&scanned.missing, cure));
