@@ -152,8 +152,17 @@ fn findings(state: &HistoryState) -> Vec<Finding> {
         );
         ("trades_evicted", summary, "Raise trades.store_mib. Export them from the archive.")
     });
+    let absent = state.absent_today.map(|id| {
+        let summary = format!(
+            "Trades or busts up to trade {id}, which may be of the current trading day, are absent \
+             from the store, and no other node has them. They cannot be exported or busted."
+        );
+        let action = "`gavel venue trades` names them. Export them from the archive, or from a \
+                      rehearsal of an earlier backup, and keep that backup.";
+        ("trades_absent", summary, action)
+    });
     let finding = |(code, summary, action): (&str, String, &str)| {
         Finding::new(Severity::Warning, code, summary, action)
     };
-    lack.into_iter().chain(evicted).map(finding).collect()
+    lack.into_iter().chain(evicted).chain(absent).map(finding).collect()
 }

@@ -9,7 +9,7 @@
 use super::search::{HistoryStage, Search};
 use super::stores::{NOTHING, Pass};
 use super::{Shadow, ShadowNews, State};
-use crate::trades::{Collector, Cursor};
+use crate::trades::{Collector, Cursor, Gap};
 use alloc::vec::Vec;
 use gavel_contract::{Codec, FileName, FileStore, LogReader, Now, OrderMachine};
 use gavel_raft::NodeSet;
@@ -21,7 +21,7 @@ const SCRUB_STEP_BYTES: u64 = 256 << 10;
 const SCRUB_CHUNK_BYTES_MIN: u64 = 4_096;
 /// The pause between two passes.
 const SCRUB_REST_NS: u64 = 10_000_000_000;
-/// How often the evicted trades are compared with the trading day.
+/// How often the absent trades are compared with the trading day.
 const EVICTION_CHECK_NS: u64 = 1_000_000_000;
 
 /// The state of a node's stored reports and trades.
@@ -32,6 +32,8 @@ pub struct HistoryState {
     pub has_request: bool,
     /// The last evicted trade, if trades of a current trading day are evicted.
     pub evicted_today: Option<TrdMatchId>,
+    /// The last trade of the newest other gap in a current trading day, if no member can fill it.
+    pub absent_today: Option<TrdMatchId>,
 }
 
 #[derive(Debug, Default)]
@@ -47,6 +49,7 @@ pub(super) struct Care {
     scrubs_asked: u64,
     pub(super) is_verifying: bool,
     evicted_today: Option<TrdMatchId>,
+    absent_today: Option<TrdMatchId>,
     eviction_check_at: Nanos,
 }
 
@@ -68,10 +71,14 @@ impl<M: OrderMachine, R: LogReader, F: FileStore, C: Codec> Shadow<M, R, F, C> {
     /// `None` until the stores are open.
     #[must_use]
     pub fn history_state(&self) -> Option<HistoryState> {
-        let Care { now, search, evicted_today, .. } = &self.care;
+        let Care { now, search, evicted_today, absent_today, .. } = &self.care;
         let has_request = !self.is_stopped() && search.as_ref().is_some_and(|it| it.is_due(*now));
-        let state =
-            HistoryState { stage: self.care.stage(), has_request, evicted_today: *evicted_today };
+        let state = HistoryState {
+            stage: self.care.stage(),
+            has_request,
+            evicted_today: *evicted_today,
+            absent_today: *absent_today,
+        };
         (!matches!(self.state, State::Fresh(_))).then_some(state)
     }
 
@@ -158,17 +165,23 @@ impl<M: OrderMachine, R: LogReader, F: FileStore, C: Codec> Shadow<M, R, F, C> {
         self.review_history();
         if now.mono >= self.care.eviction_check_at {
             self.care.eviction_check_at = Nanos(now.mono.0 + EVICTION_CHECK_NS);
-            self.care.evicted_today = self.evicted_today(now.utc);
+            (self.care.evicted_today, self.care.absent_today) =
+                self.gaps_of_today(now.utc).unwrap_or_default();
         }
         usize::from(scrubbed) + self.desk.return_parked(now.mono)
     }
 
-    fn evicted_today(&self, utc: Nanos) -> Option<TrdMatchId> {
-        let (gap, machine) = (self.trades()?.evicted()?, self.machine()?);
-        let mut symbols = (0..).map_while(|nth| machine.machine().nth_symbol(nth));
-        let mut days = Collector::default();
-        let is_today = symbols.any(|symbol| days.day(machine, symbol, utc) <= gap.days[1]);
-        is_today.then_some(TrdMatchId(*gap.ids.end()))
+    /// The values of [`HistoryState::evicted_today`] and [`HistoryState::absent_today`].
+    fn gaps_of_today(&self, utc: Nanos) -> Option<(Option<TrdMatchId>, Option<TrdMatchId>)> {
+        let (stored, machine) = (self.trades()?, self.machine()?);
+        let last_if_today = |gap: Gap| {
+            let is_today = Collector::earliest_day(machine, utc) <= gap.days[1];
+            is_today.then_some(TrdMatchId(*gap.ids.end()))
+        };
+        let evicted = stored.evicted();
+        let newest = stored.gaps(evicted.as_ref().map_or(Cursor::START, |gap| gap.to)).pop();
+        let absent = newest.filter(|_| self.care.stage() == HistoryStage::Whole);
+        Some((evicted.and_then(last_if_today), absent.and_then(last_if_today)))
     }
 
     /// Begins a search after a loss, and tells operator, desk and replicator how things stand.

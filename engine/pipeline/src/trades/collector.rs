@@ -297,6 +297,13 @@ impl Collector {
             .insert(calendar, KnownDay { day, until: next.unwrap_or(Nanos(u64::MAX)), revision });
         day
     }
+
+    /// The earliest of the instruments' trading days at `now`; without any, the day in UTC.
+    pub(crate) fn earliest_day<M: OrderMachine>(machine: &Sessioned<M>, now: Nanos) -> TradingDay {
+        let mut days = Self::default();
+        let symbols = (0..).map_while(|nth| machine.machine().nth_symbol(nth));
+        symbols.map(|symbol| days.day(machine, symbol, now)).min().unwrap_or(TradingDay::utc(now))
+    }
 }
 
 #[cfg(test)]

@@ -97,6 +97,9 @@ fn trades_are_exported_summed_and_busted_and_a_node_says_what_it_lacks() {
     let (_node, api) = (place.start(), Api::of(&place));
     refuses(&api, "GET /admin/trades?after=0", "trades_missing");
     refuses(&api, "POST /admin/trades/1/bust?reason=x", "trades_missing");
+    super::eventually("the loss is a finding", || {
+        api.ok("GET /admin/status", "")["findings"].to_string().contains("trades_absent")
+    });
     for route in ["trades", "positions", "summary"] {
         refuses(&api, &format!("GET /admin/{route}"), "trades_missing");
         let path = format!("/admin/{route}?partial=true");
