@@ -9,16 +9,20 @@
 //! Not here: whom to ask, and when (search.rs); sockets and authentication (gavel-io).
 
 use super::store::{ReportStore, Want};
-use crate::trades::{Cursor, Hole, TradeStore};
+use crate::chunks::SEARCH_BYTES;
+use crate::snapshot::Header;
+use crate::trades::{Collector, Cursor, Hole, TradeStore};
 use alloc::string::String;
 use alloc::vec::Vec;
-use gavel_contract::{Codec, FileStore, OrderMachine, Plan, StoreFault};
+use gavel_contract::{Codec, FileName, FileStore, OrderMachine, Plan, StoreFault};
 use gavel_session::Sessioned;
-use gavel_types::{Index, Nanos, ReportNo};
+use gavel_types::{Index, ReportNo, TradingDay};
 use zerocopy::{FromBytes, Immutable, IntoBytes};
 
 /// What each store puts into one answer; exceeded by one chunk at most.
 const ANSWER_BYTES: usize = 1 << 20;
+/// A store's size bound divided by this is the size of two of its files.
+const NEAR_BOUND_DIVISOR: u64 = 8;
 const VERSION: u32 = 1;
 /// The answer of a member that has nothing of what is wanted.
 pub(super) const NOTHING: [u8; 4] = [0; 4];
@@ -145,36 +149,78 @@ fn list<T: FromBytes>(bytes: &[u8]) -> Option<Vec<T>> {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum StoresFound {
     Whole,
-    /// Some are absent, and the size bounds do not explain it.
+    /// Only the oldest are absent, of days before the snapshot's, although the stores have room.
+    /// A raised size bound leaves this state.
+    Shortened,
+    /// Others are absent, and the size bounds do not explain it.
     Lacking,
     Damaged(String),
+}
+
+/// True if a store of this size may just have evicted a file.
+fn is_near_bound(bytes: u64, bound: u64) -> bool {
+    bytes + (bound / NEAR_BOUND_DIVISOR + SEARCH_BYTES).min(bound / 2) > bound
+}
+
+fn trade_bytes(files: &mut impl FileStore) -> Result<u64, StoreFault> {
+    let of_trades = files.list()?.into_iter().filter(|it| matches!(it.name, FileName::Trades(_)));
+    Ok(of_trades.map(|file| file.bytes).sum())
 }
 
 /// Reads all reports and trades that a start from the snapshot of `machine` would use. Like a
 /// start it removes the files that the log regenerates, so it is for a copy of a data directory.
 ///
+/// Only the `original` directory shows whether the stores are full, because the files after the
+/// snapshot count too. Without it, the oldest reports and trades count as evicted if absent.
+///
 /// # Errors
 /// [`StoreFault`] if the files cannot be listed or removed.
-pub fn check_stores<M: OrderMachine>(
+pub fn check_stores<M: OrderMachine, F: FileStore>(
     plan: &Plan,
-    (machine, reports_file): (&Sessioned<M>, u64),
-    files: &mut impl FileStore,
+    (machine, header): (&Sessioned<M>, &Header),
+    (files, mut original): (&mut F, Option<F>),
     codec: &mut impl Codec,
 ) -> Result<StoresFound, StoreFault> {
     let (applied, bytes_max) = (machine.applied(), plan.trades_bytes_max);
+    let (last_file, time) = (header.reports_file, header.point.last.time);
     let mut reports =
-        ReportStore::open(plan.reports, files, machine.sessions(), (reports_file, applied))?;
-    let open = || TradeStore::open(bytes_max, (machine, Nanos(0)), files, codec);
+        ReportStore::open(plan.reports, files, machine.sessions(), (last_file, applied))?;
+    let open = || TradeStore::open(bytes_max, (machine, time), files, codec);
     let mut trades = (bytes_max > 0).then(open).transpose()?;
     let flaw = reports.take_fault().map(|(_, what)| what).filter(|_| reports.has_holes());
     let flaw = flaw.or_else(|| trades.as_mut()?.take_loss());
-    let mut stores =
-        Stores { reports: &mut reports, trades: trades.as_mut(), applied, files, codec };
+    let mut stores = Stores {
+        reports: &mut reports,
+        trades: trades.as_mut(),
+        applied,
+        files: &mut *files,
+        codec: &mut *codec,
+    };
     let mut pass = Pass::new(applied);
     while stores.scrub(&mut pass).is_some() {}
-    Ok(match stores.take_damage().or(flaw) {
-        Some(what) => StoresFound::Damaged(what),
-        None if stores.reports.has_holes() || !stores.holes().is_empty() => StoresFound::Lacking,
-        None => StoresFound::Whole,
+    if let Some(what) = stores.take_damage().or(flaw) {
+        return Ok(StoresFound::Damaged(what));
+    }
+    let (mut is_lacking, mut is_short) = (false, false);
+    if reports.has_holes() {
+        is_lacking = !reports.lacks_only_oldest(last_file);
+        let weight = original.as_mut().map(|it| reports.weigh(it)).transpose()?;
+        if weight.is_some_and(|bytes| !is_near_bound(bytes, plan.reports.bytes_max)) {
+            let oldest = reports.oldest_time(files, codec);
+            is_lacking |= oldest.is_none_or(|it| TradingDay::utc(it) >= TradingDay::utc(time));
+            is_short = true;
+        }
+    }
+    let bytes = original.as_mut().map(trade_bytes).transpose()?;
+    let has_room = bytes.is_some_and(|bytes| !is_near_bound(bytes, bytes_max));
+    let day = Collector::earliest_day(machine, time);
+    for gap in trades.iter().flat_map(|it| it.stored().gaps(Cursor::START)) {
+        is_lacking |= gap.from > Cursor::START || (has_room && gap.days[1] >= day);
+        is_short |= has_room;
+    }
+    Ok(match (is_lacking, is_short) {
+        (true, _) => StoresFound::Lacking,
+        (false, true) => StoresFound::Shortened,
+        (false, false) => StoresFound::Whole,
     })
 }

@@ -131,3 +131,19 @@ fn an_export_prefers_a_node_that_leaves_no_trade_out() {
     let sums = venue.json(0, "venue positions --partial --admin short,whole");
     assert_eq!(sums["positions"][0]["bought"], "2", "{sums}");
 }
+
+#[test]
+fn a_backup_that_lacks_a_file_of_the_stores_fails_and_so_does_its_check() {
+    let venue = Venue::new();
+    let node = venue.node("data");
+    trade(node.addr(), "sell 5 @ 10\nbuy 2 @ 10\n");
+    venue.snapshot("data", || node.signal(Signal::USR1).unwrap());
+    for name in ["trd-0000000000000001.gvt", "rep-0000000000000001.gvr"] {
+        let (file, aside) = (venue.path(&format!("data/{name}")), venue.path("aside"));
+        fs::rename(&file, &aside).unwrap();
+        assert!(venue.json(1, &format!("backup data no-{name}"))["stale"].is_string());
+        venue.refuses(1, &format!("restore no-{name} --check"), "lacks stored");
+        fs::rename(&aside, &file).unwrap();
+    }
+    venue.json(0, "backup data whole");
+}

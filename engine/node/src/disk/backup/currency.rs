@@ -10,6 +10,8 @@ use std::time::{Duration, Instant};
 
 const GRACE: Duration = Duration::from_secs(2);
 const POLL: Duration = Duration::from_millis(50);
+/// How the manifest's `stale` ends if the stores were found lacking. Backups hold this text.
+pub(super) const LACKING: &str = "Some stored reports or trades are absent from it.";
 
 /// Why a backup of the member that runs on this data directory may lack acknowledged records.
 /// `None` also for a single node, and for a directory on which no node runs.
@@ -26,14 +28,15 @@ pub fn why_stale(data: &Path) -> Option<String> {
 }
 
 /// Why a backup whose stored reports and trades were found so is not whole. A running member says
-/// by its findings whether others have what it lacks; a stopped one cannot.
+/// by its findings whether others have older ones; a stopped one cannot.
 pub(super) fn why_incomplete(found: StoresFound, data: &Path, is_member: bool) -> Option<String> {
     match found {
         StoresFound::Damaged(what) => Some(format!("Its {what}.")),
-        StoresFound::Lacking if is_member && ask(data, Request::Status).is_err() => {
+        StoresFound::Lacking => Some(LACKING.into()),
+        StoresFound::Shortened if is_member && ask(data, Request::Status).is_err() => {
             Some("It lacks stored reports or trades that other members may have.".into())
         }
-        StoresFound::Lacking | StoresFound::Whole => None,
+        StoresFound::Shortened | StoresFound::Whole => None,
     }
 }
 

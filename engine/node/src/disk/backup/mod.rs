@@ -140,11 +140,11 @@ fn attempt(
     let mut copy = Target::new(&to.join("check.tmp"))?;
     let proved = restore::unpack(to, &manifest, &mut copy);
     [manifest.digest, manifest.book_digest] = proved.context("the copy cannot be replayed")?;
-    let found = StoredLog::open(&copy.path)?.check_stores()?;
+    let found = StoredLog::open(&copy.path)?.check_stores(Some(data))?;
     drop(copy);
-    if manifest.stale.is_none() {
-        manifest.stale = currency::why_incomplete(found, data, manifest.cluster.is_some());
-    }
+    let incomplete = currency::why_incomplete(found, data, manifest.cluster.is_some());
+    manifest.stale =
+        manifest.stale.take().into_iter().chain(incomplete).reduce(|a, b| format!("{a} {b}"));
     target.sync()?;
     target.write(manifest::NAME, (serde_json::to_string_pretty(&manifest)? + "\n").as_bytes())?;
     target.keep()?;

@@ -4,6 +4,7 @@
 //! therefore begins a history of its own at its first start (SAFETY 16): a returning client is told
 //! of the rollback, and does not take the node for a deposed leader.
 
+use super::currency::LACKING;
 use super::files::Target;
 use super::manifest::{Damaged, Manifest};
 use crate::disk::stored::{self, StoredLog};
@@ -38,12 +39,14 @@ pub fn restore(backup: &Path, data: &Path, is_venue: bool) -> Result<Manifest> {
 /// Restores a backup into `scratch`, and removes it again.
 ///
 /// # Errors
-/// As [`restore`]. Damaged reports or trades fail this check, though they prevent no restore.
+/// As [`restore`]. Damaged or absent reports or trades fail this check, but prevent no restore.
 pub fn check(backup: &Path, scratch: &Path) -> Result<Manifest> {
     let (manifest, target) = prove(backup, scratch)?;
-    match StoredLog::open(&target.path)?.check_stores()? {
+    let was_lacking = manifest.stale.as_ref().is_some_and(|why| why.ends_with(LACKING));
+    match StoredLog::open(&target.path)?.check_stores(None)? {
         StoresFound::Damaged(what) => Err(Damaged(what).into()),
-        StoresFound::Whole | StoresFound::Lacking => Ok(manifest),
+        StoresFound::Whole | StoresFound::Shortened if !was_lacking => Ok(manifest),
+        _ => Err(Damaged("it restores, but lacks stored reports or trades".into()).into()),
     }
 }
 

@@ -164,8 +164,8 @@ impl StoredLog {
     }
 
     /// Reads the stored reports and trades that a start would use. It removes the others, so it is
-    /// for a copy of a data directory.
-    pub(crate) fn check_stores(&self) -> Result<StoresFound> {
+    /// for a copy of a data directory. The `original` shows whether the stores are full.
+    pub(crate) fn check_stores(&self, original: Option<&Path>) -> Result<StoresFound> {
         let index = self.starts()?.next().map_or(Index(0), |start| start.last.index);
         if index == Index(0) || kind::is_hosted(&self.directory) {
             return Ok(StoresFound::Whole);
@@ -175,7 +175,8 @@ impl StoredLog {
         let machine = self.restore(Book::new(&plan.book), plan, index)?;
         let (mut files, mut codec) = (DataFiles::new(&self.directory, 0), Zstd::new()?);
         let header = snapshot::header(&mut files, index).map_err(|why| anyhow!("{why}"))?;
-        Ok(check_stores(plan, (&machine, header.reports_file), &mut files, &mut codec)?)
+        let original = original.map(|path| DataFiles::new(path, 0));
+        Ok(check_stores(plan, (&machine, &header), (&mut files, original), &mut codec)?)
     }
 
     /// A machine with the state of the snapshot of this record; the empty state for record 0.

@@ -19,6 +19,7 @@
 mod chunk;
 mod former;
 mod open;
+mod outset;
 pub(crate) mod read;
 mod retention;
 pub(crate) mod scan;
