@@ -32,31 +32,34 @@ const SHADOW_TIMEOUT: Duration = Duration::from_secs(2);
 
 struct Fetcher {
     registrar: Arc<Registrar>,
-    state: HistoryState,
+    /// `None` until the stores are open.
+    state: Option<HistoryState>,
     link: Option<(NodeId, CallLink)>,
 }
 
 /// Starts the thread on the caller's CPUs, and begins to answer other members.
 pub(super) fn start(registrar: &Arc<Registrar>) -> io::Result<()> {
-    let mut fetcher =
-        Fetcher { registrar: Arc::clone(registrar), state: HistoryState::default(), link: None };
+    let fetcher = Fetcher { registrar: Arc::clone(registrar), state: None, link: None };
     if let Some(peers) = network::peers() {
         let giver = Arc::clone(registrar);
         peers.answer_calls(move |request| {
             on_shadow(&giver, move |shadow| shadow.give_history(&request)).unwrap_or_default()
         });
-        // A node that has just joined must not seem whole while its shadow starts.
-        if has_received_snapshot(registrar) {
-            fetcher.show(HistoryState { stage: HistoryStage::Fetching, ..HistoryState::default() });
+        // A member must not seem whole before its shadow has opened the stores. Without a snapshot
+        // it can lack nothing, because the log regenerates everything.
+        if has_snapshot(registrar) {
+            let summary = "This node has yet to check whether it lacks stored reports or trades.";
+            let action = "Wait. Until then, do not reseed or remove another member.";
+            let finding = Finding::new(Severity::Warning, "history_fetching", summary, action);
+            registrar.examiner.diagnosis.note(|facts| facts.of_history = vec![finding]);
         }
     }
     thread::Builder::new().name("gavel-history".into()).spawn(move || fetcher.run()).map(drop)
 }
 
-fn has_received_snapshot(registrar: &Registrar) -> bool {
+fn has_snapshot(registrar: &Registrar) -> bool {
     let mut files = DataFiles::new(&registrar.start.settings.data_dir, 0);
-    let newest = snapshot::list(&mut files).unwrap_or_default().first().copied();
-    newest.is_some_and(|index| snapshot::header(&mut files, index).is_ok_and(|it| it.begins_log))
+    !snapshot::list(&mut files).is_ok_and(|all| all.is_empty())
 }
 
 fn on_shadow<T: Send + 'static>(
@@ -72,8 +75,8 @@ impl Fetcher {
         let _ = cpu::step_back();
         cpu::shorten_slice();
         loop {
-            let state = lock(&self.registrar.asker.history).unwrap_or(self.state);
-            self.show(state);
+            let state = *lock(&self.registrar.asker.history);
+            let state = state.inspect(|state| self.show(*state)).unwrap_or_default();
             let began = Instant::now();
             let pause = match state.has_request.then(|| self.exchange()).flatten() {
                 Some(bytes) => Duration::from_secs_f64(bytes as f64 / BYTES_PER_S),
@@ -87,7 +90,7 @@ impl Fetcher {
     }
 
     fn show(&mut self, state: HistoryState) {
-        if std::mem::replace(&mut self.state, state) != state {
+        if self.state.replace(state) != Some(state) {
             self.registrar.examiner.diagnosis.note(|facts| facts.of_history = findings(&state));
         }
     }
