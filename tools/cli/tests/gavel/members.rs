@@ -133,6 +133,10 @@ fn a_change_that_would_stop_the_cluster_is_refused_with_the_reason() {
     refused(dir, &format!("add nodes 2 {options}"), "already a member");
     let added = operate(dir, &format!("add nodes 6 {options} --role witness --wait 10"));
     assert!(states(&added).ends_with("6 witness active"), "{added}");
+    wait("a witness refuses an export", &mut || {
+        let output = gavel(dir, &["venue", "trades", "--stale", "--admin", "nodes/node-6"]);
+        String::from_utf8_lossy(&output.stderr).contains("is a witness").then_some(())
+    });
     refused(dir, "promote nodes 6", "stop being one");
     trade(nodes.addrs(), 2, 1);
     operate(dir, "remove nodes 6 --wait 10");

@@ -8,6 +8,7 @@
 //! Limits: [`PAGE_CHUNKS_MAX`]; but each page of positions or summaries reads all selected trades.
 
 use crate::admin::service::Service;
+use crate::control::members::Role;
 use crate::history::cursors::NamedCursor;
 use crate::history::request::{lacks, named, select};
 use crate::history::selection::{Days, Missing, Scanned, Selection, Store};
@@ -44,11 +45,22 @@ impl Service {
         Ok(Store { stored, files: DataFiles::new(&self.start.settings.data_dir, 0), codec })
     }
 
+    fn is_witness(&self) -> bool {
+        let status = self.registrar.replicator.as_ref().and_then(|it| it.status());
+        status.is_some_and(|status| {
+            status.members.iter().any(|it| it.node == status.node && it.role == Role::Witness)
+        })
+    }
+
     pub(in crate::admin) fn export_trades(
         &self,
         export: Export,
         query: &TradeQuery,
     ) -> Result<ExportPage, Problem> {
+        if self.is_witness() {
+            let detail = "This node is a witness, which keeps no trades. Ask another node.";
+            return Err(Problem::conflict("trades_missing", detail));
+        }
         let mut query = query.clone();
         let earlier_history = if query.from.is_some() { query.after.take() } else { None };
         let query = &query;
