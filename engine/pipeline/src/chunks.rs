@@ -8,7 +8,7 @@ use alloc::format;
 use alloc::string::String;
 use alloc::vec;
 use alloc::vec::Vec;
-use gavel_contract::{FileName, FileStore, StoreFault};
+use gavel_contract::{FileName, FileStore, StoreFault, StoreFaultKind};
 
 /// How far the next head is sought after a damaged one: more than the longest chunk.
 pub(crate) const SEARCH_BYTES: u64 = 256 << 10;
@@ -32,11 +32,26 @@ pub(crate) enum Unread {
     Unavailable,
 }
 
-fn damage(name: FileName, offset_bytes: u64) -> String {
+fn describe(name: FileName) -> String {
     match name {
-        FileName::Reports(n) => format!("report file {n:#x} is damaged after byte {offset_bytes}"),
-        FileName::Trades(n) => format!("trade file {n:#x} is damaged after byte {offset_bytes}"),
+        FileName::Reports(n) => format!("report file {n:#x}"),
+        FileName::Trades(n) => format!("trade file {n:#x}"),
         _ => unreachable!("only the stores have chunks"),
+    }
+}
+
+fn damage(name: FileName, offset_bytes: u64) -> String {
+    format!("{} is damaged after byte {offset_bytes}", describe(name))
+}
+
+/// Why a read gave nothing: it had this fault, or began past the file's end. The text is the same
+/// for all chunks of the file, so that it can be told once.
+pub(crate) fn unreadable(name: FileName, fault: Option<StoreFault>) -> String {
+    let file = describe(name);
+    match fault {
+        None => format!("{file} is damaged: it is cut short"),
+        Some(fault) if fault.kind == StoreFaultKind::Missing => format!("{file} is missing"),
+        Some(fault) => format!("{file} cannot be read: {}", fault.facts),
     }
 }
 
@@ -88,14 +103,13 @@ pub(crate) fn load<H: ChunkHead>(
     let mut whole = vec![0; H::BYTES + body_bytes as usize];
     let read = files.read(name, offset_bytes, &mut whole);
     match read.or_else(|_| files.read(name, offset_bytes, &mut whole)) {
+        Ok(0) => Err(Unread::Damaged(unreadable(name, None))),
         Ok(there) => {
             let head = take::<H>(&mut &whole[..there]).map(|(head, _)| head);
             Ok((head.ok_or_else(|| Unread::Damaged(damage(name, offset_bytes)))?, whole))
         }
         Err(_) if files.list().is_err() => Err(Unread::Unavailable),
-        Err(fault) => {
-            Err(Unread::Damaged(format!("{}: {}", damage(name, offset_bytes), fault.facts)))
-        }
+        Err(fault) => Err(Unread::Damaged(unreadable(name, Some(fault)))),
     }
 }
 

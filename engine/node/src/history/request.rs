@@ -22,7 +22,17 @@ pub(crate) fn lacks(missing: &[Missing], cure: &str) -> Problem {
     Problem::conflict("trades_missing", format!("This node lacks {}. {cure}", named(missing)))
 }
 
+/// Lists the ranges. Adjacent ones with the same cause count as one.
 pub(crate) fn named(missing: &[Missing]) -> String {
+    let mut missing = missing.to_vec();
+    missing.dedup_by(|next, Missing { gap, damage }| {
+        let goes_on = gap.to == next.gap.from && *damage == next.damage;
+        if goes_on {
+            gap.ids = *gap.ids.start()..=*next.gap.ids.end();
+            (gap.to, gap.days[1]) = (next.gap.to, next.gap.days[1]);
+        }
+        goes_on
+    });
     let mut all: Vec<_> = missing.iter().take(GAPS_NAMED_MAX).map(Missing::to_string).collect();
     if let rest @ 1.. = missing.len() - all.len() {
         all.push(format!("and {rest} more ranges"));
@@ -113,4 +123,22 @@ pub(crate) fn select(
     };
     let has_bust_rows = query.has_bust_rows.unwrap_or(query.after.is_some());
     Ok(Selection { days, symbol, firm, after, until, has_bust_rows, has_calendars })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use gavel_pipeline::trades::{Cursor, Gap};
+    use gavel_types::TradingDay;
+
+    #[test]
+    fn adjacent_chunks_of_a_lost_file_are_named_as_one_range() {
+        let chunk = |first: u64, last: u64| {
+            let [from, to] = [first - 1, last].map(|index| Cursor::end_of(Index(index)));
+            let gap = Gap { from, to, ids: first..=last, days: [TradingDay(1); 2] };
+            Missing { gap, damage: Some("the file is missing".into()) }
+        };
+        let text = named(&[chunk(1, 2), chunk(3, 4), chunk(7, 8)]);
+        assert_eq!(text, format!("{}; {}", chunk(1, 4), chunk(7, 8)));
+    }
 }

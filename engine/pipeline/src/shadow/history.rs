@@ -10,6 +10,8 @@ use super::search::{HistoryStage, Search};
 use super::stores::{NOTHING, Pass};
 use super::{Shadow, ShadowNews, State};
 use crate::trades::{Collector, Cursor, Gap};
+use alloc::collections::BTreeSet;
+use alloc::string::String;
 use alloc::vec::Vec;
 use gavel_contract::{Codec, FileName, FileStore, LogReader, Now, OrderMachine};
 use gavel_raft::NodeSet;
@@ -43,6 +45,8 @@ pub(super) struct Care {
     search: Option<Search>,
     /// How often damage was found that is not repaired.
     unrepaired: u64,
+    /// The damage that the operator was told of since the last pass began.
+    told: BTreeSet<String>,
     pass: Option<Pass>,
     scrub_at: Option<Nanos>,
     /// The replicator's last request for a pass, and whether that pass is under way.
@@ -196,7 +200,7 @@ impl<M: OrderMachine, R: LogReader, F: FileStore, C: Codec> Shadow<M, R, F, C> {
         }
         let damage = stores.take_damage();
         let (found, search) = (u64::from(damage.is_some()), care.search.as_ref());
-        if let Some(what) = damage {
+        if let Some(what) = damage.filter(|what| care.told.insert(what.clone())) {
             self.context.links.tell(ShadowNews::HistoryDamaged { what });
         }
         self.desk.is_lacking = care.stage() != HistoryStage::Whole;
@@ -227,6 +231,7 @@ impl<M: OrderMachine, R: LogReader, F: FileStore, C: Codec> Shadow<M, R, F, C> {
         }
         let mut stores = following.stores(&mut self.context);
         if care.pass.is_none() {
+            care.told.clear();
             for file in stores.files.list().unwrap_or_default() {
                 if matches!(file.name, FileName::Reports(_) | FileName::Trades(_)) {
                     stores.files.uncache(file.name);

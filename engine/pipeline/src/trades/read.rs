@@ -5,6 +5,7 @@
 
 use super::chunk::{Filter, HEAD_BYTES, Head, Mark};
 use super::{Cursor, Trade};
+use crate::chunks::unreadable;
 use alloc::collections::BTreeMap;
 use alloc::format;
 use alloc::string::String;
@@ -255,9 +256,12 @@ impl Piece<'_> {
         }
         let ChunkAt { head, file, offset_bytes } = self.at;
         let mut packed = vec![0; head.packed_bytes as usize];
-        let read =
-            files.read(FileName::Trades(file), offset_bytes + HEAD_BYTES as u64, &mut packed);
-        let is_whole = read.map_err(|fault| fault.facts)? == packed.len();
+        let name = FileName::Trades(file);
+        let is_whole = match files.read(name, offset_bytes + HEAD_BYTES as u64, &mut packed) {
+            Ok(0) if !packed.is_empty() => return Err(unreadable(name, None)),
+            Ok(bytes) => bytes == packed.len(),
+            Err(fault) => return Err(unreadable(name, Some(fault))),
+        };
         let rows = head.unpack(&packed, codec).filter(|_| is_whole);
         rows.ok_or_else(|| format!("trade file {file} is damaged after byte {offset_bytes}"))
     }
