@@ -66,7 +66,7 @@ pub(crate) fn status_of(dir: &Path) -> Option<Status> {
 }
 
 /// The problems that the node on this data directory reports; empty if its build reports none.
-fn findings_of(dir: &Path) -> Vec<Finding> {
+pub(super) fn findings_of(dir: &Path) -> Vec<Finding> {
     match ask(dir, Request::Findings) {
         Ok(Answer::Findings(findings)) => findings,
         _ => Vec::new(),

@@ -6,6 +6,7 @@
 //! Not here: validating a change (gavel-replication).
 
 use super::changes::Socket;
+use super::control::{findings_of, members};
 use crate::outcome::Outcome;
 use anyhow::{Result, ensure};
 use gavel_contract::Address;
@@ -102,6 +103,9 @@ impl MemberVerb {
 pub(super) fn run(verb: &MemberVerb) -> Result<Outcome> {
     let (target, change) = verb.change();
     let Target { dir, wait, dry_run, reason, json, .. } = target;
+    if matches!(verb, MemberVerb::Remove(_) | MemberVerb::Replace { .. }) {
+        warn_of_last_copy(target)?;
+    }
     let socket = Socket { dir, dry_run: *dry_run, reason: reason.as_deref(), json: *json };
     socket.change(Request::Members(change), Some(*wait), |before, Effect { status, result }| {
         let done = match result {
@@ -125,6 +129,22 @@ pub(super) fn run(verb: &MemberVerb) -> Result<Outcome> {
     })
 }
 
+/// Warns if a member on this host waits for history from the node that is to leave.
+fn warn_of_last_copy(Target { dir, node, .. }: &Target) -> Result<()> {
+    let mut findings = members(dir)?.into_iter().flat_map(|member| findings_of(&member));
+    if findings.any(|it| it.code == "history_missing" && names_node(&it.summary, *node)) {
+        eprintln!(
+            "gavel: WARNING: node {node} may have the last copy of some reports or trades \
+             (history_missing), and a removed node is not asked for them. Keep its data directory."
+        );
+    }
+    Ok(())
+}
+
+fn names_node(summary: &str, node: u8) -> bool {
+    summary.split([':', ',', '.']).any(|part| part.trim() == format!("node {node}"))
+}
+
 const UNFINISHED: &str = "Accepted and not complete yet: the cluster goes on with it. A joining node \
     must run with an empty data directory, the cluster's name and key, and a cluster.peers that \
     lists itself and the members. A leaving node stays while another member shows \
@@ -136,4 +156,16 @@ fn tolerance(members: &[Member]) -> String {
     let (copies, witnesses) = (count(Role::Voter), count(Role::Witness));
     let spare = copies.saturating_sub((copies + witnesses) / 2 + 1);
     format!("Done. The cluster keeps trading if {spare} of its {copies} voters fail.")
+}
+
+#[cfg(test)]
+mod tests {
+    use super::names_node;
+
+    #[test]
+    fn only_a_node_that_the_finding_lists_may_have_the_last_copy() {
+        let summary = "It cannot get them from: node 3, node 12. Clients wait up to 30 seconds.";
+        let named = [1, 3, 12, 30].map(|node| names_node(summary, node));
+        assert_eq!(named, [false, true, true, false]);
+    }
 }
