@@ -33,6 +33,8 @@ pub struct Logon {
     pub(crate) resets: bool,
     /// NextExpectedMsgSeqNum (789).
     pub(crate) expects: Option<u64>,
+    /// TargetSubID (57), if it is a number. It may be the code that confirms a rollback.
+    pub(crate) target_sub_id: Option<u64>,
     /// Why this Logon will be refused. The firm is told only once its credentials are accepted.
     pub(crate) objection: Option<&'static str>,
     pub(crate) route: Vec<u8>,
@@ -114,6 +116,7 @@ impl Logon {
             heartbeat_s: message.integer(tag::HEART_BT_INT).unwrap_or(0),
             resets: message.is_yes(tag::RESET_SEQ_NUM_FLAG),
             expects: message.integer(tag::NEXT_EXPECTED_MSG_SEQ_NUM),
+            target_sub_id: message.integer(tag::TARGET_SUB_ID),
             objection: objection(version, message),
             route,
         })

@@ -288,7 +288,7 @@ impl Closure {
     }
 
     pub(crate) fn is_closed(self) -> bool {
-        matches!(self.stage, Stage::Closed | Stage::Told)
+        matches!(self.stage, Stage::Closed | Stage::Agreed)
     }
 }
 
@@ -297,15 +297,15 @@ pub(crate) enum Stage {
     #[default]
     Open = 0,
     Closed = 1,
-    /// A Logon without ResetSeqNumFlag was refused, so one with that flag is the firm's decision.
-    Told = 2,
+    /// The firm has sent the closure's code, so a Logon with ResetSeqNumFlag opens the session.
+    Agreed = 2,
     /// The rollback is confirmed, and the firm is owed the status of its orders.
     Confirmed = 3,
 }
 
 item_as! {
     Stage as u8: |it| *it as u8,
-        [Stage::Open, Stage::Closed, Stage::Told, Stage::Confirmed].get(usize::from(it)).copied();
+        [Stage::Open, Stage::Closed, Stage::Agreed, Stage::Confirmed].get(usize::from(it)).copied();
 }
 
 /// The fields of a request that its answer must repeat, and that the node's report lacks.

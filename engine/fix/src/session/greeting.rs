@@ -2,7 +2,7 @@
 
 use super::Close;
 use super::peer::{Gap, Turn};
-use super::rollback::CLOSED_TEXT;
+use super::rollback::refusal;
 use crate::Logon;
 use crate::codec::{Put, Version, msg_type, tag};
 use crate::fold::record::{Entry, Greeting, Outgoing, POSS_RESEND, Restart, Stage};
@@ -19,7 +19,7 @@ impl Turn<'_> {
         if closure.is_closed() {
             numbers = (logon.number, self.confirmation(logon, closure));
             if numbers.1.is_none() {
-                return self.keep_closed(logon);
+                return self.keep_closed(logon, &refusal(logon, closure));
             }
             self.tell_what_stands(closure);
         }
@@ -30,9 +30,9 @@ impl Turn<'_> {
     }
 
     /// Refuses a Logon after a rollback that nobody has confirmed.
-    fn keep_closed(&mut self, logon: &Logon) {
+    fn keep_closed(&mut self, logon: &Logon, text: &str) {
         let mut body = Vec::new();
-        body.words(tag::TEXT, logon.objection.unwrap_or(CLOSED_TEXT));
+        body.words(tag::TEXT, text);
         self.note(Entry::Greeting(Greeting {
             restart: None,
             message: Outgoing { kind: msg_type::LOGOUT, route: b"", body: &body },

@@ -1,7 +1,7 @@
 //! Keeps a session closed after a rollback of the venue, until its firm or an operator confirms.
 //!
 //! ```text
-//! Open --rollback--> Closed --refused Logon--> Told --Logon with 141=Y--> Confirmed --> Open
+//! Open --rollback--> Closed --its code-----> Agreed --Logon with 141=Y--> Confirmed --> Open
 //!                       '-------- a Logon after an operator's numbers --------^
 //! ```
 //!
@@ -16,11 +16,15 @@ use crate::fold::record::{Asked, Closure, Entry, Restart, Stage};
 use crate::fold::{Fold, Stored};
 use crate::logon::NUMBER_MAX;
 use gavel_types::{Nanos, planted};
+use xxhash_rust::xxh3::xxh3_64;
 
-/// The text of the Logout of a closed session.
+/// How the Logout of a closed session begins.
 pub(crate) const CLOSED_TEXT: &str = "The venue was rolled back, and may have lost orders and \
-    fills. The session is closed until you confirm that: log on once without ResetSeqNumFlag (141) \
-    and then with it, or ask the venue's operator";
+    fills. The session is closed until you or the venue's operator confirm that";
+
+/// The lowest code that confirms a closure. No code is a valid HeartBtInt, so no engine that was
+/// logged on sends one by itself.
+const CODE_MIN: u64 = 100_000;
 
 /// How far the venue's MsgSeqNum jumps if nobody has said which one the firm expects.
 const JUMP: u64 = 100_000_000;
@@ -43,8 +47,10 @@ impl Turn<'_> {
         if !closure.is_closed() && expects_more && self.is_ahead(logon.number) {
             closure = self.new_closure();
         }
-        if closure.is_closed() && !logon.resets {
-            closure.stage = Stage::Told;
+        if closure.is_closed()
+            && [logon.target_sub_id, Some(logon.heartbeat_s)].contains(&Some(code(closure)))
+        {
+            closure.stage = Stage::Agreed;
         }
         if closure != fold.closure {
             self.note(Entry::Closure(closure));
@@ -90,8 +96,10 @@ impl Turn<'_> {
         let fold = &self.history.fold;
         let numbers = self.numbers.filter(|it| it.at > closure.at.max(fold.began));
         let is_added = self.config.defined_at > closure.at;
-        let is_first = fold.is_exact && fold.began.0 == 0 && (logon.number == 1 || is_added);
-        let is_by_firm = logon.resets && closure.stage == Stage::Told;
+        // A refused Logon counts too, because an engine may reset its numbers at the Logout.
+        let is_unseen = fold.is_exact && fold.began.0 == 0 && fold.logon_time.0 == 0;
+        let is_first = is_unseen && (logon.number == 1 || is_added);
+        let is_by_firm = logon.resets && closure.stage == Stage::Agreed;
         let (is_after_loss, expects) = (!fold.has_numbers(), logon.expects.unwrap_or(1));
         let safe = if is_after_loss { self.history.safe_next_out() } else { 1 };
         let next_out = match numbers.and_then(|it| it.next_out).or(logon.expects) {
@@ -139,6 +147,24 @@ impl Turn<'_> {
         }
         self.note(Entry::Closure(Closure { stage: Stage::Open, ..closure }));
     }
+}
+
+/// The six digits that confirm this closure. A code that is left in an engine's settings does not
+/// confirm the next one.
+fn code(closure: Closure) -> u64 {
+    CODE_MIN + xxh3_64(&closure.at.0.to_le_bytes()) % (9 * CODE_MIN)
+}
+
+/// The text of the Logout that refuses this Logon of a closed session.
+pub(super) fn refusal(logon: &Logon, closure: Closure) -> String {
+    let step = if closure.stage == Stage::Agreed {
+        "You have confirmed. Now log on with ResetSeqNumFlag (141) and your usual HeartBtInt".into()
+    } else {
+        let code = code(closure);
+        format!("To do so, log on with TargetSubID (57) or HeartBtInt (108) set to {code}")
+    };
+    let objection = logon.objection.map(|text| format!(". {text}")).unwrap_or_default();
+    format!("{CLOSED_TEXT}. {step}{objection}")
 }
 
 fn exec_id(stored: &Stored) -> Option<&str> {

@@ -2,7 +2,7 @@
 
 use super::Rig;
 use crate::session::CLOSED_TEXT;
-use crate::{Close, Config, Numbers, Rollback, Version};
+use crate::{Close, Config, Logon, Numbers, Rollback, Version};
 use gavel_contract::BookPlan;
 use gavel_types::{Nanos, Side};
 
@@ -31,11 +31,22 @@ fn change_gateway(rig: &mut Rig, rollback: Nanos) {
     rig.session.set_rollback(Rollback::at(rollback));
 }
 
+/// Returns the last word of the Logout, which is the code that confirms.
 #[track_caller]
-fn is_refused(rig: &mut Rig, more: &str) {
-    rig.logon(more).expect(&format!("35=5|58={CLOSED_TEXT}"));
+fn is_refused(rig: &mut Rig, more: &str) -> String {
+    let logout = rig.logon(more).expect("35=5");
     rig.expect_nothing();
     assert_eq!(rig.closed, Some(Close::RolledBack));
+    let advice = logout.get("58").unwrap().strip_prefix(CLOSED_TEXT).unwrap();
+    advice.rsplit(' ').next().unwrap().to_owned()
+}
+
+/// Sends a Logon with these fields and ResetSeqNumFlag.
+fn reset_with<'a>(rig: &'a mut Rig, fields: &str) -> &'a mut Rig {
+    let bytes = rig.message(1, &format!("A|{fields}|141=Y"));
+    rig.number = 2;
+    rig.connect(Logon::read(&bytes, rig.now()).unwrap().unwrap());
+    rig
 }
 
 #[track_caller]
@@ -49,20 +60,25 @@ fn learns_what_stands(rig: &mut Rig, exec_id: &str) {
 }
 
 #[test]
-fn an_engine_that_only_reconnects_or_always_resets_stays_out_until_its_firm_confirms() {
+fn an_engine_that_reconnects_or_resets_stays_out_until_its_firm_confirms() {
     let (mut rig, exec_id) = rolled_back();
     let at = rig.node.time;
-    for (number, more) in [(1, "|141=Y"), (1, "|141=Y"), (4, ""), (5, ""), (6, ""), (7, "")] {
+    for (number, more) in [(1, "|141=Y"), (1, "|141=Y"), (4, ""), (5, ""), (1, "|141=Y"), (1, "")] {
         change_gateway(&mut rig, at);
         rig.number = number;
         is_refused(&mut rig, more);
     }
-    rig.number = 1;
-    rig.logon("|141=Y").expect("35=A|34=1");
+    let code = is_refused(&mut rig, "");
+    reset_with(&mut rig, &format!("98=0|108={code}")).expect("35=5");
+    change_gateway(&mut rig, at);
+    reset_with(&mut rig, "98=0|108=30").expect("35=A|34=1");
     learns_what_stands(&mut rig, &exec_id);
     change_gateway(&mut rig, at);
     rig.logon("").expect("35=A|34=5");
     rig.expect_nothing();
+    let again = rig.node.time;
+    change_gateway(&mut rig, again);
+    reset_with(&mut rig, &format!("57={code}|98=0|108=30")).expect("35=5");
 }
 
 #[test]
@@ -98,9 +114,8 @@ fn an_old_image_closes_a_session_once_its_gateway_or_its_firm_shows_a_newer_posi
         let (mut rig, exec_id) = rolled_back();
         show(&mut rig);
         change_gateway(&mut rig, Nanos(0));
-        is_refused(&mut rig, "");
-        rig.number = 1;
-        rig.logon("|141=Y").expect("35=A|34=1");
+        let code = is_refused(&mut rig, "");
+        reset_with(&mut rig, &format!("57={code}|98=0|108=30")).expect("35=A|34=1");
         learns_what_stands(&mut rig, &exec_id);
     }
 }
@@ -144,7 +159,9 @@ fn a_new_session_hears_nothing_of_an_earlier_rollback() {
 
 #[test]
 fn a_session_whose_only_logons_may_be_lost_is_told() {
-    is_refused(&mut unseen(-1, 9).0, "");
+    let (mut rig, _) = unseen(-1, 9);
+    is_refused(&mut rig, "");
+    reset_with(&mut rig, "98=0|108=30").expect("35=5");
     for (added_days, number, more) in [(-1, 1, "|141=Y"), (1, 9, "")] {
         let (mut rig, _) = unseen(added_days, number);
         rig.logon(more).expect("35=A");

@@ -57,6 +57,8 @@ pub(super) struct Engine {
     uses_next_expected: bool,
     /// The venue was restored, and no Logon has been answered since.
     pub(super) must_confirm: bool,
+    /// The code that confirms the last restore. It stays in all later Logons, as a setting would.
+    code: Option<u64>,
 }
 
 /// A UTCTimestamp. Runs are shorter than an hour, and begin at `START_UTC_NS`.
@@ -87,6 +89,7 @@ impl Engine {
             garbles: false,
             uses_next_expected,
             must_confirm: false,
+            code: None,
         }
     }
 
@@ -101,7 +104,8 @@ impl Engine {
             return None;
         }
         (self.socket, self.state, self.heard) = (Some(Socket::default()), State::LoggingOn, time);
-        let mut logon = String::from("A|98=0|108=1|");
+        let code = self.code.map(|code| format!("57={code}|")).unwrap_or_default();
+        let mut logon = format!("A|{code}98=0|108=1|");
         if self.wants_reset {
             self.reset();
             logon += "141=Y|";
@@ -253,7 +257,8 @@ impl Engine {
         let wrong = |checker, what| Err(Violation::new(checker, format!("{what}: {message}")));
         if self.must_confirm && message.get(58).starts_with(ROLLED_BACK) {
             turn.see(self.id, "a session is closed after a restore");
-            self.wants_reset = !self.wants_reset;
+            let code = message.get(58).rsplit(' ').next().and_then(|word| word.parse().ok());
+            (self.code, self.wants_reset) = (code.or(self.code), true);
             self.hang_up(Nanos(time.0 + turn.random.below(1_000 * MS)));
             return Ok(());
         }

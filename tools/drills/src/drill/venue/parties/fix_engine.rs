@@ -55,8 +55,8 @@ pub(super) struct Engine {
     /// All messages so far. A message's MsgSeqNum is its index plus 1.
     sent: Vec<Sent>,
     next_in: usize,
-    /// Whether the next Logon has ResetSeqNumFlag.
-    resets: bool,
+    /// The code with which the next Logon confirms a rollback, and resets the numbers.
+    code: Option<u64>,
 }
 
 /// A time in RFC 3339 as a UTCTimestamp.
@@ -67,7 +67,7 @@ pub(super) fn timestamp(time: impl std::fmt::Display) -> String {
 impl Engine {
     pub(super) fn new(comp_id: String, gateways: Vec<SocketAddr>) -> Self {
         let (connects_at, sent) = (Instant::now(), Vec::new());
-        Self { comp_id, gateways, connection: None, connects_at, sent, next_in: 1, resets: false }
+        Self { comp_id, gateways, connection: None, connects_at, sent, next_in: 1, code: None }
     }
 
     pub(super) fn is_logged_on(&self) -> bool {
@@ -117,12 +117,12 @@ impl Engine {
         connection.input = rest.into();
         for message in messages {
             if message.get(35) == "5" && message.get(58).starts_with(ROLLED_BACK) {
-                // A reset confirms only after a Logon without one was refused.
-                self.resets = !self.resets;
+                let code = message.get(58).rsplit(' ').next().and_then(|word| word.parse().ok());
+                self.code = code.or(self.code);
                 self.leave(RECONNECT);
                 return Ok(delivered);
             }
-            self.resets &= message.get(35) != "A";
+            self.code = self.code.filter(|_| message.get(35) != "A");
             self.answer(&message)?;
             self.put_in_order(message, &mut delivered)?;
         }
@@ -138,11 +138,11 @@ impl Engine {
         socket.set_nodelay(true)?;
         let (input, output, is_logged_on, early) = Default::default();
         self.connection = Some(Connection { socket, input, output, is_logged_on, early });
-        if self.resets {
+        if self.code.is_some() {
             (self.sent, self.next_in) = (Vec::new(), 1);
         }
-        let reset = if self.resets { "141=Y|" } else { "" };
-        self.send("A", format!("98=0|108=30|{reset}554={PASSWORD}|"));
+        let reset = self.code.map(|code| format!("57={code}|141=Y|")).unwrap_or_default();
+        self.send("A", format!("{reset}98=0|108=30|554={PASSWORD}|"));
         Ok(())
     }
 
