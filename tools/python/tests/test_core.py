@@ -10,6 +10,7 @@ import gavel
 from gavel import messages as m
 from gavel.address import Address
 from gavel.codec import Message
+from gavel.config import Mark
 from gavel.core.connector import Connector
 from gavel.core.link import Dial, Link, Now, Send
 
@@ -317,6 +318,13 @@ def test_a_deposed_leader_is_believed_only_when_no_other_node_answers() -> None:
     while not stage.connector.address:
         stage.ack(stage.accept(A), report=1, expected=1)
     assert 1 < stage.time < 1.2
+
+
+def test_a_program_that_resumes_at_an_old_image_is_told_with_the_default_timeouts() -> None:
+    stage = Stage(A, session=SESSION, resume=gavel.Checkpoint(7, Mark(5, 60, 6)))
+    while not stage.session.rollback:
+        stage.reject(stage.accept(A), "ROLLED_BACK", report=3, end=25, log=FIRST_TERM)
+    assert "cannot list them all" in str(gavel.RolledBackError(stage.session.rollback))
 
 
 @pytest.mark.parametrize("follow", [True, False])

@@ -41,9 +41,14 @@ class RolledBackError(GavelError):
     """The client is halted by `rollback`, until `confirm_rollback` is called."""
 
     def __init__(self, rollback: RolledBack) -> None:
+        lost = (
+            f"{len(rollback.reports)} reports, and {len(rollback.requests)} "
+            "requests that it had answered"
+            if rollback.is_complete
+            else "reports, and this client cannot list them all"
+        )
         super().__init__(
-            f"the venue has lost {len(rollback.reports)} reports, and {len(rollback.requests)} "
-            "requests that it had answered: look at `rollback`, then call confirm_rollback()"
+            f"the venue has lost {lost}: look at `rollback`, then call confirm_rollback()"
         )
         self.rollback = rollback
 

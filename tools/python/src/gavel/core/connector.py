@@ -286,7 +286,11 @@ class Connector(Machine):
 
     def _patience_s(self) -> float:
         options = self._options
-        return options.give_up_after_s if self.session.has_begun else options.connect_timeout_s
+        if self.session.has_begun:
+            return options.give_up_after_s
+        # The wait that tells a deposed leader from older data is not a failure to connect.
+        doubt_s = options.answer_timeout_s if self.session.doubts_leader else 0
+        return options.connect_timeout_s + doubt_s
 
     def _give_up_at(self) -> float:
         if self._lost_at is None or self.address or self.session.rollback or self.stopped:

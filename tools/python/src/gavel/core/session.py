@@ -107,6 +107,11 @@ class Session:
         return self._finished_at is not None and self.inflow.next >= self._finished_at
 
     @property
+    def doubts_leader(self) -> bool:
+        """True while the node that answers may be a deposed leader, or may have older data."""
+        return self._doubts_since < math.inf
+
+    @property
     def is_backlogged(self) -> bool:
         return len(self.events) >= self.options.unread_max
 
