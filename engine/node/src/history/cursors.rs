@@ -34,19 +34,21 @@ impl NamedCursor {
         if self == Self::new(self.at, rollbacks) {
             return Ok(());
         }
+        let unknown = || "Discard the rows since the backup, and export those days again.".into();
+        let cure = self.cure(rollbacks).unwrap_or_else(unknown);
+        let detail = format!("The cursor {self} is of a history that was rolled back. {cure}");
+        Err(Problem::conflict("cursor_rolled_back", detail))
+    }
+
+    /// The advice that names the last cursor that stands, if one of these rollbacks has ended this
+    /// cursor's history before its record.
+    pub(crate) fn cure(self, rollbacks: &[Rollback]) -> Option<String> {
         let next = self.history.map_or(Some(0), |name| {
             rollbacks.iter().position(|it| it.name == name).map(|nth| nth + 1)
         });
-        let cure = match next.and_then(|nth| rollbacks.get(nth)) {
-            Some(undoing) => {
-                let stands = Cursor::end_of(Index(undoing.first_index.0 - 1));
-                let stands = Self::new(stands, rollbacks);
-                format!("Discard the rows after the cursor {stands}, and go on from there.")
-            }
-            None => "Discard the rows since the backup, and export those days again.".into(),
-        };
-        let detail = format!("The cursor {self} is of a history that was rolled back. {cure}");
-        Err(Problem::conflict("cursor_rolled_back", detail))
+        let undoing = rollbacks.get(next?).filter(|it| it.first_index <= self.at.index)?;
+        let stands = Self::new(Cursor::end_of(Index(undoing.first_index.0 - 1)), rollbacks);
+        Some(format!("Discard the rows after the cursor {stands}, and go on from there."))
     }
 }
 

@@ -103,10 +103,13 @@ pub(crate) fn select(
     if let beyond = after.index.max(until)
         && beyond > applied
     {
-        let detail = format!(
-            "Record {beyond} is beyond this node's last, {applied}. The cursor is another venue's, \
-             this node is behind, or the venue was restored from an older backup."
-        );
+        let why = match cursor.cure(machine.rollbacks()) {
+            Some(cure) => format!("The venue was rolled back. {cure}"),
+            None => "The cursor is another venue's, this node is behind, or the venue was \
+                     restored from an older backup."
+                .into(),
+        };
+        let detail = format!("Record {beyond} is beyond this node's last, {applied}. {why}");
         return Err(Problem::conflict("cursor_ahead", detail));
     }
     cursor.check(machine.rollbacks())?;
