@@ -179,6 +179,9 @@ impl<M: OrderMachine> Sessioned<M> {
         {
             self.note_rollback(Rollback::at(started), stamp, OLD_IMAGE);
             self.feed.abandon();
+            if M::HAS_VENUE {
+                self.machine.begin_history(stamp.time.0 / 1_000);
+            }
         }
     }
 

@@ -27,6 +27,24 @@ fn restored(rules: RulesVersion, after_s: u64) -> Cluster {
     venue
 }
 
+/// The backup, started as an image after a minute. A client reveals it a minute later.
+fn noted_image() -> Cluster {
+    let mut venue = backup(RulesVersion::CURRENT);
+    venue.now.0 += 60 * SECOND;
+    venue.start(RulesVersion::CURRENT);
+    venue.now.0 += 60 * SECOND;
+    let ask = EstablishSession {
+        uuid: SessionUuid([1; 16]),
+        last_term: Term(1),
+        last_index: Index(99),
+        last_number: ReportNo(2),
+        ..zeroed()
+    };
+    venue.apply(Command::establish(SessionSlot::NONE, SeqNo(0), &ask));
+    venue.restart();
+    venue
+}
+
 /// The number of rollbacks in the state, and in the audit trail.
 fn noted(venue: &Cluster) -> [usize; 2] {
     let causes = venue.fast.register().audit(0).map(|entry| entry.cause);
@@ -67,7 +85,7 @@ fn a_lost_report_reveals_an_old_image_once_unless_a_failover_explains_it() {
 #[test]
 fn no_id_of_a_lost_history_is_given_out_again() {
     let (rules, mut seen) = (RulesVersion::CURRENT, std::collections::BTreeSet::new());
-    for mut venue in [backup(rules), restored(rules, 60), restored(rules, 61)] {
+    for mut venue in [backup(rules), restored(rules, 60), restored(rules, 61), noted_image()] {
         venue.reports.clear();
         for name in 2..6 {
             venue.enter(2, limit(name, Side::Sell, 5));
@@ -85,7 +103,7 @@ fn no_id_of_a_lost_history_is_given_out_again() {
             ids.into_iter().for_each(|id| assert!(seen.insert(id), "{id:?} is used again"));
         }
     }
-    assert_eq!(seen.len(), 3 * 4 * 4);
+    assert_eq!(seen.len(), 4 * 4 * 4);
 }
 
 #[test]
