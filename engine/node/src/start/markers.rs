@@ -11,7 +11,7 @@ pub(crate) const REHEARSAL: &str = "rehearsal";
 /// Marks a member that has taken the venue over, until it has other members again.
 pub(crate) const SWITCH_SITE: &str = "switch-site";
 
-/// Switches off all by which a rehearsal would act as the venue. Returns a finding if any was on.
+/// Switches off all by which a rehearsal would act as the venue. Returns its finding.
 pub(super) fn confine_rehearsal(settings: &mut Settings) -> Option<Finding> {
     let marker = settings.data_dir.join(REHEARSAL);
     if !marker.exists() {
@@ -23,13 +23,16 @@ pub(super) fn confine_rehearsal(settings: &mut Settings) -> Option<Finding> {
         settings.feed.take().map(|_| "[feed]"),
         settings.directory.take().map(|_| "[directory]"),
     ];
-    let off = parts.into_iter().flatten().collect::<Vec<_>>().join(", ");
-    let summary = format!("This node is a restored copy and not the venue, so it ignores {off}.");
+    let ignored = parts.into_iter().flatten().map(|part| format!(" It ignores {part}."));
+    let summary = format!(
+        "This node is a restored copy and not the venue, so it stops no old member.{}",
+        ignored.collect::<String>()
+    );
     let action = format!(
         "If it is the venue now, remove {} and restart it. Do so at every member.",
         marker.display()
     );
-    (!off.is_empty()).then(|| Finding::new(Severity::Warning, "rehearsal", summary, &action))
+    Some(Finding::new(Severity::Warning, "rehearsal", summary, &action))
 }
 
 /// Leaves only this node in `cluster.peers`, if it has taken the venue over.

@@ -198,6 +198,7 @@ fn a_cursor_that_a_restore_has_undone_is_refused_however_far_the_log_has_grown()
     node.restart().and_then(|()| node.wait_ready()).unwrap();
     trade(node.addr(), &format!("{}buy 3 @ 5", "orders\n".repeat(30)));
     assert_eq!(after(&lost)["code"], "cursor_rolled_back");
+    assert!(venue.json(0, "status --admin data")["findings"].to_string().contains("rehearsal"));
     let ahead = after("999999_0").to_string();
     assert!(ahead.contains("cursor_ahead") && ahead.contains("Discard the rows after"), "{ahead}");
     let new = after(&kept)["trades"][0].clone();
