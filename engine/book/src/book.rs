@@ -38,8 +38,8 @@ use gavel_contract::{
 };
 use gavel_types::limits::BURST;
 use gavel_types::{
-    Body, DefineSymbol, LogRecord, Nanos, OrderId, Regime, RulesVersion, SessionSlot, Stamp,
-    SymbolId, VenueLimits,
+    Body, DefineSymbol, ExecId, LogRecord, Nanos, OrderId, Regime, RulesVersion, SessionSlot,
+    Stamp, SymbolId, VenueLimits,
 };
 
 /// The unfinished work of the current record.
@@ -448,6 +448,10 @@ impl Machine for Book {
         let mut digest = StateDigest::new();
         self.for_each_live(|order| digest.order(order, session_key(order.session)));
         digest.finish()
+    }
+
+    fn reached(&self) -> (Nanos, ExecId) {
+        (self.now, ExecId(self.counters.exec))
     }
 
     fn begin_history(&mut self, began_us: u64) {

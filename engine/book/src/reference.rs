@@ -46,9 +46,9 @@ use alloc::collections::{BTreeMap, VecDeque};
 use alloc::vec::Vec;
 use gavel_contract::{BadState, BookPlan, Machine, Outbox, StateSink, StateSource, StepResult};
 use gavel_types::{
-    Account, Body, Command, CommandKind, Event, EventKind, FirmId, Index, LogRecord, Nanos, Price,
-    Qty, Report, ReportKind, RulesVersion, SessionSlot, Side, Stamp, StpInstruction, SymbolId,
-    Term, VenueLimits, exec_inst,
+    Account, Body, Command, CommandKind, Event, EventKind, ExecId, FirmId, Index, LogRecord, Nanos,
+    Price, Qty, Report, ReportKind, RulesVersion, SessionSlot, Side, Stamp, StpInstruction,
+    SymbolId, Term, VenueLimits, exec_inst,
 };
 use order::Order;
 use past::Memory;
@@ -339,6 +339,10 @@ impl Machine for ReferenceBook {
         let mut digest = StateDigest::new();
         self.for_each_live(|order| digest.order(order, session_key(order.session)));
         digest.finish()
+    }
+
+    fn reached(&self) -> (Nanos, ExecId) {
+        (self.now, ExecId(self.execs))
     }
 
     fn begin_history(&mut self, began_us: u64) {

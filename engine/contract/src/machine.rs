@@ -2,7 +2,7 @@
 
 use crate::Outbox;
 use core::ops::Range;
-use gavel_types::{LogRecord, Nanos, OrderId, Price, SessionSlot, Stamp, SymbolId};
+use gavel_types::{ExecId, LogRecord, Nanos, OrderId, Price, SessionSlot, Stamp, SymbolId};
 
 /// Whether a machine finished with a record.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -171,6 +171,11 @@ pub trait Machine {
     /// restore. The machine skips the ids that a lost history may have given out until then.
     fn begin_history(&mut self, began_us: u64) {
         let _ = began_us;
+    }
+
+    /// The time of the last record, and the last ExecID that was given out.
+    fn reached(&self) -> (Nanos, ExecId) {
+        (Nanos(0), ExecId(0))
     }
 
     /// The machine's memory in bytes, all of it allocated at construction.

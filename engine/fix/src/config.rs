@@ -1,8 +1,11 @@
 //! What the venue's operators decide about a session.
 
 use crate::Version;
-use gavel_types::{Account, Nanos};
+use gavel_types::{Account, ExecId, Nanos};
 use std::collections::BTreeMap;
+
+/// Most void periods that a News message names.
+pub(crate) const VOID_PERIODS_MAX: usize = 8;
 
 /// The settings of one session.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -85,13 +88,24 @@ pub struct Rollback {
     pub at: Nanos,
     /// True if gateways of an older build, which close no session, may have served firms since.
     pub is_under_old_rules: bool,
+    /// The periods that this and earlier rollbacks have undone, newest first.
+    pub void: [Option<Void>; VOID_PERIODS_MAX],
+}
+
+/// A period whose reports are void. It lies between two records that stand.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Void {
+    pub from: Nanos,
+    pub until: Nanos,
+    /// The venue's last ExecID before the period. It decides within the first millisecond.
+    pub last_exec_id: ExecId,
 }
 
 impl Rollback {
     /// A rollback under the current rules.
     #[must_use]
     pub fn at(at: Nanos) -> Self {
-        Self { at, is_under_old_rules: false }
+        Self { at, ..Self::default() }
     }
 }
 

@@ -32,7 +32,7 @@ mod tests;
 pub use codec::{MESSAGE_BYTES_MAX, Version, for_log};
 #[cfg(feature = "mutate")]
 pub use config::Mutation;
-pub use config::{Config, Numbers, Rollback, Service};
+pub use config::{Config, Numbers, Rollback, Service, Void};
 pub use fold::Execution;
 pub use instruments::Instruments;
 pub use logon::{BadLogon, Logon};

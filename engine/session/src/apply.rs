@@ -223,6 +223,9 @@ impl<M: OrderMachine> Sessioned<M> {
         body: &Body<'_>,
         out: &mut impl Outbox,
     ) -> StepResult {
+        if matches!(body, Body::AdminStart(_)) {
+            self.note_break(record);
+        }
         let room = out.free();
         let mut numbering = Numbering { out, sessions: &mut self.sessions };
         if self.machine.advance(record.stamp, &mut numbering) == StepResult::Paused {
@@ -318,6 +321,7 @@ impl<M: OrderMachine> Sessioned<M> {
             self.term_runs[0].first_index = Index(1);
         }
         self.term_runs.push(TermRun { term: stamp.term, first_index: stamp.index });
+        self.note_break(record);
         if let Some(last) = last.filter(|term| term.is_of_other_history(stamp.term)) {
             self.note_new_history(last, record);
         }

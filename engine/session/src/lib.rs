@@ -62,7 +62,7 @@ mod tests;
 mod timers;
 
 pub use feed::FeedStatus;
-pub use rollbacks::Rollback;
+pub use rollbacks::{Break, Rollback};
 pub use timers::TICK_NS;
 
 use alloc::vec::Vec;

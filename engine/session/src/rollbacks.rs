@@ -10,9 +10,14 @@
 //! Limits: [`ROLLBACKS_MAX`].
 //! Not here: uncommitted records that a failover drops. They never reach the feed or an export.
 
+mod breaks;
+
+pub use breaks::Break;
+
 use crate::apply::Right;
 use crate::{Session, Sessioned};
 use alloc::vec::Vec;
+use breaks::Breaks;
 use gavel_contract::{BadState, CopyRule, OrderMachine, StateSink, StateSource};
 use gavel_types::{
     AdminStart, Body, EstablishSession, FirmId, Index, KeyRole, LogRecord, RulesVersion,
@@ -60,6 +65,7 @@ impl Rollback {
 #[derive(Debug)]
 pub(crate) struct Rollbacks {
     list: Vec<Rollback>,
+    breaks: Breaks,
     /// The last AdminStart.
     started: Stamp,
     /// Who has shown a lost report since: `[firm, 0]`, or `[0, key]` for a key without a firm.
@@ -72,6 +78,7 @@ impl Rollbacks {
     pub(crate) fn new() -> Self {
         Self {
             list: Vec::with_capacity(ROLLBACKS_MAX),
+            breaks: Breaks::new(),
             started: Stamp::default(),
             witness: NO_WITNESS,
             quorum_since: NO_TERM,
@@ -86,6 +93,7 @@ impl Rollbacks {
         if rules < RulesVersion::BOUNDED {
             (self.started, self.quorum_since) = (Stamp::default(), NO_TERM);
             self.list.clear();
+            self.breaks.clear();
         }
     }
 
@@ -97,13 +105,14 @@ impl Rollbacks {
     }
 
     pub(crate) fn memory_bytes(&self) -> usize {
-        self.list.capacity() * size_of::<Rollback>()
+        self.list.capacity() * size_of::<Rollback>() + Breaks::MEMORY_BYTES
     }
 
     pub(crate) fn save(&self, out: &mut impl StateSink) {
         out.put(self.started.as_bytes());
         out.put(self.witness.as_bytes());
         out.put(self.quorum_since.0.as_bytes());
+        self.breaks.save(out);
         out.put((self.list.len() as u64).as_bytes());
         self.list.iter().for_each(|rollback| out.put(rollback.as_bytes()));
     }
@@ -113,6 +122,7 @@ impl Rollbacks {
         from.take(self.started.as_mut_bytes())?;
         from.take(self.witness.as_mut_bytes())?;
         from.take(self.quorum_since.0.as_mut_bytes())?;
+        self.breaks.restore(from)?;
         from.take(count.as_mut_bytes())?;
         (count <= ROLLBACKS_MAX as u64).then_some(()).ok_or(bad)?;
         self.list.resize(count as usize, Rollback::new_zeroed());
@@ -128,19 +138,46 @@ impl<M: OrderMachine> Sessioned<M> {
         &self.rollbacks.list
     }
 
+    /// The times in which lost histories have made their reports, newest first.
+    pub fn void_periods(&self) -> impl Iterator<Item = &Break> {
+        self.rollbacks.breaks.void()
+    }
+
+    /// The rules under which the next record is applied.
+    fn rules_at(&self, next: &LogRecord) -> RulesVersion {
+        match next.command.parse() {
+            Ok(Body::AdminStart(start)) => start.regime.rules,
+            _ => self.regime.rules,
+        }
+    }
+
+    /// Notes the break before `next`, if that is an AdminStart or the first record of a term. Call
+    /// it before the record fires any timer.
+    #[cold]
+    pub(crate) fn note_break(&mut self, next: &LogRecord) {
+        let is_start = matches!(next.command.parse(), Ok(Body::AdminStart(_)));
+        let is_first = self.term_runs.last().is_some_and(|it| it.first_index == next.stamp.index);
+        if M::HAS_VENUE
+            && (is_start || is_first)
+            && self.applied != Index(0)
+            // A snapshot under older rules may lack the time of its last record.
+            && self.regime.rules >= RulesVersion::REGISTER
+            && self.rules_at(next) >= RulesVersion::BOUNDED
+        {
+            self.rollbacks.breaks.add(self.machine.reached(), next.stamp, is_start);
+        }
+    }
+
     /// Notes that `first` begins a new history after the term `last`. Call it before that record
     /// fires any timer.
     pub(crate) fn note_new_history(&mut self, last: Term, first: &LogRecord) {
-        let rules = match first.command.parse() {
-            Ok(Body::AdminStart(start)) => start.regime.rules,
-            _ => self.regime.rules,
-        };
-        if rules < RulesVersion::BOUNDED {
+        if self.rules_at(first) < RulesVersion::BOUNDED {
             return;
         }
         if first.stamp.term.follows_rollback(last) {
             self.rollbacks.quorum_since = NO_TERM;
             let rollback = Rollback::at(first.stamp);
+            self.rollbacks.breaks.make_void(first.stamp.time, first.stamp.index);
             self.machine.begin_history(rollback.name);
             self.note_rollback(rollback, first.stamp, NEW_HISTORY);
         } else {
@@ -178,6 +215,8 @@ impl<M: OrderMachine> Sessioned<M> {
             && self.add_witness(stamp, slot, ask.role)
         {
             self.note_rollback(Rollback::at(started), stamp, OLD_IMAGE);
+            // The session has not been here since the image was started.
+            self.rollbacks.breaks.make_void(away_since, started.index);
             self.feed.abandon();
             if M::HAS_VENUE {
                 self.machine.begin_history(stamp.time.0 / 1_000);

@@ -7,9 +7,9 @@
 use crate::gateway::{Gateway, Trouble};
 use crate::passwords::hash_id;
 use gavel_api::lock;
-use gavel_api::model::{FixTable, FixTerms, FixVenue};
-use gavel_fix::Rollback;
-use gavel_types::Nanos;
+use gavel_api::model::{FixRollback, FixTable, FixTerms, FixVenue};
+use gavel_fix::{Rollback, Void};
+use gavel_types::{ExecId, Nanos};
 use gavel_venue::fix::{CompIds, comp_ids};
 use std::collections::HashMap;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering::SeqCst};
@@ -59,6 +59,17 @@ pub(crate) struct Register {
     refreshes: Mutex<Refreshes>,
     asked: Condvar,
     tried: Condvar,
+}
+
+fn rollback_of(named: &FixRollback) -> Rollback {
+    let void = std::array::from_fn(|nth| {
+        named.void.get(nth).map(|it| Void {
+            from: Nanos(it.from_ns),
+            until: Nanos(it.until_ns),
+            last_exec_id: ExecId(it.last_exec_id),
+        })
+    });
+    Rollback { at: Nanos(named.time_ns), is_under_old_rules: named.under_old_rules, void }
 }
 
 impl Register {
@@ -126,8 +137,7 @@ pub(crate) fn follow(gateway: &Arc<Gateway>) {
                 rollback,
             }) => {
                 if let Some(it) = rollback {
-                    *lock(&register.rollback) =
-                        Rollback { at: Nanos(it.time_ns), is_under_old_rules: it.under_old_rules };
+                    *lock(&register.rollback) = rollback_of(&it);
                 }
                 if let Some(sessions) = sessions.filter(|_| is_current || Some(new) > revision) {
                     register.requires_keys.store(requires_keys, SeqCst);

@@ -74,12 +74,23 @@ documents! {
     }
 
     /// A restore, a `cluster alone`, or the start of an old image.
-    #[derive(Copy)]
     pub struct FixRollback {
         /// When the new history began (Unix ns).
         pub time_ns: u64,
         /// It happened under older matching rules, so gateways may have let firms in since.
         pub under_old_rules: bool,
+        /// The periods whose reports this and earlier rollbacks have undone, newest first.
+        pub void: Vec<VoidPeriod>,
+    }
+
+    /// A time in which a lost history has made its reports.
+    pub struct VoidPeriod {
+        /// The time of the last record before it (Unix ns).
+        pub from_ns: u64,
+        /// The time of the first record after it (Unix ns).
+        pub until_ns: u64,
+        /// The last ExecID (tag 17) before it.
+        pub last_exec_id: u64,
     }
 
     /// One side of a trade or of a bust. Prices are in units of 10^-9.

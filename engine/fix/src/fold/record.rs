@@ -279,12 +279,16 @@ pub(crate) struct Closure {
     /// When the rollback happened or was noticed (UTC); 0 if there was none.
     pub(crate) at: Nanos,
     pub(crate) stage: Stage,
+    /// The time of the last closure that the session had left behind when this one began, or 0.
+    pub(crate) settled: Nanos,
 }
-item_of!(Closure: at stage);
+item_of!(Closure: at stage settled);
 
 impl Closure {
-    pub(crate) fn since(at: Nanos) -> Self {
-        Self { at, stage: Stage::Closed }
+    /// The closure that follows this one, for a rollback at this time.
+    pub(crate) fn next(self, at: Nanos) -> Self {
+        let settled = if self.is_closed() { self.settled } else { self.at };
+        Self { at, stage: Stage::Closed, settled }
     }
 
     pub(crate) fn is_closed(self) -> bool {

@@ -21,20 +21,20 @@ pub(super) struct Evidence {
 impl Evidence {
     /// True if the rollback is long past, and the nodes have lost the records that would say
     /// whether the session has confirmed it.
-    pub(super) fn is_forgotten(self, fold: &Fold, now: Nanos) -> bool {
+    pub(super) fn is_forgotten(&self, fold: &Fold, now: Nanos) -> bool {
         let at = self.named.at;
         !fold.is_exact && at > fold.closure.at && now.since(at) > SETTLED_NS
     }
 
     /// The session's closure: a new one if this evidence is newer than the one in the log.
-    pub(super) fn closure(self, fold: &Fold, now: Nanos) -> Closure {
-        let (logged, Rollback { at, is_under_old_rules }) = (fold.closure, self.named);
+    pub(super) fn closure(&self, fold: &Fold, now: Nanos) -> Closure {
+        let (logged, Rollback { at, is_under_old_rules, .. }) = (fold.closure, self.named);
         // A gateway of an older build has let the firm in since, so an upgrade closes nothing.
         let was_served = is_under_old_rules && logged.at.0 == 0 && fold.logon_time > at;
         if at > logged.at && !was_served && !self.is_forgotten(fold, now) {
-            Closure::since(at.max(self.lost))
+            logged.next(at.max(self.lost))
         } else if self.lost > logged.at {
-            Closure::since(now.max(self.lost))
+            logged.next(now.max(self.lost))
         } else {
             logged
         }

@@ -213,7 +213,7 @@ impl Session {
     fn turn(&mut self, now: Now) -> Option<Turn<'_>> {
         let Self { config, history, link, counts, buffers, reset_time, numbers, .. } = self;
         let Connection::Open(peer) = &mut self.connection else { return None };
-        let (reset_time, numbers, evidence) = (*reset_time, *numbers, self.evidence);
+        let (reset_time, numbers, evidence) = (*reset_time, *numbers, &self.evidence);
         Some(Turn {
             now,
             config,

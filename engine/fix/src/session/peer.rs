@@ -157,7 +157,7 @@ pub(super) struct Turn<'a> {
     pub(super) buffers: &'a mut Buffers,
     pub(super) reset_time: Nanos,
     pub(super) numbers: Option<Numbers>,
-    pub(super) evidence: Evidence,
+    pub(super) evidence: &'a Evidence,
 }
 
 /// Whether an inbound message was processed.

@@ -11,9 +11,10 @@
 use super::evidence::SETTLED_NS;
 use super::peer::Turn;
 use crate::Logon;
-use crate::codec::{Message, SOH, msg_type, tag, time_text};
+use crate::codec::{Message, tag, time_text};
+use crate::config::VOID_PERIODS_MAX;
+use crate::fold::Fold;
 use crate::fold::record::{Asked, Closure, Entry, Restart, Stage};
-use crate::fold::{Fold, Stored};
 use crate::logon::NUMBER_MAX;
 use gavel_types::{Nanos, planted};
 use xxhash_rust::xxh3::xxh3_64;
@@ -88,7 +89,7 @@ impl Turn<'_> {
 
     fn new_closure(&self) -> Closure {
         let fold = &self.history.fold;
-        Closure::since(self.now.utc.max(fold.began).max(fold.closure.at))
+        fold.closure.next(self.now.utc.max(fold.began).max(fold.closure.at))
     }
 
     /// The reset with which this Logon opens a closed session; `None` if nobody has confirmed.
@@ -120,22 +121,44 @@ impl Turn<'_> {
     /// Logs the News message that says which reports stand. The reset that follows sends it, after
     /// the reports that the firm is not known to have.
     pub(super) fn tell_what_stands(&mut self, closure: Closure) {
-        let Fold { store, began, is_exact, .. } = &self.history.fold;
-        let mut text = String::from("The venue was rolled back.");
-        let mut older = store.newest_reports().filter(|(it, _)| it.time < closure.at);
-        if let Some(id) = older.find_map(|(it, _)| exec_id(it)) {
-            text += &format!(" The last report that stands has ExecID {id}.");
+        let void = self.named_void(closure).unwrap_or_else(|| self.unnamed_void());
+        self.tell(&format!(
+            "The venue was rolled back. {void} Your earlier messages are not asked for."
+        ));
+    }
+
+    /// The sentences about the void periods that the nodes name, and that are new to the firm.
+    fn named_void(&self, closure: Closure) -> Option<String> {
+        // The nodes name the time of a rollback in whole microseconds.
+        let periods = self.evidence.named.void.iter().rev().flatten();
+        let new = periods.filter(|it| it.until.0 / 1_000 > closure.settled.0 / 1_000);
+        let mut sentences = Vec::from_iter(new.map(|it| {
+            let (from, until, id) = (time_text(it.from), time_text(it.until), it.last_exec_id.0);
+            format!(
+                "Reports and News from {from} to before {until} are void, except ExecIDs up \
+                 to {id}."
+            )
+        }));
+        if sentences.len() == VOID_PERIODS_MAX {
+            sentences.push("Ask the venue about earlier periods.".into());
         }
+        (!sentences.is_empty()).then(|| sentences.join(" "))
+    }
+
+    /// The sentence about what is void, if only the session's own records can tell.
+    fn unnamed_void(&self) -> String {
+        let Fold { store, began, is_exact, .. } = &self.history.fold;
         let received = store.newest_reports().find(|it| it.1).map(|(it, _)| it.time);
         let until = received.or((!store.lacks_older()).then_some(*began));
-        text += &match until.filter(|_| *is_exact) {
-            None => " Ask the venue which of your reports are void.".to_owned(),
-            Some(Nanos(0)) => " Earlier reports are void, unless they are sent again.".to_owned(),
-            Some(time) => {
-                format!(" Reports after {} are void, unless they are sent again.", time_text(time))
-            }
-        };
-        self.tell(&(text + " Your earlier messages are not asked for."));
+        match until.filter(|_| *is_exact) {
+            None => "Ask the venue which of your reports are void.".into(),
+            Some(Nanos(0)) => "Earlier reports are void, unless they are sent again.".into(),
+            Some(time) => format!(
+                "Reports after {} are void, unless they are sent again. Ask the venue whether \
+                 earlier ones are void too.",
+                time_text(time)
+            ),
+        }
     }
 
     /// Sends the status of each live order, and ends the closure.
@@ -165,10 +188,4 @@ pub(super) fn refusal(logon: &Logon, closure: Closure) -> String {
     };
     let objection = logon.objection.map(|text| format!(". {text}")).unwrap_or_default();
     format!("{CLOSED_TEXT}. {step}{objection}")
-}
-
-fn exec_id(stored: &Stored) -> Option<&str> {
-    let report = Some(stored.message()).filter(|it| it.kind == msg_type::EXECUTION_REPORT)?;
-    let id = report.body.split(|byte| *byte == SOH).find_map(|field| field.strip_prefix(b"17="))?;
-    std::str::from_utf8(id).ok()
 }

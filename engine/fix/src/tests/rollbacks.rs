@@ -1,10 +1,11 @@
 //! Sessions after a restore, and after the start of an old image.
 
 use super::Rig;
+use crate::codec::time_text;
 use crate::session::CLOSED_TEXT;
-use crate::{Close, Config, Logon, Numbers, Rollback, Version};
+use crate::{Close, Config, Logon, Numbers, Rollback, Version, Void};
 use gavel_contract::BookPlan;
-use gavel_types::{Nanos, Side};
+use gavel_types::{ExecId, Nanos, Side};
 
 const DAY_NS: u64 = 86_400 * crate::SECOND_NS;
 
@@ -51,9 +52,9 @@ fn reset_with<'a>(rig: &'a mut Rig, fields: &str) -> &'a mut Rig {
 
 #[track_caller]
 fn learns_what_stands(rig: &mut Rig, exec_id: &str) {
-    rig.expect("97=Y|150=0|11=KEPT");
+    rig.expect(&format!("97=Y|150=0|11=KEPT|17={exec_id}"));
     let news = rig.expect("35=B");
-    assert!(news.0.contains(&format!("stands has ExecID {exec_id}.")), "{news:?}");
+    assert!(news.0.contains("are void, unless they are sent again"), "{news:?}");
     rig.expect("150=I|11=KEPT|151=5");
     rig.expect_nothing();
     assert_eq!(rig.entered(), 1);
@@ -124,7 +125,7 @@ fn an_old_image_closes_a_session_once_its_gateway_or_its_firm_shows_a_newer_posi
 fn a_rollback_before_the_last_logon_closes_the_session_unless_it_was_under_old_rules() {
     let mut rig = Rig::logged_on(Version::Fix44);
     let long_ago = Nanos(rig.node.time.0 - crate::SECOND_NS);
-    let old = Rollback { at: long_ago, is_under_old_rules: true };
+    let old = Rollback { is_under_old_rules: true, ..Rollback::at(long_ago) };
     assert!(!rig.session.set_rollback(old), "an upgrade of the nodes expels no firm");
     rig.kill_gateway();
     rig.session.set_rollback(old);
@@ -184,5 +185,27 @@ fn a_session_without_stored_reports_is_closed_only_by_a_recent_rollback() {
                 "nothing is asked for"
             );
         }
+    }
+}
+
+#[test]
+fn the_news_names_each_void_period_once_even_if_the_firm_has_logged_on_since() {
+    let mut rig = Rig::logged_on(Version::Fix44);
+    let now = rig.node.time;
+    let periods = [9, 6, 3].map(|days| {
+        let [from, until] = [days, days - 1].map(|days| Nanos(now.0 - days * DAY_NS));
+        Void { from, until, last_exec_id: ExecId(days) }
+    });
+    for (count, expected) in [(2, [true, true, false]), (3, [false, false, true])] {
+        let void = std::array::from_fn(|nth| periods[..count].iter().rev().nth(nth).copied());
+        change_gateway(&mut rig, Nanos(0));
+        rig.session.set_rollback(Rollback { void, ..Rollback::at(periods[count - 1].until) });
+        let code = is_refused(&mut rig, "");
+        reset_with(&mut rig, &format!("57={code}|98=0|108=30")).expect("35=A");
+        let news = rig.received.iter().rfind(|it| it.get("35") == Some("B")).unwrap();
+        let named = periods.map(|it| {
+            news.0.contains(&format!("{} to before {}", time_text(it.from), time_text(it.until)))
+        });
+        assert_eq!(named, expected, "{news:?}");
     }
 }

@@ -99,6 +99,7 @@ impl<M: OrderMachine> Sessioned<M> {
     /// Applies the due turns, and then the record. Called again after each pause.
     #[cold]
     pub(crate) fn turn_then(&mut self, record: &LogRecord, out: &mut impl Outbox) -> StepResult {
+        self.note_break(record);
         let stamp = record.stamp;
         let mut is_inside = false;
         for _ in 0..SYMBOLS_PER_CALL {

@@ -167,3 +167,12 @@ fn a_client_reveals_a_clusters_old_images_unless_its_report_may_have_been_uncomm
         assert_eq!(first, is_revealed.then_some(ask.last_index));
     }
 }
+
+#[test]
+fn the_void_period_runs_from_the_last_record_that_stands_to_the_start_after_it() {
+    for venue in [restored(RulesVersion::CURRENT, 60), noted_image()] {
+        let seconds = |time: Nanos| time.since(Nanos(BACKUP_US * 1_000)) / SECOND;
+        let void = venue.fast.void_periods().next().unwrap();
+        assert_eq!((seconds(void.from), seconds(void.until), void.last_exec_id.0), (0, 60, 1));
+    }
+}

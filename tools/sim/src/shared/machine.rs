@@ -178,6 +178,10 @@ impl Machine for SimBook {
         self.book.digest(session_key)
     }
 
+    fn reached(&self) -> (Nanos, ExecId) {
+        self.book.reached()
+    }
+
     fn begin_history(&mut self, began_us: u64) {
         self.book.begin_history(began_us);
     }

@@ -14,7 +14,7 @@ use crate::wait::{CHANGE_TIMEOUT, wait};
 use base64::Engine;
 use gavel_api::model::{
     Consistency, FillsFrom, FixFill, FixFills, FixRollback, FixSession, FixSessionState,
-    FixSessions, FixTable, FixTerms, ReportPage, ReportsFrom,
+    FixSessions, FixTable, FixTerms, ReportPage, ReportsFrom, VoidPeriod,
 };
 use gavel_api::{Problem, lock};
 use gavel_book::Book;
@@ -92,10 +92,10 @@ impl Service {
     /// The venue's newest rollback. FIX logons wait for this, so if the shadow is busy its
     /// last answer is repeated. A restore restarts the node, so no answer is from before one.
     pub(in crate::admin) fn read_rollback(&self) -> Result<Option<FixRollback>, Problem> {
-        let known = *lock(&self.rollback);
+        let known = lock(&self.rollback).clone();
         let wait = if known.is_some() { REVISION_WAIT } else { SHADOW_WAIT };
         match self.registrar.ask_within(wait, |machine, _| newest_rollback(machine)) {
-            Ok(newest) => Ok(*lock(&self.rollback).insert(newest)),
+            Ok(newest) => Ok(lock(&self.rollback).insert(newest).clone()),
             Err(problem) => known.ok_or(problem),
         }
     }
@@ -258,7 +258,12 @@ fn newest_rollback(machine: &Sessioned<Book>) -> Option<FixRollback> {
     let jump_us = jump.map(|it| it[1].term.0).filter(|term| *term >= TIMED_TERMS);
     let listed_us = machine.rollbacks().last().map(|it| it.name);
     let time_ns = listed_us.or(jump_us)?.saturating_mul(1_000);
-    Some(FixRollback { time_ns, under_old_rules: listed_us.is_none() })
+    let void = machine.void_periods().map(|it| VoidPeriod {
+        from_ns: it.from.0,
+        until_ns: it.until.0,
+        last_exec_id: it.last_exec_id.0,
+    });
+    Some(FixRollback { time_ns, under_old_rules: listed_us.is_none(), void: void.collect() })
 }
 
 fn state(machine: &Sessioned<Book>, venue: &InForce, id: u64, now: Nanos) -> FixSessionState {
