@@ -7,8 +7,8 @@ use crate::reads::consistency;
 use crate::route::{Parameter, Values};
 use crate::venue_routes::{change, name_in_path};
 use gavel_api::model::{
-    Change, Consistency, Empty, FillsFrom, FixSession, FixVenue, ReportsFrom, VenueChange,
-    VenueFile,
+    Change, Consistency, Empty, FillsFrom, FixSession, FixSessionList, FixVenue, ReportsFrom,
+    VenueChange, VenueFile,
 };
 use gavel_api::{Problem, lock};
 
@@ -26,7 +26,8 @@ pub(crate) const REPORTS: &[Parameter] = &[
 ];
 
 pub(crate) fn sessions(api: &Api, call: &Call) -> Result<Reply, Problem> {
-    ok(&api.node.fix_sessions(consistency(call)?)?)
+    let sessions = api.node.fix_sessions(consistency(call)?)?.sessions;
+    ok(&FixSessionList { sessions, closed: api.node.closed_fix_sessions()? })
 }
 
 pub(crate) fn table(api: &Api, call: &Call) -> Result<Reply, Problem> {

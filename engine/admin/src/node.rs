@@ -190,6 +190,14 @@ pub trait Node: Send + Sync {
     /// If the consistency cannot be had in time, or the venue is not founded yet.
     fn fix_table(&self, known: Option<u64>, how: Consistency) -> Result<FixTable, Problem>;
 
+    /// The UUIDs of the FIX sessions that are closed after a rollback.
+    ///
+    /// # Errors
+    /// If the node cannot tell in time.
+    fn closed_fix_sessions(&self) -> Result<Vec<String>, Problem> {
+        Ok(Vec::new())
+    }
+
     /// The venue's newest rollback, as of the last read that was not stale.
     ///
     /// # Errors

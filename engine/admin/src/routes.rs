@@ -15,7 +15,7 @@ use gavel_api::model::{
     Calendar, Calendars, Firm, Firms, Instrument, Key, Keys, LimitChange, VenueAudit, VenueFile,
 };
 use gavel_api::model::{Export, Exposure, Feed, Market};
-use gavel_api::model::{FixFills, FixNumbers, FixSession, FixSessions, FixVenue, ReportPage};
+use gavel_api::model::{FixFills, FixNumbers, FixSession, FixSessionList, FixVenue, ReportPage};
 use gavel_api::{CSV, Problem};
 use schemars::JsonSchema;
 
@@ -108,7 +108,7 @@ pub(crate) static ROUTES: &[Route] = &[
     change("POST /admin/feed/session", "End the feed's session, and begin the next", |call| {
         bare(call, Change::FeedSession)
     }),
-    read::<FixSessions>("GET /admin/fix/sessions", "The FIX sessions", fix_routes::sessions)
+    read::<FixSessionList>("GET /admin/fix/sessions", "The FIX sessions", fix_routes::sessions)
         .stale()
         .slow(),
     read::<FixVenue>(

@@ -373,6 +373,7 @@ impl<M: OrderMachine> Sessioned<M> {
     #[inline(never)]
     fn memo(&mut self, record: &LogRecord, memo: &Memo, out: &mut impl Outbox) -> StepResult {
         if self.take_seq(record, out) {
+            self.note_memo(record, memo);
             let report = Report::memo(record.stamp, record.command.session, memo);
             Numbering { out, sessions: &mut self.sessions }.push(report);
         }

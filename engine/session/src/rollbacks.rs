@@ -11,6 +11,7 @@
 //! Not here: uncommitted records that a failover drops. They never reach the feed or an export.
 
 mod breaks;
+mod closed;
 
 pub use breaks::Break;
 
@@ -18,10 +19,11 @@ use crate::apply::Right;
 use crate::{Session, Sessioned};
 use alloc::vec::Vec;
 use breaks::Breaks;
+use closed::Closed;
 use gavel_contract::{BadState, CopyRule, OrderMachine, StateSink, StateSource};
 use gavel_types::{
-    AdminStart, Body, EstablishSession, FirmId, Index, KeyRole, LogRecord, RulesVersion,
-    SessionSlot, Stamp, Term,
+    AdminStart, Body, EstablishSession, FirmId, Index, KeyRole, LogRecord, Memo, Nanos,
+    RulesVersion, SessionSlot, Stamp, Term,
 };
 use zerocopy::{FromBytes, FromZeros, Immutable, IntoBytes};
 
@@ -66,6 +68,7 @@ impl Rollback {
 pub(crate) struct Rollbacks {
     list: Vec<Rollback>,
     breaks: Breaks,
+    closed: Closed,
     /// The last AdminStart.
     started: Stamp,
     /// Who has shown a lost report since: `[firm, 0]`, or `[0, key]` for a key without a firm.
@@ -79,6 +82,7 @@ impl Rollbacks {
         Self {
             list: Vec::with_capacity(ROLLBACKS_MAX),
             breaks: Breaks::new(),
+            closed: Closed::new(),
             started: Stamp::default(),
             witness: NO_WITNESS,
             quorum_since: NO_TERM,
@@ -94,6 +98,7 @@ impl Rollbacks {
             (self.started, self.quorum_since) = (Stamp::default(), NO_TERM);
             self.list.clear();
             self.breaks.clear();
+            self.closed.replace([], stamp.time);
         }
     }
 
@@ -105,7 +110,7 @@ impl Rollbacks {
     }
 
     pub(crate) fn memory_bytes(&self) -> usize {
-        self.list.capacity() * size_of::<Rollback>() + Breaks::MEMORY_BYTES
+        self.list.capacity() * size_of::<Rollback>() + Breaks::MEMORY_BYTES + Closed::MEMORY_BYTES
     }
 
     pub(crate) fn save(&self, out: &mut impl StateSink) {
@@ -113,6 +118,7 @@ impl Rollbacks {
         out.put(self.witness.as_bytes());
         out.put(self.quorum_since.0.as_bytes());
         self.breaks.save(out);
+        self.closed.save(out);
         out.put((self.list.len() as u64).as_bytes());
         self.list.iter().for_each(|rollback| out.put(rollback.as_bytes()));
     }
@@ -123,6 +129,7 @@ impl Rollbacks {
         from.take(self.witness.as_mut_bytes())?;
         from.take(self.quorum_since.0.as_mut_bytes())?;
         self.breaks.restore(from)?;
+        self.closed.restore(from)?;
         from.take(count.as_mut_bytes())?;
         (count <= ROLLBACKS_MAX as u64).then_some(()).ok_or(bad)?;
         self.list.resize(count as usize, Rollback::new_zeroed());
@@ -141,6 +148,30 @@ impl<M: OrderMachine> Sessioned<M> {
     /// The times in which lost histories have made their reports, newest first.
     pub fn void_periods(&self) -> impl Iterator<Item = &Break> {
         self.rollbacks.breaks.void()
+    }
+
+    /// The ids of the FIX sessions that a rollback has closed, and since when. A session leaves
+    /// the list with its next accepted Logon.
+    pub fn closed_fix_sessions(&self) -> impl Iterator<Item = (u64, Nanos)> {
+        self.rollbacks.closed.all()
+    }
+
+    /// True if this FIX session is among [`Self::closed_fix_sessions`].
+    #[must_use]
+    pub fn is_fix_closed(&self, id: u64) -> bool {
+        self.rollbacks.closed.find(id).is_ok()
+    }
+
+    /// Notes a gateway's word that it has closed or opened a FIX session.
+    pub(crate) fn note_memo(&mut self, record: &LogRecord, memo: &Memo) {
+        let flags = memo.bytes[0] & (Memo::FIX_CLOSED | Memo::FIX_OPEN);
+        if flags != 0
+            && M::HAS_VENUE
+            && self.has_shares()
+            && let Some(id) = self.sessions[record.command.session.0 as usize].uuid.fix_id()
+        {
+            self.rollbacks.closed.set(id, flags == Memo::FIX_CLOSED, record.stamp.time);
+        }
     }
 
     /// The rules under which the next record is applied.
@@ -248,6 +279,8 @@ impl<M: OrderMachine> Sessioned<M> {
         list.push(rollback);
         if M::HAS_VENUE {
             self.register.add_note(stamp, note);
+            let used = self.sessions.iter().filter(|it| !it.is_dormant);
+            self.rollbacks.closed.replace(used.filter_map(|it| it.uuid.fix_id()), stamp.time);
         }
     }
 }

@@ -174,7 +174,9 @@ impl InForce {
         }
         for (id, session) in &mut venue.fix {
             let Some(slot) = machine.slot(&SessionUuid::of_fix(*id)) else { continue };
-            session.is_connected = machine.sessions()[slot.0 as usize].conn.is_some();
+            // A gateway connects for a closed session only to refuse its Logon.
+            session.is_connected =
+                machine.sessions()[slot.0 as usize].conn.is_some() && !machine.is_fix_closed(*id);
             session.orders = book.live_orders(slot);
             session.is_controlled = book.session_controls(slot) != Controls::default();
         }

@@ -54,6 +54,15 @@ documents! {
         pub sessions: Vec<FixSessionState>,
     }
 
+    /// The FIX sessions, and which of them are closed.
+    pub struct FixSessionList {
+        /// Ordered by name.
+        pub sessions: Vec<FixSessionState>,
+        /// The UUIDs of those whose Logons are refused until somebody confirms a rollback.
+        #[serde(default)]
+        pub closed: Vec<String>,
+    }
+
     /// What a FIX gateway needs of the register.
     pub struct FixTable {
         /// A number that rises with each change of the register, and that no restore repeats.

@@ -3,6 +3,7 @@
 //! A memo's first byte has its flags, and the other 87 are the next bytes of a record. Integers are
 //! LEB128; texts have a length prefix. Logs keep this format: add kinds of record, but change none.
 
+use crate::codec::msg_type;
 use crate::report::Memo;
 use gavel_types::{Nanos, OrderId, Price, Qty};
 
@@ -192,6 +193,17 @@ pub(crate) enum Entry<'a> {
     Status(Asked<'a>, OrderId),
     /// The session is closed after a rollback, or takes a step towards being open again.
     Closure(Closure),
+}
+
+impl Entry<'_> {
+    /// The flag by which this entry's last memo tells the node that the session is closed or open.
+    pub(crate) fn flag(&self) -> u8 {
+        match self {
+            Self::Closure(closure) if closure.is_closed() => gavel_types::Memo::FIX_CLOSED,
+            Self::Greeting(it) if it.message.kind == msg_type::LOGON => gavel_types::Memo::FIX_OPEN,
+            _ => 0,
+        }
+    }
 }
 
 macro_rules! entries {

@@ -48,6 +48,9 @@ impl Link {
         self.bytes.clear();
         record.write(&mut self.bytes);
         self.queue.extend(record::memos(&self.bytes, false).map(Request::Memo));
+        if let Some(Request::Memo(last)) = self.queue.back_mut() {
+            last[0] |= record.entry.flag();
+        }
     }
 
     pub(super) fn push_checkpoint(&mut self, bytes: &[u8]) {

@@ -38,6 +38,7 @@ fn is_refused(rig: &mut Rig, more: &str) -> String {
     let logout = rig.logon(more).expect("35=5");
     rig.expect_nothing();
     assert_eq!(rig.closed, Some(Close::RolledBack));
+    assert!(rig.node.machine.is_fix_closed(1), "operators see that the session is closed");
     let advice = logout.get("58").unwrap().strip_prefix(CLOSED_TEXT).unwrap();
     advice.rsplit(' ').next().unwrap().to_owned()
 }
@@ -58,6 +59,7 @@ fn learns_what_stands(rig: &mut Rig, exec_id: &str) {
     rig.expect("150=I|11=KEPT|151=5");
     rig.expect_nothing();
     assert_eq!(rig.entered(), 1);
+    assert!(!rig.node.machine.is_fix_closed(1));
 }
 
 #[test]

@@ -136,6 +136,10 @@ impl Node for Service {
         self.read_fix_table(known, how)
     }
 
+    fn closed_fix_sessions(&self) -> Result<Vec<String>, Problem> {
+        self.read_closed_fix_sessions()
+    }
+
     fn fix_rollback(&self) -> Result<Option<FixRollback>, Problem> {
         self.read_rollback()
     }

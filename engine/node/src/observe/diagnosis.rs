@@ -42,6 +42,8 @@ pub(crate) struct Facts {
     pub(crate) venue_error: Option<String>,
     /// The findings about local times to which this host gives other instants than the log does.
     pub(crate) of_zones: Vec<Finding>,
+    /// The finding about FIX sessions that are closed after a rollback.
+    pub(crate) of_fix: Option<Finding>,
     /// At the primary: the names of valid keys that came from another version of the key file, and
     /// that this node's key file omits or gives other rights.
     pub(crate) outlasting_keys: Vec<String>,

@@ -142,6 +142,7 @@ impl Examiner {
         status.findings = facts.of_service;
         status.findings.extend(facts.of_history);
         status.findings.extend(facts.of_zones);
+        status.findings.extend(facts.of_fix);
         status.findings.extend(reload_result::finding());
         status.findings.extend(facts.venue_error.map(|why| {
             let summary = format!("The node cannot keep the venue's register up to date: {why}");

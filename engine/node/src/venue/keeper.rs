@@ -91,6 +91,7 @@ pub(crate) fn start(
             loop {
                 keeper.round(requests.recv_timeout(EVERY).ok());
                 keeper.registrar.keep_feed();
+                keeper.registrar.note_closed_fix_sessions();
                 // Load the logged Idempotency-Keys. After a timeout, the next round tries again.
                 let _ = keeper.registrar.read_keyed(super::ask::STOP_WAIT);
             }

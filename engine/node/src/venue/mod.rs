@@ -12,6 +12,7 @@
 pub(crate) mod answering;
 pub(crate) mod ask;
 pub(crate) mod busts;
+mod closed;
 pub(crate) mod commit;
 mod copy;
 mod current;

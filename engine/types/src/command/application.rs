@@ -160,11 +160,19 @@ body! {
     }
 }
 body! {
-    /// Bytes that a client keeps in the log. The machine does not interpret them: they come back as
+    /// Bytes that a client keeps in the log. The machine reads only two flags. They come back as
     /// a report of the session, in order with its other reports.
     Memo {
         bytes: [u8; MEMO_BYTES],
     }
+}
+
+impl Memo {
+    /// Flag in the first byte of a FIX session's memo: the session is closed after a rollback. The
+    /// machine notes that for operators.
+    pub const FIX_CLOSED: u8 = 8;
+    /// As [`Self::FIX_CLOSED`]: the firm's Logon was accepted.
+    pub const FIX_OPEN: u8 = 16;
 }
 
 impl NewOrder {

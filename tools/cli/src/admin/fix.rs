@@ -10,7 +10,7 @@ use crate::outcome::Outcome;
 use anyhow::{Context, Result, anyhow, ensure};
 use gavel_api::Problem;
 use gavel_api::client::{Client, Credentials, encode};
-use gavel_api::model::{FixSession, FixSessionState, FixSessions};
+use gavel_api::model::{FixSession, FixSessionList, FixSessionState};
 use gavel_fix_gateway::{ServeArgs, read_numbers};
 use gavel_types::{FirmId, SessionUuid};
 use gavel_venue::fix::{CANCEL_TYPES, DEFAULT_TARGET, PasswordHash, VERSIONS, fix_id};
@@ -234,7 +234,7 @@ pub(crate) fn run(verb: &FixVerb) -> Result<Outcome> {
             send(change, &format!("DELETE {}", path(name)), json!({}))
         }
         FixVerb::Disconnect { name, change } => call(&change.connection, |node| {
-            let (_, state) = find(node, name)?;
+            let (_, state) = find(&list(node)?.sessions, name)?;
             let detail = format!("FIX session {name} has never logged on.");
             ensure!(state.connected || state.away_s.is_some(), Problem::not_found(detail));
             let request = format!("POST /admin/session/{}/disconnect", state.session);
@@ -251,9 +251,12 @@ pub(crate) fn run(verb: &FixVerb) -> Result<Outcome> {
     }
 }
 
+fn list(node: &Node) -> Result<FixSessionList> {
+    Ok(FixSessionList::deserialize(node.read("fix/sessions")?)?)
+}
+
 /// Finds a FIX session by name or UUID. One that is not in the register is found by SenderCompID.
-fn find(node: &Node, word: &str) -> Result<(FixSession, FixSessionState)> {
-    let all = FixSessions::deserialize(node.read("fix/sessions")?)?.sessions;
+fn find(all: &[FixSessionState], word: &str) -> Result<(FixSession, FixSessionState)> {
     let has_name = |it: &FixSession| it.name.as_deref() == Some(word);
     let named =
         all.iter().find(|it| it.definition.as_ref().is_some_and(has_name) || it.session == word);
@@ -272,9 +275,12 @@ fn find(node: &Node, word: &str) -> Result<(FixSession, FixSessionState)> {
 }
 
 fn show(node: &Node, word: &str) -> Result<Value> {
-    let (definition, state) = find(node, word)?;
+    let all = list(node)?;
+    let (definition, state) = find(&all.sessions, word)?;
+    let is_closed = all.closed.contains(&state.session);
     let numbers = read_numbers(&definition, &state, |path| node.read(path))?;
     let mut answer = json!(FixSessionState { definition: Some(definition), ..state });
+    answer["closed"] = json!(is_closed);
     answer["next_in"] = json!(numbers.map(|[next_in, _]| next_in));
     answer["next_out"] = json!(numbers.map(|[_, next_out]| next_out));
     Ok(answer)
@@ -286,15 +292,18 @@ fn shown(answer: &Value) -> Lines {
     };
     let definition = &answer["definition"];
     let keys = definition.as_object().into_iter().flatten().map(|(key, _)| key.as_str()).collect();
-    let state = rows(answer, vec!["session", "connected", "live_orders", "next_in", "next_out"]);
+    let state =
+        rows(answer, vec!["session", "connected", "closed", "live_orders", "next_in", "next_out"]);
     Ok(table("KEY VALUE", rows(definition, keys).into_iter().chain(state)))
 }
 
 fn sessions(answer: &Value) -> Lines {
-    let rows = FixSessions::deserialize(answer)?.sessions.into_iter().map(|one| {
+    let FixSessionList { sessions, closed } = FixSessionList::deserialize(answer)?;
+    let rows = sessions.into_iter().map(|one| {
         let it = one.definition.unwrap_or_default();
         let state = match (it.disabled, one.connected, one.away_s) {
             (Some(true), ..) => "disabled",
+            _ if closed.contains(&one.session) => "closed",
             (_, true, _) => "connected",
             (.., Some(_)) => "away",
             (.., None) => "new",

@@ -139,3 +139,27 @@ fn a_firm_that_gets_an_account_gets_its_fills_without_the_old_firms_names() {
     let page = node.send("GET /admin/fix/sessions/COPY/fills?after=0_end", &[], "").unwrap();
     assert_eq!(page.json().unwrap_err().code, "disabled");
 }
+
+#[test]
+fn operators_see_a_closed_session_until_they_confirm_for_it() {
+    let venue = Venue::new();
+    let cluster = venue.cluster(Path::new(GAVEL));
+    fs::write(venue.path("password"), "open sesame").unwrap();
+    run(&venue, "fix add A --password-file password");
+    let gateways = PrivateGateways::start(Path::new(GAVEL), &cluster, None).unwrap();
+    let is_shown = |is_closed: bool| {
+        wait("the session's state is shown", || {
+            let findings = run(&venue, "status")["findings"].to_string();
+            findings.contains("fix_sessions_closed") == is_closed
+                && run(&venue, "fix show A")["closed"] == is_closed
+        });
+    };
+    let mut firm = Firm::new("A");
+    firm.log_on(gateways.0[0].fix, PASSWORD);
+    // An engine that is ahead in both directions has seen a history that the venue lacks.
+    firm.next_out = 9;
+    firm.send("5", "58=MsgSeqNum too low|");
+    is_shown(true);
+    venue.json(0, "fix set-numbers A --next-out 50 --admin nodes/node-1,nodes/node-2,nodes/node-3");
+    is_shown(false);
+}

@@ -61,6 +61,11 @@ impl Service {
         })?
     }
 
+    pub(in crate::admin) fn read_closed_fix_sessions(&self) -> Result<Vec<String>, Problem> {
+        let ids = self.registrar.closed_fix_sessions(CHANGE_TIMEOUT)?;
+        Ok(ids.into_iter().map(|id| SessionUuid::of_fix(id).to_string()).collect())
+    }
+
     pub(in crate::admin) fn read_fix_table(
         &self,
         known: Option<u64>,
