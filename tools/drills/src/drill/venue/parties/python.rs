@@ -26,9 +26,10 @@ pub(super) struct Firm {
 }
 
 impl Firm {
-    /// Starts the process; `None` if `python3` cannot import the package.
+    /// Starts the process; `None` if `python3` cannot import the package, or use keys.
     pub(super) fn start(site: &Site, random: Random) -> Result<Option<Self>> {
-        let probe = Command::new("python3").args(["-c", "from gavel import Client"]).output();
+        let imports = "import cryptography; from gavel import Client";
+        let probe = Command::new("python3").args(["-c", imports]).output();
         if !probe.is_ok_and(|it| it.status.success()) {
             return Ok(None);
         }
