@@ -58,7 +58,7 @@ documents! {
     pub struct FixSessionList {
         /// Ordered by name.
         pub sessions: Vec<FixSessionState>,
-        /// The UUIDs of those whose Logons are refused until somebody confirms a rollback.
+        /// The UUIDs of those whose Logons are refused until a rollback is confirmed.
         #[serde(default)]
         pub closed: Vec<String>,
     }
