@@ -6,6 +6,7 @@ import ssl
 import time
 from contextlib import closing
 from pathlib import Path
+from typing import Any
 
 from ansible.module_utils.basic import AnsibleModule
 
@@ -72,7 +73,7 @@ def survey(api, members):
     return next(iter(primaries), None), problems
 
 
-def history_problems(api: AdminApi, members: list[dict]) -> list[str]:
+def history_problems(api: AdminApi, members: list[dict[str, Any]]) -> list[str]:
     """What these members lack, of which another member may have the last copy."""
     problems = []
     for member in members:
