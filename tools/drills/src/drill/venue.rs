@@ -15,6 +15,7 @@
 //! Not here: faults of networks and file systems, which need root (storm.rs).
 
 mod clearing;
+mod disks;
 mod ids;
 mod judge;
 mod moved;

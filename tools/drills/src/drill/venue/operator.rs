@@ -1,5 +1,6 @@
 //! An operator, who goes through situations in random order, and through all before any repeats.
 
+use super::disks;
 use super::site::{self, FIRMS, INSTRUMENTS, NODES, PATIENCE, Site};
 use super::situations::{Situation, Step, UPGRADE};
 use crate::drill::fault::is_whole;
@@ -86,6 +87,8 @@ impl<'a> Operator<'a> {
             }
             Step::Bust => self.bust(),
             Step::Recover => self.recover(),
+            Step::Rot => disks::rot(self.site, self.node + 1),
+            Step::Rehearse => disks::rehearse(self.site, self.node + 1),
             Step::OfferRules => self.site.offer_rules(),
             Step::StartSpare => {
                 self.spare = Some(lock(&self.site.cluster).spawn_spare(&own_binary()?)?);

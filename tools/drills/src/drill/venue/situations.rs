@@ -14,7 +14,8 @@
 
 use Step::{
     Bust, Change, CopyArchive, EndSpare, Erase, Freeze, Kill, KillAll, KillGateway, Next,
-    OfferRules, Recover, RevertArchive, Run, Start, StartSpare, Stop, Trade, Try, Wipe,
+    OfferRules, Recover, Rehearse, RevertArchive, Rot, Run, Start, StartSpare, Stop, Trade, Try,
+    Wipe,
 };
 
 /// A situation's name and its steps.
@@ -43,6 +44,10 @@ pub(super) enum Step {
     Erase,
     /// SIGKILL for the chosen node's FIX gateway.
     KillGateway,
+    /// Flips a bit in the last chunk of trades that the chosen node has written, if there is one.
+    Rot,
+    /// Tries a backup of the chosen node as a rehearsal. All nodes are down.
+    Rehearse,
     /// Starts all that is down, and waits until every node is ready, votes and has its history.
     Recover,
     /// Chooses the next node.
@@ -194,6 +199,14 @@ pub(super) const FAULTS: &[Situation] = &[
         Run("node take-backup --admin ./node-{node}"),
         Run("cluster verify"),
     ]),
+    ("rot", &[
+        Run("node take-snapshot --admin ./node-{node}"),
+        Rot,
+        Run("cluster verify"),
+        Recover,
+    ]),
+    // A running venue would continue the archive before the copy could.
+    ("rehearsal", &[KillAll, Rehearse, Recover]),
     ("new-disks", &[Erase, Recover, Next, Erase, Recover, Next, Erase, Recover]),
     ("replace", &[
         StartSpare,
