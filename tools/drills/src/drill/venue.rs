@@ -17,6 +17,7 @@
 mod clearing;
 mod disks;
 mod ids;
+mod itch;
 mod judge;
 mod moved;
 mod neighbour;

@@ -4,6 +4,7 @@
 //! twice. A party must have all that the first reading gives, and nothing beyond the second.
 
 use super::clearing::{self, Row};
+use super::itch;
 use super::parties::Parties;
 use super::site::{PATIENCE, Site};
 use super::statement::{Statement, difference};
@@ -65,6 +66,7 @@ pub(super) fn quiet_point(
             compare(name, told, &logged, logged.len());
         }
     }
+    found.extend(itch::check(site, truth).err().map(|error| format!("{error:#}")));
     found.extend(truth.ids.reused.clone());
     found.extend(truth.moved.wrong.clone());
     Ok(found)

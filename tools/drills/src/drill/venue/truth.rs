@@ -38,6 +38,8 @@ pub(super) struct Truth {
     statements: BTreeMap<String, Vec<Statement>>,
     /// The messages of each feed session. A message's number is its index plus 1.
     pub(super) feed: HashMap<SessionName, Vec<Vec<u8>>>,
+    /// The sessions of the ITCH channel, oldest first.
+    pub(super) itch_sessions: Vec<SessionName>,
     /// The quantity scale that each order was accepted under, or has arrived with.
     scales: HashMap<OrderId, u8>,
     /// The quantities bought and sold, with [`SUM_SCALE`] decimals.
@@ -80,9 +82,20 @@ impl Truth {
     pub(super) fn new(plan: &Plan) -> Self {
         let machine = Sessioned::new(&plan.session, ReferenceBook::new(&plan.book));
         let publisher = Sessioned::new(&plan.session, Book::new(&plan.book));
-        let (statements, feed, scales, positions, ids, moved) = Default::default();
+        let (statements, feed, itch_sessions, scales, positions, ids, moved) = Default::default();
         let last_order = Index(0);
-        Self { machine, publisher, statements, feed, scales, positions, ids, moved, last_order }
+        Self {
+            machine,
+            publisher,
+            statements,
+            feed,
+            itch_sessions,
+            scales,
+            positions,
+            ids,
+            moved,
+            last_order,
+        }
     }
 
     /// Forgets all but the ids, so that the archive of another history can be read.
@@ -142,7 +155,11 @@ impl Truth {
         self.publisher.apply_whole(record, &mut published);
         self.machine.apply_whole(record, &mut made);
         for message in published.messages.iter().filter(|it| it.len > 0) {
-            let session = self.feed.entry(message.session.name(message.channel)).or_default();
+            let name = message.session.name(message.channel);
+            let session = self.feed.entry(name).or_default();
+            if session.is_empty() && message.channel == FeedChannel::Itch {
+                self.itch_sessions.push(name);
+            }
             session.push(message.bytes().to_vec());
         }
         for (report, account) in made.reports.iter().filter(|(it, _)| it.is_sequenced()) {

@@ -1,0 +1,49 @@
+//! Judges the ITCH files that `gavel feed read --day` makes of today's sessions.
+//!
+//! Invariants checked: the archive gives every message. A node's directory may be refused, because
+//! its log is reused; otherwise it gives every message up to that node's last record.
+
+use super::site::Site;
+use super::truth::Truth;
+use anyhow::{Context, Result, ensure};
+use gavel_api::lock;
+use gavel_command::feed::write_message;
+use std::fs;
+
+/// Fails at the first folder whose files disagree with the log.
+pub(super) fn check(site: &Site, truth: &Truth) -> Result<()> {
+    let today = || gavel_text::utc_now().to_string()[.."YYYY-MM-DD".len()].to_owned();
+    let (day, mut logged) = (today(), Vec::new());
+    let prefix = day[2..].replace('-', "");
+    for session in truth.itch_sessions.iter().filter(|it| it.starts_with(prefix.as_bytes())) {
+        truth.feed[session].iter().try_for_each(|message| write_message(&mut logged, message))?;
+    }
+    let running: Vec<_> = lock(&site.cluster).nodes().filter(|(.., pid)| *pid != 0).collect();
+    let nodes = running.into_iter().map(|(id, ..)| format!("node-{id}"));
+    for folder in nodes.chain([String::from("archive")]) {
+        let words = format!("feed read {folder} --day {day}");
+        let (told, is_node) = (read(site, &words), folder != "archive");
+        // Around midnight the archive may rightly lack a session, or its end.
+        if told.is_err() && (is_node || logged.is_empty() || today() != day) {
+            continue;
+        }
+        let told = told?;
+        let is_whole = told.starts_with(&logged) || (is_node && logged.starts_with(&told));
+        ensure!(is_whole, "`gavel {words}` succeeds, but its files are not the whole day's");
+    }
+    Ok(())
+}
+
+/// Runs `gavel` with these words, and returns the files that it writes, one after another.
+fn read(site: &Site, words: &str) -> Result<Vec<u8>> {
+    let out = tempfile::tempdir_in(&site.dir)?;
+    let name = out.path().strip_prefix(&site.dir)?.display();
+    let text = site.gavel(&format!("{words} --out {name}/day.itch --json"))?;
+    let answer: serde_json::Value = serde_json::from_str(&text)?;
+    let mut bytes = Vec::new();
+    for file in answer["files"].as_array().context("the answer lists no files")? {
+        let path = file["path"].as_str().context("a file has no path")?;
+        bytes.extend(fs::read(site.dir.join(path))?);
+    }
+    Ok(bytes)
+}
