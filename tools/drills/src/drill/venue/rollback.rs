@@ -105,10 +105,14 @@ impl Rollback<'_> {
         if self.truth.last_order >= began {
             found.push(format!("record {} enters an old order again", self.truth.last_order));
         }
-        if found.is_empty() {
+        // While the new log is shorter than the lost one, the cursor's index alone is refused.
+        let index: u64 = cursor.split('_').next().unwrap_or_default().parse()?;
+        while found.is_empty() {
             found = self.trade()?;
+            if self.truth.read(&self.site.dir.join("archive"))?.0 >= index {
+                break;
+            }
         }
-        // By now the new log may be longer than the lost one, so that the cursor's index exists.
         for id in 1..=NODES {
             let words = format!("venue trades --after {cursor} --admin ./node-{id}");
             let answer = self.site.gavel(&words);
