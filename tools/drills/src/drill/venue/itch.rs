@@ -1,7 +1,8 @@
 //! Judges the ITCH files that `gavel feed read --day` makes of today's sessions.
 //!
 //! Invariants checked: the archive gives every message. A node's directory may be refused, because
-//! its log is reused; otherwise it gives every message up to that node's last record.
+//! its log is reused; otherwise it agrees with the log from the day's first message on.
+//! Limits: a node may lag, so the point at which its files end is not checked.
 
 use super::site::Site;
 use super::truth::Truth;
