@@ -111,6 +111,11 @@ impl FileStore for DataFiles {
             found.push(FileInfo { name, bytes });
         }
         found.sort_unstable_by_key(|info| info.name);
+        // An open descriptor would hide from scrubbing that a file of a store is deleted.
+        self.reading.retain(|(name, _)| {
+            !matches!(name, FileName::Reports(_) | FileName::Trades(_))
+                || found.iter().any(|info| info.name == *name)
+        });
         Ok(found)
     }
 

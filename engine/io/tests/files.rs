@@ -130,3 +130,16 @@ fn no_failure_gives_a_partial_file_its_final_name() {
         }
     }
 }
+
+#[test]
+fn a_deleted_file_of_a_store_is_missing_after_the_next_listing() {
+    let directory = TempDir::new().unwrap();
+    let mut files = DataFiles::new(directory.path(), 0);
+    for name in [FileName::Trades(1), FileName::Reports(1)] {
+        files.create(name).unwrap();
+        assert_eq!(files.read(name, 0, &mut [0]), Ok(0));
+        std::fs::remove_file(directory.path().join(text(name))).unwrap();
+        assert!(files.list().unwrap().is_empty());
+        assert_eq!(files.read(name, 0, &mut [0]).unwrap_err().kind, StoreFaultKind::Missing);
+    }
+}

@@ -44,13 +44,17 @@ fn damage(name: FileName, offset_bytes: u64) -> String {
     format!("{} is damaged after byte {offset_bytes}", describe(name))
 }
 
+pub(crate) fn missing(name: FileName) -> String {
+    format!("{} is missing", describe(name))
+}
+
 /// Why a read gave nothing: it had this fault, or began past the file's end. The text is the same
 /// for all chunks of the file, so that it can be told once.
 pub(crate) fn unreadable(name: FileName, fault: Option<StoreFault>) -> String {
     let file = describe(name);
     match fault {
         None => format!("{file} is damaged: it is cut short"),
-        Some(fault) if fault.kind == StoreFaultKind::Missing => format!("{file} is missing"),
+        Some(fault) if fault.kind == StoreFaultKind::Missing => missing(name),
         Some(fault) => format!("{file} cannot be read: {}", fault.facts),
     }
 }

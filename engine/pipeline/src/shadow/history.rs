@@ -153,11 +153,10 @@ impl<M: OrderMachine, R: LogReader, F: FileStore, C: Codec> Shadow<M, R, F, C> {
     }
 
     /// Checks the first chunk of trades after `place`, which a reader has found damaged.
-    pub fn check_trades(&mut self, mut place: Cursor) {
+    pub fn check_trades(&mut self, place: Cursor) {
         let State::Following(following) = &mut self.state else { return };
-        let applied = following.applied();
         if let Some(trades) = &mut following.trades {
-            trades.scrub(&mut place, applied, &mut self.context.files);
+            trades.check(place, &mut self.context.files);
         }
         self.review_history();
     }

@@ -186,6 +186,12 @@ impl TradeStore {
         let loaded = chunks::load::<Head>(files, place, chunk.head.packed_bytes);
         if let Err(Unread::Damaged(what)) = &loaded {
             self.forget(|it| it.place() == chunk.place());
+            // The file may have been replaced or cut short, so nothing more is appended to it.
+            self.number += u64::from(chunk.file == self.number);
+            if *what == chunks::missing(place.0) {
+                // A deleted file must not count against the bound beside its fetched copy.
+                self.remove_file(chunk.file, files);
+            }
             (self.is_torn, self.damage) = (true, Some(what.clone()));
         }
         loaded.map(|(_, whole)| whole)

@@ -286,3 +286,16 @@ fn a_reader_of_all_kept_trades_passes_over_none_of_today_and_none_that_may_be_fe
     let emptied = Bench::open(MemoryDisk::new(4_096), LARGE, 50);
     assert_eq!([from(&emptied, 0), from(&emptied, 1)], [[0, 0], [50, 0]]);
 }
+
+#[test]
+fn a_deleted_file_is_given_up_whole_and_later_trades_go_to_another() {
+    let mut bench = Bench::new(LARGE);
+    bench.trade_until(1_100);
+    assert!(bench.settle());
+    gavel_contract::FileStore::remove(&mut bench.files, FileName::Trades(1)).unwrap();
+    bench.store.check(Cursor::START, &mut bench.files);
+    assert!(bench.store.damage.is_some() && bench.store.files.is_empty());
+    bench.trade_until(1_200);
+    assert!(bench.settle());
+    assert_eq!(bench.missing(), [(1, 1_100)]);
+}

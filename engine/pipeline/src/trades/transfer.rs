@@ -12,7 +12,7 @@ use super::store::TradeStore;
 use super::{Cursor, Trade};
 use crate::chunks::{self, Unread};
 use alloc::vec::Vec;
-use gavel_contract::{Codec, FileStore};
+use gavel_contract::{Codec, FileName, FileStore};
 use gavel_types::{Index, planted};
 
 /// Most holes in one request.
@@ -118,6 +118,15 @@ impl TradeStore {
         if let Err(number) = self.inbox.close(files) {
             self.remove_file(number, files);
             self.is_torn = true;
+        }
+    }
+
+    /// Checks the first chunk after `place`, in the file that now has its file's name.
+    pub(crate) fn check(&mut self, place: Cursor, files: &mut impl FileStore) {
+        if let Some(chunk) = self.stored.first_after(place) {
+            files.uncache(FileName::Trades(chunk.file));
+            // The read itself notes any damage.
+            let _ = self.load(&chunk, files);
         }
     }
 

@@ -64,6 +64,10 @@ impl Service {
         let cure = "`gavel status` shows whether this node is fetching it. Otherwise hand over \
                     to a node that has it: `gavel cluster transfer`.";
         let found = store.stored.find(id, &mut store.files, &mut store.codec).map_err(|why| {
+            let mut extents = store.stored.pieces(Cursor::START).map(|piece| piece.extent());
+            if let Some(gap) = extents.find(|gap| gap.ids.contains(&id.0)) {
+                self.report_damage(&[Missing { gap, damage: Some(why.clone()) }]);
+            }
             Problem::conflict("trades_missing", format!("Trade {id} cannot be read: {why}. {cure}"))
         })?;
         found.ok_or_else(|| {

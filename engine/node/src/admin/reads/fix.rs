@@ -204,6 +204,7 @@ impl Service {
             (fill.session, fill.cl_ord_id) = ([0; 16], fill.order_id);
         }
         let mut missing = scanned.missing;
+        self.report_damage(&missing);
         missing.retain(|it| it.gap.from < scanned.cursor);
         if !missing.is_empty() && !is_partial {
             return Err(lacks(&missing, "Ask another node."));

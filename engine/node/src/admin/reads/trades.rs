@@ -45,6 +45,18 @@ impl Service {
         Ok(Store { stored, files: DataFiles::new(&self.start.settings.data_dir, 0), codec })
     }
 
+    /// Has a member's shadow check the chunks that a reader could not read.
+    pub(in crate::admin) fn report_damage(&self, missing: &[Missing]) {
+        let damaged = missing.iter().filter(|it| it.damage.is_some());
+        let places: Vec<Cursor> = damaged.map(|it| it.gap.from).collect();
+        if !places.is_empty() && self.registrar.replicator.is_some() {
+            // The check begins a repair. If the shadow is busy, scrubbing does so later.
+            let _ = self.registrar.ask_stores(SHADOW_WAIT, move |state| {
+                places.into_iter().for_each(|place| state.check_trades(place));
+            });
+        }
+    }
+
     fn is_witness(&self) -> bool {
         let status = self.registrar.replicator.as_ref().and_then(|it| it.status());
         status.is_some_and(|status| {
@@ -84,14 +96,7 @@ impl Service {
             Export::Trades => trades(&selection, &mut store, query, &rollbacks),
             Export::Positions | Export::Summary => sums(export, &selection, &mut store, query)?,
         };
-        let damaged = scanned.missing.iter().filter(|it| it.damage.is_some());
-        let places: Vec<Cursor> = damaged.map(|it| it.gap.from).collect();
-        if !places.is_empty() && self.registrar.replicator.is_some() {
-            // The check begins a repair. If the shadow is busy, scrubbing does so later.
-            let _ = self.registrar.ask_stores(SHADOW_WAIT, move |state| {
-                places.into_iter().for_each(|place| state.check_trades(place));
-            });
-        }
+        self.report_damage(&scanned.missing);
         // A request for all kept trades is not incomplete merely because the oldest were dropped.
         // It is if a member may still supply them, or if some of today's are among them.
         let asks_for_kept = matches!(selection.days, Days::All) && query.after.is_none();

@@ -181,6 +181,10 @@ impl ReportStore {
         if let Err(Unread::Damaged(what)) = &loaded {
             self.damage = Some(what.clone());
             self.lose_chunk(slot, nth);
+            // The file may have been deleted or replaced, so nothing more is appended to it.
+            if self.is_begun && at.file == self.number {
+                self.turn_page();
+            }
         }
         loaded
     }
