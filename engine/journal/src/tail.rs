@@ -27,7 +27,7 @@ use crate::recovery::window::Window;
 use crate::recovery::{Breach, Corruption, LogPoint, Place, Refusal, Step, room, view};
 use alloc::boxed::Box;
 use alloc::vec::Vec;
-use gavel_contract::{LogReader, SegmentInfo, StoreFault};
+use gavel_contract::{LogReader, SegmentInfo, SegmentNo, StoreFault};
 use gavel_types::{Index, LogRecord};
 
 /// The sizes of recent blocks, from which the size of the unread log is estimated. The watermarks
@@ -146,6 +146,14 @@ impl<R: LogReader> Tail<R> {
     /// [`StoreFault`] if they cannot be listed.
     pub fn segments(&mut self) -> Result<Vec<SegmentInfo>, StoreFault> {
         self.window.reader().segments()
+    }
+
+    /// The segment that is partly read, if it has been deleted. Reads of it may still succeed.
+    pub fn deleted_segment(&mut self) -> Option<SegmentNo> {
+        let Place { segment, offset_bytes, .. } = self.point.end;
+        let is_deleted = (1..self.segment_bytes).contains(&offset_bytes)
+            && self.segments().is_ok_and(|all| all.iter().all(|it| it.segment != segment));
+        is_deleted.then_some(segment)
     }
 
     /// An estimate of the log's bytes from the current position up to the record `last`.

@@ -19,7 +19,7 @@ use crate::snapshot::{self, Progress};
 use alloc::format;
 use alloc::string::String;
 use alloc::vec::Vec;
-use gavel_contract::{Codec, FileName, FileStore, LogReader};
+use gavel_contract::{Codec, FileName, FileStore, LogReader, SegmentNo};
 use gavel_journal::{LogPoint, Tail};
 use gavel_types::{Index, Nanos};
 
@@ -66,11 +66,13 @@ pub(super) struct Scrubber {
     /// The number of the replicator's request for a pass, while that pass is under way.
     request: Option<u64>,
     damage: Option<Damage>,
+    /// A segment that was deleted while the journal wrote it, until no start needs it.
+    deleted: Option<SegmentNo>,
 }
 
 impl Scrubber {
     pub(super) fn new(bytes_per_s: u64) -> Self {
-        Self { bytes_per_s, pass: None, due_at: None, request: None, damage: None }
+        Self { bytes_per_s, pass: None, due_at: None, request: None, damage: None, deleted: None }
     }
 
     /// The damage that was found and is not repaired yet.
@@ -83,6 +85,32 @@ impl Scrubber {
         if self.damage.take().is_some() {
             context.auditor.iter_mut().for_each(|auditor| auditor.scrub.repaired.add(1));
             context.links.tell(ShadowNews::DamageRepaired { index });
+        }
+    }
+
+    /// Reports a deleted segment that is still open. No snapshot repairs that until the journal has
+    /// left the segment. `oldest` is the first point that a start could read.
+    fn check_open_segment<R: LogReader, F, C>(
+        &mut self,
+        oldest: LogPoint,
+        tail: &mut Tail<R>,
+        context: &mut Context<F, C>,
+    ) {
+        if self.deleted.take_if(|segment| *segment < oldest.end.segment).is_some() {
+            context.auditor.iter_mut().for_each(|auditor| auditor.scrub.repaired.add(1));
+            context.links.tell(ShadowNews::DamageRepaired { index: oldest.last.index });
+        }
+        if self.deleted.is_none()
+            && let Some(segment) = tail.deleted_segment()
+        {
+            self.deleted = Some(segment);
+            context.auditor.iter_mut().for_each(|auditor| auditor.scrub.found.add(1));
+            let what = format!(
+                "segment {} of the log was deleted while in use. Until that segment is full and \
+                 the damage is repaired, this node cannot start again from its disk",
+                segment.0
+            );
+            context.links.tell(ShadowNews::Damaged { what });
         }
     }
 
@@ -103,6 +131,9 @@ impl Scrubber {
             now >= *self.due_at.get_or_insert(Nanos(now.0 + REST_NS)) && self.bytes_per_s > 0;
         if self.damage.is_some() || !(is_due || self.request.is_some()) {
             return false;
+        }
+        if self.pass.is_none() {
+            self.check_open_segment(files.log.0, files.tail, context);
         }
         let mut pass = self.pass.take().unwrap_or_else(|| Pass::new(&files));
         match pass.read(files, context) {

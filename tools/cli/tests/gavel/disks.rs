@@ -281,6 +281,19 @@ fn verify_finds_a_rotten_block_on_a_running_standby_and_the_node_repairs_it() {
 }
 
 #[test]
+fn verify_finds_that_the_segment_in_use_is_deleted() {
+    let place = place();
+    let (dir, nodes) = (place.path(), cluster(place.path(), "quorum"));
+    let own = data(&nodes, roles(&nodes).1[0]);
+    operate(dir, "verify nodes --wait 30");
+    std::fs::remove_file(own.join("wal-0000000000000001.seg")).unwrap();
+    wait("the damage is found", &mut || {
+        let _ = gavel(dir, &["cluster", "verify", "nodes", "--wait", "1"]);
+        status(&own).filter(|it| it.verification.damaged.contains(&it.node))
+    });
+}
+
+#[test]
 fn a_rehearsal_that_has_traded_does_not_stop_the_venue() {
     let place = place();
     let (dir, mut nodes) = (place.path(), cluster(place.path(), "quorum"));
