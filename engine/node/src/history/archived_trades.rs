@@ -38,6 +38,8 @@ pub struct ArchivedTrades {
     rollbacks: Vec<Rollback>,
     /// The records that may hold wanted trades, and that the archive lacks.
     pub missing: Vec<String>,
+    /// The last pruned record, if the query is for all trades that the archive has kept.
+    pub pruned_to: Option<Stamp>,
     /// The archive's last record, if later ones may hold wanted trades.
     pub ends_at: Option<Stamp>,
 }
@@ -121,6 +123,10 @@ impl ArchivedTrades {
             .map_err(|problem| anyhow!("{}", problem.detail))?;
         let mut spool = spooler.spool.into_inner()?;
         spool.rewind()?;
+        // A query for all kept trades is not incomplete merely because the oldest were pruned.
+        let is_pruned = matches!(history, History::Archive(it) if it.is_pruned());
+        let pruned_to = (is_pruned && after == Moment::BEGINNING).then_some(played.start);
+        let after = pruned_to.map_or(after, |start| Moment::Index(start.index));
         let missing = missing(&played, after, day, selection.has_calendars);
         let Spooler { count, busts, mut collector, .. } = spooler;
         let mut symbols = (0..).map_while(|nth| end.machine.machine().nth_symbol(nth));
@@ -129,7 +135,7 @@ impl ArchivedTrades {
         });
         let ends_at = (!is_over).then_some(end.last);
         let (spool, rollbacks) = (BufReader::new(spool), end.machine.rollbacks().to_vec());
-        Ok(Self { spool, count, busts, selection, query, rollbacks, missing, ends_at })
+        Ok(Self { spool, count, busts, selection, query, rollbacks, missing, pruned_to, ends_at })
     }
 
     /// The position up to which trades were read.
@@ -204,8 +210,7 @@ fn missing(
 ) -> Vec<String> {
     let start = played.start;
     let is_before_day = !has_calendars && day.is_some_and(|day| TradingDay::utc(start.time) < day);
-    // A query for all kept trades is not incomplete merely because the oldest were pruned.
-    let lacks_start = after != Moment::BEGINNING && !after.covers(&start) && !is_before_day;
+    let lacks_start = !after.covers(&start) && !is_before_day;
     let gaps = played.gaps.iter().map(|gap| format!("records {} to {}", gap.first, gap.last));
     lacks_start.then(|| format!("records up to {}", start.index)).into_iter().chain(gaps).collect()
 }

@@ -25,6 +25,13 @@ pub(crate) fn run(
         ensure!(is_partial, "{lacks}. Read another member's, or accept that with --partial");
         eprintln!("gavel: {lacks}. Their trades are left out.");
     }
+    if let Some(last) = trades.pruned_to {
+        let (index, time) = (last.index, gavel_venue::instant(last.time));
+        eprintln!(
+            "gavel: the archive is pruned up to record {index} ({time}). Earlier trades are left \
+             out."
+        );
+    }
     if let Some(last) = trades.ends_at {
         let (index, time) = (last.index, gavel_venue::instant(last.time));
         eprintln!(

@@ -173,6 +173,14 @@ fn an_outage_beyond_the_bound_is_a_gap_that_every_reader_names() {
     venue.json(0, "data archive verify archive --data data --replay --accept-gaps");
     venue.json(0, &format!("data orders archive --from {next} --out rest.csv"));
     venue.json(1, "data orders archive --from 1 --out early.csv");
+    venue.json(0, "venue trades --archive archive");
+
+    fs::remove_dir_all(venue.path("archive")).unwrap();
+    fs::remove_file(venue.path("data/archive.head")).unwrap();
+    node.restart().and_then(|()| node.wait_ready()).unwrap();
+    wait("a new archive begins late", || file(&venue, 1).exists());
+    venue.refuses(2, "venue positions --archive archive", "lacks records up to");
+    venue.json(0, "venue positions --archive archive --partial");
 }
 
 #[test]

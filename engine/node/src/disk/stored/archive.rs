@@ -59,6 +59,11 @@ impl StoredArchive {
         Ok(Self { folder, files: first..=newest })
     }
 
+    /// True if an operator has removed the archive's beginning.
+    pub(crate) fn is_pruned(&self) -> bool {
+        *self.files.start() > 1
+    }
+
     /// Calls `visit` with the header and stored hash of each file that overlaps `span`.
     ///
     /// # Errors
