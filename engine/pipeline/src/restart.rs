@@ -149,7 +149,7 @@ impl Restart {
     fn refusal_of(&self, refusal: Refusal) -> StartRefusal {
         match refusal {
             Refusal::Broken { breach: Breach::Truncated, .. } => StartRefusal::Member,
-            Refusal::FirstMissing { .. } => {
+            Refusal::FirstMissing { .. } | Refusal::SnapshotMissing { .. } => {
                 StartRefusal::NoSnapshot { refusal, passed_over: self.passed_over.clone() }
             }
             other => StartRefusal::Log(other),
@@ -231,7 +231,7 @@ pub enum StartRefusal {
     Files(StoreFault),
     /// An undamaged snapshot is incompatible with this build or configuration.
     Snapshot(PassedOver),
-    /// The log's first segments are gone, and no valid snapshot covers them.
+    /// The log's first records are gone, and no valid snapshot covers them.
     NoSnapshot {
         /// The journal's error, which names the missing part.
         refusal: Refusal,

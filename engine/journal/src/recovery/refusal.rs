@@ -124,6 +124,11 @@ pub enum Refusal {
         /// The first segment that exists.
         first: SegmentNo,
     },
+    /// A member's log goes on from a received snapshot, and was read from before that snapshot.
+    SnapshotMissing {
+        /// The snapshot's last record.
+        index: Index,
+    },
     /// The segment with the snapshot's log position is missing.
     PointMissing {
         /// The snapshot's log position.
@@ -204,6 +209,12 @@ impl Display for Refusal {
                  segments 1 to {1}, from a copy",
                 first.0,
                 first.0 - 1
+            ),
+            Self::SnapshotMissing { index } => write!(
+                f,
+                "the log goes on from another member's snapshot of record {index}, and no intact \
+                 snapshot reaches that record. A start installs one that was just received. If the \
+                 start fails, move the data directory aside and let this member join again"
             ),
             Self::PointMissing { place, next } => {
                 write!(

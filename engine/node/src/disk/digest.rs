@@ -15,7 +15,7 @@ use gavel_io::clock::SystemClock;
 use gavel_io::codec::Zstd;
 use gavel_io::files::DataFiles;
 use gavel_io::storage::{LogDirectory, SegmentReader};
-use gavel_journal::recovery::{self, Breach, LogPoint, Refusal};
+use gavel_journal::recovery::{self, LogPoint};
 use gavel_pipeline::{Given, snapshot};
 use gavel_session::Sessioned;
 use gavel_types::{Body, LogRecord};
@@ -115,11 +115,6 @@ pub fn digest(dir: &Path, settings: &Settings, mut on_record: impl FnMut()) -> R
     }
     let (recovered, undecided) = match read {
         Ok(read) => read,
-        Err(Refusal::Broken { breach: Breach::Truncated, .. }) => bail!(
-            "{}: the log continues after a snapshot from another node that is not installed yet: \
-             start this node once",
-            dir.display()
-        ),
         Err(refusal) => bail!("{}: {refusal}", dir.display()),
     };
     Ok(LogDigest {

@@ -91,6 +91,8 @@ struct Reading<'a, M, O> {
     refusal: Option<StartRefusal>,
     /// Set if a truncation removes committed records, or refers to a snapshot that is missing.
     is_broken: bool,
+    /// The last record of that missing snapshot.
+    missing_snapshot: Option<Index>,
 }
 
 impl<M: OrderMachine, O: Outbox> Reading<'_, M, O> {
@@ -106,6 +108,8 @@ impl<M: OrderMachine, O: Outbox> Reading<'_, M, O> {
             }
             Step::Truncation { last, behind_snapshot } => {
                 self.is_broken |= behind_snapshot || last.index < self.applied.index;
+                self.missing_snapshot =
+                    behind_snapshot.then_some(last.index).or(self.missing_snapshot);
                 let kept = last.index.0.saturating_sub(self.applied.index.0);
                 self.tail.truncate(kept as usize);
                 let is_gone = |record: &mut LogRecord| record.stamp.index > last.index;
@@ -156,6 +160,7 @@ impl<M: OrderMachine> Loaded<M> {
             configs: Vec::new(),
             refusal: None,
             is_broken: false,
+            missing_snapshot: None,
         };
         let mark = vote.map_or(DurableMark::default(), |vote| vote.mark);
         let segment_bytes = plan.journal.segment_bytes;
@@ -163,6 +168,9 @@ impl<M: OrderMachine> Loaded<M> {
             reading.take(&step);
         });
         let recovered = read.map_err(|refusal| self.restart.refusal_of(refusal))?;
+        if let Some(index) = reading.missing_snapshot {
+            return Err(self.restart.refusal_of(Refusal::SnapshotMissing { index }));
+        }
         // A node that never voted was a single node: no other copy of its records exists, so damage
         // is fatal.
         let is_alone = is_alone || vote.is_none();

@@ -1,7 +1,8 @@
 //! `gavel data trace`, `state` and `journal diff`, all without `--config`.
 
-use crate::venue::{Venue, fill_a_segment, trade, trade_with, wait};
+use crate::venue::{GAVEL, Venue, fill_a_segment, trade, trade_with, wait};
 use gavel_lab::Signal;
+use gavel_lab::cluster::{ClusterSetup, PrivateCluster};
 use serde_json::{Value, json};
 
 fn kinds(trace: &Value) -> Vec<&str> {
@@ -78,4 +79,34 @@ fn a_shorter_log_is_equal_and_a_fork_is_found_at_its_first_record() {
         (&json!(index + 1), &json!("start"))
     );
     venue.refuses(2, "journal diff a backup", "holds no log");
+}
+
+#[test]
+fn a_member_that_joined_by_a_snapshot_names_what_it_lacks_and_does_not_blame_its_log() {
+    let (venue, data) = (Venue::new(), "nodes/node-3");
+    let (dir, config) = (Some(venue.path("nodes")), Some(venue.path("venue.toml")));
+    let setup = ClusterSetup { nodes: 3, ack: "quorum".into(), dir, config };
+    let mut nodes =
+        PrivateCluster::start_with(GAVEL.as_ref(), &setup, None, "retain_mib = 0\n").unwrap();
+    let addrs = nodes.addrs();
+    wait("every log is reused", || {
+        fill_a_segment(crate::rule::leader(&nodes));
+        addrs.iter().for_each(|addr| nodes.signal(*addr, Signal::USR1).unwrap());
+        let first = |id| venue.path(&format!("nodes/node-{id}/wal-0000000000000001.seg"));
+        !(1..=3).any(|id| first(id).exists())
+    });
+    // After a restart, no member has the first records in memory.
+    addrs.iter().for_each(|addr| nodes.kill(*addr).unwrap());
+    std::fs::remove_dir_all(venue.path(data)).unwrap();
+    addrs.iter().for_each(|addr| nodes.restart(*addr).unwrap());
+    let mut index = None;
+    wait("a snapshot is installed", || {
+        let listed = venue.attempt(&format!("snapshot inspect {data}")).1;
+        index = listed["snapshots"][0]["index"].as_u64();
+        index.is_some()
+    });
+    nodes.kill(addrs[2]).unwrap();
+    venue.json(1, &format!("data orders {data} --from 2 --out orders.csv"));
+    std::fs::write(venue.path(&format!("{data}/snap-{:016x}.gvs", index.unwrap())), "rot").unwrap();
+    venue.refuses(2, &format!("data state {data}"), "no intact snapshot");
 }

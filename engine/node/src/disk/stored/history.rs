@@ -6,13 +6,14 @@
 
 use super::archive::StoredArchive;
 use super::replay::{Moment, Played, Player, Run, Span};
-use super::{Replayed, StoredLog, configuration, kind};
+use super::{Replayed, StoredLog, configuration, kind, read_records};
 use anyhow::{Result, anyhow, ensure};
 use gavel_book::Book;
 use gavel_config::Settings;
 use gavel_contract::{LogReader, Plan};
 use gavel_io::storage::TailingReader;
 use gavel_journal::LogPoint;
+use gavel_journal::recovery::Refusal;
 use std::path::Path;
 
 /// The source of a replay: a data directory's log, or an archive.
@@ -53,7 +54,7 @@ impl History {
 
 impl StoredLog {
     fn play(&self, plan: &Plan, span: Span, player: &mut impl Player) -> Result<Played> {
-        let start = self.start_for(span.after)?;
+        let start = self.start_for(span)?;
         let machine = self.restore(Book::new(&plan.book), plan, start.last.index)?;
         let mut run = Run::new(span, player, plan.clone(), Replayed { machine, last: start.last });
         let mut taken = Ok(());
@@ -69,17 +70,32 @@ impl StoredLog {
         run.finish()
     }
 
-    /// Where the replay for a moment begins: at the newest snapshot before the moment or, if the
+    /// Where the replay of a span begins: at the newest snapshot before the span or, if the
     /// log after that snapshot is gone, at the oldest point from which the log is complete.
-    fn start_for(&self, moment: Moment) -> Result<LogPoint> {
+    fn start_for(&self, span: Span) -> Result<LogPoint> {
+        let moment = span.after;
         let segments = TailingReader::new(&self.directory)?.segments()?;
         let is_there = |start: &LogPoint| {
             segments.first().is_none_or(|it| it.segment <= start.next_segment(self.segment_bytes))
         };
         let early = self.starts()?.find(|start| moment.covers(&start.last));
         match early.filter(|start| moment != Moment::BEGINNING && is_there(start)) {
-            Some(start) => Ok(start),
-            None => self.oldest_start(),
+            Some(start) if start != LogPoint::ORIGIN || !self.skips_before(span.until)? => {
+                Ok(start)
+            }
+            _ => self.oldest_start(),
         }
+    }
+
+    /// True if the log, read from its origin, skips to a received snapshot before it reaches
+    /// `until`.
+    fn skips_before(&self, until: Moment) -> Result<bool> {
+        let (mut reader, mut is_reached) = (TailingReader::new(&self.directory)?, false);
+        let (bytes, mark) = (self.segment_bytes, self.vote.as_ref().map(|vote| &vote.mark));
+        let read = read_records(&mut reader, bytes, &LogPoint::ORIGIN, mark, &mut |record| {
+            is_reached |=
+                until == Moment::Index(record.stamp.index) || !until.covers(&record.stamp);
+        });
+        Ok(!is_reached && matches!(read, Err(Refusal::SnapshotMissing { .. })))
     }
 }

@@ -24,12 +24,16 @@ pub fn read_records(
     let mark = vote.copied().unwrap_or_default();
     let mut tail: VecDeque<LogRecord> = VecDeque::new();
     let (mut applied, mut is_broken) = (from.last.index, false);
+    let mut missing_snapshot = None;
     let recovered = scan_member(reader, segment_bytes, from, &mark, &mut |step| match step {
+        Step::Truncation { last, behind_snapshot: true } => {
+            (is_broken, missing_snapshot) = (true, Some(last.index));
+        }
         _ if is_broken => {}
         Step::Record(record) if vote.is_none() => apply(record),
         Step::Record(record) => tail.push_back(*record),
-        Step::Truncation { last, behind_snapshot } => {
-            is_broken = vote.is_none() || behind_snapshot || last.index < applied;
+        Step::Truncation { last, .. } => {
+            is_broken = vote.is_none() || last.index < applied;
             tail.truncate(last.index.0.saturating_sub(applied.0) as usize);
         }
         Step::Decided(commit) => {
@@ -39,6 +43,9 @@ pub fn read_records(
             }
         }
     })?;
+    if let Some(index) = missing_snapshot {
+        return Err(Refusal::SnapshotMissing { index });
+    }
     if is_broken {
         return Err(Refusal::Broken { place: recovered.end, breach: Breach::Truncated });
     }
