@@ -58,6 +58,8 @@ pub(crate) enum Fact {
     LacksHistory,
     /// The sender's cluster was founded on empty disks.
     BeganEmpty,
+    StoresNoReports,
+    StoresNoTrades,
 }
 
 /// The wire layout of a summary. A later build may append fields.
@@ -194,6 +196,8 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
             (Fact::IsDamaged, self.is_damaged()),
             (Fact::LacksHistory, self.is_lacking_history()),
             (Fact::BeganEmpty, self.began_empty()),
+            (Fact::StoresNoReports, self.stores_no_reports()),
+            (Fact::StoresNoTrades, self.stores_no_trades()),
         ];
         let leases = self.dialled().iter().map(|it| self.summaries.leases_ns[usize::from(it.0)].0);
         let (scrubs_wanted, scrubs_done) = self.scrubs_for(node);

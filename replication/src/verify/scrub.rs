@@ -28,6 +28,10 @@ pub struct ScrubEnds {
     pub fetching: FlagWriter,
     /// Set while another member may have stored reports or trades that this one lacks.
     pub lacking: FlagWriter,
+    /// Set if this member is configured to store no reports.
+    pub no_reports: FlagWriter,
+    /// Set if this member is configured to store no trades.
+    pub no_trades: FlagWriter,
 }
 
 /// The replicator's side of the counters in [`ScrubEnds`].
@@ -39,11 +43,13 @@ pub(super) struct ScrubLinks {
     repaired: Counter<u64>,
     fetching: Flag,
     lacking: Flag,
+    no_reports: Flag,
+    no_trades: Flag,
 }
 
 pub(super) fn links() -> (ScrubEnds, ScrubLinks) {
     let (asked, done, found, repaired) = (counter(), counter(), counter(), counter());
-    let (fetching, lacking) = (flag(), flag());
+    let (fetching, lacking, no_reports, no_trades) = (flag(), flag(), flag(), flag());
     (
         ScrubEnds {
             asked: asked.1,
@@ -52,6 +58,8 @@ pub(super) fn links() -> (ScrubEnds, ScrubLinks) {
             repaired: repaired.0,
             fetching: fetching.0,
             lacking: lacking.0,
+            no_reports: no_reports.0,
+            no_trades: no_trades.0,
         },
         ScrubLinks {
             asked: asked.0,
@@ -60,6 +68,8 @@ pub(super) fn links() -> (ScrubEnds, ScrubLinks) {
             repaired: repaired.1,
             fetching: fetching.1,
             lacking: lacking.1,
+            no_reports: no_reports.1,
+            no_trades: no_trades.1,
         },
     )
 }
@@ -73,6 +83,10 @@ pub struct ScrubStatus {
     pub found_damage: NodeSet,
     /// Members with damage that is not repaired yet.
     pub damaged: NodeSet,
+    /// Members that are configured to store no reports.
+    pub no_reports: NodeSet,
+    /// Members that are configured to store no trades.
+    pub no_trades: NodeSet,
 }
 
 /// Scrub requests by requesting node: the number of its newest request, and the number of the local
@@ -122,6 +136,14 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
         self.links.verify.scrub.lacking.is_set()
     }
 
+    pub(crate) fn stores_no_reports(&self) -> bool {
+        self.links.verify.scrub.no_reports.is_set()
+    }
+
+    pub(crate) fn stores_no_trades(&self) -> bool {
+        self.links.verify.scrub.no_trades.is_set()
+    }
+
     pub(crate) fn has_found_damage(&self) -> bool {
         self.links.verify.scrub.found.read() > 0
     }
@@ -147,6 +169,14 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
                 self.has_found_damage(),
             ),
             damaged: with_own(self.summaries.saying(Fact::IsDamaged), self.is_damaged()),
+            no_reports: with_own(
+                self.summaries.saying(Fact::StoresNoReports),
+                self.stores_no_reports(),
+            ),
+            no_trades: with_own(
+                self.summaries.saying(Fact::StoresNoTrades),
+                self.stores_no_trades(),
+            ),
         }
     }
 }

@@ -83,6 +83,12 @@ pub struct Member {
     /// The address at which clients reach the member.
     #[serde(with = "as_text")]
     pub orders: Address,
+    /// True if the member is connected, and its `reports.store_mib` is 0.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub stores_no_reports: bool,
+    /// True if the member is connected, and its `trades.store_mib` is 0.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub stores_no_trades: bool,
 }
 
 impl Change {
@@ -153,13 +159,21 @@ impl From<&RosterEntry> for Member {
             Stage::Removed => "removed",
         };
         let RosterEntry { node, address, orders, .. } = *entry;
-        Self { node: node.0, role, state: state.into(), address, orders }
+        Self {
+            node: node.0,
+            role,
+            state: state.into(),
+            address,
+            orders,
+            stores_no_reports: false,
+            stores_no_trades: false,
+        }
     }
 }
 
 impl std::fmt::Display for Member {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        let Self { node, role, state, address, orders } = self;
+        let Self { node, role, state, address, orders, .. } = self;
         let role = format!("{role:?}").to_lowercase();
         write!(f, "node {node}: {role}, {state}, address {address}, orders {orders}")
     }

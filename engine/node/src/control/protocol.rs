@@ -165,6 +165,11 @@ impl Status {
             durable: peer.durable.0,
             behind: status.last.0.saturating_sub(peer.received.0),
         });
+        let members = status.roster.entries().map(|entry| Member {
+            stores_no_reports: status.verification.scrub.no_reports.has(entry.node),
+            stores_no_trades: status.verification.scrub.no_trades.has(entry.node),
+            ..Member::from(entry)
+        });
         Self {
             node: status.node.0,
             role: snake_case(&status.role).replace('_', "-"),
@@ -183,7 +188,7 @@ impl Status {
             writes: status.is_fit,
             unsure: status.is_unsure,
             peers: peers.collect(),
-            members: status.roster.entries().map(Member::from).collect(),
+            members: members.collect(),
             verification: Box::new(verification::of(&status.verification)),
             maintenance: status.in_maintenance,
             impaired: status.impairment.map(describe_impairment),

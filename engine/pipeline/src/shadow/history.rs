@@ -68,8 +68,11 @@ impl<M: OrderMachine, R: LogReader, F: FileStore, C: Codec> Shadow<M, R, F, C> {
     /// other members. Otherwise what it lacks is lost.
     pub fn fetch_history(&mut self) {
         self.desk.has_peers = true;
+        let Some(auditor) = &mut self.context.auditor else { return };
         // Until its stores are open, a member must not seem whole.
-        self.context.auditor.iter_mut().for_each(|auditor| auditor.scrub.lacking.set(true));
+        auditor.scrub.lacking.set(true);
+        auditor.scrub.no_reports.set(self.sizes.reports.bytes_max == 0);
+        auditor.scrub.no_trades.set(self.sizes.trades_bytes_max == 0);
     }
 
     /// `None` until the stores are open.

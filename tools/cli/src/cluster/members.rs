@@ -6,7 +6,7 @@
 //! Not here: validating a change (gavel-replication).
 
 use super::changes::Socket;
-use super::control::{findings_of, members};
+use super::control::{findings_of, leader_of, members, status_of};
 use crate::outcome::Outcome;
 use anyhow::{Result, ensure};
 use gavel_contract::Address;
@@ -129,9 +129,18 @@ pub(super) fn run(verb: &MemberVerb) -> Result<Outcome> {
     })
 }
 
-/// Warns if a member on this host waits for history from the node that is to leave.
+/// Warns if a member on this host waits for history from the node that is to leave, or if no other
+/// member stores what that node does.
 fn warn_of_last_copy(Target { dir, node, .. }: &Target) -> Result<()> {
-    let mut findings = members(dir)?.into_iter().flat_map(|member| findings_of(&member));
+    let nodes = members(dir)?;
+    let status = leader_of(&nodes).ok().and_then(|leader| status_of(leader));
+    for store in status.map(|it| stored_only_by(&it.members, *node)).unwrap_or_default() {
+        eprintln!(
+            "gavel: WARNING: node {node} has the last copy of the stored {store}, because the \
+             other members have {store}.store_mib = 0. Keep its data directory."
+        );
+    }
+    let mut findings = nodes.into_iter().flat_map(|member| findings_of(&member));
     if findings.any(|it| it.code == "history_missing" && names_node(&it.summary, *node)) {
         eprintln!(
             "gavel: WARNING: node {node} may have the last copy of some reports or trades \
@@ -139,6 +148,17 @@ fn warn_of_last_copy(Target { dir, node, .. }: &Target) -> Result<()> {
         );
     }
     Ok(())
+}
+
+/// The stores that `node` has, and that all other staying members have switched off.
+fn stored_only_by(members: &[Member], node: u8) -> Vec<&'static str> {
+    let holders = members.iter().filter(|it| it.role != Role::Witness && it.state != "removed");
+    let holders: Vec<_> = holders.filter(|it| it.node == node || it.state != "leaving").collect();
+    let is_last = |is_off: fn(&Member) -> bool| {
+        holders.len() > 1 && holders.iter().filter(|it| !is_off(it)).map(|it| it.node).eq([node])
+    };
+    let reports = is_last(|it| it.stores_no_reports).then_some("reports");
+    reports.into_iter().chain(is_last(|it| it.stores_no_trades).then_some("trades")).collect()
 }
 
 fn names_node(summary: &str, node: u8) -> bool {
@@ -160,7 +180,26 @@ fn tolerance(members: &[Member]) -> String {
 
 #[cfg(test)]
 mod tests {
-    use super::names_node;
+    use super::*;
+
+    #[test]
+    fn the_last_staying_member_with_a_store_has_the_last_copy() {
+        let member = |node, state: &str, stores_no_trades| Member {
+            node,
+            role: Role::Voter,
+            state: state.into(),
+            address: "127.0.0.1:1".parse().unwrap(),
+            orders: "127.0.0.1:2".parse().unwrap(),
+            stores_no_reports: false,
+            stores_no_trades,
+        };
+        for (state, last) in [("active", ""), ("leaving", "trades"), ("removed", "trades")] {
+            let all =
+                [member(1, "active", false), member(2, state, false), member(3, "active", true)];
+            assert_eq!(stored_only_by(&all, 1).concat(), last);
+            assert!(stored_only_by(&all, 3).is_empty());
+        }
+    }
 
     #[test]
     fn only_a_node_that_the_finding_lists_may_have_the_last_copy() {
