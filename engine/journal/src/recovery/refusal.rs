@@ -210,12 +210,7 @@ impl Display for Refusal {
                 first.0,
                 first.0 - 1
             ),
-            Self::SnapshotMissing { index } => write!(
-                f,
-                "the log goes on from another member's snapshot of record {index}, and no intact \
-                 snapshot reaches that record. A start installs one that was just received. If the \
-                 start fails, move the data directory aside and let this member join again"
-            ),
+            Self::SnapshotMissing { index } => write_snapshot_missing(f, *index),
             Self::PointMissing { place, next } => {
                 write!(
                     f,
@@ -266,6 +261,15 @@ impl Display for Refusal {
             ),
         }
     }
+}
+
+fn write_snapshot_missing(f: &mut Formatter<'_>, index: Index) -> Result {
+    write!(
+        f,
+        "the log goes on from another member's snapshot of record {index}, and no intact \
+         snapshot reaches that record. A start installs one that was just received. If the \
+         start fails, move the data directory aside and let this member join again"
+    )
 }
 
 impl Display for Corruption {
