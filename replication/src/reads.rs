@@ -16,7 +16,7 @@
 use crate::builds::READS_PINGS;
 use crate::replicator::Replicator;
 use alloc::sync::Arc;
-use core::sync::atomic::{AtomicU64, Ordering::SeqCst};
+use core::sync::atomic::{AtomicBool, AtomicU64, Ordering::SeqCst};
 use gavel_contract::{AckRule, Peers, TailArchive, VoteStore};
 use gavel_raft::{Input, NodeSet, ReadKind, Role};
 use gavel_types::{Index, Nanos, Term, planted};
@@ -40,6 +40,7 @@ struct Shared {
     asked: AtomicU64,
     answered: AtomicU64,
     index: AtomicU64,
+    is_superseded: AtomicBool,
 }
 
 impl ReadIndex {
@@ -53,6 +54,13 @@ impl ReadIndex {
     #[must_use]
     pub fn answered(&self) -> u64 {
         self.0.answered.load(SeqCst)
+    }
+
+    /// True once a newer history has replaced this node's, whose committed records may then be
+    /// undone (SAFETY 16).
+    #[must_use]
+    pub fn is_superseded(&self) -> bool {
+        self.0.is_superseded.load(SeqCst)
     }
 
     /// The record that must be applied before the read, once that is known.
@@ -85,7 +93,15 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
     /// The handle for readers.
     #[must_use]
     pub fn read_index(&self) -> ReadIndex {
+        self.publish_superseded();
         self.reads.handle.clone()
+    }
+
+    #[inline]
+    fn publish_superseded(&self) {
+        if self.raft.is_superseded() {
+            self.reads.handle.0.is_superseded.store(true, SeqCst);
+        }
     }
 
     /// Notes the newest round of heartbeats. Called once per heartbeat interval.
@@ -105,6 +121,7 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
     /// Requests a read index from the core if tickets are waiting.
     #[inline]
     pub(crate) fn take_reads(&mut self) -> usize {
+        self.publish_superseded();
         let ticket = self.reads.handle.0.asked.load(SeqCst);
         let is_idle = ticket == self.reads.answered || self.reads.question.is_some();
         if is_idle || self.mono < self.reads.retry_at || self.has_diverged() {

@@ -6,6 +6,7 @@
 use super::Channel;
 use super::snapshot::{Snapshot, Snapshots};
 use gavel_config::FeedSettings;
+use gavel_replication::ReadIndex;
 use gavel_wire::feed::mold::SessionName;
 use gavel_wire::feed::soup::{self, Packet};
 use mio::net::{TcpListener, TcpStream};
@@ -54,6 +55,7 @@ struct Server {
     poll: Poll,
     channel: Arc<Channel>,
     settings: FeedSettings,
+    reads: ReadIndex,
     snapshots: Snapshots,
     connections: Vec<Connection>,
 }
@@ -63,6 +65,7 @@ pub(super) fn start(
     listener: std::net::TcpListener,
     channel: Arc<Channel>,
     settings: &FeedSettings,
+    reads: ReadIndex,
     make: impl Fn() -> Option<Snapshot> + Send + 'static,
 ) -> std::io::Result<()> {
     listener.set_nonblocking(true)?;
@@ -73,7 +76,7 @@ pub(super) fn start(
     // If waking the server's thread fails, that thread still wakes at its next timeout.
     let snapshots = Snapshots::start(make, move || drop(waker.wake()))?;
     let (settings, connections) = (settings.clone(), Vec::new());
-    let mut server = Server { listener, poll, channel, settings, snapshots, connections };
+    let mut server = Server { listener, poll, channel, settings, reads, snapshots, connections };
     super::spawn("gavel-glimpse", move || server.run())
 }
 
@@ -86,7 +89,7 @@ impl Server {
             }
             let mut rest = REST;
             self.connections.retain_mut(|connection| {
-                let turn = connection.turn(&self.channel, &mut self.snapshots);
+                let turn = connection.turn(&self.channel, &self.reads, &mut self.snapshots);
                 // Yield after sending: a tile on this CPU would else wait for a scheduler tick.
                 if turn == Ok(Duration::ZERO) {
                     std::thread::yield_now();
@@ -134,6 +137,7 @@ impl Connection {
     fn turn(
         &mut self,
         channel: &Channel,
+        reads: &ReadIndex,
         snapshots: &mut Snapshots,
     ) -> Result<Duration, &'static str> {
         let read = self.read();
@@ -152,7 +156,7 @@ impl Connection {
             return Err(ending);
         }
         if let Stage::Waiting(login, asked) = self.stage {
-            let made = match channel.session() {
+            let made = match channel.session().filter(|_| !reads.is_superseded()) {
                 Some(_) => snapshots.for_login(login, &channel.history.head()),
                 None => Some(None),
             };

@@ -5,7 +5,8 @@
 //! the shadow --> snapshots --> glimpse.rs <--TCP-->
 //! ```
 //!
-//! Invariants: the servers answer only `feed.networks`, and no hot thread waits for them.
+//! Invariants: the servers answer only `feed.networks`, and no hot thread waits for them. They
+//! serve nothing of a history that a newer one has replaced.
 //! Not here: messages (gavel-session), sending (gavel-pipeline), starting sessions (venue/feed.rs).
 
 mod glimpse;
@@ -21,6 +22,7 @@ use gavel_config::FeedSettings;
 use gavel_io::cpu;
 use gavel_io::lines::{UdpLines, tcp_server, udp_server};
 use gavel_pipeline::{Feed, FeedHistory, FeedLinks};
+use gavel_replication::ReadIndex;
 use gavel_session::FeedStatus;
 use gavel_types::{FeedChannel, FeedSession};
 use outlets::Outlet;
@@ -159,13 +161,16 @@ impl Servers {
     /// Starts the threads, on the caller's CPUs. `snapshot` may block.
     pub(crate) fn start(
         self,
+        reads: &ReadIndex,
         snapshot: impl Fn(FeedChannel) -> Option<Snapshot> + Clone + Send + 'static,
     ) -> std::io::Result<()> {
         for (channel, (udp, tcp)) in self.figures.channels.iter().zip(self.sockets) {
             let (own, settings) = (Arc::clone(channel), self.settings.clone());
-            spawn("gavel-rerequest", move || rerequest::serve(&udp, &own, &settings))?;
+            let own_reads = reads.clone();
+            spawn("gavel-rerequest", move || rerequest::serve(&udp, &own, &settings, &own_reads))?;
             let (snapshot, name) = (snapshot.clone(), channel.channel);
-            glimpse::start(tcp, Arc::clone(channel), &self.settings, move || snapshot(name))?;
+            let make = move || snapshot(name);
+            glimpse::start(tcp, Arc::clone(channel), &self.settings, reads.clone(), make)?;
         }
         if !self.settings.interfaces.iter().all(Ipv4Addr::is_loopback) {
             let figures = Arc::clone(&self.figures);

@@ -7,6 +7,7 @@
 use super::Channel;
 use gavel_config::FeedSettings;
 use gavel_pipeline::Rerequest;
+use gavel_replication::ReadIndex;
 use gavel_wire::feed::mold::{HEADER_BYTES, PacketWriter};
 use std::collections::HashMap;
 use std::net::{Ipv4Addr, SocketAddr, UdpSocket};
@@ -55,7 +56,12 @@ impl Allowances {
 }
 
 /// Answers requests until the process ends.
-pub(super) fn serve(socket: &UdpSocket, channel: &Channel, settings: &FeedSettings) {
+pub(super) fn serve(
+    socket: &UdpSocket,
+    channel: &Channel,
+    settings: &FeedSettings,
+    reads: &ReadIndex,
+) {
     let mut allowances = Allowances::new(settings.requests_per_s, Instant::now());
     // One byte more than a request, so that a longer datagram is not taken for one.
     let (mut request, mut packet) = ([0; HEADER_BYTES + 1], PacketWriter::default());
@@ -65,6 +71,8 @@ pub(super) fn serve(socket: &UdpSocket, channel: &Channel, settings: &FeedSettin
             "refused"
         } else if !allowances.take(*from.ip(), Instant::now()) {
             "limited"
+        } else if reads.is_superseded() {
+            "unknown"
         } else {
             match channel.history.answer(&request[..len], &mut packet) {
                 Rerequest::Answered => "answered",

@@ -171,7 +171,9 @@ fn write_trace((trace, path): (Trace, &std::path::Path)) -> Result<(), Failure> 
 /// Starts the feed's recovery servers, which take their snapshots from the shadow.
 fn serve_feed(servers: feed::Servers, service: &Arc<admin::Service>) -> Result<(), Failure> {
     let service = Arc::clone(service);
-    servers.start(move |channel| service.registrar.feed_snapshot(channel)).map_err(no_thread)
+    let reads = service.registrar.replicator.as_ref().map(|it| it.reads.clone());
+    let snapshot = move |channel| service.registrar.feed_snapshot(channel);
+    servers.start(&reads.unwrap_or_default(), snapshot).map_err(no_thread)
 }
 
 /// Confines the calling thread to the topology's CPUs before it allocates the tiles' memory. Linux

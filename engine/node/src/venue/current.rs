@@ -18,12 +18,27 @@ use gavel_api::model::Consistency;
 use gavel_api::{Problem, lock};
 
 impl Registrar {
+    /// True once a newer history has replaced this node's (SAFETY 16).
+    pub(crate) fn is_superseded(&self) -> bool {
+        self.replicator.as_ref().is_some_and(|it| it.reads.is_superseded())
+    }
+
+    pub(crate) fn refuse_if_superseded(&self) -> Result<(), Problem> {
+        if !self.is_superseded() {
+            return Ok(());
+        }
+        let detail = "A newer history has replaced this node's, so its state may be undone. Ask a \
+                      node of the newer one: see the finding `two_histories`.";
+        Err(Problem::new(503, "not_current", detail))
+    }
+
     /// Waits until this node has executed every record that any node acknowledged before the call.
     pub(crate) fn catch_up(&self, how: Consistency) -> Result<(), Problem> {
         let Some(replicator) = self.replicator.as_ref().filter(|_| how != Consistency::Stale)
         else {
             return Ok(());
         };
+        self.refuse_if_superseded()?;
         let (ticket, mut index) = (replicator.reads.ask(), None);
         let is_applied = || {
             index = index.or_else(|| replicator.reads.poll(ticket));

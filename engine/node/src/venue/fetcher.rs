@@ -43,6 +43,10 @@ pub(super) fn start(registrar: &Arc<Registrar>) -> io::Result<()> {
     if let Some(peers) = network::peers() {
         let giver = Arc::clone(registrar);
         peers.answer_calls(move |request| {
+            // A request names records by their indexes, which the newer history uses again.
+            if giver.is_superseded() {
+                return Vec::new();
+            }
             on_shadow(&giver, move |shadow| shadow.give_history(&request)).unwrap_or_default()
         });
         // A member must not seem whole before its shadow has opened the stores. Without a snapshot

@@ -244,3 +244,37 @@ fn a_days_file_is_incomplete_if_the_folder_lacks_the_beginning_of_its_session() 
     let read = venue.json(1, &format!("feed read nodes/node-1 --day {day} --out day.itch"));
     assert!(read["missing"].to_string().contains("lacks the session up to record"), "{read}");
 }
+
+// SAFETY 16.
+#[test]
+fn a_member_of_a_replaced_history_serves_no_reader() {
+    let venue = venue_with_a_feed("");
+    let mut cluster = cluster(&venue);
+    wait("all have the session", || venue.attempt("cluster verify nodes --wait 30").0 == 0);
+    let (addrs, mut config) = (cluster.addrs(), cluster.feed(FeedChannel::Itch).unwrap());
+    config.glimpse.truncate(1);
+    let position = gavel_lab::feed::join(config.clone()).unwrap().position();
+    assert!(position.is_some(), "node 1 gives snapshots before the switch");
+    let name = session(&venue).unwrap();
+    cluster.kill(addrs[2]).unwrap();
+    venue.json(0, "cluster switch-site nodes/node-3 --name private");
+    cluster.restart(addrs[2]).unwrap();
+    crate::disks::advice(&venue.path("nodes/node-1"), "two_histories");
+    let refusal = venue.json(1, "book 1 --admin nodes/node-1");
+    assert!(refusal.to_string().contains("two_histories"), "{refusal}");
+    let request = [name.as_bytes(), &1_u64.to_be_bytes()[..], &1_u16.to_be_bytes()[..]].concat();
+    let socket = UdpSocket::bind("127.0.0.1:0").unwrap();
+    let unknown = || {
+        let shown = venue.attempt("status --admin nodes/node-1").1;
+        shown["feed"]["channels"][0]["requests"]["unknown"].as_u64()
+    };
+    let before = unknown();
+    socket.send_to(&request, config.rerequest[0]).unwrap();
+    wait("node 1 denies message 1", || unknown() > before);
+    let mut subscriber = Subscriber::join(config).unwrap();
+    wait("node 1 refuses a snapshot", || {
+        subscriber.poll(Duration::ZERO, &mut |_, _| {}).unwrap();
+        assert!(subscriber.position().is_none());
+        subscriber.obstacle().is_some_and(|why| why.contains("no session"))
+    });
+}

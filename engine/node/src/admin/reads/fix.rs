@@ -152,6 +152,7 @@ impl Service {
         name: &str,
         from: &FillsFrom,
     ) -> Result<FixFills, Problem> {
+        self.registrar.refuse_if_superseded()?;
         let (id, firm) =
             self.registrar.in_force().fix_session(name).map(|(id, it)| (id, it.firm))?;
         let now = self.clock.now().utc;
