@@ -14,7 +14,7 @@
 //! Source: SAFETY 16.
 
 use super::stored::StoredLog;
-pub use super::votes::{is_member, vouched};
+pub use super::votes::{is_member, is_superseded, vouched};
 use super::{kind, roster, stored_config, votes};
 use crate::start::markers;
 use gavel_contract::Now;
@@ -43,22 +43,26 @@ pub struct Question {
 #[must_use]
 pub fn next_step(directory: &Path) -> String {
     let name = directory.display();
-    if directory.join(markers::SWITCH_SITE).exists() {
-        return "Start the node with its configuration as it is. It is the only voter. If the \
-                acknowledgement rule asks for two copies or more, nothing is acknowledged until \
-                you change it with `gavel cluster rule`."
-            .into();
-    }
-    match kind::is_hosted(directory) {
-        true => format!(
+    let is_hosted = kind::is_hosted(directory);
+    let start = if directory.join(markers::SWITCH_SITE).exists() {
+        "Start the node with its configuration as it is. It is the only voter.".to_owned()
+    } else if is_hosted {
+        format!(
             "Start `gavel directory serve` on {name} with only this node in cluster.peers, then \
              add members with `gavel cluster add`."
-        ),
-        false => format!(
+        )
+    } else {
+        format!(
             "Start gaveld on {name} with only this node in cluster.peers. It also starts without \
              the [cluster] section, but then cannot stop old members that come back."
-        ),
-    }
+        )
+    };
+    let archive = " If its archive has later records, first move that away, and keep it.";
+    format!(
+        "{start}{} If the acknowledgement rule asks for two copies or more, nothing is \
+         acknowledged until you change it with `gavel cluster rule`.",
+        if is_hosted { "" } else { archive }
+    )
 }
 
 /// The confirmation needed before this data directory's member may continue alone.
@@ -192,7 +196,8 @@ mod tests {
         assert_eq!(fs::read_to_string(directory.join(votes::FORMER)).unwrap(), "a vote");
         let decision = fs::read_to_string(directory.join(DECISION)).unwrap();
         assert!(decision.contains("stopped = [1, 3]"), "{decision}");
-        assert!(decide(directory, "venue", NOW).unwrap_err().contains("already left"));
+        let why = decide(directory, "venue", NOW).unwrap_err();
+        assert!(why.contains("already left") && why.contains("gavel cluster rule"), "{why}");
     }
 
     #[test]

@@ -104,6 +104,13 @@ pub fn is_member(directory: &Path) -> bool {
     path.exists() && !read(&path).is_ok_and(is_outside)
 }
 
+/// True if the member on this data directory has learnt that a newer history has replaced its own.
+#[must_use]
+pub fn is_superseded(directory: &Path) -> bool {
+    let hard = read(&directory.join(NAME)).ok().and_then(|vote| hard_state(&vote.body));
+    hard.is_some_and(|hard| hard.is_superseded) && is_member(directory)
+}
+
 /// True if a data directory that was restored or left its cluster has been started since, but has
 /// not founded or joined a cluster. It then has a vote file, but the membership records in its log
 /// are still those of its former cluster.

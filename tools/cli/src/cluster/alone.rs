@@ -8,11 +8,11 @@
 
 use crate::outcome::Outcome;
 use anyhow::{Context, Result, anyhow, ensure};
-use gavel_contract::Clock;
+use gavel_contract::{Clock, Now};
 use gavel_io::clock::SystemClock;
-use gavel_node::alone::{self, Question, decide, last_record, next_step, question};
+use gavel_node::alone::{self, Question, last_record, next_step, question};
 use std::io::Write;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
 /// Arguments of `gavel cluster alone`.
 #[derive(Clone, Debug, clap::Args)]
@@ -38,25 +38,46 @@ pub(crate) struct SwitchSiteArgs {
     dry_run: bool,
 }
 
+/// Runs `gavel cluster alone`.
+pub(super) fn run(member: &AloneArgs) -> Result<Outcome> {
+    leave(member, false, alone::decide)
+}
+
+/// Runs `gavel cluster switch-site`.
+pub(super) fn switch_site(args: &SwitchSiteArgs) -> Result<Outcome> {
+    leave(&args.member, args.dry_run, alone::switch_site)
+}
+
 /// Names the member's last record, asks for the cluster's name, and makes the member the venue.
 ///
 /// # Errors
 /// If the name is wrong, or the node may not leave.
-pub(super) fn switch_site(SwitchSiteArgs { member, dry_run }: &SwitchSiteArgs) -> Result<Outcome> {
+fn leave(
+    member: &AloneArgs,
+    dry_run: bool,
+    decide: impl FnOnce(&Path, &str, Now) -> Result<(), String>,
+) -> Result<Outcome> {
     let asked = question(&member.dir).map_err(|why| anyhow!(why))?;
     let last = last_record(&member.dir).map_err(|why| anyhow!(why))?;
     let (index, time) = (last.index.0, gavel_venue::instant(last.time));
     ensure!(index > 0, "{} has no record: choose another member", member.dir.display());
-    let has =
-        format!("This member's last record is {index} ({time}). The switch loses later ones.");
+    let has = format!(
+        "This member's last record is {index} ({time}). Going on with it loses later ones."
+    );
     match member.json {
         true => eprintln!("{has}"),
         false => println!("{has}"),
     }
+    if alone::is_superseded(&member.dir) {
+        eprintln!(
+            "gavel: WARNING: a newer history has replaced this member's. Going on with this \
+             member undoes all that happened in the newer one."
+        );
+    }
     if !dry_run {
         let typed = member.name.clone().map_or_else(|| ask(&asked), Ok)?;
         let now = SystemClock::new().now();
-        alone::switch_site(&member.dir, &typed, now).map_err(|why| anyhow!(why))?;
+        decide(&member.dir, &typed, now).map_err(|why| anyhow!(why))?;
     }
     if member.json {
         let answer = serde_json::json!({
@@ -65,28 +86,9 @@ pub(super) fn switch_site(SwitchSiteArgs { member, dry_run }: &SwitchSiteArgs) -
         });
         println!("{answer}");
     } else if !dry_run {
-        println!("{}", next_step(&member.dir));
+        println!("This node has left the cluster {:?}. {}", asked.cluster, next_step(&member.dir));
+        println!("Never start the others on their old data directories.");
     }
-    Ok(Outcome::Success)
-}
-
-/// Asks for the name, and takes the node out of its cluster.
-///
-/// # Errors
-/// If the name is wrong, or the node may not leave.
-pub(super) fn run(args: &AloneArgs) -> Result<Outcome> {
-    let asked = question(&args.dir).map_err(|why| anyhow!(why))?;
-    let typed = match &args.name {
-        Some(name) => name.clone(),
-        None => ask(&asked)?,
-    };
-    decide(&args.dir, &typed, SystemClock::new().now()).map_err(|why| anyhow!(why))?;
-    if args.json {
-        println!("{}", serde_json::json!({ "cluster": asked.cluster, "stopped": asked.others }));
-        return Ok(Outcome::Success);
-    }
-    println!("This node has left the cluster {:?}. {}", asked.cluster, next_step(&args.dir));
-    println!("Never start the others again: what only they had is lost.");
     Ok(Outcome::Success)
 }
 

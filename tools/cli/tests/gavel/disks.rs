@@ -317,3 +317,17 @@ fn a_rehearsal_that_has_traded_does_not_stop_the_venue() {
     }
     trade(real.to_vec(), 3, 4);
 }
+
+#[test]
+fn a_member_without_records_does_not_go_on_by_either_verb() {
+    let place = place();
+    let dir = place.path();
+    let peer = "{ id = 1, address = '127.0.0.1:9020', orders = '127.0.0.1:9010' }";
+    let config = format!("[cluster]\nname = 'venue'\nnode = 1\npeers = [{peer}]\n");
+    std::fs::write(dir.join("configuration.toml"), config).unwrap();
+    std::fs::write(dir.join("vote"), "a vote").unwrap();
+    for verb in ["alone", "switch-site"] {
+        let (code, said) = crate::gavel_json(dir, &["cluster", verb, ".", "--name=venue"]);
+        assert!(code == 2 && said.to_string().contains("has no record"), "{said}");
+    }
+}
