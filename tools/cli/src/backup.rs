@@ -96,15 +96,22 @@ fn report(done: &str, json: bool, work: impl FnOnce() -> Result<Manifest>) -> Re
         fields["elapsed_s"] = elapsed_s.into();
         println!("{fields}");
     } else {
-        let Manifest { index, created, digest, files, bytes, .. } = &manifest;
+        let Manifest { index, time, created, digest, files, bytes, .. } = &manifest;
         println!("{} in {elapsed_s:.1} s", printable(done));
-        println!("  state   record {index}, as of {}", printable(created));
+        println!("  state   record {index}, as of {time}");
+        println!("  copied  {}", printable(created));
         println!("  digest  {digest}, verified by replay");
         println!("  size    {} in {} files", indicatif::HumanBytes(*bytes), files.len());
     }
     if let Some(why) = &manifest.stale {
         let why = printable(why);
         eprintln!("gavel: WARNING: this backup may lack acknowledged records or history. {why}");
+    }
+    if manifest.rehearsal {
+        eprintln!(
+            "gavel: WARNING: this is a backup of a rehearsal. It holds the rehearsal's orders and \
+             trades, which the venue never had."
+        );
     }
     Ok(manifest)
 }

@@ -20,3 +20,4 @@
   ansible.builtin.debug:
     msg:
       state: "{{ 'digest {digest} at record {index}'.format(**gavel_backup_restored.stdout | from_json) }}"
+      warnings: "{{ gavel_backup_restored.stderr_lines | select('search', 'WARNING') | list }}"

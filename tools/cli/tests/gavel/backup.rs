@@ -205,3 +205,21 @@ fn a_cursor_that_a_restore_has_undone_is_refused_however_far_the_log_has_grown()
     assert!(new["qty"] == "3" && new["trade_id"] != "2", "{new}");
     assert_eq!(after(new["cursor"].as_str().unwrap())["trades"], serde_json::json!([]));
 }
+
+#[test]
+fn a_backup_tells_the_time_of_its_state_and_whether_it_is_of_a_rehearsal() {
+    let venue = Venue::new();
+    let mut node = venue.node("data");
+    trade(node.addr(), "buy 1 @ 5");
+    node.stop().unwrap();
+    let first = venue.json(0, "backup data first");
+    venue.json(0, "restore first copy");
+    venue.json(0, "backup copy second");
+    for (backup, is_warned) in [("first", false), ("second", true)] {
+        let data = format!("of-{backup}");
+        let ended = gavel(&venue.path(""), &["data", "restore", backup, &data, "--as-venue"]);
+        let as_of = format!("as of {}", first["time"].as_str().unwrap());
+        assert!(String::from_utf8_lossy(&ended.stdout).contains(&as_of), "{ended:?}");
+        assert_eq!(String::from_utf8_lossy(&ended.stderr).contains("rehearsal"), is_warned);
+    }
+}

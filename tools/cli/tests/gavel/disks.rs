@@ -186,6 +186,12 @@ fn a_learner_takes_over_with_its_configuration_and_the_old_site_stops() {
     nodes.kill(addrs[2]).unwrap();
     assert_eq!(view_at(0).unwrap_err().code, "older_history");
     assert!(reader.primary_or_any().is_err());
+
+    let old = data(&nodes, addrs[0]);
+    wait("the vote has it", &mut || gavel_node::alone::is_superseded(&old).then_some(()));
+    nodes.kill(addrs[0]).unwrap();
+    let (code, made) = crate::gavel_json(dir, &["data", "backup", "nodes/node-1", "backup"]);
+    assert!(code == 1 && made["stale"].to_string().contains("newer history"), "{made}");
 }
 
 #[test]

@@ -1,9 +1,10 @@
 //! Whether the node whose data directory is backed up holds its cluster's current state.
 //!
-//! Invariants: the answer comes from the node's own health findings. An election that ends within
-//! [`GRACE`] does not make a backup stale.
+//! Invariants: the answer comes from the node's own health findings and vote. An election that ends
+//! within [`GRACE`] does not make a backup stale.
 
 use crate::control::{Answer, Request, ask};
+use crate::disk::votes;
 use gavel_pipeline::StoresFound;
 use std::path::Path;
 use std::time::{Duration, Instant};
@@ -13,10 +14,13 @@ const POLL: Duration = Duration::from_millis(50);
 /// How the manifest's `stale` ends if the stores were found lacking. Backups hold this text.
 pub(super) const LACKING: &str = "Some stored reports or trades are absent from it.";
 
-/// Why a backup of the member that runs on this data directory may lack acknowledged records.
-/// `None` also for a single node, and for a directory on which no node runs.
+/// Why a backup of the member on this data directory may lack acknowledged records.
+/// `None` also for a single node, and for a stopped member that knows of no newer history.
 #[must_use]
 pub fn why_stale(data: &Path) -> Option<String> {
+    if votes::is_superseded(data) {
+        return Some("A newer history has replaced that of this member.".into());
+    }
     let began = Instant::now();
     loop {
         let why = doubt(data)?;

@@ -34,10 +34,17 @@ pub struct Manifest {
     /// or stored reports or trades.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub stale: Option<String>,
+    /// True if the source node was a rehearsal, whose trades the venue never made.
+    #[serde(default)]
+    pub rehearsal: bool,
     /// The name of the source node's cluster.
     pub cluster: Option<String>,
     /// The index of the last record.
     pub index: u64,
+    /// The time of the last record (RFC 3339). Older builds wrote none, so a restore takes it from
+    /// the log.
+    #[serde(default)]
+    pub time: String,
     /// The newest term that the node knew.
     pub term: u64,
     /// The generation of the source node's history; 0 if it was never a member, or if an older

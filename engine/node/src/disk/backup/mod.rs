@@ -14,6 +14,7 @@ mod restore;
 
 use super::stored::{self, StoredLog};
 use super::{kind, stored_config};
+use crate::start::markers::REHEARSAL;
 use anyhow::{Context, Result, anyhow, ensure};
 pub use currency::why_stale;
 use files::Target;
@@ -129,6 +130,7 @@ fn attempt(
         version: env!("CARGO_PKG_VERSION").into(),
         created,
         stale,
+        rehearsal: data.join(REHEARSAL).exists(),
         cluster: settings.cluster.map(|cluster| cluster.name),
         index: end.last.index.0,
         term: log.vote.map_or(0, |vote| vote.term.0).max(end.last.term.0),
@@ -138,7 +140,7 @@ fn attempt(
         ..Manifest::default()
     };
     let mut copy = Target::new(&to.join("check.tmp"))?;
-    let proved = restore::unpack(to, &manifest, &mut copy);
+    let proved = restore::unpack(to, &mut manifest, &mut copy);
     [manifest.digest, manifest.book_digest] = proved.context("the copy cannot be replayed")?;
     let found = StoredLog::open(&copy.path)?.check_stores(Some(data))?;
     drop(copy);

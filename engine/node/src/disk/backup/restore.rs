@@ -56,11 +56,11 @@ pub(crate) fn is_unfinished(data: &Path) -> bool {
 }
 
 fn prove(backup: &Path, data: &Path) -> Result<(Manifest, Target)> {
-    let manifest = Manifest::read(backup)?;
+    let mut manifest = Manifest::read(backup)?;
     let mut target = Target::new(data)?;
     target.write(UNFINISHED, b"")?;
     target.sync()?;
-    let [digest, book_digest] = unpack(backup, &manifest, &mut target)?;
+    let [digest, book_digest] = unpack(backup, &mut manifest, &mut target)?;
     ensure!(
         digest == manifest.digest && book_digest == manifest.book_digest,
         Damaged(format!(
@@ -71,10 +71,11 @@ fn prove(backup: &Path, data: &Path) -> Result<(Manifest, Target)> {
     Ok((manifest, target))
 }
 
-/// Unpacks and replays a backup; returns the digests of all state and of the books.
+/// Unpacks and replays a backup, and sets the manifest's `time`. Returns the digests of all state
+/// and of the books.
 pub(super) fn unpack(
     backup: &Path,
-    manifest: &Manifest,
+    manifest: &mut Manifest,
     target: &mut Target,
 ) -> Result<[String; 2]> {
     for entry in &manifest.files {
@@ -91,5 +92,6 @@ pub(super) fn unpack(
         last.index.0 == manifest.index,
         Damaged(format!("its log ends at record {}, not at {}", last.index, manifest.index))
     );
+    manifest.time = format!("{:.3}", gavel_text::utc(last.time.0));
     Ok(digests.map(|digest| format!("{digest:016x}")))
 }
