@@ -34,8 +34,8 @@ impl NamedCursor {
         if self == Self::new(self.at, rollbacks) {
             return Ok(());
         }
-        let unknown = || "Discard the rows since the backup, and export those days again.".into();
-        let cure = self.cure(rollbacks).unwrap_or_else(unknown);
+        let cure = self.cure(rollbacks).or_else(|| self.cure_if_unknown(rollbacks));
+        let cure = cure.unwrap_or_else(|| "Discard your rows, and export them again.".into());
         let detail = format!("The cursor {self} is of a history that was rolled back. {cure}");
         Err(Problem::conflict("cursor_rolled_back", detail))
     }
@@ -49,6 +49,16 @@ impl NamedCursor {
         let undoing = rollbacks.get(next?).filter(|it| it.first_index <= self.at.index)?;
         let stands = Self::new(Cursor::end_of(Index(undoing.first_index.0 - 1)), rollbacks);
         Some(format!("Discard the rows after the cursor {stands}, and go on from there."))
+    }
+
+    /// The advice if none of these rollbacks began this cursor's history. The log then does not
+    /// say where that history branched off, but the cursors of the reader's rows do.
+    pub(crate) fn cure_if_unknown(self, rollbacks: &[Rollback]) -> Option<String> {
+        let name = self.history.filter(|name| rollbacks.iter().all(|it| it.name != *name))?;
+        Some(format!(
+            "Discard the rows whose cursors end in _{name}, and go on from the last row that \
+             remains."
+        ))
     }
 }
 
@@ -71,7 +81,7 @@ mod tests {
             let cursor = NamedCursor::parse(text).unwrap();
             assert!(cursor.check(&rollbacks).is_ok() && cursor.to_string() == text, "{text}");
         }
-        for (text, cure) in [("10_0", " 9_end,"), ("20_0_7", " 19_end_7,"), ("15_0_8", "again")] {
+        for (text, cure) in [("10_0", " 9_end,"), ("20_0_7", " 19_end_7,"), ("15_0_8", " _8,")] {
             let refusal = NamedCursor::parse(text).unwrap().check(&rollbacks).unwrap_err();
             assert!(refusal.detail.contains(cure), "{refusal}");
         }

@@ -103,10 +103,15 @@ pub(crate) fn select(
     if let beyond = after.index.max(until)
         && beyond > applied
     {
-        let why = match cursor.cure(machine.rollbacks()) {
-            Some(cure) => format!("The venue was rolled back. {cure}"),
-            None => "The cursor is another venue's, this node is behind, or the venue was \
-                     restored from an older backup."
+        let rollbacks = machine.rollbacks();
+        let why = match (cursor.cure(rollbacks), cursor.cure_if_unknown(rollbacks)) {
+            (Some(cure), _) => format!("The venue was rolled back. {cure}"),
+            (None, Some(cure)) => format!(
+                "Unless the cursor is another venue's or this node is behind, its history was \
+                 rolled back. {cure}"
+            ),
+            (None, None) => "The cursor is another venue's, this node is behind, or the venue was \
+                             rolled back."
                 .into(),
         };
         let detail = format!("Record {beyond} is beyond this node's last, {applied}. {why}");

@@ -201,6 +201,9 @@ fn a_cursor_that_a_restore_has_undone_is_refused_however_far_the_log_has_grown()
     assert!(venue.json(0, "status --admin data")["findings"].to_string().contains("rehearsal"));
     let ahead = after("999999_0").to_string();
     assert!(ahead.contains("cursor_ahead") && ahead.contains("Discard the rows after"), "{ahead}");
+    for unknown in ["1_0_77", "999999_0_77"].map(|cursor| after(cursor).to_string()) {
+        assert!(unknown.contains("cursors end in _77,"), "{unknown}");
+    }
     let new = after(&kept)["trades"][0].clone();
     assert!(new["qty"] == "3" && new["trade_id"] != "2", "{new}");
     assert_eq!(after(new["cursor"].as_str().unwrap())["trades"], serde_json::json!([]));
