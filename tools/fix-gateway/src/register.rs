@@ -138,6 +138,9 @@ pub(crate) fn follow(gateway: &Arc<Gateway>) {
             }) => {
                 if let Some(it) = rollback {
                     *lock(&register.rollback) = rollback_of(&it);
+                } else if is_current {
+                    // Periods that were named before belong to a history that is lost.
+                    lock(&register.rollback).void.fill(None);
                 }
                 if let Some(sessions) = sessions.filter(|_| is_current || Some(new) > revision) {
                     register.requires_keys.store(requires_keys, SeqCst);

@@ -200,6 +200,7 @@ impl Entry<'_> {
     pub(crate) fn flag(&self) -> u8 {
         match self {
             Self::Closure(closure) if closure.is_closed() => gavel_types::Memo::FIX_CLOSED,
+            Self::Closure(_) => gavel_types::Memo::FIX_OPEN,
             Self::Greeting(it) if it.message.kind == msg_type::LOGON => gavel_types::Memo::FIX_OPEN,
             _ => 0,
         }

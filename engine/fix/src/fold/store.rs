@@ -95,7 +95,7 @@ impl Store {
     }
 
     /// The kept reports from the newest to the oldest, and whether the firm is known to have each.
-    pub(crate) fn newest_reports(&self) -> impl Iterator<Item = (&Stored, bool)> {
+    pub(crate) fn newest_reports(&self) -> impl DoubleEndedIterator<Item = (&Stored, bool)> {
         let reports = self.messages.iter().rev().filter(|it| it.is_report());
         reports.map(|it| (it, it.reports_before < self.delivered))
     }

@@ -171,10 +171,15 @@ impl Turn<'_> {
     pub(super) fn on_greeted(&mut self, number: u64, stranded: &[Stored]) {
         self.peer.outflow.begin(number);
         for stored in stranded.iter().filter(|stored| stored.class == Class::Report) {
-            let message = stored.message();
-            let route = [POSS_RESEND, message.route].concat();
-            self.note(Entry::Send(Outgoing { route: &route, ..message }));
+            self.repeat(stored);
         }
+    }
+
+    /// Sends a report again under a new number, with PossResend.
+    pub(super) fn repeat(&mut self, stored: &Stored) {
+        let message = stored.message();
+        let route = [POSS_RESEND, message.route].concat();
+        self.note(Entry::Send(Outgoing { route: &route, ..message }));
     }
 }
 

@@ -29,9 +29,7 @@ pub use status::{Close, Status};
 use crate::codec::{Field, msg_type};
 use crate::fold::History;
 use crate::fold::record::{Entry, Outgoing, POSS_RESEND, Record, is_checkpoint, is_last};
-use crate::{
-    Config, Execution, Instruments, Logon, Now, Numbers, Report, Request, Rollback, SECOND_NS,
-};
+use crate::{Config, Execution, Instruments, Logon, Now, Numbers, Report, Request, SECOND_NS};
 use evidence::Evidence;
 use gavel_types::{InstrumentNotice, Nanos, ReportNo, Stamp, planted};
 use link::{Author, Link};
@@ -114,19 +112,6 @@ impl Session {
     /// Passes on the sequence numbers that an operator has set. They apply once, at the next Logon.
     pub fn set_numbers(&mut self, numbers: Numbers) {
         self.numbers = Some(numbers);
-    }
-
-    /// Passes on the venue's newest rollback, as the nodes name it. Returns true if
-    /// the firm was let in before that was known: the caller then [expels](Self::expel) it.
-    pub fn set_rollback(&mut self, rollback: Rollback) -> bool {
-        let is_new = rollback.at > std::mem::replace(&mut self.evidence.named, rollback).at;
-        let is_in = is_new
-            && self.peer().is_some_and(|peer| peer.leaving.is_none())
-            && self.evidence.closure(&self.history.fold, rollback.at).is_closed();
-        if is_in {
-            self.evidence.lost = self.evidence.lost.max(rollback.at);
-        }
-        is_in
     }
 
     /// Tells the session that the primary's log lacks the last report that it has read. It visits

@@ -111,7 +111,7 @@ impl Peer {
         }
     }
 
-    fn record<'a>(&mut self, entry: Entry<'a>) -> Record<'a> {
+    pub(super) fn record<'a>(&mut self, entry: Entry<'a>) -> Record<'a> {
         let may_fall = matches!(entry, Entry::Greeting(_));
         assert!(
             may_fall || self.next_in >= self.recorded_in,

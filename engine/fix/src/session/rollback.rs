@@ -10,12 +10,13 @@
 
 use super::evidence::SETTLED_NS;
 use super::peer::Turn;
-use crate::Logon;
-use crate::codec::{Message, tag, time_text};
+use super::{Connection, Session};
+use crate::codec::{Message, msg_type, tag, time_text};
 use crate::config::VOID_PERIODS_MAX;
-use crate::fold::Fold;
 use crate::fold::record::{Asked, Closure, Entry, Restart, Stage};
+use crate::fold::{Class, Fold};
 use crate::logon::NUMBER_MAX;
+use crate::{Logon, Rollback, Void};
 use gavel_types::{Nanos, planted};
 use xxhash_rust::xxh3::xxh3_64;
 
@@ -29,6 +30,26 @@ const CODE_MIN: u64 = 100_000;
 
 /// How far the venue's MsgSeqNum jumps if nobody has said which one the firm expects.
 const JUMP: u64 = 100_000_000;
+
+impl Session {
+    /// Passes on the venue's newest rollback, as the nodes name it. Returns true if
+    /// the firm was let in before that was known: the caller then [expels](Self::expel) it.
+    pub fn set_rollback(&mut self, rollback: Rollback) -> bool {
+        let is_new = rollback.at > std::mem::replace(&mut self.evidence.named, rollback).at;
+        let Connection::Open(peer) = &mut self.connection else { return false };
+        if !is_new || peer.leaving.is_some() {
+            return false;
+        }
+        let closure = self.evidence.closure(&self.history.fold, rollback.at);
+        if closure.is_closed() {
+            self.evidence.lost = self.evidence.lost.max(rollback.at);
+        } else if closure.stage == Stage::Open && closure.at >= rollback.at {
+            // The firm had confirmed before the nodes noted the rollback and listed it as closed.
+            self.link.push_record(&peer.record(Entry::Closure(closure)));
+        }
+        closure.is_closed()
+    }
+}
 
 impl Turn<'_> {
     /// Finds and logs the session's closure at a Logon. `goes_on` says that no reset is due.
@@ -45,7 +66,7 @@ impl Turn<'_> {
             (closure.at, self.peer.next_in) = (self.evidence.named.at, 0);
         }
         let expects_more = goes_on && logon.expects > Some(fold.store.next());
-        if !closure.is_closed() && expects_more && self.is_ahead(logon.number) {
+        if !closure.is_closed() && expects_more && self.continues_numbers(logon.number) {
             closure = self.new_closure();
         }
         if closure.is_closed()
@@ -71,20 +92,22 @@ impl Turn<'_> {
         is_unseen && !fold.closure.is_closed() && (is_unused || added_after_ns > SETTLED_NS)
     }
 
-    /// Closes the session if this Logout shows that the firm is ahead of the log in both
-    /// directions, as after the start of an old image. Returns true if it does.
+    /// Closes the session if this Logout shows that the firm has received more than the log has
+    /// sent, as after the start of an old image. Returns true if it does.
     pub(super) fn closes_at_logout(&mut self, logout: &Message<'_>, number: u64) -> bool {
         let is_low = logout.get(tag::TEXT).is_some_and(|it| it.starts_with(b"MsgSeqNum too low"));
-        let closes = is_low && self.peer.leaving.is_none() && self.is_ahead(number);
+        // A Logout with the number 2 comes from an engine that has reset only its own numbers.
+        let closes =
+            is_low && number > 2 && self.peer.leaving.is_none() && self.continues_numbers(number);
         if closes {
             self.note(Entry::Closure(self.new_closure()));
         }
         closes
     }
 
-    /// True if the firm has sent messages that the log lacks, and has not just missed a reset.
-    fn is_ahead(&self, number: u64) -> bool {
-        (2..number).contains(&self.peer.next_in)
+    /// True if the firm's MsgSeqNum is not too low, and the firm has not just missed a reset.
+    fn continues_numbers(&self, number: u64) -> bool {
+        (2..=number).contains(&self.peer.next_in)
     }
 
     fn new_closure(&self) -> Closure {
@@ -121,28 +144,43 @@ impl Turn<'_> {
     /// Logs the News message that says which reports stand. The reset that follows sends it, after
     /// the reports that the firm is not known to have.
     pub(super) fn tell_what_stands(&mut self, closure: Closure) {
-        let void = self.named_void(closure).unwrap_or_else(|| self.unnamed_void());
+        // The nodes name the time of a rollback in whole microseconds.
+        let is_new = |it: &Void| it.until.0 / 1_000 > closure.settled.0 / 1_000;
+        let periods = self.evidence.named.void.into_iter().rev().flatten();
+        let periods: Vec<_> = periods.filter(is_new).collect();
+        let mut sentences: Vec<_> = periods.iter().map(named_void).collect();
+        if periods.len() == VOID_PERIODS_MAX {
+            sentences.push("Ask the venue about earlier periods.".into());
+        }
+        if periods.is_empty() {
+            sentences.push(self.unnamed_void());
+        } else if !self.repeat_since(periods[0].until) {
+            sentences.push("You may lack later reports: reconcile them with the venue.".into());
+        }
+        // No log knows what a lost history has told the firm.
         self.tell(&format!(
-            "The venue was rolled back. {void} Your earlier messages are not asked for."
+            "The venue was rolled back. {} If you were told of another rollback in the lost time, \
+             the reports that it voided may stand again: reconcile them with the venue. Your \
+             earlier messages are not asked for.",
+            sentences.join(" ")
         ));
     }
 
-    /// The sentences about the void periods that the nodes name, and that are new to the firm.
-    fn named_void(&self, closure: Closure) -> Option<String> {
-        // The nodes name the time of a rollback in whole microseconds.
-        let periods = self.evidence.named.void.iter().rev().flatten();
-        let new = periods.filter(|it| it.until.0 / 1_000 > closure.settled.0 / 1_000);
-        let mut sentences = Vec::from_iter(new.map(|it| {
-            let (from, until, id) = (time_text(it.from), time_text(it.until), it.last_exec_id.0);
-            format!(
-                "Reports and News from {from} to before {until} are void, except ExecIDs up \
-                 to {id}."
-            )
-        }));
-        if sentences.len() == VOID_PERIODS_MAX {
-            sentences.push("Ask the venue about earlier periods.".into());
+    /// Repeats the reports from this time on that count as received: an old image may have given
+    /// them numbers that the firm had seen already. Returns false if some may not be kept.
+    fn repeat_since(&mut self, since: Nanos) -> bool {
+        let history = self.history;
+        let Fold { store, began, .. } = &history.fold;
+        let has_older = store.get(store.first()).is_some_and(|it| it.time < since);
+        let mut is_whole = *began < since && (has_older || !store.lacks_older());
+        for (stored, _) in store.newest_reports().rev().filter(|it| it.1 && it.0.time >= since) {
+            if stored.class == Class::Lost {
+                is_whole = false;
+            } else if stored.message().kind != msg_type::NEWS {
+                self.repeat(stored);
+            }
         }
-        (!sentences.is_empty()).then(|| sentences.join(" "))
+        is_whole
     }
 
     /// The sentence about what is void, if only the session's own records can tell.
@@ -155,7 +193,7 @@ impl Turn<'_> {
             Some(Nanos(0)) => "Earlier reports are void, unless they are sent again.".into(),
             Some(time) => format!(
                 "Reports after {} are void, unless they are sent again. Ask the venue whether \
-                 earlier ones are void too.",
+                 earlier ones are void too, or have not reached you.",
                 time_text(time)
             ),
         }
@@ -170,6 +208,13 @@ impl Turn<'_> {
         }
         self.note(Entry::Closure(Closure { stage: Stage::Open, ..closure }));
     }
+}
+
+/// The sentence about a void period that the nodes name.
+fn named_void(period: &Void) -> String {
+    let (from, until, id) =
+        (time_text(period.from), time_text(period.until), period.last_exec_id.0);
+    format!("Reports and News from {from} to before {until} are void, except ExecIDs up to {id}.")
 }
 
 /// The six digits that confirm this closure. A code that is left in an engine's settings does not

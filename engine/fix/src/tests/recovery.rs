@@ -356,7 +356,9 @@ fn an_operators_numbers_apply_once() {
 fn next_expected_msg_seq_num_replaces_resend_requests() {
     let mut rig = with_order();
     rig.cut();
+    rig.number = 2;
     rig.logon("|789=9").expect("35=5|34=3");
+    rig.number = 4;
     rig.logon("|789=2").expect("35=A|34=4|789=3");
     rig.expect("34=2|43=Y|150=0");
     rig.expect("35=4|34=3|36=5");

@@ -3,7 +3,7 @@
 use super::Rig;
 use crate::codec::time_text;
 use crate::session::CLOSED_TEXT;
-use crate::{Close, Config, Logon, Numbers, Rollback, Version, Void};
+use crate::{Close, Config, Logon, Numbers, Request, Rollback, Version, Void};
 use gavel_contract::BookPlan;
 use gavel_types::{ExecId, Nanos, Side};
 
@@ -56,6 +56,7 @@ fn learns_what_stands(rig: &mut Rig, exec_id: &str) {
     rig.expect(&format!("97=Y|150=0|11=KEPT|17={exec_id}"));
     let news = rig.expect("35=B");
     assert!(news.0.contains("are void, unless they are sent again"), "{news:?}");
+    assert!(news.0.contains("may stand again: reconcile"), "{news:?}");
     rig.expect("150=I|11=KEPT|151=5");
     rig.expect_nothing();
     assert_eq!(rig.entered(), 1);
@@ -210,4 +211,56 @@ fn the_news_names_each_void_period_once_even_if_the_firm_has_logged_on_since() {
         });
         assert_eq!(named, expected, "{news:?}");
     }
+}
+
+#[test]
+fn a_firm_that_has_only_received_since_an_image_closes_its_session_too() {
+    for more in ["", "|789=7"] {
+        let mut rig = Rig::logged_on(Version::Fix44);
+        rig.cut();
+        if rig.logon(more).closed.is_none() {
+            rig.send("5|58=MsgSeqNum too low, expecting 7 but received 2");
+        }
+        change_gateway(&mut rig, Nanos(0));
+        is_refused(&mut rig, "");
+    }
+}
+
+#[test]
+fn reports_since_the_start_of_an_image_are_sent_again_or_said_to_be_lacking() {
+    for has_reset in [false, true] {
+        let mut rig = Rig::logged_on(Version::Fix44);
+        rig.order("D|11=BEFORE|55=AMZN|54=1|38=5|40=2|44=9");
+        let from = rig.node.time;
+        rig.pass(1_000);
+        let until = rig.node.time;
+        rig.pass(100);
+        rig.order("D|11=SINCE|55=AMZN|54=1|38=5|40=2|44=9").send("5");
+        if has_reset {
+            reset_with(&mut rig, "98=0|108=30");
+        }
+        let mut rollback = Rollback::at(until);
+        rollback.void[0] = Some(Void { from, until, last_exec_id: ExecId(1) });
+        change_gateway(&mut rig, Nanos(0));
+        rig.session.set_rollback(rollback);
+        let logout = rig.logon("").expect("35=5");
+        let code = logout.get("58").unwrap().rsplit(' ').next().unwrap();
+        reset_with(&mut rig, &format!("57={code}|98=0|108=30")).expect("35=A");
+        if !has_reset {
+            rig.expect("97=Y|150=0|11=SINCE");
+        }
+        assert_eq!(rig.expect("35=B").0.contains("You may lack later reports"), has_reset);
+    }
+}
+
+#[test]
+fn a_session_that_confirmed_before_the_nodes_noted_the_image_tells_them_that_it_is_open() {
+    let (mut rig, _) = rolled_back();
+    let started = rig.node.time;
+    change_gateway(&mut rig, Nanos(0));
+    let code = is_refused(&mut rig, "|789=5");
+    reset_with(&mut rig, &format!("57={code}|98=0|108=30")).expect("35=A");
+    assert!(!rig.session.set_rollback(Rollback::at(started)));
+    let Some(Request::Memo(memo)) = rig.session.next_request() else { panic!("no memo") };
+    assert_ne!(memo[0] & gavel_types::Memo::FIX_OPEN, 0);
 }
