@@ -31,6 +31,9 @@ pub enum Event<'a> {
     /// and acknowledged orders are lost. The session is halted until
     /// [`Client::confirm_rollback`](crate::Client::confirm_rollback). Acknowledged messages are not
     /// resent automatically; unacknowledged ones are.
+    ///
+    /// The event also comes, with nothing lost, if a restore brings back messages that an earlier
+    /// rollback had lost. Their reports are delivered again after the confirmation.
     RolledBack {
         /// The last report that was delivered.
         last: LastReport,

@@ -364,3 +364,33 @@ def test_the_end_of_a_session_is_repeated_and_waits_for_earlier_reports() -> Non
     was_finished = stage.session.is_finished
     stage.say(link, new(1, 1))
     assert (was_finished, stage.session.is_finished) == (False, True)
+
+
+@pytest.mark.parametrize("answered", [2, 3])
+def test_a_restore_that_brings_lost_requests_back_is_a_rollback(answered: int) -> None:
+    stage = Stage(A)
+    stage.cut(stage.begin(orders=answered + 1, answered=answered))
+    first, second = runs((1, 1), (2**20, 15)), runs((1, 1), (2**21, 35))
+    stage.reject(stage.accept(A), "ROLLED_BACK", report=2, end=16, log=first)
+    stage.connector.confirm_rollback()
+    stage.step()
+    link = stage.accept(A)
+    stage.ack(link, report=2, expected=2, log=first)
+    stage.cut(link)
+    stage.ack(stage.accept(A), report=answered + 1, expected=answered + 1, log=second)
+    assert [len(it.reports) for it in stage.events(gavel.RolledBack)] == [answered - 1, 0]
+    stage.connector.confirm_rollback()
+    stage.step()
+    link = stage.accept(A)
+    stage.ack(link, report=answered + 1, expected=answered + 1, log=second)
+    assert stage.hear(link, m.Sequence).next_seq_no == answered + 1
+    stage.grant(link, 2, answered - 1)
+    assert stage.orders_heard(link) == [answered + 1]
+
+
+def test_a_replaced_history_is_named_once() -> None:
+    stage = Stage(A)
+    stage.say(stage.begin(), redirect(A, term=2**32, generation=1))
+    for _ in range(3):
+        stage.ack(stage.accept(A), report=1, expected=1)
+    assert ["replaced" in it.reason for it in stage.events(gavel.Disconnected)] == [False, True]

@@ -33,8 +33,19 @@ pub(super) struct Hearsay {
     heard: Cluster,
     /// The newest term in the log of the node that last answered an Establish.
     pub(super) serves: Term,
+    /// A term of the history in which the pending messages got their numbers.
+    pub(super) numbered_in: Term,
     /// Since when only a deposed leader has answered (monotonic time).
     doubts_since: Option<Nanos>,
+}
+
+impl Hearsay {
+    /// True if this log lacks the history in which the pending messages got their numbers.
+    pub(super) fn is_foreign(&self, runs: TermRuns<'_>) -> bool {
+        // A node names only its newest terms, so the list must reach back far enough.
+        runs.iter().any(|run| run.term < self.numbered_in)
+            && runs.iter().all(|run| run.term.is_of_other_history(self.numbered_in))
+    }
 }
 
 impl Initiator {

@@ -191,6 +191,28 @@ impl Initiator {
         }
     }
 
+    /// Returns the number below which the engine has applied the pending messages. Halts the
+    /// session if the engine's log has given their numbers to other messages.
+    fn check_numbers(
+        &mut self,
+        asked: SeqNo,
+        ack: &EstablishmentAck<'_>,
+        sink: &mut impl FnMut(Event<'_>),
+    ) -> Result<SeqNo, Close> {
+        let is_foreign = !self.is_shared && self.hearsay.is_foreign(ack.runs);
+        if is_foreign && self.standing == Standing::Known && ack.expected_seq > asked {
+            // A restore has brought back messages that an earlier rollback had lost.
+            let last = self.inflow.last();
+            (self.standing, self.surviving) = (Standing::RolledBack, last);
+            sink(Event::RolledBack { last, surviving: last, lost: &[], is_complete: true });
+            return Err(Close::RolledBack);
+        }
+        if is_foreign || self.standing != Standing::Known {
+            self.hearsay.numbered_in = self.hearsay.serves;
+        }
+        Ok(if is_foreign { self.pending.first() } else { ack.expected_seq.max(asked) })
+    }
+
     pub(super) fn on_established(
         &mut self,
         now: Now,
@@ -206,7 +228,8 @@ impl Initiator {
         if !self.inflow.on_established(ack.next_number) {
             return Err(Close::Protocol("the engine has fewer reports than were delivered"));
         }
-        self.pending.below(expected).for_each(|message| self.history.owe(message));
+        let applied_until = self.check_numbers(asked, ack, sink)?;
+        self.pending.below(applied_until).for_each(|message| self.history.owe(message));
         match self.standing {
             Standing::Unknown { .. } => {
                 self.pending.start_at(expected);
@@ -215,7 +238,7 @@ impl Initiator {
                 }
             }
             Standing::Confirmed => {
-                self.pending.release_until(expected);
+                self.pending.release_until(applied_until);
                 let (from, count) = (self.pending.first(), self.pending.len() as u64);
                 self.pending.renumber(expected);
                 if count > 0 && from != expected {

@@ -771,3 +771,26 @@ fn notices_wait_for_the_program_and_the_end_of_a_list_answers_its_request() {
     assert_eq!((notice.number.0, notice.body), (1, server::NoticeBody::InstrumentsEnd(end)));
     assert_eq!(client.initiator.take_notice(), None);
 }
+
+#[test]
+fn a_restore_that_brings_lost_messages_back_is_a_rollback() {
+    let [first, second] = [1 << 20, 2 << 20].map(|term| [(1, 1), (200, term)]);
+    for expected in [2, 5] {
+        let mut client = ClientSide::new(&config());
+        client.connect();
+        client.receive(&negotiated()).unwrap();
+        client.receive(&ack_of(1, 1, &first)).unwrap();
+        client.submit(&order(9));
+        client.sent();
+        client.events();
+        reestablish(&mut client);
+        let reason = client.receive(&ack_of(expected, expected, &second)).unwrap_err();
+        client.disconnect(reason);
+        let none = LastReport::default();
+        assert_eq!(client.events(), [SeenEvent::RolledBack(none, none, vec![], true)]);
+        client.initiator.confirm_rollback();
+        client.connect();
+        client.receive(&ack_of(expected, expected, &second)).unwrap();
+        assert_eq!(client.events()[0], SeenEvent::Renumbered { from: 1, to: expected, count: 1 });
+    }
+}

@@ -17,7 +17,7 @@ from gavel.config import Options
 from gavel.core.ending import Ending, Next
 from gavel.core.link import CLOSED, Link, Machine, Now
 from gavel.core.route import Node, Route
-from gavel.core.session import TERMS_PER_GENERATION, Inquiry, Session, State
+from gavel.core.session import REPLACED, TERMS_PER_GENERATION, Inquiry, Session, State
 from gavel.events import Disconnected
 
 # The silence before the first probe, in seconds. A working node answers far sooner.
@@ -187,10 +187,13 @@ class Connector(Machine):
             )
         self.hang_up(main.link)
         self._main, session.state, self._silent_since = None, State.OFFLINE, math.inf
+        is_newly_replaced = ending.reason == REPLACED and REPLACED not in self._failures.values()
         self._failures[main.node.address] = ending.reason
         served_s = None if self._served_since is None else now.mono - self._served_since
         if served_s is not None or self._lost_at is None:
             self._lost_at, self._served_since = now.mono, None
+            session.events.append(Disconnected(main.node.address, ending.reason))
+        elif is_newly_replaced:
             session.events.append(Disconnected(main.node.address, ending.reason))
         if ending.then is Next.STOP:
             self._stop(f"{main.node.address}: {ending.reason}")

@@ -28,6 +28,12 @@ from gavel.events import Established, Event, HistoryLost, Request, RolledBack
 # A node that is silent for this many keepalive intervals is given up.
 SILENCE_INTERVALS = 2
 TERMS_PER_GENERATION = 2**32
+# Terms that are this far apart belong to different histories.
+TERMS_PER_HISTORY = 2**16
+REPLACED = (
+    "the node has a history that a newer one has replaced. If the venue has gone back to it, "
+    "reconcile, and start the client again without a checkpoint"
+)
 
 _FATAL_CODES = (m.TerminationCode.UNRECOGNIZED, m.TerminationCode.INVALID_STATE)
 _EXPIRED = "the venue has forgotten the session, which had no live order: begin a new one"
@@ -87,6 +93,8 @@ class Session:
         self._generation = 0
         # The term of the node that answered Establish last.
         self._serving_term = 0
+        # A term of the history in which the pending requests got their numbers.
+        self._numbered_in = 0
         # Since when only a deposed leader has answered.
         self._doubts_since = math.inf
         self._reset_connection(Address("", 0), 0.0)
@@ -291,7 +299,7 @@ class Session:
         if is_replaced or term < self.inflow.term:
             self._doubts_since = min(self._doubts_since, now.mono)
             if is_replaced or now.mono - self._doubts_since <= self.options.answer_timeout_s:
-                raise Ending("the node is a deposed leader")
+                raise Ending(REPLACED if is_replaced else "the node is a deposed leader")
             self.inflow.term = 0
         self._doubts_since, self._serving_term = math.inf, term
 
@@ -316,7 +324,22 @@ class Session:
         self._must_renumber = self.has_begun
         self._negotiate(now)
 
+    def _check_numbers(self, ack: m.EstablishmentAck) -> None:
+        """Halts the session if a restore has brought back requests that a rollback had lost."""
+        ahead = [run.run_term - self._numbered_in for run in ack.term_runs]
+        # A node names only its newest terms, so the list must reach back far enough.
+        is_foreign = min(ahead, default=0) < 0 and min(map(abs, ahead)) >= TERMS_PER_HISTORY
+        keeps_numbers = self.has_begun and not self._must_renumber
+        if is_foreign and keeps_numbers and ack.next_expected_seq_no > self._asked_seq:
+            unanswered = tuple(self.pending)
+            self.rollback = RolledBack((), (), unanswered, self.inflow.last, is_complete=True)
+            self.events.append(self.rollback)
+            raise Ending("the venue has gone back to another history", Next.HALT)
+        if is_foreign or not keeps_numbers:
+            self._numbered_in = self._serving_term
+
     def _on_established(self, now: Now, ack: m.EstablishmentAck) -> None:
+        self._check_numbers(ack)
         # If Establish named a higher number than the node expected, the node skips ahead to it.
         expected = max(ack.next_expected_seq_no, self._asked_seq)
         self.inflow.on_established(ack.next_seq_no)
