@@ -101,9 +101,9 @@ impl Socket<'_> {
             ));
         }
         // After a membership change, ask the current leader: the node that accepted the request may
-        // be the one that was removed.
+        // be the one that was removed, and its successor may have started since.
         let status = || match request {
-            Request::Members(_) => status_of(leader_of(&nodes).ok()?),
+            Request::Members(_) => status_of(leader_of(&members(self.dir).ok()?).ok()?),
             _ => status_of(node),
         };
         let timeout =

@@ -12,6 +12,7 @@ use gavel_lab::node::{PrivateNode, Setup};
 use gavel_node::control::{Request, ask};
 use serde_json::Value;
 use std::net::SocketAddr;
+use std::os::unix::fs::symlink;
 use std::path::Path;
 use std::process::Command;
 use std::sync::mpsc::{RecvTimeoutError, channel};
@@ -119,6 +120,35 @@ fn members_are_added_replaced_and_removed_while_a_client_trades() {
         &format!("add nodes 3 --address {} --orders {} --wait 10", own.address, own.orders),
     );
     fourth.stop().unwrap();
+}
+
+#[test]
+fn a_change_is_followed_to_a_primary_that_appears_in_the_folder_meanwhile() {
+    let place = place();
+    let (dir, nodes) = (place.path(), cluster(place.path(), "quorum"));
+    let ((mut fourth, four), seen) = (newcomer(dir, 4), dir.join("seen"));
+    let data = |node: u8| dir.join(format!("nodes/node-{node}"));
+    let show = |node: u8| symlink(data(node), seen.join(node.to_string())).unwrap();
+    fourth.stop().unwrap();
+    trade(nodes.addrs(), 1, 1);
+    let old = status(nodes.data(leader(&nodes)).unwrap()).unwrap().node;
+    let (idle, heir) = (old % 3 + 1, (old + 1) % 3 + 1);
+    ask(&data(idle), Request::Maintenance(true)).unwrap();
+    std::fs::create_dir(&seen).unwrap();
+    show(old);
+    show(idle);
+    let words = format!("cluster replace seen {old} 4 {four} --wait 30");
+    std::thread::scope(|scope| {
+        let command = scope.spawn(|| gavel(dir, &words.split(' ').collect::<Vec<_>>()));
+        wait("the change has begun", &mut || {
+            (command.is_finished() || status(&data(old))?.members.len() == 4).then_some(())
+        });
+        show(heir);
+        show(4);
+        fourth.restart().unwrap();
+        let output = command.join().unwrap();
+        assert!(output.status.success(), "{output:?}");
+    });
 }
 
 #[test]
