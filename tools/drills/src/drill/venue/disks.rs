@@ -11,7 +11,10 @@ use std::path::{Path, PathBuf};
 /// Flips a bit in the last byte of a node's newest file of trades.
 pub(super) fn rot(site: &Site, node: usize) -> Result<()> {
     let mut all = files(&site.dir.join(format!("node-{node}")), "gvt")?;
-    let Some(path) = all.pop_last() else { return Ok(()) };
+    let Some(path) = all.pop_last() else {
+        site.note(&format!("node {node} has no trade file of its own that could rot"));
+        return Ok(());
+    };
     let bytes = fs::read(&path)?;
     let Some((last, before)) = bytes.split_last() else { return Ok(()) };
     site.note(&format!("a bit flips in byte {} of {}", before.len(), path.display()));

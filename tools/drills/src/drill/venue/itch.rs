@@ -4,24 +4,20 @@
 //! its log is reused; otherwise it agrees with the log from the day's first message on.
 //! Limits: a node may lag, so the point at which its files end is not checked.
 
-use super::site::Site;
+use super::site::{Site, today};
 use super::truth::Truth;
 use anyhow::{Context, Result, ensure};
-use gavel_api::lock;
 use gavel_command::feed::write_message;
 use std::fs;
 
 /// Fails at the first folder whose files disagree with the log.
 pub(super) fn check(site: &Site, truth: &Truth) -> Result<()> {
-    let today = || gavel_text::utc_now().to_string()[.."YYYY-MM-DD".len()].to_owned();
     let (day, mut logged) = (today(), Vec::new());
     let prefix = day[2..].replace('-', "");
     for session in truth.itch_sessions.iter().filter(|it| it.starts_with(prefix.as_bytes())) {
         truth.feed[session].iter().try_for_each(|message| write_message(&mut logged, message))?;
     }
-    let running: Vec<_> = lock(&site.cluster).nodes().filter(|(.., pid)| *pid != 0).collect();
-    let nodes = running.into_iter().map(|(id, ..)| format!("node-{id}"));
-    for folder in nodes.chain([String::from("archive")]) {
+    for folder in site.running().into_iter().chain([String::from("archive")]) {
         let words = format!("feed read {folder} --day {day}");
         let (told, is_node) = (read(site, &words), folder != "archive");
         // Around midnight the archive may rightly lack a session, or its end.

@@ -80,8 +80,7 @@ pub(super) fn read_log(site: &Site, truth: &mut Truth) -> Result<()> {
 
 /// The rows of a verb of `gavel venue` from each running node and the archive, with the commands.
 fn exports(site: &Site, verb: &str) -> Vec<(String, Result<Vec<Row>>)> {
-    let running: Vec<_> = lock(&site.cluster).nodes().filter(|(.., pid)| *pid != 0).collect();
-    let nodes = running.into_iter().map(|(id, ..)| format!("--admin ./node-{id}"));
+    let nodes = site.running().into_iter().map(|folder| format!("--admin ./{folder}"));
     let all = nodes.chain(["--archive archive".into()]).map(|source| {
         let text = site.gavel(&format!("venue {verb} {source} --format jsonl"));
         (format!("`gavel venue {verb} {source}`"), text.and_then(|it| clearing::rows(&it)))

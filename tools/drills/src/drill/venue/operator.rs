@@ -1,7 +1,7 @@
 //! An operator, who goes through situations in random order, and through all before any repeats.
 
 use super::disks;
-use super::site::{self, FIRMS, INSTRUMENTS, NODES, PATIENCE, Site};
+use super::site::{self, FIRMS, INSTRUMENTS, NODES, PATIENCE, Site, today};
 use super::situations::{Situation, Step, UPGRADE};
 use crate::drill::fault::is_whole;
 use crate::pause::{Wait, pause};
@@ -175,7 +175,6 @@ impl<'a> Operator<'a> {
     fn bust(&mut self) -> Result<()> {
         // The clearing job may fail during a fault. It must succeed at the next quiet point.
         let _ = self.site.clear();
-        let today = || gavel_text::utc_now().to_string()[.."YYYY-MM-DD".len()].to_owned();
         let (day, cleared) = (today(), lock(&self.site.cleared));
         // The trading day of instrument 3 follows a calendar, and may have another date.
         let rows = cleared.iter().filter(|it| it.get("day") == day && it.get("symbol_id") != "3");

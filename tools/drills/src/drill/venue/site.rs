@@ -183,6 +183,13 @@ impl Site {
         cluster.addrs().into_iter().filter_map(|addr| cluster.status(addr)).find(|it| it.serves)
     }
 
+    /// The data directories of the nodes that run, relative to the site's folder.
+    pub(super) fn running(&self) -> Vec<String> {
+        let cluster = lock(&self.cluster);
+        let running = cluster.nodes().filter(|(.., pid)| *pid != 0);
+        running.map(|(id, ..)| format!("node-{id}")).collect()
+    }
+
     /// Adds a step to the story.
     pub(super) fn note(&self, what: &str) {
         lock(&self.story).push(format!("{:>7.1} s  {what}", self.began.elapsed().as_secs_f64()));
@@ -214,4 +221,9 @@ pub(super) fn secret(random: &mut Random) -> [u8; 32] {
 /// The id of a firm's binary session.
 pub(super) fn session_of(firm: &str) -> SessionUuid {
     SessionUuid(std::array::from_fn(|at| firm.as_bytes()[at % firm.len()]))
+}
+
+/// The date in UTC, as `--day` takes it.
+pub(super) fn today() -> String {
+    gavel_text::utc_now().to_string()[.."YYYY-MM-DD".len()].to_owned()
 }
