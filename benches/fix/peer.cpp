@@ -109,6 +109,11 @@ class Bare {
     output_ += text + "10=" + std::to_string(1000 + sum).substr(1) + '\1';
   }
 
+  // Returns when the connection has ended, which is how a firm learns that its gateway has died.
+  void await_end() {
+    for (char piece[1 << 12]; read(socket_, piece, sizeof piece) > 0;) continue;
+  }
+
   // Sends what is queued, reads once, and counts the messages that have this field.
   long exchange(const std::string& field) {
     static char piece[1 << 16];
@@ -160,6 +165,7 @@ void takeover(int port, int other, int gateway, long orders, long window, long r
   }
   std::this_thread::sleep_for(std::chrono::milliseconds(rest_ms));
   if (kill(gateway, SIGKILL)) throw std::runtime_error("the gateway has ended already");
+  before.await_end();
   auto began = Clock::now();
   Bare after(other, "LARGE", orders + 1);
   after.queue("A", "98=0|108=600|");
