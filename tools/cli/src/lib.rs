@@ -23,6 +23,7 @@ mod journal;
 mod lab;
 mod ladder;
 mod limits;
+mod lookups;
 mod manual;
 mod postmortem;
 #[cfg(test)]

@@ -1,13 +1,13 @@
 //! Where a tool subscribes to the feed, and how it writes an ITCH file.
 
-use crate::session::resolve;
+use crate::session::{look_up, resolve};
 use anyhow::{Context, Result, anyhow, ensure};
 use gavel_api::client::Client;
 use gavel_api::model;
 use gavel_client::feed::FeedConfig;
 use gavel_types::FeedChannel;
 use std::io::Write;
-use std::net::{Ipv4Addr, SocketAddrV4, UdpSocket};
+use std::net::{Ipv4Addr, SocketAddr, SocketAddrV4, UdpSocket};
 
 /// A feed's addresses as flags.
 #[derive(Clone, Debug, Default, clap::Args)]
@@ -41,6 +41,12 @@ impl FeedArgs {
         };
         (config.channel, config.interfaces) = (channel, self.interface.clone());
         Ok(config)
+    }
+
+    /// The present addresses of the re-request servers and of the GLIMPSE servers in the flags.
+    #[must_use]
+    pub fn look_up_servers(&self) -> [Vec<SocketAddr>; 2] {
+        [&self.rerequest, &self.glimpse].map(|it| it.as_deref().map(look_up).unwrap_or_default())
     }
 
     #[must_use]

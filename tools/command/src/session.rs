@@ -51,6 +51,12 @@ pub fn resolve(text: &str) -> Result<Vec<SocketAddr>> {
     Ok(addrs)
 }
 
+/// As [`resolve`], for repeated use: a name without an address is left out in silence.
+#[must_use]
+pub fn look_up(text: &str) -> Vec<SocketAddr> {
+    text.split(',').filter_map(|it| it.trim().to_socket_addrs().ok()).flatten().collect()
+}
+
 /// A client's key, as `gaveld --make-key` wrote it.
 pub fn read_key(path: &Path) -> Result<Key> {
     Key::read(path).map_err(|error| match error {

@@ -10,9 +10,9 @@ pub(crate) struct Connection {
     /// The node's admin URL or data directory; of several, with commas, the primary is asked.
     /// Default: $GAVEL_ADMIN, the node in ./gavel-data or /var/lib/gavel, 127.0.0.1:8080.
     #[arg(long, value_name = "URL|DIR")]
-    pub(super) admin: Option<String>,
+    pub(crate) admin: Option<String>,
     #[command(flatten)]
-    pub(super) user: UserArgs,
+    pub(crate) user: UserArgs,
     /// Print the API's answer as one line of JSON.
     #[arg(long)]
     pub(crate) json: bool,

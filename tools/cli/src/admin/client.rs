@@ -181,7 +181,7 @@ pub(super) fn follow_members(
 }
 
 /// The admin URL for a place, which is a URL or a data directory. `None` means the default node.
-fn url_at(place: Option<String>) -> Result<String> {
+pub(super) fn url_at(place: Option<String>) -> Result<String> {
     let Some(place) = place else {
         let found = DEFAULT_DIRECTORIES.iter().find_map(|dir| url_of(Path::new(dir)).ok());
         return Ok(found.unwrap_or_else(|| DEFAULT_ADDRESS.into()));

@@ -1,10 +1,10 @@
 //! The feed, as the admin API reports it.
 
 use super::args::{ChangeArgs, Connection, UserArgs};
-use super::client::{Node, QUICK};
+use super::client::{Node, QUICK, url_at};
 use super::print::{Lines, table};
 use crate::outcome::Outcome;
-use anyhow::{Result, anyhow};
+use anyhow::{Result, anyhow, ensure};
 use gavel_api::model::Feed;
 use gavel_api::nodes::Nodes;
 use gavel_text::printable;
@@ -12,7 +12,7 @@ use serde::Deserialize;
 use serde_json::{Value, json};
 use std::time::Duration;
 
-/// How long a subscriber waits at its start for a member that `--admin` does not name.
+/// How long the search for the servers of the feed waits for one member.
 const MEMBER_TIMEOUT: Duration = Duration::from_secs(2);
 
 pub(crate) fn show(connection: &Connection) -> Result<Outcome> {
@@ -32,10 +32,8 @@ pub(crate) fn of_nodes(connection: &Connection) -> Result<Vec<Feed>> {
 /// As [`of_nodes`], for an admin URL or data directory in the form that `--admin` takes.
 pub(crate) fn at(admin: Option<String>, user: &UserArgs) -> Result<Vec<Feed>> {
     let (mut feeds, mut failure) = (Vec::new(), anyhow!("--admin names no node"));
-    let mut urls = Vec::new();
-    for place in Node::places(admin) {
+    for place in Node::places(admin.clone()) {
         let node = Node::among(vec![place], user, QUICK);
-        urls.extend(node.iter().map(|it| it.client.url().to_owned()));
         match node.and_then(|node| Ok((Feed::deserialize(node.read("feed")?)?, node))) {
             // Subscribers ask the first node for the session, and only the primary's is current.
             Ok((feed, node)) if node.call("GET /primary", &[], "").is_ok() => feeds.insert(0, feed),
@@ -47,13 +45,22 @@ pub(crate) fn at(admin: Option<String>, user: &UserArgs) -> Result<Vec<Feed>> {
         return Err(failure);
     }
     // The other members' servers keep a subscriber going when the given nodes stop.
-    let nodes = Nodes::new(urls, user.credentials()?, MEMBER_TIMEOUT);
-    let given_count = nodes.count();
-    nodes.survey();
-    feeds.extend(
-        (given_count..nodes.count()).filter_map(|place| nodes.read_at::<Feed>(place, "feed").ok()),
-    );
+    let nodes = nodes(admin, user)?;
+    feeds.extend(of_members(&nodes, nodes.count()));
     Ok(feeds)
+}
+
+/// A client of the nodes that `--admin` names.
+pub(crate) fn nodes(admin: Option<String>, user: &UserArgs) -> Result<Nodes> {
+    let urls: Vec<_> = Node::places(admin).into_iter().flat_map(url_at).collect();
+    ensure!(!urls.is_empty(), "--admin names no node that runs");
+    Ok(Nodes::new(urls, user.credentials()?, MEMBER_TIMEOUT))
+}
+
+/// Asks the nodes for the present members, and returns the feeds of those from place `first` on.
+pub(crate) fn of_members(nodes: &Nodes, first: usize) -> Vec<Feed> {
+    nodes.survey();
+    (first..nodes.count()).filter_map(|place| nodes.read_at(place, "feed").ok()).collect()
 }
 
 fn lines(answer: &Value) -> Lines {

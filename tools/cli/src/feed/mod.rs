@@ -5,6 +5,7 @@
 //! Not here: the subscriber (gavel-client), the admin API's answers (admin/feed.rs).
 
 mod output;
+pub(crate) mod servers;
 mod sources;
 mod words;
 

@@ -2,7 +2,8 @@
 
 use super::ReadArgs;
 use super::output::Output;
-use crate::admin;
+use super::servers::Servers;
+use crate::admin::{self, Connection};
 use anyhow::{Context, Result, bail, ensure};
 use gavel_book::Book;
 use gavel_client::feed::{FeedError, FeedEvent, Subscriber};
@@ -37,8 +38,11 @@ pub(super) fn live(args: &ReadArgs, output: &mut Output<'_>) -> Result<()> {
     }
     let (mut subscriber, began) = (Subscriber::join(config)?, Instant::now());
     let (mut is_joined, mut is_ended, mut said, mut taken) = (false, false, None, Ok(()));
-    let mut ended_at = began;
+    let Connection { admin, user, .. } = &args.connection;
+    let mut servers = Servers::follow(&args.addresses, args.channel, admin.clone(), user)?;
+    let (mut ended_at, mut foreign_packets) = (began, 0);
     while !(stop.load(Ordering::Relaxed) || output.is_full() || is_ended && args.from_start) {
+        servers.update(&mut subscriber);
         let polled = subscriber.poll(POLL, &mut |event, _| match event {
             _ if taken.is_err() || is_ended && args.from_start => {}
             FeedEvent::Joined { session, by_snapshot } => {
@@ -65,9 +69,14 @@ pub(super) fn live(args: &ReadArgs, output: &mut Output<'_>) -> Result<()> {
         let is_between_sessions = is_ended && ended_at.elapsed() < NEXT_WITHIN;
         if is_joined && !is_between_sessions && obstacle.is_some() != said.is_some() {
             eprintln!("gavel: {}", obstacle.as_deref().unwrap_or("the feed is heard again"));
-            said = obstacle;
+            (said, foreign_packets) = (obstacle, subscriber.counts().foreign);
         }
     }
+    // Silent lines prove no loss, because the venue may have stopped.
+    let is_behind =
+        subscriber.position().is_none() || subscriber.counts().foreign > foreign_packets;
+    let why = said.filter(|_| is_behind);
+    output.flaws.extend(why.map(|why| format!("the last messages were not read: {why}")));
     Ok(())
 }
 

@@ -4,6 +4,7 @@
 use super::TradeArgs;
 use super::blotter::{Blotter, Tone};
 use crate::admin::{self, UserArgs};
+use crate::feed::servers::Servers;
 use anyhow::{Result, ensure};
 use gavel_client::feed::{Body, Books, FeedEvent, Instrument, Subscriber};
 use gavel_command::feed::reported;
@@ -19,7 +20,7 @@ const POLL: Duration = Duration::from_millis(2);
 /// A subscriber for each channel whose addresses are known; none without a feed.
 #[derive(Default)]
 pub(super) struct Market {
-    channels: Vec<(FeedChannel, Subscriber)>,
+    channels: Vec<(FeedChannel, Subscriber, Servers)>,
     /// The highest trade id that the feed has published.
     last_trade: u64,
     /// Rises with every message, so that the screen knows when to draw.
@@ -50,7 +51,9 @@ impl Market {
             FeedChannel::BOTH.into_iter().filter_map(|it| reported(&nodes, it).ok()).collect()
         };
         let join = |config: gavel_client::feed::FeedConfig| {
-            Ok((config.channel, Subscriber::join(config)?))
+            let (channel, user) = (config.channel, UserArgs::default());
+            let servers = Servers::follow(&args.addresses, channel, args.admin.clone(), &user)?;
+            Ok((channel, Subscriber::join(config)?, servers))
         };
         Ok(Self {
             channels: configs.into_iter().map(join).collect::<Result<_>>()?,
@@ -60,10 +63,10 @@ impl Market {
 
     /// Waits for each channel's first snapshot. A timeout is an error only if `is_required`.
     pub(super) fn await_books(&mut self, blotter: &mut Blotter, is_required: bool) -> Result<()> {
-        let is_current = |it: &Self| it.channels.iter().all(|(_, it)| it.position().is_some());
+        let is_current = |it: &Self| it.channels.iter().all(|(_, it, _)| it.position().is_some());
         let within = if is_required { super::CONNECT_WITHIN } else { WAIT };
         self.poll_until(blotter, within, is_current)?;
-        let obstacle = self.channels.iter().find_map(|(_, it)| it.obstacle());
+        let obstacle = self.channels.iter().find_map(|(_, it, _)| it.obstacle());
         let why = obstacle.unwrap_or("GLIMPSE does not answer");
         ensure!(is_current(self) || !is_required, "no session of the feed: {why}");
         Ok(())
@@ -90,7 +93,8 @@ impl Market {
     /// Reads the feed, and adds the selected instrument's trades and busts to the blotter.
     pub(super) fn poll(&mut self, blotter: &mut Blotter, timeout: Duration) -> Result<()> {
         let (symbol, name) = (blotter.symbol, name_in_itch(blotter));
-        for (channel, subscriber) in &mut self.channels {
+        for (channel, subscriber, servers) in &mut self.channels {
+            servers.update(subscriber);
             subscriber.poll(timeout, &mut |event, books| {
                 self.changes += 1;
                 if let Some(news) = crate::feed::news_of_line(event) {
@@ -132,9 +136,9 @@ impl Market {
     pub(super) fn book(&self, blotter: &Blotter, depth: usize) -> Option<[Vec<MdLevel>; 2]> {
         let name = name_in_itch(blotter);
         let is_heard = |it: &Subscriber| it.position().is_some() && it.obstacle().is_none();
-        let mut heard = self.channels.iter().filter(|(_, it)| is_heard(it));
-        let instrument =
-            heard.find_map(|(channel, it)| find(*channel, it.books(), (blotter.symbol, &name)))?;
+        let mut heard = self.channels.iter().filter(|(_, it, _)| is_heard(it));
+        let instrument = heard
+            .find_map(|(channel, it, _)| find(*channel, it.books(), (blotter.symbol, &name)))?;
         Some([Side::Buy, Side::Sell].map(|side| {
             let levels = instrument.levels(side).take(depth);
             levels.map(|(price, level)| MdLevel { price, qty: level.qty }).collect()

@@ -9,10 +9,10 @@
 mod blotter;
 mod command;
 mod market;
-mod names;
 mod screen;
 
 use crate::instruments::{self, Listed};
+use crate::lookups::{LOOKUP_EVERY, Lookups};
 use crate::outcome::{self, Broken, Outcome};
 use crate::{ladder, session};
 use anyhow::{Context, Result, ensure};
@@ -24,8 +24,8 @@ use gavel_text::Lines;
 use gavel_types::limits::MD_DEPTH_MAX;
 use gavel_types::{Account, FeedChannel, MarketDataQuery, MdReqId, SessionUuid};
 use market::Market;
-use names::{LOOKUP_EVERY, Names};
 use std::io::{self, IsTerminal};
+use std::net::SocketAddr;
 use std::path::PathBuf;
 use std::sync::mpsc::{self, Receiver, RecvTimeoutError};
 use std::time::{Duration, Instant};
@@ -86,7 +86,7 @@ struct Desk<'a> {
     args: &'a TradeArgs,
     uuid: SessionUuid,
     client: Client,
-    names: Names,
+    names: Lookups<Vec<SocketAddr>>,
     blotter: Blotter,
     market: Market,
     /// A script asks for the book after each command, to know that it has all of its fills.
@@ -117,7 +117,8 @@ impl<'a> Desk<'a> {
             cod_type: if args.cancel_on_disconnect { 3 } else { 0 },
             ..ClientConfig::new(addrs[0], uuid)
         };
-        let names = Names::follow(args.connect.clone(), addrs.clone());
+        let nodes = args.connect.clone();
+        let names = Lookups::follow(addrs.clone(), move || session::look_up(&nodes));
         let mut client = Client::connect_following(ClientConfig { addrs, ..config }, Follow::Any)?;
         client.read_notices();
         let mut why = String::from("no answer");

@@ -45,13 +45,19 @@ fn read(venue: &Venue, flags: &str) -> (i32, Vec<String>) {
 }
 
 #[test]
-fn a_reader_reaches_the_next_session_after_its_only_given_node_has_stopped() {
+fn a_reader_reaches_the_next_session_by_a_member_that_it_did_not_know_at_its_start() {
     let venue = venue_with_a_feed("");
     let mut cluster = cluster(&venue);
-    wait("node 1 knows the members' admin URLs", || {
-        let status = venue.attempt("status --admin nodes/node-1").1;
-        (0..3_usize).all(|nth| status["replication"]["members"][nth]["admin_url"].is_string())
+    let addrs = cluster.addrs();
+    refuse_this_host(&venue, &mut cluster, 2);
+    let urls = |node: &str| {
+        let status = venue.attempt(&format!("status --admin nodes/{node}")).1;
+        status["replication"]["members"][1]["admin_url"].as_str().map(String::from)
+    };
+    wait("node 1 knows node 2's admin URL", || {
+        urls("node-1").is_some_and(|known| Some(known) == urls("node-2"))
     });
+    cluster.kill(addrs[2]).unwrap();
     let out = venue.path("read.txt");
     let mut reader = std::process::Command::new(GAVEL)
         .args(["feed", "read", "--admin"])
@@ -61,7 +67,7 @@ fn a_reader_reaches_the_next_session_after_its_only_given_node_has_stopped() {
         .unwrap();
     let sessions = || std::fs::read_to_string(&out).unwrap().matches("start of messages").count();
     wait("the reader has joined", || sessions() > 0);
-    cluster.kill(cluster.addrs()[0]).unwrap();
+    cluster.restart(addrs[2]).and_then(|()| cluster.kill(addrs[0])).unwrap();
     wait("the session ends", || venue.attempt(&format!("feed next-session {NODES}")).0 == 0);
     wait("the reader has the next session", || sessions() > 1);
     reader.kill().unwrap();
@@ -193,6 +199,14 @@ fn obstacle(config: FeedConfig) -> String {
     subscriber.obstacle().unwrap().into()
 }
 
+/// Restarts a node with `feed.networks` that leave 127.0.0.1 out.
+fn refuse_this_host(venue: &Venue, cluster: &mut PrivateCluster, node: usize) {
+    let (file, addr) = (venue.path(&format!("nodes/node-{node}.toml")), cluster.addrs()[node - 1]);
+    let text = std::fs::read_to_string(&file).unwrap();
+    std::fs::write(&file, text.replace("127.0.0.1/8", "127.0.0.2/32")).unwrap();
+    cluster.kill(addr).and_then(|()| cluster.restart(addr)).unwrap();
+}
+
 #[test]
 fn a_host_outside_the_feeds_networks_gets_no_answer() {
     let venue = venue_with_a_feed("");
@@ -202,14 +216,7 @@ fn a_host_outside_the_feeds_networks_gets_no_answer() {
     mixed.channel = FeedChannel::Wide;
     assert!(obstacle(mixed).contains("not of the channel wide"));
 
-    let file = venue.path("nodes/node-1.toml");
-    std::fs::write(
-        &file,
-        std::fs::read_to_string(&file).unwrap().replace("127.0.0.1/8", "127.0.0.2/32"),
-    )
-    .unwrap();
-    let first = cluster.addrs()[0];
-    cluster.kill(first).and_then(|()| cluster.restart(first)).unwrap();
+    refuse_this_host(&venue, &mut cluster, 1);
     let request = [name.as_bytes(), &1_u64.to_be_bytes(), &1_u16.to_be_bytes()].concat();
     let is_answered = |from: &str, server: SocketAddr| {
         let socket = UdpSocket::bind((from, 0)).unwrap();

@@ -143,6 +143,11 @@ impl Arbiter {
         self.has_gone_back
     }
 
+    /// Forgets what the re-request servers have answered, because there are now `count` others.
+    pub(super) fn set_servers(&mut self, count: usize) {
+        (self.servers, self.server, self.too_old) = (count, 0, 0);
+    }
+
     /// True if a snapshot is needed: no re-request server supplies the next message, or the session
     /// has gone back.
     #[must_use]

@@ -79,10 +79,7 @@ impl Subscriber {
     /// # Errors
     /// If an address is missing, or a line cannot be joined.
     pub fn join(config: FeedConfig) -> Result<Self, FeedError> {
-        let counts = [config.lines.len(), config.rerequest.len(), config.glimpse.len()];
-        if !counts.iter().all(|count| (1..=64).contains(count)) {
-            return Err(FeedError::Addresses);
-        }
+        check_counts(&[config.lines.len(), config.rerequest.len(), config.glimpse.len()])?;
         let mut sockets = Vec::new();
         for (at, line) in config.lines.iter().copied().enumerate() {
             let interface = interface_of(&config, at);
@@ -121,6 +118,25 @@ impl Subscriber {
             counts: FeedCounts::default(),
             began: now,
         })
+    }
+
+    /// Replaces the servers, after nodes have moved or were replaced. The books stay as they are.
+    ///
+    /// # Errors
+    /// If a list is empty or too long. The servers then stay as they were.
+    pub fn set_servers(
+        &mut self,
+        rerequest: &[SocketAddr],
+        glimpse: &[SocketAddr],
+    ) -> Result<(), FeedError> {
+        check_counts(&[rerequest.len(), glimpse.len()])?;
+        if let Some(arbiter) = &mut self.arbiter {
+            arbiter.set_servers(rerequest.len());
+        }
+        let kept = glimpse.iter().position(|it| *it == self.config.glimpse[self.turn.0]);
+        (self.glimpse, self.turn.0) = (kept.and(self.glimpse.take()), kept.unwrap_or(0));
+        (self.config.rerequest, self.config.glimpse) = (rerequest.to_vec(), glimpse.to_vec());
+        Ok(())
     }
 
     #[must_use]
@@ -394,6 +410,12 @@ impl Subscriber {
         self.heard = (Instant::now(), None);
         on_event(FeedEvent::Joined { session, by_snapshot: after_snapshot.is_some() }, &self.books);
     }
+}
+
+/// Checks the lengths of lists of addresses.
+fn check_counts(counts: &[usize]) -> Result<(), FeedError> {
+    let fit = counts.iter().all(|count| (1..=64).contains(count));
+    fit.then_some(()).ok_or(FeedError::Addresses)
 }
 
 /// Applies a message to the books and passes it to the application. A message of an unknown type is
