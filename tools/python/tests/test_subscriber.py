@@ -123,6 +123,13 @@ def test_a_late_joiner_goes_on_exactly_after_its_snapshot() -> None:
     assert (counters.foreign, counters.malformed, counters.requests) == (1, 2, 0)
 
 
+def test_a_subscriber_that_has_stopped_leaves_its_closed_sockets_alone() -> None:
+    stage = Stage()
+    stage.subscriber.stopped = "closed"
+    stage.subscriber.on_lost(Now(0, 0), stage.dialled.pop(), "closed")
+    assert not stage.subscriber.actions
+
+
 def test_the_other_line_fills_a_gap_and_old_packets_ask_for_nothing() -> None:
     stage = joined()
     stage.say(stage.lines[0], packet(1, 2), packet(6, 2))

@@ -134,17 +134,21 @@ class Subscriber(Machine):
         return min(links_at, silent_at, mend_at)
 
     def on_open(self, now: Now, link: Link, peer: Address) -> None:
+        if self.stopped:
+            return
         if self._glimpse and link is self._glimpse.link:
             self.send(link, framing.SOUP_LOGIN)
             self._glimpse.due = now.mono + GLIMPSE_S
             self._glimpse.heartbeat_at = now.mono + HEARTBEAT_S
-        elif not self.stopped:
+        else:
             self.links.on_open(now, link)
 
     def on_lost(self, now: Now, link: Link, reason: str) -> None:
+        if self.stopped:
+            return
         if self._glimpse and link is self._glimpse.link:
             self._fail_glimpse(now, self._glimpse, reason)
-        elif not self.stopped:
+        else:
             self.links.on_lost(now, link, reason)
 
     def on_bytes(self, now: Now, link: Link, received: bytes) -> None:
