@@ -86,7 +86,8 @@ impl Registrar {
         answered.recv_timeout(timeout).map_err(|why| {
             let detail = match why {
                 RecvTimeoutError::Timeout => {
-                    "The shadow is behind the log, or writes a snapshot. Try again."
+                    "The shadow is behind the log, or writes a snapshot. Try again, or see \
+                     `gavel status`."
                 }
                 RecvTimeoutError::Disconnected => {
                     "The shadow is behind the log, or has stopped. See `gavel status`."

@@ -8,7 +8,7 @@ use super::commit::not_committed;
 use super::registrar::Registrar;
 use crate::feed::Snapshot;
 use crate::wait::{CHANGE_TIMEOUT, wait};
-use gavel_api::model::{Applied, Finding, Severity};
+use gavel_api::model::{Applied, Consistency, Finding, Severity};
 use gavel_api::{Problem, lock};
 use gavel_contract::Clock;
 use gavel_session::FeedStatus;
@@ -101,9 +101,14 @@ impl Registrar {
         ))
     }
 
-    /// A channel's snapshot of the committed state; `None` without a session, or if the shadow is
-    /// behind.
+    /// A channel's snapshot of the committed state; `None` without a session, or if this node's
+    /// state may be out of date. The subscriber then asks another node.
     pub(crate) fn feed_snapshot(&self, channel: FeedChannel) -> Option<Snapshot> {
+        // The shadow reads the log from the disk, so it cannot follow while that is full.
+        let is_stuck = !self.is_primary() && self.examiner.diagnosis.facts().intake_error.is_some();
+        if is_stuck || self.catch_up(Consistency::Linearizable).is_err() {
+            return None;
+        }
         self.ask(move |machine| Snapshot::of(machine, channel)).ok().flatten()
     }
 }

@@ -199,6 +199,17 @@ fn obstacle(config: FeedConfig) -> String {
     subscriber.obstacle().unwrap().into()
 }
 
+#[test]
+fn a_node_that_may_be_out_of_date_gives_no_snapshot() {
+    let venue = venue_with_a_feed("");
+    let mut cluster = cluster(&venue);
+    let mut config = cluster.feed(FeedChannel::Itch).unwrap();
+    config.glimpse.truncate(1);
+    cluster.addrs()[1..].iter().for_each(|addr| cluster.kill(*addr).unwrap());
+    wait("node 1 is cut off", || venue.attempt("venue summary --admin nodes/node-1").0 != 0);
+    assert!(obstacle(config).contains("out of date"));
+}
+
 /// Restarts a node with `feed.networks` that leave 127.0.0.1 out.
 fn refuse_this_host(venue: &Venue, cluster: &mut PrivateCluster, node: usize) {
     let (file, addr) = (venue.path(&format!("nodes/node-{node}.toml")), cluster.addrs()[node - 1]);

@@ -89,7 +89,9 @@ impl Glimpse {
         while let Some((packet, bytes)) = soup::split(&self.unread[taken..]).map_err(garbled)? {
             match packet {
                 Packet::Accepted { session, .. } => self.session = Some(session),
-                Packet::Rejected(soup::NO_SUCH_SESSION) => return Err("it has no session".into()),
+                Packet::Rejected(soup::NO_SUCH_SESSION) => {
+                    return Err("it has no session, or is out of date".into());
+                }
                 Packet::Rejected(_) => {
                     return Err("it refuses this host (feed.networks), or has no room".into());
                 }

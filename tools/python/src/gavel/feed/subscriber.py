@@ -267,7 +267,7 @@ class Subscriber(Machine):
                 if kind == b"A":
                     glimpse.session = payload[:10]
                 elif kind == b"J":
-                    why = "it has no session yet" if payload == b"S" else "it does not serve us"
+                    why = "it has no current state" if payload == b"S" else "it does not serve us"
                     self._fail_glimpse(now, glimpse, f"the server refused the login: {why}")
                     return
                 elif kind == b"S" and glimpse.session:
