@@ -3,6 +3,8 @@
 //! Inputs -> outputs: an agent and a clock -> its duty cycles.
 //! Invariants: the thread inherits the CPUs of its caller, which is a matching node's main thread
 //! after it has moved to the housekeeping CPUs. A directory node's main thread is not confined.
+//! It inherits the priority too: Logons, resends and admin reads wait for the shadow, which at
+//! nice 19 would get under 2 % of a busy CPU.
 //! Limits: an idle thread sleeps for [`REST_MAX`] at most.
 //! Not here: hot agents (tiles).
 
@@ -20,12 +22,13 @@ const REST_MIN: Duration = Duration::from_millis(1);
 /// The longest sleep, which bounds how long a request for old reports or records goes unnoticed.
 const REST_MAX: Duration = Duration::from_millis(8);
 
-/// A background thread's share of a contended CPU.
+/// What a background thread does after a duty cycle that had work.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Priority {
-    Lowest,
+pub(crate) enum AfterWork {
+    /// A time slice ends only at a scheduler tick, and a tile may be waiting for the CPU.
+    Yield,
     /// For work that a commit may wait for, such as a standby's catch-up.
-    Normal,
+    GoOn,
 }
 
 /// Starts the thread, with the caller's CPU affinity. It need not be joined: the next start removes
@@ -35,17 +38,13 @@ pub(crate) enum Priority {
 /// If the system refuses a thread.
 pub(crate) fn start(
     mut agent: impl Agent + Send + 'static,
-    priority: Priority,
+    after_work: AfterWork,
     clock: impl Clock + Send + 'static,
     stop: Arc<AtomicBool>,
 ) -> std::io::Result<()> {
     let name = format!("gavel-{}", agent.name());
     thread::Builder::new().name(name).spawn(move || {
         let _end = AbortOnPanic;
-        if priority == Priority::Lowest {
-            // If the priority cannot be lowered, other threads are only slower.
-            let _ = cpu::step_back();
-        }
         // With the default time slice, a tile on the same CPU waits up to a scheduler tick.
         cpu::shorten_slice();
         let mut rest = REST_MIN;
@@ -55,8 +54,7 @@ pub(crate) fn start(
                 rest = (2 * rest).min(REST_MAX);
             } else {
                 rest = REST_MIN;
-                if priority == Priority::Lowest {
-                    // Yield: a time slice ends only at a scheduler tick, and a tile may be waiting.
+                if after_work == AfterWork::Yield {
                     thread::yield_now();
                 }
             }

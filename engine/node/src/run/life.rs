@@ -3,7 +3,7 @@
 //! Invariants: the ready file exists only while the node serves.
 
 use super::archiving::Archiving;
-use super::background::Priority::{Lowest, Normal};
+use super::background::AfterWork::{GoOn, Yield};
 use super::signals::{Signal, Signals};
 use super::supervisor::Supervisor;
 use super::watch::Watch;
@@ -69,9 +69,9 @@ impl<'a> Life<'a> {
         node.ready.publish(node.address).map_err(Failure::usage)?;
         self.supervisor.ready(node.address);
         let (clock, stop) = (&self.clock, &self.stop);
-        background::start(shadow, Lowest, clock.clone(), Arc::clone(stop)).map_err(no_thread)?;
+        background::start(shadow, Yield, clock.clone(), Arc::clone(stop)).map_err(no_thread)?;
         if let Some(supplier) = node.member.as_mut().and_then(|member| member.supplier.take()) {
-            background::start(supplier, Normal, clock.clone(), Arc::clone(stop))
+            background::start(supplier, GoOn, clock.clone(), Arc::clone(stop))
                 .map_err(no_thread)?;
         }
         node.archive.as_mut().map_or(Ok(()), |archive| archive.start(clock))?;

@@ -42,6 +42,17 @@ fn hold_shadow(process: u32) -> bool {
 }
 
 #[test]
+fn the_shadow_that_requests_wait_for_has_the_priority_of_its_node() {
+    let (_place, node, api) = start("");
+    api.ok("POST /admin/firms", r#"{"name":"a"}"#);
+    let nice = |thread: String| {
+        let stat = std::fs::read_to_string(format!("/proc/{}/task/{thread}/stat", node.id()));
+        stat.unwrap().split(' ').nth(18).unwrap().to_owned()
+    };
+    assert_eq!(nice(shadow_of(node.id()).to_string()), nice(node.id().to_string()));
+}
+
+#[test]
 fn changes_of_a_firms_limits_add_up_while_the_shadow_stands_still() {
     let (_place, node, api) = start("");
     api.ok("POST /admin/firms", r#"{"name":"a","limits":{"qty_max":9}}"#);
