@@ -22,8 +22,7 @@ const SEGMENT_BYTES: u64 = 4 << 20;
 /// Longest wait for a node.
 pub(crate) const WITHIN: Duration = Duration::from_secs(60);
 
-/// The pause between two polls. Busy polling would take the CPU from the nodes' shadows, which have
-/// the lowest priority.
+/// The pause between two polls. Busy polling would take the CPU from the nodes.
 pub(crate) const REST: Duration = Duration::from_millis(5);
 
 pub(crate) fn binary() -> PathBuf {

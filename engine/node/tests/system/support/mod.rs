@@ -22,7 +22,7 @@ use std::time::Duration;
 /// Longest wait for anything.
 pub(crate) const WITHIN: Duration = Duration::from_secs(20);
 
-/// The pause between two polls. It leaves the CPU to the node, whose shadow has low priority.
+/// The pause between two polls. It leaves the CPU to the node.
 pub(crate) fn rest() {
     std::thread::park_timeout(Duration::from_millis(1));
 }
