@@ -99,7 +99,8 @@ impl Snapshots {
         {
             let made = made.map(Arc::new);
             self.alive.extend(made.as_ref().map(Arc::downgrade));
-            let pause = (PAUSE_FACTOR * (now - asked)).clamp(PAUSE_MIN, PAUSE_MAX);
+            let took = if made.is_some() { now - asked } else { Duration::ZERO };
+            let pause = (PAUSE_FACTOR * took).clamp(PAUSE_MIN, PAUSE_MAX);
             (self.asked, self.newest, self.not_before) = (None, Some((asked, made)), now + pause);
         }
         self.alive.retain(|snapshot| snapshot.strong_count() > 0);

@@ -104,8 +104,12 @@ impl Registrar {
     /// A channel's snapshot of the committed state; `None` without a session, or if this node's
     /// state may be out of date. The subscriber then asks another node.
     pub(crate) fn feed_snapshot(&self, channel: FeedChannel) -> Option<Snapshot> {
+        let view = self.monitor().replication(&self.start);
+        let is_removed = view.member(view.node).is_some_and(|it| it.state == "removed");
         // The shadow reads the log from the disk, so it cannot follow while that is full.
-        let is_stuck = !self.is_primary() && self.examiner.diagnosis.facts().intake_error.is_some();
+        let is_full = self.examiner.diagnosis.facts().intake_error.is_some();
+        // Confirming would fail only after seconds, which the subscriber needs for the other nodes.
+        let is_stuck = !view.primary && (view.leader.is_none() || is_removed || is_full);
         if is_stuck || self.catch_up(Consistency::Linearizable).is_err() {
             return None;
         }

@@ -7,7 +7,7 @@ use gavel_lab::Signal;
 use gavel_lab::cluster::{ClusterSetup, PrivateCluster};
 use gavel_types::FeedChannel;
 use std::net::{SocketAddr, UdpSocket};
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 const NODES: &str = "--admin nodes/node-1,nodes/node-2,nodes/node-3";
 const COIN: &str = "[[symbol]]\nid = 2\nname = 'BTC-PERPETUAL'\ntick = '0.00001'\nlot = 1\n\
@@ -207,7 +207,11 @@ fn a_node_that_may_be_out_of_date_gives_no_snapshot() {
     config.glimpse.truncate(1);
     cluster.addrs()[1..].iter().for_each(|addr| cluster.kill(*addr).unwrap());
     wait("node 1 is cut off", || venue.attempt("venue summary --admin nodes/node-1").0 != 0);
-    assert!(obstacle(config).contains("out of date"));
+    wait("it refuses without waiting for a primary", || {
+        let began = Instant::now();
+        assert!(obstacle(config.clone()).contains("out of date"));
+        began.elapsed() < Duration::from_secs(1)
+    });
 }
 
 /// Restarts a node with `feed.networks` that leave 127.0.0.1 out.
