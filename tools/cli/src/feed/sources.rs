@@ -23,6 +23,8 @@ use std::time::{Duration, Instant, UNIX_EPOCH};
 const JOIN_WITHIN: Duration = Duration::from_secs(10);
 /// How long the next session may take to begin before its obstacle is told.
 const NEXT_WITHIN: Duration = Duration::from_secs(2);
+/// How long a reader that stops while it hears nothing waits for GLIMPSE to name the position.
+const CHECK_WITHIN: Duration = Duration::from_secs(4);
 const POLL: Duration = Duration::from_millis(100);
 const DAY: Duration = Duration::from_secs(86_400);
 
@@ -72,12 +74,31 @@ pub(super) fn live(args: &ReadArgs, output: &mut Output<'_>) -> Result<()> {
             (said, foreign_packets) = (obstacle, subscriber.counts().foreign);
         }
     }
-    // Silent lines prove no loss, because the venue may have stopped.
-    let is_behind =
-        subscriber.position().is_none() || subscriber.counts().foreign > foreign_packets;
-    let why = said.filter(|_| is_behind);
-    output.flaws.extend(why.map(|why| format!("the last messages were not read: {why}")));
+    let hears_another = subscriber.counts().foreign > foreign_packets;
+    if let Some(why) = said.filter(|_| output.flaws.is_empty())
+        && (hears_another || is_behind(subscriber))
+    {
+        output.flaws.push(format!("the last messages were not read: {why}"));
+    }
     Ok(())
+}
+
+/// True if a subscriber has lost its position, or GLIMPSE names another. Silent lines alone prove
+/// no loss, because the venue may have stopped.
+fn is_behind(subscriber: Subscriber) -> bool {
+    let (Some(own), mut config) = (subscriber.position(), subscriber.config().clone()) else {
+        return true;
+    };
+    // A unicast line can be bound only once.
+    drop(subscriber);
+    config.is_whole = false;
+    let (Ok(mut fresh), began) = (Subscriber::join(config), Instant::now()) else { return true };
+    while began.elapsed() < CHECK_WITHIN && fresh.poll(POLL, &mut |_, _| {}).is_ok() {
+        if let Some(position) = fresh.position() {
+            return position != own;
+        }
+    }
+    false
 }
 
 /// Regenerates the feed's messages by replaying an archive or a data directory.

@@ -7,6 +7,7 @@ use gavel_lab::Signal;
 use gavel_lab::cluster::{ClusterSetup, PrivateCluster};
 use gavel_types::FeedChannel;
 use std::net::{SocketAddr, UdpSocket};
+use std::process::Command;
 use std::time::{Duration, Instant};
 
 const NODES: &str = "--admin nodes/node-1,nodes/node-2,nodes/node-3";
@@ -59,7 +60,7 @@ fn a_reader_reaches_the_next_session_by_a_member_that_it_did_not_know_at_its_sta
     });
     cluster.kill(addrs[2]).unwrap();
     let out = venue.path("read.txt");
-    let mut reader = std::process::Command::new(GAVEL)
+    let mut reader = Command::new(GAVEL)
         .args(["feed", "read", "--admin"])
         .arg(venue.path("nodes/node-1"))
         .stdout(std::fs::File::create(&out).unwrap())
@@ -72,6 +73,22 @@ fn a_reader_reaches_the_next_session_by_a_member_that_it_did_not_know_at_its_sta
     wait("the reader has the next session", || sessions() > 1);
     reader.kill().unwrap();
     reader.wait().unwrap();
+}
+
+#[test]
+fn a_reader_that_is_stopped_while_it_is_deaf_says_that_messages_are_missing() {
+    let venue = venue_with_a_feed("");
+    let cluster = cluster(&venue);
+    let (config, said) = (cluster.feed(FeedChannel::Itch).unwrap(), venue.path("said.txt"));
+    let (port, udp, tcp) = (config.lines[0].port(), config.rerequest[0], config.glimpse[0]);
+    let words = format!("feed read --feed 239.195.0.9:{port} --rerequest {udp} --glimpse {tcp}");
+    let mut command = Command::new(GAVEL);
+    command.args(words.split(' ')).stderr(std::fs::File::create(&said).unwrap());
+    let mut reader = command.spawn().unwrap();
+    wait("the reader is deaf", || std::fs::read_to_string(&said).unwrap().contains("silent"));
+    trade(cluster.addrs()[0], "buy 1 @ 99\n");
+    Command::new("sh").args(["-c", &format!("kill {}", reader.id())]).status().unwrap();
+    assert_eq!(reader.wait().unwrap().code(), Some(1));
 }
 
 #[test]

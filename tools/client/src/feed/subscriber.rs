@@ -139,6 +139,12 @@ impl Subscriber {
         Ok(())
     }
 
+    /// The configuration, with the present servers.
+    #[must_use]
+    pub fn config(&self) -> &FeedConfig {
+        &self.config
+    }
+
     #[must_use]
     pub fn books(&self) -> &Books {
         &self.books
