@@ -22,7 +22,7 @@ use gavel_io::clock::SystemClock;
 use gavel_io::peers::{AddressBook, DialResult};
 use gavel_link::Watermark;
 use gavel_pipeline::Handles;
-use gavel_types::{Nanos, NodeId};
+use gavel_types::{FeedSession, Nanos, NodeId};
 use gavel_venue::InForce;
 use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
 use std::sync::{Arc, Mutex, MutexGuard};
@@ -143,6 +143,7 @@ impl Examiner {
         status.findings.extend(facts.of_history);
         status.findings.extend(facts.of_zones);
         status.findings.extend(facts.of_fix);
+        status.findings.extend(self.feed_off().filter(|_| !status.replication.primary));
         status.findings.extend(reload_result::finding());
         status.findings.extend(facts.venue_error.map(|why| {
             let summary = format!("The node cannot keep the venue's register up to date: {why}");
@@ -221,6 +222,15 @@ impl Examiner {
             obstacle: (!sample.has_register).then(|| old_rules().detail),
             channels: figures.channels(&sample.feed, is_primary),
         })
+    }
+
+    /// The finding that the venue has a feed, which this node would end if it led.
+    fn feed_off(&self) -> Option<Finding> {
+        let session = self.monitor().readers.executor.last.counts.feed.session;
+        let summary = "The venue has a feed, but this node has none. As primary it would end it.";
+        let action = "Give every node the same [feed], apart from its own addresses.";
+        (self.feed.is_none() && session != FeedSession::NONE)
+            .then(|| Finding::new(Severity::Warning, "feed_off", summary, action))
     }
 }
 

@@ -231,6 +231,26 @@ fn a_node_that_may_be_out_of_date_gives_no_snapshot() {
     });
 }
 
+#[test]
+fn a_standby_without_a_feed_warns_and_a_replay_tells_that_it_has_led() {
+    let venue = venue_with_a_feed("");
+    let mut cluster = cluster(&venue);
+    let (file, addr) = (venue.path("nodes/node-3.toml"), cluster.addrs()[2]);
+    let mut keys: toml::Table = std::fs::read_to_string(&file).unwrap().parse().unwrap();
+    keys.remove("feed");
+    std::fs::write(&file, keys.to_string()).unwrap();
+    cluster.kill(addr).unwrap();
+    trade(cluster.addrs()[0], "buy 1 @ 99\n");
+    cluster.restart(addr).unwrap();
+    crate::disks::advice(&venue.path("nodes/node-3"), "feed_off");
+    crate::members::operate(&venue.path(""), "transfer nodes --to 3");
+    wait("a replay tells", || {
+        trade(addr, "buy 1 @ 99\n");
+        let told = gavel(&venue.path(""), &["feed", "read", "nodes/node-3"]).stderr;
+        String::from_utf8_lossy(&told).contains("switched off")
+    });
+}
+
 /// Restarts a node with `feed.networks` that leave 127.0.0.1 out.
 fn refuse_this_host(venue: &Venue, cluster: &mut PrivateCluster, node: usize) {
     let (file, addr) = (venue.path(&format!("nodes/node-{node}.toml")), cluster.addrs()[node - 1]);
