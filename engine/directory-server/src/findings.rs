@@ -141,7 +141,7 @@ pub(crate) async fn monitor(hub: Rc<Hub>, mut joining_file: Option<PathBuf>) {
         let Ok(Answer::Status(status)) = asked.await else { continue };
         let own = status.members.iter().find(|member| member.node == status.node);
         hub.is_learner.set(own.is_some_and(|it| it.role == Role::Learner));
-        hub.set_removed(own.is_some_and(|it| it.state == "removed"));
+        hub.set_removed(status.superseded || own.is_some_and(|it| it.state == "removed"));
         hub.service.borrow_mut().set_members_upgraded(status.earlier_build.is_none());
         hub.member.replace(Some(status));
     }

@@ -136,6 +136,9 @@ pub struct Status {
     /// A connected member whose build can read fewer formats than this build.
     #[serde(default)]
     pub earlier_build: Option<u8>,
+    /// True if a newer history has replaced the member's.
+    #[serde(default)]
+    pub superseded: bool,
     /// The result of the last comparison of the members' states.
     #[serde(default)]
     pub verification: Box<Verification>,
@@ -195,6 +198,7 @@ impl Status {
             matching_rules: status.matching_rules.0,
             matching_rules_max: status.matching_rules_max.0,
             old_build: status.old_build.map(|node| node.0),
+            superseded: status.directories.superseded.has(status.node),
             earlier_build: status.earlier_build.map(|node| node.0),
         }
     }

@@ -170,3 +170,13 @@ fn a_port_beyond_loopback_without_tls_and_users_is_a_finding() {
     assert!(health.1.contains("port_unprotected"));
     assert_eq!(metric(at, r#"problem{code="port_unprotected",severity="warning"}"#), Some(1));
 }
+
+#[test]
+fn a_node_of_a_replaced_history_refuses_reads_of_its_own_copy() {
+    let (_dir, mut cluster) = start(3);
+    let (old, survivor) = (cluster.endpoints()[0], &mut cluster.nodes[2]);
+    survivor.stop().unwrap();
+    succeed(gavel("cluster switch-site --name private").arg(survivor.data()));
+    survivor.restart().unwrap();
+    until("node 1 refuses", || local_read(old).filter(|status| status.contains("503")));
+}
