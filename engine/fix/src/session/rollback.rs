@@ -190,10 +190,12 @@ impl Turn<'_> {
         let until = received.or((!store.lacks_older()).then_some(*began));
         match until.filter(|_| *is_exact) {
             None => "Ask the venue which of your reports are void.".into(),
-            Some(Nanos(0)) => "Earlier reports are void, unless they are sent again.".into(),
+            Some(Nanos(0)) => {
+                "Earlier reports are void, unless they are sent again since this Logon.".into()
+            }
             Some(time) => format!(
-                "Reports after {} are void, unless they are sent again. Ask the venue whether \
-                 earlier ones are void too, or have not reached you.",
+                "Reports after {} are void, unless they are sent again since this Logon. Ask the \
+                 venue whether earlier ones are void too, or have not reached you.",
                 time_text(time)
             ),
         }
