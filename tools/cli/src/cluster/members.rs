@@ -13,6 +13,7 @@ use gavel_contract::Address;
 use gavel_node::control::{Effect, Request, Unfinished};
 use gavel_node::members::{Change, Member, Role};
 use serde_json::json;
+use std::collections::BTreeSet;
 use std::path::PathBuf;
 
 /// A change of the members.
@@ -129,8 +130,8 @@ pub(super) fn run(verb: &MemberVerb) -> Result<Outcome> {
     })
 }
 
-/// Warns if a member on this host waits for history from the node that is to leave, or if no other
-/// member stores what that node does.
+/// Warns if a member on this host waits for history from the node that is to leave or has evicted
+/// trades of today, or if no other member stores what that node does.
 fn warn_of_last_copy(Target { dir, node, .. }: &Target) -> Result<()> {
     let nodes = members(dir)?;
     let status = leader_of(&nodes).ok().and_then(|leader| status_of(leader));
@@ -140,14 +141,31 @@ fn warn_of_last_copy(Target { dir, node, .. }: &Target) -> Result<()> {
              other members have {store}.store_mib = 0. Keep its data directory."
         );
     }
-    let mut findings = nodes.into_iter().flat_map(|member| findings_of(&member));
-    if findings.any(|it| it.code == "history_missing" && names_node(&it.summary, *node)) {
+    let mut risks = BTreeSet::new();
+    for member in &nodes {
+        let stays = status_of(member).is_some_and(|it| it.node != *node);
+        for finding in findings_of(member) {
+            risks.extend(at_risk(&finding.code, &finding.summary, *node, stays));
+        }
+    }
+    for what in risks {
         eprintln!(
-            "gavel: WARNING: node {node} may have the last copy of some reports or trades \
-             (history_missing), and a removed node is not asked for them. Keep its data directory."
+            "gavel: WARNING: node {node} may have the last copy of {what}, and a removed node is \
+             not asked for them. Keep its data directory."
         );
     }
     Ok(())
+}
+
+/// What may leave with `node`, by the finding of a member that `stays` or is that node.
+fn at_risk(code: &str, summary: &str, node: u8, stays: bool) -> Option<&'static str> {
+    match code {
+        "history_missing" if names_node(summary, node) => {
+            Some("some reports or trades (history_missing)")
+        }
+        "trades_evicted" if stays => Some("some trades of the current day (trades_evicted)"),
+        _ => None,
+    }
 }
 
 /// The stores that `node` has, and that all other staying members have switched off.
@@ -199,6 +217,12 @@ mod tests {
             assert_eq!(stored_only_by(&all, 1).concat(), last);
             assert!(stored_only_by(&all, 3).is_empty());
         }
+    }
+
+    #[test]
+    fn trades_that_a_staying_member_has_evicted_are_at_risk() {
+        let warns = [true, false].map(|stays| at_risk("trades_evicted", "", 3, stays).is_some());
+        assert_eq!(warns, [true, false]);
     }
 
     #[test]
