@@ -13,6 +13,12 @@ use gavel_contract::{FileName, FileStore, StoreFault, StoreFaultKind};
 /// How far the next head is sought after a damaged one: more than the longest chunk.
 pub(crate) const SEARCH_BYTES: u64 = 256 << 10;
 
+/// What a store counts against its bound. Damaged chunks are not in `live_bytes`, so that their
+/// copies evict nothing, but with them the files may take no more than twice the bound.
+pub(crate) fn counted_bytes(live_bytes: u64, disk_bytes: u64) -> u64 {
+    live_bytes.max(disk_bytes.div_ceil(2))
+}
+
 pub(crate) trait ChunkHead: Sized {
     const BYTES: usize;
 

@@ -189,6 +189,7 @@ pub fn check_stores<M: OrderMachine, F: FileStore>(
     let mut trades = (bytes_max > 0).then(open).transpose()?;
     let flaw = reports.take_fault().map(|(_, what)| what).filter(|_| reports.has_holes());
     let flaw = flaw.or_else(|| trades.as_mut()?.take_loss());
+    let horizon = reports.horizon_of_backup();
     let mut stores = Stores {
         reports: &mut reports,
         trades: trades.as_mut(),
@@ -198,6 +199,9 @@ pub fn check_stores<M: OrderMachine, F: FileStore>(
     };
     let mut pass = Pass::new(applied);
     while stores.scrub(&mut pass).is_some() {}
+    if stores.reports.damaged_until <= horizon {
+        stores.reports.damage = None;
+    }
     if let Some(what) = stores.take_damage().or(flaw) {
         return Ok(StoresFound::Damaged(what));
     }

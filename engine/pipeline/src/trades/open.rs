@@ -5,10 +5,10 @@
 //! same trades. If trades up to the snapshot are missing from the store, it records a gap. A
 //! fetched chunk replaces those that it overlaps: it was fetched because they were damaged.
 
-use super::Collector;
 use super::chunk::{HEAD_BYTES, Head, Mark};
 use super::read::{ChunkAt, Piece, StoredTrades};
 use super::store::{StoredFile, TradeStore, differ, mark_of};
+use super::{Collector, Cursor};
 use crate::chunks::{self, Inbox};
 use alloc::collections::BTreeMap;
 use alloc::string::String;
@@ -29,9 +29,10 @@ impl TradeStore {
         files: &mut impl FileStore,
         codec: &mut impl Codec,
     ) -> Result<Self, StoreFault> {
-        let (mut store, mut flaw) = (Self::empty(bytes_max), None);
+        let (mut store, mut flaw, mut listed_bytes) = (Self::empty(bytes_max), None, 0);
         for file in files.list()? {
             if let FileName::Trades(number) = file.name {
+                listed_bytes += file.bytes;
                 flaw = store.index_file((number, file.bytes), machine.applied(), files).or(flaw);
             }
         }
@@ -56,9 +57,16 @@ impl TradeStore {
             store.stored.gathered_from = Mark { day, ..mark_of(machine, end) };
             store.owes_chunk = true;
         }
+        for chunk in store.stored.chunks() {
+            store.files.entry(chunk.file).and_modify(|file| file.live_bytes += chunk.bytes());
+        }
+        store.stored.floor = store.start_of_files();
         store.evict(files);
-        // A flaw that leaves no hole is the torn end of a write, or was repaired.
-        store.loss = flaw.filter(|_| !store.wants().is_empty());
+        // A flaw that leaves no hole is the torn end of a write, or was repaired. The files that
+        // the log regenerates count here, because they too have evicted older ones.
+        let floor = store.stored.floor.filter(|_| store.is_full_at(listed_bytes));
+        let after = floor.as_ref().map_or(Cursor::START, Mark::cursor);
+        store.loss = flaw.filter(|_| !store.stored.holes(after).is_empty());
         Ok(store)
     }
 
@@ -69,6 +77,7 @@ impl TradeStore {
             stored: StoredTrades {
                 runs: Vec::new(),
                 is_full: false,
+                floor: None,
                 gathered: Vec::new(),
                 gathered_from: Mark::START,
                 busts: Arc::default(),
@@ -113,14 +122,15 @@ impl TradeStore {
                 self.stored.remove(|chunk| chunk.head.to.cursor() > first.from.cursor());
             }
         }
+        let mut file = StoredFile { bytes, ..StoredFile::EMPTY };
         for &(offset_bytes, head) in &all[..used] {
+            file.cover(&head);
             while let Some(replaced) = self.stored.overlapping(&head) {
                 self.stored.remove(|chunk| chunk.place() == replaced.place());
             }
             self.stored.insert(ChunkAt { head, file: number, offset_bytes });
         }
-        let last = all[..used].iter().map(|(_, head)| head.to).max_by_key(Mark::cursor);
-        self.files.insert(number, StoredFile { bytes, last: last.unwrap_or(Mark::START) });
+        self.files.insert(number, file);
         flaw
     }
 }

@@ -55,6 +55,8 @@ pub struct StoredTrades {
     pub(super) runs: Vec<Arc<Vec<ChunkAt>>>,
     /// True once the store has no room for another file.
     pub(super) is_full: bool,
+    /// The start of the oldest chunk that was not evicted, even if it is damaged or lost.
+    pub(super) floor: Option<Mark>,
     /// The newest rows, which are not written yet, and the position after which they begin.
     pub(super) gathered: Vec<Trade>,
     pub(super) gathered_from: Mark,
@@ -120,17 +122,19 @@ impl StoredTrades {
         (first.cursor() > Cursor::START).then(|| Gap::between(&Mark::START, &first))
     }
 
-    /// The gap before the oldest stored trade, if the store's size bound explains it.
+    /// The part of the gap before the oldest stored trade that the store's size bound explains.
     #[must_use]
     pub fn evicted(&self) -> Option<Gap> {
-        self.leading_gap().filter(|_| self.is_full)
+        let floor = self.floor.filter(|it| self.is_full && it.cursor() > Cursor::START)?;
+        Some(Gap::between(&Mark::START, &floor))
     }
 
     /// Where a reader of all kept trades begins. It passes over the gap before the oldest stored
     /// trade only if that gap ends before `today`, and no fetch may fill it.
     #[must_use]
     pub fn kept_from(&self, today: TradingDay, is_fetching: bool) -> Cursor {
-        let has_expired = |gap: &Gap| gap.days[1] < today && (self.is_full || !is_fetching);
+        let is_evicted = |gap: &Gap| self.evicted().is_some_and(|it| it.to == gap.to);
+        let has_expired = |gap: &Gap| gap.days[1] < today && (is_evicted(gap) || !is_fetching);
         self.leading_gap().filter(has_expired).map_or(Cursor::START, |gap| gap.to)
     }
 

@@ -4,7 +4,8 @@
 //! Invariants: before a snapshot, every row up to it is written and synced. Nothing else is synced,
 //! because the log regenerates the rest. Rows that cannot be written wait in memory and make the
 //! snapshot fail, so the log is kept for them.
-//! Limits: `bytes_max` on disk. Once [`WAITING_ROWS_MAX`] rows wait in memory, they are dropped.
+//! Limits: `bytes_max` on disk, or twice that with damaged chunks. Once [`WAITING_ROWS_MAX`] rows
+//! wait in memory, they are dropped.
 //! Not here: opening (open.rs), reading (read.rs).
 
 use super::Trade;
@@ -29,8 +30,21 @@ const FILES_IN_BOUND: u64 = 16;
 #[derive(Clone, Copy, Debug)]
 pub(super) struct StoredFile {
     pub(super) bytes: u64,
+    /// The bytes of the chunks that are neither damaged nor replaced.
+    pub(super) live_bytes: u64,
+    /// The start of the oldest chunk in the file; `None` if it has no chunk.
+    pub(super) first: Option<Mark>,
     /// The end of the newest chunk in the file.
     pub(super) last: Mark,
+}
+
+impl StoredFile {
+    pub(super) const EMPTY: Self = Self { bytes: 0, live_bytes: 0, first: None, last: Mark::START };
+
+    pub(super) fn cover(&mut self, head: &Head) {
+        self.first = self.first.into_iter().chain([head.from]).min_by_key(Mark::cursor);
+        self.last = core::cmp::max_by_key(self.last, head.to, Mark::cursor);
+    }
 }
 
 #[derive(Debug)]
@@ -256,26 +270,67 @@ impl TradeStore {
 
     /// Counts a chunk that was written. True if its file is now long enough.
     pub(super) fn count(&mut self, chunk: &ChunkAt) -> bool {
-        let file =
-            self.files.entry(chunk.file).or_insert(StoredFile { bytes: 0, last: Mark::START });
+        let file = self.files.entry(chunk.file).or_insert(StoredFile::EMPTY);
         file.bytes += chunk.bytes();
-        file.last = core::cmp::max_by_key(file.last, chunk.head.to, Mark::cursor);
+        file.live_bytes += chunk.bytes();
+        file.cover(&chunk.head);
+        self.stored.floor =
+            self.stored.floor.into_iter().chain(file.first).min_by_key(Mark::cursor);
         file.bytes >= self.bytes_max / FILES_IN_BOUND
+    }
+
+    fn counted_bytes(&self) -> u64 {
+        let live_bytes = self.files.values().map(|file| file.live_bytes).sum();
+        chunks::counted_bytes(live_bytes, self.files.values().map(|file| file.bytes).sum())
+    }
+
+    /// True if a store of this size has no room for another file.
+    pub(super) fn is_full_at(&self, bytes: u64) -> bool {
+        let file_bytes_max = self.bytes_max / FILES_IN_BOUND + chunks::SEARCH_BYTES;
+        bytes + file_bytes_max.min(self.bytes_max / 2) > self.bytes_max
+    }
+
+    pub(super) fn start_of_files(&self) -> Option<Mark> {
+        self.files.values().filter_map(|file| file.first).min_by_key(Mark::cursor)
+    }
+
+    /// The oldest file, and the fetched ones that end within it. A copy never goes before the file
+    /// that it repairs, or the next start would use the damaged chunk again.
+    fn oldest_files(&self) -> Vec<u64> {
+        let Some(mut oldest) = self.files.iter().min_by_key(|(_, file)| file.last.cursor()) else {
+            return Vec::new();
+        };
+        for (number, file) in self.files.range(..*oldest.0).rev() {
+            if file.first.is_some_and(|first| first.cursor() < oldest.1.last.cursor()) {
+                oldest = (number, file);
+            }
+        }
+        let goes = |number: u64, file: &StoredFile| {
+            number == *oldest.0
+                || (number >= FileName::FETCHED && file.last.cursor() <= oldest.1.last.cursor())
+        };
+        self.files
+            .iter()
+            .filter_map(|(&number, file)| goes(number, file).then_some(number))
+            .collect()
     }
 
     /// Removes the oldest files while the store is too large, but never the newest.
     pub(super) fn evict(&mut self, files: &mut impl FileStore) {
-        let mut bytes: u64 = self.files.values().map(|file| file.bytes).sum();
-        let file_bytes_max = self.bytes_max / FILES_IN_BOUND + chunks::SEARCH_BYTES;
-        self.stored.is_full |= bytes + file_bytes_max.min(self.bytes_max / 2) > self.bytes_max;
-        while bytes > self.bytes_max && self.files.len() > 1 {
-            let oldest = self.files.iter().min_by_key(|(_, file)| file.last.cursor());
-            let (&number, &oldest) = oldest.expect("there are files");
-            bytes -= oldest.bytes;
-            self.remove_file(number, files);
-            // A fetched file may have filled a hole in a newer one, whose older chunks go too.
-            self.forget(|chunk| chunk.head.from.cursor() < oldest.last.cursor());
-            Arc::make_mut(&mut self.stored.busts).retain(|trade, _| *trade > oldest.last.trade);
+        self.stored.is_full |= self.is_full_at(self.counted_bytes());
+        while self.counted_bytes() > self.bytes_max {
+            let oldest = self.oldest_files();
+            if oldest.len() == self.files.len() {
+                return;
+            }
+            let last = oldest.iter().map(|number| self.files[number].last.trade).max();
+            for number in oldest {
+                self.remove_file(number, files);
+            }
+            self.stored.floor = self.start_of_files();
+            // A fetched file that stays may reach back into the evicted one.
+            let gone = last.min(self.stored.floor.map(|floor| floor.trade));
+            Arc::make_mut(&mut self.stored.busts).retain(|trade, _| Some(*trade) > gone);
         }
     }
 
@@ -300,6 +355,9 @@ impl TradeStore {
     }
 
     fn forget(&mut self, matches: impl Fn(&ChunkAt) -> bool) {
+        for chunk in self.stored.chunks().filter(|&chunk| matches(chunk)) {
+            self.files.entry(chunk.file).and_modify(|file| file.live_bytes -= chunk.bytes());
+        }
         self.unsynced.retain(|chunk| !matches(chunk));
         self.stored.remove(matches);
     }

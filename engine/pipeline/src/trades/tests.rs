@@ -299,3 +299,34 @@ fn a_deleted_file_is_given_up_whole_and_later_trades_go_to_another() {
     assert!(bench.settle());
     assert_eq!(bench.missing(), [(1, 1_100)]);
 }
+
+#[test]
+fn the_repair_of_a_full_store_costs_no_trade_and_eviction_brings_no_damage_back() {
+    const BOUND: u64 = 1 << 20;
+    let grow = |bench: &mut Bench, chunks: usize| {
+        for _ in 0..chunks {
+            bench.trade_until(bench.last + 50);
+            assert!(bench.settle());
+        }
+    };
+    for (damaged_files, offset_bytes) in [(1, 50), (1, 5_000), (99, 5_000), (99, 30_000)] {
+        let [mut bench, mut giver] = [BOUND; 2].map(Bench::new);
+        grow(&mut bench, 80);
+        grow(&mut giver, 80);
+        for number in bench.store.files.keys().take(damaged_files) {
+            bench.disk.flip_file_bit(FileName::Trades(*number), offset_bytes, 3);
+        }
+        let mut place = Cursor::START;
+        while bench.store.scrub(&mut place, Index(bench.last), &mut bench.files).is_some() {}
+        assert!(bench.store.damage.is_some() && bench.store.stored().evicted().is_some());
+        fetch(&mut bench, &mut giver);
+        assert_eq!(bench.missing(), giver.missing());
+        for seed in 0..6 {
+            let missing = bench.missing();
+            bench = Bench::open(bench.disk.crash(seed), BOUND, bench.last);
+            assert_eq!((missing.len(), bench.store.take_loss()), (1, None));
+            assert_eq!(bench.missing(), missing);
+            grow(&mut bench, 1);
+        }
+    }
+}

@@ -101,6 +101,11 @@ impl TradeStore {
             if head.busts > 0 {
                 self.stored.note_busts(&head.unpack(&whole[HEAD_BYTES..], codec)?);
             }
+            // A file holds consecutive chunks, so that eviction leaves no stray old ones in it.
+            let first = self.files.get(&self.inbox.number).and_then(|file| file.first);
+            if first.is_some_and(|first| first.cursor() != head.to.cursor()) {
+                self.close_inbox(files);
+            }
             let offset_bytes = self.inbox.append(whole, files).ok()?;
             let chunk = ChunkAt { head, file: self.inbox.number, offset_bytes };
             self.stored.insert(chunk);

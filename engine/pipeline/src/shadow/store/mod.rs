@@ -13,7 +13,8 @@
 //! For every kept snapshot the store holds all reports up to it, except the oldest ones dropped by
 //! the size limit or a reported fault.
 //! Limits: `bytes_max` on disk, where a chunk counts as at least [`CHUNK_WEIGHT_MIN`] so that the
-//! index in memory is bounded too; `gather_bytes_max` in memory; [`PAGE_BYTES`] a chunk.
+//! index in memory is bounded too; `gather_bytes_max` in memory; [`PAGE_BYTES`] a chunk. With
+//! damaged chunks the files may take twice `bytes_max`.
 //! Not here: which connection is served when (egress), when a snapshot is due.
 
 mod chunk;
@@ -173,6 +174,8 @@ pub(crate) struct ReportStore {
     was_torn: bool,
     /// What a check found, until it is reported to the operator.
     pub(crate) damage: Option<String>,
+    /// The newest record of the chunks that could not be read.
+    pub(crate) damaged_until: Index,
     /// Number of the file that the next chunk goes to.
     number: u64,
     is_begun: bool,
@@ -201,6 +204,7 @@ impl ReportStore {
             is_torn: true,
             was_torn: false,
             damage: None,
+            damaged_until: Index(0),
             number: 1,
             is_begun: false,
             unsynced: Vec::new(),

@@ -46,7 +46,7 @@ impl ReportStore {
             store.was_torn |= flaw.is_some();
             store.fault = flaw.or(store.fault.take());
         }
-        store.histories.iter_mut().for_each(History::arrange);
+        store.arrange();
         store.evict(files);
         store.former = store.open_former(&listed, files);
         Ok(store)
@@ -66,7 +66,7 @@ impl ReportStore {
             store.index_file(number, file.bytes, &heads);
         }
         let mut former = former?;
-        former.histories.iter_mut().for_each(History::arrange);
+        former.arrange();
         former.evict(files);
         Some(Box::new(former))
     }
@@ -80,27 +80,37 @@ impl ReportStore {
                 history.stranded.push(ChunkAt::of(chunk, number, *offset_bytes));
             }
         }
-        self.files.push_back(StoredFile {
-            bytes,
-            weight_bytes: file.weight_bytes.max(bytes),
-            ..file
-        });
+        self.files.push_back(StoredFile { bytes, ..file });
+    }
+
+    fn arrange(&mut self) {
+        let mut replaced = Vec::new();
+        for history in &mut self.histories {
+            history.arrange(&mut replaced);
+        }
+        for chunk in &replaced {
+            self.discount(chunk);
+        }
     }
 }
 
 impl History {
     /// Chooses among the chunks that were found, from the newest back to report 1. Those before
     /// that belong to an earlier session with the same id. Of two copies the later file's wins,
-    /// because it was fetched to replace the other.
-    fn arrange(&mut self) {
+    /// because it was fetched to replace the other, which is added to `replaced`.
+    fn arrange(&mut self, replaced: &mut Vec<ChunkAt>) {
         let mut found: Vec<ChunkAt> = core::mem::take(&mut self.stranded);
         found.sort_unstable_by_key(|it| Reverse((it.last_index, it.end(), it.file)));
         if found.first().is_some_and(|newest| newest.end() > self.next) {
             return;
         }
         for chunk in found {
-            if self.stranded.last().is_none_or(|later| chunk.end() <= later.first) {
+            let Some(later) = self.stranded.last().filter(|later| chunk.end() > later.first) else {
                 self.stranded.push(chunk);
+                continue;
+            };
+            if later.file >= FileName::FETCHED && chunk.first < later.end() {
+                replaced.push(chunk);
             }
         }
         self.stranded.reverse();

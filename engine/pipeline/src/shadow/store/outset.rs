@@ -24,6 +24,14 @@ impl ReportStore {
         Ok(weight_bytes)
     }
 
+    /// The record up to which a damaged chunk counts as evicted. A backup lacks the files after its
+    /// snapshot, so absent oldest reports are taken as the sign of a full store too.
+    pub(crate) fn horizon_of_backup(&self) -> Index {
+        let oldest = self.files.iter().map(|file| file.last_index).filter(|it| it.0 > 0).min();
+        let has_evicted = self.files.iter().all(|file| file.number != 1) && self.has_holes();
+        oldest.filter(|_| has_evicted).unwrap_or(Index(0)).max(self.horizon())
+    }
+
     /// True if only the oldest reports can be absent: no session has a hole after the oldest file,
     /// and no file is absent or empty from the node's oldest own one up to `last`.
     pub(crate) fn lacks_only_oldest(&self, last: u64) -> bool {

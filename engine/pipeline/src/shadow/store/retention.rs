@@ -3,7 +3,11 @@
 //! Invariants: files are evicted in the order of their newest records. A fault *tears* a session's
 //! history: the chunks before the hole are *stranded* until the hole is filled.
 
-use super::{FILES_IN_BOUND, History, PACKED_BYTES_MAX, ReportStore, StoredFile};
+use super::chunk::CHUNK_HEAD_BYTES;
+use super::{
+    CHUNK_WEIGHT_MIN, ChunkAt, FILES_IN_BOUND, History, PACKED_BYTES_MAX, ReportStore, StoredFile,
+};
+use crate::chunks;
 use gavel_contract::{FileName, FileStore};
 use gavel_types::Index;
 
@@ -34,7 +38,16 @@ impl ReportStore {
     }
 
     fn weight_bytes(&self) -> u64 {
-        self.files.iter().map(|file| file.weight_bytes).sum()
+        let live_bytes = self.files.iter().map(|file| file.weight_bytes).sum();
+        chunks::counted_bytes(live_bytes, self.files.iter().map(|file| file.bytes).sum())
+    }
+
+    /// Stops counting a damaged or replaced chunk against the bound.
+    pub(super) fn discount(&mut self, chunk: &ChunkAt) {
+        if let Some(file) = self.files.iter_mut().find(|file| file.number == chunk.file) {
+            let bytes = CHUNK_HEAD_BYTES as u64 + u64::from(chunk.packed_bytes);
+            file.weight_bytes -= bytes.max(CHUNK_WEIGHT_MIN);
+        }
     }
 
     /// The record up to which the size bound explains absent reports; 0 while there is room.
@@ -88,8 +101,12 @@ impl ReportStore {
     /// Gives up a session's `nth` chunk, which cannot be read.
     pub(super) fn lose_chunk(&mut self, slot: usize, nth: usize) {
         self.histories[slot].strand(nth);
-        self.histories[slot].chunks.pop_front();
-        self.tear();
+        let Some(chunk) = self.histories[slot].chunks.pop_front() else { return };
+        self.discount(&chunk);
+        self.damaged_until = self.damaged_until.max(chunk.last_index);
+        self.is_torn = true;
+        // A chunk up to the horizon counts as evicted: no member would give it.
+        self.was_torn |= chunk.last_index > self.horizon();
     }
 
     pub(super) fn tear(&mut self) {

@@ -464,3 +464,21 @@ fn reports_from_before_an_installed_snapshot_fill_a_gap_unless_they_are_of_an_ea
         assert_eq!(bench.fetch_all(0), if is_same_session { 1 } else { fetched });
     }
 }
+
+#[test]
+fn the_repair_of_a_full_store_evicts_nothing_and_its_oldest_chunk_counts_as_evicted() {
+    let plan = ReportStorePlan { bytes_max: 400_000, gather_bytes_max: 10_000, pages: 1 };
+    let (mut bench, mut giver) = (filled(plan, 10_000), filled(plan, 10_000));
+    let (last, oldest) = (bench.settle(), bench.fetch_all(0));
+    let count = bench.store.histories[0].chunks.len();
+    for nth in count - 10..count - 1 {
+        bench.store.lose_chunk(0, nth);
+        copy(&mut bench, &mut giver);
+        assert_eq!(bench.fetch_all(0), oldest);
+    }
+    bench.reopen(bench.sessions.clone(), last);
+    assert_eq!(bench.fetch_all(0), oldest);
+    let horizon = bench.store.horizon_of_backup();
+    bench.store.lose_chunk(0, 0);
+    assert!(bench.store.damaged_until <= horizon && !bench.store.may_lack());
+}
