@@ -88,6 +88,8 @@ pub struct Rollback {
     pub at: Nanos,
     /// True if gateways of an older build, which close no session, may have served firms since.
     pub is_under_old_rules: bool,
+    /// True if the nodes list the closed sessions, and this one is not among them.
+    pub is_confirmed: bool,
     /// The periods that this and earlier rollbacks have undone, newest first.
     pub void: [Option<Void>; VOID_PERIODS_MAX],
 }

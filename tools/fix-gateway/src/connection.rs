@@ -188,7 +188,7 @@ impl Host for Firm<'_> {
     }
 
     fn rollback(&self) -> Rollback {
-        self.gateway.register.rollback()
+        self.gateway.register.rollback(self.entry.id)
     }
 
     fn follow_schedule(&mut self, session: &mut Session, now: Now) {

@@ -52,7 +52,7 @@ pub(crate) fn open<'a>(
         |last| Ok(Binary { gateway, client: connect(&config, last)?, config, ports_seen: 0 });
     let mut link = Link::new(config_of(gateway, entry), kept, binary)?;
     configure(&mut link.session, gateway, entry);
-    link.session.set_rollback(gateway.register.rollback());
+    link.session.set_rollback(gateway.register.rollback(entry.id));
     Ok(link)
 }
 

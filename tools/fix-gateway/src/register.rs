@@ -53,7 +53,7 @@ pub(crate) struct Register {
     hashes: Mutex<Arc<HashMap<u64, String>>>,
     /// How often `entries` was replaced.
     version: AtomicU64,
-    rollback: Mutex<Rollback>,
+    rollback: Mutex<Option<FixRollback>>,
     pub(crate) is_reachable: AtomicBool,
     pub(crate) requires_keys: AtomicBool,
     refreshes: Mutex<Refreshes>,
@@ -61,7 +61,7 @@ pub(crate) struct Register {
     tried: Condvar,
 }
 
-fn rollback_of(named: &FixRollback) -> Rollback {
+fn rollback_of(named: &FixRollback, id: u64) -> Rollback {
     let void = std::array::from_fn(|nth| {
         named.void.get(nth).map(|it| Void {
             from: Nanos(it.from_ns),
@@ -69,7 +69,13 @@ fn rollback_of(named: &FixRollback) -> Rollback {
             last_exec_id: ExecId(it.last_exec_id),
         })
     });
-    Rollback { at: Nanos(named.time_ns), is_under_old_rules: named.under_old_rules, void }
+    let is_confirmed = named.closed.as_ref().is_some_and(|it| it.binary_search(&id).is_err());
+    Rollback {
+        at: Nanos(named.time_ns),
+        is_under_old_rules: named.under_old_rules,
+        is_confirmed,
+        void,
+    }
 }
 
 impl Register {
@@ -77,9 +83,9 @@ impl Register {
         self.version.load(SeqCst)
     }
 
-    /// The last rollback that a node has named.
-    pub(crate) fn rollback(&self) -> Rollback {
-        *lock(&self.rollback)
+    /// The last rollback that a node has named, as it concerns the session with this id.
+    pub(crate) fn rollback(&self, id: u64) -> Rollback {
+        lock(&self.rollback).as_ref().map(|it| rollback_of(it, id)).unwrap_or_default()
     }
 
     pub(crate) fn find(&self, names: CompIds<'_>) -> Option<Arc<Entry>> {
@@ -136,11 +142,11 @@ pub(crate) fn follow(gateway: &Arc<Gateway>) {
                 table: FixTable { revision: new, requires_keys, sessions },
                 rollback,
             }) => {
-                if let Some(it) = rollback {
-                    *lock(&register.rollback) = rollback_of(&it);
-                } else if is_current {
-                    // Periods that were named before belong to a history that is lost.
-                    lock(&register.rollback).void.fill(None);
+                if rollback.is_some() {
+                    *lock(&register.rollback) = rollback;
+                } else if is_current && let Some(old) = lock(&register.rollback).as_mut() {
+                    // These periods and confirmations belong to a history that is lost.
+                    (old.void, old.closed) = (Vec::new(), None);
                 }
                 if let Some(sessions) = sessions.filter(|_| is_current || Some(new) > revision) {
                     register.requires_keys.store(requires_keys, SeqCst);

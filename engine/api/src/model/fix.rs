@@ -90,6 +90,8 @@ documents! {
         pub under_old_rules: bool,
         /// The periods whose reports this and earlier rollbacks have undone, newest first.
         pub void: Vec<VoidPeriod>,
+        /// The ids of the sessions that are still closed, in rising order; none under older rules.
+        pub closed: Option<Vec<u64>>,
     }
 
     /// A time in which a lost history has made its reports.

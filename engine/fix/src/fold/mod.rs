@@ -31,7 +31,8 @@ use gavel_types::{ExecId, Nanos, OrderId, Stamp, SymbolId, planted};
 use record::{Asked, Closure, Entry, Greeting, Item, Outgoing, Parts, Record, Stage};
 
 const LOST_TEXT: &str = "The venue has lost part of the history of this session. Check your orders \
-    by status requests, and your fills against the drop copy.";
+    by status requests, and your fills against the drop copy. Your messages from before this \
+    Logon may not be asked for.";
 
 /// How the News message about moved orders begins. Logs keep this text, and the fold looks for it.
 const MOVED_TEXT: &str = "Orders have moved:";

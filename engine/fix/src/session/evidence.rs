@@ -1,7 +1,7 @@
 //! Decides from what a gateway has seen of rollbacks whether a session must be closed.
 
 use crate::fold::Fold;
-use crate::fold::record::Closure;
+use crate::fold::record::{Closure, Stage};
 use crate::{Rollback, SECOND_NS};
 use gavel_types::Nanos;
 
@@ -19,16 +19,27 @@ pub(super) struct Evidence {
 }
 
 impl Evidence {
+    /// The closure in the log. If the fold lacks records, the nodes' list of closed sessions says
+    /// whether a confirmation was among them.
+    fn logged(&self, fold: &Fold) -> Closure {
+        let Rollback { at, is_confirmed, .. } = self.named;
+        if is_confirmed && !fold.is_exact && at >= fold.closure.at {
+            Closure { at, stage: Stage::Open, ..fold.closure }
+        } else {
+            fold.closure
+        }
+    }
+
     /// True if the rollback is long past, and the nodes have lost the records that would say
     /// whether the session has confirmed it.
     pub(super) fn is_forgotten(&self, fold: &Fold, now: Nanos) -> bool {
         let at = self.named.at;
-        !fold.is_exact && at > fold.closure.at && now.since(at) > SETTLED_NS
+        !fold.is_exact && at > self.logged(fold).at && now.since(at) > SETTLED_NS
     }
 
     /// The session's closure: a new one if this evidence is newer than the one in the log.
     pub(super) fn closure(&self, fold: &Fold, now: Nanos) -> Closure {
-        let (logged, Rollback { at, is_under_old_rules, .. }) = (fold.closure, self.named);
+        let (logged, Rollback { at, is_under_old_rules, .. }) = (self.logged(fold), self.named);
         // A gateway of an older build has let the firm in since, so an upgrade closes nothing.
         let was_served = is_under_old_rules && logged.at.0 == 0 && fold.logon_time > at;
         if at > logged.at && !was_served && !self.is_forgotten(fold, now) {

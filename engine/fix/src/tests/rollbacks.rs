@@ -264,3 +264,29 @@ fn a_session_that_confirmed_before_the_nodes_noted_the_image_tells_them_that_it_
     let Some(Request::Memo(memo)) = rig.session.next_request() else { panic!("no memo") };
     assert_ne!(memo[0] & gavel_types::Memo::FIX_OPEN, 0);
 }
+
+#[test]
+fn a_session_whose_confirmation_is_evicted_stays_open_and_is_asked_for_its_messages() {
+    for days in [1, 90] {
+        let mut rig = Rig::logged_on(Version::Fix44);
+        let at = Nanos(rig.node.time.0 - days * DAY_NS);
+        change_gateway(&mut rig, at);
+        let numbers = Numbers { at: rig.node.time, next_in: None, next_out: Some(3) };
+        rig.session.set_numbers(numbers);
+        rig.logon("").expect("35=A");
+        rig.node.oldest[0] = rig.node.reports[0].len() as u64 + 1;
+        rig.order("D|11=A|55=AMZN|54=1|38=5|40=2|44=9");
+        let skipped = rig.number;
+        rig.number += 5;
+        for _ in 0..2 {
+            rig.kill_gateway();
+            let is_confirmed = !rig.node.machine.is_fix_closed(1);
+            rig.session.set_rollback(Rollback { is_confirmed, ..Rollback::at(at) });
+            rig.session.set_numbers(numbers);
+            rig.logon("").expect("35=A");
+            assert!(rig.received.iter().all(|it| !it.0.contains("rolled back")));
+            let request = rig.received.iter().find(|it| it.get("35") == Some("2"));
+            request.unwrap().has(&format!("7={skipped}"));
+        }
+    }
+}

@@ -270,7 +270,13 @@ fn newest_rollback(machine: &Sessioned<Book>) -> Option<FixRollback> {
         until_ns: it.until.0,
         last_exec_id: it.last_exec_id.0,
     });
-    Some(FixRollback { time_ns, under_old_rules: listed_us.is_none(), void: void.collect() })
+    let closed = listed_us.map(|_| machine.closed_fix_sessions().map(|(id, _)| id).collect());
+    Some(FixRollback {
+        time_ns,
+        under_old_rules: listed_us.is_none(),
+        void: void.collect(),
+        closed,
+    })
 }
 
 fn state(machine: &Sessioned<Book>, venue: &InForce, id: u64, now: Nanos) -> FixSessionState {
