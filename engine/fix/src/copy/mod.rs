@@ -140,12 +140,12 @@ impl<R: Reading> DropCopy<R> {
     }
 
     /// Starts the reader. A firm that resets its numbers can ask for no resend, so it gets the
-    /// whole day again.
+    /// whole day again. So does a firm whose copies the nodes have lost.
     fn begin(&mut self, session: &mut Session, now: Now, position: Position) {
         (self.has_begun, self.sent_before) = (true, Position::of(session.copied()));
         let task = Task {
             position,
-            wants_day: session.status().was_reset_by_logon,
+            wants_day: session.status().was_reset_by_logon || session.history.fold.owes_day,
             wants_all: self.wants_all,
             #[cfg(feature = "mutate")]
             mutation: session.config.mutation,

@@ -37,8 +37,9 @@ struct Tail {
     moved: Vec<SymbolId>,
     away: Vec<Order>,
     left_at: Nanos,
+    owes_day: bool,
 }
-item_of!(Tail: copied closure moved away left_at);
+item_of!(Tail: copied closure moved away left_at owes_day);
 
 impl<'a, T: Item<'a>> Item<'a> for Vec<T> {
     fn write(&self, out: &mut Vec<u8>) {
@@ -74,6 +75,7 @@ pub(super) fn write(fold: &Fold, next_report: u64) -> Vec<u8> {
         moved: fold.moved.clone(),
         away: fold.orders.away.values().cloned().collect(),
         left_at: fold.orders.left_at,
+        owes_day: fold.owes_day,
     };
     tail.write(&mut out);
     out
@@ -96,6 +98,7 @@ pub(super) fn read(config: &Config, bytes: &[u8]) -> Option<(Fold, u64)> {
         has_left: head.has_left,
         cursor: head.cursor,
         copied: tail.copied.max(head.cursor),
+        owes_day: tail.owes_day,
         closure: tail.closure,
         moved: tail.moved,
         store: Store::at(head.next_out, head.reports, head.delivered),

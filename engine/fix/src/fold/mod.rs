@@ -99,6 +99,8 @@ pub(crate) struct Fold {
     /// For a drop copy: the position up to which the firm may have got copies. It is beyond
     /// `cursor` while a day is repeated, and after the record of what was copied is lost.
     pub(crate) copied: [u8; 16],
+    /// For a drop copy: copies that the firm may lack are lost, and no repeat of the day has begun.
+    pub(crate) owes_day: bool,
     pub(crate) closure: Closure,
     /// The instruments that have moved away with live orders, until the firm is told.
     moved: Vec<SymbolId>,
@@ -124,6 +126,7 @@ impl Fold {
             has_left: false,
             cursor: [0; 16],
             copied: [0; 16],
+            owes_day: false,
             closure: Closure::default(),
             moved: Vec::new(),
             orders: Orders::default(),
@@ -171,6 +174,7 @@ impl Fold {
             Entry::Greeting(greeting) => self.greet(config, stamp, greeting),
             Entry::Copy(cursor, message) => {
                 (self.cursor, self.copied) = (cursor, self.copied.max(cursor));
+                self.owes_day = false;
                 if let Some(message) = message {
                     self.store.push(stamp.time, Class::Report, message);
                 }
@@ -221,6 +225,7 @@ impl Fold {
             self.store.carry(time, owed);
         }
         if greeting.tells_of_loss {
+            self.owes_day = true;
             self.body.clear();
             let body = put_news(LOST_TEXT, &mut self.body);
             self.store.push(

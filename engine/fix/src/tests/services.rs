@@ -123,3 +123,21 @@ fn a_drop_copy_that_has_lost_its_position_takes_every_older_report_for_a_possibl
         rig.run();
     }
 }
+
+#[test]
+fn a_drop_copy_that_has_its_position_but_has_lost_copies_owes_the_day_until_it_copies() {
+    let config = Config::new(Version::Fix44, "RISK", "GAVEL");
+    let mut rig = Rig::logged_on_with(Config { service: Service::DropCopy, ..config });
+    rig.node.oldest[0] = rig.node.reports[0].len() as u64 + 1;
+    rig.session.copy(rig.now(), [2; 16], None);
+    rig.run();
+    for _ in 0..2 {
+        rig.kill_gateway();
+        rig.logon("").send("0").expect("35=A");
+        assert_eq!(rig.session.copy_cursor(), Some([2; 16]));
+        assert!(rig.session.history.fold.owes_day);
+    }
+    rig.session.copy(rig.now(), [1; 16], None);
+    rig.run();
+    assert!(!rig.session.history.fold.owes_day);
+}
