@@ -16,7 +16,9 @@ pub enum Broken {
 impl std::fmt::Display for Broken {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         match self {
-            Self::RolledBack => f.write_str("the node's log lacks reports that it had sent"),
+            Self::RolledBack => f.write_str(
+                "the venue was rolled back: the node's log lacks reports that it had sent",
+            ),
             Self::Protocol(rule) => write!(f, "the node broke the session: {rule}"),
         }
     }

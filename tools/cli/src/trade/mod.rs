@@ -202,13 +202,13 @@ impl<'a> Desk<'a> {
             let slice = within.saturating_sub(began.elapsed()).min(LOOKUP_EVERY);
             let polled =
                 self.client.poll_until(slice, &mut |event| self.blotter.on_event(&event), is_idle);
+            ensure!(!self.blotter.is_rolled_back, Broken::RolledBack);
             if !matches!(polled, Ok(false)) || began.elapsed() >= within {
                 break polled;
             }
         };
         std::iter::from_fn(|| self.client.take_notice()).for_each(|it| self.blotter.on_notice(&it));
         self.market.poll(&mut self.blotter, Duration::ZERO)?;
-        ensure!(!self.blotter.is_rolled_back, Broken::RolledBack);
         polled.map_err(outcome::judge)
     }
 

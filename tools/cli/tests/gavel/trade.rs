@@ -1,6 +1,9 @@
 //! `gavel trade` from a script.
 
-use crate::venue::{Venue, trade, trade_with, wait};
+use crate::venue::{GAVEL, Venue, trade, trade_with, wait};
+use std::io::{BufRead, BufReader, Write};
+use std::process::{Command, Stdio};
+use std::time::Instant;
 
 #[test]
 fn orders_are_entered_replaced_filled_and_cancelled_across_two_runs() {
@@ -42,4 +45,27 @@ fn a_rejection_is_status_1_and_a_wrong_line_ends_the_script() {
     assert!(status == 2 && said.contains("line 2") && said.contains("#1 new"), "{said}");
     assert!(!said.contains("#2") && !said.contains('\x1b'), "{said}");
     wait("the order is cancelled", || trade(node.addr(), "book").contains("empty"));
+}
+
+#[test]
+fn a_rollback_ends_a_script_at_once_and_is_named() {
+    let venue = Venue::new();
+    let mut node = venue.node("data");
+    trade(node.addr(), "buy 1 @ 5");
+    venue.json(0, "backup data backup");
+    let mut command = Command::new(GAVEL);
+    command.args(["trade", "--connect", &node.addr().to_string()]).stdin(Stdio::piped());
+    let mut script = command.stdout(Stdio::piped()).stderr(Stdio::piped()).spawn().unwrap();
+    let mut input = script.stdin.take().unwrap();
+    input.write_all(b"buy 2 @ 5\n").unwrap();
+    BufReader::new(script.stdout.as_mut().unwrap()).read_line(&mut String::new()).unwrap();
+    node.kill().unwrap();
+    std::fs::remove_dir_all(node.data()).unwrap();
+    venue.json(0, "restore backup data");
+    node.restart().and_then(|()| node.wait_ready()).unwrap();
+    let began = Instant::now();
+    let ended = script.wait_with_output().unwrap();
+    let said = String::from_utf8(ended.stderr).unwrap();
+    assert!(ended.status.code() == Some(1) && said.contains("was rolled back"), "{said}");
+    assert!(began.elapsed().as_secs() < 30);
 }
