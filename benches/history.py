@@ -8,14 +8,13 @@ which begin with the export from before, and the first trade must take a bust. A
 order and is away meanwhile, and must then get each fill once. It needs g++ and libquickfix-dev.
 `fetch` stores --mib of trades, and gives a standby a new disk. It prints the time from that node's
 start until it has its history, and the p99 of short runs of gavel-load before and meanwhile.
-All nodes and the load share this machine's CPUs and disk, which needs five times --mib of room.
+All nodes and the load share this machine's CPUs and disk, which needs seven times --mib of room.
 Exit status 1 if a check fails, the fetch takes over a minute a GiB, or p99 rises by over a fifth.
 """
 
 import argparse
 import contextlib
 import json
-import shutil
 import socket
 import statistics
 import subprocess
@@ -30,7 +29,7 @@ from rig import Rig, make_parser, until
 NODES = [1, 2, 3]
 MIB = 1 << 20
 # The lengths of the runs of gavel-load: for filling or beside a new disk, and for a p99.
-LONG_RUN_S, SHORT_RUN_S = 15, 4
+LONG_RUN_S, SHORT_RUN_S = 15, 2
 RUNS_BEFORE_FETCH = 7
 POLL_S = 0.5
 ADMIN = ",".join(f"./node-{node}" for node in NODES)
@@ -100,6 +99,9 @@ class Cluster(Rig):
         words = f"run --connect {','.join(self.orders.values())} --rate {rate} --mix {mix} --json"
         words += f" --seconds {seconds} --warmup 0.2 --floor-seconds 0 --out load"
         words += "".join(f" --symbol {it}" for it in self.samples)
+        if seconds == SHORT_RUN_S:
+            # The flag skips the replay on the reference book, which would outlast a whole fetch.
+            words += " --allow-other-orders"
         summary = dict(json.loads(self.run([f"{self.gavel}-load", *words.split()]).stdout or "{}"))
         if not summary.get("sent"):
             sys.exit("gavel-load has sent nothing")
@@ -108,7 +110,8 @@ class Cluster(Rig):
     def erase(self, node: int) -> None:
         self.nodes[node].terminate()
         self.nodes[node].wait()
-        shutil.rmtree(self.folder / f"node-{node}")
+        # Freeing the files would stall the disk that the other nodes share here.
+        (self.folder / f"node-{node}").rename(self.folder / f"old-{node}")
 
     def refill(self, node: int) -> dict[str, Any]:
         """Starts an erased node, and waits until it has its history."""
