@@ -1,4 +1,5 @@
-//! The FIX sessions that are closed after a rollback, as operators see them.
+//! The FIX sessions that are closed after a rollback. Operators see this list, and a gateway
+//! relies on it for a session whose own records were evicted.
 //!
 //! Limits: [`CLOSED_MAX`].
 //! Not here: the decision about a Logon. A gateway makes it, and flags the memo that records it.
@@ -8,7 +9,7 @@ use gavel_contract::{BadState, StateSink, StateSource};
 use gavel_types::Nanos;
 use zerocopy::IntoBytes;
 
-/// Most sessions that are shown as closed.
+/// Most sessions that are listed as closed: as many as the register holds.
 const CLOSED_MAX: usize = 8_192;
 
 /// Each closed session's id and the time at which it was closed, ordered by id.
