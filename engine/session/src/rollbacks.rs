@@ -228,7 +228,11 @@ impl<M: OrderMachine> Sessioned<M> {
         let Rollbacks { mut started, quorum_since, .. } = self.rollbacks;
         // A cluster may have had further elections since it was started on its images.
         let later = self.term_runs.iter().find(|run| run.term > ask.last_term);
-        started.index = later.map_or(started.index, |run| run.first_index.min(started.index));
+        let latest = later.map_or(started.index, |run| run.first_index.min(started.index));
+        // Any start since the session was last here may have been that of the image.
+        let away_since = self.sessions[slot.0 as usize].away_since;
+        let earliest = self.rollbacks.breaks.first_start(away_since);
+        started.index = earliest.map_or(latest, |index| index.min(latest));
         let is_of_this_history =
             !ask.last_term.is_of_other_history(stamp.term) || ask.last_term == quorum_since;
         let newest = self.rollbacks.list.last().copied().unwrap_or_else(Rollback::new_zeroed);
@@ -236,7 +240,6 @@ impl<M: OrderMachine> Sessioned<M> {
         let is_no_failover =
             ask.last_term >= stamp.term.min(quorum_since) || ask.uuid.fix_id().is_some();
         // The newest rollback explains the loss of a session that has been away ever since.
-        let away_since = self.sessions[slot.0 as usize].away_since;
         let is_returning = away_since <= started.time && away_since.0 / 1_000 > newest.name;
         if newest.first_index < started.index
             && started.index <= ask.last_index
@@ -246,8 +249,7 @@ impl<M: OrderMachine> Sessioned<M> {
             && self.add_witness(stamp, slot, ask.role)
         {
             self.note_rollback(Rollback::at(started), stamp, OLD_IMAGE);
-            // The session has not been here since the image was started.
-            self.rollbacks.breaks.make_void(away_since, started.index);
+            self.rollbacks.breaks.make_void(away_since, latest.min(ask.last_index));
             self.feed.abandon();
             if M::HAS_VENUE {
                 self.machine.begin_history(stamp.time.0 / 1_000);

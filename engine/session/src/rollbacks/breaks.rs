@@ -62,6 +62,14 @@ impl Breaks {
         self.0.push(Break { from, until, last_exec_id, next_index, is_before_start, is_void: 0 });
     }
 
+    /// The first AdminStart from the time `since` on.
+    pub(super) fn first_start(&self, since: Nanos) -> Option<Index> {
+        self.0
+            .iter()
+            .find(|it| it.until >= since && it.is_before_start == 1)
+            .map(|it| it.next_index)
+    }
+
     /// Marks the breaks before the starts from the time `since` up to the record `last` as void.
     pub(super) fn make_void(&mut self, since: Nanos, last: Index) {
         let is_earlier = |it: &Break| it.until < since && it.is_before_start == 1;

@@ -83,6 +83,27 @@ fn a_lost_report_reveals_an_old_image_once_unless_a_failover_explains_it() {
 }
 
 #[test]
+fn an_old_image_is_noted_from_its_first_start_although_it_was_restarted_since() {
+    for lost_records in [1, 99] {
+        let mut venue = backup(RulesVersion::CURRENT);
+        let first = venue.fast.applied().next();
+        for _ in 0..3 {
+            venue.now.0 += SECOND;
+            venue.start(RulesVersion::CURRENT);
+        }
+        let ask = EstablishSession {
+            uuid: SessionUuid([1; 16]),
+            last_term: Term(1),
+            last_index: Index(first.0 + lost_records),
+            last_number: ReportNo(2),
+            ..zeroed()
+        };
+        venue.apply(Command::establish(SessionSlot::NONE, SeqNo(0), &ask));
+        assert_eq!(venue.fast.rollbacks().last().map(|it| it.first_index), Some(first));
+    }
+}
+
+#[test]
 fn no_id_of_a_lost_history_is_given_out_again() {
     let (rules, mut seen) = (RulesVersion::CURRENT, std::collections::BTreeSet::new());
     for mut venue in [backup(rules), restored(rules, 60), restored(rules, 61), noted_image()] {
@@ -153,6 +174,8 @@ fn a_client_reveals_a_clusters_old_images_unless_its_report_may_have_been_uncomm
             venue.restart();
         };
         elect(&mut venue);
+        // The lost history may have had the same term, so this may be the images' start.
+        let earliest = venue.fast.applied();
         venue.apply(Command::set_ack(&rule.into()));
         let ask = EstablishSession {
             uuid: SessionUuid([1; 16]),
@@ -164,7 +187,7 @@ fn a_client_reveals_a_clusters_old_images_unless_its_report_may_have_been_uncomm
         (0..2).for_each(|_| elect(&mut venue));
         venue.apply(Command::establish(SessionSlot::NONE, SeqNo(0), &ask));
         let first = venue.fast.rollbacks().last().map(|it| it.first_index);
-        assert_eq!(first, is_revealed.then_some(ask.last_index));
+        assert_eq!(first, is_revealed.then_some(earliest));
     }
 }
 
