@@ -21,6 +21,7 @@ mod watch;
 
 pub use addresses::{AddressBook, DialResult};
 pub use calls::CallLink;
+pub use greeting::ask_history;
 pub use watch::{PeerTrouble, PeerWatch};
 
 use super::key::{ClusterKey, KEYS_MAX, Key};

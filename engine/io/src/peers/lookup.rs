@@ -68,7 +68,7 @@ impl Lookup {
 }
 
 /// Looks up the IP addresses of `address`. Blocks for as long as the name service takes.
-fn resolve(address: &Address) -> io::Result<Vec<SocketAddr>> {
+pub(super) fn resolve(address: &Address) -> io::Result<Vec<SocketAddr>> {
     match address {
         Address::Ip(address) => Ok(vec![*address]),
         Address::Named(host, port) => Ok((host.as_str(), *port).to_socket_addrs()?.collect()),

@@ -30,7 +30,9 @@ mod seal;
 mod tests;
 mod udp_check;
 
-pub use keeper::{AddressBook, CallLink, DialResult, PeerFault, PeerTrouble, PeerWatch};
+pub use keeper::{
+    AddressBook, CallLink, DialResult, PeerFault, PeerTrouble, PeerWatch, ask_history,
+};
 pub use key::{ClusterKey, KeyFault};
 pub use lookup::{Lookup, listen_address};
 pub use refusal::{PeerCounts, REHEARSAL_BITS, Refusal, Stranger};

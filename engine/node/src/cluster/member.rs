@@ -7,7 +7,7 @@
 
 use super::fail_stop::NodeReplicator;
 use super::handle::ReplicatorHandle;
-use super::{network, roster_updates};
+use super::{network, roster_updates, successor};
 use crate::disk::ports::{Node, NodePorts};
 use crate::disk::{orphans, roster, stored_config, votes};
 use crate::events::event;
@@ -63,13 +63,18 @@ pub(crate) fn assemble<M: OrderMachine, I: Ingress, E: Egress>(
     (ports, xdp): (NodePorts<I, E>, Option<gavel_io::xdp::Device>),
 ) -> Result<Assembled<M, I, E>, Failure> {
     let key = ClusterKey::read(&cluster.key).map_err(Failure::usage)?;
+    let flipped = if data.join(REHEARSAL).exists() { REHEARSAL_BITS } else { 0 };
+    let configuration = Given::of(plan).instruments() ^ flipped;
+    let options = |roster: &Roster| peer_options(cluster, roster, key.clone(), configuration);
+    successor::refuse_second(data, options).map_err(Failure::directory)?;
     let (votes, vote) = votes::open(data).map_err(Failure::directory)?;
-    let roster = roster::open(data, cluster, vote.seq > 0).map_err(Failure::directory)?;
+    let last_vote = votes::vouched_by(data, &vote).map_err(Failure::directory)?;
+    let has_joined = last_vote.as_ref().is_some_and(|it| it.term.0 > 0 || it.generation.0 > 0);
+    let roster = roster::open(data, cluster, has_joined).map_err(Failure::directory)?;
     check_directory(data, cluster).map_err(Failure::directory)?;
     let archive = orphans::open(data).map_err(Failure::directory)?;
     let codec = Zstd::new().map_err(Failure::usage)?;
     let files = DataFiles::new(data, 0);
-    let last_vote = votes::vouched_by(data, &vote).map_err(Failure::directory)?;
     let more = MemberPorts { supply, files, codec };
     let mode = StartMode::Member { cluster: &cluster.plan, ports: more, vote: last_vote };
     let mut node = gavel_pipeline::assemble(plan, make, log, incarnation, clock, ports, mode)
@@ -83,10 +88,8 @@ pub(crate) fn assemble<M: OrderMachine, I: Ingress, E: Egress>(
             member.found.last
         );
     }
-    let flipped = if data.join(REHEARSAL).exists() { REHEARSAL_BITS } else { 0 };
-    let configuration = Given::of(plan).instruments() ^ flipped;
-    let mut peers = PeerNet::new(&peer_options(cluster, &roster, key, configuration))
-        .map_err(|fault| Failure::new(exit::ADDRESS, fault))?;
+    let mut peers =
+        PeerNet::new(&options(&roster)).map_err(|fault| Failure::new(exit::ADDRESS, fault))?;
     xdp.into_iter().for_each(|device| peers.bypass(device));
     let former = votes::read_vouched(data, votes::FORMER);
     if let Some(former) = former.map_err(Failure::directory)? {

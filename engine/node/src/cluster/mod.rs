@@ -8,4 +8,5 @@ pub(crate) mod member;
 pub(crate) mod network;
 pub(crate) mod preconditions;
 mod roster_updates;
+mod successor;
 pub(crate) mod transitions;

@@ -28,7 +28,10 @@ use std::io::{self};
 use std::path::Path;
 
 /// The file that records the operator's decision as text.
-const DECISION: &str = "alone";
+pub(crate) const DECISION: &str = "alone";
+
+const RELIST: &str = "List each member that you add there too, or this node would found an empty \
+                      cluster after the loss of its disk.";
 
 /// The facts that the operator must confirm.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -49,12 +52,12 @@ pub fn next_step(directory: &Path) -> String {
     } else if is_hosted {
         format!(
             "Start `gavel directory serve` on {name} with only this node in cluster.peers, then \
-             add members with `gavel cluster add`."
+             add members with `gavel cluster add`. {RELIST}"
         )
     } else {
         format!(
-            "Start gaveld on {name} with only this node in cluster.peers. It also starts without \
-             the [cluster] section, but then cannot stop old members that come back."
+            "Start gaveld on {name} with only this node in cluster.peers. {RELIST} It also starts \
+             without the [cluster] section, but then cannot stop old members that come back."
         )
     };
     let archive = " If its archive has later records, first move that away, and keep it.";

@@ -16,11 +16,15 @@ use std::path::Path;
 pub(crate) const NAME: &str = "members";
 const MAGIC: &[u8] = b"GAVELMB1";
 
-/// The roster that a node starts with. A data directory without a stored Raft vote belongs to no
-/// cluster, so a `members` file that an earlier cluster left there is removed.
-pub(crate) fn open(data: &Path, cluster: &ClusterSettings, voted: bool) -> Result<Roster, String> {
+/// The roster that a node starts with. Unless the node has joined a cluster, a `members` file is
+/// removed: an earlier cluster left it, or a stray member of one sent it.
+pub(crate) fn open(
+    data: &Path,
+    cluster: &ClusterSettings,
+    has_joined: bool,
+) -> Result<Roster, String> {
     let path = data.join(NAME);
-    if !voted && path.exists() {
+    if !has_joined && path.exists() {
         fs::remove_file(&path).map_err(|error| format!("removing {}: {error}", path.display()))?;
     }
     let (roster, own) = (read(data, cluster)?, cluster.own());

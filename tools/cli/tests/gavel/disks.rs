@@ -172,6 +172,13 @@ fn a_learner_takes_over_with_its_configuration_and_the_old_site_stops() {
     assert_eq!(switch_site("--name=private").1["index"], last);
     nodes.restart(addrs[2]).unwrap();
     trade(vec![addrs[2]], 2, 4);
+    // No second member takes over beside it, however often it is started.
+    let again = gavel(dir, &["cluster", "switch-site", "nodes/node-2", "--name=private"]);
+    assert!(again.status.success(), "{again:?}");
+    for _ in 0..2 {
+        nodes.restart(addrs[1]).unwrap();
+        assert!(wait("it refuses", &mut || nodes.ended().unwrap()).starts_with("node 2"));
+    }
     nodes.restart(addrs[0]).unwrap();
     advice(&data(&nodes, addrs[0]), "two_histories");
     assert!(status(&own).unwrap().serves);
@@ -192,6 +199,24 @@ fn a_learner_takes_over_with_its_configuration_and_the_old_site_stops() {
     nodes.kill(addrs[0]).unwrap();
     let (code, made) = crate::gavel_json(dir, &["data", "backup", "nodes/node-1", "backup"]);
     assert!(code == 1 && made["stale"].to_string().contains("newer history"), "{made}");
+}
+
+#[test]
+fn empty_nodes_forget_the_members_that_a_stray_learner_has_told_them() {
+    let place = place();
+    let (dir, mut nodes) = (place.path(), cluster(place.path(), "quorum"));
+    let addrs = nodes.addrs();
+    operate(dir, "demote nodes 3");
+    let has_members = |id: u8| dir.join(format!("nodes/node-{id}/members")).exists();
+    wait("the learner has the members", &mut || has_members(3).then_some(()));
+    nodes.stop().unwrap();
+    std::fs::remove_dir_all(data(&nodes, addrs[0])).unwrap();
+    [addrs[0], addrs[2]].into_iter().for_each(|addr| nodes.restart(addr).unwrap());
+    wait("it tells them", &mut || has_members(1).then_some(()));
+    [addrs[0], addrs[2]].into_iter().for_each(|addr| nodes.kill(addr).unwrap());
+    nodes.restart(addrs[0]).unwrap();
+    advice(&data(&nodes, addrs[0]), "joining");
+    assert!(!has_members(1));
 }
 
 #[test]

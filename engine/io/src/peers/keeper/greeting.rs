@@ -6,12 +6,14 @@
 //! pending handshakes loses its oldest.
 //! Not here: the messages and their proofs (seal.rs).
 
-use super::super::NODES_MAX;
+use super::super::lookup::resolve;
 use super::super::refusal::{REHEARSAL_BITS, Stranger};
 use super::super::seal::{Answer, Hello, Proof, VERSIONS, Welcome};
+use super::super::{NODES_MAX, PeerOptions};
 use super::addresses::lock;
-use super::calls::CallLink;
+use super::calls::{CONNECT, CallLink};
 use super::{News, PAUSE, Shared};
+use gavel_contract::Address;
 use gavel_types::NodeId;
 use std::cmp::Reverse;
 use std::io::{self, Read, Write};
@@ -105,8 +107,8 @@ fn make_room(unproven: &mut Vec<(SocketAddr, TcpStream)>) {
     let _ = unproven.remove(oldest).1.shutdown(Shutdown::Both);
 }
 
-fn answer(shared: &Shared) -> io::Result<Answer> {
-    let (configuration, nonce) = (shared.configuration.into(), *crate::credentials::random()?);
+fn answer(configuration: u64) -> io::Result<Answer> {
+    let (configuration, nonce) = (configuration.into(), *crate::credentials::random()?);
     Ok(Answer { configuration, nonce, version: *VERSIONS.end() })
 }
 
@@ -133,7 +135,8 @@ fn greet(
     let refuse = |why| shared.refusals.add(address, node, why);
     // Accept any node id with the key, even an unknown one: it may have joined the cluster lately.
     let is_other = (1..NODES_MAX).contains(&usize::from(node.0)) && node != shared.id;
-    let answer = answer(shared).ok()?.with_history(shared.history.load(Ordering::Relaxed));
+    let answer =
+        answer(shared.configuration).ok()?.with_history(shared.history.load(Ordering::Relaxed));
     let welcome =
         hello.welcome(&keys, &shared.cluster, shared.id, answer.for_calls(hello.wants_calls()));
     let welcome = match welcome.and_then(|it| is_other.then_some(it).ok_or(Stranger::Id(node))) {
@@ -152,6 +155,29 @@ fn greet(
     Some((node, session))
 }
 
+fn say_hello(hello: &Hello, mut stream: &TcpStream) -> io::Result<Welcome> {
+    let mut timed = Timed::new(stream)?;
+    stream.write_all(hello.as_bytes())?;
+    let mut welcome = Welcome::new_zeroed();
+    timed.read_exact(welcome.answer.as_mut_bytes())?;
+    let proofs = size_of::<Answer>()..welcome.answer.welcome_bytes();
+    timed.read_exact(&mut welcome.as_mut_bytes()[proofs])?;
+    Ok(welcome)
+}
+
+/// The generation of the history that a node tells in its handshake, if it is reached and would be
+/// accepted as a peer. That node sees a liveness check. Blocks while the name is looked up.
+#[must_use]
+pub fn ask_history(own: &PeerOptions, node: NodeId, address: &Address) -> Option<u32> {
+    let connect = |at| TcpStream::connect_timeout(&at, CONNECT).ok();
+    let stream = resolve(address).ok()?.into_iter().find_map(connect)?;
+    let hello =
+        Hello::new(&own.cluster, own.id, node, answer(own.configuration).ok()?.for_calls(false));
+    let welcome = say_hello(&hello, &stream).ok()?;
+    let (_, session) = hello.accept(&own.key, &welcome).ok()?;
+    session.history.filter(|_| welcome.answer.configuration.get() == own.configuration)
+}
+
 /// The dialling node's side of the handshake. Returns its proof, which the caller has yet to send,
 /// and the session with the connection's key.
 pub(super) fn challenge(
@@ -160,14 +186,14 @@ pub(super) fn challenge(
     mut stream: &TcpStream,
     is_for_calls: bool,
 ) -> io::Result<(Proof, super::Session)> {
-    let (mut timed, address) = (Timed::new(stream)?, stream.peer_addr()?);
-    let hello =
-        Hello::new(&shared.cluster, shared.id, node, answer(shared)?.for_calls(is_for_calls));
-    stream.write_all(hello.as_bytes())?;
-    let mut welcome = Welcome::new_zeroed();
-    timed.read_exact(welcome.answer.as_mut_bytes())?;
-    let proofs = size_of::<Answer>()..welcome.answer.welcome_bytes();
-    timed.read_exact(&mut welcome.as_mut_bytes()[proofs])?;
+    let address = stream.peer_addr()?;
+    let hello = Hello::new(
+        &shared.cluster,
+        shared.id,
+        node,
+        answer(shared.configuration)?.for_calls(is_for_calls),
+    );
+    let welcome = say_hello(&hello, stream)?;
     let accepted = hello.accept(&lock(&shared.keys), &welcome);
     // Send a proof even to a refused acceptor, so that it reports the mismatch too.
     let proof = accepted.as_ref().map_or(Proof::default(), |(proof, _)| *proof);
