@@ -75,8 +75,6 @@ fn on_shadow<T: Send + 'static>(
 
 impl Fetcher {
     fn run(mut self) {
-        // If the priority cannot be lowered, other threads are only slower.
-        let _ = cpu::step_back();
         cpu::shorten_slice();
         loop {
             let state = *lock(&self.registrar.asker.history);

@@ -48,8 +48,6 @@ impl CallLink {
     /// Answers requests until the connection fails, or its key is withdrawn.
     pub(super) fn serve(mut self, shared: &Shared) -> io::Result<()> {
         let handler = shared.handler.get().ok_or(io::ErrorKind::Unsupported)?;
-        // If the priority cannot be lowered, other threads are only slower.
-        let _ = crate::cpu::step_back();
         crate::cpu::shorten_slice();
         loop {
             let (request, key) = (self.receive()?, self.session.fingerprint);
