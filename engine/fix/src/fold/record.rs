@@ -316,7 +316,7 @@ pub(crate) enum Stage {
     Closed = 1,
     /// The firm has sent the closure's code, so a Logon with ResetSeqNumFlag opens the session.
     Agreed = 2,
-    /// The rollback is confirmed, and the firm is owed the status of its orders.
+    /// The rollback is confirmed, but the firm may lack the News and the status of its orders.
     Confirmed = 3,
 }
 

@@ -15,17 +15,23 @@ impl Turn<'_> {
     /// Answers a Logon with a Logon or a Logout. The session must have caught up with the log.
     pub(super) fn greet(&mut self, logon: &Logon) {
         let mut numbers = self.numbers_for(logon);
-        let closure = self.closure_at(logon, numbers.1.is_none());
+        let mut closure = self.closure_at(logon, numbers.1.is_none());
         if closure.is_closed() {
             numbers = (logon.number, self.confirmation(logon, closure));
             if numbers.1.is_none() {
                 return self.keep_closed(logon, &refusal(logon, closure));
             }
             self.tell_what_stands(closure);
+        } else if closure.stage == Stage::Confirmed {
+            numbers.1 = Some(self.renumbering(numbers.1));
+        } else if numbers.1.is_some_and(|it| it.next_out.is_some()) && self.may_lack_news() {
+            // The reset repeats the News message, but discards the status reports that followed it.
+            closure.stage = Stage::Confirmed;
+            self.note(Entry::Closure(closure));
         }
         self.answer_logon(logon, numbers);
         if closure.stage != Stage::Open && self.peer.leaving.is_none() {
-            self.tell_orders(closure);
+            self.tell_orders(logon, closure);
         }
     }
 

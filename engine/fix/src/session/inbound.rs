@@ -119,6 +119,11 @@ impl Turn<'_> {
         if self.peer.leaving.is_none() && !self.is_of_this_session(message, number) {
             return Step::Done;
         }
+        if self.peer.outflow.is_greeted()
+            && !matches!(kind, msg_type::LOGON | msg_type::LOGOUT | msg_type::REJECT)
+        {
+            self.end_closure();
+        }
         match kind {
             msg_type::LOGOUT if self.closes_at_logout(message, number) => {
                 self.leave(Close::RolledBack, CLOSED_TEXT)

@@ -6,7 +6,7 @@ use super::securities::Subscriptions;
 use super::transmit::Outflow;
 use super::{Close, Status};
 use crate::codec::{Fault, Message, Put, Version, msg_type, tag};
-use crate::fold::record::{Entry, Outgoing, Record};
+use crate::fold::record::{Closure, Entry, Outgoing, Record};
 use crate::fold::{Fold, History, put_news};
 use crate::{Config, Logon, Now, Numbers, SECOND_NS, Service};
 use gavel_types::Nanos;
@@ -49,6 +49,8 @@ pub(super) struct Peer {
     pub(super) gap: Gap,
     pub(super) outflow: Outflow,
     pub(super) leaving: Option<Leaving>,
+    /// The confirmed closure, until the firm shows that it has accepted the answer to its Logon.
+    pub(super) closure: Option<Closure>,
     pub(super) was_reset_by_logon: bool,
     /// When the sequence numbers were last reset or set (UTC), and how far a drop copy has copied.
     /// Like `next_in`, both may be ahead of what the log has confirmed.
@@ -101,6 +103,7 @@ impl Peer {
             gap: Gap::default(),
             outflow: Outflow::default(),
             leaving: None,
+            closure: None,
             was_reset_by_logon: false,
             began: fold.began,
             cursor: fold.cursor,

@@ -7,6 +7,7 @@
 //!
 //! Invariants: a closed session takes no message of the firm, and none from before the confirming
 //! Logon is ever asked for. The record that opens the session also gives the firm its News message.
+//! Each Logon repeats that message until the firm is known to have accepted the venue's numbers.
 
 use super::evidence::SETTLED_NS;
 use super::peer::Turn;
@@ -23,6 +24,9 @@ use xxhash_rust::xxh3::xxh3_64;
 /// How the Logout of a closed session begins.
 pub(crate) const CLOSED_TEXT: &str = "The venue was rolled back, and may have lost orders and \
     fills. The session is closed until you or the venue's operator confirm that";
+
+/// How the News message begins. Logs keep this text, and the session looks for it.
+const NEWS_TEXT: &str = "The venue was rolled back.";
 
 /// The lowest code that confirms a closure. No code is a valid HeartBtInt, so no engine that was
 /// logged on sends one by itself.
@@ -43,7 +47,7 @@ impl Session {
         let closure = self.evidence.closure(&self.history.fold, rollback.at);
         if closure.is_closed() {
             self.evidence.lost = self.evidence.lost.max(rollback.at);
-        } else if closure.stage == Stage::Open && closure.at >= rollback.at {
+        } else if closure.at >= rollback.at {
             // The firm had confirmed before the nodes noted the rollback and listed it as closed.
             self.link.push_record(&peer.record(Entry::Closure(closure)));
         }
@@ -154,12 +158,21 @@ impl Turn<'_> {
         }
         if periods.is_empty() {
             sentences.push(self.unnamed_void());
-        } else if !self.repeat_since(periods[0].until) {
-            sentences.push("You may lack later reports: reconcile them with the venue.".into());
+        } else if self.repeat_since(periods[0].until) {
+            // The lost history may have gone on after this one began, as at a site that is cut off.
+            sentences.push(format!(
+                "A report from {} on that you received before your Logon of {} stands only if it \
+                 is sent again after that Logon.",
+                time_text(periods[0].until),
+                time_text(self.now.utc)
+            ));
+        } else {
+            let advice = "You may lack later reports, or have void ones: reconcile with the venue.";
+            sentences.push(advice.into());
         }
         // No log knows what a lost history has told the firm.
         self.tell(&format!(
-            "The venue was rolled back. {} If you were told of another rollback in the lost time, \
+            "{NEWS_TEXT} {} If you were told of another rollback in the lost time, \
              the reports that it voided may stand again: reconcile them with the venue. Your \
              earlier messages are not asked for.",
             sentences.join(" ")
@@ -201,14 +214,42 @@ impl Turn<'_> {
         }
     }
 
-    /// Sends the status of each live order, and ends the closure.
-    pub(super) fn tell_orders(&mut self, closure: Closure) {
+    /// True if the firm is not known to have the News message about a rollback.
+    pub(super) fn may_lack_news(&self) -> bool {
+        let owed = self.history.fold.store.newest_reports().take_while(|it| !it.1);
+        owed.filter_map(|it| it.0.message().body.strip_prefix(b"148="))
+            .any(|headline| headline.starts_with(NEWS_TEXT.as_bytes()))
+    }
+
+    /// The reset that is due, or else one that keeps the numbers. Either repeats the reports that
+    /// the firm may lack: it never asks for numbers that it has seen in the lost history.
+    pub(super) fn renumbering(&self, due: Option<Restart>) -> Restart {
+        let fold = &self.history.fold;
+        let due = due.unwrap_or(Restart { at: fold.began, next_out: None, is_after_loss: false });
+        Restart { next_out: Some(due.next_out.unwrap_or(fold.store.next())), ..due }
+    }
+
+    /// Sends the status of each live order. Ends the closure if the Logon shows that the venue's
+    /// number is not too low for the firm.
+    pub(super) fn tell_orders(&mut self, logon: &Logon, closure: Closure) {
         let history = self.history;
         for order in history.fold.orders.live() {
             let asked = Asked { route: &order.route, ..Asked::default() };
             self.note(Entry::Status(asked, order.state.order_id));
         }
-        self.note(Entry::Closure(Closure { stage: Stage::Open, ..closure }));
+        self.peer.closure = Some(closure);
+        if logon.number == 1 || logon.expects > Some(0) {
+            self.end_closure();
+        }
+    }
+
+    /// Called when the firm has accepted the venue's numbers, so that it asks for what it lacks.
+    pub(super) fn end_closure(&mut self) {
+        if self.peer.leaving.is_none()
+            && let Some(closure) = self.peer.closure.take()
+        {
+            self.note(Entry::Closure(Closure { stage: Stage::Open, ..closure }));
+        }
     }
 }
 

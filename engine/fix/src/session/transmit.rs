@@ -61,6 +61,11 @@ impl Outflow {
         self.next != 0
     }
 
+    /// True once the answer to the Logon is sent.
+    pub(super) fn is_greeted(&self) -> bool {
+        self.next > self.greeting
+    }
+
     /// The lowest number that is still to be sent, for the first time or again.
     pub(super) fn oldest_unsent(&self) -> u64 {
         self.resends.iter().map(|range| range.start).fold(self.next, u64::min)
@@ -93,7 +98,7 @@ impl<'a> Turn<'a> {
     pub(super) fn transmit(&mut self, out: &mut Vec<u8>, limit: usize) {
         while out.len() < limit && self.peer.outflow.has_begun() && self.peer.closed().is_none() {
             let outflow = &mut self.peer.outflow;
-            let is_greeted = outflow.next > outflow.greeting;
+            let is_greeted = outflow.is_greeted();
             if let Some(range) = is_greeted.then(|| outflow.resends.pop_front()).flatten() {
                 self.resend_first(range, out);
                 continue;
@@ -202,7 +207,7 @@ impl<'a> Turn<'a> {
         if outflow.settling.is_some_and(|(since, _)| now.since(since) < SETTLED_NS) {
             return;
         }
-        let is_greeted = outflow.next > outflow.greeting;
+        let is_greeted = outflow.is_greeted();
         let sent = self.history.fold.store.reports_before(outflow.oldest_unsent());
         let sent = sent.filter(|_| is_greeted).map(|count| (now, count));
         if let Some((_, count)) = std::mem::replace(&mut outflow.settling, sent) {
@@ -214,7 +219,7 @@ impl<'a> Turn<'a> {
     pub(super) fn mark_farewell(&mut self) {
         let outflow = &self.peer.outflow;
         let was_logged_on = outflow.next > outflow.greeting + u64::from(outflow.has_said_logout);
-        if was_logged_on && !outflow.is_in_doubt {
+        if was_logged_on && !outflow.is_in_doubt && self.peer.closure.is_none() {
             let sent = self.store().reports_before(outflow.oldest_unsent());
             sent.into_iter().for_each(|count| self.note_delivered(count));
         }

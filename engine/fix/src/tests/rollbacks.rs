@@ -99,6 +99,39 @@ fn an_operators_numbers_confirm_a_rollback_and_no_old_message_is_asked_for() {
 }
 
 #[test]
+fn each_logon_tells_what_stands_until_the_firm_accepts_an_operators_numbers() {
+    let (mut rig, exec_id) = rolled_back();
+    let at = rig.node.time;
+    change_gateway(&mut rig, at);
+    rig.session.set_numbers(Numbers { at: rig.node.time, next_in: None, next_out: Some(1) });
+    for (number, reply) in [(1, Some("5|58=Expected 10")), (6, None), (10, Some("0"))] {
+        rig.logon("").expect(&format!("35=A|34={number}"));
+        learns_what_stands(&mut rig, &exec_id);
+        if let Some(reply) = reply {
+            rig.send(reply);
+        }
+        change_gateway(&mut rig, at);
+    }
+    rig.logon("").expect("35=A|34=14");
+    rig.expect_nothing();
+}
+
+#[test]
+fn the_status_of_live_orders_follows_each_repeat_of_the_news() {
+    let (mut rig, exec_id) = rolled_back();
+    let at = rig.node.time;
+    change_gateway(&mut rig, at);
+    let code = is_refused(&mut rig, "");
+    reset_with(&mut rig, &format!("57={code}|98=0|108=30"));
+    change_gateway(&mut rig, at);
+    reset_with(&mut rig, "98=0|108=30").expect("35=A|34=1");
+    learns_what_stands(&mut rig, &exec_id);
+    rig.send("5").expect("35=5");
+    reset_with(&mut rig, "98=0|108=30").expect("35=A|34=1");
+    rig.expect_nothing();
+}
+
+#[test]
 fn an_old_image_closes_a_session_once_its_gateway_or_its_firm_shows_a_newer_position() {
     let witnesses: [fn(&mut Rig); 3] = [
         |rig| {
@@ -249,7 +282,9 @@ fn reports_since_the_start_of_an_image_are_sent_again_or_said_to_be_lacking() {
         if !has_reset {
             rig.expect("97=Y|150=0|11=SINCE");
         }
-        assert_eq!(rig.expect("35=B").0.contains("You may lack later reports"), has_reset);
+        let news = rig.expect("35=B").0;
+        assert_eq!(news.contains("You may lack later reports, or have void ones"), has_reset);
+        assert_eq!(news.contains(&format!("A report from {} on", time_text(until))), !has_reset);
     }
 }
 
