@@ -9,7 +9,7 @@
 use crate::answer::{Answer, Request};
 use gavel_types::SeqNo;
 use gavel_wire::client::LastReport;
-use gavel_wire::server::EstablishmentReject;
+use gavel_wire::server::{EstablishmentAck, EstablishmentReject};
 use std::collections::VecDeque;
 
 /// A message that the engine has answered.
@@ -106,6 +106,22 @@ impl History {
             surviving: surviving.unwrap_or_default(),
             lost,
         }
+    }
+
+    /// Finds the messages that rollbacks to `surviving` have named, and that the log of `ack` lacks
+    /// too.
+    pub(crate) fn revise(
+        &mut self,
+        ack: &EstablishmentAck<'_>,
+        surviving: LastReport,
+    ) -> Rollback<'_> {
+        let is_complete = surviving.number.0 > 0 || !self.has_forgotten;
+        let answers = &*self.answers.make_contiguous();
+        let kept = answers.partition_point(|answer| {
+            let LastReport { term, index, number } = answer.report;
+            number < ack.next_number && ack.runs.hold(term, index, index)
+        });
+        Rollback { surviving, lost: &answers[kept..], is_complete }
     }
 
     /// Drops the answers after report `last`.

@@ -34,6 +34,10 @@ pub enum Event<'a> {
     ///
     /// The event also comes, with nothing lost, if a restore brings back messages that an earlier
     /// rollback had lost. Their reports are delivered again after the confirmation.
+    ///
+    /// A confirmation holds only for the history that the event described. If the client then
+    /// reaches another, the event comes again. If its `surviving` equals `last`, its `lost`
+    /// replaces all that was named since the last [`Event::Established`].
     RolledBack {
         /// The last report that was delivered.
         last: LastReport,

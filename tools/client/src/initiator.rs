@@ -238,7 +238,7 @@ impl Initiator {
         assert!(self.is_rolled_back(), "only a rollback is confirmed");
         self.inflow.go_back(self.surviving);
         self.forget_term();
-        self.history.forget_after(&self.surviving);
+        self.hearsay.confirmed_in = Some(self.hearsay.serves);
         if self.finish != Finish::No {
             // The rollback may have lost FinishedSending, so send it again.
             self.finish = Finish::Asked;

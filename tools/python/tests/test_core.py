@@ -388,6 +388,48 @@ def test_a_restore_that_brings_lost_requests_back_is_a_rollback(answered: int) -
     assert stage.orders_heard(link) == [answered + 1]
 
 
+def confirmed_restore() -> Stage:
+    """A restore has lost requests 2 and 3, request 4 is unanswered, and the loss is confirmed."""
+    stage = Stage(A)
+    stage.cut(stage.begin(orders=4, answered=3))
+    stage.reject(stage.accept(A), "ROLLED_BACK", report=2, end=16, log=runs((1, 1), (2**20, 15)))
+    stage.connector.confirm_rollback()
+    stage.step()
+    assert not stage.session.takes_requests
+    return stage
+
+
+@pytest.mark.parametrize(
+    ("kept", "lost", "unanswered"),
+    [(0, [1, 2, 3], [4]), (1, [2, 3], [4]), (2, [3], [4]), (3, [], [4]), (4, [], [])],
+)
+def test_a_confirmation_does_not_hold_for_another_history(
+    kept: int, lost: list[int], unanswered: list[int]
+) -> None:
+    stage = confirmed_restore()
+    log = runs((1, 1), (2**21, 10 * kept + 5))
+    if kept:
+        stage.ack(stage.accept(A), report=kept + 1, expected=kept + 1, log=log)
+    else:
+        stage.reject(stage.accept(A), "ROLLED_BACK", report=1, end=6, log=log)
+    [_, again] = stage.events(gavel.RolledBack)
+    assert [request.seq for request in again.requests] == lost
+    assert [request.seq for request in again.unanswered] == unanswered
+    assert (stage.sent, len(again.reports)) == ({}, 0 if kept else 1)
+    stage.connector.confirm_rollback()
+    stage.step()
+    link = stage.accept(A)
+    stage.ack(link, report=kept + 1, expected=kept + 1, log=log)
+    assert (stage.orders_heard(link), stage.session.takes_requests) == (unanswered, True)
+
+
+def test_a_confirmation_holds_across_a_failover() -> None:
+    stage = confirmed_restore()
+    link = stage.accept(A)
+    stage.ack(link, report=2, expected=2, log=runs((1, 1), (2**20, 15), (2**20 + 1, 18)))
+    assert (stage.orders_heard(link), stage.session.takes_requests) == ([4], True)
+
+
 def test_a_replaced_history_is_named_once() -> None:
     stage = Stage(A)
     stage.say(stage.begin(), redirect(A, term=2**32, generation=1))

@@ -35,6 +35,8 @@ pub(super) struct Hearsay {
     pub(super) serves: Term,
     /// A term of the history in which the pending messages got their numbers.
     pub(super) numbered_in: Term,
+    /// A term of the history that a confirmed rollback described; `None` once established again.
+    pub(super) confirmed_in: Option<Term>,
     /// Since when only a deposed leader has answered (monotonic time).
     doubts_since: Option<Nanos>,
 }

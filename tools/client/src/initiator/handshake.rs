@@ -141,6 +141,8 @@ impl Initiator {
         self.standing = Standing::RolledBack;
         let last = self.inflow.last();
         let Rollback { surviving, lost, is_complete } = self.history.rollback(reject);
+        // An earlier rollback has named the answers after `last`.
+        let lost = &lost[..lost.partition_point(|answer| answer.report.number <= last.number)];
         self.surviving = surviving;
         sink(Event::RolledBack { last, surviving, lost, is_complete });
         Close::RolledBack
@@ -191,6 +193,25 @@ impl Initiator {
         }
     }
 
+    /// Halts the session again if the confirmed rollback described another history than the
+    /// engine's.
+    fn check_confirmation(
+        &mut self,
+        ack: &EstablishmentAck<'_>,
+        sink: &mut impl FnMut(Event<'_>),
+    ) -> Result<(), Close> {
+        let Some(term) = self.hearsay.confirmed_in.take() else { return Ok(()) };
+        let last = self.surviving;
+        if term.is_of_other_history(self.hearsay.serves) {
+            self.standing = Standing::RolledBack;
+            let Rollback { surviving, lost, is_complete } = self.history.revise(ack, last);
+            sink(Event::RolledBack { last, surviving, lost, is_complete });
+            return Err(Close::RolledBack);
+        }
+        self.history.forget_after(&last);
+        Ok(())
+    }
+
     /// Returns the number below which the engine has applied the pending messages. Halts the
     /// session if the engine's log has given their numbers to other messages.
     fn check_numbers(
@@ -228,6 +249,7 @@ impl Initiator {
         if !self.inflow.on_established(ack.next_number) {
             return Err(Close::Protocol("the engine has fewer reports than were delivered"));
         }
+        self.check_confirmation(ack, sink)?;
         let applied_until = self.check_numbers(asked, ack, sink)?;
         self.pending.below(applied_until).for_each(|message| self.history.owe(message));
         match self.standing {

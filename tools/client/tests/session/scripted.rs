@@ -794,3 +794,36 @@ fn a_restore_that_brings_lost_messages_back_is_a_rollback() {
         assert_eq!(client.events()[0], SeenEvent::Renumbered { from: 1, to: expected, count: 1 });
     }
 }
+
+#[test]
+fn a_confirmation_holds_across_a_failover_and_not_for_another_history() {
+    for is_restored in [false, true] {
+        let mut client = established();
+        for id in 1..=3 {
+            client.submit(&order(id));
+            client.sent();
+            client.receive(&new(id, id)).unwrap();
+        }
+        reestablish(&mut client);
+        let mut runs = vec![(1, 1), (102, 1 << 20)];
+        let told = refused_at(EstablishmentRejectCode::RolledBack, 2, 102, &runs);
+        let reason = client.receive(&told).unwrap_err();
+        client.disconnect(reason);
+        client.events();
+        client.initiator.confirm_rollback();
+        client.connect();
+        let next = if is_restored { 3 } else { 2 };
+        if is_restored {
+            runs[1] = (103, 2 << 20);
+            let reason = client.receive(&ack_of(next, next, &runs)).unwrap_err();
+            client.disconnect(reason);
+            let kept = last(1, 101, 1);
+            assert_eq!(client.events(), [SeenEvent::RolledBack(kept, kept, vec![3], true)]);
+            client.initiator.confirm_rollback();
+            client.connect();
+        }
+        runs.push((110, runs[1].1 + 1));
+        client.receive(&ack_of(next, next, &runs)).unwrap();
+        assert!(client.initiator.is_established());
+    }
+}

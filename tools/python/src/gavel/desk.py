@@ -72,7 +72,10 @@ class Desk:
             return Checkpoint(self._session.next_seq, self._taken)
 
     def confirm_rollback(self) -> None:
-        """Accepts the loss that `RolledBack` has named, and lets the client go on."""
+        """Accepts the loss that `RolledBack` has named, and lets the client go on.
+
+        `submit` then waits for the venue, and raises `RolledBackError` if the event was outdated.
+        """
         with self._driver.lock:
             if self._session.rollback:
                 self._connector.confirm_rollback()
@@ -101,7 +104,7 @@ class Desk:
         session = self._session
         if session.is_finishing:
             raise SessionError("the session is finished")
-        if not session.has_begun or len(session.pending) >= session.options.in_flight_max:
+        if not session.takes_requests or len(session.pending) >= session.options.in_flight_max:
             return None
         request = session.submit(message)
         self._driver.kick()

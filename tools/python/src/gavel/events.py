@@ -51,7 +51,8 @@ class HistoryLost:
 class RolledBack:
     """The venue has lost what it had reported. The client halts until `confirm_rollback`."""
 
-    # The requests that were answered and are lost, oldest first. They are not sent again.
+    # The requests that were answered and are lost, oldest first. They are not sent again. If no
+    # `Established` came since the previous `RolledBack`, they replace that event's requests.
     requests: tuple[Request, ...]
     # The reports that are void, oldest first: answers to the lost requests, and fills of older
     # orders.

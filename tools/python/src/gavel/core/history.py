@@ -4,13 +4,17 @@ from collections import deque
 
 from gavel.config import Mark
 from gavel.events import Request, RolledBack
-from gavel.messages import EstablishmentReject, Report
+from gavel.messages import EstablishmentAck, EstablishmentReject, Report, TermRun
+
+
+def _fits_terms(mark: Mark, runs: tuple[TermRun, ...]) -> bool:
+    terms = [run.run_term for run in runs if run.first_index <= mark.log_index]
+    return terms[-1:] in ([], [mark.term])
 
 
 def is_in_log(mark: Mark, reject: EstablishmentReject) -> bool:
     """True if the log that `reject` describes has the record that made a report."""
-    terms = [run.run_term for run in reject.term_runs if run.first_index <= mark.log_index]
-    return mark.log_index <= reject.log_index and terms[-1:] in ([], [mark.term])
+    return mark.log_index <= reject.log_index and _fits_terms(mark, reject.term_runs)
 
 
 def _survives(mark: Mark, reject: EstablishmentReject) -> bool:
@@ -27,6 +31,10 @@ class History:
         self._before = before
         # The number of the newest report that never came, because the venue had lost it.
         self._missed = 0
+        # The requests that rollbacks have named since the session was last established, each with
+        # its answer's position, and whether those are all that were lost.
+        self._named: list[tuple[Mark, Request]] = []
+        self._has_named_all = True
 
     def add(self, report: Report, answered: Request | None) -> None:
         self._reports.append((report, answered))
@@ -47,10 +55,26 @@ class History:
             surviving = self._before = Mark()
             is_complete = False
         self._missed = min(self._missed, surviving.number)
+        self._named[:0] = [(Mark.of(report), request) for report, request in lost if request]
+        self._has_named_all &= is_complete
         return RolledBack(
-            requests=tuple(request for _, request in lost if request),
+            requests=tuple(request for _, request in self._named),
             reports=tuple(report for report, _ in lost),
             unanswered=unanswered,
             surviving=surviving,
-            is_complete=is_complete,
+            is_complete=self._has_named_all,
         )
+
+    def revise(
+        self, ack: EstablishmentAck, unanswered: tuple[Request, ...], last: Mark
+    ) -> RolledBack:
+        """The rollback to another history that has every report up to `last`."""
+        still_lost = tuple(
+            request
+            for mark, request in self._named
+            if mark.number >= ack.next_seq_no or not _fits_terms(mark, ack.term_runs)
+        )
+        return RolledBack(still_lost, (), unanswered, last, self._has_named_all)
+
+    def on_established(self) -> None:
+        self._named, self._has_named_all = [], True

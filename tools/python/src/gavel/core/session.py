@@ -95,6 +95,8 @@ class Session:
         self._serving_term = 0
         # A term of the history in which the pending requests got their numbers.
         self._numbered_in = 0
+        # A term of the history that a confirmed rollback described; None once established again.
+        self._confirmed_in: int | None = None
         # Since when only a deposed leader has answered.
         self._doubts_since = math.inf
         self._reset_connection(Address("", 0), 0.0)
@@ -113,6 +115,11 @@ class Session:
     @property
     def is_finished(self) -> bool:
         return self._finished_at is not None and self.inflow.next >= self._finished_at
+
+    @property
+    def takes_requests(self) -> bool:
+        """False until a node has said where numbers begin, or that a confirmation still holds."""
+        return self.has_begun and self._confirmed_in is None
 
     @property
     def doubts_leader(self) -> bool:
@@ -151,6 +158,7 @@ class Session:
         self.inflow = Inflow(self.rollback.surviving)
         self.inflow.term = 0
         self.rollback, self._finished_at, self._must_renumber = None, None, True
+        self._confirmed_in = self._serving_term
 
     def on_connected(self, now: Now, address: Address, inquiry: Inquiry | None = None) -> None:
         """Begins the handshake, or awaits the answer to `inquiry` if that was sent already."""
@@ -325,14 +333,18 @@ class Session:
         self._negotiate(now)
 
     def _check_numbers(self, ack: m.EstablishmentAck) -> None:
-        """Halts the session if a restore has brought back requests that a rollback had lost."""
+        """Halts the session if a restore may have brought back requests that a rollback lost."""
         ahead = [run.run_term - self._numbered_in for run in ack.term_runs]
         # A node names only its newest terms, so the list must reach back far enough.
         is_foreign = min(ahead, default=0) < 0 and min(map(abs, ahead)) >= TERMS_PER_HISTORY
         keeps_numbers = self.has_begun and not self._must_renumber
-        if is_foreign and keeps_numbers and ack.next_expected_seq_no > self._asked_seq:
-            unanswered = tuple(self.pending)
-            self.rollback = RolledBack((), (), unanswered, self.inflow.last, is_complete=True)
+        term, expected = self._confirmed_in, ack.next_expected_seq_no
+        is_outdated = term is not None and abs(self._serving_term - term) >= TERMS_PER_HISTORY
+        if is_outdated and not is_foreign:
+            # This history may also have handled requests whose answers never came.
+            self._give_up_answers(min(expected, self._unsent))
+        if is_outdated or (is_foreign and keeps_numbers and expected > self._asked_seq):
+            self.rollback = self._history.revise(ack, tuple(self.pending), self.inflow.last)
             self.events.append(self.rollback)
             raise Ending("the venue has gone back to another history", Next.HALT)
         if is_foreign or not keeps_numbers:
@@ -343,6 +355,8 @@ class Session:
         # If Establish named a higher number than the node expected, the node skips ahead to it.
         expected = max(ack.next_expected_seq_no, self._asked_seq)
         self.inflow.on_established(ack.next_seq_no)
+        self._history.on_established()
+        self._confirmed_in = None
         if self._must_renumber or not self.has_begun:
             for seq, request in enumerate(self.pending, expected):
                 request.seq = seq
@@ -388,6 +402,9 @@ class Session:
         if lost.first + lost.count <= self._answers_from:
             return
         self._answers_from, handled_until = self._acked
+        self._give_up_answers(handled_until)
+
+    def _give_up_answers(self, handled_until: int) -> None:
         while self.pending and self.pending[0].seq < handled_until:
             self.pending[0].is_answer_lost = True
             self.settled.append(self.pending.popleft())
