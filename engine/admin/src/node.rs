@@ -84,6 +84,11 @@ pub trait Node: Send + Sync {
     /// As `status`, but cheaper for the executor: the result's field `venue` may be a second old.
     fn health(&self) -> Status;
 
+    /// True if this node runs a restored copy that is not the venue.
+    fn is_rehearsal(&self) -> bool {
+        false
+    }
+
     /// This node's term, for a caller that has seen the term `seen`. `None` if the node's terms do
     /// not count as the venue's.
     ///

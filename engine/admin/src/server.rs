@@ -16,7 +16,7 @@ use axum::Router;
 use axum::extract::{FromRequestParts, RawPathParams, Request};
 use axum::http::{HeaderMap, Method};
 use axum::routing::{MethodFilter, on};
-use gavel_api::client::TERM_HEADER;
+use gavel_api::client::{REHEARSAL_HEADER, TERM_HEADER};
 use gavel_api::model::Change;
 use gavel_api::tls::{ClientChain, Stream};
 use gavel_api::{Problem, lock};
@@ -213,6 +213,7 @@ fn answer(api: &Api, route: &Route, call: &Call) -> Result<Reply, Problem> {
         Handler::Change(parse) => api.change(call, route.role, parse, Until::InForce),
         Handler::Operation(parse) => api.change(call, route.role, parse, Until::Started),
     };
+    let reply = reply.with(REHEARSAL_HEADER, api.node.is_rehearsal().to_string());
     Ok(match term {
         Some(term) => reply.with(TERM_HEADER, term.to_string()),
         None => reply,

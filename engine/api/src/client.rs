@@ -26,6 +26,8 @@ pub const MISSING_HEADER: &str = "gavel-missing";
 /// The HTTP header in which an answer gives its node's term, and a request the highest term that
 /// its caller has seen.
 pub const TERM_HEADER: &str = "gavel-term";
+/// The HTTP header in which an answer says whether its node is a rehearsal: `true` or `false`.
+pub const REHEARSAL_HEADER: &str = "gavel-rehearsal";
 /// The code with which a node refuses a caller that has seen a term of a newer history.
 pub const OLDER_HISTORY: &str = "older_history";
 
@@ -65,6 +67,33 @@ impl Response {
     #[must_use]
     pub fn is_replayed(&self) -> bool {
         self.headers.contains_key("idempotent-replayed")
+    }
+
+    /// Whether a rehearsal has answered. `None` for a refusal that does not say.
+    #[must_use]
+    pub fn is_of_rehearsal(&self) -> Option<bool> {
+        let said = self.headers.get(REHEARSAL_HEADER).map(|it| it.as_bytes() == b"true");
+        // Older builds do not send the header.
+        said.or_else(|| (self.status == 200).then_some(false))
+    }
+
+    /// The page of an export in this response.
+    ///
+    /// # Errors
+    /// The node's [`Problem`] if it has refused.
+    pub fn into_page(self) -> Result<Page, Error> {
+        let header = |name: &str| self.headers.get(name)?.to_str().ok().map(String::from);
+        let Some(cursor) = header(CURSOR_HEADER) else {
+            self.json()?;
+            return Err("the answer is no page of an export".into());
+        };
+        let link = header("link");
+        let next = link.and_then(|it| Some(it.strip_prefix('<')?.split_once('>')?.0.into()));
+        let is_csv = header("content-type").is_some_and(|it| it.starts_with(crate::CSV));
+        let (missing, mut header) = (header(MISSING_HEADER), self.body);
+        let rows =
+            header.split_off(if is_csv { header.find('\n').map_or(0, |at| at + 1) } else { 0 });
+        Ok(Page { header, rows, cursor, next, missing })
     }
 
     /// The JSON of a successful response.
@@ -223,19 +252,7 @@ impl Client {
     /// # Errors
     /// The node's [`Problem`] if it refuses; else as [`Client::send`].
     pub fn page(&self, path: &str) -> Result<Page, Error> {
-        let response = self.send(&format!("GET {path}"), &[], "")?;
-        let header = |name: &str| response.headers.get(name)?.to_str().ok().map(String::from);
-        let Some(cursor) = header(CURSOR_HEADER) else {
-            response.json()?;
-            return Err("the answer is no page of an export".into());
-        };
-        let link = header("link");
-        let next = link.and_then(|it| Some(it.strip_prefix('<')?.split_once('>')?.0.into()));
-        let is_csv = header("content-type").is_some_and(|it| it.starts_with(crate::CSV));
-        let (missing, mut header) = (header(MISSING_HEADER), response.body);
-        let rows =
-            header.split_off(if is_csv { header.find('\n').map_or(0, |at| at + 1) } else { 0 });
-        Ok(Page { header, rows, cursor, next, missing })
+        self.send(&format!("GET {path}"), &[], "")?.into_page()
     }
 
     /// Sends a request. Only reads use a kept connection: the node may have closed the connection,

@@ -53,6 +53,10 @@ impl Node for Service {
         self.examine(false)
     }
 
+    fn is_rehearsal(&self) -> bool {
+        self.is_rehearsal
+    }
+
     fn term_since(&self, seen: u64) -> Result<Option<u64>, Problem> {
         // A rehearsal's high terms must not turn its callers away from the venue.
         if self.is_rehearsal {

@@ -2,6 +2,7 @@
 //!
 //! Invariants: rows are fetched in pages, each printed whole or not at all. The next page is asked
 //! for by cursor, so any node can continue where another one stopped, without a gap or a repeat.
+//! All pages are the venue's, or all are a rehearsal's.
 //! Limits: one page in memory.
 
 use super::args::{ChangeArgs, UserArgs};
@@ -31,6 +32,8 @@ const FOLLOW_TIMEOUT: Duration = Duration::from_secs(5);
 const PATIENCE: [Duration; 2] = [Duration::from_secs(5), Duration::from_secs(120)];
 /// The timeout for one page. It is long because positions and summaries may read days of trades.
 const EXPORT_TIMEOUT: Duration = Duration::from_secs(600);
+/// The code with which a reader of the venue refuses a rehearsal's answer, and the reverse.
+const OTHER_COPY: &str = "other_copy";
 
 #[derive(Debug, clap::Subcommand)]
 pub(crate) enum TradeVerb {
@@ -136,8 +139,8 @@ pub(crate) fn run(verb: &TradeVerb) -> Result<Outcome> {
     Reader::new(args, name, follows)?.print(first)
 }
 
-fn is_of_older_history(error: &Error) -> bool {
-    error.downcast_ref::<Problem>().is_some_and(|problem| problem.code == OLDER_HISTORY)
+fn has_code(error: &Error, code: &str) -> bool {
+    error.downcast_ref::<Problem>().is_some_and(|problem| problem.code == code)
 }
 
 fn parameter(name: &str, value: &Option<String>) -> String {
@@ -194,6 +197,8 @@ struct Reader<'a> {
     /// With `--follow`: the nodes of `--admin`, and then the cluster's other members.
     members: Option<Arc<Nodes>>,
     seen: SeenTerm,
+    /// `None` until the venue has answered, or only a rehearsal has.
+    reads_rehearsal: Option<bool>,
     /// The index, in [`Self::places`], of the node that answered last.
     nth: usize,
     pages: u64,
@@ -207,7 +212,18 @@ impl<'a> Reader<'a> {
         let seen = SeenTerm::default();
         let members = follows.is_some().then(|| follow_members(args.places(), &args.user, &seen));
         let (members, missing) = (members.transpose()?, Vec::new());
-        Ok(Self { args, field, follows, members, seen, nth: 0, pages: 0, has_rows: false, missing })
+        Ok(Self {
+            args,
+            field,
+            follows,
+            members,
+            seen,
+            reads_rehearsal: None,
+            nth: 0,
+            pages: 0,
+            has_rows: false,
+            missing,
+        })
     }
 
     /// The nodes to ask now; at least one.
@@ -283,7 +299,7 @@ impl<'a> Reader<'a> {
                         partial = partial.or(Some((self.nth, page)))
                     }
                     Ok(page) => return Ok(page),
-                    Err(error) if is_of_older_history(&error) => unreached.push(error),
+                    Err(error) if has_code(&error, OLDER_HISTORY) => unreached.push(error),
                     Err(error) if given.contains(place) || error.is::<Problem>() => {
                         errors.push(error)
                     }
@@ -294,6 +310,14 @@ impl<'a> Reader<'a> {
             if let Some((nth, page)) = partial {
                 self.nth = nth;
                 return Ok(page);
+            }
+            if self.reads_rehearsal.is_none() && errors.iter().any(|it| has_code(it, OTHER_COPY)) {
+                eprintln!("gavel: WARNING: this export reads a rehearsal, and not the venue.");
+                self.reads_rehearsal = Some(true);
+                continue;
+            }
+            if let Some(at) = errors.iter().position(|error| self.has_lost_cursor(error)) {
+                return Err(errors.remove(at));
             }
             // A member that was not given may be out of reach for good. Its silence is no reason
             // to wait once another node has refused, and neither is a node of an older history.
@@ -306,7 +330,7 @@ impl<'a> Reader<'a> {
             let is_late = self.follows.is_none() && Instant::now() >= deadline;
             let is_final = is_late || !errors.iter().any(may_pass);
             // Report a node's refusal in preference to a failure to reach another node.
-            errors.sort_by_key(|error| status(error).unwrap_or(u16::MAX));
+            errors.sort_by_key(|it| (status(it).is_none(), has_code(it, OTHER_COPY), status(it)));
             if is_final {
                 return Err(errors.remove(0));
             }
@@ -317,8 +341,30 @@ impl<'a> Reader<'a> {
         }
     }
 
+    /// True if this refusal proves that a rollback has undone an earlier page, so that waiting for
+    /// other nodes is of no use. With `--stale`, a node may merely be behind the cursor.
+    fn has_lost_cursor(&self, error: &Error) -> bool {
+        let is_ahead = !self.args.stale && has_code(error, "cursor_ahead");
+        self.pages > 0 && (is_ahead || has_code(error, "cursor_rolled_back"))
+    }
+
+    /// Refuses the answer of the node at `url` if it would mix the venue and a rehearsal.
+    fn admit(&mut self, url: &str, is_rehearsal: bool) -> Result<()> {
+        if is_rehearsal == self.reads_rehearsal.unwrap_or(false) {
+            self.reads_rehearsal = Some(is_rehearsal);
+            return Ok(());
+        }
+        let (is, read) =
+            if is_rehearsal { ("a rehearsal", "the venue") } else { ("the venue", "a rehearsal") };
+        let detail = format!(
+            "The node at {url} belongs to {is}, but this export began with {read}. To read that \
+             node, run the command again."
+        );
+        Err(Problem::conflict(OTHER_COPY, detail).into())
+    }
+
     /// Gets a page from one node. Looks its URL up anew, since a restart may change it.
-    fn ask(&self, place: Option<String>, path: &str) -> Result<Page> {
+    fn ask(&mut self, place: Option<String>, path: &str) -> Result<Page> {
         let timeout = if self.follows.is_some() { FOLLOW_TIMEOUT } else { EXPORT_TIMEOUT };
         if self.follows.is_none() && self.nth + 1 < self.args.places().len() {
             // A page may take minutes, so first check with a quick request that the node is not
@@ -327,7 +373,12 @@ impl<'a> Reader<'a> {
             node.client.send("GET /livez", &[], "").map_err(|error| node.silent(&error))?;
         }
         let node = Node::among_since(vec![place], &self.args.user, timeout, &self.seen)?;
-        node.client.page(path).map_err(|error| match error.downcast::<Problem>() {
+        let response = node.client.send(&format!("GET {path}"), &[], "");
+        let response = response.map_err(|error| node.silent(&error))?;
+        if let Some(is_rehearsal) = response.is_of_rehearsal() {
+            self.admit(node.client.url(), is_rehearsal)?;
+        }
+        response.into_page().map_err(|error| match error.downcast::<Problem>() {
             Ok(problem) => anyhow!(*problem),
             Err(error) => node.silent(&error),
         })

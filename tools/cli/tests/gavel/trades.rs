@@ -16,6 +16,22 @@ impl Drop for Follower {
     }
 }
 
+/// Starts `gavel venue trades --follow`, which writes the files `out` and `said`, and waits for its
+/// first row.
+fn start_following(venue: &Venue, flags: &str) -> Follower {
+    let [out, said] = ["out", "said"].map(|name| File::create(venue.path(name)).unwrap());
+    let mut command = Command::new(GAVEL);
+    command.current_dir(venue.path("")).args(["venue", "trades", "--follow"]);
+    command.args(flags.split(' ')).stdout(out).stderr(said);
+    let follower = Follower(command.spawn().unwrap());
+    wait("a row is followed", || written(venue, "out").contains("traded"));
+    follower
+}
+
+fn written(venue: &Venue, name: &str) -> String {
+    fs::read_to_string(venue.path(name)).unwrap()
+}
+
 /// Each row's trade id and state.
 fn states(csv: &str) -> Vec<String> {
     let rows = csv.lines().skip(1).map(|row| row.split(',').collect::<Vec<_>>());
@@ -146,4 +162,43 @@ fn a_backup_that_lacks_a_file_of_the_stores_fails_and_so_does_its_check() {
         fs::rename(&aside, &file).unwrap();
     }
     venue.json(0, "backup data whole");
+}
+
+#[test]
+fn an_export_keeps_the_venue_and_a_rehearsal_apart() {
+    let venue = Venue::new();
+    let mut node = venue.node("data");
+    trade(node.addr(), "sell 9 @ 5 gtc\nbuy 1 @ 5\n");
+    venue.json(0, "backup data backup");
+    venue.json(0, "restore backup copy");
+    let (data, config) = (Some(venue.path("copy")), Some(venue.path("venue.toml")));
+    let setup = Setup { data, config, reuses_log: true, ..Setup::default() };
+    let copy = PrivateNode::start_as(GAVEL.into(), &setup).unwrap();
+    trade(copy.addr(), "buy 2 @ 5\n");
+    for (admin, rows, is_warned) in [("copy,data", 1, false), ("copy", 2, true)] {
+        let ended = gavel(&venue.path(""), &["venue", "trades", "--admin", admin]);
+        assert_eq!(states(&String::from_utf8_lossy(&ended.stdout)).len(), rows, "{ended:?}");
+        assert_eq!(String::from_utf8_lossy(&ended.stderr).contains("rehearsal"), is_warned);
+    }
+    let _follower = start_following(&venue, "--admin data,copy");
+    node.kill().unwrap();
+    wait("the follower waits", || written(&venue, "said").contains("waiting for a node"));
+    assert_eq!(states(&written(&venue, "out")), ["1 traded"]);
+}
+
+#[test]
+fn a_follower_whose_cursor_is_lost_does_not_wait_for_a_silent_node() {
+    let venue = Venue::new();
+    let mut node = venue.node("data");
+    trade(node.addr(), "sell 9 @ 5 gtc\n");
+    venue.json(0, "backup data backup");
+    trade(node.addr(), "buy 1 @ 5\n");
+    let mut follower = start_following(&venue, "--admin ./data,./gone");
+    node.kill().unwrap();
+    fs::remove_dir_all(node.data()).unwrap();
+    venue.json(0, "restore backup data --as-venue");
+    node.restart().and_then(|()| node.wait_ready()).unwrap();
+    wait("the follower ends", || follower.0.try_wait().unwrap().is_some());
+    assert_eq!(follower.0.wait().unwrap().code(), Some(1));
+    assert!(written(&venue, "said").contains("rolled back"));
 }
