@@ -23,6 +23,8 @@ pub const RESPONSE_BYTES_MAX: usize = 64 << 20;
 pub const CURSOR_HEADER: &str = "gavel-cursor";
 /// The HTTP header in which a page of an export says which trades the node lacks.
 pub const MISSING_HEADER: &str = "gavel-missing";
+/// The HTTP header in which a page of one instrument's export names it as `id:ID`.
+pub const SYMBOL_HEADER: &str = "gavel-symbol";
 /// The HTTP header in which an answer gives its node's term, and a request the highest term that
 /// its caller has seen.
 pub const TERM_HEADER: &str = "gavel-term";
@@ -90,10 +92,11 @@ impl Response {
         let link = header("link");
         let next = link.and_then(|it| Some(it.strip_prefix('<')?.split_once('>')?.0.into()));
         let is_csv = header("content-type").is_some_and(|it| it.starts_with(crate::CSV));
+        let symbol = header(SYMBOL_HEADER);
         let (missing, mut header) = (header(MISSING_HEADER), self.body);
         let rows =
             header.split_off(if is_csv { header.find('\n').map_or(0, |at| at + 1) } else { 0 });
-        Ok(Page { header, rows, cursor, next, missing })
+        Ok(Page { header, rows, cursor, next, missing, symbol })
     }
 
     /// The JSON of a successful response.
@@ -125,6 +128,8 @@ pub struct Page {
     pub next: Option<String>,
     /// A message that says which trades the node lacks, if any.
     pub missing: Option<String>,
+    /// The selected instrument as `id:ID`. Older builds do not name it.
+    pub symbol: Option<String>,
 }
 
 /// A client of one node.

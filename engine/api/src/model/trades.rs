@@ -54,4 +54,6 @@ pub struct ExportPage {
     pub next: Option<TradeQuery>,
     /// A message that says which trades the node lacks, if any.
     pub missing: Option<String>,
+    /// The selected instrument as `id:ID`, which a change of names does not affect.
+    pub symbol: Option<String>,
 }

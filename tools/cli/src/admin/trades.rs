@@ -126,6 +126,7 @@ pub(crate) fn run(verb: &TradeVerb) -> Result<Outcome> {
     }
     let always = args.path(name) + &parameter("firm", &query.firm);
     let first = always.clone() + &parameter("day", &query.day) + &parameter("after", &query.after);
+    let first = first + &parameter("symbol", &query.symbol);
     let (first, follows) = match verb {
         TradeVerb::Trades { follow: true, .. } => {
             // Later requests leave out `day=current`: they would miss the day's last trades
@@ -182,8 +183,7 @@ impl ExportArgs {
     fn path(&self, route: &str) -> String {
         let Self { partial, stale, .. } = self;
         let format = if self.json { "jsonl" } else { &self.format };
-        let symbol = parameter("symbol", &self.symbol);
-        format!("/admin/{route}?format={format}&partial={partial}&stale={stale}{symbol}")
+        format!("/admin/{route}?format={format}&partial={partial}&stale={stale}")
     }
 }
 
@@ -192,7 +192,7 @@ struct Reader<'a> {
     args: &'a ExportArgs,
     /// The name of the JSON field that holds the rows, with `--json`.
     field: &'static str,
-    /// With `--follow`: the URL path that polls for new trades, without its `after` parameter.
+    /// With `--follow`: the URL path that polls for new trades, without `symbol` and `after`.
     follows: Option<String>,
     /// With `--follow`: the nodes of `--admin`, and then the cluster's other members.
     members: Option<Arc<Nodes>>,
@@ -235,6 +235,7 @@ impl<'a> Reader<'a> {
     }
 
     fn print(mut self, mut path: String) -> Result<Outcome> {
+        let mut symbol = self.args.symbol.clone();
         loop {
             let page = match self.fetch(&path) {
                 Ok(page) => page,
@@ -246,11 +247,12 @@ impl<'a> Reader<'a> {
                 Err(error) => return Ok(refused(&error.downcast()?, self.args.json)),
             };
             self.show(&page)?;
+            symbol = page.symbol.or(symbol);
             path = match (page.next, &self.follows) {
                 (Some(next), _) => next,
                 (None, Some(more)) => {
                     pause(POLL);
-                    format!("{more}&after={}", page.cursor)
+                    format!("{more}{}&after={}", parameter("symbol", &symbol), page.cursor)
                 }
                 (None, None) if self.args.json => {
                     let (cursor, missing) = (json!(page.cursor), json!(self.missing));

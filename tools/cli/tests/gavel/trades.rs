@@ -202,3 +202,14 @@ fn a_follower_whose_cursor_is_lost_does_not_wait_for_a_silent_node() {
     assert_eq!(follower.0.wait().unwrap().code(), Some(1));
     assert!(written(&venue, "said").contains("rolled back"));
 }
+
+#[test]
+fn a_follower_keeps_its_instrument_through_a_change_of_name() {
+    let venue = Venue::new();
+    let node = venue.node("data");
+    trade(node.addr(), "sell 1 @ 5\nbuy 1 @ 5\n");
+    let _follower = start_following(&venue, "--admin data --symbol ACME");
+    venue.json(0, "venue instrument change ACME --name OLD --admin data");
+    venue.json(0, "venue bust 1 --reason wrong --admin data");
+    wait("the bust is followed", || written(&venue, "out").contains("busted"));
+}

@@ -107,9 +107,11 @@ impl Service {
             return Err(lacks(&scanned.missing, cure));
         }
         let cursor = NamedCursor::new(scanned.cursor, &rollbacks).to_string();
+        let symbol = selection.symbol.map(|symbol| format!("id:{}", symbol.0));
         let next = (!scanned.is_finished || from.is_some()).then(|| TradeQuery {
             day: query.day.clone().or_else(|| query.after.is_none().then(|| "current".into())),
             after: if from.is_some() { history } else { Some(cursor.clone()) },
+            symbol: symbol.clone(),
             from,
             until: Some(selection.until.0),
             at_ns: Some(at.0),
@@ -117,7 +119,7 @@ impl Service {
             ..query.clone()
         });
         let missing = (!scanned.missing.is_empty()).then(|| named(&scanned.missing));
-        Ok(ExportPage { text, cursor, next, missing })
+        Ok(ExportPage { text, cursor, next, missing, symbol })
     }
 }
 
