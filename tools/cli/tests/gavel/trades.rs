@@ -213,3 +213,16 @@ fn a_follower_keeps_its_instrument_through_a_change_of_name() {
     venue.json(0, "venue bust 1 --reason wrong --admin data");
     wait("the bust is followed", || written(&venue, "out").contains("busted"));
 }
+
+#[test]
+fn an_export_to_a_full_disk_fails_with_one_line() {
+    let venue = Venue::new();
+    let _node = venue.node("data");
+    let mut command = Command::new(GAVEL);
+    command.current_dir(venue.path("")).args(["venue", "trades", "--admin", "data"]);
+    let full = File::options().write(true).open("/dev/full").unwrap();
+    let ended = command.stdout(full).output().unwrap();
+    let said = String::from_utf8_lossy(&ended.stderr);
+    assert_eq!(ended.status.code(), Some(2), "{said}");
+    assert!(said.contains("cannot write to standard output") && !said.contains("panic"), "{said}");
+}
