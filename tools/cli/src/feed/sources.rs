@@ -185,10 +185,10 @@ impl Player for Replay<'_, '_> {
         machine.apply_whole(record, &mut ForEachMessage(take));
         if self.wants(before) && machine.feed().session == FeedSession::NONE {
             let (index, time) = (record.stamp.index, gavel_venue::instant(record.stamp.time));
-            eprintln!(
-                "gavel: the feed was switched off at record {index} ({time}). No message tells of \
-                 the trades from then until its next session."
-            );
+            self.output.flaws.push(format!(
+                "the feed was switched off at record {index} ({time}). No message tells of \
+                 the trades from then until its next session"
+            ));
         }
         taken
     }

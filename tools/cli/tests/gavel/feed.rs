@@ -246,8 +246,8 @@ fn a_standby_without_a_feed_warns_and_a_replay_tells_that_it_has_led() {
     crate::members::operate(&venue.path(""), "transfer nodes --to 3");
     wait("a replay tells", || {
         trade(addr, "buy 1 @ 99\n");
-        let told = gavel(&venue.path(""), &["feed", "read", "nodes/node-3"]).stderr;
-        String::from_utf8_lossy(&told).contains("switched off")
+        let (status, said) = read(&venue, "nodes/node-3");
+        status == 1 && said[0].contains("INCOMPLETE: the feed was switched off")
     });
 }
 
