@@ -2,7 +2,7 @@
 //! members, and makes findings of what the stores lack.
 //!
 //! Invariants: no hot thread takes part. An empty answer means "ask again later".
-//! Limits: [`BYTES_PER_S`], [`POLL`], [`RETRY`], [`SHADOW_TIMEOUT`].
+//! Limits: [`BYTES_PER_S`], [`MAKE_UP`], [`POLL`], [`RETRY`], [`SHADOW_TIMEOUT`].
 //! Not here: what is asked, and of whom (gavel-pipeline); the connection (gavel-io).
 
 use super::answering::Committed;
@@ -23,6 +23,8 @@ use std::{io, thread};
 
 /// The rate of a fetch: a GiB in 32 seconds, and a quarter of a link of 1 Gbit/s.
 const BYTES_PER_S: f64 = 32.0 * 1_024.0 * 1_024.0;
+/// The longest delay, as by a slow sync, that later exchanges make up for.
+const MAKE_UP: Duration = Duration::from_millis(500);
 /// The interval at which the shadow's state is read, and the pause after a call that failed.
 const POLL: Duration = Duration::from_millis(50);
 /// That pause once no member has given anything for a while.
@@ -76,18 +78,23 @@ fn on_shadow<T: Send + 'static>(
 impl Fetcher {
     fn run(mut self) {
         cpu::shorten_slice();
+        let mut due = Instant::now();
         loop {
             let state = *lock(&self.registrar.asker.history);
             let state = state.inspect(|state| self.show(*state)).unwrap_or_default();
             let began = Instant::now();
-            let pause = match state.has_request.then(|| self.exchange()).flatten() {
-                Some(bytes) => Duration::from_secs_f64(bytes as f64 / BYTES_PER_S),
+            due = match state.has_request.then(|| self.exchange()).flatten() {
+                Some(bytes) => {
+                    let forgone = began.duration_since(due).saturating_sub(MAKE_UP);
+                    due + forgone + Duration::from_secs_f64(bytes as f64 / BYTES_PER_S)
+                }
                 None => {
                     self.link = None;
-                    if matches!(state.stage, HistoryStage::Waiting(_)) { RETRY } else { POLL }
+                    began
+                        + if matches!(state.stage, HistoryStage::Waiting(_)) { RETRY } else { POLL }
                 }
             };
-            thread::park_timeout(pause.saturating_sub(began.elapsed()));
+            thread::park_timeout(due.duration_since(Instant::now()));
         }
     }
 
