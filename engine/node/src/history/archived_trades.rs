@@ -1,9 +1,11 @@
 //! Trades, positions and summaries from an order archive, as a node would answer them.
 //!
 //! A replay first writes the trades to a temporary file, the *spool*. Only at its end is it known
-//! which trades are busted, and which instrument and firm the request's names refer to.
+//! which trades are busted, and which instrument and firm the request's names refer to. If a
+//! busted trade lies before the replayed records, a second replay finds it.
 //!
-//! Limits: memory holds the venue's state, the busted trades and the sums, but no other trades.
+//! Limits: memory holds a state for each replay, the busted trades and the sums, but no other
+//! trades.
 
 use super::cursors::NamedCursor;
 use super::request::select;
@@ -18,7 +20,7 @@ use gavel_contract::{Discard, OrderMachine, Plan, StepResult};
 use gavel_pipeline::trades::{Collector, Cursor, SymbolNames, Trade};
 use gavel_session::{Rollback, Sessioned};
 use gavel_types::{Index, LogRecord, Nanos, Stamp, TradingDay, TrdMatchId};
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fs::File;
 use std::io::{BufReader, BufWriter, Read, Seek, Write};
 use zerocopy::{IntoBytes, TryFromBytes};
@@ -31,7 +33,7 @@ const TEXT_BYTES: usize = 64 << 10;
 pub struct ArchivedTrades {
     spool: BufReader<File>,
     count: u64,
-    /// The ids of the busted trades, each with its trade once that has been read from the spool.
+    /// The ids of the busted trades, each with its trade once that has been found.
     busts: BTreeMap<TrdMatchId, Option<Trade>>,
     selection: Selection,
     query: TradeQuery,
@@ -49,6 +51,10 @@ struct Spooler {
     spool: BufWriter<File>,
     count: u64,
     busts: BTreeMap<TrdMatchId, Option<Trade>>,
+    /// The last trade before the replayed records.
+    last_before: Option<TrdMatchId>,
+    /// The times of the busted trades up to `last_before`.
+    earlier: BTreeSet<Nanos>,
     day: Option<TradingDay>,
     /// The hour of the last record. Once in each hour, `is_done` is set if the requested trading
     /// day has ended for every instrument.
@@ -57,7 +63,8 @@ struct Spooler {
 }
 
 impl Player for Spooler {
-    fn begin(&mut self, _: &Sessioned<Book>, plan: &Plan) -> Result<()> {
+    fn begin(&mut self, machine: &Sessioned<Book>, plan: &Plan) -> Result<()> {
+        self.last_before.get_or_insert(machine.machine().last_trade());
         self.collector = Collector::new(SymbolNames::new(&plan.book.symbols));
         Ok(())
     }
@@ -70,6 +77,7 @@ impl Player for Spooler {
             self.collector.trades(machine, |trade| {
                 if written.is_ok() && self.day.is_none_or(|day| day == trade.day) {
                     self.busts.extend(trade.is_bust.then_some((trade.id, None)));
+                    self.earlier.extend((Some(trade.id) <= self.last_before).then_some(trade.time));
                     self.count += 1;
                     written = self.spool.write_all(trade.as_bytes());
                 }
@@ -85,6 +93,66 @@ impl Player for Spooler {
                 && symbols.all(|symbol| self.collector.day(machine, symbol, now) > day);
         }
         written.context("cannot write a temporary file: name a folder with room in TMPDIR")
+    }
+
+    fn is_done(&self) -> bool {
+        self.is_done
+    }
+}
+
+impl Spooler {
+    fn new(spool: File, day: Option<TradingDay>) -> Self {
+        Self {
+            collector: Collector::default(),
+            spool: BufWriter::new(spool),
+            count: 0,
+            busts: BTreeMap::new(),
+            last_before: None,
+            earlier: BTreeSet::new(),
+            day,
+            hour: 0,
+            is_done: false,
+        }
+    }
+
+    /// Finds the busted trades that lie before the spooled ones, as far as the history has them.
+    fn find_earlier(&mut self, history: &History) -> Result<()> {
+        let (Some(&first), Some(&last)) = (self.earlier.first(), self.earlier.last()) else {
+            return Ok(());
+        };
+        let (collector, busts) = (Collector::default(), &mut self.busts);
+        let mut finder = Finder { collector, busts, last, is_done: false };
+        let after = Moment::Time(Nanos(first.0.saturating_sub(1)));
+        history.replay(Span { after, until: Moment::END }, &mut finder).map(drop)
+    }
+}
+
+/// Gives each of `busts` its trade, if that happened by the time `last`.
+struct Finder<'a> {
+    collector: Collector,
+    busts: &'a mut BTreeMap<TrdMatchId, Option<Trade>>,
+    last: Nanos,
+    is_done: bool,
+}
+
+impl Player for Finder<'_> {
+    fn begin(&mut self, _: &Sessioned<Book>, plan: &Plan) -> Result<()> {
+        self.collector = Collector::new(SymbolNames::new(&plan.book.symbols));
+        Ok(())
+    }
+
+    fn play(&mut self, record: &LogRecord, machine: &mut Sessioned<Book>) -> Result<()> {
+        let mut progress = StepResult::Paused;
+        while progress == StepResult::Paused {
+            progress = self.collector.apply(machine, record, &mut Discard);
+            self.collector.trades(machine, |trade| {
+                if let Some(found) = self.busts.get_mut(&trade.id) {
+                    found.get_or_insert(*trade);
+                }
+            });
+        }
+        self.is_done = record.stamp.time > self.last;
+        Ok(())
     }
 
     fn is_done(&self) -> bool {
@@ -113,14 +181,12 @@ impl ArchivedTrades {
             (None, Some(cursor)) => Moment::Index(Index(cursor.index.0.saturating_sub(1))),
             (None, None) => Moment::BEGINNING,
         };
-        let (collector, spool, busts) =
-            (Collector::default(), BufWriter::new(spool), BTreeMap::new());
-        let mut spooler =
-            Spooler { collector, spool, count: 0, busts, day, hour: 0, is_done: false };
+        let mut spooler = Spooler::new(spool, day);
         let played = history.replay(Span { after, until: Moment::END }, &mut spooler)?;
         let (names, end) = (SymbolNames::new(&played.plan.book.symbols), &played.end);
         let selection = select(&end.machine, &names, &query, end.last.time)
             .map_err(|problem| anyhow!("{}", problem.detail))?;
+        spooler.find_earlier(history)?;
         let mut spool = spooler.spool.into_inner()?;
         spool.rewind()?;
         // A query for all kept trades is not incomplete merely because the oldest were pruned.

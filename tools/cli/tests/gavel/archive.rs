@@ -258,3 +258,18 @@ fn a_member_that_lacks_the_records_after_its_own_file_waits_before_it_records_a_
     wait_for_error(&venue, data, "A gap is about to be recorded");
     assert!(!file(&venue, 2).exists());
 }
+
+#[test]
+fn the_bust_of_a_trade_before_the_cursor_is_the_same_row_as_at_a_node() {
+    let venue = venue("");
+    let mut node = venue.node("data");
+    trade(node.addr(), "sell 2 @ 5\nbuy 1 @ 5\nbuy 1 @ 5\n");
+    let cursors = columns(&text(&venue, "venue trades --admin data"), "cursor");
+    venue.json(0, "venue instrument change ACME --name NEW --admin data");
+    venue.json(0, "venue bust 1 --reason wrong --admin data");
+    let rows = |from: &str| text(&venue, &format!("venue trades --after {} {from}", cursors[1]));
+    let at_node = rows("--admin data");
+    assert_eq!(columns(&at_node, "symbol,aggressor,state"), ["ACME,buy,busted"]);
+    node.stop().unwrap();
+    assert_eq!(rows("--archive archive"), at_node);
+}
