@@ -172,18 +172,27 @@ impl ArchivedTrades {
             day.is_some() || text == "all",
             "an archive has no day {text:?}: write YYYY-MM-DD or all"
         );
-        let cursor = query.after.as_deref().and_then(NamedCursor::parse).map(|it| it.at);
+        let cursor = query.after.as_deref().and_then(NamedCursor::parse);
         // A trading day begins less than two days before its date does in UTC.
         let eve =
             |day: TradingDay| (u64::from(day.0.saturating_sub(2)) * 24 * HOUR_NS).saturating_sub(1);
         let after = match (day, cursor) {
             (Some(day), _) => Moment::Time(Nanos(eve(day))),
-            (None, Some(cursor)) => Moment::Index(Index(cursor.index.0.saturating_sub(1))),
+            (None, Some(cursor)) => Moment::Index(Index(cursor.at.index.0.saturating_sub(1))),
             (None, None) => Moment::BEGINNING,
         };
         let mut spooler = Spooler::new(spool, day);
         let played = history.replay(Span { after, until: Moment::END }, &mut spooler)?;
         let (names, end) = (SymbolNames::new(&played.plan.book.symbols), &played.end);
+        if let Some(cursor) = cursor {
+            ensure!(
+                !cursor.is_newer_than(end.machine.rollbacks()),
+                "the cursor {cursor} is of a newer history than this archive's record {}. The \
+                 archive may be behind, or be the side that a rollback has undone. Keep your \
+                 rows, and ask a node of the venue or read its current archive",
+                end.last.index
+            );
+        }
         let selection = select(&end.machine, &names, &query, end.last.time)
             .map_err(|problem| anyhow!("{}", problem.detail))?;
         spooler.find_earlier(history)?;

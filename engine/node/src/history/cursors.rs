@@ -29,6 +29,11 @@ impl NamedCursor {
         })
     }
 
+    /// True if this cursor's history began after all of these rollbacks.
+    pub(crate) fn is_newer_than(self, rollbacks: &[Rollback]) -> bool {
+        self.history > rollbacks.iter().map(|it| it.name).max()
+    }
+
     /// Refuses a cursor whose record these rollbacks have undone.
     pub(crate) fn check(self, rollbacks: &[Rollback]) -> Result<(), Problem> {
         if self == Self::new(self.at, rollbacks) {

@@ -273,3 +273,15 @@ fn the_bust_of_a_trade_before_the_cursor_is_the_same_row_as_at_a_node() {
     node.stop().unwrap();
     assert_eq!(rows("--archive archive"), at_node);
 }
+
+#[test]
+fn an_archive_does_not_call_a_newer_history_undone() {
+    let venue = venue("");
+    let mut node = venue.node("data");
+    trade(node.addr(), "sell 1 @ 5\n");
+    node.stop().unwrap();
+    for cursor in ["1_end_7", "9999_end_7"] {
+        let line = format!("venue trades --archive archive --after {cursor}");
+        venue.refuses(2, &line, "Keep your rows");
+    }
+}
