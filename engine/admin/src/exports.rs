@@ -9,7 +9,7 @@ use crate::call::{Call, Reply, ok};
 use crate::reads::consistency;
 use crate::route::{JSON_LINES, Parameter, Values};
 use gavel_api::Problem;
-use gavel_api::client::{CURSOR_HEADER, MISSING_HEADER, SYMBOL_HEADER};
+use gavel_api::client::{CURSOR_HEADER, MISSING_HEADER, NAMESAKES_HEADER, SYMBOL_HEADER};
 use gavel_api::model::{
     Change, Consistency, Export, LIST_ROWS_MAX, ListQuery, PAGE_ROWS_MAX, RowFormat, TradeQuery,
 };
@@ -107,6 +107,9 @@ pub(crate) fn export(api: &Api, call: &Call, export: Export) -> Result<Reply, Pr
     }
     if let Some(symbol) = page.symbol {
         reply = reply.with(SYMBOL_HEADER, symbol);
+    }
+    if let Some(namesakes) = page.namesakes {
+        reply = reply.with(NAMESAKES_HEADER, namesakes);
     }
     if let Some(missing) = page.missing {
         reply = reply.with(MISSING_HEADER, missing.escape_default().to_string());

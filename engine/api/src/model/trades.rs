@@ -56,4 +56,6 @@ pub struct ExportPage {
     pub missing: Option<String>,
     /// The selected instrument as `id:ID`, which a change of names does not affect.
     pub symbol: Option<String>,
+    /// The other instruments that traded under the requested name, as `id:ID, id:ID`.
+    pub namesakes: Option<String>,
 }

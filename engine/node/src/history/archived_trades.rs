@@ -8,6 +8,7 @@
 //! trades.
 
 use super::cursors::NamedCursor;
+use super::namesakes::Namesakes;
 use super::request::select;
 use super::selection::Selection;
 use super::totals::{Page, Position, Summary};
@@ -36,6 +37,7 @@ pub struct ArchivedTrades {
     /// The ids of the busted trades, each with its trade once that has been found.
     busts: BTreeMap<TrdMatchId, Option<Trade>>,
     selection: Selection,
+    namesakes: Option<Namesakes>,
     query: TradeQuery,
     rollbacks: Vec<Rollback>,
     /// The records that may hold wanted trades, and that the archive lacks.
@@ -210,7 +212,19 @@ impl ArchivedTrades {
         });
         let ends_at = (!is_over).then_some(end.last);
         let (spool, rollbacks) = (BufReader::new(spool), end.machine.rollbacks().to_vec());
-        Ok(Self { spool, count, busts, selection, query, rollbacks, missing, pruned_to, ends_at })
+        let namesakes = Namesakes::of(&query, &selection);
+        Ok(Self {
+            spool,
+            count,
+            busts,
+            selection,
+            namesakes,
+            query,
+            rollbacks,
+            missing,
+            pruned_to,
+            ends_at,
+        })
     }
 
     /// The position up to which trades were read.
@@ -220,10 +234,11 @@ impl ArchivedTrades {
     }
 
     /// Formats the trades, positions or summary, and calls `take` with pieces of whole lines.
+    /// Returns the other instruments that traded under the requested name, as `id:ID, id:ID`.
     ///
     /// # Errors
     /// If the spool cannot be read, or a sum is too large.
-    pub fn write(mut self, export: Export, mut take: impl FnMut(&str)) -> Result<()> {
+    pub fn write(mut self, export: Export, mut take: impl FnMut(&str)) -> Result<Option<String>> {
         let too_large = "a sum has more digits than 128 bits hold: add up the trades instead";
         let (TradeQuery { format, is_by_firm, .. }, firm) =
             (self.query.clone(), self.selection.firm);
@@ -251,7 +266,7 @@ impl ArchivedTrades {
                 take(&page.text(format));
             }
         }
-        Ok(())
+        Ok(self.namesakes.as_ref().and_then(Namesakes::list))
     }
 
     fn sum(&mut self, mut add: impl FnMut(&Trade) -> Result<()>) -> Result<()> {
@@ -268,6 +283,9 @@ impl ArchivedTrades {
             // A bust's entry lacks the aggressor and the names at the time, so take the original
             // trade.
             let busted = self.busts.get_mut(&row.id).map(|trade| *trade.get_or_insert(row));
+            if let Some(namesakes) = self.namesakes.as_mut().filter(|it| it.period.wants(&row)) {
+                namesakes.note(&busted.unwrap_or(row));
+            }
             if self.selection.wants(&row) {
                 let shown = Trade { index: row.index, nth: row.nth, ..busted.unwrap_or(row) };
                 visit(&shown, row.is_bust || busted.is_some() && !self.selection.has_bust_rows)?;

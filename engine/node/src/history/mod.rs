@@ -8,6 +8,7 @@
 
 mod archived_trades;
 pub(crate) mod cursors;
+pub(crate) mod namesakes;
 pub mod order_events;
 pub(crate) mod request;
 mod rows;

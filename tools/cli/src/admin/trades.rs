@@ -265,6 +265,7 @@ impl<'a> Reader<'a> {
     }
 
     fn show(&mut self, page: &Page) -> Result<()> {
+        archive::trades::warn_of_namesakes(page.namesakes.as_deref());
         if let Some(missing) = page.missing.as_ref().filter(|it| !self.missing.contains(it)) {
             eprintln!("gavel: the node lacks {}. They are left out.", printable(missing));
             self.missing.push(missing.clone());

@@ -39,7 +39,8 @@ pub(crate) fn run(
         );
     }
     let Some(field) = field else {
-        trades.write(export, |text| print!("{text}"))?;
+        let namesakes = trades.write(export, |text| print!("{text}"))?;
+        warn_of_namesakes(namesakes.as_deref());
         return Ok(Outcome::Success);
     };
     let mut separator = "";
@@ -47,9 +48,21 @@ pub(crate) fn run(
     let written = trades.write(export, |text| {
         text.lines().for_each(|row| print!("{}{row}", std::mem::replace(&mut separator, ",")));
     });
+    let written = written.map(|namesakes| warn_of_namesakes(namesakes.as_deref()));
     match &written {
         Ok(()) => println!("],\"cursor\":{},\"missing\":{}}}", json!(cursor), json!(missing)),
         Err(error) => println!("],\"error\":{}}}", json!(format!("{error:#}"))),
     }
     Ok(Outcome::success_if(written.is_ok()))
+}
+
+/// Names the other instruments that traded under the name in `--symbol`, if there are any.
+pub(crate) fn warn_of_namesakes(ids: Option<&str>) {
+    if let Some(ids) = ids {
+        eprintln!(
+            "gavel: WARNING: --symbol means the instrument that had the name last. The trades of \
+             {} under that name are left out. Select them with --symbol id:ID.",
+            gavel_text::printable(ids)
+        );
+    }
 }

@@ -285,3 +285,22 @@ fn an_archive_does_not_call_a_newer_history_undone() {
         venue.refuses(2, &line, "Keep your rows");
     }
 }
+
+#[test]
+fn an_export_by_name_tells_of_another_instrument_that_traded_under_it() {
+    let venue = venue("");
+    let mut node = venue.node("data");
+    trade(node.addr(), "sell 1 @ 5\nbuy 1 @ 5\n");
+    venue.json(0, "venue instrument change ACME --name OLD --admin data");
+    venue.json(0, "venue instrument add ACME --id 9 --tick 0.01 --admin data");
+    let check = |flag: &str, folder: &str| {
+        for (verb, symbol) in [("trades", "ACME"), ("summary", "ACME"), ("trades", "id:9")] {
+            let ended = gavel(&venue.path(""), &["venue", verb, "--symbol", symbol, flag, folder]);
+            let is_warned = String::from_utf8_lossy(&ended.stderr).contains("trades of id:1 ");
+            assert!(ended.status.success() && is_warned == (symbol == "ACME"), "{ended:?}");
+        }
+    };
+    check("--admin", "data");
+    node.stop().unwrap();
+    check("--archive", "archive");
+}

@@ -5,11 +5,13 @@
 //!
 //! Invariants: all pages of one export show the state after the same record. An answer that lacks
 //! trades is refused, unless the caller accepts that; then it names them.
-//! Limits: [`PAGE_CHUNKS_MAX`]; but each page of positions or summaries reads all selected trades.
+//! Limits: [`PAGE_CHUNKS_MAX`]; but each page of positions or summaries reads all selected trades,
+//! and a first page may read its whole period in search of [`Namesakes`].
 
 use crate::admin::service::Service;
 use crate::control::members::Role;
 use crate::history::cursors::NamedCursor;
+use crate::history::namesakes::Namesakes;
 use crate::history::request::{lacks, named, select};
 use crate::history::selection::{Days, Missing, Scanned, Selection, Store};
 use crate::history::totals::{Page, Position, Summary};
@@ -119,7 +121,11 @@ impl Service {
             ..query.clone()
         });
         let missing = (!scanned.missing.is_empty()).then(|| named(&scanned.missing));
-        Ok(ExportPage { text, cursor, next, missing, symbol })
+        // A follower waits only seconds for a page.
+        let chunks_max = if selection.has_bust_rows { PAGE_CHUNKS_MAX } else { usize::MAX };
+        let namesakes =
+            Namesakes::of(query, &selection).and_then(|it| it.search(&mut store, chunks_max));
+        Ok(ExportPage { text, cursor, next, missing, symbol, namesakes })
     }
 }
 
