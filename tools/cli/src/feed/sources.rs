@@ -7,10 +7,13 @@ use crate::admin::{self, Connection};
 use anyhow::{Context, Result, bail, ensure};
 use gavel_book::Book;
 use gavel_client::feed::{FeedError, FeedEvent, Subscriber};
-use gavel_contract::{ForEachMessage, Machine, Plan};
+use gavel_contract::{Machine, Outbox, Plan};
 use gavel_node::stored::{History, Player};
 use gavel_session::Sessioned;
-use gavel_types::{FEED_MESSAGE_BYTES_MAX, FeedChannel, FeedMessage, FeedSession, LogRecord};
+use gavel_types::{
+    Account, FEED_MESSAGE_BYTES_MAX, FeedChannel, FeedMessage, FeedSession, LogRecord, Report,
+    Stamp,
+};
 use signal_hook::consts::{SIGINT, SIGTERM};
 use std::fs::File;
 use std::io::{BufRead, BufReader, Read};
@@ -104,7 +107,8 @@ fn is_behind(subscriber: Subscriber) -> bool {
 /// Regenerates the feed's messages by replaying an archive or a data directory.
 pub(super) fn history(folder: &Path, args: &ReadArgs, output: &mut Output<'_>) -> Result<()> {
     let (span, day) = args.period.of_sessions()?;
-    let mut player = Replay { output, channel: args.channel, day, session: None, is_past: false };
+    let mut player =
+        Replay { output, channel: args.channel, day, session: None, is_past: false, untold: None };
     let played = History::open(folder, None)?.replay(span, &mut player)?;
     let (is_any, last) = (player.session.is_some(), played.end.machine.feed());
     if day.is_some() && player.wants(last.session) && !played.is_over {
@@ -135,6 +139,32 @@ struct Replay<'a, 'b> {
     session: Option<FeedSession>,
     /// True once a session of a day after `day` has begun, so that the replay can stop.
     is_past: bool,
+    /// The last record that traded while the feed was off, until the next session begins.
+    untold: Option<Stamp>,
+}
+
+/// An outbox that passes the feed's messages to `take`, and notes whether anything traded.
+struct Tap<F> {
+    take: F,
+    has_traded: bool,
+}
+
+impl<F: FnMut(&FeedMessage)> Outbox for Tap<F> {
+    const KEEPS_MESSAGES: bool = true;
+
+    fn free(&self) -> usize {
+        usize::MAX
+    }
+
+    fn push(&mut self, _: Report) {}
+
+    fn fill(&mut self, _: Report, _: Account) {
+        self.has_traded = true;
+    }
+
+    fn message(&mut self, message: &FeedMessage) {
+        (self.take)(message);
+    }
 }
 
 impl Replay<'_, '_> {
@@ -182,8 +212,22 @@ impl Player for Replay<'_, '_> {
             }
         };
         let before = machine.feed().session;
-        machine.apply_whole(record, &mut ForEachMessage(take));
-        if self.wants(before) && machine.feed().session == FeedSession::NONE {
+        let mut tap = Tap { take, has_traded: false };
+        machine.apply_whole(record, &mut tap);
+        let (has_traded, feed) = (tap.has_traded, machine.feed());
+        if feed.session == FeedSession::NONE {
+            self.untold = has_traded.then_some(record.stamp).or(self.untold);
+        } else if let Some(last) = self.untold.take()
+            && self.day == Some(feed.session.day())
+            && last.time >= feed.midnight
+        {
+            let (index, time) = (last.index, gavel_venue::instant(last.time));
+            self.output.flaws.push(format!(
+                "the feed was switched on after trades of this day. No message tells of them; \
+                 the last is at record {index} ({time})"
+            ));
+        }
+        if self.wants(before) && feed.session == FeedSession::NONE {
             let (index, time) = (record.stamp.index, gavel_venue::instant(record.stamp.time));
             self.output.flaws.push(format!(
                 "the feed was switched off at record {index} ({time}). No message tells of \

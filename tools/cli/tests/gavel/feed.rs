@@ -5,6 +5,7 @@ use crate::venue::{CONFIG, GAVEL, Venue, fill_a_segment, trade, trade_with, wait
 use gavel_client::feed::{FeedConfig, FeedEvent, Subscriber};
 use gavel_lab::Signal;
 use gavel_lab::cluster::{ClusterSetup, PrivateCluster};
+use gavel_lab::node::{PrivateNode, Setup};
 use gavel_types::FeedChannel;
 use std::net::{SocketAddr, UdpSocket};
 use std::process::Command;
@@ -335,5 +336,23 @@ fn a_member_of_a_replaced_history_serves_no_reader() {
         subscriber.poll(Duration::ZERO, &mut |_, _| {}).unwrap();
         assert!(subscriber.position().is_none());
         subscriber.obstacle().is_some_and(|why| why.contains("no session"))
+    });
+}
+
+#[test]
+fn a_replay_of_a_day_tells_of_trades_before_the_feed_was_switched_on() {
+    let venue = Venue::new();
+    let mut node = venue.node("data");
+    trade(node.addr(), "sell 1 @ 5\nbuy 1 @ 5\n");
+    let day = venue.json(0, "venue trades --admin data")["trades"][0]["day"].clone();
+    node.stop().unwrap();
+    let feed = "[feed]\nenabled = true\nhistory_messages = 4096\n";
+    std::fs::write(venue.path("venue.toml"), format!("{CONFIG}{feed}")).unwrap();
+    let (data, config) = (Some(venue.path("data")), Some(venue.path("venue.toml")));
+    let setup = Setup { data, config, reuses_log: true, ..Setup::default() };
+    let _node = PrivateNode::start_as(GAVEL.into(), &setup).unwrap();
+    wait("a replay tells", || {
+        let (status, said) = read(&venue, &format!("data --day {}", day.as_str().unwrap()));
+        status == 1 && said[0].contains("INCOMPLETE: the feed was switched on")
     });
 }
