@@ -156,8 +156,8 @@ impl<M: OrderMachine> Sessioned<M> {
         match is_admitted.and_then(|_| self.may_establish(ask)) {
             Ok(slot) => self.bind(stamp, slot, ask, out),
             Err((code, known)) => {
-                if let (EstablishmentRejectCode::RolledBack, Some(slot)) = (code, known) {
-                    self.note_lost_report(stamp, slot, ask);
+                if self.shows_lost_report(ask, code) {
+                    self.note_lost_report(stamp, known, ask);
                 }
                 let (next_number, expected_seq) = known.map_or((ReportNo(0), SeqNo(0)), |slot| {
                     let session = &self.sessions[slot.0 as usize];

@@ -22,8 +22,8 @@ use breaks::Breaks;
 use closed::Closed;
 use gavel_contract::{BadState, CopyRule, OrderMachine, StateSink, StateSource};
 use gavel_types::{
-    AdminStart, Body, EstablishSession, FirmId, Index, KeyRole, LogRecord, Memo, Nanos,
-    RulesVersion, SessionSlot, Stamp, Term,
+    AdminStart, Body, EstablishSession, EstablishmentRejectCode, FirmId, Index, KeyRole, LogRecord,
+    Memo, Nanos, RulesVersion, SessionSlot, Stamp, Term,
 };
 use zerocopy::{FromBytes, FromZeros, Immutable, IntoBytes};
 
@@ -217,12 +217,27 @@ impl<M: OrderMachine> Sessioned<M> {
         }
     }
 
-    /// Notes an old image, if nothing else explains why `ask` is refused as rolled back.
+    /// True if `ask`, which is refused with `code`, names a report of this venue that is lost.
+    pub(crate) fn shows_lost_report(
+        &self,
+        ask: &EstablishSession,
+        code: EstablishmentRejectCode,
+    ) -> bool {
+        // Only a gateway is believed about an unknown session: a client may be at the wrong venue.
+        let is_lost_whole = code == EstablishmentRejectCode::Unnegotiated
+            && self.is_fix(&ask.uuid)
+            && ask.last_number.0 > 0
+            && !self.holds(ask.last_term, ask.last_index);
+        code == EstablishmentRejectCode::RolledBack || is_lost_whole
+    }
+
+    /// Notes an old image, if nothing else explains the loss of the report that `ask` names. A
+    /// session that began in the lost history has no slot.
     #[cold]
     pub(crate) fn note_lost_report(
         &mut self,
         stamp: Stamp,
-        slot: SessionSlot,
+        slot: Option<SessionSlot>,
         ask: &EstablishSession,
     ) {
         let Rollbacks { mut started, quorum_since, .. } = self.rollbacks;
@@ -230,7 +245,10 @@ impl<M: OrderMachine> Sessioned<M> {
         let later = self.term_runs.iter().find(|run| run.term > ask.last_term);
         let latest = later.map_or(started.index, |run| run.first_index.min(started.index));
         // Any start since the session was last here may have been that of the image.
-        let away_since = self.sessions[slot.0 as usize].away_since;
+        let away_since = match slot {
+            Some(slot) => self.sessions[slot.0 as usize].away_since,
+            None => self.rollbacks.breaks.last_end(latest.min(ask.last_index)),
+        };
         let earliest = self.rollbacks.breaks.first_start(away_since);
         started.index = earliest.map_or(latest, |index| index.min(latest));
         let is_of_this_history =
@@ -246,7 +264,7 @@ impl<M: OrderMachine> Sessioned<M> {
             && is_no_failover
             && is_returning
             && is_of_this_history
-            && self.add_witness(stamp, slot, ask.role)
+            && slot.is_none_or(|slot| self.add_witness(stamp, slot, ask.role))
         {
             self.note_rollback(Rollback::at(started), stamp, OLD_IMAGE);
             self.rollbacks.breaks.make_void(away_since, latest.min(ask.last_index));

@@ -70,6 +70,11 @@ impl Breaks {
             .map(|it| it.next_index)
     }
 
+    /// When the last break before the record `index` ended; 0 if there is none.
+    pub(super) fn last_end(&self, index: Index) -> Nanos {
+        self.0.iter().rfind(|it| it.next_index <= index).map_or(Nanos(0), |it| it.until)
+    }
+
     /// Marks the breaks before the starts from the time `since` up to the record `last` as void.
     pub(super) fn make_void(&mut self, since: Nanos, last: Index) {
         let is_earlier = |it: &Break| it.until < since && it.is_before_start == 1;

@@ -104,6 +104,28 @@ fn an_old_image_is_noted_from_its_first_start_although_it_was_restarted_since() 
 }
 
 #[test]
+fn a_fix_session_that_began_after_an_image_reveals_it_and_an_expired_one_does_not() {
+    let (fix, other) = (SessionUuid::of_fix(7), SessionUuid([7; 16]));
+    for (uuid, ahead, rollbacks) in [(fix, 99, 1), (fix, 0, 0), (other, 99, 0)] {
+        let mut venue = backup(RulesVersion::CURRENT);
+        venue.now.0 += SECOND;
+        venue.start(RulesVersion::CURRENT);
+        let ask = EstablishSession {
+            uuid,
+            last_term: Term(1),
+            last_index: Index(venue.fast.applied().0 + ahead),
+            last_number: ReportNo(2),
+            ..zeroed()
+        };
+        for _ in 0..2 {
+            venue.apply(Command::establish(SessionSlot::NONE, SeqNo(0), &ask));
+        }
+        assert_eq!(noted(&venue), [rollbacks; 2]);
+        assert_eq!(venue.fast.void_periods().count(), rollbacks);
+    }
+}
+
+#[test]
 fn no_id_of_a_lost_history_is_given_out_again() {
     let (rules, mut seen) = (RulesVersion::CURRENT, std::collections::BTreeSet::new());
     for mut venue in [backup(rules), restored(rules, 60), restored(rules, 61), noted_image()] {
