@@ -41,6 +41,14 @@ pub struct Identity {
 }
 
 impl Identity {
+    /// Reads a directory's identity, without taking its lock; `None` if it has none yet.
+    ///
+    /// # Errors
+    /// If the file is unreadable or damaged.
+    pub fn of(directory: &Path) -> Result<Option<Self>, StoreFault> {
+        load(directory)
+    }
+
     fn text(self) -> String {
         let body = format!(
             "gavel-log {FORMAT_VERSION}\nnode_id {:016x}\nincarnation {}\n",

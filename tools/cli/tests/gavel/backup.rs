@@ -74,6 +74,17 @@ fn a_backup_under_load_holds_what_was_acknowledged_and_clients_learn_what_is_los
     assert!(trade(addr, "book").contains(" 2    5.00"));
 }
 
+#[test]
+fn a_backup_on_which_no_node_would_start_is_not_made() {
+    let venue = Venue::new();
+    let node = venue.node("data");
+    buy(&mut connect(vec![node.addr()]), 1);
+    let meta = node.data().join("meta");
+    let damaged = fs::read_to_string(&meta).unwrap().replace("incarnation ", "incarnation 9");
+    fs::write(meta, damaged).unwrap();
+    venue.refuses(2, "backup data backup", "meta: its checksum does not agree");
+}
+
 // SAFETY 16, 18.
 #[test]
 fn a_second_restore_of_one_backup_is_not_taken_for_the_first() {

@@ -11,6 +11,7 @@ use crate::disk::stored::{self, StoredLog};
 use crate::disk::votes;
 use crate::start::markers::REHEARSAL;
 use anyhow::{Result, ensure};
+use gavel_io::storage::Identity;
 use gavel_journal::LogPoint;
 use gavel_pipeline::StoresFound;
 use gavel_raft::ClusterGeneration;
@@ -81,7 +82,8 @@ pub(super) fn unpack(
     for entry in &manifest.files {
         target.unpack(backup, entry)?;
     }
-    ensure!(target.path.join("meta").exists(), Damaged("it has no file `meta`".into()));
+    let identity = Identity::of(&target.path).map_err(|fault| Damaged(fault.to_string()))?;
+    ensure!(identity.is_some(), Damaged("it has no file `meta`".into()));
     let vote = votes::vote_of_restored(Term(manifest.term), ClusterGeneration(manifest.history));
     target.write(votes::FORMER, &vote)?;
     let log = StoredLog::open(&target.path)?;
