@@ -150,7 +150,7 @@ fn findings(state: &HistoryState) -> Vec<Finding> {
             let summary = format!(
                 "This node lacks stored reports or trades, and cannot get them from: {}. Clients \
                  that ask it for them wait up to 30 seconds, and are then told that they are lost.",
-                nodes.join(", ")
+                if nodes.is_empty() { "any member".into() } else { nodes.join(", ") }
             );
             let action = "Such a member may have the last copy: start or upgrade it, and check \
                           this node's disk for room. Reseed or remove it only if its data is lost.";
