@@ -136,8 +136,8 @@ fn no_primary(found: &mut Findings, view: &Replication) {
              vote.",
             name_nodes(&seen.without_vote)
         );
-        let action = "If the lost disks can be brought back, do so. Otherwise go on with the \
-                      longest log by `gavel cluster alone`, or restore a backup: see docs/operating/backup.md.";
+        let action = "If the lost disks can be brought back, do so. Otherwise go on with one \
+                      node, or restore a backup: see docs/operating/backup.md.";
         found.add(Critical, "votes_lost", summary, action).explains("no_leader");
     } else if seen.absent.is_empty() && seen.unfit.len() >= voting.max(1) {
         let summary = "No voter can lead: each has a damaged log, a full or stalled disk, a wrong \

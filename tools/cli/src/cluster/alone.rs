@@ -62,7 +62,9 @@ fn leave(
     let (index, time) = (last.index.0, gavel_venue::instant(last.time));
     ensure!(index > 0, "{} has no record: choose another member", member.dir.display());
     let has = format!(
-        "This member's last record is {index} ({time}). Going on with it loses later ones."
+        "This member's last record is {index} ({time}), of term {}. Going on with it loses later \
+         ones. Of several survivors, choose the highest term, and within it the highest record.",
+        last.term.0
     );
     match member.json {
         true => eprintln!("{has}"),
