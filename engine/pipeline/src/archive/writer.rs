@@ -60,6 +60,9 @@ pub(super) struct Writer<A, C> {
     founding: Founding,
     venue: u64,
     limits: VenueLimits,
+    /// True once the last file's content has been checked. Members that share a folder open it
+    /// again after each other's files, and need not read all of those.
+    is_end_checked: bool,
     #[cfg(feature = "mutate")]
     pub(super) mutation: Option<crate::Mutation>,
 }
@@ -73,6 +76,7 @@ impl<A: ArchiveFolder, C: Codec> Writer<A, C> {
             founding: Founding::of(plan),
             venue: given.instruments(),
             limits: given.limits(),
+            is_end_checked: false,
             #[cfg(feature = "mutate")]
             mutation: None,
         }
@@ -99,8 +103,12 @@ impl<A: ArchiveFolder, C: Codec> Writer<A, C> {
             }
         }
         if newest > 0 {
+            if !self.is_end_checked {
+                self.archive.check(&head)?;
+            }
             self.archive.files.settle(newest)?;
         }
+        self.is_end_checked = true;
         Ok((head, memo.map(|memo| memo.point)))
     }
 

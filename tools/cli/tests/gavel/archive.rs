@@ -304,3 +304,23 @@ fn an_export_by_name_tells_of_another_instrument_that_traded_under_it() {
     node.stop().unwrap();
     check("--archive", "archive");
 }
+
+#[test]
+fn a_start_notices_a_damaged_body_of_the_last_file() {
+    let venue = venue("");
+    let mut node = venue.node("data");
+    trade(node.addr(), "sell 1 @ 5\n");
+    node.stop().unwrap();
+    let files = || venue.json(0, "data archive verify archive")["files"].as_u64().unwrap();
+    let last = file(&venue, files());
+    let mut bytes = fs::read(&last).unwrap();
+    *bytes.iter_mut().nth_back(40).unwrap() ^= 1;
+    fs::write(&last, bytes).unwrap();
+    node.restart().and_then(|()| node.wait_ready()).unwrap();
+    wait_for_error(&venue, "data", "does not match its hash");
+    fs::remove_file(&last).unwrap();
+    fs::remove_file(venue.path("data/archive.head")).unwrap();
+    wait("the file is written again", || last.exists());
+    node.stop().unwrap();
+    assert!(files() > 1);
+}
