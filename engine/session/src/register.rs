@@ -44,7 +44,7 @@ use gavel_types::limits::{
     AUDIT_BYTES_MAX, CHANGE_STEPS_MAX, NOTE_BYTES_MAX, REGISTER_ROWS_MAX, STOP_ROWS_MAX,
 };
 use gavel_types::{
-    Account, BustEntry, BustSide, CalendarId, FirmEntry, FirmId, FixEntry, InstrumentEntry,
+    Account, BustEntry, BustSide, CalendarId, FirmEntry, FirmId, FixEntry, Index, InstrumentEntry,
     KeyEntry, Listing, Nanos, SessionUuid, SettingsEntry, Share, SharesEntry, Sharing, Stamp,
     SymbolId, Table, TradingDay, TrdMatchId, Turn, VenueCommand,
 };
@@ -105,6 +105,13 @@ impl Register {
     /// Adds an entry to the audit trail that the machine itself has caused.
     pub(crate) fn add_note(&mut self, stamp: Stamp, note: &[u8]) {
         self.trail.add_change(stamp, Some(0), note);
+        self.revisions.note_change(self.trail.last, &[]);
+    }
+
+    /// Adds a rollback to the audit trail, whose numbers leap to `now_us`. The new history begins
+    /// with the record `first`.
+    pub(crate) fn add_rollback(&mut self, stamp: Stamp, first: Index, now_us: u64, text: &[u8]) {
+        self.trail.add_rollback(stamp, first, now_us, text);
         self.revisions.note_change(self.trail.last, &[]);
     }
 

@@ -57,10 +57,12 @@ impl Rollback {
         Self { first_index: first.index, name: first.term.0.max(first.time.0 / 1_000) }
     }
 
-    /// True if this note of the audit trail tells of a rollback. Such a note is plain text.
+    /// If this note of the audit trail tells of a rollback: its text, and the number of the last
+    /// entry that both histories share.
     #[must_use]
-    pub fn is_note(note: &[u8]) -> bool {
-        note == NEW_HISTORY || note == OLD_IMAGE
+    pub fn read_note(note: &[u8]) -> Option<(&[u8], u64)> {
+        let (text, number) = note.split_last_chunk::<8>()?;
+        (text == NEW_HISTORY || text == OLD_IMAGE).then_some((text, u64::from_le_bytes(*number)))
     }
 }
 
@@ -298,7 +300,7 @@ impl<M: OrderMachine> Sessioned<M> {
         }
         list.push(rollback);
         if M::HAS_VENUE {
-            self.register.add_note(stamp, note);
+            self.register.add_rollback(stamp, rollback.first_index, Rollback::at(stamp).name, note);
             let used = self.sessions.iter().filter(|it| !it.is_dormant);
             self.rollbacks.closed.replace(used.filter_map(|it| it.uuid.fix_id()), stamp.time);
         }

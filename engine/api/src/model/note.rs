@@ -31,6 +31,9 @@ documents! {
         pub index: u64,
         /// The record's time (RFC 3339, UTC).
         pub time: String,
+        /// For a rollback: the last entry that the lost history shares with this one.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        pub stands_to: Option<u64>,
         /// Who changed what, and why.
         #[serde(flatten)]
         pub note: Note,

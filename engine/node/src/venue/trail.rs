@@ -70,13 +70,17 @@ pub fn document(
         summary,
         ..Note::default()
     };
+    let (index, time) = (stamp.index.0, instant(stamp.time));
+    if let AuditCause::Change(bytes) = &cause
+        && let Some((text, last)) = Rollback::read_note(bytes)
+    {
+        let text = String::from_utf8_lossy(text);
+        let summary = format!("{text} Audit entries up to {last} stand; read later ones again.");
+        let note =
+            Note { user: node_name(0), request: "rollback".into(), summary, ..Note::default() };
+        return VenueAuditEntry { number, index, time, stands_to: Some(last), note };
+    }
     let note = match cause {
-        AuditCause::Change(bytes) if Rollback::is_note(&bytes) => Note {
-            user: node_name(0),
-            request: "rollback".into(),
-            summary: String::from_utf8_lossy(&bytes).into(),
-            ..Note::default()
-        },
         AuditCause::Change(bytes) => serde_json::from_slice(&bytes).unwrap_or_else(|_| Note {
             summary: String::from_utf8_lossy(&bytes).into(),
             ..Note::default()
@@ -90,7 +94,7 @@ pub fn document(
         }
     };
     let note = Note { idempotency: None, ..note };
-    VenueAuditEntry { number, index: stamp.index.0, time: instant(stamp.time), note }
+    VenueAuditEntry { number, index, time, stands_to: None, note }
 }
 
 /// An administrative request of the order port, in words.

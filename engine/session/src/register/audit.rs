@@ -1,8 +1,8 @@
 //! The audit trail of what changed the venue through the log. It is part of the state, so it is the
 //! same on every node, and a snapshot's checksums show if entries are cut from either end.
 //!
-//! Invariants: entries are numbered 1, 2, 3 ... and keep their numbers. The newest
-//! [`AUDIT_ENTRIES_KEPT`] are always there.
+//! Invariants: entries are numbered 1, 2, 3 ... and keep their numbers. At a rollback the numbers
+//! leap past those of the lost history. The newest [`AUDIT_ENTRIES_KEPT`] are always there.
 //! Limits: a fixed number of bytes. A full trail drops the oldest entries of the *authors* (keys
 //! and admin users) that use the most bytes; before version 5 of the rules, the oldest of all.
 //! Dropped entries stay only in the log.
@@ -11,7 +11,7 @@ use alloc::collections::VecDeque;
 use alloc::vec::Vec;
 use gavel_contract::{BadState, StateSink, StateSource};
 use gavel_types::limits::AUDIT_ENTRIES_KEPT;
-use gavel_types::{Command, CommandKind, Stamp, TradingDay};
+use gavel_types::{Command, CommandKind, Index, Stamp, TradingDay};
 use zerocopy::{FromBytes, FromZeros, Immutable, IntoBytes};
 
 /// One change of the venue.
@@ -49,12 +49,14 @@ const HEAD_BYTES: usize = size_of::<Head>();
 const CHANGE: u32 = CommandKind::Venue.code() as u32;
 /// A flag in [`Head::kind`]: the request was refused because its key's role does not allow it.
 const REFUSED: u32 = 1 << 8;
-/// The [`Head::kind`] of a placeholder for a run of dropped entries.
+/// The [`Head::kind`] of a placeholder for a run of dropped entries or of skipped numbers.
 const GAP: u32 = 1 << 9;
 /// Authors are hashed into this many groups. A full trail treats each group as one author.
 const GROUPS: usize = 256;
 /// A full trail frees its capacity divided by this at once, because making room reads all of it.
 const THINNED_PART: usize = 16;
+/// The numbers leap no further, so that they stay exact in JSON even if a clock is wrong.
+const LEAP_MAX: u64 = 1 << 52;
 
 impl Head {
     fn size(&self) -> usize {
@@ -116,18 +118,45 @@ impl Trail {
         );
     }
 
+    /// Adds a rollback, whose history begins with the record `first`. Its number leaps to `now_us`,
+    /// which no lost history has counted to. Its note is `text`, then the last number that stands.
+    pub(super) fn add_rollback(&mut self, stamp: Stamp, first: Index, now_us: u64, text: &[u8]) {
+        let before = self.heads().take_while(|(_, head)| head.stamp.index < first);
+        let stands_to = self.dropped + before.map(|(_, head)| head.entries()).sum::<u64>();
+        let bytes = (text.len() + size_of::<u64>()) as u32;
+        let head = Head { stamp, author: 0, bytes, kind: CHANGE };
+        if self.make_room(HEAD_BYTES + head.size(), true) {
+            if let author @ 1.. = now_us.min(LEAP_MAX).saturating_sub(self.last + 1) {
+                self.push(Head { stamp, author, bytes: 0, kind: GAP }, &[]);
+            }
+            self.push(head, text);
+            self.bytes.extend(stands_to.to_le_bytes());
+        }
+    }
+
     fn add(&mut self, head: Head, bytes: &[u8], is_shared: bool) {
-        if is_shared && self.bytes.len() + head.size() > self.capacity {
+        if self.make_room(head.size(), is_shared) {
+            self.push(head, bytes);
+        }
+    }
+
+    /// Drops entries until `size` more bytes fit. False if even an empty trail is too small.
+    fn make_room(&mut self, size: usize, is_shared: bool) -> bool {
+        if is_shared && self.bytes.len() + size > self.capacity {
             self.thin();
         }
-        while self.bytes.len() + head.size() > self.capacity {
-            let Some(oldest) = self.head_at(0) else { return };
+        while self.bytes.len() + size > self.capacity {
+            let Some(oldest) = self.head_at(0) else { return false };
             self.bytes.drain(..oldest.size());
             self.dropped += oldest.entries();
         }
+        true
+    }
+
+    fn push(&mut self, head: Head, bytes: &[u8]) {
         self.bytes.extend(head.as_bytes());
         self.bytes.extend(bytes);
-        self.last += 1;
+        self.last += head.entries();
         self.latest_day = with_entry(self.latest_day, &head);
     }
 
@@ -135,14 +164,15 @@ impl Trail {
     /// authors are all cut down to the same size.
     #[cold]
     fn thin(&mut self) {
-        let old = self.last.saturating_sub(AUDIT_ENTRIES_KEPT).saturating_sub(self.dropped);
+        let kept = self.heads().filter(|(_, head)| head.kind != GAP).count() as u64;
+        let old = kept.saturating_sub(AUDIT_ENTRIES_KEPT);
         let bytes = self.bytes.make_contiguous();
         let head_in =
             |bytes: &[u8], at: usize| Head::read_from_prefix(&bytes[at..]).ok().map(|it| it.0);
         let (mut held, mut end, mut seen) = ([0; GROUPS], 0, 0);
         while let Some(head) = head_in(bytes, end).filter(|_| seen < old) {
             held[head.group()] += if head.kind == GAP { 0 } else { head.size() };
-            (end, seen) = (end + head.size(), seen + head.entries());
+            (end, seen) = (end + head.size(), seen + u64::from(head.kind != GAP));
         }
         let level = level_that_frees(&held, self.capacity / THINNED_PART);
         let (mut read, mut written, mut gap) = (0, 0, 0);
@@ -252,4 +282,20 @@ fn level_that_frees(held: &[usize; GROUPS], wanted: usize) -> usize {
     (0..bits)
         .rev()
         .fold(0, |level, bit| if frees(level | 1 << bit) { level | 1 << bit } else { level })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_full_trail_keeps_its_newest_entries_across_a_leap() {
+        let (stamp, count) = (Stamp::default(), 4 * AUDIT_ENTRIES_KEPT);
+        let mut trail = Trail::new(count as usize * HEAD_BYTES + 16_200);
+        (0..count).for_each(|_| trail.add_change(stamp, Some(1), &[]));
+        trail.add_change(stamp, Some(2), &[0; 16_000]);
+        trail.add_rollback(stamp, Index(1), 1_000_000, &[]);
+        trail.add_change(stamp, Some(1), &[0; 200]);
+        assert!(trail.after(count).map(|it| it.number).eq([count + 1, 1_000_000, 1_000_001]));
+    }
 }

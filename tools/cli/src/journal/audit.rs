@@ -93,7 +93,7 @@ impl Trail {
     }
 }
 
-fn print(VenueAuditEntry { number, index, time, note }: &VenueAuditEntry) {
+fn print(VenueAuditEntry { number, index, time, note, .. }: &VenueAuditEntry) {
     let reason = note.reason.as_ref().map(|reason| format!(" ({reason})")).unwrap_or_default();
     let line =
         format!("{number:>6}  {time}  record {index:<8} {}: {}{reason}", note.user, note.summary);

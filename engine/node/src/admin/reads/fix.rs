@@ -82,7 +82,7 @@ impl Service {
             self.registrar.read_register(Consistency::Linearizable)?;
             return Err(Problem::conflict("busy", "The venue is not founded yet."));
         }
-        // After a restore, revision numbers are used again. Adding the revision's time keeps a
+        // Until a rollback is noted, revisions are used again. Adding the revision's time keeps a
         // gateway from mistaking a new revision for one that it knows.
         let revision = venue.revision + venue.revised_at.0 / 1_000;
         let sessions = (known != Some(revision)).then(|| {
