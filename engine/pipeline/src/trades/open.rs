@@ -16,7 +16,7 @@ use alloc::sync::Arc;
 use alloc::vec::Vec;
 use gavel_contract::{Codec, FileName, FileStore, OrderMachine, StoreFault};
 use gavel_session::Sessioned;
-use gavel_types::{Index, Nanos};
+use gavel_types::{Index, Nanos, Table, TrdMatchId};
 
 impl TradeStore {
     /// Opens the store as of `machine`, whose last record has the time `now`.
@@ -47,6 +47,11 @@ impl TradeStore {
                     flaw = Some(why);
                 }
             }
+        }
+        // The register knows the recent busts even if their rows are lost, but not their records.
+        let busts = Arc::make_mut(&mut store.stored.busts);
+        for id in machine.register().ids(Table::Bust) {
+            busts.entry(TrdMatchId(id)).or_insert(machine.applied());
         }
         let end = store.stored.chunks().last().map_or(Mark::START, |chunk| chunk.head.to);
         store.stored.gathered_from = end;

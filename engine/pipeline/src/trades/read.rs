@@ -205,7 +205,7 @@ impl StoredTrades {
         Arc::make_mut(&mut self.busts).extend(busts);
     }
 
-    /// The record that busted a trade, if one did.
+    /// The record that busted a trade, if one did. It may be too late if the bust's row is lost.
     #[must_use]
     pub fn busted_by(&self, trade: TrdMatchId) -> Option<Index> {
         self.busts.get(&trade).copied()

@@ -267,7 +267,11 @@ impl<'a> Reader<'a> {
     fn show(&mut self, page: &Page) -> Result<()> {
         archive::trades::warn_of_namesakes(page.namesakes.as_deref());
         if let Some(missing) = page.missing.as_ref().filter(|it| !self.missing.contains(it)) {
-            eprintln!("gavel: the node lacks {}. They are left out.", printable(missing));
+            eprintln!(
+                "gavel: the node lacks {}. They are left out. Busts may be missing too, so a \
+                 trade that counts here may have been busted.",
+                printable(missing)
+            );
             self.missing.push(missing.clone());
         }
         if self.pages == 0 && self.args.json {

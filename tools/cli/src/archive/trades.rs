@@ -23,7 +23,10 @@ pub(crate) fn run(
     if !missing.is_empty() {
         let lacks = format!("the archive lacks {}", missing.join(", "));
         ensure!(is_partial, "{lacks}. Read another member's, or accept that with --partial");
-        eprintln!("gavel: {lacks}. Their trades are left out.");
+        eprintln!(
+            "gavel: {lacks}. Their trades are left out. Busts may be missing too, so a trade that \
+             counts here may have been busted."
+        );
     }
     if let Some(last) = trades.pruned_to {
         let (index, time) = (last.index, gavel_venue::instant(last.time));

@@ -110,6 +110,26 @@ fn trades_are_exported_summed_and_busted_and_a_node_says_what_it_lacks() {
 }
 
 #[test]
+fn a_trade_stays_busted_when_the_row_of_its_bust_is_lost() {
+    let (place, node, api) = start(SYMBOL);
+    let mut client = Client::begin(node.address, 1);
+    for (id, side, qty) in [(1, Side::Sell, 2), (2, Side::Buy, 1), (3, Side::Buy, 1)] {
+        order(&mut client, id, side, 100, qty);
+    }
+    api.operation("POST /admin/snapshot");
+    let file = place.data().join("trd-0000000000000001.gvt");
+    let without_bust = std::fs::read(&file).unwrap();
+    api.ok("POST /admin/trades/1/bust?reason=x", "");
+    api.operation("POST /admin/snapshot");
+    node.kill();
+    std::fs::write(&file, without_bust).unwrap();
+    let (_node, api) = (place.start(), Api::of(&place));
+    refuses(&api, "GET /admin/trades", "trades_missing");
+    assert_eq!(rows(&api, "trades?partial=true", "state"), ["busted", "traded"]);
+    assert_eq!(rows(&api, "summary?partial=true", "trades"), ["1"]);
+}
+
+#[test]
 fn a_halt_by_a_band_is_a_finding_an_event_and_a_metric() {
     let (_place, node, api) = start(SYMBOL);
     api.ok("PATCH /admin/symbols/1/bands", r#"{"low":"90","high":"110","action":"halt"}"#);
