@@ -13,7 +13,7 @@ use super::request::select;
 use super::selection::Selection;
 use super::totals::{Page, Position, Summary};
 use super::{Rows, TRADE_COLUMNS, parse_date};
-use crate::disk::stored::{History, Moment, Played, Player, Span};
+use crate::disk::stored::{History, Moment, Played, Player, Replayed, Span};
 use anyhow::{Context, Result, anyhow, ensure};
 use gavel_api::model::{Export, TradeQuery};
 use gavel_book::Book;
@@ -58,6 +58,8 @@ struct Spooler {
     /// The times of the busted trades up to `last_before`.
     earlier: BTreeSet<Nanos>,
     day: Option<TradingDay>,
+    /// The restored snapshots that precede the requested day, which needs no record up to them.
+    before_day: Vec<Index>,
     /// The hour of the last record. Once in each hour, `is_done` is set if the requested trading
     /// day has ended for every instrument.
     hour: u64,
@@ -65,6 +67,13 @@ struct Spooler {
 }
 
 impl Player for Spooler {
+    fn restored(&mut self, state: &Replayed) {
+        // A spooled trade proves that the day has begun, even if an edit has set the calendar back.
+        if self.count == 0 && self.day.is_some_and(|day| state.is_before(day)) {
+            self.before_day.push(state.last.index);
+        }
+    }
+
     fn begin(&mut self, machine: &Sessioned<Book>, plan: &Plan) -> Result<()> {
         self.last_before.get_or_insert(machine.machine().last_trade());
         self.collector = Collector::new(SymbolNames::new(&plan.book.symbols));
@@ -112,8 +121,23 @@ impl Spooler {
             last_before: None,
             earlier: BTreeSet::new(),
             day,
+            before_day: Vec::new(),
             hour: 0,
             is_done: false,
+        }
+    }
+
+    /// Spools the trades from `after` on. If that fails before the requested day's first trade,
+    /// tries again from the day's own snapshot, which may lie beyond a damaged file.
+    fn replay(&mut self, history: &History, after: Moment) -> Result<Played> {
+        let played = history.replay(Span { after, until: Moment::END }, self);
+        match (history, self.day) {
+            (History::Archive(archive), Some(day)) if played.is_err() && self.count == 0 => {
+                self.last_before = None;
+                let after = archive.snapshot_before(day)?;
+                history.replay(Span { after, until: Moment::END }, self)
+            }
+            _ => played,
         }
     }
 
@@ -184,7 +208,7 @@ impl ArchivedTrades {
             (None, None) => Moment::BEGINNING,
         };
         let mut spooler = Spooler::new(spool, day);
-        let played = history.replay(Span { after, until: Moment::END }, &mut spooler)?;
+        let played = spooler.replay(history, after)?;
         let (names, end) = (SymbolNames::new(&played.plan.book.symbols), &played.end);
         if let Some(cursor) = cursor {
             ensure!(
@@ -204,7 +228,7 @@ impl ArchivedTrades {
         let is_pruned = matches!(history, History::Archive(it) if it.is_pruned());
         let pruned_to = (is_pruned && after == Moment::BEGINNING).then_some(played.start);
         let after = pruned_to.map_or(after, |start| Moment::Index(start.index));
-        let missing = missing(&played, after, day, selection.has_calendars);
+        let missing = missing(&played, after, &spooler.before_day);
         let Spooler { count, busts, mut collector, .. } = spooler;
         let mut symbols = (0..).map_while(|nth| end.machine.machine().nth_symbol(nth));
         let is_over = day.is_some_and(|day| {
@@ -295,15 +319,10 @@ impl ArchivedTrades {
     }
 }
 
-fn missing(
-    played: &Played,
-    after: Moment,
-    day: Option<TradingDay>,
-    has_calendars: bool,
-) -> Vec<String> {
+fn missing(played: &Played, after: Moment, before_day: &[Index]) -> Vec<String> {
     let start = played.start;
-    let is_before_day = !has_calendars && day.is_some_and(|day| TradingDay::utc(start.time) < day);
-    let lacks_start = !after.covers(&start) && !is_before_day;
-    let gaps = played.gaps.iter().map(|gap| format!("records {} to {}", gap.first, gap.last));
+    let lacks_start = !after.covers(&start) && !before_day.contains(&start.index);
+    let gaps = played.gaps.iter().filter(|gap| !before_day.contains(&gap.last));
+    let gaps = gaps.map(|gap| format!("records {} to {}", gap.first, gap.last));
     lacks_start.then(|| format!("records up to {}", start.index)).into_iter().chain(gaps).collect()
 }

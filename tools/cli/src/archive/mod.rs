@@ -10,7 +10,8 @@ use crate::journal::period::{Period, When};
 use crate::journal::time;
 use crate::outcome::Outcome;
 use anyhow::Result;
-use gavel_node::stored::StoredArchive;
+use gavel_node::stored::{Moment, StoredArchive};
+use gavel_types::TradingDay;
 use indicatif::HumanBytes;
 use serde_json::json;
 use std::path::PathBuf;
@@ -60,7 +61,15 @@ pub(crate) fn run(verb: &ArchiveVerb) -> Result<Outcome> {
 }
 
 fn prune(which: &Which, before: When, is_dry: bool) -> Result<Outcome> {
-    let pruned = StoredArchive::open(&which.dir)?.prune(before.0.after, is_dry)?;
+    let archive = StoredArchive::open(&which.dir)?;
+    let moment = match (before.0.after, before.0.until) {
+        // Only a day lasts longer than a nanosecond.
+        (Moment::Time(after), Moment::Time(until)) if until.since(after) > 1 => {
+            archive.snapshot_before(TradingDay::utc(until))?
+        }
+        (after, _) => after,
+    };
+    let pruned = archive.prune(moment, is_dry)?;
     let (files, bytes, after) = (pruned.files, pruned.bytes, pruned.start.index.0);
     if which.json {
         println!(

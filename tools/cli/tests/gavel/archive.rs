@@ -159,6 +159,9 @@ fn an_outage_beyond_the_bound_is_a_gap_that_every_reader_names() {
     assert_eq!(venue.json(0, "data state archive"), venue.json(0, "data state data"));
     venue.refuses(2, &format!("data state archive --until {}", gap["first"]), "lacks");
     venue.refuses(2, "venue trades --archive archive", "--partial");
+    let rest = text(&venue, "venue trades --archive archive --partial");
+    let next_day = day_after(&columns(&rest, "day").pop().unwrap());
+    venue.json(0, &format!("venue trades --archive archive --day {next_day}"));
     venue.json(1, "data orders archive --out all.csv");
     let events = fs::read_to_string(venue.path("all.csv")).unwrap();
     assert_eq!(columns(&events, "event,validity,leaves_qty").last().unwrap(), "PARF,GTCV,0.06");
@@ -307,7 +310,7 @@ fn an_export_by_name_tells_of_another_instrument_that_traded_under_it() {
 
 #[test]
 fn a_start_notices_a_damaged_body_of_the_last_file() {
-    let venue = venue("");
+    let venue = venue("delay_s = 1\n");
     let mut node = venue.node("data");
     trade(node.addr(), "sell 1 @ 5\n");
     node.stop().unwrap();
@@ -323,4 +326,49 @@ fn a_start_notices_a_damaged_body_of_the_last_file() {
     wait("the file is written again", || last.exists());
     node.stop().unwrap();
     assert!(files() > 1);
+}
+
+/// A stopped venue whose trading day is ahead of UTC, with a trade and then an archived snapshot.
+/// Also returns the trade's day and the next.
+fn venue_with_a_snapshot() -> (Venue, [String; 2]) {
+    let venue = venue("snapshot_records = 1000\n");
+    let mut node = venue.node("data");
+    let hours = "--ends 00:00:01 --dated-by-end true --weekdays mon,tue,wed,thu,fri,sat,sun";
+    venue.json(0, &format!("venue calendar set c {hours} --admin data"));
+    venue.json(0, "venue instrument change ACME --calendar c --admin data");
+    trade(node.addr(), &format!("sell 1 @ 5\nbuy 1 @ 5\n{}", "sell 1 @ 9 ioc\n".repeat(1_000)));
+    let day = columns(&text(&venue, "venue trades --day all --admin data"), "day").remove(0);
+    venue.snapshot("data", || node.signal(Signal::USR1).unwrap());
+    wait("it is archived", || text(&venue, "data archive ls archive").contains("snapshot of"));
+    node.stop().unwrap();
+    let next = day_after(&day);
+    (venue, [day, next])
+}
+
+fn day_after(day: &str) -> String {
+    let midnight = gavel_text::parse_utc(&format!("{day}T00:00:00Z")).unwrap().as_secs();
+    let next = gavel_venue::instant(gavel_types::Nanos((midnight + 86_400) * 1_000_000_000));
+    format!("{next:.10}")
+}
+
+#[test]
+fn a_lost_file_hinders_neither_later_periods_nor_pruning() {
+    let (venue, [day, next]) = venue_with_a_snapshot();
+    let state = venue.json(0, "data state archive");
+    fs::remove_file(file(&venue, 2)).unwrap();
+    assert_eq!(venue.json(0, "data state archive"), state);
+    venue.refuses(2, &format!("venue trades --archive archive --day {day}"), "missing");
+    venue.json(0, &format!("venue trades --archive archive --day {next}"));
+    venue.json(0, &format!("data archive prune archive --before {next}"));
+    venue.json(0, "data archive verify archive");
+}
+
+#[test]
+fn pruning_keeps_a_trading_day_whole_and_only_earlier_days_are_refused() {
+    let (venue, [day, next]) = venue_with_a_snapshot();
+    let prune = |day: &str| venue.json(0, &format!("data archive prune archive --before {day}"));
+    assert_eq!(prune(&day)["files"], 0);
+    assert_ne!(prune(&next)["files"], 0);
+    venue.refuses(2, &format!("venue trades --archive archive --day {day}"), "lacks");
+    venue.json(0, &format!("venue trades --archive archive --day {next}"));
 }

@@ -21,7 +21,7 @@ use gavel_pipeline::Given;
 use gavel_pipeline::archive::{ArchiveFiles, FileKind, Head, Header, Reader};
 use gavel_session::Sessioned;
 use gavel_text::hex;
-use gavel_types::{Index, LogRecord};
+use gavel_types::{Index, LogRecord, Nanos, TradingDay};
 use std::ops::{ControlFlow, RangeInclusive};
 use std::path::Path;
 
@@ -32,6 +32,8 @@ pub struct StoredArchive {
     /// The file numbers from the first that was not pruned to the newest.
     files: RangeInclusive<u64>,
 }
+
+const DAY_NS: u64 = 86_400_000_000_000;
 
 type Files = Reader<Folder, Zstd>;
 
@@ -110,6 +112,24 @@ impl StoredArchive {
         })
     }
 
+    /// The newest snapshot before `day` began, both in UTC and as a trading day; else the oldest.
+    ///
+    /// # Errors
+    /// If a snapshot is missing or damaged.
+    pub fn snapshot_before(&self, day: TradingDay) -> Result<Moment> {
+        let files = &mut self.reader()?;
+        let mut moment = Moment::Time(Nanos((u64::from(day.0) * DAY_NS).saturating_sub(1)));
+        loop {
+            let head = self.snapshot_for(files, moment)?;
+            let at = head.header.snapshot;
+            let is_oldest = at.index == Index(0) || !moment.covers(&at);
+            if is_oldest || self.restore(files, &head)?.1.is_before(day) {
+                return Ok(Moment::Index(at.index));
+            }
+            moment = Moment::Index(Index(at.index.0 - 1));
+        }
+    }
+
     pub(super) fn replay(&self, span: Span, player: &mut impl Player) -> Result<Played> {
         let files = &mut self.reader()?;
         let start = self.snapshot_for(files, span.after)?;
@@ -182,20 +202,34 @@ impl StoredArchive {
 
     /// The number of the first file that reaches beyond record `index`.
     fn first_after(&self, files: &mut Files, index: Index) -> Result<u64> {
-        self.first_beyond(files, |header| header.last.index <= index)
+        let first = self.first_beyond(files, |header| header.last.index <= index)?;
+        // Skip unreadable files that can hold no later record.
+        let next = self.readable_from(files, first).ok().filter(|next| next.after <= index);
+        Ok(next.map_or(first, |next| next.number.max(first)))
     }
 
     /// The first file of which `is_early` is false; the number after the last if there is none.
+    /// An unreadable file counts as early only if a later file is early.
     fn first_beyond(&self, files: &mut Files, is_early: impl Fn(&Header) -> bool) -> Result<u64> {
         let (mut low, mut high) = (*self.files.start(), *self.files.end() + 1);
         while low < high {
             let middle = low.midpoint(high);
-            match is_early(&self.head(files, middle)?.header) {
+            match is_early(&self.readable_from(files, middle)?) {
                 true => low = middle + 1,
                 false => high = middle,
             }
         }
         Ok(low)
+    }
+
+    /// The first header that can be read from file `number` on; at the latest, the newest file's.
+    fn readable_from(&self, files: &mut Files, number: u64) -> Result<Header> {
+        if let Ok(head) = files.head(number) {
+            return Ok(head.header);
+        }
+        let newest = self.head(files, *self.files.end())?;
+        let next = (number + 1..newest.header.number).find_map(|later| files.head(later).ok());
+        Ok(next.unwrap_or(newest).header)
     }
 
     fn head(&self, files: &mut Files, number: u64) -> Result<Head> {

@@ -3,11 +3,11 @@
 use super::{OTHER_CONFIGURATION, Replayed};
 use anyhow::{Result, anyhow};
 use gavel_book::Book;
-use gavel_contract::{Discard, Machine, Plan};
+use gavel_contract::{Discard, Machine, OrderMachine, Plan};
 use gavel_pipeline::Given;
 use gavel_pipeline::archive::Gap;
 use gavel_session::Sessioned;
-use gavel_types::{Index, LogRecord, Nanos, Stamp};
+use gavel_types::{CalendarId, Index, LogRecord, Nanos, Stamp, Table, TradingDay};
 
 /// A place in the log: just after a record, or after the last record of an instant.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -46,8 +46,26 @@ impl Span {
     }
 }
 
+impl Replayed {
+    /// True if the trading day `day` has not begun for any instrument. Calendars that no instrument
+    /// follows count too, because a delisted one may have traded by them.
+    pub(crate) fn is_before(&self, day: TradingDay) -> bool {
+        let (register, now) = (self.machine.register(), self.last.time);
+        let symbols = (0..).map_while(|nth| self.machine.machine().nth_symbol(nth));
+        let all = register.ids(Table::Calendar).filter_map(|id| id.try_into().ok()).map(CalendarId);
+        let calendars = symbols.map(|symbol| register.calendar_of(symbol)).chain(all);
+        let latest = calendars.map(|calendar| register.trading_day(calendar, now)).max();
+        latest.unwrap_or(TradingDay::utc(now)) < day
+    }
+}
+
 /// Receives each record of the replayed span, and applies it. An error ends the replay.
 pub trait Player {
+    /// Shows the player each snapshot from which the replay begins, or continues after a gap.
+    fn restored(&mut self, state: &Replayed) {
+        let _ = state;
+    }
+
     /// Shows the player the state before the next record: at the span's beginning, and after a gap.
     fn begin(&mut self, machine: &Sessioned<Book>, plan: &Plan) -> Result<()> {
         let _ = (machine, plan);
@@ -100,6 +118,7 @@ pub(super) struct Run<'a, P> {
 
 impl<'a, P: Player> Run<'a, P> {
     pub(super) fn new(span: Span, player: &'a mut P, plan: Plan, end: Replayed) -> Self {
+        player.restored(&end);
         let (given, start) = (Given::of(&plan), end.last);
         let is_over = span.until == Moment::Index(start.index) || !span.until.covers(&start);
         let played = Played { end, plan, start, gaps: Vec::new(), is_over };
@@ -133,6 +152,7 @@ impl<'a, P: Player> Run<'a, P> {
     /// Skips a gap in the archive: the replay continues from `to`, the state after the gap.
     pub(super) fn leap(&mut self, to: Replayed) {
         self.player.before_gap(&self.played.end.machine);
+        self.player.restored(&to);
         self.played.is_over = self.span.until == Moment::Index(to.last.index);
         (self.played.end, self.is_begun) = (to, false);
     }
