@@ -23,13 +23,6 @@ impl Service {
             let first = register.audit(0).next().map_or(last + 1, |entry| entry.number);
             (register.audit(after).skip(skipped).take(ENTRIES_MAX).collect::<Vec<_>>(), first, last)
         })?;
-        if matches!(how, Consistency::Linearizable) && after > Some(last.max(venue.revision)) {
-            let detail = format!(
-                "The audit trail ends with entry {last}. The number is another venue's, or the \
-                 venue was rolled back. Read the trail again from its beginning."
-            );
-            return Err(Problem::conflict("cursor_ahead", detail));
-        }
         let entries = entries.into_iter().map(|entry| document(entry, &venue)).collect();
         Ok(VenueAudit { entries, first, last })
     }

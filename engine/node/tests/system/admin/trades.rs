@@ -85,7 +85,6 @@ fn trades_are_exported_summed_and_busted_and_a_node_says_what_it_lacks() {
     refuses(&api, "GET /admin/trades?frim=a", "malformed_request");
     refuses(&api, "GET /admin/trades?firm=a", "not_found");
     refuses(&api, "GET /admin/trades?after=999999_0", "cursor_ahead");
-    refuses(&api, "GET /admin/venue/audit?after=999999", "cursor_ahead");
     refuses(&api, "GET /admin/trades?after=2", "invalid_value");
     refuses(&api, "GET /admin/positions?until=1&from=0_7", "cursor_rolled_back");
 
