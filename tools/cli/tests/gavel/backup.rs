@@ -82,7 +82,7 @@ fn a_backup_on_which_no_node_would_start_is_not_made() {
     let meta = node.data().join("meta");
     let damaged = fs::read_to_string(&meta).unwrap().replace("incarnation ", "incarnation 9");
     fs::write(meta, damaged).unwrap();
-    venue.refuses(2, "backup data backup", "meta: its checksum does not agree");
+    venue.refuses(1, "backup data backup", "meta: its checksum does not agree");
 }
 
 // SAFETY 16, 18.

@@ -168,6 +168,9 @@ fn a_learner_takes_over_with_its_configuration_and_the_old_site_stops() {
     assert_eq!(switch_site("--name=private").0, 2, "the node runs");
     nodes.stop().unwrap();
     let last = switch_site("--dry-run").1["index"].as_u64().unwrap();
+    let text = gavel(dir, &["cluster", "switch-site", "nodes/node-3", "--dry-run"]);
+    let term = format!("of term {}.", switch_site("--dry-run").1["term"]);
+    assert!(format!("{text:?}").contains(&term), "{text:?}");
     assert_eq!(switch_site("--name=other").0, 2);
     assert_eq!(switch_site("--name=private").1["index"], last);
     nodes.restart(addrs[2]).unwrap();
