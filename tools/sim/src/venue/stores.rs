@@ -30,6 +30,19 @@ struct Contents {
     trades: Vec<Trade>,
 }
 
+impl Contents {
+    /// Names the first part in which two stores differ, with its sizes.
+    fn difference(&self, other: &Self) -> String {
+        let mut pairs = self.reports.iter().zip(&other.reports).enumerate();
+        match pairs.find(|(_, (one, two))| one != two) {
+            Some((slot, (one, two))) => {
+                format!("{} and {} bytes of reports in slot {slot}", one.len(), two.len())
+            }
+            None => format!("{} and {} trades", self.trades.len(), other.trades.len()),
+        }
+    }
+}
+
 impl Member {
     /// The last record in the stores, unless the member says that it lacks something.
     fn whole_up_to(&self) -> Option<Index> {
@@ -102,7 +115,13 @@ impl World {
                     return Ok(());
                 };
                 let (one, other) = (places[0] + 1, places[odd] + 1);
-                what = format!("nodes {one} and {other} store different reports or trades");
+                what = match (&all[0], &all[odd]) {
+                    (Some(first), Some(second)) => format!(
+                        "the stores of nodes {one} and {other} differ: {}",
+                        first.difference(second)
+                    ),
+                    _ => format!("node {other} cannot read its trades"),
+                };
                 due = self.time() + COMPARE_EVERY_NS;
             }
             self.repair();
