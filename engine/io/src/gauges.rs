@@ -1,4 +1,4 @@
-//! Readings of the host that need a system call, for metrics.
+//! Readings of the host that need a system call.
 //!
 //! Source: statvfs(3), adjtimex(2).
 
@@ -11,6 +11,14 @@ pub fn disk_bytes(directory: &Path) -> Option<(u64, u64)> {
     let about = rustix::fs::fstatvfs(File::open(directory).ok()?).ok()?;
     let bytes = |blocks: u64| blocks.saturating_mul(about.f_frsize);
     Some((bytes(about.f_bavail), bytes(about.f_blocks)))
+}
+
+/// A disk is short of room if its free space is below its size divided by this number.
+const SHORT_BELOW: u64 = 10;
+
+/// True if the file system is nearly full, or does not say how full it is.
+pub(crate) fn is_short_of_room(directory: &Path) -> bool {
+    disk_bytes(directory).is_none_or(|(free, size)| free < size / SHORT_BELOW)
 }
 
 /// The value of `esterror` until a time daemon writes it: the kernel's `NTP_PHASE_LIMIT` (µs).

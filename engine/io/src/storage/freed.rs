@@ -5,7 +5,7 @@
 //! segment in use. That supply lasts until the next snapshot frees more.
 //!
 //! Inputs -> outputs: a directory and the first segment still needed -> segments below it.
-//! Limits: on a nearly full disk ([`SHORT_BELOW`]) only `freed_segments_max` are kept.
+//! Limits: on a nearly full disk only `freed_segments_max` are kept.
 //! Not here: when a segment is removed (prepare.rs).
 
 use super::fault::attempt;
@@ -13,12 +13,6 @@ use super::prepare::Site;
 use super::segment;
 use crate::faults::Step;
 use gavel_contract::{SegmentInfo, SegmentNo, StoreFault};
-use std::ffi::CString;
-use std::os::unix::ffi::OsStrExt;
-use std::path::Path;
-
-/// A disk is short of room if its free space is below its size divided by this number.
-const SHORT_BELOW: u64 = 10;
 
 /// The segments below the first one that is needed.
 #[derive(Debug, Default)]
@@ -66,16 +60,6 @@ impl Freed {
 pub(super) fn remove(site: &Site, segment: SegmentNo) -> Result<(), StoreFault> {
     let path = site.directory.join(segment::file_name(segment));
     attempt(Step::Remove, "removing", &path, || std::fs::remove_file(&path))
-}
-
-/// True if the file system is nearly full, or does not say how full it is.
-pub(super) fn is_short_of_room(directory: &Path) -> bool {
-    let Ok(name) = CString::new(directory.as_os_str().as_bytes()) else { return true };
-    // SAFETY: all zeros is a value of the struct, which has numbers only.
-    let mut about: libc::statvfs = unsafe { std::mem::zeroed() };
-    // SAFETY: the name ends in zero and lives for the call; the kernel writes one struct, ours.
-    let failed = unsafe { libc::statvfs(name.as_ptr(), &raw mut about) };
-    failed != 0 || about.f_bavail < about.f_blocks / SHORT_BELOW
 }
 
 #[cfg(test)]

@@ -169,7 +169,7 @@ impl FileLogStore {
             direct,
             freed_segments_max: options.freed_segments_max,
             remove_after_idle: options.remove_after_idle,
-            is_short_of_room: super::freed::is_short_of_room,
+            is_short_of_room: crate::gauges::is_short_of_room,
             housekeeping_cpus: options.housekeeping_cpus.clone(),
         };
         let mut store = Self {

@@ -60,16 +60,29 @@ impl ReportStore {
     }
 
     pub(super) fn evict(&mut self, files: &mut impl FileStore) {
-        while self.weight_bytes() > self.plan.bytes_max && self.drop_oldest(files) {}
+        while self.weight_bytes() > self.plan.bytes_max
+            && let Some(last_index) = self.drop_oldest(files)
+        {
+            self.evicted = self.evicted.max(last_index);
+        }
     }
 
-    /// Removes the oldest file, unless it is the one being written. False if there is none.
-    pub(super) fn drop_oldest(&mut self, files: &mut impl FileStore) -> bool {
-        let closed = self.files.iter().filter(|file| file.number != self.number);
-        let Some(oldest) = closed.min_by_key(|file| file.last_index).copied() else { return false };
-        self.evicted = self.evicted.max(oldest.last_index);
-        self.remove_file(oldest.number, files);
+    /// Gives up the oldest file on a full disk. False if there is none.
+    pub(super) fn make_room(&mut self, files: &mut impl FileStore) -> bool {
+        if self.drop_oldest(files).is_none() {
+            return false;
+        }
+        self.has_made_room = true;
+        self.tear();
         true
+    }
+
+    /// Removes the oldest file, unless it is the one being written. Returns its newest record.
+    fn drop_oldest(&mut self, files: &mut impl FileStore) -> Option<Index> {
+        let closed = self.files.iter().filter(|file| file.number != self.number);
+        let oldest = *closed.min_by_key(|file| file.last_index)?;
+        self.remove_file(oldest.number, files);
+        Some(oldest.last_index)
     }
 
     /// Gives up a file whose sync has failed.

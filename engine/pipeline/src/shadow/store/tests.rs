@@ -412,6 +412,24 @@ fn an_empty_store_gets_all_reports_from_one_that_is_ahead_and_keeps_them() {
 }
 
 #[test]
+fn a_file_that_a_full_disk_cost_is_lacking_and_is_fetched_once_there_is_room() {
+    let (mut bench, mut giver) = (filled(PLAN, 3_000), filled(PLAN, 3_001));
+    bench.settle();
+    bench.tell(1);
+    bench.store.is_torn = false;
+    bench.disk.fail_file_call_after(0, StoreFaultKind::Full);
+    bench.settle();
+    assert!(bench.store.is_torn && bench.store.has_holes());
+    bench.disk.set_short_of_room(true);
+    let (wants, span) = (bench.store.wants(0, &[].into()).0, [Index(0), Index(bench.index)]);
+    let given = giver.store.give(wants, span, 1, &mut giver.files, &mut Plain).unwrap();
+    assert_eq!(bench.store.take_given(&given, &mut bench.files), None);
+    bench.disk.set_short_of_room(false);
+    copy(&mut bench, &mut giver);
+    assert_eq!((bench.fetch_all(0), bench.fetch_all(1), bench.store.may_lack()), (1, 1, false));
+}
+
+#[test]
 fn only_the_damaged_chunk_is_fetched_and_its_copy_wins_at_a_start() {
     for offset_bytes in [10, 500] {
         let (mut bench, mut giver) = (filled(PLAN, 5_000), filled(PLAN, 5_000));
