@@ -188,6 +188,9 @@ impl Cluster {
     fn set_rule(self: &Arc<Self>, text: &str, dry_run: bool) -> Begun {
         let rule: CopyRule =
             text.parse().map_err(|why| Problem::invalid(format!("rule: {why}.")))?;
+        if !self.examiner.has_venue && rule != CopyRule::QUORUM {
+            return Err(refused("refused", "a directory always acknowledges by the rule quorum"));
+        }
         let before = self.status()?;
         require_leader(&before)?;
         let SetAck { durable, held, .. } = rule.into();

@@ -18,7 +18,7 @@ use crate::observe::diagnosis::Diagnosis;
 use crate::observe::{Agents, Examiner};
 use crate::start::Start;
 use crate::{admin, control};
-use gavel_contract::{Agent, Now};
+use gavel_contract::{Agent, CopyRule, Now};
 use gavel_directory::Directory;
 use gavel_io::clock::SystemClock;
 use gavel_io::doorbell::Sleeper;
@@ -113,6 +113,9 @@ pub fn serve(start: &Start, service: StartService<'_>) -> Result<(), Failure> {
         return Ok(());
     }
     admin::start_hosted(&operators);
+    if start.settings.cluster.as_ref().is_some_and(|it| it.plan.ack != CopyRule::QUORUM) {
+        event!(HostLimit, "cluster.ack has no effect: a directory acknowledges by the rule quorum");
+    }
     event!(Startup, "the directory serves etcd's API and the binary protocol on {address}");
     let serving = Serving {
         address,

@@ -105,6 +105,15 @@ fn a_removed_member_ends_its_watches_and_refuses_reads() {
 }
 
 #[test]
+fn an_acknowledgement_rule_that_the_directory_would_not_keep_is_refused() {
+    let (_dir, cluster) = start(3);
+    let data = cluster.nodes[leader(&cluster)].data();
+    let done = gavel("cluster rule").arg(data).arg("durable=3,held=3").output().unwrap();
+    let said = String::from_utf8_lossy(&done.stderr);
+    assert!(!done.status.success() && said.contains("always acknowledges"), "{said}");
+}
+
+#[test]
 fn a_full_store_says_so_until_its_quota_is_raised_by_a_reload() {
     let (dir, cluster) = start(1);
     let (at, mut writer) = (cluster.nodes[0].addr(), client(&cluster.endpoints()));
