@@ -6,7 +6,7 @@ mod ls;
 pub(crate) mod trades;
 mod verify;
 
-use crate::journal::period::{Period, When};
+use crate::journal::period::{Period, When, eve_in_every_zone};
 use crate::journal::time;
 use crate::outcome::Outcome;
 use anyhow::Result;
@@ -65,7 +65,8 @@ fn prune(which: &Which, before: When, is_dry: bool) -> Result<Outcome> {
     let moment = match (before.0.after, before.0.until) {
         // Only a day lasts longer than a nanosecond.
         (Moment::Time(after), Moment::Time(until)) if until.since(after) > 1 => {
-            archive.snapshot_before(TradingDay::utc(until))?
+            // The feed's session of that date may begin in any time zone.
+            archive.snapshot_by(eve_in_every_zone(until), TradingDay::utc(until))?
         }
         (after, _) => after,
     };

@@ -67,6 +67,11 @@ pub(crate) struct Period {
     to: Option<When>,
 }
 
+/// The last instant before a date begins in any time zone. `last` is the date's end in UTC.
+pub(crate) const fn eve_in_every_zone(last: Nanos) -> Nanos {
+    Nanos(last.0.saturating_sub(DAY_NS + ZONE_AHEAD_NS))
+}
+
 impl Period {
     pub(crate) fn span(&self) -> Result<Span> {
         let after = self.day.or(self.from).map_or(Moment::BEGINNING, |when| when.0.after);
@@ -90,7 +95,7 @@ impl Period {
         let Some(When(Span { until: Moment::Time(last), .. })) = self.day else {
             return Ok((self.span()?, None));
         };
-        let after = Moment::Time(Nanos(last.0.saturating_sub(DAY_NS + ZONE_AHEAD_NS)));
+        let after = Moment::Time(eve_in_every_zone(last));
         let until = Moment::Time(Nanos(last.0.saturating_add(DAY_NS)));
         Ok((Span { after, until }, Some(words::time(last)[2..10].replace('-', "").parse()?)))
     }

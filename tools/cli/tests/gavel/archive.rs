@@ -351,6 +351,21 @@ fn day_after(day: &str) -> String {
     format!("{next:.10}")
 }
 
+/// The date differs from that in UTC only from 10:00 UTC on.
+#[test]
+fn pruning_keeps_a_date_from_its_start_in_the_earliest_time_zone() {
+    let there_s = std::time::UNIX_EPOCH.elapsed().unwrap().as_secs() + 14 * 3_600;
+    let date = gavel_venue::instant(gavel_types::Nanos(there_s * 1_000_000_000));
+    let venue = venue("snapshot_records = 1000\n");
+    let mut node = venue.node("data");
+    trade(node.addr(), &"sell 1 @ 9 ioc\n".repeat(1_000));
+    venue.snapshot("data", || node.signal(Signal::USR1).unwrap());
+    wait("it is archived", || text(&venue, "data archive ls archive").contains("snapshot of"));
+    node.stop().unwrap();
+    let pruned = venue.json(0, &format!("data archive prune archive --before {date:.10}"));
+    assert_eq!(pruned["files"], 0);
+}
+
 #[test]
 fn a_lost_file_hinders_neither_later_periods_nor_pruning() {
     let (venue, [day, next]) = venue_with_a_snapshot();

@@ -117,8 +117,16 @@ impl StoredArchive {
     /// # Errors
     /// If a snapshot is missing or damaged.
     pub fn snapshot_before(&self, day: TradingDay) -> Result<Moment> {
+        self.snapshot_by(Nanos((u64::from(day.0) * DAY_NS).saturating_sub(1)), day)
+    }
+
+    /// The newest snapshot up to `time` that precedes the trading day `day`; else the oldest.
+    ///
+    /// # Errors
+    /// If a snapshot is missing or damaged.
+    pub fn snapshot_by(&self, time: Nanos, day: TradingDay) -> Result<Moment> {
         let files = &mut self.reader()?;
-        let mut moment = Moment::Time(Nanos((u64::from(day.0) * DAY_NS).saturating_sub(1)));
+        let mut moment = Moment::Time(time);
         loop {
             let head = self.snapshot_for(files, moment)?;
             let at = head.header.snapshot;
