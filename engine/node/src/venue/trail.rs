@@ -75,7 +75,10 @@ pub fn document(
         && let Some((text, last)) = Rollback::read_note(bytes)
     {
         let text = String::from_utf8_lossy(text);
-        let summary = format!("{text} Audit entries up to {last} stand; read later ones again.");
+        let summary = format!(
+            "{text} Audit entries up to {last} stand. Set later ones aside, and read again from \
+             the last that you still hold."
+        );
         let note =
             Note { user: node_name(0), request: "rollback".into(), summary, ..Note::default() };
         return VenueAuditEntry { number, index, time, stands_to: Some(last), note };
