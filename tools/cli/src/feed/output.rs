@@ -7,7 +7,9 @@ use gavel_client::feed::{Body, Books, Contradiction, SessionName, decode};
 use gavel_command::feed::write_message;
 use gavel_types::FeedChannel;
 use gavel_types::SystemEventCode::StartOfSystemHours;
+use gavel_types::TradingState::Delisted;
 use serde_json::json;
+use std::collections::BTreeMap;
 use std::fmt::Write as _;
 use std::fs::File;
 use std::io::{BufWriter, Write};
@@ -26,6 +28,9 @@ pub(super) struct Output<'a> {
     /// Messages printed or written.
     count: u64,
     has_symbol: bool,
+    /// On the wide channel: the id of the first instrument that bore each spelling of `--symbol`.
+    /// ITCH has no lasting id, since a renamed instrument gets a new locate.
+    kept: BTreeMap<String, u32>,
     /// A description of each gap or contradiction found in the feed.
     pub(super) flaws: Vec<String>,
 }
@@ -45,6 +50,7 @@ impl<'a> Output<'a> {
             file: args.out.as_deref().map(create).transpose()?,
             count: 0,
             has_symbol: args.symbol.is_none(),
+            kept: BTreeMap::new(),
             flaws: Vec::new(),
         })
     }
@@ -89,8 +95,24 @@ impl<'a> Output<'a> {
         let trade = self.books.apply(&message)?;
         let instrument = self.books.instrument(message.instrument);
         if let Some((wanted, instrument)) = self.args.symbol.as_ref().zip(instrument) {
-            if !instrument.name().eq_ignore_ascii_case(wanted) {
+            let (id, name) = (message.instrument, instrument.name());
+            let is_named = name.eq_ignore_ascii_case(wanted);
+            if is_named && channel == FeedChannel::Wide && !self.kept.contains_key(name) {
+                self.kept.insert(name.into(), id);
+            }
+            let is_kept = self.kept.values().any(|kept| *kept == id);
+            let is_wanted = is_kept || is_named && channel == FeedChannel::Itch;
+            if !is_wanted {
+                if is_named && matches!(message.body, Body::Instrument { .. }) {
+                    eprintln!("gavel: WARNING: instrument {id} took the name, and is left out.");
+                }
                 return Ok(());
+            }
+            if !is_kept && message.body == Body::State(Delisted) {
+                eprintln!(
+                    "gavel: WARNING: the instrument is delisted or renamed. On the itch channel, \
+                     --symbol follows the name, which another instrument may take."
+                );
             }
             self.has_symbol = true;
         }

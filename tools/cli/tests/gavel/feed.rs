@@ -356,3 +356,18 @@ fn a_replay_of_a_day_tells_of_trades_before_the_feed_was_switched_on() {
         status == 1 && said[0].contains("INCOMPLETE: the feed was switched on")
     });
 }
+
+#[test]
+fn a_reader_keeps_a_renamed_instrument_on_the_wide_channel_and_warns_on_itch() {
+    let venue = venue_with_a_feed("");
+    let mut node = venue.node("data");
+    wait("the feed has begun", || read(&venue, "data --symbol ACME").0 == 0);
+    venue.json(0, "venue instrument change BTC-PERPETUAL --name BTC-OLD --admin data");
+    venue.json(0, "venue instrument change ACME --name BTC-PERPETUAL --admin data");
+    trade(node.addr(), "sell 1 @ 5\n");
+    node.stop().unwrap();
+    let said = read(&venue, "data --channel wide --symbol BTC-PERPETUAL").1.join("\n");
+    assert!(said.contains("BTC-OLD R is instrument 2") && !said.contains("instrument 1"), "{said}");
+    let ended = gavel(&venue.path(""), &["feed", "read", "data", "--symbol", "ACME"]);
+    assert!(String::from_utf8_lossy(&ended.stderr).contains("delisted or renamed"), "{ended:?}");
+}
