@@ -5,7 +5,6 @@ use super::client::Node;
 use super::print::table;
 use super::screen::Line;
 use crossterm::style::Stylize;
-use gavel_api::client::encode;
 use gavel_api::model::{Depth, Exposure, FirmExposure, Market, MarketLine, Quote};
 use gavel_text::printable;
 use serde::de::DeserializeOwned;
@@ -28,8 +27,7 @@ pub(super) fn lines(node: &Node, chosen: &mut usize) -> Vec<Line> {
     *chosen = (*chosen).min(market.total.saturating_sub(1));
     let mut lines = instruments(&market, offset);
     if let Some(line) = chosen.checked_sub(offset).and_then(|at| market.instruments.get(at)) {
-        let with_depth =
-            read::<Market>(node, &format!("market?limit=1&depth_of={}", encode(&line.name)));
+        let with_depth = read::<Market>(node, &format!("market?limit=1&depth_of=id:{}", line.id));
         lines.extend(
             with_depth
                 .map_or_else(|line| vec![line], |it| it.depth.iter().flat_map(book).collect()),
