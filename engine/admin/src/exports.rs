@@ -9,7 +9,9 @@ use crate::call::{Call, Reply, ok};
 use crate::reads::consistency;
 use crate::route::{JSON_LINES, Parameter, Values};
 use gavel_api::Problem;
-use gavel_api::client::{CURSOR_HEADER, MISSING_HEADER, NAMESAKES_HEADER, SYMBOL_HEADER};
+use gavel_api::client::{
+    CURSOR_HEADER, FIRM_HEADER, MISSING_HEADER, NAMESAKES_HEADERS, SYMBOL_HEADER,
+};
 use gavel_api::model::{
     Change, Consistency, Export, LIST_ROWS_MAX, ListQuery, PAGE_ROWS_MAX, RowFormat, TradeQuery,
 };
@@ -20,7 +22,7 @@ const LIST_ROWS_USUAL: usize = 20;
 const DAY: Parameter =
     ("day", Values::Text, "YYYY-MM-DD, current or all. By default current; with `after`, all");
 const SYMBOL: Parameter = ("symbol", Values::Text, "Only this instrument, by name or id");
-const FIRM: Parameter = ("firm", Values::Text, "Only this firm");
+const FIRM: Parameter = ("firm", Values::Text, "Only this firm, by name or as id:ID");
 const AFTER: Parameter = ("after", Values::Text, "Only rows after this cursor; 0 is the beginning");
 const BUST_ROWS: Parameter =
     ("bust_rows", Values::Flag, "A bust is a row of its own. By default true with `after`");
@@ -105,11 +107,11 @@ pub(crate) fn export(api: &Api, call: &Call, export: Export) -> Result<Reply, Pr
         let path = call.request.split_once(' ').map_or("", |(_, path)| path);
         reply = reply.with("link", format!("<{path}?{}>; rel=\"next\"", query_string(&next)));
     }
-    if let Some(symbol) = page.symbol {
-        reply = reply.with(SYMBOL_HEADER, symbol);
-    }
-    if let Some(namesakes) = page.namesakes {
-        reply = reply.with(NAMESAKES_HEADER, namesakes);
+    let selected = [(SYMBOL_HEADER, page.symbol), (FIRM_HEADER, page.firm)];
+    for (header, ids) in NAMESAKES_HEADERS.into_iter().zip(page.namesakes).chain(selected) {
+        if let Some(ids) = ids {
+            reply = reply.with(header, ids);
+        }
     }
     if let Some(missing) = page.missing {
         reply = reply.with(MISSING_HEADER, missing.escape_default().to_string());

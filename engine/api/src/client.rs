@@ -25,8 +25,11 @@ pub const CURSOR_HEADER: &str = "gavel-cursor";
 pub const MISSING_HEADER: &str = "gavel-missing";
 /// The HTTP header in which a page of one instrument's export names it as `id:ID`.
 pub const SYMBOL_HEADER: &str = "gavel-symbol";
-/// The HTTP header that lists the other instruments that traded under an export's requested name.
-pub const NAMESAKES_HEADER: &str = "gavel-namesakes";
+/// The HTTP header in which a page of one firm's export names it as `id:ID`.
+pub const FIRM_HEADER: &str = "gavel-firm";
+/// The HTTP headers that list the other instruments, and the other firms, that traded under an
+/// export's requested names.
+pub const NAMESAKES_HEADERS: [&str; 2] = ["gavel-namesakes", "gavel-firm-namesakes"];
 /// The HTTP header in which an answer gives its node's term, and a request the highest term that
 /// its caller has seen.
 pub const TERM_HEADER: &str = "gavel-term";
@@ -94,11 +97,12 @@ impl Response {
         let link = header("link");
         let next = link.and_then(|it| Some(it.strip_prefix('<')?.split_once('>')?.0.into()));
         let is_csv = header("content-type").is_some_and(|it| it.starts_with(crate::CSV));
-        let (symbol, namesakes) = (header(SYMBOL_HEADER), header(NAMESAKES_HEADER));
+        let (symbol, firm) = (header(SYMBOL_HEADER), header(FIRM_HEADER));
+        let namesakes = NAMESAKES_HEADERS.map(header);
         let (missing, mut header) = (header(MISSING_HEADER), self.body);
         let rows =
             header.split_off(if is_csv { header.find('\n').map_or(0, |at| at + 1) } else { 0 });
-        Ok(Page { header, rows, cursor, next, missing, symbol, namesakes })
+        Ok(Page { header, rows, cursor, next, missing, symbol, firm, namesakes })
     }
 
     /// The JSON of a successful response.
@@ -132,8 +136,11 @@ pub struct Page {
     pub missing: Option<String>,
     /// The selected instrument as `id:ID`. Older builds do not name it.
     pub symbol: Option<String>,
-    /// The other instruments that traded under the requested name, as `id:ID, id:ID`.
-    pub namesakes: Option<String>,
+    /// The selected firm, in the same way.
+    pub firm: Option<String>,
+    /// The other instruments, and the other firms, that traded under the requested names, each as
+    /// `id:ID, id:ID`.
+    pub namesakes: [Option<String>; 2],
 }
 
 /// A client of one node.

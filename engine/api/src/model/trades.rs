@@ -56,6 +56,9 @@ pub struct ExportPage {
     pub missing: Option<String>,
     /// The selected instrument as `id:ID`, which a change of names does not affect.
     pub symbol: Option<String>,
-    /// The other instruments that traded under the requested name, as `id:ID, id:ID`.
-    pub namesakes: Option<String>,
+    /// The selected firm, in the same way.
+    pub firm: Option<String>,
+    /// The other instruments, and the other firms, that traded under the requested names, each as
+    /// `id:ID, id:ID`.
+    pub namesakes: [Option<String>; 2],
 }

@@ -37,7 +37,7 @@ pub struct ArchivedTrades {
     /// The ids of the busted trades, each with its trade once that has been found.
     busts: BTreeMap<TrdMatchId, Option<Trade>>,
     selection: Selection,
-    namesakes: Option<Namesakes>,
+    namesakes: [Option<Namesakes>; 2],
     query: TradeQuery,
     rollbacks: Vec<Rollback>,
     /// The records that may hold wanted trades, and that the archive lacks.
@@ -258,11 +258,15 @@ impl ArchivedTrades {
     }
 
     /// Formats the trades, positions or summary, and calls `take` with pieces of whole lines.
-    /// Returns the other instruments that traded under the requested name, as `id:ID, id:ID`.
+    /// Returns the namesakes of the instrument and those of the firm, each as `id:ID, id:ID`.
     ///
     /// # Errors
     /// If the spool cannot be read, or a sum is too large.
-    pub fn write(mut self, export: Export, mut take: impl FnMut(&str)) -> Result<Option<String>> {
+    pub fn write(
+        mut self,
+        export: Export,
+        mut take: impl FnMut(&str),
+    ) -> Result<[Option<String>; 2]> {
         let too_large = "a sum has more digits than 128 bits hold: add up the trades instead";
         let (TradeQuery { format, is_by_firm, .. }, firm) =
             (self.query.clone(), self.selection.firm);
@@ -290,7 +294,7 @@ impl ArchivedTrades {
                 take(&page.text(format));
             }
         }
-        Ok(self.namesakes.as_ref().and_then(Namesakes::list))
+        Ok(self.namesakes.map(|it| it?.list()))
     }
 
     fn sum(&mut self, mut add: impl FnMut(&Trade) -> Result<()>) -> Result<()> {
@@ -307,7 +311,8 @@ impl ArchivedTrades {
             // A bust's entry lacks the aggressor and the names at the time, so take the original
             // trade.
             let busted = self.busts.get_mut(&row.id).map(|trade| *trade.get_or_insert(row));
-            if let Some(namesakes) = self.namesakes.as_mut().filter(|it| it.period.wants(&row)) {
+            for namesakes in self.namesakes.iter_mut().flatten().filter(|it| it.period.wants(&row))
+            {
                 namesakes.note(&busted.unwrap_or(row));
             }
             if self.selection.wants(&row) {

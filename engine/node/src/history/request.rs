@@ -67,10 +67,19 @@ pub(crate) fn find_symbol(
     }
 }
 
+/// The firm that `id:ID`, a name or `name:NAME` means, even if it was removed. The id comes first,
+/// so that no change of names can divert a reader that asks by id.
 fn find_firm(machine: &Sessioned<Book>, name: &str) -> Result<FirmId, Problem> {
     let register = machine.register();
-    let mut firms = register.ids(Table::Firm).map(|id| FirmId(id as u32));
-    let found = firms.find(|firm| register.firm(*firm).is_some_and(|it| it.name.as_str() == name));
+    let named = |name: &str| {
+        let mut firms = register.ids(Table::Firm).map(|id| FirmId(id as u32));
+        firms.find(|firm| register.firm(*firm).is_some_and(|it| it.name.as_str() == name))
+    };
+    let numbered = name.strip_prefix("id:").and_then(|id| id.parse().ok()).map(FirmId);
+    let found = numbered
+        .filter(|firm| register.firm(*firm).is_some())
+        .or_else(|| named(name))
+        .or_else(|| named(name.strip_prefix("name:")?));
     found.ok_or_else(|| {
         Problem::not_found(format!("There is no firm {name:?}. `gavel venue show` lists them."))
     })

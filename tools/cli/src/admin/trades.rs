@@ -39,7 +39,7 @@ const OTHER_COPY: &str = "other_copy";
 pub(crate) enum TradeVerb {
     /// Print the trades of the current trading day as CSV, from any node.
     Trades {
-        /// Only the trades of this firm.
+        /// Only the trades of this firm (name or id:ID).
         #[arg(long, value_name = "NAME")]
         firm: Option<String>,
         /// Only what came after this value of the column `cursor`, on any day; 0 is the beginning.
@@ -54,7 +54,7 @@ pub(crate) enum TradeVerb {
     },
     /// Print what each account or firm has bought and sold, without busted trades.
     Positions {
-        /// Only the positions of this firm.
+        /// Only the positions of this firm (name or id:ID).
         #[arg(long, value_name = "NAME")]
         firm: Option<String>,
         /// Whose positions.
@@ -124,9 +124,9 @@ pub(crate) fn run(verb: &TradeVerb) -> Result<Outcome> {
     if let Some(dir) = &args.archive {
         return archive::trades::run(dir, (export, query), args.json.then_some(name));
     }
-    let always = args.path(name) + &parameter("firm", &query.firm);
+    let always = args.path(name);
     let first = always.clone() + &parameter("day", &query.day) + &parameter("after", &query.after);
-    let first = first + &parameter("symbol", &query.symbol);
+    let first = first + &parameter("symbol", &query.symbol) + &parameter("firm", &query.firm);
     let (first, follows) = match verb {
         TradeVerb::Trades { follow: true, .. } => {
             // Later requests leave out `day=current`: they would miss the day's last trades
@@ -137,7 +137,7 @@ pub(crate) fn run(verb: &TradeVerb) -> Result<Outcome> {
         TradeVerb::Positions { by, .. } => (format!("{first}&by={by}"), None),
         _ => (first, None),
     };
-    Reader::new(args, name, follows)?.print(first)
+    Reader::new(args, name, follows)?.print(first, query.firm)
 }
 
 fn has_code(error: &Error, code: &str) -> bool {
@@ -192,7 +192,7 @@ struct Reader<'a> {
     args: &'a ExportArgs,
     /// The name of the JSON field that holds the rows, with `--json`.
     field: &'static str,
-    /// With `--follow`: the URL path that polls for new trades, without `symbol` and `after`.
+    /// With `--follow`: the path that polls for new trades, without `symbol`, `firm` and `after`.
     follows: Option<String>,
     /// With `--follow`: the nodes of `--admin`, and then the cluster's other members.
     members: Option<Arc<Nodes>>,
@@ -234,7 +234,7 @@ impl<'a> Reader<'a> {
         places.map(|(at, url)| given.get(at).cloned().unwrap_or(Some(url))).collect()
     }
 
-    fn print(mut self, mut path: String) -> Result<Outcome> {
+    fn print(mut self, mut path: String, mut firm: Option<String>) -> Result<Outcome> {
         let mut symbol = self.args.symbol.clone();
         loop {
             let page = match self.fetch(&path) {
@@ -247,12 +247,13 @@ impl<'a> Reader<'a> {
                 Err(error) => return Ok(refused(&error.downcast()?, self.args.json)),
             };
             self.show(&page)?;
-            symbol = page.symbol.or(symbol);
+            (symbol, firm) = (page.symbol.or(symbol), page.firm.or(firm));
             path = match (page.next, &self.follows) {
                 (Some(next), _) => next,
                 (None, Some(more)) => {
                     pause(POLL);
-                    format!("{more}{}&after={}", parameter("symbol", &symbol), page.cursor)
+                    let selected = parameter("symbol", &symbol) + &parameter("firm", &firm);
+                    format!("{more}{selected}&after={}", page.cursor)
                 }
                 (None, None) if self.args.json => {
                     let (cursor, missing) = (json!(page.cursor), json!(self.missing));
@@ -265,7 +266,7 @@ impl<'a> Reader<'a> {
     }
 
     fn show(&mut self, page: &Page) -> Result<()> {
-        archive::trades::warn_of_namesakes(page.namesakes.as_deref());
+        archive::trades::warn_of_namesakes(&page.namesakes);
         if let Some(missing) = page.missing.as_ref().filter(|it| !self.missing.contains(it)) {
             eprintln!(
                 "gavel: the node lacks {}. They are left out. Busts may be missing too, so a \

@@ -43,7 +43,7 @@ pub(crate) fn run(
     }
     let Some(field) = field else {
         let namesakes = trades.write(export, |text| print!("{text}"))?;
-        warn_of_namesakes(namesakes.as_deref());
+        warn_of_namesakes(&namesakes);
         return Ok(Outcome::Success);
     };
     let mut separator = "";
@@ -51,7 +51,7 @@ pub(crate) fn run(
     let written = trades.write(export, |text| {
         text.lines().for_each(|row| print!("{}{row}", std::mem::replace(&mut separator, ",")));
     });
-    let written = written.map(|namesakes| warn_of_namesakes(namesakes.as_deref()));
+    let written = written.map(|namesakes| warn_of_namesakes(&namesakes));
     match &written {
         Ok(()) => println!("],\"cursor\":{},\"missing\":{}}}", json!(cursor), json!(missing)),
         Err(error) => println!("],\"error\":{}}}", json!(format!("{error:#}"))),
@@ -59,12 +59,13 @@ pub(crate) fn run(
     Ok(Outcome::success_if(written.is_ok()))
 }
 
-/// Names the other instruments that traded under the name in `--symbol`, if there are any.
-pub(crate) fn warn_of_namesakes(ids: Option<&str>) {
-    if let Some(ids) = ids {
+/// Names the other instruments and firms that traded under the names in `--symbol` and `--firm`.
+pub(crate) fn warn_of_namesakes(namesakes: &[Option<String>; 2]) {
+    for (ids, (flag, what)) in namesakes.iter().zip([("symbol", "instrument"), ("firm", "firm")]) {
+        let Some(ids) = ids else { continue };
         eprintln!(
-            "gavel: WARNING: --symbol means the instrument that had the name last. The trades of \
-             {} under that name are left out. Select them with --symbol id:ID.",
+            "gavel: WARNING: --{flag} means the {what} that had the name last. The trades of {} \
+             under that name are left out. Select them with --{flag} id:ID.",
             gavel_text::printable(ids)
         );
     }

@@ -290,17 +290,28 @@ fn an_archive_does_not_call_a_newer_history_undone() {
 }
 
 #[test]
-fn an_export_by_name_tells_of_another_instrument_that_traded_under_it() {
+fn an_export_by_name_tells_of_another_instrument_or_firm_that_traded_under_it() {
     let venue = venue("");
     let mut node = venue.node("data");
-    trade(node.addr(), "sell 1 @ 5\nbuy 1 @ 5\n");
+    venue.json(0, "venue firm admit alpha --accounts 5 --admin data");
+    trade(node.addr(), "sell 1 @ 5 gtc\n");
+    assert_eq!(trade_with(node.addr(), &["--account", "5"], b"buy 1 @ 5\n").0, 0);
+    venue.json(0, "venue firm change alpha --rename old --admin data");
+    venue.json(0, "venue firm admit alpha --accounts 6 --admin data");
     venue.json(0, "venue instrument change ACME --name OLD --admin data");
     venue.json(0, "venue instrument add ACME --id 9 --tick 0.01 --admin data");
     let check = |flag: &str, folder: &str| {
-        for (verb, symbol) in [("trades", "ACME"), ("summary", "ACME"), ("trades", "id:9")] {
-            let ended = gavel(&venue.path(""), &["venue", verb, "--symbol", symbol, flag, folder]);
-            let is_warned = String::from_utf8_lossy(&ended.stderr).contains("trades of id:1 ");
-            assert!(ended.status.success() && is_warned == (symbol == "ACME"), "{ended:?}");
+        for (verb, by, word) in [
+            ("trades", "--symbol", "ACME"),
+            ("summary", "--symbol", "ACME"),
+            ("trades", "--symbol", "id:9"),
+            ("positions", "--firm", "alpha"),
+            ("trades", "--firm", "id:2"),
+        ] {
+            let ended = gavel(&venue.path(""), &["venue", verb, by, word, flag, folder]);
+            let said = String::from_utf8_lossy(&ended.stderr);
+            let is_warned = said.contains("trades of id:1 ") && said.contains(by);
+            assert!(ended.status.success() && is_warned != word.starts_with("id:"), "{ended:?}");
         }
     };
     check("--admin", "data");

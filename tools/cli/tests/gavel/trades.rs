@@ -1,7 +1,7 @@
 //! `gavel venue trades` and `bust` against a real cluster whose primary dies.
 
 use crate::gavel;
-use crate::venue::{GAVEL, Venue, trade, wait};
+use crate::venue::{GAVEL, Venue, trade, trade_with, wait};
 use gavel_lab::Signal;
 use gavel_lab::node::{PrivateNode, Setup};
 use std::fs::{self, File};
@@ -204,11 +204,14 @@ fn a_follower_whose_cursor_is_lost_does_not_wait_for_a_silent_node() {
 }
 
 #[test]
-fn a_follower_keeps_its_instrument_through_a_change_of_name() {
+fn a_follower_keeps_its_instrument_and_firm_through_a_change_of_names() {
     let venue = Venue::new();
     let node = venue.node("data");
-    trade(node.addr(), "sell 1 @ 5\nbuy 1 @ 5\n");
-    let _follower = start_following(&venue, "--admin data --symbol ACME");
+    venue.json(0, "venue firm admit alpha --accounts 5 --admin data");
+    trade(node.addr(), "sell 1 @ 5 gtc\n");
+    assert_eq!(trade_with(node.addr(), &["--account", "5"], b"buy 1 @ 5\n").0, 0);
+    let _follower = start_following(&venue, "--admin data --symbol ACME --firm alpha");
+    venue.json(0, "venue firm change alpha --rename old --admin data");
     venue.json(0, "venue instrument change ACME --name OLD --admin data");
     venue.json(0, "venue bust 1 --reason wrong --admin data");
     wait("the bust is followed", || written(&venue, "out").contains("busted"));

@@ -110,10 +110,12 @@ impl Service {
         }
         let cursor = NamedCursor::new(scanned.cursor, &rollbacks).to_string();
         let symbol = selection.symbol.map(|symbol| format!("id:{}", symbol.0));
+        let firm = selection.firm.map(|firm| format!("id:{}", firm.0));
         let next = (!scanned.is_finished || from.is_some()).then(|| TradeQuery {
             day: query.day.clone().or_else(|| query.after.is_none().then(|| "current".into())),
             after: if from.is_some() { history } else { Some(cursor.clone()) },
             symbol: symbol.clone(),
+            firm: firm.clone(),
             from,
             until: Some(selection.until.0),
             at_ns: Some(at.0),
@@ -124,8 +126,8 @@ impl Service {
         // A follower waits only seconds for a page.
         let chunks_max = if selection.has_bust_rows { PAGE_CHUNKS_MAX } else { usize::MAX };
         let namesakes =
-            Namesakes::of(query, &selection).and_then(|it| it.search(&mut store, chunks_max));
-        Ok(ExportPage { text, cursor, next, missing, symbol, namesakes })
+            Namesakes::of(query, &selection).map(|it| it?.search(&mut store, chunks_max));
+        Ok(ExportPage { text, cursor, next, missing, symbol, firm, namesakes })
     }
 }
 
