@@ -202,11 +202,8 @@ impl ArchivedTrades {
         // A trading day begins less than two days before its date does in UTC.
         let eve =
             |day: TradingDay| (u64::from(day.0.saturating_sub(2)) * 24 * HOUR_NS).saturating_sub(1);
-        let after = match (day, cursor) {
-            (Some(day), _) => Moment::Time(Nanos(eve(day))),
-            (None, Some(cursor)) => Moment::Index(Index(cursor.at.index.0.saturating_sub(1))),
-            (None, None) => Moment::BEGINNING,
-        };
+        let passed = last_passed(cursor.map_or(Cursor::START, |cursor| cursor.at));
+        let after = day.map_or(Moment::Index(passed), |day| Moment::Time(Nanos(eve(day))));
         let mut spooler = Spooler::new(spool, day);
         let played = spooler.replay(history, after)?;
         let (names, end) = (SymbolNames::new(&played.plan.book.symbols), &played.end);
@@ -228,7 +225,7 @@ impl ArchivedTrades {
         let is_pruned = matches!(history, History::Archive(it) if it.is_pruned());
         let pruned_to = (is_pruned && after == Moment::BEGINNING).then_some(played.start);
         let after = pruned_to.map_or(after, |start| Moment::Index(start.index));
-        let missing = missing(&played, after, &spooler.before_day);
+        let missing = missing(&played, after, passed, &spooler.before_day);
         let Spooler { count, busts, mut collector, .. } = spooler;
         let mut symbols = (0..).map_while(|nth| end.machine.machine().nth_symbol(nth));
         let is_over = day.is_some_and(|day| {
@@ -324,10 +321,17 @@ impl ArchivedTrades {
     }
 }
 
-fn missing(played: &Played, after: Moment, before_day: &[Index]) -> Vec<String> {
+/// The last record that lies wholly before the cursor.
+fn last_passed(cursor: Cursor) -> Index {
+    let is_within = cursor != Cursor::end_of(cursor.index);
+    Index(cursor.index.0.saturating_sub(u64::from(is_within)))
+}
+
+fn missing(played: &Played, after: Moment, passed: Index, before_day: &[Index]) -> Vec<String> {
+    let is_needed = |last: Index| last > passed && !before_day.contains(&last);
     let start = played.start;
-    let lacks_start = !after.covers(&start) && !before_day.contains(&start.index);
-    let gaps = played.gaps.iter().filter(|gap| !before_day.contains(&gap.last));
+    let lacks_start = !after.covers(&start) && is_needed(start.index);
+    let gaps = played.gaps.iter().filter(|gap| is_needed(gap.last));
     let gaps = gaps.map(|gap| format!("records {} to {}", gap.first, gap.last));
     lacks_start.then(|| format!("records up to {}", start.index)).into_iter().chain(gaps).collect()
 }

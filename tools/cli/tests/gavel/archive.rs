@@ -394,7 +394,13 @@ fn pruning_keeps_a_trading_day_whole_and_only_earlier_days_are_refused() {
     let (venue, [day, next]) = venue_with_a_snapshot();
     let prune = |day: &str| venue.json(0, &format!("data archive prune archive --before {day}"));
     assert_eq!(prune(&day)["files"], 0);
-    assert_ne!(prune(&next)["files"], 0);
+    let last = prune(&next)["after"].as_u64().unwrap();
+    for days in ["all", day.as_str()] {
+        let resume = format!("venue trades --archive archive --day {days} --after");
+        venue.json(0, &format!("{resume} {last}_end"));
+        venue.refuses(2, &format!("{resume} {last}_0"), "lacks");
+        venue.refuses(2, &format!("{resume} {}_end", last - 1), "lacks");
+    }
     venue.refuses(2, &format!("venue trades --archive archive --day {day}"), "lacks");
     venue.json(0, &format!("venue trades --archive archive --day {next}"));
 }
