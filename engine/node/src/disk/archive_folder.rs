@@ -5,6 +5,7 @@
 //! FOLDER/000000012/000000012345.gva    file 12,345; a thousand files share a subfolder
 //! FOLDER/draft-DISK-NONCE              a file or subfolder that a node is still making
 //! FOLDER/pruned                        the number of the first file that is kept
+//! FOLDER/prune.lock                    locked by the process that prunes
 //! DATA/archive.head                    the memo
 //! ```
 //!

@@ -61,6 +61,7 @@ pub(crate) fn run(verb: &ArchiveVerb) -> Result<Outcome> {
 }
 
 fn prune(which: &Which, before: When, is_dry: bool) -> Result<Outcome> {
+    let _lock = if is_dry { None } else { Some(StoredArchive::lock_for_pruning(&which.dir)?) };
     let archive = StoredArchive::open(&which.dir)?;
     let moment = match (before.0.after, before.0.until) {
         // Only a day lasts longer than a nanosecond.

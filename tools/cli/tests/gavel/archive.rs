@@ -394,6 +394,12 @@ fn pruning_keeps_a_trading_day_whole_and_only_earlier_days_are_refused() {
     let (venue, [day, next]) = venue_with_a_snapshot();
     let prune = |day: &str| venue.json(0, &format!("data archive prune archive --before {day}"));
     assert_eq!(prune(&day)["files"], 0);
+    let lock = fs::File::open(venue.path("archive/prune.lock")).unwrap();
+    lock.lock().unwrap();
+    let second = format!("data archive prune archive --before {next}");
+    venue.refuses(2, &second, "another process is pruning");
+    assert_ne!(venue.json(0, &format!("{second} --dry-run"))["files"], 0);
+    lock.unlock().unwrap();
     let last = prune(&next)["after"].as_u64().unwrap();
     for days in ["all", day.as_str()] {
         let resume = format!("venue trades --archive archive --day {days} --after");
