@@ -8,7 +8,7 @@ use anyhow::{Context, Result, bail, ensure};
 use gavel_book::Book;
 use gavel_client::feed::{FeedError, FeedEvent, Subscriber};
 use gavel_contract::{Machine, Outbox, Plan};
-use gavel_node::stored::{History, Player};
+use gavel_node::stored::{History, Played, Player, Replayed, Span};
 use gavel_session::Sessioned;
 use gavel_types::{
     Account, FEED_MESSAGE_BYTES_MAX, FeedChannel, FeedMessage, FeedSession, LogRecord, Report,
@@ -107,10 +107,18 @@ fn is_behind(subscriber: Subscriber) -> bool {
 /// Regenerates the feed's messages by replaying an archive or a data directory.
 pub(super) fn history(folder: &Path, args: &ReadArgs, output: &mut Output<'_>) -> Result<()> {
     let (span, day) = args.period.of_sessions()?;
-    let mut player =
-        Replay { output, channel: args.channel, day, session: None, is_past: false, untold: None };
+    let mut player = Replay {
+        output,
+        channel: args.channel,
+        day,
+        first: None,
+        session: None,
+        is_past: false,
+        untold: None,
+    };
     let played = History::open(folder, None)?.replay(span, &mut player)?;
-    let (is_any, last) = (player.session.is_some(), played.end.machine.feed());
+    ensure!(player.session.is_some(), "{}", player.why_no_session(span, &played));
+    let last = played.end.machine.feed();
     if day.is_some() && player.wants(last.session) && !played.is_over {
         let (index, time) = (played.end.last.index, gavel_venue::instant(played.end.last.time));
         let ends = format!("the folder ends with record {index} ({time}), within the session");
@@ -126,7 +134,6 @@ pub(super) fn history(folder: &Path, args: &ReadArgs, output: &mut Output<'_>) -
     let gaps = played.gaps.iter().map(|gap| format!("records {} to {}", gap.first, gap.last));
     let missing = if day.is_some() { gaps.collect() } else { args.period.lacks(&played) };
     output.flaws.extend(missing.iter().map(|what| format!("the folder lacks the {what}")));
-    ensure!(is_any, "the feed had no session then: it is on with feed.enabled");
     Ok(())
 }
 
@@ -135,6 +142,8 @@ struct Replay<'a, 'b> {
     channel: FeedChannel,
     /// If set, only the feed sessions of this day (YYMMDD) are output.
     day: Option<u32>,
+    /// The feed session in the snapshot from which the replay began.
+    first: Option<FeedSession>,
     /// The feed session whose messages are being output.
     session: Option<FeedSession>,
     /// True once a session of a day after `day` has begun, so that the replay can stop.
@@ -172,6 +181,29 @@ impl Replay<'_, '_> {
         session != FeedSession::NONE && self.day.is_none_or(|day| day == session.day())
     }
 
+    /// Explains why a replay found no session. A folder proves nothing about records that it lacks.
+    fn why_no_session(&self, span: Span, played: &Played) -> String {
+        let place = |at: Stamp| format!("record {} ({})", at.index, gavel_venue::instant(at.time));
+        let (start, end) = (played.start, played.end.last);
+        let first = self.first.filter(|first| *first != FeedSession::NONE);
+        let is_later = |day: u32| first.is_some_and(|first| day < first.day());
+        if self.day.is_some_and(|day| is_later(day) || !span.until.covers(&start)) {
+            return format!("no session: the folder begins after that day, at {}", place(start));
+        }
+        let extent = if let Some(gap) = played.gaps.first() {
+            format!("lacks the records {} to {}", gap.first, gap.last)
+        } else if !span.after.covers(&start) {
+            format!("begins after {}", place(start))
+        } else if !played.is_over && span.after.covers(&end) {
+            format!("ends with {}", place(end))
+        } else {
+            return "the feed had no session then: it is on with feed.enabled".into();
+        };
+        let is_off = played.end.machine.feed().session == FeedSession::NONE;
+        let hint = if is_off { ". The feed is on with feed.enabled" } else { "" };
+        format!("the folder {extent}, and holds no session of that period{hint}")
+    }
+
     fn take(&mut self, message: &FeedMessage) -> Result<()> {
         let FeedMessage { session, number, channel, .. } = *message;
         self.is_past |= self.day.is_some_and(|day| day < session.day());
@@ -186,6 +218,10 @@ impl Replay<'_, '_> {
 }
 
 impl Player for Replay<'_, '_> {
+    fn restored(&mut self, state: &Replayed) {
+        self.first.get_or_insert(state.machine.feed().session);
+    }
+
     fn begin(&mut self, machine: &Sessioned<Book>, _: &Plan) -> Result<()> {
         let session = machine.feed().session;
         if !self.wants(session) {

@@ -401,6 +401,9 @@ fn pruning_keeps_a_trading_day_whole_and_only_earlier_days_are_refused() {
     assert_ne!(venue.json(0, &format!("{second} --dry-run"))["files"], 0);
     lock.unlock().unwrap();
     let last = prune(&next)["after"].as_u64().unwrap();
+    venue.refuses(2, "feed read archive --out f.itch --day 2020-01-01", "begins after that day");
+    venue.refuses(2, "feed read archive --out f.itch --from 1", "begins after record");
+    venue.refuses(2, "feed read archive --out f.itch --day 2099-01-01", "ends with record");
     for days in ["all", day.as_str()] {
         let resume = format!("venue trades --archive archive --day {days} --after");
         venue.json(0, &format!("{resume} {last}_end"));
