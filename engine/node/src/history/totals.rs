@@ -1,13 +1,15 @@
 //! Positions and summaries: sums over trades, one page of them at a time.
 //!
-//! Invariants: memory holds one page of sums, however many trades and accounts there are. A row has
-//! the firm's and the instrument's names as they were at its newest trade.
+//! Invariants: memory holds one page of sums and the names, however many trades and accounts there
+//! are. On all pages, a firm or an instrument has its name at the newest of its summed trades.
 
 use super::Cell::{self, Name, Plain};
 use super::{Amount, RowFormat, Rows, date};
-use gavel_pipeline::trades::Trade;
+use gavel_pipeline::trades::{Cursor, Trade};
 use gavel_types::{Account, FirmId, Price, SymbolId, TradingDay};
-use std::collections::BTreeMap;
+use rustc_hash::FxHashMap;
+use std::cmp::Reverse;
+use std::collections::{BTreeMap, BTreeSet};
 
 const POSITION_COLUMNS: &[&str] = &[
     "firm",
@@ -31,6 +33,10 @@ fn key(ids: [u32; 3]) -> u128 {
 /// One page of sums: the first `limit` rows, in key order, whose key is at least `from`.
 pub(crate) struct Page<T> {
     rows: BTreeMap<u128, T>,
+    /// The instruments of all pages, by id.
+    symbols: FxHashMap<u32, gavel_types::Name<64>>,
+    /// The firms of all pages, by id, each with the position of its newest trade.
+    firms: FxHashMap<u32, (Cursor, gavel_types::Name<64>)>,
     from: u128,
     limit: usize,
     /// The lowest key that did not fit on this page. The next page begins there.
@@ -39,7 +45,8 @@ pub(crate) struct Page<T> {
 
 impl<T> Page<T> {
     pub(crate) fn new(from: u128, limit: usize) -> Self {
-        Self { rows: BTreeMap::new(), from, limit, next: None }
+        let (symbols, firms) = (FxHashMap::default(), FxHashMap::default());
+        Self { rows: BTreeMap::new(), symbols, firms, from, limit, next: None }
     }
 
     /// The row with this key; `None` if it belongs to another page.
@@ -72,10 +79,9 @@ impl Sum {
 }
 
 pub(crate) struct Position {
+    firm: FirmId,
     account: Account,
     symbol: SymbolId,
-    /// The names of the firm and of the instrument.
-    names: [gavel_types::Name<64>; 2],
     /// The sums of what was bought and of what was sold.
     sums: [Sum; 2],
 }
@@ -83,27 +89,46 @@ pub(crate) struct Position {
 impl Page<Position> {
     /// Adds the sides of a trade, or only those of `firm`. `None` if a sum does not fit 128 bits.
     pub(crate) fn add(&mut self, trade: &Trade, firm: Option<FirmId>, by_firm: bool) -> Option<()> {
+        self.symbols.insert(trade.symbol.0, trade.symbol_name);
         let sides = trade.sides.iter().enumerate();
         for (nth, side) in sides.filter(|(_, side)| firm.is_none_or(|firm| firm == side.firm)) {
             let account = if by_firm { Account(0) } else { side.account };
-            let (symbol, names) = (trade.symbol, [trade.firm_names[nth], trade.symbol_name]);
-            let new = || Position { account, symbol, names, sums: Default::default() };
-            if let Some(row) = self.row(key([side.firm.0, account.0, symbol.0]), new) {
-                row.names = names;
+            let (firm, symbol) = (side.firm, trade.symbol);
+            self.firms.insert(firm.0, (trade.cursor(), trade.firm_names[nth]));
+            let new = || Position { firm, account, symbol, sums: Default::default() };
+            if let Some(row) = self.row(key([firm.0, account.0, symbol.0]), new) {
                 row.sums[nth].add(trade)?;
             }
         }
         Some(())
     }
 
+    /// A distinct name for each firm's id, because no column has that id. Of the firms with one
+    /// name, the last to trade keeps it, and the others become `NAME (id:ID)`.
+    fn firm_names(&self) -> BTreeMap<u32, String> {
+        let mut firms: Vec<_> =
+            self.firms.iter().map(|(id, (at, name))| (Reverse(*at), *id, name.as_str())).collect();
+        firms.sort_unstable();
+        let (mut names, mut taken) = (BTreeMap::new(), BTreeSet::new());
+        for (_, id, name) in firms {
+            let mut name = name.to_owned();
+            while !taken.insert(name.clone()) {
+                name = format!("{name} (id:{id})");
+            }
+            names.insert(id, name);
+        }
+        names
+    }
+
     /// The positions as rows of text; `None` if a net position does not fit 128 bits.
     pub(crate) fn text(&self, format: RowFormat) -> Option<String> {
         let mut rows = Rows::new(format, POSITION_COLUMNS);
-        for Position { account, symbol, names, sums: [bought, sold] } in self.rows.values() {
+        let firms = self.firm_names();
+        for Position { firm, account, symbol, sums: [bought, sold] } in self.rows.values() {
             rows.row(&[
-                Name(names[0].as_str()),
+                Name(firms[&firm.0].as_str()),
                 Cell::account(account),
-                Name(names[1].as_str()),
+                Name(self.symbols[&symbol.0].as_str()),
                 Plain(&bought.qty),
                 Plain(&sold.qty),
                 Plain(&bought.qty.minus(sold.qty)?),
@@ -119,7 +144,6 @@ impl Page<Position> {
 pub(crate) struct Summary {
     day: TradingDay,
     symbol: SymbolId,
-    name: gavel_types::Name<64>,
     /// Open, high, low and close.
     prices: [Price; 4],
     sum: Sum,
@@ -129,23 +153,23 @@ pub(crate) struct Summary {
 impl Page<Summary> {
     /// Adds the next trade. `None` if a sum does not fit 128 bits.
     pub(crate) fn add(&mut self, trade: &Trade) -> Option<()> {
-        let Trade { day, symbol, symbol_name: name, price, .. } = *trade;
-        let new =
-            || Summary { day, symbol, name, prices: [price; 4], sum: Sum::default(), trades: 0 };
+        let Trade { day, symbol, symbol_name, price, .. } = *trade;
+        self.symbols.insert(symbol.0, symbol_name);
+        let new = || Summary { day, symbol, prices: [price; 4], sum: Sum::default(), trades: 0 };
         let Some(row) = self.row(key([0, day.0.into(), symbol.0]), new) else { return Some(()) };
         let [open, high, low, _] = row.prices;
-        (row.name, row.prices) = (name, [open, high.max(price), low.min(price), price]);
+        row.prices = [open, high.max(price), low.min(price), price];
         row.trades += 1;
         row.sum.add(trade)
     }
 
     pub(crate) fn text(&self, format: RowFormat) -> String {
         let mut rows = Rows::new(format, SUMMARY_COLUMNS);
-        for Summary { day, symbol, name, prices, sum, trades } in self.rows.values() {
+        for Summary { day, symbol, prices, sum, trades } in self.rows.values() {
             let [open, high, low, close] = prices.map(Price::decimal);
             rows.row(&[
                 Plain(&date(*day)),
-                Name(name.as_str()),
+                Name(self.symbols[&symbol.0].as_str()),
                 Plain(&open),
                 Plain(&high),
                 Plain(&low),
@@ -163,6 +187,30 @@ impl Page<Summary> {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use zerocopy::TryFromBytes;
+
+    #[test]
+    fn a_firm_or_an_instrument_has_one_name_on_all_pages_and_no_two_firms_share_one() {
+        let mut trade = Trade::try_read_from_bytes(&[0; size_of::<Trade>()]).ok().unwrap();
+        let mut positions = Page::<Position>::new(0, 3);
+        let mut summary = Page::<Summary>::new(0, 1);
+        for (symbol, name, buyer, firms) in
+            [(1, "OLD", 1, ["a", "b"]), (2, "X", 3, ["a", "b"]), (1, "NEW", 3, ["a", "c"])]
+        {
+            (trade.symbol, trade.symbol_name) = (SymbolId(symbol), gavel_types::Name::cut(name));
+            (trade.sides[0].firm, trade.sides[1].firm) = (FirmId(buyer), FirmId(2));
+            trade.firm_names = firms.map(gavel_types::Name::cut);
+            trade.nth += 1;
+            trade.day.0 += 1;
+            positions.add(&trade, None, true).unwrap();
+            summary.add(&trade).unwrap();
+        }
+        let text = positions.text(RowFormat::Csv).unwrap();
+        for row in ["\n\"a (id:1)\",,NEW,", "\nc,,NEW,", "\nc,,X,"] {
+            assert!(text.contains(row), "{text}");
+        }
+        assert!(summary.text(RowFormat::Csv).contains("1970-01-02,NEW,"));
+    }
 
     #[test]
     fn pages_have_every_row_once_with_its_whole_sum() {
