@@ -9,6 +9,10 @@ use gavel_session::Rollback;
 use gavel_types::Index;
 use std::fmt;
 
+/// The advice for a reader that selects by id, since the new history may give a lost id to another.
+const CHECK_IDS: &str =
+    "If you select a firm or an instrument by id, look the id up again: it may now be another's.";
+
 /// A position among the trades of one history.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct NamedCursor {
@@ -40,7 +44,8 @@ impl NamedCursor {
             return Ok(());
         }
         let cure = self.cure(rollbacks).or_else(|| self.cure_if_unknown(rollbacks));
-        let cure = cure.unwrap_or_else(|| "Discard your rows, and export them again.".into());
+        let cure = cure
+            .unwrap_or_else(|| format!("Discard your rows, and export them again. {CHECK_IDS}"));
         let detail = format!("The cursor {self} is of a history that was rolled back. {cure}");
         Err(Problem::conflict("cursor_rolled_back", detail))
     }
@@ -53,7 +58,9 @@ impl NamedCursor {
         });
         let undoing = rollbacks.get(next?).filter(|it| it.first_index <= self.at.index)?;
         let stands = Self::new(Cursor::end_of(Index(undoing.first_index.0 - 1)), rollbacks);
-        Some(format!("Discard the rows after the cursor {stands}, and go on from there."))
+        Some(format!(
+            "Discard the rows after the cursor {stands}, and go on from there. {CHECK_IDS}"
+        ))
     }
 
     /// The advice if none of these rollbacks began this cursor's history. The log then does not
@@ -62,7 +69,7 @@ impl NamedCursor {
         let name = self.history.filter(|name| rollbacks.iter().all(|it| it.name != *name))?;
         Some(format!(
             "Discard the rows whose cursors end in _{name}, and go on from the last row that \
-             remains."
+             remains. {CHECK_IDS}"
         ))
     }
 }
@@ -88,7 +95,10 @@ mod tests {
         }
         for (text, cure) in [("10_0", " 9_end,"), ("20_0_7", " 19_end_7,"), ("15_0_8", " _8,")] {
             let refusal = NamedCursor::parse(text).unwrap().check(&rollbacks).unwrap_err();
-            assert!(refusal.detail.contains(cure), "{refusal}");
+            assert!(
+                refusal.detail.contains(cure) && refusal.detail.ends_with(CHECK_IDS),
+                "{refusal}"
+            );
         }
         assert_eq!(["2", "1_2_", "1_2_3_4"].map(NamedCursor::parse), [None; 3]);
     }
