@@ -81,6 +81,24 @@ impl fmt::Display for NamedCursor {
     }
 }
 
+/// What a page of sums hands to the next, so that both add up the same trades: `HISTORY`, or
+/// `HISTORY_INDEX_NTH` if the sums begin after the cursor `start`. `HISTORY` may be empty.
+pub(crate) fn basis(history: Option<u64>, start: Cursor) -> Option<String> {
+    let name = history.map(|name| name.to_string());
+    if start == Cursor::START {
+        name
+    } else {
+        Some(format!("{}_{start}", name.unwrap_or_default()))
+    }
+}
+
+/// The history and the start in a text of [`basis`].
+pub(crate) fn parse_basis(text: &str) -> Option<(Option<u64>, Cursor)> {
+    let (name, start) = text.split_once('_').unwrap_or((text, "0"));
+    let history = if name.is_empty() { None } else { Some(name.parse().ok()?) };
+    Some((history, start.parse().ok()?))
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

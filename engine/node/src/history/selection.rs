@@ -20,6 +20,17 @@ pub(crate) enum Days {
     Current(BTreeMap<SymbolId, TradingDay>),
 }
 
+impl Days {
+    pub(crate) fn range(&self) -> RangeInclusive<TradingDay> {
+        let (first, last) = (TradingDay(0), TradingDay(u16::MAX));
+        match self {
+            Self::All => first..=last,
+            Self::On(day) => *day..=*day,
+            Self::Current(days) => days.values().min().copied().unwrap_or(last)..=last,
+        }
+    }
+}
+
 #[derive(Clone, Debug)]
 pub(crate) struct Selection {
     pub(crate) days: Days,
@@ -59,15 +70,6 @@ pub(crate) struct Store {
 }
 
 impl Selection {
-    fn day_range(&self) -> RangeInclusive<TradingDay> {
-        let (first, last) = (TradingDay(0), TradingDay(u16::MAX));
-        match &self.days {
-            Days::All => first..=last,
-            Days::On(day) => *day..=*day,
-            Days::Current(days) => days.values().min().copied().unwrap_or(last)..=last,
-        }
-    }
-
     pub(crate) fn wants(&self, row: &Trade) -> bool {
         let is_of_day = match &self.days {
             Days::All => true,
@@ -96,7 +98,7 @@ impl Selection {
         mut visit: impl FnMut(&Trade, bool) -> ControlFlow<()>,
     ) -> Scanned {
         let (days, end, mut wanted) =
-            (self.day_range(), Cursor::end_of(self.until), Filter::default());
+            (self.days.range(), Cursor::end_of(self.until), Filter::default());
         self.symbol.inspect(|symbol| wanted.add_symbol(*symbol));
         self.firm.inspect(|firm| wanted.add_firm(*firm));
         let matters = |gap: &Gap| {

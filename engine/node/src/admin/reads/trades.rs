@@ -10,9 +10,9 @@
 
 use crate::admin::service::Service;
 use crate::control::members::Role;
-use crate::history::cursors::NamedCursor;
+use crate::history::cursors::{NamedCursor, basis, parse_basis};
 use crate::history::namesakes::Namesakes;
-use crate::history::request::{lacks, named, select};
+use crate::history::request::{current_days, lacks, named, select};
 use crate::history::selection::{Days, Missing, Scanned, Selection, Store};
 use crate::history::totals::{Page, Position, Summary};
 use crate::history::{Rows, TRADE_COLUMNS};
@@ -20,11 +20,12 @@ use crate::venue::ask::SHADOW_WAIT;
 use crate::wait::CHANGE_TIMEOUT;
 use gavel_api::Problem;
 use gavel_api::model::{Export, ExportPage, TradeQuery};
+use gavel_book::Book;
 use gavel_contract::Clock;
 use gavel_io::codec::Zstd;
 use gavel_io::files::DataFiles;
 use gavel_pipeline::trades::{Cursor, StoredTrades, Trade};
-use gavel_session::Rollback;
+use gavel_session::{Rollback, Sessioned};
 use gavel_types::{Nanos, TradingDay};
 use std::ops::ControlFlow::{Break, Continue};
 use std::sync::Arc;
@@ -76,23 +77,25 @@ impl Service {
             return Err(Problem::conflict("trades_missing", detail));
         }
         let mut query = query.clone();
-        let earlier_history = if query.from.is_some() { query.after.take() } else { None };
+        let earlier = if query.from.is_some() { query.after.take() } else { None };
         let query = &query;
         self.registrar.catch_up(query.consistency)?;
         let at = query.at_ns.map_or_else(|| self.clock.now().utc, Nanos);
         let (asked, names) = (query.clone(), Arc::clone(&self.symbol_names));
-        let (selection, stored, rollbacks, is_fetching) =
+        let (selection, today, stored, rollbacks, is_fetching) =
             self.registrar.ask_stores(CHANGE_TIMEOUT, move |state| {
                 let selection = select(state.machine(), &names, &asked, at);
+                let today = selection
+                    .as_ref()
+                    .ok()
+                    .and_then(|it| first_needed_day(state.machine(), it, &asked, at));
                 let rollbacks = state.machine().rollbacks().to_vec();
-                (selection, state.trades().cloned(), rollbacks, state.lacks_history())
+                (selection, today, state.trades().cloned(), rollbacks, state.lacks_history())
             })?;
-        let (selection, mut store) = (selection?, self.trade_store(stored)?);
+        let (mut selection, mut store) = (selection?, self.trade_store(stored)?);
         let end = NamedCursor::new(Cursor::end_of(selection.until), &rollbacks);
-        let history = end.history.map(|name| name.to_string());
-        if query.from.is_some() && earlier_history != history {
-            let detail = "The earlier pages are of a history that was rolled back. Export again.";
-            return Err(Problem::conflict("cursor_rolled_back", detail));
+        if query.from.is_some() {
+            selection.after = start_of_sums(earlier.as_deref(), end.history)?;
         }
         let (text, scanned, from) = match export {
             Export::Trades => trades(&selection, &mut store, query, &rollbacks),
@@ -101,9 +104,8 @@ impl Service {
         self.report_damage(&scanned.missing);
         // A request for all kept trades is not incomplete merely because the oldest were dropped.
         // It is if a member may still supply them, or if some of today's are among them.
-        let asks_for_kept = matches!(selection.days, Days::All) && query.after.is_none();
-        let kept_from = store.stored.kept_from(TradingDay::utc(at), is_fetching);
-        let is_expected = |it: &Missing| asks_for_kept && it.gap.to <= kept_from;
+        let kept_from = today.map(|day| store.stored.kept_from(day, is_fetching));
+        let is_expected = |it: &Missing| kept_from.is_some_and(|start| it.gap.to <= start);
         if !query.is_partial && !scanned.missing.iter().all(is_expected) {
             let cure = "Ask another node, or accept that with partial=true (--partial).";
             return Err(lacks(&scanned.missing, cure));
@@ -111,9 +113,10 @@ impl Service {
         let cursor = NamedCursor::new(scanned.cursor, &rollbacks).to_string();
         let symbol = selection.symbol.map(|symbol| format!("id:{}", symbol.0));
         let firm = selection.firm.map(|firm| format!("id:{}", firm.0));
+        let start = kept_from.unwrap_or(selection.after);
         let next = (!scanned.is_finished || from.is_some()).then(|| TradeQuery {
             day: query.day.clone().or_else(|| query.after.is_none().then(|| "current".into())),
-            after: if from.is_some() { history } else { Some(cursor.clone()) },
+            after: if from.is_some() { basis(end.history, start) } else { Some(cursor.clone()) },
             symbol: symbol.clone(),
             firm: firm.clone(),
             from,
@@ -129,6 +132,32 @@ impl Service {
             Namesakes::of(query, &selection).map(|it| it?.search(&mut store, chunks_max));
         Ok(ExportPage { text, cursor, next, missing, symbol, firm, namesakes })
     }
+}
+
+/// For the first page of all kept trades: the earliest day that must be whole, because it is a
+/// current trading day or today in UTC. `None` for other requests, which need all that they select.
+fn first_needed_day(
+    machine: &Sessioned<Book>,
+    selection: &Selection,
+    query: &TradeQuery,
+    now: Nanos,
+) -> Option<TradingDay> {
+    let is_first_page = query.after.is_none() && query.from.is_none();
+    (is_first_page && matches!(selection.days, Days::All)).then(|| {
+        let current = current_days(machine, selection.symbol, now).range();
+        TradingDay::utc(now).min(*current.start())
+    })
+}
+
+/// The cursor after which the earlier pages' sums began, given their [`basis`].
+fn start_of_sums(earlier: Option<&str>, history: Option<u64>) -> Result<Cursor, Problem> {
+    let (earlier_history, start) = parse_basis(earlier.unwrap_or_default())
+        .ok_or_else(|| Problem::invalid("Take `from` from the header Link."))?;
+    if earlier_history != history {
+        let detail = "The earlier pages are of a history that was rolled back. Export again.";
+        return Err(Problem::conflict("cursor_rolled_back", detail));
+    }
+    Ok(start)
 }
 
 /// A page's text, how far the trade store was read, and the sort key of the next page's first row

@@ -129,6 +129,37 @@ fn a_trade_stays_busted_when_the_row_of_its_bust_is_lost() {
 }
 
 #[test]
+fn all_kept_trades_include_the_current_day_and_those_of_earlier_pages() {
+    let (place, node, api) = start(SYMBOL);
+    // The only trading day of the week stays current for the days that follow it.
+    let now = std::time::UNIX_EPOCH.elapsed().unwrap().as_secs();
+    let weekdays = ["mon", "tue", "wed", "thu", "fri", "sat", "sun"];
+    let today = weekdays[usize::try_from((now / 86_400 + 3) % 7).unwrap()];
+    let in_two_days = format!("day=all&at_ns={}000000000", now + 2 * 86_400);
+    let positions = format!("/admin/positions?{in_two_days}&limit=1");
+    let cross = |mut client: Client| {
+        order_for(&mut client, (1, 1), Side::Sell, 100, 100_000_000);
+        order_for(&mut client, (2, 2), Side::Buy, 100, 100_000_000);
+    };
+    cross(Client::begin(node.address, 1));
+    let next = api.0.page(&positions).unwrap().next.unwrap();
+    api.operation("POST /admin/snapshot");
+    node.kill();
+    std::fs::remove_file(place.data().join("trd-0000000000000001.gvt")).unwrap();
+    let (node, api) = (place.start(), Api::of(&place));
+    refuses(&api, &format!("GET {next}"), "trades_missing");
+
+    cross(Client::begin(node.address, 2));
+    let next = api.0.page(&positions).unwrap().next.unwrap();
+    assert!(api.0.page(&next).unwrap().rows.contains(",1,0,1,100,0,"));
+
+    let calendar = json!([{ "name": "c", "weekdays": [today], "ends": "00:00" }]);
+    let venue = json!({ "calendar": calendar, "instrument": [{ "id": 1, "calendar": "c" }] });
+    api.ok("PATCH /admin/venue", &venue.to_string());
+    refuses(&api, &format!("GET {positions}"), "trades_missing");
+}
+
+#[test]
 fn a_halt_by_a_band_is_a_finding_an_event_and_a_metric() {
     let (_place, node, api) = start(SYMBOL);
     api.ok("PATCH /admin/symbols/1/bands", r#"{"low":"90","high":"110","action":"halt"}"#);
