@@ -1,7 +1,7 @@
 //! Positions and summaries: sums over trades, one page of them at a time.
 //!
 //! Invariants: memory holds one page of sums and the names, however many trades and accounts there
-//! are. On all pages, a firm or an instrument has its name at the newest of its summed trades.
+//! are. On all pages of positions, a firm or an instrument has its name at its newest summed trade.
 
 use super::Cell::{self, Name, Plain};
 use super::{Amount, RowFormat, Rows, date};
@@ -144,6 +144,7 @@ impl Page<Position> {
 pub(crate) struct Summary {
     day: TradingDay,
     symbol: SymbolId,
+    name: gavel_types::Name<64>,
     /// Open, high, low and close.
     prices: [Price; 4],
     sum: Sum,
@@ -153,23 +154,23 @@ pub(crate) struct Summary {
 impl Page<Summary> {
     /// Adds the next trade. `None` if a sum does not fit 128 bits.
     pub(crate) fn add(&mut self, trade: &Trade) -> Option<()> {
-        let Trade { day, symbol, symbol_name, price, .. } = *trade;
-        self.symbols.insert(symbol.0, symbol_name);
-        let new = || Summary { day, symbol, prices: [price; 4], sum: Sum::default(), trades: 0 };
+        let Trade { day, symbol, symbol_name: name, price, .. } = *trade;
+        let new =
+            || Summary { day, symbol, name, prices: [price; 4], sum: Sum::default(), trades: 0 };
         let Some(row) = self.row(key([0, day.0.into(), symbol.0]), new) else { return Some(()) };
         let [open, high, low, _] = row.prices;
-        row.prices = [open, high.max(price), low.min(price), price];
+        (row.name, row.prices) = (name, [open, high.max(price), low.min(price), price]);
         row.trades += 1;
         row.sum.add(trade)
     }
 
     pub(crate) fn text(&self, format: RowFormat) -> String {
         let mut rows = Rows::new(format, SUMMARY_COLUMNS);
-        for Summary { day, symbol, prices, sum, trades } in self.rows.values() {
+        for Summary { day, symbol, name, prices, sum, trades } in self.rows.values() {
             let [open, high, low, close] = prices.map(Price::decimal);
             rows.row(&[
                 Plain(&date(*day)),
-                Name(self.symbols[&symbol.0].as_str()),
+                Name(name.as_str()),
                 Plain(&open),
                 Plain(&high),
                 Plain(&low),
@@ -193,7 +194,6 @@ mod tests {
     fn a_firm_or_an_instrument_has_one_name_on_all_pages_and_no_two_firms_share_one() {
         let mut trade = Trade::try_read_from_bytes(&[0; size_of::<Trade>()]).ok().unwrap();
         let mut positions = Page::<Position>::new(0, 3);
-        let mut summary = Page::<Summary>::new(0, 1);
         for (symbol, name, buyer, firms) in
             [(1, "OLD", 1, ["a", "b"]), (2, "X", 3, ["a", "b"]), (1, "NEW", 3, ["a", "c"])]
         {
@@ -201,15 +201,12 @@ mod tests {
             (trade.sides[0].firm, trade.sides[1].firm) = (FirmId(buyer), FirmId(2));
             trade.firm_names = firms.map(gavel_types::Name::cut);
             trade.nth += 1;
-            trade.day.0 += 1;
             positions.add(&trade, None, true).unwrap();
-            summary.add(&trade).unwrap();
         }
         let text = positions.text(RowFormat::Csv).unwrap();
         for row in ["\n\"a (id:1)\",,NEW,", "\nc,,NEW,", "\nc,,X,"] {
             assert!(text.contains(row), "{text}");
         }
-        assert!(summary.text(RowFormat::Csv).contains("1970-01-02,NEW,"));
     }
 
     #[test]
