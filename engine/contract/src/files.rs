@@ -96,11 +96,6 @@ pub trait FileStore {
     /// Drops cached data and handles of a file, so that the next read opens the file that now has
     /// this name and reads from the device.
     fn uncache(&mut self, _name: FileName) {}
-
-    /// True if the disk is nearly full.
-    fn is_short_of_room(&self) -> bool {
-        false
-    }
 }
 
 /// Compresses and decompresses bytes.

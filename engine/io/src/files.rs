@@ -186,10 +186,6 @@ impl FileStore for DataFiles {
             drop_pages(&self.reading.remove(at).1, 0, 0);
         }
     }
-
-    fn is_short_of_room(&self) -> bool {
-        crate::gauges::is_short_of_room(&self.directory)
-    }
 }
 
 /// Fills `into`, up to the file's end. Returns the number of bytes read.

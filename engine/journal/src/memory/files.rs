@@ -63,7 +63,6 @@ pub(super) struct Files {
     fault_after: Option<(u64, StoreFaultKind)>,
     /// True if the disk is full.
     is_full: bool,
-    is_short_of_room: bool,
 }
 
 impl Files {
@@ -224,11 +223,6 @@ impl MemoryDisk {
         self.lock().files.is_full = full;
     }
 
-    /// While short of room, the disk says so but still takes every write.
-    pub fn set_short_of_room(&self, short: bool) {
-        self.lock().files.is_short_of_room = short;
-    }
-
     /// Every file's name, as a process sees them.
     #[must_use]
     pub fn file_names(&self) -> Vec<FileName> {
@@ -262,10 +256,6 @@ impl MemoryDisk {
 }
 
 impl FileStore for MemoryFiles {
-    fn is_short_of_room(&self) -> bool {
-        self.disk.lock().files.is_short_of_room
-    }
-
     fn list(&mut self) -> Result<Vec<FileInfo>, StoreFault> {
         let files = &mut self.disk.lock().files;
         files.call("listing", FileName::Reports(0), false)?;

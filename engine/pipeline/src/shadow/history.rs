@@ -25,6 +25,8 @@ const SCRUB_CHUNK_BYTES_MIN: u64 = 4_096;
 const SCRUB_REST_NS: u64 = 10_000_000_000;
 /// How often the absent trades are compared with the trading day.
 const EVICTION_CHECK_NS: u64 = 1_000_000_000;
+/// For this long after a member could not store what another gave, that one is the better primary.
+const UNSTORED_NS: u64 = 5_000_000_000;
 
 /// The state of a node's stored reports and trades.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -43,6 +45,9 @@ pub(super) struct Care {
     /// The time of the last duty cycle (monotone).
     now: Nanos,
     search: Option<Search>,
+    /// When an answer last could not be stored. It outlasts the search, which every failed write
+    /// begins anew.
+    unstored_at: Option<Nanos>,
     /// How often damage was found that is not repaired.
     unrepaired: u64,
     /// The damage that the operator was told of since the last pass began.
@@ -60,6 +65,13 @@ pub(super) struct Care {
 impl Care {
     fn stage(&self) -> HistoryStage {
         self.search.as_ref().map_or(HistoryStage::Whole, |search| search.stage(self.now))
+    }
+
+    /// True if another member has shown that it has more.
+    pub(super) fn should_not_lead(&self) -> bool {
+        let cannot_store = self.unstored_at.is_some_and(|at| self.now.since(at) < UNSTORED_NS);
+        (cannot_store && self.stage() != HistoryStage::Whole)
+            || self.search.as_ref().is_some_and(|it| it.should_not_lead(self.now))
     }
 }
 
@@ -137,6 +149,9 @@ impl<M: OrderMachine, R: LogReader, F: FileStore, C: Codec> Shadow<M, R, F, C> {
         let mut stores = following.stores(&mut self.context);
         let taken = answer.and_then(|answer| stores.take(answer));
         search.hear(taken, self.care.now);
+        if answer.is_some() && taken.is_none() {
+            self.care.unstored_at = Some(self.care.now);
+        }
         let is_whole = !stores.may_lack();
         if is_whole || taken.is_none_or(|bytes| bytes == 0) {
             stores.close_inboxes();
@@ -209,7 +224,7 @@ impl<M: OrderMachine, R: LogReader, F: FileStore, C: Codec> Shadow<M, R, F, C> {
         self.desk.is_overdue = search.is_some_and(|it| it.is_overdue(care.now));
         let Some(auditor) = &mut self.context.auditor else { return };
         auditor.scrub.lacking.set(self.desk.is_lacking);
-        auditor.scrub.fetching.set(search.is_some_and(|it| it.should_not_lead(care.now)));
+        auditor.scrub.fetching.set(care.should_not_lead());
         if found > 0 {
             auditor.scrub.found.add(found);
             care.unrepaired += found;

@@ -145,6 +145,22 @@ fn a_request_for_damaged_reports_waits_until_a_peer_gives_or_denies_them() {
 }
 
 #[test]
+fn a_member_that_cannot_store_what_a_peer_gives_prefers_not_to_lead() {
+    let [mut rig, mut peer] = [plan(), plan()].map(rig_of);
+    rig.shadow.fetch_history();
+    orders(&mut rig, 110);
+    orders(&mut peer, 110);
+    assert!(rig.disk.flip_file_bit(FileName::Reports(1), 80, 0));
+    assert_eq!(fetch_all(&mut rig, 0), Err(NO_ANSWER));
+    for is_full in [true, false] {
+        rig.disk.set_files_full(is_full);
+        let (_, request) = rig.shadow.history_request(gavel_raft::NodeSet::of(&[2])).unwrap();
+        rig.shadow.take_history(peer.shadow.give_history(&request).as_deref());
+        assert_eq!(rig.shadow.care.should_not_lead(), is_full);
+    }
+}
+
+#[test]
 fn the_shadow_applies_only_durable_records() {
     let mut rig = rig_of(plan());
     orders(&mut rig, 10);

@@ -172,8 +172,6 @@ pub(crate) struct ReportStore {
     pub(crate) is_torn: bool,
     /// True if a fault has cost reports since the start.
     was_torn: bool,
-    /// True if a full disk has cost a file since the start.
-    has_made_room: bool,
     /// What a check found, until it is reported to the operator.
     pub(crate) damage: Option<String>,
     /// The newest record of the chunks that could not be read.
@@ -205,7 +203,6 @@ impl ReportStore {
             evicted: Index(0),
             is_torn: true,
             was_torn: false,
-            has_made_room: false,
             damage: None,
             damaged_until: Index(0),
             number: 1,
@@ -348,7 +345,7 @@ impl ReportStore {
         match self.write(chunk, files) {
             Err(fault)
                 if fault.kind == StoreFaultKind::Full
-                    && (self.drop_former(files) || self.make_room(files)) =>
+                    && (self.drop_former(files) || self.make_room(&fault, files)) =>
             {
                 self.write(chunk, files)
             }

@@ -8,7 +8,7 @@ use super::{
     CHUNK_WEIGHT_MIN, ChunkAt, FILES_IN_BOUND, History, PACKED_BYTES_MAX, ReportStore, StoredFile,
 };
 use crate::chunks;
-use gavel_contract::{FileName, FileStore};
+use gavel_contract::{FileName, FileStore, StoreFault};
 use gavel_types::Index;
 
 impl History {
@@ -61,31 +61,28 @@ impl ReportStore {
 
     pub(super) fn evict(&mut self, files: &mut impl FileStore) {
         while self.weight_bytes() > self.plan.bytes_max
-            && let Some(last_index) = self.drop_oldest(files)
+            && let Some(oldest) = self.oldest_closed()
         {
-            self.evicted = self.evicted.max(last_index);
+            self.evicted = self.evicted.max(oldest.last_index);
+            self.remove_file(oldest.number, files);
         }
     }
 
     /// Gives up the oldest file on a full disk. False if there is none.
-    pub(super) fn make_room(&mut self, files: &mut impl FileStore) -> bool {
-        if self.drop_oldest(files).is_none() {
-            return false;
-        }
-        self.has_made_room = true;
-        self.tear();
+    pub(super) fn make_room(&mut self, full: &StoreFault, files: &mut impl FileStore) -> bool {
+        let Some(oldest) = self.oldest_closed() else { return false };
+        self.lose_file(oldest.number, files);
+        self.fault = Some(full.facts.clone());
         true
     }
 
-    /// Removes the oldest file, unless it is the one being written. Returns its newest record.
-    fn drop_oldest(&mut self, files: &mut impl FileStore) -> Option<Index> {
+    /// The oldest file, unless it is the one being written.
+    fn oldest_closed(&self) -> Option<StoredFile> {
         let closed = self.files.iter().filter(|file| file.number != self.number);
-        let oldest = *closed.min_by_key(|file| file.last_index)?;
-        self.remove_file(oldest.number, files);
-        Some(oldest.last_index)
+        closed.min_by_key(|file| file.last_index).copied()
     }
 
-    /// Gives up a file whose sync has failed.
+    /// Gives up a file because of a fault.
     pub(super) fn lose_file(&mut self, number: u64, files: &mut impl FileStore) {
         self.losses += self.remove_file(number, files);
         self.tear();

@@ -196,10 +196,6 @@ impl ReportStore {
         mut given: &[u8],
         files: &mut impl FileStore,
     ) -> Option<u64> {
-        // A file that was given up for room would only fill the disk again.
-        if self.has_made_room && !given.is_empty() && files.is_short_of_room() {
-            return None;
-        }
         let mut taken = 0;
         while !given.is_empty() {
             let (chunk, whole) = chunks::take::<Chunk>(&mut given)?;
