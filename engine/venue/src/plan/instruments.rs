@@ -48,7 +48,8 @@ impl Planner<'_> {
             let is_former = known.is_some_and(|id| self.before.is_former(id));
             let is_defined = known.is_some_and(|id| self.before.symbols.contains_key(&id));
             // A former instrument has no definition, so it is added again under its name.
-            let returns = is_former && one.id.is_none() && self.expects == super::Expects::New;
+            let has_own_name = name.and_then(|name| self.before.named(name)) == known;
+            let returns = is_former && has_own_name && self.expects == super::Expects::New;
             self.expect(&place, is_defined || is_former && !returns).map_err(|mut problem| {
                 if let Some((id, owner)) = one.id.zip(known.and_then(|id| self.before.name(id))) {
                     problem.detail =

@@ -81,6 +81,16 @@ fn a_venue_that_lists_and_delists_for_ever_fills_no_table_and_gives_no_id_twice(
         0,
         "an old file changes nothing"
     );
+    for (name, may_return) in [("H10000", true), ("OTHER", false)] {
+        let one = Instrument {
+            id: Some(now.symbol("H10000").unwrap().0),
+            name: Some(Scalar(name.into())),
+            tick: Some(Scalar("1".into())),
+            ..Instrument::default()
+        };
+        let add = VenueChange::Add(VenueFile { instrument: vec![one], ..VenueFile::default() });
+        assert_eq!(plan(&now, &add, venue.context()).is_ok(), may_return, "{name}");
+    }
     change(&mut venue, 10_000..10_001, Listing::Listed);
     assert_eq!(venue.phase("H10000"), TradingPhase::Continuous);
 }
