@@ -5,7 +5,7 @@
 //! The entries of earlier days are removed with the next bust, or when the register is half full.
 
 use crate::admin::service::Service;
-use crate::history::request::lacks;
+use crate::history::request::{current_days, lacks};
 use crate::history::selection::Missing;
 use crate::history::{Amount, date};
 use crate::venue::busts::without_earlier_days;
@@ -62,7 +62,8 @@ impl Service {
             return Err(busted_already(id));
         }
         let cure = "`gavel status` shows whether this node is fetching it. Otherwise hand over \
-                    to a node that has it: `gavel cluster transfer`.";
+                    to a node that has it: `gavel cluster transfer`. If its trading day has \
+                    ended, no node can bust it. Correct it in clearing then.";
         let found = store.stored.find(id, &mut store.files, &mut store.codec).map_err(|why| {
             let mut extents = store.stored.pieces(Cursor::START).map(|piece| piece.extent());
             if let Some(gap) = extents.find(|gap| gap.ids.contains(&id.0)) {
@@ -70,14 +71,23 @@ impl Service {
             }
             Problem::conflict("trades_missing", format!("Trade {id} cannot be read: {why}. {cure}"))
         })?;
-        found.ok_or_else(|| {
-            match store.stored.gaps(Cursor::START).into_iter().find(|gap| gap.ids.contains(&id.0)) {
-                Some(gap) => lacks(&[Missing { gap, damage: None }], cure),
-                None => Problem::not_found(format!(
-                    "There is no trade {id}. `gavel venue trades` lists them."
-                )),
-            }
-        })
+        if let Some(trade) = found {
+            return Ok(trade);
+        }
+        let gap = store.stored.gaps(Cursor::START).into_iter().find(|gap| gap.ids.contains(&id.0));
+        let gap = gap.ok_or_else(|| {
+            Problem::not_found(format!("There is no trade {id}. `gavel venue trades` lists them."))
+        })?;
+        let now = self.clock.now().utc;
+        let days = self
+            .registrar
+            .ask_at_once(move |machine, _| current_days(machine, None, now).range())?;
+        if gap.days[1] < *days.start() {
+            let detail =
+                format!("The trading day of trade {id} has ended. Correct it in clearing.");
+            return Err(Problem::conflict("day_ended", detail));
+        }
+        Err(lacks(&[Missing { gap, damage: None }], cure))
     }
 }
 
