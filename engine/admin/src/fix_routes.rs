@@ -18,7 +18,11 @@ pub(crate) const TABLE: &[Parameter] = &[("known", ANY, "The revision that the c
 pub(crate) const FILLS: &[Parameter] = &[
     ("after", Values::Text, "Only rows after this cursor"),
     ("partial", Values::Flag, "Answer even if this node lacks trades"),
-    ("day", Values::OneOf(&["current", "kept"]), "Without `after`: the day whose cursor is wanted"),
+    (
+        "day",
+        Values::Text,
+        "Without `after`: the day to find: current, kept, or an instant in Unix ns",
+    ),
 ];
 pub(crate) const REPORTS: &[Parameter] = &[
     ("from", ANY, "The number of the first report that is wanted"),
@@ -47,7 +51,10 @@ pub(crate) fn fills(api: &Api, call: &Call) -> Result<Reply, Problem> {
     check(call, FILLS)?;
     let from = match call.query("after")? {
         Some(after) => FillsFrom::After(after, call.query("partial")? == Some(true)),
-        None => FillsFrom::Day(call.query::<String>("day")?.as_deref() == Some("kept")),
+        None => {
+            let day = call.query::<String>("day")?.unwrap_or_default();
+            day.parse().map_or(FillsFrom::Day(day == "kept"), FillsFrom::DayAt)
+        }
     };
     ok(&api.node.fix_fills(&call.parameter, &from)?)
 }

@@ -12,11 +12,11 @@ use gavel_api::client::encode;
 use gavel_api::model::{FixFill, FixFills};
 use gavel_fix::Now;
 use gavel_fix::copy::{
-    Batch, Fill, Fills, Over, Port, Reading, Refusal, ReportsFrom, Stored, Task,
+    Batch, Days, DaysOf, Fill, Fills, Over, Port, Reading, Refusal, ReportsFrom, Stored, Task,
 };
 use gavel_types::{
     Account, ClOrdId, ExecId, ExecTrade, Nanos, OrdStatus, OrderId, OrderState, Price, Qty,
-    SessionUuid, Side, SymbolId, TrdMatchId,
+    SessionUuid, Side, SymbolId, TradingDay, TrdMatchId,
 };
 use serde::de::DeserializeOwned;
 use std::pin::pin;
@@ -93,9 +93,8 @@ impl AdminApi<'_> {
         node.map_or_else(|| nodes.read(path), |node| nodes.read_at(node, path))
     }
 
-    fn read_fills(&self, node: Option<usize>, query: &str) -> Result<FixFills, Refusal> {
+    fn read_fills(&self, node: Option<usize>, query: &str) -> Result<FixFills, Problem> {
         self.read(node, &format!("fix/sessions/{}/fills?{query}", encode(&self.name)))
-            .map_err(refusal)
     }
 }
 
@@ -108,9 +107,28 @@ impl Port for AdminApi<'_> {
         self.session
     }
 
-    fn day(&mut self, node: Option<usize>, wants_kept: bool) -> Result<(String, Nanos), Refusal> {
-        let page = self.read_fills(node, if wants_kept { "day=kept" } else { "day=current" })?;
-        Ok((page.cursor, Nanos(page.day_begins_ns)))
+    fn days(&mut self, node: Option<usize>, of: DaysOf) -> Result<Days, Refusal> {
+        let query = match of {
+            DaysOf::Now => "day=current".to_owned(),
+            DaysOf::Kept => "day=kept".to_owned(),
+            DaysOf::Instant(at) => format!("day={}", at.0),
+        };
+        let page = match (self.read_fills(node, &query), of) {
+            // A node of an older build knows only the current day.
+            (Err(it), DaysOf::Instant(_)) if it.code == "malformed_request" => FixFills::default(),
+            (page, _) => page.map_err(refusal)?,
+        };
+        let of_symbols = page.days.iter().flat_map(|it| {
+            let day = (TradingDay(it.day), Nanos(it.begins_ns));
+            it.symbols.iter().map(move |id| (SymbolId(*id), day))
+        });
+        Ok(Days {
+            of_symbols: of_symbols.collect(),
+            cursor: page.cursor,
+            reports_from: page.reports_from,
+            at: page.at_ns.map(Nanos),
+            begins: Nanos(page.day_begins_ns),
+        })
     }
 
     fn fills(
@@ -121,7 +139,7 @@ impl Port for AdminApi<'_> {
     ) -> Result<Fills, Refusal> {
         let partial = if is_partial { "&partial=true" } else { "" };
         let FixFills { fills, cursor, whole_until, finished, missing, sessions, .. } =
-            self.read_fills(node, &format!("after={after}{partial}"))?;
+            self.read_fills(node, &format!("after={after}{partial}")).map_err(refusal)?;
         let fills = fills.iter().map(fill_of).collect();
         Ok(Fills { fills, cursor, whole_until, finished, missing, sessions })
     }
@@ -204,6 +222,7 @@ fn fill_of(fill: &FixFill) -> Fill {
         nth: fill.nth,
         is_bust: fill.bust,
         time: Nanos(fill.time_ns),
+        day: fill.day.map(TradingDay),
         session: SessionUuid(fill.session),
         account: Account(fill.account),
         trade,

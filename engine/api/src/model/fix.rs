@@ -114,6 +114,8 @@ documents! {
         pub bust: bool,
         /// When the trade happened (Unix ns).
         pub time_ns: u64,
+        /// The trade's trading day, in days since 1970.
+        pub day: Option<u16>,
         /// TrdMatchID (tag 880).
         pub trade_id: u64,
         /// The UUID of the order's session, as bytes; zeros if that is another firm's.
@@ -142,6 +144,16 @@ documents! {
         pub leaves_qty: u64,
     }
 
+    /// The trading day of the instruments that follow one calendar, or none.
+    pub struct FixDay {
+        /// In days since 1970.
+        pub day: u16,
+        /// When it began (Unix ns).
+        pub begins_ns: u64,
+        /// The instruments' ids.
+        pub symbols: Vec<u32>,
+    }
+
     /// A page of the fills and busts of a drop copy's firm.
     #[derive(Default)]
     pub struct FixFills {
@@ -157,6 +169,13 @@ documents! {
         pub missing: Option<String>,
         /// If the request had no `after`: when the day that it asked for began (Unix ns).
         pub day_begins_ns: u64,
+        /// If the request had no `after`: the instruments' trading days.
+        #[serde(default)]
+        pub days: Vec<FixDay>,
+        /// The instant at which those days were current (Unix ns).
+        pub at_ns: Option<u64>,
+        /// The record from which to read the reports of those days.
+        pub reports_from: Option<u64>,
         /// The UUID and the next report number of each session of the firm.
         pub sessions: Vec<([u8; 16], u64)>,
     }
@@ -177,6 +196,8 @@ pub enum FillsFrom {
     /// Asks for an empty page whose cursor lies before the current trading day. A venue without a
     /// calendar uses the day in UTC or, if the flag is set, the oldest trade that the node keeps.
     Day(bool),
+    /// As `Day(false)`, for the trading days at this instant (Unix ns).
+    DayAt(u64),
 }
 
 /// The first report that the caller wants. The page may begin earlier, and begins later only if the

@@ -8,7 +8,7 @@
 //! Limits: [`BATCH_ITEMS`], [`PATIENCE_NS`].
 
 use super::port::{Fills, Over, Port, Refusal, ReportsFrom, Stored};
-use super::{Batch, Item, Task};
+use super::{Batch, Days, DaysOf, Item, Task};
 use crate::SECOND_NS;
 use gavel_types::{Nanos, SessionUuid, planted};
 use std::collections::HashMap;
@@ -100,15 +100,21 @@ impl<P: Port> Exchange<P> {
         self.port.send(Batch(std::mem::take(&mut self.batch))).await
     }
 
-    pub(super) async fn day(&mut self, wants_kept: bool) -> Result<(String, Nanos), Over> {
-        let day = self.insist(|it, _| it.port.day(None, wants_kept)).await?;
-        if day.1 != Nanos(0) || index_of(&day.0) == 0 {
-            return Ok(day);
+    pub(super) async fn days(&mut self, of: DaysOf) -> Result<Days, Over> {
+        let days = self.insist(|it, _| it.port.days(None, of)).await?;
+        if days.begins != Nanos(0) || index_of(&days.cursor) == 0 {
+            return Ok(days);
         }
         // The cursor is that of one node's oldest trade, and another node may keep older ones.
-        let all =
-            (0..self.port.node_count()).filter_map(|at| self.port.day(Some(at), wants_kept).ok());
-        Ok(all.chain([day.clone()]).min_by_key(|it| index_of(&it.0)).unwrap_or(day))
+        let all = (0..self.port.node_count()).filter_map(|at| self.port.days(Some(at), of).ok());
+        Ok(all.chain([days.clone()]).min_by_key(|it| index_of(&it.cursor)).unwrap_or(days))
+    }
+
+    /// The days of a logged instant. Without one, or if the node's build cannot tell, every day.
+    pub(super) async fn days_at(&mut self, at: Option<Nanos>) -> Result<Days, Over> {
+        let Some(instant) = at else { return Ok(Days::default()) };
+        let days = self.days(DaysOf::Instant(instant)).await?;
+        Ok(if days.at == at { days } else { Days::default() })
     }
 
     pub(super) async fn fills(&mut self, after: &str) -> Result<Fills, Over> {

@@ -16,12 +16,15 @@
 //! behind the ports [`Reading`] and [`Port`].
 
 mod copier;
+mod days;
 mod exchange;
 mod port;
 mod reader;
 mod source;
 
 pub(crate) use copier::Copier;
+pub(crate) use days::Scope;
+pub use days::{Days, DaysOf};
 pub use port::{Fill, Fills, Over, Port, Reading, Refusal, ReportsFrom, Stored};
 
 use crate::{Instruments, Now, Report, Session};
@@ -69,6 +72,8 @@ enum Item {
     Reached(Position),
     /// The text of a News message about lost reports.
     Gap(String),
+    /// The drop copy begins or repeats a day. This is logged with the next position.
+    Scope(Scope),
 }
 
 /// Some of what the reader has found, on its way to the connection.
@@ -79,6 +84,9 @@ pub struct Batch(Vec<Item>);
 pub struct Task {
     /// The position up to which earlier connections have copied; the default if none has.
     position: Position,
+    scope: Scope,
+    /// Whether the firm may have got any copy before.
+    has_copies: bool,
     /// Whether the current trading day is copied again from its start.
     wants_day: bool,
     /// Whether all execution reports are copied, and not only fills and busts.
@@ -99,6 +107,8 @@ pub struct DropCopy<R> {
     /// The position that earlier connections may have reached. Copies up to it have PossResend.
     sent_before: Position,
     last: Position,
+    /// A scope that is not logged yet.
+    scope: Option<Scope>,
     /// When the position was last logged (monotone).
     marked_ns: u64,
 }
@@ -116,6 +126,7 @@ impl<R: Reading> DropCopy<R> {
             copiers: HashMap::new(),
             sent_before: Position::default(),
             last: Position::default(),
+            scope: None,
             marked_ns: now.mono.0,
         }
     }
@@ -145,6 +156,8 @@ impl<R: Reading> DropCopy<R> {
         (self.has_begun, self.sent_before) = (true, Position::of(session.copied()));
         let task = Task {
             position,
+            scope: session.history.fold.scope,
+            has_copies: self.sent_before != Position::default(),
             wants_day: session.status().was_reset_by_logon || session.history.fold.owes_day,
             wants_all: self.wants_all,
             #[cfg(feature = "mutate")]
@@ -169,14 +182,15 @@ impl<R: Reading> DropCopy<R> {
                 execution.poss_resend =
                     position <= self.sent_before && !planted!(session.config, CopyUnflagged);
                 (self.last, self.marked_ns) = (self.last.max(position), now.mono.0);
-                session.copy(now, self.last.cursor(), Some(&execution));
+                session.copy_within(now, self.last.cursor(), Some(&execution), self.scope.take());
             }
             Item::Forget(source) => _ = self.copiers.remove(&source.0),
             Item::Reached(position) if now.mono.0 - self.marked_ns >= MARK_NS => {
                 (self.last, self.marked_ns) = (self.last.max(position), now.mono.0);
-                session.copy(now, self.last.cursor(), None);
+                session.copy_within(now, self.last.cursor(), None, self.scope.take());
             }
             Item::Reached(_) => {}
+            Item::Scope(scope) => self.scope = Some(scope),
             Item::Gap(what) => {
                 self.reader.on_gap(&what);
                 session.tell(now, &format!("This drop copy lacks {what}. Ask the venue for them"));

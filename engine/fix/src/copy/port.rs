@@ -4,9 +4,9 @@
 //! The reader's waits are futures. A gateway gives the reader a thread, on which they block. The
 //! simulator suspends the reader there, and resumes it in virtual time.
 
-use super::{Batch, Task};
+use super::{Batch, Days, DaysOf, Task};
 use crate::{Now, Report};
-use gavel_types::{Account, ExecTrade, Nanos, SessionUuid, Stamp};
+use gavel_types::{Account, ExecTrade, Nanos, SessionUuid, Stamp, TradingDay};
 use std::time::Duration;
 
 /// The port through which a connection reaches its reader. Dropping it ends the reader.
@@ -27,10 +27,8 @@ pub trait Port {
     fn node_count(&self) -> usize;
     /// The drop copy's own session.
     fn session(&self) -> SessionUuid;
-    /// The cursor before the current trading day, and when that day began. Without a calendar, that
-    /// is the UTC day; or, if `wants_kept` is set, the cursor is before the oldest stored trade,
-    /// and before absent ones that are of today or that the node may still fetch.
-    fn day(&mut self, node: Option<usize>, wants_kept: bool) -> Result<(String, Nanos), Refusal>;
+    /// The instruments' trading days, and where to begin reading them.
+    fn days(&mut self, node: Option<usize>, of: DaysOf) -> Result<Days, Refusal>;
     /// The fills after the cursor `after`. A node refuses if it has not applied the cursor's
     /// record. Unless `is_partial` is set, it also refuses if it has lost some of the trades.
     fn fills(
@@ -95,6 +93,8 @@ pub struct Fill {
     pub is_bust: bool,
     /// When the trade happened (UTC).
     pub time: Nanos,
+    /// The trade's day. A node of an older build does not tell it.
+    pub day: Option<TradingDay>,
     pub session: SessionUuid,
     pub account: Account,
     /// The report of the fill, as far as the trade store knows it.

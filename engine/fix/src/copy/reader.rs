@@ -3,16 +3,17 @@
 //!
 //! Inputs -> outputs: pages of fills, and the reports of the firm's sessions -> items in the order
 //! of their positions.
-//! Invariants: each fill and bust of the trade store is copied, also if its session's reports are
+//! Invariants: each fill and bust that is [`Due`] is copied, also if its session's reports are
 //! gone. Nothing at or before the starting position is copied.
 //! Limits: [`POLL_MIN`], [`POLL_MAX`], [`STRANGERS_MAX`].
 
+use super::days::{Days, DaysOf, Due, Scope};
 use super::exchange::{Exchange, index_of};
 use super::port::{Fill, Fills, Over, Port, Stored};
-use super::source::Source;
+use super::source::{Source, execution};
 use super::{Item, Position, Task};
 use crate::Report;
-use gavel_types::{ExecBust, ExecId, Index, Nanos, SessionUuid, Side, Stamp, Term, planted};
+use gavel_types::{ExecBust, ExecId, Index, SessionUuid, Side, Stamp, Term, planted};
 use std::cmp::Reverse;
 use std::collections::{BinaryHeap, HashMap};
 use std::convert::Infallible;
@@ -28,8 +29,11 @@ const BUST: u64 = 1 << 63;
 
 struct Reader<P> {
     exchange: Exchange<P>,
-    /// Only reports after this position, and from this time on, are copied.
-    start: (Position, Nanos),
+    /// Only reports after this position are copied.
+    start: Position,
+    due: Due,
+    /// The firm knows of no trade with a lower id, so it gets no bust of one.
+    oldest_trade: u64,
     /// The position up to which earlier pages of fills, or earlier connections, have copied
     /// everything. It may lie inside a record.
     covered: Position,
@@ -47,13 +51,23 @@ impl Task {
     }
 
     async fn follow(self, mut exchange: Exchange<impl Port>) -> Result<Infallible, Over> {
-        let (mut after, start) = self.find_start(&mut exchange).await?;
+        let (mut after, start, due) = self.find_start(&mut exchange).await?;
         let covered = match planted!(self, CopySkipsRestOfRecord) {
-            true => Position::end_of(start.0.index),
-            false => start.0,
+            true => Position::end_of(start.index),
+            false => start,
         };
         let (sources, heads) = (HashMap::new(), BinaryHeap::new());
-        let mut reader = Reader { exchange, start, covered, sources, heads, has_copied: false };
+        let oldest_trade = if self.has_copies { 0 } else { u64::MAX };
+        let mut reader = Reader {
+            exchange,
+            start,
+            due,
+            oldest_trade,
+            covered,
+            sources,
+            heads,
+            has_copied: false,
+        };
         let mut pause = POLL_MIN;
         loop {
             let mut page = reader.exchange.fills(&after).await?;
@@ -72,38 +86,60 @@ impl Task {
         }
     }
 
-    /// Returns the cursor of the first page of fills, and the position and time at which copying
-    /// starts. A new drop copy starts with the current day. So does one with `wants_day`, unless it
-    /// had stopped before that day.
+    /// Returns the cursor of the first page of fills, the position after which copying starts, and
+    /// what is due from there on.
     async fn find_start(
         self,
         exchange: &mut Exchange<impl Port>,
-    ) -> Result<(String, (Position, Nanos)), Over> {
-        let position = self.position;
-        let is_new = position == Position::default();
-        if is_new || self.wants_day {
-            let (cursor, begins) = exchange.day(is_new).await?;
-            let before = Position::end_of(index_of(&cursor).saturating_sub(1));
-            if is_new || before < position {
-                return Ok((cursor, (before, begins)));
+    ) -> Result<(String, Position, Due), Over> {
+        let before = |days: &Days| {
+            let first = days.reports_from.unwrap_or_else(|| index_of(&days.cursor));
+            Position::end_of(first.saturating_sub(1))
+        };
+        let (mut start, mut scope, mut due) = (self.position, self.scope, Due::default());
+        let whole = start.index.saturating_sub((start.key != u64::MAX).into());
+        let mut after = format!("{whole}_end");
+        due.first = exchange.days_at(scope.first_at).await?;
+        if start == Position::default() {
+            due.first = exchange.days(DaysOf::Kept).await?;
+            scope = Scope { first_at: due.first.at, ..Scope::default() };
+            after.clone_from(&due.first.cursor);
+            start = before(&due.first);
+        } else if self.wants_day {
+            due.repeated = exchange.days(DaysOf::Now).await?;
+            scope.repeat_at = due.repeated.at;
+            scope.repeat_until = scope.repeat_until.max(start.cursor());
+            if index_of(&due.repeated.cursor) <= whole {
+                after.clone_from(&due.repeated.cursor);
             }
+            start = start.min(before(&due.repeated));
+        } else {
+            due.repeated = exchange.days_at(scope.repeat_at).await?;
         }
-        let whole = position.index.saturating_sub((position.key != u64::MAX).into());
-        Ok((format!("{whole}_end"), (position, Nanos(0))))
+        due.repeat_until = Position::of(scope.repeat_until);
+        if (scope.first_at, scope.repeat_at) != (self.scope.first_at, self.scope.repeat_at) {
+            exchange.push(Item::Scope(scope)).await?;
+        }
+        Ok((after, start, due))
     }
 }
 
 impl<P: Port> Reader<P> {
     async fn read(&mut self, page: &Fills) -> Result<(), Over> {
         if let Some(what) = &page.missing {
+            // The firm is told to ask the venue for these trades, so it needs their busts.
+            self.oldest_trade = 0;
             self.exchange.push(Item::Gap(what.clone())).await?;
         }
         self.wake_sources(page).await?;
         let (task, end) = (self.exchange.task, Position::end_of(page.whole_until));
         for fill in &page.fills {
             let position = position_of(fill);
-            let is_new = position > self.start.0 || planted!(task, CopyRepeatsFill);
-            if is_new && (fill.is_bust || fill.time >= self.start.1) {
+            let is_new = position > self.start || planted!(task, CopyRepeatsFill);
+            let is_due = self.due.has(position, (fill.trade.order.symbol, fill.time, fill.day));
+            let id = fill.trade.trd_match_id.0;
+            if is_new && is_due && (!fill.is_bust || id >= self.oldest_trade) {
+                self.oldest_trade = self.oldest_trade.min(id);
                 self.copy_reports_before(position).await?;
                 self.copy_fill(fill, position).await?;
             }
@@ -152,7 +188,9 @@ impl<P: Port> Reader<P> {
                 exchange.push(Item::Gap(what)).await?;
             }
             let Some((position, Stored { stamp, report, .. })) = head else { continue };
-            let is_wanted = position > self.covered && stamp.time >= self.start.1;
+            let is_wanted = position > self.covered
+                && execution(&report)
+                    .is_some_and(|(it, _)| self.due.has(position, (it.symbol, stamp.time, None)));
             if position == place && (!is_wanted || matches!(report, Report::Trade(_))) {
                 source.pass(exchange).await?;
             } else if position == place && source.take(position, exchange).await?.is_some() {

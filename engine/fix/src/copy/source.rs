@@ -45,7 +45,7 @@ pub(super) struct Source {
 }
 
 /// The order and the ExecID of an execution report that is neither a bust nor a status.
-fn execution(report: &Report) -> Option<(OrderState, ExecId)> {
+pub(super) fn execution(report: &Report) -> Option<(OrderState, ExecId)> {
     match report {
         Report::New(it) => Some((it.order, it.exec_id)),
         Report::Trade(it) => Some((it.order, it.exec_id)),

@@ -24,6 +24,7 @@ pub(crate) use orders::{Order, Orders, number_of};
 pub(crate) use store::{Class, Store, Stored};
 
 use crate::codec::{Put, is_session_message, msg_type, tag};
+use crate::copy::Scope;
 use crate::{Config, Instruments, Report};
 use answers::Answer;
 use execution::Event;
@@ -101,6 +102,7 @@ pub(crate) struct Fold {
     pub(crate) copied: [u8; 16],
     /// For a drop copy: copies that the firm may lack are lost, and no repeat of the day has begun.
     pub(crate) owes_day: bool,
+    pub(crate) scope: Scope,
     pub(crate) closure: Closure,
     /// The instruments that have moved away with live orders, until the firm is told.
     moved: Vec<SymbolId>,
@@ -127,6 +129,7 @@ impl Fold {
             cursor: [0; 16],
             copied: [0; 16],
             owes_day: false,
+            scope: Scope::default(),
             closure: Closure::default(),
             moved: Vec::new(),
             orders: Orders::default(),
@@ -172,7 +175,8 @@ impl Fold {
                 self.store.push(stamp.time, class_of(&message), message);
             }
             Entry::Greeting(greeting) => self.greet(config, stamp, greeting),
-            Entry::Copy(cursor, message) => {
+            Entry::Copy(cursor, message, scope) => {
+                self.scope = scope.0.unwrap_or(self.scope);
                 (self.cursor, self.copied) = (cursor, self.copied.max(cursor));
                 self.owes_day = false;
                 if let Some(message) = message {

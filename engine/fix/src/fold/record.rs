@@ -4,6 +4,7 @@
 //! LEB128; texts have a length prefix. Logs keep this format: add kinds of record, but change none.
 
 use crate::codec::msg_type;
+use crate::copy::Scope;
 use crate::report::Memo;
 use gavel_types::{Nanos, OrderId, Price, Qty};
 
@@ -118,6 +119,22 @@ impl<'a, T: Item<'a>> Item<'a> for Option<T> {
     }
 }
 
+/// An optional last field, which older builds take for padding. If absent, it takes no room.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub(crate) struct Appended<T>(pub(crate) Option<T>);
+
+impl<'a, T: Item<'a>> Item<'a> for Appended<T> {
+    fn write(&self, out: &mut Vec<u8>) {
+        if self.0.is_some() {
+            self.0.write(out);
+        }
+    }
+
+    fn read(from: &mut &'a [u8]) -> Option<Self> {
+        Some(Self(Option::<T>::read(from).flatten()))
+    }
+}
+
 /// Implements [`Item`] for a type by converting it to and from another type that has it.
 macro_rules! item_as {
     ($($type:ty as $stored:ty: |$this:ident| $to:expr, $back:expr;)+) => {$(
@@ -152,6 +169,8 @@ macro_rules! item_of {
 }
 pub(super) use item_of;
 
+item_of!(Scope: first_at repeat_at repeat_until);
+
 item_as! {
     bool as u8: |it| u8::from(*it), Some(it != 0);
     Nanos as u64: |it| it.0, Some(Nanos(it));
@@ -184,7 +203,7 @@ pub(crate) enum Entry<'a> {
     Send(Outgoing<'a>),
     Greeting(Greeting<'a>),
     /// The position that a drop copy has reached, and the ExecutionReport to send for it, if any.
-    Copy([u8; 16], Option<Outgoing<'a>>),
+    Copy([u8; 16], Option<Outgoing<'a>>, Appended<Scope>),
     /// The FIX fields of an order or other request, which the gateway submits to the node next.
     Request(Asked<'a>),
     /// A request that the gateway refuses: the reject code and the text.
@@ -238,7 +257,7 @@ entries! {
     3 Delivered(count);
     4 Send(message);
     5 Greeting(greeting);
-    6 Copy(cursor, message);
+    6 Copy(cursor, message, scope);
     7 Request(asked);
     8 Refused(asked, code, text);
     9 Status(asked, order);

@@ -27,8 +27,9 @@ pub(crate) use rollback::CLOSED_TEXT;
 pub use status::{Close, Status};
 
 use crate::codec::{Field, msg_type};
+use crate::copy::Scope;
 use crate::fold::History;
-use crate::fold::record::{Entry, Outgoing, POSS_RESEND, Record, is_checkpoint, is_last};
+use crate::fold::record::{Appended, Entry, Outgoing, POSS_RESEND, Record, is_checkpoint, is_last};
 use crate::{Config, Execution, Instruments, Logon, Now, Numbers, Report, Request, SECOND_NS};
 use evidence::Evidence;
 use gavel_types::{InstrumentNotice, Nanos, ReportNo, Stamp, planted};
@@ -442,6 +443,17 @@ impl Session {
 
     /// Logs that a drop copy has reached `cursor` and, atomically with that, sends any `execution`.
     pub fn copy(&mut self, now: Now, cursor: [u8; 16], execution: Option<&Execution<'_>>) {
+        self.copy_within(now, cursor, execution, None);
+    }
+
+    /// As [`Self::copy`], and logs a new `scope` in the same record.
+    pub(crate) fn copy_within(
+        &mut self,
+        now: Now,
+        cursor: [u8; 16],
+        execution: Option<&Execution<'_>>,
+        scope: Option<Scope>,
+    ) {
         let Some(mut turn) = self.turn(now) else { return };
         let mut body = std::mem::take(&mut turn.buffers.body);
         body.clear();
@@ -452,7 +464,7 @@ impl Session {
             route: route(it),
             body: &body,
         });
-        turn.note(Entry::Copy(cursor, message));
+        turn.note(Entry::Copy(cursor, message, Appended(scope)));
         (turn.peer.cursor, turn.buffers.body) = (cursor, body);
     }
 

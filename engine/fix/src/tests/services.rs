@@ -1,7 +1,7 @@
 //! Instruments, session messages and the drop copy.
 
 use super::Rig;
-use crate::copy::Copier;
+use crate::copy::{Copier, Scope};
 use crate::{Close, Config, Report, Service, Version};
 use gavel_types::{InstrumentNotice, Listing, Name, Side, SymbolId, TradingPhase};
 
@@ -140,4 +140,17 @@ fn a_drop_copy_that_has_its_position_but_has_lost_copies_owes_the_day_until_it_c
     rig.session.copy(rig.now(), [1; 16], None);
     rig.run();
     assert!(!rig.session.history.fold.owes_day);
+}
+
+#[test]
+fn the_next_gateway_knows_the_days_that_a_drop_copy_began_with() {
+    let config = Config::new(Version::Fix44, "RISK", "GAVEL");
+    let mut rig = Rig::logged_on_with(Config { service: Service::DropCopy, ..config });
+    let scope = Scope { first_at: Some(rig.now().utc), ..Scope::default() };
+    rig.session.copy_within(rig.now(), [1; 16], None, Some(scope));
+    rig.session.copy(rig.now(), [2; 16], None);
+    rig.run();
+    rig.kill_gateway();
+    rig.logon("").send("0").expect("35=A");
+    assert_eq!(rig.session.history.fold.scope, scope);
 }

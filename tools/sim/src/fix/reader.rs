@@ -4,8 +4,10 @@
 use super::cluster::{Cluster, SharedCluster};
 use super::stores::{self, NODES, Shadow};
 use gavel_fix::Now;
-use gavel_fix::copy::{Batch, Fills, Over, Port, Reading, Refusal, ReportsFrom, Stored, Task};
-use gavel_types::{Nanos, Random, SessionUuid};
+use gavel_fix::copy::{
+    Batch, Days, DaysOf, Fills, Over, Port, Reading, Refusal, ReportsFrom, Stored, Task,
+};
+use gavel_types::{Random, SessionUuid};
 use std::cell::RefCell;
 use std::future::poll_fn;
 use std::pin::Pin;
@@ -84,9 +86,9 @@ impl Port for Nodes {
         self.cluster.borrow().node.machine.sessions()[super::DROP_COPY].uuid
     }
 
-    /// The cursor and time at which the day began: the log's start, as a run lies within one day.
-    fn day(&mut self, node: Option<usize>, _: bool) -> Result<(String, Nanos), Refusal> {
-        self.ask(node, |_, _, _| Some(("0_end".into(), Nanos(0))))
+    /// The day begins at the log's start, as a run lies within one day.
+    fn days(&mut self, node: Option<usize>, _: DaysOf) -> Result<Days, Refusal> {
+        self.ask(node, |_, _, _| Some(Days { cursor: "0_end".into(), ..Days::default() }))
     }
 
     fn fills(&mut self, node: Option<usize>, after: &str, _: bool) -> Result<Fills, Refusal> {

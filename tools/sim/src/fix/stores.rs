@@ -54,7 +54,16 @@ impl Stores {
                 let Report::Trade(trade) = report else { continue };
                 let (index, time, nth) = (stamp.index.0, stamp.time, trade.trd_match_id.0 as u32);
                 let (session, account) = (node.machine.sessions()[id].uuid, Account(0));
-                fills.push(Fill { index, nth, is_bust: false, time, session, account, trade });
+                fills.push(Fill {
+                    index,
+                    nth,
+                    is_bust: false,
+                    time,
+                    day: None,
+                    session,
+                    account,
+                    trade,
+                });
             }
             self.searched[id] = reports.len();
         }

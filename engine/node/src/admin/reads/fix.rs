@@ -8,12 +8,12 @@
 
 use crate::admin::service::Service;
 use crate::history::request::{lacks, named};
-use crate::history::selection::{Days, Selection};
+use crate::history::selection::{Days, Selection, Store};
 use crate::observe::values::old_rules;
 use crate::wait::{CHANGE_TIMEOUT, wait};
 use base64::Engine;
 use gavel_api::model::{
-    Consistency, FillsFrom, FixFill, FixFills, FixRollback, FixSession, FixSessionState,
+    Consistency, FillsFrom, FixDay, FixFill, FixFills, FixRollback, FixSession, FixSessionState,
     FixSessions, FixTable, FixTerms, ReportPage, ReportsFrom, VoidPeriod,
 };
 use gavel_api::{Problem, lock};
@@ -22,10 +22,11 @@ use gavel_contract::{Clock, OrderMachine};
 use gavel_pipeline::trades::{Cursor, Filter, StoredTrades, Trade};
 use gavel_session::Sessioned;
 use gavel_types::{
-    CalendarId, ConnId, FirmId, Index, Nanos, ReportNo, SessionUuid, Side, Table, TradingDay,
+    CalendarId, ConnId, FirmId, Index, Nanos, ReportNo, SessionUuid, Side, SymbolId, Table,
+    TradingDay,
 };
 use gavel_venue::InForce;
-use std::collections::{BTreeSet, HashSet};
+use std::collections::{BTreeMap, BTreeSet, HashSet};
 use std::ops::ControlFlow::{Break, Continue};
 use std::sync::Arc;
 use std::time::Duration;
@@ -155,11 +156,11 @@ impl Service {
         self.registrar.refuse_if_superseded()?;
         let (id, firm) =
             self.registrar.in_force().fix_session(name).map(|(id, it)| (id, it.firm))?;
-        let now = self.clock.now().utc;
+        let at = if let FillsFrom::DayAt(at) = from { Nanos(*at) } else { self.clock.now().utc };
         // A drop copy without a firm covers the whole venue.
         let firm = (firm != FirmId::NONE).then_some(firm);
-        let wants_day = matches!(from, FillsFrom::Day(_));
-        let (until, (sessions, foreign), day, (stored, is_fetching)) = self
+        let wants_day = !matches!(from, FillsFrom::After(..));
+        let (until, (sessions, foreign), days, (stored, is_fetching)) = self
             .registrar
             .ask_stores(SHADOW_WAIT, move |state| {
                 let machine = state.machine();
@@ -172,23 +173,20 @@ impl Service {
                 let is_foreign = |of: FirmId| of != FirmId::NONE && firm.is_some_and(|it| it != of);
                 let foreign = machine.sessions().iter().filter(|it| is_foreign(it.firm));
                 let foreign: HashSet<_> = foreign.map(|it| it.uuid.0).collect();
-                let day = wants_day.then(|| current_day(machine, now)).flatten();
+                let days = if wants_day { days_at(machine, at) } else { Vec::new() };
                 let trades = (state.trades().cloned(), state.lacks_history());
-                Some((machine.applied(), (sessions, foreign), day, trades))
+                Some((machine.applied(), (sessions, foreign), days, trades))
             })?
             .ok_or_else(|| Problem::conflict("disabled", format!("{name} is disabled.")))?;
         let mut store = self.trade_store(stored)?;
         let (after, is_partial) = match from {
             FillsFrom::After(after, is_partial) => (parse_cursor(after, until)?, *is_partial),
-            FillsFrom::Day(wants_kept) => {
-                let utc = (TradingDay::utc(now), Nanos(now.0 - now.0 % DAY_NS));
-                let (before, day_begins_ns) = match day.or((!wants_kept).then_some(utc)) {
-                    Some((day, begins)) => (before_day(&store.stored, day), begins.0),
-                    None => (store.stored.kept_from(utc.0, is_fetching), 0),
-                };
+            FillsFrom::Day(true) if days.is_empty() => {
+                let before = store.stored.kept_from(TradingDay::utc(at), is_fetching);
                 let cursor = before.min(Cursor::end_of(until)).to_string();
-                return Ok(FixFills { cursor, day_begins_ns, ..FixFills::default() });
+                return Ok(FixFills { cursor, ..FixFills::default() });
             }
+            _ => return Ok(start_of(days, at, &mut store, until)),
         };
         let (days, symbol, has_bust_rows, has_calendars) = (Days::All, None, true, false);
         let selection =
@@ -216,8 +214,8 @@ impl Service {
             whole_until: scanned.cursor.index.0.saturating_sub((!scanned.is_finished).into()),
             finished: scanned.is_finished,
             missing: (!missing.is_empty()).then(|| named(&missing)),
-            day_begins_ns: 0,
             sessions,
+            ..FixFills::default()
         })
     }
 
@@ -295,19 +293,53 @@ fn state(machine: &Sessioned<Book>, venue: &InForce, id: u64, now: Nanos) -> Fix
     }
 }
 
-/// The earliest of the instruments' current trading days, and when it began. `None` in a venue
-/// without a calendar.
-fn current_day(machine: &Sessioned<Book>, now: Nanos) -> Option<(TradingDay, Nanos)> {
+/// The instruments' trading days at an instant; none in a venue without a calendar.
+fn days_at(machine: &Sessioned<Book>, at: Nanos) -> Vec<FixDay> {
     let register = machine.register();
-    register.ids(Table::Calendar).next()?;
-    let symbols = (0..).map_while(|nth| machine.machine().nth_symbol(nth));
-    let calendars: BTreeSet<CalendarId> = symbols.map(|it| register.calendar_of(it)).collect();
-    let days = calendars.into_iter().map(|calendar| {
-        let past = register.schedule(calendar).take_while(|turn| turn.at() <= now);
+    if register.ids(Table::Calendar).next().is_none() {
+        return Vec::new();
+    }
+    let defined = (0..).map_while(|nth| machine.machine().nth_symbol(nth));
+    let registered = register.ids(Table::Instrument).map(|id| SymbolId(id as u32));
+    let mut followers = BTreeMap::<CalendarId, BTreeSet<u32>>::new();
+    for symbol in defined.chain(registered) {
+        followers.entry(register.calendar_of(symbol)).or_default().insert(symbol.0);
+    }
+    let days = followers.into_iter().map(|(calendar, symbols)| {
+        let past = register.schedule(calendar).take_while(|turn| turn.at() <= at);
         let first = past.filter(|turn| turn.begins_day).last();
-        first.map_or((TradingDay::utc(now), Nanos(now.0 - now.0 % DAY_NS)), |it| (it.day, it.at()))
+        FixDay {
+            day: register.trading_day(calendar, at).0,
+            begins_ns: first.map_or(at.0 - at.0 % DAY_NS, |it| it.at().0),
+            symbols: symbols.into_iter().collect(),
+        }
     });
-    days.reduce(|a, b| (a.0.min(b.0), a.1.min(b.1)))
+    days.collect()
+}
+
+/// The empty page that tells where to begin reading `days` or, without any, the UTC day of `at`.
+fn start_of(days: Vec<FixDay>, at: Nanos, store: &mut Store, until: Index) -> FixFills {
+    let day = days.iter().map(|it| TradingDay(it.day)).min().unwrap_or(TradingDay::utc(at));
+    let day_begins_ns = days.iter().map(|it| it.begins_ns).min().unwrap_or(at.0 - at.0 % DAY_NS);
+    let cursor = before_day(&store.stored, day).min(Cursor::end_of(until));
+    // Orders come before their day's first trade, and may share a chunk's extent with older trades.
+    let reports_from = Some(record_before(store, Nanos(day_begins_ns)).min(cursor.index).0);
+    let (cursor, at_ns) = (cursor.to_string(), Some(at.0));
+    FixFills { cursor, day_begins_ns, days, at_ns, reports_from, ..FixFills::default() }
+}
+
+/// The record of a late trade before `time` or, without one, that at which the store begins.
+fn record_before(Store { stored, files, codec }: &mut Store, time: Nanos) -> Index {
+    let mut pieces: Vec<_> = stored.pieces(Cursor::START).collect();
+    let mut found = pieces.first().map_or(Index(0), |piece| piece.extent().from.index);
+    pieces.retain(|piece| !piece.extent().ids.is_empty());
+    let mut rest = pieces.as_slice();
+    while let (earlier, [piece, later @ ..]) = rest.split_at(rest.len() / 2) {
+        let rows = piece.read(files, codec).unwrap_or_default();
+        let last = rows.iter().rfind(|row| !row.is_bust && row.time < time);
+        (found, rest) = last.map_or((found, earlier), |row| (row.index, later));
+    }
+    found
 }
 
 /// A cursor before every trade of `day` or later, those that the store lacks included.
@@ -346,6 +378,7 @@ fn fills_of(trade: &Trade, firm: Option<FirmId>, bust: bool) -> impl Iterator<It
             nth: trade.nth,
             bust,
             time_ns: trade.time.0,
+            day: Some(trade.day.0),
             trade_id: trade.id.0,
             session: side.session.0,
             order_id: side.order_id.0,
