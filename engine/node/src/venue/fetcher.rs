@@ -152,8 +152,9 @@ fn findings(state: &HistoryState) -> Vec<Finding> {
                  that ask it for them wait up to 30 seconds, and are then told that they are lost.",
                 if nodes.is_empty() { "any member".into() } else { nodes.join(", ") }
             );
-            let action = "Such a member may have the last copy: start or upgrade it, and check \
-                          this node's disk for room. Reseed or remove it only if its data is lost.";
+            let action = "If this node's disk is full, free space. Otherwise such a member may \
+                          have the last copy: start or upgrade it. Reseed or remove it only if \
+                          its data is lost.";
             Some(("history_missing", summary, action))
         }
     };

@@ -28,6 +28,7 @@ mod serve;
 #[cfg(test)]
 mod tests;
 mod transfer;
+mod waiting;
 
 use crate::chunks::Inbox;
 pub(crate) use crate::stored_pages::PAGE_BYTES;
@@ -37,7 +38,7 @@ use alloc::string::String;
 use alloc::vec;
 use alloc::vec::Vec;
 use chunk::{CHUNK_HEAD_BYTES, Chunk, ChunkBytes};
-use gavel_contract::{Codec, FileName, FileStore, ReportStorePlan, StoreFault, StoreFaultKind};
+use gavel_contract::{Codec, FileName, FileStore, ReportStorePlan, StoreFault};
 use gavel_types::limits::MD_PARTS_MAX;
 use gavel_types::{AckRule, Index, Report, ReportNo, SessionSlot, SessionUuid};
 use gavel_wire::server::{self, Envelope, MAX_SERVER_FRAME_BYTES};
@@ -164,6 +165,7 @@ pub(crate) struct ReportStore {
     /// The file being fetched is the first, and the one being written the last.
     files: VecDeque<StoredFile>,
     inbox: Inbox,
+    waiting: waiting::Waiting,
     /// The reports from before an installed snapshot, while some may be needed (former.rs).
     former: Option<Box<Self>>,
     /// The newest record of the files that were evicted since the start.
@@ -199,6 +201,7 @@ impl ReportStore {
             histories: Vec::new(),
             files: VecDeque::new(),
             inbox: Inbox::new(FileName::Reports),
+            waiting: waiting::Waiting::default(),
             former: None,
             evicted: Index(0),
             is_torn: true,
@@ -336,27 +339,26 @@ impl ReportStore {
         self.evict(files);
     }
 
-    /// Appends the chunk whose body is in `self.packed`. If the disk is full, removes the former
-    /// reports or else the oldest file, and retries once.
+    /// Stores the chunk whose body is in `self.packed`.
     fn append(&mut self, chunk: &Chunk, files: &mut impl FileStore) -> Result<ChunkAt, StoreFault> {
-        self.whole.clear();
-        self.whole.extend_from_slice(ChunkBytes::of(chunk).as_bytes());
-        self.whole.extend_from_slice(&self.packed);
-        match self.write(chunk, files) {
-            Err(fault)
-                if fault.kind == StoreFaultKind::Full
-                    && (self.drop_former(files) || self.make_room(&fault, files)) =>
-            {
-                self.write(chunk, files)
-            }
-            other => other,
-        }
+        let mut whole = core::mem::take(&mut self.whole);
+        whole.clear();
+        whole.extend_from_slice(ChunkBytes::of(chunk).as_bytes());
+        whole.extend_from_slice(&self.packed);
+        let stored = self.write_or_wait(chunk, &whole, files);
+        self.whole = whole;
+        stored
     }
 
-    fn write(&mut self, chunk: &Chunk, files: &mut impl FileStore) -> Result<ChunkAt, StoreFault> {
+    fn write(
+        &mut self,
+        chunk: &Chunk,
+        whole: &[u8],
+        files: &mut impl FileStore,
+    ) -> Result<ChunkAt, StoreFault> {
         let written = self
             .begin_file(files)
-            .and_then(|()| files.append(FileName::Reports(self.number), &self.whole));
+            .and_then(|()| files.append(FileName::Reports(self.number), whole));
         if let Err(fault) = written {
             // The file's length is unknown after a failed write, so switch to a new file.
             self.drop_if_empty(files);
@@ -405,14 +407,16 @@ impl ReportStore {
     /// file.
     ///
     /// # Errors
-    /// [`StoreFault`] if a sync failed. The unsynced data may or may not be on disk, so the
-    /// sessions that have chunks in it lose their stored history.
+    /// [`StoreFault`] if chunks still wait, or a sync failed. The unsynced data may then not be on
+    /// disk, so the sessions that have chunks in it lose their stored history.
     pub(super) fn settle(
         &mut self,
         files: &mut impl FileStore,
         codec: &mut impl Codec,
     ) -> Result<u64, StoreFault> {
         self.flush_all(files, codec);
+        self.write_waiting(files)?;
+        self.evict(files);
         let synced = self.sync(files);
         if let Err(fault) = &synced {
             while let Some(number) = self.unsynced.pop() {

@@ -76,7 +76,13 @@ impl ReportStore {
         self.packed.clear();
         self.packed.resize(packed_bytes, 0);
         let at = chunk.offset_bytes + super::CHUNK_HEAD_BYTES as u64;
-        let read = files.read(FileName::Reports(chunk.file), at, &mut self.packed);
+        let read = match self.waiting.get(chunk) {
+            Some((_, whole)) => {
+                self.packed.copy_from_slice(&whole[super::CHUNK_HEAD_BYTES..]);
+                Ok(packed_bytes)
+            }
+            None => files.read(FileName::Reports(chunk.file), at, &mut self.packed),
+        };
         let there = read.map_err(|fault| fault.facts)?;
         if there < packed_bytes || crc32c::crc32c(&self.packed) != chunk.body_crc {
             return Err(format!("{}: a chunk of stored reports is damaged", place()));

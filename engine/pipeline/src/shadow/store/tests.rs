@@ -5,6 +5,7 @@ use super::*;
 use crate::snapshot::Plain;
 use crate::stored_pages::{Fetch, Flow, Page};
 use crate::testing::{report, uuid};
+use gavel_contract::StoreFaultKind;
 use gavel_journal::memory::{MemoryDisk, MemoryFiles, Random};
 use gavel_session::Session;
 use gavel_types::{ConnId, Nanos, Stamp, Term};
@@ -276,13 +277,15 @@ fn a_full_disk_drops_the_oldest_file_first_and_then_new_reports() {
     }
     assert!(bench.store.files.len() >= 6);
     let oldest = bench.store.histories[0].oldest();
-    // The disk is full once: removing the oldest file frees space.
+    // The disk is full once, and nothing may wait: removing the oldest file frees space.
+    bench.store.plan.gather_bytes_max = 0;
     bench.disk.fail_file_call_after(0, StoreFaultKind::Full);
     bench.store.flush_all(&mut bench.files, &mut Plain);
     assert!(bench.store.histories[0].oldest() > oldest);
     assert_eq!(bench.store.take_fault().unwrap().0, 1);
     bench.fetch_all(0);
-    // The disk stays full: unwritten reports are lost, and the loss is reported.
+    // The disk stays full: reports that cannot wait are lost, and the loss is reported.
+    bench.store.plan.gather_bytes_max = PAGE_BYTES + 1_024;
     bench.disk.set_files_full(true);
     for _ in 0..2_000 {
         bench.tell(0);
@@ -412,11 +415,30 @@ fn an_empty_store_gets_all_reports_from_one_that_is_ahead_and_keeps_them() {
 }
 
 #[test]
+fn reports_wait_for_a_full_disk_and_are_served_and_given_meanwhile() {
+    let (mut bench, mut taker) = (filled(PLAN, 1_000), filled(PLAN, 3_000));
+    bench.settle();
+    bench.disk.set_files_full(true);
+    (0..2_000).for_each(|n| bench.tell(usize::from(n % 50 == 0)));
+    bench.store.settle(&mut bench.files, &mut Plain).unwrap_err();
+    assert_eq!((bench.fetch_all(0), bench.fetch_all(1), bench.store.take_fault()), (1, 1, None));
+    taker.reopen(taker.sessions.clone(), 0);
+    copy(&mut taker, &mut bench);
+    assert_eq!((taker.fetch_all(0), taker.fetch_all(1)), (1, 1));
+    bench.disk.set_files_full(false);
+    let last = bench.settle();
+    assert_eq!(bench.fetch_all(0), 1);
+    bench.disk = bench.disk.crash(1);
+    bench.reopen(bench.sessions.clone(), last);
+    assert_eq!((bench.fetch_all(0), bench.fetch_all(1)), (1, 1));
+}
+
+#[test]
 fn a_file_that_a_full_disk_cost_is_lacking_and_is_fetched() {
     let (mut bench, mut giver) = (filled(PLAN, 3_000), filled(PLAN, 3_001));
     bench.settle();
     bench.tell(1);
-    bench.store.is_torn = false;
+    (bench.store.is_torn, bench.store.plan.gather_bytes_max) = (false, 0);
     bench.disk.fail_file_call_after(0, StoreFaultKind::Full);
     bench.settle();
     assert!(bench.store.is_torn && bench.store.has_holes());

@@ -176,6 +176,9 @@ impl ReportStore {
         files: &mut impl FileStore,
     ) -> Result<(Chunk, Vec<u8>), Unread> {
         let at = self.histories[slot].chunks[nth];
+        if let Some(waiting) = self.waiting.get(&at) {
+            return Ok(waiting.clone());
+        }
         let loaded =
             chunks::load(files, (FileName::Reports(at.file), at.offset_bytes), at.packed_bytes);
         if let Err(Unread::Damaged(what)) = &loaded {
