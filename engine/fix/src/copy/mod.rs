@@ -79,6 +79,14 @@ enum Item {
 /// Some of what the reader has found, on its way to the connection.
 pub struct Batch(Vec<Item>);
 
+#[cfg(test)]
+impl Batch {
+    /// What a reader sends that has found nothing up to the record `index`.
+    pub(crate) fn idle(index: u64) -> Self {
+        Self(vec![Item::Reached(Position::end_of(index))])
+    }
+}
+
 /// What a drop copy's reader is to read. [`Task::run`] reads it.
 #[derive(Clone, Copy, Debug)]
 pub struct Task {
@@ -109,8 +117,8 @@ pub struct DropCopy<R> {
     last: Position,
     /// A scope that is not logged yet.
     scope: Option<Scope>,
-    /// When the position was last logged (monotone).
-    marked_ns: u64,
+    /// When an idle drop copy next logs its position (monotone).
+    mark_at_ns: u64,
 }
 
 impl<R: Reading> DropCopy<R> {
@@ -127,7 +135,7 @@ impl<R: Reading> DropCopy<R> {
             sent_before: Position::default(),
             last: Position::default(),
             scope: None,
-            marked_ns: now.mono.0,
+            mark_at_ns: now.mono.0 + MARK_NS,
         }
     }
 
@@ -154,6 +162,10 @@ impl<R: Reading> DropCopy<R> {
     /// whole day again. So does a firm whose copies the nodes have lost.
     fn begin(&mut self, session: &mut Session, now: Now, position: Position) {
         (self.has_begun, self.sent_before) = (true, Position::of(session.copied()));
+        if position == Position::default() {
+            // Until a position is logged, the next Logon begins anew, perhaps with a later day.
+            self.mark_at_ns = 0;
+        }
         let task = Task {
             position,
             scope: session.history.fold.scope,
@@ -181,12 +193,12 @@ impl<R: Reading> DropCopy<R> {
                     self.account_names.get(&account).or(digits.as_ref()).map(|it| &**it);
                 execution.poss_resend =
                     position <= self.sent_before && !planted!(session.config, CopyUnflagged);
-                (self.last, self.marked_ns) = (self.last.max(position), now.mono.0);
+                (self.last, self.mark_at_ns) = (self.last.max(position), now.mono.0 + MARK_NS);
                 session.copy_within(now, self.last.cursor(), Some(&execution), self.scope.take());
             }
             Item::Forget(source) => _ = self.copiers.remove(&source.0),
-            Item::Reached(position) if now.mono.0 - self.marked_ns >= MARK_NS => {
-                (self.last, self.marked_ns) = (self.last.max(position), now.mono.0);
+            Item::Reached(position) if now.mono.0 >= self.mark_at_ns => {
+                (self.last, self.mark_at_ns) = (self.last.max(position), now.mono.0 + MARK_NS);
                 session.copy_within(now, self.last.cursor(), None, self.scope.take());
             }
             Item::Reached(_) => {}

@@ -1,8 +1,8 @@
 //! Instruments, session messages and the drop copy.
 
 use super::Rig;
-use crate::copy::{Copier, Scope};
-use crate::{Close, Config, Report, Service, Version};
+use crate::copy::{Batch, Copier, DropCopy, Reading, Scope, Task};
+use crate::{Close, Config, Instruments, Report, Service, Version};
 use gavel_types::{InstrumentNotice, Listing, Name, Side, SymbolId, TradingPhase};
 
 pub(super) fn instruments_are_described(rig: &mut Rig) {
@@ -153,4 +153,27 @@ fn the_next_gateway_knows_the_days_that_a_drop_copy_began_with() {
     rig.kill_gateway();
     rig.logon("").send("0").expect("35=A");
     assert_eq!(rig.session.history.fold.scope, scope);
+}
+
+impl Reading for Option<Batch> {
+    fn start(&mut self, _: Task) -> bool {
+        true
+    }
+
+    fn next_batch(&mut self) -> Self {
+        self.take()
+    }
+}
+
+#[test]
+fn a_new_drop_copy_logs_its_position_at_once_even_if_it_has_nothing_to_copy() {
+    let config = Config::new(Version::Fix44, "RISK", "GAVEL");
+    let mut rig = Rig::logged_on_with(Config { service: Service::DropCopy, ..config });
+    let now = rig.now();
+    let mut copy = DropCopy::new(Some(Batch::idle(9)), &rig.session, false, now);
+    for _ in 0..2 {
+        copy.pump(&mut rig.session, now, &Instruments::default());
+    }
+    rig.run();
+    assert_ne!(rig.session.history.fold.cursor, [0; 16]);
 }
