@@ -60,7 +60,7 @@ pub(super) struct Following<M, R> {
     /// must include everything that the operator saw acknowledged, however far the shadow lags.
     wanted: Option<Index>,
     /// The earliest time for the next snapshot attempt (monotone); it backs off with `failures`.
-    retry_at: Nanos,
+    pub(super) retry_at: Nanos,
     failures: u32,
 }
 
@@ -255,8 +255,8 @@ impl<M: OrderMachine, R: LogReader> Following<M, R> {
         self.scrubber.step(now.mono, files, context)
     }
 
-    /// Writes a snapshot if one is due, requested, or needed to replace damaged files. Called only
-    /// between two blocks.
+    /// Writes a snapshot if one is due, requested, or needed to replace damaged files or to keep
+    /// fetched ones. Called only between two blocks.
     pub(super) fn keep<F: FileStore, C: Codec>(
         &mut self,
         now: Now,
@@ -279,7 +279,9 @@ impl<M: OrderMachine, R: LogReader> Following<M, R> {
             return;
         }
         let since = self.applied().0 - newest.0;
-        let is_due = (plan.every_records > 0 && since >= plan.every_records) || is_damaged;
+        let has_fetched = !desk.is_lacking && since > 0 && self.store.fetched_until > newest;
+        let is_due =
+            (plan.every_records > 0 && since >= plan.every_records) || is_damaged || has_fetched;
         if !is_asked && (!is_due || now.mono < self.retry_at) {
             return;
         }

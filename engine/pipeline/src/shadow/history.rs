@@ -158,6 +158,8 @@ impl<M: OrderMachine, R: LogReader, F: FileStore, C: Codec> Shadow<M, R, F, C> {
         }
         if is_whole {
             self.care.search = None;
+            // The disk takes writes, so a snapshot need not wait because of earlier failures.
+            following.retry_at = Nanos(0);
         }
         self.review_history();
         taken.is_some()

@@ -2,7 +2,7 @@
 
 use super::*;
 use crate::snapshot::{self, Plain};
-use crate::stored_pages::{Answer, Flow, Page};
+use crate::stored_pages::{Answer, Flow, PAGE_BYTES, Page};
 use crate::testing::{LogRig, Tally, negotiate, order, plan, uuid};
 use gavel_contract::{FileName, Machine as _, SegmentNo, StoreFaultKind};
 use gavel_journal::memory::Random;
@@ -158,6 +158,24 @@ fn a_member_that_cannot_store_what_a_peer_gives_prefers_not_to_lead() {
         rig.shadow.take_history(peer.shadow.give_history(&request).as_deref());
         assert_eq!(rig.shadow.care.should_not_lead(), is_full);
     }
+}
+
+#[test]
+fn fetched_reports_that_are_newer_than_the_last_snapshot_cause_another() {
+    let mut plan = plan();
+    plan.snapshot.every_records = 0;
+    plan.reports.gather_bytes_max = PAGE_BYTES;
+    let [mut rig, mut peer] = [plan.clone(), plan].map(rig_of);
+    rig.shadow.fetch_history();
+    orders(&mut rig, 1_000);
+    orders(&mut peer, 1_000);
+    assert!(rig.disk.flip_file_bit(FileName::Reports(1), 80, 0));
+    assert_eq!((fetch_all(&mut rig, 0), snapshots(&rig)), (Err(NO_ANSWER), vec![]));
+    while let Some((_, request)) = rig.shadow.history_request(gavel_raft::NodeSet::of(&[2])) {
+        assert!(rig.shadow.take_history(peer.shadow.give_history(&request).as_deref()));
+    }
+    rig.turn();
+    assert_eq!(snapshots(&rig), [rig.truth.applied().0]);
 }
 
 #[test]

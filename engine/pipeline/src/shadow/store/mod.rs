@@ -178,6 +178,8 @@ pub(crate) struct ReportStore {
     pub(crate) damage: Option<String>,
     /// The newest record of the chunks that could not be read.
     pub(crate) damaged_until: Index,
+    /// The newest record of the fetched chunks. A start from an older snapshot removes their file.
+    pub(crate) fetched_until: Index,
     /// Number of the file that the next chunk goes to.
     number: u64,
     is_begun: bool,
@@ -208,6 +210,7 @@ impl ReportStore {
             was_torn: false,
             damage: None,
             damaged_until: Index(0),
+            fetched_until: Index(0),
             number: 1,
             is_begun: false,
             unsynced: Vec::new(),

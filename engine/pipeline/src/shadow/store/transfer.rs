@@ -219,6 +219,7 @@ impl ReportStore {
             };
             history.chunks.push_front(ChunkAt::of(&chunk, number, offset_bytes));
             history.rejoin();
+            self.fetched_until = self.fetched_until.max(chunk.last_index);
             if offset_bytes == 0 {
                 let file = self.new_file(number);
                 self.files.push_front(file);
