@@ -165,6 +165,11 @@ impl<R: LogReader, F: FileStore, C: Codec> Supplier<R, F, C> {
         }
         let ready = &mut self.ready;
         let read = self.tail.next(&mut |record| ready.push_back(*record));
+        if self.tail.is_over() {
+            // The log skips to a received snapshot, so peers before it need a snapshot too.
+            let skips_to = self.tail.blocks().point().last.index;
+            self.points.retain(|point| point.last.index >= skips_to);
+        }
         // An unreadable block was most likely discarded meanwhile. The shadow checks for damage.
         read.unwrap_or_else(|_| {
             let (broken, before) = (self.tail.blocks().point().last.index, self.points.len());

@@ -4,9 +4,9 @@
 use crate::testing::{MemberRig, negotiate, order};
 use crate::{RestartCause, StartRefusal};
 use alloc::boxed::Box;
-use gavel_contract::{FileName, StoreFaultKind};
+use gavel_contract::{FileName, FileStore, StoreFaultKind};
 use gavel_raft::LogId;
-use gavel_replication::{FromReplicator, Part, SnapshotAsk, SnapshotNews};
+use gavel_replication::{FromReplicator, Part, SnapshotAsk, SnapshotNews, Supply};
 use gavel_types::{Index, LogRecord, Nanos, NodeId, Stamp, Term};
 
 const LAST: u64 = 230;
@@ -105,6 +105,29 @@ fn a_member_continues_from_a_received_snapshot() {
         assert_eq!((to.applied(), digest(&to)), (LAST, digest(&from)));
         assert!(!to.disk.file_names().contains(&FileName::SnapshotPart(mark.index)));
     }
+}
+
+#[test]
+fn a_log_that_skips_records_offers_a_snapshot_even_if_the_received_one_is_gone() {
+    let ((mut from, mark), mut to) = (giver(), MemberRig::new());
+    let SnapshotNews::Whole(last) = carry(&mut from, &mut to, mark, false) else { panic!("whole") };
+    truncate(&mut to, last);
+    let mut to = to.restart(2);
+    for from in (mark.index.0 + 1..).step_by(10).take(12) {
+        to.append(&records(from, from + 10));
+        to.commit(from + 9);
+        to.settle();
+    }
+    // A backup has only the newest snapshot.
+    let mut files = to.disk.files();
+    files.remove(FileName::Snapshot(mark.index)).unwrap();
+    files.sync_directory().unwrap();
+    let mut to = to.restart(3);
+    to.member.links.supply.asks.push(Supply { from: Index(1), count: 10 });
+    to.settle();
+    let news = core::iter::from_fn(|| to.member.links.snapshots.news.pop()).last();
+    let Some(SnapshotNews::Kept { snapshot, base }) = news else { panic!("{news:?}") };
+    assert!(base == snapshot && base > mark, "{news:?}");
 }
 
 #[test]
