@@ -67,18 +67,38 @@ pub(crate) fn find_symbol(
     }
 }
 
-/// The firm that `id:ID`, a name or `name:NAME` means, even if it was removed. The id comes first,
-/// so that no change of names can divert a reader that asks by id.
+fn firm_named(machine: &Sessioned<Book>, name: &str) -> Option<FirmId> {
+    let register = machine.register();
+    let mut firms = register.ids(Table::Firm).map(|id| FirmId(id as u32));
+    firms.find(|firm| register.firm(*firm).is_some_and(|it| it.name.as_str() == name))
+}
+
+/// The words by which later pages select the same instrument and firm. Each is `id:ID`, with
+/// zeros before the id if that word is a name.
+pub(crate) fn id_words(
+    machine: &Sessioned<Book>,
+    names: &SymbolNames,
+    selection: &Selection,
+) -> [Option<String>; 2] {
+    let spellings = |id: u32| (0..).map(move |width| format!("id:{id:0width$}"));
+    let symbol = selection.symbol.and_then(|id| {
+        spellings(id.0)
+            .find(|word| find_symbol(machine, names, word).ok().is_none_or(|it| it == id))
+    });
+    let firm = selection
+        .firm
+        .and_then(|id| spellings(id.0).find(|word| firm_named(machine, word).is_none()));
+    [symbol, firm]
+}
+
+/// The firm that a name, `id:ID` or `name:NAME` means, even if it was removed. The name comes
+/// first, because a firm may be called `id:1`.
 fn find_firm(machine: &Sessioned<Book>, name: &str) -> Result<FirmId, Problem> {
     let register = machine.register();
-    let named = |name: &str| {
-        let mut firms = register.ids(Table::Firm).map(|id| FirmId(id as u32));
-        firms.find(|firm| register.firm(*firm).is_some_and(|it| it.name.as_str() == name))
-    };
+    let named = |name: &str| firm_named(machine, name);
     let numbered = name.strip_prefix("id:").and_then(|id| id.parse().ok()).map(FirmId);
-    let found = numbered
-        .filter(|firm| register.firm(*firm).is_some())
-        .or_else(|| named(name))
+    let found = named(name)
+        .or_else(|| numbered.filter(|firm| register.firm(*firm).is_some()))
         .or_else(|| named(name.strip_prefix("name:")?));
     found.ok_or_else(|| {
         Problem::not_found(format!("There is no firm {name:?}. `gavel venue show` lists them."))

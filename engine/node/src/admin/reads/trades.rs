@@ -12,7 +12,7 @@ use crate::admin::service::Service;
 use crate::control::members::Role;
 use crate::history::cursors::{NamedCursor, basis, parse_basis};
 use crate::history::namesakes::Namesakes;
-use crate::history::request::{current_days, lacks, named, select};
+use crate::history::request::{current_days, id_words, lacks, named, select};
 use crate::history::selection::{Days, Missing, Scanned, Selection, Store};
 use crate::history::totals::{Page, Position, Summary};
 use crate::history::{Rows, TRADE_COLUMNS};
@@ -89,10 +89,11 @@ impl Service {
                     .as_ref()
                     .ok()
                     .and_then(|it| first_needed_day(state.machine(), it, &asked, at));
+                let selection = selection.map(|it| (id_words(state.machine(), &names, &it), it));
                 let rollbacks = state.machine().rollbacks().to_vec();
                 (selection, today, state.trades().cloned(), rollbacks, state.lacks_history())
             })?;
-        let (mut selection, mut store) = (selection?, self.trade_store(stored)?);
+        let (([symbol, firm], mut selection), mut store) = (selection?, self.trade_store(stored)?);
         let end = NamedCursor::new(Cursor::end_of(selection.until), &rollbacks);
         if query.from.is_some() {
             selection.after = start_of_sums(earlier.as_deref(), end.history)?;
@@ -111,8 +112,6 @@ impl Service {
             return Err(lacks(&scanned.missing, cure));
         }
         let cursor = NamedCursor::new(scanned.cursor, &rollbacks).to_string();
-        let symbol = selection.symbol.map(|symbol| format!("id:{}", symbol.0));
-        let firm = selection.firm.map(|firm| format!("id:{}", firm.0));
         let start = kept_from.unwrap_or(selection.after);
         let next = (!scanned.is_finished || from.is_some()).then(|| TradeQuery {
             day: query.day.clone().or_else(|| query.after.is_none().then(|| "current".into())),

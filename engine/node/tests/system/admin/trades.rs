@@ -224,12 +224,13 @@ fn a_trade_keeps_the_names_firms_and_day_of_its_time() {
     let earlier = ["1 OLD 1 A B traded", "2 OLD 1 A B traded", "3 OLD 1 A B busted"];
     assert_eq!(rows(&api, &format!("trades?symbol=NEW&day={first_day}"), fields), earlier);
 
+    api.ok("PATCH /admin/venue", r#"{ "firm": [{ "name": "C", "rename": "id:1" }] }"#);
     let next = api.0.page("/admin/positions?day=all&firm=A&limit=1").unwrap().next.unwrap();
     let second_page = api.0.page(&next).unwrap().rows;
-    let firms = json!([{ "name": "A", "rename": "D" }, { "name": "C", "rename": "id:1" }]);
-    api.ok("PATCH /admin/venue", &json!({ "firm": firms }).to_string());
+    assert!(next.contains("id%3A01") || next.contains("id:01"), "{next}");
+    api.ok("PATCH /admin/venue", r#"{ "firm": [{ "name": "A", "rename": "D" }] }"#);
     assert_eq!(api.0.page(&next).unwrap().rows, second_page);
-    assert_eq!(rows(&api, "trades?firm=name:id:1", "trade_id"), ["4"]);
+    assert_eq!(rows(&api, "trades?firm=id:1", "trade_id"), ["4"]);
     refuses(&api, "GET /admin/trades?firm=id:3", "not_found");
 }
 
