@@ -194,12 +194,12 @@ impl<R: Reading> DropCopy<R> {
                 execution.poss_resend =
                     position <= self.sent_before && !planted!(session.config, CopyUnflagged);
                 (self.last, self.mark_at_ns) = (self.last.max(position), now.mono.0 + MARK_NS);
-                session.copy_within(now, self.last.cursor(), Some(&execution), self.scope.take());
+                session.copy(now, self.last.cursor(), Some(&execution), self.scope.take());
             }
             Item::Forget(source) => _ = self.copiers.remove(&source.0),
             Item::Reached(position) if now.mono.0 >= self.mark_at_ns => {
                 (self.last, self.mark_at_ns) = (self.last.max(position), now.mono.0 + MARK_NS);
-                session.copy_within(now, self.last.cursor(), None, self.scope.take());
+                session.copy(now, self.last.cursor(), None, self.scope.take());
             }
             Item::Reached(_) => {}
             Item::Scope(scope) => self.scope = Some(scope),

@@ -25,7 +25,7 @@ pub(crate) use store::{Class, Store, Stored};
 
 use crate::codec::{Put, is_session_message, msg_type, tag};
 use crate::copy::Scope;
-use crate::{Config, Instruments, Report};
+use crate::{Config, Instruments, Report, Service};
 use answers::Answer;
 use execution::Event;
 use gavel_types::{ExecId, Nanos, OrderId, Stamp, SymbolId, planted};
@@ -34,6 +34,10 @@ use record::{Asked, Closure, Entry, Greeting, Item, Outgoing, Parts, Record, Sta
 const LOST_TEXT: &str = "The venue has lost part of the history of this session. Check your orders \
     by status requests, and your fills against the drop copy. Your messages from before this \
     Logon may not be asked for.";
+
+const COPIES_LOST_TEXT: &str = "The venue has lost part of the history of this session. The \
+    current trading day is copied again. Reports of earlier days that you have not received are \
+    not: ask the venue for an export of your trades since your last copy.";
 
 /// How the News message about moved orders begins. Logs keep this text, and the fold looks for it.
 const MOVED_TEXT: &str = "Orders have moved:";
@@ -231,7 +235,8 @@ impl Fold {
         if greeting.tells_of_loss {
             self.owes_day = true;
             self.body.clear();
-            let body = put_news(LOST_TEXT, &mut self.body);
+            let is_copy = config.service == Service::DropCopy;
+            let body = put_news(if is_copy { COPIES_LOST_TEXT } else { LOST_TEXT }, &mut self.body);
             self.store.push(
                 time,
                 Class::Report,

@@ -428,7 +428,7 @@ impl Session {
     }
 
     /// The position among the venue's reports up to which a drop copy has copied. `None` while the
-    /// session cannot take another [`Self::copy`].
+    /// session cannot take another copy.
     #[must_use]
     pub fn copy_cursor(&self) -> Option<[u8; 16]> {
         let Status { is_logged_on, unsent, .. } = self.status();
@@ -442,12 +442,8 @@ impl Session {
     }
 
     /// Logs that a drop copy has reached `cursor` and, atomically with that, sends any `execution`.
-    pub fn copy(&mut self, now: Now, cursor: [u8; 16], execution: Option<&Execution<'_>>) {
-        self.copy_within(now, cursor, execution, None);
-    }
-
-    /// As [`Self::copy`], and logs a new `scope` in the same record.
-    pub(crate) fn copy_within(
+    /// A new `scope` goes into the same record.
+    pub(crate) fn copy(
         &mut self,
         now: Now,
         cursor: [u8; 16],

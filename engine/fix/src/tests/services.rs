@@ -74,7 +74,7 @@ fn a_drop_copy_has_each_fill_once_with_its_exec_id_across_a_takeover() {
             let execution = copier.read(*stamp, report, &trader.node.instruments);
             if let Some(mut fill) = execution.filter(|_| matches!(report, Report::Trade(_))) {
                 (fill.account, fill.poss_resend) = (Some("9"), nth == 2);
-                rig.session.copy(rig.now(), [nth; 16], Some(&fill));
+                rig.session.copy(rig.now(), [nth; 16], Some(&fill), None);
             }
         }
     }
@@ -98,7 +98,7 @@ fn a_drop_copy_has_the_parties_that_its_version_allows() {
     let mut copier = Copier::default();
     for (stamp, report) in &trader.node.reports[0] {
         let execution = copier.read(*stamp, report, &trader.node.instruments);
-        rig.session.copy(rig.now(), [1; 16], execution.as_ref());
+        rig.session.copy(rig.now(), [1; 16], execution.as_ref(), None);
     }
     let copy = rig.expect("11=A|526=B|528=A");
     assert!(copy.0.contains("|453=2|448=ME|447=D|452=11|448=ALGO|528="), "{copy:?}");
@@ -110,7 +110,7 @@ fn a_drop_copy_that_has_lost_its_position_takes_every_older_report_for_a_possibl
     let mut rig = Rig::logged_on_with(Config { service: Service::DropCopy, ..config });
     let position = |index: u64| (u128::from(index) << 64).to_be_bytes();
     let reached = position(rig.node.index);
-    rig.session.copy(rig.now(), reached, None);
+    rig.session.copy(rig.now(), reached, None, None);
     rig.run();
     rig.node.oldest[0] = rig.node.reports[0].len() as u64 + 1;
     // The second gateway takes over while the first one repeats the day.
@@ -119,7 +119,7 @@ fn a_drop_copy_that_has_lost_its_position_takes_every_older_report_for_a_possibl
         rig.logon("").send("0").expect("35=A");
         assert_eq!(rig.session.copy_cursor(), Some(cursor));
         assert!((reached..position(rig.node.index + 1)).contains(&rig.session.copied()));
-        rig.session.copy(rig.now(), position(1), None);
+        rig.session.copy(rig.now(), position(1), None, None);
         rig.run();
     }
 }
@@ -129,7 +129,7 @@ fn a_drop_copy_that_has_its_position_but_has_lost_copies_owes_the_day_until_it_c
     let config = Config::new(Version::Fix44, "RISK", "GAVEL");
     let mut rig = Rig::logged_on_with(Config { service: Service::DropCopy, ..config });
     rig.node.oldest[0] = rig.node.reports[0].len() as u64 + 1;
-    rig.session.copy(rig.now(), [2; 16], None);
+    rig.session.copy(rig.now(), [2; 16], None, None);
     rig.run();
     for _ in 0..2 {
         rig.kill_gateway();
@@ -137,9 +137,20 @@ fn a_drop_copy_that_has_its_position_but_has_lost_copies_owes_the_day_until_it_c
         assert_eq!(rig.session.copy_cursor(), Some([2; 16]));
         assert!(rig.session.history.fold.owes_day);
     }
-    rig.session.copy(rig.now(), [1; 16], None);
+    rig.session.copy(rig.now(), [1; 16], None, None);
     rig.run();
     assert!(!rig.session.history.fold.owes_day);
+}
+
+#[test]
+fn a_drop_copy_with_lost_history_is_told_that_earlier_days_are_not_copied() {
+    let config = Config::new(Version::Fix44, "RISK", "GAVEL");
+    let mut rig = Rig::logged_on_with(Config { service: Service::DropCopy, ..config });
+    rig.node.oldest[0] = rig.node.reports[0].len() as u64 + 1;
+    rig.kill_gateway();
+    rig.logon("").send("0").expect("35=A");
+    let news = rig.expect("35=B");
+    assert!(news.0.contains("earlier days") && news.0.contains("export"), "{news:?}");
 }
 
 #[test]
@@ -147,8 +158,8 @@ fn the_next_gateway_knows_the_days_that_a_drop_copy_began_with() {
     let config = Config::new(Version::Fix44, "RISK", "GAVEL");
     let mut rig = Rig::logged_on_with(Config { service: Service::DropCopy, ..config });
     let scope = Scope { first_at: Some(rig.now().utc), ..Scope::default() };
-    rig.session.copy_within(rig.now(), [1; 16], None, Some(scope));
-    rig.session.copy(rig.now(), [2; 16], None);
+    rig.session.copy(rig.now(), [1; 16], None, Some(scope));
+    rig.session.copy(rig.now(), [2; 16], None, None);
     rig.run();
     rig.kill_gateway();
     rig.logon("").send("0").expect("35=A");
