@@ -20,6 +20,10 @@ pub(crate) fn run(
     let spool = tempfile::tempfile().context("cannot make a temporary file: set TMPDIR")?;
     let trades = progress::during("replaying", || ArchivedTrades::collect(&history, query, spool))?;
     let (missing, cursor) = (trades.missing.clone(), trades.cursor());
+    ensure!(
+        is_partial || trades.ends_at.is_none_or(|last| last.index.0 > 0),
+        "the archive has no records yet. Read another member's, or ask a node"
+    );
     if !missing.is_empty() {
         let lacks = format!("the archive lacks {}", missing.join(", "));
         ensure!(is_partial, "{lacks}. Read another member's, or accept that with --partial");

@@ -131,6 +131,12 @@ mod tests {
     use super::*;
 
     #[test]
+    fn the_eve_of_a_date_precedes_its_start_fourteen_hours_east() {
+        let eve = eve_in_every_zone(Nanos(3 * DAY_NS - 1));
+        assert!((DAY_NS..DAY_NS + 10 * 3_600 * SECOND_NS).contains(&eve.0));
+    }
+
+    #[test]
     fn a_moment_is_a_record_a_day_or_a_time_in_any_offset() {
         let until = |text: &str| text.parse::<When>().map(|when| when.0.until).ok();
         let time = |ns| Some(Moment::Time(Nanos(ns)));

@@ -378,6 +378,15 @@ fn pruning_keeps_a_date_from_its_start_in_the_earliest_time_zone() {
 }
 
 #[test]
+fn an_archive_without_records_exports_nothing_as_whole() {
+    let (venue, _) = venue_with_a_snapshot();
+    for later in (2..).map(|number| file(&venue, number)).take_while(|it| it.exists()) {
+        fs::remove_file(later).unwrap();
+    }
+    venue.refuses(2, "venue trades --archive archive", "no records yet");
+}
+
+#[test]
 fn a_lost_file_hinders_neither_later_periods_nor_pruning() {
     let (venue, [day, next]) = venue_with_a_snapshot();
     let state = venue.json(0, "data state archive");
