@@ -255,6 +255,14 @@ pub struct ReportStorePlan {
     pub pages: usize,
 }
 
+impl ReportStorePlan {
+    /// Memory for reports that are being gathered, and as much for those that wait for a full disk.
+    #[must_use]
+    pub const fn memory_bytes(&self) -> usize {
+        2 * self.gather_bytes_max
+    }
+}
+
 /// The memory of the public feed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct FeedPlan {

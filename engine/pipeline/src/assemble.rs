@@ -272,7 +272,7 @@ fn memory(
     store: &impl LogStore,
 ) -> Vec<MemoryLine> {
     let (machine_bytes, (pool_bytes, conn_bytes)) = (machine.memory_bytes(), egress.memory_bytes());
-    let shadow_bytes = machine_bytes + plan.reports.gather_bytes_max + 2 * CHUNK_BYTES;
+    let shadow_bytes = machine_bytes + plan.reports.memory_bytes() + 2 * CHUNK_BYTES;
     vec![
         MemoryLine { what: "machine (books, sessions)", bytes: machine_bytes },
         MemoryLine { what: "rings", bytes: ring_bytes },

@@ -99,7 +99,7 @@ pub fn memory_bytes(plan: &Plan) -> u64 {
     let one = book_bytes(&plan.book, 1);
     let growth = book_bytes(&plan.book, 2).saturating_sub(one);
     let machine = one + u64::from(PART - 1) * growth;
-    let reports = plan.retransmit.pool_bytes + plan.reports.gather_bytes_max;
+    let reports = plan.retransmit.pool_bytes + plan.reports.memory_bytes();
     let history = plan.feed.map_or(0, |it| it.history_messages * FeedHistory::BYTES_PER_MESSAGE);
     2 * machine + (reports + history) as u64 + OTHER_BYTES
 }
@@ -302,7 +302,7 @@ mod tests {
         for text in ["", "[book]\norders_max = 65536\n", "[book]\norders_max = 3000000\n"] {
             let plan = Settings::parse("a.toml", text).unwrap().plan;
             let foreseen = memory_bytes(&plan);
-            let known = plan.retransmit.pool_bytes + plan.reports.gather_bytes_max;
+            let known = plan.retransmit.pool_bytes + plan.reports.memory_bytes();
             let taken =
                 2 * Book::new(&plan.book).memory_bytes() as u64 + known as u64 + OTHER_BYTES;
             let off = foreseen.abs_diff(taken) * 100 / taken;
