@@ -114,7 +114,10 @@ pub fn serve(start: &Start, service: StartService<'_>) -> Result<(), Failure> {
     }
     admin::start_hosted(&operators);
     if start.settings.cluster.as_ref().is_some_and(|it| it.plan.ack != CopyRule::QUORUM) {
-        event!(HostLimit, "cluster.ack has no effect: a directory acknowledges by the rule quorum");
+        event!(
+            ConfigSuspect,
+            "cluster.ack has no effect: a directory acknowledges by the rule quorum"
+        );
     }
     event!(Startup, "the directory serves etcd's API and the binary protocol on {address}");
     let serving = Serving {
