@@ -17,10 +17,12 @@ use gavel_pipeline::{FeedHistory, Rerequest};
 use gavel_session::Sessioned;
 use gavel_types::limits::FEED_BURST;
 use gavel_types::{
-    FeedChannel, FeedMessage, FeedSession, Listing, LogRecord, Nanos, Random, Side, SymbolId,
+    FeedChannel, FeedMessage, FeedSession, Listing, LogRecord, Nanos, OrderId, Random, Side,
+    SymbolId,
 };
 use gavel_wire::feed::mold::{self, END_OF_SESSION, PacketWriter};
 use std::cell::RefCell;
+use std::collections::BTreeSet;
 use std::rc::Rc;
 
 /// The feed keeps so few messages that a subscriber who falls behind needs a snapshot.
@@ -64,6 +66,8 @@ pub(super) struct Audience {
     machine: Sessioned<Book>,
     reference: Sessioned<ReferenceBook>,
     channels: [Channel; 2],
+    /// The orders that the mass cancel of a delisting has yet to end.
+    ending: BTreeSet<OrderId>,
     random: Random,
 }
 
@@ -103,7 +107,7 @@ impl Audience {
             machine.plant(mutation);
         }
         let reference = Sessioned::new(&plan.session, ReferenceBook::new(&plan.book));
-        Self { machine, reference, channels: Default::default(), random }
+        Self { machine, reference, channels: Default::default(), ending: BTreeSet::new(), random }
     }
 
     /// True if the subscriber has every message of each channel's newest session.
@@ -122,7 +126,24 @@ impl Audience {
             self.channels[message.channel as usize].keep(message, sights)?;
         }
         let is_off = self.machine.feed().session == FeedSession::NONE;
-        if is_off || self.machine.feed_is_catching_up() { Ok(()) } else { self.compare(record) }
+        let may_differ = self.note_ending() || is_off || self.machine.feed_is_catching_up();
+        if may_differ { Ok(()) } else { self.compare(record) }
+    }
+
+    /// Updates `ending`. True if one of those orders is in an instrument that is listed again. It
+    /// ends before any new order can meet it, so the feed need not show it a second time.
+    fn note_ending(&mut self) -> bool {
+        let (book, before) = (self.reference.machine(), std::mem::take(&mut self.ending));
+        let (has_work, mut is_relisted) = (book.due() == Nanos(0), false);
+        for symbol in (0..).map_while(|nth| book.nth_symbol(nth).filter(|_| has_work)) {
+            let is_delisted = self.reference.register().listing(symbol) == Listing::Delisted;
+            let orders = book.displayed(symbol).map(|it| it.order_id);
+            for order in orders.filter(|it| is_delisted || before.contains(it)) {
+                self.ending.insert(order);
+                is_relisted |= !is_delisted;
+            }
+        }
+        is_relisted
     }
 
     /// Checks that the books built from the feed have the reference book's displayed orders.
