@@ -99,8 +99,9 @@ class Cluster(Rig):
         words = f"run --connect {','.join(self.orders.values())} --rate {rate} --mix {mix} --json"
         words += f" --seconds {seconds} --warmup 0.2 --floor-seconds 0 --out load"
         words += "".join(f" --symbol {it}" for it in self.samples)
-        if seconds == SHORT_RUN_S:
-            # The flag skips the replay on the reference book, which would outlast a whole fetch.
+        if seconds == SHORT_RUN_S or mix == "taking":
+            # The flag skips the replay on the reference book, which would outlast a whole fetch,
+            # and would slow the filling of the stores.
             words += " --allow-other-orders"
         summary = dict(json.loads(self.run([f"{self.gavel}-load", *words.split()]).stdout or "{}"))
         if not summary.get("sent"):
