@@ -289,6 +289,10 @@ impl Turn<'_> {
     /// Sends a Logout, unless one was sent, and waits for the firm's.
     pub(super) fn leave(&mut self, close: Close, text: &str) {
         if self.peer.leaving.is_none() {
+            if close != Close::Logout && self.peer.outflow.may_have_gap(&self.history.fold.store) {
+                // The ResendRequest that would show the gap may never be read.
+                self.set_doubt(true);
+            }
             self.send(msg_type::LOGOUT, None, |body| _ = body.words(tag::TEXT, text));
             self.begin_leaving(close);
         }

@@ -57,6 +57,12 @@ impl Outflow {
         self.next > self.greeting
     }
 
+    /// True if the firm may lack a report from before its Logon, and no resend has begun.
+    pub(super) fn may_have_gap(&self, store: &Store) -> bool {
+        let is_older = |number| !self.has_begun() || number < self.greeting;
+        !self.has_resent && store.owed().next().is_some_and(|it| is_older(it.number))
+    }
+
     /// The lowest number that is still to be sent, for the first time or again.
     pub(super) fn oldest_unsent(&self) -> u64 {
         self.resends.iter().map(|range| range.start).fold(self.next, u64::min)
