@@ -9,6 +9,7 @@ use gavel_api::lock;
 use gavel_fix::{Block, Scratch};
 use std::fs::File;
 use std::io;
+use std::ops::Range;
 use std::os::unix::fs::FileExt;
 use std::path::Path;
 use std::sync::mpsc::{SyncSender, sync_channel};
@@ -76,8 +77,12 @@ impl Scratch for ScratchFile {
     }
 }
 
-fn offset(page: u32) -> u64 {
-    u64::from(page) * PAGE_BYTES as u64
+/// The parts of a block that lie on consecutive pages, each with its offset in the file.
+fn extents(pages: &[u32], length: usize) -> impl Iterator<Item = (Range<usize>, u64)> {
+    pages.chunk_by(|page, next| page + 1 == *next).scan(0, move |start, run| {
+        let end = length.min(*start + run.len() * PAGE_BYTES);
+        Some((std::mem::replace(start, end)..end, u64::from(run[0]) * PAGE_BYTES as u64))
+    })
 }
 
 impl Pages {
@@ -88,16 +93,16 @@ impl Pages {
             free.pop().unwrap_or_else(|| std::mem::replace(count, *count + 1))
         };
         let pages: Box<[u32]> = packed.chunks(PAGE_BYTES).map(take).collect();
-        (packed.chunks(PAGE_BYTES).zip(&pages))
-            .try_for_each(|(part, page)| self.file.write_all_at(part, offset(*page)))
+        extents(&pages, packed.len())
+            .try_for_each(|(part, offset)| self.file.write_all_at(&packed[part], offset))
             .inspect_err(|_| lock(&self.free).0.extend(&pages))?;
         Ok(Place::File(pages, packed.len()))
     }
 
     fn read(&self, pages: &[u32], length: usize) -> io::Result<Vec<u8>> {
         let mut packed = vec![0; length];
-        for (part, page) in packed.chunks_mut(PAGE_BYTES).zip(pages) {
-            self.file.read_exact_at(part, offset(*page))?;
+        for (part, offset) in extents(pages, length) {
+            self.file.read_exact_at(&mut packed[part], offset)?;
         }
         lz4::block::decompress(&packed, None)
     }
@@ -128,7 +133,7 @@ impl Slot {
 impl Drop for Slot {
     fn drop(&mut self) {
         if let Place::File(pages, _) = &*lock(&self.place) {
-            lock(&self.pages.free).0.extend(pages);
+            lock(&self.pages.free).0.extend(pages.iter().rev());
         }
     }
 }
@@ -145,7 +150,7 @@ mod tests {
 
     fn noise(seed: u64) -> Vec<u8> {
         let mut random = gavel_types::Random::new(seed);
-        (0..5_000).map(|_| random.word() as u8).collect()
+        (0..5_000 - seed % 3 * 2_000).map(|_| random.word() as u8).collect()
     }
 
     #[test]
@@ -159,7 +164,7 @@ mod tests {
             assert!(matches!(*lock(&slot.place), Place::File(..)));
             assert_eq!((slot.read(), first.read()), (noise(seed), noise(0)));
         }
-        assert!(scratch.pages.file.metadata().unwrap().len() <= offset(6));
+        assert!(scratch.pages.file.metadata().unwrap().len() <= 6 * PAGE_BYTES as u64);
     }
 
     #[test]

@@ -19,6 +19,8 @@ const _: () = assert!(MESSAGE_BYTES_MAX <= u16::MAX as usize);
 pub(crate) struct Message<'a> {
     pub(crate) bytes: &'a [u8],
     pub(crate) fields: &'a [Field],
+    /// Where in `fields` the search for a tag begins, by the tag's lowest byte.
+    starts: [u8; 256],
 }
 
 impl<'a> Message<'a> {
@@ -49,7 +51,16 @@ impl<'a> Message<'a> {
         }
         let is_framed = matches!(fields[..], [_, _, kind, .., sum]
             if kind.tag == tag::MSG_TYPE && kind.value < kind.end && sum.tag == tag::CHECK_SUM);
-        is_framed.then_some(Self { bytes, fields }).filter(|it| !it.has_stray_secret())
+        is_framed.then_some(Self::of(bytes, fields)).filter(|it| !it.has_stray_secret())
+    }
+
+    /// These fields of the message in `bytes`, such as those of one entry of a group.
+    pub(crate) fn of(bytes: &'a [u8], fields: &'a [Field]) -> Self {
+        let mut starts = [u8::MAX; 256];
+        for (nth, field) in (0..u8::MAX).zip(fields.iter()).rev() {
+            starts[usize::from(field.tag as u8)] = nth;
+        }
+        Self { bytes, fields, starts }
     }
 
     /// True for a Logon or a UserRequest that lacks the SOH before a password. The password is
@@ -87,7 +98,8 @@ impl<'a> Message<'a> {
 
     /// The value of the first field with this tag, unless it is empty.
     pub(crate) fn get(&self, tag: Tag) -> Option<&'a [u8]> {
-        let field = self.fields.iter().find(|field| field.tag == tag)?;
+        let rest = self.fields.get(self.starts[usize::from(tag as u8)].into()..)?;
+        let field = rest.iter().find(|field| field.tag == tag)?;
         Some(self.value(field)).filter(|value| !value.is_empty())
     }
 

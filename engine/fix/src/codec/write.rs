@@ -42,6 +42,7 @@ pub(crate) trait Put {
 }
 
 impl Put for Vec<u8> {
+    #[inline]
     fn text(&mut self, tag: Tag, value: &[u8]) -> &mut Self {
         if !value.is_empty() {
             put_tag(self, tag);
@@ -68,11 +69,12 @@ impl Put for Vec<u8> {
         let one = 10_u64.pow(scale.min(19).into());
         put_digits(self, units / one, 1);
         if !units.is_multiple_of(one) {
-            self.push(b'.');
-            put_digits(self, units % one, scale.into());
-            while self.last() == Some(&b'0') {
-                self.pop();
+            let (mut fraction, mut width) = (units % one, scale);
+            while fraction.is_multiple_of(10) {
+                (fraction, width) = (fraction / 10, width - 1);
             }
+            self.push(b'.');
+            put_digits(self, fraction, width.into());
         }
         self.push(SOH);
         self
@@ -82,33 +84,61 @@ impl Put for Vec<u8> {
         let seconds = time.0 / SECOND_NS;
         let (year, month, day) = date(seconds / 86_400);
         put_tag(self, tag);
-        for (value, width, after) in [
-            (year * 10_000 + month * 100 + day, 8, b'-'),
-            (seconds / 3_600 % 24, 2, b':'),
-            (seconds / 60 % 60, 2, b':'),
-            (seconds % 60, 2, b'.'),
-            (time.0 / 1_000_000 % 1_000, 3, SOH),
-        ] {
-            put_digits(self, value, width);
-            self.push(after);
-        }
+        let (mut text, of_day) = (*b"YYYYMMDD-hh:mm:ss.fff\x01", seconds % 86_400);
+        write_digits(&mut text[..4], year);
+        write_digits(&mut text[4..6], month);
+        write_digits(&mut text[6..8], day);
+        write_digits(&mut text[9..11], of_day / 3_600);
+        write_digits(&mut text[12..14], of_day / 60 % 60);
+        write_digits(&mut text[15..17], of_day % 60);
+        write_digits(&mut text[18..21], time.0 / 1_000_000 % 1_000);
+        self.extend_from_slice(&text);
         self
     }
 }
 
+/// The tags below 1,000 as text, each with its `=` and its length.
+static TAGS: [([u8; 4], u8); 1_000] = {
+    let (mut all, mut tag) = ([([b'='; 4], 0); 1_000], 0);
+    while tag < all.len() {
+        let count = digit_count(tag as u64);
+        write_digits(all[tag].0.split_at_mut(count).0, tag as u64);
+        all[tag].1 = count as u8 + 1;
+        tag += 1;
+    }
+    all
+};
+
+#[inline]
 fn put_tag(out: &mut Vec<u8>, tag: Tag) {
-    put_digits(out, tag.unsigned_abs().into(), 1);
-    out.push(b'=');
+    let Some((text, length)) = TAGS.get(tag.unsigned_abs() as usize) else {
+        put_digits(out, tag.unsigned_abs().into(), 1);
+        return out.push(b'=');
+    };
+    let end = out.len() + usize::from(*length);
+    out.extend_from_slice(text);
+    out.truncate(end);
 }
 
-/// Appends `value` in decimal, padded with leading zeros to `width` digits.
-fn put_digits(out: &mut Vec<u8>, mut value: u64, width: usize) {
-    let start = out.len();
-    while value > 0 || out.len() - start < width {
-        out.push(b'0' + (value % 10) as u8);
-        value /= 10;
+const fn digit_count(value: u64) -> usize {
+    (value | 1).ilog10() as usize + 1
+}
+
+/// Fills `text` with the last decimal digits of `value`.
+#[inline]
+const fn write_digits(mut text: &mut [u8], mut value: u64) {
+    while let [rest @ .., last] = text {
+        (*last, value, text) = (b'0' + (value % 10) as u8, value / 10, rest);
     }
-    out[start..].reverse();
+}
+
+/// Appends `value` in decimal, padded with leading zeros to `width` digits, at most 20.
+fn put_digits(out: &mut Vec<u8>, value: u64, width: usize) {
+    // A copy of a fixed length needs no call.
+    let start = out.len();
+    out.extend_from_slice(&[0; digit_count(u64::MAX)]);
+    out.truncate(start + digit_count(value).max(width));
+    write_digits(&mut out[start..], value);
 }
 
 /// Appends a message: BeginString, BodyLength, the fields in `parts`, and CheckSum.

@@ -164,7 +164,8 @@ impl Messages {
         if is_wanted && self.recent_bytes <= UNSENT_BLOCKS_MAX * size {
             return;
         }
-        let (mut out, mut bytes, mut end) = (Vec::with_capacity(size), 0, End::default());
+        let (mut out, mut bytes, mut end) =
+            (Vec::with_capacity(size + size / 8), 0, End::default());
         while bytes <= size
             && let Some(stored) = self.recent.pop_front()
         {

@@ -85,7 +85,7 @@ pub(crate) fn instruments_of<'a>(
 ) -> Result<Vec<&'a Instrument>, Rejection> {
     let mut all = Vec::<&Instrument>::new();
     for fields in message.fields.chunk_by(|_, next| next.tag != tag::SYMBOL).skip(1) {
-        let found = known.named_by(&Message { fields, ..*message });
+        let found = known.named_by(&Message::of(message.bytes, fields));
         let Some(found) = found.filter(|it| it.notice.listing != Listing::Delisted) else {
             let name = String::from_utf8_lossy(message.value(&fields[0]));
             return Err(Rejection(Rejection::UNKNOWN_SYMBOL, format!("{name} is not listed")));

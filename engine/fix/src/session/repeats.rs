@@ -38,9 +38,11 @@ pub(super) fn digest(message: &Message<'_>, tags: &[Tag]) -> u32 {
     let value = |tag| match message.get(tag) {
         None | Some(b"[N/A]") if tag == tag::SYMBOL => message.get(tag::SECURITY_ID),
         Some(text) if matches!(tag, tag::ORDER_QTY | tag::PRICE | tag::STOP_PX) => {
-            let text = str::from_utf8(text).ok()?.trim_start_matches('0');
-            let text = if text.contains('.') { text.trim_end_matches('0') } else { text };
-            Some(text.trim_end_matches('.').as_bytes())
+            let mut text = &text[text.iter().position(|it| *it != b'0')?..];
+            if text.contains(&b'.') {
+                text = &text[..=text.iter().rposition(|it| *it != b'0')?];
+            }
+            Some(text.strip_suffix(b".").unwrap_or(text))
         }
         text => text,
     };

@@ -27,6 +27,24 @@ fn a_decimal_is_read_in_every_spelling_and_never_rounded() {
 }
 
 #[test]
+fn fields_are_written_as_format_does_and_found_as_a_scan_does() {
+    let mut bytes = b"8=FIX.4.4\x019=0\x0135=D\x01".to_vec();
+    for tag in (0..1_200).chain([i32::MAX]) {
+        let value = 10_u64.saturating_pow(tag as u32 % 21) - tag as u64 % 2;
+        assert_eq!(Vec::new().number(tag, value), format!("{tag}={value}\x01").as_bytes());
+        if tag % 4 == 0 {
+            bytes.number(tag % 1_100, value);
+        }
+    }
+    let mut fields = Vec::new();
+    let message = Message::read(bytes.number(10, 0), &mut fields).unwrap();
+    for tag in -300..1_500 {
+        let first = message.fields.iter().find(|it| it.tag == tag);
+        assert_eq!(message.get(tag), first.map(|it| message.value(it)), "{tag}");
+    }
+}
+
+#[test]
 fn times_are_read_and_written_on_every_day_until_2400() {
     assert_eq!(time_text(Nanos(START_NS + 7_900_000)), "20260621-12:00:00.007");
     assert_eq!(time_text(Nanos(951_868_799 * SECOND_NS)), "20000229-23:59:59.000");
