@@ -21,6 +21,8 @@ mod exchange;
 mod port;
 mod reader;
 mod source;
+#[cfg(test)]
+mod tests;
 
 pub(crate) use copier::Copier;
 pub(crate) use days::Scope;
