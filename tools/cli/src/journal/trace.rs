@@ -15,7 +15,7 @@ use anyhow::{Result, ensure};
 use gavel_book::Book;
 use gavel_contract::{FileName, ForEach, Machine, OrderMachine, Plan};
 use gavel_fix::copy::Stored;
-use gavel_fix::{Identified, number_of};
+use gavel_fix::{Identified, Identity, number_of};
 use gavel_io::codec::Zstd;
 use gavel_io::files::DataFiles;
 use gavel_node::history::{FixOrders, report_files};
@@ -24,9 +24,10 @@ use gavel_pipeline::scan_reports;
 use gavel_pipeline::trades::SymbolNames;
 use gavel_session::Sessioned;
 use gavel_text::printable;
-use gavel_types::{Index, LogRecord, Name, OrderId, SessionSlot, Stamp};
+use gavel_types::{ClOrdId, Index, LogRecord, Name, OrderId, SessionSlot, Stamp};
 use serde_json::{Value, json};
 use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
 
 /// Most steps that are shown.
 const STEPS_MAX: usize = 100_000;
@@ -203,6 +204,9 @@ impl Search<'_> {
         }
         let sorted: BTreeMap<_, _> = keys.into_iter().zip(self.steps.drain(..)).collect();
         self.steps.extend(sorted.into_values());
+        inherit_identities(self.steps.iter_mut().map(|Step { execution, fix, .. }| {
+            ((execution.order_id, execution.cl_ord_id), &mut fix.order)
+        }));
         Ok(())
     }
 
@@ -249,6 +253,19 @@ impl Search<'_> {
             cause: cause.copied(),
             instrument: None,
         });
+    }
+}
+
+/// Gives a step that was read before its order's entry the identity of an earlier step.
+fn inherit_identities<'a>(
+    steps: impl Iterator<Item = ((OrderId, ClOrdId), &'a mut Option<Arc<Identity>>)>,
+) {
+    let mut known = BTreeMap::new();
+    for (names, identity) in steps.filter(|((id, _), _)| *id != OrderId(0)) {
+        match identity {
+            Some(identity) => _ = known.insert(names, Arc::clone(identity)),
+            None => *identity = known.get(&names).cloned(),
+        }
     }
 }
 
@@ -314,5 +331,18 @@ impl Step {
             "qty_scale": self.instrument.map(|(_, scale)| scale),
             "record": self.cause.as_ref().map(words::fields),
         })
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_step_inherits_only_the_identity_of_its_own_order_and_name() {
+        let mut identities = [Some(Arc::default()), None, None, None];
+        let names = [(1, 5), (1, 5), (1, 6), (2, 5)].map(|it| (OrderId(it.0), ClOrdId(it.1)));
+        inherit_identities(names.into_iter().zip(&mut identities));
+        assert_eq!(identities.map(|it| it.is_some()), [true, true, false, false]);
     }
 }
