@@ -114,9 +114,18 @@ impl Book {
         }
     }
 
+    /// The number of session slots that a command can name. The reserved ones count, because any
+    /// session may get such a slot once it is free again.
+    pub(crate) fn session_slots(&self) -> u32 {
+        if !self.is_bounded() {
+            return self.regime.limits.sessions_max;
+        }
+        self.regime.places().min(self.made_for.sessions_max)
+    }
+
     pub(crate) fn check_target(&self, command: &OperatorCommand) -> Result<(), SteeringResult> {
         match command.scope {
-            KillScope::Session if command.target >= self.regime.limits.sessions_max => {
+            KillScope::Session if command.target >= self.session_slots() => {
                 Err(SteeringResult::UnknownSession)
             }
             KillScope::Symbol if self.book_of(SymbolId(command.target)).is_none() => {

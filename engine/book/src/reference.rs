@@ -268,6 +268,11 @@ impl ReferenceBook {
         }
     }
 
+    fn session_slots(&self) -> u32 {
+        let reserved = if self.is_bounded() { gavel_types::limits::OPERATORS_MAX } else { 0 };
+        self.made_for.sessions_max.min(self.plan.sessions_max + reserved)
+    }
+
     /// Applies new limits. Added slots are taken last, the lowest first.
     fn resize(&mut self, limits: &VenueLimits) {
         let (before, after) = (self.plan.orders_max, limits.orders_max);

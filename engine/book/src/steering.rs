@@ -133,7 +133,7 @@ impl Book {
         let limits = Limits::of(asked);
         match asked.scope {
             RiskScope::Session => {
-                if asked.target >= self.regime.limits.sessions_max {
+                if asked.target >= self.session_slots() {
                     return Err(No::UnknownSession);
                 }
                 check_risk(asked)?;
@@ -181,7 +181,7 @@ impl Book {
                 self.note_controls(account);
             }
             KillScope::Session => {
-                if asked.target >= self.regime.limits.sessions_max {
+                if asked.target >= self.session_slots() {
                     return Err(SteeringResult::UnknownSession);
                 }
                 self.risk.sessions[asked.target as usize].is_killed = is_on;

@@ -84,7 +84,7 @@ impl ReferenceBook {
 
     fn check_control(&self, command: &OperatorCommand, more: &mut Additions) -> Result<(), No> {
         let OperatorCommand { scope, target, action, limits, .. } = *command;
-        ensure(scope != KillScope::Session || target < self.plan.sessions_max, No::UnknownSession)?;
+        ensure(scope != KillScope::Session || target < self.session_slots(), No::UnknownSession)?;
         let has_scope = match action {
             Action::Stop | Action::Start => matches!(scope, KillScope::Venue | KillScope::Session),
             Action::SetLimits => {
@@ -178,9 +178,7 @@ impl ReferenceBook {
             (Action::Stop | Action::Start, KillScope::Venue) => {
                 self.stopped = action == Action::Stop
             }
-            (Action::Stop | Action::Start, KillScope::Session)
-                if target < self.plan.sessions_max =>
-            {
+            (Action::Stop | Action::Start, KillScope::Session) if target < self.session_slots() => {
                 self.sessions.entry(SessionSlot(target)).or_insert(Party::new(now)).stopped =
                     action == Action::Stop;
             }
@@ -190,7 +188,7 @@ impl ReferenceBook {
             (Action::Release, _) => {
                 _ = self.try_kill(&Kill { action: KillAction::Reinstate, ..kill })
             }
-            (Action::MassCancel, KillScope::Session) if target >= self.plan.sessions_max => {}
+            (Action::MassCancel, KillScope::Session) if target >= self.session_slots() => {}
             (Action::MassCancel, KillScope::Symbol)
                 if !self.symbols.contains_key(&SymbolId(target)) => {}
             (Action::MassCancel, _) => self.cancel_in_scope(&kill, SessionSlot::NONE),

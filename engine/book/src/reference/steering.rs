@@ -72,7 +72,7 @@ impl ReferenceBook {
         let party = match asked.scope {
             RiskScope::Session => {
                 let target = SessionSlot(asked.target);
-                ensure(target.0 < self.plan.sessions_max, Outcome::UnknownSession)?;
+                ensure(target.0 < self.session_slots(), Outcome::UnknownSession)?;
                 ensure(asked.position_max == Qty(0), Outcome::ValueIncorrect)?;
                 self.sessions.entry(target).or_insert_with(|| Party::new(now))
             }
@@ -116,7 +116,7 @@ impl ReferenceBook {
             KillScope::Account => &mut self.account_named(Account(asked.target), spare)?.killed,
             KillScope::Session => {
                 let target = SessionSlot(asked.target);
-                ensure(target.0 < self.plan.sessions_max, Outcome::UnknownSession)?;
+                ensure(target.0 < self.session_slots(), Outcome::UnknownSession)?;
                 &mut self.sessions.entry(target).or_insert_with(|| Party::new(now)).killed
             }
             KillScope::Symbol => {

@@ -158,10 +158,10 @@ impl ReferenceBook {
 
     fn take_parties(&mut self, from: &mut impl StateSource) -> Result<(), BadState> {
         let sessions = word(from)?;
-        check(sessions <= self.plan.sessions_max.into(), "there are too many sessions")?;
+        check(sessions <= self.made_for.sessions_max.into(), "there are too many sessions")?;
         for _ in 0..sessions {
             let session = SessionSlot(small(from)?);
-            check(session.0 < self.plan.sessions_max, "a session is unknown")?;
+            check(session.0 < self.made_for.sessions_max, "a session is unknown")?;
             let party = take_party(from)?;
             check(party.limits.position_max == 0, "a session has a position")?;
             check(self.sessions.insert(session, party).is_none(), "a session is there twice")?;
@@ -221,10 +221,10 @@ impl ReferenceBook {
 
     fn take_past(&mut self, from: &mut impl StateSource) -> Result<(), BadState> {
         let sessions = word(from)?;
-        check(sessions <= self.plan.sessions_max.into(), "there are too many sessions")?;
+        check(sessions <= self.made_for.sessions_max.into(), "there are too many sessions")?;
         for _ in 0..sessions {
             let session = SessionSlot(small(from)?);
-            check(session.0 < self.plan.sessions_max, "a session is unknown")?;
+            check(session.0 < self.made_for.sessions_max, "a session is unknown")?;
             let mut memory = Memory { has_forgotten: flag(from)?, ..Memory::default() };
             let rows = word(from)?;
             check(rows <= ENDED_MAX as u64, "a session has more ended orders than are kept")?;

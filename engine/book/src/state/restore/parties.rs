@@ -28,7 +28,7 @@ pub(super) fn take(
     take_rows(from, Section::Sessions, head.sessions, |rows: &[PartyRow]| {
         for row in rows {
             let party = row.party(book).ok_or(bad)?;
-            let is_known = row.party >= next && row.party < book.regime.limits.sessions_max;
+            let is_known = row.party >= next && row.party < book.made_for.sessions_max;
             check(is_known, "a session with risk limits is unknown or out of sequence")?;
             check(
                 party.limits.position_max == 0,
