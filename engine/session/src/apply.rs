@@ -2,7 +2,7 @@
 
 use super::numbering::Numbering;
 use super::timers::Pause;
-use super::{Sessioned, TERM_RUNS_MAX};
+use super::{Session, Sessioned, TERM_RUNS_MAX};
 use gavel_contract::{
     BadState, CopyRuleAt, Machine, OrderMachine, Outbox, StateSink, StateSource, StepResult,
 };
@@ -214,8 +214,17 @@ impl<M: OrderMachine> Sessioned<M> {
     fn enters(&self, command: &Command, body: &Body<'_>) -> bool {
         let Some(right) = Right::of(body) else { return false };
         self.sessions.get(command.session.0 as usize).is_some_and(|session| {
-            session.may(right) && command.client_seq >= session.expected_seq && !session.is_finished
+            self.allows(session, right, body)
+                && command.client_seq >= session.expected_seq
+                && !session.is_finished
         })
+    }
+
+    /// True if the session may send this request, which needs that right.
+    #[inline]
+    fn allows(&self, session: &Session, right: Right, body: &Body<'_>) -> bool {
+        session.may(right)
+            && !(self.is_cancel_only(&session.uuid) && matches!(body, Body::NewOrder(_)))
     }
 
     /// Fires the machine's due timers before a session record is handled, as for any other record.
@@ -412,7 +421,7 @@ impl<M: OrderMachine> Sessioned<M> {
             return StepResult::Done;
         }
         let right = Right::of(body).expect("the machine answers it");
-        if !self.sessions[record.command.session.0 as usize].may(right) {
+        if !self.allows(&self.sessions[record.command.session.0 as usize], right, body) {
             self.refuse_role(record, right, out);
             return StepResult::Done;
         }

@@ -3,8 +3,9 @@
 //!
 //! Inputs -> outputs: a Negotiate -> whether a slot is free after eviction.
 //! Invariants: a session with a connection or a live order is never evicted; none is evicted unless
-//! that makes room; reserved slots go to operators and FIX gateways only.
-//! Limits: scans every session, but only if 3/4 of the slots are used or the firm has a set share.
+//! that makes room; reserved slots go only to operators, FIX gateways and cancel-only sessions.
+//! Limits: scans every session, but only if 3/4 of the slots are used, the firm has a set share or
+//! the new session is cancel-only.
 //! Not here: expiry by timer (timers.rs).
 
 use super::{AWAITED_NS, Session, Sessioned};
@@ -63,7 +64,7 @@ impl<M: OrderMachine> Sessioned<M> {
         let idle = self.idle(now).take(needed).count();
         let leave = if idle >= needed {
             needed
-        } else if !who.is_operator(&ask.uuid) && !self.admits_gateway(ask, needed - idle) {
+        } else if !who.is_operator(&ask.uuid) && !self.may_use_reserve(now, ask, needed - idle) {
             return false;
         } else if known < self.places_now() {
             0
@@ -80,25 +81,44 @@ impl<M: OrderMachine> Sessioned<M> {
         true
     }
 
-    /// True if a FIX gateway may take the `nth` of the slots that are reserved for operators.
-    /// Gateways get half of those, because a gateway without a session of its own can serve no
-    /// firm.
-    fn admits_gateway(&self, ask: &NegotiateSession, nth: usize) -> bool {
+    /// True if a session may take the `nth` of the slots that are reserved for operators. Gateways
+    /// get half of those, because a gateway without a session of its own can serve no firm.
+    /// Cancel-only sessions whose keys may cancel get another quarter.
+    fn may_use_reserve(&self, now: Nanos, ask: &NegotiateSession, nth: usize) -> bool {
+        let reserved = self.places_now() - self.sessions_max as usize;
+        let cancelling = self.cancel_only(now).filter(|it| it.role.may_trade()).count();
+        if self.is_cancel_only(&ask.uuid) {
+            return ask.role.may_trade() && cancelling < reserved / 4 && nth <= reserved * 3 / 4;
+        }
         let has_key = self.register.key(ask.key_id).map_or(ask.key_id == 0, |it| it.is_gateway);
-        self.has_shares()
-            && has_key
-            && ask.uuid.0.starts_with(&SessionUuid::GATEWAY)
-            && nth <= (self.places_now() - self.sessions_max as usize) / 2
+        let is_gateway = has_key && ask.uuid.0.starts_with(&SessionUuid::GATEWAY);
+        self.has_shares() && is_gateway && nth <= reserved / 2 + cancelling.min(reserved / 4)
+    }
+
+    /// The cancel-only sessions that are in use.
+    fn cancel_only(&self, now: Nanos) -> impl Iterator<Item = &Session> {
+        (0..).map(SessionSlot).zip(&self.sessions).filter_map(move |(slot, it)| {
+            (self.is_cancel_only(&it.uuid) && !self.is_idle(now, slot)).then_some(it)
+        })
+    }
+
+    #[inline]
+    pub(super) fn is_cancel_only(&self, session: &SessionUuid) -> bool {
+        session.0.starts_with(&SessionUuid::CANCEL_ONLY) && self.has_shares()
     }
 
     /// True if the key's firm may have another session, after evicting an idle one of its own if
     /// necessary. Other firms' idle sessions count as free room. Operators are exempt, and so are
-    /// FIX sessions, which only an operator adds.
+    /// FIX sessions, which only an operator adds. Beside its share, a firm has one cancel-only
+    /// session of each role at a time.
     pub(super) fn fits_share(&mut self, now: Nanos, ask: &NegotiateSession) -> bool {
         if !self.has_shares() || ask.role.may_steer() || self.is_fix(&ask.uuid) {
             return true;
         }
         let (firm, known) = (self.firm_of_key(ask.key_id), self.by_uuid.len() as u32);
+        if self.is_cancel_only(&ask.uuid) {
+            return !self.cancel_only(now).any(|it| (it.firm, it.role) == (firm, ask.role));
+        }
         let share = self.register.share(firm, |it| it.sessions);
         let mut free = self.sessions_max.saturating_sub(known);
         if share.admits(known, free) {
@@ -106,12 +126,13 @@ impl<M: OrderMachine> Sessioned<M> {
         }
         let (mut held, mut own) = (0, None);
         for (slot, session) in (0..).map(SessionSlot).zip(&self.sessions) {
-            held += u32::from(session.firm == firm);
+            let is_counted = session.firm == firm && !self.is_cancel_only(&session.uuid);
+            held += u32::from(is_counted);
             if !self.is_idle(now, slot) {
                 continue;
             }
             let rank = eviction_rank(slot, session);
-            if session.firm == firm {
+            if is_counted {
                 own = Some(own.map_or(rank, |first| rank.min(first)));
             } else {
                 free += 1;

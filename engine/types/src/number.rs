@@ -183,6 +183,17 @@ impl SessionUuid {
     /// The first half of the id of the session in which a FIX gateway reads the instruments.
     pub const GATEWAY: [u8; 8] = *b"GAVELGWY";
 
+    /// The first half of the id of a *cancel-only* session, which can enter no order. A firm gets
+    /// one beyond its share of sessions and in a full venue, to list and cancel its orders.
+    pub const CANCEL_ONLY: [u8; 8] = *b"GAVELCXL";
+
+    /// This id with [`Self::CANCEL_ONLY`] as its first half.
+    #[must_use]
+    pub fn cancel_only(mut self) -> Self {
+        self.0[..8].copy_from_slice(&Self::CANCEL_ONLY);
+        self
+    }
+
     /// True if the id has the operator prefix.
     #[must_use]
     pub fn says_operator(&self) -> bool {

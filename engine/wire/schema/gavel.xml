@@ -421,6 +421,9 @@
          few more reserved for operators: a key with the role admin; or, where there are no keys, a
          client whose SessionID begins with the bytes 6f 70 65 72 61 74 8f 72.
 
+         A cancel-only session. If its SessionID begins with the ASCII text GAVELCXL, a session can
+         enter no order. A firm gets one at a time, also where others are refused with NoRoom.
+
          Duplicates. An application message whose sequence number was already applied or skipped is
          ignored and not answered. Its original result is available by RetransmitRequest or
          OrderStatusRequest.

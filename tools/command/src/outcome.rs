@@ -42,9 +42,10 @@ pub fn judge(error: ClientError) -> anyhow::Error {
 /// Explains a refused session by the node's configuration.
 fn in_the_way(reason: &DisconnectReason) -> Option<&'static str> {
     match reason {
-        DisconnectReason::NegotiationRejected(NegotiationRejectCode::NoRoom) => {
-            Some("the node has no room for another session (sessions.sessions_max)")
-        }
+        DisconnectReason::NegotiationRejected(NegotiationRejectCode::NoRoom) => Some(
+            "the node has no room for another session (sessions.sessions_max, or the firm's \
+             share). `gavel trade --cancel-only` can cancel the orders that keep sessions alive",
+        ),
         DisconnectReason::NegotiationRejected(NegotiationRejectCode::Credentials)
         | DisconnectReason::EstablishmentRejected(EstablishmentRejectCode::Credentials) => Some(
             "the node requires an authorised key: give --key one that `gavel venue key show` lists",

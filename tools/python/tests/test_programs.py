@@ -284,6 +284,9 @@ def test_a_restarted_program_lists_and_cancels_its_orders_without_its_session(ad
             again.request(gavel.replace(order, qty=2))
         assert again.request(gavel.cancel(order)).total_affected_orders == 1
         assert again.request(gavel.status(namesake)).leaves_qty == 1
+    with gavel.Client(address, gavel.Options(cancel_only=True)) as again:
+        with pytest.raises(gavel.RejectedError, match="NOT_AUTHORIZED"):
+            again.request(GVL1.order(BUY, 1, 1))
         assert len(again.open_orders()) == 600
         assert again.request(gavel.cancel_firm_orders()).total_affected_orders == 600
         assert again.open_orders() == []

@@ -247,4 +247,49 @@ fn gateways_find_half_of_the_operators_slots_in_a_full_table() {
     };
     assert!(!gets_in(1, 0), "a firm's key is no gateway's");
     assert_eq!((1..=8).filter(|nth| gets_in(70, *nth)).count(), 4);
+    for (key_id, nth) in [(1, 100), (2, 101)] {
+        let (uuid, conn) = (SessionUuid([nth; 16]).cancel_only(), ConnId(nth.into()));
+        let ask = NegotiateSession { uuid, conn, key_id, ..zeroed() };
+        venue.apply(Command::negotiate(SessionSlot::NONE, SeqNo(0), &ask));
+        assert!(venue.fast.slot(&uuid).is_some(), "gateways leave room for cancel-only sessions");
+    }
+}
+
+#[test]
+fn a_firm_has_one_cancel_only_session_beside_its_share_and_gains_no_place_by_it() {
+    let mut venue = sharing(plan(&[SYMBOL, OTHER]));
+    venue.must(|draft| draft.shares(FirmId(1), &SharesEntry { sessions: 3, ..zeroed() }));
+    assert_eq!(scripts(&mut venue, 1, 10..20, true), 2);
+    let gets_in = |venue: &mut Cluster, key_id, nth: u8| {
+        let (uuid, conn) = (SessionUuid([nth; 16]).cancel_only(), ConnId(nth.into()));
+        let ask = NegotiateSession { uuid, conn, key_id, ..zeroed() };
+        venue.apply(Command::negotiate(SessionSlot::NONE, SeqNo(0), &ask));
+        let ask = EstablishSession { uuid, conn, key_id, next_seq: SeqNo(1), ..zeroed() };
+        venue.apply(Command::establish(SessionSlot::NONE, SeqNo(0), &ask));
+        is_connected(venue, nth)
+    };
+    for nth in 100..140 {
+        assert!(gets_in(&mut venue, 1, nth) && !gets_in(&mut venue, 1, 99));
+        let gone = DisconnectSession { conn: ConnId(nth.into()), ..zeroed() };
+        venue.apply(Command::disconnect(SessionSlot::NONE, SeqNo(0), &gone));
+        assert_eq!(scripts(&mut venue, 1, 20..21, true), 0);
+    }
+    assert!(gets_in(&mut venue, 1, 98) && gets_in(&mut venue, 2, 99));
+}
+
+#[test]
+fn a_session_in_a_reserved_slot_can_get_a_kill_switch() {
+    let plan = BookPlan { sessions_max: 24, ..plan(&[SYMBOL, OTHER]) };
+    let limits = VenueLimits { sessions_max: 16, ..plan.limits() };
+    let mut venue = admit_firms(Cluster::with_slots(plan, 16));
+    venue.fast.assume(limits).unwrap();
+    venue.naive.as_mut().unwrap().assume(limits).unwrap();
+    assert_eq!(scripts(&mut venue, 1, 10..40, true), 14);
+    let uuid = SessionUuid([100; 16]).cancel_only();
+    let ask = NegotiateSession { uuid, conn: ConnId(100), key_id: 1, ..zeroed() };
+    venue.apply(Command::negotiate(SessionSlot::NONE, SeqNo(0), &ask));
+    assert_eq!(venue.fast.slot(&uuid), Some(SessionSlot(16)));
+    venue.must(|draft| draft.session_control(uuid, OperatorAction::Kill, zeroed()));
+    venue.restart();
+    assert!(venue.fast.is_pinned(SessionSlot(16)));
 }

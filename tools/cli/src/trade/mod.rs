@@ -60,6 +60,9 @@ pub(crate) struct TradeArgs {
     /// Resume this session with its live orders, or begin it.
     #[arg(long, value_name = "UUID")]
     session: Option<SessionUuid>,
+    /// Begin a session that enters no orders. It finds room where others get NoRoom.
+    #[arg(long, conflicts_with = "session")]
+    cancel_only: bool,
     /// Have the node cancel the session's orders when the connection ends.
     #[arg(long)]
     cancel_on_disconnect: bool,
@@ -112,6 +115,7 @@ impl<'a> Desk<'a> {
             (Market::join(args, &addrs)?, Blotter::new(Account(args.account)));
         market.await_books(&mut blotter, args.admin.is_some() || args.addresses.is_given())?;
         let uuid = args.session.unwrap_or_else(session::new_uuid);
+        let uuid = if args.cancel_only { uuid.cancel_only() } else { uuid };
         let config = ClientConfig {
             key: args.key.as_deref().map(session::read_key).transpose()?,
             // Type 3 cancels both when the connection is lost and when it is closed.

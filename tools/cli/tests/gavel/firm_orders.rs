@@ -74,6 +74,25 @@ fn a_cancel_that_is_submitted_just_before_the_close_is_sent() {
 }
 
 #[test]
+fn a_cancel_only_session_gets_into_a_full_venue_and_enters_nothing() {
+    let venue = Venue::new();
+    let config = CONFIG.replace("sessions_max = 32", "sessions_max = 3");
+    std::fs::write(venue.path("venue.toml"), config).unwrap();
+    let node = venue.node("data");
+    let say = |flags: &[&str], text: &str| trade_with(node.addr(), flags, text.as_bytes()).1;
+    for _ in 0..5 {
+        say(&[], "buy 10 @ 99.5 gtc\n");
+    }
+    assert!(!say(&[], "firm orders\n").contains("open orders"));
+    for _ in 0..12 {
+        let said = say(&["--cancel-only"], "buy 1 @ 99\nfirm orders\n");
+        assert!(said.contains("NotAuthorized") && said.contains("open orders: 3"), "{said}");
+    }
+    assert_eq!(say(&["--cancel-only"], "firm cancel all\n"), "orders canceled: 3\n");
+    assert_eq!(trade(node.addr(), "firm orders\n"), "open orders: 0\n");
+}
+
+#[test]
 fn a_list_waits_for_the_throttle() {
     let venue = Venue::new();
     let throttle = "[sessions]\nthrottle_per_s = 10\nthrottle_burst = 1\n";

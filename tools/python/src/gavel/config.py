@@ -51,6 +51,8 @@ class Options:
     session: uuid.UUID | None = None
     # Where an earlier process stopped in that session. Without it, all its reports come again.
     resume: Checkpoint | None = None
+    # Whether the new session enters no orders. Such a session finds room in a full venue.
+    cancel_only: bool = False
     # The key to sign on with, in a venue that has keys.
     key: Key | None = None
     # The acknowledgement rule for this session's reports, if stricter than the cluster's.
@@ -96,3 +98,12 @@ class Options:
                 raise TypeError(f"{name} must be a {kind.__name__}, not a {type(value).__name__}")
         if self.resume and not self.session:
             raise ValueError("resume needs the session that the checkpoint was taken from")
+        if self.cancel_only and self.session:
+            raise ValueError("cancel_only begins a new session: leave out session")
+
+
+def session_id(options: Options) -> uuid.UUID:
+    """The id of the session that the options name, or a new one."""
+    if options.cancel_only:
+        return uuid.UUID(bytes=b"GAVELCXL" + uuid.uuid4().bytes[8:])
+    return options.session or uuid.uuid4()

@@ -11,7 +11,7 @@ from typing import TypeVar
 from gavel import messages as m
 from gavel.address import Address, Addresses, parse_addresses
 from gavel.codec import Application
-from gavel.config import Checkpoint, Mark, Options
+from gavel.config import Checkpoint, Mark, Options, session_id
 from gavel.core.answers import is_cancel, refusal
 from gavel.core.connector import Connector
 from gavel.core.link import CLOSED
@@ -46,7 +46,7 @@ class Desk:
         if not nodes:
             raise ValueError("there is no address: give HOST:PORT, as in 127.0.0.1:9010")
         options = options or Options()
-        self._connector = Connector(nodes, options.session or uuid.uuid4(), options)
+        self._connector = Connector(nodes, session_id(options), options)
         self._session = self._connector.session
         self._driver = Driver(self._connector, (self._session.id, frozenset(nodes)))
         weakref.finalize(self, self._driver.abandon, self._session.pending).atexit = False

@@ -20,7 +20,7 @@ _CURES = {
     "THROTTLE_LIMIT_EXCEEDED": "Send fewer requests a second",
     "CONDITIONALLY_REQUIRED_FIELD_MISSING": "Give that field",
     "VALUE_INCORRECT": "Give a value that goes with the other fields, or leave it out",
-    "NOT_AUTHORIZED": "Use a key that may do this, and an account of its firm",
+    "NOT_AUTHORIZED": "Use a key that may do this, an account of its firm, and no cancel_only",
 }
 
 

@@ -42,7 +42,7 @@ _ADVICE = {
     "CREDENTIALS": ". Give a key that the venue knows, and that may open this session",
     "KEEPALIVE_INTERVAL": ". Choose a keepalive_s within the venue's bounds",
     "COD_TIMEOUT_WINDOW": ". Choose a shorter cancel_window_s",
-    "NO_ROOM": ". Each session with live orders takes a place: resume one, whose id the venue has",
+    "NO_ROOM": ". Live orders keep sessions: one client with cancel_only=True can cancel them",
 }
 
 
