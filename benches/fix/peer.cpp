@@ -14,13 +14,14 @@
 #include <quickfix/FileStore.h>
 #include <quickfix/Session.h>
 #include <quickfix/SocketAcceptor.h>
-#include <quickfix/SocketInitiator.h>
+#include <quickfix/ThreadedSocketInitiator.h>
 #include <unistd.h>
 
 #include <algorithm>
 #include <chrono>
 #include <csignal>
 #include <iostream>
+#include <mutex>
 #include <numeric>
 #include <thread>
 
@@ -30,10 +31,15 @@ using Clock = std::chrono::steady_clock;
 
 // Prints the Logons, the application's messages, and every Reject in either direction.
 struct Firm : FIX::NullApplication {
-  static void print(const FIX::Message& message) { std::cout << message.toString() << std::endl; }
+  static void say(const std::string& line) {
+    static std::mutex mutex;
+    std::lock_guard<std::mutex> guard(mutex);
+    std::cout << line << std::endl;
+  }
+  static void print(const FIX::Message& message) { say(message.toString()); }
   static std::string type(const FIX::Message& message) { return message.getHeader().getField(35); }
 
-  void onLogon(const FIX::SessionID&) override { std::cout << "logon" << std::endl; }
+  void onLogon(const FIX::SessionID&) override { say("logon"); }
   void toAdmin(FIX::Message& message, const FIX::SessionID&) override {
     if (type(message) == "A") message.setField(554, "password");
     if (type(message) == "3") print(message);
@@ -63,7 +69,8 @@ struct Venue : FIX::NullApplication {
 void initiate(const FIX::SessionSettings& settings) {
   Firm firm;
   FIX::FileStoreFactory store(settings);
-  FIX::SocketInitiator initiator(firm, store, settings);
+  // SocketInitiator forgets a session for good if another reuses the socket that it just closed.
+  FIX::ThreadedSocketInitiator initiator(firm, store, settings);
   initiator.start();
   send_requests();
   initiator.stop();
