@@ -29,6 +29,8 @@ pub(super) struct Outflow {
     next: u64,
     resends: VecDeque<Range<u64>>,
     has_resent: bool,
+    /// The number of the last report that was repeated because the engine may have skipped it.
+    repeated: u64,
     pub(super) has_said_logout: bool,
     /// The bust that is next to be sent, while it waits for a search for its order.
     awaited: Option<ExecId>,
@@ -124,9 +126,10 @@ impl<'a> Turn<'a> {
             let outflow = &mut self.peer.outflow;
             let is_greeted = outflow.is_greeted();
             if let Some(range) = is_greeted.then(|| outflow.resends.pop_front()).flatten() {
-                if !std::mem::replace(&mut outflow.has_resent, true) {
-                    self.store().skipped_before(range.start).for_each(|it| self.repeat(&it));
+                if !outflow.has_resent && !self.repeat_skipped(range.start) {
+                    return self.peer.outflow.resends.push_front(range);
                 }
+                self.peer.outflow.has_resent = true;
                 self.resend_first(range, out);
                 continue;
             }
@@ -150,6 +153,21 @@ impl<'a> Turn<'a> {
             self.peer.outflow.next = self.put(&stored, false, out);
             self.peer.outflow.has_said_logout = stored.message().kind == msg_type::LOGOUT;
         }
+    }
+
+    /// Repeats the reports that an engine which expects this number may have skipped. Returns false
+    /// if one of them is a bust that has to wait.
+    fn repeat_skipped(&mut self, expected: u64) -> bool {
+        let (history, repeated) = (self.history, self.peer.outflow.repeated);
+        for stored in self.store().skipped_before(expected).filter(|it| it.number > repeated) {
+            if history.fold.busts.message(&stored).is_none() {
+                self.peer.outflow.awaited = stored.bust;
+                return false;
+            }
+            self.repeat(&stored);
+            self.peer.outflow.repeated = stored.number;
+        }
+        true
     }
 
     /// Resends the first message of a range, or a gap fill in its place, and queues the rest of the
