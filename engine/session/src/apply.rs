@@ -2,7 +2,7 @@
 
 use super::numbering::Numbering;
 use super::timers::Pause;
-use super::{Session, Sessioned, TERM_RUNS_MAX};
+use super::{Sessioned, TERM_RUNS_MAX};
 use gavel_contract::{
     BadState, CopyRuleAt, Machine, OrderMachine, Outbox, StateSink, StateSource, StepResult,
 };
@@ -214,17 +214,8 @@ impl<M: OrderMachine> Sessioned<M> {
     fn enters(&self, command: &Command, body: &Body<'_>) -> bool {
         let Some(right) = Right::of(body) else { return false };
         self.sessions.get(command.session.0 as usize).is_some_and(|session| {
-            self.allows(session, right, body)
-                && command.client_seq >= session.expected_seq
-                && !session.is_finished
+            session.may(right) && command.client_seq >= session.expected_seq && !session.is_finished
         })
-    }
-
-    /// True if the session may send this request, which needs that right.
-    #[inline]
-    fn allows(&self, session: &Session, right: Right, body: &Body<'_>) -> bool {
-        session.may(right)
-            && !(self.is_cancel_only(&session.uuid) && matches!(body, Body::NewOrder(_)))
     }
 
     /// Fires the machine's due timers before a session record is handled, as for any other record.
@@ -364,12 +355,14 @@ impl<M: OrderMachine> Sessioned<M> {
     pub(super) fn take_seq(&mut self, record: &LogRecord, out: &mut impl Outbox) -> bool {
         let (slot, seq) = (record.command.session, record.command.client_seq);
         let Some(session) = self.sessions.get_mut(slot.0 as usize) else { return false };
-        if seq != session.expected_seq || session.is_finished {
-            if seq < session.expected_seq || session.is_finished {
-                return false;
-            }
-            self.burn_until(record.stamp, slot, seq, out);
+        if seq == session.expected_seq && !session.is_finished {
+            session.expected_seq = SeqNo(seq.0.saturating_add(1));
+            return true;
         }
+        if seq < session.expected_seq || session.is_finished {
+            return false;
+        }
+        self.burn_until(record.stamp, slot, seq, out);
         self.sessions[slot.0 as usize].expected_seq = SeqNo(seq.0.saturating_add(1));
         true
     }
@@ -420,8 +413,14 @@ impl<M: OrderMachine> Sessioned<M> {
         if !self.take_seq(record, out) {
             return StepResult::Done;
         }
-        let right = Right::of(body).expect("the machine answers it");
-        if !self.allows(&self.sessions[record.command.session.0 as usize], right, body) {
+        let session = &self.sessions[record.command.session.0 as usize];
+        let (right, is_allowed) = if matches!(body, Body::NewOrder(_)) {
+            (Right::Trade, session.may(Right::Trade) && !self.is_cancel_only(&session.uuid))
+        } else {
+            let right = Right::of(body).expect("the machine answers it");
+            (right, session.may(right))
+        };
+        if !is_allowed {
             self.refuse_role(record, right, out);
             return StepResult::Done;
         }

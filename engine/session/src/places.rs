@@ -102,9 +102,9 @@ impl<M: OrderMachine> Sessioned<M> {
         })
     }
 
-    #[inline]
+    #[inline(always)]
     pub(super) fn is_cancel_only(&self, session: &SessionUuid) -> bool {
-        session.0.starts_with(&SessionUuid::CANCEL_ONLY) && self.has_shares()
+        session.0.first_chunk() == Some(&SessionUuid::CANCEL_ONLY) && self.has_shares()
     }
 
     /// True if the key's firm may have another session, after evicting an idle one of its own if
