@@ -214,7 +214,9 @@ impl Fold {
                 if !self.moved.is_empty() && headline.starts_with(MOVED_TEXT.as_bytes()) {
                     self.moved.remove(0);
                 }
-                self.store.push(stamp.time, class_of(&message), message);
+                let mut stored = Stored::new(stamp.time, class_of(&message), message);
+                stored.bust = self.busts.repeated_by(&stored);
+                self.store.append(stored);
             }
             Entry::Greeting(greeting) => self.greet(config, stamp, greeting, record.next_in),
             Entry::Copy(cursor, message, scope) => {

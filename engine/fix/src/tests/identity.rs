@@ -8,7 +8,7 @@ use gavel_types::{
 };
 
 /// Busts every fill of the session.
-fn bust_all(rig: &mut Rig) {
+pub(super) fn bust_all(rig: &mut Rig) {
     for (stamp, report) in rig.node.reports[0].clone() {
         let Report::Trade(fill) = report else { continue };
         let bust = ExecBust {

@@ -1,6 +1,8 @@
 //! Sessions after a restore, and after the start of an old image.
 
 use super::Rig;
+use super::identity::bust_all;
+use super::recovery::{churn, small};
 use crate::codec::time_text;
 use crate::session::CLOSED_TEXT;
 use crate::{Close, Config, Logon, Numbers, Request, Rollback, Version, Void};
@@ -286,6 +288,26 @@ fn reports_since_the_start_of_an_image_are_sent_again_or_said_to_be_lacking() {
         assert_eq!(news.contains("You may lack later reports, or have void ones"), has_reset);
         assert_eq!(news.contains(&format!("A report from {} on", time_text(until))), !has_reset);
     }
+}
+
+#[test]
+fn a_bust_that_is_sent_again_after_a_rollback_names_its_order() {
+    let mut rig = small(4_000);
+    rig.order("D|11=old|55=AMZN|54=2|38=5|40=2|44=10").node.other(Side::Buy, 5, 1_000);
+    (0..40).for_each(|_| churn(&mut rig, 5));
+    let (stamp, _) = *rig.node.reports[0].last().unwrap();
+    bust_all(&mut rig);
+    let (from, until) = (stamp.time, Nanos(stamp.time.0 + 1));
+    rig.node.reports[0].last_mut().unwrap().0.time = until;
+    rig.expect("150=H|11=old");
+    rig.prove();
+    let mut rollback = Rollback::at(until);
+    rollback.void[0] = Some(Void { from, until, last_exec_id: ExecId(1) });
+    change_gateway(&mut rig, Nanos(0));
+    rig.session.set_rollback(rollback);
+    let code = is_refused(&mut rig, "");
+    reset_with(&mut rig, &format!("57={code}|98=0|108=30")).expect("35=A");
+    rig.expect("97=Y|150=H|11=old");
 }
 
 #[test]
