@@ -5,7 +5,7 @@ use super::execution::{Event, Execution};
 use super::record::Outgoing;
 use super::{Class, Recall, Stored};
 use crate::Version;
-use crate::codec::{SOH, msg_type};
+use crate::codec::msg_type;
 use gavel_types::{ExecBust, ExecId, Nanos};
 use std::collections::HashMap;
 
@@ -25,8 +25,7 @@ impl Busts {
     /// The bust that this message repeats. A Logon cannot wait for a search, so the repeats that
     /// it logs may lack their orders' fields.
     pub(super) fn repeated_by(&self, stored: &Stored) -> Option<ExecId> {
-        let body = stored.is_repeat.then(|| stored.message().body)?;
-        let digits = body.split(|it| *it == SOH).find_map(|it| it.strip_prefix(b"17="))?;
+        let digits = stored.is_repeat.then(|| stored.field(b"17="))??;
         let id = ExecId(str::from_utf8(digits).ok()?.parse().ok()?);
         (self.waiting.contains_key(&id) || self.completed.contains_key(&id)).then_some(id)
     }

@@ -4,6 +4,7 @@
 //! Limits: [`UNSENT_BLOCKS_MAX`].
 
 use super::record::{Item, Outgoing, POSS_RESEND, item_as, item_of};
+use crate::codec::SOH;
 use crate::{Block, Config};
 use gavel_types::{ExecId, Nanos};
 use std::borrow::Cow;
@@ -55,6 +56,11 @@ item_as! {
 }
 
 impl Stored {
+    /// The value of the body's first field that begins with this tag and equals sign.
+    pub(super) fn field(&self, prefix: &[u8]) -> Option<&[u8]> {
+        self.message().body.split(|it| *it == SOH).find_map(|it| it.strip_prefix(prefix))
+    }
+
     /// A message that has no number yet.
     pub(super) fn new(time: Nanos, class: Class, message: Outgoing<'_>) -> Self {
         let rest = message.route.strip_prefix(POSS_RESEND);

@@ -86,6 +86,14 @@ impl Store {
             .filter(|it| it.class == Class::Report && it.reports_before >= self.delivered)
     }
 
+    /// True if the engine may have skipped an owed report for a Logout, and a bust is owed too. The
+    /// repeat of a skipped fill comes after the resend, and so could come after its own bust.
+    pub(crate) fn may_bust_skipped_fill(&self) -> bool {
+        let mut owed = self.owed();
+        owed.next().is_some_and(|first| self.logouts.back() > Some(&first.number))
+            && owed.any(|it| it.field(b"19=").is_some())
+    }
+
     /// True if messages with numbers below [`Self::first`] were sent since the last reset.
     pub(crate) fn lacks_older(&self) -> bool {
         !self.is_whole && self.first() > 1

@@ -89,7 +89,8 @@ impl Turn<'_> {
             let is_too_low = logon.objection.is_none() && logon.number < next_in;
             return self.on_refused(if is_too_low { Close::TooLow } else { Close::LogonRefused });
         }
-        let renumbers = self.peer.is_in_doubt && !planted!(*self.config, DoubtIgnored);
+        let renumbers = self.peer.is_in_doubt && !planted!(*self.config, DoubtIgnored)
+            || self.history.fold.store.may_bust_skipped_fill();
         let restart = if renumbers { Some(self.renumbering(restart)) } else { restart };
         let is_reset = restart.is_some_and(|it| it.next_out.is_some());
         let is_agreed = logon.resets || !is_reset && logon.number == next_in;
