@@ -155,6 +155,11 @@ impl<M: OrderMachine> Sessioned<M> {
         if !self.has_shares() || role.may_steer() || self.is_fix(&session.uuid) {
             return true;
         }
+        let mut connected = self.by_conn.iter().map(|(_, slot)| &self.sessions[slot.0 as usize]);
+        let cancels = |it: &Session| self.is_cancel_only(&it.uuid) && it.firm == session.firm;
+        if cancels(session) && !connected.any(|it| cancels(it) && it.role == role) {
+            return true;
+        }
         let most = self.register.settings().map_or(0, |it| it.connections_max);
         let share = match self.register.share(session.firm, |it| it.connections) {
             // The default share of sessions already leaves connections for the other firms.

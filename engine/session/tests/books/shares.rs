@@ -274,6 +274,9 @@ fn a_firm_has_one_cancel_only_session_beside_its_share_and_gains_no_place_by_it(
         venue.apply(Command::disconnect(SessionSlot::NONE, SeqNo(0), &gone));
         assert_eq!(scripts(&mut venue, 1, 20..21, true), 0);
     }
+    let full = SharesEntry { sessions: 3, connections: 1, ..zeroed() };
+    venue.must(|draft| draft.shares(FirmId(1), &full));
+    assert!(is_connected(&venue, 1), "the firm has all its connections");
     assert!(gets_in(&mut venue, 1, 98) && gets_in(&mut venue, 2, 99));
 }
 

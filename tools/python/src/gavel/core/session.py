@@ -42,7 +42,11 @@ _ADVICE = {
     "CREDENTIALS": ". Give a key that the venue knows, and that may open this session",
     "KEEPALIVE_INTERVAL": ". Choose a keepalive_s within the venue's bounds",
     "COD_TIMEOUT_WINDOW": ". Choose a shorter cancel_window_s",
-    "NO_ROOM": ". Live orders keep sessions: one client with cancel_only=True can cancel them",
+    "NO_ROOM": (
+        ". Live orders keep sessions: one client with cancel_only=True can cancel them."
+        " A second such client gets in only when the first has closed"
+    ),
+    "SESSION_BLOCKED": ". The firm has all the connections of its share: close one",
 }
 
 
