@@ -21,7 +21,6 @@ mod configuration;
 mod connection;
 mod counts;
 mod decided;
-mod delta;
 mod egress;
 mod executor;
 mod feed;

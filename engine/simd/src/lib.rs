@@ -1,5 +1,5 @@
 //! Processor features that safe Rust does not offer: memory prefetching, and vector instructions
-//! that are chosen at run time (search.rs).
+//! that are chosen at run time (isa.rs).
 //!
 //! Inputs -> outputs: an element of a slice -> nothing; its cache line starts loading.
 //! Invariants: a prefetch has no visible effect except on timing.
@@ -9,9 +9,12 @@
 #![cfg_attr(not(test), no_std)]
 #![allow(clippy::inline_always, reason = "a few instructions, or compiled for the caller's CPU")]
 
+mod isa;
 mod search;
+mod sift;
 
-pub use search::Isa;
+pub use isa::Isa;
+pub use sift::{Sieve, Sifted};
 
 /// The size of a cache line.
 const LINE_BYTES: usize = 64;

@@ -1,10 +1,10 @@
 //! Searches an array of tags (16-bit hashes) for a value, with AVX2 where the CPU has it.
 //!
 //! Inputs -> outputs: tags and a value -> the position of the last tag that equals it.
-//! Invariants: every instruction set gives the same result as `Iterator::rposition`. An
-//! [`Isa`] exists only for instructions that the CPU and the operating system support.
+//! Invariants: every instruction set gives the same result as `Iterator::rposition`.
 //! Not here: what the tags mean; AVX-512, which was no faster than AVX2 (bench `scans`).
 
+use crate::isa::{Isa, Kind};
 use wide::{i8x16, i16x16};
 
 /// The number of tags that are compared in one step: a cache line.
@@ -12,44 +12,7 @@ const BLOCK_TAGS: usize = 32;
 
 type Block = [u16; BLOCK_TAGS];
 
-/// An instruction set that this CPU supports.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Isa(Kind);
-
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Kind {
-    /// What the program was compiled for: SSE2 on x86-64.
-    Baseline,
-    #[cfg(target_arch = "x86_64")]
-    Avx2,
-}
-
 impl Isa {
-    /// The usable instruction sets, from the baseline to the widest.
-    pub fn supported() -> impl Iterator<Item = Self> {
-        let kinds = [
-            Some(Kind::Baseline),
-            #[cfg(target_arch = "x86_64")]
-            x86::has_avx2().then_some(Kind::Avx2),
-        ];
-        kinds.into_iter().flatten().map(Self)
-    }
-
-    /// The widest usable instruction set.
-    #[must_use]
-    pub fn best() -> Self {
-        Self::supported().last().unwrap_or(Self(Kind::Baseline))
-    }
-
-    #[must_use]
-    pub fn name(self) -> &'static str {
-        match self.0 {
-            Kind::Baseline => "baseline",
-            #[cfg(target_arch = "x86_64")]
-            Kind::Avx2 => "AVX2",
-        }
-    }
-
     /// The position of the last tag that equals `wanted`.
     #[inline]
     #[must_use]
@@ -96,12 +59,6 @@ mod x86 {
         __m256i, _mm256_cmpeq_epi16, _mm256_movemask_epi8, _mm256_packs_epi16,
         _mm256_permute4x64_epi64, _mm256_set1_epi16,
     };
-
-    cpufeatures::new!(avx2, "avx2");
-
-    pub(super) fn has_avx2() -> bool {
-        avx2::get()
-    }
 
     #[target_feature(enable = "avx2")]
     pub(super) fn rposition_avx2(tags: &[u16], wanted: u16) -> Option<usize> {

@@ -4,10 +4,11 @@
 
 use super::{Cursor, Trade};
 use crate::chunks::ChunkHead;
-use crate::delta::{self, Packer};
+use alloc::borrow::ToOwned;
 use alloc::vec::Vec;
 use core::mem::offset_of;
 use gavel_contract::Codec;
+use gavel_delta::{Packer, Unpacker};
 use gavel_types::{FirmId, Index, SymbolId, TradingDay, TrdMatchId};
 use zerocopy::{FromBytes, FromZeros, Immutable, IntoBytes, KnownLayout, TryFromBytes};
 
@@ -145,7 +146,10 @@ impl Head {
             return None;
         }
         match self.magic {
-            MAGIC_DELTAS => delta::unpack(packed, raw_bytes, &mut raw)?,
+            MAGIC_DELTAS => {
+                raw.resize(raw_bytes, 0);
+                Unpacker::default().unpack(packed, &mut raw)?;
+            }
             _ => codec.unpack(packed, raw_bytes, &mut raw).ok()?,
         }
         raw.chunks(size_of::<Trade>()).map(|row| Trade::try_read_from_bytes(row).ok()).collect()
@@ -178,13 +182,13 @@ impl ChunkHead for Head {
     }
 }
 
-/// Packs a row's numbers against the last row's, a side against the last of its session, and a name
-/// against the last of its id, so that a chunk has each name about once.
+/// Packs a row's numbers against the other rows', a side against those of its session, and a name
+/// against those of its id, so that a chunk has each name about once.
 fn pack_deltas(rows: &[Trade], into: &mut Vec<u8>) {
     const SESSIONS: usize = 47;
     const SYMBOLS: usize = 47;
     const FIRMS: usize = 31;
-    let mut packer = Packer::new(into);
+    let mut packer = Packer::new(0);
     for row in rows {
         let bytes = row.as_bytes();
         packer.put(0, &bytes[..offset_of!(Trade, sides)]);
@@ -198,4 +202,5 @@ fn pack_deltas(rows: &[Trade], into: &mut Vec<u8>) {
             packer.put(2 + SESSIONS + SYMBOLS + side.firm.0 as usize % FIRMS, &name.0);
         }
     }
+    packer.packed().clone_into(into);
 }

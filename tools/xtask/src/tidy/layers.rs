@@ -36,7 +36,7 @@ impl Layer {
 }
 
 const PIPELINE: &str =
-    "types contract link wire raft simd book directory journal replication session";
+    "types contract link wire raft simd delta book directory journal replication session";
 const NODE: &str = "types contract link wire raft simd book directory journal replication \
      session pipeline text config io api admin venue fix tuning";
 /// `gavel` is also the node, the gateway and the laboratory. See [`ENTRY_POINTS`].
@@ -64,6 +64,7 @@ const ROOMS: &[Room] = &[
     room("engine/wire", Layer::Parts, "types"),
     room("raft", Layer::Parts, "types"),
     room("engine/simd", Layer::Parts, "types"),
+    room("engine/delta", Layer::Parts, "simd"),
     room("engine/book", Layer::Parts, "types contract simd"),
     room("engine/directory", Layer::Parts, "types contract simd"),
     room("engine/journal", Layer::Log, "types contract link"),

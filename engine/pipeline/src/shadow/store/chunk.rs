@@ -1,9 +1,10 @@
 //! A chunk of stored reports: its header, and how its frames are packed.
 
 use crate::chunks::ChunkHead;
-use crate::delta::{self, Packer};
+use alloc::borrow::ToOwned;
 use alloc::vec::Vec;
 use gavel_contract::Codec;
+use gavel_delta::{Packer, Unpacker};
 use gavel_types::{Index, ReportNo, SessionSlot, SessionUuid};
 use gavel_wire::frame::PREAMBLE_BYTES;
 use gavel_wire::server::MAX_SERVER_FRAME_BYTES;
@@ -12,6 +13,8 @@ use zerocopy::{FromBytes, Immutable, IntoBytes, KnownLayout, Unaligned};
 
 const MAGIC: [u8; 4] = *b"GVR1";
 const CRC_BYTES: usize = 4;
+/// The id of packing as differences in a chunk's head, beside those of the codec port.
+pub(super) const DELTAS: u8 = 2;
 
 /// Describes a chunk: consecutive reports of one session, as whole frames.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -129,14 +132,15 @@ pub(super) fn pack(
         codec.pack(frames, into);
         return codec.id();
     }
-    let (mut packer, mut rest) = (Packer::new(into), frames);
+    let (mut packer, mut rest) = (Packer::new(frames.len()), frames);
     while !rest.is_empty() {
         let (frame, after) = rest.split_at(frame_bytes(rest).unwrap_or(rest.len()));
         // Frames of one length are nearly always messages of one kind.
         packer.put(frame.len(), frame);
         rest = after;
     }
-    delta::CODEC
+    packer.packed().clone_into(into);
+    DELTAS
 }
 
 /// Undoes the packing with this id. `None` if it is unknown, or the bytes are not of it.
@@ -147,7 +151,10 @@ pub(super) fn unpack(
     into: &mut Vec<u8>,
 ) -> Option<()> {
     match id {
-        delta::CODEC => delta::unpack(packed, raw_bytes as usize, into),
+        DELTAS => {
+            into.resize(raw_bytes as usize, 0);
+            Unpacker::default().unpack(packed, into)
+        }
         id if id == codec.id() => codec.unpack(packed, raw_bytes as usize, into).ok(),
         _ => None,
     }
