@@ -218,7 +218,7 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
         let newest = &start.newest[start.newest.len().saturating_sub(plan.window_records)..];
         let before = Index(start.last.0 - newest.len() as u64);
         let mut window = Window::new(plan.window_records, before).since(start.snapshot_time);
-        newest.iter().for_each(|record| window.push(record));
+        window.extend(newest);
         let is_committed = |record: &LogRecord| record.stamp.index <= start.commit;
         let behind = &start.newest[start.newest.partition_point(is_committed)..];
         let durable_said = raft.durable();

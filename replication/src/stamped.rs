@@ -22,7 +22,7 @@ use crate::rules::rule_of;
 use crate::state::{config_of, is_config};
 use gavel_contract::{Peers, TailArchive, VoteStore};
 use gavel_raft::{ConfigAt, Input, Role};
-use gavel_types::{CommandKind, Index};
+use gavel_types::{CommandKind, Index, LogRecord};
 
 /// Most slots that a change of role takes in the ring at one time.
 pub(crate) const ROLE_SLOTS: usize = 3;
@@ -69,6 +69,10 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
     pub(crate) fn take_stamped(&mut self) -> usize {
         let mut taken = 0;
         while taken < STAMPED_PER_CYCLE && self.takes_more() {
+            if let run @ 1.. = self.take_plain_run(STAMPED_PER_CYCLE - taken) {
+                taken += run;
+                continue;
+            }
             let Some(record) = self.links.records.pop() else { break };
             taken += 1;
             let stamp = record.stamp;
@@ -91,6 +95,23 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
         }
         self.appended(None);
         taken
+    }
+
+    /// Takes up to `most` records of this leader's term that mean nothing to the replicator.
+    fn take_plain_run(&mut self, most: usize) -> usize {
+        const NOTED: [u8; 3] =
+            [CommandKind::Tick.code(), CommandKind::SetAck.code(), CommandKind::Negotiate.code()];
+        if self.raft.role() != Role::Leader {
+            return 0;
+        }
+        let (term, uncommitted) = (self.raft.term(), self.window.last().0 - self.raft.commit().0);
+        let most = most.min(self.uncommitted_max.saturating_sub(uncommitted) as usize);
+        let is_plain = |it: &&LogRecord| it.stamp.term == term && !NOTED.contains(&it.command.kind);
+        self.links.records.take_run(most, |run| {
+            let count = run.iter().take_while(is_plain).count();
+            self.window.extend(&run[..count]);
+            count
+        })
     }
 
     /// Back-pressure: when this is false the sequencer's ring fills and it stops. A deposed leader

@@ -60,13 +60,20 @@ impl Window {
         Index(self.next - 1)
     }
 
-    /// Appends a record. Costs one copy of two cache lines.
-    #[inline]
     pub(crate) fn push(&mut self, record: &LogRecord) {
-        assert!(record.stamp.index.0 == self.next, "a log has no gap");
-        let place = self.place(self.next);
-        self.slots[place] = *record;
-        self.next += 1;
+        self.extend(core::slice::from_ref(record));
+    }
+
+    /// Appends consecutive records.
+    pub(crate) fn extend(&mut self, mut records: &[LogRecord]) {
+        while !records.is_empty() {
+            let place = self.place(self.next);
+            let (run, rest) = records.split_at(records.len().min(self.slots.len() - place));
+            self.slots[place..][..run.len()].copy_from_slice(run);
+            self.next += run.len() as u64;
+            assert!(run[run.len() - 1].stamp.index == self.last(), "a log has no gap");
+            records = rest;
+        }
         self.first = self.first.max(self.next.saturating_sub(self.slots.len() as u64));
     }
 

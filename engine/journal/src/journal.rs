@@ -382,12 +382,11 @@ impl<S: LogStore> Journal<S> {
         }
         let records_max = self.truncations.records_before(self.counts.records);
         self.builder.begin(room);
-        while let Some(record) = self.links.records.peek() {
-            if u64::from(self.builder.count()) == records_max || !self.builder.offer(record) {
-                break;
-            }
-            let taken = self.links.records.pop();
-            assert!(taken.is_some(), "what was looked at is taken");
+        let mut left = usize::try_from(records_max).unwrap_or(usize::MAX);
+        let mut offer =
+            |run: &[LogRecord]| run.iter().take_while(|it| self.builder.offer(it)).count();
+        while let taken @ 1.. = self.links.records.take_run(left, &mut offer) {
+            left -= taken;
         }
         let taken = self.builder.count();
         assert!(taken > 0, "the first record of a block always fits");

@@ -4,7 +4,7 @@ use rtrb::{Consumer, Producer, RingBuffer};
 
 /// A push prefetches the slot of the push this many later. A ring is larger than a core's caches,
 /// so a write would otherwise wait for its slot.
-const PREFETCH_SLOTS: usize = 4;
+const PREFETCH_SLOTS: usize = 8;
 
 /// Makes a ring.
 ///
@@ -60,6 +60,29 @@ impl<T> Writer<T> {
         self.producer.cached_slots() >= slots || self.producer.slots() >= slots
     }
 
+    /// How many of `slots` are free.
+    #[inline]
+    pub fn room_for(&self, slots: usize) -> usize {
+        if self.producer.cached_slots() >= slots { slots } else { self.free().min(slots) }
+    }
+
+    /// Appends a run of values, which become visible to the reader together.
+    ///
+    /// # Panics
+    /// As [`Writer::push`].
+    #[inline]
+    pub fn extend(&mut self, values: impl ExactSizeIterator<Item = T>) {
+        let (first_address, mask, mut prefetched) =
+            (self.first_address, self.mask, self.prefetched);
+        self.prefetched = (prefetched + values.len()) & mask;
+        let slots = self.producer.write_chunk_uninit(values.len());
+        let slots = slots.expect("a writer looks for room before it takes input");
+        slots.fill_from_iter(values.inspect(move |_| {
+            prefetched = (prefetched + 1) & mask;
+            gavel_simd::prefetch_next::<T>(first_address + prefetched * size_of::<T>());
+        }));
+    }
+
     /// Appends a value, visible to the reader at once.
     ///
     /// # Panics
@@ -99,16 +122,15 @@ impl<T> Reader<T> {
         self.consumer.peek().ok()
     }
 
-    /// Calls `to` with up to `most` of the oldest values, without removing them: as one slice, or
-    /// two where the ring wraps around. Returns how many values there were.
+    /// Shows `take` a *run*: up to `most` of the oldest values, in place, as far as the ring does
+    /// not wrap around. Removes and returns as many as `take` returns. An empty run is not shown.
     #[inline]
-    pub fn peek_many(&mut self, most: usize, mut to: impl FnMut(&[T])) -> usize {
-        let count = self.consumer.slots().min(most);
-        // A chunk that is not committed leaves everything in the ring.
+    pub fn take_run(&mut self, most: usize, take: impl FnOnce(&[T]) -> usize) -> usize {
+        let count @ 1.. = self.consumer.slots().min(most) else { return 0 };
         let Ok(chunk) = self.consumer.read_chunk(count) else { return 0 };
-        let (first, second) = chunk.as_slices();
-        [first, second].into_iter().filter(|slice| !slice.is_empty()).for_each(&mut to);
-        count
+        let taken = take(chunk.as_slices().0);
+        chunk.commit(taken);
+        taken
     }
 
     /// Takes the oldest value.
@@ -148,27 +170,34 @@ mod tests {
     }
 
     #[test]
-    fn peek_many_shows_values_without_removing_them() {
+    fn a_run_ends_where_the_ring_wraps_and_what_is_not_taken_stays() {
         let (mut writer, mut reader) = ring::<u32>(4);
         let mut seen = Vec::new();
-        assert_eq!(reader.peek_many(3, |slice| seen.push(slice.to_vec())), 0);
-        for i in 0..4 {
-            writer.push(i);
-        }
-        assert_eq!((reader.pop(), reader.pop()), (Some(0), Some(1)));
-        writer.push(4);
-        assert_eq!(reader.peek_many(2, |slice| seen.push(slice.to_vec())), 2);
-        assert_eq!(reader.peek_many(9, |slice| seen.push(slice.to_vec())), 3);
-        assert_eq!(seen, [vec![2, 3], vec![2, 3], vec![4]]);
-        assert_eq!((reader.pop(), reader.pop(), reader.pop()), (Some(2), Some(3), Some(4)));
+        let mut take = |most, taken| {
+            reader.take_run(most, |run| {
+                seen.push(run.to_vec());
+                taken
+            })
+        };
+        assert_eq!(take(3, 3), 0);
+        writer.extend(0..3);
+        assert_eq!((writer.room_for(2), take(2, 0), take(9, 2)), (1, 0, 2));
+        assert_eq!((writer.room_for(2), writer.room_for(9)), (2, 3));
+        writer.extend(3..6);
+        assert_eq!((take(9, 2), take(9, 2), take(9, 2)), (2, 2, 0));
+        assert_eq!(seen, [vec![0, 1], vec![0, 1, 2], vec![2, 3], vec![4, 5]]);
     }
 
     #[test]
     fn a_push_prefetches_the_slot_of_a_later_one() {
-        let (mut writer, mut reader) = touched_ring(8, 0_u64);
+        let (mut writer, mut reader) = touched_ring(16, 0_u64);
         let (mut prefetched, mut written) = (Vec::new(), Vec::new());
         for value in 0..20 {
-            writer.push(value);
+            if value % 3 == 0 {
+                writer.push(value)
+            } else {
+                writer.extend([value].into_iter())
+            }
             prefetched.push(writer.first_address + 8 * writer.prefetched);
             written.push(core::ptr::from_ref(reader.peek().unwrap()).addr());
             reader.pop();

@@ -59,8 +59,6 @@ pub struct Executor<M> {
     paused: bool,
     /// The current record is a Tick.
     is_tick: bool,
-    /// The number of waiting records that are already prefetched.
-    prefetched: usize,
     /// Links for verification; None on a single node.
     pub(crate) audit: Option<AuditLinks>,
     pub(crate) repair: Option<crate::repair::Target<M>>,
@@ -112,6 +110,12 @@ impl Outbox for OutRings {
     }
 }
 
+/// The work that the machine has done since the start, apart from its calls.
+#[inline]
+fn work_of<M: OrderMachine>(machine: &Sessioned<M>, out: &OutRings) -> u64 {
+    out.made.reports + out.made.messages + machine.machine().effort() / READS_PER_WORK
+}
+
 impl<M: OrderMachine> Executor<M> {
     /// An executor that continues from the state of `machine`.
     #[must_use]
@@ -134,7 +138,6 @@ impl<M: OrderMachine> Executor<M> {
             worked: counter(),
             paused: false,
             is_tick: false,
-            prefetched: 0,
             audit: None,
             repair: None,
             marker: None,
@@ -153,50 +156,56 @@ impl<M: OrderMachine> Executor<M> {
         reader
     }
 
-    /// The work that the machine has done since the start, apart from its calls.
-    #[inline]
-    fn work(&self) -> u64 {
-        let Outputs { reports, messages } = self.reports.made;
-        reports + messages + self.machine.machine().effort() / READS_PER_WORK
-    }
-
-    /// Applies the next record in place in the ring. First prefetches for the waiting records, if
-    /// there are several and none is prefetched yet.
-    #[inline]
-    fn apply_next(&mut self) -> Option<StepResult> {
-        if self.prefetched == 0 && self.records.waiting() > 1 {
-            let machine = &self.machine;
-            self.prefetched =
-                self.records.peek_many(RECORDS_PREFETCHED, |records| machine.prefetch(records));
-        }
-        self.prefetched = self.prefetched.saturating_sub(1);
-        let record = self.records.peek()?;
-        self.is_tick = record.command.kind == CommandKind::Tick.code();
-        if self.is_tick {
-            self.marker = marker_slice(&record.command);
-            self.ticks.begin(record.stamp.index);
-        } else if may_take_steps(record.command.kind) {
-            self.answers.iter_mut().for_each(|answers| answers.begin(record));
-        }
-        let progress = self.machine.apply(record, &mut self.reports);
-        self.records.pop().map(|_| progress)
+    /// Applies the next record if it is a Tick, and otherwise a run of records, in place in the
+    /// ring. The run ends before a Tick, at a pause, or once it has caused `budget` of work.
+    /// Returns the number of records.
+    fn apply_run(&mut self, budget: u64) -> usize {
+        let Self { machine, reports, answers, .. } = self;
+        let is_tick = |record: &LogRecord| record.command.kind == CommandKind::Tick.code();
+        self.records.take_run(RECORDS_PREFETCHED, |mut run| {
+            self.is_tick = is_tick(&run[0]);
+            if self.is_tick {
+                run = &run[..1];
+                self.marker = marker_slice(&run[0].command);
+                self.ticks.begin(run[0].stamp.index);
+            } else if run.len() > 1 {
+                machine.prefetch(run);
+            }
+            let (end, mut taken) = (work_of(machine, reports) + budget, 0);
+            loop {
+                let record = &run[taken];
+                if may_take_steps(record.command.kind) {
+                    answers.iter_mut().for_each(|answers| answers.begin(record));
+                }
+                self.paused = machine.apply(record, reports) == StepResult::Paused;
+                taken += 1;
+                if self.paused
+                    || run.get(taken).is_none_or(is_tick)
+                    || work_of(machine, reports) + taken as u64 >= end
+                    || !reports.fit_a_step()
+                {
+                    return taken;
+                }
+            }
+        })
     }
 
     /// Applies records until the cycle's budget is spent, and returns the calls of the machine.
     fn apply_records(&mut self) -> usize {
         let (mut calls, mut work, mut of_ticks) = (0, 0, 0);
         while work < WORK_PER_CYCLE && self.reports.fit_a_step() {
-            let before = self.work();
-            let progress = if self.paused {
-                self.machine.resume(&mut self.reports)
-            } else if let Some(progress) = self.apply_next() {
-                progress
+            let before = work_of(&self.machine, &self.reports);
+            let made = if self.paused {
+                self.paused = self.machine.resume(&mut self.reports) == StepResult::Paused;
+                1
+            } else if let records @ 1.. = self.apply_run(WORK_PER_CYCLE - work) {
+                records
             } else {
                 break;
             };
-            self.paused = progress == StepResult::Paused;
-            let cost = self.work() - before + if self.paused { PAUSE_WORK } else { 1 };
-            (calls, work) = (calls + 1, work + cost);
+            let of_calls = made as u64 + if self.paused { PAUSE_WORK - 1 } else { 0 };
+            let cost = work_of(&self.machine, &self.reports) - before + of_calls;
+            (calls, work) = (calls + made, work + cost);
             if self.is_tick {
                 of_ticks += cost;
                 if let Some((slice, audit)) = self.marker.zip(self.audit.as_mut())

@@ -17,6 +17,7 @@ mod member;
 mod step_guard;
 
 use crate::calendar::Calendar;
+use crate::connection::spoken_for;
 use crate::counts::Occupancy;
 use alloc::boxed::Box;
 use gavel_contract::{Agent, ClusterTiming, Now, TradingHours};
@@ -203,21 +204,48 @@ impl Sequencer {
     fn stamp_alone(&mut self) -> usize {
         let mut stamped = 0;
         while stamped < COMMANDS_PER_CYCLE && self.has_room() {
-            // Two separate `append` calls: merging them would copy a client's command twice more.
             if let Some(command) = self.next_own() {
                 self.append(command);
-            } else if let Some(command) = self.pop_gateway() {
-                self.append(command);
+                stamped += 1;
+            } else if let run @ 1.. = self.stamp_run(COMMANDS_PER_CYCLE - stamped, None) {
+                stamped += run;
             } else {
                 break;
             }
-            stamped += 1;
         }
         if self.has_room()
             && let Some(tick) = self.take_tick()
         {
             self.append(tick);
             stamped += 1;
+        }
+        stamped
+    }
+
+    /// Stamps up to `most` of the gateway's commands straight into the readers' rings, and returns
+    /// how many. In a cluster the run ends where the gateway names a term.
+    fn stamp_run(&mut self, most: usize, replicator: Option<&mut Writer<LogRecord>>) -> usize {
+        let SequencerLinks { gateway, journal, executor, .. } = &mut self.links;
+        let (NextRecord { next, term, .. }, time) = (self.end, self.time);
+        let stamped = gateway.take_run(most, |commands| {
+            let mut count = executor.room_for(journal.room_for(commands.len()));
+            if let Some(replicator) = &replicator {
+                let fitting = &commands[..replicator.room_for(count)];
+                count = fitting.iter().take_while(|it| spoken_for(it).is_none()).count();
+            }
+            let last = Index(next.0 + count as u64 - 1);
+            assert!(last <= LogPosition::INDEX_MAX, "the log ends where indexes do");
+            for ring in [Some(journal), replicator, Some(executor)].into_iter().flatten() {
+                ring.extend(commands[..count].iter().enumerate().map(|(nth, &command)| {
+                    let index = Index(next.0 + nth as u64);
+                    LogRecord { stamp: Stamp { index, term, time }, command }
+                }));
+            }
+            count
+        });
+        if stamped > 0 {
+            self.end = NextRecord { next: Index(next.0 + stamped as u64), term, time };
+            self.taken += stamped as u64;
         }
         stamped
     }
@@ -264,7 +292,6 @@ impl Sequencer {
         LogRecord { stamp, command }
     }
 
-    #[inline(always)]
     fn append(&mut self, command: Command) {
         let record = self.stamp(command);
         self.links.journal.push(record);

@@ -216,12 +216,12 @@ impl Member {
     fn take_inputs(&mut self, log: &mut Sequencer) -> usize {
         let mut taken = 0;
         while taken < COMMANDS_PER_CYCLE && !self.is_over && self.has_room(log) {
-            let Some(input) = self.links.replicator.inputs.pop() else { break };
-            taken += 1;
-            if let Some((_, before)) = &mut self.heard {
-                *before = before.saturating_sub(1);
-            }
+            let Some(&input) = self.links.replicator.inputs.peek() else { break };
             match input {
+                FromReplicator::Append(_) => {
+                    taken += self.append_run(COMMANDS_PER_CYCLE - taken, log);
+                    continue;
+                }
                 FromReplicator::Propose(command) => {
                     assert!(self.role != Role::Follows, "only a leader's replicator proposes");
                     self.role = Role::Leads;
@@ -239,12 +239,16 @@ impl Member {
                     self.role = Role::Follows;
                     self.links.replicator.records.push(END_OF_TERM);
                 }
-                FromReplicator::Append(record) => self.append(record, log),
                 FromReplicator::Cut { keep, generation } => self.cut(keep, generation, log),
                 FromReplicator::Restore { last, generation } => self.restore(last, generation),
                 FromReplicator::StartAnew => self.start_anew(RestartCause::Snapshot),
                 FromReplicator::Rebuild => self.start_anew(RestartCause::Diverged),
             }
+            self.links.replicator.inputs.pop();
+            taken += 1;
+        }
+        if let Some((_, before)) = &mut self.heard {
+            *before = before.saturating_sub(taken);
         }
         taken
     }
@@ -257,17 +261,25 @@ impl Member {
             && self.tail.len() < self.limits.tail_max
     }
 
-    /// Appends a record received from the leader, unchanged.
-    fn append(&mut self, record: LogRecord, log: &mut Sequencer) {
-        let Stamp { index, term, time } = record.stamp;
+    /// Appends up to `most` of the leader's records, unchanged, and returns how many.
+    fn append_run(&mut self, most: usize, log: &mut Sequencer) -> usize {
         assert!(self.role == Role::Follows, "a leader's log grows by what it stamps");
-        assert!(index == log.end.next, "indexes have no gap");
-        log.end = NextRecord { next: index.next(), term, time };
+        let most = log.links.journal.room_for(most.min(self.limits.tail_max - self.tail.len()));
+        let count = self.links.replicator.inputs.take_run(most, |inputs| {
+            for (nth, input) in inputs.iter().enumerate() {
+                let FromReplicator::Append(record) = input else { return nth };
+                let Stamp { index, term, time } = record.stamp;
+                assert!(index == log.end.next, "indexes have no gap");
+                log.end = NextRecord { next: index.next(), term, time };
+                self.tail.push_back(*record);
+            }
+            inputs.len()
+        });
         // If this node becomes leader, its timestamps must not go backwards (SAFETY 21).
-        log.time = log.time.max(time);
-        log.links.journal.push(record);
-        self.journaled += 1;
-        self.tail.push_back(record);
+        log.time = log.time.max(log.end.time);
+        log.links.journal.extend(self.tail.range(self.tail.len() - count..).copied());
+        self.journaled += count as u64;
+        count
     }
 
     /// Truncates the log after `keep`.
@@ -316,8 +328,14 @@ impl Member {
         {
             let record = *record;
             self.hand(&record, log);
-            self.tail.pop_front();
-            given += 1;
+            // The rest of the record's term needs no notice to egress, and so goes as a run.
+            let rest = &self.tail.as_slices().0[1..];
+            let is_due =
+                |it: &LogRecord| it.stamp.index <= limit && it.stamp.term == record.stamp.term;
+            let run = &rest[..log.links.executor.room_for(rest.partition_point(is_due))];
+            log.links.executor.extend(run.iter().copied());
+            self.given = run.last().unwrap_or(&record).stamp;
+            given += self.tail.drain(..=run.len()).len();
         }
         given
     }
@@ -353,7 +371,14 @@ impl Member {
     fn stamp_commands(&mut self, log: &mut Sequencer) -> usize {
         let mut stamped = 0;
         while stamped < COMMANDS_PER_CYCLE && self.keeps_up(log) {
-            let Some(command) = self.next_command(log) else { break };
+            let own = log.next_own();
+            if own.is_none()
+                && let run @ 1.. = self.stamp_run(COMMANDS_PER_CYCLE - stamped, log)
+            {
+                stamped += run;
+                continue;
+            }
+            let Some(command) = own.or_else(|| self.hear_gateway(log)) else { break };
             self.stamp(command, log);
             stamped += 1;
         }
@@ -373,8 +398,18 @@ impl Member {
             && log.end.next.0 <= self.commit.0 + self.limits.uncommitted_max
     }
 
-    fn next_command(&mut self, log: &mut Sequencer) -> Option<Command> {
-        log.next_own().or_else(|| self.hear_gateway(log))
+    /// Stamps up to `most` client commands at once, if they can go straight to the executor. The
+    /// leader must [keep up](Self::keeps_up), so the executor has the term's first record.
+    fn stamp_run(&mut self, most: usize, log: &mut Sequencer) -> usize {
+        if !self.executes_ahead || self.spoken_for != self.led {
+            return 0;
+        }
+        let allowed = self.commit.0 + self.limits.uncommitted_max - self.given.index.0;
+        let replicator = Some(&mut self.links.replicator.records);
+        let stamped = log.stamp_run(most.min(allowed as usize), replicator);
+        self.journaled += stamped as u64;
+        self.given = Stamp { index: log.progress().0, term: log.end.term, time: log.end.time };
+        stamped
     }
 
     /// Drops client commands while this node does not lead. Clients resend them to the leader under
