@@ -34,8 +34,11 @@ pub(crate) const READS_NAMES: u64 = 4;
 /// settings.
 pub(crate) const READS_SUMMARIES: u64 = 5;
 
+/// A build that also reads appends whose records are packed.
+pub(crate) const READS_PACKED: u64 = 6;
+
 /// The support level of this build.
-pub(crate) const READS: u64 = READS_SUMMARIES;
+pub(crate) const READS: u64 = READS_PACKED;
 
 /// Heartbeats after which an unchanged advert is repeated.
 const REPEAT_HEARTBEATS: u64 = 16;
@@ -71,6 +74,11 @@ impl Builds {
     fn nodes(&self, matches: impl Fn(Advert) -> bool) -> NodeSet {
         let all = self.adverts.iter().enumerate().filter(|(_, it)| it.is_some_and(&matches));
         NodeSet::from_word(all.fold(0, |word, (id, _)| word | 1 << id))
+    }
+
+    /// True if the node has advertised at least this support level.
+    pub(crate) fn reads(&self, node: NodeId, reads: u64) -> bool {
+        self.adverts[usize::from(node.0)].is_some_and(|advert| advert.reads >= reads)
     }
 
     /// The nodes that advertised at least this support level.

@@ -9,25 +9,29 @@
 //! ```
 //!
 //! Inputs -> outputs: a [`Message`] <-> the head of a frame; the records of an append follow it as
-//! they lie in memory.
-//! Invariants: a decoded frame encodes to the same bytes; anything else is refused. Decoded records
+//! they lie in memory, or under [`PACKED_VERSION`] as differences (gavel-delta).
+//! Invariants: a decoded head encodes to the same bytes; anything else is refused. Decoded records
 //! have the indexes and terms that the header gives.
 //! Limits: [`HEAD_BYTES_MAX`]; [`RECORDS_PER_APPEND`] records.
 //! Not here: peer authentication (the port); the protocol (gavel-raft).
 
-use crate::RECORDS_PER_APPEND;
+use crate::{END_OF_TERM, RECORDS_PER_APPEND};
+use alloc::vec::Vec;
 use core::mem::offset_of;
 use gavel_contract::{DATAGRAM_BYTES_MAX, PEER_FRAME_BYTES_MAX};
+use gavel_delta::{GROWTH_BYTES_MAX, Packer, Unpacker};
 use gavel_raft::limits::{NUMBER_MAX, RUNS_PER_MESSAGE};
 use gavel_raft::{
     Append, Body, ClusterGeneration, DiskId, Incarnation, LogId, Message, NodeSet, Progress,
     ReadKind, Runs, TermRun,
 };
-use gavel_types::{Command, CommandKind, Index, LogRecord, NodeId, Stamp, Term};
+use gavel_types::{CommandKind, Index, LogRecord, NodeId, Term};
 use zerocopy::{FromBytes, Immutable, IntoBytes, KnownLayout};
 
-/// The version that is written, and the only one that is read.
+/// The version that every build reads.
 pub const FRAME_VERSION: u8 = 1;
+/// The version of an append whose records are packed.
+const PACKED_VERSION: u8 = 2;
 
 /// Most 64-bit words after the fixed header: an append's four fields, its run count and its runs.
 const WORDS_MAX: usize = 5 + 2 * RUNS_PER_MESSAGE;
@@ -36,15 +40,11 @@ const WORDS_MAX: usize = 5 + 2 * RUNS_PER_MESSAGE;
 pub const HEAD_BYTES_MAX: usize = size_of::<Fixed>() + 8 * WORDS_MAX;
 
 const RECORD_BYTES: usize = size_of::<LogRecord>();
-
-/// Offsets of the command's kind, length and body within a record.
-const KIND_AT: usize = offset_of!(LogRecord, command) + offset_of!(Command, kind);
-const LEN_AT: usize = offset_of!(LogRecord, command) + offset_of!(Command, len);
-const BODY_AT: usize = offset_of!(LogRecord, command) + offset_of!(Command, body);
+const PACKED_BYTES_MAX: usize = RECORDS_PER_APPEND * (RECORD_BYTES + GROWTH_BYTES_MAX);
 
 const _: () = assert!(size_of::<Fixed>() == 24);
 const _: () = assert!(HEAD_BYTES_MAX <= DATAGRAM_BYTES_MAX);
-const _: () = assert!(HEAD_BYTES_MAX + RECORDS_PER_APPEND * RECORD_BYTES <= PEER_FRAME_BYTES_MAX);
+const _: () = assert!(HEAD_BYTES_MAX + PACKED_BYTES_MAX <= PEER_FRAME_BYTES_MAX);
 
 /// The fields that every frame header begins with.
 #[derive(Clone, Copy, Debug, FromBytes, IntoBytes, Immutable, KnownLayout)]
@@ -311,7 +311,7 @@ impl Words<'_> {
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Frame<'a> {
     pub(crate) msg: Message,
-    records: &'a [u8],
+    pub(crate) records: &'a [LogRecord],
     /// There is a configuration among the records.
     pub(crate) has_config: bool,
     /// There is an acknowledgement rule among the records.
@@ -320,9 +320,10 @@ pub(crate) struct Frame<'a> {
 
 impl<'a> Frame<'a> {
     /// Reads a frame.
-    pub(crate) fn read(bytes: &'a [u8]) -> Result<Self, BadFrame> {
+    pub(crate) fn read(bytes: &[u8], room: &'a mut Unpacked) -> Result<Self, BadFrame> {
         let (fixed, rest) = Fixed::read_from_prefix(bytes).map_err(|_| BadFrame::Length)?;
-        if fixed.version != FRAME_VERSION {
+        let is_packed = (fixed.version, fixed.kind) == (PACKED_VERSION, APPEND);
+        if fixed.version != FRAME_VERSION && !is_packed {
             return Err(BadFrame::Version(fixed.version));
         }
         let mut words = Words(rest);
@@ -336,63 +337,92 @@ impl<'a> Frame<'a> {
             term: Term(fixed.term),
             body,
         };
-        let mut frame = Self { msg, records: words.0, has_config: false, has_rule: false };
-        match &frame.msg.body {
-            Body::Append(append) => {
-                (frame.has_config, frame.has_rule) = frame.check_records(append)?;
+        let mut frame = Self { msg, records: &[], has_config: false, has_rule: false };
+        match &msg.body {
+            Body::Append(append @ Append { prev, last, runs, .. }) => {
+                let is_sound = prev.index <= *last
+                    && runs.are_sound(prev.index.next(), *last, prev.term, msg.term);
+                if !is_sound {
+                    return Err(BadFrame::Value);
+                }
+                let count = (last.0 - prev.index.0) as usize;
+                frame.records = room.fill(words.0, count, is_packed).ok_or(BadFrame::Length)?;
+                frame.check_records(append)?;
             }
-            _ if frame.records.is_empty() => {}
+            _ if words.0.is_empty() => {}
             _ => return Err(BadFrame::Length),
         }
         Ok(frame)
     }
 
     /// Checks that the records match the append's header, because they enter the log unchanged.
-    /// Returns whether they include a configuration, and an acknowledgement rule.
-    fn check_records(&self, append: &Append) -> Result<(bool, bool), BadFrame> {
-        let Append { prev, last, runs, .. } = append;
-        let is_sound = prev.index <= *last
-            && runs.are_sound(prev.index.next(), *last, prev.term, self.msg.term);
-        if !is_sound {
-            return Err(BadFrame::Value);
-        }
-        let count = last.0 - prev.index.0;
-        let is_whole = count <= RECORDS_PER_APPEND as u64
-            && self.records.len() == count as usize * RECORD_BYTES;
-        if !is_whole {
-            return Err(BadFrame::Length);
-        }
+    /// Notes whether they include a configuration, and an acknowledgement rule.
+    fn check_records(&mut self, Append { prev, runs, .. }: &Append) -> Result<(), BadFrame> {
         let (mut runs, mut term) = (runs.as_slice().iter().peekable(), prev.term);
-        let (mut has_config, mut has_rule) = (false, false);
-        for (place, bytes) in self.records.chunks_exact(RECORD_BYTES).enumerate() {
-            let index = Index(prev.index.0 + 1 + place as u64);
-            if let Some(run) = runs.next_if(|run| run.first_index == index) {
+        for (index, LogRecord { stamp, command }) in (prev.index.0 + 1..).zip(self.records) {
+            if let Some(run) = runs.next_if(|run| run.first_index.0 == index) {
                 term = run.term;
             }
-            let stamp = Stamp::read_from_prefix(bytes).map(|(stamp, _)| stamp);
-            if !stamp.is_ok_and(|stamp| (stamp.index, stamp.term) == (index, term)) {
-                return Err(BadFrame::Records);
-            }
-            let len = usize::from(u16::from_le_bytes([bytes[LEN_AT], bytes[LEN_AT + 1]]));
             // The log stores the first `len` bytes of a body, and reads the others back as 0.
-            let unused = bytes.get(BODY_AT + len..).ok_or(BadFrame::Records)?;
-            if unused.iter().fold(0, |all, byte| all | byte) != 0 {
+            if (stamp.index.0, stamp.term) != (index, term) || !command.is_padded() {
                 return Err(BadFrame::Records);
             }
-            has_config |= bytes[KIND_AT] == CommandKind::Tick.code() && len > 0;
-            has_rule |= bytes[KIND_AT] == CommandKind::SetAck.code();
+            self.has_config |= command.kind == CommandKind::Tick.code() && command.len > 0;
+            self.has_rule |= command.kind == CommandKind::SetAck.code();
         }
-        Ok((has_config, has_rule))
+        Ok(())
+    }
+}
+
+/// The memory that the records of a received append are read into.
+#[derive(Debug)]
+pub(crate) struct Unpacked {
+    unpacker: Unpacker,
+    records: Vec<LogRecord>,
+}
+
+impl Unpacked {
+    pub(crate) fn new() -> Self {
+        Self {
+            unpacker: Unpacker::default(),
+            records: alloc::vec![END_OF_TERM; RECORDS_PER_APPEND],
+        }
     }
 
-    /// Returns up to `count` records of an append, after the first `skip`.
-    pub(crate) fn records(
-        &self,
-        skip: usize,
-        count: usize,
-    ) -> impl Iterator<Item = LogRecord> + use<'a> {
-        let whole = self.records.chunks_exact(RECORD_BYTES).skip(skip).take(count);
-        whole.map(|bytes| LogRecord::read_from_bytes(bytes).expect("a chunk is a record long"))
+    /// `None` unless `body` holds exactly `count` records.
+    fn fill(&mut self, body: &[u8], count: usize, is_packed: bool) -> Option<&[LogRecord]> {
+        let records = self.records.get_mut(..count)?;
+        if is_packed {
+            self.unpacker.unpack(body, records.as_mut_bytes())?;
+        } else {
+            body.write_to(records.as_mut_bytes()).ok()?;
+        }
+        Some(records)
+    }
+}
+
+/// The records that were packed last, which the next standby usually gets too.
+#[derive(Debug)]
+pub(crate) struct Packed {
+    packer: Packer,
+    /// The last record and the number of records. By Raft's log matching, these name all of them.
+    holds: (Option<LogId>, usize),
+}
+
+impl Packed {
+    pub(crate) fn new() -> Self {
+        Self { packer: Packer::new(PACKED_BYTES_MAX), holds: (None, 0) }
+    }
+
+    /// The body of an append with these records. Marks its head as that of a packed one.
+    pub(crate) fn body(&mut self, head: &mut Head, records: &[LogRecord]) -> &[u8] {
+        let last = records.last().map(|it| LogId { term: it.stamp.term, index: it.stamp.index });
+        if core::mem::replace(&mut self.holds, (last, records.len())) != self.holds {
+            self.packer.clear();
+            records.iter().for_each(|it| self.packer.put(it.command.kind.into(), it.as_bytes()));
+        }
+        head.bytes[offset_of!(Fixed, version)] = PACKED_VERSION;
+        self.packer.packed()
     }
 }
 

@@ -11,9 +11,8 @@
 //! heartbeats are answered; further appends are dropped then, and are sent again.
 //! Not here: the protocol (gavel-raft); proof of death (evidence.rs).
 
-use crate::RECORDS_PER_APPEND;
 use crate::builds::READS_SUMMARIES;
-use crate::frame::Frame;
+use crate::frame::{Frame, Unpacked};
 use crate::links::FromReplicator;
 use crate::members::hear;
 use crate::notes::{Advert, Note};
@@ -21,6 +20,7 @@ use crate::replicator::{EVENTS_PER_CYCLE, Replicator, ReplicatorFault};
 use crate::rules::rule_of;
 use crate::stamped::ROLE_SLOTS;
 use crate::state::{config_of, is_sound};
+use alloc::boxed::Box;
 use alloc::vec::Vec;
 use gavel_contract::{PEER_FRAME_BYTES_MAX, PeerEvent, Peers, TailArchive, VoteStore};
 use gavel_raft::{Accept, Append, Body, Dropped, Input, Message, NodeSet, Runs, TermRun};
@@ -34,6 +34,8 @@ pub const HOLD_NS: u64 = 1_000_000;
 pub(crate) struct Inbox {
     frame: Vec<u8>,
     held: Vec<u8>,
+    /// `None` while a frame is handled.
+    unpacked: Option<Box<Unpacked>>,
     /// The held frame's sender, length and arrival time.
     holds: Option<(NodeId, usize, Nanos)>,
 }
@@ -41,7 +43,12 @@ pub(crate) struct Inbox {
 impl Inbox {
     pub(crate) fn new() -> Self {
         let buffer = || alloc::vec![0; PEER_FRAME_BYTES_MAX];
-        Self { frame: buffer(), held: buffer(), holds: None }
+        Self {
+            frame: buffer(),
+            held: buffer(),
+            unpacked: Some(Box::new(Unpacked::new())),
+            holds: None,
+        }
     }
 }
 
@@ -101,13 +108,20 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
             self.on_note(from, bytes);
             return true;
         }
-        let frame = match Frame::read(bytes) {
-            Ok(frame) if frame.msg.from == from => frame,
+        let mut unpacked = self.inbox.unpacked.take().expect("one frame is handled at a time");
+        let is_taken = match Frame::read(bytes, &mut unpacked) {
+            Ok(frame) if frame.msg.from == from => self.on_message(from, &frame),
             _ => {
                 self.counts.malformed += 1;
-                return true;
+                true
             }
         };
+        self.inbox.unpacked = Some(unpacked);
+        is_taken
+    }
+
+    /// Handles a consensus message. False if it must wait.
+    fn on_message(&mut self, from: NodeId, frame: &Frame<'_>) -> bool {
         if self.ignores(&frame.msg) {
             return true;
         }
@@ -129,8 +143,7 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
         let mut configs = core::mem::take(&mut self.members.heard);
         configs.clear();
         if frame.has_config {
-            let records = frame.records(0, RECORDS_PER_APPEND);
-            hear(records.filter_map(|record| config_of(&record)), &mut configs);
+            hear(frame.records.iter().filter_map(config_of), &mut configs);
         }
         if !configs.iter().all(|at| is_sound(&at.config)) {
             self.counts.malformed += 1;
@@ -140,7 +153,7 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
         self.step(Input::Message(&frame.msg, &configs));
         self.members.heard = configs;
         if let Some(accept) = self.out.accept {
-            self.accept(&accept, &frame);
+            self.accept(&accept, frame);
         }
         if self.out.dropped.is_none() && frame.msg.body.is_of_leader() {
             self.fitness.led_at = Some(self.mono);
@@ -258,21 +271,22 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
         }
         let skip = (accept.keep.0 - append.prev.index.0) as usize;
         let count = (accept.last.0 - accept.keep.0) as usize;
-        let mut time = self.window.last_time();
-        for record in frame.records(skip, count) {
+        let (records, mut time) = (&frame.records[skip..][..count], self.window.last_time());
+        let refused = records.iter().enumerate().find_map(|(nth, record)| {
             if core::mem::replace(&mut time, record.stamp.time) > record.stamp.time {
-                return self.fail(ReplicatorFault::UnreadableRecord(record.stamp.index));
+                return Some((nth, ReplicatorFault::UnreadableRecord(record.stamp.index)));
             }
-            if let Some(fault) = self.versions.admit(&record) {
-                return self.fail(fault);
-            }
-            self.window.push(&record);
-            self.links.inputs.push(FromReplicator::Append(record));
+            Some((nth, self.versions.admit(record)?))
+        });
+        let admitted = &records[..refused.as_ref().map_or(count, |(nth, _)| *nth)];
+        self.window.extend(admitted);
+        self.links.inputs.extend(admitted.iter().copied().map(FromReplicator::Append));
+        if let Some((_, fault)) = refused {
+            return self.fail(fault);
         }
         self.drop_fetch();
         if frame.has_rule {
-            let rules = frame.records(skip, count).filter_map(|record| rule_of(&record));
-            rules.for_each(|at| self.rules.hear(at));
+            records.iter().filter_map(rule_of).for_each(|at| self.rules.hear(at));
         }
         assert!(self.window.last() == self.raft.log().last().index, "core and host know one log");
     }

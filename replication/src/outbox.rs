@@ -12,6 +12,7 @@
 //! Not here: when a message is made.
 
 use crate::RECORDS_PER_APPEND;
+use crate::frame::Packed;
 use crate::links::{Supply, SupplyLinks};
 use crate::window::Window;
 use alloc::collections::VecDeque;
@@ -41,6 +42,7 @@ pub(crate) struct Outbox {
     reads_for: Option<Message>,
     /// A buffer for joining an append's records when they are not contiguous in memory.
     pub(crate) joined: Vec<LogRecord>,
+    pub(crate) packed: Packed,
     /// The term and the durable index of the last acknowledgement that was sent.
     pub(crate) acknowledged: (Term, Index),
     /// By node id: the last commit index that was announced to the node.
@@ -62,6 +64,7 @@ impl Outbox {
             parked_for: NodeSet::EMPTY,
             reads_for: None,
             joined: Vec::with_capacity(RECORDS_PER_APPEND),
+            packed: Packed::new(),
             acknowledged: (Term(0), Index(0)),
             announced: [Index(0); NODES_MAX],
             announces_all: false,

@@ -11,6 +11,7 @@
 //! the records of this leader's log, or does not leave.
 //! Not here: queues of waiting messages (outbox.rs).
 
+use crate::builds::READS_PACKED;
 use crate::frame::Head;
 use crate::replicator::Replicator;
 use gavel_contract::{CopyRule, Lane, Peers, TailArchive, VoteStore};
@@ -143,7 +144,7 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
         }
     }
 
-    /// Sends an append with its records, without copying them if they are contiguous.
+    /// Sends an append with its records. Several are packed, if the receiver can read that.
     fn ship(&mut self, msg: &Message, append: &Append) -> Shipped {
         let (from, last) = (append.prev.index.next(), append.last);
         let records: &[LogRecord] = match self.outbox.shelf.with(&self.window, from, last) {
@@ -162,8 +163,12 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
         if !records.first().is_some_and(is_ours) || !records.last().is_some_and(is_ours) {
             return Shipped::NoRecords;
         }
-        let (head, body) = (Head::of(msg), zerocopy::IntoBytes::as_bytes(records));
+        let (mut head, mut body) = (Head::of(msg), zerocopy::IntoBytes::as_bytes(records));
+        // Room is checked first, so that a parked append is not packed again in every cycle.
         let has_room = self.peers.room_bytes(msg.to) >= head.bytes().len() + body.len();
+        if has_room && records.len() > 1 && self.builds.reads(msg.to, READS_PACKED) {
+            body = self.outbox.packed.body(&mut head, records);
+        }
         match has_room && self.peers.send(msg.to, Lane::Stream, head.bytes(), body) {
             true => Shipped::Sent,
             false => Shipped::NoRoom,

@@ -323,6 +323,15 @@ impl Command {
         command
     }
 
+    /// True if `len` fits the body, and the body is zero after `len` bytes.
+    #[inline]
+    #[must_use]
+    pub fn is_padded(&self) -> bool {
+        let Some(padding) = self.body.get(usize::from(self.len)..) else { return false };
+        let (bytes, words) = padding.as_rchunks::<8>();
+        words.iter().all(|word| *word == [0; 8]) && bytes.iter().all(|byte| *byte == 0)
+    }
+
     /// The body, typed.
     ///
     /// # Errors

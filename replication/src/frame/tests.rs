@@ -1,6 +1,4 @@
 use super::*;
-use crate::END_OF_TERM;
-use alloc::vec::Vec;
 use bolero::{TypeGenerator, check};
 
 fn append() -> (Append, Vec<LogRecord>) {
@@ -47,8 +45,8 @@ fn bodies() -> Vec<Body> {
     ]
 }
 
-fn bytes(body: Body) -> Vec<u8> {
-    let msg = Message {
+fn message(body: Body) -> Message {
+    Message {
         from: NodeId(1),
         to: NodeId(2),
         generation: ClusterGeneration(3),
@@ -56,8 +54,23 @@ fn bytes(body: Body) -> Vec<u8> {
         incarnation: Incarnation(5),
         term: Term(6),
         body,
-    };
-    let mut bytes = Head::of(&msg).bytes().to_vec();
+    }
+}
+
+/// The sample append up to its record `count`, packed.
+fn packed(with: &mut Packed, count: usize) -> Vec<u8> {
+    let (mut append, records) = append();
+    if count < records.len() {
+        append.runs = Runs::one(append.runs.as_slice()[0]);
+        append.last = records[count - 1].stamp.index;
+    }
+    let mut head = Head::of(&message(Body::Append(append)));
+    let body = with.body(&mut head, &records[..count]);
+    [head.bytes(), body].concat()
+}
+
+fn bytes(body: Body) -> Vec<u8> {
+    let mut bytes = Head::of(&message(body)).bytes().to_vec();
     if let Body::Append(_) = body {
         bytes.extend_from_slice(append().1.as_bytes());
     }
@@ -66,33 +79,47 @@ fn bytes(body: Body) -> Vec<u8> {
 
 #[test]
 fn every_message_round_trips_through_a_frame() {
+    let mut room = Unpacked::new();
     for body in bodies() {
         let bytes = bytes(body);
-        let frame = Frame::read(&bytes).expect("it was written so");
+        let frame = Frame::read(&bytes, &mut room).expect("it was written so");
         assert_eq!(frame.msg.body, body);
         assert_eq!((frame.msg.from, frame.msg.term), (NodeId(1), Term(6)));
         for len in 0..bytes.len() {
-            assert!(Frame::read(&bytes[..len]).is_err(), "{body:?} cut to {len}");
+            assert!(Frame::read(&bytes[..len], &mut room).is_err(), "{body:?} cut to {len}");
         }
     }
     let bytes = bytes(Body::Append(append().0));
-    let frame = Frame::read(&bytes).expect("it was written so");
-    assert_eq!(frame.records(1, 2).collect::<Vec<_>>(), append().1[1..]);
+    let frame = Frame::read(&bytes, &mut room).expect("it was written so");
+    assert_eq!(frame.records, append().1);
+}
+
+#[test]
+fn a_packed_append_is_shorter_and_has_the_same_records() {
+    let (mut with, mut room) = (Packed::new(), Unpacked::new());
+    for count in [3, 3, 2, 3] {
+        let bytes = packed(&mut with, count);
+        assert!(bytes.len() < 2 * RECORD_BYTES);
+        assert_eq!(Frame::read(&bytes, &mut room).unwrap().records, &append().1[..count]);
+        assert!((0..bytes.len()).all(|len| Frame::read(&bytes[..len], &mut room).is_err()));
+    }
 }
 
 // Records enter the log unchanged, so they must match the header.
 #[test]
 fn records_of_another_place_or_term_are_refused() {
+    let mut room = Unpacked::new();
     let good = bytes(Body::Append(append().0));
     let first = good.len() - 3 * RECORD_BYTES;
-    for at in [first, first + 8, first + RECORD_BYTES, first + 2 * RECORD_BYTES + 8] {
+    for at in [first, first + 8, good.len() - 1, first + RECORD_BYTES, first + 2 * RECORD_BYTES + 8]
+    {
         let mut bad = good.clone();
         bad[at] ^= 1;
-        assert_eq!(Frame::read(&bad).unwrap_err(), BadFrame::Records);
+        assert_eq!(Frame::read(&bad, &mut room).unwrap_err(), BadFrame::Records);
     }
     let mut bad = good;
-    bad[0] = FRAME_VERSION + 1;
-    assert_eq!(Frame::read(&bad).unwrap_err(), BadFrame::Version(FRAME_VERSION + 1));
+    bad[0] = PACKED_VERSION + 1;
+    assert_eq!(Frame::read(&bad, &mut room).unwrap_err(), BadFrame::Version(PACKED_VERSION + 1));
 }
 
 /// A frame with some bytes changed.
@@ -106,7 +133,8 @@ struct Spoilt {
 // Decoding never panics, and a decoded frame encodes to the same bytes.
 #[test]
 fn any_bytes_are_understood_or_refused() {
-    let samples: Vec<Vec<u8>> = bodies().into_iter().map(bytes).collect();
+    let mut samples: Vec<Vec<u8>> = bodies().into_iter().map(bytes).collect();
+    samples.push(packed(&mut Packed::new(), 3));
     check!().with_type::<Spoilt>().for_each(|spoilt| {
         let mut bytes = samples[usize::from(spoilt.sample) % samples.len()].clone();
         for &(at, value) in spoilt.changes.iter().take(4) {
@@ -116,10 +144,11 @@ fn any_bytes_are_understood_or_refused() {
         if let Some(cut) = spoilt.cut {
             bytes.truncate(usize::from(cut) % bytes.len() + 1);
         }
-        if let Ok(frame) = Frame::read(&bytes) {
+        if let Ok(frame) = Frame::read(&bytes, &mut Unpacked::new()) {
             let head = Head::of(&frame.msg);
-            assert_eq!(head.bytes(), &bytes[..head.bytes().len()]);
-            assert_eq!(frame.records.len() + head.bytes().len(), bytes.len());
+            let (read, body) = bytes.split_at(head.bytes().len());
+            assert_eq!(head.bytes()[1..], read[1..]);
+            assert!(read[0] == PACKED_VERSION || frame.records.as_bytes() == body);
         }
     });
 }

@@ -68,7 +68,7 @@ const ROOMS: &[Room] = &[
     room("engine/book", Layer::Parts, "types contract simd"),
     room("engine/directory", Layer::Parts, "types contract simd"),
     room("engine/journal", Layer::Log, "types contract link"),
-    room("replication", Layer::Log, "types contract link raft"),
+    room("replication", Layer::Log, "types contract link raft delta"),
     room("engine/session", Layer::Log, "types contract wire"),
     room("engine/pipeline", Layer::Pipeline, PIPELINE),
     room("engine/text", Layer::Rim, ""),
