@@ -394,7 +394,7 @@ fn parse(record: &LogRecord) -> Body<'_> {
 }
 
 impl Machine for Book {
-    #[inline]
+    #[inline(always)]
     fn apply(&mut self, record: &LogRecord, out: &mut impl Outbox) -> StepResult {
         assert!(self.paused.is_none(), "a paused record is finished before another one enters");
         self.now = record.stamp.time;

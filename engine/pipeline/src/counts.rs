@@ -4,7 +4,7 @@
 
 use gavel_contract::{Deadline, Egress, Sent};
 use gavel_link::Writer;
-use gavel_types::{CancelReason, ConnId, Report, ReportBody};
+use gavel_types::{CancelReason, ConnId, Report, ReportBody, ReportKind};
 
 /// An upper bound on `OrderRejectReason` codes, exclusive.
 const REJECT_CODES: usize = 128;
@@ -76,10 +76,17 @@ impl Default for ReportCounts {
 impl ReportCounts {
     #[inline]
     pub(crate) fn count(&mut self, report: &Report) {
+        match ReportKind::from_code(report.kind) {
+            Some(ReportKind::New) => self.new += 1,
+            Some(ReportKind::Trade) => self.fills += 1,
+            Some(ReportKind::Replaced) => self.replaces += 1,
+            _ => self.count_by_body(report),
+        }
+    }
+
+    #[inline]
+    fn count_by_body(&mut self, report: &Report) {
         let counter = match report.parse() {
-            Ok(ReportBody::New(_)) => &mut self.new,
-            Ok(ReportBody::Trade(_)) => &mut self.fills,
-            Ok(ReportBody::Replaced(_)) => &mut self.replaces,
             Ok(ReportBody::Canceled(exec)) => match CancelReason::from_code(exec.order.detail) {
                 Some(CancelReason::Requested) => &mut self.cancels,
                 Some(CancelReason::ReplacedToFilled) => &mut self.replaces,

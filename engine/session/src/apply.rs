@@ -8,8 +8,8 @@ use gavel_contract::{
 };
 use gavel_types::limits::BURST;
 use gavel_types::{
-    Body, Command, Index, InstrumentQuery, LogRecord, Memo, Nanos, RejectedMessage, Report, SeqNo,
-    SessionSlot, SessionUuid, Stamp, TermRun,
+    Body, Command, CommandKind, Index, InstrumentQuery, LogRecord, Memo, Nanos, RejectedMessage,
+    Report, SeqNo, SessionSlot, SessionUuid, Stamp, TermRun,
 };
 use gavel_wire::client::business_reject;
 
@@ -101,7 +101,7 @@ pub(super) enum Right {
 impl Right {
     /// The right that a message for the inner machine needs; None for records that the session
     /// layer handles.
-    #[inline]
+    #[inline(always)]
     fn of(body: &Body<'_>) -> Option<Self> {
         match body {
             Body::MarketData(_) | Body::OrderStatus(_) => Some(Self::Ask),
@@ -187,6 +187,36 @@ impl<M: OrderMachine> Sessioned<M> {
     /// Applies a record once no calendar has a turn due.
     #[inline(always)]
     pub(super) fn dispatch(&mut self, record: &LogRecord, out: &mut impl Outbox) -> StepResult {
+        const NEW: u8 = CommandKind::NewOrder.code();
+        const CANCEL: u8 = CommandKind::Cancel.code();
+        const REPLACE: u8 = CommandKind::Replace.code();
+        match record.command.kind {
+            NEW => self.dispatch_order::<NEW>(record, out),
+            CANCEL => self.dispatch_order::<CANCEL>(record, out),
+            REPLACE => self.dispatch_order::<REPLACE>(record, out),
+            _ => self.dispatch_any(record, out),
+        }
+    }
+
+    /// Does what [`Self::dispatch_any`] does. It is compiled once for each frequent kind of
+    /// command, so that no check has to ask for the kind again.
+    #[inline]
+    fn dispatch_order<const KIND: u8>(
+        &mut self,
+        record: &LogRecord,
+        out: &mut impl Outbox,
+    ) -> StepResult {
+        if record.command.kind == KIND
+            && let Ok(body) = record.command.parse()
+            && self.enters(&record.command, &body)
+        {
+            return self.application(record, &body, out);
+        }
+        self.dispatch_any(record, out)
+    }
+
+    #[inline(never)]
+    fn dispatch_any(&mut self, record: &LogRecord, out: &mut impl Outbox) -> StepResult {
         let body = parse(&record.command);
         if self.enters(&record.command, &body) {
             self.handle(record, &body, out)
@@ -210,7 +240,7 @@ impl<M: OrderMachine> Sessioned<M> {
     }
 
     /// True if the record will reach the inner machine, which then fires its own due timers.
-    #[inline]
+    #[inline(always)]
     fn enters(&self, command: &Command, body: &Body<'_>) -> bool {
         let Some(right) = Right::of(body) else { return false };
         self.sessions.get(command.session.0 as usize).is_some_and(|session| {
@@ -351,7 +381,7 @@ impl<M: OrderMachine> Sessioned<M> {
 
     /// Consumes the record's client sequence number. Returns false and changes nothing for a
     /// duplicate, or if the client has finished sending.
-    #[inline]
+    #[inline(always)]
     pub(super) fn take_seq(&mut self, record: &LogRecord, out: &mut impl Outbox) -> bool {
         let (slot, seq) = (record.command.session, record.command.client_seq);
         let Some(session) = self.sessions.get_mut(slot.0 as usize) else { return false };
@@ -403,7 +433,7 @@ impl<M: OrderMachine> Sessioned<M> {
     }
 
     /// Passes an application message to the machine, if the session's key may send it.
-    #[inline]
+    #[inline(always)]
     fn application(
         &mut self,
         record: &LogRecord,

@@ -74,7 +74,7 @@ macro_rules! constructors {
             ///
             /// # Errors
             /// [`BadReport`] if the kind is unknown or a field is outside its enumeration: a bug.
-            #[inline]
+            #[inline(always)]
             pub fn parse(&self) -> Result<ReportBody<'_>, BadReport> {
                 let bad = BadReport { kind: self.kind };
                 match ReportKind::from_code(self.kind).ok_or(bad)? {
