@@ -22,7 +22,7 @@ use alloc::vec;
 use alloc::vec::Vec;
 use gavel_contract::Outbox;
 use gavel_types::limits::firm_accounts_max;
-use gavel_types::{Account, FirmId, Index, SessionSlot, VenueLimits};
+use gavel_types::{Account, FirmId, Index, Nanos, SessionSlot, VenueLimits};
 
 /// The looks that cost as much of a budget as one execution report.
 pub(crate) const LOOKS_PER_REPORT: u64 = 8;
@@ -142,6 +142,12 @@ impl Work {
     /// Each unfinished phase change, with the number of orders that it has ended so far.
     pub(crate) fn changes(&self) -> impl Iterator<Item = (&Change, u32)> {
         self.listed.iter().flat_map(|book| self.backlogs[book.index()].changes())
+    }
+
+    /// When the oldest unfinished phase change was asked for.
+    #[cold]
+    pub(crate) fn changing_since(&self) -> Option<Nanos> {
+        self.changes().map(|(change, _)| change.asked_at).min()
     }
 
     /// Starts to count the orders that the present record's unfinished work ends later, for the

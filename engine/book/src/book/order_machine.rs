@@ -69,7 +69,7 @@ impl OrderMachine for Book {
 
     #[inline]
     fn changing_since(&self) -> Option<Nanos> {
-        self.work.changes().map(|(change, _)| change.asked_at).min()
+        if self.work.listed.is_empty() { None } else { self.work.changing_since() }
     }
 
     fn ended_later(&self) -> Option<u32> {

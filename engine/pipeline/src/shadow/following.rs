@@ -29,6 +29,9 @@ use gavel_types::{
 /// Longest time between two attempts at a snapshot (ns).
 const RETRY_NS_MAX: u64 = 300_000_000_000;
 
+/// Most reports that wait for the report store; they fit in a core's first cache.
+const REPORTS_PER_RUN: usize = 64;
+
 /// The inputs from which a shadow starts.
 pub(super) struct Origin<R> {
     pub(super) log: R,
@@ -45,6 +48,8 @@ pub(super) struct Following<M, R> {
     tail: Source<R>,
     /// The records of the last block that was read.
     block: Vec<LogRecord>,
+    /// The buffer of [`Gather`]; empty between blocks.
+    run: Vec<Report>,
     pub(super) store: ReportStore,
     collector: Collector,
     /// `None` if the Plan keeps no trades.
@@ -64,8 +69,10 @@ pub(super) struct Following<M, R> {
     failures: u32,
 }
 
-/// An outbox that passes the shadow machine's reports to the report store.
+/// An outbox that passes the shadow machine's reports to the report store, in runs. The machine
+/// then writes each report in place, and no read waits for that write.
 struct Gather<'a, F, C> {
+    run: &'a mut Vec<Report>,
     store: &'a mut ReportStore,
     files: &'a mut F,
     codec: &'a mut C,
@@ -76,12 +83,26 @@ impl<F: FileStore, C: Codec> Outbox for Gather<'_, F, C> {
         usize::MAX
     }
 
+    #[inline(always)]
     fn push(&mut self, report: Report) {
-        if report.is_sequenced() {
-            self.store.gather(&report, self.files, self.codec);
-        } else if let Ok(ReportBody::NegotiationAccepted(body)) = report.parse() {
-            self.store.begin(body.slot, body.uuid);
+        self.run.push(report);
+        if self.run.len() == REPORTS_PER_RUN {
+            self.flush();
         }
+    }
+}
+
+impl<F: FileStore, C: Codec> Gather<'_, F, C> {
+    #[inline(never)]
+    fn flush(&mut self) {
+        for report in self.run.iter() {
+            if report.is_sequenced() {
+                self.store.gather(report, self.files, self.codec);
+            } else if let Ok(ReportBody::NegotiationAccepted(body)) = report.parse() {
+                self.store.begin(body.slot, body.uuid);
+            }
+        }
+        self.run.clear();
     }
 }
 
@@ -116,6 +137,7 @@ impl<M: OrderMachine, R: LogReader> Following<M, R> {
             machine,
             tail,
             block: Vec::new(),
+            run: Vec::with_capacity(REPORTS_PER_RUN),
             store,
             collector: Collector::new(sizes.names.clone()),
             trades,
@@ -205,8 +227,9 @@ impl<M: OrderMachine, R: LogReader> Following<M, R> {
     }
 
     fn apply_block<F: FileStore, C: Codec>(&mut self, context: &mut Context<F, C>) {
-        let Self { machine, block, store, collector, trades, given, .. } = self;
+        let Self { machine, block, run, store, collector, trades, given, .. } = self;
         let Context { files, codec, auditor, .. } = context;
+        let mut out = Gather { run, store, files, codec };
         for batch in block.chunks(crate::batch::RECORDS) {
             machine.prefetch(batch);
             for record in batch {
@@ -214,10 +237,9 @@ impl<M: OrderMachine, R: LogReader> Following<M, R> {
                 admitted.expect("a log that is served is one of what was given");
                 let mut progress = StepResult::Paused;
                 while progress == StepResult::Paused {
-                    progress =
-                        collector.apply(machine, record, &mut Gather { store, files, codec });
+                    progress = collector.apply(machine, record, &mut out);
                     if let Some(trades) = trades {
-                        collector.trades(machine, |trade| trades.gather(trade, files, codec));
+                        collector.trades(machine, |it| trades.gather(it, out.files, out.codec));
                     }
                 }
                 if let Some((slice, auditor)) = marker_slice(&record.command).zip(auditor.as_mut())
@@ -226,6 +248,7 @@ impl<M: OrderMachine, R: LogReader> Following<M, R> {
                 }
             }
         }
+        out.flush();
         // Under older rules a node can go back to a build that cannot read differences.
         store.packs_deltas = machine.regime().rules >= RulesVersion::BOUNDED;
         trades.iter_mut().for_each(|trades| trades.packs_deltas = store.packs_deltas);

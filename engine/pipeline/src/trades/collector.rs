@@ -89,6 +89,7 @@ impl<O: Outbox> Outbox for Tap<'_, O> {
         self.out.free().min(FILLS_MAX - self.fills.len())
     }
 
+    #[inline(always)]
     fn push(&mut self, report: Report) {
         self.out.push(report);
     }
@@ -135,9 +136,25 @@ impl Collector {
         progress
     }
 
+    #[inline]
     fn begin<M: OrderMachine>(&mut self, machine: &Sessioned<M>, record: &LogRecord) {
         self.fills.clear();
         self.fills.shrink_to(FILLS_KEPT);
+        self.busts.clear();
+        (self.stamp, self.earlier) = (Some(record.stamp), 0);
+        let kinds = [CommandKind::Venue, CommandKind::DefineSymbol].map(CommandKind::code);
+        let has_notes = !self.scales_before.is_empty() || !self.days_before.is_empty();
+        if has_notes
+            || kinds.contains(&record.command.kind)
+            || machine.turned_before(record.stamp.time).is_some()
+        {
+            self.note_state_before(machine, record);
+        }
+    }
+
+    /// Replaces the notes on the days, scales and busts that a record may change.
+    #[cold]
+    fn note_state_before<M: OrderMachine>(&mut self, machine: &Sessioned<M>, record: &LogRecord) {
         self.scales_before.clear();
         self.days_before.clear();
         if let Some(before) = machine.turned_before(record.stamp.time) {
@@ -145,15 +162,6 @@ impl Collector {
             let day = |id| Some((id, machine.register().turn_at(id, before)?.day));
             self.days_before.extend(calendars.filter_map(day));
         }
-        self.busts.clear();
-        (self.stamp, self.earlier) = (Some(record.stamp), 0);
-        let kinds = [CommandKind::Venue, CommandKind::DefineSymbol].map(CommandKind::code);
-        if kinds.contains(&record.command.kind) {
-            self.note_state_before(machine, record);
-        }
-    }
-
-    fn note_state_before<M: OrderMachine>(&mut self, machine: &Sessioned<M>, record: &LogRecord) {
         let book = machine.machine();
         let scale = |symbol| Some((symbol, book.symbol_state(symbol)?.definition.qty_scale));
         match record.command.parse() {

@@ -264,9 +264,13 @@ impl ReportStore {
         if self.is_off() || !report.is_sequenced() {
             return;
         }
-        self.parts.push(*report);
-        if !report.is_last_part() {
-            return;
+        let mut parts = core::slice::from_ref(report);
+        if report.parts > 1 {
+            self.parts.push(*report);
+            if !report.is_last_part() {
+                return;
+            }
+            parts = &self.parts;
         }
         // The envelope is a placeholder: it is stamped again when the report is sent.
         let envelope = Envelope {
@@ -274,7 +278,7 @@ impl ReportStore {
             commit: report.stamp.index,
             rule: AckRule::Local,
         };
-        let bytes = server::encode_report(&self.parts, &envelope, &mut self.frame);
+        let bytes = server::encode_report(parts, &envelope, &mut self.frame);
         self.parts.clear();
         let slot = report.session;
         if self.histories[slot.0 as usize].gathered.len() + bytes > PAGE_BYTES {
