@@ -31,7 +31,7 @@ pub(crate) struct BlockFrame {
 
 /// Gathers records, then closes them into a block.
 pub(crate) struct BlockBuilder {
-    /// The block without sector stamps: space for the header, then the records.
+    /// The block without sector stamps: space for the header, the records, and a body to spare.
     image: Box<[u8]>,
     /// The number of bytes of `image` that the current block may use.
     limit: usize,
@@ -45,7 +45,7 @@ impl BlockBuilder {
     /// Creates a builder of blocks of up to `block_bytes_max` bytes, for a log that ends at `last`.
     pub(crate) fn new(block_bytes_max: usize, last: Stamp) -> Self {
         let bytes = HEADER_BYTES + record_room_bytes(block_bytes_max);
-        let image = vec![0; bytes].into_boxed_slice();
+        let image = vec![0; bytes + COMMAND_BODY_BYTES].into_boxed_slice();
         Self { image, limit: HEADER_BYTES, used: HEADER_BYTES, count: 0, first: last, last }
     }
 
@@ -85,7 +85,7 @@ impl BlockBuilder {
             assert!(self.count > 0, "the first record fits in any block");
             return false;
         };
-        encode(record, delta, &mut self.image[self.used..end]);
+        encode(record, delta, &mut self.image[self.used..]);
         if self.feigns_header(end) {
             assert!(self.count > 0, "the first record ends before the second unit begins");
             return false;
@@ -188,13 +188,14 @@ impl BlockBuilder {
     }
 }
 
-/// Encodes a record. Hot path: one copy of 20 + len bytes, and no branch but on the length.
+/// Encodes a record. It copies the whole body, which is faster than a copy of varying length; the
+/// next record overwrites the padding.
 #[inline]
 fn encode(record: &LogRecord, time_delta: u32, into: &mut [u8]) {
     let Command { session, kind, reserved, len, client_seq, ref body } = record.command;
-    let (meant, rest) = body.split_at(usize::from(len));
+    assert!(usize::from(len) <= COMMAND_BODY_BYTES, "a command's length is within its body");
     if cfg!(any(feature = "verify", test)) {
-        assert!(rest.iter().all(|byte| *byte == 0), "a body is zero after what is meant");
+        assert!(record.command.is_padded(), "a body is zero after what is meant");
     }
     let head = RecordHead {
         len: len.into(),
@@ -205,7 +206,27 @@ fn encode(record: &LogRecord, time_delta: u32, into: &mut [u8]) {
         client_seq: client_seq.0.into(),
     };
     into[..RECORD_HEAD_BYTES].copy_from_slice(head.as_bytes());
-    into[RECORD_HEAD_BYTES..].copy_from_slice(meant);
+    into[RECORD_HEAD_BYTES..][..COMMAND_BODY_BYTES].copy_from_slice(body);
+}
+
+/// The first `len` of these bytes, padded with zeros. A mask is faster than a copy of varying
+/// length, whose result the next read would have to wait for.
+#[inline(always)]
+fn padded(bytes: &[u8], len: usize) -> [u8; COMMAND_BODY_BYTES] {
+    const WORDS: usize = COMMAND_BODY_BYTES / 8;
+    static MASKS: [[u8; COMMAND_BODY_BYTES]; 2] = [[0xFF; _], [0; _]];
+    let mut last;
+    let whole = if bytes.len() >= COMMAND_BODY_BYTES {
+        bytes
+    } else {
+        last = [0; COMMAND_BODY_BYTES];
+        last[..bytes.len()].copy_from_slice(bytes);
+        &last
+    };
+    let words = |it: &[u8]| <[u64; WORDS]>::read_from_prefix(it).expect("a body long").0;
+    let (whole, mask) = (words(whole), words(&MASKS.as_flattened()[COMMAND_BODY_BYTES - len..]));
+    let body: [u64; WORDS] = core::array::from_fn(|nth| whole[nth] & mask[nth]);
+    zerocopy::transmute!(body)
 }
 
 /// Copies a block's bytes into its sectors after their stamps, and zeroes the rest.
@@ -282,13 +303,11 @@ impl Records<'_> {
         if len > COMMAND_BODY_BYTES {
             return None;
         }
-        let (meant, rest) = rest.split_at_checked(len)?;
+        let (body, rest) = (padded(rest, len), rest.get(len..)?);
         // The payload must end exactly with the last record.
         if (self.left == 1) != rest.is_empty() {
             return None;
         }
-        let mut body = [0; COMMAND_BODY_BYTES];
-        body[..len].copy_from_slice(meant);
         self.payload = rest;
         let time = Nanos(self.next.time.0.checked_add(u64::from(head.time_delta.get()))?);
         let record = LogRecord {

@@ -85,12 +85,9 @@ impl<R: LogReader> DecidedTail<R> {
             }
         }
         let Some(point) = self.points.pop_front() else { return Ok(false) };
-        while let Some(record) = self.records.front()
-            && record.stamp.index <= point.last.index
-        {
-            visit(record);
-            self.records.pop_front();
-        }
+        let count = self.records.partition_point(|it| it.stamp.index <= point.last.index);
+        self.records.range(..count).for_each(visit);
+        self.records.drain(..count);
         self.point = point;
         Ok(true)
     }
@@ -109,25 +106,20 @@ impl<R: LogReader> DecidedTail<R> {
             return Ok(false);
         }
         let Self { tail, records, points, point, is_over, .. } = self;
-        let mut taken_back = None;
+        let mut cut = None;
         let read = tail.step(blocks, &mut |step| match step {
             Step::Record(record) => records.push_back(*record),
-            Step::Truncation { last, behind_snapshot } => {
-                while records.back().is_some_and(|record| record.stamp.index > last.index) {
-                    records.pop_back();
-                }
-                while points.back().is_some_and(|point| point.last.index > last.index) {
-                    points.pop_back();
-                }
-                let is_below = last.index < point.last.index;
-                taken_back = (is_below && !behind_snapshot).then_some(last.index);
-                *is_over |= behind_snapshot;
-            }
+            Step::Truncation { last, behind_snapshot } => cut = Some((last.index, behind_snapshot)),
             Step::Decided(_) => {}
         })?;
-        let behind = self.tail.point();
-        if taken_back.is_some() {
-            return Err(Refusal::Broken { place: behind.end, breach: Breach::Truncated });
+        let behind = tail.point();
+        if let Some((last, behind_snapshot)) = cut {
+            records.truncate(records.partition_point(|it| it.stamp.index <= last));
+            points.truncate(points.partition_point(|it| it.last.index <= last));
+            *is_over |= behind_snapshot;
+            if last < point.last.index && !behind_snapshot {
+                return Err(Refusal::Broken { place: behind.end, breach: Breach::Truncated });
+            }
         }
         if self.is_over {
             // The buffered records were never committed here, and the snapshot may contradict them.
