@@ -2,7 +2,8 @@
 //!
 //! A tile that may park keeps polling for a while, because a wake-up costs tens of microseconds,
 //! and then sleeps. If its CPU is contended it sleeps at once: a thread that yields waits out the
-//! other threads' whole time slices, while a thread that is woken does not.
+//! other threads' whole time slices, while a thread that is woken does not. It also sleeps at once
+//! under a flood, where one wake-up serves many orders, and the shadow needs the CPU.
 //!
 //! Limits: [`SLEEP`], [`NAP`].
 //! Not here: what wakes a tile (gavel-io, doorbell.rs).
@@ -25,6 +26,10 @@ const POLL_NS: u64 = 5_000_000;
 const CONTENDED_NS: u64 = 1_500_000;
 /// How long a tile refrains from polling after it has detected contention.
 const CONTENTION_LASTS_NS: u64 = 50_000_000;
+/// The work of one round that counts as a flood: that of about a hundred orders.
+const FLOOD_WORK: usize = 400;
+/// How long a tile refrains from polling after such a round.
+const FLOOD_LASTS_NS: u64 = 2_000_000;
 /// Idle rounds before a sleep. One is not enough: an agent may leave work for an agent earlier in
 /// the round.
 const ROUNDS_BEFORE_SLEEP: u32 = 2;
@@ -36,22 +41,14 @@ pub(crate) struct Idler {
     rounds: u32,
     worked_at: Nanos,
     yielded_at: Option<Nanos>,
-    contended_until: Nanos,
+    polls_from: Nanos,
 }
 
 impl Idler {
     /// `sleeper` is for a tile that runs every hot agent.
     pub(crate) fn new(kind: Idle, sleeper: Option<Sleeper>) -> Self {
-        let (worked_at, contended_until) = (Nanos(0), Nanos(0));
-        Self {
-            kind,
-            sleeper,
-            poll_ns: POLL_NS,
-            rounds: 0,
-            worked_at,
-            yielded_at: None,
-            contended_until,
-        }
+        let (worked_at, polls_from) = (Nanos(0), Nanos(0));
+        Self { kind, sleeper, poll_ns: POLL_NS, rounds: 0, worked_at, yielded_at: None, polls_from }
     }
 
     /// Disables polling, for a tile whose work comes from another thread that polling would starve
@@ -83,13 +80,16 @@ impl Idler {
 
     fn next_step(&mut self, work: usize, now: Nanos) -> Step {
         if self.yielded_at.take().is_some_and(|at| now.since(at) > CONTENDED_NS) {
-            self.contended_until = Nanos(now.0 + CONTENTION_LASTS_NS);
+            self.polls_from = Nanos(now.0 + CONTENTION_LASTS_NS);
+        }
+        if work >= FLOOD_WORK && self.sleeper.is_some() {
+            self.polls_from = self.polls_from.max(Nanos(now.0 + FLOOD_LASTS_NS));
         }
         if work > 0 {
             (self.rounds, self.worked_at) = (0, now);
             return Step::Round;
         }
-        if now.since(self.worked_at) < self.poll_ns && now >= self.contended_until {
+        if now.since(self.worked_at) < self.poll_ns && now >= self.polls_from {
             self.yielded_at = Some(now);
             return Step::Yield;
         }
@@ -120,6 +120,15 @@ mod tests {
     fn a_tile_polls_after_work_and_then_sleeps() {
         let rounds = [(1, 10), (0, 13), (0, 14), (0, 15), (0, 15), (1, 16), (0, 16)];
         assert_eq!(steps(rounds), [Round, Yield, Yield, Round, Sleep, Round, Yield]);
+    }
+
+    #[test]
+    fn under_a_flood_a_tile_sleeps_at_once_if_its_ports_can_wake_it() {
+        let rounds = [(FLOOD_WORK, 10), (0, 10), (0, 11), (1, 12), (0, 12)];
+        assert_eq!(steps(rounds), [Round, Yield, Yield, Round, Yield]);
+        let mut idler = Idler::new(Idle::Park, Some(Sleeper::new(&[]).unwrap()));
+        let steps = rounds.map(|(work, ms)| idler.next_step(work, Nanos(ms * 1_000_000)));
+        assert_eq!(steps, [Round, Round, Sleep, Round, Yield]);
     }
 
     #[test]
