@@ -71,9 +71,12 @@ impl Tapes {
         self.tape(name).has_gap = true;
     }
 
+    /// Notes that the feed has delisted the name. Its instrument may trade under another one, and
+    /// come back before a subscriber has heard of that.
     pub(super) fn note_end(&mut self, name: &FeedName) {
         let tape = self.tape(name);
         tape.ends = (tape.ends.0 + 1, tape.count);
+        tape.has_gap = true;
     }
 
     /// How often the feed has delisted the name, and the number of prints since the last time.

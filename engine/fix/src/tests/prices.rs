@@ -293,6 +293,16 @@ fn a_rename_or_a_delisting_ends_an_instrument_and_the_last_one_its_request() {
 }
 
 #[test]
+fn trades_under_a_name_that_the_session_never_saw_are_said_to_be_missing() {
+    let mut rig = Rig::subscribed();
+    for (name, id) in [("NILE", 7), ("AMZN", 8)] {
+        let renamed = Change::Defined(Name::cut(name), 0);
+        rig.publish(1, &[Change::Delisted, renamed, Change::Listed, trade(id, 1)]);
+    }
+    rig.prove_feed(SESSION, 1).expect("35=X|278=8|58=Earlier trades may be missing");
+}
+
+#[test]
 fn the_bust_of_an_auctions_trade_corrects_its_volume() {
     let (mut rig, cross) = (Rig::subscribed(), CROSS_NUMBERS + 1);
     let (bust, rest) = (|id| Change::Bust(TrdMatchId(id)), cross + 1);
