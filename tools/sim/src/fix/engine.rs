@@ -71,8 +71,8 @@ pub(super) struct Engine {
     /// A fingerprint of each message received since the last sequence reset, by MsgSeqNum.
     ledger: HashMap<u64, u64>,
     early: BTreeMap<u64, Message>,
-    /// When the engine asked for the resend of the gap that is still open.
-    gap_since: Option<Nanos>,
+    /// The gap that the engine has asked for: since when, and the number after it.
+    gap: Option<(Nanos, u64)>,
     heard: Nanos,
     spoke: Nanos,
     /// If true, Logons carry ResetSeqNumFlag. The answer to a Logon clears it.
@@ -112,7 +112,7 @@ impl Engine {
             accepted: 0,
             ledger: HashMap::new(),
             early: BTreeMap::new(),
-            gap_since: None,
+            gap: None,
             heard: Nanos(0),
             spoke: Nanos(0),
             wants_reset: false,
@@ -157,7 +157,7 @@ impl Engine {
 
     /// True if the firm is logged on, and knows of no gap.
     pub(super) fn is_in_step(&self) -> bool {
-        self.state == State::LoggedOn && self.gap_since.is_none() && self.astray.is_none()
+        self.state == State::LoggedOn && self.early.is_empty() && self.astray.is_none()
     }
 
     /// Opens a connection, if it is time for that, and sends the Logon.
@@ -195,7 +195,7 @@ impl Engine {
             let mut wire = socket.borrow_mut();
             wire.is_closed |= !wire.is_dead;
         }
-        (self.state, self.gap_since) = (State::Away { until }, None);
+        (self.state, self.gap) = (State::Away { until }, None);
         self.unread.clear();
         self.early.clear();
     }
@@ -276,7 +276,7 @@ impl Engine {
             turn.see(self.id, "a firm gives up a silent gateway");
             self.hang_up(time);
         }
-        if self.gap_since.is_some_and(|since| time.since(since) > GAP_NS + time.since(self.heard)) {
+        if self.gap.is_some_and(|(since, _)| time.since(since) > GAP_NS + time.since(self.heard)) {
             let what = format!("firm {} waits for message {} in vain", self.id, self.next_in);
             return Err(Violation::new("liveness", what));
         }
@@ -391,8 +391,8 @@ impl Engine {
             }
             _ => {}
         }
-        if number > self.next_in && self.gap_since.is_none() {
-            self.gap_since = Some(time);
+        if number > self.next_in && self.gap.is_none() {
+            self.gap = Some((time, number));
             if !(self.uses_next_expected && message.get(35) == "A") {
                 self.send(time, &format!("2|7={}|16=0|", self.next_in));
             }
@@ -467,7 +467,8 @@ impl Engine {
                 _ => {}
             }
         }
-        self.gap_since = self.gap_since.filter(|_| !self.early.is_empty());
+        // Like QuickFIX, the engine asks anew for a second gap once the first is closed.
+        self.gap.take_if(|(_, end)| *end <= self.next_in);
         Ok(())
     }
 }
