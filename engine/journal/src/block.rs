@@ -1,7 +1,7 @@
-//! Encodes records into a block, and decodes a block into records.
+//! Encodes records into a block, and checks a block that was read.
 //!
 //! Inputs -> outputs: records, one by one -> a block's bytes with stamps and checks; a block's
-//! bytes -> what is wrong with it, or its records.
+//! bytes -> what is wrong with it, or its payload.
 //! Invariants: the records of a block share one term, have consecutive indexes, and times that
 //! never fall; no unit within a block begins as a header does, whatever clients wrote; what was
 //! encoded decodes to the same (checked at once with feature `verify`).
@@ -9,16 +9,22 @@
 //! Not here: when a block is closed, and where it goes (journal.rs); which block belongs where
 //! (recovery).
 
+mod decoder;
+
+pub(crate) use decoder::{Decoded, Decoder};
+
 use crate::format::{
-    BlockFields, BlockKind, BlockName, DurableMark, HEADER_BYTES, MAGIC, RECORD_HEAD_BYTES,
-    RecordHead, SECTOR_BYTES, SECTOR_ROOM_BYTES, STAMP_BYTES, SectorStamp, TRUNCATION_BYTES,
-    TruncationBytes, TruncationFields, UNIT_BYTES, UNIT_ROOM_BYTES, record_room_bytes,
+    BlockFields, BlockKind, BlockName, DurableMark, HEADER_BYTES, MAGIC, PACKED_RECORDS_MAX,
+    RECORD_HEAD_BYTES, RecordHead, SECTOR_BYTES, SECTOR_ROOM_BYTES, STAMP_BYTES, SectorStamp,
+    TRUNCATION_BYTES, TruncationBytes, TruncationFields, UNIT_BYTES, UNIT_ROOM_BYTES,
+    record_room_bytes,
 };
 use alloc::boxed::Box;
 use alloc::vec;
+use gavel_delta::{GROWTH_BYTES_MAX, Packer};
 use gavel_types::limits::COMMAND_BODY_BYTES;
-use gavel_types::{Command, Index, LogRecord, Nanos, SeqNo, SessionSlot, Stamp};
-use zerocopy::{FromBytes, IntoBytes};
+use gavel_types::{Command, Index, LogRecord, Stamp};
+use zerocopy::IntoBytes;
 
 /// The header fields of a block that do not derive from its records.
 #[derive(Clone, Copy, Debug)]
@@ -33,6 +39,9 @@ pub(crate) struct BlockFrame {
 pub(crate) struct BlockBuilder {
     /// The block without sector stamps: space for the header, the records, and a body to spare.
     image: Box<[u8]>,
+    /// Holds the payload of a packed block until that is closed.
+    packer: Packer,
+    is_packed: bool,
     /// The number of bytes of `image` that the current block may use.
     limit: usize,
     used: usize,
@@ -46,7 +55,9 @@ impl BlockBuilder {
     pub(crate) fn new(block_bytes_max: usize, last: Stamp) -> Self {
         let bytes = HEADER_BYTES + record_room_bytes(block_bytes_max);
         let image = vec![0; bytes + COMMAND_BODY_BYTES].into_boxed_slice();
-        Self { image, limit: HEADER_BYTES, used: HEADER_BYTES, count: 0, first: last, last }
+        let packer = Packer::new(bytes + size_of::<LogRecord>() + GROWTH_BYTES_MAX);
+        let (limit, used) = (HEADER_BYTES, HEADER_BYTES);
+        Self { image, packer, is_packed: false, limit, used, count: 0, first: last, last }
     }
 
     /// Begins a block of at most `block_bytes` bytes.
@@ -57,7 +68,14 @@ impl BlockBuilder {
         assert_eq!(self.count, 0, "a block is closed before the next begins");
         self.limit = HEADER_BYTES + record_room_bytes(block_bytes);
         assert!(self.limit <= self.image.len(), "a block is no larger than the largest");
-        self.used = HEADER_BYTES;
+        (self.used, self.is_packed) = (HEADER_BYTES, false);
+    }
+
+    /// As [`BlockBuilder::begin`], for a packed block.
+    pub(crate) fn begin_packed(&mut self, block_bytes: usize) {
+        self.begin(block_bytes);
+        self.packer.clear();
+        self.is_packed = true;
     }
 
     pub(crate) fn count(&self) -> u32 {
@@ -66,7 +84,7 @@ impl BlockBuilder {
 
     /// Takes a record if it fits: if there is room, its term is the block's, its time is not too
     /// far from the block's first, and no unit would look like a block of its own. The first record
-    /// of a block always fits.
+    /// of a block always fits, and none does after one that was refused.
     ///
     /// # Panics
     /// If the record does not follow the one before.
@@ -79,21 +97,35 @@ impl BlockBuilder {
         if self.count == 0 {
             self.first = record.stamp;
         }
-        let end = self.used + RECORD_HEAD_BYTES + usize::from(record.command.len);
-        let delta = u32::try_from(time.since(self.first.time));
-        let (true, true, Ok(delta)) = (end <= self.limit, term == self.first.term, delta) else {
-            assert!(self.count > 0, "the first record fits in any block");
+        let Some(end) = self.put(record).filter(|end| !self.feigns_header(*end)) else {
+            assert!(self.count > 0, "the first record fits in the first unit of any block");
+            self.limit = self.used;
             return false;
         };
-        encode(record, delta, &mut self.image[self.used..]);
-        if self.feigns_header(end) {
-            assert!(self.count > 0, "the first record ends before the second unit begins");
-            return false;
-        }
         self.used = end;
         self.count += 1;
         self.last = record.stamp;
         true
+    }
+
+    /// Encodes a record after those that were taken. Returns where it ends, if it fits.
+    #[inline]
+    fn put(&mut self, record: &LogRecord) -> Option<usize> {
+        let len = usize::from(record.command.len);
+        assert!(len <= COMMAND_BODY_BYTES, "a command's length is within its body");
+        if cfg!(any(feature = "verify", test)) {
+            assert!(record.command.is_padded(), "a body is zero after what is meant");
+        }
+        (record.stamp.term == self.first.term && self.used < self.limit).then_some(())?;
+        if self.is_packed {
+            (self.count < PACKED_RECORDS_MAX).then_some(())?;
+            self.packer.put(record.command.kind.into(), record.as_bytes());
+            return Some(HEADER_BYTES + self.packer.packed().len()).filter(|it| *it <= self.limit);
+        }
+        let end = Some(self.used + RECORD_HEAD_BYTES + len).filter(|it| *it <= self.limit)?;
+        let time_delta = u32::try_from(record.stamp.time.since(self.first.time)).ok()?;
+        encode(record, time_delta, &mut self.image[self.used..]);
+        Some(end)
     }
 
     /// True if the bytes up to `end` complete a unit's first word, and that word is the header
@@ -102,10 +134,12 @@ impl BlockBuilder {
     #[inline]
     fn feigns_header(&self, end: usize) -> bool {
         let unit = end / UNIT_ROOM_BYTES * UNIT_ROOM_BYTES;
-        let word = unit..unit + MAGIC.len();
+        let payload =
+            || if self.is_packed { self.packer.packed() } else { &self.image[HEADER_BYTES..] };
         // Check the word only for the record that completes it. Units are longer than records, so a
         // record completes at most one such word.
-        self.used < word.end && word.end <= end && unit > 0 && self.image[word] == MAGIC
+        (self.used + 1..=end).contains(&(unit + MAGIC.len()))
+            && payload()[unit - HEADER_BYTES..].starts_with(&MAGIC)
     }
 
     /// The last record taken, or truncated to.
@@ -137,7 +171,15 @@ impl BlockBuilder {
     /// # Panics
     /// If the block is larger than `into`.
     pub(crate) fn close(&mut self, frame: &BlockFrame, into: &mut [u8]) -> BlockFields {
-        let kind = if self.count == 0 { BlockKind::Seal } else { BlockKind::Data };
+        let kind = match (self.count, self.is_packed) {
+            (0, _) => BlockKind::Seal,
+            (_, false) => BlockKind::Data,
+            (_, true) => {
+                let payload = &mut self.image[HEADER_BYTES..self.used];
+                payload.copy_from_slice(&self.packer.packed()[..payload.len()]);
+                BlockKind::Packed
+            }
+        };
         self.finish(kind, frame, into)
     }
 
@@ -174,15 +216,11 @@ impl BlockBuilder {
         let mut room = vec![0; self.image.len()];
         let payload = strip(block, fields, &mut room).expect("a block that was written is whole");
         assert_eq!(crate::format::probe(block), crate::format::Probe::Header(*fields));
-        let mut last = None;
-        let mut count = 0;
-        for record in records(fields, payload) {
-            last = Some(record.expect("a record that was written can be read").stamp);
-            count += 1;
-        }
-        assert_eq!(count, fields.count, "as many records are read as were written");
+        let mut decoder = Decoder::default();
+        let Decoded { records, malformed } = decoder.decode(fields, payload);
+        assert_eq!(malformed, None, "a record that was written can be read");
         assert!(
-            last.is_none_or(|last| last == self.last),
+            records.last().is_none_or(|last| last.stamp == self.last),
             "the last record read is the last taken"
         );
     }
@@ -193,10 +231,6 @@ impl BlockBuilder {
 #[inline]
 fn encode(record: &LogRecord, time_delta: u32, into: &mut [u8]) {
     let Command { session, kind, reserved, len, client_seq, ref body } = record.command;
-    assert!(usize::from(len) <= COMMAND_BODY_BYTES, "a command's length is within its body");
-    if cfg!(any(feature = "verify", test)) {
-        assert!(record.command.is_padded(), "a body is zero after what is meant");
-    }
     let head = RecordHead {
         len: len.into(),
         kind,
@@ -207,26 +241,6 @@ fn encode(record: &LogRecord, time_delta: u32, into: &mut [u8]) {
     };
     into[..RECORD_HEAD_BYTES].copy_from_slice(head.as_bytes());
     into[RECORD_HEAD_BYTES..][..COMMAND_BODY_BYTES].copy_from_slice(body);
-}
-
-/// The first `len` of these bytes, padded with zeros. A mask is faster than a copy of varying
-/// length, whose result the next read would have to wait for.
-#[inline(always)]
-fn padded(bytes: &[u8], len: usize) -> [u8; COMMAND_BODY_BYTES] {
-    const WORDS: usize = COMMAND_BODY_BYTES / 8;
-    static MASKS: [[u8; COMMAND_BODY_BYTES]; 2] = [[0xFF; _], [0; _]];
-    let mut last;
-    let whole = if bytes.len() >= COMMAND_BODY_BYTES {
-        bytes
-    } else {
-        last = [0; COMMAND_BODY_BYTES];
-        last[..bytes.len()].copy_from_slice(bytes);
-        &last
-    };
-    let words = |it: &[u8]| <[u64; WORDS]>::read_from_prefix(it).expect("a body long").0;
-    let (whole, mask) = (words(whole), words(&MASKS.as_flattened()[COMMAND_BODY_BYTES - len..]));
-    let body: [u64; WORDS] = core::array::from_fn(|nth| whole[nth] & mask[nth]);
-    zerocopy::transmute!(body)
 }
 
 /// Copies a block's bytes into its sectors after their stamps, and zeroes the rest.
@@ -272,73 +286,4 @@ pub(crate) fn strip<'a>(
     }
     let payload = &room[HEADER_BYTES..used];
     if crc32c::crc32c(payload) == fields.payload_crc { Ok(payload) } else { Err(Damage::Rotten) }
-}
-
-/// An undecodable record in a block with a good checksum, which means that the writer had a bug.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) struct Malformed {
-    /// The index that the record should have.
-    pub(crate) index: Index,
-}
-
-/// The records of a block, from its stripped bytes.
-pub(crate) fn records<'a>(fields: &BlockFields, payload: &'a [u8]) -> Records<'a> {
-    let &BlockFields { term, first_index, time_base, count, .. } = fields;
-    Records { payload, left: count, next: Stamp { index: first_index, term, time: time_base } }
-}
-
-/// Iterates over records. Ends after the first that is malformed.
-pub(crate) struct Records<'a> {
-    payload: &'a [u8],
-    left: u32,
-    /// Index and term of the next record, and the block's base time.
-    next: Stamp,
-}
-
-impl Records<'_> {
-    #[inline]
-    fn take(&mut self) -> Option<LogRecord> {
-        let (head, rest) = RecordHead::read_from_prefix(self.payload).ok()?;
-        let len = usize::from(head.len.get());
-        if len > COMMAND_BODY_BYTES {
-            return None;
-        }
-        let (body, rest) = (padded(rest, len), rest.get(len..)?);
-        // The payload must end exactly with the last record.
-        if (self.left == 1) != rest.is_empty() {
-            return None;
-        }
-        self.payload = rest;
-        let time = Nanos(self.next.time.0.checked_add(u64::from(head.time_delta.get()))?);
-        let record = LogRecord {
-            stamp: Stamp { time, ..self.next },
-            command: Command {
-                session: SessionSlot(head.session.get()),
-                kind: head.kind,
-                reserved: head.reserved,
-                len: head.len.get(),
-                client_seq: SeqNo(head.client_seq.get()),
-                body,
-            },
-        };
-        self.next.index = self.next.index.next();
-        Some(record)
-    }
-}
-
-impl Iterator for Records<'_> {
-    type Item = Result<LogRecord, Malformed>;
-
-    #[inline]
-    fn next(&mut self) -> Option<Self::Item> {
-        if self.left == 0 {
-            return None;
-        }
-        let Some(record) = self.take() else {
-            self.left = 0;
-            return Some(Err(Malformed { index: self.next.index }));
-        };
-        self.left -= 1;
-        Some(Ok(record))
-    }
 }

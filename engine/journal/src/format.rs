@@ -23,6 +23,9 @@
 //!          0     2      3      4         8            12           20
 //! ```
 //!
+//! The payload of a *packed* block is what gavel-delta makes of whole `LogRecord`s, with the
+//! command's kind as their kind. Appends to standbys have the same encoding.
+//!
 //! Inputs -> outputs: bytes -> headers and stamps, and back.
 //! Invariants: a record's index is the header's plus its place, its term the header's, its time
 //! the header's base plus its delta. The payload's CRC covers the records without stamps, the
@@ -59,8 +62,11 @@ pub const HEADER_BYTES: usize = 128;
 pub const RECORD_HEAD_BYTES: usize = 20;
 
 /// The newest format version; all earlier ones are read too. A block is written with the oldest
-/// version that has its kind, so a log without truncations is of version 1.
-pub const FORMAT_VERSION: u16 = 2;
+/// version that has its kind, so a log of plain blocks is of version 1.
+pub const FORMAT_VERSION: u16 = 3;
+
+/// Most records of a packed block. It bounds a reader's memory, and the time that packing takes.
+pub const PACKED_RECORDS_MAX: u32 = 4_096;
 
 /// First bytes of every header.
 pub const MAGIC: [u8; 8] = *b"GAVELWAL";
@@ -95,6 +101,8 @@ pub enum BlockKind {
     Seal,
     /// An empty block that sets the record after which the log continues ([`TruncationFields`]).
     Truncation,
+    /// Holds records as their differences.
+    Packed,
 }
 
 impl BlockKind {
@@ -103,6 +111,7 @@ impl BlockKind {
             Self::Data => 1,
             Self::Seal => 2,
             Self::Truncation => 3,
+            Self::Packed => 4,
         }
     }
 
@@ -111,6 +120,7 @@ impl BlockKind {
         match self {
             Self::Data | Self::Seal => 1,
             Self::Truncation => 2,
+            Self::Packed => 3,
         }
     }
 }

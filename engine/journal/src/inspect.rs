@@ -7,7 +7,7 @@
 //! Not here: which of the blocks make the log (recovery decides).
 
 pub use crate::block::Damage;
-use crate::block::{Records, records, strip};
+use crate::block::{Decoded, Decoder, strip};
 use crate::format::{BlockFields, Probe, SECTOR_BYTES, UNIT_BYTES, probe};
 use crate::recovery::room;
 use crate::recovery::window::Window;
@@ -26,14 +26,15 @@ pub struct BlockSeen {
 }
 
 /// The records of a block, in order; none if the block is damaged.
-pub struct RecordsSeen<'a>(Option<Records<'a>>);
+pub struct RecordsSeen<'a>(Decoded<'a>);
 
 impl Iterator for RecordsSeen<'_> {
     /// A record, or the index of an undecodable one, which ends the iteration.
     type Item = Result<LogRecord, Index>;
 
     fn next(&mut self) -> Option<Self::Item> {
-        Some(self.0.as_mut()?.next()?.map_err(|malformed| malformed.index))
+        let record = self.0.records.split_off_first().copied();
+        record.map(Ok).or_else(|| self.0.malformed.take().map(Err))
     }
 }
 
@@ -45,7 +46,7 @@ pub fn blocks<R: LogReader>(
     reader: &mut R,
     show: &mut impl FnMut(&BlockSeen, RecordsSeen<'_>),
 ) -> Result<(), StoreFault> {
-    let mut room = room();
+    let (mut room, mut decoder) = (room(), Decoder::default());
     let mut window = Window::new(reader);
     for info in window.reader().segments()? {
         let segment = info.segment;
@@ -68,7 +69,8 @@ pub fn blocks<R: LogReader>(
             };
             let damage = payload.err();
             let seen = BlockSeen { segment, offset_bytes, fields, damage };
-            show(&seen, RecordsSeen(payload.ok().map(|payload| records(&fields, payload))));
+            let decoded = payload.map(|payload| decoder.decode(&fields, payload));
+            show(&seen, RecordsSeen(decoded.unwrap_or_default()));
             let step = if damage.is_none() { fields.block_bytes() } else { UNIT_BYTES };
             offset_bytes += step as u64;
         }

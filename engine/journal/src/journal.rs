@@ -27,7 +27,7 @@ use alloc::vec::Vec;
 use gavel_contract::{
     Agent, BufferId, JournalPlan, LogDone, LogStore, LogWrite, Now, SegmentNo, StoreFault,
 };
-use gavel_link::{Counter, FlagWriter, LogPosition, Reader, Watermark, WatermarkWriter};
+use gavel_link::{Counter, Flag, FlagWriter, LogPosition, Reader, Watermark, WatermarkWriter};
 use gavel_types::{Index, LogRecord, Nanos, Stamp, Term, planted};
 use no_room::Refused;
 use segments::{Intake, Segments};
@@ -37,6 +37,9 @@ use truncations::Truncations;
 /// On a serial device, fewer records than this wait while a block is in flight, and for one cycle
 /// after it. Its reports leave in that cycle, and the newest orders still get into the next block.
 const OVERLAP_RECORDS_MIN: usize = 128;
+
+/// Fewer records than this fit in one unit as they are, so packing them would only cost time.
+const PACKED_RECORDS_MIN: usize = 37;
 
 /// The state from which a journal continues the log.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -145,6 +148,7 @@ pub struct Journal<S: LogStore> {
     store: S,
     links: JournalLinks,
     builder: BlockBuilder,
+    may_pack: Option<Flag>,
     segments: Segments,
     /// Blocks in flight, in the order of submission.
     in_flight: VecDeque<InFlight>,
@@ -207,6 +211,7 @@ impl<S: LogStore> Journal<S> {
             truncations: Truncations::new(start.durable, start.floor, start.is_mended),
             issued: (start.marked, start.commit),
             marks: None,
+            may_pack: None,
             seal_after: millis(plan.seal_after_ms),
             active: None,
             fault: None,
@@ -286,6 +291,11 @@ impl<S: LogStore> Journal<S> {
     pub fn tell_marks(&mut self, marks: WatermarkWriter) {
         self.marks = Some(marks);
         self.tell_mark();
+    }
+
+    /// While this flag is set, large blocks are packed. Release 0.3.0 cannot read those.
+    pub fn pack_while(&mut self, may_pack: Flag) {
+        self.may_pack = Some(may_pack);
     }
 
     fn tell_mark(&mut self) {
@@ -377,11 +387,15 @@ impl<S: LogStore> Journal<S> {
             return 1;
         }
         let least = if is_device_busy { OVERLAP_RECORDS_MIN } else { 1 };
-        if self.links.records.waiting() < least {
+        let waiting = self.links.records.waiting();
+        if waiting < least {
             return 0;
         }
         let records_max = self.truncations.records_before(self.counts.records);
-        self.builder.begin(room);
+        match waiting >= PACKED_RECORDS_MIN && self.may_pack.as_ref().is_some_and(Flag::is_set) {
+            true => self.builder.begin_packed(room),
+            false => self.builder.begin(room),
+        }
         let mut left = usize::try_from(records_max).unwrap_or(usize::MAX);
         let mut offer =
             |run: &[LogRecord]| run.iter().take_while(|it| self.builder.offer(it)).count();

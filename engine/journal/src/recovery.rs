@@ -83,7 +83,7 @@ mod tears;
 mod tests;
 pub(crate) mod window;
 
-use crate::block::{self, Damage};
+use crate::block::{self, Damage, Decoder};
 use crate::format::{
     BLOCK_BYTES_MAX, BlockName, LogId, Probe, SECTOR_BYTES, SECTOR_ROOM_BYTES, SectorStamp,
     UNIT_BYTES, probe,
@@ -270,6 +270,7 @@ struct Scan<'r, R> {
     window: Window<&'r mut R>,
     /// A block's bytes without stamps.
     room: Box<[u8]>,
+    decoder: Decoder,
     segment_bytes: u64,
     /// The last full-length segment; below the starting point's segment if there is none.
     last_segment: SegmentNo,
@@ -291,8 +292,9 @@ impl<'r, R: LogReader> Scan<'r, R> {
         found.segments = layout.last.map_or(0, |last| last.0 - from.end.segment.0 + 1);
         found.unprepared = layout.unprepared.map(|info| info.segment);
         let last_segment = layout.last.unwrap_or(SegmentNo(0));
-        let (room, unprepared) = (room(), layout.unprepared);
-        Ok(Self { window, room, segment_bytes, last_segment, unprepared, point: *from, found })
+        let (room, decoder) = (room(), Decoder::default());
+        let (unprepared, point) = (layout.unprepared, *from);
+        Ok(Self { window, room, decoder, segment_bytes, last_segment, unprepared, point, found })
     }
 
     /// Reads all blocks, then checks that the apparent end is not caused by corruption.
@@ -346,7 +348,7 @@ impl<'r, R: LogReader> Scan<'r, R> {
             }
         };
         self.point
-            .follow(place, &fields, payload, visit)
+            .follow(place, &fields, payload, &mut self.decoder, visit)
             .map_err(|breach| Refusal::Broken { place, breach })?;
         self.found.blocks += 1;
         self.found.seals += u64::from(fields.count == 0);

@@ -11,16 +11,16 @@
 //! durable. A seal is accepted once a later record is durable: before that a crash could remove it,
 //! and a position after it would be invalid. An incomplete block that should be durable is
 //! corruption, never the end. Bytes read before they were durable are read again.
-//! Limits: one block, [`READ_BYTES`] at a time; no allocation after construction except for an
-//! error's text. In a member's log an index can recur after a truncation. [`Tail::step`] returns
-//! durable records and truncations; the caller tracks which records are committed.
+//! Limits: one block, [`READ_BYTES`] at a time. In a member's log an index can recur after a
+//! truncation. [`Tail::step`] returns durable records and truncations; the caller tracks which
+//! records are committed.
 //! Not here: waiting; protecting the current segment from recycling (the caller keeps the journal's
 //! `floor` at or below it).
 
 #[cfg(test)]
 mod tests;
 
-use crate::block::{self, Damage};
+use crate::block::{self, Damage, Decoder};
 use crate::format::{BlockFields, Probe, UNIT_BYTES, probe};
 pub use crate::recovery::window::READ_BYTES;
 use crate::recovery::window::Window;
@@ -59,6 +59,7 @@ impl Recent {
 pub struct Tail<R> {
     window: Window<R>,
     room: Box<[u8]>,
+    decoder: Decoder,
     segment_bytes: u64,
     recent: Recent,
     read_bytes_max: usize,
@@ -112,9 +113,9 @@ impl<R: LogReader> Tail<R> {
             "segments are whole units"
         );
         assert!(from.end.offset_bytes <= segment_bytes, "a point lies in its segment");
-        let window = Window::new(reader);
+        let (window, decoder) = (Window::new(reader), Decoder::default());
         let (recent, read_bytes_max) = (Recent::ONE_ORDER, READ_BYTES);
-        Self { window, room: room(), segment_bytes, recent, read_bytes_max, point: from }
+        Self { window, room: room(), decoder, segment_bytes, recent, read_bytes_max, point: from }
     }
 
     /// Moves to another point of the same log.
@@ -268,7 +269,7 @@ impl<R: LogReader> Tail<R> {
             Err(Damage::Rotten) => return nothing(Corruption::Payload),
         };
         let mut point = self.point;
-        let followed = point.follow(place, &fields, payload, visit);
+        let followed = point.follow(place, &fields, payload, &mut self.decoder, visit);
         followed.map_err(|breach| Refusal::Broken { place, breach })?;
         self.point = point;
         self.recent.add(&fields);

@@ -4,6 +4,7 @@ mod fixture;
 mod fixtures;
 mod fuzz;
 mod member;
+mod packed;
 mod planted;
 mod recycled;
 mod storm;

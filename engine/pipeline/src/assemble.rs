@@ -117,6 +117,7 @@ pub fn assemble<M: OrderMachine, P: PortTypes>(
     gateway.hold_for(executor.tell_answers(sessions), sessions);
     let shadow_ports = ShadowPorts { log: tailing, files, codec };
     let shadow = Shadow::new(plan, restart.snapshot, new_machine, shadow_ports, wires.shadow);
+    journal.pack_while(shadow.may_pack());
     let handles = handles(wires.outside, applied, (restart, recovered), day_orders, memory);
     let handles = Handles { feed, ..handles };
     let mut node =

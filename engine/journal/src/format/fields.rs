@@ -5,8 +5,8 @@
 //! Not here: where the header lies (format.rs).
 
 use super::{
-    BLOCK_BYTES_MAX, BlockHeader, BlockKind, BlockName, HEADER_CRC_AT, MAGIC, RECORD_HEAD_BYTES,
-    TRUNCATION_BYTES, block_bytes_for,
+    BLOCK_BYTES_MAX, BlockHeader, BlockKind, BlockName, HEADER_CRC_AT, MAGIC, PACKED_RECORDS_MAX,
+    RECORD_HEAD_BYTES, TRUNCATION_BYTES, block_bytes_for,
 };
 use gavel_link::LogPosition;
 use gavel_types::{Index, Nanos, Term};
@@ -111,7 +111,7 @@ impl BlockHeader {
     /// The fields, if they are consistent. The CRC is already checked, so None means a faulty
     /// writer.
     pub(crate) fn fields(&self) -> Option<BlockFields> {
-        let kinds = [BlockKind::Data, BlockKind::Seal, BlockKind::Truncation];
+        let kinds = [BlockKind::Data, BlockKind::Seal, BlockKind::Truncation, BlockKind::Packed];
         let kind = kinds.into_iter().find(|k| k.code() == self.kind)?;
         let fields = BlockFields {
             name: BlockName {
@@ -144,7 +144,10 @@ impl BlockHeader {
 impl BlockFields {
     fn hold_together(&self) -> bool {
         let records = match self.kind {
-            BlockKind::Data => self.count > 0,
+            BlockKind::Data => {
+                (1..=self.payload_bytes / RECORD_HEAD_BYTES as u32).contains(&self.count)
+            }
+            BlockKind::Packed => (1..=PACKED_RECORDS_MAX).contains(&self.count),
             BlockKind::Seal => self.count == 0 && self.payload_bytes == 0,
             BlockKind::Truncation => {
                 let is_truncated = self.durable.position.generation > 0;
@@ -153,7 +156,6 @@ impl BlockFields {
         };
         let last = self.first_index.0.checked_add(u64::from(self.count));
         records
-            && self.payload_bytes as usize >= self.count as usize * RECORD_HEAD_BYTES
             && self.block_bytes() <= BLOCK_BYTES_MAX
             && self.first_index.0 >= 1
             && last.is_some_and(|last| last <= LogPosition::INDEX_MAX.0)

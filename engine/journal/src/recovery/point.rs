@@ -4,14 +4,14 @@
 //! the way; a point <-> bytes of fixed form, for snapshots.
 //! Invariants: a point lies between two blocks. It moves only over a block that keeps every rule of
 //! the log, so two readers that reached one point read the same records before it.
-//! Limits: one block at a time; no allocation.
+//! Limits: one block at a time.
 //! Not here: where a block's bytes come from, and what a block that is not whole means.
 
 #[cfg(test)]
 mod tests;
 
 use super::{Breach, Place, Step};
-use crate::block;
+use crate::block::{Decoded, Decoder};
 use crate::format::{
     BlockFields, BlockKind, BlockName, CHAIN_ORIGIN, LogId, TruncationBytes, TruncationFields,
     UNIT_BYTES,
@@ -82,6 +82,7 @@ impl LogPoint {
         place: Place,
         fields: &BlockFields,
         payload: &[u8],
+        decoder: &mut Decoder,
         visit: &mut impl FnMut(Step<'_>),
     ) -> Result<(), Breach> {
         if fields.chain != self.chain {
@@ -99,15 +100,16 @@ impl LogPoint {
         if fields.term < self.last.term {
             return Err(Breach::Term { before: self.last.term, found: fields.term });
         }
-        for record in block::records(fields, payload) {
-            let record = record.map_err(|bad| Breach::Record { index: bad.index })?;
+        let Decoded { records, malformed } = decoder.decode(fields, payload);
+        for record in records {
             let (before, found) = (self.last.time, record.stamp.time);
             if found < before {
                 return Err(Breach::Time { before, found });
             }
             self.last = record.stamp;
-            visit(Step::Record(&record));
+            visit(Step::Record(record));
         }
+        malformed.map_or(Ok(()), |index| Err(Breach::Record { index }))?;
         if LogId::from(self.last) >= self.floor {
             self.floor = LogId::ORIGIN;
         }

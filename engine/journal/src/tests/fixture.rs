@@ -243,6 +243,13 @@ impl Rig {
         Self::new(plan, &MemoryDisk::new(plan.segment_bytes), JournalStart::empty(1))
     }
 
+    /// Lets the journal pack its large blocks.
+    pub(crate) fn pack(&mut self) {
+        let (mut writer, may_pack) = flag();
+        writer.set(true);
+        self.journal.pack_while(may_pack);
+    }
+
     pub(crate) fn push(&mut self, records: &[LogRecord]) {
         records.iter().for_each(|r| self.ring.push(*r));
     }

@@ -81,6 +81,11 @@ fn cases() -> Vec<Case> {
     cases.push(recycled());
     cases.push(Case { version: 2, ..case("turned", &truncated().disk) });
     cases.push(Case { version: 2, ..case("mended", &mended().disk) });
+    let mut packed = written(&[]);
+    packed.pack();
+    packed.push(&super::packed::orders(40));
+    packed.settle();
+    cases.push(Case { version: 3, ..case("packed", &packed.disk) });
     cases
 }
 
@@ -257,7 +262,7 @@ fn a_log_is_written_as_the_version_that_it_names_was_released() {
             );
         }
     }
-    assert_eq!(crate::format::FORMAT_VERSION, 2, "a version has cases of its own");
+    assert_eq!(crate::format::FORMAT_VERSION, 3, "a version has cases of its own");
 }
 
 #[test]

@@ -1,8 +1,8 @@
 //! Random and corrupted bytes: decoders neither panic nor return an altered record.
 
 use super::{Image, plan, records_of, scan_all};
-use crate::block::{records, strip};
-use crate::format::{BLOCK_BYTES_MAX, Probe, SECTOR_BYTES, UNIT_BYTES, probe};
+use crate::block::{Decoder, strip};
+use crate::format::{BLOCK_BYTES_MAX, BlockKind, Probe, SECTOR_BYTES, UNIT_BYTES, probe};
 use crate::inspect;
 use crate::memory::MemoryDisk;
 use crate::recovery::{self, LogPoint};
@@ -36,7 +36,9 @@ fn decode(block: &[u8]) -> Option<Vec<gavel_types::LogRecord>> {
     let Probe::Header(fields) = probe(block) else { return None };
     let mut room = vec![0; BLOCK_BYTES_MAX];
     let payload = strip(block.get(..fields.block_bytes())?, &fields, &mut room).ok()?;
-    records(&fields, payload).collect::<Result<_, _>>().ok()
+    let mut decoder = Decoder::default();
+    let read = decoder.decode(&fields, payload);
+    read.malformed.is_none().then(|| read.records.to_vec())
 }
 
 #[test]
@@ -48,9 +50,12 @@ fn fuzz_block_from_any_bytes() {
         // Random bytes never pass the checksums, so also feed them directly to the record decoder.
         let mut fields = records_of_block().1;
         fields.count = u32::from(bytes.first().copied().unwrap_or(1)).max(1);
-        let read = records(&fields, bytes).collect::<Vec<_>>();
-        assert!(read.len() <= fields.count as usize);
-        assert!(read.iter().rev().skip(1).all(Result::is_ok), "it ends at the first that is bad");
+        let mut decoder = Decoder::default();
+        for kind in [BlockKind::Data, BlockKind::Packed] {
+            fields.kind = kind;
+            let read = decoder.decode(&fields, bytes);
+            assert_eq!(read.malformed.is_none(), read.records.len() == fields.count as usize);
+        }
     });
 }
 

@@ -75,6 +75,9 @@ impl Storm {
         if let Planted::InJournal(mutation) = planted {
             rig.journal.plant(mutation);
         }
+        if self.incarnation.is_multiple_of(2) {
+            rig.pack();
+        }
         rig.disk.set_lying(planted == Planted::LyingDisk);
         let newest = self.points[self.points.len() - 1];
         let mut tail = Tail::new(rig.disk.reader(), self.plan.segment_bytes, newest);

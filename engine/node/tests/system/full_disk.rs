@@ -16,6 +16,8 @@ const S: u32 = 1;
 const KEEPALIVE_MS: u32 = 800;
 /// Enough orders to overflow the two segments that exist before the disk is full.
 const ORDERS: u64 = 30_000;
+/// Orders in flight until then. A larger group would be packed, and take hardly more of the log.
+const IN_FLIGHT: u64 = 32;
 
 /// A disk in a mount namespace that lasts until this value is dropped.
 pub(crate) struct Disk {
@@ -139,14 +141,13 @@ fn stopped(disk: &Disk, node: &Node) -> Stopped {
     let mut client = Client::connect(node.address, S);
     client.negotiate();
     client.establish_with(KEEPALIVE_MS, 1, LastReport::default());
-    let mut stream = client.stream.try_clone().unwrap();
-    std::thread::spawn(move || {
-        let orders: Vec<u8> = (1..=ORDERS).flat_map(say::hopeless).collect();
-        // Some tests kill the node meanwhile.
-        let _ = stream.write_all(&orders);
-    });
-    let mut heard = Vec::new();
+    let (mut heard, mut sent) = (Vec::new(), 0);
     loop {
+        if sent <= heard.len() as u64 + IN_FLIGHT / 2 {
+            let names = sent + 1..=sent + IN_FLIGHT / 2;
+            sent = *names.end();
+            client.send(&names.flat_map(say::hopeless).collect::<Vec<u8>>());
+        }
         let frame = client.hear_next();
         match frame.message() {
             ServerMessage::Sequenced(report) => {
@@ -155,6 +156,12 @@ fn stopped(disk: &Disk, node: &Node) -> Stopped {
             }
             ServerMessage::IntakeStatus { state, reason } => {
                 assert_eq!((state, reason), (IntakeState::Stopped, IntakeReason::DiskFull));
+                let mut stream = client.stream.try_clone().unwrap();
+                std::thread::spawn(move || {
+                    let orders: Vec<u8> = (sent + 1..=ORDERS).flat_map(say::hopeless).collect();
+                    // Some tests kill the node meanwhile.
+                    let _ = stream.write_all(&orders);
+                });
                 return Stopped { client, heard };
             }
             other => panic!("{other:?}"),

@@ -8,8 +8,8 @@ use std::path::PathBuf;
 use std::time::Instant;
 
 const S: u32 = 1;
-/// Orders that one client has in flight.
-const PIPELINE: u64 = 250;
+/// Orders that one client has in flight: too few to be packed, so that the log grows quickly.
+const PIPELINE: u64 = 32;
 
 /// Records between two snapshots.
 const SNAPSHOT_EVERY: u64 = 4_000;

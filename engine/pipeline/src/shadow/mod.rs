@@ -26,6 +26,7 @@ mod floor;
 mod following;
 pub(crate) mod history;
 mod kept;
+mod news;
 mod pace;
 mod scrub;
 pub(crate) mod search;
@@ -38,6 +39,7 @@ mod tests;
 mod to_archive;
 
 pub(crate) use auditor::Auditor;
+pub use news::{NEWS_MAX, ShadowNews};
 pub(crate) use to_archive::ArchiverEnds;
 
 use crate::configuration::Given;
@@ -53,10 +55,13 @@ use gavel_contract::{
     SessionPlan, SnapshotPlan,
 };
 use gavel_journal::LogPoint;
-use gavel_link::{Counter, CounterWriter, LogPosition, Reader, Watermark, WatermarkWriter, Writer};
+use gavel_link::{
+    Counter, CounterWriter, Flag, FlagWriter, LogPosition, Reader, Watermark, WatermarkWriter,
+    Writer, flag,
+};
 use gavel_replication::Needed;
 use gavel_session::Sessioned;
-use gavel_types::{Index, NodeId, SessionSlot, planted};
+use gavel_types::{Index, SessionSlot, planted};
 use pace::{Backlog, Pace};
 use store::read::{ReportsFrom, StoredReports};
 use to_archive::ToArchive;
@@ -65,63 +70,6 @@ use to_archive::ToArchive;
 pub const BLOCKS_PER_CYCLE: usize = 16;
 /// Most pages filled in one duty cycle, and between two chunks of a snapshot.
 pub const FETCHES_PER_CYCLE: usize = 16;
-/// Most queued events for the operator; further ones are dropped.
-pub const NEWS_MAX: usize = 64;
-
-/// Events that the shadow reports to the operator.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub enum ShadowNews {
-    /// Verification found this node's state wrong.
-    Diverged {
-        /// The record at which the states differ.
-        index: Index,
-        /// A description of the difference.
-        what: String,
-    },
-    /// The state of another node, which was outvoted, differs from this one's in `what`.
-    PeerDiverged { node: NodeId, index: Index, what: String },
-    /// The executor was given the shadow's state after this record.
-    Repaired { index: Index },
-    /// Scrubbing found a snapshot or the log damaged.
-    Damaged {
-        /// Which file, where and how.
-        what: String,
-    },
-    /// A new snapshot at this record has replaced the damaged files.
-    DamageRepaired { index: Index },
-    /// A snapshot is durable.
-    Snapshot {
-        /// The snapshot's last record.
-        index: Index,
-        /// Bytes of the state.
-        raw_bytes: u64,
-        /// Bytes of the file.
-        file_bytes: u64,
-    },
-    /// A snapshot was requested, but the newest one is already current.
-    AlreadyThere { index: Index },
-    /// A snapshot could not be written. The node keeps running and keeps its log.
-    GaveUp {
-        /// The record at which the snapshot was attempted.
-        index: Index,
-        why: String,
-        /// The delay until the next attempt (ms).
-        retry_ms: u64,
-    },
-    /// Stored reports are lost: some sessions cannot ask for their older reports any more.
-    ReportsLost { sessions: u64, why: String },
-    /// Trades could not be stored, or stored ones cannot be read.
-    TradesLost { why: String },
-    /// A check found stored reports or trades damaged.
-    HistoryDamaged { what: String },
-    /// A file beside the log could not be removed, or is damaged. Nothing depends on it.
-    Litter {
-        /// The file and the error.
-        what: String,
-    },
-    /// The shadow has stopped: no more snapshots or stored reports. Trading continues.
-    Stopped { why: String },
-}
 
 /// The shadow's counters.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -246,11 +194,17 @@ pub struct Shadow<M, R, F, C> {
     sizes: Sizes,
     pace: Option<Pace>,
     is_hurried: bool,
+    may_pack: (FlagWriter, Flag),
 }
 
 impl<M, R, F, C> Shadow<M, R, F, C> {
     pub(crate) fn verify_with(&mut self, auditor: Auditor, repair: repair::Source<M>) {
         (self.context.auditor, self.repair) = (Some(auditor), Some(repair));
+    }
+
+    /// Set once committed rules bar all builds that cannot read packed data.
+    pub(crate) fn may_pack(&self) -> Flag {
+        self.may_pack.1.clone()
     }
 
     /// From now on no snapshot is removed while a member fetches it.
@@ -328,6 +282,7 @@ where
             sizes,
             pace: None,
             is_hurried: false,
+            may_pack: flag(),
         }
     }
 
@@ -436,6 +391,7 @@ where
         });
         match following.follow(limit, target, &mut self.context) {
             Ok(blocks) => {
+                self.may_pack.0.set(following.store.packs_deltas);
                 let asked = (asked, limit);
                 // A requested pass ends with the log, so the stores come first.
                 let scrubbed = !self.care.is_verifying && following.scrub(now, &mut self.context);

@@ -11,7 +11,7 @@ use gavel_types::{Index, LogRecord};
 
 /// The reader that tails the log of a single node or of a cluster member.
 pub(super) enum Source<R> {
-    Alone(Tail<R>),
+    Alone(Box<Tail<R>>),
     Member { tail: Box<DecidedTail<R>>, points: Writer<LogPoint>, segment_bytes: u64 },
 }
 
@@ -19,7 +19,7 @@ impl<R: LogReader> Source<R> {
     pub(super) fn new(origin: Origin<R>, segment_bytes: u64, point: LogPoint) -> Self {
         let tail = Tail::new(origin.log, segment_bytes, point);
         match origin.truncation {
-            None => Self::Alone(tail),
+            None => Self::Alone(Box::new(tail)),
             Some(TruncationLinks { marks, points }) => {
                 let tail = Box::new(DecidedTail::new(tail, marks, origin.decided));
                 Self::Member { tail, points, segment_bytes }

@@ -37,6 +37,7 @@ const FIRST_SEEDS: &[(&str, u64)] = &[
     ("reads-join-late", 4),
     ("silence-supports", 40),
     ("starts-inherited", 102),
+    ("torn-tail-trusted", 3),
     ("transfer-unheld", 12),
 ];
 
