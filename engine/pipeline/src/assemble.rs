@@ -19,7 +19,7 @@ pub use parts::{Assembly, Handles, MemberPorts, PortTypes, Ports, StartMode};
 use crate::egress::{Egress, EgressStart};
 use crate::executor::Executor;
 use crate::feed::FeedLinks;
-use crate::gateway::{Gateway, Progress};
+use crate::gateway::{Brake, Gateway, Progress};
 use crate::openings::admin_start;
 use crate::restart::{Loaded, MemberLog, Restart, StartRefusal, Vouched, load, take_received};
 use crate::sequencer::{NextRecord, Sequencer, SequencerLinks};
@@ -34,7 +34,7 @@ use gavel_contract::{
     Plan,
 };
 use gavel_journal::recovery::Recovered;
-use gavel_journal::{Journal, JournalStart};
+use gavel_journal::{Journal, JournalStart, LogPoint};
 use gavel_link::{LogPosition, Watermark, WatermarkWriter, Writer, watermark};
 use gavel_replication::first_term;
 use gavel_session::Sessioned;
@@ -68,18 +68,8 @@ pub fn assemble<M: OrderMachine, P: PortTypes>(
     let mut loaded = load(plan, &mut new_machine, &mut files, &mut codec, clock)?;
 
     let began = clock.now().mono;
-    let (wires, role) = match mode {
-        StartMode::Single => (Wires::alone(plan), Role::Single),
-        StartMode::FormerMember(vote) => {
-            let (wires, marks) = Wires::former(plan);
-            (wires, Role::FormerMember(vote, marks))
-        }
-        StartMode::Member { cluster, ports, vote } => {
-            let points = member::points(plan, &mut files, log, loaded.point);
-            let (wires, start) = MemberStart::new(plan, cluster, ports, vote, points);
-            (wires, Role::Member(Box::new(start)))
-        }
-    };
+    let (wires, role) =
+        Role::wire(plan, mode, || member::points(plan, &mut files, log, loaded.point));
     let authority =
         (wires.outside.commit.clone(), wires.egress.speaker.as_ref().map(|it| it.lease.clone()));
     let feed = plan.feed.map(|feed| FeedLinks::new(&feed, &loaded.machine.feed(), authority));
@@ -111,13 +101,14 @@ pub fn assemble<M: OrderMachine, P: PortTypes>(
     let ((applied_in, applied), (records, reports, ticks)) = (watermark(applied), wires.executor);
     let mut executor = Executor::new(machine, records, reports, applied_in, ticks);
     to_feed.into_iter().for_each(|ring| executor.publish_to(ring));
-    let ([taken, given], worked) = (sequencer.counters(), executor.worked());
-    gateway.pace_by(Progress { taken, given, applied: applied.clone(), worked });
     let sessions = plan.session.places() as usize;
     gateway.hold_for(executor.tell_answers(sessions), sessions);
     let shadow_ports = ShadowPorts { log: tailing, files, codec };
     let shadow = Shadow::new(plan, restart.snapshot, new_machine, shadow_ports, wires.shadow);
     journal.pack_while(shadow.may_pack());
+    let ([taken, given], worked) = (sequencer.counters(), executor.worked());
+    let brake = Brake::new(wires.outside.shadowed.clone(), shadow.is_following());
+    gateway.pace_by(Progress { taken, given, applied: applied.clone(), worked, brake });
     let handles = handles(wires.outside, applied, (restart, recovered), day_orders, memory);
     let handles = Handles { feed, ..handles };
     let mut node =
@@ -137,7 +128,26 @@ enum Role<'a, P: PortTypes> {
     Member(Box<MemberStart<'a, P>>),
 }
 
-impl<P: PortTypes> Role<'_, P> {
+impl<'a, P: PortTypes> Role<'a, P> {
+    /// Makes a mode's links. `points` finds the places from which a member's log can be read.
+    fn wire(
+        plan: &Plan,
+        mode: StartMode<'a, P>,
+        points: impl FnOnce() -> Vec<LogPoint>,
+    ) -> (Wires, Self) {
+        match mode {
+            StartMode::Single => (Wires::alone(plan), Self::Single),
+            StartMode::FormerMember(vote) => {
+                let (wires, marks) = Wires::former(plan);
+                (wires, Self::FormerMember(vote, marks))
+            }
+            StartMode::Member { cluster, ports, vote } => {
+                let (wires, start) = MemberStart::new(plan, cluster, ports, vote, points());
+                (wires, Self::Member(Box::new(start)))
+            }
+        }
+    }
+
     /// Egress sends nothing until it knows the first record of a term. A member starts without one,
     /// because it does not yet know who leads.
     fn egress_start(&self) -> EgressStart {

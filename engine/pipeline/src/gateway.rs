@@ -13,6 +13,7 @@
 //! Not here: stamping, matching, waiting for the disk; detecting duplicates (the machine).
 
 mod admin;
+mod brake;
 mod events;
 mod hear;
 mod holds;
@@ -24,6 +25,7 @@ mod timers;
 mod turns;
 mod verify;
 
+pub(crate) use brake::Brake;
 pub(crate) use share::Progress;
 pub use turns::{READ_BYTES_MAX, TURNS_PER_CYCLE};
 pub use verify::AuthenticatorRings;

@@ -77,6 +77,9 @@ fn measure(scenario: &Scenario, schedule: &Schedule, faults: &Faults) -> Result<
     let (recording, counters, usage) = (observed.recording, observed.counters, observed.usage);
     let times = Histograms::of(&recording);
     let mut checks = validity::checks(scenario.host, schedule, &recording, &times);
+    let achieved = validity::achieved(schedule, &recording);
+    let lag_growth = counters.as_ref().and_then(|it| it.value("shadow_lag_entries"));
+    checks.extend(lag_growth.map(|growth| validity::shadow_check(growth, achieved)));
     let correctness = observed.correctness;
     let correct = !correctness.is_empty() && correctness.iter().all(|check| check.passed);
     checks.extend(correctness);
@@ -92,7 +95,7 @@ fn measure(scenario: &Scenario, schedule: &Schedule, faults: &Faults) -> Result<
             closed_loop: schedule.closed.is_some(),
             log_in_memory: observed.log_in_memory || is_log_in_memory(scenario),
             rate: schedule.rate().round() as u64,
-            achieved: validity::achieved(schedule, &recording),
+            achieved,
             sent: recording.sent,
             lost: recording.sent - recording.samples.len(),
             cpu_us_per_message: cpu_us.map(|us| us / recording.sent as f64),

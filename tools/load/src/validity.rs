@@ -101,6 +101,14 @@ pub(crate) fn checks(
     checks
 }
 
+/// Checks that the primary's shadow has kept up with `rate` messages a second. Its lag may grow by
+/// half a second's messages, because it reads the log in large pieces and pauses for snapshots.
+pub(crate) fn shadow_check(growth_records: f64, rate: f64) -> Check {
+    const ALLOWED_RECORDS_MIN: f64 = 50_000.0;
+    let allowed = (rate / 2.0).round().max(ALLOWED_RECORDS_MIN);
+    Check::at_most("growth of the shadow's lag (records)", growth_records.max(0.0), allowed)
+}
+
 /// The failed checks in one line.
 pub(crate) fn why(checks: &[Check]) -> String {
     let failed = checks.iter().filter(|check| !check.passed);
@@ -125,6 +133,12 @@ mod tests {
         spoil(&mut recording);
         let checks = checks(HostClass::Shared, &schedule, &recording, &Histograms::of(&recording));
         checks.into_iter().filter(|check| !check.passed).map(|check| check.name).collect()
+    }
+
+    #[test]
+    fn a_shadow_may_fall_behind_by_half_a_second() {
+        let passed = [-9e5, 4e5, 6e5].map(|growth| shadow_check(growth, 1e6).passed);
+        assert_eq!(passed, [true, true, false]);
     }
 
     #[test]

@@ -11,6 +11,7 @@
 //! Limits: [`QUANTUM_MAX`].
 //! Not here: whose turn it is (turns.rs); refusing a message (throttle.rs).
 
+use super::Brake;
 use crate::executor::WORK_PER_CYCLE;
 use alloc::collections::VecDeque;
 use gavel_link::{Counter, Watermark};
@@ -29,7 +30,7 @@ const FIRST_TURNS_PER_QUANTUM: usize = 8;
 /// One turn may take the whole quantum once no other connection has sent for this long (ns).
 const ALONE_NS: u64 = 1_000_000_000;
 
-/// How far sequencer and executor have come.
+/// How far sequencer, executor and shadow have come.
 #[derive(Debug)]
 pub(crate) struct Progress {
     /// How many commands the sequencer has taken from the gateway's ring.
@@ -40,6 +41,7 @@ pub(crate) struct Progress {
     pub(crate) applied: Watermark,
     /// The executor's total work so far, without Ticks, in the units of [`WORK_PER_CYCLE`].
     pub(crate) worked: Counter,
+    pub(crate) brake: Brake,
 }
 
 /// The commands that the gateway has taken from clients in one duty cycle.
@@ -92,14 +94,18 @@ impl Share {
     }
 
     /// Begins a duty cycle. A node that does not lead logs nothing, so it waits for no executor.
-    pub(super) fn begin_cycle(&mut self, is_leading: bool) {
+    pub(super) fn begin_cycle(&mut self, is_leading: bool, now: Nanos) {
         if !is_leading {
             self.batches.clear();
             self.unapplied = 0;
         } else if !self.batches.is_empty() {
             self.retire();
         }
-        let room = (self.quantum + self.quantum / 2).saturating_sub(self.unapplied);
+        let mut room = (self.quantum + self.quantum / 2).saturating_sub(self.unapplied);
+        if let Some(Progress { applied, brake, .. }) = self.progress.as_mut().filter(|_| is_leading)
+        {
+            room = room.min(brake.allowance(applied.read().index, self.spent, now));
+        }
         (self.budget, self.spent) = (room.min(self.quantum), 0);
     }
 

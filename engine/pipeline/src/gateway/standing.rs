@@ -89,6 +89,7 @@ impl<P: Ingress> Gateway<P> {
             }
             if let Some(term) = leads {
                 self.submit(speak_for(term));
+                self.share.progress.iter_mut().for_each(|progress| progress.brake.reset());
             }
             self.place.leads = leads;
         }

@@ -27,6 +27,10 @@ impl Bench {
 
     /// A gateway that follows the progress of [`Bench::round`].
     fn paced() -> Self {
+        Self::braked(Brake::new(watermark(LogPosition::default()).1, flag().1))
+    }
+
+    fn braked(brake: Brake) -> Self {
         let mut bench = Self::with_rings(8_192);
         let [taken, given, worked] = [(); 3].map(|()| counter());
         let applied = watermark(LogPosition::default());
@@ -35,6 +39,7 @@ impl Bench {
             given: given.1,
             applied: applied.1,
             worked: worked.1,
+            brake,
         });
         Self { progress: Some(([taken.0, given.0, worked.0], applied.0)), ..bench }
     }
@@ -255,4 +260,37 @@ fn a_request_does_not_overtake_its_clients_mass_cancel() {
     assert_eq!((0..20).flat_map(|_| bench.round(2)).count(), 0);
     answered.push((SessionSlot(0), SeqNo(1)));
     assert_eq!(bench.round(2)[0].kind, CommandKind::MarketData.code());
+}
+
+#[test]
+fn a_shadow_that_is_far_behind_slows_clients_down_and_never_stops_them() {
+    let (mut shadowed, mut is_following) = (watermark(LogPosition::default()), flag());
+    is_following.0.set(true);
+    let mut bench = Bench::braked(Brake::new(shadowed.1, is_following.1));
+    let conn = bench.client(0);
+    let ([taken, ..], _) = bench.progress.as_mut().unwrap();
+    taken.raise(brake::LAG_RECORDS_MAX - 300);
+    bench.round(1);
+    (0..9_000).for_each(|_| bench.ask(conn));
+    let taken = |bench: &mut Bench| (0..10).map(|_| bench.round(1).len() as u64).sum::<u64>();
+    assert_eq!(taken(&mut bench), 300, "up to the ceiling");
+    shadowed.0.raise(LogPosition { generation: 0, index: Index(700) });
+    assert_eq!(taken(&mut bench), 700, "as many as the shadow has applied");
+    bench.now.0 += 2_000_000;
+    assert_eq!(taken(&mut bench), brake::FLOOR_PER_S / 500, "the shadow hangs");
+    is_following.0.set(false);
+    assert!(taken(&mut bench) > 1_000, "the shadow has stopped");
+}
+
+#[test]
+fn a_new_primary_whose_shadow_is_far_behind_trades_at_the_shadows_pace() {
+    let (mut shadowed, mut is_following) = (watermark(LogPosition::default()), flag());
+    is_following.0.set(true);
+    let mut brake = Brake::new(shadowed.1, is_following.1);
+    let mut allowance = |applied| brake.allowance(Index(applied), 0, Nanos(0)) as u64;
+    let applied = 5 * brake::LAG_RECORDS_MAX;
+    let applied = applied + allowance(applied);
+    assert_eq!(allowance(applied), 0);
+    shadowed.0.raise(LogPosition { generation: 0, index: Index(700) });
+    assert_eq!(allowance(applied), 700);
 }

@@ -67,7 +67,7 @@ impl<P: Ingress> Gateway<P> {
         if self.ready.iter().all(|queue| queue.is_empty()) {
             return 0;
         }
-        self.share.begin_cycle(self.place.is_leading());
+        self.share.begin_cycle(self.place.is_leading(), now);
         let mut moved = 0;
         self.serve(false, now, &mut moved);
         self.share.reserve_for_busy();

@@ -15,7 +15,7 @@
 //! Invariants: it applies only durable and committed records (SAFETY 2). `floor` never passes the
 //! oldest kept snapshot, and rises only once the Plan's number of snapshots exist with durable
 //! names. If the newest is damaged, an older one and its log therefore remain. A failed snapshot is
-//! abandoned and the node keeps running; nothing here delays an order.
+//! abandoned and the node keeps running; only a long lag delays orders (gateway/brake.rs).
 //! Limits: [`BLOCKS_PER_CYCLE`], [`FETCHES_PER_CYCLE`]; one machine of the Plan's size, the store's
 //! bounds.
 //! Not here: running on a hot tile (the shadow blocks and allocates); recovery (restart.rs).
@@ -195,6 +195,7 @@ pub struct Shadow<M, R, F, C> {
     pace: Option<Pace>,
     is_hurried: bool,
     may_pack: (FlagWriter, Flag),
+    is_following: (FlagWriter, Flag),
 }
 
 impl<M, R, F, C> Shadow<M, R, F, C> {
@@ -205,6 +206,11 @@ impl<M, R, F, C> Shadow<M, R, F, C> {
     /// Set once committed rules bar all builds that cannot read packed data.
     pub(crate) fn may_pack(&self) -> Flag {
         self.may_pack.1.clone()
+    }
+
+    /// Set from when the shadow has restored its machine until it stops.
+    pub(crate) fn is_following(&self) -> Flag {
+        self.is_following.1.clone()
     }
 
     /// From now on no snapshot is removed while a member fetches it.
@@ -283,6 +289,7 @@ where
             pace: None,
             is_hurried: false,
             may_pack: flag(),
+            is_following: flag(),
         }
     }
 
@@ -422,6 +429,7 @@ where
 
     /// Unlike a hot agent, the shadow may block and allocate: it runs on a housekeeping thread.
     fn duty_cycle(&mut self, now: Now) -> usize {
+        self.is_following.0.set(matches!(self.state, State::Following(_)));
         match &self.state {
             State::Fresh(_) => {
                 let State::Fresh(origin) = core::mem::replace(&mut self.state, State::Stopped)

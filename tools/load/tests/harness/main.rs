@@ -118,6 +118,7 @@ fn public_messages_are_timed_while_subscribers_recover() {
     let count = |name: &str| run.line["feed"][name].as_u64().unwrap_or(0);
     assert!(count("published") > 800 && count("recoveries") >= 20, "{}", run.line);
     assert!(run.matches_the_reference() && run.file("report.html").contains("public message"));
+    assert!(run.file("results.json").contains("growth of the shadow's lag"));
 }
 
 #[test]
