@@ -8,6 +8,7 @@
 
 use super::archiving::Archiving;
 use super::banner::{Banner, Times};
+use super::feed_thread::{self, FEED, News, Waker};
 use super::idle::Idler;
 use super::life::{Life, Serving};
 use super::recover::{Recovered, Storage};
@@ -30,7 +31,7 @@ use crate::start::ready_file::ReadyFile;
 use crate::start::{Start, preflight, tuning};
 use crate::venue::files::Found;
 use gavel_book::Book;
-use gavel_config::HotAlloc;
+use gavel_config::{HotAlloc, Tile};
 use gavel_contract::{Agent, Clock};
 use gavel_io::credentials::Ed25519;
 use gavel_io::doorbell::Sleeper;
@@ -112,6 +113,7 @@ fn run(
         boxed(probes.egress.attach(egress), trace.as_ref()),
     ];
     agents.extend(replicator.map(|it| boxed(probes.replicator.attach(it), trace.as_ref())));
+    let news = News::of(&handles);
     let feed = feed.zip(handles.feed.take()).map(|(sockets, links)| sockets.attach(links, address));
     let (feed, servers) = feed.unzip();
     agents.extend(feed.map(|it| boxed(it, trace.as_ref())));
@@ -120,7 +122,7 @@ fn run(
     // short intervals.
     let sleeper = (start.topology.tiles.len() == 1).then(|| Sleeper::new(&readiness).ok());
     move_to_housekeeping(start)?;
-    let tiles = start_tiles(&life, agents, sleeper.flatten())?;
+    let tiles = start_tiles(&life, agents, sleeper.flatten(), news)?;
     if !life.signals.begin_serving() {
         // Another thread is ending the process.
         return Ok(());
@@ -236,32 +238,46 @@ fn follow_register(life: &Life<'_>, node: &mut Node<Book, TcpIngress, TcpEgress>
 
 /// Starts the tiles with their agents, one at a time. Returns once every tile's thread is set up.
 fn start_tiles(
-    Life { start, clock, stop, .. }: &Life<'_>,
+    life: &Life<'_>,
     mut agents: Vec<Box<dyn Agent + Send>>,
     mut sleeper: Option<Sleeper>,
+    news: Option<News>,
 ) -> Result<Vec<tile::Running>, Failure> {
-    let mut tiles = Vec::new();
-    for tile in &start.topology.tiles {
+    let (topology, mut tiles) = (&life.start.topology, Vec::new());
+    if let Some((news, (tile, idler))) = news.zip(feed_thread::tile(topology)) {
+        let feed = agents.extract_if(.., |agent| agent.name() == FEED).collect();
+        let running = start_tile(life, &tile, feed, idler)?;
+        agents.push(Box::new(Waker(news, running.thread())));
+        tiles.push(running);
+    }
+    for tile in &topology.tiles {
         let mut mine = Vec::new();
-        for name in start.topology.agents_of(tile) {
+        for name in topology.agents_of(tile) {
             // A node may have no replicator, and no feed.
             mine.extend(agents.extract_if(.., |agent| agent.name() == name));
         }
-        if mine.is_empty() {
-            continue;
+        if !mine.is_empty() {
+            tiles.push(start_tile(life, tile, mine, Idler::new(tile.idle, sleeper.take()))?);
         }
-        let (placed_in, placed) = mpsc::sync_channel(1);
-        let idler = Idler::new(tile.idle, sleeper.take());
-        // A new thread inherits the housekeeping CPUs, if there are any.
-        let place = (tile, (!start.topology.housekeeping.is_empty()).then(|| start.cpus.clone()));
-        let running =
-            tile::start(place, mine, clock.clone(), Arc::clone(stop), idler, move |how| {
-                // A failed send means that the main thread no longer waits, so the node is ending.
-                let _ = placed_in.send(how);
-            });
-        tiles.push(running.map_err(no_thread)?);
-        let pinned = placed.recv().unwrap_or_else(|_| Err("the tile ended".into()));
-        pinned.map_err(|what| Failure::usage(format!("tile {:?}: {what}", tile.name)))?;
     }
     Ok(tiles)
+}
+
+fn start_tile(
+    Life { start, clock, stop, .. }: &Life<'_>,
+    tile: &Tile,
+    agents: Vec<Box<dyn Agent + Send>>,
+    idler: Idler,
+) -> Result<tile::Running, Failure> {
+    let (placed_in, placed) = mpsc::sync_channel(1);
+    // A new thread inherits the housekeeping CPUs, if there are any.
+    let place = (tile, (!start.topology.housekeeping.is_empty()).then(|| start.cpus.clone()));
+    let running = tile::start(place, agents, clock.clone(), Arc::clone(stop), idler, move |how| {
+        // A failed send means that the main thread no longer waits, so the node is ending.
+        let _ = placed_in.send(how);
+    });
+    let running = running.map_err(no_thread)?;
+    let pinned = placed.recv().unwrap_or_else(|_| Err("the tile ended".into()));
+    pinned.map_err(|what| Failure::usage(format!("tile {:?}: {what}", tile.name)))?;
+    Ok(running)
 }

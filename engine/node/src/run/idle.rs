@@ -37,6 +37,7 @@ const ROUNDS_BEFORE_SLEEP: u32 = 2;
 pub(crate) struct Idler {
     kind: Idle,
     sleeper: Option<Sleeper>,
+    nap: Duration,
     poll_ns: u64,
     rounds: u32,
     worked_at: Nanos,
@@ -47,14 +48,19 @@ pub(crate) struct Idler {
 impl Idler {
     /// `sleeper` is for a tile that runs every hot agent.
     pub(crate) fn new(kind: Idle, sleeper: Option<Sleeper>) -> Self {
-        let (worked_at, polls_from) = (Nanos(0), Nanos(0));
-        Self { kind, sleeper, poll_ns: POLL_NS, rounds: 0, worked_at, yielded_at: None, polls_from }
+        let (nap, poll_ns, worked_at, polls_from) = (NAP, POLL_NS, Nanos(0), Nanos(0));
+        Self { kind, sleeper, nap, poll_ns, rounds: 0, worked_at, yielded_at: None, polls_from }
     }
 
     /// Disables polling, for a tile whose work comes from another thread that polling would starve
     /// of CPU time.
     pub(crate) fn without_polling(self) -> Self {
         Self { poll_ns: 0, ..self }
+    }
+
+    /// For a tile that another thread unparks when there is work. It sleeps for `nap` at most.
+    pub(crate) fn until_unparked(nap: Duration) -> Self {
+        Self { nap, ..Self::new(Idle::Park, None).without_polling() }
     }
 
     /// Called after every round, which began at `now`: spins, yields or sleeps if there was no
@@ -74,7 +80,7 @@ impl Idler {
             (Step::Round, _) => {}
             (Step::Yield, _) => thread::yield_now(),
             (Step::Sleep, Some(sleeper)) => _ = sleeper.sleep(SLEEP),
-            (Step::Sleep, None) => thread::park_timeout(NAP),
+            (Step::Sleep, None) => thread::park_timeout(self.nap),
         }
     }
 

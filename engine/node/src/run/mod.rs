@@ -10,6 +10,7 @@ mod banner;
 pub mod boot;
 mod clock_regression;
 mod clock_step;
+mod feed_thread;
 pub mod hosted;
 mod idle;
 mod life;

@@ -27,6 +27,10 @@ impl Running {
         self.progress.load(Ordering::Relaxed)
     }
 
+    pub(super) fn thread(&self) -> thread::Thread {
+        self.handle.thread().clone()
+    }
+
     /// Waits for the tile's thread to exit.
     pub(super) fn join(self) {
         if self.handle.join().is_err() {

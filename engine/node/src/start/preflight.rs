@@ -62,7 +62,8 @@ pub(crate) fn check(start: &Start) -> Verdict {
     let needs = Needs {
         memory_bytes: memory_bytes(plan) + tcp_stack_bytes(&start.settings),
         parse_bytes: parse_budget::set(&start.text, start.keys.len()),
-        threads: tiles.len() as u64 + other_threads(&start.settings),
+        threads: (tiles.len() + usize::from(plan.feed.is_some())) as u64
+            + other_threads(&start.settings),
         busy: tiles.iter().filter(|tile| tile.idle != Idle::Park).count() as u64,
         segment_bytes: plan.journal.segment_bytes,
     };

@@ -48,7 +48,7 @@ pub struct FeedLinks {
     messages: Reader<FeedMessage>,
     commit: Watermark,
     /// The leader's lease, without which nothing is sent. `None` on a single node: it always sends.
-    lease: Option<Lease>,
+    pub lease: Option<Lease>,
     recorders: [Recorder; 2],
 }
 
