@@ -407,7 +407,7 @@ impl Raft {
 
     /// The indexes that a majority has received and made durable.
     #[inline]
-    fn quorum_progress(&self, own: Progress) -> Progress {
+    pub(crate) fn quorum_progress(&self, own: Progress) -> Progress {
         let copy = |node: NodeId| {
             // SAFETY 6: witnesses hold no copy.
             if self.config().witnesses.has(node) {

@@ -12,6 +12,7 @@
 //! that clients had seen missing. After that commit, every later leader has this log up to there
 //! (Raft 5.4).
 
+use crate::Progress;
 use crate::port::Role;
 use crate::raft::Raft;
 use gavel_types::{AckRule, Index, LogPosition, planted};
@@ -64,6 +65,13 @@ impl Raft {
             return Released::default();
         }
         Released { local: self.log.durable(), held: self.lead.held, quorum: self.commit }
+    }
+
+    /// The last entry that a majority has received, as far as this leader knows.
+    #[must_use]
+    pub fn received(&self) -> Index {
+        let own = Progress { received: self.log.last().index, durable: self.log.durable() };
+        self.quorum_progress(own).received
     }
 
     /// The last entry that is durable somewhere and received by a majority (SAFETY 6). Index 0

@@ -80,6 +80,8 @@ pub enum RuleRefusal {
     OldBuild(NodeId),
     /// That node does not answer, or lacks the version of the matching rules.
     OldRules(NodeId),
+    /// The matching rules in force still admit builds that lack the rule `memory`.
+    NotUpgraded,
 }
 
 /// The answer to a [`ControlRequest`].

@@ -22,7 +22,7 @@
 //! Source: SAFETY 11 to 13.
 
 use crate::replicator::Replicator;
-use gavel_contract::{Peers, TailArchive, VoteStore};
+use gavel_contract::{CopyRule, Peers, TailArchive, VoteStore};
 use gavel_raft::{Incarnation, Input, Message, NodeSet};
 use gavel_types::{AckRule, Nanos, NodeId};
 
@@ -65,7 +65,10 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
         self.summaries.forget(node);
         self.pings.forget(node);
         self.down.insert(node);
-        if self.raft.leader() == Some(node) && self.promise() == AckRule::Local {
+        // Under `memory` a restart brings nothing back, and its vote could elect a node that lags.
+        let is_local =
+            self.promise() == AckRule::Local && self.rules.now().rule != CopyRule::MEMORY;
+        if self.raft.leader() == Some(node) && is_local {
             self.restart_wait.until = Nanos(self.mono.0 + self.restart_wait.lasts_ns);
             self.look_at_fitness();
         }

@@ -2,7 +2,7 @@
 
 use crate::{ControlLinks, RECORDS_PER_APPEND, RosterLinks, SnapshotLinks, VerifyLinks};
 use core::net::SocketAddr;
-use gavel_link::{Flag, LeaseWriter, Reader, Watermark, WatermarkWriter, Writer};
+use gavel_link::{CounterWriter, Flag, LeaseWriter, Reader, Watermark, WatermarkWriter, Writer};
 use gavel_types::limits::COMMAND_BODY_BYTES;
 use gavel_types::{Command, Index, LogRecord, Nanos, NodeId, SeqNo, SessionSlot, Stamp, Term};
 
@@ -130,6 +130,8 @@ pub struct ReplicatorLinks {
     pub release: WatermarkWriter,
     /// How far the log is on one disk and in a majority's memories; it falls as `release` does.
     pub held: WatermarkWriter,
+    /// The highest index that the rule `memory` has released. It is raised before `release`.
+    pub by_memory: CounterWriter,
     /// Until when this node may answer clients.
     pub lease: LeaseWriter,
     pub to_gateway: Writer<Standing>,

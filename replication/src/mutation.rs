@@ -58,6 +58,12 @@ pub enum Mutation {
     SilenceSupports,
     /// Under `local`, a session trades before its first record is committed.
     SessionExposed,
+    /// Under `memory`, the leader's own memory is enough.
+    MemoryOfOne,
+    /// Under `memory`, the bounds do not apply to records that one disk has.
+    MemoryUnbounded,
+    /// Egress is not told which records the rule `memory` has released.
+    MemoryUntold,
     /// A new cluster of five serves with a majority of its first three voters.
     MajorityOfFew,
     /// A node leads whatever its clock says.

@@ -107,24 +107,36 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
         }
         let (rule, promise) = (self.rules.now().rule, self.promise_now());
         let counted = match rule {
-            CopyRule::LOCAL | CopyRule::HELD | CopyRule::QUORUM => LogPosition::INDEX_MAX,
+            CopyRule::MEMORY | CopyRule::LOCAL | CopyRule::HELD | CopyRule::QUORUM => {
+                LogPosition::INDEX_MAX
+            }
             _ => self.counted(rule, may),
         };
         let local = match promise {
-            // Release ahead of the commit index only once every session's first record is
-            // committed: if that record were lost, its client could not be told of the other losses
-            // (SAFETY 18).
-            AckRule::Local if self.negotiated <= commit || planted!(self, SessionExposed) => {
-                let durable = may.local.min(counted);
-                self.exposure.local(self.now, durable, commit, self.bounds)
+            // Release ahead of the commit index only once every session's first and last record is
+            // committed: otherwise its client could not be told of a loss (SAFETY 18).
+            AckRule::Local if self.session_edge <= commit || planted!(self, SessionExposed) => {
+                let copied = match rule {
+                    CopyRule::MEMORY if planted!(self, MemoryOfOne) => self.raft.log().last().index,
+                    CopyRule::MEMORY => self.raft.received(),
+                    _ => may.local.min(counted),
+                };
+                self.exposure.local(self.now, copied, commit, self.bounds)
             }
             _ => {
                 self.exposure.settle(commit);
                 commit
             }
         };
-        let reach = Released::new(local, may.held, commit).under(promise).min(counted);
+        // Under `memory` a record that is held gets no exemption, so the bounds limit every loss.
+        let is_memory = rule == CopyRule::MEMORY;
+        let held = if is_memory && !planted!(self, MemoryUnbounded) { commit } else { may.held };
+        let reach = Released::new(local, held, commit).under(promise).min(counted);
         self.released = self.released.max(self.rules.bound(reach));
+        if is_memory && self.released.0 > self.links.by_memory.at() && !planted!(self, MemoryUntold)
+        {
+            self.links.by_memory.raise(self.released.0);
+        }
         self.released
     }
 

@@ -33,7 +33,7 @@ const CALM_NS: u64 = 10_000_000;
 
 const _: () = assert!(APPENDS_TIMED.is_power_of_two());
 
-/// Enforces the bounds on uncommitted records under `local`, for one leader in one term.
+/// Enforces the bounds on uncommitted records under `local` and `memory`, for one term.
 #[derive(Clone, Debug)]
 pub struct Exposure {
     /// A ring with the last index and the time of each uncommitted append.
@@ -103,9 +103,9 @@ impl Exposure {
         }
     }
 
-    /// The last record that `local` releases now. SAFETY 7: past a bound, release ahead of the
-    /// commit index stops at once, until the standbys have kept up for a while.
-    pub fn local(&mut self, now: Now, durable: Index, commit: Index, bounds: AckBounds) -> Index {
+    /// The last record to release now, if those up to `copied` meet the rule. SAFETY 7: past a
+    /// bound, release ahead of the commit index stops at once, until that has kept up for a while.
+    pub fn local(&mut self, now: Now, copied: Index, commit: Index, bounds: AckBounds) -> Index {
         self.settle(commit);
         let newest = (self.first + self.len).wrapping_sub(1) % APPENDS_TIMED;
         let last = if self.len > 0 { self.appended[newest].0 } else { self.committed };
@@ -125,7 +125,7 @@ impl Exposure {
             self.calm_since = None;
         }
         if !self.is_fallen {
-            self.local = durable;
+            self.local = copied;
         }
         self.local.max(commit)
     }

@@ -145,8 +145,8 @@ pub struct Replicator<P, V, A> {
     pub(crate) exposure: Exposure,
     /// The last record whose reports may have been sent under the current leadership.
     pub(crate) released: Index,
-    /// The newest record of this term that begins a session.
-    pub(crate) negotiated: Index,
+    /// The last record of this node's term that begins or finishes a session.
+    pub(crate) session_edge: Index,
     pub(crate) lease_until: Option<Deadline>,
     pub(crate) to_gateway: Standing,
     pub(crate) to_egress: Standing,
@@ -268,7 +268,7 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
             bounds: plan.bounds,
             exposure: Exposure::default(),
             released: Index(0),
-            negotiated: Index(0),
+            session_edge: Index(0),
             lease_until: None,
             to_gateway: Standing::default(),
             to_egress: Standing::default(),

@@ -28,7 +28,7 @@ use crate::replicator::Replicator;
 use crate::state::ExposedTerms;
 use gavel_contract::{AckRule, CopyRule, CopyRuleAt, Peers, TailArchive, VoteStore};
 use gavel_raft::Role;
-use gavel_types::{Command, CommandKind, Index, LogRecord, SetAck, Term, planted};
+use gavel_types::{Command, CommandKind, Index, LogRecord, RulesVersion, SetAck, Term, planted};
 
 /// The rules that a member knows of.
 #[derive(Debug)]
@@ -184,6 +184,9 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
         rule.check(self.copies_max()).map_err(RuleRefusal::Bad)?;
         if let Some(node) = self.builds.reading_less(config.members(), READS_RULES) {
             return Err(RuleRefusal::OldBuild(node));
+        }
+        if rule == CopyRule::MEMORY && self.versions.logged < RulesVersion::BOUNDED {
+            return Err(RuleRefusal::NotUpgraded);
         }
         let is_pending = self.rules.next.is_some() || self.rules.proposed == Some(term);
         let is_ready = self.leads == Some(term) && self.successor.is_none() && !config.is_joint();

@@ -27,6 +27,10 @@ use gavel_types::{CommandKind, Index, LogRecord};
 /// Most slots that a change of role takes in the ring at one time.
 pub(crate) const ROLE_SLOTS: usize = 3;
 
+/// The records that begin and end a session.
+const NEGOTIATE: u8 = CommandKind::Negotiate.code();
+const FINISH: u8 = CommandKind::Finish.code();
+
 impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
     /// Tells the sequencer of role changes, if its ring has space.
     pub(crate) fn tell_sequencer(&mut self) {
@@ -49,7 +53,7 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
             self.cut(self.window.last(), self.generation());
         }
         if let Some(term) = leads {
-            (self.leads_from, self.negotiated) = (None, Index(0));
+            (self.leads_from, self.session_edge) = (None, Index(0));
             self.tail.changed();
             self.links.inputs.push(FromReplicator::Lead { term });
             // Raft 8: a leader learns the commit index by committing an entry of its own term.
@@ -86,8 +90,8 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
                 } else if is_config(&record) {
                     // A configuration must be the last record of a batch given to the core.
                     self.appended(config_of(&record).as_ref());
-                } else if record.command.kind == CommandKind::Negotiate.code() {
-                    self.negotiated = stamp.index;
+                } else if [NEGOTIATE, FINISH].contains(&record.command.kind) {
+                    self.session_edge = stamp.index;
                 }
             } else {
                 self.has_late = true;
@@ -99,8 +103,8 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
 
     /// Takes up to `most` records of this leader's term that mean nothing to the replicator.
     fn take_plain_run(&mut self, most: usize) -> usize {
-        const NOTED: [u8; 3] =
-            [CommandKind::Tick.code(), CommandKind::SetAck.code(), CommandKind::Negotiate.code()];
+        const NOTED: [u8; 4] =
+            [CommandKind::Tick.code(), CommandKind::SetAck.code(), NEGOTIATE, FINISH];
         if self.raft.role() != Role::Leader {
             return 0;
         }

@@ -3,6 +3,7 @@
 //!
 //! | name     | on disks   | in memory  |
 //! |----------|------------|------------|
+//! | `memory` | 0          | a majority |
 //! | `local`  | 1          | 1          |
 //! | `held`   | 1          | a majority |
 //! | `quorum` | a majority | a majority |
@@ -21,7 +22,7 @@ use gavel_types::{AckRule, Index, SetAck};
 pub enum Copies {
     /// More than half of the voters.
     Majority,
-    /// A fixed number, at least 1.
+    /// A fixed number. It is 0 only in [`CopyRule::MEMORY`].
     Of(u8),
 }
 
@@ -68,6 +69,8 @@ pub enum BadCopyRule {
 }
 
 impl CopyRule {
+    /// Received by a majority.
+    pub const MEMORY: Self = Self { durable: Copies::Of(0), held: Copies::Majority };
     /// Durable on the primary.
     pub const LOCAL: Self = Self { durable: Copies::Of(1), held: Copies::Of(1) };
     /// Durable on one node, received by a majority.
@@ -76,14 +79,15 @@ impl CopyRule {
     pub const QUORUM: Self = Self { durable: Copies::Majority, held: Copies::Majority };
 
     /// The strongest named rule whose guarantees this rule gives with `voters` voters. SAFETY 6: a
-    /// rule that needs fewer members than a majority is `local` in all respects.
+    /// rule that needs fewer members than a majority is `local` in all respects. `memory` counts
+    /// as `local` too: it has the same bounds, and its clients hear of a loss in the same way.
     #[must_use]
     #[inline]
     pub const fn promise(self, voters: usize) -> AckRule {
         let majority = Copies::Majority.among(voters);
         if self.durable.among(voters) >= majority {
             AckRule::Quorum
-        } else if self.held.among(voters) >= majority {
+        } else if self.held.among(voters) >= majority && self.durable.among(voters) > 0 {
             AckRule::Held
         } else {
             AckRule::Local
@@ -134,8 +138,14 @@ impl From<AckRule> for CopyRule {
     }
 }
 
+/// How the log spells [`CopyRule::MEMORY`], because a count of 0 means a majority there.
+const SET_MEMORY: SetAck = SetAck { durable: u8::MAX, held: 0, reserved: [0; 6] };
+
 impl From<SetAck> for CopyRule {
     fn from(body: SetAck) -> Self {
+        if body == SET_MEMORY {
+            return Self::MEMORY;
+        }
         let copies = |count| if count == 0 { Copies::Majority } else { Copies::Of(count) };
         Self { durable: copies(body.durable), held: copies(body.held) }
     }
@@ -143,6 +153,9 @@ impl From<SetAck> for CopyRule {
 
 impl From<CopyRule> for SetAck {
     fn from(rule: CopyRule) -> Self {
+        if rule == CopyRule::MEMORY {
+            return SET_MEMORY;
+        }
         let count = |copies| match copies {
             Copies::Majority => 0,
             Copies::Of(count) => count,
@@ -151,9 +164,13 @@ impl From<CopyRule> for SetAck {
     }
 }
 
-/// The named rules, weakest first.
-const NAMES: [(&str, CopyRule); 3] =
-    [("local", CopyRule::LOCAL), ("held", CopyRule::HELD), ("quorum", CopyRule::QUORUM)];
+/// The named rules.
+const NAMES: [(&str, CopyRule); 4] = [
+    ("memory", CopyRule::MEMORY),
+    ("local", CopyRule::LOCAL),
+    ("held", CopyRule::HELD),
+    ("quorum", CopyRule::QUORUM),
+];
 
 impl Display for Copies {
     fn fmt(&self, f: &mut Formatter<'_>) -> core::fmt::Result {
@@ -197,11 +214,11 @@ impl Display for BadCopyRule {
         match self {
             Self::Form => f.write_str(
                 "Choose quorum, held or local, or say how many members must have an order: \
-                 durable=2,held=3",
+                 durable=2,held=3. The rule memory waits for no disk",
             ),
             Self::NoDisk => f.write_str(
                 "With durable=0 a report would leave before its order is on any disk: write \
-                 durable=1 at least",
+                 durable=1 at least, or choose memory",
             ),
             Self::FewerHeld { durable, held } => write!(
                 f,
@@ -228,7 +245,7 @@ mod tests {
 
     #[test]
     fn a_rule_round_trips_through_text_and_log_record() {
-        for text in ["local", "held", "quorum", "durable=2,held=3", "durable=1,held=1"] {
+        for text in ["memory", "local", "held", "quorum", "durable=2,held=3", "durable=1,held=1"] {
             let rule: CopyRule = text.parse().unwrap();
             // One copy on a disk and one in memory is what `local` means.
             let text = if text == "durable=1,held=1" { "local" } else { text };
@@ -264,6 +281,7 @@ mod tests {
     fn a_rules_guarantee_depends_on_whether_it_needs_a_majority() {
         let of = |durable, held| CopyRule::of(durable, held).unwrap();
         for (rule, voters, promise) in [
+            (CopyRule::MEMORY, 3, AckRule::Local),
             (CopyRule::LOCAL, 3, AckRule::Local),
             (CopyRule::HELD, 5, AckRule::Held),
             (CopyRule::QUORUM, 7, AckRule::Quorum),

@@ -33,6 +33,8 @@ pub enum ToEgress {
         conn: ConnId,
         /// The numbering of the schema version in the client's Negotiate or Establish.
         numbers: Numbers,
+        /// The client knows the rule `memory`, and has asked for no other.
+        takes_memory: bool,
     },
     /// The client asked for an acknowledgement rule. Comes before its Establish is logged.
     Requires {

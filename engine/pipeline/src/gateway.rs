@@ -86,8 +86,10 @@ struct Conn {
     held_used: usize,
     /// In place of `held`: the rest of a long read, which the next turn goes on with.
     unhandled: Option<Input>,
-    /// The schema numbering last sent to egress.
-    numbers: Numbers,
+    /// The fields of the last [`ToEgress::Reads`].
+    reads: (Numbers, bool),
+    /// The client has sent an AckRuleRequest for another rule than `memory`.
+    has_asked_for_disk: bool,
     /// The schema version in the client's Negotiate or Establish.
     version: u16,
     /// False under older rules, where a member of an earlier build could not read a memo.
@@ -258,7 +260,8 @@ impl<P: Ingress> Gateway<P> {
             held,
             held_used: 0,
             unhandled: None,
-            numbers: Numbers::default(),
+            reads: Default::default(),
+            has_asked_for_disk: false,
             version: 0,
             takes_memos: false,
             takes_firm_orders: false,

@@ -144,11 +144,12 @@ impl Wires {
         let (durable, marks, (commit_in, commit_out)) = (mark(), mark(), mark());
         // `release` and `held` start at zero in each process.
         let ((release_in, release), (held_in, held)) = (mark(), mark());
+        let ((by_memory_in, by_memory), commit) = (counter(), commit_out.clone());
         let ((points_in, points), (asks_in, asks)) = (ring(POINTS_DEPTH), ring(1));
         let ((decided_in, decided), (lease_in, lease)) = (mark(), lease());
         let (must_restart_in, must_restart) = crate::RestartRequest::new();
         let (to_gateway_in, to_gateway) = ring(STANDINGS_DEPTH);
-        let (to_egress_in, to_egress) = ring(STANDINGS_DEPTH);
+        let (to_egress_in, standing) = ring(STANDINGS_DEPTH);
         let (runs_in, runs) = ring(TRUNCATIONS_DEPTH);
         let (truncations_in, truncations) = ring(TRUNCATIONS_DEPTH);
         let (supplied_in, supplied) = touched_ring(SUPPLY_DEPTH, no_record());
@@ -160,13 +161,7 @@ impl Wires {
             commit: decided.clone(),
             release,
             to_gateway: Some(to_gateway),
-            speaker: Some(SpeakerLinks {
-                standing: to_egress,
-                runs,
-                lease,
-                commit: commit_out.clone(),
-                held,
-            }),
+            speaker: Some(SpeakerLinks { standing, runs, lease, commit, held, by_memory }),
             truncation: Some(TruncationLinks { marks: marks.1.clone(), points: points_in }),
         };
         let durable_out = durable.1.clone();
@@ -196,6 +191,7 @@ impl Wires {
                 commit: commit_in,
                 release: release_in,
                 held: held_in,
+                by_memory: by_memory_in,
                 lease: lease_in,
                 to_gateway: to_gateway_in,
                 to_egress: to_egress_in,

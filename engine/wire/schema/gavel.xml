@@ -12,6 +12,7 @@
     Version 3 has instruments, busts, memos and two more codes of Terminate. The node writes 3 in
     the headers of those messages, and 2 in all others.
     Version 4 has SecurityMark, and the messages by which a firm lists and cancels its orders.
+    Version 5 has the AckRule Memory. Reports to older clients always wait for a disk.
 
     Codes are FIXP's and FIX's; those that neither has are numbered from 100 on. Versions 0 and 1
     number some codes in another way. The version in the header of Negotiate and Establish says
@@ -26,7 +27,7 @@
     field needs its offset to be found.
 -->
 <sbe:messageSchema xmlns:sbe="http://fixprotocol.io/2016/sbe" package="gavel" id="18262"
-        version="4" semanticVersion="FIX.5.0SP2" byteOrder="littleEndian"
+        version="5" semanticVersion="FIX.5.0SP2" byteOrder="littleEndian"
         headerType="messageHeader" description="Gavel order entry">
     <types>
         <composite name="messageHeader" description="in front of every root block">
@@ -179,6 +180,7 @@
             <validValue name="DiskFull">1</validValue>
         </enum>
         <enum name="AckRule" encodingType="uint8">
+            <validValue name="Memory" sinceVersion="5">0</validValue>
             <validValue name="Local">1</validValue>
             <validValue name="Held" sinceVersion="2">2</validValue>
             <validValue name="Quorum" sinceVersion="2">3</validValue>

@@ -23,7 +23,7 @@ use zerocopy::{FromBytes, Immutable, IntoBytes, KnownLayout, Unaligned};
 pub const SCHEMA_ID: u16 = 18262;
 
 /// Version of the schema that this build speaks.
-pub const SCHEMA_VERSION: u16 = 4;
+pub const SCHEMA_VERSION: u16 = 5;
 
 /// The version that this build writes in headers. Its clients may refuse a later one, so only
 /// Negotiate, Establish and messages that this version cannot express carry a later one.
@@ -40,6 +40,9 @@ pub const MARKS_VERSION: u16 = 4;
 
 /// First version that has the messages for a firm's orders.
 pub const FIRM_ORDERS_VERSION: u16 = 4;
+
+/// First version whose clients take reports of orders that are on no disk yet.
+pub const MEMORY_VERSION: u16 = 5;
 
 const MARK_BYTES: usize = 8;
 

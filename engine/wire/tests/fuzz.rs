@@ -71,7 +71,12 @@ fn try_client(bytes: &[u8]) -> bool {
 fn try_server(bytes: &[u8]) -> bool {
     let Ok(Some(frame)) = split_server(bytes) else { return false };
     let Ok(message) = server::decode(&frame) else { return false };
-    let again = samples::server_frame(&message);
+    let mut again = samples::server_frame(&message);
+    // The rule Memory decodes to Local, so it has to be stamped again.
+    if matches!(message, server::ServerMessage::Sequenced(_)) && server::is_from_memory(&frame) {
+        const ACK_RULE_AT: usize = gavel_wire::frame::PREAMBLE_BYTES + 48;
+        again[ACK_RULE_AT] = server::MEMORY_CODE;
+    }
     // A notice decodes to its stand-in, which is another frame.
     if frame.version == WRITTEN_VERSION && !server::is_notice(frame.template) {
         assert_eq!(again, &bytes[..frame.whole_bytes], "{message:?}");

@@ -171,7 +171,7 @@ fn a_notice_decodes_and_older_clients_get_a_stand_in_with_its_number() {
 #[test]
 fn clients_of_versions_0_and_1_always_get_the_local_ack_rule() {
     let (commit, held) = (Index(u64::MAX), Some(Index(u64::MAX)));
-    let stamps = Stamps { sender_term: Term(9), commit, held };
+    let stamps = Stamps { held, ..Stamps::alone(Term(9), commit) };
     let mut reports = 0;
     for (name, frame) in samples::server_frames() {
         for (kept, numbers, rule) in [

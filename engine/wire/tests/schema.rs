@@ -238,6 +238,7 @@ fn every_enumeration_has_the_values_of_ours() {
         "ImbalanceSide" = ImbalanceSide,
     }
     .into();
+    ours.get_mut("AckRule").unwrap().insert(0, ("Memory".into(), gavel_wire::server::MEMORY_CODE));
     // Enumerations whose wire values differ from their values in gavel-types.
     ours.extend([
         ("FlowType", numbered(FlowType::ALL)),

@@ -115,6 +115,7 @@ pub struct Initiator {
     finish: Finish,
     nonce: [u8; 32],
     ack_rule: Option<gavel_types::AckRule>,
+    accepts_memory: bool,
     /// Other processes may use the session between two connections of this one.
     is_shared: bool,
     /// The notices that the application has not taken; `None` unless it reads notices.
@@ -157,6 +158,7 @@ impl Initiator {
             finish: Finish::No,
             nonce: [0; 32],
             ack_rule: None,
+            accepts_memory: false,
             is_shared: false,
             notices: None,
             history: History::new(config.acknowledged_max, config.in_flight_max),

@@ -29,8 +29,8 @@ pub struct UpArgs {
           value_parser = clap::value_parser!(u8)
               .range(*NODES.start() as i64..=*NODES.end() as i64))]
     pub nodes: u8,
-    /// Acknowledgement rule: quorum, held, local, or node counts as in durable=2,held=3. A rule
-    /// recorded in an existing log takes precedence.
+    /// Acknowledgement rule: quorum, held, local, memory, or node counts as in durable=2,held=3.
+    /// A rule recorded in an existing log takes precedence.
     #[arg(long, default_value = "quorum", value_name = "RULE", value_parser = rule_name)]
     pub ack: String,
     /// Directory for the nodes' data; existing data is reused. By default a temporary directory.

@@ -41,7 +41,7 @@ pub(crate) struct Scenario {
     /// Number of nodes; 1 runs without a cluster.
     #[arg(long, default_value_t = 1, value_parser = clap::value_parser!(u8).range(1..=7))]
     pub(crate) nodes: u8,
-    /// A cluster's acknowledgement rule: local, held, quorum or durable=D,held=H.
+    /// A cluster's acknowledgement rule: memory, local, held, quorum or durable=D,held=H.
     #[arg(long, default_value = "quorum", value_name = "RULE", value_parser = rule)]
     pub(crate) ack: String,
     /// How clients and nodes are connected.

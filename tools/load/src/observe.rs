@@ -144,7 +144,8 @@ impl Run<'_> {
         let Scenario { seed, zipf, mix, sessions, .. } = *self.scenario;
         let (sessions, in_flight_max) = (sessions as usize, in_flight_max(self.scenario));
         let shape = Shape { sessions, seed, in_flight_max, zipf, mix };
-        let mut fleet = Fleet::shaped(plan, access, shape)?;
+        let accepts_memory = access.is_deployed || self.scenario.ack == "memory";
+        let mut fleet = Fleet::shaped(plan, &Access { accepts_memory, ..access.clone() }, shape)?;
         fleet.reserve(self.messages);
         fleet.establish()?;
         Ok(fleet)

@@ -436,3 +436,10 @@ def test_a_replaced_history_is_named_once() -> None:
     for _ in range(3):
         stage.ack(stage.accept(A), report=1, expected=1)
     assert ["replaced" in it.reason for it in stage.events(gavel.Disconnected)] == [False, True]
+
+
+@pytest.mark.parametrize(("ack", "version"), [(None, 4), (m.AckRule.MEMORY, 5)])
+def test_only_a_session_that_accepts_memory_names_its_version(ack: m.AckRule, version: int) -> None:
+    stage = Stage(A, ack=ack)
+    _, frames = stage.session.inquire(stage.now, bytes(32))
+    assert (frames[8], frames[12]) == (m.Establish.TEMPLATE, version)

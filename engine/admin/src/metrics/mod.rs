@@ -185,7 +185,7 @@ fn raft(page: &mut Text, Status { replication: view, totals, .. }: &Status) {
         .value(totals.applied_entries);
     page.counter("gavel_failovers_total", "Unplanned takeovers by this node.")
         .value(totals.failovers);
-    page.counter("gavel_ack_fallbacks_total", "Times the rule local fell back to quorum.")
+    page.counter("gavel_ack_fallbacks_total", "Times local or memory fell back to quorum.")
         .value(totals.ack_fallbacks);
     page.counter("gavel_state_hash_mismatch_total", "Comparisons in which states differed.")
         .value(totals.state_hash_mismatches);

@@ -116,7 +116,7 @@ documents! {
     /// When an order counts as acknowledged.
     #[serde(deny_unknown_fields)]
     pub struct AckRule {
-        /// quorum, held, local, or how many nodes must have an order: durable=2,held=3.
+        /// quorum, held, local, memory, or how many nodes must have an order: durable=2,held=3.
         pub rule: String,
     }
 

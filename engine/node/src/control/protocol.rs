@@ -92,10 +92,10 @@ pub struct Status {
     /// The named rule (local, held or quorum) whose guarantee equals that of the rule in force.
     #[serde(default)]
     pub promise: String,
-    /// If `promise` is `local`: the most acknowledged records that a failover may lose.
+    /// If `promise` is `local` or `memory`: the most acknowledged records that may be lost.
     #[serde(default)]
     pub local_records_max: u64,
-    /// If `promise` is `local`: the greatest age of a record that a failover may lose (ms).
+    /// If `promise` is `local` or `memory`: the greatest age of a record that may be lost (ms).
     #[serde(default)]
     pub local_ms_max: u64,
     /// How many nodes vote.
@@ -180,7 +180,10 @@ impl Status {
             leader: status.leader.map(|leader| leader.0),
             ack: status.rule.rule.to_string(),
             ack_since: status.rule.index.0,
-            promise: CopyRule::from(status.promise).to_string(),
+            promise: match status.rule.rule {
+                CopyRule::MEMORY => CopyRule::MEMORY.to_string(),
+                _ => CopyRule::from(status.promise).to_string(),
+            },
             local_records_max: status.bounds.records,
             local_ms_max: status.bounds.age_ns / 1_000_000,
             voters: status.voters,

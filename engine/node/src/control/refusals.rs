@@ -39,6 +39,9 @@ pub(crate) fn rule(why: RuleRefusal) -> String {
             "another change of the rule, of the members or of the leader is under way: try again"
                 .into()
         }
+        RuleRefusal::NotUpgraded => {
+            "memory needs version 5 of the matching rules: run `gavel cluster upgrade` first".into()
+        }
         RuleRefusal::OldRules(node) => format!(
             "node {node} does not answer, or lacks the primary's newest matching rules: start it \
              with the new build, or remove it"

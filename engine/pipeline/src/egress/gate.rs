@@ -5,6 +5,9 @@
 //! previous batch was cleared. It is cleared once the log up to the `release` of that moment has
 //! met the rule.
 //!
+//! Under the rule `memory`, a connection whose client counts on a disk has a gate for `held`, but
+//! only while it has reports that may be on none. Under other rules it therefore pays nothing.
+//!
 //! Invariants: EstablishmentAck is in the first batch, so every report that the client may request
 //! again has met the rule too. Envelope stamps change only between two frames.
 //! Not here: the cluster's own rule (`release`).
@@ -12,22 +15,29 @@
 use super::link::LinkState;
 use super::{Egress, Left};
 use gavel_contract::Egress as Port;
-use gavel_types::{AckRule, Index, Nanos, ReportNo};
+use gavel_types::{AckRule, Index, Nanos, ReportNo, SessionSlot};
 use gavel_wire::server::Stamps;
 
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Gate {
     rule: AckRule,
-    /// Reports below this number may leave, with these stamps.
-    pub(super) cleared: Option<(ReportNo, Stamps)>,
+    /// False for a gate that ends once its reports are sent.
+    is_lasting: bool,
+    /// Reports below this number may leave: with these stamps, or with those that they have.
+    pub(super) cleared: Option<(ReportNo, Option<Stamps>)>,
     /// Reports below this number wait until the record at this index meets the rule.
     batch: Option<(ReportNo, Index)>,
 }
 
 impl Gate {
-    /// None for the weakest rule, which `release` always meets.
+    /// None for `local`, which needs a gate only at times ([`Egress::await_disk`]).
     pub(super) fn new(rule: AckRule) -> Option<Self> {
-        (rule > AckRule::Local).then_some(Self { rule, cleared: None, batch: None })
+        (rule > AckRule::Local).then_some(Self {
+            rule,
+            is_lasting: true,
+            cleared: None,
+            batch: None,
+        })
     }
 
     /// Clears the reports that have met the rule. `next` is the session's next report number, and
@@ -35,10 +45,10 @@ impl Gate {
     fn advance(&mut self, next: ReportNo, release: Index, stamps: Stamps) {
         let has_met = |index| stamps.envelope(index).rule >= self.rule;
         if let Some((until, _)) = self.batch.take_if(|(_, index)| has_met(*index)) {
-            self.cleared = Some((until, stamps));
+            self.cleared = Some((until, Some(stamps)));
         }
         if has_met(release) {
-            (self.cleared, self.batch) = (Some((next, stamps)), None);
+            (self.cleared, self.batch) = (Some((next, Some(stamps))), None);
         } else if self.batch.is_none() && self.holds_back(next) {
             self.batch = Some((next, release));
         }
@@ -50,6 +60,16 @@ impl Gate {
 }
 
 impl<P: Port> Egress<P> {
+    /// Holds a session's reports back from `number` on until they are held, unless its client takes
+    /// them from memory. Without a number, its EstablishmentAck waits too.
+    pub(super) fn await_disk(&mut self, slot: SessionSlot, number: Option<ReportNo>) {
+        let Some(link) = self.carrier(slot).map(|at| &mut self.conns[at as usize]) else { return };
+        if !link.takes_memory {
+            let (rule, cleared) = (AckRule::Held, number.map(|number| (number, None)));
+            link.gate.get_or_insert(Gate { rule, is_lasting: false, cleared, batch: None });
+        }
+    }
+
     /// Sends on a connection that has a gate. The connection stays scheduled while reports are held
     /// back.
     pub(super) fn pump_gated(&mut self, at: u32, now: Nanos) -> Left {
@@ -70,7 +90,11 @@ impl<P: Port> Egress<P> {
             return Left::Blocked;
         }
         let holds_back = gate.holds_back(next);
-        match self.pump(at, now) {
+        let left = self.pump(at, now);
+        let link = &mut self.conns[at as usize];
+        link.gate
+            .take_if(|gate| !gate.is_lasting && link.live.is_some_and(|it| it.1.number == next));
+        match left {
             Left::Nothing if holds_back => Left::Blocked,
             left => left,
         }

@@ -11,6 +11,7 @@
 //! codes of a client's protocol version.
 
 use super::gate::Gate;
+use super::resend::{Announce, Resend};
 use super::unfinished::Unfinished;
 use super::window::{Cursor, Windows, frame_length};
 use crate::stored_pages::{Flow, Page};
@@ -54,25 +55,6 @@ pub(super) enum LinkState {
     Stuck,
 }
 
-/// A retransmission in progress. Its envelope stamps are fixed at the start, so that both pieces of
-/// a partly sent frame have the same stamps.
-#[derive(Clone, Copy, Debug)]
-pub(super) struct Resend {
-    pub(super) cursor: Cursor,
-    pub(super) until: ReportNo,
-    pub(super) stamps: Stamps,
-    /// The Retransmission message, if it is still to be sent once the first frame has been fetched.
-    pub(super) announce: Option<Announce>,
-}
-
-/// The fields of a FIXP Retransmission message.
-#[derive(Clone, Copy, Debug)]
-pub(super) struct Announce {
-    pub(super) timestamp: Nanos,
-    pub(super) from: ReportNo,
-    pub(super) count: u64,
-}
-
 /// A range of stored reports that a connection needs.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct Want {
@@ -93,8 +75,10 @@ pub(super) struct Link {
     pub(super) live: Option<(SessionSlot, Cursor)>,
     /// For a closing connection, the report number at which sending stops.
     pub(super) live_end: Option<ReportNo>,
-    /// Set if the client asked for a stronger acknowledgement rule.
+    /// Set if the client needs a stronger acknowledgement rule than the cluster's.
     pub(super) gate: Option<Gate>,
+    /// The client knows the rule `memory`, and has asked for no other.
+    pub(super) takes_memory: bool,
     pub(super) resend: Option<Resend>,
     /// Set while live reports come from pages because they have left the window; holds their
     /// envelope stamps.
@@ -155,6 +139,7 @@ impl Link {
         live: None,
         live_end: None,
         gate: None,
+        takes_memory: false,
         resend: None,
         behind: None,
         page: None,
@@ -319,7 +304,7 @@ impl Link {
                 (false, _) => {
                     let until = end.unwrap_or_else(|| windows.next(slot));
                     let until = cleared.map_or(until, |(cleared, _)| cleared.min(until));
-                    let stamps = cleared.map(|(_, stamps)| (stamps, Flow::Live));
+                    let stamps = cleared.and_then(|(_, stamps)| Some((stamps?, Flow::Live)));
                     let scratch = &mut scratch[..LIVE_COPY_BYTES];
                     self.copy(windows, (slot, &mut cursor, until), stamps, scratch)
                 }

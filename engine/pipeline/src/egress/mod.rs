@@ -16,6 +16,7 @@ mod link;
 mod pages;
 mod reports;
 mod requests;
+mod resend;
 mod standing;
 #[cfg(test)]
 mod tests;
@@ -194,9 +195,7 @@ impl<P: Port> Egress<P> {
     pub fn restore(&mut self, report: &Report) {
         if report.is_sequenced() {
             // The envelope is stamped again when the report is sent.
-            let (sender_term, index) = (self.start.sender_term, report.stamp.index);
-            let stamps = Stamps { sender_term, commit: index, held: None };
-            self.store(report, &stamps.envelope(index));
+            self.store(report, &Stamps::alone(self.start.sender_term, report.stamp.index));
         } else if let Ok(ReportBody::NegotiationAccepted(body)) = report.parse() {
             self.begin(body.slot, report.stamp.index);
         }
@@ -226,11 +225,12 @@ impl<P: Port> Egress<P> {
     fn stamps(&self, release: Index) -> Stamps {
         let sender_term = self.start.sender_term;
         match &self.links.speaker {
-            None => Stamps { sender_term, commit: release, held: None },
+            None => Stamps::alone(sender_term, release),
             Some(speaker) => Stamps {
                 sender_term,
                 commit: speaker.commit.read().index,
                 held: Some(speaker.held.read().index),
+                by_memory: Index(speaker.by_memory.read()),
             },
         }
     }

@@ -6,7 +6,8 @@
 //! Limits: the Plan's number of pages; one per connection at a time.
 //! Not here: disks, files, decompression.
 
-use super::link::{Announce, LinkState, Pumped};
+use super::link::{LinkState, Pumped};
+use super::resend::Announce;
 use super::{Egress, HOLD_NS};
 use crate::stored_pages::{Answer, Fetch, Fetched, Flow, PAGE_BYTES, Page};
 use alloc::boxed::Box;
@@ -14,8 +15,8 @@ use alloc::collections::VecDeque;
 use alloc::vec::Vec;
 use gavel_contract::Egress as Port;
 use gavel_link::{Reader, Writer};
-use gavel_types::{Nanos, RetransmitRejectCode};
-use gavel_wire::server;
+use gavel_types::{Index, Nanos, RetransmitRejectCode};
+use gavel_wire::server::{self, Stamps};
 
 /// Egress's links to the shadow.
 #[derive(Debug)]
@@ -135,7 +136,8 @@ impl<P: Port> Egress<P> {
 
     fn fetch(&mut self, at: u32) {
         let released = self.links.release.read().index;
-        let now_stamped = self.stamps(released);
+        // Stored reports are on a disk, however old the stamps are by the time that they are sent.
+        let now_stamped = Stamps { by_memory: Index(0), ..self.stamps(released) };
         let link = &mut self.conns[at as usize];
         let is_over = matches!(link.state, LinkState::Free | LinkState::Stuck);
         let Some(want) = link.wanted(&self.windows).filter(|_| !is_over) else { return };

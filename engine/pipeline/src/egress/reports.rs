@@ -9,7 +9,7 @@ use gavel_contract::Egress as Port;
 use gavel_types::{
     ConnId, EstablishmentAccepted, Index, Nanos, Report, ReportBody, ReportNo, SessionSlot, planted,
 };
-use gavel_wire::server::{self, Envelope, Stamps};
+use gavel_wire::server::{self, Stamps};
 
 impl<P: Port> Egress<P> {
     /// The counters of reports, and the bytes sent.
@@ -62,7 +62,10 @@ impl<P: Port> Egress<P> {
         }
         if report.is_sequenced() {
             self.counts.count(report);
-            self.store(report, &stamps.envelope(report.stamp.index));
+            if stamps.is_only_in_memory(report.stamp.index) {
+                self.await_disk(report.session, Some(report.number));
+            }
+            self.store(report, stamps);
             let before = if self.record.0 == report.stamp.index { self.record.1 } else { 0 };
             self.record = (report.stamp.index, before + 1);
             match self.carrier(report.session) {
@@ -92,7 +95,12 @@ impl<P: Port> Egress<P> {
                 let event = FromEgress::Negotiated { conn: body.conn, accepted: false };
                 self.links.events.push(event);
             }
-            ReportBody::EstablishmentAccepted(body) => self.establish(report.session, body, now),
+            ReportBody::EstablishmentAccepted(body) => {
+                self.establish(report.session, body, now);
+                if stamps.is_only_in_memory(report.stamp.index) {
+                    self.await_disk(report.session, None);
+                }
+            }
             ReportBody::EstablishmentRefused(body) => {
                 self.hear_runs();
                 let at = self.open_for_answer(body.conn);
@@ -161,21 +169,24 @@ impl<P: Port> Egress<P> {
     }
 
     /// Encodes a sequenced report into its session's window, once all its parts are here.
-    pub(super) fn store(&mut self, report: &Report, envelope: &Envelope) {
+    pub(super) fn store(&mut self, report: &Report, stamps: &Stamps) {
+        let encode = |parts: &[Report], out: &mut [u8]| {
+            let bytes = server::encode_report(parts, &stamps.envelope(report.stamp.index), out);
+            if stamps.is_only_in_memory(report.stamp.index) {
+                server::restamp(out, stamps, false);
+            }
+            bytes
+        };
         if report.parts == 1 {
             let parts = core::slice::from_ref(report);
-            self.windows.append(report.session, report.number, |out| {
-                server::encode_report(parts, envelope, out)
-            });
+            self.windows.append(report.session, report.number, |out| encode(parts, out));
             return;
         }
         assert!(self.parts.len() == usize::from(report.part), "parts are adjacent and in order");
         self.parts.push(*report);
         if report.is_last_part() {
             let parts = &self.parts;
-            self.windows.append(report.session, report.number, |out| {
-                server::encode_report(parts, envelope, out)
-            });
+            self.windows.append(report.session, report.number, |out| encode(parts, out));
             self.parts.clear();
         }
     }

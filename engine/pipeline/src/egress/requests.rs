@@ -1,16 +1,14 @@
 //! What egress does with each request of the gateway.
 
 use super::gate::Gate;
-use super::link::{Announce, LinkState, Resend};
-use super::window::Cursor;
+use super::link::LinkState;
 use super::{Egress, REQUESTS_PER_CYCLE};
 use crate::connection::ToEgress;
 use gavel_contract::Egress as Port;
 use gavel_types::{
-    ConnId, EstablishmentRefused, Index, IntakeReason, IntakeState, Nanos, NegotiationRefused,
-    ReportNo, RetransmitRejectCode, SeqNo,
+    EstablishmentRefused, Index, IntakeReason, IntakeState, Nanos, NegotiationRefused, ReportNo,
+    SeqNo,
 };
-use gavel_wire::client::RetransmitRequest;
 use gavel_wire::server;
 
 impl<P: Port> Egress<P> {
@@ -35,11 +33,11 @@ impl<P: Port> Egress<P> {
 
     fn answer(&mut self, request: ToEgress, now: Nanos) {
         match request {
-            ToEgress::Reads { conn, numbers } => {
+            ToEgress::Reads { conn, numbers, takes_memory } => {
                 let Some(at) = self.open(conn) else { return };
                 let link = &mut self.conns[at as usize];
                 assert!(link.live.is_none(), "a flow is read in one way");
-                link.numbers = numbers;
+                (link.numbers, link.takes_memory) = (numbers, takes_memory);
             }
             ToEgress::Requires { conn, rule } => {
                 let Some(at) = self.open(conn) else { return };
@@ -87,54 +85,6 @@ impl<P: Port> Egress<P> {
                 self.dismiss((conn, uuid), (code, leader), past, now);
             }
             ToEgress::Intake { stopped } => self.tell_intake(stopped),
-        }
-    }
-
-    /// Handles a FIXP RetransmitRequest: one at a time, for sent reports that are still in the
-    /// window or the report store. Only the shadow knows what is stored, so a rejection may follow
-    /// later.
-    fn retransmit(&mut self, conn: ConnId, request: &RetransmitRequest, now: Nanos) {
-        let Some(at) = self.open(conn) else { return };
-        let link = &self.conns[at as usize];
-        if link.state != LinkState::Open {
-            return;
-        }
-        let Some((slot, live)) = link.live else { return };
-        let RetransmitRequest { uuid, timestamp, from, count } = *request;
-        let oldest = self.windows.oldest(slot);
-        let until = from.0.checked_add(count).map(ReportNo);
-        let in_range = count > 0 && until.is_some_and(|until| until <= live.number);
-        let refusal = if uuid != link.uuid {
-            Some(RetransmitRejectCode::InvalidSession)
-        } else if link.resend.is_some() {
-            Some(RetransmitRejectCode::RequestLimitExceeded)
-        } else if !in_range {
-            Some(RetransmitRejectCode::OutOfRange)
-        } else {
-            None
-        };
-        let here = self.windows.seek(slot, from);
-        let stored = (from.0 >= 1 && !self.pages.is_off()).then_some(Cursor::outside(from));
-        match (refusal, until, here.or(stored)) {
-            (None, Some(until), Some(cursor)) => {
-                let stamps = self.stamps(self.links.release.read().index);
-                let announce = match here {
-                    Some(_) => None,
-                    None => Some(Announce { timestamp, from, count }),
-                };
-                if announce.is_none() {
-                    self.say(at, |out| server::retransmission(uuid, timestamp, from, count, out));
-                }
-                let link = &mut self.conns[at as usize];
-                link.resend = Some(Resend { cursor, until, stamps, announce });
-                link.is_catching_up = true;
-                link.moved_at = now;
-                self.mark(at);
-            }
-            (refusal, ..) => {
-                let code = refusal.unwrap_or(RetransmitRejectCode::OutOfRange);
-                self.say(at, |out| server::retransmit_reject(uuid, timestamp, code, oldest, out));
-            }
         }
     }
 

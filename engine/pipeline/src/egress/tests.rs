@@ -131,7 +131,7 @@ impl Bench {
 
     fn establish(&mut self, session: u64) {
         let (conn, numbers) = (conn_of(session), Self::numbers(session));
-        self.requests.push(ToEgress::Reads { conn, numbers });
+        self.requests.push(ToEgress::Reads { conn, numbers, takes_memory: false });
         let body = EstablishmentAccepted {
             uuid: uuid(session),
             conn: conn_of(session),

@@ -7,7 +7,7 @@ use crate::connection::ToEgress;
 use gavel_contract::Ingress;
 use gavel_types::BusinessRejectReason;
 use gavel_wire::client::{self, ClientMessage};
-use gavel_wire::frame::Frame;
+use gavel_wire::frame::{Frame, MEMORY_VERSION};
 use gavel_wire::numbers::Numbers;
 
 impl<P: Ingress> Gateway<P> {
@@ -21,10 +21,12 @@ impl<P: Ingress> Gateway<P> {
             conn.version = frame.version;
             conn.acceptor.set_version(frame.version);
         }
-        if opens && numbers != conn.numbers {
+        let takes_memory = frame.version >= MEMORY_VERSION && !conn.has_asked_for_disk;
+        if opens && (numbers, takes_memory) != conn.reads {
             // This message takes a second ring slot.
-            conn.numbers = numbers;
-            self.links.requests.push(ToEgress::Reads { conn: conn.acceptor.conn(), numbers });
+            conn.reads = (numbers, takes_memory);
+            let conn = conn.acceptor.conn();
+            self.links.requests.push(ToEgress::Reads { conn, numbers, takes_memory });
         }
         if matches!(message, ClientMessage::Memo(_)) && !conn.takes_memos {
             return Some(client::refuse_memo(BusinessRejectReason::UnsupportedMessageType));
@@ -45,9 +47,14 @@ impl<P: Ingress> Gateway<P> {
 
     /// Takes an AckRuleRequest. False for any other frame, and once the session is established.
     #[cold]
-    pub(super) fn hear_ack_rule(&mut self, conn: &Conn, frame: &Frame<'_>) -> bool {
-        let rule = client::decode_ack_rule_request(frame);
-        let Some(rule) = rule.filter(|_| conn.acceptor.slot().is_none()) else { return false };
+    pub(super) fn hear_ack_rule(&mut self, conn: &mut Conn, frame: &Frame<'_>) -> bool {
+        if conn.acceptor.slot().is_some() {
+            return false;
+        }
+        let Some(rule) = client::decode_ack_rule_request(frame) else {
+            return client::is_memory_request(frame);
+        };
+        conn.has_asked_for_disk = true;
         self.links.requests.push(ToEgress::Requires { conn: conn.acceptor.conn(), rule });
         true
     }

@@ -119,7 +119,7 @@ impl<P: Ingress> Gateway<P> {
     pub(super) fn dismiss(&mut self, conn: &mut Conn, now: Nanos) -> Turn {
         let close = conn.gone.unwrap_or(NOT_LEADING);
         // A connection that is closing for another reason gets that reason, not a redirect.
-        let is_sent_on = close == NOT_LEADING && conn.numbers != Numbers::Early;
+        let is_sent_on = close == NOT_LEADING && conn.reads.0 != Numbers::Early;
         let leader = self.place.leader.filter(|_| is_sent_on);
         let may_hear = leader.is_none() && now < self.place.hearsay_until;
         if is_sent_on && may_hear && !self.is_stopping {

@@ -72,7 +72,7 @@ const NO_ANSWER: ReportNo = ReportNo(0);
 fn fetch_all(rig: &mut LogRig, slot: u32) -> Result<usize, ReportNo> {
     let end = rig.truth.sessions()[slot as usize].next_number;
     let released = rig.durable.read().index;
-    let stamps = Stamps { sender_term: Term(1), commit: Index(9), held: None };
+    let stamps = Stamps::alone(Term(1), Index(9));
     let (mut from, mut page) = (ReportNo(1), Some(Page::new()));
     while from < end {
         rig.fetches.push(Fetch {
@@ -387,7 +387,7 @@ fn a_fetch_ahead_of_the_shadow_waits_until_it_has_caught_up() {
         begun: Index(0),
         released,
         numbers: Numbers::Standard,
-        stamps: Stamps { sender_term: Term(1), commit: Index(9), held: None },
+        stamps: Stamps::alone(Term(1), Index(9)),
         page: Page::new(),
     };
     assert_eq!(rig.durable.read().index, rig.truth.applied());

@@ -96,13 +96,13 @@ impl Net {
         self.say(conn, |out| client::encode_establish(&message, out));
     }
 
-    /// Sends Establish as a client of schema version 1.
-    pub(crate) fn establish_early(&self, conn: ConnId, session: u64) {
+    /// Sends Establish as a client of this schema version.
+    pub(crate) fn establish_as(&self, conn: ConnId, session: u64, version: u8) {
         self.establish(conn, session, 1, LastReport::default());
         let mut state = self.lock();
         let said = &mut state.pipes.get_mut(&conn.0).expect("it is open").said;
         let frame = said.len() - ESTABLISH_BYTES;
-        said[frame + VERSION_AT] = 1;
+        said[frame + VERSION_AT] = version;
     }
 
     pub(crate) fn ask_again(&self, conn: ConnId, session: u64, from: u64, count: u64) {

@@ -34,7 +34,7 @@ body! {
     /// How many members of the cluster must have an order before its report may leave, from this
     /// record on.
     SetAck {
-        /// Members that must have the order on disk; 0 for a majority.
+        /// Members that must have the order on disk; 0 for a majority; 255 for none if `held` is 0.
         durable: u8,
         /// Members that must have received it, including those with it on disk; 0 for a majority.
         held: u8,

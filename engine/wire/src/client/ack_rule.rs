@@ -5,6 +5,7 @@
 
 use super::decode::session_block;
 use crate::frame::{Frame, put};
+use crate::server::MEMORY_CODE;
 use crate::template::{AckRuleRequest, Template};
 use gavel_types::AckRule;
 
@@ -21,4 +22,10 @@ pub fn decode_ack_rule_request(frame: &Frame<'_>) -> Option<AckRule> {
     }
     let block: &AckRuleRequest = session_block(frame).ok()?;
     AckRule::from_code(block.ack_rule)
+}
+
+/// True of an AckRuleRequest for `memory`, which every report meets.
+#[must_use]
+pub fn is_memory_request(frame: &Frame<'_>) -> bool {
+    frame.template == AckRuleRequest::ID && frame.block.first() == Some(&MEMORY_CODE)
 }

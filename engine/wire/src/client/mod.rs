@@ -19,7 +19,7 @@ mod instruments;
 mod memo;
 mod steering;
 
-pub use ack_rule::{decode_ack_rule_request, encode_ack_rule_request};
+pub use ack_rule::{decode_ack_rule_request, encode_ack_rule_request, is_memory_request};
 pub use decode::decode;
 pub(crate) use decode::order_command;
 pub use encode::{

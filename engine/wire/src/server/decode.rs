@@ -292,7 +292,10 @@ fn with_head<'a>(
         envelope: Envelope {
             sender_term: Term(common.sender_term.get()),
             commit: Index(common.commit_index.get()),
-            rule: known(AckRule::from_code(common.ack_rule), frame, "AckRule")?,
+            rule: match common.ack_rule {
+                super::MEMORY_CODE => AckRule::Local,
+                code => known(AckRule::from_code(code), frame, "AckRule")?,
+            },
         },
         poss_resend,
         body,

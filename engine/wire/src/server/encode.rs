@@ -99,6 +99,10 @@ pub fn encode_report(parts: &[Report], envelope: &Envelope, out: &mut [u8]) -> u
 pub fn reenvelope(frame: &mut [u8], envelope: &Envelope, poss_resend: bool) {
     let common: &mut Common =
         block_prefix_mut(frame).expect("a sequenced frame holds the common block");
+    put_envelope(common, envelope, poss_resend);
+}
+
+fn put_envelope(common: &mut Common, envelope: &Envelope, poss_resend: bool) {
     common.sender_term = envelope.sender_term.0.into();
     common.commit_index = envelope.commit.0.into();
     common.ack_rule = envelope.rule.code();
@@ -113,7 +117,10 @@ pub fn restamp(frame: &mut [u8], stamps: &Stamps, poss_resend: bool) {
     let common: &mut Common =
         block_prefix_mut(frame).expect("a sequenced frame holds the common block");
     let record = Index(common.log_index.get());
-    reenvelope(frame, &stamps.envelope(record), poss_resend);
+    put_envelope(common, &stamps.envelope(record), poss_resend);
+    if stamps.is_only_in_memory(record) {
+        common.ack_rule = super::MEMORY_CODE;
+    }
 }
 
 fn head(report: &Report, envelope: &Envelope) -> Common {

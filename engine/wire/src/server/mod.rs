@@ -66,6 +66,10 @@ const _: () = assert!(
         <= MAX_SERVER_FRAME_BYTES
 );
 
+/// The wire's AckRule of a report whose order is on no disk yet. It is no variant of [`AckRule`],
+/// because released programs match that exhaustively.
+pub const MEMORY_CODE: u8 = 0;
+
 /// The fields stamped on a report at send time, which are not part of the report (SAFETY 8).
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Envelope {
@@ -73,7 +77,7 @@ pub struct Envelope {
     pub sender_term: Term,
     /// The sender's commit index.
     pub commit: Index,
-    /// The strongest rule that the report's record met.
+    /// The strongest rule that the report's record met. [`MEMORY_CODE`] is decoded as `Local`.
     pub rule: AckRule,
 }
 
@@ -86,9 +90,24 @@ pub struct Stamps {
     pub commit: Index,
     /// The last index received by a majority and durable on one node. None on a single node.
     pub held: Option<Index>,
+    /// The highest index that the rule `memory` has released.
+    pub by_memory: Index,
 }
 
 impl Stamps {
+    /// The stamps of a single node.
+    #[must_use]
+    pub const fn alone(sender_term: Term, commit: Index) -> Self {
+        Self { sender_term, commit, held: None, by_memory: Index(0) }
+    }
+
+    /// True if this released record may be on no disk.
+    #[must_use]
+    #[inline]
+    pub fn is_only_in_memory(&self, record: Index) -> bool {
+        record <= self.by_memory && self.envelope(record).rule == AckRule::Local
+    }
+
     /// The envelope for a report of this record. It names the strongest acknowledgement rule that
     /// the record meets, whichever rule released the report.
     #[must_use]
@@ -332,4 +351,10 @@ impl<'a> TermRuns<'a> {
             first_index: Index(entry.first_index.get()),
         })
     }
+}
+
+/// True if this sequenced frame has the rule [`MEMORY_CODE`].
+#[must_use]
+pub fn is_from_memory(frame: &crate::frame::Frame<'_>) -> bool {
+    frame.block.get(core::mem::offset_of!(wire::Common, ack_rule)) == Some(&MEMORY_CODE)
 }

@@ -31,7 +31,7 @@ pub(crate) enum ClusterAdminVerb {
         /// socket.
         #[arg(value_name = "DIR|RULE")]
         first: PathBuf,
-        /// quorum, held, local, or how many nodes must have an order: durable=2,held=3.
+        /// quorum, held, local, memory, or how many nodes must have an order: durable=2,held=3.
         #[arg(conflicts_with_all = API_ONLY)]
         rule: Option<CopyRule>,
         #[command(flatten)]

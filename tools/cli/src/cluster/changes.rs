@@ -171,6 +171,13 @@ fn weaker(before: &Status, now: &Status) -> Option<String> {
              and those of {} ms",
             now.local_records_max, now.local_ms_max
         ),
+        "memory" => format!(
+            "if {} of {voters} nodes fail at the same time, as in a power cut, acknowledged orders \
+             may be lost without a trace: at most the newest {}, and those of {} ms",
+            voters / 2 + 1,
+            now.local_records_max,
+            now.local_ms_max
+        ),
         "held" => {
             format!("orders are lost if {} of {voters} nodes fail at the same time", voters / 2 + 1)
         }

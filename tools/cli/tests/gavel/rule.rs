@@ -328,3 +328,21 @@ fn standbys_that_wait_for_a_restart_elect_the_old_primary_again() {
     assert_eq!(leader(&nodes), first);
     assert_eq!(trade(nodes.addrs(), 3, 20).len(), 20);
 }
+
+#[test]
+fn memory_needs_the_newest_matching_rules_and_serves_other_clients_under_held() {
+    for (rules, part) in [(4, "gavel cluster upgrade"), (5, "lost without a trace")] {
+        let dir = place();
+        let (data, config) = (dir.path().join("nodes"), dir.path().join("small.toml"));
+        let setup =
+            ClusterSetup { nodes: 3, ack: "quorum".into(), dir: Some(data), config: Some(config) };
+        let keys = format!("matching_rules_max = {rules}\n");
+        let nodes = PrivateCluster::start_with(&binary(), &setup, None, &keys).unwrap();
+        wait(part, &mut || {
+            let said = gavel(dir.path(), &["cluster", "rule", "nodes", "memory"]);
+            String::from_utf8([said.stdout, said.stderr].concat()).unwrap().find(part)
+        });
+        assert_eq!(rule_of_all(&nodes).0, if rules == 5 { "memory" } else { "quorum" });
+        assert!(trade(nodes.addrs(), 1, 50).iter().all(|rule| *rule >= AckRule::Held));
+    }
+}

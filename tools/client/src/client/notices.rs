@@ -5,7 +5,7 @@ use super::Client;
 use crate::Event;
 
 impl Client {
-    /// Makes the client use the newest schema. The session then gets busts, instruments and orders
+    /// Makes the client use schema version 4. The session then gets busts, instruments and orders
     /// on request, and the exact reason when an operator ends its connection. Notices are not
     /// [`Event`]s: call [`Client::take_notice`] after each poll until it returns `None`.
     ///
@@ -13,6 +13,13 @@ impl Client {
     /// If the client is already connected: call this before the first [`Client::poll`].
     pub fn read_notices(&mut self) {
         self.session.read_notices();
+    }
+
+    /// As [`Client::read_notices`]. Where the cluster's rule is `memory`, the session also gets its
+    /// reports before their orders are on any disk. Their envelopes say `AckRule::Local`: like
+    /// those, they can be rolled back.
+    pub fn accept_memory(&mut self) {
+        self.session.accept_memory();
     }
 
     /// Removes the oldest notice from the queue of received ones. That queue allocates as it grows,

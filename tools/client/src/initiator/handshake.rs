@@ -14,7 +14,7 @@ use gavel_wire::client::{
     encode_sequence,
 };
 use gavel_wire::credentials::Signed;
-use gavel_wire::frame::{SCHEMA_VERSION, WRITTEN_VERSION, set_version};
+use gavel_wire::frame::{FIRM_ORDERS_VERSION, MEMORY_VERSION, WRITTEN_VERSION, set_version};
 use gavel_wire::server::{EstablishmentAck, EstablishmentReject};
 
 /// Most Sequence messages on the way to the engine's number. They fit the send buffer.
@@ -51,6 +51,12 @@ impl Initiator {
         self.notices.get_or_insert_default();
     }
 
+    /// As [`Client::accept_memory`](crate::Client::accept_memory).
+    pub fn accept_memory(&mut self) {
+        self.read_notices();
+        self.accepts_memory = true;
+    }
+
     /// The oldest notice that has arrived and was not taken.
     pub fn take_notice(&mut self) -> Option<crate::Notice> {
         self.notices.as_mut()?.pop_front()
@@ -58,7 +64,8 @@ impl Initiator {
 
     /// The acknowledgement rule and the schema version that this client's Establish asks for.
     pub(super) fn terms(&self) -> (Option<AckRule>, u16) {
-        (self.ack_rule, if self.notices.is_some() { SCHEMA_VERSION } else { WRITTEN_VERSION })
+        let newest = if self.accepts_memory { MEMORY_VERSION } else { FIRM_ORDERS_VERSION };
+        (self.ack_rule, if self.notices.is_some() { newest } else { WRITTEN_VERSION })
     }
 
     pub(super) fn negotiate(&mut self, now: Now) {

@@ -19,6 +19,8 @@ pub struct Access {
     pub is_deployed: bool,
     /// How long a deployed venue keeps the orders of a disconnected session.
     pub cod_window_ms: u64,
+    /// True if the sessions take reports under the rule `memory`.
+    pub accepts_memory: bool,
 }
 
 impl Access {
@@ -37,6 +39,11 @@ impl Access {
             follow = Follow::Any;
         }
         adjust(&mut config);
-        Client::connect_following(config, follow).context("cannot create a client")
+        let mut client =
+            Client::connect_following(config, follow).context("cannot create a client")?;
+        if self.accepts_memory {
+            client.accept_memory();
+        }
+        Ok(client)
     }
 }

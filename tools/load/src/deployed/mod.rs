@@ -59,7 +59,7 @@ impl Deployed {
         let target = &scenario.target;
         let key = target.key.as_deref().map(session::read_key).transpose()?;
         let addrs = session::resolve(connect)?;
-        let mut access = Access { addrs, key, is_deployed: true, cod_window_ms: 0 };
+        let mut access = Access { addrs, key, is_deployed: true, ..Access::default() };
         let admin = (!target.admin.is_empty()).then(|| Admin::new(target)).transpose()?;
         let scout = Scout::connect(&mut access);
         let mut scout = scout.with_context(|| format!("no session with the venue at {connect}"))?;

@@ -243,3 +243,10 @@ fn progress_reaches_a_pipe_and_an_interrupt_leaves_no_log_and_no_node() {
     assert!(!child.wait().unwrap().success());
     assert_eq!(fs::read_dir(dir.path().join("out")).unwrap().count(), 0);
 }
+
+#[test]
+fn a_cluster_under_memory_loses_nothing_when_its_primary_is_killed() {
+    let run = Run::of("run --nodes 3 --ack memory --rate 1000 --seconds 2 --kill-at 50");
+    assert_eq!((&run.line["sent"], &run.line["lost"]), (&2_000.into(), &0.into()), "{}", run.line);
+    assert!(run.matches_the_reference());
+}

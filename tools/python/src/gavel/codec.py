@@ -301,10 +301,11 @@ class Schema:
         classes = [c for c in names.values() if isinstance(c, type) and issubclass(c, Message)]
         self.templates = {c.TEMPLATE: c for c in classes if hasattr(c, "TEMPLATE")}
 
-    def encode(self, message: Message) -> bytes:
+    def encode(self, message: Message, version: int | None = None) -> bytes:
         """Encodes the SBE header and the message. TypeError or ValueError names a wrong field."""
         layout = _layout(type(message))
-        header = _HEADER.pack(layout.struct.size, message.TEMPLATE, self.id, self.version)
+        version = self.version if version is None else version
+        header = _HEADER.pack(layout.struct.size, message.TEMPLATE, self.id, version)
         return header + layout.write(message)
 
     def decode(self, body: bytes) -> Message:
@@ -319,9 +320,9 @@ class Schema:
         message: Message = _layout(self.templates[template]).read(body, _HEADER.size, size)
         return message
 
-    def frame(self, message: Message) -> bytes:
-        """A message in its SOFH frame."""
-        body = self.encode(message)
+    def frame(self, message: Message, version: int | None = None) -> bytes:
+        """A message in its SOFH frame, whose header names `version` or else the schema's."""
+        body = self.encode(message, version)
         return _SOFH.pack(_SOFH.size + len(body), _SBE_LITTLE_ENDIAN) + body
 
     def take(self, stream: bytearray) -> Message | None:

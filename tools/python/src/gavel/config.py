@@ -55,7 +55,8 @@ class Options:
     cancel_only: bool = False
     # The key to sign on with, in a venue that has keys.
     key: Key | None = None
-    # The acknowledgement rule for this session's reports, if stricter than the cluster's.
+    # The acknowledgement rule for this session's reports, if stricter than the cluster's. Only
+    # with MEMORY does the session get reports of orders that are on no disk yet.
     ack: AckRule | None = None
     # When the venue cancels the session's live orders, and how long it waits before it does.
     cancel_on_disconnect: CancelOnDisconnectType = CancelOnDisconnectType.DO_NOT_CANCEL

@@ -329,7 +329,7 @@ fn a_report_says_which_rule_its_record_met() {
     rig.settle();
     rig.commit(4);
     rig.settle();
-    rig.net.establish_early(early, 1);
+    rig.net.establish_as(early, 1, 1);
     rig.settle();
     rig.commit(5);
     rig.settle();
@@ -440,4 +440,45 @@ fn a_rule_that_is_asked_for_after_establish_ends_the_connection() {
     rig.commit(4);
     rig.settle();
     assert!(rig.net.is_finished(conn));
+}
+
+#[test]
+fn under_memory_only_a_client_that_knows_the_rule_and_asks_for_no_other_skips_the_disk() {
+    for (version, asks, waits) in [(5, false, false), (5, true, true), (4, false, true)] {
+        let (mut rig, _) = trading();
+        let release = |rig: &mut MemberRig, index, held| {
+            rig.settle();
+            rig.member.links.by_memory.raise(index);
+            rig.release(index, held);
+            rig.settle();
+        };
+        let conn = rig.net.connect(1);
+        rig.net.negotiate(conn, 1);
+        release(&mut rig, 4, 4);
+        rig.net.heard(conn);
+        if asks {
+            rig.net.say(conn, |out| encode_ack_rule_request(AckRule::Local, out));
+        }
+        rig.net.establish_as(conn, 1, version);
+        release(&mut rig, 5, 4);
+        assert_eq!(rig.net.heard(conn).is_empty(), waits, "EstablishmentAck");
+        release(&mut rig, 5, 5);
+        for index in [6, 7] {
+            new_order(&rig, conn, index - 5);
+            release(&mut rig, index, index - 1);
+            let early = rig.net.met(conn);
+            release(&mut rig, index, index);
+            let expected = match waits {
+                true => (vec![], vec![(index, 3, AckRule::Held)]),
+                false => (vec![(index, 3, AckRule::Local)], vec![]),
+            };
+            assert_eq!((early, rig.net.met(conn)), expected, "version {version}");
+        }
+        // The cluster's rule has become `local`, and nobody waits for `held`.
+        new_order(&rig, conn, 3);
+        rig.settle();
+        rig.release(8, 7);
+        rig.settle();
+        assert_eq!(rig.net.met(conn), [(8, 3, AckRule::Local)]);
+    }
 }

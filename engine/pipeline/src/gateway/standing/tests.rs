@@ -23,7 +23,7 @@ fn commit(rig: &mut MemberRig) {
 
 fn establish(rig: &MemberRig, conn: ConnId, session: u64, is_early: bool) {
     match is_early {
-        true => rig.net.establish_early(conn, session),
+        true => rig.net.establish_as(conn, session, 1),
         false => rig.net.establish(conn, session, 1, LastReport::default()),
     }
 }

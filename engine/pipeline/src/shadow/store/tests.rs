@@ -122,7 +122,7 @@ impl Bench {
     }
 }
 
-const STAMPS: Stamps = Stamps { sender_term: Term(3), commit: Index(1_000_000), held: None };
+const STAMPS: Stamps = Stamps::alone(Term(3), Index(1_000_000));
 
 #[test]
 fn a_reader_finds_a_report_by_its_number_or_by_its_record() {

@@ -49,6 +49,9 @@ _ADVICE = {
     "SESSION_BLOCKED": ". The firm has all the connections of its share: close one",
 }
 
+# The newest schema version whose clients get no report before a disk has its order.
+_DISK_VERSION = 4
+
 
 class State(Enum):
     OFFLINE = auto()
@@ -231,8 +234,10 @@ class Session:
             signature=signature,
         )
         rule = self.options.ack
+        if rule is m.AckRule.MEMORY:
+            return Inquiry(establish, nonce), m.SCHEMA.frame(establish)
         before = m.SCHEMA.frame(m.AckRuleRequest(ack_rule=rule)) if rule else b""
-        return Inquiry(establish, nonce), before + m.SCHEMA.frame(establish)
+        return Inquiry(establish, nonce), before + m.SCHEMA.frame(establish, _DISK_VERSION)
 
     def is_current(self, inquiry: Inquiry) -> bool:
         """True if an Establish sent now would name the same request and report as `inquiry`."""

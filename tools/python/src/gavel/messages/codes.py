@@ -71,6 +71,7 @@ class IntakeReason(Code):
 
 
 class AckRule(Code):
+    MEMORY = 0
     LOCAL = 1
     HELD = 2
     QUORUM = 3
