@@ -53,6 +53,7 @@ const LIVELY: Habits = Habits {
     cod_window_ms: 1_000,
     is_forgotten: false,
     reads_notices: false,
+    knows_memory: false,
 };
 
 /// Every fault but the last, `FileCallFails`, which only a profile that may lose reports can have.
@@ -158,6 +159,7 @@ pub const PROFILES: &[Profile] = &[
             cod_window_ms: 10_000,
             is_forgotten: true,
             reads_notices: false,
+            knows_memory: false,
         },
         ..STORM
     },

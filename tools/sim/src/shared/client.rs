@@ -115,7 +115,7 @@ impl SimClient {
         Self {
             client,
             limits,
-            session: Some(limits.habits.initiator(&config)),
+            session: Some(limits.habits.initiator(client, &config)),
             config,
             socket: None,
             input: Vec::new(),
@@ -457,7 +457,7 @@ impl SimClient {
         (self.saved, self.flow) = (None, Flow::default());
         self.delivery = Delivery::new(self.limits.history_may_be_lost);
         self.unanswered.clear();
-        self.session = Some(self.limits.habits.initiator(&self.config));
+        self.session = Some(self.limits.habits.initiator(self.client, &self.config));
         self.life += 1;
         turn.checkers.borrow_mut().sights.see("another session");
         note(turn.checkers, self.client, "is another session");
@@ -499,7 +499,7 @@ impl SimClient {
         self.life += 1;
         self.delivery.on_life(self.saved.map_or(0, |saved| saved.last.number.0));
         let config = ClientConfig { resume: self.saved, ..self.config.clone() };
-        let mut session = self.limits.habits.initiator(&config);
+        let mut session = self.limits.habits.initiator(self.client, &config);
         if self.is_finishing {
             session.finish();
         }

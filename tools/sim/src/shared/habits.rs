@@ -22,15 +22,26 @@ pub struct Habits {
     pub is_forgotten: bool,
     /// True if clients ask for instruments, and read the optional reports such as busts.
     pub reads_notices: bool,
+    /// True if the clients of [`takes_memory`] accept the rule `memory`.
+    pub knows_memory: bool,
+}
+
+/// True of half of the clients. The others count on a disk.
+#[must_use]
+pub fn takes_memory(client: usize) -> bool {
+    client.is_multiple_of(2)
 }
 
 impl Habits {
     /// The session layer of a client process with these habits.
     #[must_use]
-    pub fn initiator(&self, config: &ClientConfig) -> Initiator {
+    pub fn initiator(&self, client: usize, config: &ClientConfig) -> Initiator {
         let mut initiator = Initiator::new(config);
         if self.reads_notices {
             initiator.read_notices();
+        }
+        if self.knows_memory && takes_memory(client) {
+            initiator.accept_memory();
         }
         initiator
     }

@@ -4,7 +4,7 @@
 //! |---|---|
 //! | leader | one leader a term; one lease at a time |
 //! | agreement | all members commit the same records |
-//! | copies | a released record is on as many disks as the rule asks; `local` keeps its bound |
+//! | copies | a released record has the copies that its rule asks for, and is within its bound |
 //! | archive | a released record is in the final log or in an archive |
 //! | order-archive | see archive/check.rs |
 //! | members | a change follows a roster that a majority stored; a new voter has the log |
@@ -59,6 +59,8 @@ pub(super) struct History {
     leaders: BTreeMap<Term, Option<usize>>,
     /// Records that were released before they were committed.
     exposed: Vec<LogId>,
+    /// By member: the newest record that any of its processes has had.
+    received: [Option<LogId>; NODES_MAX],
     seen: [Seen; NODES_MAX],
     oracle: Option<Oracle>,
 }
@@ -94,6 +96,7 @@ impl History {
 
     fn commit(&mut self, at: usize, process: &Process, utc: u64) -> Verdict {
         let commit = process.replicator.raft().commit();
+        self.received[at] = self.received[at].max(Some(process.replicator.raft().log().last()));
         for index in std::mem::replace(&mut self.seen[at].commit, commit).0 + 1..=commit.0 {
             let known = self.committed.get(index as usize - 1);
             match (known, process.replicator.record(Index(index))) {
@@ -155,6 +158,10 @@ impl World {
         }
         member.durable = member.durable.max(id_at(raft, raft.durable().index));
         member.must_keep = raft.commit().min(raft.durable().index);
+        if self.profile.rule == CopyRule::MEMORY {
+            let ledger = &mut self.setting.checkers.borrow_mut().ledger;
+            ledger.on_disk = ledger.on_disk.max(Some(member.durable));
+        }
         self.history.commit(at, process, utc)?;
         if raft.role() != Role::Leader {
             return Ok(());
@@ -244,7 +251,12 @@ impl World {
         if [rule, former].iter().all(|it| copies < it.durable.among(self.members.len())) {
             return fail("copies", format!("record {index} is released on {copies} under {rule}"));
         }
-        if index > held && index.0 > commit.0 + self.setting.cluster.bounds.records {
+        let memories = self.history.received.iter().filter(|it| **it >= Some(record)).count();
+        if rule == CopyRule::MEMORY && memories < rule.held.among(self.members.len()) {
+            return fail("copies", format!("record {index} is released in {memories} memories"));
+        }
+        let is_bounded = index > held || rule == CopyRule::MEMORY;
+        if is_bounded && index.0 > commit.0 + self.setting.cluster.bounds.records {
             return fail("copies", format!("record {index} is released, {commit} committed"));
         }
         if index > commit && index <= durable {

@@ -29,6 +29,8 @@ pub(super) enum Class {
     Single,
     /// Several nodes are affected at once. With this class, faults also overlap.
     Correlated,
+    /// All nodes crash while their disks are behind.
+    Blackout,
     /// A client crashes, and may lose its checkpoint.
     ClientLoss,
     /// Durable data is lost.
@@ -158,6 +160,7 @@ const FAULTS: &[Fault] = &[
     ("stop_host", Class::Freeze, 50, World::stop_host),
     ("clock_jump", Class::ClockJump, 40, World::jump_clocks),
     ("jump_in_hold_back", Class::ClockJump, 20, World::jump_in_hold_back),
+    ("blackout", Class::Blackout, 12, World::black_out),
 ];
 
 /// The names of all faults of venues.
@@ -241,6 +244,16 @@ impl World {
 
     fn crash_all(&mut self, hit: Hit) -> Option<()> {
         (0..self.members.len()).for_each(|at| self.end(at, (hit.draw >> at) % hit.ns));
+        Some(())
+    }
+
+    /// Stalls every disk and then ends every process, so that the newest orders are on no disk.
+    fn black_out(&mut self, hit: Hit) -> Option<()> {
+        let end = self.time() + hit.ns / 8;
+        for at in 0..self.members.len() {
+            self.set_stalled(at, true);
+            self.agenda.extend([(end, Timed::End(at)), (end + MS, Timed::RepairDisk(at))]);
+        }
         Some(())
     }
 

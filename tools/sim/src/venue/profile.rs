@@ -179,11 +179,31 @@ pub const PROFILES: &[Profile] = &[
         ],
         ..QUORUM
     },
+    Profile {
+        name: "venue-memory",
+        about: "the rule memory: one fault at a time, and nothing may be lost",
+        rule: CopyRule::MEMORY,
+        faults: &[Class::Single, Class::ClientLoss],
+        ..QUORUM
+    },
+    Profile {
+        name: "venue-memory-crashes",
+        about: "the same with any faults together, and a feed; clients must hear of each loss",
+        rule: CopyRule::MEMORY,
+        faults: &[Class::Single, Class::Correlated, Class::Blackout, Class::Operators, Class::Feed],
+        ..QUORUM
+    },
 ];
 
 impl Profile {
     pub(super) fn has(&self, class: Class) -> bool {
         self.faults.contains(&class)
+    }
+
+    /// True if the faults can undo acknowledged orders.
+    pub(super) fn may_roll_back(&self) -> bool {
+        let loses_memories = self.rule == CopyRule::MEMORY && self.has(Class::Correlated);
+        self.rule == CopyRule::LOCAL || loses_memories || self.restores()
     }
 
     /// True if the cluster may be founded again from one member's log.

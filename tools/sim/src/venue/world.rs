@@ -130,8 +130,10 @@ pub(crate) fn cluster_plan(profile: &Profile, retain_bytes: u64) -> ClusterPlan 
     }
 }
 
-fn client_limits(mut habits: Habits, may_roll_back: bool) -> ClientLimits {
-    if may_roll_back {
+fn client_limits(mut habits: Habits, profile: &Profile) -> ClientLimits {
+    habits.reads_notices = profile.has(Class::Operators);
+    habits.knows_memory = profile.rule == CopyRule::MEMORY;
+    if profile.may_roll_back() {
         // Clients never finish their sessions here, because they would then not learn of a
         // rollback.
         habits.finishes_one_in = 0;
@@ -156,7 +158,7 @@ impl World {
         }
         plan.feed = has(Class::Feed).then_some(super::feed::PLAN);
         let orders_max = if has(Class::Settings) { ORDERS_STEP } else { plan.book.orders_max };
-        let may_roll_back = profile.rule == CopyRule::LOCAL || profile.restores();
+        let may_roll_back = profile.may_roll_back();
         let connections = plan.session.connections_max as usize;
         let limits = NetLimits { connections, socket_bytes: node.socket_bytes(&mut random) };
         checkers.borrow_mut().ledger.may_roll_back = may_roll_back;
@@ -179,10 +181,7 @@ impl World {
             member
         };
         let members = (1..=hosts as u8).map(member).collect();
-        let limits = client_limits(
-            Habits { reads_notices: has(Class::Operators), ..node.habits },
-            may_roll_back,
-        );
+        let limits = client_limits(node.habits, profile);
         let client = |client| (SimClient::new(client, limits, &mut random, None), 0);
         Self {
             clients: (0..Reduction::of(reduction.clients, CLIENTS)).map(client).collect(),
@@ -351,6 +350,10 @@ impl World {
                 let down_ns = self.random.below(100 * MS);
                 self.end(at, down_ns);
             }
+        }
+        // The rule `memory` differs from `held` only while disks are slower than the network.
+        if self.profile.rule == CopyRule::MEMORY && !self.random.one_in(4) {
+            return Ok(worked);
         }
         Ok(self.members[at].disk.complete_any(&mut self.disk_random) || worked)
     }

@@ -55,5 +55,7 @@ profiles! {
     feed: ["itch Executed", "itch Cross", "wide Broken", "re-request Answered"],
     feed_local: ["itch Added", "met local"],
     feed_upgrade: ["itch Added", "upgrade_rules"],
-    shipped: ["met quorum"]
+    shipped: ["met quorum"],
+    memory: ["met memory", "met held"],
+    memory_crashes: ["met memory", "RolledBack"]
 }

@@ -12,8 +12,9 @@
 
 use super::once::{Asked, AskedFor, Says, answer_of};
 use super::{Once, Oracle, Sights, Verdict, Violation};
+use crate::shared::habits::takes_memory;
 use crate::shared::timeline::{Happened, Timeline};
-use gavel_types::{AckRule, Index, Term};
+use gavel_types::{AckRule, Index, LogId, Term};
 use gavel_wire::frame::split_server;
 use gavel_wire::server::{
     self, Envelope, MAX_SERVER_FRAME_BYTES, NoticeBody, SequencedBody, ServerMessage, reenvelope,
@@ -55,6 +56,8 @@ pub struct Ledger {
     pub may_roll_back: bool,
     /// A restore may undo the beginning of a session.
     pub may_lose_sessions: bool,
+    /// Under the rule `memory`: the newest record that any disk has had.
+    pub on_disk: Option<LogId>,
 }
 
 impl Ledger {
@@ -86,7 +89,13 @@ impl Ledger {
             Err(fault) => return fail(format!("client {client} received no message: {fault:?}")),
         };
         sights.see(sequenced(&report.body));
-        sights.see(met(report.envelope.rule));
+        let is_from_memory = server::is_from_memory(&split);
+        sights.see(if is_from_memory { "met memory" } else { met(report.envelope.rule) });
+        let is_on_disk = self.on_disk.is_none_or(|newest| LogId::from(report.stamp) <= newest);
+        let is_allowed = if is_from_memory { takes_memory(client) } else { is_on_disk };
+        if !is_allowed {
+            return fail(format!("client {client} counts on a disk for {}", report.stamp.index));
+        }
         if report.poss_resend {
             sights.see("sent again");
         }
