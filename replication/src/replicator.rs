@@ -38,6 +38,7 @@ use gavel_contract::{
     AckBounds, AckRule, Agent, ClusterPlan, LeaseClocks, Now, Peers, StoreFault, TailArchive,
     VoteStore,
 };
+use gavel_link::Surge;
 use gavel_raft::limits::NODES_MAX;
 use gavel_raft::{
     Config, ConfigAt, Deadline, Incarnation, Input, LogId, LogPosition, NodeSet, Output, Raft,
@@ -104,6 +105,7 @@ pub struct Replicator<P, V, A> {
     pub(crate) mono: Nanos,
     pub(crate) utc: Nanos,
     pub(crate) window: Window,
+    pub(crate) surge: Surge,
     pub(crate) inbox: Inbox,
     pub(crate) traffic: crate::traffic::Traffic,
     pub(crate) outbox: Outbox,
@@ -234,6 +236,7 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
             mono: Nanos(0),
             utc: Nanos(0),
             window,
+            surge: Surge::default(),
             inbox: Inbox::new(),
             outbox: Outbox::new(),
             votes: Votes::new(

@@ -71,6 +71,9 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
 
     /// Takes what the sequencer stamped, in one step. A record costs a copy of two cache lines.
     pub(crate) fn take_stamped(&mut self) -> usize {
+        if self.takes_more() && self.surge.goes_on(self.links.records.waiting()) {
+            return 1;
+        }
         let mut taken = 0;
         while taken < STAMPED_PER_CYCLE && self.takes_more() {
             if let run @ 1.. = self.take_plain_run(STAMPED_PER_CYCLE - taken) {

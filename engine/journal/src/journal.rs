@@ -27,7 +27,9 @@ use alloc::vec::Vec;
 use gavel_contract::{
     Agent, BufferId, JournalPlan, LogDone, LogStore, LogWrite, Now, SegmentNo, StoreFault,
 };
-use gavel_link::{Counter, Flag, FlagWriter, LogPosition, Reader, Watermark, WatermarkWriter};
+use gavel_link::{
+    Counter, Flag, FlagWriter, LogPosition, Reader, Surge, Watermark, WatermarkWriter,
+};
 use gavel_types::{Index, LogRecord, Nanos, Stamp, Term, planted};
 use no_room::Refused;
 use segments::{Intake, Segments};
@@ -36,7 +38,7 @@ use truncations::Truncations;
 
 /// On a serial device, fewer records than this wait while a block is in flight, and for one cycle
 /// after it. Its reports leave in that cycle, and the newest orders still get into the next block.
-const OVERLAP_RECORDS_MIN: usize = 128;
+const OVERLAP_RECORDS_MIN: usize = 1_024;
 
 /// Fewer records than this fit in one unit as they are, so packing them would only cost time.
 const PACKED_RECORDS_MIN: usize = 37;
@@ -149,6 +151,7 @@ pub struct Journal<S: LogStore> {
     links: JournalLinks,
     builder: BlockBuilder,
     may_pack: Option<Flag>,
+    surge: Surge,
     segments: Segments,
     /// Blocks in flight, in the order of submission.
     in_flight: VecDeque<InFlight>,
@@ -212,6 +215,7 @@ impl<S: LogStore> Journal<S> {
             issued: (start.marked, start.commit),
             marks: None,
             may_pack: None,
+            surge: Surge::default(),
             seal_after: millis(plan.seal_after_ms),
             active: None,
             fault: None,
@@ -390,6 +394,9 @@ impl<S: LogStore> Journal<S> {
         let waiting = self.links.records.waiting();
         if waiting < least {
             return 0;
+        }
+        if self.surge.goes_on(waiting) {
+            return 1;
         }
         let records_max = self.truncations.records_before(self.counts.records);
         match waiting >= PACKED_RECORDS_MIN && self.may_pack.as_ref().is_some_and(Flag::is_set) {

@@ -18,6 +18,7 @@ mod counter;
 mod lease;
 mod recent;
 mod ring;
+mod surge;
 mod watermark;
 
 pub use counter::{Counter, CounterWriter, Flag, FlagWriter, counter, flag};
@@ -25,4 +26,5 @@ pub use gavel_types::LogPosition;
 pub use lease::{Lease, LeaseWriter, lease};
 pub use recent::{Recent, RecentWriter, recent};
 pub use ring::{Reader, Writer, ring, touched_ring};
+pub use surge::Surge;
 pub use watermark::{Watermark, WatermarkWriter, watermark};

@@ -72,13 +72,14 @@ fn on_a_serial_device_only_many_records_follow_a_block_in_flight() {
     assert_eq!((rig.durable_index(), rig.journal.counts().blocks), (1, 1));
     rig.push(&records_of(3, 1));
     assert_eq!(rig.cycle(0), 2);
-    rig.push(&records_of(4, 127));
+    rig.push(&records_of(4, 1_023));
     assert_eq!(rig.cycle(0), 0);
-    rig.push(&records_of(131, 1));
+    rig.push(&records_of(1_027, 1));
+    rig.cycle(0);
     rig.cycle(0);
     assert_eq!(rig.journal.counts().blocks, 3);
     rig.settle();
-    assert_eq!((rig.durable_index(), read_back(&rig)), (131, 131));
+    assert_eq!((rig.durable_index(), read_back(&rig)), (1_027, 1_027));
 }
 
 #[test]
@@ -126,6 +127,8 @@ fn complete(rig: &Rig, which: usize) {
 fn a_block_is_no_larger_than_planned() {
     let mut rig = ready();
     rig.push(&records_of(1, 500));
+    rig.cycle(0);
+    assert_eq!(rig.journal.counts().blocks, 0, "a surge gathers for one more cycle");
     let taken = rig.cycle(0);
     assert!(taken > 50 && taken < 500, "{taken}");
     assert_eq!(rig.journal.counts().bytes, 8 * 1_024);

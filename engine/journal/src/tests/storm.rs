@@ -263,5 +263,7 @@ fn a_segment_used_again_too_early_is_found() {
 
 #[test]
 fn an_incarnation_used_twice_is_found() {
-    assert!(seeds_that_find(Planted::IncarnationUsedTwice) > 2);
+    // This bug needs two blocks in flight, which few runs have at their crash.
+    let found = (0..100).filter(|seed| storm(*seed, 20, Planted::IncarnationUsedTwice).0.is_err());
+    assert!(found.count() > 2);
 }
