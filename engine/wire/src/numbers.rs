@@ -157,6 +157,7 @@ pub(crate) const PARTIAL_DECLINE: u8 = 5;
 
 /// ExecType (tag 150) of a cancelled or expired order. FIX has a separate type for expiry, which
 /// versions 0 and 1 report as Canceled.
+#[inline]
 pub(crate) const fn exec_type_of_end(reason: CancelReason, numbers: Numbers) -> u8 {
     match (reason, numbers) {
         (CancelReason::Expired, Numbers::Standard | Numbers::WithNotices | Numbers::WithOrders) => {

@@ -93,6 +93,8 @@ pub struct Egress<P> {
     links: EgressLinks,
     /// Session resets from the executor after a repair.
     pub(crate) resets: Option<Reader<crate::repair::Reset>>,
+    /// An empty ring, which has the place of the reports' ring while that is read.
+    stand_in: Option<Reader<Report>>,
     port: CountingPort<P>,
     counts: ReportCounts,
     /// First and last record whose reports this duty cycle took.
@@ -162,6 +164,7 @@ impl<P: Port> Egress<P> {
             counts: ReportCounts::default(),
             released: None,
             resets: None,
+            stand_in: Some(gavel_link::ring(1).1),
             start,
             members: standing::addresses(&plan.members),
             live_from: if is_alone { Index(0) } else { standing::NOTHING },

@@ -11,6 +11,9 @@ use gavel_types::{
 };
 use gavel_wire::server::{self, Stamps};
 
+/// Reports have left the cache while they waited, so they are prefetched this far ahead.
+const PREFETCH_REPORTS: usize = 8;
+
 impl<P: Port> Egress<P> {
     /// The counters of reports, and the bytes sent.
     #[must_use]
@@ -37,20 +40,27 @@ impl<P: Port> Egress<P> {
         } else {
             release
         };
-        let mut taken = 0;
         self.released = None;
-        while taken < REPORTS_PER_CYCLE {
-            // ARCHITECTURE.md, invariant 2: nothing passes `release`.
-            match self.links.reports.peek() {
-                Some(report) if report.stamp.index <= release => {}
-                _ => break,
+        // ARCHITECTURE.md, invariant 2: nothing passes `release`.
+        let is_released = |report: &&Report| report.stamp.index <= release;
+        let Some(first) = self.links.reports.peek().filter(is_released) else { return 0 };
+        let (first, mut taken) = (first.stamp.index, 0);
+        // The ring leaves `self` for a moment, so that its reports can be read in place.
+        let stand_in = self.stand_in.take().expect("the stand-in is put back below");
+        let mut ring = core::mem::replace(&mut self.links.reports, stand_in);
+        let mut take = |run: &[Report]| {
+            let mut count = 0;
+            while let Some(report) = run.get(count).filter(is_released) {
+                gavel_simd::prefetch_whole(run, count + PREFETCH_REPORTS);
+                self.take(report, &stamps, now);
+                (self.released, count) = (Some((first, report.stamp.index)), count + 1);
             }
-            let Some(report) = self.links.reports.pop() else { break };
-            self.take(&report, &stamps, now);
-            let index = report.stamp.index;
-            self.released.get_or_insert((index, index)).1 = index;
-            taken += 1;
+            count
+        };
+        while let run @ 1.. = ring.take_run(REPORTS_PER_CYCLE - taken, &mut take) {
+            taken += run;
         }
+        self.stand_in = Some(core::mem::replace(&mut self.links.reports, ring));
         taken
     }
 
@@ -170,24 +180,25 @@ impl<P: Port> Egress<P> {
 
     /// Encodes a sequenced report into its session's window, once all its parts are here.
     pub(super) fn store(&mut self, report: &Report, stamps: &Stamps) {
-        let encode = |parts: &[Report], out: &mut [u8]| {
+        let mut parts = core::slice::from_ref(report);
+        if report.parts > 1 {
+            assert!(
+                self.parts.len() == usize::from(report.part),
+                "parts are adjacent and in order"
+            );
+            self.parts.push(*report);
+            if !report.is_last_part() {
+                return;
+            }
+            parts = &self.parts;
+        }
+        self.windows.append(report.session, report.number, |out| {
             let bytes = server::encode_report(parts, &stamps.envelope(report.stamp.index), out);
             if stamps.is_only_in_memory(report.stamp.index) {
                 server::restamp(out, stamps, false);
             }
             bytes
-        };
-        if report.parts == 1 {
-            let parts = core::slice::from_ref(report);
-            self.windows.append(report.session, report.number, |out| encode(parts, out));
-            return;
-        }
-        assert!(self.parts.len() == usize::from(report.part), "parts are adjacent and in order");
-        self.parts.push(*report);
-        if report.is_last_part() {
-            let parts = &self.parts;
-            self.windows.append(report.session, report.number, |out| encode(parts, out));
-            self.parts.clear();
-        }
+        });
+        self.parts.clear();
     }
 }

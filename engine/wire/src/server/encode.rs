@@ -12,10 +12,10 @@ use core::net::IpAddr;
 use gavel_types::limits::MD_DEPTH_MAX;
 use gavel_types::{
     BusinessReject, CancelReason, CancelReject, CommandKind, EstablishmentAccepted,
-    EstablishmentRefused, ExecCanceled, ExecId, ExecTrade, ExecType, FlowFinished, FlowType, Index,
-    IntakeReason, IntakeState, MarketDataPart, MassActionReport, MdLevel, Nanos,
-    NegotiationAccepted, NegotiationRefused, OrderState, Report, ReportBody, ReportNo,
-    RetransmitRejectCode, SessionUuid, SteeringReport, TerminationCode,
+    EstablishmentRefused, ExecCanceled, ExecId, ExecNew, ExecReplaced, ExecTrade, ExecType,
+    FlowFinished, FlowType, Index, IntakeReason, IntakeState, MarketDataPart, MassActionReport,
+    MdLevel, Nanos, NegotiationAccepted, NegotiationRefused, OrderState, Report, ReportBody,
+    ReportNo, RetransmitRejectCode, SessionUuid, SteeringReport, TerminationCode,
 };
 use zerocopy::IntoBytes;
 
@@ -23,31 +23,32 @@ use zerocopy::IntoBytes;
 ///
 /// # Panics
 /// If the report is unsequenced, cannot be parsed, or lacks a part. Each is a bug.
+#[inline(always)]
 pub fn encode_report(parts: &[Report], envelope: &Envelope, out: &mut [u8]) -> usize {
     let first = parts.first().expect("a report has a part");
     assert!(first.is_sequenced(), "an unsequenced message has its own encoder");
     assert_eq!(parts.len(), usize::from(first.parts), "a report is encoded whole");
-    let common = head(first, envelope);
-    match first.parse().expect("the machine makes reports that have a meaning") {
+    // The frequent kinds are inlined, so that each field goes from the report straight to `out`.
+    match first.parse() {
+        Ok(ReportBody::New(body)) => new(head(first, envelope), body, out),
+        Ok(ReportBody::Trade(body)) => trade(head(first, envelope), body, out),
+        Ok(ReportBody::Canceled(body)) => canceled(head(first, envelope), body, out),
+        Ok(ReportBody::Replaced(body)) => replaced(head(first, envelope), body, out),
+        _ => encode_any(parts, head(first, envelope), out),
+    }
+}
+
+fn encode_any(parts: &[Report], common: Common, out: &mut [u8]) -> usize {
+    match parts[0].parse().expect("the machine makes reports that have a meaning") {
         ReportBody::NotApplied(body) => put(
             &wire::NotApplied { common, from_seq_no: body.from.0.into(), count: body.count.into() },
             out,
         ),
         ReportBody::BusinessReject(body) => business_reject(common, body, out),
-        ReportBody::New(body) => {
-            let order = order_block(&body.order, body.exec_id, ExecType::New);
-            put(&wire::ExecutionReportNew { common, order }, out)
-        }
+        ReportBody::New(body) => new(common, body, out),
         ReportBody::Trade(body) => trade(common, body, out),
         ReportBody::Canceled(body) => canceled(common, body, out),
-        ReportBody::Replaced(body) => put(
-            &wire::ExecutionReportReplaced {
-                common,
-                order: order_block(&body.order, body.exec_id, ExecType::Replaced),
-                orig_cl_ord_id: body.orig_cl_ord_id.0.into(),
-            },
-            out,
-        ),
+        ReportBody::Replaced(body) => replaced(common, body, out),
         ReportBody::Rejected(body) => put(
             &wire::ExecutionReportRejected {
                 common,
@@ -123,6 +124,7 @@ pub fn restamp(frame: &mut [u8], stamps: &Stamps, poss_resend: bool) {
     }
 }
 
+#[inline(always)]
 fn head(report: &Report, envelope: &Envelope) -> Common {
     Common {
         msg_seq_num: report.number.0.into(),
@@ -136,6 +138,7 @@ fn head(report: &Report, envelope: &Envelope) -> Common {
     }
 }
 
+#[inline(always)]
 fn order_block(order: &OrderState, exec_id: ExecId, exec_type: ExecType) -> OrderBlock {
     OrderBlock {
         order_id: order.order_id.0.into(),
@@ -152,6 +155,20 @@ fn order_block(order: &OrderState, exec_id: ExecId, exec_type: ExecType) -> Orde
     }
 }
 
+#[inline(always)]
+fn new(common: Common, body: &ExecNew, out: &mut [u8]) -> usize {
+    let order = order_block(&body.order, body.exec_id, ExecType::New);
+    put(&wire::ExecutionReportNew { common, order }, out)
+}
+
+#[inline(always)]
+fn replaced(common: Common, body: &ExecReplaced, out: &mut [u8]) -> usize {
+    let order = order_block(&body.order, body.exec_id, ExecType::Replaced);
+    let orig_cl_ord_id = body.orig_cl_ord_id.0.into();
+    put(&wire::ExecutionReportReplaced { common, order, orig_cl_ord_id }, out)
+}
+
+#[inline(always)]
 fn trade(common: Common, body: &ExecTrade, out: &mut [u8]) -> usize {
     let block = wire::ExecutionReportTrade {
         common,
@@ -165,6 +182,7 @@ fn trade(common: Common, body: &ExecTrade, out: &mut [u8]) -> usize {
 }
 
 /// Encodes a Canceled report. As in FIX, ClOrdID is the request's and OrigClOrdID the order's.
+#[inline(always)]
 fn canceled(common: Common, body: &ExecCanceled, out: &mut [u8]) -> usize {
     let reason = CancelReason::from_code(body.order.detail).expect("an order ends for a reason");
     let mut order = order_block(&body.order, body.exec_id, ExecType::Canceled);

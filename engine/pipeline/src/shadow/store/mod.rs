@@ -255,6 +255,7 @@ impl ReportStore {
     }
 
     /// Buffers a session's next report, and writes any chunk that is full.
+    #[inline]
     pub(crate) fn gather(
         &mut self,
         report: &Report,
