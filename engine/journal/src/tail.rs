@@ -141,6 +141,12 @@ impl<R: LogReader> Tail<R> {
         self.point
     }
 
+    /// The records of the block that was just read, for a caller that need not visit them.
+    #[must_use]
+    pub fn block(&self) -> &[LogRecord] {
+        self.decoder.last_block()
+    }
+
     /// The log's segments, in ascending order.
     ///
     /// # Errors
@@ -269,6 +275,7 @@ impl<R: LogReader> Tail<R> {
             Err(Damage::Rotten) => return nothing(Corruption::Payload),
         };
         let mut point = self.point;
+        self.decoder.clear();
         let followed = point.follow(place, &fields, payload, &mut self.decoder, visit);
         followed.map_err(|breach| Refusal::Broken { place, breach })?;
         self.point = point;

@@ -17,6 +17,7 @@
 //! Not here: the single node's log, which is never truncated (`Tail` alone will do).
 
 use alloc::collections::VecDeque;
+use alloc::vec::Vec;
 use gavel_contract::LogReader;
 use gavel_journal::recovery::{Breach, Refusal, Step};
 use gavel_journal::{LogPoint, Tail};
@@ -32,6 +33,8 @@ pub(crate) struct DecidedTail<R> {
     decided: Watermark,
     /// Records read but not yet returned.
     records: VecDeque<LogRecord>,
+    /// The last block that was returned; `None` while it lies in `tail`.
+    block: Option<Vec<LogRecord>>,
     /// The point after each block in `records`.
     points: VecDeque<LogPoint>,
     /// The point after the last block returned.
@@ -45,7 +48,7 @@ impl<R: LogReader> DecidedTail<R> {
     pub(crate) fn new(tail: Tail<R>, marks: Watermark, decided: Watermark) -> Self {
         let point = tail.point();
         let (records, points) = (VecDeque::new(), VecDeque::new());
-        Self { tail, marks, decided, records, points, point, is_over: false }
+        Self { tail, marks, decided, records, block: None, points, point, is_over: false }
     }
 
     /// The current position: exactly the records before it have been returned.
@@ -71,25 +74,35 @@ impl<R: LogReader> DecidedTail<R> {
         (self.point, self.is_over) = (to, false);
     }
 
-    /// Calls `visit` for the records, if any, up to the end of the next fully committed block.
-    /// Returns false if there is no such block yet.
+    /// Moves to the end of the next fully committed block. False if there is no such block yet.
     ///
     /// # Errors
     /// [`Refusal`] if durable data is unreadable or invalid.
-    pub(crate) fn next(&mut self, visit: &mut impl FnMut(&LogRecord)) -> Result<bool, Refusal> {
+    pub(crate) fn next(&mut self) -> Result<bool, Refusal> {
         while !self.is_front_decided() {
             // Read the durable mark after the commit mark, so that it is at least as recent.
             let blocks = self.marks.read().index.0;
             if !self.read_block(blocks)? {
                 return Ok(false);
             }
+            // The usual block is committed when it is read, and needs no copy.
+            let is_alone = self.records.is_empty() && self.points == [self.tail.point()];
+            if is_alone && self.is_front_decided() {
+                self.points.clear();
+                (self.point, self.block) = (self.tail.point(), None);
+                return Ok(true);
+            }
+            self.records.extend(self.tail.block());
         }
         let Some(point) = self.points.pop_front() else { return Ok(false) };
         let count = self.records.partition_point(|it| it.stamp.index <= point.last.index);
-        self.records.range(..count).for_each(visit);
-        self.records.drain(..count);
-        self.point = point;
+        (self.point, self.block) = (point, Some(self.records.drain(..count).collect()));
         Ok(true)
+    }
+
+    /// The records, if any, that [`Self::next`] has just moved past.
+    pub(crate) fn block(&self) -> &[LogRecord] {
+        self.block.as_deref().unwrap_or(self.tail.block())
     }
 
     fn is_front_decided(&self) -> bool {
@@ -100,7 +113,7 @@ impl<R: LogReader> DecidedTail<R> {
         point.last.index <= limit
     }
 
-    /// Reads the next block. False if there is none that is durable.
+    /// Reads the next block, and leaves its records in `tail`. False if none is durable.
     fn read_block(&mut self, blocks: u64) -> Result<bool, Refusal> {
         if self.is_over {
             return Ok(false);
@@ -108,9 +121,8 @@ impl<R: LogReader> DecidedTail<R> {
         let Self { tail, records, points, point, is_over, .. } = self;
         let mut cut = None;
         let read = tail.step(blocks, &mut |step| match step {
-            Step::Record(record) => records.push_back(*record),
             Step::Truncation { last, behind_snapshot } => cut = Some((last.index, behind_snapshot)),
-            Step::Decided(_) => {}
+            Step::Record(_) | Step::Decided(_) => {}
         })?;
         let behind = tail.point();
         if let Some((last, behind_snapshot)) = cut {

@@ -163,8 +163,10 @@ impl<R: LogReader, F: FileStore, C: Codec> Supplier<R, F, C> {
             }
             self.recent.push_back(at);
         }
-        let ready = &mut self.ready;
-        let read = self.tail.next(&mut |record| ready.push_back(*record));
+        let read = self.tail.next();
+        if matches!(read, Ok(true)) {
+            self.ready.extend(self.tail.block());
+        }
         if self.tail.is_over() {
             // The log skips to a received snapshot, so peers before it need a snapshot too.
             let skips_to = self.tail.blocks().point().last.index;

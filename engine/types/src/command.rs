@@ -327,9 +327,12 @@ impl Command {
     #[inline]
     #[must_use]
     pub fn is_padded(&self) -> bool {
-        let Some(padding) = self.body.get(usize::from(self.len)..) else { return false };
-        let (bytes, words) = padding.as_rchunks::<8>();
-        words.iter().all(|word| *word == [0; 8]) && bytes.iter().all(|byte| *byte == 0)
+        // A mask, because the CPU cannot predict the end of a loop over the padding.
+        static MASKS: [[u8; COMMAND_BODY_BYTES]; 2] = [[0; _], [0xFF; _]];
+        let Some(padding) = COMMAND_BODY_BYTES.checked_sub(self.len.into()) else { return false };
+        let mask = &MASKS.as_flattened()[padding..][..COMMAND_BODY_BYTES];
+        let words = self.body.as_chunks().0.iter().zip(mask.as_chunks().0);
+        words.fold(0, |all, (a, b)| all | u64::from_ne_bytes(*a) & u64::from_ne_bytes(*b)) == 0
     }
 
     /// The body, typed.

@@ -25,7 +25,9 @@ pub(crate) struct Decoded<'a> {
 #[derive(Debug, Default)]
 pub(crate) struct Decoder {
     unpacker: Unpacker,
+    /// The first `good` are those of the last block.
     records: Vec<LogRecord>,
+    good: usize,
 }
 
 impl Decoder {
@@ -44,7 +46,17 @@ impl Decoder {
             0
         };
         let malformed = (good < count).then(|| Index(fields.first_index.0 + good as u64));
-        Decoded { records: &records[..good], malformed }
+        self.good = good;
+        Decoded { records: self.last_block(), malformed }
+    }
+
+    /// The records that were decoded last.
+    pub(crate) fn last_block(&self) -> &[LogRecord] {
+        &self.records[..self.good]
+    }
+
+    pub(crate) fn clear(&mut self) {
+        self.good = 0;
     }
 }
 

@@ -127,7 +127,11 @@ impl<R: LogReader> Source<R> {
         let visit = &mut |record: &LogRecord| block.push(*record);
         let is_taken = match &mut self.disk {
             Disk::Alone(tail) => tail.next(limit, visit).map(|block| block.is_some()),
-            Disk::Member(tail) => tail.next(visit),
+            Disk::Member(tail) => tail.next().inspect(|&is_taken| {
+                if is_taken {
+                    block.extend(tail.block());
+                }
+            }),
         };
         let is_taken = is_taken.map_err(Dry::Unreadable)?;
         self.point = self.disk_point();

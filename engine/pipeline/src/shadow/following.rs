@@ -22,9 +22,7 @@ use gavel_journal::recovery::LogPoint;
 use gavel_link::{LogPosition, Watermark};
 use gavel_replication::marker_slice;
 use gavel_session::Sessioned;
-use gavel_types::{
-    Index, LogRecord, Nanos, Regime, Report, ReportBody, RulesVersion, SessionSlot, planted,
-};
+use gavel_types::{Index, Nanos, Regime, Report, ReportBody, RulesVersion, SessionSlot, planted};
 
 /// Longest time between two attempts at a snapshot (ns).
 const RETRY_NS_MAX: u64 = 300_000_000_000;
@@ -46,8 +44,6 @@ pub(super) struct Origin<R> {
 pub(super) struct Following<M, R> {
     machine: Sessioned<M>,
     tail: Source<R>,
-    /// The records of the last block that was read.
-    block: Vec<LogRecord>,
     /// The buffer of [`Gather`]; empty between blocks.
     run: Vec<Report>,
     pub(super) store: ReportStore,
@@ -136,7 +132,6 @@ impl<M: OrderMachine, R: LogReader> Following<M, R> {
         let mut following = Self {
             machine,
             tail,
-            block: Vec::new(),
             run: Vec::with_capacity(REPORTS_PER_RUN),
             store,
             collector: Collector::new(sizes.names.clone()),
@@ -194,14 +189,12 @@ impl<M: OrderMachine, R: LogReader> Following<M, R> {
     ) -> Result<usize, String> {
         let mut blocks = 0;
         while blocks < BLOCKS_PER_CYCLE && self.applied() < target {
-            self.block.clear();
-            let taken = self.tail.next(limit, &mut |record| self.block.push(*record));
-            self.apply_block(context);
-            match taken {
+            match self.tail.next(limit) {
                 Ok(true) => {
+                    self.apply_block(context);
                     blocks += 1;
                     let archive = context.links.archive.iter_mut();
-                    archive.for_each(|archive| archive.offer(&self.block, self.tail.point()));
+                    archive.for_each(|archive| archive.offer(self.tail.block(), self.tail.point()));
                 }
                 Ok(false) => break,
                 Err(refusal) => {
@@ -227,10 +220,10 @@ impl<M: OrderMachine, R: LogReader> Following<M, R> {
     }
 
     fn apply_block<F: FileStore, C: Codec>(&mut self, context: &mut Context<F, C>) {
-        let Self { machine, block, run, store, collector, trades, given, .. } = self;
+        let Self { machine, tail, run, store, collector, trades, given, .. } = self;
         let Context { files, codec, auditor, .. } = context;
         let mut out = Gather { run, store, files, codec };
-        for batch in block.chunks(crate::batch::RECORDS) {
+        for batch in tail.block().chunks(crate::batch::RECORDS) {
             machine.prefetch(batch);
             for record in batch {
                 let admitted = given.admit(record, machine);

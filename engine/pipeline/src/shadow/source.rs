@@ -34,6 +34,14 @@ impl<R: LogReader> Source<R> {
         }
     }
 
+    /// The records that [`Self::next`] has just read.
+    pub(super) fn block(&self) -> &[LogRecord] {
+        match self {
+            Self::Alone(tail) => tail.block(),
+            Self::Member { tail, .. } => tail.block(),
+        }
+    }
+
     pub(super) fn blocks(&mut self) -> &mut Tail<R> {
         match self {
             Self::Alone(tail) => tail,
@@ -52,15 +60,11 @@ impl<R: LogReader> Source<R> {
 
     /// Reads the next block if all its records are at or below `limit`. A member's reader ignores
     /// `limit` and tracks the commit position itself.
-    pub(super) fn next(
-        &mut self,
-        limit: Index,
-        visit: &mut impl FnMut(&LogRecord),
-    ) -> Result<bool, Refusal> {
+    pub(super) fn next(&mut self, limit: Index) -> Result<bool, Refusal> {
         match self {
-            Self::Alone(tail) => tail.next(limit, visit).map(|block| block.is_some()),
+            Self::Alone(tail) => tail.next(limit, &mut |_| ()).map(|block| block.is_some()),
             Self::Member { tail, points, segment_bytes } => {
-                let is_taken = tail.next(visit)?;
+                let is_taken = tail.next()?;
                 let point = tail.point();
                 let is_full = point.end.offset_bytes == *segment_bytes;
                 if is_taken && is_full && points.has_room(1) {
