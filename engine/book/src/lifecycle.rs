@@ -261,7 +261,7 @@ impl Book {
     }
 
     /// Publishes an order's market data event, unless it is an untriggered stop or deferred.
-    #[inline]
+    #[inline(always)]
     pub(crate) fn publish_order<O: Outbox>(
         &mut self,
         slot: Slot,

@@ -40,6 +40,18 @@ pub trait Outbox {
     fn message(&mut self, message: &FeedMessage) {
         let _ = message;
     }
+
+    /// As [`Outbox::message`], for a message that `write` makes out of an empty one. An outbox may
+    /// let it write in place.
+    fn write_message(&mut self, write: &dyn Fn(&mut FeedMessage)) {
+        let mut message = FeedMessage::EMPTY;
+        write(&mut message);
+        self.message(&message);
+    }
+
+    /// Whether every order of a running node passes through this outbox. The machine is then
+    /// compiled for it a second time, with the feed's events; other outboxes share that copy.
+    const IS_HOT: bool = false;
 }
 
 /// The most events that a machine may produce per free slot of an [`Outbox`].

@@ -90,10 +90,31 @@ impl<T> Writer<T> {
     /// invariant 3).
     #[inline(always)]
     pub fn push(&mut self, value: T) {
-        self.prefetched = (self.prefetched + 1) & self.mask;
-        gavel_simd::prefetch_next::<T>(self.first_address + self.prefetched * size_of::<T>());
+        self.prefetch();
         let pushed = self.producer.push(value).is_ok();
         assert!(pushed, "a writer looks for room before it takes input");
+    }
+
+    /// Appends a value that `write` makes in its slot, out of the default one.
+    ///
+    /// # Panics
+    /// As [`Writer::push`].
+    #[inline]
+    pub fn push_in_place(&mut self, write: impl FnOnce(&mut T))
+    where
+        T: Default,
+    {
+        self.prefetch();
+        let slot = self.producer.write_chunk(1);
+        let mut slot = slot.expect("a writer looks for room before it takes input");
+        write(&mut slot.as_mut_slices().0[0]);
+        slot.commit_all();
+    }
+
+    #[inline(always)]
+    fn prefetch(&mut self) {
+        self.prefetched = (self.prefetched + 1) & self.mask;
+        gavel_simd::prefetch_next::<T>(self.first_address + self.prefetched * size_of::<T>());
     }
 
     /// Bytes of the ring's slots.

@@ -91,11 +91,16 @@ impl OutRings {
 
 impl Outbox for OutRings {
     const KEEPS_MESSAGES: bool = true;
+    const IS_HOT: bool = true;
+
+    fn message(&mut self, message: &FeedMessage) {
+        self.write_message(&|place| *place = *message);
+    }
 
     #[inline]
-    fn message(&mut self, message: &FeedMessage) {
+    fn write_message(&mut self, write: &dyn Fn(&mut FeedMessage)) {
         self.made.messages += 1;
-        self.feed.iter_mut().for_each(|feed| feed.push(*message));
+        self.feed.iter_mut().for_each(|feed| feed.push_in_place(write));
     }
 
     #[inline]

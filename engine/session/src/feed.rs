@@ -2,13 +2,13 @@
 //! the machine's state, so every node makes the same messages, also after a snapshot or a repair.
 //!
 //! ```text
-//! record --> the machine --> staged reports --> the caller's outbox
+//! record --> the machine --> reports ---------> the caller's outbox
 //!                       \--> staged events ---> publisher.rs --> numbered messages
 //!            then tasks.rs: sessions, instruments, imbalances -/
 //!                 walks.rs: whole books, in steps ----------/
 //! ```
 //!
-//! Inputs -> outputs: Feed records, the book's events -> [`FeedMessage`]s.
+//! Inputs -> outputs: Feed records, the book's events -> [`gavel_types::FeedMessage`]s.
 //! Invariants: while the feed has no session, it costs one comparison per record. A record makes
 //! the same messages wherever the machine pauses in it.
 //! Limits: one call of `apply` or `resume` makes at most [`FEED_BURST`] messages.
@@ -29,14 +29,15 @@ pub(crate) use publisher::Publisher;
 
 use crate::Sessioned;
 use crate::timers::Pause;
+use alloc::boxed::Box;
 use alloc::vec::Vec;
 use gavel_contract::{EVENTS_PER_REPORT, OrderMachine, Outbox, StepResult};
 use gavel_types::limits::{BURST, FEED_BURST};
 use gavel_types::{
-    Account, CommandKind, Event, EventKind, FeedCommand, FeedMessage, FeedSession, FeedZone, Index,
-    LogRecord, Nanos, Report, ReportKind, RulesVersion, Stamp, SymbolId,
+    Account, CommandKind, Event, EventKind, FeedCommand, FeedSession, FeedZone, Index, LogRecord,
+    Nanos, Report, RulesVersion, Stamp, SymbolId,
 };
-use publisher::Sink;
+use publisher::{Sink, Write};
 
 /// Most reports that one call of the machine may put into [`Staging`].
 const STAGED_REPORTS: usize = 2 * BURST;
@@ -61,47 +62,64 @@ pub struct FeedStatus {
     pub next: [u64; 2],
 }
 
-/// An outbox that holds the book's reports and events until the feed has read them. No other outbox
-/// keeps events, so the book's code for events is compiled once.
-#[derive(Debug, Default)]
-pub(crate) struct Staging {
-    /// Each report, with its account if it is a fill.
-    reports: Vec<(Report, Account)>,
-    events: Vec<Event>,
-    /// How many reports the caller's outbox has room for.
-    room: usize,
-}
+/// The events that the feed has not read yet.
+#[derive(Debug)]
+pub(crate) struct Staged(Vec<Event>);
 
-impl Staging {
-    pub(crate) fn new(has_venue: bool) -> Self {
-        let reports = Vec::with_capacity(usize::from(has_venue) * STAGED_REPORTS);
-        let events = Vec::with_capacity(usize::from(has_venue) * (STAGED_EVENTS + BURST));
-        Self { reports, events, room: 0 }
+impl Staged {
+    pub(crate) fn new() -> Box<Self> {
+        Box::new(Self(Vec::with_capacity(STAGED_EVENTS + BURST)))
     }
 }
 
-impl Outbox for Staging {
+/// An outbox that passes the book's reports on, and keeps its events.
+struct Staging<'a, O> {
+    out: &'a mut O,
+    events: &'a mut Vec<Event>,
+    /// How many more reports this call of the machine may make.
+    room: usize,
+}
+
+impl<O: Outbox> Outbox for Staging<'_, O> {
     const KEEPS_EVENTS: bool = true;
 
     #[inline]
     fn free(&self) -> usize {
-        let for_events = STAGED_EVENTS.saturating_sub(self.events.len()) / EVENTS_PER_REPORT;
-        (self.room - self.reports.len()).min(for_events)
+        self.room.min(STAGED_EVENTS.saturating_sub(self.events.len()) / EVENTS_PER_REPORT)
     }
 
-    #[inline]
+    #[inline(always)]
     fn push(&mut self, report: Report) {
-        self.fill(report, Account(0));
+        self.room -= 1;
+        self.out.push(report);
     }
 
-    #[inline]
+    #[inline(always)]
     fn fill(&mut self, report: Report, account: Account) {
-        self.reports.push((report, account));
+        self.room -= 1;
+        self.out.fill(report, account);
     }
 
-    #[inline]
+    #[inline(always)]
     fn event(&mut self, event: &Event) {
         self.events.push(*event);
+    }
+}
+
+/// Stands for any outbox that is not hot. The function gets each report, and the account of a fill.
+struct Erased<'a>(&'a mut dyn FnMut(Report, Option<Account>));
+
+impl Outbox for Erased<'_> {
+    fn free(&self) -> usize {
+        usize::MAX
+    }
+
+    fn push(&mut self, report: Report) {
+        self.0(report, None);
+    }
+
+    fn fill(&mut self, report: Report, account: Account) {
+        self.0(report, Some(account));
     }
 }
 
@@ -167,59 +185,69 @@ impl<M: OrderMachine> Sessioned<M> {
             self.feed.is_bounded = self.feed_works_in_steps();
             self.feed.on_record(*stamp, command.kind == CommandKind::Tick.code());
             if self.feed.is_session_over() {
-                let mut keep = |message: &FeedMessage| out.message(message);
+                let mut keep = |write: Write<'_>| out.write_message(write);
                 self.feed.renew_session(&mut Sink(O::KEEPS_MESSAGES.then_some(&mut keep)));
             }
         }
         let is_applied = self.pause.take_if(|it| matches!(it, Pause::Publishing)).is_some();
-        let progress = if is_applied { StepResult::Done } else { self.stage(record, out.free()) };
-        for (report, account) in &self.staging.reports {
-            match report.kind == ReportKind::Trade.code() {
-                true => out.fill(*report, *account),
-                false => out.push(*report),
-            }
-        }
-        self.staging.reports.clear();
-        let mut keep = |message: &FeedMessage| out.message(message);
-        self.publish(progress, &mut Sink(O::KEEPS_MESSAGES.then_some(&mut keep)))
+        let mut staged = self.staged.take().expect("a machine with a feed stages events");
+        let (events, room) = (&mut staged.0, out.free());
+        let progress = if is_applied {
+            StepResult::Done
+        } else if O::IS_HOT {
+            self.stage(record, Staging { out, events, room })
+        } else {
+            let mut pass = |report, account| match account {
+                Some(account) => out.fill(report, account),
+                None => out.push(report),
+            };
+            self.stage(record, Staging { out: &mut Erased(&mut pass), events, room })
+        };
+        let mut keep = |write: Write<'_>| out.write_message(write);
+        let sink = &mut Sink(O::KEEPS_MESSAGES.then_some(&mut keep));
+        self.publish_events(events, sink);
+        events.clear();
+        self.staged = Some(staged);
+        self.finish_published(progress, sink)
     }
 
-    /// Applies `record`, or resumes the paused one, into [`Staging`], with room for `room` reports.
-    fn stage(&mut self, record: Option<&LogRecord>, room: usize) -> StepResult {
-        let mut staging = core::mem::take(&mut self.staging);
+    /// Applies `record`, or resumes the paused one.
+    #[inline(always)]
+    fn stage(
+        &mut self,
+        record: Option<&LogRecord>,
+        mut staging: Staging<'_, impl Outbox>,
+    ) -> StepResult {
         // An instrument that is announced at its first event is shown as it is at the machine's
         // next pause. With the least room, every node pauses at the same points.
         staging.room =
-            room.min(if self.feed.announcing.is_some() { BURST } else { STAGED_REPORTS });
-        let progress = match record {
+            staging.room.min(if self.feed.announcing.is_some() { BURST } else { STAGED_REPORTS });
+        match record {
             Some(record) => self.apply_unpublished(record, &mut staging),
             None => self.resume_unpublished(&mut staging),
-        };
-        self.staging = staging;
-        progress
+        }
     }
 
-    fn publish_events(&mut self, sink: &mut Sink<'_>) {
+    #[inline(always)]
+    fn publish_events(&mut self, events: &[Event], sink: &mut Sink<'_>) {
         let is_amid_walks = self.feed.has_steps_left();
-        for nth in 0..self.staging.events.len() {
-            let event = &self.staging.events[nth];
+        for event in events {
             if event.kind == EventKind::Change.code() {
                 match event.other {
                     0 => self.note_for_feed(event.symbol, sink),
                     _ => self.feed.note_all(),
                 }
             } else if is_amid_walks {
-                self.publish_amid_walks(&{ *event }, sink);
+                self.publish_amid_walks(event, sink);
             } else {
                 self.feed.on_event(event, sink);
             }
         }
-        self.staging.events.clear();
     }
 
-    /// Publishes the staged events. Once the machine has finished the record, runs tasks.rs too.
-    fn publish(&mut self, progress: StepResult, sink: &mut Sink<'_>) -> StepResult {
-        self.publish_events(sink);
+    /// Runs tasks.rs, once the machine has finished the record.
+    #[inline(always)]
+    fn finish_published(&mut self, progress: StepResult, sink: &mut Sink<'_>) -> StepResult {
         if progress == StepResult::Paused {
             return progress;
         }

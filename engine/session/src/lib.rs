@@ -264,7 +264,8 @@ pub struct Sessioned<M> {
     page: Option<open_orders::Page>,
     order_shares: OrderShares,
     feed: feed::Publisher,
-    staging: feed::Staging,
+    /// `None` without a venue, and while a record is applied.
+    staged: Option<alloc::boxed::Box<feed::Staged>>,
     term_runs: Vec<TermRun>,
     rollbacks: rollbacks::Rollbacks,
     applied: Index,
@@ -280,7 +281,7 @@ impl<M: OrderMachine> Sessioned<M> {
         let places = plan.places() as usize;
         Self {
             feed: feed::Publisher::new(&machine.made_for()),
-            staging: feed::Staging::new(M::HAS_VENUE),
+            staged: M::HAS_VENUE.then(feed::Staged::new),
             machine,
             sessions: Vec::with_capacity(places),
             by_uuid: Vec::with_capacity(places),

@@ -176,6 +176,13 @@ pub struct FeedMessage {
 
 const _: () = assert!(size_of::<FeedMessage>() == 96);
 
+impl Default for FeedMessage {
+    #[inline]
+    fn default() -> Self {
+        Self::EMPTY
+    }
+}
+
 impl FeedMessage {
     /// A message without content.
     pub const EMPTY: Self = Self {

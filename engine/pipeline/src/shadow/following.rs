@@ -75,6 +75,8 @@ struct Gather<'a, F, C> {
 }
 
 impl<F: FileStore, C: Codec> Outbox for Gather<'_, F, C> {
+    const IS_HOT: bool = true;
+
     fn free(&self) -> usize {
         usize::MAX
     }

@@ -85,6 +85,8 @@ struct Tap<'a, O> {
 }
 
 impl<O: Outbox> Outbox for Tap<'_, O> {
+    const IS_HOT: bool = O::IS_HOT;
+
     fn free(&self) -> usize {
         self.out.free().min(FILLS_MAX - self.fills.len())
     }

@@ -26,8 +26,11 @@ const LAST_TIME_NS: u64 = 86_400_000_000_000 - 1;
 /// The length, in 64-bit words, of a bit set of all *stock locates*: ITCH's instrument numbers.
 pub(super) const LOCATE_WORDS: usize = (1 << 16) / 64;
 
-/// The callback that receives each encoded message. With `None`, messages are only counted.
-pub(super) struct Sink<'a>(pub(super) Option<&'a mut dyn FnMut(&FeedMessage)>);
+/// Makes a message out of an empty one.
+pub(super) type Write<'a> = &'a dyn Fn(&mut FeedMessage);
+
+/// The callback that has each message written. With `None`, messages are only counted.
+pub(super) struct Sink<'a>(pub(super) Option<&'a mut dyn FnMut(Write<'_>)>);
 
 /// How messages name an instrument.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, TryFromBytes, IntoBytes, Immutable)]
@@ -207,6 +210,12 @@ impl Publisher {
 
     #[inline]
     pub(super) fn place_of(&self, symbol: SymbolId) -> Result<usize, usize> {
+        // Most venues number their symbols from 1.
+        if let Some(&(guess, at)) = self.places.get((symbol.0 as usize).wrapping_sub(1))
+            && guess == symbol
+        {
+            return Ok(at as usize);
+        }
         let at = self.places.binary_search_by_key(&symbol, |(symbol, _)| *symbol)?;
         Ok(self.places[at].1 as usize)
     }
@@ -259,6 +268,7 @@ impl Publisher {
 
     /// Publishes that an order rests: as Add Order, or as Order Replace if its last event replaced
     /// it.
+    #[inline(always)]
     pub(super) fn add(&mut self, to: Address, event: &Event, sink: &mut Sink<'_>) {
         let Event { qty, price, order_id, .. } = *event;
         let (replaced, new) = (self.replaced.take(), self.status.next[to.channel as usize]);
@@ -358,21 +368,23 @@ impl Publisher {
         if let Some(keep) = &mut sink.0
             && !self.is_abandoned
         {
-            let mut message = self.next_message(to.channel);
-            message.len = self.encode(to, body, &mut message.buffer) as u8;
-            keep(&message);
+            keep(&|message| {
+                self.label(to.channel, message);
+                message.len = self.encode(to, body, &mut message.buffer) as u8;
+            });
         }
         self.status.next[to.channel as usize] += 1;
     }
 
-    /// The next message of a channel, without content.
+    /// Marks a message as a channel's next.
     #[inline]
-    pub(super) fn next_message(&self, channel: FeedChannel) -> FeedMessage {
-        let (session, number) = (self.status.session, self.status.next[channel as usize]);
-        FeedMessage { index: self.stamp.index, number, session, channel, ..FeedMessage::EMPTY }
+    pub(super) fn label(&self, channel: FeedChannel, message: &mut FeedMessage) {
+        (message.session, message.channel) = (self.status.session, channel);
+        (message.index, message.number) = (self.stamp.index, self.status.next[channel as usize]);
     }
 
     /// Encodes a message with the time of the current record, and returns its length.
+    #[inline(always)]
     pub(super) fn encode(&self, to: Address, body: Body, out: &mut Buffer) -> usize {
         let time = self.stamp.time;
         match to.channel {

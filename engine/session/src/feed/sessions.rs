@@ -71,7 +71,9 @@ impl Publisher {
         if ended != FeedSession::NONE && !core::mem::take(&mut self.is_abandoned) {
             self.tell_both(&[EndOfMarketHours, EndOfSystemHours, EndOfMessages], sink);
             if let Some(keep) = &mut sink.0 {
-                FeedChannel::BOTH.into_iter().for_each(|channel| keep(&self.next_message(channel)));
+                FeedChannel::BOTH
+                    .into_iter()
+                    .for_each(|channel| keep(&|end| self.label(channel, end)));
             }
         }
         self.is_on = command.day != 0;

@@ -62,7 +62,7 @@ impl Wanted {
 
 impl<M: OrderMachine> Sessioned<M> {
     /// Publishes pending session changes, instruments and imbalances. Called again after a pause.
-    #[inline]
+    #[inline(always)]
     pub(super) fn run_tasks(&mut self, sink: &mut Sink<'_>) -> StepResult {
         let feed = &self.feed;
         let is_queued = feed.changed.len() + feed.stale.len() > 0;
@@ -78,6 +78,7 @@ impl<M: OrderMachine> Sessioned<M> {
     }
 
     /// Does one step of the most urgent pending task. False if the current record may do no more.
+    #[inline(never)]
     fn run_task(&mut self, sink: &mut Sink<'_>) -> bool {
         let is_bounded = self.feed_works_in_steps();
         let feed = &mut self.feed;
