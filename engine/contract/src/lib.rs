@@ -56,4 +56,6 @@ pub use storage::{
     BufferId, LogDone, LogReader, LogStore, LogWrite, SegmentInfo, SegmentNo, StoreFault,
     StoreFaultKind,
 };
-pub use transport::{Deadline, Egress, Ingress, IngressEvent, Lines, Received, Sent};
+pub use transport::{
+    BATCH_PACKETS_MAX, Deadline, Egress, Ingress, IngressEvent, Lines, Received, Sent,
+};

@@ -72,6 +72,9 @@ pub trait Egress {
     fn finish(&mut self, conn: ConnId);
 }
 
+/// The most datagrams of one [`Lines::send_batch`].
+pub const BATCH_PACKETS_MAX: usize = 8;
+
 /// The port on which the feed's datagrams leave. An *outlet* is one destination of a channel: a
 /// multicast group, or a subscriber's address.
 pub trait Lines {
@@ -81,4 +84,10 @@ pub trait Lines {
     /// Hands a datagram to the wire. Never blocks. False if the outlet has no room now; a datagram
     /// that fails for another reason counts as lost on the way.
     fn send(&mut self, channel: FeedChannel, outlet: usize, packet: &[u8]) -> bool;
+
+    /// Sends up to [`BATCH_PACKETS_MAX`] datagrams of one length; the last may be shorter. Returns
+    /// how many the outlet had room for.
+    fn send_batch(&mut self, channel: FeedChannel, outlet: usize, packets: &[&[u8]]) -> usize {
+        packets.iter().take_while(|packet| self.send(channel, outlet, packet)).count()
+    }
 }

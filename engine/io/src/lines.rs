@@ -6,10 +6,11 @@
 //! Source: ip(7), udp(7), netdevice(7).
 
 use crate::xdp::{Ioctls, set_option};
-use gavel_contract::Lines;
+use gavel_contract::{BATCH_PACKETS_MAX, Lines};
 use gavel_types::FeedChannel;
-use socket2::{Domain, SockAddr, Socket, Type};
+use socket2::{Domain, MsgHdr, SockAddr, Socket, Type};
 use std::io::ErrorKind::{Interrupted, WouldBlock};
+use std::io::{IoSlice, Write};
 use std::net::{Ipv4Addr, SocketAddrV4, TcpListener, UdpSocket};
 use std::os::fd::AsRawFd;
 use std::sync::Arc;
@@ -97,6 +98,33 @@ impl Lines for UdpLines {
         count.store(count.load(Relaxed) + 1, Relaxed);
         true
     }
+
+    fn send_batch(&mut self, channel: FeedChannel, outlet: usize, packets: &[&[u8]]) -> usize {
+        // Not every route can segment, and the single sends count an error of any other cause.
+        if packets.len() > 1 && self.0[channel as usize][outlet].send_segmented(packets).is_ok() {
+            return packets.len();
+        }
+        packets.iter().take_while(|packet| self.send(channel, outlet, packet)).count()
+    }
+}
+
+impl Outlet {
+    /// Sends all packets or none, as one buffer that the kernel or the card splits (UDP_SEGMENT).
+    fn send_segmented(&self, packets: &[&[u8]]) -> std::io::Result<()> {
+        const HEAD_BYTES: usize = size_of::<libc::cmsghdr>();
+        let mut control = [0; HEAD_BYTES + size_of::<u16>()];
+        let mut rest = &mut control[..];
+        rest.write_all(&(HEAD_BYTES + size_of::<u16>()).to_ne_bytes())?;
+        rest.write_all([libc::SOL_UDP, libc::UDP_SEGMENT].map(i32::to_ne_bytes).as_flattened())?;
+        rest.write_all(&(packets[0].len() as u16).to_ne_bytes())?;
+        let buffers: [_; BATCH_PACKETS_MAX] =
+            std::array::from_fn(|nth| IoSlice::new(packets.get(nth).copied().unwrap_or_default()));
+        let message = MsgHdr::new().with_addr(&self.to).with_buffers(&buffers[..packets.len()]);
+        self.socket.sendmsg(&message.with_control(&control), 0)?;
+        self.counts.last_error.store(0, Relaxed);
+        self.counts.packets.fetch_add(packets.len() as u64, Relaxed);
+        Ok(())
+    }
 }
 
 /// Why no packet can leave from this host's `address`; `None` if no cause is known. A send does not
@@ -153,6 +181,27 @@ mod tests {
         let counts = lines.add(FeedChannel::Itch, (own, SocketAddrV4::new(own, port)), 1).unwrap();
         assert!((0..2).all(|_| lines.send(FeedChannel::Itch, 0, b"packet")));
         assert_eq!((counts.packets.load(Relaxed), counts.errors.load(Relaxed)), (2, 0));
+    }
+
+    #[test]
+    fn a_batch_arrives_as_its_packets_whether_the_kernel_can_segment_or_not() {
+        let (mut lines, own) = (UdpLines::default(), Ipv4Addr::LOCALHOST);
+        let reader = UdpSocket::bind((own, 0)).unwrap();
+        reader.set_read_timeout(Some(std::time::Duration::from_secs(10))).unwrap();
+        let to = SocketAddrV4::new(own, reader.local_addr().unwrap().port());
+        let counts = lines.add(FeedChannel::Itch, (own, to), 1).unwrap();
+        let (packets, mut heard): ([&[u8]; _], _) = ([b"first", b"again", b"end"], [0; 16]);
+        lines.0[0][0].send_segmented(&packets).unwrap();
+        // Linux refuses to segment for a socket without checksums.
+        let socket = lines.0[0][0].socket.as_raw_fd();
+        set_option(socket, (libc::SOL_SOCKET, libc::SO_NO_CHECK), &1_i32).unwrap();
+        assert!(lines.0[0][0].send_segmented(&packets).is_err());
+        assert_eq!(lines.send_batch(FeedChannel::Itch, 0, &packets), 3);
+        for packet in packets.repeat(2) {
+            let bytes = reader.recv(&mut heard).unwrap();
+            assert_eq!(&heard[..bytes], packet);
+        }
+        assert_eq!((counts.packets.load(Relaxed), counts.errors.load(Relaxed)), (6, 0));
     }
 
     // UDP on loopback never runs out of room; a Unix socket that is not read does.

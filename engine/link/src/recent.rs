@@ -10,6 +10,9 @@ use core::sync::atomic::{AtomicU64, Ordering, fence};
 /// The tag of a slot that is empty, or being written.
 const NO_TAG: u64 = 0;
 
+/// The writer prefetches this far ahead, because a table is larger than a core's caches.
+const PREFETCH_WORDS: usize = 128;
+
 /// Makes a table of `slots` entries, and touches all its memory. An entry has `words` 64-bit words
 /// and a *tag*, a number by which readers tell it from other entries in the same slot.
 ///
@@ -32,6 +35,7 @@ impl RecentWriter {
     #[inline]
     pub fn put(&mut self, position: u64, tag: u64, words: impl Iterator<Item = u64>) {
         let (head, cells) = self.0.slot(position);
+        gavel_simd::prefetch(cells, PREFETCH_WORDS);
         head.store(NO_TAG, Ordering::Relaxed);
         fence(Ordering::Release);
         cells.iter().zip(words).for_each(|(cell, word)| cell.store(word, Ordering::Relaxed));

@@ -152,10 +152,11 @@ impl Recorder {
             self.head.is_ended = true;
             return;
         }
-        let mut words = [[0; 8]; WORDS[1]];
-        words.as_flattened_mut()[..message.buffer.len()].copy_from_slice(&message.buffer);
         let tag = self.key & KEY_BITS | u64::from(len) << LENGTH_SHIFT | number;
-        let words = words.into_iter().map(u64::from_le_bytes);
+        let (whole, rest) = message.buffer.as_chunks();
+        let last = rest.iter().rev().fold(0, |word, byte| word << 8 | u64::from(*byte));
+        let words =
+            (0..WORDS[1]).map(|nth| whole.get(nth).map_or(last, |it| u64::from_le_bytes(*it)));
         self.messages.put(self.key.wrapping_add(number), tag, words);
         self.head.next += 1;
     }

@@ -8,6 +8,7 @@
 //! Limits: [`MESSAGES_PER_CYCLE`], [`PACKETS_PER_CYCLE`]; nothing is allocated after the start.
 //! Not here: the messages and their numbers (gavel-session), sockets.
 
+mod batch;
 mod history;
 #[cfg(test)]
 mod tests;
@@ -15,17 +16,18 @@ mod tests;
 pub use history::{FeedHead, FeedHistory, Rerequest};
 
 use alloc::vec::Vec;
+use batch::{Batch, Writers};
 use gavel_contract::{Agent, FeedPlan, Lines, Now};
 use gavel_link::{Lease, Reader, Watermark, Writer, touched_ring};
 use gavel_session::FeedStatus;
 use gavel_types::limits::FEED_BURST;
 use gavel_types::{FeedChannel, FeedMessage, FeedSession, Nanos, planted};
-use gavel_wire::feed::mold::{END_OF_SESSION, Header, PacketWriter};
+use gavel_wire::feed::mold::{END_OF_SESSION, Header};
 use history::Recorder;
 
 /// Most messages taken in one duty cycle: as many as the executor makes in one.
 const MESSAGES_PER_CYCLE: usize = crate::WORK_PER_CYCLE as usize;
-/// The most packets that one channel fills in one duty cycle. They hold more than
+/// The packets after which a channel ends its duty cycle. They hold more than
 /// [`MESSAGES_PER_CYCLE`] messages.
 const PACKETS_PER_CYCLE: usize = 64;
 /// How many of the newest messages a new primary sends again, in case the old one did not.
@@ -136,7 +138,7 @@ pub struct Feed<L> {
     links: FeedLinks,
     lines: L,
     senders: [Sender; 2],
-    packet: PacketWriter,
+    writers: Writers,
     /// Since when a new session has waited for the previous session's last messages to be sent.
     waits_since: Option<Nanos>,
     #[cfg(feature = "mutate")]
@@ -158,7 +160,7 @@ impl<L: Lines> Feed<L> {
             links,
             lines,
             senders,
-            packet: PacketWriter::default(),
+            writers: Writers::default(),
             waits_since: None,
             #[cfg(feature = "mutate")]
             mutation: None,
@@ -219,29 +221,21 @@ impl Sender {
     }
 
     /// Sends each outlet the messages that it lacks. Returns how many packets any outlet accepted.
-    fn send(
-        &mut self,
-        from: &Recorder,
-        packet: &mut PacketWriter,
-        lines: &mut impl Lines,
-    ) -> usize {
+    fn send(&mut self, from: &Recorder, writers: &mut Writers, lines: &mut impl Lines) -> usize {
         // Each round serves the outlets that lag most, apart from those that have no room.
         let (next, mut full, mut packets) = (from.head.next, 0_u64, 0);
-        for _ in 0..PACKETS_PER_CYCLE {
+        while packets < PACKETS_PER_CYCLE {
             let open = self.cursors.iter().enumerate().filter(|(at, _)| full & 1 << at == 0);
             let Some(first) = open.map(|(_, it)| *it).min().filter(|it| *it < next) else { break };
-            from.history.fill(from.name, first..next, packet);
-            // A message that another session has overwritten is skipped.
-            let (end, mut is_taken) = (packet.header().end().max(first + 1), false);
+            let (batch, mut most) = (Batch::fill(from, first, writers), 0);
             for (at, cursor) in self.cursors.iter_mut().enumerate() {
                 if *cursor == first && full & 1 << at == 0 {
-                    match lines.send(self.channel, at, packet.finish()) {
-                        true => (*cursor, is_taken) = (end, true),
-                        false => full |= 1 << at,
-                    }
+                    let sent = lines.send_batch(self.channel, at, batch.packets());
+                    full |= u64::from(sent < batch.packets().len()) << at;
+                    (*cursor, most) = (batch.next_after[sent], most.max(sent));
                 }
             }
-            packets += usize::from(is_taken);
+            packets += most;
         }
         packets
     }
@@ -293,7 +287,7 @@ impl<L: Lines> Agent for Feed<L> {
             if !is_leading || sender.session == FeedSession::NONE {
                 continue;
             }
-            let packets = sender.send(recorder, &mut self.packet, &mut self.lines);
+            let packets = sender.send(recorder, &mut self.writers, &mut self.lines);
             if packets > 0 {
                 sender.heartbeat = Pace::starting(now.mono);
             }

@@ -3,7 +3,7 @@
 use super::*;
 use gavel_link::{LeaseWriter, LogPosition, WatermarkWriter, lease, watermark};
 use gavel_types::Index;
-use gavel_wire::feed::mold;
+use gavel_wire::feed::mold::{self, PacketWriter};
 
 const MS: u64 = 1_000_000;
 const FIRST: FeedSession = FeedSession::NONE.successor(270_104, 1);

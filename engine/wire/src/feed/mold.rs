@@ -85,12 +85,19 @@ pub struct PacketWriter {
     header: Header,
     buffer: [u8; PACKET_BYTES_MAX],
     len: usize,
+    /// The longest packet that this writer makes.
+    bytes_max: usize,
 }
 
 impl Default for PacketWriter {
     fn default() -> Self {
         let header = Header { session: [b' '; 10], first: 1, count: 0 };
-        Self { header, buffer: [0; PACKET_BYTES_MAX], len: HEADER_BYTES }
+        Self {
+            header,
+            buffer: [0; PACKET_BYTES_MAX],
+            len: HEADER_BYTES,
+            bytes_max: PACKET_BYTES_MAX,
+        }
     }
 }
 
@@ -100,10 +107,16 @@ impl PacketWriter {
         (self.header, self.len) = (Header { session, first, count: 0 }, HEADER_BYTES);
     }
 
+    /// From now on fills packets up to this length only.
+    pub fn limit(&mut self, bytes_max: usize) {
+        self.bytes_max = bytes_max.min(PACKET_BYTES_MAX);
+    }
+
     /// Appends a message; false if it does not fit.
     #[inline]
     pub fn push(&mut self, message: &[u8]) -> bool {
-        let Some(room) = self.buffer.get_mut(self.len..self.len + 2 + message.len()) else {
+        let place = self.len..self.len + 2 + message.len();
+        let Some(room) = self.buffer[..self.bytes_max].get_mut(place) else {
             return false;
         };
         room[..2].copy_from_slice(&(message.len() as u16).to_be_bytes());

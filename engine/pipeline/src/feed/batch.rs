@@ -1,0 +1,82 @@
+//! Fills a *batch*: consecutive packets that pass through the kernel's network stack as one.
+//!
+//! Invariants: all packets of a batch have one length, but the last may be shorter. MoldUDP64 has
+//! no padding, so most batches of mixed messages end with their second packet.
+
+use super::history::Recorder;
+use gavel_contract::BATCH_PACKETS_MAX;
+use gavel_wire::feed::mold::{PACKET_BYTES_MAX, PacketWriter};
+
+/// The memory of a batch.
+pub(super) type Writers = [PacketWriter; BATCH_PACKETS_MAX];
+
+pub(super) struct Batch<'a> {
+    packets: [&'a [u8]; BATCH_PACKETS_MAX],
+    count: usize,
+    /// By the number of packets that are sent: the number of the next message.
+    pub(super) next_after: [u64; BATCH_PACKETS_MAX + 1],
+}
+
+impl<'a> Batch<'a> {
+    /// The batch that begins with the message `first`.
+    pub(super) fn fill(from: &Recorder, mut first: u64, writers: &'a mut Writers) -> Self {
+        let mut batch = Self { packets: [&[]; _], count: 0, next_after: [first; _] };
+        let mut bytes_max = PACKET_BYTES_MAX;
+        for writer in writers {
+            writer.limit(bytes_max);
+            from.history.fill(from.name, first..from.head.next, writer);
+            if writer.header().count == 0 && batch.count > 0 {
+                break;
+            }
+            // A message that another session has overwritten is skipped.
+            first = writer.header().end().max(first + 1);
+            let packet = writer.finish();
+            batch.packets[batch.count] = packet;
+            batch.count += 1;
+            batch.next_after[batch.count] = first;
+            bytes_max = batch.packets[0].len();
+            if packet.len() < bytes_max || first == from.head.next {
+                break;
+            }
+        }
+        batch
+    }
+
+    pub(super) fn packets(&self) -> &[&[u8]] {
+        &self.packets[..self.count]
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use gavel_types::{FeedChannel, FeedMessage, FeedSession};
+    use gavel_wire::feed::mold;
+
+    #[test]
+    fn batches_of_mixed_messages_can_be_segmented_and_hold_each_message_once() {
+        let session = FeedSession::NONE.successor(270_104, 1);
+        let mut recorder = Recorder::new(FeedChannel::Wide, 4_096, session, 1);
+        let message = |number: u64| {
+            let len = if number > 3_000 { 36 } else { 70 - (number * number % 53) as u8 };
+            let buffer = core::array::from_fn(|nth| (number + nth as u64) as u8);
+            FeedMessage { number, session, len, buffer, ..FeedMessage::EMPTY }
+        };
+        (1..4_000).for_each(|number| recorder.record(&message(number)));
+        let (mut writers, mut next, mut longest) = (Writers::default(), 1, 0);
+        while next < 4_000 {
+            let batch = Batch::fill(&recorder, next, &mut writers);
+            let (packets, joined) = (batch.packets(), batch.packets().concat());
+            assert!(joined.chunks(packets[0].len()).eq(packets.iter().copied()));
+            for (packet, after) in packets.iter().zip(&batch.next_after[1..]) {
+                let (header, blocks) = mold::split(packet).unwrap();
+                assert_eq!((header.first, header.end()), (next, *after));
+                assert!((next..).zip(blocks).all(|(number, it)| it == message(number).bytes()));
+                next = *after;
+            }
+            assert!(packets.len() > 1 || next == 4_000);
+            longest = longest.max(packets.len());
+        }
+        assert_eq!(longest, BATCH_PACKETS_MAX);
+    }
+}
