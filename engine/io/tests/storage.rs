@@ -149,8 +149,9 @@ mod port {
             store.prepare(SegmentNo(2), SegmentNo(0));
             let (mut written, mut prepared) = (0, false);
             while written < 50 || !prepared {
-                store.submit(page_write(0, 1, 0, 1));
-                store.submit(page_write(1, 1, 1, 1));
+                // The next segment is due whole once the log is half-way to it.
+                store.submit(page_write(0, 1, 32, 1));
+                store.submit(page_write(1, 1, 33, 1));
                 for _ in 0..2 {
                     match wait(store) {
                         LogDone::Written(_) => written += 1,

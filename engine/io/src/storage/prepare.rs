@@ -37,13 +37,12 @@ use std::sync::{Arc, Mutex, PoisonError};
 use std::thread::JoinHandle;
 use std::time::{Duration, Instant};
 
-/// Unit of the pre-writing. A log write that waits behind one chunk waits about 90 us; behind 1 MiB
-/// it would wait 240 us, and the whole segment would be ready hardly sooner.
+/// The most that one call pre-writes, when the log is idle or far ahead.
 const CHUNK_BYTES: usize = 256 * 1024;
 
-/// Unit of reserving and pre-writing on tmpfs. Both take CPU time there and never sleep, so a
-/// thread that wakes on the same CPU would wait for a scheduler tick.
-const MEMORY_CHUNK_BYTES: usize = 32 * 1024;
+/// The step in which pre-writing follows the log. An order's flush waits for the step before it.
+/// On tmpfs no call takes more: it never sleeps, so another thread would wait for a scheduler tick.
+const STEP_BYTES: usize = 32 * 1024;
 
 /// The next segment is pre-written this many times as far as the log has filled the current one, so
 /// it is ready when that is half full. Writing it all at once would delay the log's writes.
@@ -87,6 +86,13 @@ impl Desk {
     fn is_due(&self, offset_bytes: u64) -> bool {
         offset_bytes < self.due_bytes.load(Ordering::Relaxed)
             || self.writes.load(Ordering::Relaxed) == 0
+    }
+
+    /// Where a write that begins at this offset ends at the latest.
+    fn due_end(&self, offset_bytes: u64) -> u64 {
+        Some(self.due_bytes.load(Ordering::Relaxed))
+            .filter(|it| *it > offset_bytes)
+            .unwrap_or(u64::MAX)
     }
 
     /// True while the log is not half-way to a segment of this size, so that it can wait.
@@ -167,7 +173,7 @@ impl Preparer {
     /// Paces pre-writing by how far the log has filled its current segment.
     #[inline]
     pub(super) fn keep_ahead_of(&self, filled_bytes: u64) {
-        let due_bytes = (LEAD * filled_bytes).next_multiple_of(CHUNK_BYTES as u64);
+        let due_bytes = (LEAD * filled_bytes).next_multiple_of(STEP_BYTES as u64);
         if due_bytes > self.desk.due_bytes.load(Ordering::Relaxed) {
             self.desk.due_bytes.store(due_bytes, Ordering::Relaxed);
             self.wake();
@@ -326,13 +332,13 @@ fn pre_write(site: &Site, aside: &Path, zeros: &[u8], desk: &Desk) -> Result<(),
     let file = attempt(Step::Create, "making", aside, || how.open(aside))?;
     room::write_in_place(&file);
     let is_in_memory = is_in_memory(&site.directory);
-    let zeros = if is_in_memory { &zeros[..MEMORY_CHUNK_BYTES] } else { zeros };
+    let zeros = if is_in_memory { &zeros[..STEP_BYTES] } else { zeros };
     let give_way = || {
         if is_in_memory && desk.has_time(site.segment_bytes) {
             std::thread::yield_now();
         }
     };
-    let step = if is_in_memory { MEMORY_CHUNK_BYTES as u64 } else { site.segment_bytes };
+    let step = if is_in_memory { STEP_BYTES as u64 } else { site.segment_bytes };
     let reserve_step = |at: u64| {
         give_way();
         reserve(&file, at, step.min(site.segment_bytes - at))
@@ -348,7 +354,8 @@ fn pre_write(site: &Site, aside: &Path, zeros: &[u8], desk: &Desk) -> Result<(),
                 format!("pre-writing {}: cancelled because the store is closing", aside.display());
             return Err(refusal(StoreFaultKind::Io, facts));
         }
-        let bytes = zeros.len().min(usize::try_from(site.segment_bytes - at).unwrap_or(usize::MAX));
+        let bytes =
+            (desk.due_end(at).min(site.segment_bytes) - at).min(zeros.len() as u64) as usize;
         attempt(Step::Write, "pre-writing", aside, || file.write_all_at(&zeros[..bytes], at))?;
         at += bytes as u64;
         give_way();

@@ -1,7 +1,8 @@
 //! Decides when the shadow reads the log, so that its reads seldom meet an order's write.
 //!
-//! While orders flow, the shadow lets a full read's worth of log gather. An idle log is read soon,
-//! because no order waits then.
+//! A log of full blocks gathers for a full read, which takes the least CPU time. A *sparse* one, of
+//! a few orders in each block, is read in small steps, because an order waits for any read that it
+//! meets. An idle log is read soon.
 //!
 //! Inputs -> outputs: the time, and how much of the log is unread -> the record to read up to.
 //! Invariants: no record waits longer than [`WAIT_NS_MAX`] to be read.
@@ -15,6 +16,11 @@ use gavel_types::{Index, Nanos};
 const WAIT_NS_MAX: u64 = 250_000_000;
 /// The log counts as idle once it has not grown for this long (ns).
 const IDLE_NS: u64 = 8_000_000;
+
+/// A log is sparse if each record takes this many bytes.
+const SPARSE_RECORD_BYTES: u64 = 256;
+/// A sparse log is read once this much has gathered.
+const SPARSE_READ_BYTES: usize = 32 << 10;
 
 /// The part of the log that the shadow may apply, and has not applied yet.
 #[derive(Clone, Copy, Debug)]
@@ -47,7 +53,10 @@ impl Pace {
             // Read past the last record too: a member's log may end with blocks that hold none.
             return LogPosition::INDEX_MAX;
         }
-        let is_due = backlog.bytes >= READ_BYTES || now.since(self.target.1) >= WAIT_NS_MAX;
+        let records = backlog.limit.0.saturating_sub(backlog.applied.0);
+        let is_sparse = backlog.bytes as u64 / SPARSE_RECORD_BYTES >= records;
+        let least = if is_sparse { SPARSE_READ_BYTES } else { READ_BYTES };
+        let is_due = backlog.bytes >= least || now.since(self.target.1) >= WAIT_NS_MAX;
         if is_due && backlog.applied >= self.target.0 {
             self.target = (backlog.limit, now);
         }
@@ -61,12 +70,12 @@ mod tests {
 
     const MS: u64 = 1_000_000;
 
-    /// The times (ms) at which the shadow reads, if the log grows by one record of `bytes` every
+    /// The times (ms) at which the shadow reads, if the log grows by `records` of `bytes` every
     /// millisecond until `growing_ms`.
-    fn reads(bytes: usize, growing_ms: u64, until_ms: u64) -> Vec<u64> {
+    fn reads((records, bytes): (u64, usize), growing_ms: u64, until_ms: u64) -> Vec<u64> {
         let (mut pace, mut applied) = (Pace::default(), Index(0));
         let is_read = |ms: &u64| {
-            let limit = Index(growing_ms.min(*ms));
+            let limit = Index(records * growing_ms.min(*ms));
             let bytes = bytes * (limit.0 - applied.0) as usize;
             let backlog = Backlog { applied, limit, bytes, is_awaited: false };
             let target = pace.target(Nanos(ms * MS), backlog).min(limit);
@@ -77,17 +86,22 @@ mod tests {
 
     #[test]
     fn a_busy_log_is_read_whenever_a_full_read_has_gathered() {
-        assert_eq!(reads(READ_BYTES / 16, 50, 50), [16, 32, 48]);
+        assert_eq!(reads((1_024, 64), 50, 50), [16, 32, 48]);
+    }
+
+    #[test]
+    fn a_sparse_log_is_read_in_small_steps() {
+        assert_eq!(reads((2, 4_096), 13, 13), [4, 8, 12]);
     }
 
     #[test]
     fn a_slowly_growing_log_is_read_four_times_a_second() {
-        assert_eq!(reads(100, 1_000, 1_000), [250, 500, 750, 1_000]);
+        assert_eq!(reads((1, 100), 1_000, 1_000), [250, 500, 750, 1_000]);
     }
 
     #[test]
     fn an_idle_log_is_read_soon() {
-        assert_eq!(reads(4_096, 3, 1_000), [11]);
+        assert_eq!(reads((1, 4_096), 3, 1_000), [11]);
     }
 
     #[test]
