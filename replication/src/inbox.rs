@@ -194,6 +194,7 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
                 }
             }
             Some(Note::Slice(slice)) => self.on_slice(from, slice),
+            Some(Note::Linger(allows)) => self.on_linger(from, allows),
             Some(Note::RoundWanted) => self.on_round_wanted(),
             Some(Note::SnapshotWanted(beyond)) => self.on_snapshot_wanted(from, beyond),
             Some(Note::SnapshotOffer(mark)) => self.on_snapshot_offer(from, mark),

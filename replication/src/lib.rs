@@ -26,6 +26,7 @@ mod handover;
 mod history;
 mod inbox;
 mod incarnations;
+mod linger;
 mod links;
 mod members;
 #[cfg(feature = "sim")]

@@ -2,7 +2,9 @@
 
 use crate::{ControlLinks, RECORDS_PER_APPEND, RosterLinks, SnapshotLinks, VerifyLinks};
 use core::net::SocketAddr;
-use gavel_link::{CounterWriter, Flag, LeaseWriter, Reader, Watermark, WatermarkWriter, Writer};
+use gavel_link::{
+    CounterWriter, Flag, FlagWriter, LeaseWriter, Reader, Watermark, WatermarkWriter, Writer,
+};
 use gavel_types::limits::COMMAND_BODY_BYTES;
 use gavel_types::{Command, Index, LogRecord, Nanos, NodeId, SeqNo, SessionSlot, Stamp, Term};
 
@@ -132,6 +134,10 @@ pub struct ReplicatorLinks {
     pub held: WatermarkWriter,
     /// The highest index that the rule `memory` has released. It is raised before `release`.
     pub by_memory: CounterWriter,
+    /// From egress: set while the feed or a connected client waits for disks under any rule.
+    pub needs_disk: Flag,
+    /// To the journal: set while it may gather records for a moment.
+    pub may_linger: FlagWriter,
     /// Until when this node may answer clients.
     pub lease: LeaseWriter,
     pub to_gateway: Writer<Standing>,

@@ -41,6 +41,7 @@ const PING: u8 = 73;
 const PONG: u8 = 74;
 const SLICE: u8 = 75;
 const SUMMARY: u8 = 76;
+const LINGER: u8 = 77;
 
 /// What a node says about itself (builds.rs).
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -108,6 +109,8 @@ pub(crate) enum Note<'a> {
     Slice(SliceSums),
     /// The sender's data directory and settings. Its bytes follow the head.
     Summary(Summary),
+    /// Whether the leader allows the journals to linger (linger.rs).
+    Linger(bool),
 }
 
 /// The head of a note's frame; the bytes of a part follow it.
@@ -150,6 +153,7 @@ impl<'a> Note<'a> {
             Self::Slice(SliceSums { index, sums }) => {
                 (SLICE, [index.0, sums[0], sums[1], sums[2], sums[3]])
             }
+            Self::Linger(allows) => (LINGER, [(*allows).into(), 0, 0, 0, 0]),
             Self::RoundWanted => (ROUND_WANTED, [0; WORDS]),
             Self::Summary(_) => (SUMMARY, [0; WORDS]),
             Self::SnapshotWanted(beyond) => (SNAPSHOT_WANTED, [0, beyond.0, 0, 0, 0]),
@@ -223,6 +227,7 @@ impl<'a> Note<'a> {
                 Some(Self::Slice(SliceSums { index: Index(word(0)), sums: [1, 2, 3, 4].map(word) }))
             }
             SUMMARY => Summary::read_from_prefix(rest).ok().map(|(it, _)| Self::Summary(it)),
+            LINGER if rest.is_empty() => Some(Self::Linger(word(0) == 1)),
             ROUND_WANTED if rest.is_empty() => Some(Self::RoundWanted),
             SNAPSHOT_WANTED if rest.is_empty() && is_low => Some(Self::SnapshotWanted(mark.index)),
             SNAPSHOT_OFFER if rest.is_empty() && is_low => Some(Self::SnapshotOffer(mark)),
@@ -266,6 +271,7 @@ mod tests {
                 digest: (Index(5), u64::MAX),
             }),
             Note::RoundWanted,
+            Note::Linger(true),
             Note::Ping { number: 9, durable: Index(8) },
             Note::Pong(Pong {
                 number: 9,
@@ -299,7 +305,7 @@ mod tests {
             let mut frame = bytes.to_vec();
             if let Some(head) = frame.get_mut(..WORDS_AT) {
                 head.fill(0);
-                head[..4].copy_from_slice(&[FRAME_VERSION, ASK + bytes[1] % 14, FROM.0, TO.0]);
+                head[..4].copy_from_slice(&[FRAME_VERSION, ASK + bytes[1] % 15, FROM.0, TO.0]);
             }
             let _ = Note::read(&frame, FROM, TO);
         });

@@ -44,6 +44,7 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
         let (release, held) = (self.release().min(known), self.held().min(known));
         set(&mut self.links.held, held);
         set(&mut self.links.release, release);
+        self.publish_linger();
     }
 
     /// The last record that is on one disk and in a majority's memory; at least the commit index.

@@ -89,6 +89,11 @@ impl Exposure {
         self.falls
     }
 
+    /// True while `local` is suspended.
+    pub(crate) fn is_fallen(&self) -> bool {
+        self.is_fallen
+    }
+
     fn oldest(&self) -> Option<(Index, Now)> {
         (self.len > 0).then(|| self.appended[self.first])
     }

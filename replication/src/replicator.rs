@@ -145,6 +145,7 @@ pub struct Replicator<P, V, A> {
     pub(crate) rules: Rules,
     pub(crate) bounds: AckBounds,
     pub(crate) exposure: Exposure,
+    pub(crate) linger: crate::linger::Allowance,
     /// The last record whose reports may have been sent under the current leadership.
     pub(crate) released: Index,
     /// The last record of this node's term that begins or finishes a session.
@@ -270,6 +271,7 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
             rules: Rules::new(plan.ack, start.rule, behind),
             bounds: plan.bounds,
             exposure: Exposure::default(),
+            linger: None,
             released: Index(0),
             session_edge: Index(0),
             lease_until: None,

@@ -1,4 +1,4 @@
-//! The agent that writes the log: group commit without timers.
+//! The agent that writes the log, by group commit.
 //!
 //! Inputs -> outputs: records from a ring -> durable blocks; raises `durable` (how far the log is
 //! durable) and `intake` (even: open, odd: stopped for want of disk space).
@@ -10,6 +10,7 @@
 //! store has buffers; no allocation after construction but for a fault's text.
 //! Not here: reading back (recovery); the decision to truncate a member's log (replication).
 
+mod gathering;
 mod no_room;
 mod segments;
 #[cfg(test)]
@@ -24,21 +25,16 @@ use crate::format::{
 use crate::recovery::{LogPoint, Place};
 use alloc::collections::VecDeque;
 use alloc::vec::Vec;
+use gathering::{Due, Gathering};
 use gavel_contract::{
     Agent, BufferId, JournalPlan, LogDone, LogStore, LogWrite, Now, SegmentNo, StoreFault,
 };
-use gavel_link::{
-    Counter, Flag, FlagWriter, LogPosition, Reader, Surge, Watermark, WatermarkWriter,
-};
+use gavel_link::{Counter, Flag, FlagWriter, LogPosition, Reader, Watermark, WatermarkWriter};
 use gavel_types::{Index, LogRecord, Nanos, Stamp, Term, planted};
 use no_room::Refused;
 use segments::{Intake, Segments};
 pub use truncations::LogTruncation;
 use truncations::Truncations;
-
-/// On a serial device, fewer records than this wait while a block is in flight, and for one cycle
-/// after it. Its reports leave in that cycle, and the newest orders still get into the next block.
-const OVERLAP_RECORDS_MIN: usize = 1_024;
 
 /// Fewer records than this fit in one unit as they are, so packing them would only cost time.
 const PACKED_RECORDS_MIN: usize = 37;
@@ -151,7 +147,7 @@ pub struct Journal<S: LogStore> {
     links: JournalLinks,
     builder: BlockBuilder,
     may_pack: Option<Flag>,
-    surge: Surge,
+    gathering: Gathering,
     segments: Segments,
     /// Blocks in flight, in the order of submission.
     in_flight: VecDeque<InFlight>,
@@ -215,7 +211,7 @@ impl<S: LogStore> Journal<S> {
             issued: (start.marked, start.commit),
             marks: None,
             may_pack: None,
-            surge: Surge::default(),
+            gathering: Gathering::default(),
             seal_after: millis(plan.seal_after_ms),
             active: None,
             fault: None,
@@ -382,7 +378,7 @@ impl<S: LogStore> Journal<S> {
     }
 
     /// Submits a block of the waiting records, if there are any, and disk space and a buffer.
-    fn issue(&mut self, is_device_busy: bool) -> usize {
+    fn issue(&mut self, is_device_busy: bool, now: Nanos) -> usize {
         let room = self.room_bytes();
         if room == 0 {
             return 0;
@@ -390,13 +386,11 @@ impl<S: LogStore> Journal<S> {
         if self.truncate_if_due() {
             return 1;
         }
-        let least = if is_device_busy { OVERLAP_RECORDS_MIN } else { 1 };
         let waiting = self.links.records.waiting();
-        if waiting < least {
-            return 0;
-        }
-        if self.surge.goes_on(waiting) {
-            return 1;
+        match self.gathering.due(waiting, is_device_busy, now) {
+            Due::Now => {}
+            Due::NextCycle => return 1,
+            Due::Later => return 0,
         }
         let records_max = self.truncations.records_before(self.counts.records);
         match waiting >= PACKED_RECORDS_MIN && self.may_pack.as_ref().is_some_and(Flag::is_set) {
@@ -410,6 +404,7 @@ impl<S: LogStore> Journal<S> {
             left -= taken;
         }
         let taken = self.builder.count();
+        self.gathering.surge.leave(waiting.saturating_sub(taken as usize));
         assert!(taken > 0, "the first record of a block always fits");
         self.counts.records += u64::from(taken);
         self.truncations.pass(self.builder.last());
@@ -486,7 +481,7 @@ impl<S: LogStore> Agent for Journal<S> {
         }
         self.tend_segments(now.mono);
         work += self.write_again(now.mono);
-        work += self.issue(is_device_busy);
+        work += self.issue(is_device_busy, now.mono);
         if work > 0 {
             self.active = Some(now.mono);
         } else {

@@ -23,6 +23,12 @@ impl Surge {
         self.gathered = if goes_on { waiting } else { 0 };
         goes_on
     }
+
+    /// Notes the values that the reader has left waiting, so that they do not count as new.
+    #[inline]
+    pub fn leave(&mut self, waiting: usize) {
+        self.gathered = waiting;
+    }
 }
 
 #[cfg(test)]

@@ -77,6 +77,7 @@ pub(crate) struct MemberWires {
     pub(crate) sequencer: MemberLinks,
     /// To the journal: where the log is truncated.
     pub(crate) truncations: Reader<LogTruncation>,
+    pub(crate) may_linger: Flag,
     /// From the journal: how far the log is durable, by blocks.
     pub(crate) marks: (WatermarkWriter, Watermark),
     pub(crate) must_restart: crate::RestartRequest,
@@ -145,6 +146,7 @@ impl Wires {
         // `release` and `held` start at zero in each process.
         let ((release_in, release), (held_in, held)) = (mark(), mark());
         let ((by_memory_in, by_memory), commit) = (counter(), commit_out.clone());
+        let ((needs_disk, disk_needed), may_linger) = (flag(), flag());
         let ((points_in, points), (asks_in, asks)) = (ring(POINTS_DEPTH), ring(1));
         let ((decided_in, decided), (lease_in, lease)) = (mark(), lease());
         let (must_restart_in, must_restart) = crate::RestartRequest::new();
@@ -161,7 +163,15 @@ impl Wires {
             commit: decided.clone(),
             release,
             to_gateway: Some(to_gateway),
-            speaker: Some(SpeakerLinks { standing, runs, lease, commit, held, by_memory }),
+            speaker: Some(SpeakerLinks {
+                standing,
+                runs,
+                lease,
+                commit,
+                held,
+                by_memory,
+                needs_disk,
+            }),
             truncation: Some(TruncationLinks { marks: marks.1.clone(), points: points_in }),
         };
         let durable_out = durable.1.clone();
@@ -181,6 +191,7 @@ impl Wires {
                 must_restart: must_restart_in,
             },
             truncations,
+            may_linger: may_linger.1,
             marks,
             must_restart,
             replicator: ReplicatorLinks {
@@ -192,6 +203,8 @@ impl Wires {
                 release: release_in,
                 held: held_in,
                 by_memory: by_memory_in,
+                needs_disk: disk_needed,
+                may_linger: may_linger.0,
                 lease: lease_in,
                 to_gateway: to_gateway_in,
                 to_egress: to_egress_in,

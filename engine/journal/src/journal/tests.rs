@@ -83,6 +83,23 @@ fn on_a_serial_device_only_many_records_follow_a_block_in_flight() {
 }
 
 #[test]
+fn a_lingering_journal_writes_once_a_millisecond_until_the_disk_is_awaited() {
+    let (mut rig, (mut may_linger, told)) = (ready(), flag());
+    rig.journal.linger_while(told, 50 * MS);
+    let steps = [(MS, true), (1, true), (MS - 2, true), (1, true), (1, true), (1, false)];
+    let taken = (1..).zip(steps).map(|(index, (passed_ns, lingers))| {
+        may_linger.set(lingers);
+        rig.push(&records_of(index, 1));
+        rig.cycle(passed_ns)
+    });
+    assert_eq!(taken.collect::<Vec<_>>(), [1, 0, 0, 3, 0, 2]);
+    rig.settle();
+    may_linger.set(true);
+    rig.push(&records_of(7, 32));
+    assert_eq!(rig.cycle(0), 32, "a backlog does not linger");
+}
+
+#[test]
 fn durable_rises_over_the_contiguous_prefix_only() {
     let mut rig = ready();
     for i in 1..=3 {

@@ -21,7 +21,7 @@ use gavel_contract::{
     Clock, ClusterPlan, Egress, FileStore, LogReader, MemoryLine, OrderMachine, Plan, SegmentNo,
 };
 use gavel_journal::{LogPoint, LogTruncation};
-use gavel_link::{LogPosition, Reader, Watermark};
+use gavel_link::{Flag, LogPosition, Reader, Watermark};
 use gavel_replication::{
     ControlEnds, Needed, ReplicatorLinks, RosterEnds, VerifyEnds, verify_links,
 };
@@ -100,6 +100,7 @@ impl<'a, P: PortTypes> MemberStart<'a, P> {
 
         let hooks = MemberHooks {
             truncations: wires.truncations,
+            linger: (wires.may_linger, cluster.bounds.age_ns),
             verify,
             applied: applied.index,
             needed: wires.snapshots.needed.clone(),
@@ -125,6 +126,8 @@ impl<'a, P: PortTypes> MemberStart<'a, P> {
 /// The links that a member adds to the agents that every node has.
 pub(super) struct MemberHooks {
     truncations: Reader<LogTruncation>,
+    /// The arguments of [`gavel_journal::Journal::linger_while`].
+    linger: (Flag, u64),
     verify: VerifyEnds,
     /// The last record that recovery applied.
     applied: Index,
@@ -136,6 +139,7 @@ pub(super) struct MemberHooks {
 impl MemberHooks {
     pub(super) fn attach<M, P: PortTypes>(self, node: &mut Assembly<M, P>, member: Member<P>) {
         node.journal.follow_truncations(self.truncations);
+        node.journal.linger_while(self.linger.0, self.linger.1);
         let (target, source, resets) = crate::repair::links(self.verify.repairs_asked.clone());
         let (audit, auditor) = crate::audit::connect(self.verify, self.applied);
         (node.executor.audit, node.executor.repair) = (Some(audit), Some(target));

@@ -70,6 +70,16 @@ impl<P: Port> Egress<P> {
         }
     }
 
+    /// Tells the replicator whether anybody would wait for a journal that lingers.
+    pub(super) fn tell_need_of_disk(&mut self) {
+        let Some(speaker) = &mut self.links.speaker else { return };
+        self.on_disk.pop_if(|at| {
+            let link = &self.conns[*at as usize];
+            link.state != LinkState::Open || link.takes_memory
+        });
+        speaker.needs_disk.set(self.has_feed || !self.on_disk.is_empty());
+    }
+
     /// Sends on a connection that has a gate. The connection stays scheduled while reports are held
     /// back.
     pub(super) fn pump_gated(&mut self, at: u32, now: Nanos) -> Left {

@@ -122,6 +122,9 @@ pub struct Egress<P> {
     deferred: VecDeque<u32>,
     /// The record of the last report, and how many of its reports were taken.
     record: (Index, usize),
+    /// The connection slots of clients that wait for disks under any rule, and some that did.
+    on_disk: Vec<u32>,
+    has_feed: bool,
     pages: Pages,
     beat_cursor: usize,
     /// The monotone time of this duty cycle.
@@ -178,6 +181,8 @@ impl<P: Port> Egress<P> {
             dirty: Vec::with_capacity(connections),
             deferred: VecDeque::with_capacity(connections),
             record: (Index(0), 0),
+            on_disk: Vec::with_capacity(connections),
+            has_feed: plan.feed.is_some(),
             pages,
             beat_cursor: 0,
             now: Nanos(0),
@@ -403,6 +408,7 @@ impl<P: Port> Agent for Egress<P> {
         let sent = self.pump_all(now.mono);
         let asked = self.send_pages();
         self.beat(now.mono);
+        self.tell_need_of_disk();
         requests + reports + filled + sent + asked
     }
 }

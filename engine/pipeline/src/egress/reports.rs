@@ -161,6 +161,9 @@ impl<P: Port> Egress<P> {
         let link = &mut self.conns[at as usize];
         link.uuid = body.uuid;
         link.live = Some((slot, cursor));
+        if !link.takes_memory && !self.on_disk.contains(&at) {
+            self.on_disk.push(at);
+        }
         if link.state == LinkState::Open {
             let every = u64::from(body.keepalive_ms) * 1_000_000;
             self.beat_every[at as usize] = every;

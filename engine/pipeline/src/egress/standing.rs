@@ -24,7 +24,7 @@ use super::link::LinkState;
 use super::{DRAIN_NS, Egress, Left};
 use alloc::vec::Vec;
 use gavel_contract::{Deadline, Egress as Port, MemberAddress};
-use gavel_link::{Counter, Lease, Reader, Watermark};
+use gavel_link::{Counter, FlagWriter, Lease, Reader, Watermark};
 use gavel_replication::Standing;
 use gavel_types::{ConnId, Index, Nanos, NodeId, SessionUuid, Term, TerminationCode};
 use gavel_wire::numbers::Numbers;
@@ -54,6 +54,8 @@ pub struct SpeakerLinks {
     pub held: Watermark,
     /// The highest index that the rule `memory` has released.
     pub by_memory: Counter,
+    /// Set while the feed or a connected client waits for disks under any rule.
+    pub needs_disk: FlagWriter,
 }
 
 /// The configured members' addresses, with room for any that join later.

@@ -482,3 +482,15 @@ fn under_memory_only_a_client_that_knows_the_rule_and_asks_for_no_other_skips_th
         assert_eq!(rig.net.met(conn), [(8, 3, AckRule::Local)]);
     }
 }
+
+#[test]
+fn the_replicator_hears_of_a_client_that_needs_the_disk_until_it_has_gone() {
+    let (mut rig, _) = trading();
+    assert!(rig.member.links.needs_disk.is_set());
+    rig.follow(3);
+    rig.settle();
+    // The gateway keeps its clients for as long as an election takes.
+    rig.now.0 += SECOND;
+    rig.settle();
+    assert!(!rig.member.links.needs_disk.is_set());
+}
