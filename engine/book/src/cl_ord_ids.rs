@@ -11,7 +11,7 @@
 //! overflow counts instead of tombstones.
 
 use crate::orders::{Orders, Slot};
-use crate::simd_tags::{LANES, equal};
+use crate::simd_tags::{LANES, equal, first};
 use alloc::vec;
 use alloc::vec::Vec;
 use gavel_simd::prefetch;
@@ -60,16 +60,16 @@ pub(crate) struct Key {
 /// The bucket and lane of a stored ClOrdID.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Spot {
-    at: u32,
-    lane: u32,
+    at: usize,
+    lane: usize,
 }
 
 /// The free lane in which an unused ClOrdID would be stored.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Vacancy {
-    home: u32,
-    at: u32,
-    lane: u32,
+    home: usize,
+    at: usize,
+    lane: usize,
     tag: u16,
 }
 
@@ -141,11 +141,11 @@ impl ClOrdIds {
     ) -> Option<(Slot, Spot)> {
         let Key { home, tag } = self.key(session, cl_ord_id);
         let bucket = &self.buckets[home];
-        let lane = equal(&bucket.tags, tag).trailing_zeros();
-        let slot = *bucket.slots.get(lane as usize)?;
+        let lane = first(&bucket.tags, tag)?;
+        let slot = bucket.slots[lane];
         let order = orders.order(slot);
         let is_it = order.cl_ord_id == cl_ord_id && order.session == session;
-        is_it.then_some((slot, Spot { at: home as u32, lane }))
+        is_it.then_some((slot, Spot { at: home, lane }))
     }
 
     /// The lane of a live order's ClOrdID, if it is the first match in its home bucket.
@@ -158,15 +158,15 @@ impl ClOrdIds {
     ) -> Option<Spot> {
         let Key { home, tag } = self.key(session, cl_ord_id);
         let bucket = &self.buckets[home];
-        let lane = equal(&bucket.tags, tag).trailing_zeros();
-        let is_it = *bucket.slots.get(lane as usize)? == slot;
-        is_it.then_some(Spot { at: home as u32, lane })
+        let lane = first(&bucket.tags, tag)?;
+        let is_it = bucket.slots[lane] == slot;
+        is_it.then_some(Spot { at: home, lane })
     }
 
     /// Removes a ClOrdID that is stored in its home bucket.
     #[inline(always)]
     pub(crate) fn clear(&mut self, spot: Spot) {
-        self.buckets[spot.at as usize].tags[spot.lane as usize] = EMPTY;
+        self.buckets[spot.at].tags[spot.lane] = EMPTY;
     }
 
     /// The lane in which this ClOrdID would be stored, or `None` if the id is in use. The result is
@@ -187,10 +187,8 @@ impl ClOrdIds {
         let Key { home, tag } = self.key(session, cl_ord_id);
         let mut at = home;
         loop {
-            let free = equal(&self.buckets[at].tags, EMPTY);
-            if free != 0 {
-                let lane = free.trailing_zeros();
-                return Some(Vacancy { home: home as u32, at: at as u32, lane, tag });
+            if let Some(lane) = first(&self.buckets[at].tags, EMPTY) {
+                return Some(Vacancy { home, at, lane, tag });
             }
             at = (at + PROBE_STRIDE) & self.mask;
             assert!(at != home, "there are lanes for all orders");
@@ -207,9 +205,10 @@ impl ClOrdIds {
         let Key { home, tag } = self.key(session, cl_ord_id);
         let bucket = &self.buckets[home];
         prefetch(&self.buckets, home + 2);
-        let lane = equal(&bucket.tags, EMPTY).trailing_zeros();
-        let is_free = (equal(&bucket.tags, tag) | bucket.passed) == 0 && lane < LANES as u32;
-        is_free.then_some(Vacancy { home: home as u32, at: home as u32, lane, tag })
+        if first(&bucket.tags, tag).is_some() || bucket.passed != 0 {
+            return None;
+        }
+        Some(Vacancy { home, at: home, lane: first(&bucket.tags, EMPTY)?, tag })
     }
 
     /// Prefetches a ClOrdID's home bucket.
@@ -225,8 +224,7 @@ impl ClOrdIds {
     #[inline(always)]
     pub(crate) fn at_home(&self, Key { home, tag }: Key) -> Slot {
         let bucket = &self.buckets[home];
-        let lane = equal(&bucket.tags, tag).trailing_zeros() as usize;
-        bucket.slots.get(lane).map_or(Slot::NIL, |slot| *slot)
+        first(&bucket.tags, tag).map_or(Slot::NIL, |lane| bucket.slots[lane])
     }
 
     /// Stores a live order's slot in a lane returned by [`ClOrdIds::vacancy`].
@@ -234,11 +232,11 @@ impl ClOrdIds {
     pub(crate) fn insert(&mut self, vacancy: Vacancy, slot: Slot) {
         let mut at = vacancy.home;
         while at != vacancy.at {
-            self.buckets[at as usize].passed += 1;
-            at = (at + PROBE_STRIDE as u32) & self.mask as u32;
+            self.buckets[at].passed += 1;
+            at = (at + PROBE_STRIDE) & self.mask;
         }
-        let bucket = &mut self.buckets[at as usize];
-        let lane = vacancy.lane as usize;
+        let bucket = &mut self.buckets[at];
+        let lane = vacancy.lane;
         assert!(lane < LANES && bucket.tags[lane] == EMPTY, "a name is put where there is room");
         bucket.tags[lane] = vacancy.tag;
         bucket.slots[lane] = slot;

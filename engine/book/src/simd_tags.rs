@@ -6,7 +6,8 @@
 //!
 //! A scalar scan has an unpredictable branch per tag; this comparison has none.
 
-use wide::i16x8;
+use core::num::NonZero;
+use wide::{i8x16, i16x8};
 
 /// The number of tags that [`equal`] compares at once.
 pub(crate) const LANES: usize = 8;
@@ -16,6 +17,14 @@ pub(crate) const LANES: usize = 8;
 pub(crate) fn equal(values: &[u16; LANES], wanted: u16) -> u32 {
     let values: i16x8 = wide::bytemuck::cast(*values);
     values.simd_eq(i16x8::splat(wanted.cast_signed())).to_bitmask()
+}
+
+/// The first lane that equals `wanted`.
+#[inline(always)]
+pub(crate) fn first(values: &[u16; LANES], wanted: u16) -> Option<usize> {
+    let values: i16x8 = wide::bytemuck::cast(*values);
+    let bytes: i8x16 = wide::bytemuck::cast(values.simd_eq(i16x8::splat(wanted.cast_signed())));
+    NonZero::new(bytes.to_bitmask()).map(|bits| bits.trailing_zeros() as usize / 2 % LANES)
 }
 
 /// The scalar version, for comparison in tests.
@@ -42,6 +51,7 @@ mod tests {
             });
             for wanted in [0, 1, 2, 5, u16::MAX, u16::MAX - 1] {
                 assert_eq!(equal(&values, wanted), equal_scalar(&values, wanted), "{values:?}");
+                assert_eq!(first(&values, wanted), values.iter().position(|it| *it == wanted));
             }
         }
         assert_eq!(equal(&[7, 1, 7, 2, 3, 4, 5, 7], 7), 0b1000_0101);
