@@ -126,7 +126,10 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
     /// The guarantee to release by now: `quorum` until the vote file allows a weaker one.
     #[inline]
     pub(crate) fn promise_now(&self) -> AckRule {
-        if self.rules.is_exposure_pending { AckRule::Quorum } else { self.promise() }
+        // A configuration file can name `memory` while older builds are still members.
+        let is_early =
+            self.rules.now.rule == CopyRule::MEMORY && self.versions.logged < RulesVersion::BOUNDED;
+        if self.rules.is_exposure_pending || is_early { AckRule::Quorum } else { self.promise() }
     }
 
     /// Puts a committed rule into force. Under a weak rule, records the term in the vote file

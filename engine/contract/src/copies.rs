@@ -81,11 +81,12 @@ impl CopyRule {
     /// The strongest named rule whose guarantees this rule gives with `voters` voters. SAFETY 6: a
     /// rule that needs fewer members than a majority is `local` in all respects. `memory` counts
     /// as `local` too: it has the same bounds, and its clients hear of a loss in the same way.
+    /// A lone voter always waits for its disk.
     #[must_use]
     #[inline]
     pub const fn promise(self, voters: usize) -> AckRule {
         let majority = Copies::Majority.among(voters);
-        if self.durable.among(voters) >= majority {
+        if self.durable.among(voters) >= majority || voters == 1 {
             AckRule::Quorum
         } else if self.held.among(voters) >= majority && self.durable.among(voters) > 0 {
             AckRule::Held
@@ -298,5 +299,13 @@ mod tests {
         assert!(of(2, 2).is_weaker_than(CopyRule::QUORUM, 5));
         assert!(!of(2, 2).is_weaker_than(CopyRule::QUORUM, 3));
         assert!(CopyRule::QUORUM.is_weaker_than(of(1, 3), 3), "it asks for fewer in memory");
+    }
+
+    #[test]
+    fn a_lone_voter_does_not_acknowledge_from_memory() {
+        assert_eq!(
+            [1, 2].map(|it| CopyRule::MEMORY.promise(it)),
+            [AckRule::Quorum, AckRule::Local]
+        );
     }
 }

@@ -181,7 +181,7 @@ impl Status {
             ack: status.rule.rule.to_string(),
             ack_since: status.rule.index.0,
             promise: match status.rule.rule {
-                CopyRule::MEMORY => CopyRule::MEMORY.to_string(),
+                CopyRule::MEMORY if status.voters > 1 => CopyRule::MEMORY.to_string(),
                 _ => CopyRule::from(status.promise).to_string(),
             },
             local_records_max: status.bounds.records,

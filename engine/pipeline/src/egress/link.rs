@@ -30,8 +30,8 @@ const RETRY_NS: u64 = 20_000;
 /// The retry delay for an abandoned connection, whose socket may stay full for seconds (ns).
 const ABANDONED_RETRY_NS: u64 = 1_000_000;
 
-/// Most bytes of live frames that are converted to an older schema at once. Kept small, because
-/// what the socket does not accept is converted again.
+/// Most bytes of live frames that are copied, for another schema or other stamps, while the socket
+/// is full. Kept small, because what the socket does not accept is copied again.
 const LIVE_COPY_BYTES: usize = 4_096;
 
 const _: () = assert!(LIVE_COPY_BYTES >= server::MAX_SERVER_FRAME_BYTES);
@@ -305,7 +305,8 @@ impl Link {
                     let until = end.unwrap_or_else(|| windows.next(slot));
                     let until = cleared.map_or(until, |(cleared, _)| cleared.min(until));
                     let stamps = cleared.and_then(|(_, stamps)| Some((stamps?, Flow::Live)));
-                    let scratch = &mut scratch[..LIVE_COPY_BYTES];
+                    let was_full = self.retry_at > self.moved_at;
+                    let scratch = if was_full { &mut scratch[..LIVE_COPY_BYTES] } else { scratch };
                     self.copy(windows, (slot, &mut cursor, until), stamps, scratch)
                 }
             };
@@ -526,6 +527,27 @@ mod tests {
         }
         assert_eq!(turns, [Pumped::More, Pumped::More, Pumped::Idle]);
         assert_eq!(port.0, CHUNKS);
+        assert!(link.is_empty(&windows));
+    }
+
+    #[test]
+    fn a_turn_behind_a_gate_sends_the_reports_of_a_whole_duty_cycle() {
+        const SLOT: SessionSlot = SessionSlot(0);
+        let plan = RetransmitPlan { pool_bytes: 1 << 18, chunk_bytes: 1 << 16, lag_max_bytes: 0 };
+        let mut windows = Windows::new(&plan, 1, 128);
+        let live = Some((SLOT, windows.end(SLOT)));
+        for number in 1..=crate::WORK_PER_CYCLE {
+            windows.append(SLOT, ReportNo(number), |into| {
+                into[..4].copy_from_slice(&128_u32.to_be_bytes());
+                128
+            });
+        }
+        let mut gate = Gate::new(gavel_types::AckRule::Held);
+        gate.as_mut().unwrap().cleared = Some((windows.next(SLOT), None));
+        let numbers = Numbers::Standard;
+        let mut link = Link { state: LinkState::Open, live, numbers, gate, ..Link::FREE };
+        let scratch = &mut [0; super::super::SCRATCH_BYTES];
+        link.pump(Nanos(0), Deadline::Never, &windows, scratch, &mut Greedy(0));
         assert!(link.is_empty(&windows));
     }
 }

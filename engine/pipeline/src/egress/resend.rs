@@ -57,7 +57,10 @@ impl<P: Port> Egress<P> {
         let stored = (from.0 >= 1 && !self.pages.is_off()).then_some(Cursor::outside(from));
         match (refusal, until, here.or(stored)) {
             (None, Some(until), Some(cursor)) => {
-                let stamps = self.stamps(self.links.release.read().index);
+                let mut stamps = self.stamps(self.links.release.read().index);
+                if !self.conns[at as usize].takes_memory {
+                    stamps.by_memory = gavel_types::Index(0);
+                }
                 let announce = match here {
                     Some(_) => None,
                     None => Some(Announce { timestamp, from, count }),

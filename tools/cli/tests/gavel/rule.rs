@@ -62,7 +62,10 @@ pub(crate) fn submit(client: &mut Client, id: u64) {
 
 /// Enters orders one at a time, and returns the acknowledgement rules that their reports name.
 pub(crate) fn trade(addrs: Vec<SocketAddr>, session: u8, orders: u64) -> Vec<AckRule> {
-    let mut client = connect(addrs, session);
+    trade_as(connect(addrs, session), orders)
+}
+
+fn trade_as(mut client: Client, orders: u64) -> Vec<AckRule> {
     let mut met = Vec::new();
     for id in 1..=orders {
         submit(&mut client, id);
@@ -345,4 +348,20 @@ fn memory_needs_the_newest_matching_rules_and_serves_other_clients_under_held() 
         assert_eq!(rule_of_all(&nodes).0, if rules == 5 { "memory" } else { "quorum" });
         assert!(trade(nodes.addrs(), 1, 50).iter().all(|rule| *rule >= AckRule::Held));
     }
+}
+
+#[test]
+fn a_configuration_with_memory_waits_for_disks_under_older_matching_rules() {
+    let dir = place();
+    let (data, config) = (dir.path().join("nodes"), dir.path().join("small.toml"));
+    let setup =
+        ClusterSetup { nodes: 3, ack: "memory".into(), dir: Some(data), config: Some(config) };
+    let nodes =
+        PrivateCluster::start_with(&binary(), &setup, None, "matching_rules_max = 4\n").unwrap();
+    let config = ClientConfig::new(nodes.addrs()[0], SessionUuid([1; 16]));
+    let config = ClientConfig { addrs: nodes.addrs(), ..config };
+    let mut client = Client::connect_following(config, Follow::Any).unwrap();
+    client.accept_memory();
+    assert!(client.poll_until(WITHIN, &mut |_| {}, Client::is_established).unwrap());
+    assert_eq!(trade_as(client, 200), [AckRule::Quorum; 200]);
 }
