@@ -8,6 +8,7 @@ use gavel_types::{
     CancelOrder, ClOrdId, OrderId, Price, Qty, SessionUuid, Side, SymbolId, TimeInForce,
 };
 use gavel_wire::client::Application;
+use gavel_wire::server::SequencedBody;
 use std::collections::VecDeque;
 use std::net::SocketAddr;
 use std::time::{Duration, Instant};
@@ -26,6 +27,8 @@ pub struct Flow {
     answered: u64,
     /// If set, orders stay in the book, spread over this many levels. Otherwise each is cancelled.
     resting_levels: Option<i64>,
+    /// If true, the last two of every ten messages trade with each other.
+    trades: bool,
     /// If true, the client blocks until there is something to read, instead of spinning.
     sleeps: bool,
 }
@@ -55,7 +58,15 @@ impl Flow {
             anyhow::ensure!(began.elapsed() < TIMEOUT, "no session within {TIMEOUT:?}");
         }
         let (scheduled, resting_levels) = (VecDeque::with_capacity(in_flight_max), None);
-        Ok(Self { client, scheduled, next: 0, answered: 0, resting_levels, sleeps: false })
+        Ok(Self {
+            client,
+            scheduled,
+            next: 0,
+            answered: 0,
+            resting_levels,
+            trades: false,
+            sleeps: false,
+        })
     }
 
     /// Connects without a checkpoint, and reads at least `reports` reports of the session from its
@@ -89,6 +100,11 @@ impl Flow {
     fn message(&mut self) -> Application {
         let number = self.next;
         self.next += 1;
+        if self.trades && number % 10 >= 8 {
+            let side = if number % 2 == 1 { Side::Buy } else { Side::Sell };
+            return Order::limit(ClOrdId(number + 1), SYMBOL, side, Qty(100), Price(10_001 * TICK))
+                .into();
+        }
         let (levels, far) = match self.resting_levels {
             Some(levels) => (levels, 1_000),
             None => (64, 0),
@@ -112,7 +128,7 @@ impl Flow {
     fn receive(&mut self) -> Result<()> {
         let answered = &mut self.answered;
         self.client.poll(&mut |event| {
-            if matches!(event, Event::Report(_)) {
+            if matches!(event, Event::Report(it) if !matches!(it.body, SequencedBody::Trade(_))) {
                 *answered += 1;
             }
         })?;
@@ -140,6 +156,11 @@ impl Flow {
     /// Makes every further message an order that stays in the book, spread over `levels` levels.
     pub fn rest_from_now_on(&mut self, levels: i64) {
         self.resting_levels = Some(levels);
+    }
+
+    /// Makes a fifth of the further messages orders that trade.
+    pub fn trade_from_now_on(&mut self) {
+        self.trades = true;
     }
 
     /// Returns to alternating orders and cancels.
@@ -245,7 +266,7 @@ impl Sessions for Flow {
         self.receive()?;
         let (count, answered) = ((self.answered - before) as usize, Instant::now());
         for _ in 0..count {
-            // The orders never trade, so each message has one report, and they come in order.
+            // Apart from fills each message has one report, and they come in order.
             let (due, submitted) =
                 self.scheduled.pop_front().context("more answers than messages")?;
             answer(Answer { due, submitted, answered });
