@@ -1,0 +1,205 @@
+"""Measures the tables of docs/concepts/performance.md, its picture and the README's headlines.
+
+Run it as root on an otherwise idle machine. It builds the profile `dist`, and runs each program in
+a network namespace of its own. A part replaces the table that follows its marker in the page.
+"""
+
+import argparse
+import json
+import re
+import subprocess
+import sys
+import time
+from collections.abc import Callable, Iterable, Iterator
+from pathlib import Path
+from statistics import median
+from typing import Any
+
+ROOT = Path(__file__).resolve().parents[1]
+PAGE = ROOT / "docs/concepts/performance.md"
+PICTURE = ROOT / "docs/pictures/latency-against-load.svg"
+BIN = "target/dist"
+OUT = "target/figures"
+ROUNDS = 5
+# A virtual machine stalls for some seconds while it returns the memory that a run has freed.
+REST_S = 5
+ISOLATED = ["unshare", "--net", "sh", "-c", 'ip link set lo up && exec "$@"', "sh"]
+ONE_AT_A_TIME = "--closed 1 --rate 100000"
+
+Rows = Iterator[list[str]]
+
+
+def build(words: str) -> None:
+    subprocess.run(["cargo", "build", "--quiet", "--locked", *words.split()], cwd=ROOT, check=True)
+
+
+def run(line: str) -> str:
+    """A program's output. Status 1 means a missed aim, and that figure belongs on the page too."""
+    time.sleep(REST_S)
+    print("+", line, file=sys.stderr)
+    done = subprocess.run([*ISOLATED, *line.split()], cwd=ROOT, stdout=subprocess.PIPE, text=True)
+    print(done.stdout, file=sys.stderr)
+    if done.returncode not in (0, 1) or not done.stdout:
+        sys.exit(f"`{line}` ended with status {done.returncode}")
+    return done.stdout
+
+
+def ask(line: str) -> Any:
+    return json.loads(run(f"{BIN}/{line} --json"))
+
+
+def figure(value: float) -> str:
+    """With three significant digits."""
+    rounded = float(f"{value:.3g}")
+    return f"{rounded:,.0f}" if abs(rounded) >= 100 else f"{rounded:g}"
+
+
+def percentiles(runs: Iterable[Any]) -> str:
+    p50, p99 = zip(*((it["p50_us"], it["p99_us"]) for it in runs), strict=True)
+    return f"{figure(median(p50))} us p50, {figure(median(p99))} us p99"
+
+
+def in_turns(cases: dict[str, str], flags: str) -> dict[str, list[Any]]:
+    """The valid runs of `gavel-load` with each case's flags, which must be most of them."""
+    runs: dict[str, list[Any]] = {name: [] for name in cases}
+    for name, own in [*cases.items()] * ROUNDS:
+        result = ask(f"gavel-load run --out {OUT} --seconds 2 {flags} {own}")
+        runs[name] += [result] if result["valid"] else []
+    if lacking := [name for name in runs if len(runs[name]) <= ROUNDS // 2]:
+        sys.exit(f"most runs were invalid: {lacking}")
+    return runs
+
+
+def rates() -> Rows:
+    cases = {"one node": "", "one node with the feed": "--set feed.enabled=true"}
+    for name, flags in {**cases, "three nodes": "--nodes 3"}.items():
+        found = json.loads(run(f"{BIN}/sustained {flags}"))
+        rate = f"{found['per_s'] / 1e6:.2f} million messages a second"
+        yield [f"{name}, sustained", rate, figure(found["cpu_ns"]), figure(found["hot_thread_ns"])]
+
+
+def latency() -> Rows:
+    cases = {
+        "one durable order at a time": ONE_AT_A_TIME,
+        "at 1,000 a second": "--rate 1000",
+        "at 50,000 a second": "--rate 50000",
+        "at 50,000 a second, log on tmpfs": "--rate 50000 --data /dev/shm",
+    }
+    for name, runs in in_turns(cases, "").items():
+        yield [name, percentiles(runs), percentiles(it["floor"] for it in runs)]
+
+
+def draw_picture() -> None:
+    steps = "1000,3000,10000,30000,100000,300000,600000"
+    ask(f"gavel-load sweep --out {OUT} --rates {steps} --refine 0 --seconds 3 --floor-seconds 0")
+    chart = re.findall(r"(<svg.*?>)(.*?</svg>)", (ROOT / OUT / "report.html").read_text(), re.S)[0]
+    PICTURE.write_text('\n<rect width="100%" height="100%" fill="white"/>'.join(chart) + "\n")
+
+
+def rules() -> Rows:
+    cases = {f"`{rule}`": f"--ack {rule}" for rule in ("quorum", "local", "memory")}
+    cases["`quorum`, logs on tmpfs"] = "--data /dev/shm"
+    for name, runs in in_turns(cases, f"--nodes 3 --floor-seconds 0 {ONE_AT_A_TIME}").items():
+        yield [name, percentiles(runs)]
+
+
+def failover() -> Rows:
+    for name, flags in {
+        "is killed": "--kill crash --trials 30 --rate 20000",
+        "hands over": "--kill transfer --trials 30",
+        "falls silent": "--kill host --trials 10",
+    }.items():
+        found = ask(f"gavel lab drill failover {flags}")
+        if found["lost"] or found["duplicated"]:
+            sys.exit("a failover lost or duplicated orders")
+        times = (f"{figure(found['outage_ms'][it])} ms" for it in ("p50", "max"))
+        yield [f"median outage when the primary {name}", *times, f"`{flags}`"]
+
+
+def stalls() -> Rows:
+    rows = sorted(ask("stalls")["rows"], key=lambda it: -it["cpu_ms"])
+    for row in rows[:5] + [it for it in rows[5:] if it["verdict"] != "ok"]:
+        times = (f"{row[it]:.2f}" for it in ("cpu_ms_at_a_tenth", "cpu_ms"))
+        yield [f"`{row['row']}`, {row['book']}", *times, f"`{row['verdict']}`"]
+
+
+def feed() -> Rows:
+    (runs,) = in_turns({"feed": "--feed"}, "--rate 5000 --floor-seconds 0").values()
+    yield ["the owner's report", percentiles(runs)]
+    yield ["the public message", percentiles(it["feed"] for it in runs)]
+
+
+def transports() -> Rows:
+    found = re.findall(r"^(.+): \S+ +([\d.]+) +([\d.]+)", run(f"{BIN}/transports"), re.M)
+    for case in dict.fromkeys(name for name, _, _ in found):
+        yield [case, *(f"{p50}, {p99}" for name, p50, p99 in found if name == case)]
+
+
+def fix() -> Rows:
+    found = json.loads(run(f"{sys.executable} benches/fix/run.py speed --bin {BIN}"))
+
+    def of(key: str) -> str:
+        return figure(median(found[key]))
+
+    yield ["p50 of one order, in us", of("gateway_p50_us"), f"binary: {of('binary_p50_us')}"]
+    peer = f"QuickFIX: {of('quickfix_orders_per_s')}"
+    yield ["orders a second of one session, 256 in flight", of("gateway_orders_per_s"), peer]
+
+
+def directory() -> Rows:
+    for line in run(f"{sys.executable} benches/directory.py {BIN}/gavel rates").splitlines():
+        yield [cell.strip() for cell in line.split("|")[1:-1]]
+
+
+def run_peers(package: str) -> str:
+    build(f"--release --manifest-path benches/peers/Cargo.toml --target-dir {OUT} -p {package}")
+    return run(f"{OUT}/release/{package}")
+
+
+def books() -> Rows:
+    for name, *cells in map(str.split, run_peers("gavel-peer-books").splitlines()[2:]):
+        yield [name.upper(), *(figure(float(it)) for it in cells[:4])]
+
+
+def consensus() -> Rows:
+    row = r"^(.+?) +([\d.]+) \(.*?\) +([\d.]+) \("
+    for name, *times in re.findall(row, run_peers("gavel-peers"), re.M):
+        yield [name, *(figure(float(it)) for it in times)]
+
+
+def restart() -> Rows:
+    found = ask("restart --rounds 3")
+    yield ["from a snapshot at 9 million", figure(found["restart_s_median"])]
+    yield ["without a snapshot", figure(found["whole_replay_s_median"])]
+    yield ["for each further GiB of memory", figure(found["extra_s_per_gib"])]
+
+
+def write(part: Callable[[], Rows]) -> None:
+    """Replaces the part's rows in the page, and the README's rows of the same names."""
+    rows, readme = list(part()), ROOT / "README.md"
+    table = rf"(<!-- {part.__name__} -->\n\|.*\n\|.*\n)(?:\|.*\n)*"
+    before, head, after = re.split(table, PAGE.read_text())
+    PAGE.write_text(before + head + "".join(f"| {' | '.join(row)} |\n" for row in rows) + after)
+    for name, value, *_ in rows:
+        line = rf"(?m)^\| {re.escape(name)} \|.*"
+        readme.write_text(re.sub(line, f"| {name} | {value} |", readme.read_text()))
+
+
+def main() -> None:
+    of_nodes = [rates, latency, rules, failover, stalls, restart, feed, transports]
+    tables = {it.__name__: it for it in [*of_nodes, fix, directory, books, consensus]}
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("--only", nargs="+", choices=["picture", *tables], help="these parts")
+    parts = parser.parse_args().only or ["picture", *tables]
+    programs = ["gavel", "gavel-load", "sustained", "stalls", "restart", "transports"]
+    packages = "-p gavel-cli -p gavel-load -p gavel-benches"
+    build(f"--profile dist {packages} --bin " + " --bin ".join(programs))
+    for name in parts:
+        if name in tables:
+            write(tables[name])
+        else:
+            draw_picture()
+
+
+if __name__ == "__main__":
+    main()
