@@ -159,32 +159,22 @@ impl Wires {
         let (snapshot_ends, snapshots) = snapshot_links();
         let stamped = touched_ring(REPLICATOR_SLOTS, no_record());
         let inputs = touched_ring(REPLICATOR_SLOTS, FromReplicator::Append(no_record()));
+        let speaker = SpeakerLinks { standing, runs, lease, commit, held, by_memory, needs_disk };
         let authority = Authority {
             commit: decided.clone(),
             release,
             to_gateway: Some(to_gateway),
-            speaker: Some(SpeakerLinks {
-                standing,
-                runs,
-                lease,
-                commit,
-                held,
-                by_memory,
-                needs_disk,
-            }),
+            speaker: Some(speaker),
             truncation: Some(TruncationLinks { marks: marks.1.clone(), points: points_in }),
         };
         let durable_out = durable.1.clone();
         let mut wires = Self::new(plan, durable, authority);
         wires.bytes +=
             stamped.0.memory_bytes() + inputs.0.memory_bytes() + supplied_in.memory_bytes();
+        let replicator = SequencerEnds { records: stamped.0, inputs: inputs.1, commit: commit_out };
         let member = MemberWires {
             sequencer: MemberLinks {
-                replicator: SequencerEnds {
-                    records: stamped.0,
-                    inputs: inputs.1,
-                    commit: commit_out,
-                },
+                replicator,
                 truncations: truncations_in,
                 runs: runs_in,
                 decided: decided_in,
