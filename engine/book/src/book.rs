@@ -129,7 +129,7 @@ pub struct Book {
     pub(crate) has_fast_path: bool,
     /// False if any work may be left for later records.
     pub(crate) is_calm: bool,
-    /// True if the book has the fast path and is calm.
+    /// True if the book has the fast path, is calm, and has no paused record.
     pub(crate) takes_fast_path: bool,
     /// The reads and the ExecID when the present call began; `None` if its reads are not bounded.
     pub(crate) metered: Option<(u64, u64)>,
@@ -280,7 +280,7 @@ impl Book {
             }
             step = self.step(emit);
         }
-        self.paused = Some(emit.stamp());
+        (self.paused, self.takes_fast_path) = (Some(emit.stamp()), false);
         StepResult::Paused
     }
 
@@ -396,12 +396,12 @@ fn parse(record: &LogRecord) -> Body<'_> {
 impl Machine for Book {
     #[inline(always)]
     fn apply(&mut self, record: &LogRecord, out: &mut impl Outbox) -> StepResult {
-        assert!(self.paused.is_none(), "a paused record is finished before another one enters");
         self.now = record.stamp.time;
         if self.timers.due() > self.now && self.takes_fast_path {
             self.begin_metering();
             return self.apply_fast(record, out);
         }
+        assert!(self.paused.is_none(), "a paused record is finished before another one enters");
         self.apply_general(record, out)
     }
 

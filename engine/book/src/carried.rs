@@ -8,20 +8,21 @@
 //! Not here: the recount (tracking.rs).
 
 use crate::orders::Slot;
+use alloc::boxed::Box;
 use alloc::vec;
 use alloc::vec::Vec;
 use gavel_types::Account;
 
 const MARKS: usize = 1 << u16::BITS;
-const NOTED: u16 = 0;
 /// How many slots' marks are compared at once. That takes about as long as reading one order.
 const RUN_SLOTS: usize = 64;
 
 #[derive(Debug)]
 pub(crate) struct Carried {
-    /// Two tables, kept in one vector to save eight instructions per order. The first is indexed by
-    /// mark, and holds [`NOTED`] once an order has had it. The second has each slot's latest mark.
-    table: Vec<u16>,
+    /// By mark: true until an order has had it.
+    is_unused: Box<[bool; MARKS]>,
+    /// Each slot's latest mark.
+    marks: Vec<u16>,
 }
 
 /// A filter for the marks that a recount looks for. A mark passes if each of its bits agrees with
@@ -49,26 +50,25 @@ impl Sought {
 
 impl Carried {
     pub(crate) fn new(orders_max: u32) -> Self {
-        // The table is filled with a value other than 0, so that its pages are mapped at the start.
-        Self { table: vec![!NOTED; MARKS + orders_max as usize] }
+        // Values other than 0 have the pages mapped at the start.
+        Self { is_unused: Box::new([true; MARKS]), marks: vec![u16::MAX; orders_max as usize] }
     }
 
     #[inline(always)]
     pub(crate) fn add(&mut self, slot: Slot, account: Account) {
-        let (marks, slots) = self.table.split_at_mut(MARKS);
-        marks[usize::from(account.0 as u16)] = NOTED;
-        slots[slot.index()] = account.0 as u16;
+        self.marks[slot.index()] = account.0 as u16;
+        self.is_unused[usize::from(account.0 as u16)] = false;
     }
 
     /// False only if the account has no live order.
     pub(crate) fn may_have_orders(&self, account: Account) -> bool {
-        self.table[usize::from(account.0 as u16)] == NOTED
+        !self.is_unused[usize::from(account.0 as u16)]
     }
 
     /// How many slots from `first` on a recount can skip; 0 if it must read the slot `first`.
     #[inline]
     pub(crate) fn unsought(&self, first: Slot, sought: Sought) -> u32 {
-        let rest = &self.table[MARKS + first.index()..];
+        let rest = &self.marks[first.index()..];
         if sought.has(rest[0]) {
             return 0;
         }
@@ -82,7 +82,7 @@ impl Carried {
     }
 
     pub(crate) fn memory_bytes(&self) -> usize {
-        size_of_val(&self.table[..])
+        MARKS + size_of_val(&self.marks[..])
     }
 }
 

@@ -10,12 +10,12 @@
 //! Source: F14 (Facebook, 2019): buckets of one cache line whose lanes are compared at once, and
 //! overflow counts instead of tombstones.
 
-use crate::orders::{Orders, Slot};
+use crate::orders::{Node, Orders, Slot};
 use crate::simd_tags::{LANES, equal, first};
 use alloc::vec;
 use alloc::vec::Vec;
 use gavel_simd::prefetch;
-use gavel_types::{ClOrdId, SessionSlot};
+use gavel_types::{ClOrdId, OrderId, SessionSlot};
 use xxhash_rust::xxh3::xxh3_64;
 
 /// Average ids per bucket when the book is full: then one bucket in fifty overflows.
@@ -97,9 +97,9 @@ impl ClOrdIds {
     #[inline(always)]
     fn key(&self, session: SessionSlot, cl_ord_id: ClOrdId) -> Key {
         let hash = hash(session, cl_ord_id.0 >> RUN_BITS, self.secret);
-        let home = (hash >> 16).wrapping_add(cl_ord_id.0) as usize & self.mask;
         // The tag is odd, so it never equals EMPTY.
-        Key { home, tag: (hash >> 48).wrapping_add(cl_ord_id.0 << 1) as u16 | 1 }
+        let tag = hash.wrapping_add(cl_ord_id.0 << 1) as u16 | 1;
+        Key { home: (hash >> 16).wrapping_add(cl_ord_id.0) as usize & self.mask, tag }
     }
 
     /// The slot of the session's live order with this ClOrdID.
@@ -130,37 +130,26 @@ impl ClOrdIds {
         }
     }
 
-    /// Like `find`, but tries only the first matching lane of the home bucket, and also returns
-    /// that lane.
+    /// The session's live order that a cancel or replace names, by OrderID or else by ClOrdID, and
+    /// the lane of its ClOrdID. Only the first matching lane of the home bucket is tried.
     #[inline(always)]
-    pub(crate) fn find_at_home(
+    pub(crate) fn named_at_home<'a>(
         &self,
-        orders: &Orders,
+        orders: &'a Orders,
         session: SessionSlot,
-        cl_ord_id: ClOrdId,
-    ) -> Option<(Slot, Spot)> {
+        (order_id, mut cl_ord_id): (OrderId, ClOrdId),
+    ) -> Option<(Slot, &'a Node, Spot)> {
+        if order_id != OrderId(0) {
+            let order = orders.order(orders.find(order_id)?);
+            cl_ord_id = (order.session == session).then_some(order.cl_ord_id)?;
+        }
         let Key { home, tag } = self.key(session, cl_ord_id);
         let bucket = &self.buckets[home];
         let lane = first(&bucket.tags, tag)?;
         let slot = bucket.slots[lane];
-        let order = orders.order(slot);
-        let is_it = order.cl_ord_id == cl_ord_id && order.session == session;
-        is_it.then_some((slot, Spot { at: home, lane }))
-    }
-
-    /// The lane of a live order's ClOrdID, if it is the first match in its home bucket.
-    #[inline(always)]
-    pub(crate) fn spot_at_home(
-        &self,
-        session: SessionSlot,
-        cl_ord_id: ClOrdId,
-        slot: Slot,
-    ) -> Option<Spot> {
-        let Key { home, tag } = self.key(session, cl_ord_id);
-        let bucket = &self.buckets[home];
-        let lane = first(&bucket.tags, tag)?;
-        let is_it = bucket.slots[lane] == slot;
-        is_it.then_some(Spot { at: home, lane })
+        let node = orders.node(slot);
+        let is_it = node.order.cl_ord_id == cl_ord_id && node.order.session == session;
+        is_it.then_some((slot, node, Spot { at: home, lane }))
     }
 
     /// Removes a ClOrdID that is stored in its home bucket.
@@ -219,12 +208,12 @@ impl ClOrdIds {
         key
     }
 
-    /// The slot in the first matching lane of the home bucket, or NIL. A guess for prefetching: the
+    /// The slot in the first matching lane of the home bucket. A guess for prefetching: the
     /// ClOrdID itself is not compared.
     #[inline(always)]
-    pub(crate) fn at_home(&self, Key { home, tag }: Key) -> Slot {
+    pub(crate) fn at_home(&self, Key { home, tag }: Key) -> Option<Slot> {
         let bucket = &self.buckets[home];
-        first(&bucket.tags, tag).map_or(Slot::NIL, |lane| bucket.slots[lane])
+        first(&bucket.tags, tag).map(|lane| bucket.slots[lane])
     }
 
     /// Stores a live order's slot in a lane returned by [`ClOrdIds::vacancy`].
@@ -248,7 +237,21 @@ impl ClOrdIds {
     /// If the id is not in the table.
     #[inline]
     pub(crate) fn remove(&mut self, session: SessionSlot, cl_ord_id: ClOrdId, slot: Slot) {
-        let Key { home, tag } = self.key(session, cl_ord_id);
+        self.remove_hashed(self.key(session, cl_ord_id), slot);
+    }
+
+    /// Does [`ClOrdIds::remove`] for an id that is hashed already.
+    #[inline(always)]
+    pub(crate) fn remove_hashed(&mut self, key: Key, slot: Slot) {
+        let bucket = &mut self.buckets[key.home];
+        match first(&bucket.tags, key.tag) {
+            Some(lane) if bucket.slots[lane] == slot => bucket.tags[lane] = EMPTY,
+            _ => self.seek_and_remove(key, slot),
+        }
+    }
+
+    #[cold]
+    fn seek_and_remove(&mut self, Key { home, tag }: Key, slot: Slot) {
         let mut at = home;
         loop {
             let bucket = &mut self.buckets[at];
@@ -314,7 +317,7 @@ mod tests {
                 let at = names.vacancy(&orders, key.0, key.1).unwrap();
                 names.insert(at, slot);
                 model.insert((session, id), slot);
-                clustered += u32::from(names.at_home(names.key(key.0, key.1)) != slot);
+                clustered += u32::from(names.at_home(names.key(key.0, key.1)) != Some(slot));
             }
             assert_eq!(names.len(), model.len());
         }

@@ -5,28 +5,31 @@
 //! Invariants: every result equals that of the general path in those files. **If you change a rule
 //! there, change it here**: matching.rs has the table. Whatever is not plain goes to the general
 //! path before anything changed, or between two trades.
-//! Not here: every other order.
+//! Not here: every other order; trades (cross.rs).
 //!
 //! An incoming order gets its slot, and so its OrderID, at once. It enters the table of ClOrdIDs
 //! and its session's list only if it rests; most do not.
 
+mod cross;
+
 use crate::book::{Book, Step};
 use crate::checks::Then;
-use crate::cl_ord_ids::{Spot, Vacancy};
+use crate::cl_ord_ids::Vacancy;
 use crate::ended::EndedOrder;
 use crate::entry::order_of;
 use crate::levels::LevelId;
-use crate::matching::Sweep;
 use crate::order_kinds::is_plain;
 use crate::orders::{Node, Order, Slot, flag, handle};
-use crate::reports::{Aggressor, Emit, Match, OrderView};
+use crate::reports::{Emit, OrderView};
+use crate::session_orders::about;
 use crate::symbol::{BookIndex, SymbolBook, resting};
 use core::hint::cold_path;
+use core::mem::offset_of;
 use gavel_contract::{Outbox, StepResult};
 use gavel_types::{
-    CancelOrder, CancelReason, ClOrdId, Command, CommandKind, EventKind, LogRecord, NewOrder,
-    OrdStatus, OrderId, Price, Qty, ReplaceOrder, SessionSlot, Side, StpInstruction, SymbolId,
-    TimeInForce, TradingPhase, exec_inst,
+    CancelOrder, CancelReason, Command, CommandKind, EventKind, LogRecord, NewOrder, OrdStatus,
+    OrdType, Price, Qty, ReplaceOrder, SessionSlot, Side, SymbolId, TimeInForce, TradingPhase,
+    exec_inst,
 };
 use zerocopy::{Immutable, KnownLayout, TryFromBytes};
 
@@ -37,6 +40,15 @@ const REPLACE: u8 = CommandKind::Replace.code();
 #[inline(always)]
 fn body_of<T: TryFromBytes + Immutable + KnownLayout>(command: &Command) -> Option<&T> {
     T::try_ref_from_prefix(&command.body).ok().map(|(body, _)| body)
+}
+
+/// The command's order, if it is plain. Two codes are compared first, which also validates them.
+#[inline(always)]
+fn plain_order(command: &Command) -> Option<&NewOrder> {
+    let lasts = command.body[offset_of!(NewOrder, time_in_force)];
+    let may_be_plain = command.body[offset_of!(NewOrder, ord_type)] == OrdType::Limit.code()
+        && (TimeInForce::Day.code()..=TimeInForce::Ioc.code()).contains(&lasts);
+    if may_be_plain { body_of(command).filter(|asked| is_plain(asked)) } else { None }
 }
 
 /// An incoming order on the fast path.
@@ -53,10 +65,8 @@ impl SymbolBook {
     /// all-or-none orders, stops or dynamic band.
     #[inline(always)]
     fn is_quiet(&self) -> bool {
-        self.all_or_none == 0
-            && !self.has_stops()
+        u64::from(self.all_or_none | self.stop_levels()) | self.bands.dynamic.0 as u64 == 0
             && self.phase == TradingPhase::Continuous
-            && self.bands.dynamic == Price(0)
     }
 
     /// The price in ticks, if quantity and price are legal and the price is in the static band.
@@ -79,14 +89,27 @@ impl Book {
     /// Applies a record on the fast path. No order may be due to expire, and no work be left.
     #[inline(always)]
     pub(crate) fn apply_fast(&mut self, record: &LogRecord, out: &mut impl Outbox) -> StepResult {
-        match (record.command.kind, self.risk.is_armed) {
-            (NEW, false) => self.apply_kind::<NEW, false>(record, out),
-            (NEW, true) => self.apply_kind::<NEW, true>(record, out),
-            (CANCEL, false) => self.apply_kind::<CANCEL, false>(record, out),
-            (CANCEL, true) => self.apply_kind::<CANCEL, true>(record, out),
-            (REPLACE, false) => self.apply_kind::<REPLACE, false>(record, out),
-            (REPLACE, true) => self.apply_kind::<REPLACE, true>(record, out),
-            _ => self.apply_general(record, out),
+        if self.risk.is_armed {
+            cold_path();
+            return self.apply_by_kind::<true>(record, out);
+        }
+        self.apply_by_kind::<false>(record, out)
+    }
+
+    #[inline(always)]
+    fn apply_by_kind<const RISK: bool>(
+        &mut self,
+        record: &LogRecord,
+        out: &mut impl Outbox,
+    ) -> StepResult {
+        match record.command.kind {
+            NEW => self.apply_kind::<NEW, RISK>(record, out),
+            CANCEL => self.apply_kind::<CANCEL, RISK>(record, out),
+            REPLACE => {
+                cold_path();
+                self.apply_kind::<REPLACE, RISK>(record, out)
+            }
+            _ => self.fall_back(record, out),
         }
     }
 
@@ -105,11 +128,16 @@ impl Book {
                 cold_path();
                 emit.lend(|emit| self.run(step, emit))
             }
-            None => {
-                cold_path();
-                self.apply_general(record, out)
-            }
+            None => self.fall_back(record, out),
         }
+    }
+
+    /// A cold call tells the compiler that every check of the fast path usually passes. Otherwise
+    /// it takes the code behind thirty checks for rare, and gives that no registers.
+    #[cold]
+    #[inline(never)]
+    fn fall_back(&mut self, record: &LogRecord, out: &mut impl Outbox) -> StepResult {
+        self.apply_general(record, out)
     }
 
     // Not `inline(always)`: rustc would inline it before LLVM, and drop the fact that stores to the
@@ -121,7 +149,7 @@ impl Book {
         emit: &mut Emit<'_, impl Outbox>,
     ) -> Option<Step> {
         match KIND {
-            NEW => self.enter_fast::<RISK>(command.session, body_of(command)?, emit),
+            NEW => self.enter_fast::<RISK>(command.session, plain_order(command)?, emit),
             CANCEL => self.cancel_fast::<RISK>(command.session, body_of(command)?, emit),
             _ => self.replace_fast::<RISK>(command.session, body_of(command)?, emit),
         }
@@ -136,11 +164,8 @@ impl Book {
         asked: &NewOrder,
         emit: &mut Emit<'_, impl Outbox>,
     ) -> Option<Step> {
-        if !is_plain(asked) {
-            return None;
-        }
-        let place = self.book_of(asked.symbol)?;
-        let book = &self.books[place.index()];
+        let place = self.places.find_or_none(asked.symbol);
+        let book = self.books.get(place.index())?;
         if !book.is_quiet() {
             return None;
         }
@@ -162,18 +187,42 @@ impl Book {
                 }
             }
         }
-        let order = order_of(session, place, asked, flags);
-        let slot = self.orders.take(&order);
-        let id = self.orders.id(slot);
-        let shown = OrderView { order: &order, id, symbol: asked.symbol, open: order.qty };
-        emit.accepted(self.counters.exec(), shown);
+        let slot = self.orders.next_slot();
         if !rests {
+            cold_path();
+            let order = order_of(session, place, asked, flags);
+            self.accept_fast(&order, asked.symbol, (LevelId::NIL, Slot::NIL), emit);
             let mut incoming = Incoming { slot, ticks, vacancy: Some(vacancy) };
             return Some(emit.lend(|emit| self.cross(&mut incoming, emit)));
         }
-        self.index_live(slot, &order);
+        // This does the work of `index_live` and `rest_fast`, but stores the order only once.
+        let (book, ladder) = (&mut self.books[place.index()], resting(asked.side));
         self.cl_ord_ids.insert(vacancy, slot);
-        Some(self.rest_fast(slot, (place, order.side, ticks), order.leaves, emit))
+        book.live += 1;
+        let level = book.open_level(&mut self.levels, &mut self.pages, ladder, ticks, place);
+        let before = self.levels.push(level, slot, asked.qty);
+        self.session_orders.append((session, place), slot, about(self.now));
+        self.orders.carried.add(slot, asked.account);
+        let order = order_of(session, place, asked, flags);
+        self.accept_fast(&order, asked.symbol, (level, before), emit);
+        if order.is(flag::RISK_TRACKED) {
+            self.count_live(slot, 1, (Qty(0), order.qty));
+        }
+        self.publish_order(slot, EventKind::Add, order.qty, emit);
+        Some(Step::Done)
+    }
+
+    /// Stores a new order behind `before` in its level, and reports it.
+    #[inline(always)]
+    fn accept_fast(
+        &mut self,
+        order: &Order,
+        symbol: SymbolId,
+        (level, before): (LevelId, Slot),
+        emit: &mut Emit<'_, impl Outbox>,
+    ) {
+        let id = self.orders.take_linked(order, level, before);
+        emit.accepted(self.counters.exec(), OrderView { order, id, symbol, open: order.qty });
     }
 
     /// Puts an order at the end of the queue at its price, which ends the record.
@@ -193,121 +242,6 @@ impl Book {
         Step::Done
     }
 
-    /// Unlinks an order that added `leaves` to its level's quantity; its own links stay stale.
-    #[inline(always)]
-    fn remove_from_level_fast(&mut self, slot: Slot, place: BookIndex, leaves: Qty) {
-        let (level, is_empty) = self.levels.take_out(&mut self.orders, slot, leaves);
-        if is_empty {
-            self.books[place.index()].close_level(&mut self.levels, &mut self.pages, level);
-        }
-    }
-
-    /// Matches an order that crosses or cannot rest.
-    #[inline(never)]
-    fn cross(&mut self, incoming: &mut Incoming, emit: &mut Emit<'_, impl Outbox>) -> Step {
-        let Order { book, side, flags, mut leaves, .. } = *self.orders.order(incoming.slot);
-        let stp = self.stp(self.orders.order(incoming.slot));
-        let step_end = self.counters.exec + self.bounds.step - 1;
-        // Risk tracking counts an account's live orders, so index this one before it trades.
-        if flags & flag::RISK_TRACKED != 0 {
-            self.index_incoming(incoming);
-        }
-        while leaves != Qty(0) {
-            let ladder = self.books[book.index()].other(side);
-            let Some(level) = ladder.first().filter(|_| ladder.reaches(incoming.ticks)) else {
-                break;
-            };
-            let maker = self.levels.level(level).head;
-            let order = self.orders.order(maker);
-            let is_own = stp != StpInstruction::Allow
-                && self.owner(order, 0) == self.owner(self.orders.order(incoming.slot), 0);
-            if !order.is_plain() || is_own || self.counters.exec >= step_end || !emit.has_room(2) {
-                return self.leave_to_sweep(incoming, step_end, emit);
-            }
-            let qty = leaves.min(order.leaves);
-            leaves.0 -= qty.0;
-            self.match_first((incoming.slot, flags), maker, qty, emit);
-        }
-        self.settle_fast(incoming, step_end, emit)
-    }
-
-    /// Hands the incoming order over to the general path's sweep. The record's budget lasts until
-    /// the ExecID `step_end`.
-    #[cold]
-    fn leave_to_sweep(
-        &mut self,
-        incoming: &mut Incoming,
-        step_end: u64,
-        emit: &mut Emit<'_, impl Outbox>,
-    ) -> Step {
-        self.index_incoming(incoming);
-        let terms = self.terms(self.orders.order(incoming.slot), 0);
-        let trades = (self.counters.exec + self.bounds.step - 1 - step_end) / 2;
-        self.grant(step_end.saturating_sub(self.counters.exec));
-        let step = self.sweep(Sweep::begin(incoming.slot, terms, trades as u32), emit);
-        // The fast path ends a record that is done without looking for work that is left.
-        if step == Step::Done && self.work.is_pending() {
-            self.end_call();
-        }
-        step
-    }
-
-    /// Executes one trade against `maker`, a plain order at the head of its level.
-    #[inline(always)]
-    fn match_first(
-        &mut self,
-        (slot, flags): (Slot, u8),
-        maker: Slot,
-        qty: Qty,
-        emit: &mut Emit<'_, impl Outbox>,
-    ) {
-        let Node { ref order, level, next, .. } = *self.orders.node(maker);
-        let Order { price, leaves, book: place, side, .. } = *order;
-        self.orders.prefetch(next.min(Slot(self.orders.capacity())));
-        self.session_orders.prefetch(maker);
-        self.cl_ord_ids.prefetch(order.session, order.cl_ord_id);
-        let is_tracked = (flags | order.flags) & flag::RISK_TRACKED != 0;
-        // Both orders are counted as live, so a position that either lacks would be listed.
-        if is_tracked && (self.risk.is_involved || !self.risk.positions.uncounted.is_empty()) {
-            cold_path();
-            self.count_positions([slot, maker], slot);
-        }
-        let matched = Match { id: self.counters.trd_match(), price, qty };
-        let book = &mut self.books[place.index()];
-        book.last = price;
-        let symbol = book.rules.symbol;
-        self.fill_fast((slot, symbol), matched, Aggressor::Yes, emit);
-        self.fill_fast((maker, symbol), matched, Aggressor::No, emit);
-        self.levels.shrink(level, qty);
-        self.publish_trade(maker, matched, side.opposite().code(), emit);
-        if is_tracked {
-            cold_path();
-            self.count_trades([slot, maker], qty);
-        }
-        if leaves == qty {
-            let (order, id) = (self.orders.order(maker), self.orders.id(maker));
-            let shown = OrderView { order, id, symbol, open: Qty(0) };
-            self.ended.push(order.session, EndedOrder::of(shown, Some(OrdStatus::Filled)));
-            self.remove_from_level_fast(maker, place, Qty(0));
-            self.remove_live(maker);
-        }
-    }
-
-    /// Applies a fill to one of the two orders of a trade, and reports it.
-    #[inline(always)]
-    fn fill_fast(
-        &mut self,
-        (slot, symbol): (Slot, SymbolId),
-        matched: Match,
-        aggressor: Aggressor,
-        emit: &mut Emit<'_, impl Outbox>,
-    ) {
-        let Node { order, generation, .. } = self.orders.node_mut(slot);
-        order.leaves.0 -= matched.qty.0;
-        let shown = OrderView { order, id: handle(*generation, slot), symbol, open: order.leaves };
-        emit.trade(self.counters.exec(), shown, matched, aggressor);
-    }
-
     /// The fast path of a cancel. Returns `None`, with nothing changed, if the general path is
     /// needed.
     #[inline(always)]
@@ -317,28 +251,44 @@ impl Book {
         asked: &CancelOrder,
         emit: &mut Emit<'_, impl Outbox>,
     ) -> Option<Step> {
-        let (slot, spot) = self.named_at_home(session, asked.order_id, asked.orig_cl_ord_id)?;
-        let order = self.orders.order(slot);
+        let names = (asked.order_id, asked.orig_cl_ord_id);
+        let (slot, node, spot) = self.cl_ord_ids.named_at_home(&self.orders, session, names)?;
+        let order = &node.order;
         let Order { book: place, leaves, flags, .. } = *order;
         let book = &mut self.books[place.index()];
         let is_meant = book.rules.symbol == asked.symbol && order.side == asked.side;
         if !is_meant || !order.is_plain() {
             return None;
         }
-        book.live -= 1;
+        let shown = OrderView {
+            order,
+            id: handle(node.generation, slot),
+            symbol: asked.symbol,
+            open: leaves,
+        };
         self.cl_ord_ids.clear(spot);
-        let shown =
-            OrderView { order, id: self.orders.id(slot), symbol: asked.symbol, open: leaves };
-        self.ended.push(session, EndedOrder::of(shown, Some(OrdStatus::Canceled)));
+        book.live -= 1;
         emit.canceled(self.counters.exec(), shown, CancelReason::Requested, asked.cl_ord_id);
+        self.ended.push(session, EndedOrder::of(shown, Some(OrdStatus::Canceled)));
         self.session_orders.remove(session, slot);
         self.publish_order(slot, EventKind::Delete, leaves, emit);
-        self.remove_from_level_fast(slot, place, leaves);
         if RISK && flags & flag::RISK_TRACKED != 0 {
             self.uncount_live(slot);
         }
-        self.orders.release(slot);
+        self.release_resting(slot);
         Some(Step::Done)
+    }
+
+    /// Takes a plain order out of its queue, and frees its slot.
+    #[inline(always)]
+    fn release_resting(&mut self, slot: Slot) {
+        let leaves = self.orders.order(slot).leaves;
+        let (level, is_empty) = self.levels.take_out(&mut self.orders, slot, leaves);
+        self.orders.release_plain(slot);
+        if is_empty {
+            let place = self.levels.level(level).ladder.book();
+            self.books[place.index()].close_level(&mut self.levels, &mut self.pages, level);
+        }
     }
 
     /// The fast path of a replace that requeues the order. Returns `None`, with nothing changed, if
@@ -356,8 +306,9 @@ impl Book {
         if !is_plain || self.conventions.refuse_replace_that_trades {
             return None;
         }
-        let (slot, spot) = self.named_at_home(session, asked.order_id, asked.orig_cl_ord_id)?;
-        let old = self.orders.order(slot);
+        let names = (asked.order_id, asked.orig_cl_ord_id);
+        let (slot, node, spot) = self.cl_ord_ids.named_at_home(&self.orders, session, names)?;
+        let old = &node.order;
         let book = &self.books[old.book.index()];
         let is_meant = book.rules.symbol == asked.symbol && old.side == asked.side;
         let filled = old.qty.0 - old.leaves.0;
@@ -409,7 +360,10 @@ impl Book {
         let id = handle(*generation, slot);
         let shown = OrderView { order, id, symbol: asked.symbol, open: leaves };
         emit.replaced(self.counters.exec(), shown, cl_ord_id);
-        self.remove_from_level_fast(slot, place, before);
+        let (level, is_empty) = self.levels.take_out(&mut self.orders, slot, before);
+        if is_empty {
+            self.books[place.index()].close_level(&mut self.levels, &mut self.pages, level);
+        }
         if RISK && flags & flag::RISK_TRACKED != 0 {
             self.opened(slot, before, leaves);
         }
@@ -419,68 +373,5 @@ impl Book {
                 .lend(|emit| self.cross(&mut Incoming { slot, ticks, vacancy: None }, emit));
         }
         self.rest_fast(slot, (place, side, ticks), leaves, emit)
-    }
-
-    /// Finds the live order that a cancel or replace identifies, and the lane of its ClOrdID. Looks
-    /// only in the ClOrdID's home bucket.
-    #[inline(always)]
-    fn named_at_home(
-        &self,
-        session: SessionSlot,
-        order_id: OrderId,
-        orig_cl_ord_id: ClOrdId,
-    ) -> Option<(Slot, Spot)> {
-        if order_id == OrderId(0) {
-            return self.cl_ord_ids.find_at_home(&self.orders, session, orig_cl_ord_id);
-        }
-        let slot = self.orders.find(order_id)?;
-        let order = self.orders.order(slot);
-        let spot = self.cl_ord_ids.spot_at_home(session, order.cl_ord_id, slot)?;
-        (order.session == session).then_some((slot, spot))
-    }
-
-    /// After matching, rests the incoming order's remainder or ends the order.
-    #[inline(always)]
-    fn settle_fast(
-        &mut self,
-        incoming: &mut Incoming,
-        step_end: u64,
-        emit: &mut Emit<'_, impl Outbox>,
-    ) -> Step {
-        let order = self.orders.order(incoming.slot);
-        if order.leaves != Qty(0) && order.time_in_force != TimeInForce::Ioc {
-            let (at, leaves) = ((order.book, order.side, incoming.ticks), order.leaves);
-            self.index_incoming(incoming);
-            return self.rest_fast(incoming.slot, at, leaves, emit);
-        }
-        if order.leaves != Qty(0) && !emit.has_room(1) {
-            return self.leave_to_sweep(incoming, step_end, emit);
-        }
-        let symbol = self.books[order.book.index()].rules.symbol;
-        let shown =
-            OrderView { order, id: self.orders.id(incoming.slot), symbol, open: order.leaves };
-        let mut status = OrdStatus::Filled;
-        if order.leaves != Qty(0) {
-            status = OrdStatus::Canceled;
-            let why = CancelReason::ImmediateOrCancel;
-            emit.canceled(self.counters.exec(), shown, why, order.cl_ord_id);
-        }
-        self.ended.push(order.session, EndedOrder::of(shown, Some(status)));
-        match incoming.vacancy {
-            Some(_) => {
-                self.orders.release(incoming.slot);
-            }
-            None => self.remove_live(incoming.slot),
-        }
-        Step::Done
-    }
-
-    #[inline(always)]
-    fn index_incoming(&mut self, incoming: &mut Incoming) {
-        let Some(vacancy) = incoming.vacancy.take() else { return };
-        // No ClOrdID was inserted since the lane was found, so it is still free.
-        self.cl_ord_ids.insert(vacancy, incoming.slot);
-        let order = *self.orders.order(incoming.slot);
-        self.index_live(incoming.slot, &order);
     }
 }

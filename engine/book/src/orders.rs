@@ -292,13 +292,28 @@ impl Orders {
     #[inline(always)]
     pub(crate) fn take(&mut self, order: &Order) -> Slot {
         let slot = self.free;
-        let node =
-            self.nodes.get_mut(slot.index()).expect("room is decided before anything changes");
+        self.take_linked(order, LevelId::NIL, Slot::NIL);
+        slot
+    }
+
+    /// The slot that the next order gets.
+    #[inline(always)]
+    pub(crate) fn next_slot(&self) -> Slot {
+        self.free
+    }
+
+    /// Does [`Orders::take`] and [`Orders::link`] in one, and returns the order's handle.
+    #[inline(always)]
+    pub(crate) fn take_linked(&mut self, order: &Order, level: LevelId, before: Slot) -> OrderId {
+        let (slot, nodes) = (self.free, &mut self.nodes[..]);
+        if let Some(before) = nodes.get_mut(before.index()) {
+            before.next = slot;
+        }
+        let node = nodes.get_mut(slot.index()).expect("room is decided before anything changes");
         self.free = node.next;
         self.live += 1;
-        (node.order, node.level, node.prev, node.next) =
-            (*order, LevelId::NIL, Slot::NIL, Slot::NIL);
-        slot
+        (node.order, node.level, node.prev, node.next) = (*order, level, before, Slot::NIL);
+        handle(node.generation, slot)
     }
 
     /// Links an order as the tail of a level, after `before` (NIL if the level was empty).
@@ -317,24 +332,29 @@ impl Orders {
     /// If the slot holds no live order.
     #[inline(always)]
     pub(crate) fn release(&mut self, slot: Slot) -> OrderId {
+        if self.nodes[slot.index()].order.is(flag::EXTRA) {
+            self.extras[slot.index()] = Extra::NONE;
+        }
+        self.release_plain(slot)
+    }
+
+    /// Does [`Orders::release`] for an order without [`flag::EXTRA`].
+    #[inline(always)]
+    pub(crate) fn release_plain(&mut self, slot: Slot) -> OrderId {
         let node = &mut self.nodes[slot.index()];
         assert!(node.is_live(), "an order ends once");
         let id = handle(node.generation, slot);
-        let is_extra = node.order.is(flag::EXTRA);
         node.level = VACATED;
         node.generation += 1;
         self.live -= 1;
-        if node.generation < self.plain_below
-            || node.skip(core::mem::take(&mut self.owed[slot.index()]))
-        {
-            node.next = self.free;
-            self.free = slot;
-        } else {
-            self.retired += 1;
+        if node.generation >= self.plain_below {
+            core::hint::cold_path();
+            if !node.skip(core::mem::take(&mut self.owed[slot.index()])) {
+                self.retired += 1;
+                return id;
+            }
         }
-        if is_extra {
-            self.extras[slot.index()] = Extra::NONE;
-        }
+        node.next = core::mem::replace(&mut self.free, slot);
         id
     }
 

@@ -257,6 +257,7 @@ impl Pages {
         let page = &mut self.pages[leaf.index()];
         let index = key as usize & 63;
         if !page.has(index) {
+            core::hint::cold_path();
             page.set(index, make());
         }
         page.children[index]

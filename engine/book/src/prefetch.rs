@@ -14,7 +14,7 @@ use crate::levels::LevelId;
 use crate::orders::Slot;
 use crate::symbol::BookIndex;
 use gavel_simd::prefetch_whole;
-use gavel_types::{Body, Command, LogRecord, NewOrder, OrderId};
+use gavel_types::{Body, Command, LogRecord, NewOrder};
 
 /// Maximum number of records examined per call.
 const AHEAD: usize = u32::BITS as usize;
@@ -107,17 +107,12 @@ impl Book {
         records: &[LogRecord],
         slots: &'a mut [Slot; AHEAD],
     ) -> &'a [Slot] {
-        let mut count = 0;
-        let mut keys = [(Key::default(), OrderId(0)); AHEAD];
-        for (key, LogRecord { command, .. }) in
-            keys.iter_mut().zip(select(records, Command::alters))
-        {
-            count += 1;
+        let (mut count, mut keys) = (0, [Key::default(); AHEAD]);
+        for LogRecord { command, .. } in select(records, Command::alters).take(AHEAD) {
             let opening = command.opening();
-            *key = (
-                self.cl_ord_ids.prefetch(command.session, opening.orig_cl_ord_id),
-                opening.order_id,
-            );
+            keys[count] = self.cl_ord_ids.prefetch(command.session, opening.orig_cl_ord_id);
+            slots[count] = Slot(opening.order_id.0 as u32);
+            count += 1;
         }
         if self.orders.capacity() >= CAPACITY_CACHED {
             for LogRecord { command, .. } in records {
@@ -125,10 +120,8 @@ impl Book {
             }
         }
         let slots = &mut slots[..count];
-        for (slot, &(key, order_id)) in slots.iter_mut().zip(&keys) {
-            let by_name = order_id == OrderId(0);
-            let known =
-                if by_name { self.cl_ord_ids.at_home(key) } else { Slot(order_id.0 as u32) };
+        for (slot, key) in slots.iter_mut().zip(&keys) {
+            let known = self.cl_ord_ids.at_home(*key).unwrap_or(*slot);
             *slot = known.min(Slot(self.orders.capacity() - 1));
             self.orders.prefetch(*slot);
             self.session_orders.prefetch(*slot);
@@ -162,9 +155,7 @@ impl Book {
             self.orders.prefetch(self.levels.level(level).tail.min(last));
         }
         for &slot in slots {
-            let (before, after) = self.session_orders.around(slot);
-            self.session_orders.prefetch(before.min(last));
-            self.session_orders.prefetch(after.min(last));
+            self.session_orders.prefetch_around(slot);
         }
     }
 

@@ -8,45 +8,34 @@
 //! Limits: `sessions_max` lists over `orders_max` slots, fixed at construction.
 //! Not here: the orders' fields (orders.rs), their matching priority (levels.rs).
 //!
-//! The links are stored apart from the orders, because an order already fills its cache line. Five
-//! links share a line, so the neighbours' links are cheap to reach.
-//!
-//! A session's orders in a symbol form a ring through a head of their own, so that entering and
-//! ending an order needs no search and no branch. Where all heads would take too much memory, some
-//! symbols of one session share a ring.
+//! Each list is a *ring* of links through a *head* of its own, so that entering and ending an order
+//! needs no search and no branch. Where all heads would take too much memory, some symbols of one
+//! session share a ring. An order fills its cache line already, so its two links are stored here.
 
 use crate::orders::Slot;
 use crate::symbol::BookIndex;
 use alloc::vec;
 use alloc::vec::Vec;
+use core::hint::cold_path;
+use core::mem::replace;
 use gavel_simd::prefetch;
 use gavel_types::{Nanos, SessionSlot};
 
-/// The `before` of an order that is in no list.
-const UNLISTED: Slot = Slot(Slot::NIL.0 - 1);
-
+/// The neighbours of an order, or of a head, as indices of their links.
 #[derive(Clone, Copy, Debug)]
 struct Link {
-    before: Slot,
-    after: Slot,
-    /// The order's entry time, as returned by [`about`].
-    entered: u32,
+    before: u32,
+    after: u32,
 }
 
-const _: () = assert!(size_of::<Link>() == 12);
+/// The first link of an order that is in no list.
+const UNLISTED: Link = Link { before: u32::MAX, after: u32::MAX };
 
 #[derive(Clone, Copy, Debug)]
 struct List {
-    first: Slot,
-    last: Slot,
+    /// The head of all the session's orders. The heads of its symbols follow it.
+    head: u32,
     count: u32,
-}
-
-/// The neighbours of an order, or of a head, in a ring.
-#[derive(Clone, Copy, Debug)]
-struct Ring {
-    before: u32,
-    after: u32,
 }
 
 /// The heads of rings that are allocated for each order slot, at most. With the default limits,
@@ -59,16 +48,22 @@ pub(crate) const fn about(time: Nanos) -> u32 {
     (time.0 >> 30) as u32
 }
 
+/// The index of an order's link among its session's orders. The next is its link in its symbol.
+#[inline(always)]
+const fn link_of(slot: Slot) -> usize {
+    2 * slot.index()
+}
+
 /// The lists of all sessions.
 #[derive(Debug)]
 pub(crate) struct SessionOrders {
-    /// By order slot.
+    /// Two for each order slot, and behind those each session's heads.
     links: Vec<Link>,
+    /// By order slot: the entry time, as returned by [`about`].
+    entered: Vec<u32>,
     /// By session slot.
     lists: Vec<List>,
-    /// By order slot, and behind those each session's heads.
-    rings: Vec<Ring>,
-    /// A session's number of heads, which is a power of two, less one.
+    /// A session's number of heads for symbols, which is a power of two, less one.
     head_mask: u32,
     /// No session from this slot on has had an order.
     pub(crate) used: u32,
@@ -78,14 +73,13 @@ impl SessionOrders {
     pub(crate) fn new(orders_max: u32, sessions_max: u32, symbols_max: u32) -> Self {
         let room = HEADS_PER_ORDER * u64::from(orders_max) / u64::from(sessions_max.max(1));
         let heads = symbols_max.next_power_of_two().min(1 << room.clamp(1, 1 << 16).ilog2());
-        let unlisted = Link { before: UNLISTED, after: Slot::NIL, entered: 0 };
-        let empty = List { first: Slot::NIL, last: Slot::NIL, count: 0 };
+        let head_of = |session| 2 * orders_max + session * (1 + heads);
+        let link = |at| if at < head_of(0) { UNLISTED } else { Link { before: at, after: at } };
         Self {
-            links: vec![unlisted; orders_max as usize],
-            lists: vec![empty; sessions_max as usize],
-            rings: (0..orders_max + sessions_max * heads)
-                .map(|at| Ring { before: at, after: at })
-                .collect(),
+            links: (0..head_of(sessions_max)).map(link).collect(),
+            // A value other than 0 has the pages mapped at the start.
+            entered: vec![u32::MAX; orders_max as usize],
+            lists: (0..sessions_max).map(|it| List { head: head_of(it), count: 0 }).collect(),
             head_mask: heads - 1,
             used: 0,
         }
@@ -102,21 +96,18 @@ impl SessionOrders {
         slot: Slot,
         entered: u32,
     ) {
-        let head = self.head(session, book);
-        let last = core::mem::replace(&mut self.rings[head as usize].before, slot.0);
-        self.rings[last as usize].after = slot.0;
-        self.rings[slot.index()] = Ring { before: last, after: head };
+        self.entered[slot.index()] = entered;
         let list = &mut self.lists[session.0 as usize];
-        let link = &mut self.links[slot.index()];
-        assert!(link.before == UNLISTED, "an order is entered once");
-        let before = list.last;
-        *link = Link { before, after: Slot::NIL, entered };
-        match self.links.get_mut(before.index()) {
-            Some(link) => link.after = slot,
-            None => (list.first, self.used) = (slot, self.used.max(session.0 + 1)),
+        if list.count == 0 {
+            cold_path();
+            self.used = self.used.max(session.0 + 1);
         }
-        list.last = slot;
         list.count += 1;
+        let (head, at) = (list.head as usize, link_of(slot));
+        let (links, symbol) = (&mut self.links[..], (book.0 & self.head_mask) as usize);
+        join(links, head + 1 + symbol, at + 1);
+        assert!(links[at].before == UNLISTED.before, "an order is entered once");
+        join(links, head, at);
     }
 
     /// Removes an order from its session's list.
@@ -125,28 +116,24 @@ impl SessionOrders {
     /// If it is in no list.
     #[inline(always)]
     pub(crate) fn remove(&mut self, session: SessionSlot, slot: Slot) {
-        let list = &mut self.lists[session.0 as usize];
-        let link = &mut self.links[slot.index()];
-        let Link { before, after, .. } = *link;
-        assert!(before != UNLISTED, "only an order that was entered ends");
-        (link.before, link.after) = (UNLISTED, Slot::NIL);
-        match self.links.get_mut(before.index()) {
-            Some(link) => link.after = after,
-            None => list.first = after,
+        let (links, at) = (&mut self.links[..], link_of(slot));
+        for Link { before, after } in [links[at + 1], replace(&mut links[at], UNLISTED)] {
+            let former = links.get_mut(before as usize);
+            former.expect("only an order that was entered ends").after = after;
+            links[after as usize].before = before;
         }
-        match self.links.get_mut(after.index()) {
-            Some(link) => link.before = before,
-            None => list.last = before,
-        }
-        list.count -= 1;
-        let Ring { before, after } = self.rings[slot.index()];
-        self.rings[before as usize].after = after;
-        self.rings[after as usize].before = before;
+        self.lists[session.0 as usize].count -= 1;
     }
 
-    #[inline(always)]
-    fn head(&self, session: SessionSlot, book: BookIndex) -> u32 {
-        self.links.len() as u32 + session.0 * (self.head_mask + 1) + (book.0 & self.head_mask)
+    /// The order that a link belongs to; NIL for a head.
+    #[inline]
+    fn slot_of(&self, link: u32) -> Slot {
+        if (link as usize / 2) < self.entered.len() { Slot(link / 2) } else { Slot::NIL }
+    }
+
+    #[inline]
+    fn head(&self, session: SessionSlot) -> usize {
+        self.lists[session.0 as usize].head as usize
     }
 
     /// The orders of a session in a symbol that follow `kept`, or all of them if that is NIL.
@@ -156,61 +143,66 @@ impl SessionOrders {
         (session, book): (SessionSlot, BookIndex),
         kept: Slot,
     ) -> impl Iterator<Item = Slot> + '_ {
-        let from = if kept == Slot::NIL { self.head(session, book) } else { kept.0 };
-        let after = |at: &u32| Some(self.rings[*at as usize].after);
-        let ring = core::iter::successors(after(&from), after);
-        ring.take_while(|at| (*at as usize) < self.links.len()).map(Slot)
+        let from = match kept {
+            Slot::NIL => self.head(session) + 1 + (book.0 & self.head_mask) as usize,
+            kept => link_of(kept) + 1,
+        };
+        let after = |at: &u32| Some(self.links[*at as usize].after);
+        let ring = core::iter::successors(Some(self.links[from].after), after);
+        ring.map(|link| self.slot_of(link)).take_while(|slot| *slot != Slot::NIL)
     }
 
     /// The order before this one in the ring of its session and symbol, NIL if there is none.
     pub(crate) fn before_in_symbol(&self, slot: Slot) -> Slot {
-        let before = self.rings[slot.index()].before;
-        if (before as usize) < self.links.len() { Slot(before) } else { Slot::NIL }
+        self.slot_of(self.links[link_of(slot) + 1].before)
     }
 
     /// The session's oldest order, NIL if it has none.
     #[inline]
     pub(crate) fn first(&self, session: SessionSlot) -> Slot {
-        self.lists[session.0 as usize].first
+        self.slot_of(self.links[self.head(session)].after)
     }
 
     /// The order that the same session entered after this one, NIL if there is none.
     #[inline]
     pub(crate) fn after(&self, slot: Slot) -> Slot {
-        self.links[slot.index()].after
-    }
-
-    /// The orders that the same session entered before and after one, whether it is live or not.
-    #[inline]
-    pub(crate) fn around(&self, slot: Slot) -> (Slot, Slot) {
-        let link = self.links[slot.index()];
-        (link.before, link.after)
+        self.slot_of(self.links[link_of(slot)].after)
     }
 
     /// A live order's entry time, as returned by [`about`].
     pub(crate) fn entered(&self, slot: Slot) -> u32 {
-        self.links[slot.index()].entered
+        self.entered[slot.index()]
     }
 
     /// Sets the entry time of a restored or imported order.
     pub(crate) fn note_entered(&mut self, slot: Slot, entered: u32) {
-        self.links[slot.index()].entered = entered;
+        self.entered[slot.index()] = entered;
     }
 
     #[inline(always)]
     pub(crate) fn prefetch(&self, slot: Slot) {
-        prefetch(&self.links, slot.index());
-        prefetch(&self.rings, slot.index());
+        prefetch(&self.links, link_of(slot));
+    }
+
+    /// Prefetches what changes when an order ends and another takes its slot.
+    #[inline(always)]
+    pub(crate) fn prefetch_around(&self, slot: Slot) {
+        let Link { before, after } = self.links[link_of(slot)];
+        if before != UNLISTED.before {
+            prefetch(&self.links, before as usize);
+            prefetch(&self.links, after as usize);
+            prefetch(&self.entered, slot.index());
+        }
     }
 
     /// The order that the same session entered before this one, NIL if there is none.
     pub(crate) fn before(&self, slot: Slot) -> Slot {
-        self.links[slot.index()].before
+        self.slot_of(self.links[link_of(slot)].before)
     }
 
     /// The session's newest order, NIL if it has none.
     pub(crate) fn last(&self, session: SessionSlot) -> Slot {
-        self.lists[session.0 as usize].last
+        self.slot_of(self.links[self.head(session)].before)
     }
 
     /// Live orders of a session.
@@ -221,7 +213,7 @@ impl SessionOrders {
 
     /// True if the order is in a list.
     pub(crate) fn has(&self, slot: Slot) -> bool {
-        self.links[slot.index()].before != UNLISTED
+        self.links[link_of(slot)].before != UNLISTED.before
     }
 
     /// The number of session slots.
@@ -230,8 +222,16 @@ impl SessionOrders {
     }
 
     pub(crate) fn memory_bytes(&self) -> usize {
-        size_of_val(&self.links[..]) + size_of_val(&self.lists[..]) + size_of_val(&self.rings[..])
+        size_of_val(&*self.links) + size_of_val(&*self.lists) + size_of_val(&*self.entered)
     }
+}
+
+/// Makes the link `at` the last of the ring through `head`.
+#[inline(always)]
+fn join(links: &mut [Link], head: usize, at: usize) {
+    let last = replace(&mut links[head].before, at as u32);
+    links[last as usize].after = at as u32;
+    links[at] = Link { before: last, after: head as u32 };
 }
 
 #[cfg(test)]

@@ -212,7 +212,7 @@ impl LadderIndex {
 #[inline]
 pub(crate) const fn resting(side: Side) -> LadderIndex {
     // Branch-free: a branch on the side would be mispredicted half the time.
-    LadderIndex(BIDS.0 + (side.code() - Side::Buy.code()) as u32)
+    LadderIndex(BIDS.0 + side.code() as u32 - Side::Buy.code() as u32)
 }
 
 /// The ladder of a side's untriggered stop orders.
@@ -302,7 +302,7 @@ impl SymbolBook {
     /// The ladder that an order of a side trades with.
     #[inline]
     pub(crate) fn other(&self, side: Side) -> &Ladder {
-        &self.ladders[resting(side).index() ^ 1]
+        &self.ladders[(Side::Sell.code() as usize) - side.code() as usize]
     }
 
     /// True if there are no icebergs and no all-or-none orders, so that each level's displayed
@@ -315,8 +315,13 @@ impl SymbolBook {
     /// True if the symbol has untriggered stop orders.
     #[inline]
     pub(crate) fn has_stops(&self) -> bool {
-        let waiting = |side| self.ladders[waiting(side).index()].len();
-        waiting(Side::Buy) | waiting(Side::Sell) != 0
+        self.stop_levels() != 0
+    }
+
+    /// The number of price levels of untriggered stop orders.
+    #[inline]
+    pub(crate) fn stop_levels(&self) -> u32 {
+        self.ladders[BUY_STOPS.index()].len() + self.ladders[SELL_STOPS.index()].len()
     }
 
     /// The level at a price of a ladder, created if it is missing. The caller has checked for room.
@@ -400,18 +405,22 @@ impl Places {
 
     #[inline]
     pub(crate) fn find(&self, symbol: SymbolId) -> Option<BookIndex> {
-        let (known, place) = *self.slots.get(symbol.0 as usize & self.mask)?;
-        if known == symbol && place != BookIndex::NONE {
-            return Some(place);
+        Some(self.find_or_none(symbol)).filter(|place| *place != BookIndex::NONE)
+    }
+
+    /// The index of a symbol's book, or [`BookIndex::NONE`].
+    #[inline(always)]
+    pub(crate) fn find_or_none(&self, symbol: SymbolId) -> BookIndex {
+        match self.slots.get(symbol.0 as usize & self.mask) {
+            Some(&(known, place)) if known == symbol => place,
+            _ => self.find_beyond(symbol),
         }
-        self.find_beyond(symbol)
     }
 
     #[cold]
     #[inline]
-    fn find_beyond(&self, symbol: SymbolId) -> Option<BookIndex> {
-        let (_, place) = self.before(symbol).map_or(NO_PLACE, |before| self.next[before.index()]);
-        (place != BookIndex::NONE).then_some(place)
+    fn find_beyond(&self, symbol: SymbolId) -> BookIndex {
+        self.before(symbol).map_or(NO_PLACE, |before| self.next[before.index()]).1
     }
 
     /// Adds a new symbol at the end of its chain.

@@ -44,10 +44,15 @@ impl Command {
     #[inline]
     #[must_use]
     pub fn alters(&self) -> bool {
-        const KINDS: u32 = 1 << CommandKind::Cancel.code()
-            | 1 << CommandKind::Reduce.code()
-            | 1 << CommandKind::Replace.code();
-        self.kind < 32 && KINDS >> self.kind & 1 == 1
+        // A table takes a third of the instructions of a set of bits.
+        const ALTERS: &[bool; 256] = &{
+            let mut table = [false; 256];
+            table[CommandKind::Cancel.code() as usize] = true;
+            table[CommandKind::Reduce.code() as usize] = true;
+            table[CommandKind::Replace.code() as usize] = true;
+            table
+        };
+        ALTERS[usize::from(self.kind)]
     }
 
     /// The leading fields of the body, whatever the kind.
