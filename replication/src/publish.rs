@@ -2,7 +2,8 @@
 //!
 //! Invariants: a lease in monotone time ends no later than by either of its two clocks; `commit`
 //! never falls, and does not pass a cut that the journal has not come to yet; `release` falls only
-//! into a new generation, when what was released ahead of `commit` is void.
+//! into a new generation: when what was released ahead of `commit` is void, and while a committed
+//! configuration is being stored.
 //! Not here: when egress looks at any of it.
 //! Source: SAFETY 1, 6, 7, 10.
 
@@ -41,7 +42,7 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
         if self.to_egress != self.standing() {
             return;
         }
-        let (release, held) = (self.release().min(known), self.held().min(known));
+        let (release, held) = (self.release().min(known), self.held().min(self.known()));
         set(&mut self.links.held, held);
         set(&mut self.links.release, release);
         self.publish_linger();

@@ -11,6 +11,8 @@ pub(crate) const TIGHT: usize = 16;
 pub enum Mutation {
     /// Egress sends whatever the executor made, released or not.
     ReleaseIgnored,
+    /// A gate clears a session's whole window when `release` falls back to what is committed.
+    GateFollowsRelease,
     /// The gateway drops a message when [`TIGHT`] commands wait in the ring to the sequencer.
     DropsWhenTight,
     /// The shadow applies what is in the log's files, durable or not.

@@ -15,7 +15,7 @@
 use super::link::LinkState;
 use super::{Egress, Left};
 use gavel_contract::Egress as Port;
-use gavel_types::{AckRule, Index, Nanos, ReportNo, SessionSlot};
+use gavel_types::{AckRule, Index, Nanos, ReportNo, SessionSlot, planted};
 use gavel_wire::server::Stamps;
 
 #[derive(Clone, Copy, Debug)]
@@ -83,7 +83,10 @@ impl<P: Port> Egress<P> {
     /// Sends on a connection that has a gate. The connection stays scheduled while reports are held
     /// back.
     pub(super) fn pump_gated(&mut self, at: u32, now: Nanos) -> Left {
-        let release = self.links.release.read().index;
+        let release = match planted!(self, GateFollowsRelease) {
+            true => self.links.release.read().index,
+            false => self.release_max,
+        };
         let stamps = self.stamps(release);
         let link = &mut self.conns[at as usize];
         let (Some(gate), Some((slot, cursor))) = (&mut link.gate, link.live) else {

@@ -99,6 +99,9 @@ pub struct Egress<P> {
     counts: ReportCounts,
     /// First and last record whose reports this duty cycle took.
     released: Option<(Index, Index)>,
+    /// The highest `release` so far. `release` falls while a change of voters is being stored, but
+    /// the reports that it let into the windows stay there.
+    release_max: Index,
     start: EgressStart,
     /// The members' addresses, for redirecting clients.
     members: Vec<MemberAddress>,
@@ -166,6 +169,7 @@ impl<P: Port> Egress<P> {
             port: CountingPort { port, sent_bytes: 0, sends: 0 },
             counts: ReportCounts::default(),
             released: None,
+            release_max: Index(0),
             resets: None,
             stand_in: Some(gavel_link::ring(1).1),
             start,

@@ -30,6 +30,7 @@ impl<P: Port> Egress<P> {
 
     pub(super) fn take_reports(&mut self, now: Nanos) -> usize {
         let release = self.links.release.read().index;
+        self.release_max = self.release_max.max(release);
         self.hear_standing();
         self.hear_runs();
         // Read after `release`, so that the stamps show every released record as having met its

@@ -22,7 +22,7 @@ pub struct Habits {
     pub is_forgotten: bool,
     /// True if clients ask for instruments, and read the optional reports such as busts.
     pub reads_notices: bool,
-    /// True if the clients of [`takes_memory`] accept the rule `memory`.
+    /// True if clients choose their rule, by [`takes_memory`] and [`asks_for_quorum`].
     pub knows_memory: bool,
 }
 
@@ -30,6 +30,12 @@ pub struct Habits {
 #[must_use]
 pub fn takes_memory(client: usize) -> bool {
     client.is_multiple_of(2)
+}
+
+/// True of half of the clients that count on a disk: they ask for the rule `quorum`.
+#[must_use]
+pub fn asks_for_quorum(client: usize) -> bool {
+    client % 4 == 1
 }
 
 impl Habits {
@@ -42,6 +48,8 @@ impl Habits {
         }
         if self.knows_memory && takes_memory(client) {
             initiator.accept_memory();
+        } else if self.knows_memory && asks_for_quorum(client) {
+            initiator.require_ack(gavel_types::AckRule::Quorum);
         }
         initiator
     }

@@ -18,6 +18,7 @@ pub struct Bug {
 pub(crate) enum Planted {
     Replicator(Mutation),
     Archiver(InPipeline),
+    Egress(InPipeline),
     Feed(InPipeline),
     Shadow(InPipeline),
     /// In the session layer of every executor.
@@ -95,6 +96,11 @@ pub const BUGS: &[Bug] = &[
     bug("memory-of-one", "venue-memory", Mutation::MemoryOfOne),
     bug("memory-unbounded", "venue-memory-crashes", Mutation::MemoryUnbounded),
     bug("memory-untold", "venue-memory", Mutation::MemoryUntold),
+    host_bug(
+        "gate-follows-release",
+        "venue-memory-members",
+        Planted::Egress(InPipeline::GateFollowsRelease),
+    ),
     bug("majority-of-few", "venue-five", Mutation::MajorityOfFew),
     bug("clock-trusted", "venue-grey", Mutation::ClockTrusted),
     bug("stall-ignored", "venue-grey", Mutation::StallIgnored),

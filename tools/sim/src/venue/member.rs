@@ -228,6 +228,9 @@ impl Member {
         if let Some(Planted::Session(mutation)) = setting.planted {
             node.executor.plant(mutation);
         }
+        if let Some(Planted::Egress(mutation)) = setting.planted {
+            node.egress.plant(mutation);
+        }
         if let Some(Planted::Shadow(mutation)) = setting.planted {
             node.shadow.plant(mutation);
         }

@@ -193,6 +193,13 @@ pub const PROFILES: &[Profile] = &[
         faults: &[Class::Single, Class::Correlated, Class::Blackout, Class::Operators, Class::Feed],
         ..QUORUM
     },
+    Profile {
+        name: "venue-memory-members",
+        about: "the rule memory with any faults together, while members join, leave and change roles",
+        rule: CopyRule::MEMORY,
+        faults: &[Class::Single, Class::Correlated, Class::Members],
+        ..QUORUM
+    },
 ];
 
 impl Profile {

@@ -12,7 +12,7 @@
 
 use super::once::{Asked, AskedFor, Says, answer_of};
 use super::{Once, Oracle, Sights, Verdict, Violation};
-use crate::shared::habits::takes_memory;
+use crate::shared::habits::{asks_for_quorum, takes_memory};
 use crate::shared::timeline::{Happened, Timeline};
 use gavel_types::{AckRule, Index, LogId, Term};
 use gavel_wire::frame::split_server;
@@ -95,6 +95,10 @@ impl Ledger {
         let is_allowed = if is_from_memory { takes_memory(client) } else { is_on_disk };
         if !is_allowed {
             return fail(format!("client {client} counts on a disk for {}", report.stamp.index));
+        }
+        let is_strict = self.on_disk.is_some() && asks_for_quorum(client);
+        if is_strict && report.stamp.index > report.envelope.commit {
+            return fail(format!("client {client} asked for a commit of {}", report.stamp.index));
         }
         if report.poss_resend {
             sights.see("sent again");
