@@ -57,5 +57,6 @@ profiles! {
     feed_upgrade: ["itch Added", "upgrade_rules"],
     shipped: ["met quorum"],
     memory: ["met memory", "met held"],
-    memory_crashes: ["met memory", "RolledBack"]
+    memory_crashes: ["met memory", "RolledBack"],
+    memory_members: ["met memory", "met quorum"]
 }
