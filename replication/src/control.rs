@@ -54,6 +54,8 @@ pub enum ControlRequest {
     TileStalled,
     /// The process is about to end: give up the lease, and do not lead again.
     Resign,
+    /// After `Resign`: take no more records, and answer no more requests.
+    Halt,
 }
 
 /// Why a member does not hand over.
@@ -99,6 +101,8 @@ pub enum ControlAnswer {
     MembersRefused(MemberRefusal),
     /// The lease is given up.
     Resigned,
+    /// The last record of the log, if the rule may have counted on a copy that is not durable.
+    Halted(Option<Index>),
 }
 
 /// Another member, as the leader sees it.
@@ -171,6 +175,14 @@ pub struct MemberStatus {
     pub peers: [Option<PeerStatus>; MEMBERS_MAX],
 }
 
+impl MemberStatus {
+    /// True for a witness. It holds no log, so it is never behind.
+    #[must_use]
+    pub fn is_witness(&self, node: NodeId) -> bool {
+        self.roster.entry(node).is_some_and(|it| it.role == gavel_contract::MemberRole::Witness)
+    }
+}
+
 /// The replicator's ends of the control links.
 #[derive(Debug)]
 pub struct ControlLinks {
@@ -241,6 +253,11 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
             ControlRequest::TileStalled => {
                 self.fitness.impair(Impairment::TileStalled);
                 ControlAnswer::Proposed
+            }
+            ControlRequest::Halt => {
+                self.fitness.is_halted = true;
+                let is_relied_on = !self.rules.stays_quorum();
+                ControlAnswer::Halted(is_relied_on.then(|| self.raft.log().last().index))
             }
             ControlRequest::Resign => {
                 self.fitness.has_resigned = true;

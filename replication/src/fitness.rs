@@ -52,6 +52,8 @@ pub(crate) struct Fitness {
     pub(crate) is_disk_full: bool,
     /// The process is about to end.
     pub(crate) has_resigned: bool,
+    /// True once the process only waits for its journal before it exits.
+    pub(crate) is_halted: bool,
     /// When a leader was last heard from, or this node led.
     pub(crate) led_at: Option<Nanos>,
     /// Heartbeat intervals in which this process ran. Its own pauses do not count.

@@ -419,7 +419,7 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Agent for Replicator<P, V, A> {
     }
 
     fn duty_cycle(&mut self, now: Now) -> usize {
-        if self.fault.is_some() {
+        if self.fault.is_some() || self.fitness.is_halted {
             return 0;
         }
         if self.catch_up.is_over() {

@@ -5,7 +5,7 @@
 use crate::control::socket::TIMEOUT;
 use crate::control::{Answer, Request, Status, refusals};
 use gavel_replication::{ControlAnswer, ControlEnds, ControlRequest, ReadIndex};
-use gavel_types::{NodeId, SetAck};
+use gavel_types::{Index, NodeId, SetAck};
 use std::sync::{Arc, Mutex, PoisonError};
 use std::thread;
 use std::time::{Duration, Instant};
@@ -75,7 +75,7 @@ impl ReplicatorHandle {
             Some(ControlAnswer::Proposed) => Answer::Proposed,
             Some(ControlAnswer::RuleRefused(why)) => Answer::Refused(refusals::rule(why)),
             Some(ControlAnswer::MembersRefused(why)) => Answer::Refused(refusals::members(why)),
-            Some(ControlAnswer::Resigned) | None => {
+            Some(ControlAnswer::Resigned | ControlAnswer::Halted(_)) | None => {
                 Answer::Refused("the node is stopping, or does not keep up".into())
             }
         }
@@ -94,5 +94,13 @@ impl ReplicatorHandle {
             while Instant::now() < until && self.status().is_some_and(|it| it.role == "leader") {}
         }
         let _ = self.ask(ControlRequest::Resign);
+    }
+
+    /// Ends replication. Returns the record that must be durable before the process exits, if any.
+    pub(crate) fn halt(&self) -> Option<Index> {
+        match self.ask(ControlRequest::Halt)? {
+            ControlAnswer::Halted(last) => last,
+            _ => None,
+        }
     }
 }

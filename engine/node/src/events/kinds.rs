@@ -44,6 +44,7 @@ kinds! {
     Serving "serving" Info,
     Stopping "stopping" Info,
     Stopped "stopped" Info,
+    StoppedUnwritten "stopped_unwritten" Error,
     Failed "failed" Error,
     Panic "panic" Error,
     Stalled "stalled" Error,

@@ -3,7 +3,7 @@
 //! Inputs -> outputs: a checked [`Start`] -> a node that serves until it is asked to stop.
 //! Invariants: no client is served before recovery has succeeded and memory is allocated and
 //! locked; a failed write ends the process with its own status.
-//! Limits: [`STOP_GRACE`] for clients to be told that the node stops.
+//! Limits: [`STOP_GRACE`] for clients to be told that the node stops; [`STOP_WRITE_WAIT`].
 //! Not here: agents (gavel-pipeline), ports (gavel-io).
 
 use super::archiving::Archiving;
@@ -18,6 +18,7 @@ use super::transport::{self, Transport};
 use super::watch::Watch;
 use super::{authenticator, messages, registration, reload, tile};
 use crate::admin::{self, Listener};
+use crate::cluster::member::Member;
 use crate::disk::fail_stop::FailStop;
 use crate::disk::open;
 use crate::disk::ports::Node;
@@ -45,6 +46,8 @@ use std::time::{Duration, Instant};
 
 /// How long a stopping node waits for its clients to be notified.
 const STOP_GRACE: Duration = Duration::from_millis(500);
+/// How long a stopping member then waits for its disk.
+const STOP_WRITE_WAIT: Duration = Duration::from_secs(20);
 
 /// Starts a node and serves until it is asked to stop.
 ///
@@ -157,6 +160,7 @@ fn run(
     member.iter().for_each(|member| member.control.step_down());
     handles.stop.set(true);
     wait_for_clients(&life.signals);
+    member.iter().for_each(|member| wait_for_log(member, handles, &life.signals));
     life.end(tiles);
     archive.iter_mut().for_each(Archiving::drain);
     authenticator.join();
@@ -200,6 +204,21 @@ fn move_to_housekeeping(start: &Start) -> Result<(), Failure> {
 fn wait_for_clients(signals: &Signals) {
     let deadline = Instant::now() + STOP_GRACE;
     while Instant::now() < deadline && signals.wait(Watch::EVERY) != Some(Signal::Stop) {}
+}
+
+/// Lets the journal write what a member has received: a weak rule has counted on those copies. A
+/// full disk or a second signal cuts it short.
+fn wait_for_log(member: &Member, handles: &Handles, signals: &Signals) {
+    let Some(last) = member.control.halt() else { return };
+    let (deadline, durable) = (Instant::now() + STOP_WRITE_WAIT, || handles.durable.read().index);
+    while durable() < last {
+        let gives_up = signals.wait(Watch::EVERY) == Some(Signal::Stop)
+            || handles.intake.is_set()
+            || Instant::now() >= deadline;
+        if gives_up && durable() < last {
+            return messages::unwritten(durable(), last);
+        }
+    }
 }
 
 /// Boxes an agent for a tile, with tracing of its duty cycles if requested.

@@ -2,7 +2,7 @@
 
 use crate::events::{self, Kind, event};
 use gavel_pipeline::{Handles, RestartCause, ShadowNews};
-use gavel_types::SymbolId;
+use gavel_types::{Index, SymbolId};
 
 /// Logs the problems that recovery found. Returns a summary of the snapshot and records it read.
 pub(crate) fn recovered(handles: &Handles) -> String {
@@ -143,6 +143,16 @@ pub(crate) fn restarting(cause: RestartCause) {
         RolledBack,
         "another node leads, and its log lacks records that this one had executed: they are kept \
          in `orphans`, and this node restarts as a standby"
+    );
+}
+
+/// Warns that a member stops although its disk lacks the records after `durable`, up to `last`.
+pub(crate) fn unwritten(durable: Index, last: Index) {
+    event!(
+        StoppedUnwritten,
+        "the disk has not taken records {} to {last}, and some may have been acknowledged. For \
+         them this stop counts as a crash: keep the other members running, or start them first",
+        durable.next()
     );
 }
 

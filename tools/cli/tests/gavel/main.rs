@@ -5,6 +5,7 @@ mod admin;
 mod archive;
 mod backup;
 mod cases;
+mod clean_stop;
 mod cluster;
 mod disks;
 mod drill;
