@@ -211,6 +211,8 @@ pub(crate) struct ExecutorSample {
     pub(crate) has_shares: bool,
     /// The revision at which the venue changed last.
     pub(crate) changed_at: u64,
+    /// The revision at which an entry of the register changed last.
+    pub(crate) entry_changed_at: u64,
     pub(crate) feed: gavel_session::FeedStatus,
     pub(crate) next_thaw: Option<(Nanos, MoveCommand)>,
     pub(crate) ring: Occupancy,
@@ -258,6 +260,7 @@ impl Observer<Executor<Book>> for ExecutorObserver {
             has_register: machine.has_register() && machine.regime().has_limits(),
             has_shares: machine.has_shares() && machine.regime().has_limits(),
             changed_at: machine.changed_at().0,
+            entry_changed_at: machine.changed_at().1,
             feed: machine.feed(),
             next_thaw: machine.next_thaw(),
             ring: executor.occupancy(),

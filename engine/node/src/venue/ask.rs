@@ -1,7 +1,8 @@
 //! Reads of the committed state off the hot path: closures that run on the shadow's thread.
 //!
 //! Invariants: a closure runs between two duty cycles, once the shadow has applied every record
-//! that this node knew to be committed at the call; only an emergency stop may read older state.
+//! that this node knew to be committed at the call; only an emergency stop and a FIX logon may read
+//! older state.
 //! Limits: a read times out after [`CHANGE_TIMEOUT`]. None runs while the shadow writes a snapshot.
 //! Not here: confirming with the primary that this node is current (current.rs).
 
@@ -68,7 +69,8 @@ impl Registrar {
         })
     }
 
-    pub(super) fn ask_after<T: Send + 'static>(
+    /// Runs `read` once the shadow has applied the record `index`.
+    pub(crate) fn ask_after<T: Send + 'static>(
         &self,
         index: Index,
         timeout: Duration,

@@ -25,7 +25,7 @@ use gavel_pipeline::trades::{Cursor, Filter, StoredTrades, Trade};
 use gavel_session::Sessioned;
 use gavel_types::{
     CalendarId, ConnId, FeedChannel, FeedSession, FirmId, Index, Nanos, ReportNo, RulesVersion,
-    SessionUuid, Side, SymbolId, Table, TradingDay,
+    SessionUuid, Side, SymbolId, Table, Term, TradingDay,
 };
 use gavel_venue::InForce;
 use std::collections::{BTreeMap, BTreeSet, HashSet};
@@ -116,11 +116,26 @@ impl Service {
     /// last answer is repeated. A restore restarts the node, so no answer is from before one.
     pub(in crate::admin) fn read_rollback(&self) -> Result<Option<FixRollback>, Problem> {
         let known = lock(&self.rollback).clone();
-        let wait = if known.is_some() { REVISION_WAIT } else { SHADOW_WAIT };
-        match self.registrar.ask_within(wait, |machine, _| newest_rollback(machine)) {
-            Ok(newest) => Ok(lock(&self.rollback).insert(newest).clone()),
-            Err(problem) => known.ok_or(problem),
-        }
+        let asked = self.registrar.ask_within(REVISION_WAIT, |machine, _| newest_rollback(machine));
+        let newest = match (asked, known) {
+            (Ok(newest), _) => newest,
+            (Err(_), Some(known)) => return Ok(known),
+            (Err(_), None) => self.first_rollback()?,
+        };
+        Ok(lock(&self.rollback).insert(newest).clone())
+    }
+
+    /// The newest rollback for the first request. A shadow that lags knows it too, unless the terms
+    /// show one in the part of the log that it has yet to read.
+    fn first_rollback(&self) -> Result<Option<FixRollback>, Problem> {
+        let term = Term(self.registrar.replication().term);
+        let older = self.registrar.ask_after(Index(0), SHADOW_WAIT, move |state| {
+            let reached = state.machine().term_runs().last()?.term;
+            (reached <= term && !term.is_of_other_history(reached))
+                .then(|| newest_rollback(state.machine()))
+        })?;
+        let newest = || self.registrar.ask_within(SHADOW_WAIT, |it, _| newest_rollback(it));
+        older.map_or_else(newest, Ok)
     }
 
     /// A revision after which no entry of the register has changed. FIX logons wait for this, so if
@@ -129,7 +144,9 @@ impl Service {
         let asked = self.registrar.ask_within(REVISION_WAIT, |machine, _| machine.changed_at().1);
         asked.ok().or_else(|| {
             let (since, monitor) = (self.examiner.await_samples(false), self.examiner.monitor());
-            monitor.is_current(since).then_some(monitor.readers.executor.last.counts.changed_at)
+            monitor
+                .is_current(since)
+                .then_some(monitor.readers.executor.last.counts.entry_changed_at)
         })
     }
 
