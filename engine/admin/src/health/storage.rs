@@ -8,6 +8,8 @@ use gavel_api::model::Status;
 const DISK_FREE_BYTES_MIN: u64 = 1 << 30;
 /// Most records that the shadow may lag without a finding: five default snapshot intervals.
 const SHADOW_LAG_ENTRIES_MAX: u64 = 5_000_000;
+/// The same at a primary: just below the lag at which it slows its clients down.
+const PRIMARY_LAG_ENTRIES_MAX: u64 = 1_900_000;
 
 pub(super) fn check(found: &mut Findings, status: &Status) {
     let storage = &status.storage;
@@ -15,9 +17,12 @@ pub(super) fn check(found: &mut Findings, status: &Status) {
     if storage.intake_stopped {
         let action = "Make room outside the data directory; intake resumes by itself.";
         let cause = storage.intake_error.as_ref().map(|error| format!(" ({error})"));
+        let risk = match status.replication.ack.as_str() {
+            "memory" => "do not stop this node: acknowledged orders may be only in memory",
+            _ => "nothing acknowledged is at risk",
+        };
         let summary = format!(
-            "INTAKE STOPPED: the log's disk is full{}. Clients wait; nothing acknowledged is at \
-             risk.",
+            "INTAKE STOPPED: the log's disk is full{}. Clients wait; {risk}.",
             cause.unwrap_or_default()
         );
         found.add(Critical, "disk_full", summary, action);
@@ -35,9 +40,13 @@ pub(super) fn check(found: &mut Findings, status: &Status) {
                       damaged. Check its disk.";
         found.add(Warning, "disk_damage", summary, action);
     }
-    if storage.shadow_lag_entries > SHADOW_LAG_ENTRIES_MAX {
+    let (lag_max, effect) = match status.replication.primary {
+        true => (PRIMARY_LAG_ENTRIES_MAX, "busy clients are slowed down"),
+        false => (SHADOW_LAG_ENTRIES_MAX, "snapshots are late"),
+    };
+    if storage.shadow_lag_entries > lag_max {
         let records = storage.shadow_lag_entries;
-        let summary = format!("The shadow is {records} records behind, so snapshots are late.");
+        let summary = format!("The shadow is {records} records behind, so {effect}.");
         let action = "Give the housekeeping CPUs more time, or raise snapshots.write_mib_per_s_max. \
                       Meanwhile the log grows, and a restart takes longer.";
         found.add(Warning, "shadow_behind", summary, action);

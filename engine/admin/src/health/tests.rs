@@ -35,6 +35,20 @@ fn each_probe_fails_for_its_own_reasons() {
 }
 
 #[test]
+fn a_primary_says_that_it_slows_clients_down_and_what_a_full_disk_risks() {
+    let said = |primary, ack: &str| {
+        let replication = Replication { primary, ack: ack.into(), ..Replication::default() };
+        let mut status = Status { replication, ..Status::default() };
+        (status.storage.shadow_lag_entries, status.storage.intake_stopped) = (1_990_000, true);
+        assess(&mut status, 1.0);
+        let has = |words| status.findings.iter().any(|it| it.summary.contains(words));
+        [has("slowed down"), has("nothing acknowledged is at risk")]
+    };
+    assert_eq!(said(true, "memory"), [true, false]);
+    assert_eq!(said(false, "quorum"), [false, true]);
+}
+
+#[test]
 fn only_a_standby_that_gets_history_is_not_ready_for_it() {
     let is_ready = |code: &str, primary: bool| {
         let findings = vec![Finding::new(Warning, code, "", "")];

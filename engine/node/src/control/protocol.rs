@@ -166,7 +166,10 @@ impl Status {
             votes: peer.is_voter,
             answers: peer.unanswered <= ROUNDS_OWED_MAX,
             durable: peer.durable.0,
-            behind: status.last.0.saturating_sub(peer.received.0),
+            behind: match status.is_witness(peer.node) {
+                true => 0,
+                false => status.last.0.saturating_sub(peer.received.0),
+            },
         });
         let members = status.roster.entries().map(|entry| Member {
             stores_no_reports: status.verification.scrub.no_reports.has(entry.node),

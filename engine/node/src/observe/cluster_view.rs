@@ -45,7 +45,7 @@ impl ClusterView {
         }
         if status.leader.is_some() {
             let wanted = *self.first_commit.get_or_insert(traffic.leader_commit);
-            self.has_caught_up |= applied >= wanted || is_witness(sample);
+            self.has_caught_up |= applied >= wanted || status.is_witness(status.node);
         }
         self.leader = status.leader.or(self.leader);
         self.history.note(head(sample), at);
@@ -65,14 +65,15 @@ impl ClusterView {
             let counts = traffic.peers[usize::from(peer.node.0)];
             let is_recent = at.since(counts.heard_at) < SILENCE_NS_MAX;
             let answers = is_recent || peer.unanswered <= gavel_replication::ROUNDS_OWED_MAX;
+            let reached = if status.is_witness(peer.node) { status.last } else { peer.durable };
             Peer {
                 node: peer.node.0,
                 voter: peer.is_voter,
                 reachable: counts.heard_at.0 > 0 && answers,
                 received_index: peer.received.0,
                 match_index: peer.durable.0,
-                lag_entries: status.last.0.saturating_sub(peer.durable.0),
-                lag_seconds: self.history.lag_seconds(peer.durable, at),
+                lag_entries: status.last.0.saturating_sub(reached.0),
+                lag_seconds: self.history.lag_seconds(reached, at),
                 last_heartbeat_time: heard(counts.heard_at),
                 appends_ok: counts.appends_ok,
                 appends_failed: counts.appends_failed,
@@ -140,14 +141,9 @@ fn state_hash(status: &gavel_replication::VerifyStatus) -> Option<StateHash> {
 }
 
 /// The end of the cluster's log, as far as this node knows.
-fn head(sample: &ReplicatorSample) -> Index {
-    let known = if is_witness(sample) { Index(0) } else { sample.traffic.leader_commit };
-    sample.status.last.max(known)
-}
-
-/// A witness holds no log, so it is never behind.
-fn is_witness(ReplicatorSample { status, .. }: &ReplicatorSample) -> bool {
-    status.roster.entry(status.node).is_some_and(|own| own.role == MemberRole::Witness)
+fn head(ReplicatorSample { status, traffic, .. }: &ReplicatorSample) -> Index {
+    let known = if status.is_witness(status.node) { Index(0) } else { traffic.leader_commit };
+    status.last.max(known)
 }
 
 /// When the log was first seen to reach each index, ascending.
@@ -182,7 +178,8 @@ impl History {
 
 /// The durable index of the slowest peer; on a standby, its own durable index.
 fn slowest(ReplicatorSample { status, .. }: &ReplicatorSample) -> Index {
-    status.peers.iter().flatten().map(|peer| peer.durable).min().unwrap_or(status.durable)
+    let with_log = status.peers.iter().flatten().filter(|peer| !status.is_witness(peer.node));
+    with_log.map(|peer| peer.durable).min().unwrap_or(status.durable)
 }
 
 #[cfg(test)]

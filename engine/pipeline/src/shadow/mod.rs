@@ -250,7 +250,9 @@ where
         let ShadowPorts { log, files, codec } = ports;
         let ShadowLinks { durable, commit, truncation, floor, asked, fetches, fetched, .. } = links;
         let decided = commit.clone();
-        let ShadowLinks { shadowed, snapshot: newest, news, .. } = links;
+        let ShadowLinks { mut shadowed, snapshot: newest, news, .. } = links;
+        // What the snapshot holds is no lag, although the first duty cycle has yet to load it.
+        shadowed.raise(LogPosition { generation: 0, index: snapshot.unwrap_or(Index(0)) });
         let sizes = Sizes {
             session: plan.session,
             snapshot: plan.snapshot,

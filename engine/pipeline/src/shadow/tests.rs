@@ -289,7 +289,7 @@ fn a_restart_goes_on_from_the_snapshot_with_all_reports() {
         let from = Index(if fall_back { kept[1] } else { kept[0] });
         let floor = rig.floor.read();
         let mut rig = rig.restart(Some(from));
-        assert_eq!(rig.shadowed.read().index, Index(0));
+        assert_eq!(rig.shadowed.read().index, from, "what the snapshot holds is no lag");
         rig.settle();
         assert_eq!(rig.shadow.machine().unwrap().node_digest(), rig.truth.node_digest());
         for slot in 0..3 {

@@ -162,7 +162,8 @@ fn offer<'a>(nodes: &'a [PathBuf], envelope: &Envelope) -> Result<(&'a Path, Sta
 fn weaker(before: &Status, now: &Status) -> Option<String> {
     let rule = |status: &Status| status.ack.parse::<CopyRule>().ok();
     let (old, new, voters) = (rule(before)?, rule(now)?, now.voters);
-    if !new.is_weaker_than(old, voters) {
+    // A lone voter waits for its disk under every rule.
+    if voters < 2 || !new.is_weaker_than(old, voters) {
         return None;
     }
     Some(match now.promise.as_str() {

@@ -163,6 +163,11 @@ fn a_change_that_would_stop_the_cluster_is_refused_with_the_reason() {
     refused(dir, &format!("add nodes 2 {options}"), "already a member");
     let added = operate(dir, &format!("add nodes 6 {options} --role witness --wait 10"));
     assert!(states(&added).ends_with("6 witness active"), "{added}");
+    wait("a witness is not behind", &mut || {
+        let folders = std::fs::read_dir(dir.join("nodes")).unwrap().flatten();
+        let mut peers = folders.filter_map(|it| status(&it.path())).flat_map(|it| it.peers);
+        peers.find(|peer| peer.node == 6 && peer.behind == 0)
+    });
     wait("a witness refuses an export", &mut || {
         let output = gavel(dir, &["venue", "trades", "--stale", "--admin", "nodes/node-6"]);
         String::from_utf8_lossy(&output.stderr).contains("is a witness").then_some(())
