@@ -91,7 +91,7 @@ struct ClusterArgs {
     nodes: u8,
     /// Acknowledgement rule.
     #[arg(long, default_value = "quorum", value_name = "RULE",
-          value_parser = ["local", "held", "quorum"])]
+          value_parser = ["memory", "local", "held", "quorum"])]
     ack: String,
     /// Orders per second.
     #[arg(long, default_value_t = 1_000,

@@ -10,7 +10,7 @@
 use crate::cluster::{ClusterSetup, PrivateCluster};
 use crate::digest;
 use crate::hosts::Hosts;
-use crate::load::{Answer, Findings, Fleet, OpenLoop, REST, Schedule};
+use crate::load::{Access, Answer, Findings, Fleet, OpenLoop, REST, Schedule};
 use crate::pause::pause;
 use anyhow::{Context, Result};
 use gavel_config::Settings;
@@ -77,7 +77,9 @@ impl Runner {
         let Preset { setup, hosts, keys, sessions, seed, rate } = preset;
         let settings = digest::settings(setup.config.as_deref())?;
         let cluster = PrivateCluster::start_venue(&own_binary()?, &setup, hosts, &keys)?;
-        let mut fleet = Fleet::new(&settings.plan, cluster.addrs(), sessions, seed, None)?;
+        let accepts_memory = setup.ack == "memory";
+        let access = Access { addrs: cluster.addrs(), accepts_memory, ..Access::default() };
+        let mut fleet = Fleet::new(&settings.plan, &access, sessions, seed)?;
         fleet.may_roll_back = setup.nodes > 1 && setup.ack == "local";
         fleet.establish()?;
         Ok(Self {

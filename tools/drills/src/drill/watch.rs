@@ -7,7 +7,7 @@
 //! Limits: memory for the messages of the run; times are accurate to [`POLL_INTERVAL`].
 
 use super::SESSIONS;
-use crate::load::{Answer, Fleet, OpenLoop, Schedule};
+use crate::load::{Access, Answer, Fleet, OpenLoop, Schedule};
 use crate::outcome::Outcome;
 use crate::pause::pause;
 use crate::session;
@@ -97,7 +97,7 @@ fn connect(args: &WatchArgs) -> Result<Fleet> {
     plan.book.symbols[0].symbol = symbol;
     let key = args.key.as_deref().map(session::read_key).transpose()?;
     let addrs = session::resolve(&args.connect)?;
-    let mut fleet = Fleet::new(&plan, addrs, SESSIONS, 1, key)?;
+    let mut fleet = Fleet::new(&plan, &Access { addrs, key, ..Access::default() }, SESSIONS, 1)?;
     fleet.may_roll_back = true;
     fleet.establish()?;
     ensure!(fleet.has_book(symbol)?, "the venue has no symbol {symbol}: name one with --symbol");

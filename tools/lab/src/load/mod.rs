@@ -89,16 +89,9 @@ pub struct Shape {
 
 impl Fleet {
     /// Creates sessions that send the orders of [`Mix::Balanced`], evenly over all instruments.
-    pub fn new(
-        plan: &Plan,
-        addrs: Vec<SocketAddr>,
-        sessions: usize,
-        seed: u64,
-        key: Option<gavel_client::Key>,
-    ) -> Result<Self> {
+    pub fn new(plan: &Plan, access: &Access, sessions: usize, seed: u64) -> Result<Self> {
         let (in_flight_max, mix) = (IN_FLIGHT_MAX, Mix::Balanced);
-        let access = Access { addrs, key, ..Access::default() };
-        Self::shaped(plan, &access, Shape { sessions, seed, in_flight_max, zipf: 0.0, mix })
+        Self::shaped(plan, access, Shape { sessions, seed, in_flight_max, zipf: 0.0, mix })
     }
 
     /// Creates the sessions without waiting until they are established.
