@@ -333,18 +333,10 @@ fn pre_write(site: &Site, aside: &Path, zeros: &[u8], desk: &Desk) -> Result<(),
     room::write_in_place(&file);
     let is_in_memory = is_in_memory(&site.directory);
     let zeros = if is_in_memory { &zeros[..STEP_BYTES] } else { zeros };
-    let give_way = || {
-        if is_in_memory && desk.has_time(site.segment_bytes) {
-            std::thread::yield_now();
-        }
-    };
-    let step = if is_in_memory { STEP_BYTES as u64 } else { site.segment_bytes };
-    let reserve_step = |at: u64| {
-        give_way();
-        reserve(&file, at, step.min(site.segment_bytes - at))
-    };
-    let mut steps = (0..site.segment_bytes.div_ceil(step)).map(|nth| nth * step);
-    attempt(Step::Reserve, "taking space for", aside, || steps.try_for_each(reserve_step))?;
+    // On tmpfs a reservation takes all pages at once, which keeps a CPU from the orders.
+    if !is_in_memory {
+        attempt(Step::Reserve, "taking space for", aside, || reserve(&file, site.segment_bytes))?;
+    }
     let (mut at, mut quiet) = (0, Quiet::since_now(desk));
     while at < site.segment_bytes {
         let is_due = || desk.is_due(at) || desk.stop.load(Ordering::Relaxed);
@@ -358,7 +350,9 @@ fn pre_write(site: &Site, aside: &Path, zeros: &[u8], desk: &Desk) -> Result<(),
             (desk.due_end(at).min(site.segment_bytes) - at).min(zeros.len() as u64) as usize;
         attempt(Step::Write, "pre-writing", aside, || file.write_all_at(&zeros[..bytes], at))?;
         at += bytes as u64;
-        give_way();
+        if is_in_memory && desk.has_time(site.segment_bytes) {
+            std::thread::yield_now();
+        }
         if is_early && at < site.segment_bytes {
             // Flush the device's cache now. Otherwise the next order's flush would have to.
             attempt(Step::Sync, "syncing", aside, || file.sync_data())?;
@@ -367,10 +361,9 @@ fn pre_write(site: &Site, aside: &Path, zeros: &[u8], desk: &Desk) -> Result<(),
     attempt(Step::Sync, "syncing", aside, || file.sync_all())
 }
 
-/// Allocates a part of the file before it is written, so that a full disk fails early and extents
-/// are long.
-fn reserve(file: &File, at: u64, bytes: u64) -> io::Result<()> {
-    match fallocate(file, FallocateFlags::empty(), at, bytes) {
+/// Allocates the file before it is written, so that a full disk fails early and extents are long.
+fn reserve(file: &File, bytes: u64) -> io::Result<()> {
+    match fallocate(file, FallocateFlags::empty(), 0, bytes) {
         // The file system lacks fallocate; pre-writing allocates the space anyway.
         Err(Errno::OPNOTSUPP | Errno::NOSYS) => Ok(()),
         other => Ok(other?),
