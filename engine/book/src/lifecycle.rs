@@ -311,7 +311,7 @@ impl Book {
     }
 
     /// Publishes an event of a symbol.
-    #[inline]
+    #[inline(always)]
     pub(crate) fn publish_event<O: Outbox>(
         &self,
         book: BookIndex,

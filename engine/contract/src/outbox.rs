@@ -43,7 +43,7 @@ pub trait Outbox {
 
     /// As [`Outbox::message`], for a message that `write` makes out of an empty one. An outbox may
     /// let it write in place.
-    fn write_message(&mut self, write: &dyn Fn(&mut FeedMessage)) {
+    fn write_message(&mut self, write: impl FnOnce(&mut FeedMessage)) {
         let mut message = FeedMessage::EMPTY;
         write(&mut message);
         self.message(&message);

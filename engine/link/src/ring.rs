@@ -99,7 +99,7 @@ impl<T> Writer<T> {
     ///
     /// # Panics
     /// As [`Writer::push`].
-    #[inline]
+    #[inline(always)]
     pub fn push_in_place(&mut self, write: impl FnOnce(&mut T))
     where
         T: Default,

@@ -94,13 +94,15 @@ impl Outbox for OutRings {
     const IS_HOT: bool = true;
 
     fn message(&mut self, message: &FeedMessage) {
-        self.write_message(&|place| *place = *message);
+        self.write_message(|place| *place = *message);
     }
 
-    #[inline]
-    fn write_message(&mut self, write: &dyn Fn(&mut FeedMessage)) {
+    #[inline(always)]
+    fn write_message(&mut self, write: impl FnOnce(&mut FeedMessage)) {
         self.made.messages += 1;
-        self.feed.iter_mut().for_each(|feed| feed.push_in_place(write));
+        if let Some(feed) = &mut self.feed {
+            feed.push_in_place(write);
+        }
     }
 
     #[inline]

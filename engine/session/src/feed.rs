@@ -203,9 +203,12 @@ impl<M: OrderMachine> Sessioned<M> {
             };
             self.stage(record, Staging { out: &mut Erased(&mut pass), events, room })
         };
+        let is_published = O::IS_HOT && matches!(&events[..], [it] if self.feed.on_plain(it, out));
         let mut keep = |write: Write<'_>| out.write_message(write);
         let sink = &mut Sink(O::KEEPS_MESSAGES.then_some(&mut keep));
-        self.publish_events(events, sink);
+        if !is_published {
+            self.publish_events(events, sink);
+        }
         events.clear();
         self.staged = Some(staged);
         self.finish_published(progress, sink)

@@ -49,13 +49,25 @@ pub fn prefetch_whole<T>(items: &[T], at: usize) {
     prefetch_line(begins.wrapping_add(size_of::<T>().saturating_sub(1)));
 }
 
-/// Prefetches the element at `address` of an array that is walked in order. A cache line that it
+/// Prefetches the element at `address` of an array that is written in order. A cache line that it
 /// shares with the following element may be left to that one. Any address is harmless.
 #[inline(always)]
 pub fn prefetch_next<T>(address: usize) {
     for line in (0..size_of::<T>()).step_by(LINE_BYTES) {
-        prefetch_line(core::ptr::without_provenance(address.wrapping_add(line)));
+        prefetch_to_write(address.wrapping_add(line));
     }
+}
+
+/// Unlike a plain prefetch, this one also takes the line from a core that has read it.
+#[inline(always)]
+fn prefetch_to_write(address: usize) {
+    #[cfg(target_arch = "x86_64")]
+    // SAFETY: PREFETCHW is a hint like PREFETCHh. Processors that lack it execute it as NOP.
+    unsafe {
+        core::arch::asm!("prefetchw [{}]", in(reg) address, options(nomem, nostack, preserves_flags));
+    }
+    #[cfg(not(target_arch = "x86_64"))]
+    let _ = address;
 }
 
 #[cfg(test)]

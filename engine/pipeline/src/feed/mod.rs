@@ -27,6 +27,8 @@ use history::Recorder;
 
 /// Most messages taken in one duty cycle: as many as the executor makes in one.
 const MESSAGES_PER_CYCLE: usize = crate::WORK_PER_CYCLE as usize;
+/// Another core has written the messages, so they are prefetched this far ahead.
+const PREFETCH_MESSAGES: usize = 12;
 /// The packets after which a channel ends its duty cycle. They hold more than
 /// [`MESSAGES_PER_CYCLE`] messages.
 const PACKETS_PER_CYCLE: usize = 64;
@@ -181,6 +183,7 @@ impl<L: Lines> Feed<L> {
         while taken < MESSAGES_PER_CYCLE
             && let Some(message) = messages.peek().filter(|it| it.index <= commit || is_ungated)
         {
+            gavel_simd::prefetch_whole(core::slice::from_ref(message), PREFETCH_MESSAGES);
             let (at, recorder) =
                 (message.channel as usize, &mut recorders[message.channel as usize]);
             if message.session != recorder.head.session {

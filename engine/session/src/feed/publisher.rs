@@ -13,6 +13,7 @@ use super::walks::{Cursor, STEPS_PER_RECORD};
 use crate::register::blocks::shown_phase;
 use alloc::collections::VecDeque;
 use alloc::vec::Vec;
+use gavel_contract::Outbox;
 use gavel_types::{
     CrossType, Event, EventKind, FeedChannel, FeedCommand, FeedMessage, FeedSession, Index,
     Listing, Nanos, OrderId, Qty, Side, Stamp, SymbolId, Term, TradingPhase, TradingState,
@@ -220,6 +221,7 @@ impl Publisher {
         Ok(self.places[at].1 as usize)
     }
 
+    #[inline]
     pub(super) fn reference_of(&self, order: OrderId) -> Option<OrderRef> {
         let reference = self.references.get(order.0 as u32 as usize)?;
         (*reference > self.reference_base).then(|| OrderRef(reference - self.reference_base))
@@ -264,6 +266,45 @@ impl Publisher {
             _ => self.on_order(at, kind, event, sink),
         }
         self.mark_stale(at);
+    }
+
+    /// The fast path of [`Self::on_event`], for a displayed order that enters or leaves a book in
+    /// continuous trading. Returns false, with nothing changed, for any other event.
+    #[inline(always)]
+    pub(super) fn on_plain(&mut self, event: &Event, out: &mut impl Outbox) -> bool {
+        let Ok(at) = self.place_of(event.symbol) else { return false };
+        let Instrument { address: to, stage, phase, .. } = self.instruments[at];
+        let is_plain = (stage, phase) == (Stage::Shown, TradingPhase::Continuous)
+            && event.flags == 0
+            && self.replaced.is_none()
+            && self.status.session != FeedSession::NONE
+            && !self.is_abandoned
+            && !self.has_steps_left();
+        let Event { qty, price, order_id, .. } = *event;
+        match (EventKind::from_code(event.kind), Side::from_code(event.side)) {
+            (Some(EventKind::Add), Some(side)) if is_plain => {
+                let order = OrderRef(self.status.next[to.channel as usize]);
+                self.set_reference(order_id, Some(order));
+                self.send_plain(to, Body::Added { order, side, qty, price }, out);
+            }
+            (Some(EventKind::Delete), _) if is_plain => {
+                let Some(order) = self.reference_of(order_id) else { return false };
+                self.send_plain(to, Body::Deleted { order }, out);
+            }
+            _ => return false,
+        }
+        true
+    }
+
+    #[inline(always)]
+    fn send_plain<O: Outbox>(&mut self, to: Address, body: Body, out: &mut O) {
+        if O::KEEPS_MESSAGES {
+            out.write_message(
+                #[inline(always)]
+                |message| self.write(to, body, message),
+            );
+        }
+        self.status.next[to.channel as usize] += 1;
     }
 
     /// Publishes that an order rests: as Add Order, or as Order Replace if its last event replaced
@@ -368,12 +409,15 @@ impl Publisher {
         if let Some(keep) = &mut sink.0
             && !self.is_abandoned
         {
-            keep(&|message| {
-                self.label(to.channel, message);
-                message.len = self.encode(to, body, &mut message.buffer) as u8;
-            });
+            keep(&|message| self.write(to, body, message));
         }
         self.status.next[to.channel as usize] += 1;
+    }
+
+    #[inline(always)]
+    fn write(&self, to: Address, body: Body, message: &mut FeedMessage) {
+        self.label(to.channel, message);
+        message.len = self.encode(to, body, &mut message.buffer) as u8;
     }
 
     /// Marks a message as a channel's next.

@@ -63,7 +63,7 @@ impl Writer<'_> {
 }
 
 /// Encodes a message about the instrument `stock`, and returns its length.
-#[inline]
+#[inline(always)]
 pub fn encode(message: &Message, stock: Stock, out: &mut Buffer) -> usize {
     // Every header has the type, the stock locate, a tracking number of 0, and six bytes of time.
     let head = |out, kind: u8| {
