@@ -114,7 +114,7 @@ fn lines(lines: &[Line<'_>], label: fn(&f64) -> String, mark: Option<f64>) -> Re
         let y = chart.y_range();
         chart.draw_series(mark.map(|x| PathElement::new([(x, y.start), (x, y.end)], BLACK)))?;
         let mut legend = chart.configure_series_labels();
-        legend.position(SeriesLabelPosition::LowerRight).background_style(WHITE.mix(0.85));
+        legend.position(SeriesLabelPosition::UpperLeft).background_style(WHITE.mix(0.85));
         Ok(legend.label_font(FONT).draw()?)
     })
 }
