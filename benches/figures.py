@@ -103,6 +103,22 @@ def rules() -> Rows:
         yield [name, percentiles(runs)]
 
 
+def replication() -> Rows:
+    cases = {"one node": "--nodes 1", "three nodes, `local`": "--nodes 3 --ack local"}
+    split = f"--rounds 1 --set node.topology='{ROOT}/benches/split.toml'"
+    load = f"gavel-load run --out {OUT} --seconds 2 --floor-seconds 0 --rate 1000 --data /dev/shm"
+    until_release = ("match", "submit", "journal", "commit")
+    found: dict[str, list[tuple[float, float]]] = {name: [] for name in cases}
+    for name, flags in [*cases.items()] * ROUNDS:
+        cpu_ns = json.loads(run(f"{BIN}/sustained {flags} {split}"))["hot_thread_ns"]
+        ask(f"{load} {flags}")
+        stages = json.loads((ROOT / OUT / "results.json").read_text())["stages"]
+        release_us = sum(it["mean_us"] for it in stages if it["name"] in until_release)
+        found[name].append((cpu_ns, release_us))
+    for name, rounds in found.items():
+        yield [name, *(figure(median(column)) for column in zip(*rounds, strict=True))]
+
+
 def failover() -> Rows:
     for name, flags in {
         "is killed": "--kill crash --trials 30 --rate 20000",
@@ -186,7 +202,7 @@ def write(part: Callable[[], Rows]) -> None:
 
 
 def main() -> None:
-    of_nodes = [rates, latency, rules, failover, stalls, restart, feed, transports]
+    of_nodes = [rates, latency, rules, replication, failover, stalls, restart, feed, transports]
     tables = {it.__name__: it for it in [*of_nodes, fix, directory, books, consensus]}
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--only", nargs="+", choices=["picture", *tables], help="these parts")

@@ -22,13 +22,7 @@ const REST_LOOK: Duration = Duration::from_millis(60);
 const REST_LOOKS_MAX: usize = 50;
 
 /// The topology of `--split`.
-const SPLIT: &str = r#"
-name = "split"
-tile = [
-    { name = "hot", agents = ["executor"], cpu = "any", idle = "park" },
-    { name = "io", agents = ["gateway", "sequencer", "journal", "egress"], cpu = "any", idle = "park" },
-]
-"#;
+const SPLIT: &str = include_str!("../../split.toml");
 
 /// Measures replicated orders beside their floor.
 #[derive(Debug, Parser)]
