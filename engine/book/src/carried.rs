@@ -60,6 +60,11 @@ impl Carried {
         self.is_unused[usize::from(account.0 as u16)] = false;
     }
 
+    #[inline(always)]
+    pub(crate) fn prefetch(&self, slot: Slot) {
+        gavel_simd::prefetch(&self.marks, slot.index());
+    }
+
     /// False only if the account has no live order.
     pub(crate) fn may_have_orders(&self, account: Account) -> bool {
         !self.is_unused[usize::from(account.0 as u16)]

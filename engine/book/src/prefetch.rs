@@ -137,26 +137,35 @@ impl Book {
         if self.books.len() >= self.prefetch_from.books_many {
             self.prefetch_books(records, slots);
         }
-        let mut levels = [LevelId(0); AHEAD];
-        let mut count = 0;
+        // The search for a level keeps the CPU busy, and the prefetches for a leaving order keep
+        // the memory busy. In turns they overlap.
+        let (mut levels, mut count, mut leaving) = ([LevelId(0); AHEAD], 0, slots.iter());
         for (level, record) in levels.iter_mut().zip(select(records, Command::enters)) {
             count += 1;
             *level = self.level_of(record);
             self.levels.prefetch(*level);
+            if let Some(&slot) = leaving.next() {
+                self.prefetch_leaving(slot, last);
+            }
         }
-        for &slot in slots {
-            let node = self.orders.node(slot);
-            self.orders.prefetch(node.prev.min(last));
-            self.orders.prefetch(node.next.min(last));
-            self.levels.prefetch(node.level);
-            self.cl_ord_ids.prefetch(node.order.session, node.order.cl_ord_id);
+        for &slot in leaving {
+            self.prefetch_leaving(slot, last);
         }
         for &level in &levels[..count] {
             self.orders.prefetch(self.levels.level(level).tail.min(last));
         }
-        for &slot in slots {
-            self.session_orders.prefetch_around(slot);
-        }
+    }
+
+    /// Prefetches what changes when an order ends and another takes its slot.
+    #[inline(always)]
+    fn prefetch_leaving(&self, slot: Slot, last: Slot) {
+        self.orders.carried.prefetch(slot);
+        let node = self.orders.node(slot);
+        self.orders.prefetch(node.prev.min(last));
+        self.orders.prefetch(node.next.min(last));
+        self.levels.prefetch(node.level);
+        self.cl_ord_ids.prefetch(node.order.session, node.order.cl_ord_id);
+        self.session_orders.prefetch_around(slot);
     }
 
     /// The record's new order and the index of its book, if it has both.

@@ -187,11 +187,11 @@ impl SessionOrders {
     /// Prefetches what changes when an order ends and another takes its slot.
     #[inline(always)]
     pub(crate) fn prefetch_around(&self, slot: Slot) {
+        prefetch(&self.entered, slot.index());
         let Link { before, after } = self.links[link_of(slot)];
         if before != UNLISTED.before {
             prefetch(&self.links, before as usize);
             prefetch(&self.links, after as usize);
-            prefetch(&self.entered, slot.index());
         }
     }
 
