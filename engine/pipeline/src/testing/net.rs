@@ -131,6 +131,18 @@ impl Net {
         met
     }
 
+    /// True if a report that the client has yet to read names the rule `memory`.
+    pub(crate) fn names_memory(&self, conn: ConnId) -> bool {
+        let state = self.lock();
+        let (mut rest, mut names) = (&state.pipes[&conn.0].told[..], false);
+        while let Some(frame) = split_server(rest).expect("frames are whole") {
+            rest = &rest[frame.whole_bytes..];
+            names |= matches!(decode(&frame), Ok(ServerMessage::Sequenced(_)))
+                && gavel_wire::server::is_from_memory(&frame);
+        }
+        names
+    }
+
     /// The messages that the client received since the last call. They must be whole frames.
     pub(crate) fn heard(&self, conn: ConnId) -> Vec<Heard> {
         let told = std::mem::take(&mut self.lock().pipes.get_mut(&conn.0).unwrap().told);

@@ -16,6 +16,7 @@ mod fix;
 mod fix_access;
 mod fix_firm;
 mod fix_identity;
+mod fix_lag;
 mod fix_prices;
 mod fix_tls;
 mod history;

@@ -480,6 +480,12 @@ fn under_memory_only_a_client_that_knows_the_rule_and_asks_for_no_other_skips_th
         rig.release(8, 7);
         rig.settle();
         assert_eq!(rig.net.met(conn), [(8, 3, AckRule::Local)]);
+        // The rule is `memory` again, and the client asks for that report once more.
+        rig.member.links.by_memory.raise(8);
+        rig.net.ask_again(conn, 1, 3, 1);
+        rig.settle();
+        assert_eq!(rig.net.names_memory(conn), !waits, "version {version}");
+        assert_eq!(rig.net.met(conn).len(), 1);
     }
 }
 

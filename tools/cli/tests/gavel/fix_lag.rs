@@ -1,0 +1,62 @@
+//! FIX Logons at a new primary whose shadow is far behind.
+
+use crate::fix_firm::Firm;
+use crate::rule::{connect, leader};
+use crate::venue::{CONFIG, GAVEL, Venue, WITHIN};
+use gavel_client::{Client, Limit};
+use gavel_lab::gateways::PrivateGateways;
+use gavel_types::{ClOrdId, Price, Qty, Side, SymbolId, TimeInForce};
+use std::ops::Range;
+use std::path::Path;
+
+/// The shadows of this test apply a few hundred records a second.
+const LAG: u64 = 3_000;
+const BATCH: u64 = 500;
+
+/// Enters orders one at a time. They rest, and make a snapshot that compresses badly.
+fn flood(client: &mut Client, numbers: Range<u64>) {
+    for noise in numbers.map(|it| it.wrapping_mul(0x9E37_79B9_7F4A_7C15) >> 1) {
+        let order = Limit {
+            cl_ord_id: ClOrdId(noise),
+            symbol: SymbolId(1),
+            side: Side::Buy,
+            price: Price((noise % 199 + 1).cast_signed() * 1_000_000_000),
+            qty: Qty(noise % 997 + 1),
+            time_in_force: TimeInForce::Gtc,
+        };
+        client.submit(&order.into()).unwrap();
+        client.flush();
+        assert!(client.poll_until(WITHIN, &mut |_| {}, |it| it.in_flight() == 0).unwrap());
+    }
+}
+
+#[test]
+fn a_logon_does_not_wait_for_the_shadow_of_a_new_primary() {
+    let venue = Venue::new();
+    let slow = CONFIG.replace("every_records = 0", "every_records = 1\nwrite_mib_per_s_max = 1");
+    std::fs::write(venue.path("venue.toml"), slow).unwrap();
+    let mut cluster = venue.cluster(Path::new(GAVEL));
+    let gateways = PrivateGateways::start(Path::new(GAVEL), &cluster, None).unwrap();
+    let (addrs, first) = (cluster.addrs(), leader(&cluster));
+    let place = |addr| addrs.iter().position(|it| *it == addr).unwrap();
+    let lag = |at: usize| {
+        let status = venue.attempt(&format!("status --admin nodes/node-{}", at + 1)).1;
+        status["storage"]["shadow_lag_entries"].as_u64().unwrap()
+    };
+    let (mut firm, standby) = (Firm::new("A"), (place(first) + 1) % 3);
+    firm.log_on(gateways.0[standby].fix, "");
+    firm.disconnect();
+
+    let mut client = connect(addrs.clone(), 1);
+    let lags = (1..=40).any(|batch| {
+        flood(&mut client, batch * BATCH..(batch + 1) * BATCH);
+        lag(standby) >= LAG
+    });
+    if !lags {
+        return eprintln!("SKIPPED: this machine cannot match faster than the shadow writes");
+    }
+    cluster.kill(first).unwrap();
+    let second = place(leader(&cluster));
+    firm.log_on(gateways.0[standby].fix, "");
+    assert!(lag(second) > LAG / 100, "the Logon waited until the shadow had caught up");
+}
