@@ -119,7 +119,7 @@ impl Book {
         let is_whole = node.order.is(flag::ALL_OR_NONE);
         let is_too_large = node.order.is_too_large_for(Qty(wanted));
         let ticks = self.levels.level(node.level).ticks;
-        let may = !is_too_large && terms.is_within_dynamic(ticks) && !self.prevents(terms, slot);
+        let may = !is_too_large && terms.is_within_bands(ticks) && !self.prevents(terms, slot);
         may.then_some(Offer { qty, is_whole })
     }
 

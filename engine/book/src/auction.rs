@@ -188,6 +188,7 @@ impl Book {
         self.mark_if_recounting([bid, ask]);
         let price = self.books[book.index()].rules.price(at_ticks);
         self.books[book.index()].last = price;
+        self.books[book.index()].uncrossed_in = self.books[book.index()].phase;
         self.count_positions([bid, ask], Slot::NIL);
         let matched = Match { id: self.counters.trd_match(), price, qty };
         for slot in [bid, ask] {

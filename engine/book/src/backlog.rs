@@ -122,6 +122,8 @@ enum Action {
     /// A mass cancel examines one order.
     Clean,
     Expire(Slot),
+    /// An order beyond the static band is cancelled (strays.rs).
+    Evict(Slot),
     /// A stop order triggers.
     Elect(Slot),
     /// A deferred order is matched, or resumes its interrupted matching.
@@ -178,6 +180,9 @@ impl Book {
         if backlog.leaving.stage != Stage::None {
             return Some(Action::Leave);
         }
+        if let Some(slot) = self.first_stray(book) {
+            return Some(Action::Evict(slot));
+        }
         let may_elect = !backlog.parked.is_parked && !self.is_halting(book);
         if let Some(slot) = self.elected(book).filter(|_| may_elect) {
             return Some(Action::Elect(slot));
@@ -212,9 +217,13 @@ impl Book {
                 Action::Leave => {}
                 Action::Clean => self.clean(book, emit),
                 Action::Expire(slot) => self.expire_order(slot, emit),
+                Action::Evict(slot) => {
+                    let name = self.orders.order(slot).cl_ord_id;
+                    self.cancel_resting(slot, CancelReason::PriceBand, name, emit);
+                }
                 Action::Elect(slot) => return self.trigger(slot, emit),
                 Action::Admit(slot) => return self.admit_deferred(slot, emit),
-                Action::Change => self.begin_change(book),
+                Action::Change => self.begin_change(book, emit),
             }
         }
         self.pause(Task::Work(book))
@@ -240,7 +249,7 @@ impl Book {
     }
 
     /// Leaves the rest of a symbol's work to Ticks.
-    fn list(&mut self, book: BookIndex) -> Step {
+    pub(crate) fn list(&mut self, book: BookIndex) -> Step {
         if !core::mem::replace(&mut self.backlog_mut(book).is_listed, true) {
             self.work.listed.push_back(book);
         }

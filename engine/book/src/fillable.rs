@@ -43,7 +43,7 @@ impl Book {
             let levels = book.other(terms.side).levels(&self.pages).take(most as usize);
             let levels = levels.map(|id| (id, self.levels.level(id)));
             // A level beyond the order's risk limits may hold only orders that it passes over.
-            let may_pass = |ticks| book.all_or_none != 0 && terms.is_within_dynamic(ticks);
+            let may_pass = |ticks| book.all_or_none != 0 && terms.is_within_bands(ticks);
             levels.take_while(move |(_, Level { ticks, .. })| {
                 terms.reaches(*ticks) && (terms.allows(*ticks) || may_pass(*ticks))
             })

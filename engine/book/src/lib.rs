@@ -8,8 +8,8 @@
 //! [`reference::ReferenceBook`]. Equal records give byte-identical reports and equal digests. The
 //! tests run one suite against both, and compare them on random commands (examples/argue).
 //!
-//! Invariants: apart from all-or-none orders, a book is crossed between records only in a call
-//! phase; a rejected command changes only what its rule says; [`Book`] allocates only when it is
+//! Invariants: apart from all-or-none orders, no book is crossed between records in continuous
+//! trading; a rejected command changes only what its rule says; [`Book`] allocates only when it is
 //! created, saved or restored; no command that [`gavel_types::Command::parse`] accepts causes a
 //! panic.
 //! Limits: all in `BookPlan`; `orders_max` * 2^32 orders over the whole log.
@@ -66,6 +66,7 @@ mod pages;
 mod phases;
 mod positions;
 mod prefetch;
+mod preview;
 mod recent;
 pub mod reference;
 mod regime;
@@ -81,6 +82,7 @@ mod status;
 mod steering;
 mod steps;
 mod stops;
+mod strays;
 mod symbol;
 mod terms;
 #[cfg(test)]

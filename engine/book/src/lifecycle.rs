@@ -323,15 +323,18 @@ impl Book {
         }
     }
 
-    /// True if the book is crossed outside a call phase, ignoring all-or-none orders.
+    /// True in a call phase. From version 5 of the rules on, a halted or closed symbol may also hold
+    /// the orders of an auction that was frozen.
+    pub(crate) fn may_be_crossed(&self, place: BookIndex) -> bool {
+        self.books[place.index()].phase.is_collecting()
+            || self.is_bounded() && !self.is_continuous(place)
+    }
+
+    /// True if the book is crossed, ignoring all-or-none orders.
     pub(crate) fn is_crossed(&self, place: BookIndex) -> bool {
-        let book = &self.books[place.index()];
         let first = |side| self.regular(self.first_in(place, resting(side)));
         let (bid, ask) = (first(Side::Buy), first(Side::Sell));
         let price = |slot: Slot| self.orders.order(slot).price;
-        !book.phase.is_collecting()
-            && bid != Slot::NIL
-            && ask != Slot::NIL
-            && price(bid) >= price(ask)
+        bid != Slot::NIL && ask != Slot::NIL && price(bid) >= price(ask)
     }
 }

@@ -301,7 +301,7 @@ impl Book {
         }
     }
 
-    /// Cancels the aggressor's remainder because its next trade would breach the dynamic band or
+    /// Cancels the aggressor's remainder because its next trade would breach a price band or
     /// its own risk limits. The band may halt trading, but only if those limits allow the trade.
     fn leave_band(&mut self, slot: Slot, is_within_risk: bool, emit: &mut Emit<'_, impl Outbox>) {
         let Order { cl_ord_id, book, .. } = *self.orders.order(slot);

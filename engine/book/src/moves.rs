@@ -142,6 +142,7 @@ impl Book {
             task.stage = match task.stage {
                 Stage::Orders(Slot::NIL) if opens => {
                     self.move_to(book, self.books[book.index()].phase, emit);
+                    self.list_strays(book);
                     // Orders that fell due during the move expire now.
                     return self.continue_with(Task::Begin);
                 }

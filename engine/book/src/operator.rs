@@ -205,6 +205,12 @@ impl Book {
         Some(self.books[self.book_of(symbol)?.index()].last).filter(|price| *price != Price::NULL)
     }
 
+    /// The phase of the auction trades that the last record has made in a symbol.
+    #[must_use]
+    pub fn uncrossed_in(&self, symbol: SymbolId) -> Option<TradingPhase> {
+        Some(self.books[self.book_of(symbol)?.index()].uncrossed_in)
+    }
+
     /// The settings of a symbol, if it is defined.
     #[must_use]
     pub fn symbol_settings(&self, symbol: SymbolId) -> Option<SymbolSettings> {

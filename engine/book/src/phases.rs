@@ -2,8 +2,8 @@
 //!
 //! Inputs -> outputs: [`SetPhase`] -> trades of the uncross, day orders that expire, one
 //! SteeringReport.
-//! Invariants: the book is uncrossed when it leaves a call phase, so continuous trading never
-//! starts on a crossed book.
+//! Invariants: continuous trading never starts on a crossed book. From version 5 of the rules on, a
+//! halt makes no trade: it *freezes* an auction, whose orders stay crossed.
 //! Limits: a change goes in stages, of which each call does one trade or looks at one order.
 //! Not here: the auction's price (auction.rs), when a change has its turn (backlog.rs).
 
@@ -59,6 +59,12 @@ impl Change {
     fn passes_over(&self, phase: TradingPhase) -> bool {
         self.is_by_hours && self.phase != TradingPhase::Closed && phase != TradingPhase::Closed
             || self.spares_halt && phase == TradingPhase::Halt
+    }
+
+    /// True if the change ends a call without an uncross: a halt, or a calendar's close that comes
+    /// late or by an edit. A close on time is asked for as by trading hours.
+    fn freezes(&self) -> bool {
+        self.phase == TradingPhase::Halt || self.phase == TradingPhase::Closed && self.spares_halt
     }
 
     /// The phase that follows `phase`. Trading hours never lift a halt.
@@ -229,7 +235,7 @@ impl Book {
     }
 
     /// Begins the first phase change that waits.
-    pub(crate) fn begin_change(&mut self, place: BookIndex) {
+    pub(crate) fn begin_change(&mut self, place: BookIndex, emit: &mut Emit<'_, impl Outbox>) {
         self.look(LOOKS_PER_REPORT);
         let (book, backlog) =
             (&mut self.books[place.index()], &mut self.work.backlogs[place.index()]);
@@ -245,9 +251,22 @@ impl Book {
             let turns = self.regime.rules >= RulesVersion::TRADING_DAYS;
             book.last = if turns { Price::NULL } else { book.last };
         }
-        let uncrosses = book.phase.is_collecting() && !change.phase.is_collecting();
+        let mut from = book.phase;
+        if change.phase == TradingPhase::Continuous
+            && !from.is_collecting()
+            && self.is_crossed(place)
+        {
+            from = TradingPhase::OpeningAuction;
+            self.move_to(place, from, emit);
+        }
+        let freezes = self.is_bounded() && change.freezes();
+        let uncrosses = from.is_collecting() && !change.phase.is_collecting() && !freezes;
         let stage = if uncrosses { Stage::Price } else { Stage::Move };
-        backlog.leaving = Leaving { change, stage, from: book.phase, ..Leaving::NONE };
+        // Trading hours would pass over the symbol, now that it has left Closed.
+        let is_by_hours =
+            change.is_by_hours && !(uncrosses && change.phase == TradingPhase::Continuous);
+        let change = Change { is_by_hours, ..change };
+        self.backlog_mut(place).leaving = Leaving { change, stage, from, ..Leaving::NONE };
     }
 
     /// Does the next action of the phase change that is under way. Returns true if that has begun

@@ -14,6 +14,7 @@ mod cancel;
 mod depth;
 mod entry;
 mod expiry;
+mod guards;
 mod kinds;
 mod mass;
 mod matching;

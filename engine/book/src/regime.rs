@@ -8,6 +8,7 @@
 
 use crate::book::Book;
 use crate::bounds::Bounds;
+use crate::symbol::BookIndex;
 use gavel_contract::BadState;
 use gavel_types::{Regime, RulesVersion};
 
@@ -29,9 +30,15 @@ impl Book {
         // Snapshots from before `TRADING_DAYS` hold no ended orders, so a replay of the whole log
         // must not keep them either. Both then have the same digest and give the same replies.
         self.ended.keep(regime.rules >= RulesVersion::TRADING_DAYS, self.counters.exec > 0);
+        let was_bounded = self.is_bounded();
         self.bounds = Bounds::of(regime.rules, self.step_reports);
         self.regime = Regime { limits, rules: regime.rules };
         self.bound_fast_path();
+        if !was_bounded {
+            (0..self.books.len() as u32).for_each(|place| self.list_strays(BookIndex(place)));
+            let symbol = |place: &BookIndex| self.books[place.index()].rules.symbol;
+            self.work.listed.make_contiguous().sort_unstable_by_key(symbol);
+        }
         self.grant(self.bounds.bulk_step);
         Ok(())
     }

@@ -65,7 +65,9 @@ impl Book {
     pub(crate) fn checked_rules(&self, asked: &DefineSymbol) -> Result<Rules, SteeringResult> {
         use SteeringResult as No;
         let limits = self.regime.limits;
-        let rules = Rules::new(asked, limits.orders_max).ok_or(No::ValueIncorrect)?;
+        let rules = Rules::new(asked, limits.orders_max);
+        let rules = rules.filter(|_| takes_an_order(asked) || !self.is_bounded());
+        let rules = rules.ok_or(No::ValueIncorrect)?;
         let may_widen = self.regime.rules >= RulesVersion::REGISTER;
         let keeps_orders = |old: &Rules| rules.is_alike(old) || may_widen && rules.widens(old);
         match self.book_of(asked.symbol).map(|place| &self.books[place.index()]) {
@@ -109,7 +111,10 @@ impl Book {
             }
         };
         emit.steered(Steered { session, command, request_id }, result, 0);
-        Step::Done
+        match self.book_of(asked.symbol).filter(|book| self.first_stray(*book).is_some()) {
+            Some(book) => self.continue_with(Task::Work(book)),
+            None => Step::Done,
+        }
     }
 
     pub(crate) fn set_risk(
@@ -195,6 +200,12 @@ impl Book {
         self.risk.is_armed = true;
         Ok(())
     }
+}
+
+/// True if a definition with a positive tick has a legal price and a legal quantity.
+fn takes_an_order(asked: &DefineSymbol) -> bool {
+    asked.price_max.0 - asked.price_max.0 % asked.tick.0 >= asked.price_min.0
+        && asked.qty_max >= asked.lot
 }
 
 pub(crate) fn are_bands(asked: &SetBands) -> bool {

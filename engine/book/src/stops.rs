@@ -45,7 +45,7 @@ impl Book {
         if order.price == Price::NULL && other.first().is_none() {
             return Some(CancelReason::NoLiquidity);
         }
-        if self.exceeds_limits(order) || self.exceeds_position(order) {
+        if self.exceeds_limits(order) || self.exceeds_position(order) || self.is_stray(order) {
             return Some(CancelReason::PriceBand);
         }
         if order.time_in_force == TimeInForce::Fok {

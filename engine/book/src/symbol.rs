@@ -232,6 +232,8 @@ pub(crate) struct SymbolBook {
     pub(crate) last: Price,
     pub(crate) bands: Bands,
     pub(crate) is_killed: bool,
+    /// The phase of the latest auction trade. No rule reads it, and snapshots omit it.
+    pub(crate) uncrossed_in: TradingPhase,
     pub(crate) custody: Custody,
     /// The number of resting all-or-none orders. If it is 0, a sweep never skips an order.
     pub(crate) all_or_none: u32,
@@ -281,6 +283,7 @@ impl SymbolBook {
             last: Price::NULL,
             bands: Bands::NONE,
             is_killed: false,
+            uncrossed_in: phase,
             custody: Custody::Own,
             all_or_none: 0,
             icebergs: 0,

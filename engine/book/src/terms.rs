@@ -32,6 +32,8 @@ pub(crate) struct Terms {
     /// Lowest and highest price, in ticks, of the dynamic band.
     low: u64,
     high: u64,
+    /// The same of the static band. A parked sweep goes on with the newest.
+    band: (u64, u64),
     /// Lowest and highest price, in ticks, that the order's own risk limits allow.
     floor: u64,
     cap: u64,
@@ -48,8 +50,8 @@ impl Terms {
     }
 
     #[inline]
-    pub(crate) fn is_within_dynamic(&self, ticks: u64) -> bool {
-        self.low <= ticks && ticks <= self.high
+    pub(crate) fn is_within_bands(&self, ticks: u64) -> bool {
+        self.low <= ticks && ticks <= self.high && (self.band.0..=self.band.1).contains(&ticks)
     }
 
     /// True if a trade at `ticks` keeps the order within its limits on value and price.
@@ -58,10 +60,10 @@ impl Terms {
         self.floor <= ticks && ticks <= self.cap
     }
 
-    /// True if neither the dynamic band nor a risk limit forbids a trade at `ticks`.
+    /// True if neither a band nor a risk limit forbids a trade at `ticks`.
     #[inline]
     pub(crate) fn allows(&self, ticks: u64) -> bool {
-        self.is_within_dynamic(ticks) && self.is_within_risk(ticks)
+        self.is_within_bands(ticks) && self.is_within_risk(ticks)
     }
 
     /// The prices that were fixed when the sweep began.
@@ -95,7 +97,8 @@ impl Book {
             if book.bands.dynamic == Price(0) { (0, u64::MAX) } else { dynamic_band(book) };
         let (stp, owner) = (self.stp(order), self.owner(order, smp_id));
         let (floor, cap) = self.risk_band(book, order);
-        Terms { book: order.book, side: order.side, stp, owner, limit, low, high, floor, cap }
+        let band = if self.is_bounded() { static_band(book) } else { (0, u64::MAX) };
+        Terms { book: order.book, side: order.side, stp, owner, limit, low, high, band, floor, cap }
     }
 
     /// The prices, in ticks, at which an order's whole open quantity stays within its limit on
@@ -189,6 +192,13 @@ impl Book {
 fn ticks_up(book: &SymbolBook, price: i64) -> u64 {
     let price = price.max(0) as u64;
     price.div_ceil(book.rules.tick as u64)
+}
+
+fn static_band(book: &SymbolBook) -> (u64, u64) {
+    match (book.bands.low, book.bands.high) {
+        (Price(0), Price::NULL) => (0, u64::MAX),
+        (low, high) => (ticks_up(book, low.0), book.rules.ticks(high)),
+    }
 }
 
 fn dynamic_band(book: &SymbolBook) -> (u64, u64) {

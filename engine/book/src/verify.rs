@@ -31,7 +31,7 @@ impl Book {
             }
             orders += self.verify_backlog(place);
             assert_eq!(orders - resting, book.live as usize, "a symbol's orders are counted");
-            assert!(!self.is_crossed(place), "a book is not crossed");
+            assert!(self.may_be_crossed(place) || !self.is_crossed(place), "a book is not crossed");
             self.verify_sums(place);
         }
         assert_eq!(orders, self.orders.live() as usize, "every live order rests once");

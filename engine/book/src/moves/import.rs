@@ -156,7 +156,7 @@ impl Book {
                 && reaches(book.last, stop_px);
         }
         let best = self.regular(self.first_in(order.book, resting(order.side.opposite())));
-        let may_cross = book.phase.is_collecting() || order.is(flag::ALL_OR_NONE);
+        let may_cross = self.may_be_crossed(order.book) || order.is(flag::ALL_OR_NONE);
         !may_cross && best != Slot::NIL && reaches(order.price, self.orders.order(best).price)
     }
 }

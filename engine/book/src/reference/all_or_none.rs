@@ -59,7 +59,7 @@ impl ReferenceBook {
                 break;
             }
             if !bounds.is_within_limit(price)
-                || !bounds.is_within_band(price)
+                || !self.bands_allow(order, &bounds, price)
                 || self.prevention(order, other).is_some()
             {
                 continue;

@@ -32,7 +32,7 @@ impl ReferenceBook {
         match *amendment {
             Amendment::Define { definition, cancels } => {
                 let terms = Terms::asked(&definition);
-                ensure(terms.are_correct(self.plan.orders_max), No::ValueIncorrect)?;
+                ensure(self.may_define(&terms), No::ValueIncorrect)?;
                 ensure(cancels || self.keeps_orders(definition.symbol, &terms), No::OrdersLive)?;
                 more.symbols +=
                     u32::from(known(definition.symbol).is_err() || is_spare(definition.symbol));
@@ -120,7 +120,7 @@ impl ReferenceBook {
         }
         match *amendment {
             Amendment::Define { definition, cancels } => self.redefine(&definition, cancels),
-            Amendment::Bands(asked) => _ = self.try_bands(&asked),
+            Amendment::Bands(asked) => self.set_bands(SessionSlot::NONE, &asked),
             Amendment::Phase(asked) => self.set_phase((SessionSlot::NONE, false), &asked),
             Amendment::Turn { symbol, phase, ends_halt } => self.turn(symbol, phase, ends_halt),
             Amendment::Control(command) => self.operate(&command),

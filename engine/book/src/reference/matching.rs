@@ -40,7 +40,7 @@ impl ReferenceBook {
             if !bounds.is_within_risk(self.live[at].resting_price()) {
                 return self.canceled(&order, CancelReason::PriceBand, order.cl_ord_id);
             }
-            if !bounds.is_within_band(self.live[at].resting_price()) {
+            if !self.bands_allow(&order, &bounds, self.live[at].resting_price()) {
                 self.band_was_left(order.symbol);
                 return self.canceled(&order, CancelReason::PriceBand, order.cl_ord_id);
             }

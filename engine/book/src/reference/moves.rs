@@ -76,6 +76,7 @@ impl ReferenceBook {
                         self.canceled(order, CancelReason::Killed, order.cl_ord_id);
                     }
                 }
+                self.list_strays(id);
                 if !was_overdue {
                     self.expire();
                 }

@@ -107,7 +107,9 @@ impl ReferenceBook {
             let sessions = (0..self.plan.sessions_max).map(SessionSlot);
             self.past = sessions.map(|session| (session, forgotten())).collect();
         }
-        self.rules = rules;
+        if core::mem::replace(&mut self.rules, rules) < RulesVersion::BOUNDED {
+            self.symbols.clone().into_keys().for_each(|symbol| self.list_strays(symbol));
+        }
     }
 
     /// Records a filled order that has left `live`, and frees its slot.

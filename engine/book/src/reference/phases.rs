@@ -162,9 +162,9 @@ impl ReferenceBook {
 
     pub(super) fn begin_change(&mut self, id: SymbolId) {
         self.work.looks += REPORT;
-        let change = self.backlog_mut(id).waiting.pop_front().expect("a change waits");
+        let mut change = self.backlog_mut(id).waiting.pop_front().expect("a change waits");
         let (rules, symbol) = (self.rules, self.symbol_mut(id));
-        let from = symbol.phase;
+        let mut from = symbol.phase;
         if change.passes_over(from) {
             return;
         }
@@ -174,11 +174,19 @@ impl ReferenceBook {
                 symbol.last = None;
             }
         }
-        let stage = if from.is_collecting() && !change.phase.is_collecting() {
-            Stage::Price
-        } else {
-            Stage::Move
+        // "A crossed book passes through OpeningAuction on its way to Continuous."
+        let is_stopped = [TradingPhase::Halt, TradingPhase::Closed].contains(&from);
+        if is_stopped && change.phase == TradingPhase::Continuous && self.is_crossed(id) {
+            (from, change.by_hours) = (TradingPhase::OpeningAuction, false);
+            self.symbol_mut(id).phase = from;
+        }
+        let trades = match change.phase {
+            TradingPhase::Continuous => true,
+            TradingPhase::Halt => !self.is_bounded(),
+            TradingPhase::Closed => !self.is_bounded() || !change.spares_halt,
+            _ => false,
         };
+        let stage = if from.is_collecting() && trades { Stage::Price } else { Stage::Move };
         let (price, orders) = (Price::NULL, VecDeque::new());
         self.backlog_mut(id).leaving =
             Some(Leaving { change, from, stage, price, orders, ended: 0 });

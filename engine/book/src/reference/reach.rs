@@ -97,7 +97,7 @@ impl ReferenceBook {
         let mut walk = self.resting(order.symbol, order.side.opposite()).into_iter().peekable();
         while let Some(&first) = walk.peek() {
             let price = self.live[first].resting_price();
-            if !bounds.is_within_limit(price) || !bounds.is_within_band(price) {
+            if !bounds.is_within_limit(price) || !self.bands_allow(order, &bounds, price) {
                 break;
             }
             let mut level = Vec::new();

@@ -23,7 +23,7 @@ impl ReferenceBook {
 
     pub(super) fn try_define(&mut self, asked: &DefineSymbol) -> Result<(), Outcome> {
         let terms = Terms::asked(asked);
-        ensure(terms.are_correct(self.plan.orders_max), Outcome::ValueIncorrect)?;
+        ensure(self.may_define(&terms), Outcome::ValueIncorrect)?;
         ensure(self.keeps_orders(asked.symbol, &terms), Outcome::OrdersLive)?;
         if let Some(known) = self.symbols.get_mut(&asked.symbol) {
             known.terms = terms;
@@ -32,6 +32,13 @@ impl ReferenceBook {
             self.add_symbol(asked.symbol, Symbol::defined(terms));
         }
         Ok(())
+    }
+
+    /// "From version 5 on, some price and some quantity must be legal."
+    pub(super) fn may_define(&self, terms: &Terms) -> bool {
+        let has_price = || terms.price_max.0 / terms.tick > (terms.price_min.0 - 1) / terms.tick;
+        terms.are_correct(self.plan.orders_max)
+            && (!self.is_bounded() || has_price() && terms.lot <= terms.qty_max)
     }
 
     /// True if the symbol's live orders, if it has any, may stay under new terms.
@@ -44,9 +51,12 @@ impl ReferenceBook {
     pub(super) fn set_bands(&mut self, session: SessionSlot, asked: &SetBands) {
         let result = self.try_bands(asked);
         self.steered_or_not(session, asked.request_id, CommandKind::SetBands, result);
+        if self.first_stray(asked.symbol).is_some() {
+            self.work_on(asked.symbol);
+        }
     }
 
-    pub(super) fn try_bands(&mut self, asked: &SetBands) -> Result<(), Outcome> {
+    fn try_bands(&mut self, asked: &SetBands) -> Result<(), Outcome> {
         let symbol = self.symbols.get_mut(&asked.symbol).ok_or(Outcome::UnknownSymbol)?;
         let is_correct =
             asked.low >= Price(0) && asked.high >= asked.low && asked.dynamic >= Price(0);

@@ -65,6 +65,7 @@ enum Action {
     Leave,
     Clean,
     Expire(OrderId),
+    Evict(usize),
     Elect(usize),
     Admit(usize),
     Change,
@@ -177,6 +178,7 @@ impl ReferenceBook {
             .or(is_unclean.then_some(Action::Clean))
             .or_else(|| self.first_due(Some(symbol)).map(|order| Action::Expire(order.id)))
             .or(backlog.leaving.as_ref().map(|_| Action::Leave))
+            .or_else(|| self.first_stray(symbol).map(Action::Evict))
             .or(first.filter(|it| it.1.parked.is_some()).map(|it| Action::Admit(it.0)))
             .or_else(|| {
                 self.elected(symbol).filter(|_| !self.is_halting(symbol)).map(Action::Elect)
@@ -205,6 +207,7 @@ impl ReferenceBook {
                 Action::Leave => self.leave(symbol),
                 Action::Clean => self.clean(symbol),
                 Action::Expire(id) => self.end_expired(id),
+                Action::Evict(at) => self.evict(at),
                 Action::Elect(at) => self.trigger(at),
                 Action::Admit(at) => self.admit(at),
                 Action::Change => self.begin_change(symbol),
@@ -222,7 +225,7 @@ impl ReferenceBook {
         }
     }
 
-    fn list(&mut self, symbol: SymbolId) {
+    pub(super) fn list(&mut self, symbol: SymbolId) {
         if !self.work.listed.contains(&symbol) {
             self.work.listed.push_back(symbol);
         }

@@ -63,7 +63,7 @@ impl ReferenceBook {
         if order.ord_type == OrdType::Market && is_empty {
             return Some(CancelReason::NoLiquidity);
         }
-        if self.exceeds_limits(order) {
+        if self.exceeds_limits(order) || self.is_stray(order) {
             return Some(CancelReason::PriceBand);
         }
         if order.time_in_force == TimeInForce::Fok && self.reach(order, order.open()).is_none() {

@@ -221,7 +221,7 @@ fn take_freed(book: &mut Book, head: &Head, from: &mut impl StateSource) -> Resu
     Ok(())
 }
 
-/// True if any symbol's book is crossed outside a call phase.
+/// True if any symbol's book is crossed in a phase that does not allow it.
 fn is_crossed(book: &Book) -> bool {
-    book.book_indices().any(|place| book.is_crossed(place))
+    book.book_indices().any(|place| !book.may_be_crossed(place) && book.is_crossed(place))
 }

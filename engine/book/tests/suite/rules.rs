@@ -9,6 +9,7 @@ mod bounds;
 mod day;
 mod entry;
 mod expiry;
+mod guards;
 mod matching;
 mod past;
 mod phases;

@@ -1,7 +1,7 @@
 //! Examples for RULES.md, "The uncross".
 
 use super::*;
-use TradingPhase::{Continuous, Halt, PreOpen};
+use TradingPhase::{Closed, Continuous, PreOpen};
 
 /// Enters the orders in PreOpen and uncrosses with this reference price. Returns the auction price
 /// (0 if nothing traded) and volume.
@@ -121,7 +121,7 @@ fn pairs_go_by_price_then_time<M: Subject>() {
     // Demand is 16 up to 100; supply is 3, then 12. So 12 trade at 99 and 100, and 6 at 102.
     // Without a reference price the lowest, 99, wins.
     assert_eq!(
-        desk.phase(Halt, None),
+        desk.phase(Closed, None),
         [
             "B trade 1 3@99 left 3 N",
             "C trade 2 3@99 left 0 N",
@@ -141,7 +141,7 @@ fn an_iceberg_takes_part_whole_and_displays_anew_in_its_place<M: Subject>() {
     let mut desk = Desk::<M>::new();
     desk.phase(PreOpen, None);
     desk.rest(&[(A, iceberg(buy(1, 10, 100), 4)), (B, buy(1, 5, 100)), (C, sell(1, 3, 100))]);
-    desk.phase(Halt, None);
+    desk.phase(Closed, None);
     assert_eq!(desk.live(), ["A1 buy 4+3@100", "B1 buy 5+0@100"]);
     desk.phase(PreOpen, None);
     desk.rest(&[(C, sell(1, 5, 100))]);

@@ -1,0 +1,58 @@
+//! Counts the orders that an operator's change would trade or cancel.
+//!
+//! Invariants: nothing changes. An unknown symbol has no orders.
+//! Limits: only [`Book::orders_beyond`] is cheap enough for the matching thread.
+
+use crate::book::Book;
+use crate::symbol::BookIndex;
+use alloc::vec::Vec;
+use gavel_types::{Account, Price, SetBands, Side, SymbolId, TimeInForce};
+
+impl Book {
+    /// How many resting orders these bands would cancel.
+    #[must_use]
+    pub fn orders_beyond(&self, bands: &SetBands) -> u32 {
+        let Some(book) = self.book_of(bands.symbol).filter(|_| self.is_bounded()) else { return 0 };
+        self.count_best(book, Side::Buy, |price| price > bands.high)
+            + self.count_best(book, Side::Sell, |price| price < bands.low)
+    }
+
+    /// How many resting orders reach the price at which the symbol would be uncrossed now.
+    #[must_use]
+    pub fn orders_in_uncross(&self, symbol: SymbolId) -> u32 {
+        let Some(book) = self.book_of(symbol) else { return 0 };
+        let Some(auction) = self.auction(book) else { return 0 };
+        let at = self.books[book.index()].rules.price(auction.ticks);
+        self.count_best(book, Side::Buy, |price| price >= at)
+            + self.count_best(book, Side::Sell, |price| price <= at)
+    }
+
+    /// How many orders would expire if the symbol's trading day ended now.
+    #[must_use]
+    pub fn orders_of_day(&self, symbol: SymbolId) -> u32 {
+        let Some(book) = self.book_of(symbol) else { return 0 };
+        let mut count = 0;
+        self.for_each_of(book, |slot| {
+            count += u32::from(self.orders.order(slot).time_in_force == TimeInForce::Day);
+        });
+        count
+    }
+
+    /// The live orders of these accounts, which are sorted, and the accounts that may ever have had
+    /// an order.
+    #[must_use]
+    pub fn orders_of_accounts(&self, accounts: &[Account]) -> (u32, Vec<Account>) {
+        let mut used = accounts.to_vec();
+        used.retain(|account| self.orders.carried.may_have_orders(*account));
+        let slots = self.orders.live_slots().take_while(|_| !used.is_empty());
+        let own = slots.filter(|it| used.binary_search(&self.orders.order(*it).account).is_ok());
+        (own.count() as u32, used)
+    }
+
+    /// The orders of a side's best levels, as long as their price `counts`.
+    fn count_best(&self, place: BookIndex, side: Side, counts: impl Fn(Price) -> bool) -> u32 {
+        let book = &self.books[place.index()];
+        let levels = book.side(side).levels(&self.pages).map(|id| self.levels.level(id));
+        levels.take_while(|it| counts(book.rules.price(it.ticks))).map(|it| it.count).sum()
+    }
+}
