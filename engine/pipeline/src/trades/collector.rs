@@ -159,9 +159,9 @@ impl Collector {
     fn note_state_before<M: OrderMachine>(&mut self, machine: &Sessioned<M>, record: &LogRecord) {
         self.scales_before.clear();
         self.days_before.clear();
-        if let Some(before) = machine.turned_before(record.stamp.time) {
+        if machine.turned_before(record.stamp.time).is_some() {
             let calendars = machine.register().ids(Table::Schedule).map(|id| CalendarId(id as u32));
-            let day = |id| Some((id, machine.register().turn_at(id, before)?.day));
+            let day = |id| Some((id, machine.day_of_auctions(id, record.stamp.time)?));
             self.days_before.extend(calendars.filter_map(day));
         }
         let book = machine.machine();

@@ -2,7 +2,8 @@
 //!
 //! Inputs -> outputs: the time of a record -> phase changes, before that record is applied.
 //! Invariants: no order is handled in a phase that should have ended. After downtime, a day whose
-//! close was missed is closed, and the symbol goes straight to the current phase. No halt is ended.
+//! close was missed is closed without its auction, and the symbol goes straight to the current
+//! phase. No halt is ended.
 //! Limits: each turn costs a pass over all symbols, [`SYMBOLS_PER_CALL`] at a time.
 
 use super::Register;
@@ -16,10 +17,12 @@ use gavel_contract::{Amendment, OrderMachine, Outbox, StepResult};
 use gavel_types::limits::{BURST, CALENDARS_MAX};
 use gavel_types::{
     CalendarId, Command, Listing, LogRecord, Nanos, Price, SeqNo, SessionSlot, SetPhase, Stamp,
-    SymbolId, Table, TradingPhase, planted,
+    SymbolId, Table, TradingDay, TradingPhase, planted,
 };
 
 const SYMBOLS_PER_CALL: usize = 64;
+/// A close that is applied later than this runs no auction (ns). A failover is far shorter.
+const CLOSE_DELAY_NS_MAX: u64 = 60_000_000_000;
 
 #[derive(Debug)]
 pub(crate) struct Turns {
@@ -45,6 +48,8 @@ pub(crate) struct Turns {
 #[derive(Clone, Copy, Debug, Default)]
 struct Due {
     ends_day: bool,
+    /// True if the venue was down when the day should have ended.
+    is_late: bool,
     /// The phase that the last due turn begins, unless that is Closed.
     phase: Option<TradingPhase>,
     begins_day: bool,
@@ -87,8 +92,16 @@ impl Turns {
                     },
                 };
             }
+            due.is_late = due.ends_day && closes_late(register, calendar, [self.done, now]);
         }
     }
+}
+
+/// True if a calendar's first close after `done` is long past at `now`, or a later turn is due.
+fn closes_late(register: &Register, calendar: CalendarId, [done, now]: [Nanos; 2]) -> bool {
+    let mut due = register.schedule(calendar).filter(|it| done < it.at() && it.at() <= now);
+    let Some(close) = due.find(|it| it.phase == TradingPhase::Closed) else { return false };
+    now.since(close.at()) > CLOSE_DELAY_NS_MAX || due.any(|it| it.at() > close.at())
 }
 
 fn calendars(register: &Register) -> impl Iterator<Item = CalendarId> + '_ {
@@ -170,7 +183,8 @@ impl<M: OrderMachine> Sessioned<M> {
             return StepResult::Done;
         }
         self.notices.changed = Some(symbol);
-        if phase != TradingPhase::Closed {
+        let is_late = self.turns.pass.is_some() && self.turns.of_symbol.is_late;
+        if phase != TradingPhase::Closed || is_late && before.is_collecting() && self.has_shares() {
             let ends_halt = planted!(self, CalendarEndsHalt);
             return self.amend(stamp, &Amendment::Turn { symbol, phase, ends_halt }, out);
         }
@@ -188,6 +202,18 @@ impl<M: OrderMachine> Sessioned<M> {
         let [before, at] = self.turns.last_pass;
         let goes_on = || self.machine.changing_since().filter(|since| *since <= at).map(|_| before);
         (self.turns.due <= now).then_some(self.turns.done).or_else(goes_on)
+    }
+
+    /// The day of the auctions that a calendar's turns end in a record at `now`. `None` if they
+    /// can only open the present day.
+    #[must_use]
+    pub fn day_of_auctions(&self, calendar: CalendarId, now: Nanos) -> Option<TradingDay> {
+        let before = self.turned_before(now)?;
+        let turn = self.register.turn_at(calendar, before)?;
+        let pass = if self.turns.due <= now { [before, now] } else { self.turns.last_pass };
+        let is_over =
+            turn.phase == TradingPhase::Closed || closes_late(&self.register, calendar, pass);
+        (!is_over || !self.has_shares()).then_some(turn.day)
     }
 
     /// The phase that a symbol's calendar has at this time; without a calendar, Continuous.

@@ -127,3 +127,19 @@ fn a_symbol_that_was_frozen_over_a_turn_takes_the_current_phase() {
     venue.step(MoveStep::Thaw, 1).unwrap();
     assert_eq!(venue.phase(SYMBOL), PreOpen);
 }
+
+#[test]
+fn a_closing_auction_that_the_venue_has_missed_does_not_run() {
+    // The last of the nine days closes at 880.
+    for (called, back, runs) in [(70, 109, true), (70, 110, false), (870, 941, false)] {
+        let mut venue = venue();
+        at(&mut venue, called);
+        assert_eq!(venue.try_order(1, order(1, Buy, 5, 0)), ["1: new"]);
+        assert_eq!(venue.try_order(2, order(1, Sell, 5, 0)), ["2: new"]);
+        let day = venue.fast.day_of_auctions(CalendarId(1), Nanos(back * SECOND));
+        assert_eq!(day, runs.then_some(TradingDay(0)));
+        at(&mut venue, back);
+        let end = if runs { "trade 10" } else { "canceled Expired" };
+        assert_eq!(venue.heard(), [format!("1: {end}"), format!("2: {end}")], "at {back}");
+    }
+}
