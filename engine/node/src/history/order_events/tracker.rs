@@ -13,7 +13,8 @@ use gavel_pipeline::trades::SymbolNames;
 use gavel_session::Sessioned;
 use gavel_types::{
     Account, Body, CancelReason, CancelReject, CommandKind, LogRecord, NewOrder, OrdStatus,
-    OrderId, OrderState, Price, Qty, Report, ReportBody, SessionSlot, Side, SymbolId, TrdMatchId,
+    OrderId, OrderState, Price, Qty, Report, ReportBody, SessionSlot, Side, SymbolId, TradingPhase,
+    TrdMatchId,
 };
 use rustc_hash::FxHashMap;
 use std::collections::HashMap;
@@ -36,6 +37,8 @@ pub(super) struct Tracker<'a> {
     revision: u64,
     /// The newest trade that had an aggressor.
     aggressed: Option<TrdMatchId>,
+    /// The instrument of the present record's order, unless it was halted before that record.
+    was_open: Option<SymbolId>,
     reports: Spool,
     batch: Batch,
     full: SyncSender<Batch>,
@@ -69,6 +72,13 @@ impl Player for Tracker<'_> {
     fn play(&mut self, record: &LogRecord, machine: &mut State) -> Result<()> {
         let mut reports = std::mem::take(&mut self.reports);
         self.fix.before(record, machine);
+        let symbol = match record.command.parse() {
+            Ok(Body::NewOrder(order)) => Some(order.symbol),
+            Ok(Body::Replace(order)) => Some(order.symbol),
+            _ => None,
+        };
+        let state = symbol.and_then(|symbol| machine.machine().symbol_state(symbol));
+        self.was_open = symbol.filter(|_| state.is_some_and(|it| it.phase != TradingPhase::Halt));
         machine.apply_whole(record, &mut reports);
         let revision = machine.register().revision();
         if std::mem::replace(&mut self.revision, revision) != revision {
@@ -117,6 +127,7 @@ impl<'a> Tracker<'a> {
             names: SymbolNames::default(),
             revision: 0,
             aggressed: None,
+            was_open: None,
             reports: Spool::default(),
             batch: Batch::default(),
             full,
@@ -244,13 +255,24 @@ impl<'a> Tracker<'a> {
             reason,
             party,
             instrument,
-            phase: state.map(|state| state.phase),
+            phase: state.and_then(|state| self.phase_of(step, state.phase, book)),
             qty_scale: known.map_or(0, |(_, scale)| scale),
             order,
             terms: known.map(|(terms, _)| terms),
             detail,
             fix: fix.map(Box::new),
         });
+    }
+
+    /// The phase in which a step happened. `after` is its instrument's after the whole record.
+    fn phase_of(&self, step: &Step, after: TradingPhase, book: &Book) -> Option<TradingPhase> {
+        let has_halted = after == TradingPhase::Halt && self.was_open == Some(step.order.symbol);
+        match step.detail {
+            Detail::Fill { is_aggressor: None, .. } => book.uncrossed_in(step.order.symbol),
+            Detail::Fill { .. } => Some(TradingPhase::Continuous),
+            _ if has_halted || step.code == b"TRIG" => Some(TradingPhase::Continuous),
+            _ => Some(after),
+        }
     }
 
     /// The numbers of the sender's and the instrument's labels (see [`Batch`]), made on first use.
