@@ -2,10 +2,11 @@
 //!
 //! Inputs -> outputs: bytes -> UTF-8, as a stream or as a whole text.
 //! Invariants: an encoding is taken from a byte-order mark, or from zero bytes that only UTF-16
-//! has. A file that is read whole must be Unicode: a guessed code page could garble its paths.
+//! has. A file that is read whole must be Unicode, unless it is a table: a guessed code page could
+//! garble its paths.
 //! Limits: [`FILE_BYTES_MAX`].
 
-use encoding_rs::{Encoding, UTF_16BE, UTF_16LE};
+use encoding_rs::{Encoding, UTF_16BE, UTF_16LE, WINDOWS_1252};
 use encoding_rs_io::DecodeReaderBytesBuilder;
 use std::fs::File;
 use std::io::{self, Cursor, Read};
@@ -61,12 +62,25 @@ pub fn read(path: &Path) -> Result<String, Error> {
 /// # Errors
 /// As for [`read`].
 pub fn read_at_most(path: &Path, bytes_max: usize) -> Result<String, Error> {
+    read_table_or_text(path, bytes_max, |_| false)
+}
+
+/// As [`read_at_most`], but a file that `is_table` may also be in Windows-1252.
+///
+/// # Errors
+/// As for [`read`].
+pub fn read_table_or_text(
+    path: &Path,
+    bytes_max: usize,
+    is_table: fn(&str) -> bool,
+) -> Result<String, Error> {
     let (file, mut bytes) = (crate::shown_path(path), Zeroizing::new(Vec::new()));
     let read =
         File::open(path).and_then(|it| it.take(bytes_max as u64 + 1).read_to_end(&mut bytes));
     match read {
         Ok(_) if bytes.len() <= bytes_max => {
-            decode(&bytes).map_err(|why| Error::Text { file, why })
+            let table = || western(&bytes).filter(|text| is_table(text)).map(|it| it.to_string());
+            decode(&bytes).or_else(|why| table().ok_or(Error::Text { file, why }))
         }
         Ok(_) => {
             let why = format!("it has more than {} MiB", bytes_max >> 20);
@@ -74,6 +88,17 @@ pub fn read_at_most(path: &Path, bytes_max: usize) -> Result<String, Error> {
         }
         Err(error) => Err(Error::Io { file, error }),
     }
+}
+
+/// The bytes as Windows-1252. `None` if they have UTF-8 too, or whole words beyond ASCII, as other
+/// code pages have.
+fn western(bytes: &[u8]) -> Option<Zeroizing<String>> {
+    let is_utf_8 = |line: &[u8]| !line.is_ascii() && std::str::from_utf8(line).is_ok();
+    let is_western = encoding(bytes) == Ok(None)
+        && !bytes.contains(&0)
+        && !bytes.split(|byte| *byte == b'\n').any(is_utf_8)
+        && bytes.windows(3).all(|run| run.iter().any(u8::is_ascii));
+    is_western.then(|| plain_lines(&WINDOWS_1252.decode_without_bom_handling(bytes).0).into())
 }
 
 /// The text in these bytes, with LF at the end of its lines.

@@ -21,6 +21,7 @@ const ERRORS: &[&str] =
 pub struct Table {
     lines: Lines,
     separator: u8,
+    is_separator_fixed: bool,
     splitter: Reader,
     fields: Vec<u8>,
     ends: Vec<usize>,
@@ -40,10 +41,16 @@ impl Table {
         Self {
             lines,
             separator: b',',
+            is_separator_fixed: false,
             splitter: Reader::new(),
             fields: vec![0; LINE_BYTES_MAX],
             ends: vec![0; FIELDS_MAX],
         }
+    }
+
+    /// Splits all further rows as the last one, so that their text may hold the other marks.
+    pub fn keep_separator(&mut self) {
+        self.is_separator_fixed = true;
     }
 
     /// File and line of the last row.
@@ -62,7 +69,7 @@ impl Table {
             if is_remark(&line) {
                 continue;
             }
-            let separator = separator(&line);
+            let separator = if self.is_separator_fixed { self.separator } else { separator(&line) };
             if separator != self.separator {
                 self.separator = separator;
                 self.splitter = ReaderBuilder::new().delimiter(separator).build();
