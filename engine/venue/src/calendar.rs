@@ -7,8 +7,11 @@
 //! Limits: [`BREAKS_MAX`], [`DATES_MAX`], [`SCHEDULE_DAYS`].
 
 mod logged;
+mod past;
+mod special;
 
 pub(crate) use logged::LoggedTurns;
+pub(crate) use past::after_past;
 
 use crate::zone::{resolve, zone};
 use gavel_api::model::{Calendar, HalfDay, Scalar};
@@ -24,7 +27,7 @@ const SCHEDULE_DAYS: u32 = 100;
 /// A new schedule reaches this many days back, so that it includes the latest trading day.
 const PAST_DAYS: u32 = 14;
 const BREAKS_MAX: usize = 8;
-/// Most holidays, and most half days, of one calendar.
+/// Most holidays, most half days, and most special days of one calendar.
 const DATES_MAX: usize = 1_000;
 pub(crate) const DAY_S: u32 = 86_400;
 const WORKDAYS: u8 = 0b001_1111;
@@ -43,6 +46,7 @@ pub(crate) struct Rules {
     day: Day,
     holidays: BTreeSet<Date>,
     half_days: BTreeMap<Date, Day>,
+    special_days: BTreeMap<Date, Day>,
 }
 
 impl Rules {
@@ -67,8 +71,6 @@ impl Rules {
             halves.push(HalfDay { date: Some(on.to_string().into()), closing_auction, ends });
         }
         halves.sort_by(|a, b| a.date.cmp(&b.date));
-        let pauses = day.windows(2).skip_while(|pair| pair[0].1 != TradingPhase::Continuous);
-        let breaks = pauses.filter(|pair| pair[0].1 == TradingPhase::PreOpen);
         let document = Calendar {
             name: given.name.clone(),
             zone: Some(given.zone.as_deref().map_or("UTC", str::trim).into()),
@@ -77,16 +79,20 @@ impl Rules {
             pre_open: spelt(&given.pre_open),
             opening_auction: spelt(&given.opening_auction),
             begins: spelt(&given.begins),
-            breaks: unless_empty(
-                breaks.map(|it| format!("{}-{}", clock(it[0].0), clock(it[1].0))).collect(),
-            ),
+            breaks: breaks_of(&day),
             closing_auction: spelt(&given.closing_auction),
             ends: spelt(&given.ends),
             holidays: unless_empty(holidays.iter().map(|date| date.to_string().into()).collect()),
             half_days: unless_empty(halves),
-            removed: None,
+            ..Calendar::default()
         };
-        Ok(Self { document, weekdays, day, holidays, half_days })
+        let special_days = BTreeMap::new();
+        Self { document, weekdays, day, holidays, half_days, special_days }.with_special_days(given)
+    }
+
+    fn trades_on(&self, date: Date) -> bool {
+        let is_weekday = self.weekdays >> date.weekday().to_monday_zero_offset() & 1 == 1;
+        is_weekday && !self.holidays.contains(&date) || self.special_days.contains_key(&date)
     }
 
     /// The turns from [`PAST_DAYS`] before `now` to [`SCHEDULE_DAYS`] after it.
@@ -94,9 +100,7 @@ impl Rules {
         let zone = zone(self.document.zone.as_deref().unwrap_or_default())?;
         let (today, mut turns) = (u32::from(TradingDay::utc(now).0), Vec::new());
         for number in today.saturating_sub(PAST_DAYS)..=today + SCHEDULE_DAYS {
-            let date = date_of(number);
-            let is_weekday = self.weekdays >> date.weekday().to_monday_zero_offset() & 1 == 1;
-            if !is_weekday || self.holidays.contains(&date) {
+            if !self.trades_on(date_of(number)) {
                 continue;
             }
             let Ok(day) = u16::try_from(number).map(TradingDay) else { break };
@@ -110,12 +114,13 @@ impl Rules {
 
     /// The phases of a trading day, each with the local time at which it begins.
     fn phases(&self, day: TradingDay) -> impl Iterator<Item = (DateTime, TradingPhase)> {
+        let date = date_of(day.0.into());
+        let full = self.special_days.get(&date).unwrap_or(&self.day);
         // Subtract a second, so that a day that ends at midnight does not count as passing
         // midnight.
-        let midnights = (self.day[self.day.len() - 1].0 - 1) / DAY_S;
+        let midnights = (full[full.len() - 1].0 - 1) / DAY_S;
         let early_s = i64::from(self.document.dated_by_end.map_or(0, |_| midnights * DAY_S));
-        let date = date_of(day.0.into());
-        self.half_days.get(&date).unwrap_or(&self.day).iter().map(move |&(after_s, phase)| {
+        self.half_days.get(&date).unwrap_or(full).iter().map(move |&(after_s, phase)| {
             (DateTime::from(date) + SignedDuration::from_secs(i64::from(after_s) - early_s), phase)
         })
     }
@@ -197,6 +202,13 @@ fn day(given: &Calendar) -> Result<Day, Flaw> {
     Ok(day)
 }
 
+/// A day's breaks as a document spells them.
+fn breaks_of(day: &Day) -> Option<Vec<String>> {
+    let pauses = day.windows(2).skip_while(|pair| pair[0].1 != TradingPhase::Continuous);
+    let breaks = pauses.filter(|pair| pair[0].1 == TradingPhase::PreOpen);
+    unless_empty(breaks.map(|it| format!("{}-{}", clock(it[0].0), clock(it[1].0))).collect())
+}
+
 /// The first moment after `before` that has this time of day.
 fn next_after(before: u32, time: u32) -> u32 {
     before + (time + DAY_S - 1 - before % DAY_S) % DAY_S + 1
@@ -250,7 +262,7 @@ fn bounded<'a, T>(
     }
 }
 
-fn parse_date(key: &'static str, text: &Scalar) -> Result<Date, Flaw> {
+pub(crate) fn parse_date(key: &'static str, text: &Scalar) -> Result<Date, Flaw> {
     let date = text.0.trim().parse().ok().filter(|_| text.0.trim().len() == "YYYY-MM-DD".len());
     date.ok_or_else(|| Flaw::new(key, format!("has {:?}", text.0), "Write a date as YYYY-MM-DD"))
 }

@@ -4,10 +4,11 @@
 //! Limits: [`FILE_BYTES_MAX`].
 //! Not here: checking the values (the node does, by plan.rs).
 
+use crate::calendar::parse_date;
 use anyhow::{Context, Result, anyhow, bail, ensure};
 use gavel_api::model::{Instrument, VenueFile};
 use gavel_config::{from_toml, line_of};
-use gavel_text::{Lines, Marks, Row, Table, plain, shown, whole};
+use gavel_text::{Lines, Marks, Row, Source, Table, plain, shown, whole};
 use serde_json::{Map, Value};
 use std::path::Path;
 
@@ -60,17 +61,21 @@ pub struct Read {
 /// With file and line, if it cannot be read or has a key or a column that does not exist.
 pub fn read(path: &Path) -> Result<Read> {
     let source = if path == Path::new("-") { Path::new("/dev/stdin") } else { path };
-    parse(&path.display().to_string(), gavel_text::read_at_most(source, FILE_BYTES_MAX)?)
+    let text = gavel_text::read_table_or_text(source, FILE_BYTES_MAX, is_table)?;
+    parse(&path.display().to_string(), text)
+}
+
+fn is_table(text: &str) -> bool {
+    let first = text.lines().map(str::trim).find(|line| !line.is_empty() && !line.starts_with('#'));
+    first.is_some_and(|line| {
+        line.to_ascii_lowercase().trim_start_matches('"').starts_with("sep=")
+            || !line.starts_with(['[', '`']) && !line.contains('=')
+    })
 }
 
 pub(crate) fn parse(name: &str, text: String) -> Result<Read> {
     ensure!(!text.trim().is_empty(), "{name} is empty. Check the command that wrote it.");
-    let first = text.lines().map(str::trim).find(|line| !line.is_empty() && !line.starts_with('#'));
-    let is_table = first.is_some_and(|line| {
-        line.to_ascii_lowercase().trim_start_matches('"').starts_with("sep=")
-            || !line.starts_with(['[', '`']) && !line.contains('=')
-    });
-    let (document, rows) = if is_table {
+    let (document, rows) = if is_table(&text) {
         let (instrument, rows) = table(Table::new(Lines::new(
             name.into(),
             std::io::Cursor::new(with_first_fields(&text)),
@@ -80,14 +85,22 @@ pub(crate) fn parse(name: &str, text: String) -> Result<Read> {
         (toml::from_str(&text).map_err(|error| from_toml(name, &text, &error, MANUAL))?, Vec::new())
     };
     let read = Read { document, name: name.into(), text, rows };
-    let instrument = read.document.instrument.iter().position(|it| it.cancel_orders.is_some());
-    let firm = read.document.firm.iter().position(|it| it.cancel_orders.is_some());
-    for (section, nth) in [("instrument", instrument), ("firm", firm)] {
+    let VenueFile { instrument, calendar, firm, .. } = &read.document;
+    for (section, key, nth) in [
+        (
+            "instrument",
+            "cancel_orders",
+            instrument.iter().position(|it| it.cancel_orders.is_some()),
+        ),
+        ("instrument", "uncross", instrument.iter().position(|it| it.uncross.is_some())),
+        ("calendar", "cancel_orders", calendar.iter().position(|it| it.cancel_orders.is_some())),
+        ("calendar", "uncross", calendar.iter().position(|it| it.uncross.is_some())),
+        ("calendar", "reopen", calendar.iter().position(|it| it.reopen.is_some())),
+        ("firm", "cancel_orders", firm.iter().position(|it| it.cancel_orders.is_some())),
+    ] {
         let Some(nth) = nth else { continue };
-        let place = read.place(&format!("/{section}/{nth}/cancel_orders"));
-        bail!(
-            "{place}: cancel_orders would hold every time that the file is applied. Use --cancel-orders."
-        );
+        let (place, flag) = (read.place(&format!("/{section}/{nth}/{key}")), key.replace('_', "-"));
+        bail!("{place}: {key} would hold every time that the file is applied. Use --{flag}.");
     }
     Ok(read)
 }
@@ -122,6 +135,25 @@ impl Read {
     }
 }
 
+/// Reads the dates in the first column of a table, which may have a row of titles.
+///
+/// # Errors
+/// With file and line, if a field is no date; or if there is no date at all.
+pub fn dates(path: &Path) -> Result<Vec<String>> {
+    let source = Source::open(path)?;
+    let (mut table, mut dates) = (Table::new(source.lines()?), Vec::new());
+    while let Some(row) = table.next_row()? {
+        let text = row.field(0).unwrap_or_default().to_owned();
+        match parse_date("holidays", &text.clone().into()) {
+            Ok(_) => dates.push(text),
+            Err(_) if dates.is_empty() && !text.contains(|it: char| it.is_ascii_digit()) => {}
+            Err(flaw) => bail!("{}: {} is no date. {}.", table.place(), shown(&text), flaw.fix),
+        }
+    }
+    ensure!(!dates.is_empty(), "{} has no date in its first column.", source.name());
+    Ok(dates)
+}
+
 /// A document as TOML.
 ///
 /// # Errors
@@ -140,6 +172,7 @@ fn with_first_fields(text: &str) -> String {
 fn table(mut table: Table) -> Result<(Vec<Instrument>, Vec<String>)> {
     let columns = table.next_row()?.map_or(Ok(Vec::new()), |row| columns(&row));
     let columns = columns.map_err(|why| anyhow!("{}: {why:#}.", table.place()))?;
+    table.keep_separator();
     let (mut instruments, mut places) = (Vec::new(), Vec::new());
     while let Some(row) = table.next_row()? {
         let instrument = instrument(&columns, &row);
@@ -175,6 +208,8 @@ fn columns(titles: &Row<'_>) -> Result<Vec<Option<&'static str>>> {
 
 fn instrument(columns: &[Option<&'static str>], row: &Row<'_>) -> Result<Instrument> {
     ensure!(row.len() <= columns.len(), "the row has more fields than the first has titles: {row}");
+    let is_unsplit = row.len() == 1 && row.field(0).is_some_and(|it| it.contains([',', ';', '\t']));
+    ensure!(!is_unsplit || columns.len() == 1, "the row is not separated as the first is: {row}");
     let mut fields = Map::new();
     for (at, key) in columns.iter().enumerate() {
         let Some((key, text)) = key.zip(row.field(at).filter(|text| !text.is_empty())) else {

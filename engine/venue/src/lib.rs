@@ -34,8 +34,8 @@ pub use amount::Amount;
 pub use feed_day::{feed_day, feed_zone};
 pub use owners::{FIRM_SETTING, Owners};
 pub use plan::{
-    COUNTING, Context, NAME_BYTES_MAX, Plan, Seed, SeedPlan, arrival, closed, plan, plan_ahead,
-    plan_stop, renewal, shared_connections, tzdata_difference,
+    COUNTING, Context, NAME_BYTES_MAX, Plan, Seed, SeedPlan, arrival, check_definition, closed,
+    plan, plan_ahead, plan_stop, renewal, shared_connections, tzdata_difference,
 };
 pub use show::{calendars, firms, keys, shares, show};
 pub use state::{ClientKey, FixInForce, InForce};

@@ -6,6 +6,7 @@
 //! Not here: the machine's own check of a draft (gavel-session).
 
 mod calendars;
+mod definitions;
 mod firms;
 mod fix;
 mod imbalances;
@@ -14,9 +15,10 @@ mod keys;
 mod schedules;
 mod seed;
 mod shares;
+mod side_effects;
 
+pub use definitions::{check_definition, closed};
 pub use firms::COUNTING;
-pub use instruments::closed;
 pub use schedules::{renewal, tzdata_difference};
 pub use seed::{Seed, SeedPlan};
 pub use shares::shared_connections;
@@ -64,6 +66,7 @@ pub struct Plan {
     pub withdrawn_fix: Vec<u64>,
     /// How many existing instruments, calendars, firms, keys and FIX sessions the request omits.
     pub left_out: usize,
+    side_effects: Vec<side_effects::SideEffect>,
 }
 
 /// Whether the entries of a request must exist.
@@ -84,7 +87,7 @@ struct Planner<'a> {
 }
 
 /// Where an entry stands in a request, for error messages.
-#[derive(Clone)]
+#[derive(Clone, Debug)]
 struct Place {
     section: &'static str,
     nth: usize,
@@ -330,7 +333,7 @@ impl Place {
         let Self { section, nth, label } = self;
         let detail = format!("{}: {key} {what}. {fix}.", format!("{section} {label}").trim_end());
         let problem = match key {
-            "cancel_orders" => Problem::conflict("orders_live", detail),
+            "cancel_orders" | "uncross" => Problem::conflict("orders_live", detail),
             _ => Problem::invalid(detail),
         };
         let entry = if *section == "venue" { "/venue".into() } else { format!("/{section}/{nth}") };

@@ -250,9 +250,9 @@ impl InForce {
         is_defined: impl Fn(SymbolId) -> bool,
     ) -> Result<SymbolId, Problem> {
         let id = |text: &str| text.parse().ok().filter(|id| *id != u32::MAX).map(SymbolId);
-        let is_plain = |id: &SymbolId| id.to_string() == word && is_defined(*id);
-        match (by_name(word), id(word)) {
-            (Some(named), Some(other)) if named != other && is_plain(&other) => {
+        // A code such as 00005 is no id: another instrument may be named 0005.
+        match (by_name(word), id(word).filter(|id| id.to_string() == word)) {
+            (Some(named), Some(other)) if named != other && is_defined(other) => {
                 let detail = format!(
                     "{word:?} is ambiguous: it is the name of symbol {named} and the id of another. \
                      Write name:{word} or id:{word}."

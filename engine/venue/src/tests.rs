@@ -320,7 +320,11 @@ fn a_new_end_of_day_holds_if_it_passes_before_the_commit_and_an_earlier_day_is_n
     venue.now.0 += 2_000_000_000;
     venue.commit(&planned);
     assert_eq!(venue.phase("A"), TradingPhase::Closed);
-    let changes = venue.apply(&format!("{calendar}begins = '13:00'\nends = '17:00'")).unwrap();
+    let later = format!("{calendar}begins = '13:00'\nends = '17:00'");
+    let mut later = file::parse("v.toml", later).unwrap().document;
+    later.calendar[0].reopen = Some(true);
+    let later = VenueChange::Apply(later);
+    let changes = plan(&venue.in_force(), &later, venue.context()).unwrap().changes;
     assert!(changes[0].contains("goes back to 2026-01-02"), "{changes:?}");
 }
 
@@ -462,8 +466,10 @@ fn only_an_admin_opens_a_drop_copy_of_the_whole_venue_and_a_new_credential_withd
     }
 }
 
+mod calendars;
 mod owners;
 mod replaced_keys;
 mod shares;
 mod stops;
+mod tables;
 mod zones;

@@ -75,6 +75,9 @@ documents! {
         pub dynamic: Option<String>,
         /// What happens when an order breaches a band.
         pub action: Option<BandAction>,
+        /// The change may cancel bids above and asks below the band. Without this, it is refused.
+        #[serde(skip_serializing_if = "Option::is_none")]
+        pub cancel_orders: Option<bool>,
     }
 
     /// What happens when an order breaches a band.

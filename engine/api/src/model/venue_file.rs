@@ -113,6 +113,10 @@ entries! {
         band_action: BandAction,
         /// The change may cancel resting orders. Without this, it is refused if it would.
         cancel_orders: bool,
+        /// The change may make an auction's trades. Without this, it is refused if it would.
+        uncross: bool,
+        /// If it becomes listed during continuous trading hours, it begins with an auction.
+        auction: bool,
     }
 
     /// Trading days in a time zone. Times are local, as HH:MM or HH:MM:SS; an empty one is removed.
@@ -139,8 +143,18 @@ entries! {
         ends: Scalar,
         /// Dates (YYYY-MM-DD) that have no trading day.
         holidays: Vec<Scalar>,
+        /// Dates that are added to the holidays.
+        add_holidays: Vec<Scalar>,
         /// Days that end early.
         half_days: Vec<HalfDay>,
+        /// Days with hours of their own, on any weekday.
+        special_days: Vec<SpecialDay>,
+        /// The change may end a day with Day orders. Without this, it is refused if it would.
+        cancel_orders: bool,
+        /// The change may make an auction's trades. Without this, it is refused if it would.
+        uncross: bool,
+        /// The new hours also hold for a trading day that has closed.
+        reopen: bool,
         /// Removes the calendar. Refused while an instrument uses it.
         removed: bool,
     }
@@ -152,6 +166,24 @@ entries! {
         /// When its closing auction begins; by default as long before the end as on other days.
         closing_auction: Scalar,
         /// When it ends.
+        ends: Scalar,
+    }
+
+    /// A trading day with hours of its own. It takes no time from the calendar's usual day.
+    SpecialDay {
+        /// The trading day's date.
+        date: Scalar,
+        /// When orders are first collected.
+        pre_open: Scalar,
+        /// When the opening auction begins.
+        opening_auction: Scalar,
+        /// When continuous trading begins.
+        begins: Scalar,
+        /// Pauses of continuous trading, each as HH:MM-HH:MM.
+        breaks: Vec<String>,
+        /// When the closing auction begins.
+        closing_auction: Scalar,
+        /// When the day ends.
         ends: Scalar,
     }
 
@@ -173,7 +205,7 @@ entries! {
         stp: String,
         /// The firm has left: it has no accounts and no orders, and its keys are revoked.
         removed: bool,
-        /// Lets `removed` cancel resting orders. Without this, a firm with orders is not removed.
+        /// The change may cancel the orders of lost accounts. Without this, it is refused then.
         cancel_orders: bool,
         /// Limits of all its accounts together.
         limits: LimitChange,

@@ -12,7 +12,7 @@ use gavel_session::register::Register;
 use gavel_session::{Session, Sessioned};
 use gavel_types::{
     ClOrdId, DefineSymbol, FirmId, Index, MdLevel, OrderState, Price, Qty, SessionSlot,
-    SessionUuid, Side, SteeringResult, SymbolId,
+    SessionUuid, SetBands, Side, SteeringResult, SymbolId,
 };
 use std::sync::{Arc, Mutex};
 
@@ -27,6 +27,8 @@ pub(crate) enum Query {
     Register,
     /// Checks an instrument's definition without applying it.
     Define(DefineSymbol),
+    /// Counts the orders that these bands would cancel.
+    Bands(SetBands),
     Move(SymbolId),
     /// Starts exporting the book of a symbol that leaves this cluster. The `u32` numbers the move.
     Export(SymbolId, u32),
@@ -51,6 +53,7 @@ pub(crate) struct Answer {
     pub(crate) symbol: Option<(SymbolSettings, MoveState)>,
     pub(crate) firm: Option<Controls>,
     pub(crate) definition: SteeringResult,
+    pub(crate) beyond_bands: u32,
     /// `None` if the matching rules in force do not support symbol moves.
     pub(crate) symbol_move: Option<((MoveState, u32), MoveReceipt)>,
 }
@@ -103,6 +106,7 @@ impl Responder {
             symbol: None,
             firm: None,
             definition: SteeringResult::Done,
+            beyond_bands: 0,
             symbol_move: None,
         };
         match query {
@@ -140,6 +144,7 @@ impl Responder {
                 }
             }
             Query::Define(new) => answer.definition = machine.machine().check_definition(&new),
+            Query::Bands(new) => answer.beyond_bands = machine.machine().orders_beyond(&new),
             Query::Move(symbol) => {
                 // Until its first AdminStart record, a machine has the build's matching rules, not
                 // the log's.

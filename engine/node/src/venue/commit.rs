@@ -206,7 +206,8 @@ pub(crate) fn refusal(why: ChangeRefusal, venue: &InForce) -> Problem {
 /// The refusal's text for a change of phase of a suspended or delisted instrument.
 pub(crate) fn not_listed(symbol: &str) -> String {
     format!(
-        "Instrument {symbol} is suspended or delisted. Run `gavel venue instrument resume` first."
+        "Instrument {symbol} is suspended or delisted. Run `gavel venue instrument resume` first, \
+         with --auction to reopen it by one."
     )
 }
 

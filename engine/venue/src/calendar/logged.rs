@@ -4,6 +4,7 @@
 //! adopts the host's database. A trading day that has begun keeps its instants even then.
 
 use super::Rules;
+use super::past::runs;
 use crate::zone::{Instants, LAST_DAYS, resolve, zone};
 use gavel_config::Flaw;
 use gavel_types::{Nanos, TradingDay, Turn};
@@ -24,11 +25,20 @@ impl LoggedTurns {
     pub(crate) fn of(rules: &Rules, turns: &[Turn], now: Nanos) -> Result<Self, Flaw> {
         let zone = zone(rules.document.zone.as_deref().unwrap_or_default())?;
         let mut logged = Self::default();
-        for of_day in turns.chunk_by(|a, b| a.day == b.day) {
-            for ((local, _), turn) in rules.phases(of_day[0].day).zip(of_day) {
+        let mut closed_s = 0;
+        for run in runs(turns) {
+            let opens_from_s = std::mem::replace(&mut closed_s, run[run.len() - 1].at_s);
+            // A run that has ended may be of older rules (past.rs).
+            if run.iter().all(|turn| turn.at() <= now) {
+                continue;
+            }
+            for ((local, _), turn) in rules.phases(run[0].day).zip(run) {
                 let host_s = resolve(&zone, local).unwrap_or(turn.at_s);
                 let instants = Instants { logged_s: turn.at_s, host_s };
-                logged.times.entry(local).or_insert((turn.day, instants));
+                // A past turn may have waited for such a run, which says nothing of the zone.
+                if turn.at_s != opens_from_s || turn.at() > now {
+                    logged.times.entry(local).or_insert((turn.day, instants));
+                }
                 if instants.is_due(now) {
                     logged.begun = Some(turn.day);
                 }

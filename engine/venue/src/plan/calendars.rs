@@ -1,7 +1,9 @@
 //! Plans changes of calendars and of their *schedules*: their precomputed turns.
 
+use super::side_effects::Consent;
 use super::{Place, Planner, check_name, differences};
-use crate::calendar::{LoggedTurns, Rules, date_of};
+use crate::calendar::{LoggedTurns, Rules, after_past, date_of};
+use crate::state::InForce;
 use crate::units::snake_case;
 use crate::zone::{COMMIT_NS_MAX, check_zone};
 use gavel_api::Problem;
@@ -9,7 +11,11 @@ use gavel_api::model::{Calendar, Listing};
 use gavel_config::Flaw;
 use gavel_types::limits::CALENDARS_MAX;
 use gavel_types::{CalendarId, Nanos, Table, TradingPhase, Turn};
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
+
+/// The calendars whose present phase changes, each with what its request allows. A renewal has no
+/// request.
+pub(super) type Shifted = BTreeMap<CalendarId, Option<Consent>>;
 
 /// The phase that a schedule has at this time.
 pub(super) fn phase_at(turns: &[Turn], now: Nanos) -> TradingPhase {
@@ -18,11 +24,8 @@ pub(super) fn phase_at(turns: &[Turn], now: Nanos) -> TradingPhase {
 
 impl Planner<'_> {
     /// Adds and changes calendars. Returns those whose present phase has changed.
-    pub(super) fn calendars(
-        &mut self,
-        given: &[Calendar],
-    ) -> Result<BTreeSet<CalendarId>, Problem> {
-        let (mut names, mut shifted) = (BTreeSet::new(), BTreeSet::new());
+    pub(super) fn calendars(&mut self, given: &[Calendar]) -> Result<Shifted, Problem> {
+        let (mut names, mut shifted) = (BTreeSet::new(), Shifted::new());
         for (nth, calendar) in given.iter().enumerate() {
             let place = Place::new("calendar", nth, calendar.name.as_ref());
             let name = calendar.name.as_deref().unwrap_or_default();
@@ -33,7 +36,9 @@ impl Planner<'_> {
             if calendar.removed != Some(true) {
                 let (id, is_shifted) =
                     self.calendar(calendar).map_err(|flaw| place.refuse(flaw))?;
-                shifted.extend(is_shifted.then_some(id));
+                let Calendar { cancel_orders, uncross, .. } = *calendar;
+                let consent = Consent { place, cancel_orders, uncross };
+                shifted.extend(is_shifted.then_some((id, Some(consent))));
             }
         }
         Ok(shifted)
@@ -46,8 +51,14 @@ impl Planner<'_> {
         let old = self.before.calendars.get(&id);
         let rules =
             Rules::parse(&overlay(old.map(|(it, _)| it.clone()).unwrap_or_default(), given))?;
-        if old.is_some_and(|(old, _)| *old == rules.document) {
+        let is_same = old.is_some_and(|(old, _)| *old == rules.document);
+        let reopens = given.reopen == Some(true);
+        if is_same && !reopens {
             return Ok((id, false));
+        }
+        if rules.document.special_days.is_some() && !self.before.has_shares {
+            let what = "needs version 5 of the matching rules";
+            return Err(Flaw::new("special_days", what, "Run `gavel cluster upgrade` first"));
         }
         let logged = match old.filter(|(old, _)| old.zone == rules.document.zone) {
             Some((old, turns)) => LoggedTurns::of(&Rules::parse(old)?, turns, now)?,
@@ -56,23 +67,24 @@ impl Planner<'_> {
                 LoggedTurns::default()
             }
         };
-        let turns = logged.schedule(&rules, now)?;
+        let (was, new) = (old.map_or(&[][..], |(_, turns)| turns), logged.schedule(&rules, now)?);
+        let is_used = self.before.symbols.keys().any(|it| self.before.calendar_id(*it) == id);
+        let (turns, remark) = succeed(was, new, now, reopens || !is_used)?;
         let phase = phase_at(&turns, now);
+        if is_same && phase == phase_at(was, now) {
+            return Ok((id, false));
+        }
         // Look ahead too: the machine never fires a new turn that is already past at the commit.
-        let phases = [phase, phase_at(&turns, Nanos(now.0 + COMMIT_NS_MAX))];
-        let is_shifted = old.is_some_and(|(_, old)| phases != [phase_at(old, now); 2]);
-        let verb = if old.is_some() { "changes" } else { "is added" };
+        let is_near = |turn: &&Turn| now < turn.at() && turn.at().since(now) <= COMMIT_NS_MAX;
+        let has_new_turn = turns.iter().filter(is_near).any(|turn| !was.contains(turn));
+        let is_shifted = old.is_some() && (phase != phase_at(was, now) || has_new_turn);
         let fields = differences(old.map(|(it, _)| it), &rules.document);
-        let day = |turns: &[Turn]| turns.iter().rfind(|turn| turn.at() <= now).map(|turn| turn.day);
-        let earlier = day(&turns).filter(|new| old.is_some_and(|(_, old)| Some(*new) < day(old)));
-        let back = earlier.map(|it| {
-            format!(
-                " Its trading day goes back to {}: new trades have that date.",
-                date_of(it.0.into())
-            )
-        });
-        let (phase, back) = (snake_case(&phase), back.unwrap_or_default());
-        self.say(format!("Calendar {name} {verb}: {fields}. Its phase is {phase}.{back}"));
+        let what = match old {
+            Some(_) if is_same => "reopens its day".into(),
+            Some(_) => format!("changes: {fields}"),
+            None => format!("is added: {fields}"),
+        };
+        self.say(format!("Calendar {name} {what}. Its phase is {}.{remark}", snake_case(&phase)));
         let text = serde_json::to_string(&rules.document).expect("a calendar is only text");
         self.plan.draft.calendar(id, &text);
         self.after.calendars.insert(id, (rules.document, Vec::new()));
@@ -103,13 +115,22 @@ impl Planner<'_> {
         })
     }
 
-    /// Moves the instruments of these calendars to their calendar's present phase.
-    pub(super) fn align(&mut self, calendars: &BTreeSet<CalendarId>) {
-        for symbol in self.before.symbols.keys() {
-            if calendars.contains(&self.after.calendar_id(*symbol))
-                && self.after.follows_turns(*symbol)
-            {
-                self.plan.draft.align(*symbol, false);
+    /// Moves the instruments of these calendars to their calendar's present phase. One to which an
+    /// operator has given another phase keeps that, unless its day ends.
+    pub(super) fn align(&mut self, calendars: &Shifted) {
+        let (before, now) = (self.before, self.context.now);
+        for (id, consent) in calendars {
+            let [from, to] = [before, &self.after].map(|it| phase_at(&it.calendars[id].1, now));
+            let ends_day = to == TradingPhase::Closed && from != to;
+            for (&symbol, (settings, _)) in &before.symbols {
+                let phase = settings.phase.phase;
+                let follows =
+                    |it: &InForce| it.calendar_id(symbol) == *id && it.follows_turns(symbol);
+                let moves = phase == from || ends_day && phase != TradingPhase::Halt;
+                if moves && follows(before) && follows(&self.after) {
+                    self.plan.draft.align(symbol, false);
+                    consent.iter().for_each(|consent| self.note_turn(symbol, to, consent));
+                }
             }
         }
     }
@@ -146,8 +167,39 @@ impl Planner<'_> {
     }
 }
 
+/// The schedule that follows `old`, and a remark on what becomes of a day that has closed.
+fn succeed(
+    old: &[Turn],
+    new: Vec<Turn>,
+    now: Nanos,
+    may_reopen: bool,
+) -> Result<(Vec<Turn>, String), Flaw> {
+    let day =
+        |turns: &[Turn]| turns.iter().rfind(|it| it.at() <= now).map(|it| date_of(it.day.0.into()));
+    let is_open = |turns: &[Turn]| phase_at(turns, now) != TradingPhase::Closed;
+    let earlier = day(&new).filter(|it| Some(*it) < day(old));
+    if may_reopen {
+        let back = |it| format!(" Its trading day goes back to {it}: new trades have that date.");
+        return Ok((new, earlier.map(back).unwrap_or_default()));
+    }
+    if let Some(day) = earlier.filter(|_| is_open(old) && is_open(&new)) {
+        let what = format!("is not set, and by the new hours it would still be the day {day}");
+        let fix = "Repeat the change when that day has ended by the new hours too";
+        return Err(Flaw::new("reopen", what, fix));
+    }
+    let next = |turns: &[Turn]| turns.iter().find(|it| it.at() > now).copied();
+    let (wanted, kept) = (next(&new), after_past(old, new, now));
+    let remark = match wanted == next(&kept) {
+        true => "",
+        false => " A day that has closed stays closed: the new hours hold from the next.",
+    };
+    Ok((kept, remark.into()))
+}
+
 fn overlay(old: Calendar, given: &Calendar) -> Calendar {
     let given = given.clone();
+    let lists = [given.holidays.or(old.holidays), given.add_holidays];
+    let holidays: BTreeSet<_> = lists.into_iter().flatten().flatten().collect();
     Calendar {
         name: given.name,
         zone: given.zone.or(old.zone),
@@ -159,8 +211,9 @@ fn overlay(old: Calendar, given: &Calendar) -> Calendar {
         breaks: given.breaks.or(old.breaks),
         closing_auction: given.closing_auction.or(old.closing_auction),
         ends: given.ends.or(old.ends),
-        holidays: given.holidays.or(old.holidays),
+        holidays: Some(holidays.into_iter().collect()),
         half_days: given.half_days.or(old.half_days),
-        removed: None,
+        special_days: given.special_days.or(old.special_days),
+        ..Calendar::default()
     }
 }

@@ -3,6 +3,7 @@
 //! Invariants: an account belongs to one firm at most. A firm that has left keeps its name, and has
 //! no accounts, no orders and no valid keys.
 
+use super::side_effects::{Consent, Effect};
 use super::{Place, Planner, check_name, differences, would_cancel};
 use crate::show;
 use crate::state::{ClientKey, FirmInForce};
@@ -46,6 +47,13 @@ impl Planner<'_> {
             }
             let removed = one.removed.or(returns.then_some(false));
             self.firm(id, one, removed).map_err(|flaw| place.refuse(flaw))?;
+            let new = &self.after.firms[&id];
+            let mut lost = known.map_or(Vec::new(), |id| self.before.firms[&id].accounts.clone());
+            lost.retain(|account| new.accounts.binary_search(account).is_err());
+            if !lost.is_empty() && !new.has_left {
+                let consent = Consent { place, cancel_orders: one.cancel_orders, uncross: None };
+                self.note(Effect::Disown(lost), new.name.clone(), &consent);
+            }
         }
         self.check_owners(&places)
     }

@@ -1,29 +1,26 @@
 //! Plans the listing, change, suspension and delisting of instruments.
 //!
-//! Invariants: a changed definition is checked like `[[symbol]]` in the configuration. Omitted
-//! values adapt: quantities are rescaled, and price bounds are rounded inwards to a new tick.
+//! Invariants: no resting order comes to stand under the name of another instrument.
+//! Not here: the values of a definition (definitions.rs).
 
 use super::calendars::phase_at;
+use super::definitions::{bands, channel_words, closed, definition, keeps_orders, within_itch};
+use super::side_effects::{Consent, Effect};
 use super::{Place, Planner, check_name, differences, would_cancel};
 use crate::show;
 use crate::state::Entry;
-use crate::units::{digits, parse_price, parse_quantity, quantity, snake_case};
+use crate::units::snake_case;
 use gavel_api::Problem;
-use gavel_api::model::{self, Instrument, Listing, Scalar};
+use gavel_api::model::{Instrument, Listing, Scalar};
 use gavel_book::SymbolSettings;
-use gavel_config::{Flaw, QTY_SCALE_MAX, check_symbol, parse_stp, qty_most};
+use gavel_config::Flaw;
+use gavel_session::register::Draft;
 use gavel_types::limits::REGISTER_ROWS_MAX;
 use gavel_types::{
-    BandAction, DefineSymbol, FeedChannel, ITCH_PRICE_MAX, InstrumentEntry, KillScope, Name,
-    OperatorAction, Price, Qty, RiskLimits, SetBands, SetPhase, StpInstruction, SymbolId, Table,
+    FeedChannel, InstrumentEntry, KillScope, Name, OperatorAction, RiskLimits, SymbolId, Table,
     TradingPhase,
 };
 use std::collections::{BTreeMap, BTreeSet};
-
-/// The default `price_max` of a new instrument.
-const PRICE_MAX: Price = Price(1_000_000_000 * 1_000_000_000);
-/// The default `qty_max` of a new instrument, in whole units.
-const QTY_MAX: u64 = 1_000_000_000;
 
 /// Most *former* instruments whose names the register keeps. A former instrument is a delisted one
 /// whose place in the book has gone to a new instrument.
@@ -40,6 +37,7 @@ impl Planner<'_> {
         let known = self.before.symbols.keys().chain(self.before.entries.keys()).map(|id| id.0);
         let mut last_id = known.chain(given.iter().filter_map(|it| it.id)).max().unwrap_or(0);
         let (mut seen, mut renamed, mut added) = (BTreeSet::new(), Vec::new(), 0);
+        let relabelled = self.relabelled(given);
         for (nth, one) in given.iter().enumerate() {
             let name = one.name.as_ref().map(|name| name.0.as_str());
             let known = one.id.map(SymbolId).or_else(|| self.before.named(name?));
@@ -72,7 +70,9 @@ impl Planner<'_> {
             if is_former && one.state.is_none_or(|it| it == Listing::Delisted) {
                 self.rename_former(symbol, one)
             } else {
-                self.instrument(symbol, one)
+                let Instrument { cancel_orders, uncross, .. } = *one;
+                let consent = Consent { place: place.clone(), cancel_orders, uncross };
+                self.instrument(symbol, one, relabelled.contains(&symbol), &consent)
             }
             .map_err(|flaw| place.refuse(flaw))?;
             if self.after.name(symbol) != self.before.name(symbol) {
@@ -82,6 +82,17 @@ impl Planner<'_> {
         self.check_names(&renamed)?;
         self.forget_former(added, &seen);
         Ok(())
+    }
+
+    /// The instruments between which a request passes a name.
+    fn relabelled(&self, given: &[Instrument]) -> BTreeSet<SymbolId> {
+        let names = given.iter().filter_map(|it| Some((SymbolId(it.id?), &*it.name.as_ref()?.0)));
+        let renamed: BTreeMap<_, _> =
+            names.filter(|(id, name)| self.before.name(*id) != Some(name)).collect();
+        let pairs = renamed.iter().filter_map(|(id, name)| Some([*id, self.before.named(name)?]));
+        let gives_up =
+            |owner| renamed.contains_key(&owner) && self.before.listing(owner) != Listing::Delisted;
+        pairs.filter(|[_, owner]| gives_up(*owner)).flatten().collect()
     }
 
     /// Plans a new name or calendar for a former instrument, which has nothing else to change.
@@ -140,13 +151,16 @@ impl Planner<'_> {
         Ok(())
     }
 
-    fn instrument(&mut self, symbol: SymbolId, given: &Instrument) -> Result<(), Flaw> {
+    fn instrument(
+        &mut self,
+        symbol: SymbolId,
+        given: &Instrument,
+        is_relabelled: bool,
+        consent: &Consent,
+    ) -> Result<(), Flaw> {
         if symbol.0 == u32::MAX {
-            return Err(Flaw::new(
-                "id",
-                "would be 4294967295, which means no symbol",
-                "Give a lower id",
-            ));
+            let what = "would be 4294967295, which means no symbol";
+            return Err(Flaw::new("id", what, "Give a lower id"));
         }
         let (old, orders) = self.before.symbols.get(&symbol).copied().unzip();
         let (old_entry, orders) = (self.after.entry(symbol), orders.unwrap_or(0));
@@ -163,19 +177,25 @@ impl Planner<'_> {
         }
         let is_delisted =
             entry.listing == Listing::Delisted && old_entry.listing != Listing::Delisted;
-        let cancels = is_delisted || !keeps_orders(&base.definition, &definition);
-        let may_cancel = given.cancel_orders == Some(true);
-        if cancels && orders > 0 && !may_cancel {
-            let why =
-                if is_delisted { "delisting ends" } else { "the new definition does not fit" };
+        let reasons = [
+            (is_delisted, "delisting ends"),
+            (is_relabelled, "a name that passes between instruments would re-label"),
+            (!keeps_orders(&base.definition, &definition), "the new definition does not fit"),
+        ];
+        let why = reasons.iter().find_map(|(holds, why)| holds.then_some(why));
+        let (cancels, may_cancel) = (why.is_some(), given.cancel_orders == Some(true));
+        if let Some(why) = why.filter(|_| orders > 0 && !may_cancel) {
             return Err(would_cancel(&format!("{why} its resting orders ({orders})")));
+        }
+        let is_many = orders > CANCELS_AT_ONCE_MAX && self.before.has_shares;
+        if is_relabelled && orders > 0 || cancels && is_many && definition != base.definition {
+            cancel_all(&mut self.plan.clearing, symbol);
+        }
+        if is_relabelled && old.is_some() {
+            cancel_all(&mut self.plan.draft, symbol);
         }
         if old.is_none() || definition != base.definition {
             self.plan.draft.define(&definition, may_cancel);
-            if cancels && orders > CANCELS_AT_ONCE_MAX && self.before.has_shares {
-                let (all, none) = ((KillScope::Symbol, symbol.0), RiskLimits::default());
-                self.plan.clearing.control(all, OperatorAction::MassCancel, none);
-            }
         }
         if entry != old_entry || old.is_none() {
             self.put_entry(symbol, entry.clone());
@@ -183,21 +203,20 @@ impl Planner<'_> {
         if new.bands != base.bands {
             self.plan.draft.bands(&new.bands);
             self.plan.touches_risk = true;
+            self.note(Effect::Bands(new.bands), self.after.label(symbol), consent);
         }
-        let phase = self.set_phase(symbol, old.map(|it| (it.phase.phase, &old_entry)), &entry);
-        let was_on = old.map(|it| FeedChannel::of(&it.definition, &old_entry.name));
-        let (old, new) =
-            (old.map(|it| self.document(&it, &old_entry)), self.document(&new, &entry));
-        let fields = differences(old.as_ref(), &new);
-        let verb = if old.is_some() { "changes" } else { "is added" };
-        let mut change = format!("Instrument {} {verb}: {fields}.", self.after.label(symbol));
-        change.extend(phase.map(|phase| format!(" Its phase is {}.", snake_case(&phase))));
-        if self.context.has_feed && was_on != Some(FeedChannel::of(&definition, &entry.name)) {
-            change += &channel_words(&definition, &entry.name);
+        let was = old.map(|it| (it.phase.phase, &old_entry));
+        let phase = self.set_phase(symbol, was, &entry, given.auction == Some(true));
+        if let Some(phase) = phase.filter(|_| !cancels) {
+            self.note_turn(symbol, phase, consent);
         }
-        if base.phase.phase.is_collecting() && phase == Some(TradingPhase::Halt) {
+        let mut change =
+            self.describe(old.as_ref().map(|it| (it, &old_entry)), (&new, &entry), phase);
+        let ends_call = base.phase.phase.is_collecting() && phase == Some(TradingPhase::Halt);
+        if ends_call && !self.before.has_shares {
             change += " Its auction is uncrossed, and the orders that do not trade stay.";
         } else if old.is_some() {
+            change.extend(ends_call.then_some(" Its auction is frozen."));
             let fate = if cancels && orders > 0 { "are cancelled" } else { "stay" };
             change += &format!("{RESTING} ({orders}) {fate}.");
         }
@@ -206,6 +225,26 @@ impl Planner<'_> {
         }
         self.say(change);
         Ok(())
+    }
+
+    /// Says what changes in an instrument, apart from its orders.
+    fn describe(
+        &self,
+        old: Option<(&SymbolSettings, &Entry)>,
+        (new, entry): (&SymbolSettings, &Entry),
+        phase: Option<TradingPhase>,
+    ) -> String {
+        let was_on = old.map(|(it, entry)| FeedChannel::of(&it.definition, &entry.name));
+        let old = old.map(|(it, entry)| self.document(it, entry));
+        let fields = differences(old.as_ref(), &self.document(new, entry));
+        let verb = if old.is_some() { "changes" } else { "is added" };
+        let label = self.after.label(new.definition.symbol);
+        let mut change = format!("Instrument {label} {verb}: {fields}.");
+        change.extend(phase.map(|phase| format!(" Its phase is {}.", snake_case(&phase))));
+        if self.context.has_feed && was_on != Some(FeedChannel::of(&new.definition, &entry.name)) {
+            change += &channel_words(&new.definition, &entry.name);
+        }
+        change
     }
 
     pub(super) fn overlay_entry(&self, old: &Entry, given: &Instrument) -> Result<Entry, Flaw> {
@@ -228,12 +267,17 @@ impl Planner<'_> {
         symbol: SymbolId,
         old: Option<(TradingPhase, &Entry)>,
         new: &Entry,
+        by_auction: bool,
     ) -> Option<TradingPhase> {
         let (draft, was) = (&mut self.plan.draft, old.map(|(_, entry)| entry.listing));
         let turns = self.after.calendars.get(&new.calendar);
         let due = turns.map_or(TradingPhase::Continuous, |(_, it)| phase_at(it, self.context.now));
         match new.listing {
             Listing::Listed if was != Some(Listing::Listed) => {
+                if by_auction && due == TradingPhase::Continuous {
+                    draft.phase(symbol, TradingPhase::OpeningAuction, None);
+                    return Some(TradingPhase::OpeningAuction);
+                }
                 draft.align(symbol, true);
                 Some(due)
             }
@@ -249,11 +293,7 @@ impl Planner<'_> {
             }
             Listing::Delisted => {
                 // Cancel first: closing would uncross an auction.
-                draft.control(
-                    (KillScope::Symbol, symbol.0),
-                    OperatorAction::MassCancel,
-                    RiskLimits::default(),
-                );
+                cancel_all(draft, symbol);
                 draft.phase(symbol, TradingPhase::Closed, None);
                 Some(TradingPhase::Closed)
             }
@@ -284,150 +324,11 @@ impl Planner<'_> {
     }
 }
 
+fn cancel_all(draft: &mut Draft, symbol: SymbolId) {
+    draft.control((KillScope::Symbol, symbol.0), OperatorAction::MassCancel, RiskLimits::default());
+}
+
 /// True for `#` and a number: the feed's name for the instrument with that id, if it has none.
 pub(super) fn stands_for_id(name: &str) -> bool {
     name.strip_prefix('#').is_some_and(|id| id.parse::<u32>().is_ok())
-}
-
-/// The definition with `price_max` set to the highest price that ITCH can hold; `None` if the
-/// instrument would still not fit the ITCH channel.
-fn within_itch(wide: &DefineSymbol, name: &str) -> Option<DefineSymbol> {
-    let price_max = Price(ITCH_PRICE_MAX.0 / wide.tick.0 * wide.tick.0);
-    let narrow = DefineSymbol { price_max, ..*wide };
-    (price_max >= wide.price_min && FeedChannel::obstacle(&narrow, name).is_none())
-        .then_some(narrow)
-}
-
-fn channel_words(definition: &DefineSymbol, name: &str) -> String {
-    match FeedChannel::obstacle(definition, name) {
-        None => " Its market data is on the channel itch.".into(),
-        Some(why) => format!(" Its market data is on the channel wide: {why}."),
-    }
-}
-
-/// True if every order that fits the old definition fits the new one.
-fn keeps_orders(old: &DefineSymbol, new: &DefineSymbol) -> bool {
-    (old.tick, old.qty_scale) == (new.tick, new.qty_scale)
-        && old.lot.0.is_multiple_of(new.lot.0)
-        && new.price_min <= old.price_min
-        && new.price_max >= old.price_max
-        && new.qty_max >= old.qty_max
-}
-
-fn definition(
-    symbol: SymbolId,
-    old: Option<DefineSymbol>,
-    given: &Instrument,
-    orders_max: u32,
-) -> Result<DefineSymbol, Flaw> {
-    let tick = parse_price("tick", &given.tick)?.or(old.map(|it| it.tick));
-    let tick = tick.ok_or_else(|| {
-        Flaw::new(
-            "tick",
-            "is missing",
-            "A new instrument needs its smallest price step, as does one that has lost its place",
-        )
-    })?;
-    let (min, max) = old.map_or((tick, PRICE_MAX), |it| (it.price_min, it.price_max));
-    let step = if old.is_some_and(|it| it.tick == tick) { 1 } else { tick.0.max(1) };
-    // If `price_min` was one old tick, it becomes one new tick.
-    let min = if old.is_some_and(|it| it.price_min == it.tick) { tick } else { min };
-    let inwards = Price(min.0.saturating_add(step - 1) / step * step);
-    let (qty_scale, lot, qty_max) = quantities(old.as_ref(), given, orders_max)?;
-    let (stp, protection) =
-        old.map_or((StpInstruction::Allow, Price(0)), |it| (it.stp, it.protection));
-    let new = DefineSymbol {
-        request_id: 0,
-        tick,
-        price_min: parse_price("price_min", &given.price_min)?.unwrap_or(inwards),
-        price_max: parse_price("price_max", &given.price_max)?
-            .unwrap_or(Price(max.0 / step * step)),
-        lot,
-        qty_max,
-        protection: parse_price("protection", &given.protection)?.unwrap_or(protection),
-        symbol,
-        qty_scale,
-        stp: given.stp.as_deref().map_or(Ok(stp), parse_stp)?,
-        reserved: [0; 2],
-    };
-    // Check only a definition that changes: one that came through the order port may fail these
-    // checks, and must stay valid.
-    if old != Some(DefineSymbol { stp, protection, ..new }) {
-        check_symbol(&new, orders_max, |units| quantity(units, qty_scale))?;
-    }
-    Ok(new)
-}
-
-/// The new `qty_scale`, `lot` and `qty_max`: from the request, else from `old`, else the defaults.
-fn quantities(
-    old: Option<&DefineSymbol>,
-    given: &Instrument,
-    orders_max: u32,
-) -> Result<(u8, Qty, Qty), Flaw> {
-    let kept = |units: fn(&DefineSymbol) -> Qty| old.map(|it| quantity(units(it).0, it.qty_scale));
-    let lot = given
-        .lot
-        .clone()
-        .map(|it| it.0)
-        .or_else(|| kept(|it| it.lot))
-        .unwrap_or_else(|| "1".into());
-    let decimals = u8::try_from(digits("lot", &lot)?.1.len()).unwrap_or(u8::MAX);
-    let scale = given.qty_scale.or(old.map(|it| it.qty_scale)).unwrap_or(decimals);
-    if scale > QTY_SCALE_MAX {
-        let key = if given.qty_scale.is_some() { "qty_scale" } else { "lot" };
-        return Err(Flaw::new(
-            key,
-            format!("has {scale} decimals"),
-            format!("The most is {QTY_SCALE_MAX}"),
-        ));
-    }
-    let lot = parse_quantity("lot", &lot, scale)?;
-    if old.is_none_or(|it| it.lot.0 != lot) && lot > qty_most(orders_max) {
-        let what =
-            format!("is {lot} smallest units at scale {scale}, more than an order can carry");
-        return Err(Flaw::new("lot", what, "Choose a lower qty_scale or a smaller lot"));
-    }
-    let qty_max = match (&given.qty_max, old) {
-        (Some(text), _) => parse_quantity("qty_max", &text.0, scale)?,
-        (None, Some(old)) if old.qty_scale == scale => old.qty_max.0,
-        (None, _) => {
-            let (units, of_scale) = old.map_or((QTY_MAX, 0), |it| (it.qty_max.0, it.qty_scale));
-            let scaled =
-                u128::from(units) * 10_u128.pow(scale.into()) / 10_u128.pow(of_scale.into());
-            scaled.min(qty_most(orders_max).into()) as u64 / lot.max(1) * lot
-        }
-    };
-    Ok((scale, Qty(lot), Qty(qty_max)))
-}
-
-fn bands(old: SetBands, given: &Instrument) -> Result<SetBands, Flaw> {
-    let high = parse_price("band_high", &given.band_high)?;
-    let new = SetBands {
-        low: parse_price("band_low", &given.band_low)?.unwrap_or(old.low),
-        high: high.map_or(old.high, |it| if it == Price(0) { Price::NULL } else { it }),
-        dynamic: parse_price("band_dynamic", &given.band_dynamic)?.unwrap_or(old.dynamic),
-        action: given.band_action.map_or(old.action, |action| match action {
-            model::BandAction::Reject => BandAction::Reject,
-            model::BandAction::Halt => BandAction::Halt,
-        }),
-        ..old
-    };
-    if new.high < new.low {
-        let what =
-            format!("({}) would be below band_low ({})", new.high.decimal(), new.low.decimal());
-        return Err(Flaw::new("band_high", what, "Raise it, or write 0 for none"));
-    }
-    Ok(new)
-}
-
-/// The settings of a symbol that has just been defined: phase Closed, and no price bands.
-#[must_use]
-pub fn closed(definition: DefineSymbol) -> SymbolSettings {
-    let (request_id, symbol, reserved) = (0, definition.symbol, [0; 3]);
-    let (zero, none, action) = (Price(0), Price::NULL, BandAction::Reject);
-    let phase =
-        SetPhase { request_id, reference: none, symbol, phase: TradingPhase::Closed, reserved };
-    let bands =
-        SetBands { request_id, low: zero, high: none, dynamic: zero, symbol, action, reserved };
-    SymbolSettings { definition, phase, bands }
 }

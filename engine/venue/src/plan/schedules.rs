@@ -4,9 +4,9 @@
 //! Invariants: a renewal only adds instants. Only an operator's *adoption* of the primary's
 //! database moves one, and that neither changes a phase nor resets a session when it is committed.
 
-use super::calendars::phase_at;
+use super::calendars::{Shifted, phase_at};
 use super::{Context, Expects, Place, Plan, Planner};
-use crate::calendar::{DAY_S, LoggedTurns, Rules};
+use crate::calendar::{DAY_S, LoggedTurns, Rules, after_past};
 use crate::fix::{ResetSchedule, ResetTimes};
 use crate::state::InForce;
 use crate::units::instant;
@@ -15,7 +15,7 @@ use gavel_api::Problem;
 use gavel_config::Flaw;
 use gavel_types::limits::REGISTER_ROWS_MAX;
 use gavel_types::{CalendarId, Nanos, Turn};
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 
 /// The rows of the register that a renewal of resets leaves free for the calendars.
 const SPARE_ROWS: usize = 1_024;
@@ -27,13 +27,13 @@ const RESET_ROWS_MAX: usize = 3;
 #[must_use]
 pub fn renewal(venue: &InForce, context: Context) -> (Plan, Option<String>) {
     let (mut planner, mut failure) = (Planner::new(venue, context, Expects::Either), None);
-    let (now, mut shifted) = (context.now, BTreeSet::new());
+    let (now, mut shifted) = (context.now, Shifted::new());
     let soon = Nanos(now.0 + nanos(RENEW_DAYS * DAY_S).0);
     for (id, (_, old)) in &venue.calendars {
         let name = venue.calendar_name(*id);
         let logged = logged_turns(venue, *id, now);
         let turns = match logged.and_then(|(rules, logged)| logged.schedule(&rules, now)) {
-            Ok(turns) => turns,
+            Ok(turns) => after_past(old, turns, now),
             Err(flaw) => {
                 let until = old.last().map_or_else(|| instant(now), |turn| instant(turn.at()));
                 let why = Place::new("calendar", 0, Some(name)).refuse(flaw);
@@ -44,7 +44,7 @@ pub fn renewal(venue: &InForce, context: Context) -> (Plan, Option<String>) {
         let is_near = |turn: &&Turn| now < turn.at() && turn.at() <= soon;
         let is_shifted = phase_at(old, now) != phase_at(&turns, now);
         if is_shifted || !old.iter().filter(is_near).eq(turns.iter().filter(is_near)) {
-            shifted.extend(is_shifted.then_some(*id));
+            shifted.extend(is_shifted.then_some((*id, None)));
             let until = turns.last().map_or_else(|| instant(soon), |turn| instant(turn.at()));
             planner.say(format!("Calendar {name} is scheduled until {until}."));
             planner.put_schedule(*id, turns);
@@ -86,7 +86,8 @@ impl Planner<'_> {
             let (rules, mut logged) = logged_turns(venue, *id, now).map_err(refuse)?;
             let Some(moved) = logged.difference() else { continue };
             logged.adopt();
-            self.put_schedule(*id, logged.schedule(&rules, now).map_err(refuse)?);
+            let turns = logged.schedule(&rules, now).map_err(refuse)?;
+            self.put_schedule(*id, after_past(&venue.calendars[id].1, turns, now));
             self.say(format!("Turns of calendar {name} move, the first {moved}."));
         }
         for (schedule, ids) in reset_schedules(venue) {

@@ -51,11 +51,11 @@ impl Venue {
         venue
     }
 
-    fn turns(&self) -> Vec<Turn> {
+    pub(super) fn turns(&self) -> Vec<Turn> {
         self.in_force().calendars.pop_first().unwrap().1.1
     }
 
-    fn next_turns(&self) -> String {
+    pub(super) fn next_turns(&self) -> String {
         times(self.turns().iter().map(Turn::at).filter(|at| *at > self.now).take(3))
     }
 
@@ -65,7 +65,7 @@ impl Venue {
     }
 
     /// Commits a renewal, and returns whether it has changed anything.
-    fn renews(&mut self) -> bool {
+    pub(super) fn renews(&mut self) -> bool {
         let (change, failure) = renewal(&self.in_force(), self.context());
         assert_eq!(failure, None);
         self.commit(&change);

@@ -127,7 +127,10 @@ impl Service {
     fn plan_change(&self, change: &VenueChange) -> Result<Planned<'_>, Problem> {
         let venue = self.registrar.read_register(Consistency::Linearizable)?;
         require_founded(&venue)?;
-        let (plan, after) = gavel_venue::plan_ahead(&venue, change, self.context())?;
+        let (mut plan, after) = gavel_venue::plan_ahead(&venue, change, self.context())?;
+        if plan.has_side_effects() {
+            plan = self.registrar.ask(|machine| plan.weigh(machine.machine()))??;
+        }
         Ok(Planned { venue, plan, after, turn: None })
     }
 

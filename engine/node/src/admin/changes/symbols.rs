@@ -54,6 +54,8 @@ impl Service {
         let before = self.settings_to_change(symbol)?;
         let base = before.map_or_else(|| new_symbol(symbol, new), Ok)?;
         let definition = overlay(base.definition, new)?;
+        let named = [new.price_min.is_some(), new.price_max.is_some()];
+        gavel_venue::check_definition(&definition, named).map_err(Problem::invalid)?;
         check(self.registrar.query(Query::Define(definition), Consistency::Stale)?.definition)?;
         self.change_symbol(
             (before, SymbolSettings { definition, ..base }),
@@ -139,13 +141,25 @@ impl Service {
             let (low, high) = (price(bands.low), price(bands.high));
             return Err(Problem::invalid(format!("high ({high}) would be below low ({low}).")));
         }
-        self.change_symbol(
+        let beyond = match (bands.low, bands.high) == (old.low, old.high) {
+            true => 0,
+            false => self.registrar.query(Query::Bands(bands), Consistency::Stale)?.beyond_bands,
+        };
+        let effect = format!("The change cancels the orders beyond the band ({beyond}).");
+        if beyond > 0 && new.cancel_orders != Some(true) {
+            let detail =
+                format!("{effect} Add --cancel-orders to allow it; their owners are told.");
+            return Err(Problem::conflict("orders_live", detail));
+        }
+        let mut applied = self.change_symbol(
             (Some(before), SymbolSettings { bands, ..before }),
             (|slot, seq| Command::set_bands(slot, seq, &bands), Draft::default().bands(&bands)),
             |now| now.bands == bands,
             caller,
             dry_run,
-        )
+        )?;
+        applied.summary.extend((beyond > 0).then(|| format!(" {effect}")));
+        Ok(applied)
     }
 
     /// The committed settings of a symbol that may be changed here; `None` if it is not defined.
@@ -220,6 +234,7 @@ impl Service {
             lot_size: Some(quantity(rules.lot.0, rules.qty_scale)),
             qty_max_decimal: Some(quantity(rules.qty_max.0, rules.qty_scale)),
             bands: Bands {
+                cancel_orders: None,
                 low: if_set(bands.low),
                 high: if_set(bands.high),
                 dynamic: if_set(bands.dynamic),

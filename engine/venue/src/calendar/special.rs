@@ -1,0 +1,71 @@
+//! Days with hours of their own, such as a late open or a Saturday.
+//!
+//! Invariants: such a day overlaps no other trading day.
+
+use super::{DATES_MAX, EPOCH, Rules, bounded, breaks_of, day, parse_date, spelt, unless_empty};
+use gavel_api::model::{Calendar, SpecialDay};
+use gavel_config::Flaw;
+use gavel_types::TradingDay;
+use jiff::civil::Date;
+
+const KEY: &str = "special_days";
+
+impl Rules {
+    pub(super) fn with_special_days(mut self, given: &Calendar) -> Result<Self, Flaw> {
+        let mut documents = Vec::new();
+        for special in bounded(KEY, &given.special_days, DATES_MAX)? {
+            let SpecialDay {
+                date,
+                pre_open,
+                opening_auction,
+                begins,
+                breaks,
+                closing_auction,
+                ends,
+            } = special.clone();
+            let on = parse_date(KEY, &date.unwrap_or_default())?;
+            let own = Calendar {
+                pre_open,
+                opening_auction,
+                begins,
+                breaks,
+                closing_auction,
+                ends,
+                ..Calendar::default()
+            };
+            let flaw = |what: &str, fix: &str| Flaw::new(KEY, format!("has {on}, {what}"), fix);
+            let hours =
+                day(&own).map_err(|it| flaw(&format!("whose {} {}", it.key, it.what), &it.fix))?;
+            if spelt(&own.begins).is_none() {
+                return Err(flaw("whose begins is missing", "Say when its trading begins"));
+            }
+            documents.push(SpecialDay {
+                date: Some(on.to_string().into()),
+                pre_open: spelt(&own.pre_open),
+                opening_auction: spelt(&own.opening_auction),
+                begins: spelt(&own.begins),
+                breaks: breaks_of(&hours),
+                closing_auction: spelt(&own.closing_auction),
+                ends: spelt(&own.ends),
+            });
+            let is_named = self.holidays.contains(&on) || self.half_days.contains_key(&on);
+            if is_named || self.special_days.insert(on, hours).is_some() {
+                return Err(flaw("which is named twice", "Name a date once"));
+            }
+        }
+        if let Some(on) = self.special_days.keys().find(|on| self.overlaps(**on)) {
+            let what = format!("has {on}, which overlaps the trading day before or after it");
+            return Err(Flaw::new(KEY, what, "Shorten one of the two"));
+        }
+        documents.sort_by(|a, b| a.date.cmp(&b.date));
+        self.document.special_days = unless_empty(documents);
+        Ok(self)
+    }
+
+    fn overlaps(&self, on: Date) -> bool {
+        let dates = [on.yesterday().ok(), Some(on), on.tomorrow().ok()].into_iter().flatten();
+        let numbers = dates.filter(|date| self.trades_on(*date)).map(|it| (it - EPOCH).get_days());
+        let days = numbers.filter_map(|number| number.try_into().ok().map(TradingDay));
+        !days.flat_map(|day| self.phases(day)).is_sorted_by_key(|(local, _)| local)
+    }
+}

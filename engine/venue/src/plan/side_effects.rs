@@ -1,0 +1,115 @@
+//! Finds the orders that a change would trade or cancel on the side, and asks for consent to that.
+//!
+//! Inputs -> outputs: a plan and the book -> a sentence with each number of orders, or a refusal.
+//! Limits: an order that arrives between the count and the commit is not counted.
+
+use super::instruments::RESTING;
+use super::{Place, Plan, Planner, would_cancel};
+use gavel_api::Problem;
+use gavel_book::Book;
+use gavel_config::Flaw;
+use gavel_types::{
+    Account, KillScope, OperatorAction, RiskLimits, SetBands, SymbolId, TradingPhase,
+};
+
+#[derive(Clone, Debug)]
+pub(super) enum Effect {
+    /// Orders beyond these bands are cancelled.
+    Bands(SetBands),
+    Uncross(SymbolId),
+    /// The instrument's Day orders expire.
+    DayEnd(SymbolId),
+    /// The orders of these sorted accounts, which their firm loses, are cancelled.
+    Disown(Vec<Account>),
+}
+
+/// What an entry of a request allows.
+#[derive(Clone, Debug)]
+pub(super) struct Consent {
+    pub(super) place: Place,
+    pub(super) cancel_orders: Option<bool>,
+    pub(super) uncross: Option<bool>,
+}
+
+#[derive(Clone, Debug)]
+pub(super) struct SideEffect {
+    effect: Effect,
+    /// The name of the instrument or the firm.
+    whose: String,
+    consent: Consent,
+}
+
+impl Planner<'_> {
+    pub(super) fn note(&mut self, effect: Effect, whose: String, consent: &Consent) {
+        self.plan.side_effects.push(SideEffect { effect, whose, consent: consent.clone() });
+    }
+
+    /// Notes what happens to an instrument's orders when it takes its calendar's phase.
+    pub(super) fn note_turn(&mut self, symbol: SymbolId, to: TradingPhase, consent: &Consent) {
+        if self.before.symbol_settings(symbol).is_none_or(|it| it.phase.phase == to) {
+            return;
+        }
+        let closes = to == TradingPhase::Closed;
+        if to == TradingPhase::Continuous || closes && !self.before.has_shares {
+            self.note(Effect::Uncross(symbol), self.after.label(symbol), consent);
+        }
+        if closes {
+            self.note(Effect::DayEnd(symbol), self.after.label(symbol), consent);
+        }
+    }
+}
+
+impl Plan {
+    /// True until [`Plan::weigh`] has looked at the orders that the change may touch.
+    #[must_use]
+    pub fn has_side_effects(&self) -> bool {
+        !self.side_effects.is_empty()
+    }
+
+    /// Completes the plan with what it does to the orders in `book`.
+    ///
+    /// # Errors
+    /// If it would trade or cancel orders without consent.
+    pub fn weigh(mut self, book: &Book) -> Result<Self, Problem> {
+        for SideEffect { effect, whose, consent } in std::mem::take(&mut self.side_effects) {
+            let (count, what) = match &effect {
+                Effect::Bands(it) => (book.orders_beyond(it), "cancels the orders beyond the band"),
+                Effect::Uncross(it) => (book.orders_in_uncross(*it), "uncrosses the orders"),
+                Effect::DayEnd(it) => (book.orders_of_day(*it), "ends the Day orders"),
+                Effect::Disown(it) => {
+                    (self.disown(it, book), "cancels the orders in lost accounts")
+                }
+            };
+            let what = format!("change {what} of {whose} ({count})");
+            match (effect, consent.uncross, consent.cancel_orders) {
+                _ if count == 0 => continue,
+                (Effect::Uncross(_), Some(true), _) => {}
+                (Effect::Uncross(_), ..) => {
+                    let fix =
+                        "Add --uncross to let them trade; `instrument resume` also takes --auction";
+                    let flaw = Flaw::new("uncross", format!("is not set, and the {what}"), fix);
+                    return Err(consent.place.refuse(flaw));
+                }
+                (.., Some(true)) => {}
+                _ => return Err(consent.place.refuse(would_cancel(&format!("the {what}")))),
+            }
+            let own = format!("Instrument {whose} changes:");
+            for change in self.changes.iter_mut().filter(|it| it.starts_with(&own)) {
+                // This sentence would say that all orders stay.
+                change.truncate(change.find(RESTING).unwrap_or(change.len()));
+            }
+            self.changes.push(format!("The {what}."));
+        }
+        Ok(self)
+    }
+
+    /// Cancels the orders of these accounts, and returns their number. An account that has none
+    /// now, but has had some, may get one before the commit.
+    fn disown(&mut self, accounts: &[Account], book: &Book) -> u32 {
+        let (count, used) = book.orders_of_accounts(accounts);
+        for scope in used.iter().map(|account| (KillScope::Account, account.0)) {
+            self.draft.control(scope, OperatorAction::MassCancel, RiskLimits::default());
+        }
+        count
+    }
+}
