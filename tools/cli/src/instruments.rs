@@ -143,6 +143,7 @@ pub(crate) mod tests {
             assert_eq!(listed.resolve(word).unwrap(), SymbolId(id), "{word}");
         }
         assert!(listed.resolve("1").unwrap_err().to_string().contains("name:1 or id:1"));
+        assert!(listed.resolve("005").is_err() && listed.resolve("+5").is_err());
         assert!(listed.resolve("ETH").is_err() && Listed(None).resolve("BTC").is_err());
     }
 }

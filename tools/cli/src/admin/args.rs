@@ -119,3 +119,14 @@ impl ScopedArgs {
         }
     }
 }
+
+// What a change may do to resting orders on the side.
+#[derive(Debug, clap::Args)]
+pub(crate) struct ConsentArgs {
+    /// Let the change cancel resting orders, or end their day, instead of refusing it.
+    #[arg(long)]
+    pub(super) cancel_orders: bool,
+    /// Let the change make the trades of an auction, instead of refusing it.
+    #[arg(long)]
+    pub(super) uncross: bool,
+}

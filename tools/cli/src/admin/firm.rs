@@ -32,9 +32,12 @@ pub(crate) enum FirmVerb {
         /// Accounts that it gains.
         #[arg(long, value_name = "ID,...", value_delimiter = ',')]
         add_accounts: Option<Vec<u32>>,
-        /// Accounts that it loses. Their resting orders stay.
+        /// Accounts that it loses.
         #[arg(long, value_name = "ID,...", value_delimiter = ',')]
         remove_accounts: Option<Vec<u32>>,
+        /// Cancel the orders of the accounts that it loses, instead of refusing the change.
+        #[arg(long)]
+        cancel_orders: bool,
         #[command(flatten)]
         change: ChangeArgs,
     },
@@ -177,9 +180,10 @@ pub(super) fn run(verb: &FirmVerb) -> Result<Outcome> {
             json!({ "venue": { "default_shares": state == "on" } }),
         ),
         FirmVerb::Admit { firm, change } => post(change, "firms", json!(firm)),
-        FirmVerb::Change { firm, rename, add_accounts, remove_accounts, change } => {
+        FirmVerb::Change { firm, rename, add_accounts, remove_accounts, cancel_orders, change } => {
             let mut body = json!(firm);
             body["rename"] = json!(rename);
+            body["cancel_orders"] = json!(cancel_orders.then_some(true));
             (body["add_accounts"], body["remove_accounts"]) =
                 (json!(add_accounts), json!(remove_accounts));
             amend(change, &firm.name, body)

@@ -1,12 +1,13 @@
 //! The verbs of `gavel venue` for instruments and calendars. The node parses and checks the values.
 
-use super::args::{ChangeArgs, ReadArgs};
+use super::args::{ChangeArgs, ConsentArgs, ReadArgs};
 use super::{post, print, print_register, send};
 use crate::outcome::Outcome;
 use anyhow::Result;
 use clap::builder::PossibleValuesParser;
 use gavel_api::client::encode;
 use serde_json::{Value, json};
+use std::path::PathBuf;
 
 #[derive(Debug, clap::Subcommand)]
 pub(crate) enum InstrumentVerb {
@@ -28,6 +29,9 @@ pub(crate) enum InstrumentVerb {
         /// List it halted, until it is resumed.
         #[arg(long)]
         suspended: bool,
+        /// Begin with an auction, until `gavel venue phase` or its calendar's next turn ends that.
+        #[arg(long, conflicts_with = "suspended")]
+        auction: bool,
         #[command(flatten)]
         values: InstrumentArgs,
         #[command(flatten)]
@@ -42,14 +46,21 @@ pub(crate) enum InstrumentVerb {
         name: Option<String>,
         #[command(flatten)]
         values: InstrumentArgs,
-        /// Cancel the resting orders if the change does not fit them, instead of refusing it.
-        #[arg(long)]
-        cancel_orders: bool,
+        #[command(flatten)]
+        consent: ConsentArgs,
     },
     /// Halt an instrument until it is resumed. Its resting orders stay, and can be cancelled.
     Suspend(Named),
     /// Let a suspended or delisted instrument trade by its calendar again.
-    Resume(Named),
+    Resume {
+        #[command(flatten)]
+        target: Named,
+        /// Begin with an auction, until `gavel venue phase` or its calendar's next turn ends that.
+        #[arg(long)]
+        auction: bool,
+        #[command(flatten)]
+        consent: ConsentArgs,
+    },
     /// Close an instrument, whatever its calendar says. `resume` lists it again; `add` does if a
     /// new instrument has taken its place in the book.
     Delist {
@@ -113,6 +124,11 @@ pub(crate) enum CalendarVerb {
         #[command(flatten)]
         values: Box<CalendarArgs>,
         #[command(flatten)]
+        consent: ConsentArgs,
+        /// Let the hours hold for a trading day that has closed, too.
+        #[arg(long)]
+        reopen: bool,
+        #[command(flatten)]
         change: ChangeArgs,
     },
     /// Remove a calendar that no instrument follows.
@@ -158,6 +174,18 @@ pub(crate) struct CalendarArgs {
     /// All dates on which no trading day begins.
     #[arg(long, value_name = "YYYY-MM-DD,...", value_delimiter = ',')]
     holidays: Option<Vec<String>>,
+    /// Dates that are added to the holidays.
+    #[arg(long, value_name = "YYYY-MM-DD,...", value_delimiter = ',')]
+    #[serde(skip)]
+    add_holidays: Vec<String>,
+    /// A table whose first column has dates that are added to the holidays.
+    #[arg(long, value_name = "FILE")]
+    #[serde(skip)]
+    holidays_file: Option<PathBuf>,
+    /// All days with hours of their own. Only a venue file gives them auctions or breaks.
+    #[arg(long, value_name = "YYYY-MM-DD=HH:MM-HH:MM,...", value_delimiter = ',')]
+    #[serde(skip_serializing_if = "Option::is_none")]
+    special_days: Option<Vec<String>>,
     /// All days that end early, each with its end.
     #[arg(long, value_name = "YYYY-MM-DD=HH:MM,...", value_delimiter = ',')]
     half_days: Option<Vec<String>>,
@@ -166,8 +194,9 @@ pub(crate) struct CalendarArgs {
 pub(super) fn run_calendar(verb: &CalendarVerb) -> Result<Outcome> {
     match verb {
         CalendarVerb::Show(args) => args.read("calendars", print_register::calendars),
-        CalendarVerb::Set { name, values, change } => {
-            send(change, &format!("PATCH /admin/calendars/{}", encode(name)), calendar(values))
+        CalendarVerb::Set { name, values, consent, reopen, change } => {
+            let body = with_consent(flagged(calendar(values)?, "reopen", *reopen), consent);
+            send(change, &format!("PATCH /admin/calendars/{}", encode(name)), body)
         }
         CalendarVerb::Remove { name, change } => {
             send(change, &format!("DELETE /admin/calendars/{}", encode(name)), json!({}))
@@ -184,19 +213,22 @@ pub(super) fn run(verb: &InstrumentVerb) -> Result<Outcome> {
         InstrumentVerb::Show { symbol: Some(symbol), read: args } => {
             return args.read(&format!("symbols/{}", encode(symbol)), print::symbol);
         }
-        InstrumentVerb::Add { name, id, suspended, values, change } => {
+        InstrumentVerb::Add { name, id, suspended, auction, values, change } => {
             let mut body = json!(values);
             (body["name"], body["id"]) = (json!(name), json!(id));
             body["state"] = json!(suspended.then_some("suspended"));
-            return post(change, "instruments", body);
+            return post(change, "instruments", flagged(body, "auction", *auction));
         }
-        InstrumentVerb::Change { target, name, values, cancel_orders } => {
+        InstrumentVerb::Change { target, name, values, consent } => {
             let mut body = json!(values);
-            (body["name"], body["cancel_orders"]) = (json!(name), json!(cancel_orders));
-            (target, body)
+            body["name"] = json!(name);
+            (target, with_consent(body, consent))
         }
         InstrumentVerb::Suspend(target) => (target, json!({ "state": "suspended" })),
-        InstrumentVerb::Resume(target) => (target, json!({ "state": "listed" })),
+        InstrumentVerb::Resume { target, auction, consent } => {
+            let body = flagged(json!({ "state": "listed" }), "auction", *auction);
+            (target, with_consent(body, consent))
+        }
         InstrumentVerb::Delist { target, cancel_orders } => {
             (target, json!({ "state": "delisted", "cancel_orders": cancel_orders }))
         }
@@ -204,8 +236,25 @@ pub(super) fn run(verb: &InstrumentVerb) -> Result<Outcome> {
     send(change, &format!("PATCH /admin/instruments/{}", encode(symbol)), body)
 }
 
-fn calendar(values: &CalendarArgs) -> Value {
+/// Adds a flag to a request only if it is set, because an older node refuses a key that it lacks.
+fn flagged(mut body: Value, key: &str, is_set: bool) -> Value {
+    if is_set {
+        body[key] = true.into();
+    }
+    body
+}
+
+fn with_consent(body: Value, consent: &ConsentArgs) -> Value {
+    flagged(flagged(body, "cancel_orders", consent.cancel_orders), "uncross", consent.uncross)
+}
+
+fn calendar(values: &CalendarArgs) -> Result<Value> {
     let mut body = json!(values);
+    let of_file = values.holidays_file.as_deref().map(gavel_venue::file::dates).transpose()?;
+    let added = [values.add_holidays.clone(), of_file.unwrap_or_default()].concat();
+    if !added.is_empty() {
+        body["add_holidays"] = added.into();
+    }
     let lists = body
         .as_object_mut()
         .into_iter()
@@ -217,5 +266,11 @@ fn calendar(values: &CalendarArgs) -> Value {
         let (date, ends) = text.split_once('=').unwrap_or((text, ""));
         *half = json!({ "date": date, "ends": ends });
     }
-    body
+    for day in body.get_mut("special_days").and_then(Value::as_array_mut).into_iter().flatten() {
+        let text = day.as_str().unwrap_or_default();
+        let (date, hours) = text.split_once('=').unwrap_or((text, ""));
+        let (begins, ends) = hours.split_once('-').unwrap_or((hours, ""));
+        *day = json!({ "date": date, "begins": begins, "ends": ends });
+    }
+    Ok(body)
 }

@@ -91,6 +91,10 @@ pub(crate) struct BandArgs {
     /// At a band: reject the order, or also halt the instrument.
     #[arg(long, value_parser = ["reject", "halt"])]
     action: Option<String>,
+    /// Cancel the bids above the band and the asks below it, instead of refusing the change.
+    #[arg(long)]
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    cancel_orders: bool,
 }
 
 pub(super) fn run(verb: &SymbolVerb) -> Result<Outcome> {

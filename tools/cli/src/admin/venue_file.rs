@@ -1,7 +1,7 @@
 //! The verbs of `gavel venue` that show the venue as a file, apply such a file, and list the log's
 //! audit trail.
 
-use super::args::{ChangeArgs, ReadArgs};
+use super::args::{ChangeArgs, ConsentArgs, ReadArgs};
 use super::{call, print, print_register, read};
 use crate::outcome::Outcome;
 use anyhow::Result;
@@ -17,9 +17,11 @@ pub(crate) enum FileVerb {
     Apply {
         /// A venue file (TOML), or a table of instruments (CSV); - for standard input.
         file: PathBuf,
-        /// Cancel the resting orders that a change does not fit, instead of refusing it.
+        #[command(flatten)]
+        consent: ConsentArgs,
+        /// Let new hours hold for a trading day that has closed, too.
         #[arg(long)]
-        cancel_orders: bool,
+        reopen: bool,
         #[command(flatten)]
         change: ChangeArgs,
     },
@@ -40,11 +42,17 @@ pub(super) fn run(verb: &FileVerb) -> Result<Outcome> {
             let after = after.map(|after| format!("&after={after}")).unwrap_or_default();
             read(connection, &format!("venue/audit?stale={stale}{after}"), print_register::audit)
         }
-        FileVerb::Apply { file, cancel_orders, change } => {
+        FileVerb::Apply { file, consent, reopen, change } => {
             let mut read = file::read(file)?;
-            let flag = cancel_orders.then_some(true);
-            read.document.instrument.iter_mut().for_each(|it| it.cancel_orders = flag);
-            read.document.firm.iter_mut().for_each(|it| it.cancel_orders = flag);
+            let [cancels, trades, reopens] =
+                [consent.cancel_orders, consent.uncross, *reopen].map(|it| it.then_some(true));
+            for it in &mut read.document.instrument {
+                (it.cancel_orders, it.uncross) = (cancels, trades);
+            }
+            for it in &mut read.document.calendar {
+                (it.cancel_orders, it.uncross, it.reopen) = (cancels, trades, reopens);
+            }
+            read.document.firm.iter_mut().for_each(|it| it.cancel_orders = cancels);
             let body = serde_json::to_value(&read.document)?;
             call(&change.connection, |node| {
                 let answer = node.change("PATCH /admin/venue", &body, change, None);

@@ -260,7 +260,7 @@ impl Request {
             (Steer(request_id), self.symbol().map(|word| listed.resolve(word)).transpose()?);
         let id = symbol.unwrap_or_default();
         Ok(match self {
-            Self::DefineSymbol(args) => steer.define_symbol(id, &args.rules(listed.find(id))?),
+            Self::DefineSymbol(args) => args.message(steer, id, listed.find(id))?,
             Self::Phase(args) => steer.phase(id, args.phase.into(), args.reference),
             Self::Bands(args) => {
                 let bands = Bands {

@@ -4,10 +4,10 @@
 use anyhow::{Context, Result};
 use clap::Args;
 use clap::builder::{PossibleValuesParser, TypedValueParser};
-use gavel_client::SymbolRules;
+use gavel_client::{Application, Steer, SymbolRules};
 use gavel_config::{STP_NAMES, parse_decimal, parse_stp};
 use gavel_text::typed;
-use gavel_types::{InstrumentNotice, Price, Qty, StpInstruction};
+use gavel_types::{InstrumentNotice, Price, Qty, StpInstruction, SymbolId};
 
 /// SecurityDefinitionRequest.
 #[derive(Clone, Debug, Args)]
@@ -54,8 +54,23 @@ impl DefineArgs {
             && self.lot.and(self.qty_max).and(self.qty_scale).and(self.stp).is_some()
     }
 
+    /// The request, if its definition is valid.
+    pub(super) fn message(
+        &self,
+        steer: Steer,
+        symbol: SymbolId,
+        old: Option<&InstrumentNotice>,
+    ) -> Result<Application> {
+        let message = steer.define_symbol(symbol, &self.rules(old)?);
+        if let Application::DefineSymbol(asked) = &message {
+            let named = [self.price_min.is_some(), self.price_max.is_some()];
+            gavel_venue::check_definition(asked, named).map_err(anyhow::Error::msg)?;
+        }
+        Ok(message)
+    }
+
     /// The definition to send. Values without a flag come from `old`, or else from the defaults.
-    pub(super) fn rules(&self, old: Option<&InstrumentNotice>) -> Result<SymbolRules> {
+    fn rules(&self, old: Option<&InstrumentNotice>) -> Result<SymbolRules> {
         let needed = "a new symbol needs --tick and --price-max";
         let tick = self.tick.or(old.map(|it| it.tick)).context(needed)?;
         // If `price_min` was one old tick, it becomes one new tick.

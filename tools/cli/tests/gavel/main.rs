@@ -7,6 +7,7 @@ mod backup;
 mod cases;
 mod clean_stop;
 mod cluster;
+mod consent;
 mod disks;
 mod drill;
 mod fail_over;

@@ -97,11 +97,18 @@ pub(super) const CHANGES: &[Situation] = &[
     ]),
     ("day", &[Change(
         "venue calendar set quick --opening-auction {+1} --begins {+2} --closing-auction {+7} \
-         --ends {+8}",
+         --ends {+8} --reopen --cancel-orders --uncross",
     )]),
     ("suspension", &[
         Change("venue instrument suspend {symbol}"),
         Change("venue instrument resume {symbol}"),
+    ]),
+    ("frozen-auction", &[
+        Change("venue phase {symbol} opening-auction"),
+        Change("venue instrument suspend {symbol}"),
+        Change("venue instrument resume {symbol} --auction"),
+        Change("venue instrument suspend {symbol}"),
+        Change("venue instrument resume {symbol} --uncross"),
     ]),
     ("delisting", &[
         Change("venue instrument delist {symbol} --cancel-orders"),
@@ -126,12 +133,12 @@ pub(super) const CHANGES: &[Situation] = &[
         Change("venue instrument delist X{n}"),
     ]),
     ("calendar", &[
-        Change("venue calendar set spare --ends 17:30"),
+        Change("venue calendar set spare --ends 17:30 --add-holidays 2030-01-01"),
         Change("venue calendar adopt-tzdata"),
         Change("venue calendar remove spare"),
     ]),
     ("bands", &[
-        Change("venue bands {symbol} --low 99.95 --high 100.05 --dynamic 0.03"),
+        Change("venue bands {symbol} --low 99.95 --high 100.05 --dynamic 0.03 --cancel-orders"),
         Change("venue bands {symbol} --low 0 --high 0 --dynamic 0"),
     ]),
     ("limits", &[

@@ -1,0 +1,75 @@
+//! Changes that would trade or cancel orders on the side, at a real node.
+
+use crate::gavel;
+use crate::venue::{Venue, trade, trade_with};
+use serde_json::Value;
+
+fn run(venue: &Venue, line: &str) -> Value {
+    venue.json(0, &format!("venue {line} --admin data"))
+}
+
+/// Checks that a change is refused without `flag`, and makes it. Each answer must have `count`.
+fn consents(venue: &Venue, line: &str, flag: &str, count: &str) {
+    let (status, refusal) = venue.attempt(&format!("venue {line} --admin data"));
+    let said = refusal.to_string();
+    assert!(status != 0 && said.contains(flag) && said.contains(count), "{line}: {said}");
+    for more in [" --dry-run", ""] {
+        let said = run(venue, &format!("{line} {flag}{more}")).to_string();
+        assert!(said.contains(count) && !said.contains(") stay"), "{said}");
+    }
+}
+
+/// The code and the phase of each order event of a stopped node.
+fn events(venue: &Venue) -> Vec<String> {
+    let csv =
+        String::from_utf8(gavel(&venue.path(""), &["data", "orders", "data"]).stdout).unwrap();
+    let rows = csv.lines().skip(1).map(|line| Vec::from_iter(line.split(',')));
+    rows.map(|row| format!("{} {}", row[3], row[11])).collect()
+}
+
+#[test]
+fn a_suspension_freezes_an_auction_and_only_consent_ends_it() {
+    let venue = Venue::new();
+    let mut node = venue.node("data");
+    run(&venue, "phase ACME pre-open");
+    trade(node.addr(), "buy 1 @ 12 gtc\nsell 1 @ 8 gtc\n");
+    assert_eq!(run(&venue, "instrument suspend ACME")["cancelled"], 0);
+    assert!(
+        run(&venue, "instrument resume ACME --auction").to_string().contains("opening_auction")
+    );
+    run(&venue, "instrument suspend ACME");
+    consents(&venue, "instrument resume ACME", "--uncross", "(2)");
+    run(&venue, "bands ACME --high 20 --action halt");
+    trade_with(node.addr(), &[], b"buy 1 @ 21\nbuy 1 @ 5\n");
+    node.stop().unwrap();
+    let fill = "FILL OpeningAuction";
+    assert_eq!(events(&venue)[2..], [fill, fill, "REMO Continuous", "REMO Halt"]);
+}
+
+#[test]
+fn a_change_cancels_orders_only_with_consent() {
+    let venue = Venue::new();
+    let mut node = venue.node("data");
+    std::fs::write(venue.path("ids.csv"), "id,name,tick\n1,BETA,0.25\n2,ACME,0.25\n").unwrap();
+    std::fs::write(venue.path("band.csv"), "id,band_high\n1,20\n").unwrap();
+    let orders = b"buy 1 @ 40 gtc\nbuy 1 @ 30 gtc\nbuy 1 @ 9 day\nbuy 1 @ 8 gtc\n";
+    assert_eq!(trade_with(node.addr(), &["--account", "1"], orders).0, 0);
+    assert_eq!(trade_with(node.addr(), &["--account", "2"], b"buy 1 @ 7 gtc\n").0, 0);
+    run(&venue, "firm admit a --accounts 1,2");
+    // This calendar's only day of the week is three days ahead.
+    let today = std::time::UNIX_EPOCH.elapsed().unwrap().as_secs() / 86_400;
+    let weekday = gavel_config::WEEKDAYS[(today as usize + 6) % 7];
+    run(&venue, &format!("calendar set rare --ends 00:00 --weekdays {weekday}"));
+    for line in [
+        "bands ACME --high 30",
+        "apply band.csv",
+        "firm change a --remove-accounts 2",
+        "instrument change ACME --calendar rare",
+        "apply ids.csv",
+    ] {
+        consents(&venue, line, "--cancel-orders", "(1)");
+    }
+    node.stop().unwrap();
+    let cancel = "CAMO Continuous";
+    assert_eq!(events(&venue)[5..], [cancel, cancel, cancel, "EXPI Closed", "CAMO Closed"]);
+}
