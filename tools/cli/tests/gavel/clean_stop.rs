@@ -31,6 +31,9 @@ fn a_member_writes_all_that_it_has_received_before_it_stops() {
     let mut steps = disk.stdin.take().unwrap();
     let third = nodes.addrs()[2];
     wait("it votes", &mut || status(&data).filter(|it| it.voters == 3 && it.commit == it.last));
+    // A new voter still writes its vote file, and takes no records while that hangs.
+    trade(nodes.addrs(), 2, 50);
+    wait("it writes", &mut || status(&data).filter(|it| it.last > 50 && it.durable == it.last));
     writeln!(steps).unwrap();
     said.next().unwrap().unwrap();
     trade(nodes.addrs(), 1, 50);
