@@ -43,7 +43,7 @@ impl Book {
             Amendment::Keep(symbol) => {
                 need(!is_spare(*symbol) || self.claim_place(additions), No::NoRoom)
             }
-            Amendment::Bands(asked) => {
+            Amendment::Bands(asked, _) => {
                 known(asked.symbol).and(need(are_bands(asked), No::ValueIncorrect))
             }
             Amendment::Phase(asked) => {
@@ -152,9 +152,9 @@ impl Book {
                 self.recount();
                 return self.define_symbol(none, &definition, emit);
             }
-            Amendment::Bands(asked) => {
+            Amendment::Bands(asked, ranges) => {
                 self.recount();
-                return self.set_bands(none, &asked, emit);
+                return self.set_bands(none, &asked, ranges, emit);
             }
             Amendment::Phase(asked) => {
                 self.recount();

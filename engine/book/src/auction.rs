@@ -187,8 +187,9 @@ impl Book {
         self.uncross_at = [id(next(bid)), id(next(ask))];
         self.mark_if_recounting([bid, ask]);
         let price = self.books[book.index()].rules.price(at_ticks);
-        self.books[book.index()].last = price;
-        self.books[book.index()].uncrossed_in = self.books[book.index()].phase;
+        let symbol = &mut self.books[book.index()];
+        (symbol.last, symbol.uncrossed_in) = (price, symbol.phase);
+        symbol.guards.anchor_at(Some(price));
         self.count_positions([bid, ask], Slot::NIL);
         let matched = Match { id: self.counters.trd_match(), price, qty };
         for slot in [bid, ask] {

@@ -30,6 +30,7 @@ use crate::shares::Shares;
 use crate::steps::{TickStage, Work};
 use crate::symbol::{BookIndex, Places, SymbolBook};
 use crate::timers::Timers;
+use alloc::collections::VecDeque;
 use alloc::vec::Vec;
 use core::cell::Cell;
 use gavel_contract::{
@@ -117,7 +118,10 @@ pub struct Book {
     pub(crate) receipt_waits: Option<u64>,
     /// The next bid and ask of an uncross, if they are still there. It is not saved.
     pub(crate) uncross_at: [OrderId; 2],
-    /// The symbol that a band halted last, until the session layer takes it. It is not saved.
+    /// The ends of the timed calls, ascending.
+    pub(crate) calls: VecDeque<(Nanos, SymbolId)>,
+    /// The symbol whose phase a price guard changed last, until the session layer takes it. It is
+    /// not saved.
     pub(crate) halted: Option<SymbolId>,
     pub(crate) counters: Counters,
     /// Number of orders entered with an ExpireTime; breaks ties between equal ExpireTimes.
@@ -178,6 +182,7 @@ impl Book {
             receipt: None,
             receipt_waits: None,
             uncross_at: [OrderId(0); 2],
+            calls: VecDeque::with_capacity(plan.limits().symbols_max as usize),
             halted: None,
             counters: Counters::default(),
             entries: 0,
@@ -365,7 +370,7 @@ impl Book {
             Body::SetPhase(asked) => {
                 self.set_phase((session, session == SessionSlot::NONE), asked, emit)
             }
-            Body::SetBands(asked) => self.set_bands(session, asked, emit),
+            Body::SetBands(asked) => self.set_bands(session, asked, <_>::default(), emit),
             Body::SetRisk(asked) => self.set_risk(session, asked, emit),
             Body::Kill(asked) => self.kill(session, asked, emit),
             Body::Operator(command) => {
@@ -428,7 +433,7 @@ impl Machine for Book {
     }
 
     fn due(&self) -> Nanos {
-        if self.is_calm { self.timers.due() } else { Nanos(0) }
+        if self.is_calm { self.timers.due().min(self.next_call_end()) } else { Nanos(0) }
     }
 
     #[inline]
@@ -467,6 +472,7 @@ impl Machine for Book {
     fn memory_bytes(&self) -> usize {
         size_of::<Self>()
             + self.books.capacity() * size_of::<SymbolBook>()
+            + self.calls.capacity() * size_of::<(Nanos, SymbolId)>()
             + self.places.memory_bytes()
             + self.pages.memory_bytes()
             + self.levels.memory_bytes()

@@ -62,10 +62,10 @@ struct Incoming {
 
 impl SymbolBook {
     /// True if plain orders can use the fast path: trading is continuous, and there are no
-    /// all-or-none orders, stops or dynamic band.
+    /// all-or-none orders, stops or ranges.
     #[inline(always)]
     fn is_quiet(&self) -> bool {
-        u64::from(self.all_or_none | self.stop_levels()) | self.bands.dynamic.0 as u64 == 0
+        self.all_or_none | self.stop_levels() | self.has_range == 0
             && self.phase == TradingPhase::Continuous
     }
 

@@ -323,7 +323,7 @@ impl Book {
         }
     }
 
-    /// True in a call phase. From version 5 of the rules on, a halted or closed symbol may also hold
+    /// True in a call phase. From version 5 of the rules on, a halted or closed symbol may hold
     /// the orders of an auction that was frozen.
     pub(crate) fn may_be_crossed(&self, place: BookIndex) -> bool {
         self.books[place.index()].phase.is_collecting()

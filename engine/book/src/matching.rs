@@ -153,7 +153,7 @@ impl Book {
             sweep.meetings = sweep.meetings.saturating_add(1);
             let ticks = self.levels.level(self.orders.node(maker).level).ticks;
             if !sweep.terms.allows(ticks) {
-                self.leave_band(slot, sweep.terms.is_within_risk(ticks), emit);
+                self.leave_band(&sweep, ticks, emit);
                 return self.finish_symbol(book);
             }
             let behind = self.behind(book, maker);
@@ -301,10 +301,20 @@ impl Book {
         }
     }
 
-    /// Cancels the aggressor's remainder because its next trade would breach a price band or
-    /// its own risk limits. The band may halt trading, but only if those limits allow the trade.
-    fn leave_band(&mut self, slot: Slot, is_within_risk: bool, emit: &mut Emit<'_, impl Outbox>) {
-        let Order { cl_ord_id, book, .. } = *self.orders.order(slot);
+    /// Ends a sweep whose next trade, at `ticks`, would breach a price guard or its risk limits.
+    /// A guard may halt or interrupt trading, but only if those limits allow the trade.
+    fn leave_band(&mut self, sweep: &Sweep, ticks: u64, emit: &mut Emit<'_, impl Outbox>) {
+        let (slot, is_within_risk) = (sweep.slot, sweep.terms.is_within_risk(ticks));
+        let order @ Order { cl_ord_id, book, .. } = *self.orders.order(slot);
+        let symbol = &self.books[book.index()];
+        let may_trade = is_within_risk && symbol.is_within_band(symbol.rules.price(ticks));
+        if may_trade && symbol.guards.ranges.interrupts {
+            self.interrupt(book, emit);
+            if order.may_rest() && (!sweep.was_parked || self.has_level(&order, 0)) {
+                self.display(slot);
+                return self.rest_and_publish(slot, emit);
+            }
+        }
         self.cancel_aggressor(slot, CancelReason::PriceBand, cl_ord_id, emit);
         if is_within_risk && self.halts_by_band(book) {
             self.halt(book, emit);

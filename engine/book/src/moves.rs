@@ -14,7 +14,7 @@ mod import;
 pub(crate) mod rows;
 
 pub use export::Export;
-pub use rows::moving_account;
+pub use rows::{moves_guards, moving_account};
 
 use crate::book::{Book, Step, Task};
 use crate::orders::{Order, Slot};
@@ -166,6 +166,7 @@ impl Book {
                     Stage::History(SessionSlot(session.0 + 1))
                 }
                 Stage::History(_) => {
+                    self.drop_call(book);
                     self.move_to(book, TradingPhase::Closed, emit);
                     return Step::Done;
                 }

@@ -12,8 +12,8 @@ use crate::symbol::{Bands, BookIndex, resting};
 use gavel_contract::Outbox;
 use gavel_types::{
     Account, DefineSymbol, FirmId, Kill, KillAction, KillScope, OperatorAction, OperatorCommand,
-    Price, Qty, RiskLimits, RiskScope, SessionSlot, SetBands, SetPhase, SetRisk, Side, Stamp,
-    SteeringResult, SymbolId, TradingPhase,
+    Price, Qty, Ranges, RiskLimits, RiskScope, SessionSlot, SetBands, SetPhase, SetRisk, Side,
+    Stamp, SteeringResult, SymbolId, TradingPhase,
 };
 
 /// The outcome of an operator's command.
@@ -77,6 +77,7 @@ pub struct SymbolSettings {
     pub definition: DefineSymbol,
     pub phase: SetPhase,
     pub bands: SetBands,
+    pub ranges: Ranges,
 }
 
 impl Book {
@@ -205,6 +206,13 @@ impl Book {
         Some(self.books[self.book_of(symbol)?.index()].last).filter(|price| *price != Price::NULL)
     }
 
+    /// True if a symbol is halted, or in a call that ends by itself.
+    #[must_use]
+    pub fn is_interrupted(&self, symbol: SymbolId) -> bool {
+        let book = self.book_of(symbol).map(|place| &self.books[place.index()]);
+        book.is_some_and(|it| it.phase == TradingPhase::Halt || it.guards.call_ends.0 != 0)
+    }
+
     /// The phase of the auction trades that the last record has made in a symbol.
     #[must_use]
     pub fn uncrossed_in(&self, symbol: SymbolId) -> Option<TradingPhase> {
@@ -234,7 +242,7 @@ impl Book {
         let (reference, phase) = (book.reference, self.coming_phase(place));
         let phase = SetPhase { request_id, reference, symbol, phase, reserved };
         let bands = SetBands { request_id, low, high, dynamic, symbol, action, reserved };
-        Some(SymbolSettings { definition, phase, bands })
+        Some(SymbolSettings { definition, phase, bands, ranges: book.guards.ranges })
     }
 
     /// The result that this definition would have now.

@@ -38,7 +38,8 @@ pub(crate) struct Change {
     is_by_hours: bool,
     /// True if a calendar asks for it, and it must not end a halt.
     spares_halt: bool,
-    reserved: u8,
+    /// True if it ends a timed call.
+    pub(crate) is_timed: bool,
 }
 
 impl Change {
@@ -51,8 +52,19 @@ impl Change {
         phase: TradingPhase::Closed,
         is_by_hours: false,
         spares_halt: false,
-        reserved: 0,
+        is_timed: false,
     };
+
+    /// The end of a timed call.
+    pub(crate) fn timed(closes: bool, is_late: bool) -> Self {
+        let phase = if closes { TradingPhase::Closed } else { TradingPhase::Continuous };
+        Self { phase, spares_halt: is_late, is_timed: true, ..Self::NONE }
+    }
+
+    /// True unless an operator has asked for the change.
+    pub(crate) fn is_automatic(&self) -> bool {
+        self.is_by_hours || self.spares_halt || self.is_timed
+    }
 
     /// True if the change leaves a symbol in this phase alone. Trading hours open only closed
     /// symbols.
@@ -239,6 +251,13 @@ impl Book {
         self.look(LOOKS_PER_REPORT);
         let (book, backlog) =
             (&mut self.books[place.index()], &mut self.work.backlogs[place.index()]);
+        if book.guards.call_closes && backlog.waiting[0].phase != TradingPhase::Closed {
+            // The day of an extended closing auction ends before anything else begins.
+            let change = Change { asked_at: self.now, ..Change::NONE };
+            backlog.leaving =
+                Leaving { change, stage: Stage::Move, from: book.phase, ..Leaving::NONE };
+            return self.drop_call(place);
+        }
         let change = core::mem::replace(&mut backlog.waiting[0], Change::NONE);
         backlog.waiting.rotate_left(1);
         backlog.waiting_count -= 1;
@@ -247,11 +266,13 @@ impl Book {
         }
         if change.reference != Price::NULL {
             book.reference = change.reference;
+            book.guards.anchor_at(None);
             // The new reference price supersedes the last trade price.
             let turns = self.regime.rules >= RulesVersion::TRADING_DAYS;
             book.last = if turns { Price::NULL } else { book.last };
         }
         let mut from = book.phase;
+        self.drop_call(place);
         if change.phase == TradingPhase::Continuous
             && !from.is_collecting()
             && self.is_crossed(place)
@@ -304,6 +325,11 @@ impl Book {
         (leaving.ticks, self.uncross_at) = (auction.ticks, [OrderId(0); 2]);
         if !self.is_bounded() {
             return Stage::Trade;
+        }
+        let price = self.books[book.index()].rules.price(auction.ticks);
+        if let Some(phase) = self.hold_uncross(book, &leaving.change, price) {
+            (leaving.change.phase, leaving.change.is_by_hours) = (phase, false);
+            return Stage::Move;
         }
         leaving.at = self.first_in(book, ASKS);
         Stage::Vet
@@ -398,6 +424,6 @@ impl Book {
     }
 }
 
-fn phase_event(phase: TradingPhase) -> Event {
+pub(crate) fn phase_event(phase: TradingPhase) -> Event {
     Event { kind: EventKind::Phase.code(), flags: phase.code(), ..Event::default() }
 }

@@ -10,6 +10,7 @@
 mod all_or_none;
 mod amend;
 mod auction;
+mod calls;
 mod cancel;
 mod depth;
 mod entry;
@@ -261,7 +262,7 @@ impl ReferenceBook {
             Body::DefineSymbol(asked) => self.define_symbol(session, asked),
             Body::SetPhase(asked) => self.set_phase((session, session == SessionSlot::NONE), asked),
             Body::Operator(command) => self.operate(command),
-            Body::SetBands(asked) => self.set_bands(session, asked),
+            Body::SetBands(asked) => self.set_bands(session, asked, <_>::default()),
             Body::SetRisk(asked) => self.set_risk(session, asked),
             Body::Kill(asked) => self.kill(session, asked),
             Body::Tick => self.tick(),
@@ -334,7 +335,8 @@ impl Machine for ReferenceBook {
     }
 
     fn due(&self) -> Nanos {
-        if self.has_work() { Nanos(0) } else { self.next_expiry() }
+        let next = self.first_call().iter().fold(self.next_expiry(), |next, call| next.min(call.0));
+        if self.has_work() { Nanos(0) } else { next }
     }
 
     fn save(&self, out: &mut impl StateSink) {

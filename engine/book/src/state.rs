@@ -11,6 +11,7 @@
 //! Head, Head2 from version 2 on, WorkHead in version 4
 //! SectionHead symbols      a SymbolRow each, those of the plan first (version 1: SymbolRow1, as in
 //!                          the plan)
+//! SectionHead guards       only if there are any: the ranges and timed calls of those symbols
 //! SectionHead generations  of each slot that was ever used, ascending
 //! SectionHead freed        slots that are free again, in the order in which they will be taken
 //! SectionHead orders       an OrderRow each: symbols as above; of each, bids, asks, stops of buys,
@@ -178,7 +179,9 @@ layout! {
         custody: u8,
         /// 1 if a new symbol may take its place; 0 before version 5 of the rules.
         is_delisted: u8,
-        reserved: [u8; 5],
+        /// 1 if the section of guards has a row for it; 0 before version 5 of the rules.
+        has_guards: u8,
+        reserved: [u8; 4],
     }
 }
 
@@ -308,6 +311,7 @@ enum Section {
     Disowned = 25,
     PositionsSince = 26,
     Owed = 27,
+    Guards = 28,
 }
 
 impl SectionHead {
@@ -339,7 +343,8 @@ impl SymbolRow {
             is_killed: book.is_killed.into(),
             custody: book.custody as u8,
             is_delisted: is_delisted.into(),
-            reserved: [0; 5],
+            has_guards: (book.guards != <_>::default()).into(),
+            reserved: [0; 4],
         }
     }
 }

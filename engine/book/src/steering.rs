@@ -16,7 +16,7 @@ use crate::symbol::{Bands, Rules, SymbolBook};
 use gavel_contract::{Outbox, SymbolSpec};
 use gavel_types::limits::ACCOUNT_SWITCHES_MAX;
 use gavel_types::{
-    Account, CommandKind, DefineSymbol, Kill, KillAction, KillScope, Price, Qty, RiskScope,
+    Account, CommandKind, DefineSymbol, Kill, KillAction, KillScope, Price, Qty, Ranges, RiskScope,
     RulesVersion, SessionSlot, SetBands, SetRisk, SteeringResult, SymbolId, TradingPhase,
 };
 
@@ -87,6 +87,9 @@ impl Book {
     pub(crate) fn add_symbol(&mut self, rules: Rules, phase: TradingPhase) {
         let place = self.take_place();
         self.places.insert(rules.symbol, place);
+        if place.index() < self.books.len() {
+            self.drop_call(place);
+        }
         let new = SymbolBook::new(rules, phase, place);
         match self.books.get_mut(place.index()) {
             Some(former) => *former = new,
@@ -98,6 +101,7 @@ impl Book {
         &mut self,
         session: SessionSlot,
         asked: &SetBands,
+        ranges: Ranges,
         emit: &mut Emit<'_, impl Outbox>,
     ) -> Step {
         let (command, request_id) = (CommandKind::SetBands, asked.request_id);
@@ -106,7 +110,11 @@ impl Book {
             Some(_) if !are_bands(asked) => SteeringResult::ValueIncorrect,
             Some(book) => {
                 let SetBands { low, high, dynamic, action, .. } = *asked;
-                self.books[book.index()].bands = Bands { low, high, dynamic, action };
+                let ranges = if self.is_bounded() { ranges } else { Ranges::default() };
+                let book = &mut self.books[book.index()];
+                book.set_bands(Bands { low, high, dynamic, action }, ranges);
+                let last = book.market().filter(|_| book.reference == Price::NULL);
+                book.guards.anchor_at(book.guards.anchor().or(last));
                 SteeringResult::Done
             }
         };

@@ -242,8 +242,12 @@ impl Book {
         self.takes_fast_path = self.is_calm && self.has_fast_path;
     }
 
-    /// Starts a Tick's three steps.
+    /// Ends a timed call, or else starts a Tick's three steps.
     pub(crate) fn begin_tick(&mut self) -> Step {
+        if let Some(step) = self.end_due_call() {
+            return step;
+        }
+        self.halted = None;
         if self.is_calm {
             return Step::Done;
         }
@@ -274,7 +278,8 @@ impl Book {
                 Task::MassCancel(at)
             }
             TickStage::Symbols => {
-                let has_budget = self.has_budget();
+                // The session layer tells of one changed phase after each record.
+                let has_budget = self.has_budget() && self.halted.is_none();
                 let Some(book) = self.work.listed.pop_front_if(|_| has_budget) else {
                     return Step::Done;
                 };

@@ -4,6 +4,7 @@
 //! Invariants: a level belongs to one ladder of one symbol.
 //! Not here: orders and levels themselves (orders.rs, levels.rs), which all symbols share.
 
+use crate::calls::Guards;
 use crate::ladder::{First, Ladder};
 use crate::levels::{LevelId, Levels};
 use crate::moves::Custody;
@@ -231,6 +232,9 @@ pub(crate) struct SymbolBook {
     /// Price of the last trade, null if there was none.
     pub(crate) last: Price,
     pub(crate) bands: Bands,
+    pub(crate) guards: Guards,
+    /// 1 if a dynamic or a static range is set. The fast path tests it with two counts at once.
+    pub(crate) has_range: u32,
     pub(crate) is_killed: bool,
     /// The phase of the latest auction trade. No rule reads it, and snapshots omit it.
     pub(crate) uncrossed_in: TradingPhase,
@@ -282,6 +286,8 @@ impl SymbolBook {
             reference: Price::NULL,
             last: Price::NULL,
             bands: Bands::NONE,
+            guards: Guards::default(),
+            has_range: 0,
             is_killed: false,
             uncrossed_in: phase,
             custody: Custody::Own,
@@ -356,6 +362,7 @@ impl SymbolBook {
 
     /// Ends the trading day: the last trade price, if any, becomes the reference price.
     pub(crate) fn turn_prices(&mut self) {
+        self.guards.anchor_at(None);
         if self.last != Price::NULL {
             self.reference = core::mem::replace(&mut self.last, Price::NULL);
         }

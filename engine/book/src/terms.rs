@@ -29,7 +29,7 @@ pub(crate) struct Terms {
     pub(crate) owner: Owner,
     /// The worst price, in ticks, at which the order may trade.
     limit: u64,
-    /// Lowest and highest price, in ticks, of the dynamic band.
+    /// Lowest and highest price, in ticks, that the dynamic and the static range allow.
     low: u64,
     high: u64,
     /// The same of the static band. A parked sweep goes on with the newest.
@@ -93,8 +93,7 @@ impl Book {
         } else {
             book.rules.ticks(order.price)
         };
-        let (low, high) =
-            if book.bands.dynamic == Price(0) { (0, u64::MAX) } else { dynamic_band(book) };
+        let (low, high) = if book.has_range == 0 { (0, u64::MAX) } else { ranges(book) };
         let (stp, owner) = (self.stp(order), self.owner(order, smp_id));
         let (floor, cap) = self.risk_band(book, order);
         let band = if self.is_bounded() { static_band(book) } else { (0, u64::MAX) };
@@ -201,9 +200,7 @@ fn static_band(book: &SymbolBook) -> (u64, u64) {
     }
 }
 
-fn dynamic_band(book: &SymbolBook) -> (u64, u64) {
-    let Some(market) = book.market() else { return (0, u64::MAX) };
-    let dynamic = book.bands.dynamic.0;
-    let high = Price(market.0.saturating_add(dynamic));
-    (ticks_up(book, market.0 - dynamic), book.rules.ticks(high))
+fn ranges(book: &SymbolBook) -> (u64, u64) {
+    let (low, high) = book.ranges();
+    (ticks_up(book, low), book.rules.ticks(Price(high.max(0))))
 }

@@ -1,8 +1,8 @@
 //! What the session layer and a machine exchange when an operator or a calendar changes the venue.
 
 use gavel_types::{
-    Account, DefineSymbol, FirmId, OperatorCommand, Qty, SetBands, SetPhase, Side, StpInstruction,
-    SymbolId, TradingPhase, TrdMatchId,
+    Account, DefineSymbol, FirmId, OperatorCommand, Qty, Ranges, SetBands, SetPhase, Side,
+    StpInstruction, SymbolId, TradingPhase, TrdMatchId,
 };
 
 /// One part of a change of the venue. It has no report of its own.
@@ -14,7 +14,7 @@ pub enum Amendment {
         definition: DefineSymbol,
         cancels: bool,
     },
-    Bands(SetBands),
+    Bands(SetBands, Ranges),
     Phase(SetPhase),
     /// A calendar's change of phase. A symbol that is halted when the change is applied stays
     /// halted, unless `ends_halt` is set.

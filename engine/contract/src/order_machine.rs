@@ -207,7 +207,7 @@ pub trait OrderMachine: Machine {
         None
     }
 
-    /// The symbol that a price band has halted since the last call.
+    /// The symbol whose phase a price guard has changed since the last call.
     fn take_halted(&mut self) -> Option<SymbolId> {
         None
     }

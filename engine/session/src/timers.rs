@@ -136,9 +136,9 @@ impl<M: OrderMachine> Sessioned<M> {
         self.work_on(stamp, out)
     }
 
-    /// Lets the inner machine do a step of the work that earlier records have left.
+    /// Lets the inner machine do a step of the work that earlier records have left, or end a call.
     fn work_on(&mut self, stamp: Stamp, out: &mut impl Outbox) -> StepResult {
-        if !M::HAS_VENUE || self.machine.due() != Nanos(0) {
+        if !M::HAS_VENUE || self.machine.due() > stamp.time {
             return StepResult::Done;
         }
         if out.free() < BURST {

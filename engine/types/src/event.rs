@@ -68,3 +68,8 @@ pub struct Event {
 }
 
 const _: () = assert!(size_of::<Event>() == 64);
+
+impl Event {
+    /// The field `other` of a Phase event that begins a volatility auction.
+    pub const INTERRUPTION: u64 = 2;
+}

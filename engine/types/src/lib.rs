@@ -22,6 +22,7 @@ mod order;
 mod place;
 mod planted;
 mod random;
+mod ranges;
 mod reason;
 mod record;
 mod regime;
@@ -59,6 +60,7 @@ pub use order::{
 pub use place::{LogId, LogPosition, TermRun};
 pub use planted::never_planted;
 pub use random::{Random, Xorshift};
+pub use ranges::{Ranges, Width};
 pub use reason::{
     BusinessRejectReason, CancelReason, CancelRejectReason, DisconnectCause,
     EstablishmentRejectCode, NegotiationRejectCode, OrderRejectReason, TerminationCode,

@@ -1,5 +1,8 @@
 //! Limits that more than one crate depends on. Each is enforced in code.
 
+/// An auction whose end is applied later than this makes no trade (ns). A failover is far shorter.
+pub const AUCTION_DELAY_NS_MAX: u64 = 60_000_000_000;
+
 /// Most reports that one agent step may produce before it must check its output for space again. A
 /// longer sweep of the book pauses between fills and resumes.
 pub const BURST: usize = 64;

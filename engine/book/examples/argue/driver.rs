@@ -6,15 +6,15 @@ use super::shadow::{Shadow, displayed};
 use gavel_book::reference::ReferenceBook;
 use gavel_book::{Book, LiveOrder};
 use gavel_contract::{
-    BadState, BookPlan, EVENTS_PER_REPORT, Machine, OrderMachine, Outbox, StateSink, StateSource,
-    StepResult,
+    Amendment, BadState, BookPlan, EVENTS_PER_REPORT, Machine, OrderMachine, Outbox, StateSink,
+    StateSource, StepResult,
 };
 use gavel_types::Random;
 use gavel_types::limits::BURST;
 use gavel_types::{
     Body, CancelReason, ClOrdId, Command, Event, EventKind, ExecTrade, FirmId, Index, LogRecord,
-    Nanos, OrderId, OrderSelection, Participant, Price, Qty, Regime, Report, ReportBody,
-    RulesVersion, SessionSlot, Stamp, Term, exec_inst,
+    Nanos, OrderId, OrderSelection, Participant, Price, Qty, Ranges, Regime, Report, ReportBody,
+    RulesVersion, SessionSlot, SetBands, Stamp, Term, Width, exec_inst,
 };
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -112,10 +112,7 @@ pub(crate) fn run(seed: u64, commands: u64, met: &mut Met) {
             pair.rules = RulesVersion::CURRENT;
             pair.govern();
         }
-        let (command, time) = match pair.fast.due() == Nanos(0) && random.one_in(ticks_one_in) {
-            true => (Command::tick(), Nanos(flow.now)),
-            false => flow.next(),
-        };
+        let (command, time) = next(&mut flow, pair.fast.due(), ticks_one_in, &mut random);
         let stamp = Stamp { index: Index(n), term: Term(1), time };
         let record = LogRecord { stamp, command };
         let room = if tight { 2 + random.below(5) as usize } else { 1 << 20 };
@@ -126,6 +123,8 @@ pub(crate) fn run(seed: u64, commands: u64, met: &mut Met) {
             Input::Time(stamp)
         } else if random.one_in(2_000) {
             Input::SessionEnd(stamp, SessionSlot(random.below(4) as u32))
+        } else if let (Ok(Body::SetBands(bands)), true) = (command.parse(), random.one_in(2)) {
+            Input::Ranges(stamp, *bands, ranges(&mut random))
         } else {
             Input::Record(&record)
         };
@@ -149,8 +148,27 @@ pub(crate) fn run(seed: u64, commands: u64, met: &mut Met) {
     met.commands += commands;
 }
 
+/// The next command and its time. At times the clock jumps to when the book is `due`, or beyond.
+fn next(flow: &mut Flow, due: Nanos, ticks_one_in: u64, random: &mut Random) -> (Command, Nanos) {
+    const SECOND: u64 = 1_000_000_000;
+    if (SECOND / 10..300 * SECOND).contains(&due.since(Nanos(flow.now))) && random.one_in(4) {
+        flow.now = due.0 + random.pick(&[0, 0, 0, 61 * SECOND]);
+    }
+    match due.0 <= flow.now && random.one_in(ticks_one_in) {
+        true => (Command::tick(), Nanos(flow.now)),
+        false => flow.next(),
+    }
+}
+
+fn ranges(random: &mut Random) -> Ranges {
+    let [fixed, extension] = [(); 2].map(|()| Width(random.pick(&[0, 0, 3, 40, -900, -20_000])));
+    let (dynamic_millionths, interrupts) = (random.pick(&[0, 500, 9_000]), !random.one_in(4));
+    Ranges { fixed, extension, seed: 7, dynamic_millionths, call_s: 1, interrupts, reserved: 0 }
+}
+
 #[derive(Clone, Copy)]
 enum Input<'a> {
+    Ranges(Stamp, SetBands, Ranges),
     Record(&'a LogRecord),
     Time(Stamp),
     SessionEnd(Stamp, SessionSlot),
@@ -161,6 +179,7 @@ impl Input<'_> {
         let why = CancelReason::CancelOnDisconnect;
         match self {
             Self::Record(record) => book.apply(record, out),
+            Self::Ranges(stamp, bands, it) => book.amend(stamp, &Amendment::Bands(bands, it), out),
             Self::Time(stamp) => book.advance(stamp, out),
             Self::SessionEnd(stamp, session) => book.cancel_session(stamp, session, why, out),
         }
@@ -195,8 +214,12 @@ impl Pair {
     /// Gives an input to both books, and returns their reports. After each pause, the fast book
     /// gets room for `room` more reports.
     fn give(&mut self, input: Input<'_>, room: usize, met: &mut Met) -> Vec<Report> {
+        if let Input::Ranges(stamp, ..) = input {
+            self.give(Input::Time(stamp), room, met);
+        }
         let (what, first_room) = match input {
             Input::Record(record) => (format!("{record:?}"), BURST.max(room)),
+            Input::Ranges(_, bands, it) => (format!("{bands:?} {it:?}"), BURST.max(room)),
             Input::Time(_) => ("time passes".into(), BURST.max(room)),
             Input::SessionEnd(..) => ("the end of a session".into(), room),
         };

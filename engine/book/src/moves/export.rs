@@ -142,7 +142,7 @@ impl Book {
             trd_match,
             phase,
             action,
-            reserved,
+            guards: core::array::from_fn(|at| self.books[place.index()].guards.as_bytes()[at]),
         };
         put(MoveStep::Market, SessionSlot::NONE, 0, market.as_bytes());
     }

@@ -73,6 +73,7 @@ impl Book {
 
     fn import_market(&mut self, place: BookIndex, row: &MarketRow) -> Result<(), No> {
         let MarketRow { reference, last, low, high, dynamic, action, .. } = *row;
+        let guards = row.guards(self.is_bounded())?;
         let book = &mut self.books[place.index()];
         let are_prices =
             reference.min(last) >= Price(1) && low.min(dynamic) >= Price(0) && high >= low;
@@ -80,6 +81,7 @@ impl Book {
         require(book.live == 0 && are_prices && are_counters, No::Damaged)?;
         (book.phase, book.reference, book.last) = (row.phase, reference, last);
         book.bands = Bands { low, high, dynamic, action };
+        self.set_guards(place, guards);
         // Advance the ExecID counter too: a snapshot is valid only with two ExecIDs per TrdMatchID.
         let skipped = row.trd_match.saturating_sub(self.counters.trd_match);
         self.counters.trd_match += skipped;

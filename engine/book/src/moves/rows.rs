@@ -1,5 +1,6 @@
 //! The row layouts in which a moving symbol is copied. They are part of the log format.
 
+use crate::calls::Guards;
 use crate::ended::EndedOrder;
 use crate::orders::flag;
 use crate::symbol::Rules;
@@ -31,7 +32,7 @@ rows! {
         stp: StpInstruction,
         reserved: [u8; 6],
     }
-    MarketRow = 64 {
+    MarketRow = 112 {
         reference: Price,
         last: Price,
         low: Price,
@@ -42,7 +43,8 @@ rows! {
         trd_match: u64,
         phase: TradingPhase,
         action: BandAction,
-        reserved: [u8; 6],
+        /// The first bytes of the [`Guards`], whose others are reserved. Older rules ignore them.
+        guards: [u8; 54],
     }
     SessionRow = 2 {
         has_orders: bool,
@@ -97,6 +99,27 @@ pub fn moving_account(command: &MoveCommand) -> Option<Account> {
     const { assert!(AT + size_of::<Account>() <= MoveCommand::PAYLOAD_BYTES) };
     let (account, _) = Account::try_read_from_prefix(&command.payload[AT..]).ok()?;
     (command.step == MoveStep::Order).then_some(account)
+}
+
+/// True if these steps of a move bring ranges or a timed call, which older rules would drop.
+#[must_use]
+pub fn moves_guards(commands: &[MoveCommand]) -> bool {
+    const AT: usize = core::mem::offset_of!(MarketRow, guards) - MoveCommand::PAYLOAD_BYTES;
+    commands.windows(2).any(|pair| {
+        (pair[0].step, pair[1].step) == (MoveStep::Extension, MoveStep::Market)
+            && pair[0].payload[AT..].iter().any(|byte| *byte != 0)
+    })
+}
+
+impl MarketRow {
+    /// The row's guards; none unless the rules `know` them.
+    pub(crate) fn guards(&self, know: bool) -> Result<Guards, MoveRefusal> {
+        let mut bytes = [0; size_of::<Guards>()];
+        if know {
+            bytes[..self.guards.len()].copy_from_slice(&self.guards);
+        }
+        Guards::try_read_from_bytes(&bytes).map_err(|_| MoveRefusal::Damaged)
+    }
 }
 
 impl DefinitionRow {

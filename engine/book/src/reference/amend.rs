@@ -43,7 +43,7 @@ impl ReferenceBook {
                 more.symbols += u32::from(is_spare(symbol));
                 ensure(self.has_places(more.symbols), No::NoRoom)
             }
-            Amendment::Bands(asked) => {
+            Amendment::Bands(asked, _) => {
                 known(asked.symbol)?;
                 ensure(
                     Price(0) <= asked.low.min(asked.dynamic) && asked.low <= asked.high,
@@ -120,7 +120,7 @@ impl ReferenceBook {
         }
         match *amendment {
             Amendment::Define { definition, cancels } => self.redefine(&definition, cancels),
-            Amendment::Bands(asked) => self.set_bands(SessionSlot::NONE, &asked),
+            Amendment::Bands(asked, ranges) => self.set_bands(SessionSlot::NONE, &asked, ranges),
             Amendment::Phase(asked) => self.set_phase((SessionSlot::NONE, false), &asked),
             Amendment::Turn { symbol, phase, ends_halt } => self.turn(symbol, phase, ends_halt),
             Amendment::Control(command) => self.operate(&command),

@@ -16,6 +16,7 @@ impl ReferenceBook {
         let Some((bid, ask)) = self.first_pair(symbol, price) else { return false };
         self.match_pair(bid, ask, price);
         self.symbol_mut(symbol).last = Some(price);
+        self.symbol_mut(symbol).guards.anchor_at(Some(price));
         true
     }
 

@@ -41,6 +41,10 @@ impl ReferenceBook {
                 return self.canceled(&order, CancelReason::PriceBand, order.cl_ord_id);
             }
             if !self.bands_allow(&order, &bounds, self.live[at].resting_price()) {
+                let is_called = self.interrupts(order.symbol, self.live[at].resting_price());
+                if is_called && order.may_rest() && (!was_parked || self.has_place(&order)) {
+                    return self.rest(order);
+                }
                 self.band_was_left(order.symbol);
                 return self.canceled(&order, CancelReason::PriceBand, order.cl_ord_id);
             }

@@ -104,6 +104,7 @@ impl ReferenceBook {
         self.past.values_mut().for_each(|memory| memory.rows.retain(|row| row.symbol != id));
         let symbol = self.symbol_mut(id);
         (symbol.phase, symbol.custody) = (TradingPhase::Closed, custody);
+        symbol.drop_call();
     }
 
     fn parties_of(&self, order: &Order) -> [Option<&Party>; 2] {
@@ -125,7 +126,9 @@ impl ReferenceBook {
             MoveStep::Market => {
                 let market @ MarketRow { low, high, dynamic, action, .. } = read(row)?;
                 ensure(self.orders_of(row.symbol).is_empty(), No::Damaged)?;
+                let guards = market.guards(self.is_bounded())?;
                 let symbol = self.symbol_mut(row.symbol);
+                symbol.guards = guards;
                 (symbol.reference, symbol.last) =
                     (some_price(market.reference), some_price(market.last));
                 (symbol.phase, symbol.bands) =

@@ -21,6 +21,7 @@ pub(super) struct Change {
     pub(super) reference: Price,
     pub(super) by_hours: bool,
     pub(super) spares_halt: bool,
+    pub(super) is_timed: bool,
 }
 
 /// A phase change that is under way.
@@ -94,11 +95,8 @@ impl ReferenceBook {
         if let Some(result) = refusal {
             return self.steered(answer_to, request_id, CommandKind::SetPhase, (result, 0));
         }
-        let (serial, spares_halt) = (0, false);
-        self.queue_change(
-            symbol,
-            Change { serial, request_id, answer_to, phase, reference, by_hours, spares_halt },
-        );
+        let change = Change { request_id, answer_to, reference, by_hours, ..Change::to(phase) };
+        self.queue_change(symbol, change);
     }
 
     /// "While four changes of phase wait, another is refused, unless it is a halt or a close."
@@ -108,19 +106,10 @@ impl ReferenceBook {
     }
 
     pub(super) fn turn(&mut self, symbol: SymbolId, phase: TradingPhase, ends_halt: bool) {
-        let change = Change {
-            serial: 0,
-            request_id: 0,
-            answer_to: SessionSlot::NONE,
-            phase,
-            reference: Price::NULL,
-            by_hours: false,
-            spares_halt: !ends_halt,
-        };
-        self.queue_change(symbol, change);
+        self.queue_change(symbol, Change { spares_halt: !ends_halt, ..Change::to(phase) });
     }
 
-    fn queue_change(&mut self, symbol: SymbolId, change: Change) {
+    pub(super) fn queue_change(&mut self, symbol: SymbolId, change: Change) {
         if self.backlog(symbol).waiting.len() == 8 {
             (self.work.stop, self.work.awaits_halt) = (None, change.phase == TradingPhase::Halt);
             self.work_on(symbol);
@@ -162,13 +151,20 @@ impl ReferenceBook {
 
     pub(super) fn begin_change(&mut self, id: SymbolId) {
         self.work.looks += REPORT;
-        let mut change = self.backlog_mut(id).waiting.pop_front().expect("a change waits");
+        // "Any other change first closes the symbol without an uncross."
+        let closes = self.backlog(id).waiting[0].phase == TradingPhase::Closed;
+        let mut change = match self.symbol(id).guards.call_closes && !closes {
+            true => Change { spares_halt: true, ..Change::to(TradingPhase::Closed) },
+            false => self.backlog_mut(id).waiting.pop_front().expect("a change waits"),
+        };
         let (rules, symbol) = (self.rules, self.symbol_mut(id));
         let mut from = symbol.phase;
         if change.passes_over(from) {
             return;
         }
+        symbol.drop_call();
         if let Some(reference) = some_price(change.reference) {
+            symbol.guards.anchor_at(None);
             symbol.reference = Some(reference);
             if rules >= RulesVersion::TRADING_DAYS {
                 symbol.last = None;
@@ -248,6 +244,10 @@ impl ReferenceBook {
         leaving.price = price;
         if !self.is_bounded() {
             return Stage::Trade;
+        }
+        if let Some(phase) = self.held(symbol, &leaving.change, price) {
+            leaving.change = Change { phase, by_hours: false, ..leaving.change };
+            return Stage::Move;
         }
         let sales = self.resting(symbol, Side::Sell).into_iter().map(|at| &self.live[at]);
         leaving.orders = sales.filter(|o| o.reaches(price)).map(|o| o.id).collect();

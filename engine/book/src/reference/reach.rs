@@ -61,12 +61,7 @@ impl ReferenceBook {
             }
             None => None,
         };
-        let dynamic = i128::from(symbol.bands.dynamic);
-        let middle = symbol.last_or_reference().filter(|_| dynamic != 0);
-        let band = middle.map(|price| {
-            let price = i128::from(price.0);
-            (price - dynamic, price + dynamic)
-        });
+        let band = symbol.within_ranges();
         let mut risk = (0, i128::from(i64::MAX));
         for limits in self.limits_of(order) {
             if limits.notional_max != 0 {

@@ -37,6 +37,8 @@ impl ReferenceBook {
         for id in &self.defined {
             put(id.0.into());
             symbol_words(self.symbol(*id)).into_iter().for_each(&mut put);
+            let guards: [u64; 7] = zerocopy::transmute!(self.symbol(*id).guards);
+            guards.into_iter().for_each(&mut put);
         }
         put(self.sessions.len() as u64);
         for (session, party) in &self.sessions {

@@ -12,7 +12,8 @@ use crate::recent::Sender;
 use gavel_types::limits::ACCOUNT_SWITCHES_MAX;
 use gavel_types::{
     Account, CancelReason, CommandKind, DefineSymbol, Kill, KillAction, KillScope, Price, Qty,
-    RiskScope, RulesVersion, SessionSlot, SetBands, SetRisk, SteeringResult as Outcome, SymbolId,
+    Ranges, RiskScope, RulesVersion, SessionSlot, SetBands, SetRisk, SteeringResult as Outcome,
+    SymbolId,
 };
 
 impl ReferenceBook {
@@ -48,19 +49,23 @@ impl ReferenceBook {
         self.live.iter().all(|o| o.symbol != symbol) || suit(&self.symbol(symbol).terms)
     }
 
-    pub(super) fn set_bands(&mut self, session: SessionSlot, asked: &SetBands) {
-        let result = self.try_bands(asked);
+    pub(super) fn set_bands(&mut self, session: SessionSlot, asked: &SetBands, ranges: Ranges) {
+        let result =
+            self.try_bands(asked, if self.is_bounded() { ranges } else { Ranges::default() });
         self.steered_or_not(session, asked.request_id, CommandKind::SetBands, result);
         if self.first_stray(asked.symbol).is_some() {
             self.work_on(asked.symbol);
         }
     }
 
-    fn try_bands(&mut self, asked: &SetBands) -> Result<(), Outcome> {
+    fn try_bands(&mut self, asked: &SetBands, ranges: Ranges) -> Result<(), Outcome> {
         let symbol = self.symbols.get_mut(&asked.symbol).ok_or(Outcome::UnknownSymbol)?;
         let is_correct =
             asked.low >= Price(0) && asked.high >= asked.low && asked.dynamic >= Price(0);
         ensure(is_correct, Outcome::ValueIncorrect)?;
+        symbol.guards.ranges = ranges;
+        let first = if symbol.reference.is_none() { symbol.last } else { None };
+        symbol.guards.anchor_at(symbol.guards.anchor().or(first));
         symbol.bands = Bands {
             low: asked.low,
             high: asked.high,

@@ -118,6 +118,10 @@ impl ReferenceBook {
 
     /// "A Tick does a sixteenth of a step each for expiries, mass cancels and symbols."
     pub(super) fn tick(&mut self) {
+        if self.ends_call() {
+            return;
+        }
+        self.halted = None;
         self.grant(16);
         self.expire();
         self.grant(16);
@@ -134,7 +138,7 @@ impl ReferenceBook {
             self.mass_cancel(self.work.served);
         }
         self.grant(16);
-        while self.has_budget() {
+        while self.has_budget() && self.halted.is_none() {
             let Some(symbol) = self.work.listed.pop_front() else { break };
             self.work.looks += 1;
             self.work_on(symbol);

@@ -1,5 +1,6 @@
 //! A symbol's definition and trading state.
 
+use crate::calls::Guards;
 use crate::moves::Custody;
 use gavel_contract::SymbolSpec;
 use gavel_types::{
@@ -14,6 +15,7 @@ pub(super) struct Symbol {
     /// Price of the last trade.
     pub(super) last: Option<Price>,
     pub(super) bands: Bands,
+    pub(super) guards: Guards,
     pub(super) killed: bool,
     pub(super) custody: Custody,
 }
@@ -70,6 +72,7 @@ impl Symbol {
             reference: None,
             last: None,
             bands: Bands::NONE,
+            guards: Guards::default(),
             killed: false,
             custody: Custody::Own,
         }
@@ -116,6 +119,7 @@ impl Symbol {
     pub(super) fn end_day(&mut self) {
         self.reference = self.last.or(self.reference);
         self.last = None;
+        self.guards.anchor_at(None);
     }
 
     /// "The last trade's price (else the reference)."

@@ -16,16 +16,18 @@ use super::work::WorkHead;
 use super::{CHUNK_ROWS, Head, Head2, OrderRow, Section, SymbolRow, SymbolRow1};
 use super::{VERSION, VERSION_WITH_WORK, check, planned, take_rows};
 use crate::book::Book;
+use crate::calls::Guards;
 use crate::moves::Custody;
 use crate::orders::Slot;
 use crate::reports::Counters;
 use crate::symbol::{Bands, BookIndex, Places, Rules, SymbolBook};
+use alloc::vec::Vec;
 use gavel_contract::{BadState, StateSource};
 use gavel_types::{
     BandAction, DefineSymbol, Nanos, Price, Qty, SessionSlot, StpInstruction, SymbolId,
     TradingPhase,
 };
-use zerocopy::{FromZeros, IntoBytes};
+use zerocopy::{FromZeros, IntoBytes, TryFromBytes};
 
 /// No real log can reach a larger counter, so a larger one means corruption.
 const COUNTER_MAX: u64 = 1 << 62;
@@ -132,7 +134,7 @@ fn take_symbols_1(
 
 /// Restores the symbols as they were saved. The plan's symbols must come first.
 fn take_symbols(book: &mut Book, head: &Head, from: &mut impl StateSource) -> Result<(), BadState> {
-    let mut taken = 0;
+    let (mut taken, mut guarded) = (0, Vec::new());
     book.places = Places::new(book.books.capacity() as u32);
     take_rows(from, Section::Symbols, head.symbols, |rows: &[SymbolRow]| {
         for row in rows {
@@ -154,7 +156,28 @@ fn take_symbols(book: &mut Book, head: &Head, from: &mut impl StateSource) -> Re
             book.set_delisted(row.symbol, row.is_delisted == 1);
             let is_kept = book.reusable.is_delisted(row.symbol) == (row.is_delisted == 1);
             check(is_kept, "a configured symbol is marked to give up its place")?;
+            guarded.extend((row.has_guards == 1).then_some(BookIndex(taken as u32)));
             taken += 1;
+        }
+        Ok(())
+    })?;
+    if guarded.is_empty() { Ok(()) } else { take_guards(book, &guarded, from) }
+}
+
+fn take_guards(
+    book: &mut Book,
+    places: &[BookIndex],
+    from: &mut impl StateSource,
+) -> Result<(), BadState> {
+    let mut places = places.iter();
+    take_rows(from, Section::Guards, places.len() as u32, |rows: &[[u8; size_of::<Guards>()]]| {
+        for (row, place) in rows.iter().zip(&mut places) {
+            let guards = Guards::try_read_from_bytes(row).unwrap_or_default();
+            check(
+                guards != Guards::default(),
+                "a symbol's definition, phase, prices or bands are invalid",
+            )?;
+            book.set_guards(*place, guards);
         }
         Ok(())
     })
@@ -178,14 +201,16 @@ fn symbol_of(book: &Book, row: &SymbolRow, place: BookIndex) -> Option<SymbolBoo
     let rules = Rules::new(&definition, book.regime.limits.orders_max)?;
     let mut symbol = SymbolBook::new(rules, TradingPhase::from_code(row.phase)?, place);
     let (low, high, dynamic) = (row.low, row.high, row.dynamic);
-    symbol.bands = Bands { low, high, dynamic, action: BandAction::from_code(row.action)? };
+    let action = BandAction::from_code(row.action)?;
+    symbol.set_bands(Bands { low, high, dynamic, action }, <_>::default());
     (symbol.reference, symbol.last) = (row.reference, row.last);
     symbol.is_killed = row.is_killed == 1;
     symbol.custody = Custody::from_code(row.custody.into())?;
     let are_prices = row.reference >= Price(1) && row.last >= Price(1);
     let are_bands = low >= Price(0) && high >= low && dynamic >= Price(0);
     // The encoding is canonical, so a valid row must re-encode to the same bytes.
-    let is_same = SymbolRow::of(&symbol, row.is_delisted == 1) == *row;
+    let is_same = SymbolRow::of(&symbol, row.is_delisted == 1)
+        == SymbolRow { has_guards: row.has_guards & !1, ..*row };
     (are_prices && are_bands && is_same).then_some(symbol)
 }
 

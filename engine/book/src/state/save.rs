@@ -65,7 +65,7 @@ pub(crate) fn save(book: &Book, out: &mut impl StateSink) {
     out.put(head2.as_bytes());
     work.iter().for_each(|work| out.put(work.as_bytes()));
 
-    put_rows(out, Section::Symbols, head.symbols, symbol_rows(book));
+    save_symbols(book, out);
     let generations = orders.nodes(head.used).iter().map(|node| node.generation);
     put_rows(out, Section::Generations, head.used, generations);
     // The free list continues with the never-used slots, which are not saved.
@@ -99,8 +99,14 @@ pub(crate) fn save(book: &Book, out: &mut impl StateSink) {
     work.iter().for_each(|work| work.save_sections(book, out));
 }
 
-fn symbol_rows(book: &Book) -> impl Iterator<Item = SymbolRow> + '_ {
-    book.books.iter().map(|it| SymbolRow::of(it, book.reusable.is_delisted(it.rules.symbol)))
+fn save_symbols(book: &Book, out: &mut impl StateSink) {
+    let rows =
+        book.books.iter().map(|it| SymbolRow::of(it, book.reusable.is_delisted(it.rules.symbol)));
+    put_rows(out, Section::Symbols, book.books.len() as u32, rows);
+    let guards = book.books.iter().map(|it| it.guards).filter(|it| *it != <_>::default());
+    if let count @ 1.. = guards.clone().count() {
+        put_rows(out, Section::Guards, count as u32, guards);
+    }
 }
 
 /// The remembered orders that can still make a later one a duplicate.

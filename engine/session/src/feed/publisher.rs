@@ -253,6 +253,9 @@ impl Publisher {
                 self.end_cross(at, event.other == 1, sink);
                 let Instrument { listing, is_blocked, .. } = self.instruments[at];
                 self.on_phase(at, (phase, listing, is_blocked), sink);
+                if event.other == Event::INTERRUPTION {
+                    self.instruments[at].cross = CrossType::Halt;
+                }
             }
             EventKind::Add
                 if self.instruments[at].stage == Stage::Shown || self.has_passed(at, event) =>

@@ -13,9 +13,10 @@ use gavel_types::limits::{
 };
 use gavel_types::{
     Account, BustEntry, BustSide, FirmEntry, FirmId, FixEntry, InstrumentEntry, KeyEntry, Listing,
-    SettingsEntry, SteeringResult, SymbolId, Table, TradingPhase, TrdMatchId, VenueCommand,
-    VenueStep,
+    Ranges, SetBands, SettingsEntry, SteeringResult, SymbolId, Table, TradingPhase, TrdMatchId,
+    VenueCommand, VenueStep,
 };
+use zerocopy::TryFromBytes;
 
 /// Why a change was refused. Nothing of it was applied.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -216,7 +217,10 @@ pub(super) fn amendment_of(step: &VenueCommand) -> Option<Amendment> {
     Some(match step.step {
         VenueStep::Define => Amendment::Define { definition: step.read()?, cancels: false },
         VenueStep::Redefine => Amendment::Define { definition: step.read()?, cancels: true },
-        VenueStep::Bands => Amendment::Bands(step.read()?),
+        VenueStep::Bands => {
+            let ranges = Ranges::try_read_from_bytes(&step.payload[size_of::<SetBands>()..]);
+            Amendment::Bands(step.read()?, ranges.ok()?)
+        }
         VenueStep::Phase => Amendment::Phase(step.read()?),
         VenueStep::Control => Amendment::Control(step.read()?),
         VenueStep::FirmControl => Amendment::FirmControl(step.read()?),

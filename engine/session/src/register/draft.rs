@@ -9,8 +9,8 @@ use gavel_types::limits::NOTE_BYTES_MAX;
 use gavel_types::{
     Account, BustEntry, BustSide, CalendarId, Command, DefineSymbol, FirmEntry, FirmId, FixEntry,
     InstrumentEntry, KeyEntry, KillScope, OperatorAction, OperatorCommand, Price, ROW_BYTES,
-    RiskLimits, SessionControl, SessionUuid, SetBands, SetPhase, SettingsEntry, SharesEntry,
-    SymbolId, Table, TradingPhase, TrdMatchId, Turn, VenueCommand, VenueStep,
+    Ranges, RiskLimits, SessionControl, SessionUuid, SetBands, SetPhase, SettingsEntry,
+    SharesEntry, SymbolId, Table, TradingPhase, TrdMatchId, Turn, VenueCommand, VenueStep,
 };
 use zerocopy::IntoBytes;
 
@@ -140,7 +140,13 @@ impl Draft {
     }
 
     pub fn bands(&mut self, bands: &SetBands) -> &mut Self {
-        self.step(VenueStep::Bands, bands.symbol.0.into(), bands.as_bytes())
+        self.ranges(bands, &Ranges::default())
+    }
+
+    /// Replaces a symbol's bands and its ranges.
+    pub fn ranges(&mut self, bands: &SetBands, ranges: &Ranges) -> &mut Self {
+        let both = [bands.as_bytes(), ranges.as_bytes()].concat();
+        self.step(VenueStep::Bands, bands.symbol.0.into(), &both)
     }
 
     /// Sets a phase, and the reference price if one is given.

@@ -14,15 +14,13 @@ use crate::{NEVER, Sessioned};
 use alloc::vec;
 use alloc::vec::Vec;
 use gavel_contract::{Amendment, OrderMachine, Outbox, StepResult};
-use gavel_types::limits::{BURST, CALENDARS_MAX};
+use gavel_types::limits::{AUCTION_DELAY_NS_MAX, BURST, CALENDARS_MAX};
 use gavel_types::{
     CalendarId, Command, Listing, LogRecord, Nanos, Price, SeqNo, SessionSlot, SetPhase, Stamp,
     SymbolId, Table, TradingDay, TradingPhase, planted,
 };
 
 const SYMBOLS_PER_CALL: usize = 64;
-/// A close that is applied later than this runs no auction (ns). A failover is far shorter.
-const CLOSE_DELAY_NS_MAX: u64 = 60_000_000_000;
 
 #[derive(Debug)]
 pub(crate) struct Turns {
@@ -101,7 +99,7 @@ impl Turns {
 fn closes_late(register: &Register, calendar: CalendarId, [done, now]: [Nanos; 2]) -> bool {
     let mut due = register.schedule(calendar).filter(|it| done < it.at() && it.at() <= now);
     let Some(close) = due.find(|it| it.phase == TradingPhase::Closed) else { return false };
-    now.since(close.at()) > CLOSE_DELAY_NS_MAX || due.any(|it| it.at() > close.at())
+    now.since(close.at()) > AUCTION_DELAY_NS_MAX || due.any(|it| it.at() > close.at())
 }
 
 fn calendars(register: &Register) -> impl Iterator<Item = CalendarId> + '_ {

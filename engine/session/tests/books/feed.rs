@@ -8,7 +8,7 @@ use gavel_types::*;
 use gavel_wire::client::Application;
 use gavel_wire::feed::{Body, CROSS_NUMBERS, decode};
 
-const UNIT: i64 = ITCH_PRICE_UNIT.0;
+pub(crate) const UNIT: i64 = ITCH_PRICE_UNIT.0;
 
 pub(crate) fn on_itch(symbols: &[SymbolId]) -> BookPlan {
     let mut plan = plan(symbols);
@@ -54,7 +54,7 @@ fn words(sent: &FeedMessage) -> String {
 }
 
 impl Cluster {
-    fn publishing(symbols: &[SymbolId]) -> Self {
+    pub(crate) fn publishing(symbols: &[SymbolId]) -> Self {
         let mut venue = Self::new(on_itch(symbols));
         venue.change_session(270_104);
         venue.told();
@@ -66,11 +66,11 @@ impl Cluster {
     }
 
     /// The feed's messages since the last call.
-    fn told(&mut self) -> String {
+    pub(crate) fn told(&mut self) -> String {
         std::mem::take(&mut self.feed).iter().map(words).collect::<Vec<_>>().join(", ")
     }
 
-    fn tells(&mut self, order: NewOrder) -> String {
+    pub(crate) fn tells(&mut self, order: NewOrder) -> String {
         self.enter(1, order);
         self.told()
     }

@@ -3,6 +3,7 @@
 #![allow(clippy::unwrap_used, reason = "a test says what it expects by failing")]
 
 mod calendars;
+mod calls;
 mod changes;
 mod changes_property;
 mod cluster;

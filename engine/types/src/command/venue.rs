@@ -27,7 +27,7 @@ code! {
         Define = 18,
         /// A [`crate::DefineSymbol`]. If the symbol's live orders do not fit it, all are cancelled.
         Redefine = 19,
-        /// A [`crate::SetBands`].
+        /// A [`crate::SetBands`], and behind it the [`crate::Ranges`].
         Bands = 20,
         /// A [`crate::SetPhase`].
         Phase = 21,

@@ -9,6 +9,7 @@ use super::super::risk::{Likeness, Limits, Party};
 use super::super::symbols::{Bands, Symbol, Terms};
 use super::super::{ReferenceBook, kinds};
 use crate::Holder;
+use crate::calls::Guards;
 use crate::ended::ENDED_MAX;
 use crate::leap::LEAPT_MAX;
 use crate::moves::Custody;
@@ -147,6 +148,13 @@ impl ReferenceBook {
             },
             killed: flag(from)?,
             custody: Custody::from_code(word(from)?).ok_or(BadState::new("an unknown custody"))?,
+            guards: {
+                let mut bytes = [0; size_of::<Guards>()];
+                from.take(&mut bytes)?;
+                zerocopy::try_transmute!(bytes)
+                    .ok()
+                    .ok_or(BadState::new("a symbol's bands are wrong"))?
+            },
         };
         let Bands { low, high, dynamic, .. } = symbol.bands;
         check(low >= Price(0) && high >= low && dynamic >= 0, "a symbol's bands are wrong")?;

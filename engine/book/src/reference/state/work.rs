@@ -104,8 +104,9 @@ impl ReferenceBook {
     }
 }
 
-fn change_words(change: &Change) -> [u64; 7] {
-    let Change { serial, request_id, answer_to, phase, reference, by_hours, spares_halt } = *change;
+fn change_words(change: &Change) -> [u64; 8] {
+    let Change { serial, request_id, answer_to, phase, reference, by_hours, spares_halt, .. } =
+        *change;
     [
         serial,
         request_id,
@@ -114,6 +115,7 @@ fn change_words(change: &Change) -> [u64; 7] {
         reference.0 as u64,
         by_hours.into(),
         spares_halt.into(),
+        change.is_timed.into(),
     ]
 }
 
@@ -126,6 +128,7 @@ fn take_change(from: &mut impl StateSource) -> Result<Change, BadState> {
         reference: price(from)?,
         by_hours: flag(from)?,
         spares_halt: flag(from)?,
+        is_timed: flag(from)?,
     })
 }
 

@@ -1,0 +1,168 @@
+//! *Timed calls*: volatility auctions and extensions, which end by themselves at a random time.
+//!
+//! Inputs -> outputs: a price that leaves a range -> a call; a Tick after its time -> its end.
+//! Invariants: a symbol has a timed call only in a call phase, and is then in `Book::calls`.
+//! Limits: a Tick ends one call.
+//! Not here: the uncross (phases.rs); the ranges of an aggressor (terms.rs).
+//! Source: RULES.md, *Ranges and timed calls*.
+
+use crate::book::{Book, Step};
+use crate::moves::Custody;
+use crate::phases::{Change, phase_event};
+use crate::reports::Emit;
+use crate::symbol::{Bands, BookIndex, SymbolBook};
+use gavel_contract::Outbox;
+use gavel_types::limits::AUCTION_DELAY_NS_MAX;
+use gavel_types::{BandAction, Event, Nanos, Price, Ranges, SymbolId, TradingPhase, Width};
+use xxhash_rust::xxh3::xxh3_64;
+use zerocopy::{Immutable, IntoBytes, KnownLayout, TryFromBytes};
+
+/// A symbol's ranges and its timed call, as snapshots and moves hold them. The default is zeros.
+#[derive(
+    Clone, Copy, Debug, Default, PartialEq, Eq, TryFromBytes, IntoBytes, Immutable, KnownLayout,
+)]
+#[repr(C)]
+pub(crate) struct Guards {
+    pub(crate) ranges: Ranges,
+    anchor: Price,
+    /// When the timed call ends; 0 without one.
+    pub(crate) call_ends: Nanos,
+    /// True if the timed call ends the trading day.
+    pub(crate) call_closes: bool,
+    has_anchor: bool,
+    reserved: [u8; 6],
+}
+
+impl Guards {
+    /// The price that the static range has in place of the reference price.
+    pub(crate) fn anchor(&self) -> Option<Price> {
+        self.has_anchor.then_some(self.anchor)
+    }
+
+    /// Sets the anchor, which only a symbol with a static range keeps.
+    pub(crate) fn anchor_at(&mut self, price: Option<Price>) {
+        let price = price.filter(|_| self.ranges.fixed != Width::ANY);
+        (self.anchor, self.has_anchor) = (price.unwrap_or(Price(0)), price.is_some());
+    }
+
+    /// The end of a call that begins `now`: after its least length, and at most as long again.
+    pub(crate) fn draw_end(&self, symbol: SymbolId, now: Nanos) -> Nanos {
+        let Ranges { call_s, seed, .. } = self.ranges;
+        let least = u64::from(if call_s == 0 { Ranges::CALL_S } else { call_s }) * 1_000_000_000;
+        let drawn = xxh3_64([seed, symbol.0.into(), now.0].as_bytes()) % least;
+        Nanos(now.0.saturating_add(least + drawn))
+    }
+}
+
+/// The lowest and the highest price of a range.
+fn range(width: Width, middle: Option<Price>) -> (i64, i64) {
+    let edges = |Price(at)| {
+        width.around(Price(at)).map(|it| (at.saturating_sub(it), at.saturating_add(it)))
+    };
+    middle.and_then(edges).unwrap_or((i64::MIN, i64::MAX))
+}
+
+impl SymbolBook {
+    pub(crate) fn set_bands(&mut self, bands: Bands, ranges: Ranges) {
+        (self.bands, self.guards.ranges) = (bands, ranges);
+        self.has_range = ([ranges.dynamic(bands.dynamic), ranges.fixed] != [Width::ANY; 2]).into();
+    }
+
+    /// The lowest and the highest price that both the dynamic and the static range allow now.
+    pub(crate) fn ranges(&self) -> (i64, i64) {
+        let (ranges, reference) = (&self.guards.ranges, Some(self.reference));
+        let dynamic = range(ranges.dynamic(self.bands.dynamic), self.market());
+        let middle = self.guards.anchor().or(reference.filter(|it| *it != Price::NULL));
+        let fixed = range(ranges.fixed, middle);
+        (dynamic.0.max(fixed.0), dynamic.1.min(fixed.1))
+    }
+}
+
+impl Book {
+    /// Replaces a symbol's ranges and timed call.
+    pub(crate) fn set_guards(&mut self, place: BookIndex, guards: Guards) {
+        let book = &mut self.books[place.index()];
+        let [old, new] = [book.guards, guards].map(|it| (it.call_ends, book.rules.symbol));
+        book.guards = guards;
+        book.set_bands(book.bands, guards.ranges);
+        if let Ok(at) = self.calls.binary_search(&old) {
+            self.calls.remove(at);
+        }
+        if guards.call_ends != Nanos(0) {
+            self.calls.insert(self.calls.partition_point(|it| *it < new), new);
+        }
+    }
+
+    /// Gives a symbol's call a new end, after which it closes or trades continuously.
+    fn time_call(&mut self, place: BookIndex, call_closes: bool) {
+        let SymbolBook { guards, rules, .. } = &self.books[place.index()];
+        let call_ends = guards.draw_end(rules.symbol, self.now);
+        self.set_guards(place, Guards { call_ends, call_closes, ..*guards });
+    }
+
+    pub(crate) fn drop_call(&mut self, place: BookIndex) {
+        let guards = self.books[place.index()].guards;
+        self.set_guards(place, Guards { call_ends: Nanos(0), call_closes: false, ..guards });
+    }
+
+    /// When the first timed call ends; `u64::MAX` if there is none.
+    pub(crate) fn next_call_end(&self) -> Nanos {
+        self.calls.front().map_or(Nanos(u64::MAX), |(ends, _)| *ends)
+    }
+
+    /// Begins a volatility auction.
+    pub(crate) fn interrupt(&mut self, place: BookIndex, emit: &mut Emit<'_, impl Outbox>) {
+        let (book, phase) = (&mut self.books[place.index()], TradingPhase::OpeningAuction);
+        (book.phase, self.halted) = (phase, Some(book.rules.symbol));
+        self.time_call(place, false);
+        self.publish_event(place, emit, Event { other: Event::INTERRUPTION, ..phase_event(phase) });
+    }
+
+    /// Ends the first timed call, if its time has come.
+    pub(crate) fn end_due_call(&mut self) -> Option<Step> {
+        let (ends, symbol) = *self.calls.front().filter(|(ends, _)| *ends <= self.now)?;
+        let place = self.book_of(symbol).expect("a symbol's call is dropped with it");
+        let book = &self.books[place.index()];
+        let (closes, is_late) =
+            (book.guards.call_closes, self.now.since(ends) > AUCTION_DELAY_NS_MAX);
+        let is_changing = self.backlog(place).changes().next().is_some();
+        if book.custody != Custody::Own || is_changing || is_late && !closes {
+            self.time_call(place, closes);
+            return Some(Step::Done);
+        }
+        self.drop_call(place);
+        self.halted = Some(symbol);
+        Some(self.queue_change(place, Change::timed(closes, is_late)))
+    }
+
+    /// Decides whether `change` may uncross at `price`. If not, returns the phase that follows
+    /// instead, and times the call if that goes on.
+    pub(crate) fn hold_uncross(
+        &mut self,
+        place: BookIndex,
+        change: &Change,
+        price: Price,
+    ) -> Option<TradingPhase> {
+        let book = &self.books[place.index()];
+        let leaves = |(low, high)| !(low..=high).contains(&price.0);
+        let is_blocked = self.risk.is_venue_killed || self.risk.is_venue_stopped || book.is_killed;
+        let is_far = leaves(range(book.guards.ranges.extension, book.market()));
+        let is_outside = leaves(book.ranges());
+        let halts = change.is_timed && is_outside && book.bands.action == BandAction::Halt;
+        let holds = is_blocked || is_far || halts || is_outside && !change.is_timed;
+        if !holds || !change.is_automatic() {
+            return None;
+        }
+        let phase = match change.phase {
+            TradingPhase::Closed if change.is_timed || is_blocked => TradingPhase::Closed,
+            TradingPhase::Closed => TradingPhase::ClosingAuction,
+            _ if halts => TradingPhase::Halt,
+            _ => book.phase,
+        };
+        self.halted = Some(book.rules.symbol);
+        if phase.is_collecting() {
+            self.time_call(place, change.phase == TradingPhase::Closed);
+        }
+        Some(phase)
+    }
+}
