@@ -18,18 +18,11 @@ pub const FILE_BYTES_MAX: usize = 32 << 20;
 const MANUAL: &str = "docs/reference/venue-file.md explains every key";
 
 /// The columns of a table whose fields are decimal numbers.
-const DECIMALS: [&str; 9] = [
-    "tick",
-    "lot",
-    "price_min",
-    "price_max",
-    "qty_max",
-    "protection",
-    "band_low",
-    "band_high",
-    "band_dynamic",
-];
-const WHOLES: [&str; 2] = ["id", "qty_scale"];
+const DECIMALS: [&str; 8] =
+    ["tick", "lot", "price_min", "price_max", "qty_max", "protection", "band_low", "band_high"];
+/// Those whose numbers may be percentages.
+const WIDTHS: [&str; 3] = ["band_dynamic", "band_static", "band_extension"];
+const WHOLES: [&str; 3] = ["id", "qty_scale", "call_seconds"];
 const WORDS: [&str; 3] = ["stp", "state", "band_action"];
 const NAMES: [&str; 2] = ["name", "calendar"];
 /// Alternative column titles, each with the standard title that it means.
@@ -184,7 +177,8 @@ fn table(mut table: Table) -> Result<(Vec<Instrument>, Vec<String>)> {
 
 /// The instrument field that each column sets; `None` for a column of remarks or without a title.
 fn columns(titles: &Row<'_>) -> Result<Vec<Option<&'static str>>> {
-    let known = || NAMES.iter().chain(&WHOLES).chain(&DECIMALS).chain(&WORDS).copied();
+    let known =
+        || NAMES.iter().chain(&WHOLES).chain(&DECIMALS).chain(&WIDTHS).chain(&WORDS).copied();
     // The error does not show a first row that has only one field: the user may have given a file
     // with a password or a token in place of the venue file.
     let quoted = |title| if titles.len() > 1 { shown(title) } else { "of that title".into() };
@@ -221,7 +215,9 @@ fn instrument(columns: &[Option<&'static str>], row: &Row<'_>) -> Result<Instrum
 }
 
 fn value(key: &str, text: &str, marks: Marks) -> Result<Value> {
-    Ok(if DECIMALS.contains(&key) {
+    Ok(if let Some(percent) = text.strip_suffix('%').filter(|_| WIDTHS.contains(&key)) {
+        format!("{}%", plain(percent.trim_end(), marks)?).into()
+    } else if DECIMALS.contains(&key) || WIDTHS.contains(&key) {
         plain(text, marks)?.into()
     } else if WHOLES.contains(&key) {
         whole::<u32>(text, marks)?.into()

@@ -10,7 +10,7 @@ use gavel_api::model::{
 use gavel_book::SymbolSettings;
 use gavel_config::stp_name;
 use gavel_types::{
-    BandAction, Decimal, Imbalances, Nanos, Price, RiskLimits, SharesEntry, Sharing, StpInstruction,
+    Decimal, Imbalances, Nanos, Price, RiskLimits, SharesEntry, Sharing, StpInstruction,
 };
 use std::collections::BTreeMap;
 
@@ -111,7 +111,8 @@ pub fn keys(venue: &InForce) -> Keys {
 }
 
 /// A symbol's definition and bands.
-pub(crate) fn instrument(SymbolSettings { definition, bands, .. }: &SymbolSettings) -> Instrument {
+pub(crate) fn instrument(settings: &SymbolSettings) -> Instrument {
+    let definition = &settings.definition;
     let if_set = |it: Price| (it != Price(0) && it != Price::NULL).then(|| price(it));
     let in_units = |units| Some(quantity(units, definition.qty_scale).into());
     Instrument {
@@ -124,11 +125,7 @@ pub(crate) fn instrument(SymbolSettings { definition, bands, .. }: &SymbolSettin
         qty_max: in_units(definition.qty_max.0),
         stp: (definition.stp != StpInstruction::Allow).then(|| stp_name(definition.stp).into()),
         protection: if_set(definition.protection),
-        band_low: if_set(bands.low),
-        band_high: if_set(bands.high),
-        band_dynamic: if_set(bands.dynamic),
-        band_action: (bands.action == BandAction::Halt).then_some(model::BandAction::Halt),
-        ..Instrument::default()
+        ..crate::shown_bands(settings)
     }
 }
 

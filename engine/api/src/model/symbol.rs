@@ -2,6 +2,9 @@
 
 use super::scalar::DECIMAL;
 
+/// A distance, or a percentage.
+const WIDTH: &str = r"^[0-9]{1,11}(\.[0-9]{1,9})?%?$";
+
 documents! {
     /// A symbol's definition. A field that is left out keeps its value. A new symbol needs `tick`
     /// and `price_max`, and is closed at first.
@@ -70,9 +73,20 @@ documents! {
         /// Highest limit price accepted.
         #[schemars(pattern(DECIMAL))]
         pub high: Option<String>,
-        /// Greatest distance of a trade from the last trade's price.
-        #[schemars(pattern(DECIMAL))]
+        /// Greatest distance of a trade from the last trade's price; a decimal, or one with %.
+        #[schemars(pattern(WIDTH))]
         pub dynamic: Option<String>,
+        /// The same from the last auction's price, or else the reference price.
+        #[schemars(pattern(WIDTH))]
+        #[serde(skip_serializing_if = "Option::is_none")]
+        pub r#static: Option<String>,
+        /// An auction whose price is further than this from the last trade's is extended again.
+        #[schemars(pattern(WIDTH))]
+        #[serde(skip_serializing_if = "Option::is_none")]
+        pub extension: Option<String>,
+        /// The least length of a volatility auction or an extension; at first 120.
+        #[serde(skip_serializing_if = "Option::is_none")]
+        pub call_seconds: Option<u16>,
         /// What happens when an order breaches a band.
         pub action: Option<BandAction>,
         /// The change may cancel bids above and asks below the band. Without this, it is refused.
@@ -88,6 +102,8 @@ documents! {
         Reject,
         /// As reject, and the symbol halts.
         Halt,
+        /// Leaving the dynamic or the static range begins a volatility auction.
+        Auction,
     }
 
     /// The settings of a symbol that are in force.

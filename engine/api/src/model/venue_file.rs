@@ -107,8 +107,14 @@ entries! {
         band_low: Scalar,
         /// Highest limit price accepted; 0 for none.
         band_high: Scalar,
-        /// Greatest distance of a trade from the last trade's price; 0 for none.
+        /// Greatest distance of a trade from the last one, which may end in %; 0 for none.
         band_dynamic: Scalar,
+        /// The same from the last auction's price, or else the reference price.
+        band_static: Scalar,
+        /// An auction whose price is further than this from the last trade's is extended again.
+        band_extension: Scalar,
+        /// The least length of a volatility auction or an extension; at first 120.
+        call_seconds: u16,
         /// What happens when an order breaches a band.
         band_action: BandAction,
         /// The change may cancel resting orders. Without this, it is refused if it would.

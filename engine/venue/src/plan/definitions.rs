@@ -1,14 +1,14 @@
-//! Makes an instrument's definition and bands from a request and the values in force.
+//! Makes an instrument's definition from a request and the values in force.
 //!
 //! Invariants: a changed definition is checked like `[[symbol]]` in the configuration. Omitted
 //! values adapt: quantities are rescaled, and price bounds are rounded inwards to a new tick.
 
 use crate::units::{digits, parse_price, parse_quantity, quantity};
-use gavel_api::model::{self, Instrument};
+use gavel_api::model::Instrument;
 use gavel_book::SymbolSettings;
 use gavel_config::{Flaw, QTY_SCALE_MAX, check_symbol, parse_stp, qty_most};
 use gavel_types::{
-    BandAction, DefineSymbol, FeedChannel, ITCH_PRICE_MAX, Price, Qty, SetBands, SetPhase,
+    BandAction, DefineSymbol, FeedChannel, ITCH_PRICE_MAX, Price, Qty, Ranges, SetBands, SetPhase,
     StpInstruction, SymbolId, TradingPhase,
 };
 
@@ -128,26 +128,6 @@ fn quantities(
     Ok((scale, Qty(lot), Qty(qty_max)))
 }
 
-pub(super) fn bands(old: SetBands, given: &Instrument) -> Result<SetBands, Flaw> {
-    let high = parse_price("band_high", &given.band_high)?;
-    let new = SetBands {
-        low: parse_price("band_low", &given.band_low)?.unwrap_or(old.low),
-        high: high.map_or(old.high, |it| if it == Price(0) { Price::NULL } else { it }),
-        dynamic: parse_price("band_dynamic", &given.band_dynamic)?.unwrap_or(old.dynamic),
-        action: given.band_action.map_or(old.action, |action| match action {
-            model::BandAction::Reject => BandAction::Reject,
-            model::BandAction::Halt => BandAction::Halt,
-        }),
-        ..old
-    };
-    if new.high < new.low {
-        let what =
-            format!("({}) would be below band_low ({})", new.high.decimal(), new.low.decimal());
-        return Err(Flaw::new("band_high", what, "Raise it, or write 0 for none"));
-    }
-    Ok(new)
-}
-
 /// The settings of a symbol that has just been defined: phase Closed, and no price bands.
 #[must_use]
 pub fn closed(definition: DefineSymbol) -> SymbolSettings {
@@ -157,7 +137,7 @@ pub fn closed(definition: DefineSymbol) -> SymbolSettings {
         SetPhase { request_id, reference: none, symbol, phase: TradingPhase::Closed, reserved };
     let bands =
         SetBands { request_id, low: zero, high: none, dynamic: zero, symbol, action, reserved };
-    SymbolSettings { definition, phase, bands }
+    SymbolSettings { definition, phase, bands, ranges: Ranges::default() }
 }
 
 /// Checks a whole definition, in smallest units, as the configuration's are checked. A price bound

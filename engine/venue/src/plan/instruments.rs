@@ -4,12 +4,12 @@
 //! Not here: the values of a definition (definitions.rs).
 
 use super::calendars::phase_at;
-use super::definitions::{bands, channel_words, closed, definition, keeps_orders, within_itch};
+use super::definitions::{channel_words, closed, definition, keeps_orders, within_itch};
 use super::side_effects::{Consent, Effect};
 use super::{Place, Planner, check_name, differences, would_cancel};
-use crate::show;
 use crate::state::Entry;
 use crate::units::snake_case;
+use crate::{show, with_bands};
 use gavel_api::Problem;
 use gavel_api::model::{Instrument, Listing, Scalar};
 use gavel_book::SymbolSettings;
@@ -171,7 +171,7 @@ impl Planner<'_> {
             definition = within_itch(&definition, &entry.name).unwrap_or(definition);
         }
         let base = old.unwrap_or_else(|| closed(definition));
-        let new = SymbolSettings { definition, bands: bands(base.bands, given)?, ..base };
+        let new = with_bands(SymbolSettings { definition, ..base }, given, self.before.has_shares)?;
         if old == Some(new) && entry == old_entry {
             return Ok(());
         }
@@ -200,8 +200,8 @@ impl Planner<'_> {
         if entry != old_entry || old.is_none() {
             self.put_entry(symbol, entry.clone());
         }
-        if new.bands != base.bands {
-            self.plan.draft.bands(&new.bands);
+        if (new.bands, new.ranges) != (base.bands, base.ranges) {
+            self.plan.draft.ranges(&new.bands, &new.ranges);
             self.plan.touches_risk = true;
             self.note(Effect::Bands(new.bands), self.after.label(symbol), consent);
         }

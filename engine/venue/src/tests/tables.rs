@@ -38,3 +38,17 @@ fn a_table_of_holidays_has_dates_in_its_first_column() {
     assert!(read(b"01/02/2026\n2026-12-25\n").unwrap_err().contains(":1: "));
     assert!(read(b"Christmas,2026-12-25\n").unwrap_err().contains("first column"));
 }
+
+#[test]
+fn ranges_are_read_as_percentages_or_distances() {
+    let mut venue = super::Venue::founded("", "");
+    let titles = "name;band_dynamic;band_static;band_action;call_seconds";
+    venue.apply(&format!("{titles}\nGVL1;2,5 %;7;Auction;30")).unwrap();
+    let shown = venue.shown().replace('"', "");
+    assert!(shown.contains(
+        "band_dynamic = 2.5%\nband_static = 7\ncall_seconds = 30\nband_action = auction"
+    ));
+    for wrong in ["0,00001%", "-1%", "1;1;halt;0"] {
+        assert!(venue.apply(&format!("{titles}\nGVL1;{wrong}")).is_err(), "{wrong}");
+    }
+}

@@ -50,7 +50,7 @@ pub(super) fn symbol(answer: &Value) -> Lines {
     let parts = [
         (answer, "id phase reference name"),
         (&rules, "tick price_min price_max lot qty_max qty_scale stp protection"),
-        (&answer["bands"], "low high dynamic action"),
+        (&answer["bands"], "low high dynamic action static extension call_seconds"),
     ];
     let lines = |(part, fields): (&Value, &str)| {
         table(&fields.to_uppercase(), std::iter::once(cells(part, fields)))

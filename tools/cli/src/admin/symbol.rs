@@ -85,11 +85,23 @@ pub(crate) struct BandArgs {
     /// Highest limit price accepted.
     #[arg(long, value_name = "PRICE")]
     high: Option<String>,
-    /// Greatest distance of a trade from the last trade's price.
-    #[arg(long, value_name = "PRICE")]
+    /// Greatest distance of a trade from the last trade's price, such as 5 or 2%.
+    #[arg(long, value_name = "WIDTH")]
     dynamic: Option<String>,
-    /// At a band: reject the order, or also halt the instrument.
-    #[arg(long, value_parser = ["reject", "halt"])]
+    /// The same from the last auction's price, or else the reference price.
+    #[arg(long, value_name = "WIDTH")]
+    #[serde(skip_serializing_if = "Option::is_none")]
+    r#static: Option<String>,
+    /// An auction whose price is further than this from the last trade's is extended again.
+    #[arg(long, value_name = "WIDTH")]
+    #[serde(skip_serializing_if = "Option::is_none")]
+    extension: Option<String>,
+    /// A volatility auction or an extension lasts between N and 2N seconds; at first 120.
+    #[arg(long, value_name = "N")]
+    #[serde(skip_serializing_if = "Option::is_none")]
+    call_seconds: Option<u16>,
+    /// At a band: reject the order, also halt the instrument, or begin a volatility auction.
+    #[arg(long, value_parser = ["reject", "halt", "auction"])]
     action: Option<String>,
     /// Cancel the bids above the band and the asks below it, instead of refusing the change.
     #[arg(long)]

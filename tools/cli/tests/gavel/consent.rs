@@ -1,7 +1,7 @@
-//! Changes that would trade or cancel orders on the side, at a real node.
+//! Changes that would trade or cancel orders on the side, and auctions, at a real node.
 
 use crate::gavel;
-use crate::venue::{Venue, trade, trade_with};
+use crate::venue::{Venue, trade, trade_with, wait};
 use serde_json::Value;
 
 fn run(venue: &Venue, line: &str) -> Value {
@@ -72,4 +72,23 @@ fn a_change_cancels_orders_only_with_consent() {
     node.stop().unwrap();
     let cancel = "CAMO Continuous";
     assert_eq!(events(&venue)[5..], [cancel, cancel, cancel, "EXPI Closed", "CAMO Closed"]);
+}
+
+#[test]
+fn a_volatility_auction_ends_by_itself() {
+    let venue = Venue::new();
+    let mut node = venue.node("data");
+    run(&venue, "phase ACME continuous --reference 100");
+    let set = run(&venue, "bands ACME --dynamic 2% --static 9 --action auction --call-seconds 1");
+    assert_eq!(
+        [&set["symbol"]["bands"]["dynamic"], &set["symbol"]["bands"]["static"]],
+        ["2%", "9"]
+    );
+    trade(node.addr(), "sell 1 @ 103 gtc\nbuy 1 @ 104 gtc\n");
+    wait("the call ends", || run(&venue, "instrument show ACME")["phase"] == "continuous");
+    node.stop().unwrap();
+    assert_eq!(
+        events(&venue)[1..],
+        ["NEWO Continuous", "FILL OpeningAuction", "FILL OpeningAuction"]
+    );
 }

@@ -94,8 +94,14 @@ pub(super) fn terms(settings: &SymbolSettings, price: Option<Price>) -> Result<T
     }
     let centre = price.map(|price| price.0).or(parse(reference)?).unwrap_or(CENTRE.0);
     let centre = (centre / tick).clamp(first, last);
-    // Keep all generated prices within one dynamic price band of each other.
-    let reach = REACH_STEPS.min(parse(&bands.dynamic)?.map_or(i64::MAX, |band| band / tick / 2));
+    // Keep all generated prices within one price range of each other.
+    let mut reach = REACH_STEPS;
+    for text in [&bands.dynamic, &bands.r#static] {
+        let width = gavel_venue::parse_width("a range", &text.clone().map(Into::into));
+        let width = width.map_err(|flaw| anyhow!("--admin: {} {}", flaw.key, flaw.what))?;
+        let distance = width.and_then(|it| it.around(Price((centre - reach).max(first) * tick)));
+        reach = reach.min(distance.map_or(i64::MAX, |it| it / tick / 2));
+    }
     let (low, high) = (first.max(centre - reach), last.min(centre.saturating_add(reach)));
     Ok(Ok(Terms {
         tick: Price(tick),

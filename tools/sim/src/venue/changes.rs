@@ -21,9 +21,9 @@ use gavel_types::{
     Account, BandAction, Body, BustEntry, BustSide, CalendarId, Command, ConnId, DefineSymbol,
     ExecTrade, FeedCommand, FeedSession, FeedZone, FirmEntry, FirmId, InstrumentEntry, KeyEntry,
     KeyRole, KillScope, Listing, LogRecord, Name, Nanos, NegotiateSession, NewOrder,
-    OperatorAction, Price, Qty, Random, Report, ReportBody, RiskLimits, SeqNo, SessionSlot,
+    OperatorAction, Price, Qty, Random, Ranges, Report, ReportBody, RiskLimits, SeqNo, SessionSlot,
     SessionUuid, SetBands, SettingsEntry, Side, StpInstruction, SymbolId, Table, TradingDay,
-    TradingPhase, Turn,
+    TradingPhase, Turn, Width,
 };
 use std::collections::{BTreeSet, VecDeque};
 
@@ -328,7 +328,11 @@ impl Clerk {
     fn bands(&mut self, draft: &mut Draft, symbol: SymbolId) {
         let high = Price(self.random.pick(&[10_140, 20_000, 20_000]));
         let (low, dynamic, action, reserved) = (Price(0), Price(0), BandAction::Halt, [0; 3]);
-        draft.bands(&SetBands { request_id: 0, low, high, dynamic, symbol, action, reserved });
+        let bands = SetBands { request_id: 0, low, high, dynamic, symbol, action, reserved };
+        let dynamic_millionths = if symbol.0.is_multiple_of(2) { 0 } else { 2_000 };
+        let ranges =
+            Ranges { dynamic_millionths, call_s: 1, interrupts: true, ..Ranges::default() };
+        draft.ranges(&bands, &Ranges { extension: Width(60), ..ranges });
     }
 
     fn pair(&self, at: usize) -> Option<[(ExecTrade, BustSide); 2]> {

@@ -49,6 +49,11 @@ impl Service {
             MoveAction::Discard => one(MoveStep::Discard),
             MoveAction::Import => {
                 let commands = self.check_copy(asked)?;
+                if gavel_book::moves_guards(&commands) && !self.registrar.has_shares() {
+                    let detail = "The instrument's price ranges need version 5 of the matching \
+                                  rules. Run `gavel cluster upgrade` at the target.";
+                    return Err(Problem::conflict("old_rules", detail));
+                }
                 self.take_entry(asked, caller, dry_run)?;
                 commands
             }

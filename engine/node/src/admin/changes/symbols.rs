@@ -10,15 +10,16 @@ use crate::venue::commit::{UNFINISHED, not_listed, refusal};
 use gavel_admin::Caller;
 use gavel_api::Problem;
 use gavel_api::model::{
-    self, Applied, Bands, Consistency, Definition, Listing, Note, Phase, PhaseChange,
+    self, Applied, Bands, Consistency, Definition, Instrument, Listing, Note, Phase, PhaseChange,
+    Scalar,
 };
 use gavel_book::SymbolSettings;
-use gavel_config::STP_NAMES;
+use gavel_config::{Flaw, STP_NAMES};
 use gavel_session::moves::MoveState;
 use gavel_session::register::Draft;
 use gavel_types::{
-    BandAction, Command, DefineSymbol, Price, Qty, SeqNo, SessionSlot, SetBands, SetPhase,
-    SteeringResult, StpInstruction, SymbolId, TradingPhase,
+    Command, DefineSymbol, Price, Qty, SeqNo, SessionSlot, SetPhase, SteeringResult,
+    StpInstruction, SymbolId, TradingPhase,
 };
 use gavel_venue::{InForce, closed, quantity, snake_case};
 
@@ -123,24 +124,11 @@ impl Service {
     ) -> Result<Applied, Problem> {
         let before = self.settings_to_change(self.registrar.symbol_id(name)?)?;
         let before = before.ok_or_else(|| InForce::unknown_symbol(name))?;
-        let old = before.bands;
-        let high =
-            decimal("high", &new.high)?.map(|it| if it == Price(0) { Price::NULL } else { it });
-        let bands = SetBands {
-            low: decimal("low", &new.low)?.unwrap_or(old.low),
-            high: high.unwrap_or(old.high),
-            dynamic: decimal("dynamic", &new.dynamic)?.unwrap_or(old.dynamic),
-            action: match new.action {
-                Some(model::BandAction::Reject) => BandAction::Reject,
-                Some(model::BandAction::Halt) => BandAction::Halt,
-                None => old.action,
-            },
-            ..old
-        };
-        if bands.high < bands.low {
-            let (low, high) = (price(bands.low), price(bands.high));
-            return Err(Problem::invalid(format!("high ({high}) would be below low ({low}).")));
-        }
+        let after = gavel_venue::with_bands(before, &as_entry(new), self.registrar.has_shares());
+        let after = after.map_err(|Flaw { key, what, fix }| {
+            Problem::invalid(format!("{key} {what}. {fix}.").replace("band_", ""))
+        })?;
+        let (old, SymbolSettings { bands, ranges, .. }) = (before.bands, after);
         let beyond = match (bands.low, bands.high) == (old.low, old.high) {
             true => 0,
             false => self.registrar.query(Query::Bands(bands), Consistency::Stale)?.beyond_bands,
@@ -152,9 +140,12 @@ impl Service {
             return Err(Problem::conflict("orders_live", detail));
         }
         let mut applied = self.change_symbol(
-            (Some(before), SymbolSettings { bands, ..before }),
-            (|slot, seq| Command::set_bands(slot, seq, &bands), Draft::default().bands(&bands)),
-            |now| now.bands == bands,
+            (Some(before), after),
+            (
+                |slot, seq| Command::set_bands(slot, seq, &bands),
+                Draft::default().ranges(&bands, &ranges),
+            ),
+            |now| (now.bands, now.ranges) == (bands, ranges),
             caller,
             dry_run,
         )?;
@@ -222,7 +213,7 @@ impl Service {
     }
 
     fn document(&self, settings: &SymbolSettings) -> model::SymbolSettings {
-        let SymbolSettings { definition: rules, phase, bands } = settings;
+        let SymbolSettings { definition: rules, phase, .. } = settings;
         let if_set =
             |value: Price| (value != Price(0) && value != Price::NULL).then(|| price(value));
         model::SymbolSettings {
@@ -233,17 +224,37 @@ impl Service {
             definition: definition(rules),
             lot_size: Some(quantity(rules.lot.0, rules.qty_scale)),
             qty_max_decimal: Some(quantity(rules.qty_max.0, rules.qty_scale)),
-            bands: Bands {
-                cancel_orders: None,
-                low: if_set(bands.low),
-                high: if_set(bands.high),
-                dynamic: if_set(bands.dynamic),
-                action: Some(match bands.action {
-                    BandAction::Reject => model::BandAction::Reject,
-                    BandAction::Halt => model::BandAction::Halt,
-                }),
-            },
+            bands: of_entry(gavel_venue::shown_bands(settings)),
         }
+    }
+}
+
+/// A request's bands under the keys of a venue file.
+fn as_entry(bands: &Bands) -> Instrument {
+    let scalar = |text: &Option<String>| text.clone().map(Scalar);
+    Instrument {
+        band_low: scalar(&bands.low),
+        band_high: scalar(&bands.high),
+        band_dynamic: scalar(&bands.dynamic),
+        band_static: scalar(&bands.r#static),
+        band_extension: scalar(&bands.extension),
+        call_seconds: bands.call_seconds,
+        band_action: bands.action,
+        ..Instrument::default()
+    }
+}
+
+fn of_entry(entry: Instrument) -> Bands {
+    let text = |scalar: Option<Scalar>| scalar.map(|it| it.0);
+    Bands {
+        low: text(entry.band_low),
+        high: text(entry.band_high),
+        dynamic: text(entry.band_dynamic),
+        r#static: text(entry.band_static),
+        extension: text(entry.band_extension),
+        call_seconds: entry.call_seconds,
+        action: entry.band_action.or(Some(model::BandAction::Reject)),
+        cancel_orders: None,
     }
 }
 

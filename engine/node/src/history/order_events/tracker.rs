@@ -37,8 +37,8 @@ pub(super) struct Tracker<'a> {
     revision: u64,
     /// The newest trade that had an aggressor.
     aggressed: Option<TrdMatchId>,
-    /// The instrument of the present record's order, unless it was halted before that record.
-    was_open: Option<SymbolId>,
+    /// The instrument whose continuous trading the present record's order has ended.
+    interrupted: Option<SymbolId>,
     reports: Spool,
     batch: Batch,
     full: SyncSender<Batch>,
@@ -77,9 +77,11 @@ impl Player for Tracker<'_> {
             Ok(Body::Replace(order)) => Some(order.symbol),
             _ => None,
         };
-        let state = symbol.and_then(|symbol| machine.machine().symbol_state(symbol));
-        self.was_open = symbol.filter(|_| state.is_some_and(|it| it.phase != TradingPhase::Halt));
+        let before = symbol.and_then(|it| machine.machine().symbol_state(it));
+        let symbol =
+            symbol.filter(|_| before.is_some_and(|it| it.phase == TradingPhase::Continuous));
         machine.apply_whole(record, &mut reports);
+        self.interrupted = symbol.filter(|it| machine.machine().is_interrupted(*it));
         let revision = machine.register().revision();
         if std::mem::replace(&mut self.revision, revision) != revision {
             self.send(true)?;
@@ -127,7 +129,7 @@ impl<'a> Tracker<'a> {
             names: SymbolNames::default(),
             revision: 0,
             aggressed: None,
-            was_open: None,
+            interrupted: None,
             reports: Spool::default(),
             batch: Batch::default(),
             full,
@@ -266,11 +268,11 @@ impl<'a> Tracker<'a> {
 
     /// The phase in which a step happened. `after` is its instrument's after the whole record.
     fn phase_of(&self, step: &Step, after: TradingPhase, book: &Book) -> Option<TradingPhase> {
-        let has_halted = after == TradingPhase::Halt && self.was_open == Some(step.order.symbol);
+        let is_cause = self.interrupted == Some(step.order.symbol);
         match step.detail {
             Detail::Fill { is_aggressor: None, .. } => book.uncrossed_in(step.order.symbol),
             Detail::Fill { .. } => Some(TradingPhase::Continuous),
-            _ if has_halted || step.code == b"TRIG" => Some(TradingPhase::Continuous),
+            _ if is_cause || step.code == b"TRIG" => Some(TradingPhase::Continuous),
             _ => Some(after),
         }
     }

@@ -141,6 +141,14 @@ pub(super) const CHANGES: &[Situation] = &[
         Change("venue bands {symbol} --low 99.95 --high 100.05 --dynamic 0.03 --cancel-orders"),
         Change("venue bands {symbol} --low 0 --high 0 --dynamic 0"),
     ]),
+    ("volatility", &[
+        AwaitRules,
+        Change(
+            "venue bands {symbol} --dynamic 0.02% --static 0.05 --extension 0.04 --action auction \
+             --call-seconds 1",
+        ),
+        Change("venue bands {symbol} --dynamic 0 --static 0 --extension 0 --action reject"),
+    ]),
     ("limits", &[
         Change("venue limits --firm {firm} --orders-max 10 --position-max 200"),
         Change("venue limits --firm {firm} --orders-max 0 --position-max 0"),
