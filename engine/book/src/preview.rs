@@ -12,7 +12,9 @@ impl Book {
     /// How many resting orders these bands would cancel.
     #[must_use]
     pub fn orders_beyond(&self, bands: &SetBands) -> u32 {
-        let Some(book) = self.book_of(bands.symbol).filter(|_| self.is_bounded()) else { return 0 };
+        let Some(book) = self.book_of(bands.symbol).filter(|_| self.band_guards_trades()) else {
+            return 0;
+        };
         self.count_best(book, Side::Buy, |price| price > bands.high)
             + self.count_best(book, Side::Sell, |price| price < bands.low)
     }

@@ -1,6 +1,6 @@
 //! Finds *stray* orders: bids above the static band and asks below it, which a new band has left.
 //!
-//! Invariants: from version 5 of the rules on, a symbol with a stray order is busy until that is
+//! Invariants: where the band guards trades, a symbol with a stray order is busy until that is
 //! cancelled. So two limit orders trade only within the band, and neither the fast path nor an
 //! uncross needs to check it.
 //! Not here: cancelling them (backlog.rs); the band of a market order (terms.rs).
@@ -13,13 +13,18 @@ use crate::symbol::{ASKS, BIDS, BookIndex};
 use gavel_types::{Price, Side};
 
 impl Book {
+    /// True if the static band bounds every trade, and not only the prices of new orders.
+    pub(crate) fn band_guards_trades(&self) -> bool {
+        self.is_bounded() && !self.conventions.band_on_entry_only
+    }
+
     pub(crate) fn is_stray(&self, order: &Order) -> bool {
         let bands = &self.books[order.book.index()].bands;
         let is_beyond = match order.side {
             Side::Buy => order.price > bands.high && order.price != Price::NULL,
             Side::Sell => order.price < bands.low,
         };
-        is_beyond && self.is_bounded()
+        is_beyond && self.band_guards_trades()
     }
 
     /// The stray order that is cancelled next. A moving symbol has none.

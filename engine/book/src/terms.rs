@@ -96,7 +96,7 @@ impl Book {
         let (low, high) = if book.has_range == 0 { (0, u64::MAX) } else { ranges(book) };
         let (stp, owner) = (self.stp(order), self.owner(order, smp_id));
         let (floor, cap) = self.risk_band(book, order);
-        let band = if self.is_bounded() { static_band(book) } else { (0, u64::MAX) };
+        let band = if self.band_guards_trades() { static_band(book) } else { (0, u64::MAX) };
         Terms { book: order.book, side: order.side, stp, owner, limit, low, high, band, floor, cap }
     }
 

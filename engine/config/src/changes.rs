@@ -79,6 +79,7 @@ fn switches(conventions: &Conventions) -> Vec<Key> {
         market_rest_rests,
         post_only_on_entry_only,
         surplus_before_reference,
+        band_on_entry_only,
     } = *conventions;
     let named = [
         ("conventions.refuse_replace_to_filled", refuse_replace_to_filled),
@@ -89,6 +90,7 @@ fn switches(conventions: &Conventions) -> Vec<Key> {
         ("conventions.market_rest_rests", market_rest_rests),
         ("conventions.post_only_on_entry_only", post_only_on_entry_only),
         ("conventions.surplus_before_reference", surplus_before_reference),
+        ("conventions.band_on_entry_only", band_on_entry_only),
     ];
     named.into_iter().map(|(key, is_set)| (key, is_set.to_string())).collect()
 }

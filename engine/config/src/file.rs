@@ -152,6 +152,7 @@ section!(Conventions {
     market_rest_rests: bool = false,
     post_only_on_entry_only: bool = false,
     surplus_before_reference: bool = false,
+    band_on_entry_only: bool = false,
 });
 section!(Cluster {
     name: String = String::new(),

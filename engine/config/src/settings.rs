@@ -430,6 +430,7 @@ fn conventions(raw: &RawConventions) -> Conventions {
         market_rest_rests: raw.market_rest_rests,
         post_only_on_entry_only: raw.post_only_on_entry_only,
         surplus_before_reference: raw.surplus_before_reference,
+        band_on_entry_only: raw.band_on_entry_only,
     }
 }
 

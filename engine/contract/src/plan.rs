@@ -73,6 +73,8 @@ pub struct Conventions {
     /// highest price if only bids are left over, the lowest if only asks are. Otherwise the
     /// reference price alone decides.
     pub surplus_before_reference: bool,
+    /// The static band bounds only the prices of new orders; else it bounds every trade too.
+    pub band_on_entry_only: bool,
 }
 
 /// When the trading days of a symbol begin and end.

@@ -321,6 +321,7 @@ pub(crate) fn bits(conventions: &Conventions) -> u64 {
         market_rest_rests,
         post_only_on_entry_only,
         surplus_before_reference,
+        band_on_entry_only,
     } = *conventions;
     let places = [
         refuse_replace_to_filled,
@@ -331,6 +332,7 @@ pub(crate) fn bits(conventions: &Conventions) -> u64 {
         market_rest_rests,
         post_only_on_entry_only,
         surplus_before_reference,
+        band_on_entry_only,
     ];
     places.iter().enumerate().fold(0, |bits, (place, is_set)| bits | u64::from(*is_set) << place)
 }
@@ -381,7 +383,7 @@ mod tests {
     #[test]
     fn every_setting_that_affects_reports_changes_the_digest() {
         type Change = fn(&mut BookPlan);
-        let changes: [Change; 24] = [
+        let changes: [Change; 25] = [
             |_| {},
             |book| book.orders_max += 1,
             |book| book.levels_max += 1,
@@ -397,6 +399,7 @@ mod tests {
             |book| book.conventions.market_rest_rests = true,
             |book| book.conventions.post_only_on_entry_only = true,
             |book| book.conventions.surplus_before_reference = true,
+            |book| book.conventions.band_on_entry_only = true,
             |book| book.symbols[0].qty_scale = 8,
             |book| book.symbols[1].qty_scale = 8,
             |book| book.symbols[0].stp = StpInstruction::Decrement,

@@ -83,6 +83,7 @@ pub(crate) fn plan(random: &mut Random) -> BookPlan {
         market_rest_rests: flip(),
         post_only_on_entry_only: flip(),
         surplus_before_reference: flip(),
+        band_on_entry_only: flip(),
     };
     // Paused sweeps and long all-or-none matches need many orders.
     let orders_max = 20 + random.below(60) as u32 + if random.one_in(3) { 500 } else { 0 };

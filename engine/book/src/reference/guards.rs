@@ -9,17 +9,22 @@ use crate::moves::Custody;
 use gavel_types::{CancelReason, Price, Side, SymbolId};
 
 impl ReferenceBook {
+    fn band_guards_trades(&self) -> bool {
+        self.is_bounded() && !self.plan.conventions.band_on_entry_only
+    }
+
     /// "An aggressor treats a price outside the static band as one outside its dynamic band."
     pub(super) fn bands_allow(&self, order: &Order, bounds: &Bounds, price: Price) -> bool {
         let is_inside = self.symbol(order.symbol).is_within_static_band(Some(price));
-        bounds.is_within_band(price) && (is_inside || !self.is_bounded())
+        bounds.is_within_band(price) && (is_inside || !self.band_guards_trades())
     }
 
     /// "A bid above the static band, or an ask below it, is stray."
     pub(super) fn is_stray(&self, order: &Order) -> bool {
         let bands = self.symbol(order.symbol).bands;
         let edge = if order.side == Side::Buy { bands.high } else { bands.low };
-        self.is_bounded() && order.price.is_some_and(|price| price != edge && order.reaches(edge))
+        self.band_guards_trades()
+            && order.price.is_some_and(|price| price != edge && order.reaches(edge))
     }
 
     /// The index in `live` of the stray order that is cancelled next.

@@ -122,6 +122,7 @@ fn conventions_of(bits: u64) -> Conventions {
         market_rest_rests: is_set(5),
         post_only_on_entry_only: is_set(6),
         surplus_before_reference: is_set(7),
+        band_on_entry_only: is_set(8),
     }
 }
 
@@ -143,7 +144,7 @@ mod tests {
             stp: StpInstruction::Decrement,
             protection: Price(6),
         };
-        for place in 0..8 {
+        for place in 0..9 {
             let conventions = conventions_of(1 << place);
             assert_eq!(bits(&conventions), 1 << place);
             let founding = Founding { symbols: vec![spec.clone(); 2], conventions };

@@ -76,6 +76,7 @@ fn our_own_cases_agree_and_every_convention_is_selected_by_one() {
         "market_rest_rests",
         "post_only_on_entry_only",
         "surplus_before_reference",
+        "band_on_entry_only",
     ] {
         assert!(text.contains(option), "no case asks for {option}: {text}");
     }
@@ -178,7 +179,7 @@ fn conventions_may_be_chosen() {
 fn the_conventions_are_listed() {
     let dir = place();
     let (status, listed) = gavel_json(dir.path(), &["cases", "--list"]);
-    assert_eq!((status, listed["conventions"].as_array().map(Vec::len)), (0, Some(8)));
+    assert_eq!((status, listed["conventions"].as_array().map(Vec::len)), (0, Some(9)));
     let output = gavel(dir.path(), &["cases", "--list"]);
     let said = String::from_utf8(output.stdout).unwrap();
     assert!(said.contains("iceberg_keeps_place") && said.contains("Gavel:"), "{said}");

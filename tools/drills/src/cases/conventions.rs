@@ -94,6 +94,13 @@ pub(super) const TABLE: &[Convention] = &[
             asks are",
         field: |of| &mut of.surplus_before_reference,
     },
+    Convention {
+        option: "band_on_entry_only",
+        choice: "no trade is outside the band, and a new band cancels the orders beyond it",
+        why: "an order from before a split must not trade at its old price",
+        instead: "the band bounds only the prices of new orders",
+        field: |of| &mut of.band_on_entry_only,
+    },
 ];
 
 /// The option that decides the outcome of a replace to quantity zero.
@@ -151,8 +158,9 @@ mod tests {
             market_rest_rests: _,
             post_only_on_entry_only: _,
             surplus_before_reference: _,
+            band_on_entry_only: _,
         } = Conventions::default();
-        assert_eq!(TABLE.len(), 8);
+        assert_eq!(TABLE.len(), 9);
         let all = TABLE.iter().fold(Conventions::default(), |all, one| one.turned(all));
         let text = format!("{all:?}");
         for one in TABLE {

@@ -324,6 +324,7 @@ fn random_commands_keep_the_book_consistent() {
                 market_rest_rests: bit(5),
                 post_only_on_entry_only: bit(0),
                 surplus_before_reference: bit(1),
+                band_on_entry_only: bit(2),
             },
             ..BookPlan::for_orders(50)
         };
