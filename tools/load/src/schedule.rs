@@ -140,6 +140,6 @@ mod tests {
         assert_eq!(read("\u{feff}time;kind\r\n34200,5;1\r\n34201,5;1\r\n").unwrap(), expected);
         assert_eq!(Schedule::recorded(file.path(), 2.0, 60.0).unwrap().seconds, 0.6);
         assert!(read("time\n").unwrap_err().to_string().contains("has no row"));
-        assert!(read("2,1\n1,1\n").unwrap_err().to_string().contains("time goes back"));
+        assert!(read("2.0,1\n1,1\n").unwrap_err().to_string().contains("time goes back"));
     }
 }

@@ -11,16 +11,17 @@ use std::path::Path;
 /// If the file cannot be read, or a time is not a number or is earlier than the previous one.
 pub fn recorded_times(path: &Path, seconds: f64, rows_max: usize) -> Result<Vec<f64>> {
     let mut table = Table::new(Source::open(path)?.lines()?);
-    let (mut first, mut times, mut titles) = (None, Vec::new(), 0);
+    let (mut first, mut times, mut has_columns) = (None, Vec::new(), false);
     while let Some(row) = table.next_row()? {
         if first.is_none() && row.has_no_number() {
-            titles = row.len();
+            has_columns = row.len() > 1;
             continue;
         }
         let is_whole =
             |at| row.field(at).is_some_and(|it| it.bytes().all(|it| it.is_ascii_digit()));
         let is_pair = row.len() == 2 && matches!(row.marks(), Marks::English);
-        let may_be_decimal = titles < 2 && is_pair && is_whole(0) && is_whole(1);
+        has_columns |= is_pair && !is_whole(0);
+        let may_be_decimal = !has_columns && is_pair && is_whole(0) && is_whole(1);
         let time = number(row.field(0).unwrap_or_default(), row.marks());
         ensure!(
             !may_be_decimal,
