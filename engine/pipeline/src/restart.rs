@@ -27,7 +27,7 @@ use gavel_contract::{
 };
 use gavel_journal::recovery::{self, Breach, LogPoint, Recovered, Refusal};
 use gavel_session::Sessioned;
-use gavel_types::{Index, LogRecord, Nanos};
+use gavel_types::{Index, LogRecord, Nanos, Regime};
 pub(crate) use member::MemberLog;
 pub use member::Vouched;
 pub(crate) use received::take_received;
@@ -207,7 +207,7 @@ fn try_limits<M: OrderMachine>(
     if !before.has_limits() || before.limits == given.limits() {
         return Ok(());
     }
-    let tried = machine.govern(&given.regime());
+    let tried = machine.govern(&Regime { limits: given.limits(), ..before });
     tried.map_err(|why| StartRefusal::Limits { why })?;
     machine.govern(&before).expect("a machine goes back to where it was");
     Ok(())
