@@ -45,6 +45,12 @@ impl Guards {
         (self.anchor, self.has_anchor) = (price.unwrap_or(Price(0)), price.is_some());
     }
 
+    /// The phase that follows the timed call, if there is one.
+    pub(crate) fn after_call(&self) -> Option<TradingPhase> {
+        let phase = if self.call_closes { TradingPhase::Closed } else { TradingPhase::Continuous };
+        (self.call_ends != Nanos(0)).then_some(phase)
+    }
+
     /// The end of a call that begins `now`: after its least length, and at most as long again.
     pub(crate) fn draw_end(&self, symbol: SymbolId, now: Nanos) -> Nanos {
         let Ranges { call_s, seed, .. } = self.ranges;

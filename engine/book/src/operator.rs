@@ -78,6 +78,8 @@ pub struct SymbolSettings {
     pub phase: SetPhase,
     pub bands: SetBands,
     pub ranges: Ranges,
+    /// In a call that ends by itself, the phase that follows it.
+    pub after_call: Option<TradingPhase>,
 }
 
 impl Book {
@@ -242,7 +244,8 @@ impl Book {
         let (reference, phase) = (book.reference, self.coming_phase(place));
         let phase = SetPhase { request_id, reference, symbol, phase, reserved };
         let bands = SetBands { request_id, low, high, dynamic, symbol, action, reserved };
-        Some(SymbolSettings { definition, phase, bands, ranges: book.guards.ranges })
+        let (ranges, after_call) = (book.guards.ranges, book.guards.after_call());
+        Some(SymbolSettings { definition, phase, bands, ranges, after_call })
     }
 
     /// The result that this definition would have now.

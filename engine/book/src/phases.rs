@@ -251,7 +251,9 @@ impl Book {
         self.look(LOOKS_PER_REPORT);
         let (book, backlog) =
             (&mut self.books[place.index()], &mut self.work.backlogs[place.index()]);
-        if book.guards.call_closes && backlog.waiting[0].phase != TradingPhase::Closed {
+        let next = &backlog.waiting[0];
+        let keeps_call = next.phase == book.phase && !next.is_automatic();
+        if book.guards.call_closes && next.phase != TradingPhase::Closed && !keeps_call {
             // The day of an extended closing auction ends before anything else begins.
             let change = Change { asked_at: self.now, ..Change::NONE };
             backlog.leaving =
@@ -272,7 +274,9 @@ impl Book {
             book.last = if turns { Price::NULL } else { book.last };
         }
         let mut from = book.phase;
-        self.drop_call(place);
+        if !keeps_call {
+            self.drop_call(place);
+        }
         if change.phase == TradingPhase::Continuous
             && !from.is_collecting()
             && self.is_crossed(place)

@@ -86,4 +86,14 @@ pub struct SymbolState {
     pub phase: TradingPhase,
     /// True if a stop or a kill switch of the venue or the symbol refuses everybody's orders.
     pub is_blocked: bool,
+    /// True in a call that ends by itself.
+    pub has_timed_call: bool,
+}
+
+impl SymbolState {
+    /// True if the symbol has this phase, and will not leave it by itself.
+    #[must_use]
+    pub fn stays_in(&self, phase: TradingPhase) -> bool {
+        self.phase == phase && !self.has_timed_call
+    }
 }

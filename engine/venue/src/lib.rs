@@ -38,7 +38,7 @@ pub use plan::{
     COUNTING, Context, NAME_BYTES_MAX, Plan, Seed, SeedPlan, arrival, check_definition, closed,
     plan, plan_ahead, plan_stop, renewal, shared_connections, tzdata_difference,
 };
-pub use ranges::{parse_width, shown_bands, with_bands};
+pub use ranges::{CLOSE_IS_CUT, parse_width, shown_bands, with_bands};
 pub use show::{calendars, firms, keys, shares, show};
 pub use state::{ClientKey, FixInForce, InForce};
 pub use units::{instant, parse_quantity, quantity, snake_case};

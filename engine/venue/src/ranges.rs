@@ -9,6 +9,8 @@ use gavel_book::SymbolSettings;
 use gavel_config::Flaw;
 use gavel_types::{BandAction, Price, Ranges, Width};
 
+/// What a halt does to an instrument whose closing auction is extended.
+pub const CLOSE_IS_CUT: &str = " Its day ends without the auction, and its Day orders expire.";
 const CALL_S_MAX: u16 = 3_600;
 /// A millionth as a percentage, in the units of a price.
 const MILLIONTH: i64 = 100_000;

@@ -129,6 +129,7 @@ impl OrderMachine for Book {
             definition: settings.definition,
             phase: settings.phase.phase,
             is_blocked,
+            has_timed_call: settings.after_call.is_some(),
         })
     }
 

@@ -105,9 +105,11 @@ pub fn moving_account(command: &MoveCommand) -> Option<Account> {
 #[must_use]
 pub fn moves_guards(commands: &[MoveCommand]) -> bool {
     const AT: usize = core::mem::offset_of!(MarketRow, guards) - MoveCommand::PAYLOAD_BYTES;
+    const SEED: usize = core::mem::offset_of!(Guards, ranges.seed);
+    let is_set = |(at, byte): (usize, &u8)| *byte != 0 && !(SEED..SEED + 8).contains(&at);
     commands.windows(2).any(|pair| {
         (pair[0].step, pair[1].step) == (MoveStep::Extension, MoveStep::Market)
-            && pair[0].payload[AT..].iter().any(|byte| *byte != 0)
+            && pair[0].payload[AT..].iter().enumerate().any(is_set)
     })
 }
 

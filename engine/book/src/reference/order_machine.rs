@@ -119,6 +119,7 @@ impl OrderMachine for ReferenceBook {
             definition: known.terms.definition(symbol),
             phase: self.coming_phase(symbol),
             is_blocked: self.killed || self.stopped || known.killed,
+            has_timed_call: known.guards.call_ends.0 != 0,
         })
     }
 

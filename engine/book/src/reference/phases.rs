@@ -152,8 +152,10 @@ impl ReferenceBook {
     pub(super) fn begin_change(&mut self, id: SymbolId) {
         self.work.looks += REPORT;
         // "Any other change first closes the symbol without an uncross."
-        let closes = self.backlog(id).waiting[0].phase == TradingPhase::Closed;
-        let mut change = match self.symbol(id).guards.call_closes && !closes {
+        let Change { phase, by_hours, spares_halt, .. } = self.backlog(id).waiting[0];
+        let repeats = phase == self.symbol(id).phase && !by_hours && !spares_halt;
+        let is_other = phase != TradingPhase::Closed && !repeats;
+        let mut change = match self.symbol(id).guards.call_closes && is_other {
             true => Change { spares_halt: true, ..Change::to(TradingPhase::Closed) },
             false => self.backlog_mut(id).waiting.pop_front().expect("a change waits"),
         };
@@ -162,7 +164,9 @@ impl ReferenceBook {
         if change.passes_over(from) {
             return;
         }
-        symbol.drop_call();
+        if !repeats {
+            symbol.drop_call();
+        }
         if let Some(reference) = some_price(change.reference) {
             symbol.guards.anchor_at(None);
             symbol.reference = Some(reference);

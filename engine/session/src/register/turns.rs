@@ -167,9 +167,8 @@ impl<M: OrderMachine> Sessioned<M> {
         (phase, opens): (TradingPhase, bool),
         out: &mut impl Outbox,
     ) -> StepResult {
-        let Some(before) = self.machine.symbol_state(symbol).map(|it| it.phase) else {
-            return StepResult::Done;
-        };
+        let Some(state) = self.machine.symbol_state(symbol) else { return StepResult::Done };
+        let before = state.phase;
         let asked =
             SetPhase { request_id: 0, reference: Price::NULL, symbol, phase, reserved: [0; 3] };
         let stays = || {
@@ -177,7 +176,10 @@ impl<M: OrderMachine> Sessioned<M> {
                 || before == TradingPhase::Closed && !opens
                 || self.register.listing(symbol) != Listing::Listed
         };
-        if phase != TradingPhase::Closed && stays() || self.moves.defer(&asked) || before == phase {
+        if phase != TradingPhase::Closed && stays()
+            || self.moves.defer(&asked)
+            || state.stays_in(phase)
+        {
             return StepResult::Done;
         }
         self.notices.changed = Some(symbol);
@@ -236,7 +238,7 @@ impl<M: OrderMachine> Sessioned<M> {
         let (phase, before) =
             (self.phase_by_calendar(symbol, stamp.time), self.machine.symbol_state(symbol));
         let moves = before
-            .is_some_and(|it| it.phase != phase && (it.phase != TradingPhase::Halt || ends_halt));
+            .is_some_and(|it| !it.stays_in(phase) && (it.phase != TradingPhase::Halt || ends_halt));
         let is_here = self.move_state(symbol).0 == MoveState::Open;
         if !moves || !is_here || self.register.listing(symbol) != Listing::Listed {
             return StepResult::Done;

@@ -149,3 +149,31 @@ fn a_stop_of_the_venue_holds_an_auction_back() {
     venue.must(|it| it.control((KillScope::Venue, 0), OperatorAction::Start, zeroed()));
     assert_eq!(venue.tick_at(32), (Continuous, Some(110)));
 }
+
+#[test]
+fn a_calendars_auction_takes_over_from_a_call_in_the_same_phase() {
+    let mut venue = Cluster::called_at(10, BandAction::Reject, two_percent());
+    venue.must(|it| it.phase(SYMBOL, Continuous, None));
+    venue.cross(2, 120);
+    venue.must(|it| it.align(SYMBOL, false));
+    assert_eq!(venue.tick_at(19), (OpeningAuction, Some(110)));
+}
+
+#[test]
+fn a_seed_alone_may_move_to_older_rules() {
+    let mut source = Cluster::guarded(BandAction::Reject, Ranges { seed: u64::MAX, ..zeroed() });
+    source.step(MoveStep::Freeze, 1).unwrap();
+    assert!(!gavel_book::moves_guards(&source.export(|_| {}).unwrap()));
+}
+
+#[test]
+fn a_new_reference_lets_a_call_run_out() {
+    let far = Ranges { extension: Width(9 * UNIT), ..two_percent() };
+    for (second, call, end) in [(10, OpeningAuction, Continuous), (70, ClosingAuction, Closed)] {
+        let mut venue = Cluster::called_at(second, BandAction::Reject, far);
+        venue.tick_at(second + 10);
+        venue.must(|it| it.phase(SYMBOL, call, Some(Price(110 * UNIT))));
+        assert_eq!(venue.tick_at(second + 16).0, end);
+        assert_eq!(venue.heard().last().unwrap(), "2: trade 1");
+    }
+}

@@ -50,7 +50,10 @@ impl Rules {
             });
             let is_named = self.holidays.contains(&on) || self.half_days.contains_key(&on);
             if is_named || self.special_days.insert(on, hours).is_some() {
-                return Err(flaw("which is named twice", "Name a date once"));
+                return Err(flaw(
+                    "which is named twice",
+                    "A date is one holiday, half day or special day",
+                ));
             }
         }
         if let Some(on) = self.special_days.keys().find(|on| self.overlaps(**on)) {

@@ -69,7 +69,9 @@ impl Planner<'_> {
         };
         let (was, new) = (old.map_or(&[][..], |(_, turns)| turns), logged.schedule(&rules, now)?);
         let is_used = self.before.symbols.keys().any(|it| self.before.calendar_id(*it) == id);
-        let (turns, remark) = succeed(was, new, now, reopens || !is_used)?;
+        // Under older rules, an older build may lead next, and it would reopen the day then.
+        let may_reopen = reopens || !is_used || !self.before.has_shares;
+        let (turns, remark) = succeed(was, new, now, may_reopen)?;
         let phase = phase_at(&turns, now);
         if is_same && phase == phase_at(was, now) {
             return Ok((id, false));
@@ -126,7 +128,8 @@ impl Planner<'_> {
                 let phase = settings.phase.phase;
                 let follows =
                     |it: &InForce| it.calendar_id(symbol) == *id && it.follows_turns(symbol);
-                let moves = phase == from || ends_day && phase != TradingPhase::Halt;
+                let call_yields = settings.after_call == Some(from) && to != from;
+                let moves = phase == from || call_yields || ends_day && phase != TradingPhase::Halt;
                 if moves && follows(before) && follows(&self.after) {
                     self.plan.draft.align(symbol, false);
                     consent.iter().for_each(|consent| self.note_turn(symbol, to, consent));

@@ -50,7 +50,7 @@ impl Planner<'_> {
             let new = &self.after.firms[&id];
             let mut lost = known.map_or(Vec::new(), |id| self.before.firms[&id].accounts.clone());
             lost.retain(|account| new.accounts.binary_search(account).is_err());
-            if !lost.is_empty() && !new.has_left {
+            if !lost.is_empty() && !new.has_left && self.before.has_shares {
                 let consent = Consent { place, cancel_orders: one.cancel_orders, uncross: None };
                 self.note(Effect::Disown(lost), new.name.clone(), &consent);
             }

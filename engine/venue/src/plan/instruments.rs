@@ -215,6 +215,8 @@ impl Planner<'_> {
         let ends_call = base.phase.phase.is_collecting() && phase == Some(TradingPhase::Halt);
         if ends_call && !self.before.has_shares {
             change += " Its auction is uncrossed, and the orders that do not trade stay.";
+        } else if ends_call && base.after_call == Some(TradingPhase::Closed) {
+            change += crate::CLOSE_IS_CUT;
         } else if old.is_some() {
             change.extend(ends_call.then_some(" Its auction is frozen."));
             let fate = if cancels && orders > 0 { "are cancelled" } else { "stay" };

@@ -46,7 +46,11 @@ impl Planner<'_> {
 
     /// Notes what happens to an instrument's orders when it takes its calendar's phase.
     pub(super) fn note_turn(&mut self, symbol: SymbolId, to: TradingPhase, consent: &Consent) {
-        if self.before.symbol_settings(symbol).is_none_or(|it| it.phase.phase == to) {
+        let Some(before) = self.before.symbol_settings(symbol) else { return };
+        // An extended closing auction ends its day before any other phase. A halt is never refused.
+        let closes_first = before.after_call == Some(TradingPhase::Closed);
+        let to = if closes_first && to != TradingPhase::Halt { TradingPhase::Closed } else { to };
+        if before.phase.phase == to {
             return;
         }
         let closes = to == TradingPhase::Closed;

@@ -89,7 +89,7 @@ pub(crate) struct BandArgs {
     #[arg(long, value_name = "WIDTH")]
     dynamic: Option<String>,
     /// The same from the last auction's price, or else the reference price.
-    #[arg(long, value_name = "WIDTH")]
+    #[arg(long = "static", value_name = "WIDTH")]
     #[serde(skip_serializing_if = "Option::is_none")]
     r#static: Option<String>,
     /// An auction whose price is further than this from the last trade's is extended again.

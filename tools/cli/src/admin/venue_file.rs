@@ -50,12 +50,19 @@ pub(super) fn run(verb: &FileVerb) -> Result<Outcome> {
                 (it.cancel_orders, it.uncross) = (cancels, trades);
             }
             for it in &mut read.document.calendar {
-                (it.cancel_orders, it.uncross, it.reopen) = (cancels, trades, reopens);
+                (it.uncross, it.reopen) = (trades, reopens);
             }
             read.document.firm.iter_mut().for_each(|it| it.cancel_orders = cancels);
             let body = serde_json::to_value(&read.document)?;
+            // Older nodes refuse a calendar's consent, so it goes only to one that asks for it.
+            read.document.calendar.iter_mut().for_each(|it| it.cancel_orders = cancels);
+            let consenting = serde_json::to_value(&read.document)?;
             call(&change.connection, |node| {
-                let answer = node.change("PATCH /admin/venue", &body, change, None);
+                let mut answer = node.change("PATCH /admin/venue", &body, change, None);
+                let problem = answer.as_ref().err().and_then(|it| it.downcast_ref::<Problem>());
+                if consent.cancel_orders && problem.is_some_and(|it| it.code == "orders_live") {
+                    answer = node.change("PATCH /admin/venue", &consenting, change, None);
+                }
                 Ok((answer.map_err(|error| with_line(error, &read))?, print::applied))
             })
         }

@@ -428,14 +428,12 @@ mod tests {
 
     #[test]
     fn a_change_of_the_tick_keeps_the_other_values() {
-        let Ok(Application::DefineSymbol(new)) = parsed("define-symbol --symbol BTC --tick 1")
+        let Ok(Application::DefineSymbol(new)) =
+            parsed("define-symbol --symbol BTC --tick 0.00000001")
         else {
             panic!()
         };
-        assert_eq!(
-            (new.symbol, new.tick, new.price_max),
-            (SymbolId(3), Price(1_000_000_000), Price(500))
-        );
+        assert_eq!((new.symbol, new.tick, new.price_max), (SymbolId(3), Price(10), Price(500)));
         assert_eq!((new.lot, new.qty_max, new.qty_scale), (Qty(100), Qty(9_000), 8));
         assert_eq!((new.stp, new.protection), (StpInstruction::CancelResting, Price(20)));
         assert!(parsed("define-symbol --symbol 7 --tick 1").unwrap_err().contains("--price-max"));

@@ -19,6 +19,11 @@ fn consents(venue: &Venue, line: &str, flag: &str, count: &str) {
     }
 }
 
+fn in_three_days() -> &'static str {
+    let today = std::time::UNIX_EPOCH.elapsed().unwrap().as_secs() / 86_400;
+    gavel_config::WEEKDAYS[(today as usize + 6) % 7]
+}
+
 /// The code and the phase of each order event of a stopped node.
 fn events(venue: &Venue) -> Vec<String> {
     let csv =
@@ -56,9 +61,7 @@ fn a_change_cancels_orders_only_with_consent() {
     assert_eq!(trade_with(node.addr(), &["--account", "1"], orders).0, 0);
     assert_eq!(trade_with(node.addr(), &["--account", "2"], b"buy 1 @ 7 gtc\n").0, 0);
     run(&venue, "firm admit a --accounts 1,2");
-    // This calendar's only day of the week is three days ahead.
-    let today = std::time::UNIX_EPOCH.elapsed().unwrap().as_secs() / 86_400;
-    let weekday = gavel_config::WEEKDAYS[(today as usize + 6) % 7];
+    let weekday = in_three_days();
     run(&venue, &format!("calendar set rare --ends 00:00 --weekdays {weekday}"));
     for line in [
         "bands ACME --high 30",
@@ -72,6 +75,19 @@ fn a_change_cancels_orders_only_with_consent() {
     node.stop().unwrap();
     let cancel = "CAMO Continuous";
     assert_eq!(events(&venue)[5..], [cancel, cancel, cancel, "EXPI Closed", "CAMO Closed"]);
+}
+
+#[test]
+fn a_file_whose_calendar_closes_the_day_needs_consent() {
+    let venue = Venue::new();
+    let node = venue.node("data");
+    let all = gavel_config::WEEKDAYS.join(",");
+    run(&venue, &format!("calendar set days --ends 00:00 --weekdays {all}"));
+    run(&venue, "instrument change ACME --calendar days");
+    trade(node.addr(), "buy 1 @ 9 day\n");
+    let file = format!("[[calendar]]\nname = 'days'\nweekdays = ['{}']", in_three_days());
+    std::fs::write(venue.path("days.toml"), file).unwrap();
+    consents(&venue, "apply days.toml", "--cancel-orders", "(1)");
 }
 
 #[test]

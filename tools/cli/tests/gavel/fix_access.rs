@@ -1,10 +1,11 @@
 //! Tests FIX gateways: withdrawn credentials, shared password checks, and privacy between firms.
 
-use crate::fix::{PASSWORD, certify, guarded, metrics, one_node, run};
+use crate::fix::{PASSWORD, certify, guarded, metrics, run};
 use crate::fix_firm::Firm;
 use crate::gavel;
 use crate::venue::{GAVEL, Venue, wait};
 use gavel_api::client::{Client, Credentials};
+use gavel_lab::cluster::{ClusterSetup, PrivateCluster};
 use gavel_lab::gateways::PrivateGateways;
 use std::fs;
 use std::path::Path;
@@ -110,14 +111,18 @@ fn a_reload_ends_the_session_of_a_revoked_certificate_or_fails_and_a_password_ne
 }
 
 #[test]
-fn a_firm_that_gets_an_account_gets_its_fills_without_the_senders_names() {
+fn a_firm_that_gets_an_account_gets_its_fills_without_the_old_firms_names() {
     let venue = Venue::new();
-    let cluster = one_node(&venue);
-    let firms = "[[firm]]\nname = 'b'\naccounts = [2]\n";
+    let (dir, config) = (Some(venue.path("nodes")), Some(venue.path("venue.toml")));
+    let setup = ClusterSetup { nodes: 1, ack: "quorum".into(), dir, config };
+    // Later rules cancel the orders of an account that a firm loses.
+    let rules = "matching_rules_max = 4\n";
+    let cluster = PrivateCluster::start_with(Path::new(GAVEL), &setup, None, rules).unwrap();
+    let firms = "[[firm]]\nname = 'a'\naccounts = [1, 3]\n[[firm]]\nname = 'b'\naccounts = [2]\n";
     fs::write(venue.path("file.toml"), firms).unwrap();
     fs::write(venue.path("password"), "open sesame").unwrap();
     run(&venue, "venue apply file.toml");
-    for session in ["A", "B --firm b", "COPY --firm b --drop-copy all"] {
+    for session in ["A --firm a", "B --firm b", "COPY --firm b --drop-copy all"] {
         run(&venue, &format!("fix add {session} --password-file password"));
     }
     let gateways = PrivateGateways::start(Path::new(GAVEL), &cluster, None).unwrap();
@@ -125,6 +130,7 @@ fn a_firm_that_gets_an_account_gets_its_fills_without_the_senders_names() {
     [&mut a, &mut b, &mut copy].into_iter().for_each(|it| it.log_on(gateways.0[0].fix, PASSWORD));
     a.order("11=private-order|453=1|448=private-trader|447=D|452=11|1=3|54=2|38=1|44=10");
     a.next().has("150=0|448=private-trader");
+    run(&venue, "venue firm change a --remove-accounts 3");
     run(&venue, "venue firm change b --add-accounts 3");
     b.order("11=own|1=2|54=1|38=1|44=10");
     copy.next().has("150=0|11=own");

@@ -103,7 +103,8 @@ impl Service {
         let after = SetPhase { reference: reference.unwrap_or(before.phase.reference), ..command };
         // A reference price also supersedes the last trade, so it is logged even if it is the same.
         let compared = reference.is_none().then_some(before);
-        self.change_symbol(
+        let remark = at_extended_close(&before, phase)?;
+        let applied = self.change_symbol(
             (compared, SymbolSettings { phase: after, ..before }),
             (
                 |slot, seq| Command::set_phase(slot, seq, &command),
@@ -112,7 +113,8 @@ impl Service {
             |now| now.phase.phase == phase,
             caller,
             dry_run,
-        )
+        )?;
+        Ok(Applied { summary: applied.summary + remark, ..applied })
     }
 
     pub(in crate::admin) fn set_bands(
@@ -335,4 +337,17 @@ fn decimal(name: &str, text: &Option<String>) -> Result<Option<Price>, Problem> 
 fn summary(model::SymbolSettings { id, name, phase, .. }: &model::SymbolSettings) -> String {
     let symbol = name.clone().unwrap_or_else(|| id.to_string());
     format!("Instrument {symbol} has the requested settings; its phase is {phase}.")
+}
+
+/// What an operator must know who sets a phase during an extended closing auction.
+fn at_extended_close(now: &SymbolSettings, to: TradingPhase) -> Result<&'static str, Problem> {
+    match to {
+        _ if now.after_call != Some(TradingPhase::Closed) => Ok(""),
+        TradingPhase::Closed | TradingPhase::ClosingAuction => Ok(""),
+        TradingPhase::Halt => Ok(gavel_venue::CLOSE_IS_CUT),
+        _ => Err(Problem::invalid(
+            "The instrument is in its extended closing auction. First set the phase closed, which \
+             lets that trade, or halt, which does not.",
+        )),
+    }
 }
