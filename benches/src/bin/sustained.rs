@@ -102,8 +102,13 @@ fn round(cluster: &PrivateCluster, flow: &mut Flow, messages: u64) -> Result<[f6
 fn soak(cluster: &PrivateCluster, flow: &mut Flow, rate: f64, time: Duration) -> Result<()> {
     for _ in 0..SOAK_PARTS {
         let (began, mut answered) = (Instant::now(), 0_u64);
-        let goes_on = || began.elapsed() < time / SOAK_PARTS;
-        flow.at_rate((rate, SEND_EVERY), goes_on, |_| answered += 1)?;
+        while began.elapsed() < time / SOAK_PARTS {
+            pause(SEND_EVERY);
+            // A second's messages at most, so that a part ends on time if the venue is too slow.
+            let due = (began.elapsed().as_secs_f64() * rate - answered as f64).min(rate) as u64;
+            flow.pipelined(due)?;
+            answered += due;
+        }
         let (per_s, nodes) = (answered as f64 / began.elapsed().as_secs_f64(), statuses(cluster)?);
         let line = json!({
             "per_s": per_s.round(),
