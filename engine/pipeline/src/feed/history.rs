@@ -20,6 +20,10 @@ const LENGTH_SHIFT: u32 = NUMBER_END.ilog2();
 const LENGTH_BITS: u64 = 0x7F << LENGTH_SHIFT;
 const KEY_BITS: u64 = u64::MAX << (LENGTH_SHIFT + 7);
 
+fn length_in(tag: u64) -> usize {
+    ((tag & LENGTH_BITS) >> LENGTH_SHIFT) as usize
+}
+
 /// A channel's session, and which of its messages this node has.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct FeedHead {
@@ -100,8 +104,7 @@ impl FeedHistory {
             let Some(tag) = tag.filter(|tag| tag & !LENGTH_BITS == key & KEY_BITS | number) else {
                 return;
             };
-            if !packet.push(&words.as_flattened()[..((tag & LENGTH_BITS) >> LENGTH_SHIFT) as usize])
-            {
+            if !packet.push(&words.as_flattened()[..length_in(tag)]) {
                 return;
             }
         }
@@ -159,6 +162,12 @@ impl Recorder {
             (0..WORDS[1]).map(|nth| whole.get(nth).map_or(last, |it| u64::from_le_bytes(*it)));
         self.messages.put(self.key.wrapping_add(number), tag, words);
         self.head.next += 1;
+    }
+
+    /// The lengths of the messages from the number `first` on.
+    pub(super) fn lengths(&self, first: u64) -> impl Iterator<Item = usize> {
+        let tag = |number| self.history.messages.read(self.key.wrapping_add(number), &mut []);
+        (first..self.head.next).map_while(tag).map(length_in)
     }
 
     /// Lets readers see how far the history reaches.
