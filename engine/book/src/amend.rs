@@ -9,14 +9,15 @@ use crate::book::{Book, Step};
 use crate::firms::is_firm;
 use crate::mass::MassCancel;
 use crate::operator::as_set_risk;
+use crate::phases::Change;
 use crate::reports::Emit;
 use crate::risk::{AccountIndex, Limits};
 use crate::steering::are_bands;
 use gavel_contract::{Additions, Amendment, Outbox};
 use gavel_types::limits::{ACCOUNT_SWITCHES_MAX, firm_accounts_max};
 use gavel_types::{
-    Account, FirmId, KillScope, OperatorAction, OperatorCommand, Price, SessionSlot,
-    SteeringResult as No, SymbolId,
+    Account, DefineSymbol, FirmId, HolderId, KillScope, OperatorAction, OperatorCommand, Price,
+    ScopedLimits, SessionSlot, SteeringResult as No, SymbolId,
 };
 
 fn need(holds: bool, why: No) -> Result<(), No> {
@@ -30,24 +31,34 @@ impl Book {
             need(self.book_of(symbol).is_some() || defined == Some(symbol), No::UnknownSymbol)
         };
         let is_spare = |symbol| defined != Some(symbol) && self.is_spare(symbol);
+        let is_new_signed = additions.is_signed;
+        let is_signed = |it| if defined == Some(it) { is_new_signed } else { self.is_signed(it) };
         match amendment {
             Amendment::Define { definition, cancels } => {
                 match self.checked_rules(definition) {
                     Err(No::OrdersLive) if *cancels => {}
                     checked => _ = checked?,
                 }
-                additions.defined = Some(definition.symbol);
-                let has_place = known(definition.symbol).is_ok() && !is_spare(definition.symbol);
-                need(has_place || self.claim_place(additions), No::NoRoom)
+                self.claim_symbol(definition, additions)
+            }
+            Amendment::Specify { definition, product, cancels } => {
+                self.vet_product((definition, product), *cancels, additions)?;
+                self.claim_symbol(definition, additions)
+            }
+            Amendment::Limit(asked) => self.vet_scoped(asked, additions),
+            Amendment::Position(asked) => self.vet_position(asked, additions),
+            Amendment::Split(asked) => self.vet_split(asked),
+            Amendment::Sift(..) | Amendment::Expire(_) | Amendment::Reprice(_) => {
+                need(self.is_bounded(), No::ValueIncorrect)
             }
             Amendment::Keep(symbol) => {
                 need(!is_spare(*symbol) || self.claim_place(additions), No::NoRoom)
             }
-            Amendment::Bands(asked, _) => {
-                known(asked.symbol).and(need(are_bands(asked), No::ValueIncorrect))
-            }
+            Amendment::Bands(asked, _) => known(asked.symbol)
+                .and(need(are_bands(asked, is_signed(asked.symbol)), No::ValueIncorrect)),
             Amendment::Phase(asked) => {
-                known(asked.symbol).and(need(asked.reference >= Price(1), No::ValueIncorrect))?;
+                let is_price = asked.reference >= Price(1) || is_signed(asked.symbol);
+                known(asked.symbol).and(need(is_price, No::ValueIncorrect))?;
                 let book = self.book_of(asked.symbol);
                 need(book.is_none_or(|book| self.takes_change(book, asked.phase)), No::NoRoom)
             }
@@ -84,6 +95,14 @@ impl Book {
         }
     }
 
+    /// Notes a definition in `additions`, and reserves a place for its symbol if it needs one.
+    fn claim_symbol(&self, asked: &DefineSymbol, additions: &mut Additions) -> Result<(), No> {
+        additions.is_signed = asked.price_min < Price(1);
+        let has_place = additions.defined.replace(asked.symbol) == Some(asked.symbol)
+            || self.has_symbol(asked.symbol) && !self.is_spare(asked.symbol);
+        need(has_place || self.claim_place(additions), No::NoRoom)
+    }
+
     /// Checks a command for the venue, a session or an account.
     fn check_control(
         &self,
@@ -101,7 +120,17 @@ impl Book {
             _ => return Ok(()),
         };
         need(command.target != 0, No::ValueIncorrect)?;
-        if self.holds_place(Account(command.target)) {
+        self.claim_account(Account(command.target), spare, additions)
+    }
+
+    /// Reserves a place in the table of accounts, unless the account holds one.
+    pub(crate) fn claim_account(
+        &self,
+        account: Account,
+        spare: usize,
+        additions: &mut Additions,
+    ) -> Result<(), No> {
+        if self.holds_place(account) {
             return Ok(());
         }
         additions.accounts += 1;
@@ -114,7 +143,6 @@ impl Book {
         amendment: &Amendment,
         emit: &mut Emit<'_, impl Outbox>,
     ) -> Step {
-        let none = SessionSlot::NONE;
         let is_refused = || self.vet(amendment, &mut Additions::default()).is_err();
         match *amendment {
             Amendment::Own(account, firm) if !is_refused() => self.reown(account, firm),
@@ -135,42 +163,67 @@ impl Book {
                 self.set_delisted(symbol, true);
                 self.book_of(symbol).into_iter().for_each(|book| self.end_symbols_positions(book));
             }
-            Amendment::Leave(firm) => self.end_partys_positions(AccountIndex::of_firm(firm)),
+            Amendment::Leave(firm) => {
+                self.end_partys_positions(AccountIndex::of_firm(firm));
+                self.drop_scoped(|it| is_firm(firm) && it.holder.firm == firm);
+            }
+            Amendment::Limit(asked)
+                if !is_refused()
+                    && (asked.symbol == ScopedLimits::ALL || self.has_symbol(asked.symbol)) =>
+            {
+                self.set_scoped(&asked)
+            }
+            Amendment::Position(asked) if !is_refused() => self.set_position(&asked),
+            Amendment::Split(asked) if !is_refused() => return self.split(&asked),
+            Amendment::Reprice(asked) if !is_refused() => self.reprice(&asked),
             Amendment::Close(account) => {
                 self.risk.account(account).into_iter().for_each(|of| self.end_partys_positions(of));
+                self.drop_scoped(|it| it.holder == HolderId { firm: FirmId::NONE, account });
             }
             Amendment::Unwind(fill) => self.unwind(&fill),
             Amendment::End => {
                 self.recount();
                 self.work.watch();
             }
-            Amendment::Define { definition, cancels: true } => {
-                self.recount();
-                return self.redefine(&definition, emit);
-            }
-            Amendment::Define { definition, .. } => {
-                self.recount();
-                return self.define_symbol(none, &definition, emit);
-            }
-            Amendment::Bands(asked, ranges) => {
-                self.recount();
-                return self.set_bands(none, &asked, ranges, emit);
-            }
-            Amendment::Phase(asked) => {
-                self.recount();
-                return self.set_phase((none, false), &asked, emit);
-            }
-            Amendment::Turn { symbol, phase, ends_halt } => {
-                self.recount();
-                return self.turn(symbol, phase, ends_halt);
-            }
+            Amendment::Define { .. }
+            | Amendment::Specify { .. }
+            | Amendment::Sift(..)
+            | Amendment::Expire(_)
+            | Amendment::Bands(..)
+            | Amendment::Phase(_)
+            | Amendment::Turn { .. } => return self.amend_symbol(amendment, emit),
             Amendment::Own(..)
             | Amendment::Disown(..)
             | Amendment::Firm(..)
             | Amendment::CountFirm(_)
-            | Amendment::FirmControl(_) => {}
+            | Amendment::FirmControl(_)
+            | Amendment::Limit(_)
+            | Amendment::Position(_)
+            | Amendment::Split(_)
+            | Amendment::Reprice(_) => {}
         }
         Step::Done
+    }
+
+    /// Applies an amendment that may trade or end a symbol's orders.
+    fn amend_symbol(&mut self, amendment: &Amendment, emit: &mut Emit<'_, impl Outbox>) -> Step {
+        let none = SessionSlot::NONE;
+        self.recount();
+        match amendment {
+            Amendment::Define { definition, cancels: true } => self.redefine(definition, emit),
+            Amendment::Define { definition, .. } => self.define_symbol(none, definition, emit),
+            Amendment::Specify { definition, product, .. } => {
+                self.specify(definition, product, emit)
+            }
+            Amendment::Sift(definition, product) => self.sift(definition, product),
+            Amendment::Expire(symbol) => {
+                self.book_of(*symbol).map_or(Step::Done, |it| self.queue_change(it, Change::EXPIRY))
+            }
+            Amendment::Bands(asked, ranges) => self.set_bands(none, asked, *ranges, emit),
+            Amendment::Phase(asked) => self.set_phase((none, false), asked, emit),
+            Amendment::Turn { symbol, phase, ends_halt } => self.turn(*symbol, *phase, *ends_halt),
+            _ => Step::Done,
+        }
     }
 
     /// Starts to count an account's orders and positions, if the table of accounts has room. It

@@ -10,13 +10,14 @@
 //! reference).
 
 use crate::book::Book;
+use crate::grid::TOP;
 use crate::levels::LevelId;
 use crate::orders::{Slot, flag};
 use crate::reports::{Aggressor, Emit, Match};
 use crate::symbol::{ASKS, BIDS, BookIndex, LadderIndex};
 use core::cmp::Ordering;
 use gavel_contract::Outbox;
-use gavel_types::{Event, EventKind, OrderId, Price, Qty};
+use gavel_types::{Event, EventKind, OrderId, Price, Qty, Side};
 
 /// Demand and supply at one candidate auction price.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -52,13 +53,18 @@ impl Book {
     pub(crate) fn auction(&self, place: BookIndex) -> Option<Auction> {
         let book = &self.books[place.index()];
         let market = book.reference_first();
-        // Prices above the highest bid and below the lowest ask trade nothing.
+        let [mut demand, mut supply] =
+            [Side::Buy, Side::Sell].map(|side| self.market_qty(place, side));
+        // Only a market order reaches the limit orders outside the static band.
+        let is_guarded = demand | supply != 0 && self.band_guards_trades();
+        // Above the highest bid and below the lowest ask, only market orders trade.
         let mut bids = self.collected(place, BIDS);
         let mut bid = bids.next();
-        let top = bid?.0;
-        let mut asks = self.collected(place, ASKS).take_while(|(ticks, _)| *ticks <= top);
-        let (lowest, mut supply) = asks.next()?;
-        let mut levels = 1;
+        let top = if demand > 0 { TOP - 1 } else { bid?.0 };
+        let mut asks =
+            self.collected(place, ASKS).take_while(|(ticks, _)| *ticks <= top).peekable();
+        let lowest = if supply > 0 { 0 } else { asks.peek()?.0 };
+        let mut levels = 0;
         for (_, qty) in asks {
             (supply, levels) = (supply + qty, levels + 1);
         }
@@ -66,7 +72,7 @@ impl Book {
         let wanted = market.filter(|&price| book.rules.is_legal_price(price));
         let mut wanted = wanted.map(|price| book.rules.ticks(price)).filter(|&ticks| ticks <= top);
         let mut best: Option<Auction> = None;
-        let mut demand = 0;
+
         loop {
             let level = |of: Option<(u64, u64)>| of.map(|(ticks, _)| ticks);
             let Some(ticks) = level(bid).max(level(ask)).max(wanted) else { break };
@@ -81,6 +87,7 @@ impl Book {
             levels += 1;
             let auction = Auction { ticks, demand, supply, levels };
             if auction.volume() > 0
+                && (!is_guarded || book.is_within_band(book.rules.price(ticks)))
                 && best.is_none_or(|best| self.is_better(place, &auction, &best))
             {
                 best = Some(auction);
@@ -92,6 +99,11 @@ impl Book {
             wanted = wanted.filter(|at| *at != ticks);
         }
         best.map(|best| Auction { levels, ..best })
+    }
+
+    /// The open quantity of a side's market orders in the call.
+    pub(crate) fn market_qty(&self, book: BookIndex, side: Side) -> u64 {
+        self.market_orders(book, side).map_or(0, |level| level.qty.0)
     }
 
     /// True if the candidate at the lower price is better than the one at the higher price.
@@ -166,7 +178,10 @@ impl Book {
         emit: &mut Emit<'_, impl Outbox>,
     ) -> bool {
         // Going on from the last trade's orders passes over each all-or-none order once.
-        let [bid, ask] = [BIDS, ASKS].map(|ladder| {
+        let [bid, ask] = [(Side::Buy, BIDS), (Side::Sell, ASKS)].map(|(side, ladder)| {
+            if let Some(level) = self.market_orders(book, side) {
+                return level.head;
+            }
             let known = self.orders.find(self.uncross_at[ladder.index()]).filter(|slot| {
                 let node = self.orders.node(*slot);
                 node.is_at_level() && node.order.book == book
@@ -174,15 +189,15 @@ impl Book {
             self.regular(known.unwrap_or_else(|| self.first_in(book, ladder)))
         });
         self.uncross_at = [OrderId(0); 2];
-        if bid == Slot::NIL || ask == Slot::NIL {
-            return false;
-        }
-        let ticks = |slot| self.levels.level(self.orders.node(slot).level).ticks;
-        if ticks(bid) < at_ticks || ticks(ask) > at_ticks {
+        if [bid, ask].iter().any(|it| *it == Slot::NIL || !self.reaches_auction(*it, at_ticks)) {
             return false;
         }
         let qty = self.orders.open(bid).min(self.orders.open(ask));
-        let next = |slot| if self.orders.open(slot) == qty { self.following(slot) } else { slot };
+        let next = |slot| match self.orders.open(slot) == qty {
+            _ if self.orders.order(slot).is(flag::WAITS) => Slot::NIL,
+            true => self.following(slot),
+            false => slot,
+        };
         let id = |slot| if slot == Slot::NIL { OrderId(0) } else { self.orders.id(slot) };
         self.uncross_at = [id(next(bid)), id(next(ask))];
         self.mark_if_recounting([bid, ask]);
@@ -209,6 +224,16 @@ impl Book {
         true
     }
 
+    /// True if a queued order would trade at an auction's price.
+    pub(crate) fn reaches_auction(&self, slot: Slot, ticks: u64) -> bool {
+        let node = self.orders.node(slot);
+        match node.order.side {
+            _ if node.order.is(flag::WAITS) => self.call_of(slot).is_active(),
+            Side::Buy => self.levels.level(node.level).ticks >= ticks,
+            Side::Sell => self.levels.level(node.level).ticks <= ticks,
+        }
+    }
+
     /// This order, or the first behind it that is not all-or-none.
     pub(crate) fn regular(&self, mut slot: Slot) -> Slot {
         while slot != Slot::NIL && self.orders.order(slot).is(flag::ALL_OR_NONE) {
@@ -231,8 +256,10 @@ impl Book {
             kind: EventKind::Execute.code(),
             ..Event::default()
         };
-        let book = self.orders.order(slot).book;
-        self.publish_event(book, emit, event);
+        let order = self.orders.order(slot);
+        if !order.is(flag::WAITS) {
+            self.publish_event(order.book, emit, event);
+        }
         let left = Qty(self.orders.open(slot).0 - matched.qty.0);
         if left == Qty(0) {
             self.remove_from_level(slot);

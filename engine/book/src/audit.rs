@@ -45,7 +45,7 @@ impl crate::Book {
                 order.time_in_force.code(),
                 order.stp.code(),
                 order.flags & !flag::RISK_TRACKED,
-                0,
+                self.call_of(slot) as u8,
             ];
             let mut rest = u64::from(order.account.0) << 32 | u64::from(u32::from_le_bytes(codes));
             if order.is(flag::EXTRA) {

@@ -270,11 +270,12 @@ impl Book {
         let objection = if parked.is_parked {
             (!is_continuous || is_halting).then_some(CancelReason::PriceBand)
         } else if !is_continuous && !is_collected
+            || !self.call_of(slot).suits(self.books[order.book.index()].phase)
             || is_continuous && (deferral.is_passive() || is_halting) && would_trade()
         {
             Some(CancelReason::PriceBand)
         } else if order.is(flag::WAITS) {
-            let has_place = self.has_place(&order, self.orders.extra(slot).stop_px);
+            let has_place = self.has_place(&order, self.home_of(slot).2);
             (!has_place).then_some(CancelReason::BookFull)
         } else {
             self.objection(slot)

@@ -7,27 +7,26 @@
 //! removing orders (lifecycle.rs).
 
 mod order_machine;
+mod task;
 
-use crate::aon_match::AonMatch;
-use crate::aon_retry::AonRetry;
+pub(crate) use task::{Step, Task};
+
 use crate::bounds::Bounds;
 use crate::cl_ord_ids::ClOrdIds;
 use crate::digest::StateDigest;
 use crate::ended::Ended;
 use crate::leap;
 use crate::levels::Levels;
-use crate::matching::Sweep;
-use crate::moves::Handover;
 use crate::orders::Orders;
 use crate::pages::Pages;
-use crate::phases::Change;
 use crate::prefetch::PrefetchThresholds;
 use crate::reports::{Counters, Emit};
 use crate::reuse::Reusable;
 use crate::risk::Risk;
+use crate::rules::Rules;
 use crate::session_orders::SessionOrders;
 use crate::shares::Shares;
-use crate::steps::{TickStage, Work};
+use crate::steps::Work;
 use crate::symbol::{BookIndex, Places, SymbolBook};
 use crate::timers::Timers;
 use alloc::collections::VecDeque;
@@ -39,51 +38,9 @@ use gavel_contract::{
 };
 use gavel_types::limits::BURST;
 use gavel_types::{
-    Body, DefineSymbol, ExecId, LogRecord, Nanos, OrderId, Participant, Regime, RulesVersion,
-    SessionSlot, Stamp, SymbolId, VenueLimits,
+    Body, ExecId, LogRecord, Nanos, OrderId, Participant, Price, Regime, RulesVersion, SessionSlot,
+    Stamp, SymbolId, VenueLimits,
 };
-
-/// The unfinished work of the current record.
-#[derive(Clone, Copy, Debug)]
-pub(crate) enum Task {
-    /// The orders that are due expire, and the symbol of the held record does some of its work.
-    Begin,
-    /// The held record's command runs.
-    Command,
-    /// A Tick goes on with the work that earlier records have left.
-    Tick(TickStage),
-    /// An aggressor trades.
-    Sweep(Sweep),
-    /// An all-or-none aggressor trades with its counterparties.
-    AonMatch(AonMatch),
-    /// Resting all-or-none orders are retried.
-    AonRetry(AonRetry),
-    /// The mass cancel at this place of their list goes on.
-    MassCancel(usize),
-    /// A phase change joins its symbol's backlog, which has room now.
-    Change(BookIndex, Change),
-    /// A symbol's orders are cancelled, and it gets a definition that they do not fit.
-    Redefine(DefineSymbol),
-    /// A symbol that has finished its work is frozen.
-    Freeze(BookIndex),
-    /// A symbol arrives from another cluster, or leaves for one.
-    Handover(Handover),
-    /// A symbol does its work: stop orders that are elected, and its backlog.
-    Work(BookIndex),
-}
-
-/// The result of one step of a task. The task itself is stored in the book, because it is large and
-/// most records finish in one step.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[must_use]
-pub(crate) enum Step {
-    /// The outbox is full or the step reached its work limit; resume with [`Book::task`].
-    Paused,
-    /// [`Book::task`] comes next.
-    Continue,
-    /// The task is complete, and the record too unless [`Book::then`] follows.
-    Done,
-}
 
 /// The fast implementation of the matching state machine.
 #[derive(Debug)]
@@ -123,6 +80,10 @@ pub struct Book {
     /// The symbol whose phase a price guard changed last, until the session layer takes it. It is
     /// not saved.
     pub(crate) halted: Option<SymbolId>,
+    /// The rules of the current record's refit or sift.
+    pub(crate) coming_rules: Option<Rules>,
+    /// In a symbol with ranges, the last trade's price before the order on the fast path.
+    pub(crate) last_before: Price,
     pub(crate) counters: Counters,
     /// Number of orders entered with an ExpireTime; breaks ties between equal ExpireTimes.
     pub(crate) entries: u64,
@@ -184,6 +145,8 @@ impl Book {
             uncross_at: [OrderId(0); 2],
             calls: VecDeque::with_capacity(plan.limits().symbols_max as usize),
             halted: None,
+            coming_rules: None,
+            last_before: Price::NULL,
             counters: Counters::default(),
             entries: 0,
             now: Nanos(0),
@@ -305,6 +268,7 @@ impl Book {
             Task::MassCancel(at) => self.mass_cancel(at, emit),
             Task::Change(book, change) => self.queue_change(book, change),
             Task::Redefine(definition) => self.redefine(&definition, emit),
+            Task::Refit(refit) => self.refit(refit, emit),
             Task::Freeze(book) => self.freeze(book),
             Task::Handover(handover) => self.hand_over(handover, emit),
             Task::Work(book) => self.work_on(book, emit),

@@ -60,26 +60,35 @@ impl Guards {
     }
 }
 
-/// The lowest and the highest price of a range.
-fn range(width: Width, middle: Option<Price>) -> (i64, i64) {
-    let edges = |Price(at)| {
-        width.around(Price(at)).map(|it| (at.saturating_sub(it), at.saturating_add(it)))
-    };
-    middle.and_then(edges).unwrap_or((i64::MIN, i64::MAX))
-}
-
 impl SymbolBook {
+    /// The distance that a width allows around `middle`. A share of it reaches at least a tick.
+    #[inline]
+    pub(crate) fn distance(&self, width: Width, middle: Price) -> Option<i64> {
+        width.around(middle).map(|it| if width.0 < 0 { it.max(self.rules.tick) } else { it })
+    }
+
+    /// The lowest and the highest price of a range.
+    #[inline]
+    fn range(&self, width: Width, middle: Option<Price>) -> (i64, i64) {
+        let edges = |Price(at)| {
+            self.distance(width, Price(at)).map(|it| (at.saturating_sub(it), at.saturating_add(it)))
+        };
+        middle.and_then(edges).unwrap_or((i64::MIN, i64::MAX))
+    }
+
     pub(crate) fn set_bands(&mut self, bands: Bands, ranges: Ranges) {
         (self.bands, self.guards.ranges) = (bands, ranges);
-        self.has_range = ([ranges.dynamic(bands.dynamic), ranges.fixed] != [Width::ANY; 2]).into();
+        self.has_range = [ranges.dynamic(bands.dynamic), ranges.fixed] != [Width::ANY; 2];
+        (self.window, self.former_window) = <_>::default();
     }
 
     /// The lowest and the highest price that both the dynamic and the static range allow now.
+    #[inline]
     pub(crate) fn ranges(&self) -> (i64, i64) {
         let (ranges, reference) = (&self.guards.ranges, Some(self.reference));
-        let dynamic = range(ranges.dynamic(self.bands.dynamic), self.market());
+        let dynamic = self.range(ranges.dynamic(self.bands.dynamic), self.market());
         let middle = self.guards.anchor().or(reference.filter(|it| *it != Price::NULL));
-        let fixed = range(ranges.fixed, middle);
+        let fixed = self.range(ranges.fixed, middle);
         (dynamic.0.max(fixed.0), dynamic.1.min(fixed.1))
     }
 }
@@ -152,7 +161,7 @@ impl Book {
         let book = &self.books[place.index()];
         let leaves = |(low, high)| !(low..=high).contains(&price.0);
         let is_blocked = self.risk.is_venue_killed || self.risk.is_venue_stopped || book.is_killed;
-        let is_far = leaves(range(book.guards.ranges.extension, book.market()));
+        let is_far = leaves(book.range(book.guards.ranges.extension, book.market()));
         let is_outside = leaves(book.ranges());
         let halts = change.is_timed && is_outside && book.bands.action == BandAction::Halt;
         let holds = is_blocked || is_far || halts || is_outside && !change.is_timed;

@@ -11,8 +11,8 @@ use crate::bounds::ANY;
 use crate::orders::{Order, Slot, flag};
 use crate::positions::{Key, Position};
 use crate::recent::{Fields, Hashed, Sender};
-use crate::risk::{AccountIndex, Limits, Memory, Party, Wish};
-use crate::symbol::{SymbolBook, resting};
+use crate::risk::{AccountIndex, Limits, Memory, Wish};
+use crate::symbol::{BookIndex, SymbolBook, resting};
 use gavel_types::{
     CancelRejectReason, NewOrder, OrderRejectReason, Price, Qty, ReplaceOrder, RulesVersion, Side,
     TradingPhase,
@@ -58,8 +58,7 @@ impl Book {
         then: Then,
     ) -> Result<(), CancelRejectReason> {
         let stop_px = if new.is(flag::WAITS) {
-            let changed = Some(asked.stop_px).filter(|&price| price != Price(0));
-            changed.unwrap_or(self.orders.extra(slot).stop_px)
+            asked.stop_px.optional().unwrap_or(self.orders.extra(slot).stop_px)
         } else {
             Price::NULL
         };
@@ -120,9 +119,11 @@ impl Book {
         if self.is_blocked(order) {
             return Err(OrderRejectReason::Killed);
         }
-        self.finish_recount_for(parties);
+        self.finish_recount_for(parties, order.book);
         let mut new = 0;
         let [of_account, of_firm] = parties.map(|of| self.held(of?, order, &mut new));
+        self.check_scoped(&wish, firm, of_firm)?;
+        self.check_scoped(&wish, account, of_account)?;
         match firm {
             Some(firm) => self.risk.check_with_firm(&wish, (account, of_account), (firm, of_firm)),
             None => self.risk.check(&wish, account, of_account),
@@ -134,11 +135,10 @@ impl Book {
     }
 
     /// Finishes a recount at once, if a limit of one of these parties needs its counts.
-    fn finish_recount_for(&mut self, parties: [Option<AccountIndex>; 2]) {
-        let needs_counts =
-            |party: &Party| party.limits.orders_max != 0 || party.limits.position_max != 0;
-        let mut tracked = parties.into_iter().flatten().map(|of| self.risk.party(of));
-        if tracked.any(|party| party.is_stale && needs_counts(party)) {
+    fn finish_recount_for(&mut self, parties: [Option<AccountIndex>; 2], book: BookIndex) {
+        let mut stale = parties.into_iter().flatten().filter(|of| self.risk.party(*of).is_stale);
+        let needs_counts = |limits: Limits| limits.orders_max != 0 || limits.position_max != 0;
+        if stale.any(|of| needs_counts(self.limits_in(of, book))) {
             self.metered = None;
             self.recount_slots(ANY);
         }
@@ -150,10 +150,10 @@ impl Book {
             return false;
         }
         let parties = self.risk.parties_of(order.account);
-        self.finish_recount_for(parties);
+        self.finish_recount_for(parties, order.book);
         parties.into_iter().flatten().any(|of| {
             let (most, key) =
-                (self.risk.party(of).limits.position_max, self.risk.key(of, order.book));
+                (self.limits_in(of, order.book).position_max, self.risk.key(of, order.book));
             let counted = self.risk.positions.find(key).map(|it| it.held(order.side));
             most != 0 && counted.unwrap_or(order.leaves.0.into()) > i128::from(most)
         })
@@ -168,7 +168,7 @@ impl Book {
             return Some(position.held(side));
         }
         *new += self.has_position_room(of, *new).then_some(1)?;
-        if self.risk.party(of).limits.position_max == 0 {
+        if self.limits_in(of, order.book).position_max == 0 {
             return None;
         }
         let open = self.uncounted_open(of, book, Slot::NIL);
@@ -195,14 +195,14 @@ impl Book {
             return Limits::default();
         }
         let others = self.risk.parties_of(order.account).into_iter().flatten();
-        let others = others.map(|of| &self.risk.party(of).limits);
-        others.fold(self.risk.sessions[order.session.0 as usize].limits, Limits::tightened)
+        let own = self.risk.sessions[order.session.0 as usize].limits;
+        others.fold(own, |tightest, of| tightest.tightened(&self.limits_for(of, order)))
     }
 
     /// True if the order's open quantity at `price` is worth more than its limits allow.
     pub(crate) fn exceeds_value(&self, order: &Order, open: Qty, price: Price) -> bool {
-        let units = self.books[order.book.index()].rules.units();
-        self.limits_of(order).is_exceeded(price.0 as u128 * u128::from(open.0), units)
+        let rules = &self.books[order.book.index()].rules;
+        self.limits_of(order).is_exceeded(rules.value(price, open), rules.units())
     }
 
     /// True if a triggered stop order is beyond the limits on its quantity, value or price.
@@ -239,7 +239,7 @@ impl Book {
         }
         let trades_now = book.phase == TradingPhase::Continuous;
         let expected = known(stop_px).or_else(|| if trades_now { best() } else { book.market() });
-        expected.max(Some(own))
+        expected.filter(|it| it.0 > own.0.abs()).or(Some(own))
     }
 
     /// The other side's best price, apart from all-or-none orders that are too large for this one.
@@ -279,7 +279,9 @@ impl Book {
             },
             is_symbol_killed: book.is_killed,
             replaced,
-            valued_at: self.valued_at(order, stop_px),
+            value: self
+                .valued_at(order, stop_px)
+                .map_or(0, |it| book.rules.value(it, order.leaves)),
             units: book.rules.units(),
             market: book.market(),
             session_live: self.session_orders.count(order.session),

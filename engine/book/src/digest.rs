@@ -36,6 +36,8 @@ pub struct LiveOrder {
     pub side: Side,
     /// True if the order waits behind its symbol's work, and is not in the book yet.
     pub is_deferred: bool,
+    /// True for an auction order that is not displayed: it has no price, or is dormant.
+    pub is_unseen: bool,
 }
 
 pub(crate) struct StateDigest {
@@ -58,6 +60,7 @@ impl StateDigest {
         row[40..44].copy_from_slice(&order.symbol.0.to_le_bytes());
         row[44] = order.side.code();
         row[45] = order.is_deferred.into();
+        row[46] = order.is_unseen.into();
         self.hash.update(&row);
         if order.hidden_qty != Qty(0) || order.stop_px != Price::NULL {
             let mut row = [0; 16];
@@ -100,6 +103,7 @@ impl crate::Book {
             hidden_qty: self.orders.hidden(slot),
             stop_px,
             side: order.side,
+            is_unseen: order.is(flag::WAITS) && stop_px == Price::NULL,
             is_deferred: self.orders.node(slot).is_deferred(),
         }
     }

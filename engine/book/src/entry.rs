@@ -51,9 +51,11 @@ impl Book {
             Ok((vacancy, order)) => {
                 let is_behind = self.is_busy(order.book);
                 self.note_accepted(&Order { price: asked.price, ..order }, Some(asked.stop_px));
+                self.books[order.book.index()].focus(asked.price);
                 let slot = self.insert_live(vacancy, &order);
                 if order.is(flag::EXTRA) {
-                    self.insert_extra(slot, &extra_of(asked));
+                    let call = self.call_for(order.book, asked);
+                    self.insert_extra(slot, &Extra { call, ..extra_of(asked) });
                 }
                 emit.accepted(self.counters.exec(), self.view(slot));
                 match is_behind {
@@ -134,7 +136,7 @@ impl Book {
         let place = self.book_of(asked.symbol).ok_or(No::UnknownSymbol)?;
         let book = &self.books[place.index()];
         let rules = &book.rules;
-        if !is_supported(asked) {
+        if !is_supported(asked, self.is_bounded()) {
             return Err(No::UnsupportedOrderCharacteristic);
         }
         let is_legal = asked.qty != Qty(0) && rules.is_legal_qty(asked.qty);
@@ -146,10 +148,14 @@ impl Book {
         if !is_legal(asked.price) || !is_legal(asked.stop_px) {
             return Err(No::InvalidPriceIncrement);
         }
+        if rules.is_too_small(asked.qty, book.price_or_market(asked.price)) {
+            return Err(No::IncorrectQuantity);
+        }
         let vacancy = self.cl_ord_ids.vacancy(&self.orders, session, asked.cl_ord_id);
         let vacancy = vacancy.ok_or(No::DuplicateOrder)?;
-        let order = order_of(session, place, asked, flags_of(asked));
-        if !phase_takes(self.coming_phase(place), &order) {
+        let (call, phase) = (self.call_for(place, asked), self.coming_phase(place));
+        let order = order_of(session, place, asked, flags_of(asked) | call.flags(asked.price));
+        if !phase_takes(phase, &order) || !call.suits(phase) {
             return Err(No::ExchangeClosed);
         }
         Ok((vacancy, order))
@@ -176,8 +182,9 @@ impl Book {
             order.flags |= self.check_new(order, asked, Then::CheckMore)?;
         }
         self.check_post_only(order)?;
+        let queue = self.call_for(order.book, asked).queue(order.side, asked.stop_px);
         if self.orders.is_full()
-            || !self.has_place(order, asked.stop_px) && !self.fills_at_once(order, asked)
+            || !self.has_place(order, queue) && !self.fills_at_once(order, asked)
         {
             return Err(No::BookFull);
         }
@@ -289,19 +296,15 @@ impl Book {
             return Err(why);
         }
         let cost = self.fillable(&self.terms(order, asked.stp_id), order.qty, needed).ok_or(why)?;
-        let units = self.books[order.book.index()].rules.units();
-        let budget = u128::from(asked.budget) * units;
-        let is_kept = match order.side {
-            Side::Buy => cost <= budget,
-            Side::Sell => cost >= budget,
-        };
+        let cost = self.books[order.book.index()].rules.compare_cost(cost, asked.budget);
+        let is_kept = if order.side == Side::Buy { cost.is_le() } else { cost.is_ge() };
         if asked.budget == 0 || is_kept { Ok(()) } else { Err(No::FillOrKill) }
     }
 
     /// Rejects a stop whose price the last trade has already reached, if the convention says so.
     fn check_stop(&self, order: &Order, asked: &NewOrder) -> Result<(), OrderRejectReason> {
         let last = self.books[order.book.index()].last;
-        let is_reached = last != Price::NULL
+        let is_reached = last.max(asked.stop_px) != Price::NULL
             && match order.side {
                 Side::Buy => asked.stop_px <= last,
                 Side::Sell => asked.stop_px >= last,

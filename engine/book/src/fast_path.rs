@@ -11,6 +11,9 @@
 //! and its session's list only if it rests; most do not.
 
 mod cross;
+mod window;
+
+pub(crate) use window::Window;
 
 use crate::book::{Book, Step};
 use crate::checks::Then;
@@ -62,20 +65,10 @@ struct Incoming {
 
 impl SymbolBook {
     /// True if plain orders can use the fast path: trading is continuous, and there are no
-    /// all-or-none orders, stops or ranges.
+    /// all-or-none orders or stops.
     #[inline(always)]
     fn is_quiet(&self) -> bool {
-        self.all_or_none | self.stop_levels() | self.has_range == 0
-            && self.phase == TradingPhase::Continuous
-    }
-
-    /// The price in ticks, if quantity and price are legal and the price is in the static band.
-    #[inline(always)]
-    fn legal(&self, qty: Qty, price: Price) -> Option<u64> {
-        let is_legal = qty.0.wrapping_sub(1) < self.rules.qty_max
-            && self.rules.is_lots(qty)
-            && (self.bands.low..=self.bands.high).contains(&price);
-        if is_legal { self.rules.legal_ticks(price) } else { None }
+        self.all_or_none | self.stop_levels() == 0 && self.phase == TradingPhase::Continuous
     }
 }
 

@@ -20,23 +20,23 @@ struct Walk {
     wanted: u64,
     needed: u64,
     /// Sum of price * quantity.
-    cost: u128,
+    cost: i128,
     /// The orders and refills that were met.
     meetings: u64,
 }
 
 impl Walk {
-    fn add(&mut self, qty: u64, price: u128) {
+    fn add(&mut self, qty: u64, price: i128) {
         let qty = qty.min(self.wanted);
         (self.wanted, self.needed) = (self.wanted - qty, self.needed.saturating_sub(qty));
-        self.cost += price * u128::from(qty);
+        self.cost += price * i128::from(qty);
     }
 }
 
 impl Book {
     /// The cost of an order of `wanted`, if at least `needed` of it can trade now. See RULES.md,
     /// *Reach*.
-    pub(crate) fn fillable(&self, terms: &Terms, wanted: Qty, needed: Qty) -> Option<u128> {
+    pub(crate) fn fillable(&self, terms: &Terms, wanted: Qty, needed: Qty) -> Option<i128> {
         let (book, most) = (&self.books[terms.book.index()], self.bounds.meetings_max);
         let start = Walk { wanted: wanted.0, needed: needed.0, cost: 0, meetings: 0 };
         let levels = || {
@@ -48,7 +48,7 @@ impl Book {
                 terms.reaches(*ticks) && (terms.allows(*ticks) || may_pass(*ticks))
             })
         };
-        let price = |ticks| book.rules.price(ticks).0 as u128;
+        let price = |ticks| i128::from(book.rules.price(ticks).0);
         let mut totals = start;
         levels().find(|(id, level)| {
             self.note_effort(1);
@@ -68,7 +68,7 @@ impl Book {
     }
 
     /// Adds one level's liquidity. Returns false if the walk ends here.
-    fn walk_level(&self, terms: &Terms, id: LevelId, price: u128, walk: &mut Walk) -> bool {
+    fn walk_level(&self, terms: &Terms, id: LevelId, price: i128, walk: &mut Walk) -> bool {
         let refills = |slot: Slot, needed: u64| match self.orders.hidden(slot).0.min(needed) {
             0 => 0,
             hidden => hidden.div_ceil(self.orders.extra(slot).display.0),

@@ -128,6 +128,11 @@ impl Levels {
         id
     }
 
+    /// Gives a level other ticks, and returns those that it had.
+    pub(crate) fn replace_ticks(&mut self, id: LevelId, ticks: u64) -> u64 {
+        core::mem::replace(&mut self.nodes[id.index()].ticks, ticks)
+    }
+
     /// Frees an empty level and returns its last contents.
     #[inline(always)]
     pub(crate) fn release(&mut self, id: LevelId) -> Level {

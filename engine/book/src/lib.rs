@@ -27,10 +27,12 @@
 
 extern crate alloc;
 
+mod adjust;
 mod amend;
 mod aon_match;
 mod aon_retry;
 mod auction;
+mod auction_orders;
 mod audit;
 mod backlog;
 mod book;
@@ -48,6 +50,7 @@ mod expiry;
 mod fast_path;
 mod fillable;
 mod firms;
+mod grid;
 mod ladder;
 mod leap;
 mod levels;
@@ -70,11 +73,14 @@ mod prefetch;
 mod preview;
 mod recent;
 pub mod reference;
+mod refit;
 mod regime;
 mod replace;
 mod reports;
 mod reuse;
 mod risk;
+mod rules;
+mod scoped;
 mod session_orders;
 mod shares;
 mod simd_tags;

@@ -106,7 +106,8 @@ impl Book {
     pub(crate) fn home_of(&self, slot: Slot) -> (BookIndex, LadderIndex, Price) {
         let order = self.orders.order(slot);
         if order.is(flag::WAITS) {
-            (order.book, waiting(order.side), self.orders.extra(slot).stop_px)
+            let Extra { call, stop_px, .. } = *self.orders.extra(slot);
+            (order.book, waiting(order.side), call.queue(order.side, stop_px))
         } else {
             (order.book, resting(order.side), order.price)
         }
@@ -125,6 +126,7 @@ impl Book {
     pub(crate) fn add_to_level(&mut self, slot: Slot) {
         let order = *self.orders.order(slot);
         let (_, which, price) = self.home_of(slot);
+        self.books[order.book.index()].auction_orders += u32::from(self.call_of(slot).is_active());
         let book = &mut self.books[order.book.index()];
         let ticks = book.rules.ticks(price);
         let level = book.open_level(&mut self.levels, &mut self.pages, which, ticks, order.book);
@@ -171,6 +173,8 @@ impl Book {
         let (order, id, emptied) = self.levels.unlink(&mut self.orders, slot);
         if order.is(flag::EXTRA) {
             self.discharge(slot);
+            self.books[order.book.index()].auction_orders -=
+                u32::from(self.call_of(slot).is_active());
         }
         if order.is(flag::ALL_OR_NONE | flag::ICEBERG) {
             self.levels.change_parts(id, self.parts_of(slot), Parts::default());
@@ -275,6 +279,10 @@ impl Book {
         {
             let event = self.event_of(slot, kind, qty);
             self.publish_event(self.orders.order(slot).book, emit, event);
+        } else if O::KEEPS_EVENTS && self.call_of(slot).is_active() {
+            // A market order shows only in its auction's imbalance.
+            let change = Event { kind: EventKind::Change.code(), ..Event::default() };
+            self.publish_event(self.orders.order(slot).book, emit, change);
         }
     }
 

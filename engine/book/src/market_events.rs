@@ -55,13 +55,14 @@ impl Book {
         Qty(self.levels.level(id).qty.0 - unseen)
     }
 
-    /// The quantity that the feed displays on a side, at `ticks` and at better prices.
+    /// The quantity that the feed displays on a side at `ticks` or better, and its market orders.
     fn displayed_through(&self, place: BookIndex, side: Side, ticks: u64) -> u64 {
         let book = &self.books[place.index()];
         let ladder = if side == Side::Buy { BIDS } else { ASKS };
         let reaches = |at: u64| if side == Side::Buy { at >= ticks } else { at <= ticks };
         let displayed = |id| self.public_qty(place, id).0;
         let levels = book.ladders[ladder.index()].levels(&self.pages);
-        levels.take_while(|id| reaches(self.levels.level(*id).ticks)).map(displayed).sum()
+        let reached = levels.take_while(|id| reaches(self.levels.level(*id).ticks));
+        self.market_qty(place, side) + reached.map(displayed).sum::<u64>()
     }
 }

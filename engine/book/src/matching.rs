@@ -310,7 +310,9 @@ impl Book {
         let may_trade = is_within_risk && symbol.is_within_band(symbol.rules.price(ticks));
         if may_trade && symbol.guards.ranges.interrupts {
             self.interrupt(book, emit);
-            if order.may_rest() && (!sweep.was_parked || self.has_level(&order, 0)) {
+            if order.may_rest() && (!sweep.was_parked || self.has_level(&order, 0))
+                || self.joins_call(slot)
+            {
                 self.display(slot);
                 return self.rest_and_publish(slot, emit);
             }

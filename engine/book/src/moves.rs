@@ -207,7 +207,7 @@ impl Book {
     }
 
     fn has_limits(&self, order: &Order) -> [bool; 2] {
-        self.parties_of(order).map(|party| party.is_some_and(|it| it.limits != Default::default()))
+        self.parties_of(order).map(|party| party.is_some_and(Party::has_limits))
     }
 
     fn is_under_switch(&self, order: &Order) -> bool {

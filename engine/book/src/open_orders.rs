@@ -56,7 +56,8 @@ impl Book {
             time_in_force: order.time_in_force,
             exec_inst: bit(flag::POST_ONLY, exec_inst::POST_ONLY)
                 | bit(flag::SLIDES, exec_inst::POST_ONLY_SLIDE)
-                | bit(flag::ALL_OR_NONE, exec_inst::ALL_OR_NONE),
+                | bit(flag::ALL_OR_NONE, exec_inst::ALL_OR_NONE)
+                | extra.call.exec_inst(),
             stp: order.stp,
             qty_scale: rules.qty_scale,
             reserved: [0; 3],

@@ -12,8 +12,8 @@ use crate::symbol::{Bands, BookIndex, resting};
 use gavel_contract::Outbox;
 use gavel_types::{
     Account, DefineSymbol, FirmId, Kill, KillAction, KillScope, OperatorAction, OperatorCommand,
-    Price, Qty, Ranges, RiskLimits, RiskScope, SessionSlot, SetBands, SetPhase, SetRisk, Side,
-    Stamp, SteeringResult, SymbolId, TradingPhase,
+    Price, Product, Qty, Ranges, RiskLimits, RiskScope, SessionSlot, SetBands, SetPhase, SetRisk,
+    Side, Stamp, SteeringResult, SymbolId, TradingPhase,
 };
 
 /// The outcome of an operator's command.
@@ -75,6 +75,7 @@ pub struct SymbolSummary {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct SymbolSettings {
     pub definition: DefineSymbol,
+    pub product: Product,
     pub phase: SetPhase,
     pub bands: SetBands,
     pub ranges: Ranges,
@@ -228,24 +229,12 @@ impl Book {
         let book = &self.books[place.index()];
         let (rules, Bands { low, high, dynamic, action }) = (&book.rules, book.bands);
         let (request_id, reserved) = (0, [0; 3]);
-        let definition = DefineSymbol {
-            request_id,
-            tick: Price(rules.tick),
-            price_min: Price(rules.price_min),
-            price_max: Price(rules.price_max),
-            lot: Qty(rules.lot),
-            qty_max: Qty(rules.qty_max),
-            protection: Price(rules.protection),
-            symbol,
-            qty_scale: rules.qty_scale,
-            stp: rules.stp,
-            reserved: [0; 2],
-        };
+        let (definition, product) = (rules.definition(), rules.product());
         let (reference, phase) = (book.reference, self.coming_phase(place));
         let phase = SetPhase { request_id, reference, symbol, phase, reserved };
         let bands = SetBands { request_id, low, high, dynamic, symbol, action, reserved };
         let (ranges, after_call) = (book.guards.ranges, book.guards.after_call());
-        Some(SymbolSettings { definition, phase, bands, ranges, after_call })
+        Some(SymbolSettings { definition, product, phase, bands, ranges, after_call })
     }
 
     /// The result that this definition would have now.

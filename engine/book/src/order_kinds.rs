@@ -22,8 +22,8 @@ pub(crate) fn is_plain(asked: &NewOrder) -> bool {
         && !matches!(asked.time_in_force, TimeInForce::Fok | TimeInForce::Gtd)
 }
 
-/// True if the order's combination of fields is supported.
-pub(crate) fn is_supported(asked: &NewOrder) -> bool {
+/// True if the order's combination of fields is supported. Older rules have no auction orders.
+pub(crate) fn is_supported(asked: &NewOrder, has_auction_orders: bool) -> bool {
     use OrdType as Kind;
     use TimeInForce as Tif;
     let kind = asked.ord_type;
@@ -46,6 +46,12 @@ pub(crate) fn is_supported(asked: &NewOrder) -> bool {
     let min_qty = asked.min_qty == Qty(0) || at_once;
     let instructions = match asked.exec_inst {
         0 => true,
+        exec_inst::AT_OPEN | exec_inst::AT_CLOSE => {
+            has_auction_orders
+                && !is_stop
+                && asked.time_in_force == Tif::Day
+                && asked.min_qty.0 | asked.display_qty.0 == 0
+        }
         exec_inst::POST_ONLY | exec_inst::POST_ONLY_SLIDE | exec_inst::ALL_OR_NONE => rests,
         _ => false,
     };

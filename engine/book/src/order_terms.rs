@@ -21,6 +21,8 @@ pub struct OrderTerms {
     pub time_in_force: TimeInForce,
     pub is_post_only: bool,
     pub is_all_or_none: bool,
+    /// [`exec_inst::AT_OPEN`], [`exec_inst::AT_CLOSE`] or 0.
+    pub auction: u8,
 }
 
 impl OrderTerms {
@@ -34,6 +36,7 @@ impl OrderTerms {
             expire_time,
             stp_id,
             account,
+            auction: order.exec_inst & (exec_inst::AT_OPEN | exec_inst::AT_CLOSE),
             time_in_force: order.time_in_force,
             is_post_only: order.exec_inst & (exec_inst::POST_ONLY | exec_inst::POST_ONLY_SLIDE)
                 != 0,
@@ -47,8 +50,8 @@ impl OrderTerms {
         if asked.time_in_force != TimeInForce::Gtd {
             self.expire_time = Nanos(0);
         }
-        if asked.stop_px != Price(0) && self.stop_px != Price::NULL {
-            self.stop_px = asked.stop_px;
+        if self.stop_px != Price::NULL {
+            self.stop_px = asked.stop_px.optional().unwrap_or(self.stop_px);
         }
     }
 }
@@ -65,6 +68,7 @@ impl Book {
             display_qty: extra.display,
             expire_time: extra.expire_time,
             stp_id: extra.smp_id,
+            auction: extra.call.exec_inst(),
             account: order.account,
             time_in_force: order.time_in_force,
             is_post_only: order.is(flag::POST_ONLY | flag::SLIDES),

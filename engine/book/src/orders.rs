@@ -11,6 +11,7 @@
 mod generations;
 mod restore;
 
+use crate::auction_orders::Call;
 use crate::carried::Carried;
 use crate::levels::LevelId;
 use crate::meter::Meter;
@@ -57,7 +58,7 @@ const GENERATION_END: u32 = u32::MAX;
 pub(crate) mod flag {
     /// The order has non-default fields in [`super::Extra`].
     pub(crate) const EXTRA: u8 = 1;
-    /// An untriggered stop order.
+    /// An untriggered stop order, or an auction order that waits among those.
     pub(crate) const WAITS: u8 = 2;
     /// Has a DisplayQty.
     pub(crate) const ICEBERG: u8 = 4;
@@ -136,6 +137,7 @@ pub(crate) struct Extra {
     pub(crate) entry: u64,
     /// The firm to which the order is charged while it is queued (shares.rs), if any.
     pub(crate) charged: gavel_types::FirmId,
+    pub(crate) call: Call,
 }
 
 impl Extra {
@@ -147,6 +149,7 @@ impl Extra {
         smp_id: 0,
         entry: 0,
         charged: gavel_types::FirmId::NONE,
+        call: Call::None,
     };
 }
 

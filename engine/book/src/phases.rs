@@ -4,8 +4,9 @@
 //! SteeringReport.
 //! Invariants: continuous trading never starts on a crossed book. From version 5 of the rules on, a
 //! halt makes no trade: it *freezes* an auction, whose orders stay crossed.
-//! Limits: a change goes in stages, of which each call does one trade or looks at one order.
-//! Not here: the auction's price (auction.rs), when a change has its turn (backlog.rs).
+//! Not here: a change's stages (stages.rs), when it has its turn (backlog.rs).
+
+mod stages;
 
 use crate::backlog::{ASKED_CHANGES_MAX, CHANGES_MAX, STEERED_CHANGES_MAX};
 use crate::book::{Book, Step, Task};
@@ -13,13 +14,13 @@ use crate::orders::{Slot, flag};
 use crate::reports::{Emit, Steered};
 use crate::session_orders::about;
 use crate::steps::LOOKS_PER_REPORT;
-use crate::symbol::{ASKS, BIDS, BookIndex};
+use crate::symbol::BookIndex;
 use alloc::vec;
 use alloc::vec::Vec;
 use gavel_contract::Outbox;
 use gavel_types::{
-    CancelReason, CommandKind, Event, EventKind, Nanos, OrderId, Price, RulesVersion, SessionSlot,
-    SetPhase, Side, SteeringResult, SymbolId, TimeInForce, TradingPhase,
+    CommandKind, Event, EventKind, Nanos, Price, RulesVersion, SessionSlot, SetPhase,
+    SteeringResult, SymbolId, TimeInForce, TradingPhase,
 };
 use zerocopy::{Immutable, IntoBytes, TryFromBytes};
 
@@ -40,6 +41,9 @@ pub(crate) struct Change {
     spares_halt: bool,
     /// True if it ends a timed call.
     pub(crate) is_timed: bool,
+    /// True if it closes a contract that has expired.
+    is_expiry: bool,
+    reserved: [u8; 7],
 }
 
 impl Change {
@@ -53,7 +57,10 @@ impl Change {
         is_by_hours: false,
         spares_halt: false,
         is_timed: false,
+        is_expiry: false,
+        reserved: [0; 7],
     };
+    pub(crate) const EXPIRY: Self = Self { is_expiry: true, ..Self::NONE };
 
     /// The end of a timed call.
     pub(crate) fn timed(closes: bool, is_late: bool) -> Self {
@@ -76,7 +83,8 @@ impl Change {
     /// True if the change ends a call without an uncross: a halt, or a calendar's close that comes
     /// late or by an edit. A close on time is asked for as by trading hours.
     fn freezes(&self) -> bool {
-        self.phase == TradingPhase::Halt || self.phase == TradingPhase::Closed && self.spares_halt
+        self.phase == TradingPhase::Halt
+            || self.phase == TradingPhase::Closed && (self.spares_halt || self.is_expiry)
     }
 
     /// The phase that follows `phase`. Trading hours never lift a halt.
@@ -93,7 +101,7 @@ pub(crate) struct Leaving {
     pub(crate) change: Change,
     /// The auction's price, in the stages Vet and Trade.
     pub(crate) ticks: u64,
-    /// The next order to examine, in the stages Vet and DayEnd.
+    /// The next order to examine, in the stages Vet, Clear and DayEnd.
     pub(crate) at: Slot,
     /// The Day orders that have expired so far.
     expired: u32,
@@ -104,7 +112,8 @@ pub(crate) struct Leaving {
     from: TradingPhase,
     /// True if the stage Vet has cancelled an order, so that the price may be another.
     has_cancelled: bool,
-    reserved: u8,
+    /// True once the stage Clear has begun.
+    is_cleared: bool,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, TryFromBytes, IntoBytes, Immutable)]
@@ -114,7 +123,7 @@ pub(crate) enum Stage {
     None,
     /// The auction's price is found.
     Price,
-    /// Sales that are worth more than their limits at that price are cancelled.
+    /// Orders that are worth more than their limits at that price are cancelled.
     Vet,
     /// The book is uncrossed.
     Trade,
@@ -124,6 +133,10 @@ pub(crate) enum Stage {
     DayEnd,
     /// The SteeringReport is sent.
     Answer,
+    /// Before Move, the auction orders that the new phase does not take expire.
+    Clear,
+    /// After Move, orders for the close join their auction.
+    Wake,
 }
 
 impl Leaving {
@@ -136,7 +149,7 @@ impl Leaving {
         stage: Stage::None,
         from: TradingPhase::Closed,
         has_cancelled: false,
-        reserved: 0,
+        is_cleared: false,
     };
 
     /// True from the end of a call until its last trade.
@@ -151,6 +164,7 @@ impl Leaving {
 
     fn ends_day(&self) -> bool {
         self.change.phase == TradingPhase::Closed && self.from != TradingPhase::Closed
+            || self.change.is_expiry
     }
 }
 
@@ -165,7 +179,9 @@ impl Book {
         let SetPhase { request_id, reference, phase, .. } = *asked;
         let result = match self.book_of(asked.symbol) {
             None => SteeringResult::UnknownSymbol,
-            Some(_) if reference < Price(1) => SteeringResult::ValueIncorrect,
+            Some(book) if !self.books[book.index()].rules.takes_reference(reference) => {
+                SteeringResult::ValueIncorrect
+            }
             Some(book) if !is_by_hours && !self.takes_change(book, phase) => SteeringResult::NoRoom,
             Some(book)
                 if session != SessionSlot::NONE
@@ -234,16 +250,12 @@ impl Book {
     /// True if an uncross is under way at a price that this order reaches.
     pub(crate) fn is_in_uncross(&self, slot: Slot) -> bool {
         let node = self.orders.node(slot);
-        if self.is_calm || !node.is_at_level() || node.order.is(flag::WAITS | flag::ALL_OR_NONE) {
+        if self.is_calm || !node.is_at_level() || node.order.is(flag::ALL_OR_NONE) {
             return false;
         }
-        let (leaving, own) =
-            (&self.backlog(node.order.book).leaving, self.levels.level(node.level));
-        let reaches = match node.order.side {
-            Side::Buy => own.ticks >= leaving.ticks,
-            Side::Sell => own.ticks <= leaving.ticks,
-        };
-        reaches && matches!(leaving.stage, Stage::Vet | Stage::Trade)
+        let leaving = &self.backlog(node.order.book).leaving;
+        self.reaches_auction(slot, leaving.ticks)
+            && matches!(leaving.stage, Stage::Vet | Stage::Trade)
     }
 
     /// Begins the first phase change that waits.
@@ -266,7 +278,7 @@ impl Book {
         if change.passes_over(book.phase) {
             return self.work.finished(change.serial, 0);
         }
-        if change.reference != Price::NULL {
+        if change.reference != Price::NULL && book.rules.takes_reference(change.reference) {
             book.reference = change.reference;
             book.guards.anchor_at(None);
             // The new reference price supersedes the last trade price.
@@ -279,7 +291,7 @@ impl Book {
         }
         if change.phase == TradingPhase::Continuous
             && !from.is_collecting()
-            && self.is_crossed(place)
+            && (self.is_crossed(place) || self.books[place.index()].auction_orders > 0)
         {
             from = TradingPhase::OpeningAuction;
             self.move_to(place, from, emit);
@@ -292,114 +304,6 @@ impl Book {
             change.is_by_hours && !(uncrosses && change.phase == TradingPhase::Continuous);
         let change = Change { is_by_hours, ..change };
         self.backlog_mut(place).leaving = Leaving { change, stage, from, ..Leaving::NONE };
-    }
-
-    /// Does the next action of the phase change that is under way. Returns true if that has begun
-    /// continuous trading, and all-or-none orders must be retried.
-    pub(crate) fn leave(&mut self, book: BookIndex, emit: &mut Emit<'_, impl Outbox>) -> bool {
-        let (mut leaving, live) = (self.backlog(book).leaving, self.orders.live());
-        self.look(1);
-        leaving.stage = match leaving.stage {
-            Stage::Price => self.find_price(book, &mut leaving),
-            Stage::Vet => self.vet_sale(book, &mut leaving, emit),
-            Stage::Trade if self.uncross(book, leaving.ticks, emit) => Stage::Trade,
-            Stage::Trade => Stage::Move,
-            Stage::Move => self.set_new_phase(book, &mut leaving, emit),
-            Stage::DayEnd if leaving.at == Slot::NIL => Stage::Answer,
-            Stage::DayEnd => {
-                let slot = leaving.at;
-                leaving.at = self.next_of_symbol(slot);
-                if self.orders.order(slot).time_in_force == TimeInForce::Day {
-                    self.expire_order(slot, emit);
-                    leaving.expired += 1;
-                }
-                Stage::DayEnd
-            }
-            Stage::Answer | Stage::None => return self.answer_change(book, &leaving, emit),
-        };
-        leaving.ended += live - self.orders.live();
-        self.backlog_mut(book).leaving = leaving;
-        false
-    }
-
-    fn find_price(&mut self, book: BookIndex, leaving: &mut Leaving) -> Stage {
-        let levels = [BIDS, ASKS].map(|it| self.books[book.index()].ladders[it.index()].len());
-        self.look(u64::from(levels[0] + levels[1]));
-        let Some(auction) = self.auction(book) else { return Stage::Move };
-        (leaving.ticks, self.uncross_at) = (auction.ticks, [OrderId(0); 2]);
-        if !self.is_bounded() {
-            return Stage::Trade;
-        }
-        let price = self.books[book.index()].rules.price(auction.ticks);
-        if let Some(phase) = self.hold_uncross(book, &leaving.change, price) {
-            (leaving.change.phase, leaving.change.is_by_hours) = (phase, false);
-            return Stage::Move;
-        }
-        leaving.at = self.first_in(book, ASKS);
-        Stage::Vet
-    }
-
-    /// Cancels the next sale if it is worth more at the auction's price than its limits allow.
-    fn vet_sale(
-        &mut self,
-        book: BookIndex,
-        leaving: &mut Leaving,
-        emit: &mut Emit<'_, impl Outbox>,
-    ) -> Stage {
-        let (slot, price) = (leaving.at, self.books[book.index()].rules.price(leaving.ticks));
-        let order = (slot != Slot::NIL).then(|| *self.orders.order(slot));
-        let Some(order) = order.filter(|it| !it.is(flag::WAITS) && it.price <= price) else {
-            leaving.at = Slot::NIL;
-            return if core::mem::take(&mut leaving.has_cancelled) {
-                Stage::Price
-            } else {
-                Stage::Trade
-            };
-        };
-        leaving.at = self.next_of_symbol(slot);
-        // Above its own price a sale is valued whole, since it may have traded its other part.
-        let qty = if price > order.price { order.qty } else { self.orders.open(slot) };
-        if !order.is(flag::ALL_OR_NONE) && self.exceeds_value(&order, qty, price) {
-            self.cancel_resting(slot, CancelReason::PriceBand, order.cl_ord_id, emit);
-            leaving.has_cancelled = true;
-        }
-        Stage::Vet
-    }
-
-    fn set_new_phase(
-        &mut self,
-        book: BookIndex,
-        leaving: &mut Leaving,
-        emit: &mut Emit<'_, impl Outbox>,
-    ) -> Stage {
-        let phase = leaving.to();
-        self.books[book.index()].phase = phase;
-        let ends_auction = leaving.from.is_collecting() && !phase.is_collecting();
-        self.publish_event(book, emit, Event { other: ends_auction.into(), ..phase_event(phase) });
-        if !leaving.ends_day() {
-            return Stage::Answer;
-        }
-        if self.regime.rules >= RulesVersion::TRADING_DAYS {
-            self.books[book.index()].turn_prices();
-        }
-        leaving.at = self.first_from(book, Some(BIDS));
-        Stage::DayEnd
-    }
-
-    fn answer_change(
-        &mut self,
-        book: BookIndex,
-        leaving: &Leaving,
-        emit: &mut Emit<'_, impl Outbox>,
-    ) -> bool {
-        let Change { serial, request_id, answer_to: session, .. } = leaving.change;
-        self.backlog_mut(book).leaving = Leaving::NONE;
-        self.work.owe(session, -1);
-        self.work.finished(serial, leaving.ended);
-        let steered = Steered { session, command: CommandKind::SetPhase, request_id };
-        emit.steered(steered, SteeringResult::Done, leaving.expired.into());
-        let begins = leaving.from != TradingPhase::Continuous && self.is_continuous(book);
-        begins && self.books[book.index()].all_or_none > 0
     }
 
     /// The number of live Day orders entered before `time`, per symbol, in symbol order.

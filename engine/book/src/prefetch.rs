@@ -12,8 +12,8 @@ use crate::book::Book;
 use crate::cl_ord_ids::Key;
 use crate::levels::LevelId;
 use crate::orders::Slot;
-use crate::symbol::BookIndex;
-use gavel_simd::prefetch_whole;
+use crate::symbol::{BookIndex, HOT_BYTES};
+use gavel_simd::prefetch_start;
 use gavel_types::{Body, Command, LogRecord, NewOrder};
 
 /// Maximum number of records examined per call.
@@ -180,11 +180,11 @@ impl Book {
     fn prefetch_books(&self, records: &[LogRecord], slots: &[Slot]) {
         for record in select(records, Command::enters) {
             if let Some((_, place)) = self.order_of(record) {
-                prefetch_whole(&self.books, place.index());
+                prefetch_start(&self.books, place.index(), HOT_BYTES);
             }
         }
         for &slot in slots {
-            prefetch_whole(&self.books, self.orders.order(slot).book.index());
+            prefetch_start(&self.books, self.orders.order(slot).book.index(), HOT_BYTES);
         }
     }
 
@@ -193,7 +193,7 @@ impl Book {
     fn level_of(&self, record: &LogRecord) -> LevelId {
         let Some((asked, place)) = self.order_of(record) else { return LevelId(0) };
         let book = &self.books[place.index()];
-        let ticks = book.rules.ticks(asked.price);
+        let ticks = book.window.guess(asked.price);
         if self.books.len() >= self.prefetch_from.books_many {
             book.side(asked.side).prefetch(&self.pages, ticks);
         }

@@ -16,7 +16,7 @@ impl Book {
             return 0;
         };
         self.count_best(book, Side::Buy, |price| price > bands.high)
-            + self.count_best(book, Side::Sell, |price| price < bands.low)
+            + self.count_best(book, Side::Sell, |price| Some(price) < bands.low.optional())
     }
 
     /// How many resting orders reach the price at which the symbol would be uncrossed now.
@@ -25,7 +25,9 @@ impl Book {
         let Some(book) = self.book_of(symbol) else { return 0 };
         let Some(auction) = self.auction(book) else { return 0 };
         let at = self.books[book.index()].rules.price(auction.ticks);
-        self.count_best(book, Side::Buy, |price| price >= at)
+        let market = Side::ALL.iter().filter_map(|side| self.market_orders(book, *side));
+        market.map(|it| it.count).sum::<u32>()
+            + self.count_best(book, Side::Buy, |price| price >= at)
             + self.count_best(book, Side::Sell, |price| price <= at)
     }
 

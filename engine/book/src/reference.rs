@@ -7,9 +7,11 @@
 //! Not here: indexes, or any code of the fast book except the row formats of digests and moves.
 //! Source: RULES.md, whose sentences the comments quote.
 
+mod adjust;
 mod all_or_none;
 mod amend;
 mod auction;
+mod auction_orders;
 mod calls;
 mod cancel;
 mod depth;
@@ -24,6 +26,7 @@ mod order;
 mod order_machine;
 mod past;
 mod phases;
+mod products;
 mod reach;
 mod replace;
 mod reports;
@@ -49,14 +52,14 @@ use alloc::vec::Vec;
 use gavel_contract::{BadState, BookPlan, Machine, Outbox, StateSink, StateSource, StepResult};
 use gavel_types::{
     Account, Body, Command, CommandKind, Event, EventKind, ExecId, FirmId, Index, LogRecord, Nanos,
-    Participant, Price, Qty, Report, ReportKind, RulesVersion, SessionSlot, Side, Stamp,
-    StpInstruction, SymbolId, Term, VenueLimits, exec_inst,
+    Participant, Price, Qty, Report, ReportKind, RulesVersion, ScopedLimits, SessionSlot, Side,
+    Stamp, StpInstruction, SymbolId, Term, VenueLimits, exec_inst,
 };
 use order::Order;
 use past::Memory;
 use risk::{Likeness, Party};
 use steps::Work;
-use symbols::{Symbol, symbol_of, ten_to};
+use symbols::{Symbol, symbol_of};
 
 /// The naive implementation of the matching state machine.
 #[derive(Debug)]
@@ -92,6 +95,7 @@ pub struct ReferenceBook {
     preventions: BTreeMap<FirmId, StpInstruction>,
     /// The net quantity of each tracked position.
     positions: BTreeMap<(Holder, SymbolId), i128>,
+    scoped: Vec<ScopedLimits>,
     /// The orders that the duplicate check remembers, oldest first. One without a sender is
     /// forgotten, but keeps its place.
     recent: VecDeque<(Option<Sender>, Likeness, Nanos)>,
@@ -143,6 +147,7 @@ impl ReferenceBook {
             owners: BTreeMap::new(),
             preventions: BTreeMap::new(),
             positions: BTreeMap::new(),
+            scoped: Vec::new(),
             recent: VecDeque::new(),
             defined: plan.symbols.iter().map(|spec| spec.symbol).collect(),
             halted: None,
@@ -174,6 +179,7 @@ impl ReferenceBook {
             ];
             for order in ladders.iter().flatten().map(|&at| &self.live[at]) {
                 show(&LiveOrder {
+                    is_unseen: order.is_unseen(),
                     session: order.session,
                     symbol: order.symbol,
                     cl_ord_id: order.cl_ord_id,

@@ -8,6 +8,7 @@
 //! Source: FIX's total OrderQty, which allows for fills in flight; CME's priority rule. The order
 //! of the checks is that of RULES.md, *Cancel, reduce, replace*.
 
+use crate::auction_orders::Call;
 use crate::book::{Book, Step};
 use crate::cancel::target;
 use crate::checks::Then;
@@ -121,9 +122,7 @@ impl Book {
         if old.is(flag::EXTRA) {
             let extra = self.orders.extra_mut(slot);
             extra.hidden = Qty(0);
-            if asked.stop_px != Price(0) {
-                extra.stop_px = asked.stop_px;
-            }
+            extra.stop_px = asked.stop_px.optional().unwrap_or(extra.stop_px);
             self.keep_time(slot, asked.time_in_force);
         }
         let (cl_ord_id, price, qty) = (asked.cl_ord_id, asked.price, asked.qty);
@@ -169,7 +168,8 @@ impl Book {
         use CancelRejectReason as No;
         let order = *self.orders.order(slot);
         let cum = self.orders.cum(slot);
-        if !is_supported(&order, asked) {
+        let keeps_kind = (asked.time_in_force, asked.stop_px) == (order.time_in_force, Price(0));
+        if !is_supported(&order, asked) || !keeps_kind && self.call_of(slot) != Call::None {
             return Err(No::Unsupported);
         }
         let holder = self.cl_ord_ids.find(&self.orders, order.session, asked.cl_ord_id);
@@ -183,7 +183,7 @@ impl Book {
             return Err(No::IncorrectQuantity);
         }
         let is_legal = |price| price == Price::NULL || rules.is_legal_price(price);
-        let is_legal_stop = asked.stop_px == Price(0) || rules.is_legal_price(asked.stop_px);
+        let is_legal_stop = asked.stop_px.optional().is_none_or(|it| rules.is_legal_price(it));
         if !is_legal(asked.price) || !is_legal_stop {
             return Err(No::InvalidPriceIncrement);
         }
@@ -205,7 +205,7 @@ impl Book {
         let is_no_larger =
             asked.qty == old.qty || asked.qty < old.qty && !self.conventions.requeue_on_decrease;
         let same_stop =
-            asked.stop_px == Price(0) || asked.stop_px == self.orders.extra(slot).stop_px;
+            asked.stop_px.optional().is_none_or(|it| it == self.orders.extra(slot).stop_px);
         asked.price == old.price
             && is_no_larger
             && asked.exec_inst == 0
@@ -228,10 +228,13 @@ impl Book {
             return Err(No::IncorrectQuantity);
         }
         let book = &self.books[new.book.index()];
+        if book.rules.is_too_small(new.qty, book.price_or_market(new.price)) {
+            return Err(No::IncorrectQuantity);
+        }
         let waits = new.is(flag::WAITS);
         let phase = self.coming_phase(new.book);
         let collects = phase.is_collecting() && (new.may_rest() || waits);
-        if phase != TradingPhase::Continuous && !collects {
+        if phase != TradingPhase::Continuous && !collects || !self.call_of(slot).suits(phase) {
             return Err(No::ExchangeClosed);
         }
         if !book.is_within_band(new.price) {
@@ -244,6 +247,7 @@ impl Book {
         }
         self.may_take_terms(slot, new, asked)?;
         self.note_accepted(new, None);
+        self.books[new.book.index()].focus(new.price);
         Ok(Effect::Moves)
     }
 
@@ -266,10 +270,7 @@ impl Book {
         let node = self.orders.node(slot);
         let freed = u32::from(node.is_at_level() && self.levels.level(node.level).count == 1);
         let has_room = if waits {
-            let stop_px = match asked.stop_px {
-                Price(0) => self.orders.extra(slot).stop_px,
-                changed => changed,
-            };
+            let stop_px = asked.stop_px.optional().unwrap_or(self.home_of(slot).2);
             self.has_level_for(new, waiting(new.side), stop_px, freed)
         } else {
             !new.may_rest() || self.has_level(new, freed)

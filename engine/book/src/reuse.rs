@@ -113,6 +113,7 @@ impl Book {
         let place = self.book_of(former).expect("a delisted symbol has a book");
         self.end_symbols_positions(place);
         self.risk.forget_last_orders(former);
+        self.drop_scoped(|it| it.symbol == former);
         let backlog = *self.backlog(place);
         backlog.changes().for_each(|(change, ended)| self.work.finished(change.serial, ended));
         self.backlog_mut(place).drop_changes();

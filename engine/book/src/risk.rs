@@ -25,7 +25,9 @@ use alloc::vec::Vec;
 use checks::{check_parties, check_prices};
 use gavel_simd::prefetch_whole;
 use gavel_types::limits::{ACCOUNT_SWITCHES_MAX, firm_accounts_max};
-use gavel_types::{Account, Nanos, OrderRejectReason, SessionSlot, SymbolId, VenueLimits};
+use gavel_types::{
+    Account, Nanos, OrderRejectReason, ScopedLimits, SessionSlot, SymbolId, VenueLimits,
+};
 
 /// The index of a tracked account: one for which limits or a kill switch were set. Tracked firms
 /// have indices too (firms.rs).
@@ -59,6 +61,7 @@ pub(crate) struct Risk {
     /// A hash table of indices into `accounts`; its length is a power of two.
     by_account: Vec<AccountIndex>,
     pub(crate) positions: Positions,
+    pub(crate) scoped: Vec<ScopedLimits>,
     pub(crate) firms: Firms,
     pub(crate) recent: Recent,
     /// A party has become stale since the last recount began; only within a record.
@@ -67,8 +70,8 @@ pub(crate) struct Risk {
     pub(crate) recounted: Slot,
     /// The accounts whose orders that recount reads.
     pub(crate) sought: Sought,
-    /// True if an order may have more to count than its account: a firm is tracked, or a recount is
-    /// under way.
+    /// True if an order may have more to count than its account: a firm is tracked, there are
+    /// scoped limits, or a recount is under way.
     pub(crate) is_involved: bool,
 }
 
@@ -86,6 +89,7 @@ impl Risk {
             accounts_max,
             by_account: vec![AccountIndex::NONE; places],
             positions: Positions::new(positions_max),
+            scoped: Vec::with_capacity(positions_max as usize),
             firms: Firms::new(firm_accounts_max(accounts_max)),
             recent: Recent::new(limits.orders_max),
             needs_recount: false,
@@ -140,7 +144,8 @@ impl Risk {
     pub(crate) fn end_recount(&mut self) {
         self.parties_mut().for_each(|party| party.is_stale = false);
         self.sought = Sought::NONE;
-        (self.recounted, self.is_involved) = (Slot::NIL, self.firms.tracks_any);
+        (self.recounted, self.is_involved) =
+            (Slot::NIL, self.firms.tracks_any || !self.scoped.is_empty());
     }
 
     /// The account's index, if it is tracked.
@@ -214,7 +219,7 @@ impl Risk {
         let party = &self.firms.firm(firm).party;
         let units = party.units_at(wish.now);
         check_parties(false, [&UNLIMITED, party], [0, units], wish)?;
-        wish.check_position(party, of_firm)?;
+        wish.check_position(&party.limits, of_firm)?;
         check_prices([&UNLIMITED, party], [Sender::Firm(firm); 2], wish, &self.recent)?;
         self.check(wish, account, of_account)?;
         self.firms.firm_mut(firm).party.pass(wish, units, (Sender::Firm(firm), &mut self.recent));
@@ -322,7 +327,7 @@ impl Risk {
         let is_killed = self.is_venue_killed | wish.is_symbol_killed | is_stopped;
         let units = [session.units_at(wish.now), party.units_at(wish.now)];
         check_parties(is_killed, [session, party], units, wish)?;
-        wish.check_position(party, held)?;
+        wish.check_position(&party.limits, held)?;
         let senders = [Sender::Session(wish.order.session), Sender::Account(wish.order.account)];
         check_prices([session, party], senders, wish, &self.recent)?;
         let session = &mut self.sessions[wish.order.session.0 as usize];
@@ -338,6 +343,7 @@ impl Risk {
             + self.accounts.capacity() * size_of::<(Account, Party)>()
             + self.by_account.capacity() * size_of::<AccountIndex>()
             + self.positions.memory_bytes()
+            + self.scoped.capacity() * size_of::<ScopedLimits>()
             + self.firms.memory_bytes()
             + self.recent.memory_bytes()
     }

@@ -12,6 +12,7 @@
 //! SectionHead symbols      a SymbolRow each, those of the plan first (version 1: SymbolRow1, as in
 //!                          the plan)
 //! SectionHead guards       only if there are any: the ranges and timed calls of those symbols
+//! SectionHead products     only if there are any: the contracts and tick tables of those symbols
 //! SectionHead generations  of each slot that was ever used, ascending
 //! SectionHead freed        slots that are free again, in the order in which they will be taken
 //! SectionHead orders       an OrderRow each: symbols as above; of each, bids, asks, stops of buys,
@@ -181,7 +182,9 @@ layout! {
         is_delisted: u8,
         /// 1 if the section of guards has a row for it; 0 before version 5 of the rules.
         has_guards: u8,
-        reserved: [u8; 4],
+        /// The same for the section of products.
+        has_product: u8,
+        reserved: [u8; 3],
     }
 }
 
@@ -220,7 +223,9 @@ layout! {
         entry: u64,
         slot: u32,
         /// The firm to which the order is charged; 0 before version 5 of the rules.
-        charged: u32,
+        charged: u16,
+        /// A `Call` code; 0 before version 5 of the rules.
+        call: u16,
     }
 }
 
@@ -312,6 +317,8 @@ enum Section {
     PositionsSince = 26,
     Owed = 27,
     Guards = 28,
+    Products = 29,
+    Scoped = 30,
 }
 
 impl SectionHead {
@@ -344,7 +351,8 @@ impl SymbolRow {
             custody: book.custody as u8,
             is_delisted: is_delisted.into(),
             has_guards: (book.guards != <_>::default()).into(),
-            reserved: [0; 4],
+            has_product: (rules.product() != <_>::default()).into(),
+            reserved: [0; 3],
         }
     }
 }
@@ -444,7 +452,8 @@ impl ExtraRow {
             smp_id: extra.smp_id,
             entry: extra.entry,
             slot: slot.0,
-            charged: extra.charged.0,
+            charged: extra.charged.0 as u16,
+            call: extra.call as u16,
         }
     }
 }

@@ -12,12 +12,14 @@ use crate::mass::MassCancel;
 use crate::moves::Custody;
 use crate::reports::{Emit, Steered};
 use crate::risk::Limits;
-use crate::symbol::{Bands, Rules, SymbolBook};
-use gavel_contract::{Outbox, SymbolSpec};
+use crate::rules::Rules;
+use crate::symbol::{Bands, SymbolBook};
+use gavel_contract::{OrderMachine, Outbox, SymbolSpec};
 use gavel_types::limits::ACCOUNT_SWITCHES_MAX;
 use gavel_types::{
-    Account, CommandKind, DefineSymbol, Kill, KillAction, KillScope, Price, Qty, Ranges, RiskScope,
-    RulesVersion, SessionSlot, SetBands, SetRisk, SteeringResult, SymbolId, TradingPhase,
+    Account, CommandKind, DefineSymbol, Kill, KillAction, KillScope, Price, Product, Qty, Ranges,
+    RiskScope, RulesVersion, SessionSlot, SetBands, SetRisk, SteeringResult, SymbolId,
+    TradingPhase,
 };
 
 impl Book {
@@ -55,7 +57,7 @@ impl Book {
     fn define(&mut self, asked: &DefineSymbol) -> Result<(), SteeringResult> {
         let rules = self.checked_rules(asked)?;
         match self.book_of(asked.symbol) {
-            Some(place) => self.books[place.index()].rules = rules,
+            Some(place) => self.set_rules(place, &rules),
             None => self.add_symbol(rules, TradingPhase::Closed),
         }
         Ok(())
@@ -65,8 +67,9 @@ impl Book {
     pub(crate) fn checked_rules(&self, asked: &DefineSymbol) -> Result<Rules, SteeringResult> {
         use SteeringResult as No;
         let limits = self.regime.limits;
-        let rules = Rules::new(asked, limits.orders_max);
-        let rules = rules.filter(|_| takes_an_order(asked) || !self.is_bounded());
+        let rules = Rules::new(asked, &self.kept_product(asked), limits.orders_max);
+        let rules = rules.filter(|it| !it.is_signed() || self.is_signed(asked.symbol));
+        let rules = rules.filter(|it| it.takes_an_order() || !self.is_bounded());
         let rules = rules.ok_or(No::ValueIncorrect)?;
         let may_widen = self.regime.rules >= RulesVersion::REGISTER;
         let keeps_orders = |old: &Rules| rules.is_alike(old) || may_widen && rules.widens(old);
@@ -77,8 +80,20 @@ impl Book {
         }
     }
 
+    /// The product that a symbol keeps under a definition alone. A new tick replaces a table.
+    pub(crate) fn kept_product(&self, asked: &DefineSymbol) -> Product {
+        let old = self.product(asked.symbol).unwrap_or_default();
+        let keeps_table = old.ticks.unit() == Some(asked.tick);
+        if keeps_table { old } else { Product { contract: old.contract, ..Product::default() } }
+    }
+
+    /// True for a symbol whose prices may be 0 or less.
+    pub(crate) fn is_signed(&self, symbol: SymbolId) -> bool {
+        self.book_of(symbol).is_some_and(|it| self.books[it.index()].rules.is_signed())
+    }
+
     pub(crate) fn define_planned(&mut self, spec: &SymbolSpec) {
-        let rules = Rules::new(&spec.definition(), self.orders.capacity());
+        let rules = Rules::new(&spec.definition(), &Product::default(), self.orders.capacity());
         let rules = rules.expect("a planned symbol does not contradict itself");
         self.add_symbol(rules, TradingPhase::Continuous);
     }
@@ -107,7 +122,9 @@ impl Book {
         let (command, request_id) = (CommandKind::SetBands, asked.request_id);
         let result = match self.book_of(asked.symbol) {
             None => SteeringResult::UnknownSymbol,
-            Some(_) if !are_bands(asked) => SteeringResult::ValueIncorrect,
+            Some(_) if !are_bands(asked, self.is_signed(asked.symbol)) => {
+                SteeringResult::ValueIncorrect
+            }
             Some(book) => {
                 let SetBands { low, high, dynamic, action, .. } = *asked;
                 let ranges = if self.is_bounded() { ranges } else { Ranges::default() };
@@ -210,14 +227,9 @@ impl Book {
     }
 }
 
-/// True if a definition with a positive tick has a legal price and a legal quantity.
-fn takes_an_order(asked: &DefineSymbol) -> bool {
-    asked.price_max.0 - asked.price_max.0 % asked.tick.0 >= asked.price_min.0
-        && asked.qty_max >= asked.lot
-}
-
-pub(crate) fn are_bands(asked: &SetBands) -> bool {
-    asked.low >= Price(0) && asked.high >= asked.low && asked.dynamic >= Price(0)
+pub(crate) fn are_bands(asked: &SetBands, is_signed: bool) -> bool {
+    let SetBands { low, high, dynamic, action, .. } = *asked;
+    Bands { low, high, dynamic, action }.are_valid(is_signed)
 }
 
 fn are_limits(asked: &SetRisk) -> bool {

@@ -31,7 +31,8 @@ impl Book {
         }
         let first = |ladder: LadderIndex| {
             let slot = self.first_in(place, ladder);
-            (slot != Slot::NIL).then(|| (slot, self.orders.extra(slot).stop_px))
+            let stop = (slot != Slot::NIL).then(|| (slot, self.orders.extra(slot).stop_px));
+            stop.filter(|(_, stop_px)| *stop_px != Price::NULL)
         };
         let buy = first(BUY_STOPS).filter(|&(_, stop_px)| stop_px <= book.last);
         let sale = || first(SELL_STOPS).filter(|&(_, stop_px)| stop_px >= book.last);
@@ -42,7 +43,7 @@ impl Book {
     pub(crate) fn objection(&mut self, slot: Slot) -> Option<CancelReason> {
         let order = &{ *self.orders.order(slot) };
         let other = self.books[order.book.index()].side(order.side.opposite());
-        if order.price == Price::NULL && other.first().is_none() {
+        if order.price == Price::NULL && other.first().is_none() && !order.is(flag::WAITS) {
             return Some(CancelReason::NoLiquidity);
         }
         if self.exceeds_limits(order) || self.exceeds_position(order) || self.is_stray(order) {
@@ -54,6 +55,6 @@ impl Book {
                 return Some(CancelReason::FillOrKill);
             }
         }
-        (!self.has_place(order, Price::NULL)).then_some(CancelReason::BookFull)
+        (!self.has_place(order, self.home_of(slot).2)).then_some(CancelReason::BookFull)
     }
 }

@@ -22,7 +22,7 @@ impl Book {
         let bands = &self.books[order.book.index()].bands;
         let is_beyond = match order.side {
             Side::Buy => order.price > bands.high && order.price != Price::NULL,
-            Side::Sell => order.price < bands.low,
+            Side::Sell => order.price < bands.lowest(),
         };
         is_beyond && self.band_guards_trades()
     }

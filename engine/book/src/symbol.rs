@@ -1,163 +1,25 @@
-//! One symbol: its price and quantity rules, its phase, and its four ladders.
+//! One symbol: its phase, its prices and bands, and its four ladders.
 //!
-//! Inputs -> outputs: prices and quantities -> whether they are legal; prices <-> ticks.
 //! Invariants: a level belongs to one ladder of one symbol.
 //! Not here: orders and levels themselves (orders.rs, levels.rs), which all symbols share.
 
 use crate::calls::Guards;
+use crate::fast_path::Window;
+use crate::grid::BOTTOM;
 use crate::ladder::{First, Ladder};
 use crate::levels::{LevelId, Levels};
 use crate::moves::Custody;
 use crate::pages::Pages;
+use crate::rules::Rules;
 use alloc::vec;
 use alloc::vec::Vec;
-use gavel_types::{
-    BandAction, DefineSymbol, Price, Qty, Side, StpInstruction, SymbolId, TradingPhase,
-};
+use gavel_types::{BandAction, Price, Side, SymbolId, TradingPhase};
 use zerocopy::{Immutable, IntoBytes, TryFromBytes};
-
-/// Largest scale: 10^18 is the largest power of ten in an i64.
-pub(crate) const SCALE_MAX: u8 = 18;
-
-/// Fast division by a fixed divisor, for dividends below 2^63.
-///
-/// Source: Granlund and Montgomery, Division by Invariant Integers using Multiplication, theorem
-/// 4.2 with N = 63.
-#[derive(Clone, Copy, Debug)]
-struct Divisor {
-    factor: u64,
-    shift: u32,
-}
-
-impl Divisor {
-    fn new(by: u64) -> Self {
-        let shift = u64::BITS - (by - 1).leading_zeros();
-        let factor = (1_u128 << (63 + shift)) / u128::from(by) + 1;
-        Self { factor: factor as u64, shift }
-    }
-
-    #[inline]
-    fn divide(self, dividend: u64) -> u64 {
-        // Double the dividend, so that the quotient is in the product's upper half.
-        let product = u128::from(dividend << 1) * u128::from(self.factor);
-        (product >> 64) as u64 >> self.shift
-    }
-}
-
-/// A symbol's validated definition.
-#[derive(Clone, Copy, Debug)]
-pub(crate) struct Rules {
-    pub(crate) symbol: SymbolId,
-    pub(crate) tick: i64,
-    pub(crate) lot: u64,
-    pub(crate) price_min: i64,
-    pub(crate) price_max: i64,
-    pub(crate) qty_max: u64,
-    pub(crate) qty_scale: u8,
-    pub(crate) stp: StpInstruction,
-    pub(crate) protection: i64,
-    per_tick: Divisor,
-    /// 10 to the power of `qty_scale`.
-    units: u64,
-}
-
-impl Rules {
-    /// Validates a definition; `None` if a value is invalid or `qty_max * orders_max` overflows.
-    pub(crate) fn new(asked: &DefineSymbol, orders_max: u32) -> Option<Self> {
-        let prices = asked.tick >= Price(1)
-            && asked.price_min >= Price(1)
-            && asked.price_max >= asked.price_min
-            && asked.price_max < Price::NULL
-            && asked.protection >= Price(0);
-        let quantities = asked.lot >= Qty(1) && asked.qty_max >= Qty(1);
-        let rest = asked.qty_scale <= SCALE_MAX && asked.stp != StpInstruction::Default;
-        let rules = (prices && quantities && rest).then(|| Self {
-            symbol: asked.symbol,
-            tick: asked.tick.0,
-            lot: asked.lot.0,
-            price_min: asked.price_min.0,
-            price_max: asked.price_max.0,
-            qty_max: asked.qty_max.0,
-            qty_scale: asked.qty_scale,
-            stp: asked.stp,
-            protection: asked.protection.0,
-            per_tick: Divisor::new(asked.tick.0 as u64),
-            units: 10_u64.pow(asked.qty_scale.into()),
-        });
-        rules.filter(|rules| rules.goes_with(orders_max))
-    }
-
-    /// True if the total quantity of `orders_max` orders always fits in a Qty.
-    pub(crate) fn goes_with(&self, orders_max: u32) -> bool {
-        self.qty_max.checked_mul(u64::from(orders_max)).is_some()
-    }
-
-    /// True if both definitions allow the same prices and quantities.
-    pub(crate) fn is_alike(&self, other: &Self) -> bool {
-        self.tick == other.tick
-            && self.lot == other.lot
-            && self.qty_scale == other.qty_scale
-            && self.price_min == other.price_min
-            && self.price_max == other.price_max
-            && self.qty_max == other.qty_max
-    }
-
-    /// True if every order that `old` allows is legal under this definition, and means the same.
-    pub(crate) fn widens(&self, old: &Self) -> bool {
-        (self.tick, self.qty_scale) == (old.tick, old.qty_scale)
-            && old.lot.is_multiple_of(self.lot)
-            && self.price_min <= old.price_min
-            && self.price_max >= old.price_max
-            && self.qty_max >= old.qty_max
-    }
-
-    #[inline]
-    pub(crate) fn is_legal_price(&self, price: Price) -> bool {
-        self.legal_ticks(price).is_some()
-    }
-
-    /// The price in ticks, if it is legal.
-    #[inline(always)]
-    pub(crate) fn legal_ticks(&self, price: Price) -> Option<u64> {
-        let ticks = self.ticks(price);
-        let is_legal = (self.price_min..=self.price_max).contains(&price.0)
-            && ticks.wrapping_mul(self.tick as u64) == price.0 as u64;
-        is_legal.then_some(ticks)
-    }
-
-    /// True if `qty` is whole lots and at most `qty_max`. Callers decide whether 0 is acceptable.
-    #[inline]
-    pub(crate) fn is_legal_qty(&self, qty: Qty) -> bool {
-        qty.0 <= self.qty_max && self.is_lots(qty)
-    }
-
-    #[inline]
-    pub(crate) fn is_lots(&self, qty: Qty) -> bool {
-        self.lot <= 1 || qty.0.is_multiple_of(self.lot)
-    }
-
-    /// Converts a non-negative price to ticks, rounding down.
-    #[inline]
-    pub(crate) fn ticks(&self, price: Price) -> u64 {
-        self.per_tick.divide(price.0 as u64)
-    }
-
-    #[inline]
-    pub(crate) fn price(&self, ticks: u64) -> Price {
-        // The product wraps only beyond the highest price, and is then not a legal price.
-        Price((ticks as i64).wrapping_mul(self.tick))
-    }
-
-    /// 10^`qty_scale`: the factor that makes an amount of money comparable to price * quantity.
-    #[inline]
-    pub(crate) fn units(&self) -> u128 {
-        self.units.into()
-    }
-}
 
 /// A symbol's static and dynamic price bands.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Bands {
+    /// 0 for none; see [`Self::lowest`].
     pub(crate) low: Price,
     pub(crate) high: Price,
     /// The dynamic band's distance from the last trade or reference price; 0 for none.
@@ -168,6 +30,19 @@ pub(crate) struct Bands {
 impl Bands {
     pub(crate) const NONE: Self =
         Self { low: Price(0), high: Price::NULL, dynamic: Price(0), action: BandAction::Reject };
+
+    /// The lowest price of the static band.
+    #[inline]
+    pub(crate) fn lowest(&self) -> Price {
+        self.low.optional().unwrap_or(BOTTOM)
+    }
+
+    /// True if a symbol may have these bands. `is_signed` says that its prices may be 0 or less.
+    pub(crate) fn are_valid(&self, is_signed: bool) -> bool {
+        (is_signed || self.low.min(self.high) >= Price(0))
+            && self.high >= self.lowest()
+            && self.dynamic >= Price(0)
+    }
 }
 
 /// The index of a symbol's book.
@@ -222,31 +97,39 @@ pub(crate) const fn waiting(side: Side) -> LadderIndex {
     LadderIndex(BUY_STOPS.0 + resting(side).0)
 }
 
-/// One symbol's book.
+/// One symbol's book. What the fast path reads comes first.
 #[derive(Debug)]
+#[repr(C)]
 pub(crate) struct SymbolBook {
-    pub(crate) rules: Rules,
-    pub(crate) phase: TradingPhase,
-    /// The reference price, null if there is none.
-    pub(crate) reference: Price,
+    pub(crate) ladders: [Ladder; 4],
+    pub(crate) window: Window,
     /// Price of the last trade, null if there was none.
     pub(crate) last: Price,
-    pub(crate) bands: Bands,
-    pub(crate) guards: Guards,
-    /// 1 if a dynamic or a static range is set. The fast path tests it with two counts at once.
-    pub(crate) has_range: u32,
+    /// The reference price, null if there is none.
+    pub(crate) reference: Price,
+    /// The number of resting all-or-none orders. If it is 0, a sweep never skips an order.
+    pub(crate) all_or_none: u32,
+    /// The number of live orders.
+    pub(crate) live: u32,
+    pub(crate) phase: TradingPhase,
+    /// True if a dynamic or a static range is set.
+    pub(crate) has_range: bool,
     pub(crate) is_killed: bool,
     /// The phase of the latest auction trade. No rule reads it, and snapshots omit it.
     pub(crate) uncrossed_in: TradingPhase,
     pub(crate) custody: Custody,
-    /// The number of resting all-or-none orders. If it is 0, a sweep never skips an order.
-    pub(crate) all_or_none: u32,
+    pub(crate) rules: Rules,
+    pub(crate) former_window: Window,
+    pub(crate) bands: Bands,
+    pub(crate) guards: Guards,
     /// The number of icebergs in the ladders.
     pub(crate) icebergs: u32,
-    /// The number of live orders.
-    pub(crate) live: u32,
-    pub(crate) ladders: [Ladder; 4],
+    /// The number of queued auction orders that are not dormant.
+    pub(crate) auction_orders: u32,
 }
+
+/// The bytes at the start of a [`SymbolBook`] that the fast path reads.
+pub(crate) const HOT_BYTES: usize = core::mem::offset_of!(SymbolBook, rules.tick);
 
 /// Identifies a ladder across all symbols.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -287,7 +170,10 @@ impl SymbolBook {
             last: Price::NULL,
             bands: Bands::NONE,
             guards: Guards::default(),
-            has_range: 0,
+            has_range: false,
+            window: Window::default(),
+            former_window: Window::default(),
+            auction_orders: 0,
             is_killed: false,
             uncrossed_in: phase,
             custody: Custody::Own,
@@ -375,6 +261,12 @@ impl SymbolBook {
         known(self.last).or(known(self.reference))
     }
 
+    /// An order's own price, or else the market price.
+    #[inline]
+    pub(crate) fn price_or_market(&self, price: Price) -> Option<Price> {
+        if price == Price::NULL { self.market() } else { Some(price) }
+    }
+
     /// The price that breaks ties in auctions: the reference price, else the last trade price.
     pub(crate) fn reference_first(&self) -> Option<Price> {
         let known = |price: Price| (price != Price::NULL).then_some(price);
@@ -384,7 +276,7 @@ impl SymbolBook {
     /// True if a limit price is within the static band.
     #[inline]
     pub(crate) fn is_within_band(&self, price: Price) -> bool {
-        price == Price::NULL || (self.bands.low <= price && price <= self.bands.high)
+        price == Price::NULL || (self.bands.lowest() <= price && price <= self.bands.high)
     }
 }
 
@@ -474,22 +366,6 @@ impl Places {
 #[cfg(test)]
 mod tests {
     use super::*;
-
-    #[test]
-    fn ticks_are_whole_quotients_for_every_tick_and_price() {
-        let ticks = [1, 2, 3, 5, 7, 10, 100, 1_000, 10_000_000, (1 << 40) - 1, 1 << 62, i64::MAX];
-        let mut dice = 1_u64;
-        for tick in ticks.map(|tick| tick as u64) {
-            let divisor = Divisor::new(tick);
-            for n in 0..10_000_u64 {
-                dice = dice.wrapping_mul(6_364_136_223_846_793_005).wrapping_add(1);
-                let near = (dice >> 40).wrapping_mul(tick) & (u64::MAX >> 1);
-                for price in [n, dice >> 1, near, near.saturating_sub(1), i64::MAX as u64 - n] {
-                    assert_eq!(divisor.divide(price), price / tick, "{price} / {tick}");
-                }
-            }
-        }
-    }
 
     #[test]
     fn symbols_are_found_where_they_collide() {

@@ -93,7 +93,7 @@ impl Book {
         } else {
             book.rules.ticks(order.price)
         };
-        let (low, high) = if book.has_range == 0 { (0, u64::MAX) } else { ranges(book) };
+        let (low, high) = if book.has_range { ranges(book) } else { (0, u64::MAX) };
         let (stp, owner) = (self.stp(order), self.owner(order, smp_id));
         let (floor, cap) = self.risk_band(book, order);
         let band = if self.band_guards_trades() { static_band(book) } else { (0, u64::MAX) };
@@ -104,10 +104,11 @@ impl Book {
     /// value; for an order without a price, also within its collar.
     fn risk_band(&self, book: &SymbolBook, order: &Order) -> (u64, u64) {
         let limits = self.limits_of(order);
-        let (mut floor, mut cap) = (0, i64::MAX);
+        let (mut floor, mut cap) = (i64::MIN, i64::MAX);
         if limits.notional_max != 0 {
             let value = u128::from(limits.notional_max) * book.rules.units();
-            cap = i64::try_from(value / u128::from(order.leaves.0)).unwrap_or(cap);
+            cap = i64::try_from(value / book.rules.value(Price(1), order.leaves)).unwrap_or(cap);
+            floor = -cap;
         }
         if limits.collar != 0
             && order.price == Price::NULL
@@ -115,14 +116,14 @@ impl Book {
         {
             match order.side {
                 Side::Buy => cap = cap.min(market.0.saturating_add(limits.collar)),
-                Side::Sell => floor = ticks_up(book, market.0 - limits.collar),
+                Side::Sell => floor = floor.max(market.0.saturating_sub(limits.collar)),
             }
         }
-        (floor, book.rules.ticks(Price(cap)))
+        (book.rules.grid.ticks_up(floor), book.rules.ticks(Price(cap)))
     }
 
     /// The best price of the side against which an order of `side` trades.
-    fn best_against(&self, book: &SymbolBook, side: Side) -> Option<Price> {
+    pub(crate) fn best_against(&self, book: &SymbolBook, side: Side) -> Option<Price> {
         let level = book.side(side.opposite()).first()?;
         Some(book.rules.price(self.levels.level(level).ticks))
     }
@@ -140,7 +141,7 @@ impl Book {
         let Some(Price(best)) = self.best_against(book, side) else { return none };
         match side {
             Side::Buy => book.rules.ticks(Price(best.saturating_add(protection))),
-            Side::Sell => ticks_up(book, best - protection),
+            Side::Sell => book.rules.grid.ticks_up(best.saturating_sub(protection)),
         }
     }
 
@@ -187,20 +188,11 @@ impl Book {
     }
 }
 
-/// Converts a price to ticks, rounding up; 0 for a negative price.
-fn ticks_up(book: &SymbolBook, price: i64) -> u64 {
-    let price = price.max(0) as u64;
-    price.div_ceil(book.rules.tick as u64)
-}
-
 fn static_band(book: &SymbolBook) -> (u64, u64) {
-    match (book.bands.low, book.bands.high) {
-        (Price(0), Price::NULL) => (0, u64::MAX),
-        (low, high) => (ticks_up(book, low.0), book.rules.ticks(high)),
-    }
+    (book.rules.grid.ticks_up(book.bands.lowest().0), book.rules.ticks(book.bands.high))
 }
 
 fn ranges(book: &SymbolBook) -> (u64, u64) {
     let (low, high) = book.ranges();
-    (ticks_up(book, low), book.rules.ticks(Price(high.max(0))))
+    (book.rules.grid.ticks_up(low), book.rules.ticks(Price(high)))
 }

@@ -190,12 +190,18 @@ impl Book {
     ) -> Option<&mut Position> {
         let key = self.risk.key(of, book);
         if self.risk.positions.find(key).is_none() && self.has_position_room(of, 0) {
-            let open = self.uncounted_open(of, book, aggressor);
-            self.count_holding(of, 1);
-            let since = if self.is_bounded() { self.counters.trd_match } else { 0 };
-            self.risk.positions.begin(Position { key, account: of, book, net: 0, open, since });
+            self.begin_position(of, book, aggressor);
         }
         self.risk.positions.find_mut(key)
+    }
+
+    /// Begins to count a position, for which the table has room.
+    pub(crate) fn begin_position(&mut self, of: AccountIndex, book: BookIndex, aggressor: Slot) {
+        let key = self.risk.key(of, book);
+        let open = self.uncounted_open(of, book, aggressor);
+        self.count_holding(of, 1);
+        let since = if self.is_bounded() { self.counters.trd_match } else { 0 };
+        self.risk.positions.begin(Position { key, account: of, book, net: 0, open, since });
     }
 
     /// A party's open buy and sell quantities in a symbol in which it has no position entry yet.

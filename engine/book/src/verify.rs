@@ -4,6 +4,7 @@
 //! Inputs -> outputs: a book between two records -> a panic that names any violated invariant.
 //! Not here: whether the state follows the matching rules (reference.rs).
 
+use crate::auction_orders::Call;
 use crate::book::Book;
 use crate::levels::{LevelId, Parts};
 use crate::orders::{Extra, Node, Slot, flag};
@@ -55,16 +56,18 @@ impl Book {
     /// Checks a symbol's counts of all-or-none orders and icebergs against its orders.
     fn verify_sums(&self, place: BookIndex) {
         let book = &self.books[place.index()];
-        let (mut all_or_none, mut icebergs) = (0, 0);
+        let (mut all_or_none, mut icebergs, mut called) = (0, 0, 0);
         for ladder in LadderIndex::ALL {
             self.for_each_in(place, ladder, |slot| {
                 let order = self.orders.order(slot);
                 all_or_none += u32::from(order.is(flag::ALL_OR_NONE));
                 icebergs += u32::from(order.is(flag::ICEBERG));
+                called += u32::from(self.call_of(slot).is_active());
             });
         }
-        let counted = (book.all_or_none, book.icebergs);
-        assert_eq!((all_or_none, icebergs), counted, "orders of a kind are counted");
+        assert!(called == 0 || !self.is_continuous(place), "auction orders end with their call");
+        let counted = (book.all_or_none, book.icebergs, book.auction_orders);
+        assert_eq!((all_or_none, icebergs, called), counted, "orders of a kind are counted");
     }
 
     /// Checks a symbol's backlog, and returns the number of its deferred orders.
@@ -129,8 +132,9 @@ impl Book {
             assert_eq!(order.book, book, "an order is in its book");
             assert_eq!(self.ladder_of(slot), which, "an order is on its side");
             let (_, _, price) = self.home_of(slot);
-            assert_eq!(price, rules.price(level.ticks), "an order rests at its price");
-            assert!(rules.is_legal_price(price), "a resting price is legal");
+            assert_eq!(rules.ticks(price), level.ticks, "an order rests at its price");
+            let is_unseen = order.is(flag::WAITS) && self.call_of(slot) != Call::None;
+            assert!(is_unseen || rules.is_legal_price(price), "a resting price is legal");
             let may_wait = order.is(flag::WAITS) || order.may_rest();
             assert!(may_wait, "only what may rest rests");
             self.verify_order(slot);
@@ -166,7 +170,8 @@ impl Book {
         assert_eq!(extra.smp_id != 0, order.is(flag::SMP_ID), "an SMPID is marked");
         let is_gtd = order.time_in_force == TimeInForce::Gtd;
         assert_eq!(self.timers.has(slot), is_gtd, "orders good till a date expire, and no others");
-        assert!(!order.is(flag::WAITS) || extra.stop_px != Price::NULL, "what waits has a price");
+        let has_cause = extra.stop_px != Price::NULL || extra.call != Call::None;
+        assert!(!order.is(flag::WAITS) || has_cause, "what waits has a price or an auction");
     }
 
     /// Checks the order counts and open quantities of tracked parties against their live orders.

@@ -1,8 +1,9 @@
 //! What the session layer and a machine exchange when an operator or a calendar changes the venue.
 
 use gavel_types::{
-    Account, DefineSymbol, FirmId, OperatorCommand, Qty, Ranges, SetBands, SetPhase, Side,
-    StpInstruction, SymbolId, TradingPhase, TrdMatchId,
+    Account, DefineSymbol, FirmId, HolderId, Nanos, OperatorCommand, Product, Qty, Ranges, Reprice,
+    ScopedLimits, SetBands, SetPhase, SetPosition, Side, Split, StpInstruction, SymbolId,
+    TradingPhase, TrdMatchId,
 };
 
 /// One part of a change of the venue. It has no report of its own.
@@ -14,6 +15,20 @@ pub enum Amendment {
         definition: DefineSymbol,
         cancels: bool,
     },
+    /// As `Define`, with a product. The orders that still fit keep their places.
+    Specify {
+        definition: DefineSymbol,
+        product: Product,
+        cancels: bool,
+    },
+    /// Cancels some of the orders that such a `Specify` would.
+    Sift(DefineSymbol, Product),
+    /// Closes a contract that has expired, and ends all its orders.
+    Expire(SymbolId),
+    Limit(ScopedLimits),
+    Position(SetPosition),
+    Split(Split),
+    Reprice(Reprice),
     Bands(SetBands, Ranges),
     Phase(SetPhase),
     /// A calendar's change of phase. A symbol that is halted when the change is applied stays
@@ -77,6 +92,16 @@ pub struct Additions {
     /// The symbol that the change defined last. Later amendments may refer to this symbol, but to
     /// no other that does not exist yet.
     pub defined: Option<SymbolId>,
+    /// True if that symbol's prices may be 0 or less.
+    pub is_signed: bool,
+    /// Pages that price levels need under new ticks.
+    pub pages: u32,
+    /// New entries of scoped limits.
+    pub scoped: u32,
+    /// Positions that begin to be counted.
+    pub positions: u32,
+    /// The account of the last scoped limits or position, which `accounts` counts once.
+    pub holder: Option<HolderId>,
 }
 
 /// A symbol's definition and phase.
@@ -88,6 +113,8 @@ pub struct SymbolState {
     pub is_blocked: bool,
     /// True in a call that ends by itself.
     pub has_timed_call: bool,
+    /// When its contract expires; 0 for never.
+    pub expires: Nanos,
 }
 
 impl SymbolState {

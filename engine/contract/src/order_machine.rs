@@ -8,7 +8,7 @@ use alloc::vec::Vec;
 use core::ops::Range;
 use gavel_types::{
     Account, CancelReason, Event, ExecId, FirmId, Nanos, OpenOrder, OrderId, OrderSelection,
-    Participant, Price, Qty, Regime, ReplaceOrder, SessionSlot, SharesEntry, Side, Stamp,
+    Participant, Price, Product, Qty, Regime, ReplaceOrder, SessionSlot, SharesEntry, Side, Stamp,
     SteeringResult, SymbolId, TrdMatchId, VenueLimits,
 };
 
@@ -177,6 +177,12 @@ pub trait OrderMachine: Machine {
     /// except that a new symbol may reuse the index of a delisted one.
     fn nth_symbol(&self, nth: usize) -> Option<SymbolId> {
         let _ = nth;
+        None
+    }
+
+    /// A symbol's contract and tick table, if it is defined.
+    fn product(&self, symbol: SymbolId) -> Option<Product> {
+        let _ = symbol;
         None
     }
 

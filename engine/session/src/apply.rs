@@ -41,7 +41,7 @@ impl<M: OrderMachine> Machine for Sessioned<M> {
     }
 
     fn due(&self) -> Nanos {
-        self.deadlines.due().min(self.machine.due()).min(self.turns.due).min(self.feed.due())
+        self.deadlines.due().min(self.machine.due()).min(self.turns.next).min(self.feed.due())
     }
 
     fn save(&self, out: &mut impl StateSink) {
@@ -56,6 +56,7 @@ impl<M: OrderMachine> Machine for Sessioned<M> {
     fn restore(&mut self, from: &mut impl StateSource) -> Result<(), BadState> {
         self.restore_sessions(from)?;
         self.machine.restore(from)?;
+        self.await_expiries();
         if self.has_feed() {
             self.feed.restore(self.feed_works_in_steps(), from)?;
         }
@@ -148,7 +149,7 @@ impl<M: OrderMachine> Sessioned<M> {
         if self.term_runs.last().is_none_or(|run| run.term != record.stamp.term) {
             self.begin_term(record);
         }
-        let progress = if record.stamp.time < self.turns.due {
+        let progress = if record.stamp.time < self.turns.next {
             self.dispatch(record, out)
         } else {
             self.turn_then(record, out)

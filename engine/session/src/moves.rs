@@ -108,6 +108,7 @@ impl<M: OrderMachine> Sessioned<M> {
             let blocks = command.step == MoveStep::Freeze && self.has_shares();
             self.notices.changed = (ends || blocks).then_some(command.symbol);
             crate::feed::tell(out, command.symbol);
+            self.await_expiry(command.symbol);
             return StepResult::Done;
         };
         self.pause = Some(match progress {

@@ -20,6 +20,7 @@ mod check;
 mod commit;
 mod draft;
 mod endings;
+mod expiries;
 mod marks;
 mod notices;
 mod revisions;
@@ -30,7 +31,7 @@ mod state;
 mod turns;
 
 pub use audit::{AuditCause, AuditEntry};
-pub use check::ChangeRefusal;
+pub use check::{ChangeRefusal, product_of};
 pub use commit::ChangeReceipt;
 pub use draft::Draft;
 pub(crate) use notices::Notices;
@@ -47,12 +48,12 @@ use gavel_types::limits::{
 };
 use gavel_types::{
     Account, BustEntry, BustSide, CalendarId, FirmEntry, FirmId, FixEntry, Index, InstrumentEntry,
-    KeyEntry, Listing, Nanos, SessionUuid, SettingsEntry, Share, SharesEntry, Sharing, Stamp,
-    SymbolId, Table, TradingDay, TrdMatchId, Turn, VenueCommand,
+    KeyEntry, Listing, Nanos, ROW_BYTES, SessionUuid, SettingsEntry, Share, SharesEntry, Sharing,
+    Stamp, SymbolId, Table, TickTable, TradingDay, TrdMatchId, Turn, VenueCommand,
 };
 use revisions::Revisions;
 use rows::Rows;
-use zerocopy::{FromBytes, TryFromBytes};
+use zerocopy::{FromBytes, IntoBytes, TryFromBytes};
 
 /// The entries in force, the audit trail, and the change that is being logged.
 #[derive(Debug)]
@@ -185,6 +186,12 @@ impl Register {
         own.unwrap_or_else(|| self.settings().unwrap_or_default().calendar)
     }
 
+    /// A tick table that operators have defined.
+    #[must_use]
+    pub fn tick_table(&self, id: u64) -> Option<TickTable> {
+        gathered(self.rows.entry(Table::Ticks, id))
+    }
+
     /// A calendar's definition; empty if there is no such calendar.
     #[must_use]
     pub fn calendar_text(&self, calendar: CalendarId) -> String {
@@ -282,6 +289,17 @@ impl Register {
             + self.staged.memory_bytes()
             + size_of::<Revisions>()
     }
+}
+
+/// The value that the payloads of consecutive rows or steps hold; `None` if they are too few.
+fn gathered<'a, T: FromBytes + IntoBytes>(
+    mut rows: impl Iterator<Item = &'a VenueCommand>,
+) -> Option<T> {
+    let mut value = T::new_zeroed();
+    for part in value.as_mut_bytes().chunks_mut(ROW_BYTES) {
+        part.copy_from_slice(&rows.next()?.payload[..part.len()]);
+    }
+    Some(value)
 }
 
 fn text<'a>(rows: impl Iterator<Item = &'a VenueCommand>) -> String {

@@ -42,11 +42,17 @@ fn prefetch_line(place: *const u8) {
 /// Prefetches every cache line of element `at`, whatever its alignment.
 #[inline(always)]
 pub fn prefetch_whole<T>(items: &[T], at: usize) {
+    prefetch_start(items, at, size_of::<T>());
+}
+
+/// Prefetches the first `bytes` of element `at`.
+#[inline(always)]
+pub fn prefetch_start<T>(items: &[T], at: usize, bytes: usize) {
     let begins = items.as_ptr().wrapping_add(at).cast::<u8>();
-    for line in (0..size_of::<T>()).step_by(LINE_BYTES) {
+    for line in (0..bytes).step_by(LINE_BYTES) {
         prefetch_line(begins.wrapping_add(line));
     }
-    prefetch_line(begins.wrapping_add(size_of::<T>().saturating_sub(1)));
+    prefetch_line(begins.wrapping_add(bytes.saturating_sub(1)));
 }
 
 /// Prefetches the element at `address` of an array that is written in order. A cache line that it

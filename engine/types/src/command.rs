@@ -115,6 +115,7 @@ macro_rules! body {
     };
 }
 
+mod adjustments;
 mod application;
 mod feed;
 mod firm_orders;
@@ -124,6 +125,7 @@ mod session;
 mod steering;
 mod symbol_move;
 mod venue;
+pub use adjustments::{HolderId, Reprice, ScopedLimits, SetPosition, Split};
 pub use application::{
     CancelOrder, MarketDataQuery, MassAction, Memo, NewOrder, OrderStatusQuery, ReduceOrder,
     ReplaceOrder,

@@ -60,6 +60,7 @@ impl FeedChannel {
                 !name.bytes().all(|byte| byte.is_ascii_graphic()),
                 "its name has a space or is not ASCII",
             ),
+            (price_min < Price(1), "its prices may be 0 or less"),
             (is_fine, "its tick has more than 4 decimals"),
             (qty_scale > 0, "its quantities have decimals"),
             (price_max > ITCH_PRICE_MAX, "its price_max is above 200000"),

@@ -21,6 +21,7 @@ mod number;
 mod order;
 mod place;
 mod planted;
+mod product;
 mod random;
 mod ranges;
 mod reason;
@@ -31,7 +32,6 @@ mod report;
 mod session;
 mod share;
 
-pub use command::FeedCommand;
 pub use command::{
     AdminStart, BadCommand, Body, CancelOrder, Command, CommandKind, DefineSymbol,
     DisconnectSession, EstablishSession, FinishSending, InstrumentQuery, Kill, MarketDataQuery,
@@ -40,6 +40,7 @@ pub use command::{
     ReplaceOrder, RiskLimits, SetAck, SetBands, SetPhase, SetRisk, SkipSequence, VenueCommand,
     VenueStep, routing,
 };
+pub use command::{FeedCommand, HolderId, Reprice, ScopedLimits, SetPosition, Split};
 pub use decimal::Decimal;
 pub use event::{Event, EventKind};
 pub use feed::{
@@ -59,6 +60,7 @@ pub use order::{
 };
 pub use place::{LogId, LogPosition, TermRun};
 pub use planted::never_planted;
+pub use product::{Contract, Product, TICK_ROWS_MAX, TickRow, TickTable};
 pub use random::{Random, Xorshift};
 pub use ranges::{Ranges, Width};
 pub use reason::{

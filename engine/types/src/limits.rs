@@ -53,6 +53,9 @@ pub fn firm_accounts_max(accounts_max: u32) -> u32 {
     accounts_max.saturating_mul(FIRM_ACCOUNTS_PER_ACCOUNT).min(FIRM_ACCOUNTS_MAX)
 }
 
+/// The most orders that one [`crate::VenueStep::Sift`] cancels.
+pub const SIFTED_MAX: u32 = 1_024;
+
 /// Most calendars.
 pub const CALENDARS_MAX: u32 = 128;
 

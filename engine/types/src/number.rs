@@ -271,6 +271,26 @@ impl Price {
     /// The null price, which market orders carry. It is the maximum, as in FIX books, although
     /// SBE's default null for int64 is the minimum.
     pub const NULL: Self = Self(i64::MAX);
+
+    /// Stands for the price 0 where 0 means none: in a band's `low`, and a replace's `stop_px`.
+    pub const EXPLICIT_ZERO: Self = Self(i64::MIN);
+
+    /// Reads a field in which 0 means none.
+    #[must_use]
+    #[inline]
+    pub const fn optional(self) -> Option<Self> {
+        match self {
+            Self(0) => None,
+            Self::EXPLICIT_ZERO => Some(Self(0)),
+            price => Some(price),
+        }
+    }
+
+    /// This price for a field in which 0 means none.
+    #[must_use]
+    pub const fn explicit(self) -> Self {
+        if self.0 == 0 { Self::EXPLICIT_ZERO } else { self }
+    }
 }
 
 impl Nanos {

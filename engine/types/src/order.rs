@@ -134,6 +134,10 @@ pub mod exec_inst {
     pub const ALL_OR_NONE: u8 = 4;
     /// In a replace: the order loses its time priority even if it could keep it.
     pub const REQUEUE: u8 = 8;
+    /// Trades only in the opening or volatility auction that is running.
+    pub const AT_OPEN: u8 = 16;
+    /// Trades only in the day's closing auction, and is not displayed before that.
+    pub const AT_CLOSE: u8 = 32;
 }
 
 code! {

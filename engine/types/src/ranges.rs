@@ -15,14 +15,19 @@ impl Width {
     pub const ANY: Self = Self(0);
 
     #[must_use]
+    #[inline]
     pub fn of_millionths(millionths: u32) -> Self {
         Self(-i64::from(millionths))
     }
 
     /// The distance that is allowed around `middle`, rounded down; `None` for any.
     #[must_use]
+    #[inline]
     pub fn around(self, middle: Price) -> Option<i64> {
-        let share = || (i128::from(middle.0) * i128::from(self.0)).abs() / 1_000_000;
+        let (size, millionths) = (middle.0.unsigned_abs(), self.0.unsigned_abs());
+        // A division of 128 bits is a call, and takes as long as a whole order.
+        let wide = || u128::from(size) * u128::from(millionths) / 1_000_000;
+        let share = || size.checked_mul(millionths).map_or_else(wide, |it| (it / 1_000_000).into());
         match self.0 {
             0 => None,
             1.. => Some(self.0),
@@ -58,6 +63,7 @@ impl Ranges {
 
     /// The dynamic range of an instrument whose bands have this `distance`.
     #[must_use]
+    #[inline]
     pub fn dynamic(&self, distance: Price) -> Width {
         match self.dynamic_millionths {
             0 => Width(distance.0),

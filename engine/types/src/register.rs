@@ -39,6 +39,8 @@ code! {
         Fix = 9,
         /// By firm: a [`SharesEntry`].
         Shares = 10,
+        /// By any id: a [`crate::TickTable`] that instruments may name. Each has its own copy.
+        Ticks = 11,
     }
 }
 
@@ -100,6 +102,12 @@ impl<const N: usize> Name<N> {
     pub fn as_str(&self) -> &str {
         let end = self.0.iter().position(|byte| *byte == 0).unwrap_or(N);
         self.0[..end].utf8_chunks().next().map_or("", |chunk| chunk.valid())
+    }
+}
+
+impl<const N: usize> Default for Name<N> {
+    fn default() -> Self {
+        Self([0; N])
     }
 }
 

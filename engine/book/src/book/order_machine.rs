@@ -14,8 +14,8 @@ use gavel_contract::{
 };
 use gavel_types::{
     Account, CancelReason, Event, ExecId, FirmId, Nanos, OpenOrder, OrderId, OrderSelection,
-    Participant, Regime, ReplaceOrder, SessionSlot, SharesEntry, Stamp, SteeringResult, SymbolId,
-    TrdMatchId, VenueLimits,
+    Participant, Product, Regime, ReplaceOrder, SessionSlot, SharesEntry, Stamp, SteeringResult,
+    SymbolId, TrdMatchId, VenueLimits,
 };
 use zerocopy::IntoBytes;
 
@@ -121,16 +121,20 @@ impl OrderMachine for Book {
     }
 
     fn symbol_state(&self, symbol: SymbolId) -> Option<SymbolState> {
-        let settings = self.symbol_settings(symbol)?;
-        let is_blocked = self.risk.is_venue_killed
-            || self.risk.is_venue_stopped
-            || self.books[self.book_of(symbol)?.index()].is_killed;
+        let place = self.book_of(symbol)?;
+        let book = &self.books[place.index()];
+        let is_blocked = self.risk.is_venue_killed || self.risk.is_venue_stopped || book.is_killed;
         Some(SymbolState {
-            definition: settings.definition,
-            phase: settings.phase.phase,
+            definition: book.rules.definition(),
+            phase: self.coming_phase(place),
             is_blocked,
-            has_timed_call: settings.after_call.is_some(),
+            has_timed_call: book.guards.after_call().is_some(),
+            expires: book.rules.contract.expires,
         })
+    }
+
+    fn product(&self, symbol: SymbolId) -> Option<Product> {
+        Some(self.books[self.book_of(symbol)?.index()].rules.product())
     }
 
     fn made_for(&self) -> VenueLimits {

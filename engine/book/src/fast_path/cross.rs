@@ -8,9 +8,12 @@ use crate::ended::EndedOrder;
 use crate::matching::Sweep;
 use crate::orders::{Node, Order, Slot, flag, handle};
 use crate::reports::{Aggressor, Emit, Match, OrderView};
+use crate::symbol::BookIndex;
 use core::hint::cold_path;
 use gavel_contract::Outbox;
-use gavel_types::{CancelReason, OrdStatus, Qty, StpInstruction, SymbolId, TimeInForce};
+use gavel_types::{
+    CancelReason, OrdStatus, Price, Qty, Side, StpInstruction, SymbolId, TimeInForce,
+};
 
 impl Book {
     /// Matches an order that crosses or cannot rest.
@@ -27,6 +30,11 @@ impl Book {
         if flags & flag::RISK_TRACKED != 0 {
             cold_path();
             self.index_incoming(incoming);
+        }
+        if self.books[book.index()].has_range && self.may_leave_range(incoming)
+            || self.risk.is_armed && self.buys_below_zero(book, side)
+        {
+            return self.leave_to_sweep(incoming, step_end, emit);
         }
         while leaves != Qty(0) {
             let ladder = self.books[book.index()].other(side);
@@ -47,6 +55,29 @@ impl Book {
         self.settle_fast(incoming, step_end, emit)
     }
 
+    /// True for a buy that finds an ask below 0, where it may be worth more than at its own price.
+    #[inline]
+    fn buys_below_zero(&self, book: BookIndex, side: Side) -> bool {
+        let book = &self.books[book.index()];
+        book.rules.is_signed()
+            && side == Side::Buy
+            && self.best_against(book, side).is_some_and(|best| best < Price(0))
+    }
+
+    /// True unless the ranges allow both the other side's best price and the order's own.
+    #[inline(never)]
+    fn may_leave_range(&mut self, incoming: &Incoming) -> bool {
+        let Order { book, side, price, .. } = *self.orders.order(incoming.slot);
+        let book = &self.books[book.index()];
+        self.last_before = book.last;
+        let ladder = book.other(side);
+        ladder.first().filter(|_| ladder.reaches(incoming.ticks)).is_some_and(|level| {
+            let (best, (low, high)) =
+                (self.orders.order(self.levels.level(level).head).price, book.ranges());
+            best.min(price).0 < low || best.max(price).0 > high
+        })
+    }
+
     /// Hands the incoming order over to the general path's sweep. The record's budget lasts until
     /// the ExecID `step_end`.
     #[cold]
@@ -58,7 +89,14 @@ impl Book {
         emit: &mut Emit<'_, impl Outbox>,
     ) -> Step {
         self.index_incoming(incoming);
+        // The ranges are those from before the order's own trades.
+        let place = self.orders.order(incoming.slot).book.index();
+        let last = self.books[place].last;
+        if self.books[place].has_range {
+            self.books[place].last = self.last_before;
+        }
         let terms = self.terms(self.orders.order(incoming.slot), 0);
+        self.books[place].last = last;
         let trades = (self.counters.exec + self.bounds.step - 1 - step_end) / 2;
         self.grant(step_end.saturating_sub(self.counters.exec));
         let step = self.sweep(Sweep::begin(incoming.slot, terms, trades as u32), emit);

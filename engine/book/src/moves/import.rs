@@ -7,8 +7,9 @@ use super::require;
 use super::rows::{DefinitionRow, HistoryRow, MarketRow, OrderRow, PositionRow, SessionRow, read};
 use crate::book::Book;
 use crate::orders::{Extra, Order, Slot, flag};
+use crate::rules::Rules;
 use crate::session_orders::about;
-use crate::symbol::{Bands, BookIndex, Rules, resting, waiting};
+use crate::symbol::{Bands, BookIndex, resting, waiting};
 use gavel_contract::{MoveRefusal as No, MoveRow};
 use gavel_types::{ClOrdId, MoveStep, Price, SessionSlot, Side, TradingPhase};
 
@@ -19,11 +20,12 @@ const NET_MAX: u128 = 1 << 119;
 impl Book {
     pub(super) fn import_definition(&mut self, row: &MoveRow) -> Result<(), No> {
         let (asked, limits) = (read::<DefinitionRow>(row)?.command(row.symbol), self.regime.limits);
-        let rules = Rules::new(&asked, 1).ok_or(No::Damaged)?;
+        let rules = Rules::new(&asked, &self.kept_product(&asked), 1);
+        let rules = rules.filter(|it| self.is_bounded() || !it.is_signed()).ok_or(No::Damaged)?;
         require(rules.goes_with(limits.orders_max), No::NoRoom("qty_max times book.orders_max"))?;
         if let Some(place) = self.book_of(row.symbol) {
             require(self.is_idle(place), No::OrdersLive)?;
-            self.books[place.index()].rules = rules;
+            self.set_rules(place, &rules);
         } else {
             require(self.has_symbol_room(), No::NoRoom("book.symbols_max"))?;
             self.add_symbol(rules, TradingPhase::Closed);
@@ -75,12 +77,13 @@ impl Book {
         let MarketRow { reference, last, low, high, dynamic, action, .. } = *row;
         let guards = row.guards(self.is_bounded())?;
         let book = &mut self.books[place.index()];
-        let are_prices =
-            reference.min(last) >= Price(1) && low.min(dynamic) >= Price(0) && high >= low;
+        let bands = Bands { low, high, dynamic, action };
+        let are_prices = book.rules.takes_reference(reference.min(last))
+            && bands.are_valid(book.rules.is_signed());
         let are_counters = row.exec.max(row.trd_match) <= COUNTER_MAX;
         require(book.live == 0 && are_prices && are_counters, No::Damaged)?;
         (book.phase, book.reference, book.last) = (row.phase, reference, last);
-        book.bands = Bands { low, high, dynamic, action };
+        book.bands = bands;
         self.set_guards(place, guards);
         // Advance the ExecID counter too: a snapshot is valid only with two ExecIDs per TrdMatchID.
         let skipped = row.trd_match.saturating_sub(self.counters.trd_match);
@@ -97,7 +100,7 @@ impl Book {
     ) -> Result<(), No> {
         let OrderRow { cl_ord_id, price, qty, leaves, account, side, time_in_force, stp, .. } =
             *row;
-        let OrderRow { stop_px, display, hidden, expire_time, smp_id, .. } = *row;
+        let OrderRow { stop_px, display, hidden, expire_time, smp_id, call, .. } = *row;
         let is_tracked = self.risk.parties_of(account) != [None; 2];
         let flags = row.flags() | if is_tracked { flag::RISK_TRACKED } else { 0 };
         let order = Order {
@@ -113,7 +116,10 @@ impl Book {
             flags,
             stp,
         };
-        let is_sound = row.is_consistent() && row.is_legal(&self.books[book.index()].rules);
+        let is_sound = row.is_consistent()
+            && self.is_sound_call(&order, call, stop_px)
+            && !(call.is_active() && self.is_continuous(book))
+            && row.is_legal(&self.books[book.index()].rules);
         require(is_sound && !self.is_executable(&order, stop_px), No::Damaged)?;
         require(!self.is_under_switch(&order), No::Killed)?;
         let [of_session, of_account] = self.has_limits(&order);
@@ -124,8 +130,11 @@ impl Book {
         let vacancy = self.cl_ord_ids.vacancy(&self.orders, session, cl_ord_id);
         let vacancy = vacancy.ok_or(No::DuplicateOrder)?;
         require(!self.orders.is_full(), No::NoRoom("book.orders_max"))?;
-        let (ladder, at) =
-            if order.is(flag::WAITS) { (waiting(side), stop_px) } else { (resting(side), price) };
+        let (ladder, at) = if order.is(flag::WAITS) {
+            (waiting(side), call.queue(side, stop_px))
+        } else {
+            (resting(side), price)
+        };
         require(
             self.has_level_at(book, ladder, at, 0),
             No::NoRoom("book.levels_max or book.pages_max"),
@@ -136,7 +145,7 @@ impl Book {
         if order.is(flag::EXTRA) {
             self.insert_extra(
                 slot,
-                &Extra { display, hidden, stop_px, expire_time, smp_id, ..Extra::NONE },
+                &Extra { display, hidden, stop_px, expire_time, smp_id, call, ..Extra::NONE },
             );
         }
         self.index_live(slot, &order);
@@ -154,7 +163,7 @@ impl Book {
             |own, other| if order.side == Side::Buy { own >= other } else { own <= other };
         if order.is(flag::WAITS) {
             return self.is_continuous(order.book)
-                && book.last != Price::NULL
+                && book.last.max(stop_px) != Price::NULL
                 && reaches(book.last, stop_px);
         }
         let best = self.regular(self.first_in(order.book, resting(order.side.opposite())));

@@ -1,9 +1,10 @@
 //! The row layouts in which a moving symbol is copied. They are part of the log format.
 
+use crate::auction_orders::Call;
 use crate::calls::Guards;
 use crate::ended::EndedOrder;
 use crate::orders::flag;
-use crate::symbol::Rules;
+use crate::rules::Rules;
 use gavel_contract::{MoveRefusal, MoveRow};
 use gavel_types::{
     Account, BandAction, ClOrdId, DefineSymbol, MoveCommand, MoveStep, Nanos, Price, Qty, Side,
@@ -71,7 +72,8 @@ rows! {
         instruction: u8,
         /// Whether the order's session and account, in that order, have risk limits at the source.
         has_limits: [bool; 2],
-        reserved: [u8; 2],
+        call: Call,
+        reserved: u8,
         /// Null except in an untriggered stop. The fields after it are zero in a plain order.
         stop_px: Price,
         display: Qty,
@@ -150,7 +152,9 @@ impl OrderRow {
         let rare = bit(self.stop_px != Price::NULL, flag::WAITS)
             | bit(self.display != Qty(0), flag::ICEBERG)
             | bit(self.smp_id != 0, flag::SMP_ID);
-        rare | self.instruction | bit(rare != 0 || self.expire_time != Nanos(0), flag::EXTRA)
+        rare | self.instruction
+            | self.call.flags(self.price)
+            | bit(rare != 0 || self.expire_time != Nanos(0), flag::EXTRA)
     }
 
     /// True if the order's prices and quantities are legal in the symbol.
@@ -164,7 +168,8 @@ impl OrderRow {
     pub(crate) fn is_consistent(&self) -> bool {
         let is_unfilled = self.leaves == self.qty;
         let has_place = if self.stop_px == Price::NULL {
-            self.price != Price::NULL
+            (self.price != Price::NULL || self.call != Call::None)
+                && (is_unfilled || self.call != Call::Dormant)
                 && !matches!(self.time_in_force, TimeInForce::Ioc | TimeInForce::Fok)
         } else {
             is_unfilled && self.instruction == 0

@@ -3,8 +3,9 @@
 //! Source: RULES.md, "Operators" and "Firms".
 
 use super::mass::MassCancel;
+use super::phases::Change;
 use super::risk::{Limits, Party};
-use super::symbols::Terms;
+use super::symbols::{Bands, Terms};
 use super::{ReferenceBook, ensure};
 use crate::Holder;
 use crate::recent::Sender;
@@ -13,7 +14,7 @@ use gavel_types::limits::{ACCOUNT_SWITCHES_MAX, FIRMS_MAX, firm_accounts_max};
 use gavel_types::{
     Account, CancelReason, DefineSymbol, FirmId, Kill, KillAction, KillScope,
     OperatorAction as Action, OperatorCommand, Price, Qty, RiskScope, SessionSlot, SetRisk, Side,
-    SteeringResult as No, StpInstruction, SymbolId,
+    SteeringResult as No, StpInstruction, SymbolId, TradingPhase,
 };
 
 impl ReferenceBook {
@@ -27,31 +28,25 @@ impl ReferenceBook {
         let known = |symbol| {
             ensure(self.symbols.contains_key(&symbol) || defined == Some(symbol), No::UnknownSymbol)
         };
-        let is_spare = |symbol| defined != Some(symbol) && self.spare_symbols().contains(&symbol);
+        let is_signed = |id| if defined == Some(id) { more.is_signed } else { self.is_signed(id) };
         let is_firm = |firm: u32| ensure((1..=FIRMS_MAX).contains(&firm), No::ValueIncorrect);
         match *amendment {
             Amendment::Define { definition, cancels } => {
-                let terms = Terms::asked(&definition);
-                ensure(self.may_define(&terms), No::ValueIncorrect)?;
-                ensure(cancels || self.keeps_orders(definition.symbol, &terms), No::OrdersLive)?;
-                more.symbols +=
-                    u32::from(known(definition.symbol).is_err() || is_spare(definition.symbol));
-                more.defined = Some(definition.symbol);
-                ensure(self.has_places(more.symbols), No::NoRoom)
+                let terms = self.defined_terms(&definition);
+                self.check_definition(definition.symbol, &terms, cancels)?;
+                self.check_symbol_room(definition.symbol, Some(&terms), more)
             }
-            Amendment::Keep(symbol) => {
-                more.symbols += u32::from(is_spare(symbol));
-                ensure(self.has_places(more.symbols), No::NoRoom)
-            }
+            Amendment::Keep(symbol) => self.check_symbol_room(symbol, None, more),
             Amendment::Bands(asked, _) => {
                 known(asked.symbol)?;
                 ensure(
-                    Price(0) <= asked.low.min(asked.dynamic) && asked.low <= asked.high,
+                    Bands::asked(&asked).are_correct(is_signed(asked.symbol)),
                     No::ValueIncorrect,
                 )
             }
             Amendment::Phase(asked) => {
-                known(asked.symbol).and(ensure(asked.reference > Price(0), No::ValueIncorrect))?;
+                let is_price = asked.reference > Price(0) || is_signed(asked.symbol);
+                known(asked.symbol).and(ensure(is_price, No::ValueIncorrect))?;
                 ensure(self.takes_change(&asked), No::NoRoom)
             }
             Amendment::Turn { symbol, .. } => known(symbol),
@@ -79,7 +74,34 @@ impl ReferenceBook {
             | Amendment::Delist(_)
             | Amendment::Unwind(_)
             | Amendment::End => Ok(()),
+            _ if !self.is_bounded() => Err(No::ValueIncorrect),
+            Amendment::Specify { definition, product, cancels } => {
+                let terms = Terms::asked(&definition, &product);
+                ensure(self.may_define(&terms), No::ValueIncorrect)?;
+                self.check_fit((definition.symbol, &terms), cancels, more)?;
+                self.check_symbol_room(definition.symbol, Some(&terms), more)
+            }
+            Amendment::Limit(asked) => self.check_limit(&asked, more),
+            Amendment::Position(asked) => self.check_position(&asked, more),
+            Amendment::Split(asked) => self.check_split(asked),
+            Amendment::Sift(..) | Amendment::Expire(_) | Amendment::Reprice(_) => Ok(()),
         }
+    }
+
+    /// Checks that a symbol that is kept, or is given `terms`, has a place.
+    fn check_symbol_room(
+        &self,
+        id: SymbolId,
+        terms: Option<&Terms>,
+        more: &mut Additions,
+    ) -> Result<(), No> {
+        let is_new = terms.is_some() && !self.symbols.contains_key(&id);
+        more.symbols +=
+            u32::from(more.defined != Some(id) && (is_new || self.spare_symbols().contains(&id)));
+        if let Some(terms) = terms {
+            (more.defined, more.is_signed) = (Some(id), terms.is_signed());
+        }
+        ensure(self.has_places(more.symbols), No::NoRoom)
     }
 
     fn check_control(&self, command: &OperatorCommand, more: &mut Additions) -> Result<(), No> {
@@ -98,12 +120,22 @@ impl ReferenceBook {
             return Ok(());
         }
         ensure(target != 0, No::ValueIncorrect)?;
+        let spare = if action == Action::Kill { ACCOUNT_SWITCHES_MAX } else { 0 };
+        self.check_account_room(Account(target), spare, more)
+    }
+
+    /// Checks that an account has a place. `spare` accounts may exceed `accounts_max`.
+    pub(super) fn check_account_room(
+        &self,
+        account: Account,
+        spare: usize,
+        more: &mut Additions,
+    ) -> Result<(), No> {
         let released = self.spare_accounts();
-        if self.accounts.contains_key(&Account(target)) && !released.contains(&Account(target)) {
+        if self.accounts.contains_key(&account) && !released.contains(&account) {
             return Ok(());
         }
         more.accounts += 1;
-        let spare = if action == Action::Kill { ACCOUNT_SWITCHES_MAX } else { 0 };
         ensure(
             self.accounts.len() - released.len() + more.accounts as usize
                 <= self.plan.accounts_max as usize + spare,
@@ -113,8 +145,8 @@ impl ReferenceBook {
 
     pub(super) fn apply_amendment(&mut self, amendment: &Amendment) {
         // `Control` skips `vet`: `operate` makes its own checks, which need less room in the
-        // tables.
-        let is_command = matches!(amendment, Amendment::Control(_));
+        // tables. `Specify` holds even if an earlier part of its change has moved orders.
+        let is_command = matches!(amendment, Amendment::Control(_) | Amendment::Specify { .. });
         if !is_command && self.vet(amendment, &mut Additions::default()).is_err() {
             return;
         }
@@ -140,14 +172,23 @@ impl ReferenceBook {
                 self.owners.remove(&account);
             }
             Amendment::Disown(..) => {}
+            Amendment::Specify { definition, product, .. } => {
+                self.specify(definition.symbol, &Terms::asked(&definition, &product))
+            }
+            Amendment::Sift(asked, it) => self.sift(asked.symbol, &Terms::asked(&asked, &it)),
+            Amendment::Expire(symbol) if !self.symbols.contains_key(&symbol) => {}
+            Amendment::Expire(symbol) => self.queue_change(
+                symbol,
+                Change { is_expiry: true, ..Change::to(TradingPhase::Closed) },
+            ),
+            Amendment::Limit(asked) => self.set_limit(&asked),
+            Amendment::Position(asked) => self.set_position(&asked),
+            Amendment::Split(asked) => self.split(asked),
+            Amendment::Reprice(asked) => self.reprice(&asked),
             Amendment::Keep(symbol) => _ = self.shares.delisted.remove(&symbol),
             Amendment::Delist(symbol) => self.delist(symbol),
-            Amendment::Leave(firm) => {
-                self.positions.retain(|(holder, _), _| *holder != Holder::Firm(firm))
-            }
-            Amendment::Close(account) => {
-                self.positions.retain(|(holder, _), _| *holder != Holder::Account(account))
-            }
+            Amendment::Leave(firm) => self.end_holder(Holder::Firm(firm)),
+            Amendment::Close(account) => self.end_holder(Holder::Account(account)),
             Amendment::Unwind(fill) => self.unwind(&fill),
             Amendment::End => {}
         }
@@ -156,7 +197,7 @@ impl ReferenceBook {
     /// Defines or changes a symbol. "A definition may say that it cancels the symbol's orders first
     /// if they cannot stay. That has no budget." So all are cancelled in this record.
     fn redefine(&mut self, definition: &DefineSymbol, cancels: bool) {
-        let (symbol, terms) = (definition.symbol, Terms::asked(definition));
+        let (symbol, terms) = (definition.symbol, self.defined_terms(definition));
         if cancels && !self.keeps_orders(symbol, &terms) {
             self.work.stop = None;
             self.begin_mass_cancel(MassCancel {
@@ -202,7 +243,7 @@ impl ReferenceBook {
         }
     }
 
-    fn track_firm(&mut self, firm: FirmId) {
+    pub(super) fn track_firm(&mut self, firm: FirmId) {
         self.firms.entry(firm).or_insert(Party { since: self.matches, ..Party::new(self.now) });
     }
 

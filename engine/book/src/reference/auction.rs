@@ -8,7 +8,8 @@ use super::order::Order;
 use alloc::collections::BTreeSet;
 use alloc::vec::Vec;
 use core::cmp::Reverse;
-use gavel_types::{Price, Side, SymbolId};
+use gavel_contract::Indicative;
+use gavel_types::{Price, Qty, Side, SymbolId};
 
 impl ReferenceBook {
     /// Makes the next trade at the auction's price; false if none is left.
@@ -25,8 +26,11 @@ impl ReferenceBook {
         let known = self.symbol(symbol);
         let anchor = known.reference.or(known.last);
         let orders: Vec<&Order> = self.live.iter().filter(|o| takes_part(o, symbol)).collect();
-        let mut prices: BTreeSet<Price> = orders.iter().map(|o| o.resting_price()).collect();
+        let mut prices: BTreeSet<Price> = orders.iter().filter_map(|o| o.price).collect();
         prices.extend(anchor.filter(|&anchor| known.is_legal(anchor)));
+        if self.band_guards_trades() && orders.iter().any(|o| o.price.is_none()) {
+            prices.retain(|&price| known.is_within_static_band(Some(price)));
+        }
         let open_of = |side: Side, price: Price| -> u128 {
             let trade = orders.iter().filter(|o| o.side == side && o.reaches(price));
             trade.map(|o| u128::from(o.open())).sum()
@@ -53,10 +57,27 @@ impl ReferenceBook {
         price.filter(|_| volume > 0)
     }
 
+    /// What an uncross would do now. Orders without a price count as displayed.
+    pub(super) fn indicate(&self, symbol: SymbolId, counts_hidden: bool) -> Option<Indicative> {
+        let price = self.uncross_price(symbol)?;
+        let sum = |side: Side, with_hidden: bool| -> u64 {
+            let orders = self.live.iter().filter(|o| takes_part(o, symbol) && o.side == side);
+            orders
+                .filter(|o| o.reaches(price))
+                .map(|o| if with_hidden { o.open() } else { o.displayed })
+                .sum()
+        };
+        let (demand, supply) = (sum(Side::Buy, counts_hidden), sum(Side::Sell, counts_hidden));
+        let side = if demand > supply { Side::Buy } else { Side::Sell };
+        let surplus = Qty(demand.abs_diff(supply).min(sum(side, false)));
+        Some(Indicative { price, paired: Qty(demand.min(supply)), side, surplus, levels: 0 })
+    }
+
     /// Indices in `live` of the first bid and the first ask that can trade at this price.
     fn first_pair(&self, symbol: SymbolId, price: Price) -> Option<(usize, usize)> {
         let first = |side| {
-            let mut places = self.resting(symbol, side).into_iter();
+            let mut places =
+                self.unpriced(symbol, side).into_iter().chain(self.resting(symbol, side));
             let at = places.find(|&at| !self.live[at].is_all_or_none())?;
             self.live[at].reaches(price).then_some(at)
         };
@@ -93,11 +114,11 @@ impl ReferenceBook {
 fn nearest(prices: impl Iterator<Item = Price>, anchor: Option<Price>) -> Option<Price> {
     prices.min_by_key(|&price| match anchor {
         Some(anchor) => (anchor.0.abs_diff(price.0), Reverse(price)),
-        None => (price.0.unsigned_abs(), Reverse(price)),
+        None => (price.0.abs_diff(i64::MIN), Reverse(price)),
     })
 }
 
 /// True if the order takes part in the symbol's auction: all-or-none and stop orders do not.
-fn takes_part(order: &Order, symbol: SymbolId) -> bool {
-    order.symbol == symbol && order.rests() && !order.is_all_or_none()
+pub(super) fn takes_part(order: &Order, symbol: SymbolId) -> bool {
+    order.symbol == symbol && (order.rests() || order.is_called()) && !order.is_all_or_none()
 }

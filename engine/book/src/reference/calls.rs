@@ -6,27 +6,38 @@ use super::ReferenceBook;
 use super::phases::Change;
 use super::symbols::Symbol;
 use crate::moves::Custody;
+use core::ops::RangeInclusive;
 use gavel_types::TradingPhase::{self, Closed, ClosingAuction, Continuous, Halt, OpeningAuction};
 use gavel_types::{BandAction, Nanos, Price, SessionSlot, SymbolId, Width};
 
-/// The lowest and highest price of a range, if it is set and its middle is known.
-fn edges(Width(width): Width, middle: Option<Price>) -> Option<(i128, i128)> {
-    let (width, middle) = (i128::from(width), i128::from(middle?.0));
-    let distance = if width < 0 { -width * middle.abs() / 1_000_000 } else { width };
-    (width != 0).then_some((middle - distance, middle + distance))
-}
-
-fn is_outside(range: Option<(i128, i128)>, price: Price) -> bool {
-    range.is_some_and(|(low, high)| i128::from(price.0) < low || high < price.0.into())
-}
-
 impl Symbol {
-    /// The prices that are within both the dynamic and the static range.
-    pub(super) fn within_ranges(&self) -> Option<(i128, i128)> {
+    /// "A distance, or millionths of its middle's absolute value, rounded down but at least the
+    /// definition's tick." `None` if the range is not set.
+    pub(super) fn distance(&self, Width(width): Width, middle: Price) -> Option<i64> {
+        if width >= 0 {
+            return (width > 0).then_some(width);
+        }
+        let share = -i128::from(width) * i128::from(middle.0).abs() / 1_000_000;
+        Some(share.clamp(self.terms.tick.into(), i64::MAX.into()) as i64)
+    }
+
+    /// "Its edges belong to it. A range whose middle is not known allows every price."
+    fn range(&self, width: Width, middle: Option<Price>) -> RangeInclusive<i128> {
+        let known = middle.and_then(|it| Some([it.0, self.distance(width, it)?].map(i128::from)));
+        known.map_or(i128::MIN..=i128::MAX, |[at, distance]| at - distance..=at + distance)
+    }
+
+    pub(super) fn static_middle(&self) -> Option<Price> {
+        self.guards.anchor().or(self.reference)
+    }
+
+    /// "What both the dynamic and the static range allow."
+    pub(super) fn within_ranges(&self) -> RangeInclusive<i128> {
         let ranges = self.guards.ranges;
-        let dynamic = edges(ranges.dynamic(Price(self.bands.dynamic)), self.last_or_reference());
-        let fixed = edges(ranges.fixed, self.guards.anchor().or(self.reference));
-        dynamic.into_iter().chain(fixed).reduce(|a, b| (a.0.max(b.0), a.1.min(b.1)))
+        let dynamic =
+            self.range(ranges.dynamic(Price(self.bands.dynamic)), self.last_or_reference());
+        let fixed = self.range(ranges.fixed, self.static_middle());
+        *dynamic.start().max(fixed.start())..=*dynamic.end().min(fixed.end())
     }
 
     pub(super) fn drop_call(&mut self) {
@@ -35,6 +46,14 @@ impl Symbol {
 }
 
 impl ReferenceBook {
+    /// The middles of a symbol's dynamic and static range.
+    #[must_use]
+    pub fn range_middles(&self, symbol: SymbolId) -> [Option<Price>; 2] {
+        self.symbols
+            .get(&symbol)
+            .map_or([None; 2], |it| [it.last_or_reference(), it.static_middle()])
+    }
+
     fn time_call(&mut self, id: SymbolId, closes: bool) {
         let (now, guards) = (self.now, &mut self.symbol_mut(id).guards);
         (guards.call_ends, guards.call_closes) = (guards.draw_end(id, now), closes);
@@ -86,17 +105,21 @@ impl ReferenceBook {
         price: Price,
     ) -> Option<TradingPhase> {
         let symbol = *self.symbol(id);
-        let outside = is_outside(symbol.within_ranges(), price);
-        let far =
-            is_outside(edges(symbol.guards.ranges.extension, symbol.last_or_reference()), price);
-        let [opening, closing] = match change.is_timed {
-            false if !change.by_hours && !change.spares_halt => return None,
-            true if outside && symbol.bands.action == BandAction::Halt => [Halt, Closed],
-            _ if self.killed || self.stopped || symbol.killed => [symbol.phase, Closed],
-            true if far => [symbol.phase, Closed],
-            false if outside || far => [symbol.phase, ClosingAuction],
-            _ => return None,
-        };
+        let is_calendars = !change.is_timed && (change.by_hours || change.spares_halt);
+        if !is_calendars && !change.is_timed {
+            return None;
+        }
+        let extension = symbol.range(symbol.guards.ranges.extension, symbol.last_or_reference());
+        let [is_outside, is_far] =
+            [symbol.within_ranges(), extension].map(|it| !it.contains(&price.0.into()));
+        let (call, halts) = (symbol.phase, symbol.bands.action == BandAction::Halt);
+        let table = [
+            (change.is_timed && is_outside && halts, Halt, Closed),
+            (self.killed || self.stopped || symbol.killed, call, Closed),
+            (change.is_timed && is_far, call, Closed),
+            (is_calendars && (is_outside || is_far), call, ClosingAuction),
+        ];
+        let (_, opening, closing) = table.into_iter().find(|row| row.0)?;
         let phase = if change.phase == Closed { closing } else { opening };
         if phase.is_collecting() {
             self.time_call(id, change.phase == Closed);
@@ -118,6 +141,7 @@ impl Change {
             by_hours: false,
             spares_halt: false,
             is_timed: false,
+            is_expiry: false,
         }
     }
 }

@@ -9,9 +9,11 @@ use super::order::Order;
 use super::risk::is_within_collar;
 use super::room::Ladder;
 use super::symbols::Symbol;
-use super::{ReferenceBook, ensure, ten_to};
+use super::{ReferenceBook, ensure};
+use crate::auction_orders::Call;
 use gavel_types::{
     NewOrder, OrdType, OrderId, OrderRejectReason as No, Price, SessionSlot, Side, TimeInForce,
+    exec_inst,
 };
 
 impl ReferenceBook {
@@ -33,9 +35,9 @@ impl ReferenceBook {
         }
     }
 
-    /// A stop order waits; any other rests in a call phase, and else matches as an aggressor.
+    /// A stop or unseen order waits; any other rests in a call phase, and else is an aggressor.
     pub(super) fn go_in(&mut self, order: Order) {
-        if order.is_stop() {
+        if order.waits() {
             self.queue(order);
         } else if self.symbol(order.symbol).phase.is_collecting() {
             self.rest(order);
@@ -47,15 +49,18 @@ impl ReferenceBook {
     /// Runs the checks in the order of RULES.md. May reprice a sliding post-only order.
     fn check_new(&mut self, order: &mut Order) -> Result<(), No> {
         let symbol = *self.symbols.get(&order.symbol).ok_or(No::UnknownSymbol)?;
-        ensure(fields_go_together(order), No::UnsupportedOrderCharacteristic)?;
+        let is_known = self.is_bounded() || order.exec_inst < exec_inst::AT_OPEN;
+        ensure(is_known && fields_go_together(order), No::UnsupportedOrderCharacteristic)?;
         ensure(quantities_are_correct(order, &symbol), No::IncorrectQuantity)?;
         ensure(self.has_few_slices(order), No::IncorrectQuantity)?;
         ensure(symbol.is_legal_if_any(order.price), No::InvalidPriceIncrement)?;
         ensure(symbol.is_legal_if_any(order.stop_px), No::InvalidPriceIncrement)?;
+        ensure(symbol.is_large_enough(order), No::IncorrectQuantity)?;
         ensure(!self.is_name_taken(order), No::DuplicateOrder)?;
         let may_be_collected = (order.may_rest() || order.is_stop()) && order.exec_inst == 0;
-        let coming = Symbol { phase: self.coming_phase(order.symbol), ..symbol };
-        ensure(coming.takes(may_be_collected), No::ExchangeClosed)?;
+        let coming = self.coming_phase(order.symbol);
+        order.call = if self.is_bounded() { order.call_in(coming) } else { Call::None };
+        ensure(order.has_phase(coming, may_be_collected), No::ExchangeClosed)?;
         if !symbol.is_within_static_band(order.price) {
             ensure(!self.is_blocked_before_band(order), No::Killed)?;
             let would_pass =
@@ -92,6 +97,7 @@ impl ReferenceBook {
         if !self.has_place(order) {
             // "An order that finds no level enters as fill-or-kill, if it fills."
             let is_plain = !order.is_stop()
+                && order.call == Call::None
                 && !order.is_all_or_none()
                 && order.display_qty == 0
                 && order.expire_time.is_none();
@@ -100,7 +106,7 @@ impl ReferenceBook {
             ensure(may_trade && self.check_reach(&whole).is_ok(), No::BookFull)?;
             *order = whole;
         }
-        if order.is_stop() {
+        if order.waits() {
             let refuses = self.plan.conventions.refuse_stop_beyond_last;
             return ensure(!(refuses && self.is_elected(order)), No::InvalidPriceIncrement);
         }
@@ -116,10 +122,10 @@ impl ReferenceBook {
         let Some(best) = self.best_in_reach(order) else { return Ok(()) };
         ensure(order.is_sliding(), No::PostOnly)?;
         let less_good = match order.side {
-            Side::Buy => best.0.checked_sub(symbol.terms.tick),
-            Side::Sell => best.0.checked_add(symbol.terms.tick),
+            Side::Buy => symbol.terms.round_down(i128::from(best.0) - 1),
+            Side::Sell => symbol.terms.round_up(i128::from(best.0) + 1),
         };
-        let slid = less_good.map(Price).filter(|&price| symbol.is_legal(price));
+        let slid = i64::try_from(less_good).ok().map(Price).filter(|&price| symbol.is_legal(price));
         order.price = Some(slid.ok_or(No::PostOnly)?);
         ensure(!self.exceeds_value(order, order.open(), order.resting_price()), No::RiskNotional)?;
         let is_in_band = !self.is_bounded() || symbol.is_within_static_band(order.price);
@@ -152,8 +158,10 @@ impl ReferenceBook {
         if order.budget == 0 {
             return Ok(());
         }
-        let scale = ten_to(self.symbol(order.symbol).terms.qty_scale);
-        let budget = u128::from(order.budget) * scale;
+        let (above, below) = self.symbol(order.symbol).terms.fraction();
+        // A sum below 0 is `None`, and so less than any budget.
+        let cost = u128::try_from(cost).ok().map(|cost| cost * above);
+        let budget = Some(u128::from(order.budget) * below);
         let is_kept = match order.side {
             Side::Buy => cost <= budget,
             Side::Sell => cost >= budget,

@@ -9,7 +9,7 @@ use crate::moves::Custody;
 use gavel_types::{CancelReason, Price, Side, SymbolId};
 
 impl ReferenceBook {
-    fn band_guards_trades(&self) -> bool {
+    pub(super) fn band_guards_trades(&self) -> bool {
         self.is_bounded() && !self.plan.conventions.band_on_entry_only
     }
 
@@ -22,7 +22,7 @@ impl ReferenceBook {
     /// "A bid above the static band, or an ask below it, is stray."
     pub(super) fn is_stray(&self, order: &Order) -> bool {
         let bands = self.symbol(order.symbol).bands;
-        let edge = if order.side == Side::Buy { bands.high } else { bands.low };
+        let edge = if order.side == Side::Buy { bands.high } else { bands.lowest() };
         self.band_guards_trades()
             && order.price.is_some_and(|price| price != edge && order.reaches(edge))
     }

@@ -47,8 +47,12 @@ fn display_qty_goes(order: &Order) -> bool {
 }
 
 /// "ExecInst: at most one of post-only, sliding, all-or-none, and no other bit; each only for Limit
-/// orders that may rest."
+/// orders that may rest." Auction orders have bits of their own.
 fn exec_inst_goes(order: &Order) -> bool {
+    if matches!(order.exec_inst, exec_inst::AT_OPEN | exec_inst::AT_CLOSE) {
+        let is_plain = !order.is_stop() && order.min_qty == 0 && order.display_qty == 0;
+        return is_plain && order.time_in_force == TimeInForce::Day;
+    }
     let is_one_of_them = matches!(
         order.exec_inst,
         exec_inst::POST_ONLY | exec_inst::POST_ONLY_SLIDE | exec_inst::ALL_OR_NONE

@@ -10,6 +10,7 @@ use super::order::Order;
 use super::reach::Bounds;
 use super::room::Ladder;
 use super::self_trade::Aggressor;
+use crate::auction_orders::Call;
 use gavel_types::{CancelReason, OrdType, OrderId, Side, TimeInForce};
 
 impl ReferenceBook {
@@ -44,6 +45,10 @@ impl ReferenceBook {
                 let is_called = self.interrupts(order.symbol, self.live[at].resting_price());
                 if is_called && order.may_rest() && (!was_parked || self.has_place(&order)) {
                     return self.rest(order);
+                }
+                let joining = Order { call: Call::Any, min_qty: 0, ..order.clone() };
+                if is_called && order.is_lasting_market() && self.has_place(&joining) {
+                    return self.queue(joining);
                 }
                 self.band_was_left(order.symbol);
                 return self.canceled(&order, CancelReason::PriceBand, order.cl_ord_id);

@@ -7,9 +7,10 @@ use super::order::{Order, some_price};
 use super::past::Remembered;
 use super::risk::Party;
 use super::room::Ladder;
-use super::symbols::{Bands, Symbol, Terms};
+use super::symbols::{Bands, Symbol};
 use super::{ReferenceBook, ensure};
 use crate::Holder;
+use crate::auction_orders::Call;
 use crate::moves::Custody;
 use crate::moves::rows::{
     DefinitionRow, HistoryRow, MarketRow, OrderRow, PositionRow, SessionRow, read,
@@ -31,7 +32,8 @@ impl ReferenceBook {
     pub(super) fn move_step(&mut self, row: &MoveRow) -> Result<(), No> {
         let id = row.symbol;
         if row.step == MoveStep::Definition {
-            let terms = Terms::asked(&read::<DefinitionRow>(row)?.command(id));
+            let terms = self.defined_terms(&read::<DefinitionRow>(row)?.command(id));
+            ensure(self.is_bounded() || !terms.is_signed(), No::Damaged)?;
             let has_room = self.has_places(1);
             ensure(
                 terms.are_correct(self.plan.orders_max),
@@ -41,10 +43,7 @@ impl ReferenceBook {
             let backlog = self.backlog(id);
             let has_changes = backlog.leaving.is_some() || !backlog.waiting.is_empty();
             ensure(self.live.iter().all(|o| o.symbol != id) && !has_changes, No::OrdersLive)?;
-            match self.symbols.get_mut(&id) {
-                Some(known) => known.terms = terms,
-                None => self.add_symbol(id, Symbol::defined(terms)),
-            }
+            self.set_terms(id, &terms);
         }
         let symbol = *self.symbols.get(&id).ok_or(No::UnknownSymbol)?;
         if matches!(row.step, MoveStep::Freeze | MoveStep::Seal | MoveStep::Release) {
@@ -190,6 +189,7 @@ impl ReferenceBook {
             symbol: head.symbol,
             side: row.side,
             ord_type: match (price, stop_px) {
+                (None, None) => OrdType::Market,
                 (_, None) => OrdType::Limit,
                 (None, _) => OrdType::Stop,
                 _ => OrdType::StopLimit,
@@ -208,8 +208,11 @@ impl ReferenceBook {
                 flag::POST_ONLY => exec_inst::POST_ONLY,
                 flag::SLIDES => exec_inst::POST_ONLY_SLIDE,
                 flag::ALL_OR_NONE => exec_inst::ALL_OR_NONE,
+                _ if row.call == Call::Opening => exec_inst::AT_OPEN,
+                _ if matches!(row.call, Call::Closing | Call::Dormant) => exec_inst::AT_CLOSE,
                 _ => 0,
             },
+            call: row.call,
             stp: row.stp,
             stp_id: row.smp_id,
             budget: 0,

@@ -4,6 +4,7 @@
 //! hidden quantity.
 
 use super::steps::Deferral;
+use crate::auction_orders::Call;
 use gavel_types::{
     Account, ClOrdId, FirmId, Nanos, NewOrder, OpenOrder, OrdStatus, OrdType, OrderId, Price, Qty,
     SessionSlot, Side, StpInstruction, SymbolId, TimeInForce, exec_inst,
@@ -38,6 +39,7 @@ pub(super) struct Order {
     pub(super) time_in_force: TimeInForce,
     pub(super) expire_time: Option<Nanos>,
     pub(super) exec_inst: u8,
+    pub(super) call: Call,
     pub(super) stp: StpInstruction,
     /// The SMPID; 0 if the order has none.
     pub(super) stp_id: u64,
@@ -84,6 +86,7 @@ impl Order {
             time_in_force: asked.time_in_force,
             expire_time: (asked.expire_time.0 != 0).then_some(asked.expire_time),
             exec_inst: asked.exec_inst,
+            call: Call::None,
             stp: asked.stp,
             stp_id: asked.stp_id,
             budget: asked.budget,
@@ -127,7 +130,7 @@ impl Order {
 
     /// True for a live order that is among the bids or asks.
     pub(super) fn rests(&self) -> bool {
-        !self.is_stop() && self.deferral.is_none()
+        !self.waits() && self.deferral.is_none()
     }
 
     /// True if the order's type and time in force let it rest (for a stop order, once triggered).

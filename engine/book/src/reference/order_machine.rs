@@ -6,13 +6,13 @@ use super::order::Order;
 use alloc::collections::BTreeMap;
 use alloc::vec::Vec;
 use gavel_contract::{
-    Additions, Amendment, BadState, MoveRefusal, MoveRow, OrderMachine, Outbox, StateSink,
-    StepResult, SymbolState,
+    Additions, Amendment, BadState, Indicative, MoveRefusal, MoveRow, OrderMachine, Outbox,
+    StateSink, StepResult, SymbolState,
 };
 use gavel_types::{
     Account, CancelReason, Event, ExecId, FirmId, Nanos, OpenOrder, OrderId, OrderSelection,
-    Participant, Regime, ReplaceOrder, SessionSlot, SharesEntry, Stamp, SteeringResult, SymbolId,
-    TimeInForce, TrdMatchId, VenueLimits,
+    Participant, Product, Regime, ReplaceOrder, SessionSlot, SharesEntry, Stamp, SteeringResult,
+    SymbolId, TimeInForce, TrdMatchId, VenueLimits,
 };
 
 impl OrderMachine for ReferenceBook {
@@ -113,9 +113,18 @@ impl OrderMachine for ReferenceBook {
         self.defined.get(nth).copied()
     }
 
+    fn product(&self, symbol: SymbolId) -> Option<Product> {
+        self.symbols.get(&symbol).map(|it| it.terms.product)
+    }
+
+    fn indicative(&self, symbol: SymbolId, counts_hidden: bool) -> Option<Indicative> {
+        self.symbols.get(&symbol).and_then(|_| self.indicate(symbol, counts_hidden))
+    }
+
     fn symbol_state(&self, symbol: SymbolId) -> Option<SymbolState> {
         let known = self.symbols.get(&symbol)?;
         Some(SymbolState {
+            expires: known.terms.product.contract.expires,
             definition: known.terms.definition(symbol),
             phase: self.coming_phase(symbol),
             is_blocked: self.killed || self.stopped || known.killed,

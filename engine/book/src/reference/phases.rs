@@ -3,12 +3,13 @@
 //! Source: RULES.md, "Phases".
 
 use super::ReferenceBook;
+use super::auction::takes_part;
 use super::order::{Order, some_price};
 use super::steps::REPORT;
 use alloc::collections::{BTreeSet, VecDeque};
 use gavel_types::{
-    CancelReason, CommandKind, OrderId, Price, RulesVersion, SessionSlot, SetPhase, Side,
-    SteeringResult, SymbolId, TimeInForce, TradingPhase,
+    CommandKind, OrderId, Price, RulesVersion, SessionSlot, SetPhase, Side, SteeringResult,
+    SymbolId, TimeInForce, TradingPhase,
 };
 
 /// A phase change that was asked for.
@@ -22,6 +23,8 @@ pub(super) struct Change {
     pub(super) by_hours: bool,
     pub(super) spares_halt: bool,
     pub(super) is_timed: bool,
+    /// True if the contract has expired.
+    pub(super) is_expiry: bool,
 }
 
 /// A phase change that is under way.
@@ -46,11 +49,26 @@ pub(super) enum Stage {
     Move,
     DayEnd,
     Answer,
+    /// Auction orders expire.
+    Lapse,
+    /// As `Move`, once they have.
+    Lapsed,
+    /// Dormant orders are triggered.
+    Wake,
 }
 
 impl Stage {
-    pub(super) const ALL: [Self; 6] =
-        [Self::Price, Self::Vet, Self::Trade, Self::Move, Self::DayEnd, Self::Answer];
+    pub(super) const ALL: [Self; 9] = [
+        Self::Price,
+        Self::Vet,
+        Self::Trade,
+        Self::Move,
+        Self::DayEnd,
+        Self::Answer,
+        Self::Lapse,
+        Self::Lapsed,
+        Self::Wake,
+    ];
 }
 
 impl Change {
@@ -72,8 +90,18 @@ impl Change {
 }
 
 impl Leaving {
+    fn to(&self) -> TradingPhase {
+        self.change.after(self.from)
+    }
+
+    /// "Before a day ends or another phase than Halt begins."
+    fn ends_call(&self) -> bool {
+        self.ends_day() || self.to() != self.from && self.to() != TradingPhase::Halt
+    }
+
     fn ends_day(&self) -> bool {
-        self.change.phase == TradingPhase::Closed && self.from != TradingPhase::Closed
+        self.change.phase == TradingPhase::Closed
+            && (self.from != TradingPhase::Closed || self.change.is_expiry)
     }
 }
 
@@ -86,7 +114,9 @@ impl ReferenceBook {
         let SetPhase { request_id, reference, symbol, phase, .. } = *asked;
         let refusal = match self.symbols.contains_key(&symbol) {
             false => Some(SteeringResult::UnknownSymbol),
-            true if reference < Price(1) => Some(SteeringResult::ValueIncorrect),
+            true if !self.symbol(symbol).takes_reference(reference) => {
+                Some(SteeringResult::ValueIncorrect)
+            }
             true if answer_to != SessionSlot::NONE && self.backlog(symbol).waiting.len() >= 6 => {
                 Some(SteeringResult::NoRoom)
             }
@@ -123,8 +153,7 @@ impl ReferenceBook {
     /// The phase that a symbol has once the changes that were asked for are made.
     pub(super) fn coming_phase(&self, symbol: SymbolId) -> TradingPhase {
         let backlog = self.backlog(symbol);
-        let phase =
-            backlog.leaving.map_or(self.symbol(symbol).phase, |it| it.change.after(it.from));
+        let phase = backlog.leaving.map_or(self.symbol(symbol).phase, |it| it.to());
         backlog.waiting.iter().fold(phase, |phase, change| change.after(phase))
     }
 
@@ -146,7 +175,7 @@ impl ReferenceBook {
     pub(super) fn is_in_uncross(&self, order: &Order) -> bool {
         let priced =
             self.leaving(order.symbol).filter(|it| matches!(it.stage, Stage::Vet | Stage::Trade));
-        order.rests() && !order.is_all_or_none() && priced.is_some_and(|it| order.reaches(it.price))
+        takes_part(order, order.symbol) && priced.is_some_and(|it| order.reaches(it.price))
     }
 
     pub(super) fn begin_change(&mut self, id: SymbolId) {
@@ -167,7 +196,9 @@ impl ReferenceBook {
         if !repeats {
             symbol.drop_call();
         }
-        if let Some(reference) = some_price(change.reference) {
+        if let Some(reference) =
+            some_price(change.reference).filter(|it| symbol.takes_reference(*it))
+        {
             symbol.guards.anchor_at(None);
             symbol.reference = Some(reference);
             if rules >= RulesVersion::TRADING_DAYS {
@@ -176,14 +207,17 @@ impl ReferenceBook {
         }
         // "A crossed book passes through OpeningAuction on its way to Continuous."
         let is_stopped = [TradingPhase::Halt, TradingPhase::Closed].contains(&from);
-        if is_stopped && change.phase == TradingPhase::Continuous && self.is_crossed(id) {
+        if is_stopped
+            && change.phase == TradingPhase::Continuous
+            && (self.is_crossed(id) || self.has_called(id))
+        {
             (from, change.by_hours) = (TradingPhase::OpeningAuction, false);
             self.symbol_mut(id).phase = from;
         }
         let trades = match change.phase {
             TradingPhase::Continuous => true,
             TradingPhase::Halt => !self.is_bounded(),
-            TradingPhase::Closed => !self.is_bounded() || !change.spares_halt,
+            TradingPhase::Closed => !self.is_bounded() || !change.spares_halt && !change.is_expiry,
             _ => false,
         };
         let stage = if from.is_collecting() && trades { Stage::Price } else { Stage::Move };
@@ -203,12 +237,9 @@ impl ReferenceBook {
             .cloned();
         leaving.stage = match (leaving.stage, next) {
             (Stage::Price, _) => self.find_price(symbol, &mut leaving),
-            (Stage::Vet, Some(sale)) => {
-                let is_above = leaving.price > sale.resting_price();
-                let qty = if is_above { sale.qty } else { sale.open() };
-                if !sale.is_all_or_none() && self.exceeds_value(&sale, qty, leaving.price) {
-                    self.live.remove(self.place(sale.id));
-                    self.canceled(&sale, CancelReason::PriceBand, sale.cl_ord_id);
+            (Stage::Vet, Some(order)) => {
+                if !order.is_all_or_none() && self.fails_uncross(&order, leaving.price) {
+                    self.evict(self.place(order.id));
                     leaving.ended += 1;
                 }
                 Stage::Vet
@@ -217,9 +248,25 @@ impl ReferenceBook {
             (Stage::Vet, None) => Stage::Trade,
             (Stage::Trade, _) if self.uncross(symbol, leaving.price) => Stage::Trade,
             (Stage::Trade, _) => Stage::Move,
-            (Stage::Move, _) => self.set_new_phase(symbol, &mut leaving),
+            (Stage::Move, _) if leaving.ends_call() && self.has_called(symbol) => {
+                leaving.orders = self.orders_of(symbol).iter().map(|order| order.id).collect();
+                Stage::Lapse
+            }
+            (Stage::Lapse, Some(order)) if self.has_called(symbol) => {
+                if order.is_called() && !order.has_phase(leaving.to(), true) {
+                    self.end_expired(order.id);
+                    leaving.ended += 1;
+                }
+                Stage::Lapse
+            }
+            (Stage::Lapse, _) => Stage::Lapsed,
+            (Stage::Move | Stage::Lapsed, _) => self.set_new_phase(symbol, &mut leaving),
+            (Stage::Wake, _) => self.first_dormant(symbol).map_or(Stage::Answer, |at| {
+                self.wake(at);
+                Stage::Wake
+            }),
             (Stage::DayEnd, Some(order)) => {
-                if order.time_in_force == TimeInForce::Day {
+                if order.time_in_force == TimeInForce::Day || leaving.change.is_expiry {
                     self.end_expired(order.id);
                     leaving.ended += 1;
                 }
@@ -253,16 +300,24 @@ impl ReferenceBook {
             leaving.change = Change { phase, by_hours: false, ..leaving.change };
             return Stage::Move;
         }
-        let sales = self.resting(symbol, Side::Sell).into_iter().map(|at| &self.live[at]);
-        leaving.orders = sales.filter(|o| o.reaches(price)).map(|o| o.id).collect();
+        let bids = self.resting(symbol, Side::Buy).into_iter().filter(|_| price < Price(0));
+        let others = [
+            self.resting(symbol, Side::Sell),
+            self.unpriced(symbol, Side::Buy),
+            self.unpriced(symbol, Side::Sell),
+        ];
+        let checked = bids.chain(others.concat()).map(|at| &self.live[at]);
+        leaving.orders = checked.filter(|o| o.reaches(price)).map(|o| o.id).collect();
         Stage::Vet
     }
 
     fn set_new_phase(&mut self, id: SymbolId, leaving: &mut Leaving) -> Stage {
         let (rules, symbol) = (self.rules, self.symbol_mut(id));
-        symbol.phase = leaving.change.after(leaving.from);
+        symbol.phase = leaving.to();
         if !leaving.ends_day() {
-            return Stage::Answer;
+            let wakes =
+                symbol.phase == TradingPhase::ClosingAuction && self.first_dormant(id).is_some();
+            return if wakes { Stage::Wake } else { Stage::Answer };
         }
         if rules >= RulesVersion::TRADING_DAYS {
             symbol.end_day();

@@ -2,8 +2,8 @@
 //!
 //! Source: RULES.md, "Reach" and "The aggressor".
 
+use super::ReferenceBook;
 use super::order::Order;
-use super::{ReferenceBook, ten_to};
 use alloc::vec::Vec;
 use gavel_types::{OrdType, Price, Side, StpInstruction};
 
@@ -23,7 +23,7 @@ pub(super) struct Bounds {
 struct Reach {
     qty: u64,
     /// Cost of a buy, proceeds of a sale.
-    cost: u128,
+    cost: i128,
     meetings: usize,
 }
 
@@ -62,11 +62,14 @@ impl ReferenceBook {
             None => None,
         };
         let band = symbol.within_ranges();
-        let mut risk = (0, i128::from(i64::MAX));
+        let mut risk = (i128::MIN, i128::MAX);
         for limits in self.limits_of(order) {
             if limits.notional_max != 0 {
-                let value = u128::from(limits.notional_max) * ten_to(symbol.terms.qty_scale);
-                risk.1 = risk.1.min((value / u128::from(order.open())) as i128);
+                let (above, below) = symbol.terms.fraction();
+                let most =
+                    u128::from(limits.notional_max) * below / (u128::from(order.open()) * above);
+                let most = i128::try_from(most).unwrap_or(i128::MAX);
+                risk = (risk.0.max(-most), risk.1.min(most));
             }
             let best = || self.best(order.symbol, order.side.opposite());
             let market = symbol.last_or_reference().or_else(best);
@@ -79,14 +82,14 @@ impl ReferenceBook {
                 None => {}
             }
         }
-        let limit = limit.unwrap_or(if order.side == Side::Buy { i128::MAX } else { 0 });
-        Bounds { side: order.side, limit, band: band.unwrap_or((0, i128::MAX)), risk }
+        let limit = limit.unwrap_or(if order.side == Side::Buy { i128::MAX } else { i128::MIN });
+        Bounds { side: order.side, limit, band: band.into_inner(), risk }
     }
 
     /// Sums the liquidity of the "levels from the best on, within its limit and its dynamic band".
     /// Stops at the first level outside them, as the order itself would. Returns the cost, if
     /// `needed` is reached within the bound on meetings.
-    pub(super) fn reach(&self, order: &Order, needed: u64) -> Option<u128> {
+    pub(super) fn reach(&self, order: &Order, needed: u64) -> Option<i128> {
         let bounds = self.bounds(order);
         let mut found = Reach::default();
         let mut walk = self.resting(order.symbol, order.side.opposite()).into_iter().peekable();
@@ -158,6 +161,6 @@ impl Reach {
 
     fn count(&mut self, qty: u64, price: Price) {
         self.qty += qty;
-        self.cost += u128::from(price.0.unsigned_abs()) * u128::from(qty);
+        self.cost += i128::from(price.0) * i128::from(qty);
     }
 }

@@ -7,11 +7,11 @@
 use super::cancel::Request;
 use super::order::{Order, some_price};
 use super::room::Ladder;
-use super::symbols::Symbol;
 use super::{ReferenceBook, ensure};
+use crate::auction_orders::Call;
 use gavel_types::{
-    CancelReason, CancelRejectReason as No, OrdType, OrderRejectReason, Price, ReplaceOrder,
-    SessionSlot, TimeInForce, TradingPhase, exec_inst,
+    CancelReason, CancelRejectReason as No, OrderRejectReason, Price, ReplaceOrder, SessionSlot,
+    TimeInForce, TradingPhase, exec_inst,
 };
 
 /// The effect of a replace. It is decided first, because some checks depend on it.
@@ -90,7 +90,7 @@ impl ReferenceBook {
         let keeps_its_place = (new.price, new.stop_px) == (old.price, old.stop_px)
             && is_no_larger
             && asked.exec_inst & exec_inst::REQUEUE == 0
-            && (new.may_rest() || new.is_stop())
+            && (new.may_rest() || new.waits())
             && !new.is_all_or_none();
         if keeps_its_place { Outcome::KeepsItsPlace } else { Outcome::GoesInAgain }
     }
@@ -118,8 +118,9 @@ impl ReferenceBook {
             return Ok(());
         }
         ensure(self.has_few_slices(new), No::IncorrectQuantity)?;
-        let coming = Symbol { phase: self.coming_phase(old.symbol), ..symbol };
-        ensure(coming.takes(new.may_rest() || new.is_stop()), No::ExchangeClosed)?;
+        ensure(symbol.is_large_enough(new), No::IncorrectQuantity)?;
+        let coming = self.coming_phase(old.symbol);
+        ensure(new.has_phase(coming, new.may_rest() || new.is_stop()), No::ExchangeClosed)?;
         if !symbol.is_within_static_band(new.price) {
             ensure(!self.is_blocked_before_band(new), No::Killed)?;
             if symbol.would_halt() && (!self.is_bounded() || self.check_new_terms(old, new).is_ok())
@@ -144,7 +145,7 @@ impl ReferenceBook {
         self.pass_risk(new, false).map_err(refused_by_risk)?;
         if self.must_not_trade(new)
             && self.coming_phase(old.symbol) == TradingPhase::Continuous
-            && !new.is_stop()
+            && !new.waits()
         {
             ensure(self.best_in_reach(new).is_none(), No::PostOnly)?;
         }
@@ -161,7 +162,7 @@ fn under_new_terms(old: &Order, asked: &ReplaceOrder) -> Order {
     Order {
         cl_ord_id: asked.cl_ord_id,
         price: some_price(asked.price),
-        stop_px: if asked.stop_px == Price(0) { old.stop_px } else { Some(asked.stop_px) },
+        stop_px: asked.stop_px.optional().or(old.stop_px),
         qty: asked.qty.0,
         displayed: asked.qty.0.saturating_sub(old.cum),
         hidden: 0,
@@ -175,6 +176,7 @@ fn under_new_terms(old: &Order, asked: &ReplaceOrder) -> Order {
 /// The first check: the request's fields are supported for this kind of order.
 fn terms_go_together(old: &Order, asked: &ReplaceOrder) -> bool {
     let time_goes = match asked.time_in_force {
+        asked if old.call != Call::None => asked == old.time_in_force,
         TimeInForce::Day | TimeInForce::Gtc => true,
         TimeInForce::Ioc => !old.is_stop(),
         TimeInForce::Gtd => old.time_in_force == TimeInForce::Gtd,
@@ -185,7 +187,7 @@ fn terms_go_together(old: &Order, asked: &ReplaceOrder) -> bool {
     asked.exec_inst & !exec_inst::REQUEUE == 0
         && time_goes
         && (!has_stop_px || old.is_stop())
-        && has_price == (old.ord_type != OrdType::Stop)
+        && has_price == old.price.is_some()
 }
 
 fn refused_by_risk(reason: OrderRejectReason) -> No {

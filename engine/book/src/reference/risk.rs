@@ -5,7 +5,7 @@
 
 use super::order::Order;
 use super::symbols::Symbol;
-use super::{ReferenceBook, ensure, ten_to};
+use super::{ReferenceBook, ensure};
 use crate::Holder;
 use crate::recent::{Sender, recent_max};
 use alloc::vec::Vec;
@@ -128,6 +128,8 @@ impl ReferenceBook {
         }
         ensure(!self.is_blocked(order), No::Killed)?;
         let firm = self.firm(order.account);
+        self.check_scoped(order, Holder::Firm(firm))?;
+        self.check_scoped(order, Holder::Account(order.account))?;
         self.check_risk(order, is_new, (None, Holder::Firm(firm)))?;
         let session = self.sessions.get(&order.session);
         self.check_risk(order, is_new, (session, Holder::Account(order.account)))?;
@@ -183,15 +185,23 @@ impl ReferenceBook {
     /// The limits that bound a live order's trades: none before version 5.
     pub(super) fn limits_of(&self, order: &Order) -> Vec<Limits> {
         let senders = self.senders(order).into_iter().filter(|_| self.is_bounded());
-        senders.map(|(_, party)| party.limits).collect()
+        let scoped =
+            self.holders(order.account).into_iter().flat_map(|it| self.scoped_limits(it, order));
+        senders.map(|(_, party)| party.limits).chain(scoped).collect()
     }
 
     /// True if so much of the order at `price` is worth more than one of its limits allows.
     pub(super) fn exceeds_value(&self, order: &Order, qty: u64, price: Price) -> bool {
-        let value = u128::from(price.0.unsigned_abs()) * u128::from(qty);
-        let scale = ten_to(self.symbol(order.symbol).terms.qty_scale);
-        let mut limits = self.limits_of(order).into_iter().map(|it| u128::from(it.notional_max));
-        limits.any(|most| most != 0 && value > most * scale)
+        let terms = &self.symbol(order.symbol).terms;
+        let mut limits = self.limits_of(order).into_iter().map(|it| it.notional_max);
+        limits.any(|most| most != 0 && terms.weigh(qty, price, most).is_gt())
+    }
+
+    /// True if an order that enters is beyond this limit on value, which is 0 for none.
+    pub(super) fn is_worth_more(&self, order: &Order, most: u64) -> bool {
+        let terms = &self.symbol(order.symbol).terms;
+        most != 0
+            && self.valued_at(order).is_some_and(|it| terms.weigh(order.open(), it, most).is_gt())
     }
 
     /// True if a triggered order is beyond a limit on its quantity, value, price or position.
@@ -201,7 +211,9 @@ impl ReferenceBook {
             it.qty_max != 0 && order.qty > it.qty_max || !is_within_collar(order, symbol, it.collar)
         };
         let is_too_long = |holder: Holder| {
-            let most = self.party(holder).map_or(0, |party| party.limits.position_max);
+            let limits =
+                self.scoped_limits(holder, order).chain(self.party(holder).map(|it| it.limits));
+            let most = limits.map(|it| it.position_max).filter(|it| *it != 0).min().unwrap_or(0);
             match self.positions.contains_key(&(holder, order.symbol)) {
                 true => !self.is_within_position(order, holder, most),
                 false => most != 0 && order.open() > most,
@@ -252,12 +264,7 @@ impl ReferenceBook {
         let limits: Vec<Limits> = parties.iter().map(|p| p.limits).collect();
         let exceeds_qty = |l: &Limits| l.qty_max != 0 && order.qty > l.qty_max;
         ensure(!limits.iter().any(exceeds_qty), No::RiskQty)?;
-        let value = |price: Price| u128::from(price.0.unsigned_abs()) * u128::from(order.open());
-        let notional = self.valued_at(order).map(value);
-        let exceeds_notional = |l: &Limits| {
-            let most = u128::from(l.notional_max) * ten_to(symbol.terms.qty_scale);
-            l.notional_max != 0 && notional.is_some_and(|notional| notional > most)
-        };
+        let exceeds_notional = |l: &Limits| self.is_worth_more(order, l.notional_max);
         ensure(!limits.iter().any(exceeds_notional), No::RiskNotional)?;
         if is_new {
             let of_session = session.map_or(0, |p| p.limits.orders_max);
@@ -307,12 +314,17 @@ impl ReferenceBook {
         let expected = if symbol.is_continuous() { best } else { symbol.last_or_reference() };
         let expected =
             order.stop_px.or(expected).filter(|_| self.is_bounded() && order.side == Side::Sell);
-        expected.max(Some(own))
+        expected.max(Some(Price(own.0.abs())))
     }
 
     /// "A buy fails if net + open buys + quantity > position_max, a sale if open sells + quantity -
     /// net > position_max."
-    fn is_within_position(&self, order: &Order, holder: Holder, position_max: u64) -> bool {
+    pub(super) fn is_within_position(
+        &self,
+        order: &Order,
+        holder: Holder,
+        position_max: u64,
+    ) -> bool {
         if position_max == 0 {
             return true;
         }

@@ -4,6 +4,7 @@
 
 use super::ReferenceBook;
 use super::order::Order;
+use super::symbols::Terms;
 use alloc::collections::BTreeMap;
 use alloc::vec::Vec;
 use gavel_types::{OrderId, Price, Side, SymbolId};
@@ -20,8 +21,8 @@ pub(super) struct Ladder {
 impl Ladder {
     /// A live order's ladder, and its price in that ladder.
     fn of(order: &Order) -> (Self, Price) {
-        let is_of_stops = order.is_stop();
-        let price = if is_of_stops { order.stop_px } else { order.price };
+        let is_of_stops = order.waits();
+        let price = if is_of_stops { Some(order.waits_at()) } else { order.price };
         let ladder = Self { is_of_stops, ..Self::of_orders(order) };
         (ladder, price.expect("a live order is at a price"))
     }
@@ -33,7 +34,7 @@ impl Ladder {
 
     /// The ladder and price that the order may need; `None` if it is no stop and cannot rest.
     pub(super) fn wanted_by(order: &Order) -> Option<(Self, Price)> {
-        (order.is_stop() || order.may_rest()).then(|| Self::of(order))
+        (order.waits() || order.may_rest()).then(|| Self::of(order))
     }
 }
 
@@ -57,11 +58,21 @@ impl ReferenceBook {
 
     /// The number of pages that the fast book would use for these orders.
     pub(super) fn pages(&self) -> usize {
+        self.pages_if(None)
+    }
+
+    /// The same if one symbol had other terms, and only the levels that are legal under them.
+    pub(super) fn pages_if(&self, changed: Option<(SymbolId, &Terms)>) -> usize {
         let mut groups = BTreeMap::<Ladder, Vec<u64>>::new();
         for order in self.live.iter().filter(|o| o.deferral.is_none()) {
             let (ladder, price) = Ladder::of(order);
-            let tick = self.symbol(order.symbol).terms.tick;
-            let group = (price.0 / tick / 64).unsigned_abs();
+            let changed = changed.filter(|it| it.0 == order.symbol);
+            let terms = changed.map_or(&self.symbol(order.symbol).terms, |it| it.1);
+            if changed.is_some() && !order.is_unseen() && !terms.is_legal(price) {
+                continue;
+            }
+            let ticks = if order.is_unseen() { price.0.max(0) } else { terms.ticks(price) };
+            let group = ticks.unsigned_abs() / 64;
             groups.entry(ladder).or_default().push(group);
         }
         groups.into_values().map(pages_of).sum()

@@ -168,6 +168,7 @@ impl ReferenceBook {
                 party.last_order.take_if(|(last, _)| last.symbol == former);
             }
             self.positions.retain(|(_, of), _| *of != former);
+            self.scoped.retain(|it| it.symbol != former);
             let Work { cancels, listed, backlogs, .. } = &mut self.work;
             if let Some(Backlog { cleaned, cleaning, .. }) = backlogs.remove(&former) {
                 backlogs.insert(id, Backlog { cleaned, cleaning, ..Backlog::default() });
@@ -186,7 +187,8 @@ impl ReferenceBook {
     pub(super) fn spare_accounts(&self) -> Vec<Account> {
         let tracked = self.accounts.iter().filter(|_| self.rules >= RulesVersion::BOUNDED);
         let spare = tracked.filter(|(_, it)| !it.killed && it.limits == Default::default());
-        spare.map(|(account, _)| *account).collect()
+        let is_unscoped = |id: &Account| self.scoped.iter().all(|it| it.holder.account != *id);
+        spare.map(|(account, _)| *account).filter(is_unscoped).collect()
     }
 
     /// Makes room for a new account, in a table of `accounts_max + beyond`. False if it cannot.

@@ -19,6 +19,7 @@ use crate::recent::Sender;
 use alloc::vec::Vec;
 use gavel_contract::StateSink;
 use gavel_types::{Nanos, OrdStatus, Price};
+use zerocopy::IntoBytes;
 
 impl ReferenceBook {
     pub(super) fn save_state(&self, out: &mut impl StateSink) {
@@ -36,6 +37,7 @@ impl ReferenceBook {
         put(self.symbols.len() as u64);
         for id in &self.defined {
             put(id.0.into());
+            words(self.symbol(*id).terms.product.as_bytes()).for_each(&mut put);
             symbol_words(self.symbol(*id)).into_iter().for_each(&mut put);
             let guards: [u64; 7] = zerocopy::transmute!(self.symbol(*id).guards);
             guards.into_iter().for_each(&mut put);
@@ -60,6 +62,8 @@ impl ReferenceBook {
             [is_firm, id, symbol.0].map(u64::from).into_iter().for_each(&mut put);
             [*net as u64, (*net >> 64) as u64].into_iter().for_each(&mut put);
         }
+        put(self.scoped.len() as u64);
+        words(self.scoped.as_bytes()).for_each(&mut put);
         put(self.recent.len() as u64);
         for (sender, order, at) in &self.recent {
             put(sender.map_or(u64::MAX, Sender::word));
@@ -99,6 +103,10 @@ impl ReferenceBook {
         );
         words
     }
+}
+
+fn words(bytes: &[u8]) -> impl Iterator<Item = u64> {
+    bytes.as_chunks().0.iter().copied().map(u64::from_le_bytes)
 }
 
 fn symbol_words(symbol: &Symbol) -> [u64; 17] {
@@ -171,7 +179,7 @@ fn past_words(row: &Remembered) -> [u64; 8] {
     ]
 }
 
-fn order_words(order: &Order) -> [u64; 23] {
+fn order_words(order: &Order) -> [u64; 24] {
     [
         order.id.0,
         order.session.0.into(),
@@ -196,6 +204,7 @@ fn order_words(order: &Order) -> [u64; 23] {
         order.stp.code().into(),
         order.stp_id,
         order.budget,
+        order.call as u64,
     ]
 }
 

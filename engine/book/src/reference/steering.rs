@@ -6,7 +6,7 @@
 
 use super::mass::MassCancel;
 use super::risk::{Limits, Party};
-use super::symbols::{Bands, Symbol, Terms};
+use super::symbols::{Bands, Terms};
 use super::{ReferenceBook, ensure};
 use crate::recent::Sender;
 use gavel_types::limits::ACCOUNT_SWITCHES_MAX;
@@ -23,21 +23,27 @@ impl ReferenceBook {
     }
 
     pub(super) fn try_define(&mut self, asked: &DefineSymbol) -> Result<(), Outcome> {
-        let terms = Terms::asked(asked);
-        ensure(self.may_define(&terms), Outcome::ValueIncorrect)?;
-        ensure(self.keeps_orders(asked.symbol, &terms), Outcome::OrdersLive)?;
-        if let Some(known) = self.symbols.get_mut(&asked.symbol) {
-            known.terms = terms;
-        } else {
-            ensure(self.has_places(1), Outcome::NoRoom)?;
-            self.add_symbol(asked.symbol, Symbol::defined(terms));
-        }
+        let terms = self.defined_terms(asked);
+        self.check_definition(asked.symbol, &terms, false)?;
+        ensure(self.symbols.contains_key(&asked.symbol) || self.has_places(1), Outcome::NoRoom)?;
+        self.set_terms(asked.symbol, &terms);
         Ok(())
+    }
+
+    pub(super) fn check_definition(
+        &self,
+        id: SymbolId,
+        terms: &Terms,
+        cancels: bool,
+    ) -> Result<(), Outcome> {
+        let becomes_signed = terms.is_signed() && !self.is_signed(id);
+        ensure(self.may_define(terms) && !becomes_signed, Outcome::ValueIncorrect)?;
+        ensure(cancels || self.keeps_orders(id, terms), Outcome::OrdersLive)
     }
 
     /// "From version 5 on, some price and some quantity must be legal."
     pub(super) fn may_define(&self, terms: &Terms) -> bool {
-        let has_price = || terms.price_max.0 / terms.tick > (terms.price_min.0 - 1) / terms.tick;
+        let has_price = || terms.round_down(terms.price_max.0.into()) >= terms.price_min.0.into();
         terms.are_correct(self.plan.orders_max)
             && (!self.is_bounded() || has_price() && terms.lot <= terms.qty_max)
     }
@@ -60,18 +66,12 @@ impl ReferenceBook {
 
     fn try_bands(&mut self, asked: &SetBands, ranges: Ranges) -> Result<(), Outcome> {
         let symbol = self.symbols.get_mut(&asked.symbol).ok_or(Outcome::UnknownSymbol)?;
-        let is_correct =
-            asked.low >= Price(0) && asked.high >= asked.low && asked.dynamic >= Price(0);
+        let is_correct = Bands::asked(asked).are_correct(symbol.terms.is_signed());
         ensure(is_correct, Outcome::ValueIncorrect)?;
         symbol.guards.ranges = ranges;
         let first = if symbol.reference.is_none() { symbol.last } else { None };
         symbol.guards.anchor_at(symbol.guards.anchor().or(first));
-        symbol.bands = Bands {
-            low: asked.low,
-            high: asked.high,
-            dynamic: asked.dynamic.0,
-            action: asked.action,
-        };
+        symbol.bands = Bands::asked(asked);
         Ok(())
     }
 

@@ -237,7 +237,7 @@ impl ReferenceBook {
 
     /// Defers an order. With `is_passive`, it is cancelled if it would trade when its turn comes.
     pub(super) fn defer(&mut self, mut order: Order, is_passive: bool) {
-        let is_passive = is_passive && !order.is_stop();
+        let is_passive = is_passive && !order.waits();
         order.deferral = Some(Deferral { after: self.work.serial, is_passive, parked: None });
         self.list(order.symbol);
         self.live.push(order);
@@ -256,17 +256,17 @@ impl ReferenceBook {
         let mut order = self.live.remove(at);
         let deferral = order.deferral.take().expect("it was deferred");
         let symbol = *self.symbol(order.symbol);
-        let may_be_collected = deferral.parked.is_none() && (order.may_rest() || order.is_stop());
+        let may_be_collected = deferral.parked.is_none() && (order.may_rest() || order.waits());
         let would_trade = symbol.is_continuous() && self.best_in_reach(&order).is_some();
         let takes = would_trade || order.price.is_none() || deferral.parked.is_some();
-        let objection = if !symbol.takes(may_be_collected)
+        let objection = if !order.has_phase(symbol.phase, may_be_collected)
             || deferral.is_passive && would_trade
-            || self.is_halting(order.symbol) && takes && !order.is_stop()
+            || self.is_halting(order.symbol) && takes && !order.waits()
         {
             Some(CancelReason::PriceBand)
         } else if deferral.parked.is_some() {
             None
-        } else if order.is_stop() {
+        } else if order.waits() {
             (!self.has_place(&order)).then_some(CancelReason::BookFull)
         } else {
             self.objection(&order)
@@ -280,7 +280,7 @@ impl ReferenceBook {
 
     /// "A replace is too late for an order that its busy symbol is about to end."
     pub(super) fn is_about_to_end(&self, order: &Order) -> bool {
-        let ends = !order.may_rest() && !order.is_stop()
+        let ends = !order.may_rest() && !order.waits()
             || order.time_in_force == TimeInForce::Day && self.is_day_ending(order.symbol)
             || order.expire_time.is_some_and(|time| time <= self.now)
             || self.is_condemned(order);

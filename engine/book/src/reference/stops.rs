@@ -12,11 +12,11 @@ impl ReferenceBook {
     /// highest first for sells, then by time.
     pub(super) fn waiting(&self, symbol: SymbolId, side: Side) -> Vec<usize> {
         let is_meant =
-            |o: &Order| o.symbol == symbol && o.side == side && o.is_stop() && o.deferral.is_none();
+            |o: &Order| o.symbol == symbol && o.side == side && o.waits() && o.deferral.is_none();
         let mut places: Vec<usize> =
             (0..self.live.len()).filter(|&at| is_meant(&self.live[at])).collect();
         places.sort_by_key(|&at| {
-            let stop_px = self.live[at].stop_px.expect("a stop order that waits has one").0;
+            let stop_px = i128::from(self.live[at].waits_at().0);
             if side == Side::Buy { stop_px } else { -stop_px }
         });
         places
@@ -60,7 +60,7 @@ impl ReferenceBook {
     /// The reason to cancel a triggered or deferred order instead of letting it go in.
     pub(super) fn objection(&self, order: &Order) -> Option<CancelReason> {
         let is_empty = self.best(order.symbol, order.side.opposite()).is_none();
-        if order.ord_type == OrdType::Market && is_empty {
+        if order.ord_type == OrdType::Market && is_empty && !order.is_unseen() {
             return Some(CancelReason::NoLiquidity);
         }
         if self.exceeds_limits(order) || self.is_stray(order) {

@@ -4,7 +4,8 @@ use crate::calls::Guards;
 use crate::moves::Custody;
 use gavel_contract::SymbolSpec;
 use gavel_types::{
-    BandAction, Body, DefineSymbol, Price, Qty, StpInstruction, SymbolId, TradingPhase,
+    BandAction, Body, DefineSymbol, Price, Product, Qty, SetBands, StpInstruction, SymbolId,
+    TradingPhase,
 };
 
 #[derive(Clone, Copy, Debug)]
@@ -32,6 +33,7 @@ pub(super) struct Terms {
     pub(super) stp: StpInstruction,
     /// Market order protection: the maximum distance from the best price; 0 for none.
     pub(super) protection: i64,
+    pub(super) product: Product,
 }
 
 #[derive(Clone, Copy, Debug)]
@@ -46,6 +48,21 @@ pub(super) struct Bands {
 impl Bands {
     pub(super) const NONE: Self =
         Self { low: Price(0), high: Price::NULL, dynamic: 0, action: BandAction::Reject };
+
+    pub(super) fn asked(asked: &SetBands) -> Self {
+        Self { low: asked.low, high: asked.high, dynamic: asked.dynamic.0, action: asked.action }
+    }
+
+    /// The lowest price of the static band.
+    pub(super) fn lowest(&self) -> Price {
+        self.low.optional().unwrap_or(Price(i64::MIN))
+    }
+
+    pub(super) fn are_correct(&self, is_signed: bool) -> bool {
+        self.dynamic >= 0
+            && self.lowest() <= self.high
+            && (is_signed || self.low.min(self.high) >= Price(0))
+    }
 }
 
 impl Symbol {
@@ -60,6 +77,7 @@ impl Symbol {
             qty_scale: spec.qty_scale,
             stp: spec.stp,
             protection: spec.protection.0,
+            product: Product::default(),
         };
         Self { phase: TradingPhase::Continuous, ..Self::defined(terms) }
     }
@@ -79,8 +97,11 @@ impl Symbol {
     }
 
     pub(super) fn is_legal(&self, price: Price) -> bool {
-        let Terms { tick, price_min, price_max, .. } = self.terms;
-        price_min <= price && price <= price_max && price.0 % tick == 0
+        self.terms.is_legal(price)
+    }
+
+    pub(super) fn takes_reference(&self, price: Price) -> bool {
+        price >= Price(1) || self.terms.is_signed()
     }
 
     /// True if the price is legal or absent.
@@ -90,12 +111,7 @@ impl Symbol {
 
     /// True if the price is within the static band or absent.
     pub(super) fn is_within_static_band(&self, price: Option<Price>) -> bool {
-        price.is_none_or(|price| self.bands.low <= price && price <= self.bands.high)
-    }
-
-    /// True if the phase accepts an order. A call phase accepts it only if `may_be_collected`.
-    pub(super) fn takes(&self, may_be_collected: bool) -> bool {
-        self.phase == TradingPhase::Continuous || (self.phase.is_collecting() && may_be_collected)
+        price.is_none_or(|price| self.bands.lowest() <= price && price <= self.bands.high)
     }
 
     pub(super) fn is_continuous(&self) -> bool {
@@ -129,7 +145,7 @@ impl Symbol {
 }
 
 impl Terms {
-    pub(super) fn asked(asked: &DefineSymbol) -> Self {
+    pub(super) fn asked(asked: &DefineSymbol, product: &Product) -> Self {
         Self {
             tick: asked.tick.0,
             price_min: asked.price_min,
@@ -139,6 +155,7 @@ impl Terms {
             qty_scale: asked.qty_scale,
             stp: asked.stp,
             protection: asked.protection.0,
+            product: *product,
         }
     }
 
@@ -161,25 +178,10 @@ impl Terms {
         }
     }
 
-    /// True if tick and scale are those of `other`, and lot and bounds allow all that it allows.
-    pub(super) fn widen(&self, other: &Self) -> bool {
-        let (price_min, price_max) =
-            (self.price_min.min(other.price_min), self.price_max.max(other.price_max));
-        let widest = Self {
-            price_min,
-            price_max,
-            qty_max: self.qty_max.max(other.qty_max),
-            lot: self.lot,
-            ..*other
-        };
-        other.lot.is_multiple_of(self.lot) && self.suit_the_orders_of(&widest)
-    }
-
     /// True if every value is within its range.
     pub(super) fn are_correct(&self, orders_max: u32) -> bool {
         self.tick >= 1
             && self.lot >= 1
-            && self.price_min >= Price(1)
             && self.price_max >= self.price_min
             && self.price_max < Price::NULL
             && self.qty_max >= 1
@@ -187,6 +189,7 @@ impl Terms {
             && self.qty_scale <= 18
             && self.stp != StpInstruction::Default
             && self.protection >= 0
+            && self.has_correct_product()
     }
 
     /// True if orders entered under `other` stay valid under these terms.
@@ -204,9 +207,4 @@ pub(super) fn symbol_of(body: &Body<'_>) -> Option<SymbolId> {
         Body::Reduce(asked) => Some(asked.symbol),
         _ => None,
     }
-}
-
-/// 10^scale, for a scale of at most 18.
-pub(super) fn ten_to(scale: u8) -> u128 {
-    10_u128.pow(scale.into())
 }

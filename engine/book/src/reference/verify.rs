@@ -46,6 +46,8 @@ impl ReferenceBook {
             assert_eq!(order.price.is_some(), order.ord_type == OrdType::StopLimit);
         } else if order.deferral.is_some() {
             assert!(order.hidden == 0 && self.work.listed.contains(&order.symbol));
+        } else if order.is_unseen() {
+            assert!(order.hidden == 0 && order.stop_px.is_none());
         } else {
             assert!(order.may_rest() && order.price.is_some() && order.stop_px.is_none());
             assert!(order.hidden == 0 || order.displayed <= order.display_qty);

@@ -25,9 +25,7 @@ pub(super) fn check_parties(
     let lacks_token = |party: &Party, units| party.limits.rate_per_s != 0 && units < TOKEN;
     refuse(lacks_token(session, units[0]) | lacks_token(account, units[1]), No::RiskRate)?;
     refuse(either(|party, wish| is_above(wish.order.qty.0, party.limits.qty_max)), No::RiskQty)?;
-    let qty = u128::from(wish.order.leaves.0);
-    let notional = wish.valued_at.map_or(0, |price| price.0 as u128 * qty);
-    let is_too_much = |party: &Party| party.limits.is_exceeded(notional, wish.units);
+    let is_too_much = |party: &Party| party.limits.is_exceeded(wish.value, wish.units);
     refuse(is_too_much(session) | is_too_much(account), No::RiskNotional)?;
     let is_full = |party: &Party, live: u32| is_above(u64::from(live) + 1, party.limits.orders_max);
     let full = is_full(session, wish.session_live) | is_full(account, account.live);

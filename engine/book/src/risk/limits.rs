@@ -32,20 +32,20 @@ impl Limits {
         }
     }
 
-    /// These limits, with `qty_max`, `notional_max` and `collar` from `other` where that is
-    /// tighter.
+    /// These limits, with quantity, value, position and collar from `other` where that is tighter.
     pub(crate) fn tightened(self, other: &Self) -> Self {
         // Subtracting 1 wraps the 0 that means "unlimited" to the largest number.
         let tighter = |a: u64, b: u64| a.wrapping_sub(1).min(b.wrapping_sub(1)).wrapping_add(1);
         Self {
             qty_max: tighter(self.qty_max, other.qty_max),
             notional_max: tighter(self.notional_max, other.notional_max),
+            position_max: tighter(self.position_max, other.position_max),
             collar: tighter(self.collar as u64, other.collar as u64) as i64,
             ..self
         }
     }
 
-    /// True if price * quantity is above the limit on value. `units` is 10^`qty_scale`.
+    /// True if a value is above the limit. Both arguments are as a symbol's rules give them.
     #[inline(always)]
     pub(crate) fn is_exceeded(&self, notional: u128, units: u128) -> bool {
         self.notional_max != 0 && notional > u128::from(self.notional_max) * units

@@ -28,6 +28,8 @@ pub(crate) struct Party {
     pub(crate) limited_after: u64,
     /// Live orders; not counted here for sessions.
     pub(crate) live: u32,
+    /// The number of its entries among the scoped limits.
+    pub(crate) scoped: u32,
     /// True while the party's orders are being counted again. Until then its live orders and open
     /// quantities cover only the order slots below [`super::Risk::recounted`].
     pub(crate) is_stale: bool,
@@ -57,6 +59,7 @@ pub(crate) const UNLIMITED: Party = Party {
     last: NO_ORDER,
     limited_after: 0,
     live: 0,
+    scoped: 0,
     is_stale: false,
     since: 0,
 };
@@ -68,7 +71,11 @@ impl Party {
     }
 
     pub(crate) fn has_controls(&self) -> bool {
-        self.is_killed || self.is_stopped || self.limits != Limits::default()
+        self.is_killed || self.is_stopped || self.has_limits()
+    }
+
+    pub(crate) fn has_limits(&self) -> bool {
+        self.limits != Limits::default() || self.scoped > 0
     }
 
     /// True if the token bucket is within its capacity, and a rate limit has a non-zero burst.
@@ -162,9 +169,8 @@ pub(crate) struct Wish {
     pub(crate) is_symbol_killed: bool,
     /// The open quantity of the order being replaced; 0 for a new order.
     pub(crate) replaced: Qty,
-    /// The price at which the notional value is computed, if one is known.
-    pub(crate) valued_at: Option<Price>,
-    /// 10 to the power of the symbol's `qty_scale`.
+    /// The value of the open quantity, times `units`; 0 if no price is known.
+    pub(crate) value: u128,
     pub(crate) units: u128,
     /// The centre of the price collar: the last trade price, else the reference price.
     pub(crate) market: Option<Price>,
@@ -176,12 +182,12 @@ impl Wish {
     /// Checks the party's position limit. `held` is its position if all its live orders on this
     /// side filled; `None` (unknown) fails any limit.
     #[inline(always)]
-    pub(super) fn check_position(
+    pub(crate) fn check_position(
         &self,
-        party: &Party,
+        limits: &Limits,
         held: Option<i128>,
     ) -> Result<(), OrderRejectReason> {
-        let (limit, more) = (party.limits.position_max, i128::from(self.order.leaves.0));
+        let (limit, more) = (limits.position_max, i128::from(self.order.leaves.0));
         let fits = |held| held - i128::from(self.replaced.0) + more <= i128::from(limit);
         if limit == 0 || held.is_some_and(fits) {
             Ok(())

@@ -20,11 +20,12 @@ use crate::calls::Guards;
 use crate::moves::Custody;
 use crate::orders::Slot;
 use crate::reports::Counters;
-use crate::symbol::{Bands, BookIndex, Places, Rules, SymbolBook};
+use crate::rules::Rules;
+use crate::symbol::{Bands, BookIndex, Places, SymbolBook};
 use alloc::vec::Vec;
 use gavel_contract::{BadState, StateSource};
 use gavel_types::{
-    BandAction, DefineSymbol, Nanos, Price, Qty, SessionSlot, StpInstruction, SymbolId,
+    BandAction, DefineSymbol, Nanos, Price, Product, Qty, SessionSlot, StpInstruction, SymbolId,
     TradingPhase,
 };
 use zerocopy::{FromZeros, IntoBytes, TryFromBytes};
@@ -134,7 +135,7 @@ fn take_symbols_1(
 
 /// Restores the symbols as they were saved. The plan's symbols must come first.
 fn take_symbols(book: &mut Book, head: &Head, from: &mut impl StateSource) -> Result<(), BadState> {
-    let (mut taken, mut guarded) = (0, Vec::new());
+    let (mut taken, mut guarded, mut products) = (0, Vec::new(), Vec::new());
     book.places = Places::new(book.books.capacity() as u32);
     take_rows(from, Section::Symbols, head.symbols, |rows: &[SymbolRow]| {
         for row in rows {
@@ -157,11 +158,32 @@ fn take_symbols(book: &mut Book, head: &Head, from: &mut impl StateSource) -> Re
             let is_kept = book.reusable.is_delisted(row.symbol) == (row.is_delisted == 1);
             check(is_kept, "a configured symbol is marked to give up its place")?;
             guarded.extend((row.has_guards == 1).then_some(BookIndex(taken as u32)));
+            products.extend((row.has_product == 1).then_some(taken));
             taken += 1;
         }
         Ok(())
     })?;
-    if guarded.is_empty() { Ok(()) } else { take_guards(book, &guarded, from) }
+    if !guarded.is_empty() {
+        take_guards(book, &guarded, from)?;
+    }
+    if products.is_empty() { Ok(()) } else { take_products(book, &products, from) }
+}
+
+fn take_products(
+    book: &mut Book,
+    places: &[usize],
+    from: &mut impl StateSource,
+) -> Result<(), BadState> {
+    let (mut places, orders_max) = (places.iter(), book.regime.limits.orders_max);
+    let bad = BadState::new("a symbol's definition, phase, prices or bands are invalid");
+    take_rows(from, Section::Products, places.len() as u32, |rows: &[Product]| {
+        for (row, place) in rows.iter().zip(&mut places) {
+            let rules = &mut book.books[*place].rules;
+            let new = Rules::new(&rules.definition(), row, orders_max);
+            *rules = new.filter(|_| *row != Product::default()).ok_or(bad)?;
+        }
+        Ok(())
+    })
 }
 
 fn take_guards(
@@ -198,7 +220,7 @@ fn symbol_of(book: &Book, row: &SymbolRow, place: BookIndex) -> Option<SymbolBoo
         stp: StpInstruction::from_code(row.stp)?,
         reserved: [0; 2],
     };
-    let rules = Rules::new(&definition, book.regime.limits.orders_max)?;
+    let rules = Rules::new(&definition, &Product::default(), book.regime.limits.orders_max)?;
     let mut symbol = SymbolBook::new(rules, TradingPhase::from_code(row.phase)?, place);
     let (low, high, dynamic) = (row.low, row.high, row.dynamic);
     let action = BandAction::from_code(row.action)?;
@@ -206,11 +228,11 @@ fn symbol_of(book: &Book, row: &SymbolRow, place: BookIndex) -> Option<SymbolBoo
     (symbol.reference, symbol.last) = (row.reference, row.last);
     symbol.is_killed = row.is_killed == 1;
     symbol.custody = Custody::from_code(row.custody.into())?;
-    let are_prices = row.reference >= Price(1) && row.last >= Price(1);
-    let are_bands = low >= Price(0) && high >= low && dynamic >= Price(0);
+    let are_prices = rules.takes_reference(row.reference.min(row.last));
+    let are_bands = symbol.bands.are_valid(rules.is_signed());
     // The encoding is canonical, so a valid row must re-encode to the same bytes.
     let is_same = SymbolRow::of(&symbol, row.is_delisted == 1)
-        == SymbolRow { has_guards: row.has_guards & !1, ..*row };
+        == SymbolRow { has_guards: row.has_guards & !1, has_product: row.has_product & !1, ..*row };
     (are_prices && are_bands && is_same).then_some(symbol)
 }
 

@@ -107,6 +107,11 @@ fn save_symbols(book: &Book, out: &mut impl StateSink) {
     if let count @ 1.. = guards.clone().count() {
         put_rows(out, Section::Guards, count as u32, guards);
     }
+    let products =
+        book.books.iter().map(|it| it.rules.product()).filter(|it| *it != <_>::default());
+    if let count @ 1.. = products.clone().count() {
+        put_rows(out, Section::Products, count as u32, products);
+    }
 }
 
 /// The remembered orders that can still make a later one a duplicate.

@@ -8,6 +8,7 @@
 //! SectionHead listed        the symbols with work left, in the order in which Ticks resume it
 //! SectionHead disowned      each account that a firm lost during its mass cancel, and that firm
 //! SectionHead since         for each position, the last TrdMatchID before it was counted
+//! SectionHead scoped        the scoped limits, ascending
 //! SectionHead owed          after a leap of ids: the generations that each used slot must skip
 //! ```
 //!
@@ -24,7 +25,7 @@ use crate::steps::MASS_CANCELS_MAX;
 use crate::symbol::BookIndex;
 use alloc::vec::Vec;
 use gavel_contract::{BadState, StateSink, StateSource};
-use gavel_types::{Account, FirmId, Price, SessionSlot};
+use gavel_types::{Account, FirmId, Price, ScopedLimits, SessionSlot};
 use zerocopy::{FromBytes, FromZeros, Immutable, IntoBytes, TryFromBytes};
 
 /// The largest serial number of a mass cancel or phase change to restore. No real log reaches it.
@@ -43,6 +44,7 @@ pub(super) struct WorkHead {
     disowned: u32,
     /// The generations that every order slot has skipped.
     pub(super) leapt: u32,
+    scoped: u64,
 }
 
 #[derive(Clone, Copy, Debug, TryFromBytes, IntoBytes, Immutable)]
@@ -54,23 +56,26 @@ struct BacklogRow {
 }
 
 // These sizes are part of the format.
-const _: () = assert!(size_of::<MassCancel>() == 88 && size_of::<BacklogRow>() == 488);
+const _: () = assert!(size_of::<MassCancel>() == 88 && size_of::<BacklogRow>() == 560);
 
 impl WorkHead {
     /// The head for `book`; `None` if its snapshot needs none of these sections.
     pub(super) fn of(book: &Book) -> Option<Self> {
         let work = &book.work;
         let has_since = book.risk.positions.list().iter().any(|it| it.since != 0);
-        let leapt = book.orders.leapt();
-        (work.serial != 0 || work.is_pending() || has_since || leapt > 0).then(|| Self {
-            serial: work.serial,
-            served: work.served,
-            cancels: work.cancels.len() as u32,
-            backlogs: backlog_rows(book).count() as u32,
-            deferred: deferred(book).count() as u32,
-            listed: work.listed.len() as u32,
-            disowned: work.disowned.len() as u32,
-            leapt,
+        let (leapt, scoped) = (book.orders.leapt(), book.risk.scoped.len() as u64);
+        (work.serial != 0 || work.is_pending() || has_since || leapt > 0 || scoped > 0).then(|| {
+            Self {
+                serial: work.serial,
+                served: work.served,
+                cancels: work.cancels.len() as u32,
+                backlogs: backlog_rows(book).count() as u32,
+                deferred: deferred(book).count() as u32,
+                listed: work.listed.len() as u32,
+                disowned: work.disowned.len() as u32,
+                leapt,
+                scoped,
+            }
         })
     }
 
@@ -84,6 +89,7 @@ impl WorkHead {
         put_rows(out, Section::Disowned, self.disowned, disowned);
         let since = book.risk.positions.list().iter().map(|position| position.since);
         put_rows(out, Section::PositionsSince, since.len() as u32, since);
+        put_rows(out, Section::Scoped, self.scoped as u32, book.risk.scoped.iter().copied());
         if self.leapt > 0 {
             let owed = book.orders.owed();
             put_rows(out, Section::Owed, owed.len() as u32, owed.iter().copied());
@@ -97,7 +103,8 @@ impl WorkHead {
             && work.serial <= SERIAL_MAX
             && work.cancels as usize <= MASS_CANCELS_MAX
             && work.deferred <= head.live
-            && work.leapt <= LEAPT_MAX;
+            && work.leapt <= LEAPT_MAX
+            && u32::try_from(work.scoped).is_ok();
         check(fits, "a counter is out of range").map(|()| work)
     }
 
@@ -150,6 +157,7 @@ impl WorkHead {
             })
         })?;
         self.take_parties(book, from)?;
+        take_scoped(book, self.scoped as u32, from)?;
         if self.leapt > 0 { take_owed(book, from) } else { Ok(()) }
     }
 
@@ -169,6 +177,23 @@ impl WorkHead {
             Ok(())
         })
     }
+}
+
+fn take_scoped(book: &mut Book, count: u32, from: &mut impl StateSource) -> Result<(), BadState> {
+    let bad = BadState::new("the risk limits of a session or account are invalid");
+    take_rows(from, Section::Scoped, count, |rows: &[[u8; size_of::<ScopedLimits>()]]| {
+        rows.iter().try_for_each(|row| {
+            let is_next = |it: &ScopedLimits| {
+                book.risk.scoped.last().is_none_or(|last| last.key() < it.key())
+                    && !it.is_unlimited()
+                    && book.tracked(it.holder).is_some()
+                    && count <= book.regime.limits.positions_max
+            };
+            let row = ScopedLimits::try_read_from_bytes(row).ok().filter(is_next).ok_or(bad)?;
+            book.set_scoped(&row);
+            Ok(())
+        })
+    })
 }
 
 fn take_owed(book: &mut Book, from: &mut impl StateSource) -> Result<(), BadState> {
@@ -252,7 +277,6 @@ fn take_backlog(
     let is_aggressor = || !book.orders.order(head).is(flag::WAITS | flag::ALL_OR_NONE);
     let is_sound = usize::from(backlog.waiting_count) <= CHANGES_MAX
         && backlog.cleaned <= book.work.serial
-        && backlog.waiting.iter().all(|change| change.reference >= Price(1))
         && is_walk(book, backlog.walk, place)
         && (leaving.at == Slot::NIL || is_resting(leaving.at))
         && (!is_priced || symbol.rules.is_legal_price(symbol.rules.price(leaving.ticks)))

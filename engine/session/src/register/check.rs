@@ -4,7 +4,7 @@
 //! Invariants: checking changes nothing. A dry run and a Commit apply the same checks.
 
 use super::endings::kept_by;
-use super::{accounts_in, turns_in};
+use super::{accounts_in, gathered, turns_in};
 use crate::Sessioned;
 use crate::moves::MoveState;
 use gavel_contract::{Additions, Amendment, OrderMachine};
@@ -12,11 +12,11 @@ use gavel_types::limits::{
     CALENDARS_MAX, CHANGE_STEPS_MAX, FIRMS_MAX, REGISTER_ROWS_MAX, STOP_ROWS_MAX,
 };
 use gavel_types::{
-    Account, BustEntry, BustSide, FirmEntry, FirmId, FixEntry, InstrumentEntry, KeyEntry, Listing,
-    Ranges, SetBands, SettingsEntry, SteeringResult, SymbolId, Table, TradingPhase, TrdMatchId,
-    VenueCommand, VenueStep,
+    Account, BustEntry, BustSide, DefineSymbol, FirmEntry, FirmId, FixEntry, InstrumentEntry,
+    KeyEntry, Listing, Product, Ranges, SetBands, SettingsEntry, SteeringResult, SymbolId, Table,
+    TradingPhase, TrdMatchId, VenueCommand, VenueStep,
 };
-use zerocopy::TryFromBytes;
+use zerocopy::{FromBytes, IntoBytes, TryFromBytes};
 
 /// Why a change was refused. Nothing of it was applied.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -65,7 +65,7 @@ impl<M: OrderMachine> Sessioned<M> {
             return Err(ChangeRefusal::TooLarge);
         }
         let mut tally = Tally::default();
-        for step in steps {
+        for (at, step) in steps.iter().enumerate() {
             match step.step {
                 VenueStep::Put | VenueStep::Remove => self.check_row(step, &mut tally)?,
                 VenueStep::Bust => {
@@ -85,7 +85,8 @@ impl<M: OrderMachine> Sessioned<M> {
                 VenueStep::CountAccount | VenueStep::CountFirm if !self.has_shares() => {
                     return Err(invalid(step));
                 }
-                _ => self.check_command(step, &mut tally)?,
+                VenueStep::Data if self.has_shares() => {}
+                _ => self.check_command(step, &steps[..at], &mut tally)?,
             }
             tally.previous = Some(step);
         }
@@ -115,7 +116,7 @@ impl<M: OrderMachine> Sessioned<M> {
 
     fn check_row(&self, row: &VenueCommand, tally: &mut Tally<'_>) -> Result<(), ChangeRefusal> {
         let table =
-            Table::from_code(row.table).filter(|it| *it != Table::Shares || self.has_shares());
+            Table::from_code(row.table).filter(|it| *it < Table::Shares || self.has_shares());
         let table = table.ok_or(invalid(row))?;
         let (rows, is_put) = (&self.register.rows, row.step == VenueStep::Put);
         let follows = tally.previous.is_some_and(|it| {
@@ -160,9 +161,11 @@ impl<M: OrderMachine> Sessioned<M> {
     fn check_command(
         &self,
         step: &VenueCommand,
+        before: &[VenueCommand],
         tally: &mut Tally<'_>,
     ) -> Result<(), ChangeRefusal> {
-        if let Some(symbol) = symbol_of(step) {
+        let held = (step.step == VenueStep::Position).then_some(SymbolId(step.id as u32));
+        if let Some(symbol) = symbol_of(step).or(held) {
             if self.move_state(symbol).0 != MoveState::Open {
                 return Err(ChangeRefusal::Moving(symbol));
             }
@@ -170,7 +173,7 @@ impl<M: OrderMachine> Sessioned<M> {
                 return Ok(());
             }
         }
-        let amendment = amendment_of(step).ok_or(invalid(step))?;
+        let amendment = amendment_of(step, before).ok_or(invalid(step))?;
         if let Amendment::Phase(asked) = amendment {
             let stored = tally.listing.filter(|(symbol, _)| *symbol == asked.symbol);
             let listing = stored.map_or_else(|| self.register.listing(asked.symbol), |it| it.1);
@@ -207,13 +210,13 @@ pub(super) fn allows(listing: Listing, phase: TradingPhase) -> bool {
 
 /// The symbol whose definition, bands or phase a step sets.
 pub(super) fn symbol_of(step: &VenueCommand) -> Option<SymbolId> {
-    use VenueStep::{Align, Bands, Define, Phase, Redefine};
-    matches!(step.step, Define | Redefine | Bands | Phase | Align)
+    use VenueStep::{Align, Bands, Define, Phase, Redefine, Sift, Specify, Split};
+    matches!(step.step, Define | Redefine | Specify | Sift | Split | Bands | Phase | Align)
         .then_some(SymbolId(step.id as u32))
 }
 
 /// What a step asks the inner machine to change; `None` if nothing, or if the step is malformed.
-pub(super) fn amendment_of(step: &VenueCommand) -> Option<Amendment> {
+pub(super) fn amendment_of(step: &VenueCommand, before: &[VenueCommand]) -> Option<Amendment> {
     Some(match step.step {
         VenueStep::Define => Amendment::Define { definition: step.read()?, cancels: false },
         VenueStep::Redefine => Amendment::Define { definition: step.read()?, cancels: true },
@@ -221,6 +224,16 @@ pub(super) fn amendment_of(step: &VenueCommand) -> Option<Amendment> {
             let ranges = Ranges::try_read_from_bytes(&step.payload[size_of::<SetBands>()..]);
             Amendment::Bands(step.read()?, ranges.ok()?)
         }
+        VenueStep::Specify => Amendment::Specify {
+            definition: step.read()?,
+            product: product_of(step, before)?,
+            cancels: step.part == 1,
+        },
+        VenueStep::Sift => Amendment::Sift(step.read()?, product_of(step, before)?),
+        VenueStep::Limit => Amendment::Limit(step.read()?),
+        VenueStep::Position => Amendment::Position(step.read()?),
+        VenueStep::Split => Amendment::Split(step.read()?),
+        VenueStep::Reprice => Amendment::Reprice(step.read()?),
         VenueStep::Phase => Amendment::Phase(step.read()?),
         VenueStep::Control => Amendment::Control(step.read()?),
         VenueStep::FirmControl => Amendment::FirmControl(step.read()?),
@@ -228,6 +241,19 @@ pub(super) fn amendment_of(step: &VenueCommand) -> Option<Amendment> {
         VenueStep::CountFirm => Amendment::CountFirm(FirmId(step.id.try_into().ok()?)),
         _ => return None,
     })
+}
+
+/// The product of a Specify or a Sift, from the Data among the steps `before` it.
+#[must_use]
+pub fn product_of(step: &VenueCommand, before: &[VenueCommand]) -> Option<Product> {
+    fn part<T: FromBytes + IntoBytes>(before: &[VenueCommand], back: u32) -> Option<T> {
+        let steps = before[before.len().checked_sub(back as usize)?..].iter();
+        let data = steps.take_while(|it| it.step == VenueStep::Data);
+        if back == 0 { Some(T::new_zeroed()) } else { gathered(data) }
+    }
+    let [contract, ticks] =
+        <[u32; 2]>::read_from_bytes(&step.payload[size_of::<DefineSymbol>()..]).ok()?;
+    Some(Product { contract: part(before, contract)?, ticks: part(before, ticks)? })
 }
 
 /// True if a row's id, part number and payload are valid for its table.
@@ -257,7 +283,7 @@ pub(super) fn is_valid(row: &VenueCommand) -> bool {
         (Table::Fix, 0) => {
             row.read::<FixEntry>().is_some_and(|it| it.firm.0 <= FIRMS_MAX && !it.role.may_steer())
         }
-        (Table::Key | Table::Fix, _) => true,
+        (Table::Key | Table::Fix | Table::Ticks, _) => true,
         (Table::Bust, 0) => row.read::<BustEntry>().is_some(),
         (Table::Bust, 1 | 2) => row.read::<BustSide>().is_some(),
         (Table::Settings | Table::Instrument | Table::Firm | Table::Bust | Table::Shares, _) => {

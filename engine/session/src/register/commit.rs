@@ -266,6 +266,7 @@ impl<M: OrderMachine> Sessioned<M> {
         });
         if applying.changed.is_some() && applying.changed != symbol {
             applying.changed.into_iter().for_each(|it| feed::tell(out, it));
+            applying.changed.into_iter().for_each(|it| self.await_expiry(it));
             self.notices.changed = applying.changed.take();
             return StepResult::Done;
         }
@@ -273,7 +274,7 @@ impl<M: OrderMachine> Sessioned<M> {
             applying.has_ended = true;
             return self.amend(stamp, &Amendment::End, out);
         };
-        if step.step != VenueStep::Bands {
+        if !matches!(step.step, VenueStep::Bands | VenueStep::Sift) {
             applying.changed = symbol;
         }
         let parts = core::mem::take(&mut applying.parts);
@@ -281,8 +282,9 @@ impl<M: OrderMachine> Sessioned<M> {
             applying.parts = done;
             return progress;
         }
+        let amendment = amendment_of(&step, &self.register.staged.steps[..applying.next]);
         applying.next += 1;
-        match (step.step, amendment_of(&step)) {
+        match (step.step, amendment) {
             (_, Some(Amendment::Phase(asked)))
                 if !allows(self.register.listing(asked.symbol), asked.phase) => {}
             (_, Some(amendment @ Amendment::Control(command))) => {
@@ -319,7 +321,7 @@ impl<M: OrderMachine> Sessioned<M> {
         parts: u32,
         out: &mut impl Outbox,
     ) -> Option<(u32, StepResult)> {
-        match amendment_of(step)? {
+        match amendment_of(step, &[])? {
             // Cancel by session too: orders from before a key joined the firm have other accounts.
             Amendment::FirmControl(OperatorCommand {
                 action: OperatorAction::Kill | OperatorAction::MassCancel,

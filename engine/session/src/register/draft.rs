@@ -8,9 +8,10 @@ use alloc::vec::Vec;
 use gavel_types::limits::NOTE_BYTES_MAX;
 use gavel_types::{
     Account, BustEntry, BustSide, CalendarId, Command, DefineSymbol, FirmEntry, FirmId, FixEntry,
-    InstrumentEntry, KeyEntry, KillScope, OperatorAction, OperatorCommand, Price, ROW_BYTES,
-    Ranges, RiskLimits, SessionControl, SessionUuid, SetBands, SetPhase, SettingsEntry,
-    SharesEntry, SymbolId, Table, TradingPhase, TrdMatchId, Turn, VenueCommand, VenueStep,
+    InstrumentEntry, KeyEntry, KillScope, OperatorAction, OperatorCommand, Price, Product,
+    ROW_BYTES, Ranges, Reprice, RiskLimits, ScopedLimits, SessionControl, SessionUuid, SetBands,
+    SetPhase, SetPosition, SettingsEntry, SharesEntry, Split, SymbolId, Table, TickTable,
+    TradingPhase, TrdMatchId, Turn, VenueCommand, VenueStep,
 };
 use zerocopy::IntoBytes;
 
@@ -22,6 +23,8 @@ pub(super) const ANY_REVISION: u64 = u64::MAX;
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Draft {
     steps: Vec<VenueCommand>,
+    /// The tick tables among the steps, and where each begins.
+    tables: Vec<(TickTable, usize)>,
 }
 
 impl Draft {
@@ -137,6 +140,57 @@ impl Draft {
     pub fn define(&mut self, definition: &DefineSymbol, cancels: bool) -> &mut Self {
         let step = if cancels { VenueStep::Redefine } else { VenueStep::Define };
         self.step(step, definition.symbol.0.into(), definition.as_bytes())
+    }
+
+    /// As [`Draft::define`], with a product. The orders that still fit keep their places.
+    pub fn specify(&mut self, asked: &DefineSymbol, product: &Product, cancels: bool) -> &mut Self {
+        let Product { contract, ticks } = product;
+        let known = self.tables.iter().find(|(table, _)| table == ticks).map(|(_, at)| *at);
+        let table = known
+            .or_else(|| self.data(ticks.as_bytes()).inspect(|at| self.tables.push((*ticks, *at))));
+        let back = [self.data(contract.as_bytes()), table]
+            .map(|at| at.map_or(0, |at| (self.steps.len() - at) as u32));
+        let payload = [asked.as_bytes(), back.as_bytes()].concat();
+        let step = VenueCommand::new(VenueStep::Specify, asked.symbol.0.into(), &payload);
+        self.steps.push(VenueCommand { part: cancels.into(), ..step });
+        self
+    }
+
+    /// Cancels some of the orders that such a [`Draft::specify`] would.
+    pub fn sift(&mut self, asked: &DefineSymbol, product: &Product) -> &mut Self {
+        self.specify(asked, product, true);
+        self.steps.last_mut().expect("it was just added").step = VenueStep::Sift;
+        self
+    }
+
+    /// Adds bytes for a later step, unless all are zero, and returns where they begin.
+    fn data(&mut self, bytes: &[u8]) -> Option<usize> {
+        let at = bytes.iter().any(|byte| *byte != 0).then_some(self.steps.len())?;
+        bytes.chunks(ROW_BYTES).for_each(|part| _ = self.step(VenueStep::Data, 0, part));
+        Some(at)
+    }
+
+    /// Stores a tick table. It changes no instrument.
+    pub fn tick_table(&mut self, id: u64, table: &TickTable) -> &mut Self {
+        self.put(Table::Ticks, id, &[table.as_bytes()])
+    }
+
+    /// Replaces a holder's limits in one scope. Those of an unknown symbol are dropped.
+    pub fn limit(&mut self, limits: &ScopedLimits) -> &mut Self {
+        self.step(VenueStep::Limit, limits.symbol.0.into(), limits.as_bytes())
+    }
+
+    pub fn position(&mut self, position: &SetPosition) -> &mut Self {
+        self.step(VenueStep::Position, position.symbol.0.into(), position.as_bytes())
+    }
+
+    /// Cancels a symbol's orders, and converts its reference price, positions and scoped limits.
+    pub fn split(&mut self, split: &Split) -> &mut Self {
+        self.step(VenueStep::Split, split.symbol.0.into(), split.as_bytes())
+    }
+
+    pub fn reprice(&mut self, reprice: &Reprice) -> &mut Self {
+        self.step(VenueStep::Reprice, reprice.symbol.0.into(), reprice.as_bytes())
     }
 
     pub fn bands(&mut self, bands: &SetBands) -> &mut Self {

@@ -77,7 +77,7 @@ impl<M: OrderMachine> Sessioned<M> {
 pub(super) fn kept_by(step: &VenueCommand) -> Option<SymbolId> {
     let is_entry = step.table == Table::Instrument.code();
     let keeps = match step.step {
-        VenueStep::Define | VenueStep::Redefine => true,
+        VenueStep::Define | VenueStep::Redefine | VenueStep::Specify => true,
         VenueStep::Put => {
             is_entry
                 && step.read().is_some_and(|it: InstrumentEntry| it.listing != Listing::Delisted)
@@ -88,7 +88,7 @@ pub(super) fn kept_by(step: &VenueCommand) -> Option<SymbolId> {
     keeps.then_some(SymbolId(step.id as u32))
 }
 
-fn tell(machine: &mut impl OrderMachine, stamp: Stamp, amendment: &Amendment) {
+pub(super) fn tell(machine: &mut impl OrderMachine, stamp: Stamp, amendment: &Amendment) {
     let progress = machine.amend(stamp, amendment, &mut Discard);
     assert!(progress == StepResult::Done, "giving room back changes no order");
 }

@@ -96,7 +96,12 @@ fn counter_of(step: &VenueCommand) -> Option<usize> {
     let limited =
         || step.read::<OperatorCommand>().filter(|it| it.action == OperatorAction::SetLimits);
     let subject = match step.step {
-        VenueStep::Define | VenueStep::Redefine => Subject::Definition,
+        VenueStep::Define
+        | VenueStep::Redefine
+        | VenueStep::Specify
+        | VenueStep::Split
+        | VenueStep::Limit
+        | VenueStep::Position => Subject::Definition,
         VenueStep::Bands => Subject::Bands,
         VenueStep::Control if limited()?.scope == KillScope::Account => Subject::AccountLimits,
         VenueStep::FirmControl if limited().is_some() => Subject::FirmLimits,

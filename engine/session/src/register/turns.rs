@@ -25,7 +25,13 @@ const SYMBOLS_PER_CALL: usize = 64;
 #[derive(Debug)]
 pub(crate) struct Turns {
     /// The time of the first turn after `done`, or [`NEVER`].
-    pub(crate) due: Nanos,
+    due: Nanos,
+    /// No contract expires before this time.
+    pub(super) expiry: Nanos,
+    /// The earlier of `due` and `expiry`.
+    pub(crate) next: Nanos,
+    /// In a pass for expiries: the next symbol, and the first later expiry found so far.
+    pub(super) expiring: Option<(usize, Nanos)>,
     /// All turns up to this time are applied.
     pub(super) done: Nanos,
     /// The time up to which turns were applied before the last pass over the symbols, and the time
@@ -58,6 +64,9 @@ impl Turns {
         let by_calendar = vec![Due::default(); CALENDARS_MAX as usize + 1];
         Self {
             due: NEVER,
+            expiry: NEVER,
+            next: NEVER,
+            expiring: None,
             done: Nanos(0),
             last_pass: [Nanos(0); 2],
             pass: None,
@@ -72,6 +81,11 @@ impl Turns {
         let turns = calendars(register).flat_map(|calendar| register.schedule(calendar));
         let due = turns.map(|turn| turn.at()).filter(|at| *at > done).min();
         (self.done, self.due, self.pass) = (done, due.unwrap_or(NEVER), None);
+        self.set_expiry(self.expiry);
+    }
+
+    pub(super) fn set_expiry(&mut self, expiry: Nanos) {
+        (self.expiry, self.next) = (expiry, self.due.min(expiry));
     }
 
     fn sum_up(&mut self, register: &Register, now: Nanos) {
@@ -107,7 +121,7 @@ fn calendars(register: &Register) -> impl Iterator<Item = CalendarId> + '_ {
 }
 
 impl<M: OrderMachine> Sessioned<M> {
-    /// Applies the due turns, and then the record. Called again after each pause.
+    /// Applies the due turns and expiries, and then the record. Called again after each pause.
     #[cold]
     pub(crate) fn turn_then(&mut self, record: &LogRecord, out: &mut impl Outbox) -> StepResult {
         self.note_break(record);
@@ -117,10 +131,14 @@ impl<M: OrderMachine> Sessioned<M> {
             if self.tell(stamp, out) == StepResult::Paused || out.free() < BURST {
                 break;
             }
-            if self.turns.due > stamp.time {
+            if self.turns.next > stamp.time {
                 return self.dispatch(record, out);
             }
-            is_inside = self.turn_next(stamp, out) == StepResult::Paused;
+            let progress = match self.turns.due <= stamp.time {
+                true => self.turn_next(stamp, out),
+                false => self.expire_next(stamp, out),
+            };
+            is_inside = progress == StepResult::Paused;
             if is_inside {
                 break;
             }

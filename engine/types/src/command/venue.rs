@@ -48,6 +48,21 @@ code! {
         CountAccount = 28,
         /// Begins to count the orders and positions of firm `id`, ahead of its first limit.
         CountFirm = 29,
+        /// Bytes that a later step reads. It does nothing itself.
+        Data = 30,
+        /// A [`crate::DefineSymbol`], and two u32: how many steps earlier the Data of its contract
+        /// and of its tick table begin, or 0. If `part` is 1, orders that do not fit are cancelled.
+        Specify = 31,
+        /// As Specify, but it only cancels some of the orders that do not fit.
+        Sift = 32,
+        /// A [`crate::ScopedLimits`].
+        Limit = 33,
+        /// A [`crate::SetPosition`].
+        Position = 34,
+        /// A [`crate::Split`].
+        Split = 35,
+        /// A [`crate::Reprice`].
+        Reprice = 36,
     }
 }
 

@@ -137,7 +137,14 @@ pub fn closed(definition: DefineSymbol) -> SymbolSettings {
         SetPhase { request_id, reference: none, symbol, phase: TradingPhase::Closed, reserved };
     let bands =
         SetBands { request_id, low: zero, high: none, dynamic: zero, symbol, action, reserved };
-    SymbolSettings { definition, phase, bands, ranges: Ranges::default(), after_call: None }
+    SymbolSettings {
+        definition,
+        product: <_>::default(),
+        phase,
+        bands,
+        ranges: Ranges::default(),
+        after_call: None,
+    }
 }
 
 /// Checks a whole definition, in smallest units, as the configuration's are checked. A price bound

@@ -9,7 +9,7 @@ use super::super::risk::{Likeness, Limits, Party};
 use super::super::symbols::{Bands, Symbol, Terms};
 use super::super::{ReferenceBook, kinds};
 use crate::Holder;
-use crate::calls::Guards;
+use crate::auction_orders::Call;
 use crate::ended::ENDED_MAX;
 use crate::leap::LEAPT_MAX;
 use crate::moves::Custody;
@@ -21,6 +21,7 @@ use gavel_types::{
     Account, BandAction, ClOrdId, FirmId, Nanos, OrdStatus, OrdType, OrderId, Price, SessionSlot,
     Side, StpInstruction, SymbolId, TimeInForce, TradingPhase,
 };
+use zerocopy::TryFromBytes;
 
 impl ReferenceBook {
     pub(in super::super) fn restore_state(
@@ -38,6 +39,9 @@ impl ReferenceBook {
         self.take_parties(from)?;
         self.take_firms(from)?;
         self.take_positions(from)?;
+        for _ in 0..word(from)? {
+            self.scoped.push(row(from)?);
+        }
         for _ in 0..word(from)? {
             let sender = Sender::of_word(word(from)?);
             let (order, at) =
@@ -125,6 +129,7 @@ impl ReferenceBook {
 
     fn take_symbol(&self, from: &mut impl StateSource) -> Result<Symbol, BadState> {
         let terms = Terms {
+            product: row(from)?,
             tick: word(from)? as i64,
             price_min: price(from)?,
             price_max: price(from)?,
@@ -148,17 +153,11 @@ impl ReferenceBook {
             },
             killed: flag(from)?,
             custody: Custody::from_code(word(from)?).ok_or(BadState::new("an unknown custody"))?,
-            guards: {
-                let mut bytes = [0; size_of::<Guards>()];
-                from.take(&mut bytes)?;
-                zerocopy::try_transmute!(bytes)
-                    .ok()
-                    .ok_or(BadState::new("a symbol's bands are wrong"))?
-            },
+            guards: row(from)?,
         };
-        let Bands { low, high, dynamic, .. } = symbol.bands;
-        check(low >= Price(0) && high >= low && dynamic >= 0, "a symbol's bands are wrong")?;
-        let is_known_price = |price: Option<Price>| price.is_none_or(|price| price >= Price(1));
+        check(symbol.bands.are_correct(terms.is_signed()), "a symbol's bands are wrong")?;
+        let is_known_price =
+            |price: Option<Price>| price.is_none_or(|it| symbol.takes_reference(it));
         let are_prices = is_known_price(symbol.reference) && is_known_price(symbol.last);
         check(are_prices, "a symbol's prices are wrong")?;
         Ok(symbol)
@@ -270,6 +269,7 @@ impl ReferenceBook {
             stp: code(word(from)?, StpInstruction::from_code)?,
             stp_id: word(from)?,
             budget: word(from)?,
+            call: code(word(from)?, |code| Call::try_read_from_bytes(&[code]).ok())?,
             deferral: None,
         };
         order.deferral = super::work::take_deferral(from, order.side)?;
@@ -279,7 +279,7 @@ impl ReferenceBook {
         let unknown = BadState::new("an order's symbol is unknown");
         let symbol = self.symbols.get(&order.symbol).ok_or(unknown)?;
         check(
-            is_deferred || order.is_stop() || order.may_rest(),
+            is_deferred || order.waits() || order.may_rest(),
             "an order may neither wait nor rest",
         )?;
         check(
@@ -424,6 +424,12 @@ fn take_likeness(from: &mut impl StateSource) -> Result<Option<(Likeness, Nanos)
         qty,
     };
     Ok(Some((likeness, Nanos(at))))
+}
+
+fn row<T: TryFromBytes>(from: &mut impl StateSource) -> Result<T, BadState> {
+    let mut bytes = alloc::vec![0; size_of::<T>()];
+    from.take(&mut bytes)?;
+    T::try_read_from_bytes(&bytes).map_err(|_| BadState::new("a code is unknown"))
 }
 
 pub(super) fn word(from: &mut impl StateSource) -> Result<u64, BadState> {

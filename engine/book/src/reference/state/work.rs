@@ -104,7 +104,7 @@ impl ReferenceBook {
     }
 }
 
-fn change_words(change: &Change) -> [u64; 8] {
+fn change_words(change: &Change) -> [u64; 9] {
     let Change { serial, request_id, answer_to, phase, reference, by_hours, spares_halt, .. } =
         *change;
     [
@@ -116,6 +116,7 @@ fn change_words(change: &Change) -> [u64; 8] {
         by_hours.into(),
         spares_halt.into(),
         change.is_timed.into(),
+        change.is_expiry.into(),
     ]
 }
 
@@ -129,6 +130,7 @@ fn take_change(from: &mut impl StateSource) -> Result<Change, BadState> {
         by_hours: flag(from)?,
         spares_halt: flag(from)?,
         is_timed: flag(from)?,
+        is_expiry: flag(from)?,
     })
 }
 

@@ -1,6 +1,7 @@
 //! Restores live orders: their rows, their rare fields, and their entry order.
 
 use super::super::{CHUNK_ROWS, ExtraRow, Head, Head2, OrderRow, Section, check, take_rows};
+use crate::auction_orders::Call;
 use crate::backlog::Deferral;
 use crate::book::Book;
 use crate::orders::{Extra, Order, Slot, flag};
@@ -8,6 +9,7 @@ use crate::session_orders::about;
 use alloc::vec::Vec;
 use gavel_contract::{BadState, StateSource};
 use gavel_types::{Nanos, Price, Qty, SessionSlot, Side, StpInstruction, TimeInForce};
+use zerocopy::TryFromBytes;
 
 /// The flags that are saved. RISK_TRACKED is derived from the accounts instead.
 const FLAGS: u8 = !flag::RISK_TRACKED;
@@ -127,7 +129,8 @@ fn order_of(book: &Book, row: &OrderRow, is_deferred: bool) -> Result<Order, Bad
     let is_whole = order.is(flag::ALL_OR_NONE);
     let has_filled = order.leaves != order.qty;
     let is_iceberg = order.is(flag::ICEBERG);
-    let is_odd = has_filled && (is_whole || waits && !is_iceberg) || is_whole && is_iceberg;
+    let is_odd = has_filled && (is_whole || waits && !is_iceberg && order.price != Price::NULL)
+        || is_whole && is_iceberg;
     check(!is_odd, "an order's kind cannot have its filled or hidden quantity")?;
     let shy = row.flags & (flag::POST_ONLY | flag::SLIDES | flag::ALL_OR_NONE);
     check(
@@ -191,15 +194,20 @@ fn extra_of(
     let hides = (row.hidden == Qty(0) || may_hide) && rules.is_legal_qty(row.hidden);
     let sum = row.hidden.0.checked_add(order.leaves.0);
     let is_within = sum.is_some_and(|open| open <= order.qty.0);
+    let call = u8::try_from(row.call).ok().and_then(|it| Call::try_read_from_bytes(&[it]).ok());
+    let is_late = book.is_continuous(order.book) && !book.orders.node(Slot(row.slot)).is_deferred();
+    let call = call
+        .filter(|it| book.is_sound_call(order, *it, row.stop_px) && !(is_late && it.is_active()));
+    let call = call.ok_or(BadState::new("an order's ExecInst flags contradict each other"))?;
+    let is_stop = order.is(flag::WAITS) && call == Call::None;
     // An untriggered stop has no hidden quantity yet.
-    let waits_whole = !order.is(flag::WAITS) || order.leaves == order.qty && row.hidden == Qty(0);
+    let waits_whole = !is_stop || order.leaves == order.qty && row.hidden == Qty(0);
     check(
         displays && hides && is_within && waits_whole,
         "an order's DisplayQty or hidden quantity is invalid",
     )?;
-    let was_stop = row.stop_px == Price::NULL || rules.is_legal_price(row.stop_px);
-    let waits = !order.is(flag::WAITS) || row.stop_px != Price::NULL;
-    check(was_stop && waits, "an order's StopPx is invalid")?;
+    // A triggered order may have outlasted the tick of its StopPx.
+    check(!is_stop || rules.is_legal_price(row.stop_px), "an order's StopPx is invalid")?;
     let expires = row.expire_time != Nanos(0);
     let is_gtd = order.time_in_force == TimeInForce::Gtd;
     let is_pending = row.expire_time.0 > head2.now
@@ -211,9 +219,13 @@ fn extra_of(
         (row.smp_id != 0) == order.is(flag::SMP_ID),
         "an order's SMPID does not match its flags",
     )?;
-    check(row.charged <= gavel_types::limits::FIRMS_MAX, "an order is charged to an unknown firm")?;
+    check(
+        u32::from(row.charged) <= gavel_types::limits::FIRMS_MAX,
+        "an order is charged to an unknown firm",
+    )?;
     Ok(Extra {
-        charged: gavel_types::FirmId(row.charged),
+        charged: gavel_types::FirmId(row.charged.into()),
+        call,
         display: row.display,
         hidden: row.hidden,
         stop_px: row.stop_px,

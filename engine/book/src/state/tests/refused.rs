@@ -119,7 +119,7 @@ refuses! {
         a_negative_static_band: |parts| parts.symbols[0].low = Price(-1);
         a_negative_dynamic_band: |parts| parts.symbols[0].dynamic = Price(-1);
         a_symbol_kill_flag_of_2: |parts| parts.symbols[2].is_killed = 2;
-        a_reserved_byte_of_a_symbol: |parts| parts.symbols[2].reserved[3] = 1;
+        a_reserved_byte_of_a_symbol: |parts| parts.symbols[2].reserved[2] = 1;
         an_unknown_custody: |parts| parts.symbols[2].custody = 4;
     }
     "a configured symbol is marked to give up its place" {
@@ -262,7 +262,7 @@ refuses! {
         a_stray_smp_id: |parts| parts.extras[0].smp_id = 9;
     }
     "an order is charged to an unknown firm" {
-        a_charge_to_an_unknown_firm: |parts| parts.extras[2].charged = u32::MAX;
+        a_charge_to_an_unknown_firm: |parts| parts.extras[2].charged = u16::MAX;
     }
 }
 
