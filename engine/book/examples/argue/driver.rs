@@ -1,22 +1,23 @@
 //! Runs both books on one flow: reports, digests, market data events and saved state must agree.
 
 use super::flow::{Flow, plan};
+use super::guards::Guards;
+use super::market::Market;
 use super::met::Met;
 use super::shadow::{Shadow, displayed};
 use gavel_book::reference::ReferenceBook;
-use gavel_book::{Book, LiveOrder};
+use gavel_book::{Book, Export, LiveOrder};
 use gavel_contract::{
-    Amendment, BadState, BookPlan, EVENTS_PER_REPORT, Machine, OrderMachine, Outbox, StateSink,
-    StateSource, StepResult,
+    Additions, Amendment, BadState, BookPlan, EVENTS_PER_REPORT, Indicative, Machine, MoveRefusal,
+    MoveRow, OrderMachine, Outbox, StateSink, StateSource, StepResult,
 };
 use gavel_types::Random;
 use gavel_types::limits::BURST;
 use gavel_types::{
-    Body, CancelReason, ClOrdId, Command, Event, EventKind, ExecTrade, FirmId, Index, LogRecord,
-    Nanos, OrderId, OrderSelection, Participant, Price, Qty, Ranges, Regime, Report, ReportBody,
-    RulesVersion, SessionSlot, SetBands, Stamp, Term, Width, exec_inst,
+    Body, CancelReason, Command, Event, EventKind, ExecTrade, FirmId, Index, LogRecord, MoveStep,
+    Nanos, OrderSelection, Participant, Price, Qty, Regime, Report, ReportBody, RulesVersion,
+    SessionSlot, Stamp, SymbolId, Term, exec_inst,
 };
-use std::collections::{BTreeMap, BTreeSet};
 
 /// An outbox with limited space, which collects reports and events.
 #[derive(Default)]
@@ -26,6 +27,7 @@ struct Room {
     events_left: usize,
     reports: Vec<Report>,
     events: Vec<Event>,
+    refusal: Option<MoveRefusal>,
 }
 
 impl Room {
@@ -87,23 +89,13 @@ pub(crate) fn run(seed: u64, commands: u64, met: &mut Met) {
     let mut random = Random::new(seed);
     // Small steps make small books leave work to later records.
     let step_reports = random.pick(&[2, 4, 8, 32, BookPlan::STEP_REPORTS]);
-    let plan = BookPlan { step_reports, ..plan(&mut random) };
+    let mut plan = BookPlan { step_reports, ..plan(&mut random) };
     let ticks_one_in = random.pick(&[1, 2, 8]);
     // One seed in four begins under the rules of the last release.
     let upgrade_at = if random.one_in(4) { random.below(2 * commands) } else { 0 };
     let mut flow = Flow::new(seed, &plan);
-    let mut pair = Pair {
-        seed,
-        fast: fast_book(&plan, seed),
-        naive: ReferenceBook::new(&plan),
-        plan,
-        shadow: Shadow::default(),
-        ids: BTreeMap::new(),
-        whole: BTreeSet::new(),
-        rules: RulesVersion::REGISTER,
-        was_calm: true,
-    };
-    pair.govern();
+    let mut market = Market::new(seed, &mut plan);
+    let mut pair = Pair::new(seed, plan, RulesVersion::REGISTER);
     let tight = random.one_in(2);
     // Verify after every command, or less often to get through more commands.
     let every = if random.one_in(3) { 64 } else { 1 };
@@ -114,21 +106,23 @@ pub(crate) fn run(seed: u64, commands: u64, met: &mut Met) {
         }
         let (command, time) = next(&mut flow, pair.fast.due(), ticks_one_in, &mut random);
         let stamp = Stamp { index: Index(n), term: Term(1), time };
-        let record = LogRecord { stamp, command };
+        let record = LogRecord { stamp, command: market.adapt(command, &mut flow, &pair.fast) };
         let room = if tight { 2 + random.below(5) as usize } else { 1 << 20 };
         if random.one_in(8) {
             pair.fast.prefetch(&[record, record]);
         }
+        let change = market.change(&record.command, &mut flow, &pair.fast, n > upgrade_at);
         let input = if random.one_in(200) {
             Input::Time(stamp)
         } else if random.one_in(2_000) {
             Input::SessionEnd(stamp, SessionSlot(random.below(4) as u32))
-        } else if let (Ok(Body::SetBands(bands)), true) = (command.parse(), random.one_in(2)) {
-            Input::Ranges(stamp, *bands, ranges(&mut random))
         } else {
             Input::Record(&record)
         };
-        let reports = pair.give(input, room, met);
+        let reports = match change.is_empty() {
+            true => pair.give(input, room, met),
+            false => pair.amend(stamp, &change, room, met),
+        };
         met.unfinished += u64::from(pair.naive.due() == Nanos(0));
         met.answered(&record, &reports);
         for report in &reports {
@@ -137,10 +131,13 @@ pub(crate) fn run(seed: u64, commands: u64, met: &mut Met) {
         if n % every == 0 {
             pair.check(&record);
         }
+        if pair.was_calm && random.one_in(300) {
+            pair.copy(stamp, flow.ticks[0].0, met);
+        }
         if random.one_in(500) {
             pair.give_slot_away(SessionSlot(random.below(4) as u32));
         }
-        if random.one_in(if pair.fast.due() == Nanos(0) { 100 } else { 3_000 }) {
+        if random.one_in(if pair.fast.due() == Nanos(0) { 100 } else { 500 }) {
             pair.restore();
             met.restores += 1;
         }
@@ -160,15 +157,10 @@ fn next(flow: &mut Flow, due: Nanos, ticks_one_in: u64, random: &mut Random) -> 
     }
 }
 
-fn ranges(random: &mut Random) -> Ranges {
-    let [fixed, extension] = [(); 2].map(|()| Width(random.pick(&[0, 0, 3, 40, -900, -20_000])));
-    let (dynamic_millionths, interrupts) = (random.pick(&[0, 500, 9_000]), !random.one_in(4));
-    Ranges { fixed, extension, seed: 7, dynamic_millionths, call_s: 1, interrupts, reserved: 0 }
-}
-
-#[derive(Clone, Copy)]
+#[derive(Clone, Copy, Debug)]
 enum Input<'a> {
-    Ranges(Stamp, SetBands, Ranges),
+    Amend(Stamp, &'a Amendment),
+    Move(Stamp, &'a MoveRow),
     Record(&'a LogRecord),
     Time(Stamp),
     SessionEnd(Stamp, SessionSlot),
@@ -179,7 +171,11 @@ impl Input<'_> {
         let why = CancelReason::CancelOnDisconnect;
         match self {
             Self::Record(record) => book.apply(record, out),
-            Self::Ranges(stamp, bands, it) => book.amend(stamp, &Amendment::Bands(bands, it), out),
+            Self::Amend(stamp, amendment) => book.amend(stamp, amendment, out),
+            Self::Move(stamp, row) => book.move_symbol(stamp, row, out).unwrap_or_else(|why| {
+                out.refusal = Some(why);
+                StepResult::Done
+            }),
             Self::Time(stamp) => book.advance(stamp, out),
             Self::SessionEnd(stamp, session) => book.cancel_session(stamp, session, why, out),
         }
@@ -192,16 +188,71 @@ struct Pair {
     naive: ReferenceBook,
     plan: BookPlan,
     shadow: Shadow,
-    /// The OrderID of every order that was ever live.
-    ids: BTreeMap<(SessionSlot, ClOrdId), OrderId>,
-    /// All-or-none orders, which do not take part in auctions.
-    whole: BTreeSet<OrderId>,
     rules: RulesVersion,
     /// True if the last record has left no work.
     was_calm: bool,
 }
 
 impl Pair {
+    fn new(seed: u64, plan: BookPlan, rules: RulesVersion) -> Self {
+        let (fast, naive) = (fast_book(&plan, seed), ReferenceBook::new(&plan));
+        let mut pair =
+            Self { seed, fast, naive, plan, shadow: Shadow::default(), rules, was_calm: true };
+        pair.govern();
+        pair
+    }
+
+    /// Checks a change of the venue whole, and applies it if it passes.
+    fn amend(
+        &mut self,
+        stamp: Stamp,
+        change: &[Amendment],
+        room: usize,
+        met: &mut Met,
+    ) -> Vec<Report> {
+        let mut reports = self.give(Input::Time(stamp), room, met);
+        let [mut fast, mut naive] = [Additions::default(); 2];
+        for amendment in change {
+            let result = self.fast.check_amendment(amendment, &mut fast);
+            assert_eq!(result, self.naive.check_amendment(amendment, &mut naive), "{amendment:?}");
+            let name: String =
+                format!("{amendment:?}").chars().take_while(char::is_ascii_alphabetic).collect();
+            met.note(&result.map_or_else(|why| format!("{name} {why:?}"), |()| name.clone()));
+            if result.is_err() {
+                return reports;
+            }
+        }
+        for amendment in change.iter().chain([&Amendment::End]) {
+            reports.extend(self.give(Input::Amend(stamp, amendment), room, met));
+        }
+        reports
+    }
+
+    /// Copies a symbol into two new books, as a move does, and thaws it again.
+    fn copy(&mut self, stamp: Stamp, symbol: SymbolId, met: &mut Met) {
+        let step =
+            |step| MoveRow { symbol, step, owner: SessionSlot::NONE, rank: 0, bytes: [0; _] };
+        self.give(Input::Time(stamp), BURST, met);
+        self.give(Input::Move(stamp, &step(MoveStep::Freeze)), BURST, met);
+        let (mut export, mut rows) = (Export::new(symbol), Vec::new());
+        while export.advance(&self.fast, &mut |row| rows.push(*row)) == Ok(false) {}
+        rows.sort_by_key(|row| (row.step.code(), row.rank));
+        self.give(Input::Move(stamp, &step(MoveStep::Thaw)), BURST, met);
+        let mut target = Self::new(self.seed, self.plan.clone(), self.rules);
+        let it = self.fast.symbol_settings(symbol).expect("a symbol of the plan stays");
+        let specify =
+            Amendment::Specify { definition: it.definition, product: it.product, cancels: false };
+        let change = (self.rules == RulesVersion::CURRENT).then_some(specify);
+        target.amend(stamp, change.as_slice(), BURST, &mut Met::default());
+        rows.retain(|row| row.step != MoveStep::History);
+        for row in rows.iter().chain([&step(MoveStep::Open)]) {
+            target.give(Input::Move(stamp, row), BURST, met);
+        }
+        target.restore();
+        target.check(&LogRecord { stamp, command: Command::tick() });
+        met.note("Move");
+    }
+
     fn govern(&mut self) {
         for session in (0..self.plan.sessions_max).map(SessionSlot) {
             self.fast.set_participant(session, participant(session));
@@ -214,15 +265,9 @@ impl Pair {
     /// Gives an input to both books, and returns their reports. After each pause, the fast book
     /// gets room for `room` more reports.
     fn give(&mut self, input: Input<'_>, room: usize, met: &mut Met) -> Vec<Report> {
-        if let Input::Ranges(stamp, ..) = input {
-            self.give(Input::Time(stamp), room, met);
-        }
-        let (what, first_room) = match input {
-            Input::Record(record) => (format!("{record:?}"), BURST.max(room)),
-            Input::Ranges(_, bands, it) => (format!("{bands:?} {it:?}"), BURST.max(room)),
-            Input::Time(_) => ("time passes".into(), BURST.max(room)),
-            Input::SessionEnd(..) => ("the end of a session".into(), room),
-        };
+        let first_room =
+            if matches!(input, Input::SessionEnd(..)) { room } else { BURST.max(room) };
+        let guards = Guards::of(&self.fast, &self.naive, self.was_calm);
         let (mut fast, mut naive) = (Room::with(first_room), Room::with(usize::MAX));
         let mut progress = input.begin(&mut self.fast, &mut fast);
         let mut turns = 0;
@@ -235,28 +280,11 @@ impl Pair {
             progress = self.fast.resume(&mut fast);
         }
         assert_eq!(input.begin(&mut self.naive, &mut naive), StepResult::Done);
-        let reports = self.agree(&what, fast, naive);
-        if let Input::Record(record) = input {
-            self.remember(record, &reports);
+        let reports = self.agree(input, fast, naive);
+        if self.rules == RulesVersion::CURRENT {
+            guards.check(&self.fast, &self.plan, &reports, met);
         }
         reports
-    }
-
-    fn remember(&mut self, record: &LogRecord, reports: &[Report]) {
-        for report in reports {
-            let order = match report.parse() {
-                Ok(ReportBody::New(new)) => &new.order,
-                Ok(ReportBody::Replaced(replaced)) => &replaced.order,
-                _ => continue,
-            };
-            self.ids.insert((report.session, order.cl_ord_id), order.order_id);
-            let body = record.command.parse().expect("a command of the flow has a meaning");
-            let is_whole = matches!(body, Body::NewOrder(asked)
-                if asked.exec_inst & exec_inst::ALL_OR_NONE != 0);
-            if is_whole {
-                self.whole.insert(order.order_id);
-            }
-        }
     }
 
     /// Reuses a session slot for a new session, if it has no live orders.
@@ -267,23 +295,28 @@ impl Pair {
         }
     }
 
-    fn agree(&mut self, what: &str, fast: Room, naive: Room) -> Vec<Report> {
+    fn agree(&mut self, input: Input<'_>, fast: Room, naive: Room) -> Vec<Report> {
+        assert_eq!(fast.refusal, naive.refusal, "{input:?}");
         if fast.reports != naive.reports {
             let pairs = fast.reports.iter().zip(&naive.reports);
             let same = pairs.take_while(|(fast, naive)| fast == naive).count();
             panic!(
-                "{what}\nagree on {same} reports, then\nfast  {:#?}\nnaive {:#?}",
+                "{input:?}\nagree on {same} reports, then\nfast  {:#?}\nnaive {:#?}",
                 fast.reports.get(same),
                 naive.reports.get(same)
             );
         }
         // A request is judged by the phase that was asked for, which the events may not have yet.
         if self.was_calm {
-            fast.reports.iter().for_each(|report| self.shadow.check_phase(report));
+            let is_at_open =
+                |body| matches!(body, Body::NewOrder(it) if it.exec_inst == exec_inst::AT_OPEN);
+            let is_at_open =
+                matches!(input, Input::Record(it) if it.command.parse().is_ok_and(is_at_open));
+            fast.reports.iter().for_each(|report| self.shadow.check_phase(report, is_at_open));
         }
         self.was_calm = self.naive.due() != Nanos(0);
         fast.events.iter().for_each(|event| self.shadow.take(event));
-        assert_eq!(matches_told(&fast.events), matches_reported(&fast.reports), "{what}");
+        assert_eq!(matches_told(&fast.events), matches_reported(&fast.reports), "{input:?}");
         fast.reports
     }
 
@@ -318,26 +351,45 @@ impl Pair {
             (participant(record.command.session), record.stamp.index.0 as u32 % used.max(1));
         let listed = self.naive.first_open_order(of, &all, first..used);
         assert_eq!(self.fast.first_open_order(of, &all, first..used), listed, "{record:?}");
+        self.check_symbols(record);
         self.check_events(record);
+    }
+
+    fn check_symbols(&self, record: &LogRecord) {
+        let (fast, naive) = (&self.fast, &self.naive);
+        let mut positions: Vec<_> =
+            fast.counted_positions().map(|it| (it.holder, it.symbol, it.net)).collect();
+        positions.sort_unstable();
+        assert_eq!(positions, naive.net_positions().collect::<Vec<_>>(), "{record:?}");
+        for symbol in (0..).map_while(|nth| naive.nth_symbol(nth)) {
+            let state = naive.symbol_state(symbol);
+            assert_eq!(fast.symbol_state(symbol), state, "{record:?}");
+            assert_eq!(fast.product(symbol), naive.product(symbol), "{record:?}");
+            if self.was_calm && state.is_some_and(|it| it.phase.is_collecting()) {
+                let hidden = record.stamp.index.0.is_multiple_of(2);
+                let told = |it: Indicative| {
+                    (it.price, it.paired, (it.surplus > Qty(0)).then_some((it.side, it.surplus)))
+                };
+                assert_eq!(
+                    fast.indicative(symbol, hidden).map(told),
+                    naive.indicative(symbol, hidden).map(told),
+                    "{record:?}"
+                );
+            }
+        }
     }
 
     /// Checks that the book rebuilt from events equals the displayed orders.
     fn check_events(&self, record: &LogRecord) {
-        let (mut live, mut collected) = (Vec::new(), Vec::new());
+        let mut live = Vec::new();
         self.fast.for_each_live(|order: &LiveOrder| {
-            if order.stop_px != Price::NULL || order.is_deferred {
+            if order.stop_px != Price::NULL || order.is_deferred || order.is_unseen {
                 return;
             }
             live.push((order.symbol, order.side.code(), order.price, displayed(order)));
-            if !self.whole.contains(&self.ids[&(order.session, order.cl_ord_id)]) {
-                collected.push(*order);
-            }
         });
         live.sort_by_key(|(symbol, side, price, _)| (*symbol, *side, *price));
         assert_eq!(self.shadow.orders(), live, "{record:?}");
-        if self.was_calm {
-            self.shadow.check_indicative(&self.fast, &collected);
-        }
     }
 
     /// Saves both books, and continues with restored copies.

@@ -5,6 +5,8 @@
 
 mod driver;
 mod flow;
+mod guards;
+mod market;
 mod met;
 mod orders;
 mod shadow;
@@ -52,7 +54,7 @@ fn main() {
         met.commands, met.pauses, met.unfinished, met.restores
     );
     let named = met.named();
-    for (outcome, count) in &named {
+    for (outcome, count) in named.iter().chain(&met.noted) {
         println!("  {outcome}: {count}");
     }
     let accepted = named.get("New").copied().unwrap_or(0);

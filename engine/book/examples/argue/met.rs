@@ -16,9 +16,15 @@ pub(crate) struct Met {
     /// The number of new order requests.
     pub(crate) asked: u64,
     outcomes: BTreeMap<(u8, u8), u64>,
+    /// The outcomes of amendments and moves, and the trades that were checked against guards.
+    pub(crate) noted: BTreeMap<String, u64>,
 }
 
 impl Met {
+    pub(crate) fn note(&mut self, what: &str) {
+        *self.noted.entry(what.into()).or_default() += 1;
+    }
+
     pub(crate) fn answered(&mut self, record: &LogRecord, reports: &[Report]) {
         self.asked += u64::from(record.command.kind == CommandKind::NewOrder.code());
         for report in reports {

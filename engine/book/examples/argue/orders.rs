@@ -104,7 +104,7 @@ impl Flow {
                 order.ord_type = OrdType::Market;
                 (order.price, order.time_in_force) = (Price::NULL, Fok);
                 let each = (self.mid + self.random.below(9) as i64 - 4) * tick;
-                order.budget = order.qty.0 * each as u64 / self.random.pick(&[1, 10, 100]);
+                order.budget = order.qty.0 * each.unsigned_abs() / self.random.pick(&[1, 10, 100]);
             }
             Kind::MinQty => {
                 order.time_in_force = Ioc;

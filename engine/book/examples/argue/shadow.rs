@@ -1,9 +1,8 @@
 //! The displayed book, rebuilt from market data events alone.
 
 use gavel_book::LiveOrder;
-use gavel_contract::OrderMachine;
 use gavel_types::{
-    Event, EventKind, OrdStatus, OrderRejectReason, Price, Qty, Report, ReportBody, Side, SymbolId,
+    Event, EventKind, OrdStatus, OrderRejectReason, Price, Report, ReportBody, SymbolId,
     TradingPhase,
 };
 use std::collections::BTreeMap;
@@ -44,7 +43,8 @@ impl Shadow {
                 let phase = TradingPhase::from_code(event.flags).expect("a phase has a code");
                 self.phases.insert(event.symbol, phase);
             }
-            EventKind::Bust | EventKind::Change => panic!("a book makes no {kind:?}"),
+            EventKind::Change => {}
+            EventKind::Bust => panic!("a book makes no {kind:?}"),
         }
     }
 
@@ -79,7 +79,7 @@ impl Shadow {
     }
 
     /// Checks that an acceptance or rejection fits the last published phase.
-    pub(crate) fn check_phase(&self, report: &Report) {
+    pub(crate) fn check_phase(&self, report: &Report, is_for_auction: bool) {
         let order = match report.parse() {
             Ok(ReportBody::New(new)) => &new.order,
             Ok(ReportBody::Rejected(rejected)) => &rejected.order,
@@ -90,35 +90,7 @@ impl Shadow {
         if order.ord_status != OrdStatus::Rejected {
             assert!(is_open || phase.is_collecting(), "{report:?} in {phase:?}");
         } else if order.detail == OrderRejectReason::ExchangeClosed.code() {
-            assert!(!is_open, "{report:?} in {phase:?}");
-        }
-    }
-
-    /// Checks a book's indicative auction values against `orders`. Any price tied on volume and
-    /// imbalance passes here; the comparison of reports covers the tie-break.
-    pub(crate) fn check_indicative(&self, book: &impl OrderMachine, orders: &[LiveOrder]) {
-        for (symbol, _) in self.phases.iter().filter(|(_, phase)| phase.is_collecting()) {
-            let orders = || orders.iter().filter(|order| order.symbol == *symbol);
-            let sum = |side, price: Price, part: fn(&LiveOrder) -> u64| -> u64 {
-                let reaches =
-                    |limit| if side == Side::Buy { limit >= price } else { limit <= price };
-                orders().filter(|it| it.side == side && reaches(it.price)).map(part).sum()
-            };
-            let at = |price: Price| {
-                let [demand, supply] =
-                    [Side::Buy, Side::Sell].map(|side| sum(side, price, |it| it.leaves_qty.0));
-                (demand.min(supply), core::cmp::Reverse(demand.abs_diff(supply)))
-            };
-            let best = orders().map(|order| at(order.price)).max().filter(|best| best.0 > 0);
-            let told = book.indicative(*symbol, true);
-            assert_eq!(told.is_some(), best.is_some(), "something of {symbol:?} trades");
-            let Some(told) = told else { continue };
-            assert!(Some(at(told.price)) >= best, "the price of {symbol:?} is the best");
-            let paired = at(told.price).0;
-            let surplus = sum(told.side, told.price, |it| it.leaves_qty.0) - paired;
-            let shown = surplus.min(sum(told.side, told.price, displayed));
-            assert_eq!((told.paired, told.surplus), (Qty(paired), Qty(shown)), "of {symbol:?}");
-            assert_eq!(surplus, at(told.price).1.0, "the surplus of {symbol:?} is on its side");
+            assert!(!is_open || is_for_auction, "{report:?} in {phase:?}");
         }
     }
 }

@@ -3,8 +3,10 @@
 //! A `Desk` applies commands to one book and returns one line of text per report. After every other
 //! record the book is saved and restored, so the examples also show that snapshots lose nothing.
 
+mod adjustments;
 mod all_or_none;
 mod auction;
+mod auction_orders;
 mod bounds;
 mod day;
 mod entry;
@@ -13,6 +15,7 @@ mod guards;
 mod matching;
 mod past;
 mod phases;
+mod products;
 mod reach;
 mod replace;
 mod risk;
@@ -22,7 +25,7 @@ mod steps;
 mod stops;
 
 use crate::support::{Held, Left, Subject, both as examples, limit};
-use gavel_contract::{BookPlan, Conventions, Slots, StepResult, SymbolSpec};
+use gavel_contract::{Amendment, BookPlan, Conventions, Slots, StepResult, SymbolSpec};
 use gavel_types::limits::BURST;
 use gavel_types::*;
 
@@ -91,11 +94,38 @@ impl<M: Subject> Desk<M> {
     }
 
     fn reports(&mut self, command: Command) -> Vec<Report> {
+        self.record(command, M::apply)
+    }
+
+    /// Applies a change of the venue. A refused one gives its reason as the only line.
+    fn amend(&mut self, amendment: Amendment) -> Vec<String> {
+        if let Err(why) = self.machine.check_amendment(&amendment, &mut <_>::default()) {
+            return vec![format!("{why:?}")];
+        }
+        let apply = |machine: &mut M, record: &LogRecord, out: &mut Slots| {
+            out.free = usize::MAX;
+            assert_eq!(machine.advance(record.stamp, out), StepResult::Done);
+            assert_eq!(machine.amend(record.stamp, &amendment, out), StepResult::Done);
+            machine.amend(record.stamp, &Amendment::End, out)
+        };
+        self.record(Command::tick(), apply).iter().map(line).collect()
+    }
+
+    /// Applies a change of the venue that passes and cancels nothing.
+    fn set(&mut self, amendment: Amendment) {
+        assert_eq!(self.amend(amendment), [""; 0]);
+    }
+
+    fn record(
+        &mut self,
+        command: Command,
+        apply: impl FnOnce(&mut M, &LogRecord, &mut Slots) -> StepResult,
+    ) -> Vec<Report> {
         self.index += 1;
         let (index, time) = (Index(self.index), Nanos(self.now));
         let record = LogRecord { stamp: Stamp { index, term: Term(1), time }, command };
         let mut out = Slots { reports: Vec::new(), free: BURST };
-        let mut progress = self.machine.apply(&record, &mut out);
+        let mut progress = apply(&mut self.machine, &record, &mut out);
         let mut turns = 0;
         while progress == StepResult::Paused {
             turns += 1;

@@ -73,7 +73,17 @@ fn a_definition_that_takes_no_order_is_refused<M: Subject>() {
     }
 }
 
+fn an_orders_own_trades_do_not_move_its_range<M: Subject>() {
+    // The buy begins on the fast path, and leaves it at the iceberg.
+    let mut desk = Desk { is_restored: false, ..Desk::<M>::new() };
+    desk.bands(bands_of(0, None, 2, BandAction::Reject));
+    desk.phase(Continuous, Some(100));
+    desk.rest(&[(A, sell(1, 1, 98)), (A, iceberg(sell(2, 2, 102), 1))]);
+    assert_eq!(desk.enter(B, buy(1, 2, 102))[3], "B trade 1 1@102 left 0 Y");
+}
+
 examples!(
+    an_orders_own_trades_do_not_move_its_range,
     a_new_band_cancels_the_orders_that_would_trade_outside_it,
     a_market_order_stops_at_the_static_band,
     a_stop_order_beyond_a_newer_band_ends_when_it_is_triggered,

@@ -6,9 +6,10 @@ use TradingPhase::{Closed, ClosingAuction, Continuous, Halt, OpeningAuction, Pre
 fn each_phase_accepts_only_its_kinds_of_orders<M: Subject>() {
     let resting = [day(buy(1, 5, 100)), buy(1, 5, 100), gtd(buy(1, 5, 100), 9_000)];
     let stops = [stop(buy(1, 5, 0), 300), ioc(stop_limit(buy(1, 5, 100), 300))];
-    let collected = || resting.iter().chain(&stops);
+    let unpriced = market(buy(1, 5, 0));
+    let collected = || resting.iter().chain(&stops).chain([&unpriced]);
     let others = [
-        market(buy(1, 5, 0)),
+        ioc(market(buy(1, 5, 0))),
         ioc(buy(1, 5, 100)),
         fok(buy(1, 5, 100)),
         post_only(buy(1, 5, 100)),

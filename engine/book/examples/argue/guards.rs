@@ -1,0 +1,79 @@
+//! Two invariants: no trade leaves the static band, and no continuous trade leaves a range.
+
+use super::met::Met;
+use gavel_book::reference::ReferenceBook;
+use gavel_book::{Book, SymbolSettings};
+use gavel_contract::{BookPlan, OrderMachine};
+use gavel_types::{ExecTrade, OrderId, Price, Report, ReportBody, SetBands, Width};
+
+/// The symbols' guards before an input.
+pub(crate) struct Guards {
+    symbols: Vec<Guarded>,
+    /// False if a sweep or an uncross may have begun under earlier guards.
+    is_calm: bool,
+}
+
+struct Guarded {
+    settings: SymbolSettings,
+    /// The middles of the dynamic and the static range.
+    middles: [Option<Price>; 2],
+}
+
+impl Guards {
+    pub(crate) fn of(fast: &Book, naive: &ReferenceBook, is_calm: bool) -> Self {
+        let guarded = |nth| {
+            let id = fast.nth_symbol(nth)?;
+            Some(Guarded { settings: fast.symbol_settings(id)?, middles: naive.range_middles(id) })
+        };
+        Self { symbols: (0..).map_while(guarded).collect(), is_calm }
+    }
+
+    /// Checks the trades of the input, which `book` has applied.
+    pub(crate) fn check(&self, book: &Book, plan: &BookPlan, reports: &[Report], met: &mut Met) {
+        let trades = reports.iter().filter_map(|report| match report.parse() {
+            Ok(ReportBody::Trade(trade)) => Some(trade),
+            _ => None,
+        });
+        let trades: Vec<&ExecTrade> = trades.step_by(2).collect();
+        for Guarded { settings, middles } in self.symbols.iter().filter(|_| !trades.is_empty()) {
+            let SymbolSettings { definition, bands, ranges, .. } = settings;
+            let Some(after) = book.symbol_settings(definition.symbol) else { continue };
+            // A change of phase may set new middles.
+            let has_middles = self.is_calm
+                && settings.phase.phase == after.phase.phase
+                && reports.iter().all(|it| !matches!(it.parse(), Ok(ReportBody::Steering(_))));
+            let ([mut dynamic, mut fixed], mut last) = (*middles, (OrderId(0), middles[0]));
+            for trade in trades.iter().filter(|it| it.order.symbol == definition.symbol) {
+                let (price, is_continuous) = (trade.last_px, trade.order.detail == b'Y');
+                if !plan.conventions.band_on_entry_only && (is_continuous || self.is_calm) {
+                    let allows =
+                        |it: &SetBands| it.low.optional() <= Some(price) && price <= it.high;
+                    assert!(allows(bands) || allows(&after.bands), "{trade:?} leaves {bands:?}");
+                }
+                if last.0 != trade.order.order_id {
+                    dynamic = last.1;
+                }
+                last = (trade.order.order_id, Some(price));
+                if !is_continuous {
+                    (dynamic, fixed) = (Some(price), Some(price));
+                }
+                let both = [(ranges.dynamic(bands.dynamic), dynamic), (ranges.fixed, fixed)];
+                for (width, middle) in both.into_iter().filter(|_| is_continuous && has_middles) {
+                    if let Some(middle) = middle.filter(|_| width != Width::ANY) {
+                        let least = if width.0 < 0 { definition.tick.0 } else { 0 };
+                        let is_inside = Some((price.0 - middle.0).abs())
+                            <= width.around(middle).max(Some(least));
+                        assert!(is_inside, "{trade:?} leaves {width:?} around {middle}");
+                        met.note("Trade in a range");
+                    }
+                }
+                if price <= Price(0) {
+                    met.note("Trade at 0 or less");
+                }
+                if !is_continuous && trade.order.price == Price::NULL {
+                    met.note("Trade of a market order in an auction");
+                }
+            }
+        }
+    }
+}

@@ -1,0 +1,97 @@
+//! Examples for RULES.md, "Scoped limits" and "Adjustments".
+
+use super::products::with_contract;
+use super::*;
+
+const HOLDER: HolderId = HolderId { firm: FirmId::NONE, account: Account(7) };
+const ONE: SymbolId = SymbolId(1);
+
+fn scope(symbol: SymbolId, currency: &str) -> ScopedLimits {
+    ScopedLimits { holder: HOLDER, symbol, currency: Name::cut(currency), ..<_>::default() }
+}
+
+/// The first answer to a bid of the holder that does not rest.
+fn bid<M: Subject>(desk: &mut Desk<M>, qty: u64, price: i64) -> String {
+    desk.enter(A, of_account(ioc(buy(1, qty, price)), 7)).remove(0)
+}
+
+fn the_tightest_limit_in_scope_holds<M: Subject>() {
+    let mut desk = Desk::<M>::new();
+    desk.set(with_contract(Contract { currency: Name::cut("EUR"), ..<_>::default() }));
+    for (currency, value_max) in [("", 900), ("EUR", 500), ("USD", 1)] {
+        desk.set(Amendment::Limit(ScopedLimits {
+            value_max,
+            ..scope(ScopedLimits::ALL, currency)
+        }));
+    }
+    assert_eq!(bid(&mut desk, 5, 100), "A new 1 5@100");
+    assert_eq!(bid(&mut desk, 5, 101), "A rejected 1 RiskNotional");
+    desk.set(Amendment::Limit(scope(ScopedLimits::ALL, "EUR")));
+    assert_eq!(bid(&mut desk, 9, 100), "A new 1 9@100");
+    assert_eq!(bid(&mut desk, 9, 101), "A rejected 1 RiskNotional");
+}
+
+fn a_split_converts_the_reference_positions_and_limits<M: Subject>() {
+    let mut desk = Desk::<M>::new();
+    desk.phase(TradingPhase::Continuous, Some(101));
+    desk.set(Amendment::Limit(ScopedLimits {
+        position_max: Qty(10),
+        collar_millionths: 100_000,
+        ..scope(ONE, "")
+    }));
+    desk.set(Amendment::Position(SetPosition { holder: HOLDER, net: 7, symbol: ONE, reserved: 0 }));
+    assert_eq!(bid(&mut desk, 4, 100), "A rejected 1 RiskPosition");
+    desk.rest(&[(B, sell(1, 1, 110))]);
+    assert_eq!(
+        desk.amend(Amendment::Split(Split { symbol: ONE, new: 2, old: 1 })),
+        ["B canceled 1 Killed"]
+    );
+    assert_eq!(bid(&mut desk, 6, 55), "A new 1 6@55");
+    assert_eq!(bid(&mut desk, 7, 55), "A rejected 1 RiskPosition");
+    assert_eq!(bid(&mut desk, 6, 56), "A rejected 1 RiskCollar");
+}
+
+fn a_bust_takes_its_price_out_of_the_guards_and_elects_no_stop<M: Subject>() {
+    let mut desk = Desk::<M>::new();
+    desk.set(Amendment::Limit(ScopedLimits { collar_millionths: 100_000, ..scope(ONE, "") }));
+    desk.rest(&[(B, sell(1, 1, 500)), (B, stop(sell(2, 1, 0), 200))]);
+    desk.enter(C, buy(1, 1, 500));
+    for (busted, answer) in [(499, "A rejected 1 RiskCollar"), (500, "A new 1 1@110")] {
+        let (busted, instead) = (Price(busted), Price(100));
+        desk.set(Amendment::Reprice(Reprice { busted, instead, symbol: ONE, reserved: 0 }));
+        assert_eq!(bid(&mut desk, 1, 110), answer);
+    }
+    assert_eq!(bid(&mut desk, 1, 111), "A rejected 1 RiskCollar");
+    assert_eq!(desk.live(), ["B2 sell 1 stop 200"]);
+}
+
+fn removing_a_limit_needs_no_place<M: Subject>() {
+    let mut desk = Desk::<M>::of(BookPlan { accounts_max: 1, ..plan() });
+    desk.kill(KillScope::Account, 8, KillAction::Suspend);
+    let limits = ScopedLimits { value_max: 1, ..scope(ONE, "") };
+    assert_eq!(desk.amend(Amendment::Limit(limits)), ["NoRoom"]);
+    desk.set(Amendment::Limit(scope(ONE, "")));
+}
+
+fn an_accounts_limits_end_when_its_firm_leaves<M: Subject>() {
+    let mut desk = Desk::<M>::new();
+    desk.set(Amendment::Limit(ScopedLimits { value_max: 1, ..scope(ONE, "") }));
+    desk.set(Amendment::Close(HOLDER.account));
+    assert_eq!(bid(&mut desk, 5, 100), "A new 1 5@100");
+}
+
+fn a_collar_in_percent_bounds_a_market_order_before_the_first_trade<M: Subject>() {
+    let mut desk = Desk::<M>::new();
+    desk.set(Amendment::Limit(ScopedLimits { collar_millionths: 100_000, ..scope(ONE, "") }));
+    desk.rest(&[(B, sell(1, 1, 100)), (B, sell(2, 1, 110)), (B, sell(3, 1, 111))]);
+    assert_eq!(desk.enter(A, of_account(market(buy(1, 3, 0)), 7))[5..], ["A canceled 1 PriceBand"]);
+}
+
+examples!(
+    removing_a_limit_needs_no_place,
+    an_accounts_limits_end_when_its_firm_leaves,
+    a_collar_in_percent_bounds_a_market_order_before_the_first_trade,
+    the_tightest_limit_in_scope_holds,
+    a_split_converts_the_reference_positions_and_limits,
+    a_bust_takes_its_price_out_of_the_guards_and_elects_no_stop,
+);
