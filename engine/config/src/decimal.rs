@@ -10,9 +10,21 @@ const DECIMALS_MAX: usize = 9;
 /// # Errors
 /// The reason for the refusal, as a clause that begins with the quoted text.
 pub fn parse_decimal(text: &str) -> Result<Price, String> {
+    parse(text, false)
+}
+
+/// As [`parse_decimal`], for a number that may be negative.
+///
+/// # Errors
+/// The reason for the refusal, as a clause that begins with the quoted text.
+pub fn parse_signed_decimal(text: &str) -> Result<Price, String> {
+    parse(text, true)
+}
+
+fn parse(text: &str, is_signed: bool) -> Result<Price, String> {
     let plain = plain(text, Marks::Typed).map_err(|error| format!("{error:#}"))?;
     let (whole, fraction) = plain.split_once('.').unwrap_or((&plain, ""));
-    if whole.starts_with('-') {
+    if whole.starts_with('-') && !is_signed {
         return Err(format!("{text:?} is negative"));
     }
     if fraction.len() > DECIMALS_MAX {
@@ -21,7 +33,8 @@ pub fn parse_decimal(text: &str) -> Result<Price, String> {
              quote a larger lot"
         ));
     }
-    format!("{whole}{fraction:0<DECIMALS_MAX$}").parse().map(Price).map_err(|_| {
+    let nanos = format!("{whole}{fraction:0<DECIMALS_MAX$}").parse().ok();
+    nanos.filter(|it| *it != i64::MIN).map(Price).ok_or_else(|| {
         format!(
             "{text:?} is too large: the largest price or amount is 9223372036.854775807, so quote \
              in thousands or millions"
@@ -47,6 +60,13 @@ mod tests {
         ] {
             assert_eq!(parse_decimal(text), Ok(Price(nanos)), "{text}");
         }
+    }
+
+    #[test]
+    fn a_signed_decimal_keeps_its_sign_below_one() {
+        assert_eq!(parse_signed_decimal("-0.5"), Ok(Price(-500_000_000)));
+        assert_eq!(parse_signed_decimal("-37,63"), Ok(Price(-37_630_000_000)));
+        assert!(parse_signed_decimal("-9223372036.854775808").unwrap_err().contains("too large"));
     }
 
     #[test]

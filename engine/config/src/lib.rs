@@ -35,7 +35,7 @@ pub use appliance::{Appliance, Core, Hardware, UnfitHost};
 pub use archive::ArchiveSettings;
 pub use changes::{changes, conventions_set};
 pub use cluster::{ClusterSettings, FOUNDING_DISK, PEERS_MAX, PeerSettings};
-pub use decimal::parse_decimal;
+pub use decimal::{parse_decimal, parse_signed_decimal};
 pub use directory::{DirectoryLogin, DirectorySettings};
 pub use directory_server::DirectoryServerSettings;
 pub use error::{ConfigError, from_toml, line_of};
