@@ -10,7 +10,7 @@ use gavel_api::Problem;
 use gavel_api::model::{Calendar, Listing};
 use gavel_config::Flaw;
 use gavel_types::limits::CALENDARS_MAX;
-use gavel_types::{CalendarId, Nanos, Table, TradingPhase, Turn};
+use gavel_types::{CalendarId, Nanos, SymbolId, Table, TradingPhase, Turn};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// The calendars whose present phase changes, each with what its request allows. A renewal has no
@@ -133,8 +133,27 @@ impl Planner<'_> {
                 if moves && follows(before) && follows(&self.after) {
                     self.plan.draft.align(symbol, false);
                     consent.iter().for_each(|consent| self.note_turn(symbol, to, consent));
+                } else if let Some(consent) =
+                    consent.as_ref().filter(|_| ends_day && phase == TradingPhase::Halt)
+                {
+                    self.end_halted_day(symbol, *id, consent);
                 }
             }
+        }
+    }
+
+    /// Ends the day of a halted instrument, if it follows this calendar and is to stay halted.
+    fn end_halted_day(&mut self, symbol: SymbolId, calendar: CalendarId, consent: &Consent) {
+        let [old, new] =
+            [self.before, &self.after].map(|it| (it.calendar_id(symbol), it.listing(symbol)));
+        if old == new
+            && new.0 == calendar
+            && self.before.has_shares
+            && !self.before.moved.contains(&symbol)
+        {
+            self.plan.draft.phase(symbol, TradingPhase::Closed, None);
+            self.plan.draft.phase(symbol, TradingPhase::Halt, None);
+            self.note_turn(symbol, TradingPhase::Closed, consent);
         }
     }
 
