@@ -121,10 +121,13 @@ pub(crate) fn kill_switches(api: &Api, call: &Call) -> Result<Reply, Problem> {
 pub(crate) fn all_limits(api: &Api, call: &Call) -> Result<Reply, Problem> {
     confirm_if_asked(api, call)?;
     let venue = api.node.venue()?;
-    let accounts = venue.members.iter().map(|member| (member.account.to_string(), &member.limits));
-    let sessions = venue.sessions.iter().map(|session| (session.id.clone(), &session.limits));
-    let limited = accounts.chain(sessions).filter(|(_, limits)| **limits != Limits::default());
-    let members = limited.map(|(name, limits)| MemberLimits::new(name, limits.clone())).collect();
+    let accounts =
+        venue.members.iter().map(|it| venue.account_limits(it.account, it.limits.clone()));
+    let sessions =
+        venue.sessions.iter().map(|it| MemberLimits::new(it.id.clone(), it.limits.clone()));
+    let has_any =
+        |it: &MemberLimits| it.limits != Limits::default() || !it.scoped_limits.is_empty();
+    let members = accounts.chain(sessions).filter(has_any).collect();
     ok(&AllLimits { members })
 }
 

@@ -1,6 +1,6 @@
 //! The table of routes, from which the router and the OpenAPI document are made.
 
-use crate::access::Role::{Clearing, Gateway, Operator, Risk};
+use crate::access::Role::{Admin, Clearing, Gateway, Operator, Risk};
 use crate::call::{Call, ok};
 use crate::health::ProbeKind;
 use crate::route::{BOOK, ORDER, Route, SESSIONS, SYMBOL, change, operation, probe, read};
@@ -14,7 +14,7 @@ use gavel_api::model::{
 use gavel_api::model::{
     Calendar, Calendars, Firm, Firms, Instrument, Key, Keys, LimitChange, VenueAudit, VenueFile,
 };
-use gavel_api::model::{Export, Exposure, Feed, Market};
+use gavel_api::model::{Export, Exposure, Feed, Market, PositionChange, ScopedLimit, Split};
 use gavel_api::model::{
     FixFeed, FixFills, FixNumbers, FixSession, FixSessionList, FixVenue, ReportPage,
 };
@@ -228,6 +228,16 @@ pub(crate) static ROUTES: &[Route] = &[
         venue_routes::change_instrument,
     )
     .takes::<Instrument>(),
+    change("POST /admin/instruments/{symbol}/split", "Split an instrument", venue_routes::split)
+        .needs::<Split>()
+        .role(Admin),
+    change(
+        "PUT /admin/instruments/{symbol}/position",
+        "Set a counted position",
+        venue_routes::set_position,
+    )
+    .needs::<PositionChange>()
+    .role(Risk),
     change("PATCH /admin/calendars/{name}", "Add or change a calendar", venue_routes::set_calendar)
         .takes::<Calendar>(),
     change("DELETE /admin/calendars/{name}", "Remove a calendar", venue_routes::remove_calendar),
@@ -242,6 +252,20 @@ pub(crate) static ROUTES: &[Route] = &[
         venue_routes::limit_firm,
     )
     .takes::<LimitChange>()
+    .role(Risk),
+    change(
+        "PATCH /admin/firms/{name}/limits/scoped",
+        "Change a firm's scoped limits",
+        venue_routes::limit_firm_in_scope,
+    )
+    .takes::<ScopedLimit>()
+    .role(Risk),
+    change(
+        "PATCH /admin/limits/{member}/scoped",
+        "Change an account's scoped limits",
+        venue_routes::limit_account_in_scope,
+    )
+    .takes::<ScopedLimit>()
     .role(Risk),
     change("POST /admin/keys", "Add a client's key", venue_routes::add_key).needs::<Key>(),
     change("DELETE /admin/keys/{key}", "Revoke a client's key", venue_routes::revoke_key),

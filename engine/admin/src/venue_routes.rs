@@ -5,7 +5,7 @@ use crate::api::Api;
 use crate::call::{Call, Reply, ok};
 use crate::reads::consistency;
 use gavel_api::Problem;
-use gavel_api::model::{Calendar, Change, Empty, Firm, VenueChange, VenueFile};
+use gavel_api::model::{AccountLimits, Calendar, Change, Empty, Firm, VenueChange, VenueFile};
 
 type Parsed = Result<Change, Problem>;
 
@@ -45,6 +45,14 @@ pub(crate) fn change_instrument(call: &Call) -> Parsed {
     change(VenueChange::Instrument(call.parameter.clone(), call.json()?))
 }
 
+pub(crate) fn split(call: &Call) -> Parsed {
+    change(VenueChange::Split(call.parameter.clone(), call.json()?))
+}
+
+pub(crate) fn set_position(call: &Call) -> Parsed {
+    change(VenueChange::Position(call.parameter.clone(), call.json()?))
+}
+
 pub(crate) fn set_calendar(call: &Call) -> Parsed {
     let mut calendar: Calendar = call.large_json()?;
     calendar.name = name_in_path(call, calendar.name)?;
@@ -73,6 +81,17 @@ pub(crate) fn change_firm(call: &Call) -> Parsed {
 
 pub(crate) fn limit_firm(call: &Call) -> Parsed {
     amend_firm(call, Firm { limits: Some(call.json()?), ..Firm::default() })
+}
+
+pub(crate) fn limit_firm_in_scope(call: &Call) -> Parsed {
+    amend_firm(call, Firm { scoped_limits: Some(vec![call.json()?]), ..Firm::default() })
+}
+
+pub(crate) fn limit_account_in_scope(call: &Call) -> Parsed {
+    let detail = "A limit by instrument, by currency or in percent needs an account or a firm.";
+    let id = Some(call.parameter.parse().map_err(|_| Problem::invalid(detail))?);
+    let account = vec![AccountLimits { id, limits: None, scoped_limits: Some(vec![call.json()?]) }];
+    change(VenueChange::Amend(VenueFile { account, ..VenueFile::default() }))
 }
 
 pub(crate) fn add_key(call: &Call) -> Parsed {

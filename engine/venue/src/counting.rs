@@ -4,9 +4,11 @@
 //! order that needs the count would force all that work into one record, so counting goes first.
 
 use crate::InForce;
+use crate::scoped::{of_account, of_firm};
 use gavel_session::register::Draft;
 use gavel_types::{
-    Account, FirmId, KillScope, OperatorAction, OperatorCommand, Qty, RiskLimits, VenueStep,
+    Account, FirmId, HolderId, KillScope, OperatorAction, OperatorCommand, Qty, RiskLimits,
+    ScopedLimits, SetPosition, VenueCommand, VenueStep,
 };
 
 /// In a venue with at most this many resting orders, one record may count them all.
@@ -24,13 +26,14 @@ impl InForce {
     #[must_use]
     pub fn counting(&self, draft: &Draft, orders: u64) -> Draft {
         let (mut counting, none) = (Draft::default(), RiskLimits::default());
-        for step in draft.steps().iter().filter(|_| self.has_shares && orders > COUNTED_AT_ONCE_MAX)
+        let steps =
+            draft.steps().iter().filter(|_| self.has_shares && orders > COUNTED_AT_ONCE_MAX);
+        let mut holders: Vec<_> = steps.filter_map(counted_by).collect();
+        holders.dedup();
+        for HolderId { firm, account } in
+            holders.into_iter().filter(|it| self.scoped_of(*it).is_empty())
         {
-            let is_control = matches!(step.step, VenueStep::Control | VenueStep::FirmControl);
-            let command = step.read().filter(|it| is_control && needs_counts(it));
-            let Some(OperatorCommand { target, .. }) = command else { continue };
-            let (account, firm) = (Account(target), FirmId(target));
-            if step.step == VenueStep::Control {
+            if firm == FirmId::NONE {
                 if self.account_limits.get(&account).is_none_or(|limits| *limits == none) {
                     counting.count_account(account);
                 }
@@ -39,6 +42,20 @@ impl InForce {
             }
         }
         counting
+    }
+}
+
+/// The account or firm whose orders must be counted after this step.
+fn counted_by(step: &VenueCommand) -> Option<HolderId> {
+    let target = || step.read().filter(needs_counts).map(|it| it.target);
+    match step.step {
+        VenueStep::Control => Some(of_account(Account(target()?))),
+        VenueStep::FirmControl => Some(of_firm(FirmId(target()?))),
+        VenueStep::Limit => {
+            step.read::<ScopedLimits>().filter(|it| it.position_max != Qty(0)).map(|it| it.holder)
+        }
+        VenueStep::Position => step.read::<SetPosition>().map(|it| it.holder),
+        _ => None,
     }
 }
 

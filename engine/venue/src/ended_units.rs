@@ -11,7 +11,7 @@ impl InForce {
     pub fn units_ended_by(&self, draft: &Draft) -> Vec<(u32, String, u8)> {
         let scale = |symbol| Some(self.symbols.get(&symbol)?.0.definition.qty_scale);
         let changed = draft.steps().iter().filter_map(|step| match step.step {
-            VenueStep::Define | VenueStep::Redefine => {
+            VenueStep::Define | VenueStep::Redefine | VenueStep::Specify => {
                 let new: DefineSymbol = step.read()?;
                 (scale(new.symbol)? != new.qty_scale).then_some(new.symbol)
             }

@@ -18,15 +18,28 @@ pub const FILE_BYTES_MAX: usize = 32 << 20;
 const MANUAL: &str = "docs/reference/venue-file.md explains every key";
 
 /// The columns of a table whose fields are decimal numbers.
-const DECIMALS: [&str; 8] =
-    ["tick", "lot", "price_min", "price_max", "qty_max", "protection", "band_low", "band_high"];
+const DECIMALS: [&str; 11] = [
+    "tick",
+    "lot",
+    "price_min",
+    "price_max",
+    "qty_max",
+    "qty_min",
+    "value_min",
+    "multiplier",
+    "protection",
+    "band_low",
+    "band_high",
+];
 /// Those whose numbers may be percentages.
 const WIDTHS: [&str; 3] = ["band_dynamic", "band_static", "band_extension"];
 const WHOLES: [&str; 3] = ["id", "qty_scale", "call_seconds"];
 const WORDS: [&str; 3] = ["stp", "state", "band_action"];
-const NAMES: [&str; 2] = ["name", "calendar"];
+const NAMES: [&str; 5] = ["name", "calendar", "ticks", "currency", "expires"];
 /// Alternative column titles, each with the standard title that it means.
-const ALIASES: [(&str, &str); 5] = [
+const ALIASES: [(&str, &str); 7] = [
+    ("tick_table", "ticks"),
+    ("expiry", "expires"),
     ("symbol", "name"),
     ("ticker", "name"),
     ("tick_size", "tick"),
@@ -78,7 +91,7 @@ pub(crate) fn parse(name: &str, text: String) -> Result<Read> {
         (toml::from_str(&text).map_err(|error| from_toml(name, &text, &error, MANUAL))?, Vec::new())
     };
     let read = Read { document, name: name.into(), text, rows };
-    let VenueFile { instrument, calendar, firm, .. } = &read.document;
+    let VenueFile { instrument, calendar, firm, tick_table, .. } = &read.document;
     for (section, key, nth) in [
         (
             "instrument",
@@ -89,6 +102,11 @@ pub(crate) fn parse(name: &str, text: String) -> Result<Read> {
         ("calendar", "cancel_orders", calendar.iter().position(|it| it.cancel_orders.is_some())),
         ("calendar", "uncross", calendar.iter().position(|it| it.uncross.is_some())),
         ("calendar", "reopen", calendar.iter().position(|it| it.reopen.is_some())),
+        (
+            "tick_table",
+            "cancel_orders",
+            tick_table.iter().position(|it| it.cancel_orders.is_some()),
+        ),
         ("firm", "cancel_orders", firm.iter().position(|it| it.cancel_orders.is_some())),
     ] {
         let Some(nth) = nth else { continue };
@@ -217,6 +235,8 @@ fn instrument(columns: &[Option<&'static str>], row: &Row<'_>) -> Result<Instrum
 fn value(key: &str, text: &str, marks: Marks) -> Result<Value> {
     Ok(if let Some(percent) = text.strip_suffix('%').filter(|_| WIDTHS.contains(&key)) {
         format!("{}%", plain(percent.trim_end(), marks)?).into()
+    } else if key.starts_with("band_") && crate::units::means_none(text) {
+        text.into()
     } else if DECIMALS.contains(&key) || WIDTHS.contains(&key) {
         plain(text, marks)?.into()
     } else if WHOLES.contains(&key) {

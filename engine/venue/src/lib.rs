@@ -23,7 +23,9 @@ pub mod file;
 pub mod fix;
 mod owners;
 mod plan;
+mod product;
 mod ranges;
+mod scoped;
 mod show;
 mod state;
 #[cfg(test)]
@@ -38,7 +40,8 @@ pub use plan::{
     COUNTING, Context, NAME_BYTES_MAX, Plan, Seed, SeedPlan, arrival, check_definition, closed,
     plan, plan_ahead, plan_stop, renewal, shared_connections, tzdata_difference,
 };
-pub use ranges::{CLOSE_IS_CUT, parse_width, shown_bands, with_bands};
+pub use product::{is_signed, product_terms, shown_product};
+pub use ranges::{CLOSE_IS_CUT, parse_width, seeding, shown_bands, with_bands};
 pub use show::{calendars, firms, keys, shares, show};
 pub use state::{ClientKey, FixInForce, InForce};
 pub use units::{instant, parse_quantity, quantity, snake_case};

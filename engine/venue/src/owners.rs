@@ -6,10 +6,11 @@
 //! Invariants: an order's account has the same firm in both clusters. A FIX order arrives only in a
 //! session to which its firm can log on.
 
+use crate::scoped::{of_account, of_firm};
 use crate::state::InForce;
 use gavel_api::Problem;
 use gavel_book::moving_account;
-use gavel_types::{Account, FirmId, MoveCommand, SessionUuid};
+use gavel_types::{Account, FirmId, HolderId, MoveCommand, SessionUuid};
 use std::collections::BTreeSet;
 
 /// The prefix of the name of a setting that holds a firm's accounts and limits.
@@ -25,6 +26,11 @@ impl Owners {
     pub fn of(commands: &[MoveCommand]) -> Self {
         let owner = |it: &MoveCommand| Some((moving_account(it)?, it.session.fix_id()));
         Self(commands.iter().filter_map(owner).collect())
+    }
+
+    /// The owners' accounts, and the firms of those.
+    pub(crate) fn holders(&self, venue: &InForce) -> BTreeSet<HolderId> {
+        self.0.iter().flat_map(|&(it, _)| [of_account(it), of_firm(firm_of(venue, it))]).collect()
     }
 
     /// The names of the settings that the source sends for these owners.

@@ -5,6 +5,7 @@
 //! a name or an account.
 //! Not here: the machine's own check of a draft (gavel-session).
 
+mod adjustments;
 mod calendars;
 mod definitions;
 mod firms;
@@ -12,7 +13,9 @@ mod fix;
 mod imbalances;
 mod instruments;
 mod keys;
+mod products;
 mod schedules;
+mod scoped;
 mod seed;
 mod shares;
 mod side_effects;
@@ -28,7 +31,7 @@ use gavel_api::Problem;
 use gavel_api::model::{Instrument, VenueChange, VenueFile, VenueSettings};
 use gavel_config::Flaw;
 use gavel_session::register::Draft;
-use gavel_types::{CalendarId, DefineSymbol, KeyRole, Nanos, SymbolId, VenueStep};
+use gavel_types::{CalendarId, KeyRole, Nanos, SymbolId};
 use serde_json::Value;
 
 /// Most bytes of a new name.
@@ -54,6 +57,10 @@ pub struct Plan {
     pub draft: Draft,
     /// Mass cancels to commit before `draft`, which would otherwise end many orders in one record.
     pub clearing: Draft,
+    /// Changes to commit one by one before `draft`. Each cancels some orders that will not fit.
+    pub sifts: Vec<Draft>,
+    /// The contracts of a venue file that are passed over, because they have expired.
+    pub expired: Vec<String>,
     /// Each difference in a sentence; empty if the venue is as requested.
     pub changes: Vec<String>,
     /// True if the change affects risk controls: it sets limits, bands or shares, takes a key or an
@@ -114,13 +121,6 @@ pub fn plan_ahead(
     context: Context,
 ) -> Result<(Plan, InForce), Problem> {
     let Planner { plan, mut after, .. } = planned(venue, change, context)?;
-    let steps = plan.draft.steps().iter();
-    let defining = steps.filter(|it| matches!(it.step, VenueStep::Define | VenueStep::Redefine));
-    for definition in defining.filter_map(|it| it.read::<DefineSymbol>()) {
-        let (settings, _) =
-            after.symbols.entry(definition.symbol).or_insert((closed(definition), 0));
-        settings.definition = definition;
-    }
     after.index_names();
     Ok((plan, after))
 }
@@ -168,6 +168,8 @@ fn planned<'a>(
             planner.set_fix_numbers(name, *numbers)?;
             return Ok(planner);
         }
+        VenueChange::Split(word, split) => return planner.split(word, split).map(|()| planner),
+        VenueChange::Position(word, new) => return planner.position(word, new).map(|()| planner),
         VenueChange::AdoptTzdata => {
             planner.adopt_tzdata()?;
             return Ok(planner);
@@ -186,11 +188,14 @@ fn planned<'a>(
     let settings = file.venue.clone().unwrap_or_default();
     let shifted = planner.calendars(&file.calendar)?;
     planner.default_calendar(&settings)?;
+    planner.tick_tables(&file.tick_table)?;
     planner.instruments(&file.instrument)?;
+    planner.users_of_tables(&file.tick_table)?;
     planner.align(&shifted);
     planner.remove_calendars(&file.calendar)?;
     planner.firms(&file.firm)?;
     planner.accounts(&file.account)?;
+    planner.scoped_limits(file)?;
     planner.keys(&file.key)?;
     planner.fix_sessions(&file.fix_session)?;
     let has_first_key = venue.keys.is_empty() && !planner.after.keys.is_empty();
@@ -236,8 +241,10 @@ impl<'a> Planner<'a> {
     /// Sets [`Plan::grants_admin`] and [`Plan::touches_risk`] for changes of keys and accounts.
     fn note_rights(&mut self) {
         let (before, after) = (self.before, &self.after);
-        let is_controlled =
-            |firm| before.firms.get(&firm).is_some_and(|it| it.controls != Default::default());
+        let is_controlled = |firm| {
+            before.firms.get(&firm).is_some_and(|it| it.controls != Default::default())
+                || !before.scoped_of(crate::scoped::of_firm(firm)).is_empty()
+        };
         let is_admin = |it: &ClientKey| it.key.identity.role == KeyRole::Admin;
         let is_gateway = |it: &ClientKey| it.is_gateway;
         for key in after.valid_keys() {
@@ -375,7 +382,7 @@ fn check_name(key: &'static str, name: &str) -> Result<(), Flaw> {
 }
 
 /// Lists the fields that differ, as `key old -> new`. Without `old`, lists the fields of `new`.
-fn differences<T: serde::Serialize>(old: Option<&T>, new: &T) -> String {
+pub(crate) fn differences<T: serde::Serialize>(old: Option<&T>, new: &T) -> String {
     fn shown(value: &Value) -> String {
         let text = match value {
             Value::Null => "none".into(),

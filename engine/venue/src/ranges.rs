@@ -3,7 +3,8 @@
 //! Invariants: the seed of the calls' random ends is drawn here, and never shown.
 //! Limits: [`CALL_S_MAX`]; a percentage has at most four decimals.
 
-use crate::units::{parse_price, price};
+use crate::units::{means_none, parse_price, parse_signed, price};
+use crate::{InForce, Plan, is_signed};
 use gavel_api::model::{self, Instrument, Scalar};
 use gavel_book::SymbolSettings;
 use gavel_config::Flaw;
@@ -15,11 +16,14 @@ const CALL_S_MAX: u16 = 3_600;
 /// A millionth as a percentage, in the units of a price.
 const MILLIONTH: i64 = 100_000;
 
-/// Reads a distance, or a percentage such as `2.5%`.
+/// Reads a distance, a percentage such as `2.5%`, or `none`.
 ///
 /// # Errors
-/// If it is neither.
+/// If it is anything else.
 pub fn parse_width(key: &'static str, text: &Option<Scalar>) -> Result<Option<Width>, Flaw> {
+    if text.as_ref().is_some_and(|it| means_none(&it.0)) {
+        return Ok(Some(Width::ANY));
+    }
     let Some(percent) = text.as_ref().and_then(|it| it.0.trim().strip_suffix('%')) else {
         return Ok(parse_price(key, text)?.map(|distance| Width(distance.0)));
     };
@@ -42,13 +46,21 @@ pub fn with_bands(
     has_ranges: bool,
 ) -> Result<SymbolSettings, Flaw> {
     let SymbolSettings { mut bands, mut ranges, .. } = old;
-    let high = parse_price("band_high", &given.band_high)?;
-    bands.high = high.map_or(bands.high, |it| if it == Price(0) { Price::NULL } else { it });
-    bands.low = parse_price("band_low", &given.band_low)?.unwrap_or(bands.low);
-    if bands.high < bands.low {
-        let what =
-            format!("({}) would be below band_low ({})", price(bands.high), price(bands.low));
-        return Err(Flaw::new("band_high", what, "Raise it, or write 0 for none"));
+    let edge = |key, text: &Option<Scalar>, kept| match parse_signed(key, text) {
+        _ if text.as_ref().is_some_and(|it| means_none(&it.0)) => Ok(None),
+        Ok(None) => Ok(kept),
+        Ok(Some(Price(0))) if !is_signed(&old.definition) => Ok(None),
+        Ok(Some(Price(..0))) if !is_signed(&old.definition) => {
+            Err(Flaw::new(key, "is negative", "Give the instrument a price_min of 0 or less first"))
+        }
+        other => other,
+    };
+    bands.high = edge("band_high", &given.band_high, Some(bands.high))?.unwrap_or(Price::NULL);
+    let low = edge("band_low", &given.band_low, bands.low.optional())?;
+    bands.low = low.map_or(Price(0), Price::explicit);
+    if let Some(low) = low.filter(|low| bands.high < *low) {
+        let what = format!("({}) would be below band_low ({})", price(bands.high), price(low));
+        return Err(Flaw::new("band_high", what, "Raise it, or write none"));
     }
     if let Some(Width(width)) = parse_width("band_dynamic", &given.band_dynamic)? {
         (bands.dynamic, ranges.dynamic_millionths) = (Price(width.max(0)), (-width).max(0) as u32);
@@ -72,23 +84,50 @@ pub fn with_bands(
     }
     let may_call = ranges != Ranges::default() || bands.dynamic != Price(0);
     if has_ranges && may_call && (bands, ranges) != (old.bands, old.ranges) {
-        let drawn = ring::rand::generate(&ring::rand::SystemRandom::new());
-        ranges.seed = u64::from_le_bytes(drawn.expect("the kernel has random bytes").expose());
+        ranges.seed = draw_seed();
     }
     Ok(SymbolSettings { bands, ranges, ..old })
 }
 
+fn draw_seed() -> u64 {
+    let drawn = ring::rand::generate(&ring::rand::SystemRandom::new());
+    u64::from_le_bytes(drawn.expect("the kernel has random bytes").expose())
+}
+
+/// Plans a seed for each dynamic band that older rules or the order port have set without one.
+#[must_use]
+pub fn seeding(venue: &InForce) -> Plan {
+    let mut plan = Plan::default();
+    for (symbol, (SymbolSettings { bands, ranges, .. }, _)) in &venue.symbols {
+        let lacks_seed = bands.dynamic != Price(0) && ranges.seed == 0;
+        let has_auctions = venue.follows_turns(*symbol) && venue.calendar_of(*symbol).is_some();
+        if venue.has_shares && lacks_seed && has_auctions {
+            plan.draft.ranges(bands, &Ranges { seed: draw_seed(), ..*ranges });
+            plan.changes.push(format!("Instrument {} gets a secret.", venue.label(*symbol)));
+        }
+    }
+    plan
+}
+
+/// A distance or a percentage, if it is set.
+pub(crate) fn width(Width(it): Width) -> Option<Scalar> {
+    match it {
+        0 | i64::MAX => None,
+        1.. => Some(price(Price(it))),
+        _ => Some(Scalar(format!("{}%", price(Price(it.saturating_mul(-MILLIONTH)))))),
+    }
+}
+
 /// An entry with only the bands and ranges that are set.
 #[must_use]
-pub fn shown_bands(SymbolSettings { bands, ranges, .. }: &SymbolSettings) -> Instrument {
-    let if_set = |it: Price| (it != Price(0) && it != Price::NULL).then(|| price(it));
-    let width = |Width(it)| match it {
-        0.. => if_set(Price(it)),
-        _ => Some(Scalar(format!("{}%", price(Price(it.saturating_mul(-MILLIONTH)))))),
-    };
+pub fn shown_bands(
+    SymbolSettings { definition, bands, ranges, .. }: &SymbolSettings,
+) -> Instrument {
+    let is_set = |it| it != Price::NULL && (it != Price(0) || is_signed(definition));
+    let if_set = |it: Price| is_set(it).then(|| price(it));
     let halt = (bands.action == BandAction::Halt).then_some(model::BandAction::Halt);
     Instrument {
-        band_low: if_set(bands.low),
+        band_low: bands.low.optional().and_then(if_set),
         band_high: if_set(bands.high),
         band_dynamic: width(ranges.dynamic(bands.dynamic)),
         band_static: width(ranges.fixed),

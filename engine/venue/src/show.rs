@@ -1,6 +1,8 @@
 //! Converts the venue's current state to the documents of the admin API and the venue file.
 
 use crate::calendar::{date_of, unless_empty};
+use crate::product::{shown_table, with_product};
+use crate::scoped::{of_account, of_firm};
 use crate::state::{ClientKey, FirmInForce, InForce};
 use crate::units::{instant, price, quantity, snake_case};
 use gavel_api::model::{
@@ -10,7 +12,7 @@ use gavel_api::model::{
 use gavel_book::SymbolSettings;
 use gavel_config::stp_name;
 use gavel_types::{
-    Decimal, Imbalances, Nanos, Price, RiskLimits, SharesEntry, Sharing, StpInstruction,
+    Decimal, FirmId, Imbalances, Nanos, Price, RiskLimits, SharesEntry, Sharing, StpInstruction,
 };
 use std::collections::BTreeMap;
 
@@ -52,17 +54,20 @@ pub fn show(venue: &InForce) -> VenueFile {
             ..instrument(settings)
         }
     };
-    let limited = venue.account_limits.iter().filter(|(_, it)| **it != RiskLimits::default());
+    let accounts = venue.account_limits.iter().map(|(id, it)| AccountLimits {
+        id: Some(id.0),
+        limits: if_set(limits(it)),
+        scoped_limits: venue.shown_scopes(of_account(*id)),
+    });
     let mut fix_session: Vec<_> = venue.fix.values().map(|it| venue.fix_definition(it)).collect();
     fix_session.sort_by(|a, b| a.name.cmp(&b.name));
     VenueFile {
         venue: (settings != VenueSettings::default()).then_some(settings),
         calendar: venue.calendars.values().map(|(calendar, _)| calendar.clone()).collect(),
         instrument: venue.symbols.values().map(of_symbol).collect(),
-        firm: venue.firms.values().map(firm).collect(),
-        account: limited
-            .map(|(id, it)| AccountLimits { id: Some(id.0), limits: Some(limits(it)) })
-            .collect(),
+        tick_table: venue.tick_tables.values().map(shown_table).collect(),
+        firm: venue.firms.keys().map(|id| whole_firm(venue, *id)).collect(),
+        account: accounts.filter(|it| it.limits.is_some() || it.scoped_limits.is_some()).collect(),
         key: keys(venue).keys,
         fix_session,
     }
@@ -96,7 +101,7 @@ pub fn firms(venue: &InForce) -> Firms {
     let mut counts = BTreeMap::new();
     venue.valid_keys().for_each(|key| *counts.entry(key.firm).or_insert(0) += 1);
     let firms = venue.firms.iter().map(|(id, own)| FirmState {
-        firm: firm(own),
+        firm: whole_firm(venue, *id),
         keys: counts.get(id).copied().unwrap_or(0),
         stopped: own.controls.is_stopped,
         killed: own.controls.is_killed,
@@ -110,14 +115,14 @@ pub fn keys(venue: &InForce) -> Keys {
     Keys { requires_keys: venue.requires_keys(), keys: keys.collect() }
 }
 
-/// A symbol's definition and bands.
+/// A symbol's definition, product and bands.
 pub(crate) fn instrument(settings: &SymbolSettings) -> Instrument {
     let definition = &settings.definition;
     let if_set = |it: Price| (it != Price(0) && it != Price::NULL).then(|| price(it));
     let in_units = |units| Some(quantity(units, definition.qty_scale).into());
     Instrument {
         id: Some(definition.symbol.0),
-        tick: Some(price(definition.tick)),
+        tick: settings.product.ticks.rows().is_empty().then(|| price(definition.tick)),
         lot: in_units(definition.lot.0),
         qty_scale: Some(definition.qty_scale),
         price_min: Some(price(definition.price_min)),
@@ -125,10 +130,15 @@ pub(crate) fn instrument(settings: &SymbolSettings) -> Instrument {
         qty_max: in_units(definition.qty_max.0),
         stp: (definition.stp != StpInstruction::Allow).then(|| stp_name(definition.stp).into()),
         protection: if_set(definition.protection),
-        ..crate::shown_bands(settings)
+        ..with_product(settings, crate::shown_bands(settings))
     }
 }
 
+fn whole_firm(venue: &InForce, id: FirmId) -> Firm {
+    Firm { scoped_limits: venue.shown_scopes(of_firm(id)), ..firm(&venue.firms[&id]) }
+}
+
+/// A firm without its scoped limits.
 pub(crate) fn firm(own: &FirmInForce) -> Firm {
     Firm {
         name: Some(own.name.clone()),
@@ -189,6 +199,6 @@ pub(crate) fn key(
     }
 }
 
-fn text(text: &str) -> Option<String> {
+pub(crate) fn text(text: &str) -> Option<String> {
     (!text.is_empty()).then(|| text.into())
 }

@@ -9,8 +9,8 @@ use gavel_session::Sessioned;
 use gavel_session::moves::MoveState;
 use gavel_session::register::Register;
 use gavel_types::{
-    Account, CalendarId, FirmId, Identity, Nanos, RiskLimits, SessionUuid, SettingsEntry,
-    SharesEntry, StpInstruction, SymbolId, Table, Turn,
+    Account, CalendarId, FirmId, Identity, Nanos, RiskLimits, ScopedLimits, SessionUuid,
+    SettingsEntry, SharesEntry, StpInstruction, SymbolId, Table, TickTable, Turn,
 };
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -44,6 +44,9 @@ pub struct InForce {
     pub(crate) calendars: BTreeMap<CalendarId, (Calendar, Vec<Turn>)>,
     pub(crate) firms: BTreeMap<FirmId, FirmInForce>,
     pub(crate) account_limits: BTreeMap<Account, RiskLimits>,
+    /// Ascending by their keys.
+    pub(crate) scoped: Vec<ScopedLimits>,
+    pub(crate) tick_tables: BTreeMap<u64, TickTable>,
     /// The symbols' names from the configuration, which apply until the venue is founded.
     configured: BTreeMap<SymbolId, String>,
     by_name: BTreeMap<String, SymbolId>,
@@ -162,6 +165,7 @@ impl InForce {
             keys_in_use: sessions.map(|it| it.key_id).collect(),
             orders_max: machine.regime().limits.orders_max,
             symbols: symbols.collect(),
+            scoped: book.scoped_limits().to_vec(),
             account_limits: accounts.map(|(id, controls)| (id, controls.limits)).collect(),
             configured: configured.map(|spec| (spec.symbol, spec.name.clone())).collect(),
             ..Self::default()
@@ -192,6 +196,8 @@ impl InForce {
         self.keys = ids(Table::Key).filter_map(|id| Some((id, key(register, id)?))).collect();
         self.fix = ids(Table::Fix).filter_map(|id| fix_session(register, id, self)).collect();
         self.entries = ids(Table::Instrument).filter_map(|id| entry(register, id)).collect();
+        self.tick_tables =
+            ids(Table::Ticks).filter_map(|id| Some((id, register.tick_table(id)?))).collect();
         self.calendars = ids(Table::Calendar).map(|id| calendar(register, id)).collect();
         self.firms = ids(Table::Firm).filter_map(|id| firm(register, id, self)).collect();
         self.index_names();

@@ -153,7 +153,8 @@ fn a_change_keeps_the_meaning_of_what_it_does_not_name() {
         .unwrap();
     let change = venue.apply("[[instrument]]\nname = 'A'\ntick = '0.25'\nqty_scale = 3").unwrap();
     let expected = "Instrument A changes: price_max 10.1 -> 10, price_min 0.01 -> 0.25, qty_scale 1 \
-                    -> 3, tick 0.01 -> 0.25. Its resting orders (0) stay.";
+                    -> 3, tick 0.01 -> 0.25. Its counted positions and its own limits keep their \
+                    size. Its resting orders (0) stay.";
     assert_eq!(change, [expected]);
     let saved = venue.shown();
     for (state, phase) in [
@@ -468,6 +469,7 @@ fn only_an_admin_opens_a_drop_copy_of_the_whole_venue_and_a_new_credential_withd
 
 mod calendars;
 mod owners;
+mod products;
 mod replaced_keys;
 mod shares;
 mod stops;

@@ -1,7 +1,7 @@
 //! Quantities in an instrument's own units, prices, instants and variants of enums, as text.
 
 use gavel_api::model::Scalar;
-use gavel_config::{Flaw, parse_decimal};
+use gavel_config::{Flaw, parse_decimal, parse_signed_decimal};
 use gavel_text::{Marks, plain};
 use gavel_types::{Nanos, Price};
 
@@ -60,8 +60,29 @@ pub fn parse_quantity(key: &'static str, text: &str, scale: u8) -> Result<u64, F
 
 /// Reads a price or an amount, if it is given.
 pub(crate) fn parse_price(key: &'static str, text: &Option<Scalar>) -> Result<Option<Price>, Flaw> {
+    parse_with(parse_decimal, key, text)
+}
+
+/// As [`parse_price`], for one that may be negative.
+pub(crate) fn parse_signed(
+    key: &'static str,
+    text: &Option<Scalar>,
+) -> Result<Option<Price>, Flaw> {
+    parse_with(parse_signed_decimal, key, text)
+}
+
+/// True for the word that removes a value.
+pub(crate) fn means_none(text: &str) -> bool {
+    text.trim().eq_ignore_ascii_case("none")
+}
+
+fn parse_with(
+    parse: fn(&str) -> Result<Price, String>,
+    key: &'static str,
+    text: &Option<Scalar>,
+) -> Result<Option<Price>, Flaw> {
     let flaw = |why| Flaw::new(key, format!("cannot be used: {why}"), "Write a decimal number");
-    match text.as_ref().map(|text| parse_decimal(&text.0)).transpose().map_err(flaw)? {
+    match text.as_ref().map(|text| parse(&text.0)).transpose().map_err(flaw)? {
         // This value stands for "no price".
         Some(Price::NULL) => Err(flaw("it is too large".into())),
         price => Ok(price),

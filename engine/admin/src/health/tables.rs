@@ -61,6 +61,9 @@ fn cure(table: SharedTable) -> &'static str {
         SharedTable::Positions => {
             "Delist ended instruments, or raise book.positions_max and restart."
         }
+        SharedTable::ScopedLimits => {
+            "Remove unused limits, or raise book.positions_max and restart."
+        }
         SharedTable::Accounts => "Remove unused limits, or raise book.accounts_max and restart.",
         SharedTable::FirmAccounts => "Take unused accounts from their firms.",
         SharedTable::Instruments => {

@@ -1,9 +1,15 @@
 //! A symbol's definition, trading phase and price bands. Prices are decimal strings.
 
-use super::scalar::DECIMAL;
+use super::scalar::{DECIMAL, Scalar};
 
-/// A distance, or a percentage.
-const WIDTH: &str = r"^[0-9]{1,11}(\.[0-9]{1,9})?%?$";
+/// A decimal that may be negative.
+const PRICE: &str = r"^-?[0-9]{1,11}(\.[0-9]{1,9})?$";
+
+/// A price, or none.
+const EDGE: &str = r"^(-?[0-9]{1,11}(\.[0-9]{1,9})?|none)$";
+
+/// A distance, a percentage, or none.
+const WIDTH: &str = r"^([0-9]{1,11}(\.[0-9]{1,9})?%?|none)$";
 
 documents! {
     /// A symbol's definition. A field that is left out keeps its value. A new symbol needs `tick`
@@ -15,10 +21,10 @@ documents! {
         #[schemars(pattern(DECIMAL))]
         pub tick: Option<String>,
         /// Lowest price accepted; at first one tick.
-        #[schemars(pattern(DECIMAL))]
+        #[schemars(pattern(PRICE))]
         pub price_min: Option<String>,
         /// Highest price accepted.
-        #[schemars(pattern(DECIMAL))]
+        #[schemars(pattern(PRICE))]
         pub price_max: Option<String>,
         /// Smallest quantity step; at first 1.
         #[schemars(range(max = u64::MAX))]
@@ -60,18 +66,19 @@ documents! {
         /// The new phase.
         pub phase: Phase,
         /// The reference price; it stays if left out.
-        #[schemars(pattern(DECIMAL))]
+        #[schemars(pattern(PRICE))]
         pub reference: Option<String>,
     }
 
-    /// A symbol's price bands. A band that is left out stays; 0 removes one.
+    /// A symbol's price bands. A band that is left out stays; `none` removes one. So does 0,
+    /// except as `low` or `high` of a symbol whose `price_min` is 0 or less.
     #[serde(deny_unknown_fields)]
     pub struct Bands {
         /// Lowest limit price accepted.
-        #[schemars(pattern(DECIMAL))]
+        #[schemars(pattern(EDGE))]
         pub low: Option<String>,
         /// Highest limit price accepted.
-        #[schemars(pattern(DECIMAL))]
+        #[schemars(pattern(EDGE))]
         pub high: Option<String>,
         /// Greatest distance of a trade from the last trade's price; a decimal, or one with %.
         #[schemars(pattern(WIDTH))]
@@ -125,5 +132,31 @@ documents! {
         pub qty_max_decimal: Option<String>,
         /// The bands; null where there is none.
         pub bands: Bands,
+        /// Its `ticks`, `qty_min`, `value_min`, `multiplier`, `currency` and `expires`, if any.
+        #[serde(skip_serializing_if = "Option::is_none")]
+        pub product: Option<Box<super::Instrument>>,
+    }
+
+    /// A split or like event: `old` units of an instrument become `new` ones.
+    #[serde(deny_unknown_fields)]
+    pub struct Split {
+        /// The units afterwards.
+        pub new: u32,
+        /// The units before.
+        pub old: u32,
+        /// The split may cancel resting orders. Without this, it is refused if there are any.
+        #[serde(default)]
+        pub cancel_orders: bool,
+    }
+
+    /// The position that risk limits count for an account or a firm.
+    #[serde(deny_unknown_fields)]
+    pub struct PositionChange {
+        /// The account (tag 1).
+        pub account: Option<u32>,
+        /// A firm's name, instead.
+        pub firm: Option<String>,
+        /// Bought less sold, in the instrument's own units.
+        pub net: Scalar,
     }
 }

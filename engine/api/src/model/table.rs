@@ -17,6 +17,8 @@ documents! {
         Pages,
         /// Positions of accounts and firms that are tracked for risk limits.
         Positions,
+        /// Limits of accounts and firms by instrument or currency, and collars in percent.
+        ScopedLimits,
         /// Accounts with limits or a kill switch.
         Accounts,
         /// Accounts that firms own.

@@ -2,6 +2,7 @@
 
 use super::limits::Limits;
 use super::symbol::Definition;
+use super::venue_file::ScopedLimit;
 use crate::primitives::{sha256_hex, to_json};
 use crate::problem::Problem;
 use std::fmt;
@@ -52,6 +53,9 @@ documents! {
         pub version: String,
         /// The limits.
         pub limits: Limits,
+        /// An account's limits by instrument or currency. `version` does not cover them.
+        #[serde(default, skip_serializing_if = "Vec::is_empty")]
+        pub scoped_limits: Vec<ScopedLimit>,
     }
 
     /// A session.
@@ -101,6 +105,9 @@ documents! {
         /// The definition in force.
         #[serde(default)]
         pub definition: Definition,
+        /// The name of its tick table. The definition's tick then divides all of the table's.
+        #[serde(skip_serializing_if = "Option::is_none")]
+        pub ticks: Option<String>,
         /// The lot in the instrument's own units.
         #[serde(default)]
         pub lot_size: String,
@@ -145,6 +152,8 @@ pub struct Venue {
     pub sessions: Vec<Session>,
     /// The accounts with risk controls.
     pub members: Vec<Member>,
+    /// The accounts' limits by instrument or currency.
+    pub scoped_limits: std::collections::BTreeMap<u32, Vec<ScopedLimit>>,
     /// The firms that cannot enter orders.
     pub blocked_firms: Vec<BlockedFirm>,
     /// The symbols.
@@ -181,7 +190,7 @@ impl Venue {
         if let Ok(target) = member.parse::<std::num::NonZeroU32>() {
             let found = self.members.iter().find(|each| each.account == target.get());
             let limits = found.map(|member| member.limits.clone()).unwrap_or_default();
-            return Ok((Scope::Member { target }, MemberLimits::new(target.to_string(), limits)));
+            return Ok((Scope::Member { target }, self.account_limits(target.get(), limits)));
         }
         let found = self.sessions.iter().find(|each| each.id.eq_ignore_ascii_case(member));
         let Session { id, limits, .. } = found.cloned().ok_or_else(|| {
@@ -190,6 +199,13 @@ impl Venue {
             ))
         })?;
         Ok((Scope::Session { target: Target::Name(id.clone()) }, MemberLimits::new(id, limits)))
+    }
+
+    /// These limits of an account, together with its scoped ones.
+    #[must_use]
+    pub fn account_limits(&self, account: u32, limits: Limits) -> MemberLimits {
+        let scoped_limits = self.scoped_limits.get(&account).cloned().unwrap_or_default();
+        MemberLimits { scoped_limits, ..MemberLimits::new(account.to_string(), limits) }
     }
 
     /// The names of the halted symbols. A suspended one is halted on purpose, and left out.
@@ -226,7 +242,7 @@ impl MemberLimits {
     pub fn new(member: String, limits: Limits) -> Self {
         let mut version = sha256_hex(&to_json(&limits));
         version.truncate(16);
-        Self { member, version, limits }
+        Self { member, version, limits, scoped_limits: Vec::new() }
     }
 }
 

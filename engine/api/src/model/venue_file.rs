@@ -33,6 +33,9 @@ documents! {
         /// Calendars, by name.
         #[serde(skip_serializing_if = "Vec::is_empty")]
         pub calendar: Vec<Calendar>,
+        /// Tick tables, by name.
+        #[serde(skip_serializing_if = "Vec::is_empty")]
+        pub tick_table: Vec<TickTable>,
         /// Instruments, by id or else by name.
         #[serde(skip_serializing_if = "Vec::is_empty")]
         pub instrument: Vec<Instrument>,
@@ -82,18 +85,30 @@ entries! {
         id: u32,
         /// At most 32 bytes, and unique.
         name: Scalar,
-        /// Smallest price step; a new instrument needs it.
+        /// Smallest price step; a new instrument needs it, or `ticks`.
         tick: Scalar,
+        /// The name of its tick table, in place of `tick`: rts11-1 to rts11-6, or the venue's own.
+        ticks: String,
         /// Smallest quantity step; at first 1.
         lot: Scalar,
         /// Decimals of a quantity; at first those of the lot.
         qty_scale: u8,
-        /// Lowest price accepted; at first one tick.
+        /// Lowest price accepted, which may be 0 or less; at first one tick.
         price_min: Scalar,
         /// Highest price accepted; at first 1,000,000,000.
         price_max: Scalar,
         /// Largest quantity of one order; at first 1,000,000,000, or the most that the book holds.
         qty_max: Scalar,
+        /// Least quantity of one order; 0 for any.
+        qty_min: Scalar,
+        /// Least value of one order; 0 for any.
+        value_min: Scalar,
+        /// An order's value is its price times its quantity times this; at first 1.
+        multiplier: Scalar,
+        /// The currency of its prices, of at most 8 capital letters or digits; or none.
+        currency: String,
+        /// When it closes and is delisted (RFC 3339); or none.
+        expires: Scalar,
         /// Self-trade prevention for orders that name none: allow (at first), cancel-aggressor,
         /// cancel-resting, cancel-both or decrement.
         stp: String,
@@ -103,9 +118,9 @@ entries! {
         calendar: String,
         /// Whether it may trade; at first listed.
         state: Listing,
-        /// Lowest limit price accepted; 0 for none.
+        /// Lowest limit price accepted, or none. 0 means none unless `price_min` is 0 or less.
         band_low: Scalar,
-        /// Highest limit price accepted; 0 for none.
+        /// Highest limit price accepted, or none. 0 means none unless `price_min` is 0 or less.
         band_high: Scalar,
         /// Greatest distance of a trade from the last one, which may end in %; 0 for none.
         band_dynamic: Scalar,
@@ -123,6 +138,42 @@ entries! {
         uncross: bool,
         /// If it becomes listed during continuous trading hours, it begins with an auction.
         auction: bool,
+    }
+
+    /// Ticks by price. A change of its rows changes every instrument that uses it.
+    TickTable {
+        /// At most 32 bytes, and unique.
+        name: String,
+        /// At most 25 rows, ascending from the price 0.
+        rows: Vec<TickRow>,
+        /// The change may cancel resting orders. Without this, it is refused if it would.
+        cancel_orders: bool,
+        /// Removes the table. Refused while an instrument uses it.
+        removed: bool,
+    }
+
+    /// A row of a tick table.
+    TickRow {
+        /// The lowest price of the row.
+        from: Scalar,
+        /// The tick up to the next row.
+        tick: Scalar,
+    }
+
+    /// Limits in one instrument, in all of one currency, or with neither in all. 0 removes one.
+    ScopedLimit {
+        /// The instrument's name or id.
+        instrument: Scalar,
+        /// The currency of the instruments.
+        currency: String,
+        /// Largest quantity of one order, in the units of `instrument`.
+        qty_max: Scalar,
+        /// Largest position, in the units of `instrument`.
+        position_max: Scalar,
+        /// Largest value of one order.
+        notional_max: Scalar,
+        /// Furthest price from the last trade, as a percentage such as 5%.
+        collar: Scalar,
     }
 
     /// Trading days in a time zone. Times are local, as HH:MM or HH:MM:SS; an empty one is removed.
@@ -215,6 +266,8 @@ entries! {
         cancel_orders: bool,
         /// Limits of all its accounts together.
         limits: LimitChange,
+        /// Its limits by instrument or currency. Those of a scope that is left out stay.
+        scoped_limits: Vec<ScopedLimit>,
         /// The firm's shares of the tables that all firms use.
         shares: Shares,
     }
@@ -243,6 +296,8 @@ entries! {
         id: u32,
         /// The account's limits.
         limits: LimitChange,
+        /// Its limits by instrument or currency. Those of a scope that is left out stay.
+        scoped_limits: Vec<ScopedLimit>,
     }
 
     /// A client's key.
@@ -369,6 +424,10 @@ pub enum VenueChange {
     Amend(VenueFile),
     /// Change the instrument with this name or id.
     Instrument(String, Box<Instrument>),
+    /// Split the instrument with this name or id.
+    Split(String, super::Split),
+    /// Set a counted position in the instrument with this name or id.
+    Position(String, super::PositionChange),
     /// Revoke the key with this name or id.
     Revoke(String),
     /// Set the sequence numbers of the FIX session with this name.

@@ -12,9 +12,10 @@ use gavel_contract::OrderMachine;
 use gavel_link::{Reader, Writer, touched_ring};
 use gavel_session::{Session, Sessioned};
 use gavel_types::{
-    Account, Decimal, DefineSymbol, FirmEntry, FirmId, Nanos, RiskLimits, SessionSlot, SharesEntry,
+    Account, Decimal, DefineSymbol, FirmEntry, FirmId, Nanos, RiskLimits, ScopedLimits,
+    SessionSlot, SharesEntry,
 };
-use gavel_venue::{InForce, quantity, snake_case};
+use gavel_venue::{InForce, quantity, shown_product, snake_case};
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
@@ -33,6 +34,8 @@ enum Row {
         is_pinned: bool,
     },
     Account(Account, Controls),
+    /// An account's limits in one scope, and the scale of their quantities.
+    Scoped(ScopedLimits, u8),
     Firm(FirmId, FirmEntry, Controls, SharesEntry),
     /// The last field is the number of levels of its fullest ladder.
     Symbol(SymbolSummary, DefineSymbol, u32),
@@ -47,6 +50,7 @@ enum Row {
 enum Table {
     Sessions,
     Accounts,
+    Scoped,
     Firms,
     Symbols,
 }
@@ -132,6 +136,13 @@ impl Scanner {
                 }
             }),
             Table::Accounts => book.account_controls(nth).map(|(id, own)| Row::Account(id, own)),
+            Table::Scoped => {
+                // The accounts' limits come before the firms'.
+                let own = book.scoped_limits().get(nth).filter(|it| it.holder.firm == FirmId::NONE);
+                let scale =
+                    |symbol| book.symbol_state(symbol).map_or(0, |it| it.definition.qty_scale);
+                own.map(|it| Row::Scoped(*it, scale(it.symbol)))
+            }
             Table::Firms => {
                 // Firms are numbered without a gap, and none is ever removed.
                 let firm = FirmId(nth as u32 + 1);
@@ -150,7 +161,8 @@ impl Scanner {
                 Some((table, nth + 1))
             }
             (None, Table::Sessions) => Some((Table::Accounts, 0)),
-            (None, Table::Accounts) => Some((Table::Firms, 0)),
+            (None, Table::Accounts) => Some((Table::Scoped, 0)),
+            (None, Table::Scoped) => Some((Table::Firms, 0)),
             (None, Table::Firms) => Some((Table::Symbols, 0)),
             (None, Table::Symbols) => {
                 self.finished = self.began;
@@ -204,6 +216,10 @@ impl Tables {
                     let firm = || BlockedFirm { name: entry.name.as_str().into(), stopped, killed };
                     self.partial.blocked_firms.extend((stopped || killed).then(firm));
                 }
+                Row::Scoped(limits, scale) => {
+                    let own = self.partial.scoped_limits.entry(limits.holder.account.0);
+                    own.or_default().push(in_force.shown_scope(&limits, scale));
+                }
                 Row::Symbol(summary, rules, levels) => {
                     self.tally.add_symbol(summary.symbol, levels);
                     self.partial.symbols.push(symbol(&summary, &rules, in_force))
@@ -232,6 +248,7 @@ fn symbol(summary: &SymbolSummary, rules: &DefineSymbol, in_force: &InForce) -> 
         levels,
         killed: is_killed,
         definition: definition(rules),
+        ticks: in_force.symbol_settings(symbol).and_then(|it| shown_product(it).ticks),
         lot_size: quantity(rules.lot.0, rules.qty_scale),
         state: snake_case(&in_force.listing(symbol)),
         calendar: in_force.calendar_of(symbol).and_then(|calendar| calendar.name.clone()),

@@ -20,6 +20,7 @@ pub(super) struct Counts {
     limits: VenueLimits,
     book: Usage,
     rows: usize,
+    scoped: usize,
     /// The date of the newest audit entry, and the bytes of that date's entries.
     audit: (TradingDay, usize),
     is_undecided: bool,
@@ -45,6 +46,7 @@ impl Counts {
             limits: machine.regime().limits,
             book: machine.machine().usage(),
             rows: register.rows(),
+            scoped: machine.machine().scoped_limits().len(),
             audit: register.audit_bytes(),
             is_undecided: is_undecided && machine.has_shares(),
         }
@@ -103,6 +105,7 @@ impl Tally {
             (SharedTable::Levels, levels.into(), limits.levels_max.into()),
             (SharedTable::Pages, book.pages.into(), limits.pages_max.into()),
             (SharedTable::Positions, book.positions.into(), limits.positions_max.into()),
+            (SharedTable::ScopedLimits, counts.scoped as u64, limits.positions_max.into()),
             (SharedTable::Accounts, book.accounts.into(), limits.accounts_max.into()),
             (
                 SharedTable::FirmAccounts,

@@ -3,8 +3,9 @@
 use gavel_admin::health;
 use gavel_api::Problem;
 use gavel_api::model::{Definition, Replication};
+use gavel_book::Book;
 use gavel_config::stp_name;
-use gavel_types::{DefineSymbol, Price};
+use gavel_types::{Account, DefineSymbol, FirmId, HolderId, Price, ScopedLimits, SymbolId};
 
 pub(crate) fn price(price: Price) -> String {
     price.decimal().to_string()
@@ -21,6 +22,16 @@ pub(crate) fn definition(rules: &DefineSymbol) -> Definition {
         stp: Some(stp_name(rules.stp).into()),
         protection: Some(price(rules.protection)),
     }
+}
+
+/// The tighter of a firm's two limits on its position in a symbol; 0 if it has neither.
+pub(crate) fn position_max(book: &Book, firm: FirmId, symbol: SymbolId) -> u64 {
+    let (all, key) =
+        (book.scoped_limits(), (HolderId { firm, account: Account(0) }, symbol, [0; 8]));
+    let own =
+        all.binary_search_by_key(&key, ScopedLimits::key).map_or(0, |at| all[at].position_max.0);
+    let both = [own, book.firm_controls(firm).0.limits.position_max.0];
+    both.into_iter().filter(|it| *it > 0).min().unwrap_or(0)
 }
 
 /// The refusal of a request that needs the register, under matching rules without one.

@@ -150,7 +150,7 @@ impl Registrar {
 /// Explains why the machine has refused a change.
 pub(crate) fn refusal(why: ChangeRefusal, venue: &InForce) -> Problem {
     use SteeringResult::{NoRoom, OrdersLive};
-    use VenueStep::{Control, Define, Put, Redefine};
+
     let (code, detail) = match why {
         ChangeRefusal::Outdated | ChangeRefusal::Incomplete => {
             ("outdated", "Another change or a failover came between. Try again.".into())
@@ -161,7 +161,10 @@ pub(crate) fn refusal(why: ChangeRefusal, venue: &InForce) -> Problem {
         ),
         ChangeRefusal::RegisterFull => {
             let cure = "Remove FIX sessions, or their names of accounts";
-            ("no_room", format!("The register would have more than {REGISTER_ROWS_MAX} rows. {cure}."))
+            (
+                "no_room",
+                format!("The register would have more than {REGISTER_ROWS_MAX} rows. {cure}."),
+            )
         }
         ChangeRefusal::Moving(symbol) => (
             "symbol_moved",
@@ -171,24 +174,15 @@ pub(crate) fn refusal(why: ChangeRefusal, venue: &InForce) -> Problem {
             ),
         ),
         ChangeRefusal::NotListed(symbol) => ("not_listed", not_listed(&venue.label(symbol))),
-        ChangeRefusal::Refused { step: Define | Redefine, why: NoRoom, .. } => {
-            let cure = "Delist instruments, or raise book.symbols_max and restart";
-            ("no_room", format!("The table of instruments is full. {cure}."))
-        }
-        ChangeRefusal::Refused { step: Control | Put, why: NoRoom, .. } => (
-            "no_room",
-            "The table of accounts is full. Raise book.accounts_max and restart.".into(),
-        ),
-        ChangeRefusal::Refused { step: VenueStep::SessionControl, why: NoRoom, .. } => (
-            "no_room",
-            "The session has not logged on, and the table of sessions has no slot for it. Stop its \
-             firm, revoke its key or disable it; or raise sessions.sessions_max and restart."
-                .into(),
-        ),
         ChangeRefusal::Refused { step: VenueStep::Phase, why: NoRoom, .. } => (
             "busy",
-            "Four changes of phase wait behind the instrument's work. Try again, or halt it.".into(),
+            "Four changes of phase wait behind the instrument's work. Try again, or halt it."
+                .into(),
         ),
+        ChangeRefusal::Refused { step, why: NoRoom, .. } => ("no_room", full_table(step).into()),
+        ChangeRefusal::Refused { step: VenueStep::Split, why: OrdersLive, .. } => {
+            ("busy", "The instrument is still changing its phase. Try again.".into())
+        }
         ChangeRefusal::Refused { id, why: OrdersLive, .. } => {
             let symbol = venue.label(SymbolId(id as u32));
             (
@@ -201,6 +195,29 @@ pub(crate) fn refusal(why: ChangeRefusal, venue: &InForce) -> Problem {
         other => return Problem::invalid(format!("The engine refused it: {other:?}.")),
     };
     Problem::conflict(code, detail)
+}
+
+/// Says which table has no room for a step, and the cure.
+fn full_table(step: VenueStep) -> &'static str {
+    match step {
+        VenueStep::Define | VenueStep::Redefine => {
+            "The table of instruments is full. Delist instruments, or raise book.symbols_max and \
+             restart."
+        }
+        VenueStep::Specify => {
+            "The table of instruments is full, or new ticks need more pages than are free. Delist \
+             instruments, or raise book.symbols_max or book.pages_max and restart."
+        }
+        VenueStep::Limit | VenueStep::Position => {
+            "The table of accounts, scoped limits or positions is full; `gavel status` says which. \
+             Raise book.accounts_max or book.positions_max and restart."
+        }
+        VenueStep::SessionControl => {
+            "The session has not logged on, and the table of sessions has no slot for it. Stop its \
+             firm, revoke its key or disable it; or raise sessions.sessions_max and restart."
+        }
+        _ => "The table of accounts is full. Raise book.accounts_max and restart.",
+    }
 }
 
 /// The refusal's text for a change of phase of a suspended or delisted instrument.

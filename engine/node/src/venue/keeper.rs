@@ -283,7 +283,23 @@ impl Keeper {
         if may_log && !plan.changes.is_empty() {
             self.log(&plan, &venue, "calendars", "The schedules are renewed.")?;
         }
+        if may_log && !gavel_venue::seeding(&venue).changes.is_empty() {
+            // After a failure, the next renewal tries again.
+            let _ = self.seed_bands();
+        }
         failure.map_or(Ok(()), |why| Err(Problem::invalid(why)))
+    }
+
+    /// Logs a seed for the bands that lack one. The cached state may not show a move's bands.
+    fn seed_bands(&self) -> Result<(), Problem> {
+        let symbols = Arc::clone(&self.registrar.configured);
+        let venue =
+            self.registrar.ask_within(SHADOW_WAIT, move |it, _| InForce::of(it, &symbols))?;
+        let plan = gavel_venue::seeding(&venue);
+        if !plan.changes.is_empty() {
+            self.log(&plan, &venue, "bands", "The ends of extended auctions are made random.")?;
+        }
+        Ok(())
     }
 
     /// Logs this node's admin URL once, so that a standby can name the primary's.

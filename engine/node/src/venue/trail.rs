@@ -85,6 +85,9 @@ pub fn document(
     }
     let note = match cause {
         AuditCause::Change(bytes) => serde_json::from_slice(&bytes).unwrap_or_else(|_| Note {
+            // The machine notes an expiry as plain text.
+            user: node_name(0),
+            request: "clock".into(),
             summary: String::from_utf8_lossy(&bytes).into(),
             ..Note::default()
         }),
@@ -127,7 +130,7 @@ fn request(command: &Command, venue: &InForce) -> String {
         Ok(Body::SetBands(it)) => format!(
             "bands of {}: low {}, high {}, dynamic {}, action {}",
             venue.label(it.symbol),
-            price(it.low),
+            price(it.low.optional().unwrap_or(Price(0))),
             price(it.high),
             price(it.dynamic),
             snake_case(&it.action)

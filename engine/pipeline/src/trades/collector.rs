@@ -172,7 +172,7 @@ impl Collector {
                 let register = machine.register();
                 for step in register.staged_steps() {
                     match step.step {
-                        VenueStep::Define | VenueStep::Redefine => {
+                        VenueStep::Define | VenueStep::Redefine | VenueStep::Specify => {
                             self.scales_before
                                 .extend(step.read().and_then(|it: DefineSymbol| scale(it.symbol)));
                         }

@@ -50,9 +50,17 @@ impl Planner<'_> {
             let new = &self.after.firms[&id];
             let mut lost = known.map_or(Vec::new(), |id| self.before.firms[&id].accounts.clone());
             lost.retain(|account| new.accounts.binary_search(account).is_err());
-            if !lost.is_empty() && !new.has_left && self.before.has_shares {
-                let consent = Consent { place, cancel_orders: one.cancel_orders, uncross: None };
-                self.note(Effect::Disown(lost), new.name.clone(), &consent);
+            let (name, has_left) = (new.name.clone(), new.has_left);
+            let joins_switch = new.controls.is_killed
+                && new.accounts.len() + lost.len() > self.before.firms[&id].accounts.len();
+            let granted = Consent { place, cancel_orders: Some(true), uncross: None };
+            if has_left || joins_switch {
+                let accounts = if has_left { &lost } else { &new.accounts }.clone();
+                self.note(Effect::Cancel(accounts), name.clone(), &granted);
+            }
+            if !lost.is_empty() && !has_left && self.before.has_shares {
+                let consent = Consent { cancel_orders: one.cancel_orders, ..granted };
+                self.note(Effect::Disown(lost), name, &consent);
             }
         }
         self.check_owners(&places)
@@ -146,7 +154,7 @@ impl Planner<'_> {
 
     pub(super) fn accounts(&mut self, given: &[AccountLimits]) -> Result<(), Problem> {
         let mut seen = BTreeSet::new();
-        for (nth, AccountLimits { id, limits }) in given.iter().enumerate() {
+        for (nth, AccountLimits { id, limits, .. }) in given.iter().enumerate() {
             let place = Place::new("account", nth, *id);
             let missing = || place.flaw("id", "is missing or 0", "Accounts begin at 1");
             let id = id.filter(|id| *id != 0).ok_or_else(missing)?;
@@ -256,6 +264,9 @@ fn overlay(
 
 fn overlay_limits(old: RiskLimits, given: Option<&LimitChange>) -> Result<RiskLimits, Flaw> {
     let Some(given) = given else { return Ok(old) };
+    if given.collar.as_ref().is_some_and(|it| it.0.contains('%')) {
+        return Err(Flaw::new("collar", "is a percentage", "Write it under scoped_limits"));
+    }
     // A `notional_max` that was set through the order port may be too large to parse as a price. So
     // do not parse a value that only repeats the one in force.
     let notional = given

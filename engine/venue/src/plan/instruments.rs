@@ -4,12 +4,12 @@
 //! Not here: the values of a definition (definitions.rs).
 
 use super::calendars::phase_at;
-use super::definitions::{channel_words, closed, definition, keeps_orders, within_itch};
+use super::definitions::{channel_words, closed, keeps_orders, keeps_quantities};
 use super::side_effects::{Consent, Effect};
 use super::{Place, Planner, check_name, differences, would_cancel};
+use crate::show;
 use crate::state::Entry;
 use crate::units::snake_case;
-use crate::{show, with_bands};
 use gavel_api::Problem;
 use gavel_api::model::{Instrument, Listing, Scalar};
 use gavel_book::SymbolSettings;
@@ -45,6 +45,11 @@ impl Planner<'_> {
             let place = Place::new("instrument", nth, label);
             let is_former = known.is_some_and(|id| self.before.is_former(id));
             let is_defined = known.is_some_and(|id| self.before.symbols.contains_key(&id));
+            if self.is_over(known, one) {
+                self.expect(&place, is_defined)?;
+                self.plan.expired.push(place.label);
+                continue;
+            }
             // A former instrument has no definition, so it is added again under its name.
             let has_own_name = name.and_then(|name| self.before.named(name)) == known;
             let returns = is_former && has_own_name && self.expects == super::Expects::New;
@@ -63,6 +68,10 @@ impl Planner<'_> {
                 last_id = last_id.saturating_add(1);
                 SymbolId(last_id)
             });
+            if symbol.0 == u32::MAX {
+                let what = "would be 4294967295, which means no symbol";
+                return Err(place.flaw("id", what, "Give a lower id"));
+            }
             if !seen.insert(symbol) {
                 return Err(place.twice(if one.id.is_some() { "id" } else { "name" }));
             }
@@ -151,36 +160,29 @@ impl Planner<'_> {
         Ok(())
     }
 
-    fn instrument(
+    pub(super) fn instrument(
         &mut self,
         symbol: SymbolId,
         given: &Instrument,
         is_relabelled: bool,
         consent: &Consent,
     ) -> Result<(), Flaw> {
-        if symbol.0 == u32::MAX {
-            let what = "would be 4294967295, which means no symbol";
-            return Err(Flaw::new("id", what, "Give a lower id"));
-        }
         let (old, orders) = self.before.symbols.get(&symbol).copied().unzip();
         let (old_entry, orders) = (self.after.entry(symbol), orders.unwrap_or(0));
         let entry = self.overlay_entry(&old_entry, given)?;
-        let mut definition =
-            definition(symbol, old.map(|it| it.definition), given, self.before.orders_max)?;
-        if self.context.has_feed && old.is_none() && given.price_max.is_none() {
-            definition = within_itch(&definition, &entry.name).unwrap_or(definition);
-        }
-        let base = old.unwrap_or_else(|| closed(definition));
-        let new = with_bands(SymbolSettings { definition, ..base }, given, self.before.has_shares)?;
+        let new = self.settings(symbol, &entry, given)?;
+        let base = old.unwrap_or_else(|| closed(new.definition));
         if old == Some(new) && entry == old_entry {
             return Ok(());
         }
         let is_delisted =
             entry.listing == Listing::Delisted && old_entry.listing != Listing::Delisted;
+        let keeps = if self.before.has_shares { keeps_quantities } else { keeps_orders };
+        let is_redefined = (new.definition, new.product) != (base.definition, base.product);
         let reasons = [
             (is_delisted, "delisting ends"),
             (is_relabelled, "a name that passes between instruments would re-label"),
-            (!keeps_orders(&base.definition, &definition), "the new definition does not fit"),
+            (!keeps(&base.definition, &new.definition), "the new definition does not fit"),
         ];
         let why = reasons.iter().find_map(|(holds, why)| holds.then_some(why));
         let (cancels, may_cancel) = (why.is_some(), given.cancel_orders == Some(true));
@@ -188,17 +190,23 @@ impl Planner<'_> {
             return Err(would_cancel(&format!("{why} its resting orders ({orders})")));
         }
         let is_many = orders > CANCELS_AT_ONCE_MAX && self.before.has_shares;
-        if is_relabelled && orders > 0 || cancels && is_many && definition != base.definition {
+        if is_relabelled && orders > 0 || cancels && is_many && is_redefined {
             cancel_all(&mut self.plan.clearing, symbol);
         }
         if is_relabelled && old.is_some() {
             cancel_all(&mut self.plan.draft, symbol);
         }
-        if old.is_none() || definition != base.definition {
-            self.plan.draft.define(&definition, may_cancel);
+        if old.is_none() || is_redefined {
+            self.put_definition(&base, &new, may_cancel);
         }
-        if entry != old_entry || old.is_none() {
+        // The machine marks an expiry in the instrument's entry.
+        let lacks_entry =
+            new.product.contract.expires.0 != 0 && !self.after.entries.contains_key(&symbol);
+        if entry != old_entry || old.is_none() || lacks_entry {
             self.put_entry(symbol, entry.clone());
+        }
+        if is_redefined && orders > 0 && !cancels && self.before.has_shares {
+            self.note(Effect::Misfits(new.into()), self.after.label(symbol), consent);
         }
         if (new.bands, new.ranges) != (base.bands, base.ranges) {
             self.plan.draft.ranges(&new.bands, &new.ranges);
@@ -212,21 +220,51 @@ impl Planner<'_> {
         }
         let mut change =
             self.describe(old.as_ref().map(|it| (it, &old_entry)), (&new, &entry), phase);
-        let ends_call = base.phase.phase.is_collecting() && phase == Some(TradingPhase::Halt);
-        if ends_call && !self.before.has_shares {
-            change += " Its auction is uncrossed, and the orders that do not trade stay.";
-        } else if ends_call && base.after_call == Some(TradingPhase::Closed) {
-            change += crate::CLOSE_IS_CUT;
-        } else if old.is_some() {
-            change.extend(ends_call.then_some(" Its auction is frozen."));
-            let fate = if cancels && orders > 0 { "are cancelled" } else { "stay" };
-            change += &format!("{RESTING} ({orders}) {fate}.");
-        }
+        change.extend(old.map(|it| self.fate_of_orders(&it, phase, (orders, cancels))));
         if is_delisted && self.before.has_shares {
             change += " Its counted positions end.";
         }
         self.say(change);
         Ok(())
+    }
+
+    fn put_definition(&mut self, old: &SymbolSettings, new: &SymbolSettings, may_cancel: bool) {
+        let (symbol, currency) = (new.definition.symbol, old.product.contract.currency);
+        match self.before.has_shares {
+            true => self.plan.draft.specify(&new.definition, &new.product, may_cancel),
+            false => self.plan.draft.define(&new.definition, may_cancel),
+        };
+        if new.definition.qty_scale != old.definition.qty_scale {
+            self.convert_limits(
+                symbol,
+                [new, old].map(|it| 10_u64.pow(it.definition.qty_scale.into())),
+            );
+        }
+        // Another currency takes the instrument out of the limits in this one.
+        self.plan.touches_risk |= ![Name::default(), new.product.contract.currency]
+            .contains(&currency)
+            && self.before.scoped.iter().any(|it| it.currency == currency);
+        self.after.take_symbol(symbol, *new);
+    }
+
+    /// Says what becomes of an instrument's orders, unless the book shows a side effect.
+    fn fate_of_orders(
+        &self,
+        old: &SymbolSettings,
+        phase: Option<TradingPhase>,
+        (orders, cancels): (u32, bool),
+    ) -> String {
+        let (auction, fate) =
+            match old.phase.phase.is_collecting() && phase == Some(TradingPhase::Halt) {
+                false => ("", "stay"),
+                true if !self.before.has_shares => (" Its auction is uncrossed.", "trade or stay"),
+                true if old.after_call == Some(TradingPhase::Closed) => {
+                    (crate::CLOSE_IS_CUT, "expire or stay")
+                }
+                true => (" Its auction is frozen.", "stay"),
+            };
+        let fate = if cancels && orders > 0 { "are cancelled" } else { fate };
+        format!("{auction}{RESTING} ({orders}) {fate}.")
     }
 
     /// Says what changes in an instrument, apart from its orders.
@@ -236,13 +274,19 @@ impl Planner<'_> {
         (new, entry): (&SymbolSettings, &Entry),
         phase: Option<TradingPhase>,
     ) -> String {
+        let rescales =
+            old.is_some_and(|(it, _)| it.definition.qty_scale != new.definition.qty_scale);
         let was_on = old.map(|(it, entry)| FeedChannel::of(&it.definition, &entry.name));
         let old = old.map(|(it, entry)| self.document(it, entry));
         let fields = differences(old.as_ref(), &self.document(new, entry));
+        let fields = if fields.is_empty() { "the rows of its tick table" } else { &fields };
         let verb = if old.is_some() { "changes" } else { "is added" };
         let label = self.after.label(new.definition.symbol);
         let mut change = format!("Instrument {label} {verb}: {fields}.");
         change.extend(phase.map(|phase| format!(" Its phase is {}.", snake_case(&phase))));
+        if rescales && self.before.has_shares {
+            change += " Its counted positions and its own limits keep their size.";
+        }
         if self.context.has_feed && was_on != Some(FeedChannel::of(&new.definition, &entry.name)) {
             change += &channel_words(&new.definition, &entry.name);
         }

@@ -6,8 +6,10 @@
 use super::instruments::RESTING;
 use super::{Place, Plan, Planner, would_cancel};
 use gavel_api::Problem;
-use gavel_book::Book;
+use gavel_book::{Book, SymbolSettings};
 use gavel_config::Flaw;
+use gavel_session::register::Draft;
+use gavel_types::limits::SIFTED_MAX;
 use gavel_types::{
     Account, KillScope, OperatorAction, RiskLimits, SetBands, SymbolId, TradingPhase,
 };
@@ -16,6 +18,10 @@ use gavel_types::{
 pub(super) enum Effect {
     /// Orders beyond these bands are cancelled.
     Bands(SetBands),
+    /// Orders that this definition and product do not allow are cancelled.
+    Misfits(Box<SymbolSettings>),
+    /// The orders of these sorted accounts are cancelled by a step that is drafted already.
+    Cancel(Vec<Account>),
     Uncross(SymbolId),
     /// The instrument's Day orders expire.
     DayEnd(SymbolId),
@@ -75,9 +81,15 @@ impl Plan {
     /// # Errors
     /// If it would trade or cancel orders without consent.
     pub fn weigh(mut self, book: &Book) -> Result<Self, Problem> {
+        let mut room = SIFTED_MAX;
         for SideEffect { effect, whose, consent } in std::mem::take(&mut self.side_effects) {
             let (count, what) = match &effect {
                 Effect::Bands(it) => (book.orders_beyond(it), "cancels the orders beyond the band"),
+                Effect::Misfits(it) => (
+                    self.sift(it, book, &mut room),
+                    "cancels the orders that do not fit the new terms",
+                ),
+                Effect::Cancel(it) => (book.orders_of_accounts(it).0, "cancels the orders"),
                 Effect::Uncross(it) => (book.orders_in_uncross(*it), "uncrosses the orders"),
                 Effect::DayEnd(it) => (book.orders_of_day(*it), "ends the Day orders"),
                 Effect::Disown(it) => {
@@ -105,6 +117,20 @@ impl Plan {
             self.changes.push(format!("The {what}."));
         }
         Ok(self)
+    }
+
+    /// Counts the orders that new settings do not allow. They are cancelled ahead, unless the
+    /// change's own record has `room` for them.
+    fn sift(&mut self, new: &SymbolSettings, book: &Book, room: &mut u32) -> u32 {
+        let count = book.misfits(&new.definition, &new.product);
+        if count <= *room {
+            *room -= count;
+        } else {
+            let mut sift = Draft::default();
+            sift.sift(&new.definition, &new.product);
+            self.sifts.extend(std::iter::repeat_n(sift, count.div_ceil(SIFTED_MAX) as usize));
+        }
+        count
     }
 
     /// Cancels the orders of these accounts, and returns their number. An account that has none

@@ -212,7 +212,7 @@ fn what_a_change_adds_can_be_stopped_in_the_state_that_was_planned_ahead() {
         [VenueChange::Instrument("X".into(), suspended.into()), VenueChange::Revoke("k".into())]
     {
         let (plan, _) = plan_stop(&after, &stop, venue.context()).unwrap();
-        assert!(plan.draft.steps().iter().all(|it| it.step != VenueStep::Define));
+        assert!(plan.draft.steps().iter().all(|it| it.step != VenueStep::Specify));
     }
     assert_eq!(after.firm("a").unwrap(), FirmId(1));
 }

@@ -55,14 +55,14 @@ fn an_instrument_is_one_thing_however_it_was_listed() {
     run(0, "instrument change id:7 --name SEVEN");
 
     trade(node.addr(), "buy 5 @ 10 gtc\n");
-    venue.refuses(1, "venue instrument change ACME --tick 1 --admin data", "--cancel-orders");
+    venue.refuses(1, "venue instrument change ACME --tick 4 --admin data", "--cancel-orders");
     run(0, "instrument suspend ACME");
     assert_eq!(venue.json(0, "status --admin data")["venue"]["halted"], json!([]), "no fault");
     venue.refuses(1, "venue phase ACME continuous --admin data", "suspended");
     assert_eq!(run(0, "instrument resume ACME")["cancelled"], 0);
     assert_eq!(run(0, "instrument delist ACME --cancel-orders --dry-run")["changed"], true);
     assert_eq!(
-        run(0, "instrument change ACME --tick 1 --cancel-orders --reason wider")["cancelled"],
+        run(0, "instrument change ACME --tick 4 --cancel-orders --reason wider")["cancelled"],
         1
     );
     let limited = run(0, "limits 12 --position-max 1000");
@@ -83,7 +83,7 @@ fn an_instrument_is_one_thing_however_it_was_listed() {
         0,
         "the first key turns authentication on"
     );
-    trades(&venue, node.addr(), "desk", "buy 5 @ 10 gtc\n").unwrap();
+    trades(&venue, node.addr(), "desk", "buy 5 @ 12 gtc\n").unwrap();
     assert_eq!(run(0, "kill-switch on --firm alpha")["cancelled"], 1);
     let shown = gavel(&venue.path(""), &["venue", "show", "--admin", "data"]).stdout;
     fs::write(venue.path("shown.toml"), shown).unwrap();

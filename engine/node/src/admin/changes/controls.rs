@@ -4,6 +4,7 @@
 //! whatever the acknowledgement rule; one command is under way at a time. None waits for the
 //! shadow, or is refused because the register has changed meanwhile.
 
+use super::preview::UNCOUNTED;
 use crate::admin::service::Service;
 use crate::observe::tables;
 use crate::venue::commit::{UNFINISHED, refusal};
@@ -68,6 +69,12 @@ impl Service {
         let (changed, mut summary) = describe(action, &found)?;
         let cancels = matches!(action, OperatorAction::Kill | OperatorAction::MassCancel);
         let (mut index, mut cancelled) = (None, found.orders);
+        if dry_run {
+            cancelled = cancelled.or_else(|| self.orders_of(scope));
+            summary.extend(cancelled.is_none().then_some(UNCOUNTED));
+            let staying = cancelled.filter(|_| !cancels);
+            summary.extend(staying.map(|count| format!(" Its resting orders ({count}) stay.")));
+        }
         // Releasing an account that has no kill switch would use up a slot in the account table.
         let is_void = action == OperatorAction::Release && !changed;
         if !dry_run && !is_void {

@@ -7,6 +7,7 @@ mod bust;
 mod controls;
 mod move_settings;
 mod old_rules;
+mod preview;
 mod register;
 mod settings;
 mod storage;

@@ -5,16 +5,18 @@
 //! entry, so it can move to and from clusters of older builds, which have no register.
 
 use crate::admin::service::Service;
+use crate::observe::queries::Query;
+use crate::observe::values::position_max;
 use crate::venue::commit::refusal;
 use crate::venue::files::context;
 use gavel_admin::Caller;
 use gavel_api::model::{Calendar, Consistency, Instrument, Note, SymbolCopy, SymbolMove};
 use gavel_api::{Problem, lock};
-use gavel_book::Holder;
+use gavel_book::{Holder, SymbolSettings, moves_guards};
 use gavel_contract::Clock;
-use gavel_types::{FirmId, SymbolId};
-use gavel_venue::{FIRM_SETTING, Owners, Seed, snake_case};
-use std::collections::BTreeSet;
+use gavel_types::{FirmId, MoveCommand, SymbolId};
+use gavel_venue::{FIRM_SETTING, Owners, Seed, is_signed, product_terms, snake_case};
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 /// The setting that carries a symbol's name, calendar and state, as JSON. It is not compared.
@@ -22,7 +24,51 @@ const ENTRY: &str = "instrument";
 /// The prefix of the name of a setting that holds a calendar's definition.
 const CALENDAR: &str = "calendar ";
 
+/// The setting with a symbol's tick table and contract, which the rows of a move do not carry.
+const PRODUCT: &str = "the instrument's ticks and contract";
+
+/// The setting of a move that older rules would damage. An older build refuses it as unknown.
+const RULES: &str = "version 5 of the matching rules";
+
+const NOT_SET: &str = "not set";
+
 impl Service {
+    /// The settings that only version 5 of the rules knows: the product and the scoped limits.
+    pub(super) fn terms_of_move(
+        &self,
+        symbol: SymbolId,
+        commands: &[MoveCommand],
+        owners: &Owners,
+    ) -> Result<BTreeMap<String, String>, Problem> {
+        let mut terms = self.registrar.in_force().scoped_terms(symbol, Some(owners));
+        let own = self.own_settings(symbol)?;
+        terms.extend(own.as_ref().and_then(product_terms).map(|text| (PRODUCT.into(), text)));
+        if !terms.is_empty()
+            || moves_guards(commands)
+            || own.is_some_and(|it| is_signed(&it.definition))
+        {
+            terms.insert(RULES.into(), "needed".into());
+        }
+        Ok(terms)
+    }
+
+    fn own_settings(&self, symbol: SymbolId) -> Result<Option<SymbolSettings>, Problem> {
+        Ok(self.registrar.query(Query::Symbol(symbol), Consistency::Stale)?.symbol.map(|it| it.0))
+    }
+
+    /// Refuses a copy whose product is not that of this cluster's symbol, which it would take on.
+    fn compare_product(&self, symbol: SymbolId, copy: &SymbolCopy) -> Result<(), Problem> {
+        let here = self.own_settings(symbol)?.as_ref().and_then(product_terms);
+        let [there, here] = [copy.settings.get(PRODUCT), here.as_ref()]
+            .map(|it| it.map_or(NOT_SET, String::as_str));
+        let detail = format!(
+            "The clusters differ in {PRODUCT}: {there} at the source, {here} at the target. Give \
+             the target these terms with `gavel venue instrument add --id {symbol} --suspended` or \
+             `change`; see docs/operating/moving-symbols.md."
+        );
+        if here == there { Ok(()) } else { Err(Problem::conflict("settings_differ", detail)) }
+    }
+
     /// The settings to send with `symbol`. `keys` are the client keys that entered its orders.
     pub(in crate::admin) fn settings_of_move(
         &self,
@@ -63,7 +109,7 @@ impl Service {
             let book = machine.machine();
             let mut held = book.counted_positions().filter(|it| it.symbol == symbol && it.net != 0);
             held.find_map(|position| match position.holder {
-                Holder::Firm(firm) if book.firm_controls(firm).0.limits.position_max.0 > 0 => {
+                Holder::Firm(firm) if position_max(book, firm, symbol) > 0 => {
                     machine.register().firm(firm)
                 }
                 _ => None,
@@ -84,8 +130,16 @@ impl Service {
         symbol: SymbolId,
         copy: &SymbolCopy,
     ) -> Result<(), Problem> {
-        for (name, there) in copy.settings.iter().filter(|(name, _)| *name != ENTRY) {
-            let here = self.setting(symbol, name);
+        if copy.settings.contains_key(RULES) && !self.registrar.has_shares() {
+            let detail =
+                format!("The instrument needs {RULES}. Run `gavel cluster upgrade` at the target.");
+            return Err(Problem::conflict("old_rules", detail));
+        }
+        self.compare_product(symbol, copy)?;
+        let mut limits = self.registrar.in_force().scoped_terms(symbol, None);
+        let is_left = |name: &str| ![ENTRY, PRODUCT, RULES].contains(&name);
+        for (name, there) in copy.settings.iter().filter(|(name, _)| is_left(name)) {
+            let here = limits.remove(name).unwrap_or_else(|| self.setting(symbol, name));
             if here != *there {
                 let detail = format!(
                     "The clusters differ in {name}: {there} at the source, {here} at the target."
@@ -153,7 +207,7 @@ impl Service {
                 .strip_prefix(FIRM_SETTING)
                 .map_or_else(|| self.describe_key(name), |it| venue.firm_terms(it)),
         };
-        found.filter(|text| !text.is_empty()).unwrap_or_else(|| "not set".into())
+        found.filter(|text| !text.is_empty()).unwrap_or_else(|| NOT_SET.into())
     }
 
     /// The value of the setting named `key ID`: a description of that client key and its firm.

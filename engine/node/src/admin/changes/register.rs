@@ -70,10 +70,12 @@ impl Service {
                 drop(turn);
                 if is_read {
                     self.check_plan(&plan, &venue)?;
+                } else if let VenueChange::Instrument(word, _) = change {
+                    applied.summary += &self.resting_in(venue.symbol(word)?)?;
                 }
                 return Ok(Applied { changes: Some(plan.changes), ..applied });
             }
-            if !plan.clearing.steps().is_empty() {
+            if !plan.clearing.steps().is_empty() || !plan.sifts.is_empty() {
                 // Release the planning lock during the mass cancels, so that no stop waits for
                 // them. If a stop comes meanwhile, this change is planned again.
                 planning = None;
@@ -191,9 +193,13 @@ impl Service {
         let note = caller.note("The orders that new definitions do not fit are cancelled.");
         // Omit the request's Idempotency-Key, or a retry would take the whole change as done.
         let note = Note { idempotency: None, ..note };
-        let receipt = self.registrar.commit(&plan.clearing, None, &note)?;
-        receipt.outcome.map_err(|why| refusal(why, venue))?;
-        Ok(self.registrar.finish(receipt))
+        let mut cancelled = Some(0);
+        for draft in plan.sifts.iter().chain([&plan.clearing]).filter(|it| !it.steps().is_empty()) {
+            let receipt = self.registrar.commit(draft, None, &note)?;
+            receipt.outcome.map_err(|why| refusal(why, venue))?;
+            cancelled = cancelled.zip(self.registrar.finish(receipt)).map(|(sum, more)| sum + more);
+        }
+        Ok(cancelled)
     }
 }
 
@@ -206,6 +212,7 @@ fn summary(plan: &Plan, change: &VenueChange, venue: &InForce) -> String {
     let mut summary = match &plan.changes[..] {
         [] => "The venue is as requested.".into(),
         [only] => only.clone(),
+        [first, ..] if matches!(change, VenueChange::Split(..)) => first.clone(),
         all => format!("{} changes.", all.len()),
     };
     let is_whole = match change {
@@ -214,6 +221,10 @@ fn summary(plan: &Plan, change: &VenueChange, venue: &InForce) -> String {
     };
     if is_whole && plan.left_out > 0 {
         summary += &format!(" Entries that are left out stay as they are: {}.", plan.left_out);
+    }
+    if let Some(last) = plan.expired.last() {
+        let count = plan.expired.len();
+        summary += &format!(" Expired contracts are passed over: {count}, the last being {last}.");
     }
     if matches!(change, VenueChange::Revoke(_)) && plan.changes.is_empty() && !venue.has_shares {
         summary += " If a key file has withdrawn the key, that file can bring it back: revoke it \

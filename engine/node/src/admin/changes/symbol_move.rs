@@ -49,11 +49,6 @@ impl Service {
             MoveAction::Discard => one(MoveStep::Discard),
             MoveAction::Import => {
                 let commands = self.check_copy(asked)?;
-                if gavel_book::moves_guards(&commands) && !self.registrar.has_shares() {
-                    let detail = "The instrument's price ranges need version 5 of the matching \
-                                  rules. Run `gavel cluster upgrade` at the target.";
-                    return Err(Problem::conflict("old_rules", detail));
-                }
                 self.take_entry(asked, caller, dry_run)?;
                 commands
             }
@@ -158,7 +153,9 @@ impl Service {
         outcome.map_err(|why| refusal(why, &freeze, &self.registrar.in_force().label(symbol)))?;
         let keys: BTreeSet<u64> = rows.iter().filter_map(|row| row.key_id).collect();
         let commands = commands_of(rows, number);
-        let settings = self.settings_of_move(symbol, &keys, &Owners::of(&commands)).collect();
+        let owners = Owners::of(&commands);
+        let mut settings = self.terms_of_move(symbol, &commands, &owners)?;
+        settings.extend(self.settings_of_move(symbol, &keys, &owners));
         let orders = commands.iter().filter(|it| it.step == MoveStep::Order).count() as u64;
         Ok(Pages { of: (symbol, number), settings, commands, orders })
     }

@@ -14,17 +14,20 @@ use gavel_api::model::{
     Scalar,
 };
 use gavel_book::SymbolSettings;
-use gavel_config::{Flaw, STP_NAMES};
+use gavel_config::{Flaw, STP_NAMES, parse_decimal, parse_signed_decimal};
 use gavel_session::moves::MoveState;
 use gavel_session::register::Draft;
 use gavel_types::{
-    Command, DefineSymbol, Price, Qty, SeqNo, SessionSlot, SetPhase, SteeringResult,
-    StpInstruction, SymbolId, TradingPhase,
+    Command, DefineSymbol, Price, Product, Qty, SeqNo, SessionSlot, SetPhase, SteeringResult,
+    StpInstruction, SymbolId, TickTable, TradingPhase,
 };
-use gavel_venue::{InForce, closed, quantity, snake_case};
+use gavel_venue::{InForce, closed, is_signed, quantity, shown_product, snake_case};
 
 /// The largest quantity of one order in a new symbol, unless the request names one.
 const QTY_MAX: Qty = Qty(1_000_000_000);
+
+const MISFITS: &str = "The symbol has resting orders that the definition does not fit. Cancel them \
+                       first, or use `gavel venue instrument change --cancel-orders`.";
 
 impl Service {
     pub(in crate::admin) fn read_symbol(
@@ -55,19 +58,44 @@ impl Service {
         let before = self.settings_to_change(symbol)?;
         let base = before.map_or_else(|| new_symbol(symbol, new), Ok)?;
         let definition = overlay(base.definition, new)?;
-        let named = [new.price_min.is_some(), new.price_max.is_some()];
+        let was_signed = before.is_some_and(|it| is_signed(&it.definition));
+        let named = [new.price_min.is_some() && !was_signed, new.price_max.is_some()];
         gavel_venue::check_definition(&definition, named).map_err(Problem::invalid)?;
-        check(self.registrar.query(Query::Define(definition), Consistency::Stale)?.definition)?;
+        let mut product = base.product;
+        if definition.tick != base.definition.tick {
+            product.ticks = TickTable::default();
+        }
+        let draft = self.draft_definition(definition, product)?;
         self.change_symbol(
-            (before, SymbolSettings { definition, ..base }),
-            (
-                |slot, seq| Command::define_symbol(slot, seq, &definition),
-                Draft::default().define(&definition, false),
-            ),
+            (before, SymbolSettings { definition, product, ..base }),
+            (|slot, seq| Command::define_symbol(slot, seq, &definition), &draft),
             |now| now.definition == definition,
             caller,
             dry_run,
         )
+    }
+
+    /// Drafts a definition that cancels no order.
+    fn draft_definition(
+        &self,
+        definition: DefineSymbol,
+        product: Product,
+    ) -> Result<Draft, Problem> {
+        let result =
+            self.registrar.query(Query::Define(definition), Consistency::Stale)?.definition;
+        let mut draft = Draft::default();
+        if !self.registrar.has_shares() {
+            draft.define(&definition, false);
+            return check(result).map(|()| draft);
+        }
+        draft.specify(&definition, &product, false);
+        if result != SteeringResult::OrdersLive {
+            return check(result).map(|()| draft);
+        }
+        match self.registrar.ask(move |it| it.machine().misfits(&definition, &product))? {
+            0 => Ok(draft),
+            count => Err(Problem::conflict("orders_live", format!("{MISFITS} They are {count}."))),
+        }
     }
 
     pub(in crate::admin) fn set_phase(
@@ -80,7 +108,7 @@ impl Service {
         let before = self.settings_to_change(self.registrar.symbol_id(name)?)?;
         let before = before.ok_or_else(|| InForce::unknown_symbol(name))?;
         let reference = decimal("reference", &new.reference)?;
-        if reference == Some(Price(0)) {
+        if reference.is_some_and(|it| it <= Price(0)) && !is_signed(&before.definition) {
             return Err(Problem::invalid("reference must be above 0."));
         }
         let phase = match new.phase {
@@ -103,7 +131,10 @@ impl Service {
         let after = SetPhase { reference: reference.unwrap_or(before.phase.reference), ..command };
         // A reference price also supersedes the last trade, so it is logged even if it is the same.
         let compared = reference.is_none().then_some(before);
-        let remark = at_extended_close(&before, phase)?;
+        let mut remark = at_extended_close(&before, phase)?.to_owned();
+        if dry_run {
+            remark += &self.preview_phase(&before, phase)?;
+        }
         let applied = self.change_symbol(
             (compared, SymbolSettings { phase: after, ..before }),
             (
@@ -114,7 +145,7 @@ impl Service {
             caller,
             dry_run,
         )?;
-        Ok(Applied { summary: applied.summary + remark, ..applied })
+        Ok(Applied { summary: applied.summary + &remark, ..applied })
     }
 
     pub(in crate::admin) fn set_bands(
@@ -151,7 +182,7 @@ impl Service {
             caller,
             dry_run,
         )?;
-        applied.summary.extend((beyond > 0).then(|| format!(" {effect}")));
+        applied.summary.extend((beyond > 0 || dry_run).then(|| format!(" {effect}")));
         Ok(applied)
     }
 
@@ -216,13 +247,13 @@ impl Service {
 
     fn document(&self, settings: &SymbolSettings) -> model::SymbolSettings {
         let SymbolSettings { definition: rules, phase, .. } = settings;
-        let if_set =
-            |value: Price| (value != Price(0) && value != Price::NULL).then(|| price(value));
+        let has_product = settings.product != Product::default();
         model::SymbolSettings {
             id: rules.symbol.0,
             name: self.registrar.in_force().name(rules.symbol).map(String::from),
             phase: snake_case(&phase.phase),
-            reference: if_set(phase.reference),
+            reference: (phase.reference != Price::NULL).then(|| price(phase.reference)),
+            product: has_product.then(|| shown_product(settings).into()),
             definition: definition(rules),
             lot_size: Some(quantity(rules.lot.0, rules.qty_scale)),
             qty_max_decimal: Some(quantity(rules.qty_max.0, rules.qty_scale)),
@@ -313,11 +344,7 @@ fn check(result: SteeringResult) -> Result<(), Problem> {
             "no_room",
             "The table of instruments is full. Raise book.symbols_max and restart.",
         ),
-        SteeringResult::OrdersLive => Problem::conflict(
-            "orders_live",
-            "The symbol has resting orders that the definition does not fit. Cancel them first, or \
-             use `gavel venue instrument change --cancel-orders`.",
-        ),
+        SteeringResult::OrdersLive => Problem::conflict("orders_live", MISFITS),
         _ => Problem::invalid(
             "tick, price_min, lot and qty_max must be above 0, price_max at least price_min, \
              qty_scale at most 18, and qty_max times book.orders_max below 2^64.",
@@ -326,7 +353,9 @@ fn check(result: SteeringResult) -> Result<(), Problem> {
 }
 
 fn decimal(name: &str, text: &Option<String>) -> Result<Option<Price>, Problem> {
-    let parsed = text.as_deref().map(gavel_config::parse_decimal).transpose();
+    let is_distance = ["tick", "protection"].contains(&name);
+    let parse = if is_distance { parse_decimal } else { parse_signed_decimal };
+    let parsed = text.as_deref().map(parse).transpose();
     match parsed.map_err(|why| Problem::invalid(format!("{name}: {why}.")))? {
         // This value is reserved for "no price", so the order port cannot express it either.
         Some(Price::NULL) => Err(Problem::invalid(format!("{name} is too large."))),

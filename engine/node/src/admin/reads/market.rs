@@ -9,6 +9,7 @@ use crate::history::Amount;
 use crate::history::request::{current_days, find_symbol};
 use crate::history::selection::Days;
 use crate::history::volumes::Volume;
+use crate::observe::values::position_max;
 use gavel_api::model::{
     Depth, Exposure, FirmExposure, FirmPosition, ListQuery, Market, MarketLine, Quote,
 };
@@ -173,10 +174,12 @@ fn firms(machine: &Sessioned<Book>, names: &SymbolNames) -> Vec<FirmExposure> {
         let (limits, mut held) = (controls.limits, held.remove(&firm).unwrap_or_default());
         let ratio = |used: u128, most: u64| (most > 0).then(|| used as f64 / most as f64);
         let positions_total = held.len();
-        held.sort_unstable_by_key(|position| (Reverse(reach(position)), position.symbol));
+        let used = |it: &CountedPosition| ratio(reach(it), position_max(book, firm, it.symbol));
+        // Ratios are not negative, so their bits sort as they do.
+        held.sort_by_cached_key(|it| (Reverse((used(it).map(f64::to_bits), reach(it))), it.symbol));
         let shown = held.iter().take(POSITIONS_SHOWN_MAX).map(
             |&CountedPosition { symbol, net, .. }| {
-                let (scale, most) = (scale(machine, symbol), limits.position_max.0);
+                let (scale, most) = (scale(machine, symbol), position_max(book, firm, symbol));
                 FirmPosition {
                     symbol: names.of(machine, symbol).as_str().into(),
                     net: Amount::new(net, scale).to_string(),
@@ -185,7 +188,7 @@ fn firms(machine: &Sessioned<Book>, names: &SymbolNames) -> Vec<FirmExposure> {
             },
         );
         let of_orders = ratio(orders.unwrap_or(0).into(), limits.orders_max.into());
-        let of_position = held.first().and_then(|it| ratio(reach(it), limits.position_max.0));
+        let of_position = held.first().and_then(used);
         Some(FirmExposure {
             name: entry.name.as_str().into(),
             killed: controls.is_killed,

@@ -1,0 +1,196 @@
+//! Plans the venue's tick tables, and each instrument's table and contract.
+//!
+//! Invariants: an instrument has its own copy of its table, so an edit specifies each user anew. No
+//! contract is listed after its expiry.
+//! Limits: [`TICK_TABLES_MAX`].
+
+use super::definitions::{closed, definition, least_quantity, within_itch};
+use super::side_effects::Consent;
+use super::{Expects, Place, Planner, check_name};
+use crate::product::{is_signed, overlay, parse_expiry};
+use crate::state::{Entry, InForce};
+use crate::units::{instant, parse_price, price};
+use crate::with_bands;
+use gavel_api::Problem;
+use gavel_api::model::{self, Instrument, Listing};
+use gavel_book::SymbolSettings;
+use gavel_config::Flaw;
+use gavel_types::{Nanos, Price, Product, SymbolId, Table, TickRow, TickTable};
+use std::collections::BTreeSet;
+
+const TICK_TABLES_MAX: u64 = 256;
+
+impl Planner<'_> {
+    /// Adds and changes tick tables.
+    pub(super) fn tick_tables(&mut self, given: &[model::TickTable]) -> Result<(), Problem> {
+        let mut names = BTreeSet::new();
+        for (nth, one) in given.iter().enumerate() {
+            let place = Place::new("tick_table", nth, one.name.as_ref());
+            if !names.insert(&one.name) {
+                return Err(place.twice("name"));
+            }
+            self.tick_table(one).map_err(|flaw| place.refuse(flaw))?;
+        }
+        Ok(())
+    }
+
+    fn tick_table(&mut self, given: &model::TickTable) -> Result<(), Flaw> {
+        let name = given.name.as_deref().unwrap_or_default();
+        self.require_shares("rows")?;
+        check_name("name", name)?;
+        if TickTable::built_in(name).is_some() {
+            return Err(Flaw::new("name", "is that of a built-in table", "Choose another name"));
+        }
+        let (id, old) = table_named(self.before, name).unzip();
+        if given.removed == Some(true) || given.rows.is_none() && old.is_some() {
+            return Ok(());
+        }
+        let fix = "Write rows such as { from = \"0\", tick = \"0.01\" }";
+        let flaw = |why| Flaw::new("rows", format!("make no table: {why}"), fix);
+        let field = |text| parse_price("rows", text)?.ok_or_else(|| flaw("a row lacks a key"));
+        let rows = given.rows.iter().flatten();
+        let rows = rows.map(|it| Ok(TickRow { from: field(&it.from)?, tick: field(&it.tick)? }));
+        let table = TickTable::new(name, &rows.collect::<Result<Vec<_>, Flaw>>()?).map_err(flaw)?;
+        if old == Some(table) {
+            return Ok(());
+        }
+        let free = (1..=TICK_TABLES_MAX).find(|id| !self.after.tick_tables.contains_key(id));
+        let what = format!("would be one tick table more than {TICK_TABLES_MAX}");
+        let id = id.or(free).ok_or_else(|| Flaw::new("name", what, "Remove a table first"))?;
+        self.plan.draft.tick_table(id, &table);
+        self.after.tick_tables.insert(id, table);
+        let rows =
+            table.rows().iter().map(|it| format!("{} from {}", price(it.tick), price(it.from)));
+        let verb = if old.is_some() { "changes to" } else { "is added" };
+        self.say(format!("Tick table {name} {verb}: {}.", Vec::from_iter(rows).join(", ")));
+        Ok(())
+    }
+
+    /// Gives edited tables to the instruments that the request has not named, and removes tables.
+    pub(super) fn users_of_tables(&mut self, given: &[model::TickTable]) -> Result<(), Problem> {
+        for (nth, one) in given.iter().enumerate() {
+            let name = one.name.as_deref().unwrap_or_default();
+            let Some((id, table)) = table_named(&self.after, name) else { continue };
+            let (place, cancel_orders) =
+                (Place::new("tick_table", nth, Some(name)), one.cancel_orders);
+            let here = self.after.symbols.iter().filter(|(id, _)| !self.after.moved.contains(id));
+            let tables = here.map(|(symbol, (it, _))| (*symbol, &it.product.ticks));
+            let mut users = tables.filter(|(_, own)| own.name == table.name);
+            if one.removed == Some(true) {
+                if let Some((user, _)) = users.next() {
+                    let what = format!("is set, but instrument {} uses it", self.after.label(user));
+                    return Err(place.flaw("removed", what, "Give that another tick first"));
+                }
+                self.plan.draft.remove(Table::Ticks, id);
+                self.after.tick_tables.remove(&id);
+                self.say(format!("Tick table {name} is removed."));
+                continue;
+            }
+            let entry =
+                Instrument { ticks: one.name.clone(), cancel_orders, ..Instrument::default() };
+            let consent = Consent { place, cancel_orders, uncross: None };
+            for symbol in Vec::from_iter(users.filter(|it| *it.1 != table).map(|it| it.0)) {
+                self.instrument(symbol, &entry, false, &consent).map_err(|flaw| {
+                    let what = format!("of instrument {} {}", self.before.label(symbol), flaw.what);
+                    consent.place.refuse(Flaw { what, ..flaw })
+                })?;
+            }
+        }
+        Ok(())
+    }
+
+    /// True for a venue file's entry whose contract has expired, and does not trade any more.
+    pub(super) fn is_over(&self, symbol: Option<SymbolId>, given: &Instrument) -> bool {
+        let own =
+            symbol.and_then(|id| Some(self.before.symbol_settings(id)?.product.contract.expires));
+        let asked = given.expires.as_ref().map_or(own, |it| parse_expiry(it).ok());
+        let is_delisted = symbol.is_some_and(|id| self.before.listing(id) == Listing::Delisted);
+        self.expects == Expects::Either
+            && asked.is_some_and(|it| self.is_past(it))
+            && (is_delisted || own.is_none_or(|it| self.is_past(it)))
+    }
+
+    fn is_past(&self, expires: Nanos) -> bool {
+        expires != Nanos(0) && expires <= self.context.now
+    }
+
+    /// The definition, product and bands that an instrument with this `entry` has after `given`.
+    pub(super) fn settings(
+        &self,
+        symbol: SymbolId,
+        entry: &Entry,
+        given: &Instrument,
+    ) -> Result<SymbolSettings, Flaw> {
+        let old = self.before.symbol_settings(symbol);
+        let was = old.map(|it| it.product).unwrap_or_default();
+        let ticks = self.ticks(symbol, &was.ticks, given)?;
+        let mut product = Product { contract: overlay(was.contract, given)?, ticks };
+        let mut definition = definition(symbol, old, (given, &product), self.before.orders_max)?;
+        product.contract.qty_min = least_quantity(old, given, &definition)?;
+        if self.context.has_feed && old.is_none() && given.price_max.is_none() {
+            definition = within_itch(&definition, &entry.name).unwrap_or(definition);
+        }
+        let mut new = SymbolSettings {
+            definition,
+            product,
+            ..old.copied().unwrap_or_else(|| closed(definition))
+        };
+        newer_key(&new).map_or(Ok(()), |key| self.require_shares(key))?;
+        let expires = product.contract.expires;
+        let is_asked =
+            expires != was.contract.expires || self.before.listing(symbol) == Listing::Delisted;
+        if is_asked && self.is_past(expires) && entry.listing != Listing::Delisted {
+            let what = format!("is {}, which has passed", instant(expires));
+            return Err(Flaw::new("expires", what, "Give the instrument a later expiry, or none"));
+        }
+        if old.is_some_and(|it| is_signed(&it.definition)) && !is_signed(&definition) {
+            new.bands.low = new.bands.low.max(Price(0));
+            new.bands.high = if new.bands.high > Price(0) { new.bands.high } else { Price::NULL };
+        }
+        with_bands(new, given, self.before.has_shares)
+    }
+
+    fn ticks(
+        &self,
+        symbol: SymbolId,
+        old: &TickTable,
+        given: &Instrument,
+    ) -> Result<TickTable, Flaw> {
+        let own = |name| table_named(&self.after, name).map(|(_, table)| table);
+        let name = match (given.ticks.as_deref(), &given.tick) {
+            (None | Some(""), Some(_)) => return Ok(TickTable::default()),
+            (Some(_), Some(_)) => {
+                return Err(Flaw::new("ticks", "is given beside tick", "Give only one of them"));
+            }
+            (name, None) => name.unwrap_or(old.name.as_str()),
+        };
+        // An instrument that has left the cluster cannot change, and a stop must not change one.
+        let keeps_copy = self.before.moved.contains(&symbol)
+            || given.ticks.is_none() && self.expects != Expects::Either;
+        let copy = (name == old.name.as_str()).then_some(*old);
+        let found = copy.filter(|_| keeps_copy).or_else(|| own(name)).or(copy);
+        found.or_else(|| TickTable::built_in(&name.to_lowercase())).ok_or_else(|| {
+            let fix = "Choose rts11-1 to rts11-6, add a [[tick_table]], or give a tick instead";
+            Flaw::new("ticks", format!("is {name:?}, which does not exist"), fix)
+        })
+    }
+}
+
+fn table_named(venue: &InForce, name: &str) -> Option<(u64, TickTable)> {
+    venue.tick_tables.iter().find(|(_, it)| it.name.as_str() == name).map(|(id, it)| (*id, *it))
+}
+
+/// The first key of these settings that needs version 5 of the rules.
+fn newer_key(SymbolSettings { definition, product, .. }: &SymbolSettings) -> Option<&'static str> {
+    let Product { contract, ticks } = product;
+    let keys = [
+        ("ticks", !ticks.rows().is_empty()),
+        ("price_min", is_signed(definition)),
+        ("expires", contract.expires.0 != 0),
+        ("multiplier", contract.multiplier != 0),
+        ("currency", !contract.currency.as_str().is_empty()),
+        ("qty_min", contract.qty_min.0 != 0),
+        ("value_min", contract.value_min != 0),
+    ];
+    keys.into_iter().find_map(|(key, is_set)| is_set.then_some(key))
+}
