@@ -1,25 +1,26 @@
 //! The flags of risk limits. A verb that uses them must have a clap group `whose`, with the
 //! arguments that select the account, session or firm.
 
-use anyhow::{Error, Result};
+use anyhow::{Error, Result, anyhow};
 use gavel_client::RiskLimits;
 use gavel_config::parse_decimal;
 use gavel_text::typed;
 use gavel_types::Qty;
+use serde_json::{Map, Value, json};
 
 #[derive(Clone, Debug, clap::Args, serde::Serialize)]
 #[group(requires = "whose")]
 pub(crate) struct LimitArgs {
     /// Largest quantity of one order, in each instrument's smallest units.
-    #[arg(long, value_name = "QTY", value_parser = typed::<u64>)]
-    qty_max: Option<u64>,
+    #[arg(long, value_name = "QTY")]
+    qty_max: Option<String>,
     /// Largest price times quantity of one order.
     #[arg(long, value_name = "AMOUNT")]
     notional_max: Option<String>,
     /// Largest position in one instrument, in its smallest units. It counts from the first limit
     /// on, with live orders as if filled. Not for a session.
-    #[arg(long, value_name = "QTY", value_parser = typed::<u64>)]
-    position_max: Option<u64>,
+    #[arg(long, value_name = "QTY")]
+    position_max: Option<String>,
     /// Furthest price from the last trade.
     #[arg(long, value_name = "PRICE")]
     collar: Option<String>,
@@ -38,13 +39,31 @@ pub(crate) struct LimitArgs {
 }
 
 impl LimitArgs {
+    /// The flags that were given, as they were typed.
+    pub(crate) fn given(&self) -> Result<Map<String, Value>> {
+        let mut given: Map<_, _> = serde_json::from_value(json!(self))?;
+        given.retain(|_, value| !value.is_null());
+        Ok(given)
+    }
+
+    /// The flags that were given, as limits in all instruments, whose quantities are whole numbers.
+    pub(crate) fn unscoped(&self) -> Result<Map<String, Value>> {
+        let mut given = self.given()?;
+        for (_, value) in
+            given.iter_mut().filter(|it| ["qty_max", "position_max"].contains(&it.0.as_str()))
+        {
+            *value = smallest_units(value.as_str())?.0.into();
+        }
+        Ok(given)
+    }
+
     /// The limits as they are sent to the order port. A flag that was not given becomes 0.
     pub(crate) fn on_wire(&self) -> Result<RiskLimits> {
         let decimal = |text: Option<&str>| parse_decimal(text.unwrap_or("0")).map_err(Error::msg);
         Ok(RiskLimits {
-            qty_max: Qty(self.qty_max.unwrap_or(0)),
+            qty_max: smallest_units(self.qty_max.as_deref())?,
             notional_max: decimal(self.notional_max.as_deref())?.0.unsigned_abs(),
-            position_max: Qty(self.position_max.unwrap_or(0)),
+            position_max: smallest_units(self.position_max.as_deref())?,
             collar: decimal(self.collar.as_deref())?,
             orders_max: self.orders_max.unwrap_or(0),
             rate_per_s: self.rate_per_s.unwrap_or(0),
@@ -52,4 +71,9 @@ impl LimitArgs {
             duplicate_ms: self.duplicate_ms.unwrap_or(0),
         })
     }
+}
+
+fn smallest_units(text: Option<&str>) -> Result<Qty> {
+    let cure = "A quantity has decimals only in `gavel venue limits --instrument`";
+    typed::<u64>(text.unwrap_or("0")).map(Qty).map_err(|why| anyhow!("{why:#}. {cure}"))
 }

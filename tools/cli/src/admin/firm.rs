@@ -211,9 +211,8 @@ pub(super) fn all_limits(stale: bool, change: &ChangeArgs) -> Result<Outcome> {
         // A node without the register has no firms, and refuses to list them.
         let firms = node.read("firms?stale=true").unwrap_or_default();
         let firms = firms["firms"].as_array().into_iter().flatten().map(|it| &it["firm"]);
-        let limited = firms.filter(|it| it["limits"].is_object());
-        all["firms"] =
-            limited.map(|it| json!({ "name": it["name"], "limits": it["limits"] })).collect();
+        let limited = firms.filter(|it| it["limits"].is_object() || it["scoped_limits"].is_array());
+        all["firms"] = limited.map(|it| limits_of(it, "name")).collect();
         Ok((all, print::limits))
     })
 }
@@ -225,9 +224,9 @@ pub(super) fn limits(
     stale: bool,
     change: &ChangeArgs,
 ) -> Result<Outcome> {
-    let body = json!(named);
-    if body.as_object().is_some_and(|limits| !limits.values().all(Value::is_null)) {
-        return send(change, &format!("PATCH /admin/firms/{}/limits", encode(name)), body);
+    let body = named.unscoped()?;
+    if !body.is_empty() {
+        return send(change, &format!("PATCH /admin/firms/{}/limits", encode(name)), body.into());
     }
     call(&change.connection, |node| {
         let firms = node.read(&format!("firms?stale={stale}"))?;
@@ -235,9 +234,17 @@ pub(super) fn limits(
             firms["firms"].as_array().into_iter().flatten().find(|it| it["firm"]["name"] == name);
         let found =
             found.ok_or_else(|| Problem::not_found(format!("There is no firm {name:?}.")))?;
-        let limits = found["firm"].get("limits").cloned().unwrap_or(json!({}));
-        Ok((json!({ "member": name, "limits": limits }), |firm| {
+        Ok((limits_of(&found["firm"], "member"), |firm| {
             print::limits(&json!({ "members": [firm] }))
         }))
     })
+}
+
+/// A firm's limits, with its name under `key`.
+fn limits_of(firm: &Value, key: &str) -> Value {
+    let mut own = json!({ key: firm["name"], "limits": firm.get("limits").unwrap_or(&json!({})) });
+    if let Some(scoped) = firm.get("scoped_limits") {
+        own["scoped_limits"] = scoped.clone();
+    }
+    own
 }

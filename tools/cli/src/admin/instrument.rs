@@ -37,7 +37,7 @@ pub(crate) enum InstrumentVerb {
         #[command(flatten)]
         change: ChangeArgs,
     },
-    /// Change an instrument. Values that are not named stay, and so do resting orders.
+    /// Change an instrument. Values that are not named stay, and so do resting orders that fit.
     Change {
         #[command(flatten)]
         target: Named,
@@ -48,6 +48,17 @@ pub(crate) enum InstrumentVerb {
         values: InstrumentArgs,
         #[command(flatten)]
         consent: ConsentArgs,
+    },
+    /// Split an instrument: cancel its orders, and convert its prices, positions and limits.
+    Split {
+        #[command(flatten)]
+        target: Named,
+        /// With 4:1, one unit becomes four.
+        #[arg(value_name = "NEW:OLD", value_parser = ratio)]
+        ratio: (u32, u32),
+        /// Cancel its resting orders, instead of refusing while it has any.
+        #[arg(long)]
+        cancel_orders: bool,
     },
     /// Halt an instrument until it is resumed. Its resting orders stay, and can be cancelled.
     Suspend(Named),
@@ -83,24 +94,48 @@ pub(crate) struct Named {
 #[derive(Debug, clap::Args, serde::Serialize)]
 #[command(next_help_heading = "Definition")]
 pub(crate) struct InstrumentArgs {
-    /// Smallest price step; a new instrument needs it.
+    /// Smallest price step; a new instrument needs it, or --ticks.
     #[arg(long, value_name = "PRICE")]
     tick: Option<String>,
+    /// A tick table: rts11-1 to rts11-6, or one of the venue file.
+    #[arg(long, value_name = "NAME", conflicts_with = "tick")]
+    #[serde(skip_serializing_if = "Option::is_none")]
+    ticks: Option<String>,
     /// Smallest quantity step, such as 0.001; at first 1.
     #[arg(long, value_name = "QTY")]
     lot: Option<String>,
     /// Decimals of a quantity; at first those of the lot.
     #[arg(long, value_name = "N")]
     qty_scale: Option<u8>,
-    /// Lowest price accepted; at first one tick.
-    #[arg(long, value_name = "PRICE")]
+    /// Lowest price accepted, which may be 0 or less; at first one tick.
+    #[arg(long, value_name = "PRICE", allow_negative_numbers = true)]
     price_min: Option<String>,
     /// Highest price accepted; at first 1000000000.
-    #[arg(long, value_name = "PRICE")]
+    #[arg(long, value_name = "PRICE", allow_negative_numbers = true)]
     price_max: Option<String>,
     /// Largest quantity of one order; at first 1000000000, or the most that the book holds.
     #[arg(long, value_name = "QTY")]
     qty_max: Option<String>,
+    /// Least quantity of one order; 0 for any.
+    #[arg(long, value_name = "QTY")]
+    #[serde(skip_serializing_if = "Option::is_none")]
+    qty_min: Option<String>,
+    /// Least value of one order; 0 for any.
+    #[arg(long, value_name = "AMOUNT")]
+    #[serde(skip_serializing_if = "Option::is_none")]
+    value_min: Option<String>,
+    /// An order's value is its price times its quantity times this; at first 1.
+    #[arg(long, value_name = "N")]
+    #[serde(skip_serializing_if = "Option::is_none")]
+    multiplier: Option<String>,
+    /// The currency of its prices, or none.
+    #[arg(long, value_name = "CODE")]
+    #[serde(skip_serializing_if = "Option::is_none")]
+    currency: Option<String>,
+    /// When it closes and is delisted, as RFC 3339 with an offset; or none.
+    #[arg(long, value_name = "TIME")]
+    #[serde(skip_serializing_if = "Option::is_none")]
+    expires: Option<String>,
     /// Self-trade prevention for orders that name none; at first allow.
     #[arg(long, value_name = "NAME")]
     #[arg(value_parser = PossibleValuesParser::new(gavel_config::STP_NAMES.map(|(name, _)| name)))]
@@ -224,6 +259,11 @@ pub(super) fn run(verb: &InstrumentVerb) -> Result<Outcome> {
             body["name"] = json!(name);
             (target, with_consent(body, consent))
         }
+        InstrumentVerb::Split { target, ratio: (new, old), cancel_orders } => {
+            let body = json!({ "new": new, "old": old, "cancel_orders": cancel_orders });
+            let path = format!("instruments/{}/split", encode(&target.symbol));
+            return post(&target.change, &path, body);
+        }
         InstrumentVerb::Suspend(target) => (target, json!({ "state": "suspended" })),
         InstrumentVerb::Resume { target, auction, consent } => {
             let body = flagged(json!({ "state": "listed" }), "auction", *auction);
@@ -234,6 +274,11 @@ pub(super) fn run(verb: &InstrumentVerb) -> Result<Outcome> {
         }
     };
     send(change, &format!("PATCH /admin/instruments/{}", encode(symbol)), body)
+}
+
+fn ratio(text: &str) -> Result<(u32, u32), &'static str> {
+    let both = text.split_once(':').and_then(|(new, old)| new.parse().ok().zip(old.parse().ok()));
+    both.ok_or("write two whole numbers, such as 4:1 or 3:2")
 }
 
 /// Adds a flag to a request only if it is set, because an older node refuses a key that it lacks.

@@ -14,6 +14,7 @@ mod market;
 pub(crate) mod node_verbs;
 mod print;
 pub(crate) mod print_register;
+mod scoped;
 mod screen;
 mod symbol;
 mod top;

@@ -47,6 +47,8 @@ pub(super) fn applied(answer: &Value) -> Lines {
 pub(super) fn symbol(answer: &Value) -> Lines {
     let rules = &answer["definition"];
     let rules = in_units(rules, "lot qty_max", &rules["qty_scale"]);
+    let terms = "ticks qty_min value_min multiplier currency expires";
+    let product = answer.get("product").map(|it| (it, terms));
     let parts = [
         (answer, "id phase reference name"),
         (&rules, "tick price_min price_max lot qty_max qty_scale stp protection"),
@@ -55,7 +57,7 @@ pub(super) fn symbol(answer: &Value) -> Lines {
     let lines = |(part, fields): (&Value, &str)| {
         table(&fields.to_uppercase(), std::iter::once(cells(part, fields)))
     };
-    Ok(parts.into_iter().flat_map(lines).collect())
+    Ok(parts.into_iter().chain(product).flat_map(lines).collect())
 }
 
 pub(super) fn check(answer: &Value) -> Lines {
@@ -118,7 +120,10 @@ pub(super) fn order(answer: &Value) -> Lines {
 
 pub(super) fn symbols(answer: &Value) -> Lines {
     let rows = answer["symbols"].as_array().into_iter().flatten().map(|symbol| {
-        let rules = cells(&symbol["definition"], "tick qty_scale");
+        let mut rules = cells(&symbol["definition"], "tick qty_scale");
+        if let Some(table) = symbol["ticks"].as_str() {
+            rules[0] = table.into();
+        }
         [
             cells(symbol, "id name phase orders levels"),
             rules,
@@ -135,8 +140,9 @@ pub(super) fn limits(answer: &Value) -> Lines {
     let list = |field: &str| answer[field].as_array().into_iter().flatten();
     let members = list("members").map(|it| (cells(it, "member"), it));
     let firms = list("firms").map(|it| (vec![format!("firm {}", cells(it, "name")[0])], it));
-    let rows = members.chain(firms).map(|(name, member)| {
-        let row = [name, cells(&member["limits"], fields)].concat();
+    let holders: Vec<_> = members.chain(firms).collect();
+    let rows = holders.iter().map(|(name, member)| {
+        let row = [name.clone(), cells(&member["limits"], fields)].concat();
         row.into_iter().map(|cell| if cell == "0" { "-".into() } else { cell }).collect()
     });
     let mut lines = table(&format!("MEMBER {}", fields.to_uppercase()), rows);
@@ -145,6 +151,16 @@ pub(super) fn limits(answer: &Value) -> Lines {
     };
     if list("members").chain(list("firms")).any(has_quantity) {
         lines.push("QTY_MAX and POSITION_MAX count each instrument's smallest units.".into());
+    }
+    let (fields, mut scoped) =
+        (format!("instrument currency {}", super::scoped::FIELDS), Vec::new());
+    for (name, holder) in &holders {
+        let own = holder["scoped_limits"].as_array().into_iter().flatten();
+        scoped.extend(own.map(|it| [name.clone(), cells(it, &fields)].concat()));
+    }
+    if !scoped.is_empty() {
+        lines.push("\nScoped limits, in each instrument's own units:".into());
+        lines.extend(table(&format!("MEMBER {}", fields.to_uppercase()), scoped.into_iter()));
     }
     Ok(lines)
 }

@@ -32,12 +32,13 @@ pub(crate) enum SymbolVerb {
         #[arg(value_parser = PHASES)]
         phase: String,
         /// The reference price; it stays if left out.
-        #[arg(long, value_name = "PRICE")]
+        #[arg(long, value_name = "PRICE", allow_negative_numbers = true)]
         reference: Option<String>,
         #[command(flatten)]
         change: ChangeArgs,
     },
-    /// Change an instrument's price bands. Bands that are not named stay; 0 removes one.
+    /// Change an instrument's price bands. Bands that are not named stay; `none` removes one,
+    /// and so does 0 where it is no price.
     Bands {
         /// The instrument's name or id.
         symbol: String,
@@ -54,10 +55,10 @@ pub(crate) struct DefinitionArgs {
     #[arg(long, value_name = "PRICE")]
     tick: Option<String>,
     /// Lowest price accepted; at first one tick.
-    #[arg(long, value_name = "PRICE")]
+    #[arg(long, value_name = "PRICE", allow_negative_numbers = true)]
     price_min: Option<String>,
     /// Highest price accepted; a new symbol needs it.
-    #[arg(long, value_name = "PRICE")]
+    #[arg(long, value_name = "PRICE", allow_negative_numbers = true)]
     price_max: Option<String>,
     /// Smallest quantity step; at first 1.
     #[arg(long, value_name = "QTY", value_parser = gavel_text::typed::<u64>)]
@@ -80,10 +81,10 @@ pub(crate) struct DefinitionArgs {
 #[derive(Debug, clap::Args, serde::Serialize)]
 pub(crate) struct BandArgs {
     /// Lowest limit price accepted.
-    #[arg(long, value_name = "PRICE")]
+    #[arg(long, value_name = "PRICE", allow_negative_numbers = true)]
     low: Option<String>,
     /// Highest limit price accepted.
-    #[arg(long, value_name = "PRICE")]
+    #[arg(long, value_name = "PRICE", allow_negative_numbers = true)]
     high: Option<String>,
     /// Greatest distance of a trade from the last trade's price, such as 5 or 2%.
     #[arg(long, value_name = "WIDTH")]

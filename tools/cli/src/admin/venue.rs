@@ -4,6 +4,7 @@ use super::args::{ChangeArgs, OrderEntryArgs, ReadArgs, ScopedArgs};
 use super::client::Node;
 use super::firm::{self, FirmVerb, KeyVerb};
 use super::instrument::{self, CalendarVerb, InstrumentVerb};
+use super::scoped::{self, LimitScope, PositionArgs};
 use super::symbol::{self, SymbolVerb};
 use super::trades::{self, TradeVerb};
 use super::venue_file::{self, FileVerb};
@@ -19,7 +20,7 @@ use serde_json::json;
 pub(crate) enum VenueVerb {
     #[command(flatten)]
     File(FileVerb),
-    /// Show, add, change, suspend, resume or delist instruments, in their own units.
+    /// Show, add, change, split, suspend, resume or delist instruments, in their own units.
     #[command(subcommand)]
     Instrument(Box<InstrumentVerb>),
     /// Show, add, change or remove calendars.
@@ -64,6 +65,7 @@ pub(crate) enum VenueVerb {
         change: ChangeArgs,
     },
     /// Show or change risk limits. Limits that are not named stay; 0 removes one.
+    #[command(mut_arg("collar", |it| it.help("Furthest price from the last trade, as 5 or 2%")))]
     Limits {
         /// An account's number or a session's UUID; without it, all limits are listed.
         #[arg(value_name = "ACCOUNT|SESSION", group = "whose")]
@@ -75,10 +77,14 @@ pub(crate) enum VenueVerb {
         #[arg(long)]
         stale: bool,
         #[command(flatten)]
-        limits: LimitArgs,
+        limits: Box<LimitArgs>,
+        #[command(flatten)]
+        scope: LimitScope,
         #[command(flatten)]
         change: ChangeArgs,
     },
+    /// Set the position that risk limits count for an account or a firm.
+    SetPosition(PositionArgs),
     /// Reject new orders and replaces; cancels still work.
     StopOrders(OrderEntryArgs),
     /// Accept new orders again.
@@ -127,13 +133,24 @@ pub(crate) fn run(verb: &VenueVerb) -> Result<Outcome> {
         V::Disconnect { session, change } => {
             post(change, &format!("session/{}/disconnect", encode(session)), json!({}))
         }
-        V::Limits { firm: Some(name), limits, stale, change, .. } => {
-            firm::limits(name, limits, *stale, change)
+        V::Limits { party, firm, limits, scope, stale, change } => {
+            match (firm, party, scope.change(limits)?) {
+                (None, None, _) => firm::all_limits(*stale, change),
+                (Some(name), _, None) => firm::limits(name, limits, *stale, change),
+                (Some(name), _, Some(body)) => send(
+                    change,
+                    &format!("PATCH /admin/firms/{}/limits/scoped", encode(name)),
+                    body,
+                ),
+                (_, Some(party), None) => call(&change.connection, |node| {
+                    party_limits(node, party, limits, *stale, change)
+                }),
+                (_, Some(party), Some(body)) => {
+                    send(change, &format!("PATCH /admin/limits/{}/scoped", encode(party)), body)
+                }
+            }
         }
-        V::Limits { party: None, stale, change, .. } => firm::all_limits(*stale, change),
-        V::Limits { party: Some(party), limits, stale, change, .. } => {
-            call(&change.connection, |node| party_limits(node, party, limits, *stale, change))
-        }
+        V::SetPosition(args) => scoped::set_position(args),
         V::StopOrders(args) => post(&args.change, "stop_accepting_orders", json!(args.scope())),
         V::StartOrders(args) => post(&args.change, "start_accepting_orders", json!(args.scope())),
         V::KillSwitch(KillVerb::On(args)) => post(&args.change, "kill_switch", json!(args.scope())),
@@ -156,8 +173,7 @@ fn party_limits(
     change: &ChangeArgs,
 ) -> Result<Answer> {
     let path = format!("limits/{}", encode(party));
-    let mut named: serde_json::Map<_, _> = serde_json::from_value(json!(named))?;
-    named.retain(|_, value| !value.is_null());
+    let named = named.unscoped()?;
     // A change may start from a stale read: the primary refuses it if the limits have changed.
     let mut current = node.read(&format!("{path}?stale={}", stale || !named.is_empty()))?;
     if named.is_empty() {

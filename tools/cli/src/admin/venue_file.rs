@@ -52,6 +52,7 @@ pub(super) fn run(verb: &FileVerb) -> Result<Outcome> {
             for it in &mut read.document.calendar {
                 (it.uncross, it.reopen) = (trades, reopens);
             }
+            read.document.tick_table.iter_mut().for_each(|it| it.cancel_orders = cancels);
             read.document.firm.iter_mut().for_each(|it| it.cancel_orders = cancels);
             let body = serde_json::to_value(&read.document)?;
             // Older nodes refuse a calendar's consent, so it goes only to one that asks for it.

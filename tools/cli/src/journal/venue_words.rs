@@ -2,7 +2,8 @@
 
 use super::words::{operator, steered};
 use gavel_types::{
-    Body, FirmEntry, InstrumentEntry, KeyEntry, SessionSlot, Table, VenueCommand, VenueStep,
+    Body, Decimal, FirmEntry, InstrumentEntry, KeyEntry, Price, Reprice, ScopedLimits, SessionSlot,
+    SetPosition, Split, Table, VenueCommand, VenueStep,
 };
 use serde_json::{Value, json};
 
@@ -22,10 +23,12 @@ fn used(step: &VenueCommand) -> &[u8] {
 }
 
 fn payload(step: &VenueCommand) -> Option<Value> {
-    use VenueStep::{Bands, Control, Define, FirmControl, Note, Phase, Put, Redefine};
+    use VenueStep::{
+        Bands, Control, Define, FirmControl, Note, Phase, Put, Redefine, Sift, Specify,
+    };
     let name = |value: &dyn core::fmt::Debug| format!("{value:?}");
     Some(match (step.step, Table::from_code(step.table), step.part) {
-        (Define | Redefine, ..) => steered(&Body::DefineSymbol(&step.read()?)).1,
+        (Define | Redefine | Specify | Sift, ..) => steered(&Body::DefineSymbol(&step.read()?)).1,
         (Bands, ..) => steered(&Body::SetBands(&step.read()?)).1,
         (Phase, ..) => steered(&Body::SetPhase(&step.read()?)).1,
         (Control | FirmControl, ..) => operator(&step.read()?),
@@ -61,6 +64,32 @@ fn payload(step: &VenueCommand) -> Option<Value> {
             fields
         }
         _ if used(step).is_empty() => json!({}),
+        _ => return adjustment(step),
+    })
+}
+
+/// The payload of a step that sets scoped limits, or corrects prices or positions.
+fn adjustment(step: &VenueCommand) -> Option<Value> {
+    let price = |it: Price| (it != Price::NULL).then(|| it.decimal().to_string());
+    Some(match step.step {
+        VenueStep::Limit => {
+            let it: ScopedLimits = step.read()?;
+            json!({
+                "firm": it.holder.firm.0, "account": it.holder.account.0,
+                "currency": it.currency.as_str(), "collar_millionths": it.collar_millionths,
+                "qty_max": it.qty_max.0, "position_max": it.position_max.0,
+                "value_max": Decimal(it.value_max.into()).to_string(),
+            })
+        }
+        VenueStep::Position => {
+            let SetPosition { holder, net, .. } = step.read()?;
+            json!({ "firm": holder.firm.0, "account": holder.account.0, "net": net })
+        }
+        VenueStep::Split => step.read().map(|it: Split| json!({ "new": it.new, "old": it.old }))?,
+        VenueStep::Reprice => {
+            let Reprice { busted, instead, .. } = step.read()?;
+            json!({ "busted": price(busted), "instead": price(instead) })
+        }
         _ => return None,
     })
 }

@@ -278,7 +278,7 @@ fn name(variant: &dyn core::fmt::Debug) -> String {
 
 /// As [`price`], for a field in which 0 means no price.
 fn given(value: Price) -> Value {
-    if value == Price(0) { Value::Null } else { price(value) }
+    value.optional().map_or(Value::Null, price)
 }
 
 /// A price in units of the quote currency; null if there is none.
