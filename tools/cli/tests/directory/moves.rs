@@ -307,3 +307,35 @@ fn busy_symbols_do_not_starve_another_of_the_same_cluster() {
     let brief = std::time::Duration::from_millis(20);
     assert!(!router.poll_until(brief, &mut |_, _| {}, |_| false).unwrap());
 }
+
+#[test]
+fn a_move_loses_no_product_scoped_limit_or_signed_price() {
+    let (dir, nodes) = start(1);
+    let venue = Venue { dir: dir.path(), at: nodes.nodes[0].addr(), api: Api::Binary };
+    let _nodes = venue.pair();
+    let (place, config) = (Some(dir.path().join("old")), venue.configure("old", 64, 1));
+    let setup = ClusterSetup { nodes: 1, ack: "quorum".into(), dir: place, config };
+    let _old = PrivateCluster::start_with(GAVEL.as_ref(), &setup, None, "matching_rules_max = 4\n")
+        .unwrap();
+    venue.await_registration("old");
+    let change = |line, at| succeed(gavel(&format!("venue {line} --admin {at}")).current_dir(&dir));
+    let refuses = |to, words| {
+        let output = venue.symbols(&format!("move 1 {to}")).output().unwrap();
+        assert!(String::from_utf8_lossy(&output.stderr).contains(words), "{output:?}");
+    };
+    let mut router = venue.router();
+    enter(&mut router, 1..4, "east");
+    change("instrument change 1 --price-min -5", "east");
+    refuses("old", "gavel cluster upgrade");
+    let product = "instrument change 1 --ticks rts11-6 --currency EUR";
+    let limit = "limits 7 --instrument 1 --qty-max 5";
+    change(product, "west");
+    refuses("west", "not set at the source, currency EUR, ticks rts11-6 at the target");
+    change(product, "east");
+    change(limit, "east");
+    refuses("west", "the limits of account 7 in the instrument: qty_max 5 at the source");
+    change(limit, "west");
+    succeed(&mut venue.symbols("move 1 west"));
+    assert_eq!(enter(&mut router, 4..5, "west"), 3);
+    assert!(change("instrument show 1", "west").contains("rts11-6"));
+}

@@ -4,12 +4,12 @@ use crate::gavel;
 use crate::venue::{Venue, trade, trade_with, wait};
 use serde_json::Value;
 
-fn run(venue: &Venue, line: &str) -> Value {
+pub(crate) fn run(venue: &Venue, line: &str) -> Value {
     venue.json(0, &format!("venue {line} --admin data"))
 }
 
 /// Checks that a change is refused without `flag`, and makes it. Each answer must have `count`.
-fn consents(venue: &Venue, line: &str, flag: &str, count: &str) {
+pub(crate) fn consents(venue: &Venue, line: &str, flag: &str, count: &str) {
     let (status, refusal) = venue.attempt(&format!("venue {line} --admin data"));
     let said = refusal.to_string();
     assert!(status != 0 && said.contains(flag) && said.contains(count), "{line}: {said}");
@@ -107,4 +107,42 @@ fn a_volatility_auction_ends_by_itself() {
         events(&venue)[1..],
         ["NEWO Continuous", "FILL OpeningAuction", "FILL OpeningAuction"]
     );
+}
+
+#[test]
+fn an_edit_that_closes_the_day_ends_a_halted_instruments_day_orders_without_a_trade() {
+    let venue = Venue::new();
+    let node = venue.node("data");
+    let all = gavel_config::WEEKDAYS.join(",");
+    run(&venue, &format!("calendar set days --ends 00:00 --weekdays {all}"));
+    run(&venue, "instrument change ACME --calendar days");
+    run(&venue, "phase ACME pre-open");
+    trade(node.addr(), "buy 1 @ 9 day\nbuy 1 @ 12 gtc\nsell 1 @ 11 gtc\n");
+    run(&venue, "phase ACME halt");
+    let edit = format!("calendar set days --weekdays {}", in_three_days());
+    consents(&venue, &edit, "--cancel-orders", "(1)");
+    let acme = &run(&venue, "instrument show")["symbols"][0];
+    assert!(acme["phase"] == "halt" && acme["orders"] == 2, "{acme}");
+}
+
+#[test]
+fn dry_runs_give_the_number_of_orders() {
+    let venue = Venue::new();
+    let node = venue.node("data");
+    run(&venue, "phase ACME pre-open");
+    let orders = b"buy 1 @ 9 day\nbuy 1 @ 12 gtc\nsell 1 @ 11 gtc\n";
+    assert_eq!(trade_with(node.addr(), &["--account", "1"], orders).0, 0);
+    run(&venue, "firm admit a --accounts 1");
+    for (line, count) in [
+        ("phase ACME closed", "orders: 3. In an uncross: 2. Day orders that end: 1."),
+        ("phase ACME halt", "orders: 3. In an uncross: 0. Day orders that end: 0."),
+        ("mass-cancel --account 1", "cancelled: 3."),
+        ("kill-switch on --firm a", "cancelled: 3."),
+        ("stop-orders", "(3) stay"),
+        ("instrument suspend ACME", "3"),
+        ("firm remove a --cancel-orders", "(3)"),
+    ] {
+        let said = run(&venue, &format!("{line} --dry-run")).to_string();
+        assert!(said.contains(count), "{line}: {said}");
+    }
 }

@@ -28,6 +28,7 @@ mod members;
 mod monitoring;
 mod month;
 mod network;
+mod products;
 mod reads;
 mod register;
 mod replay;
