@@ -79,7 +79,7 @@ pub use report::{
     ExecRestated, ExecStatus, ExecTrade, ExecTriggered, FlowFinished, InstrumentNotice,
     InstrumentsEnd, MarketDataPart, MassActionReport, MdLevel, NegotiationAccepted,
     NegotiationRefused, NotAppliedRange, OpenOrder, OpenOrderPart, OpenOrdersEnd, OrderState,
-    Report, ReportBody, ReportKind, SteeringReport,
+    ProductPart, Report, ReportBody, ReportKind, SteeringReport,
 };
 pub use session::{
     AckRule, ExecType, FlowType, Identity, IntakeReason, IntakeState, KeyRole, RetransmitRejectCode,

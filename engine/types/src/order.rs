@@ -60,7 +60,7 @@ impl Side {
 code! {
     /// OrdType (FIX tag 40).
     OrdType {
-        /// Trades at any price; never rests.
+        /// Trades at any price. It stays live only while it waits for an auction.
         Market = b'1',
         /// Trades at its price or better.
         Limit = b'2',

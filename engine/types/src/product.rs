@@ -85,6 +85,16 @@ impl TickTable {
     }
 }
 
+/// As in `0.01 from 0, 0.05 from 10`.
+impl core::fmt::Display for TickTable {
+    fn fmt(&self, f: &mut core::fmt::Formatter<'_>) -> core::fmt::Result {
+        self.rows().iter().enumerate().try_for_each(|(nth, row)| {
+            let comma = if nth == 0 { "" } else { ", " };
+            write!(f, "{comma}{} from {}", row.tick.decimal(), row.from.decimal())
+        })
+    }
+}
+
 fn gcd(a: u128, b: u128) -> u128 {
     if b == 0 { a } else { gcd(b, a % b) }
 }

@@ -67,6 +67,8 @@ code! {
         OpenOrder = 32,
         /// OpenOrdersEnd.
         OpenOrdersEnd = 33,
+/// A further part of a SecurityDefinition.
+Product = 34,
     }
 }
 
@@ -123,7 +125,7 @@ pub use connection::{
     ConnectionClosed, EstablishmentAccepted, EstablishmentRefused, FlowFinished,
     NegotiationAccepted, NegotiationRefused,
 };
-pub use notice::{ExecBust, InstrumentNotice, InstrumentsEnd};
+pub use notice::{ExecBust, InstrumentNotice, InstrumentsEnd, ProductPart};
 pub use open_order::{OpenOrder, OpenOrderPart, OpenOrdersEnd};
 pub use typed::ReportBody;
 
@@ -320,7 +322,7 @@ body! {
 }
 
 body! {
-    /// ExecutionReport Triggered: a stop order's stop price was reached.
+    /// ExecutionReport Triggered: a stop price was reached, or an order's closing auction began.
     ExecTriggered {
         order: OrderState,
         /// ExecID (FIX tag 17).

@@ -11,7 +11,8 @@
     2 has Redirect and NewLeaderEvent, by which a cluster's clients find the node that leads.
     Version 3 has instruments, busts, memos and two more codes of Terminate. The node writes 3 in
     the headers of those messages, and 2 in all others.
-    Version 4 has SecurityMark, and the messages by which a firm lists and cancels its orders.
+    Version 4 has SecurityMark, and the messages by which a firm lists and cancels its orders. It
+    also has contracts and tick tables, and takes 0 as the StopPx of a replace.
     Version 5 has the AckRule Memory. Reports to older clients always wait for a disk.
 
     Codes are FIXP's and FIX's; those that neither has are numbered from 100 on. Versions 0 and 1
@@ -119,6 +120,9 @@
         <type name="OptionalQty" primitiveType="uint64" presence="optional" nullValue="0"/>
         <type name="OptionalAmount" primitiveType="uint64" presence="optional" nullValue="0"
               sinceVersion="1" description="units of 10^-9 of the quote currency"/>
+        <type name="Currency" primitiveType="uint64" presence="optional" nullValue="0"
+              sinceVersion="4" description="8 bytes of text, padded with zeros, as a number"/>
+        <type name="RowCount" primitiveType="uint8" sinceVersion="4"/>
         <type name="Mark" primitiveType="uint64" presence="optional" nullValue="0" sinceVersion="4"
               description="the SecurityDefinition that the sender means. The scale part is QtyScale
                            + 1. The name part is 32 * (1 + Symbol mod 524099), with Symbol read as
@@ -655,7 +659,8 @@
         <field name="OrdType" id="40" type="OrdType" offset="13"/>
         <field name="TimeInForce" id="59" type="TimeInForce" offset="14"/>
         <field name="ExecInst" id="18" type="Bits" offset="15"
-               description="bit set: 1 post-only; 2 post-only with a sliding price; 4 all or none"/>
+               description="bit set: 1 post-only; 2 post-only with a sliding price; 4 all or none;
+                            16 for the opening auction only; 32 for the closing auction only"/>
         <field name="Price" id="44" type="OptionalPrice" offset="16" presence="optional"
                description="null in a Market or Stop order"/>
         <field name="OrderQty" id="38" type="Qty" offset="24"/>
@@ -699,7 +704,7 @@
         <field name="OrderID" id="37" type="OptionalID" offset="16" presence="optional"
                description="the order, if not null"/>
         <field name="Price" id="44" type="OptionalPrice" offset="24" presence="optional"
-               description="null for an untriggered Stop"/>
+               description="null for an order without a limit"/>
         <field name="OrderQty" id="38" type="Qty" offset="32"
                description="total quantity, including the filled quantity"/>
         <field name="SecurityID" id="48" type="SecurityID" offset="40"/>
@@ -1180,7 +1185,7 @@
     <!-- Notices: only for a session whose last Establish had version 3 or later. An older client
          that resumes such a session gets, for each notice made before, a BusinessMessageReject with
          RefSeqNum 0. -->
-    <sbe:message name="SecurityDefinition" id="125" blockLength="138" semanticType="d"
+    <sbe:message name="SecurityDefinition" id="125" blockLength="178" semanticType="d"
             sinceVersion="3"
             description="an instrument as it is now: on request, and to subscribers at each change">
         <field name="MsgSeqNum" id="34" type="SeqNum" offset="0"
@@ -1202,7 +1207,8 @@
         <field name="SecurityID" id="48" type="SecurityID" offset="50"/>
         <field name="Symbol" id="55" type="Bytes32" offset="54"
                description="the instrument's name in UTF-8, padded with zeros"/>
-        <field name="TickIncrement" id="1208" type="Price" offset="86"/>
+        <field name="TickIncrement" id="1208" type="Price" offset="86"
+               description="with TickRules, the greatest common divisor of their ticks"/>
         <field name="StartTickPriceRange" id="1206" type="Price" offset="94"/>
         <field name="EndTickPriceRange" id="1207" type="Price" offset="102"/>
         <field name="RoundLot" id="561" type="Qty" offset="110"/>
@@ -1212,6 +1218,27 @@
         <field name="SMPInstruction" id="2964" type="SMPInstruction" offset="135"/>
         <field name="SecurityTradingStatus" id="326" type="TradingPhase" offset="136"/>
         <field name="SecurityStatus" id="965" type="SecurityStatus" offset="137"/>
+        <field name="ExpireTime" id="126" type="OptionalTime" offset="138"
+               presence="optional" sinceVersion="4"
+               description="when the instrument closes for good"/>
+        <field name="ContractMultiplier" id="231" type="OptionalAmount" offset="146"
+               presence="optional" sinceVersion="4"
+               description="a value is price times quantity times this; null: 1"/>
+        <field name="MinTradeVol" id="562" type="OptionalQty" offset="154"
+               presence="optional" sinceVersion="4"
+               description="the least quantity of an order"/>
+        <field name="MinTradeValue" id="20110" type="OptionalAmount" offset="162"
+               presence="optional" sinceVersion="4"
+               description="the least value of an order"/>
+        <field name="Currency" id="15" type="Currency" offset="170"
+               presence="optional" sinceVersion="4"
+               description="of prices and values"/>
+        <group name="TickRules" id="1205" dimensionType="groupSizeEncoding" blockLength="16"
+               sinceVersion="4">
+            <field name="StartTickPriceRange" id="1206" type="Price" offset="0"
+                   description="the tick holds for absolute prices from here to the next row's"/>
+            <field name="TickIncrement" id="1208" type="Price" offset="8"/>
+        </group>
     </sbe:message>
     <sbe:message name="SecurityListEnd" id="126" blockLength="66" semanticType="y"
             sinceVersion="3"
@@ -1582,5 +1609,35 @@
         <field name="TransactTime" id="60" type="UTCNanos" offset="0"/>
         <field name="SecurityID" id="48" type="SecurityID" offset="8"/>
         <field name="NextSeqNo" id="20018" type="SeqNum" offset="12"/>
+    </sbe:message>
+    <sbe:message name="FeedContract" id="214" blockLength="53" sinceVersion="4"
+            description="follows each FeedInstrument that has a contract or a tick table">
+        <field name="TransactTime" id="60" type="UTCNanos" offset="0"/>
+        <field name="SecurityID" id="48" type="SecurityID" offset="8"/>
+        <field name="ExpireTime" id="126" type="OptionalTime" offset="12"
+               presence="optional"
+               description="when the instrument closes for good"/>
+        <field name="ContractMultiplier" id="231" type="OptionalAmount" offset="20"
+               presence="optional"
+               description="a value is price times quantity times this; null: 1"/>
+        <field name="MinTradeVol" id="562" type="OptionalQty" offset="28"
+               presence="optional"
+               description="the least quantity of an order"/>
+        <field name="MinTradeValue" id="20110" type="OptionalAmount" offset="36"
+               presence="optional"
+               description="the least value of an order"/>
+        <field name="Currency" id="15" type="Currency" offset="44"
+               presence="optional"
+               description="of prices and values"/>
+        <field name="NoTickRules" id="1205" type="RowCount" offset="52"
+               description="so many FeedTickRule follow"/>
+    </sbe:message>
+    <sbe:message name="FeedTickRule" id="215" blockLength="28" sinceVersion="4"
+            description="the next row of an instrument's tick table">
+        <field name="TransactTime" id="60" type="UTCNanos" offset="0"/>
+        <field name="SecurityID" id="48" type="SecurityID" offset="8"/>
+        <field name="StartTickPriceRange" id="1206" type="Price" offset="12"
+               description="the tick holds for absolute prices from here to the next row's"/>
+        <field name="TickIncrement" id="1208" type="Price" offset="20"/>
     </sbe:message>
 </sbe:messageSchema>

@@ -41,6 +41,9 @@ pub const MARKS_VERSION: u16 = 4;
 /// First version that has the messages for a firm's orders.
 pub const FIRM_ORDERS_VERSION: u16 = 4;
 
+/// First version that has contracts and tick tables, and in which a replace's StopPx may be 0.
+pub const PRODUCTS_VERSION: u16 = 4;
+
 /// First version whose clients take reports of orders that are on no disk yet.
 pub const MEMORY_VERSION: u16 = 5;
 

@@ -13,7 +13,8 @@ mod blocks;
 pub(crate) mod feed;
 
 pub(crate) use blocks::{
-    Common, GroupSize, MdEntry, OrderBlock, Selection, TermRunEntry, WireCredentials, WirePrimary,
+    Common, GroupSize, MdEntry, OrderBlock, Selection, TermRunEntry, TickRule, WireContract,
+    WireCredentials, WirePrimary,
 };
 
 use crate::layout::{Field, GroupLayout, TemplateLayout};
@@ -318,7 +319,7 @@ templates! {
         ref_msg_type: U16,
         steering_result: u8,
     };
-    125 SecurityDefinition(138) {
+    125 SecurityDefinition(178, 138 before version 4) {
         common: Common,
         security_id: U32,
         symbol: [u8; 32],
@@ -332,7 +333,8 @@ templates! {
         smp_instruction: u8,
         security_trading_status: u8,
         security_status: u8,
-    };
+        contract: WireContract,
+    } ["TickRules": TickRule];
     126 SecurityListEnd(66) {
         common: Common,
         security_req_id: U64,
@@ -439,6 +441,7 @@ templates! {
 impl Grown for NewOrderSingle {}
 impl Grown for OrderMassActionRequest {}
 impl Grown for OrderReduceRequest {}
+impl Grown for SecurityDefinition {}
 
 impl Grown for OrderCancelReplaceRequest {
     fn absent() -> Self {

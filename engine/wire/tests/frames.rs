@@ -398,7 +398,8 @@ fn invalid_request_fields_are_refused_with_their_tag() {
         ((40, &null[..4]), (Missing, 48)),
         ((44, b"0"), (Bad, 54)),
         ((45, b"2"), (Bad, 59)),
-        ((47, zero), (Bad, 99)), // 0 is reserved for "no StopPx" in commands
+        ((47, zero), (Bad, 99)), // 0 is a StopPx only from version 4 on
+        ((47, &i64::MIN.to_le_bytes()), (Bad, 99)),
     ] {
         assert_refused(replace, (at, with), answer);
     }

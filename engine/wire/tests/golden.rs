@@ -7,12 +7,15 @@
 
 mod samples;
 
-use gavel_types::{AckRule, Index, Term};
+use gavel_types::{
+    AckRule, Index, InstrumentNotice, Price, Product, TICK_ROWS_MAX, Term, TickRow, TickTable,
+};
 use gavel_wire::client::encode_ack_rule_request;
 use gavel_wire::frame::split_server;
 use gavel_wire::numbers::Numbers;
 use gavel_wire::server::{
-    RETOLD_GROWTH_MAX, ServerMessage, Stamps, decode_notice, restamp, retell,
+    NoticeBody, RETOLD_GROWTH_MAX, ServerMessage, Stamps, decode_notice, decode_product, restamp,
+    retell,
 };
 use std::collections::BTreeSet;
 use std::path::PathBuf;
@@ -156,7 +159,8 @@ fn a_notice_decodes_and_older_clients_get_a_stand_in_with_its_number() {
     for (name, body, frame) in samples::notices::all() {
         assert_eq!(decode_notice(&split_server(&frame).unwrap().unwrap()), Ok(body), "{name}");
         assert_eq!(retold(&frame, Numbers::WithOrders), frame, "{name}");
-        let is_read_by_3 = retold(&frame, Numbers::WithNotices) == frame;
+        let is_read_by_3 =
+            retold(&frame, Numbers::WithNotices) == bytes_of(3, name).unwrap_or(frame.clone());
         assert_eq!(is_read_by_3, !name.contains("OpenOrder"), "{name}");
         for numbers in [Numbers::Early, Numbers::Standard] {
             let stand_in = retold(&frame, numbers);
@@ -164,6 +168,43 @@ fn a_notice_decodes_and_older_clients_get_a_stand_in_with_its_number() {
             assert_eq!((head.template, head.version), (119, numbers.version()), "{name}");
             assert_eq!(samples::decode_server(&stand_in), samples::decode_server(&frame), "{name}");
         }
+    }
+}
+
+#[test]
+fn a_definition_carries_a_tick_table_of_any_length_but_not_to_version_3() {
+    let (name, body @ NoticeBody::Instrument(it), _) = samples::notices::all()[0] else {
+        panic!("the first sample is an instrument")
+    };
+    let rows: [_; TICK_ROWS_MAX] = std::array::from_fn(|at| TickRow {
+        from: Price((1 << 32) * at as i64),
+        tick: Price(1 << at),
+    });
+    let old = bytes_of(3, name).unwrap();
+    for count in 0..=TICK_ROWS_MAX {
+        let ticks = TickTable::new("", &rows[..count]).unwrap_or_default();
+        let product = Product { ticks, ..samples::notices::product() };
+        let frame = samples::notices::definition(&it, &product);
+        assert_eq!(decode_product(&split_server(&frame).unwrap().unwrap()), Some(product));
+        assert_eq!((ticks.rows().len(), &retold(&frame, Numbers::WithNotices)), (count, &old));
+    }
+    let old = split_server(&old).unwrap().unwrap();
+    assert_eq!((decode_notice(&old), decode_product(&old)), (Ok(body), Some(Product::default())));
+}
+
+#[test]
+fn a_definition_gives_the_next_legal_price_on_both_sides_of_zero() {
+    let NoticeBody::Instrument(it) = samples::notices::all()[0].1 else {
+        panic!("the first sample is an instrument")
+    };
+    let it = InstrumentNotice { price_min: Price(-22), price_max: Price(17), ..it };
+    let rows =
+        [(0, 2), (10, 5)].map(|(from, tick)| TickRow { from: Price(from), tick: Price(tick) });
+    let product = Product { ticks: TickTable::new("", &rows).unwrap(), ..Product::default() };
+    let legal = [-20, -15, -10, -8, -6, -4, -2, 0, 2, 4, 6, 8, 10, 15].map(Price);
+    for price in (-30..30).chain([i64::MIN, i64::MAX]).map(Price) {
+        assert_eq!(it.price_above(&product, price), legal.into_iter().find(|it| *it > price));
+        assert_eq!(it.price_below(&product, price), legal.into_iter().rfind(|it| *it < price));
     }
 }
 

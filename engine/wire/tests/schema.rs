@@ -139,6 +139,7 @@ fn messages_grow_at_their_end_and_say_when() {
         "OrderMassActionRequest",
         "OrderReduceRequest",
         "ExecutionReportRestated",
+        "SecurityDefinition",
     ];
     assert_eq!(grown, expected);
 }

@@ -92,8 +92,9 @@ impl Publisher {
         };
         cross.qty.0 = cross.qty.0.saturating_sub(bust.qty.0);
         let (qty, price) = (rescaled(bust.qty, bust)?, cross.price);
-        let fits_itch =
-            qty.0 <= u32::MAX.into() && price <= ITCH_PRICE_MAX && price.0 % ITCH_PRICE_UNIT.0 == 0;
+        let fits_itch = qty.0 <= u32::MAX.into()
+            && (ITCH_PRICE_UNIT..=ITCH_PRICE_MAX).contains(&price)
+            && price.0 % ITCH_PRICE_UNIT.0 == 0;
         if channel == FeedChannel::Itch && !fits_itch {
             return None;
         }

@@ -16,10 +16,10 @@ use alloc::vec::Vec;
 use gavel_contract::Outbox;
 use gavel_types::{
     CrossType, Event, EventKind, FeedChannel, FeedCommand, FeedMessage, FeedSession, Index,
-    Listing, Nanos, OrderId, Qty, Side, Stamp, SymbolId, Term, TradingPhase, TradingState,
+    Listing, Nanos, OrderId, Product, Qty, Side, Stamp, SymbolId, Term, TradingPhase, TradingState,
     TrdMatchId, VenueLimits, planted,
 };
-use gavel_wire::feed::{Body, Buffer, Message, OrderRef, itch, wide};
+use gavel_wire::feed::{Body, Buffer, Message, OrderRef, ProductBody, ProductMessage, itch, wide};
 use zerocopy::{Immutable, IntoBytes, TryFromBytes};
 
 /// ITCH's highest timestamp (ns after midnight). The end of a day's session carries it.
@@ -415,6 +415,26 @@ impl Publisher {
             keep(&|message| self.write(to, body, message));
         }
         self.status.next[to.channel as usize] += 1;
+    }
+
+    /// Publishes the contract and the tick table of an instrument of the wide channel.
+    pub(super) fn send_product(&mut self, to: Address, product: &Product, sink: &mut Sink<'_>) {
+        for body in ProductBody::all(product) {
+            if let Some(keep) = &mut sink.0
+                && !self.is_abandoned
+            {
+                keep(&|message| {
+                    self.label(to.channel, message);
+                    message.len = self.encode_product(to, body, &mut message.buffer) as u8;
+                });
+            }
+            self.status.next[to.channel as usize] += 1;
+        }
+    }
+
+    pub(super) fn encode_product(&self, to: Address, body: ProductBody, out: &mut Buffer) -> usize {
+        let (time_ns, instrument) = (self.stamp.time.0, to.symbol.0);
+        wide::encode_product(&ProductMessage { time_ns, instrument, body }, out)
     }
 
     #[inline(always)]

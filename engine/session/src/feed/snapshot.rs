@@ -8,7 +8,7 @@ use alloc::vec::Vec;
 use gavel_contract::OrderMachine;
 use gavel_types::SystemEventCode::{StartOfMarketHours, StartOfMessages, StartOfSystemHours};
 use gavel_types::{FEED_MESSAGE_BYTES_MAX, FeedChannel, OrderId, Side};
-use gavel_wire::feed::Body;
+use gavel_wire::feed::{Body, ProductBody};
 
 impl<M: OrderMachine> Sessioned<M> {
     /// Passes each encoded message of a channel's snapshot to `each`. The last one names the number
@@ -18,21 +18,27 @@ impl<M: OrderMachine> Sessioned<M> {
         if !feed.is_on {
             return;
         }
-        let mut buffer = [0; FEED_MESSAGE_BYTES_MAX];
-        let mut send = |to, body| {
+        let send = |each: &mut dyn FnMut(&[u8]), to, body| {
+            let mut buffer = [0; FEED_MESSAGE_BYTES_MAX];
             let len = feed.encode(to, body, &mut buffer);
             each(&buffer[..len]);
         };
         let instruments = || feed.instruments.iter().filter(|it| it.address.channel == channel);
-        send(Address::none(channel), Body::System(StartOfMessages));
+        send(each, Address::none(channel), Body::System(StartOfMessages));
         for told in instruments() {
             let wanted = self.wanted(told.address.symbol).expect("a removed symbol is forgotten");
-            send(told.address, wanted.directory());
-            send(told.address, Body::State(told.state()));
+            send(each, told.address, wanted.directory());
+            let product = wanted.product.iter().filter(|_| channel == FeedChannel::Wide);
+            for body in product.flat_map(ProductBody::all) {
+                let mut buffer = [0; FEED_MESSAGE_BYTES_MAX];
+                let len = feed.encode_product(told.address, body, &mut buffer);
+                each(&buffer[..len]);
+            }
+            send(each, told.address, Body::State(told.state()));
         }
         if feed.announcing.is_none() {
-            send(Address::none(channel), Body::System(StartOfSystemHours));
-            send(Address::none(channel), Body::System(StartOfMarketHours));
+            send(each, Address::none(channel), Body::System(StartOfSystemHours));
+            send(each, Address::none(channel), Body::System(StartOfMarketHours));
         }
         let mut orders = Vec::new();
         for to in instruments().map(|it| it.address) {
@@ -44,10 +50,11 @@ impl<M: OrderMachine> Sessioned<M> {
             // An order's reference is the number of its Add message, so this restores feed order.
             orders.sort_unstable_by_key(|(order, ..)| *order);
             for (order, side, qty, price) in orders.drain(..) {
-                send(to, Body::Added { order, side, qty, price });
+                send(each, to, Body::Added { order, side, qty, price });
             }
         }
         send(
+            each,
             Address::none(channel),
             Body::SnapshotEnd { next: feed.status.next[channel as usize] },
         );

@@ -14,7 +14,8 @@ use gavel_contract::{Indicative, OrderMachine, StepResult};
 use gavel_types::SystemEventCode::{StartOfMarketHours, StartOfSystemHours};
 use gavel_types::{
     CrossType, FeedChannel, FeedSession, ImbalanceSide, Imbalances, InstrumentNotice, Listing,
-    Nanos, OrderId, Price, Qty, Side, SymbolId, TradingPhase, TradingState, planted,
+    Nanos, OrderId, Price, Product, Qty, Side, SymbolId, TICK_ROWS_MAX, TradingPhase, TradingState,
+    planted,
 };
 use gavel_wire::feed::{Body, itch};
 use xxhash_rust::xxh3::xxh3_64;
@@ -22,8 +23,9 @@ use zerocopy::IntoBytes;
 
 const STEPS_PER_CALL: usize = 64;
 /// Most messages of one call, apart from events. A change of the session makes ten, and happens at
-/// most twice; any other step makes four at most.
-pub(super) const MESSAGES_PER_CALL: usize = 2 * 10 + 4 * STEPS_PER_CALL;
+/// most twice; any other step makes four at most. Four messages on the wide channel count as a
+/// further step, so only the last product is extra.
+pub(super) const MESSAGES_PER_CALL: usize = 2 * 10 + 4 * STEPS_PER_CALL + 1 + TICK_ROWS_MAX;
 
 /// Imbalance messages are limited to one in this much log time, for all instruments together (ns),
 /// so that their cost does not grow with the rate of orders.
@@ -39,6 +41,8 @@ pub(super) struct Wanted {
     notice: InstrumentNotice,
     is_blocked: bool,
     pub(super) channel: FeedChannel,
+    /// The contract and the tick table, if there are any and the channel can tell them.
+    pub(super) product: Option<Product>,
 }
 
 impl Wanted {
@@ -52,11 +56,12 @@ impl Wanted {
         xxh3_64(&self.notice.name.0) ^ self.channel as u64
     }
 
-    /// A digest of the published lot, scale and, on the wide channel, tick.
+    /// A digest of the published lot, scale and, on the wide channel, tick and product.
     fn details(&self) -> u64 {
         let InstrumentNotice { lot, tick, qty_scale, .. } = self.notice;
         let tick = if self.channel == FeedChannel::Wide { tick.0 as u64 } else { 0 };
-        xxh3_64([lot.0, tick, qty_scale.into()].as_bytes())
+        let product = self.product.as_ref().map_or(0, |it| xxh3_64(it.as_bytes()));
+        xxh3_64([lot.0, tick, qty_scale.into()].as_bytes()) ^ product
     }
 }
 
@@ -69,10 +74,14 @@ impl<M: OrderMachine> Sessioned<M> {
         if !is_queued && feed.asked.is_none() && !feed.has_steps_left() {
             return StepResult::Done;
         }
-        for _ in 0..STEPS_PER_CALL {
+        let mut steps = 0;
+        while steps < STEPS_PER_CALL {
+            let before = self.feed.status.next[FeedChannel::Wide as usize];
             if !self.run_task(sink) {
                 return StepResult::Done;
             }
+            let sent = self.feed.status.next[FeedChannel::Wide as usize].saturating_sub(before);
+            steps += 1 + sent as usize / 4;
         }
         StepResult::Paused
     }
@@ -135,11 +144,10 @@ impl<M: OrderMachine> Sessioned<M> {
             None => notice.phase,
         };
         let is_blocked = self.shows_block(&state) && !planted!(self, FeedHidesBlocks);
-        Some(Wanted {
-            notice,
-            is_blocked,
-            channel: FeedChannel::of(&state.definition, notice.name.as_str()),
-        })
+        let channel = FeedChannel::of(&state.definition, notice.name.as_str());
+        let product = (channel == FeedChannel::Wide).then(|| self.machine.product(symbol));
+        let product = product.flatten().filter(|it| *it != Product::default());
+        Some(Wanted { notice, is_blocked, channel, product })
     }
 
     /// Queues an instrument for comparison with what the feed has published. If the book no longer
@@ -190,6 +198,7 @@ impl<M: OrderMachine> Sessioned<M> {
         let to = told.address;
         if core::mem::replace(&mut told.directory, wanted.details()) != wanted.details() {
             self.feed.send(to, wanted.directory(), sink);
+            wanted.product.iter().for_each(|it| self.feed.send_product(to, it, sink));
         }
         self.feed.on_phase(
             at,
@@ -217,10 +226,23 @@ impl<M: OrderMachine> Sessioned<M> {
     }
 
     /// Publishes an instrument's name and state, and queues it for the walk that shows its orders.
-    pub(super) fn announce(&mut self, symbol: SymbolId, sink: &mut Sink<'_>) {
-        let Some(wanted) = self.wanted(symbol) else { return };
+    fn announce(&mut self, symbol: SymbolId, sink: &mut Sink<'_>) {
+        self.wanted(symbol).iter().for_each(|wanted| self.announce_as(wanted, sink));
+    }
+
+    /// Announces an instrument at its first event. An event may make only a few messages, so a
+    /// product follows at the end of the record.
+    pub(super) fn announce_early(&mut self, symbol: SymbolId, sink: &mut Sink<'_>) {
+        let Some(mut wanted) = self.wanted(symbol) else { return };
+        if wanted.product.take().is_some() {
+            self.note_for_feed(symbol, sink);
+        }
+        self.announce_as(&wanted, sink);
+    }
+
+    fn announce_as(&mut self, wanted: &Wanted, sink: &mut Sink<'_>) {
         let feed = &mut self.feed;
-        let InstrumentNotice { phase, listing, name, .. } = wanted.notice;
+        let InstrumentNotice { symbol, phase, listing, name, .. } = wanted.notice;
         let locate = (wanted.channel == FeedChannel::Itch).then(|| feed.take_locate(symbol));
         let address = match locate.flatten() {
             Some(locate) => {
@@ -249,6 +271,7 @@ impl<M: OrderMachine> Sessioned<M> {
         };
         let at = feed.store(instrument);
         feed.send(address, wanted.directory(), sink);
+        wanted.product.iter().for_each(|it| feed.send_product(address, it, sink));
         feed.send(address, Body::State(instrument.state()), sink);
         feed.mark_stale(at);
         feed.begin_walk(at, Stage::Waiting);

@@ -86,7 +86,7 @@ impl<M: OrderMachine> Sessioned<M> {
         let is_new = self.feed.announcing.is_some() && self.feed.place_of(event.symbol).is_err();
         if is_new {
             self.feed.flush_replaced(sink);
-            self.announce(event.symbol, sink);
+            self.announce_early(event.symbol, sink);
         }
         if event.order_id == self.feed.cursor.after && event.kind != EventKind::Reduce.code() {
             // The walk's last order may have moved or gone, so restart at the front of the book.

@@ -14,7 +14,7 @@ use zerocopy::IntoBytes;
 
 impl<M: OrderMachine> Sessioned<M> {
     /// When an instrument that trades here expires, and its entry.
-    fn expiry_of(&self, symbol: SymbolId) -> Option<(Nanos, InstrumentEntry)> {
+    pub(super) fn expiry_of(&self, symbol: SymbolId) -> Option<(Nanos, InstrumentEntry)> {
         let expires = Some(self.machine.symbol_state(symbol)?.expires).filter(|it| it.0 != 0)?;
         let entry = self.register.instrument(symbol)?;
         (entry.listing != Listing::Delisted && self.move_state(symbol).0 == MoveState::Open)

@@ -72,16 +72,17 @@ impl<M: OrderMachine> Sessioned<M> {
             });
             let Some((symbol, first)) = next else { break };
             let Some(notice) = self.instrument_notice(symbol) else { continue };
+            let product = self.machine.product(symbol).unwrap_or_default();
             for nth in first..self.notices.subscribers.len() {
                 let slot = self.notices.subscribers[nth];
                 if !self.sessions[slot.0 as usize].is_subscribed {
                     continue;
                 }
-                if out.free() == 0 {
+                if out.free() < InstrumentNotice::PARTS_MAX {
                     self.notices.telling = Some((symbol, nth));
                     return StepResult::Paused;
                 }
-                self.push(Report::instrument(stamp, slot, &notice), out);
+                notice.parts(&product, stamp, slot).for_each(|part| self.push(part, out));
             }
             self.notices.subscribers.retain(|slot| self.sessions[slot.0 as usize].is_subscribed);
             self.notices.may_have_subscribers = !self.notices.subscribers.is_empty();
@@ -123,7 +124,10 @@ impl<M: OrderMachine> Sessioned<M> {
         let (stamp, slot) = (record.stamp, record.command.session);
         let mut listed = self.notices.listed.take().unwrap_or(0);
         let mut next_row = 0;
-        for _ in 0..out.free().min(INSTRUMENTS_PER_CALL) {
+        for _ in 0..INSTRUMENTS_PER_CALL {
+            if out.free() < InstrumentNotice::PARTS_MAX {
+                break;
+            }
             let symbol = match query.symbol {
                 Some(symbol) => Some(symbol).filter(|_| listed == 0),
                 None => self.machine.nth_symbol(listed),
@@ -135,7 +139,8 @@ impl<M: OrderMachine> Sessioned<M> {
                 query.subscribes.into_iter().for_each(|is_on| self.subscribe(slot, is_on));
                 return StepResult::Done;
             };
-            self.push(Report::instrument(stamp, slot, &notice), out);
+            let product = self.machine.product(notice.symbol).unwrap_or_default();
+            notice.parts(&product, stamp, slot).for_each(|part| self.push(part, out));
             listed += 1;
         }
         (self.notices.listed, self.pause) = (Some(listed), Some(Pause::Waiting(*record)));

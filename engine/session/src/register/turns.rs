@@ -54,6 +54,8 @@ struct Due {
     ends_day: bool,
     /// True if the venue was down when the day should have ended.
     is_late: bool,
+    /// The time of the last of the turns.
+    last_at: Nanos,
     /// The phase that the last due turn begins, unless that is Closed.
     phase: Option<TradingPhase>,
     begins_day: bool,
@@ -103,6 +105,7 @@ impl Turns {
                         ..*due
                     },
                 };
+                due.last_at = turn.at();
             }
             due.is_late = due.ends_day && closes_late(register, calendar, [self.done, now]);
         }
@@ -169,6 +172,12 @@ impl<M: OrderMachine> Sessioned<M> {
             self.turns.of_symbol = self.turns.by_calendar[calendar.0 as usize];
         }
         let due = self.turns.of_symbol;
+        // A late record must not run an auction that was to end after the contract's expiry.
+        if self.turns.expiry < due.last_at
+            && self.expiry_of(symbol).is_some_and(|it| it.0 < due.last_at)
+        {
+            return StepResult::Done;
+        }
         let ends_day = due.ends_day && !(planted!(self, MissedDayGoesOn) && due.phase.is_some());
         let phase =
             if step % 2 == 0 { ends_day.then_some(TradingPhase::Closed) } else { due.phase };

@@ -34,13 +34,13 @@ impl Cluster {
         venue
     }
 
-    fn cross(&mut self, name: u64, price: i64) {
+    pub(crate) fn cross(&mut self, name: u64, price: i64) {
         self.enter(1, order(name, Buy, 1, price));
         self.enter(2, order(name, Sell, 1, price));
     }
 
     /// Restarts, and returns the phase and the last price after a Tick.
-    fn tick_at(&mut self, second: u64) -> (TradingPhase, Option<i64>) {
+    pub(crate) fn tick_at(&mut self, second: u64) -> (TradingPhase, Option<i64>) {
         self.restart();
         self.now = Nanos(second * SECOND);
         self.apply(Command::tick());

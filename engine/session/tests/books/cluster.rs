@@ -3,8 +3,8 @@
 use gavel_book::reference::ReferenceBook;
 use gavel_book::{Book, Export};
 use gavel_contract::*;
-use gavel_session::Sessioned;
 use gavel_session::moves::{MoveState, commands_of};
+use gavel_session::{FeedCheck, Sessioned};
 use gavel_types::*;
 use gavel_wire::client::Application;
 use zerocopy::{FromZeros, TryFromBytes};
@@ -148,6 +148,8 @@ pub(crate) struct Cluster {
     pub(crate) reports: Vec<(u8, Report)>,
     pub(crate) term: Term,
     pub(crate) feed: Vec<FeedMessage>,
+    /// If set before the first record, it judges the feed.
+    pub(crate) feed_check: Option<FeedCheck>,
 }
 
 impl Cluster {
@@ -168,12 +170,17 @@ impl Cluster {
             reports: Vec::new(),
             term: Term(1),
             feed: Vec::new(),
+            feed_check: None,
         }
     }
 
     pub(crate) fn apply(&mut self, command: Command) {
         let stamp = Stamp { index: self.fast.applied().next(), term: self.term, time: self.now };
+        let told = self.feed.len();
         let reports = run(&mut self.fast, &LogRecord { stamp, command }, &mut self.feed);
+        if let Some(check) = &mut self.feed_check {
+            check.follow(&self.fast, &reports, &self.feed[told..]).unwrap();
+        }
         if let Some(naive) = &mut self.naive {
             assert_eq!(
                 reports,

@@ -6,7 +6,7 @@ use gavel_contract::{BookPlan, Machine};
 use gavel_types::Side::{Buy, Sell};
 use gavel_types::*;
 use gavel_wire::client::Application;
-use gavel_wire::feed::{Body, CROSS_NUMBERS, decode};
+use gavel_wire::feed::{Body, CROSS_NUMBERS, ProductBody, decode, decode_product};
 
 pub(crate) const UNIT: i64 = ITCH_PRICE_UNIT.0;
 
@@ -24,6 +24,15 @@ pub(crate) fn order(name: u64, side: Side, qty: u64, price: i64) -> NewOrder {
 
 /// A message as text: its ITCH type letter, then its fields. The prefix `w` marks the wide channel.
 fn words(sent: &FeedMessage) -> String {
+    match decode_product(sent.channel, sent.bytes()).map(|it| it.body) {
+        Some(ProductBody::Contract { contract, .. }) => {
+            return format!("in {:?}", contract.currency);
+        }
+        Some(ProductBody::Tick(it)) => {
+            return format!("{} from {}", it.tick.0 / UNIT, it.from.0 / UNIT);
+        }
+        None => {}
+    }
     let wide = if sent.channel == FeedChannel::Wide { "w" } else { "" };
     let Some(message) = decode(sent.channel, sent.bytes()) else { return format!("{wide}end") };
     let (at, px) = (message.instrument, |price: Price| price.0 / UNIT);
@@ -103,7 +112,7 @@ impl Cluster {
         self.told()
     }
 
-    fn turn_to(&mut self, to: TradingPhase) -> String {
+    pub(crate) fn turn_to(&mut self, to: TradingPhase) -> String {
         self.send(ADMIN, Application::SetPhase(phase(to)));
         self.told()
     }

@@ -16,6 +16,7 @@ mod fix;
 mod marks;
 mod moves;
 mod moves_property;
+mod products;
 mod rollbacks;
 mod shares;
 mod stops;

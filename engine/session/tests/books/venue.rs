@@ -157,7 +157,8 @@ impl Cluster {
             };
             format!("{client}: {what}")
         };
-        std::mem::take(&mut self.reports).into_iter().map(words).collect()
+        let reports = std::mem::take(&mut self.reports).into_iter();
+        reports.filter(|(_, it)| it.kind != ReportKind::Product.code()).map(words).collect()
     }
 
     /// Enters an order, and returns its reports as [`Self::heard`] does.

@@ -88,7 +88,7 @@ body! {
         /// Zero, or what [`Self::with_mark`] has set.
         reserved: u8,
         /// StopPx (FIX tag 99): the new stop price of an untriggered stop order; 0 keeps the old
-        /// one.
+        /// one. [`Price::explicit`] gives the value for any price, 0 too.
         stop_px: Price,
     }
 }

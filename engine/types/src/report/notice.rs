@@ -2,8 +2,8 @@
 
 use crate::limits::REPORT_BODY_BYTES;
 use crate::{
-    Account, ClOrdId, ExecId, Listing, Name, OrderId, Price, Qty, Side, StpInstruction, SymbolId,
-    TradingPhase, TrdMatchId,
+    Account, ClOrdId, ExecId, Listing, Name, OrderId, Price, Product, Qty, Report, SessionSlot,
+    Side, Stamp, StpInstruction, SymbolId, TradingPhase, TrdMatchId,
 };
 use zerocopy::{Immutable, IntoBytes, KnownLayout, TryFromBytes};
 
@@ -25,6 +25,12 @@ body! {
         listing: Listing,
         /// Symbol (FIX tag 55); empty if it has no name.
         name: Name<32>,
+    }
+}
+body! {
+    /// A piece of the [`Product`] that follows an [`InstrumentNotice`].
+    ProductPart {
+        bytes: [u8; REPORT_BODY_BYTES],
     }
 }
 body! {
@@ -55,5 +61,64 @@ body! {
         side: Side,
         /// Must be zero.
         reserved: [u8; 7],
+    }
+}
+
+impl InstrumentNotice {
+    /// The most parts of an instrument's report.
+    pub const PARTS_MAX: usize = 1 + size_of::<Product>().div_ceil(REPORT_BODY_BYTES);
+
+    /// The parts of the instrument's report. The zeros at the end of its product take none.
+    pub fn parts(
+        &self,
+        product: &Product,
+        stamp: Stamp,
+        to: SessionSlot,
+    ) -> impl Iterator<Item = Report> {
+        let pieces = product.as_bytes().chunks(REPORT_BODY_BYTES);
+        let last = pieces.clone().rposition(|it| *it != [0; REPORT_BODY_BYTES][..it.len()]);
+        let parts = last.map_or(1, |last| last as u8 + 2);
+        let further = pieces.map(move |piece| {
+            let mut bytes = [0; REPORT_BODY_BYTES];
+            bytes[..piece.len()].copy_from_slice(piece);
+            Report::product(stamp, to, &ProductPart { bytes })
+        });
+        let all = core::iter::once(Report::instrument(stamp, to, self)).chain(further);
+        (0..parts).zip(all).map(move |(part, report)| Report { part, parts, ..report })
+    }
+
+    /// The tick of which this price must be a multiple.
+    #[must_use]
+    pub fn tick_at(&self, product: &Product, price: Price) -> Price {
+        product.ticks.tick_at(price).unwrap_or(self.tick)
+    }
+
+    /// The lowest legal price above this one, if there is any.
+    #[must_use]
+    pub fn price_above(&self, product: &Product, price: Price) -> Option<Price> {
+        let from = price.0.checked_add(1)?.max(self.price_min.0);
+        let gap = (-from).checked_rem_euclid(self.tick_at(product, Price(from)).0)?;
+        from.checked_add(gap).map(Price).filter(|it| *it <= self.price_max)
+    }
+
+    /// The highest legal price below this one, if there is any.
+    #[must_use]
+    pub fn price_below(&self, product: &Product, price: Price) -> Option<Price> {
+        let from = price.0.checked_sub(1)?.min(self.price_max.0);
+        let gap = from.checked_rem_euclid(self.tick_at(product, Price(from)).0)?;
+        from.checked_sub(gap).map(Price).filter(|it| *it >= self.price_min)
+    }
+}
+
+impl Product {
+    /// Reads a product from all parts of its instrument's report.
+    #[must_use]
+    pub fn from_parts(parts: &[Report]) -> Self {
+        let mut product = Self::default();
+        let pieces = product.as_mut_bytes().chunks_mut(REPORT_BODY_BYTES);
+        for (piece, part) in pieces.zip(parts.iter().skip(1)) {
+            piece.copy_from_slice(&part.body[..piece.len()]);
+        }
+        product
     }
 }

@@ -58,6 +58,8 @@ pub enum ReportBody<'a> {
     OpenOrder(&'a OpenOrderPart),
     /// OpenOrdersEnd.
     OpenOrdersEnd(&'a OpenOrdersEnd),
+    /// A further part of a SecurityDefinition.
+    Product(&'a ProductPart),
 }
 
 macro_rules! constructors {
@@ -140,4 +142,6 @@ constructors! {
     open_order(OpenOrder, OpenOrderPart),
     /// OpenOrdersEnd.
     open_orders_end(OpenOrdersEnd, OpenOrdersEnd),
+    /// A further part of a SecurityDefinition; see [`InstrumentNotice::parts`].
+    product(Product, ProductPart),
 }

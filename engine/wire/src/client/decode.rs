@@ -6,7 +6,7 @@ use super::{
 };
 use super::{form, steering};
 use crate::acceptor::COD_TYPE_MAX;
-use crate::frame::{BlockFault, Frame};
+use crate::frame::{BlockFault, Frame, PRODUCTS_VERSION};
 use crate::numbers::{Numbered, Numbers};
 use crate::template::{self as wire, APPLICATION_FIRST, Template, WireCredentials};
 use gavel_types::limits::MD_DEPTH_MAX;
@@ -307,9 +307,12 @@ fn cancel(frame: &Frame<'_>) -> Result<CancelOrder, Refusal> {
 fn replace(frame: &Frame<'_>) -> Result<ReplaceOrder, Refusal> {
     let block: wire::OrderCancelReplaceRequest = frame.view_marked().map_err(size_refusal)?;
     let (orig_cl_ord_id, order_id) = target(block.orig_cl_ord_id.get(), block.order_id.get())?;
-    // 0 means none in the command, so it is not a valid value on the wire.
-    let stop_px = Price(block.stop_px.get());
-    absent(stop_px == Price(0), 99)?;
+    let stop_px = match Price(block.stop_px.get()) {
+        Price::NULL => Price(0),
+        Price(0) if frame.version >= PRODUCTS_VERSION => Price::EXPLICIT_ZERO,
+        Price(0) | Price::EXPLICIT_ZERO => return Err(incorrect(99)),
+        price => price,
+    };
     let request = ReplaceOrder {
         cl_ord_id: ClOrdId(name(block.cl_ord_id.get(), 11)?),
         orig_cl_ord_id,
@@ -322,7 +325,7 @@ fn replace(frame: &Frame<'_>) -> Result<ReplaceOrder, Refusal> {
         time_in_force: time_in_force(block.time_in_force)?,
         exec_inst: block.exec_inst,
         reserved: 0,
-        stop_px: if stop_px == Price::NULL { Price(0) } else { stop_px },
+        stop_px,
     };
     Ok(request.with_mark(mark(block.security_mark.get(), SecurityMark::scale_part)?))
 }

@@ -5,7 +5,7 @@ use super::steering::{
     encode_define_symbol, encode_kill, encode_set_bands, encode_set_phase, encode_set_risk,
 };
 use super::{Application, Credentials, Establish, Negotiate, RetransmitRequest};
-use crate::frame::{NOTICES_VERSION, put, put_as, put_marked};
+use crate::frame::{NOTICES_VERSION, PRODUCTS_VERSION, put, put_as, put_marked};
 use crate::numbers::{Numbered, Numbers};
 use crate::template::{self as wire, WireCredentials};
 use gavel_types::{
@@ -109,7 +109,7 @@ pub fn encode_cancel(request: &CancelOrder, out: &mut [u8]) -> usize {
 
 /// Encodes OrderCancelReplaceRequest. A StopPx of 0 means unchanged, and is sent as null.
 pub fn encode_replace(request: &ReplaceOrder, out: &mut [u8]) -> usize {
-    let stop_px = if request.stop_px == Price(0) { Price::NULL } else { request.stop_px };
+    let stop_px = request.stop_px.optional().unwrap_or(Price::NULL);
     let block = wire::OrderCancelReplaceRequest {
         cl_ord_id: request.cl_ord_id.0.into(),
         orig_cl_ord_id: request.orig_cl_ord_id.0.into(),
@@ -123,7 +123,11 @@ pub fn encode_replace(request: &ReplaceOrder, out: &mut [u8]) -> usize {
         stop_px: stop_px.0.into(),
         security_mark: request.mark().value().into(),
     };
-    put_marked(&block, out)
+    if stop_px == Price(0) {
+        put_as(PRODUCTS_VERSION, &block, out)
+    } else {
+        put_marked(&block, out)
+    }
 }
 
 /// Encodes OrderReduceRequest.

@@ -48,10 +48,17 @@ pub(super) fn new_order(order: &NewOrder) -> Result<(), Refusal> {
     only_if(kind == Market && time == Fok, order.budget != 0, 152)?;
     let may_ask_for_a_part = (kind == Market && time != Fok) || (kind == Limit && time == Ioc);
     only_if(may_ask_for_a_part, order.min_qty.0 != 0, 110)?;
-    let is_one = matches!(
-        order.exec_inst,
+    match order.exec_inst {
+        0 => {}
         exec_inst::POST_ONLY | exec_inst::POST_ONLY_SLIDE | exec_inst::ALL_OR_NONE
-    );
-    only_if(is_one && kind == Limit && may_rest, order.exec_inst != 0, 18)?;
+            if kind == Limit && may_rest => {}
+        exec_inst::AT_OPEN | exec_inst::AT_CLOSE
+            if matches!(kind, Market | Limit) && time == Day =>
+        {
+            only_if(false, order.min_qty.0 != 0, 110)?;
+            only_if(false, order.display_qty.0 != 0, 1138)?;
+        }
+        _ => return Err(incorrect(18)),
+    }
     only_if(may_rest && !is_all_or_none, order.display_qty.0 != 0, 1138)
 }

@@ -11,8 +11,8 @@ pub mod soup;
 pub mod wide;
 
 use gavel_types::{
-    CrossType, FEED_MESSAGE_BYTES_MAX, FeedChannel, ImbalanceSide, Name, Price, Qty, Side,
-    SystemEventCode, TradingState, TrdMatchId,
+    Contract, CrossType, FEED_MESSAGE_BYTES_MAX, FeedChannel, ImbalanceSide, Name, Price, Product,
+    Qty, Side, SystemEventCode, TickRow, TradingState, TrdMatchId,
 };
 
 /// A match number from here on is that of a cross with trades, and no TrdMatchID.
@@ -68,7 +68,45 @@ pub enum Body {
     SnapshotEnd { next: u64 },
 }
 
-/// Decodes a message of a channel; `None` if Gavel's feed has no such message.
+/// A message of the wide channel about an instrument's contract or tick table. It is no [`Body`],
+/// because released programs match that exhaustively.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct ProductMessage {
+    /// Nanoseconds since 1970 (UTC).
+    pub time_ns: u64,
+    /// The SecurityID.
+    pub instrument: u32,
+    pub body: ProductBody,
+}
+
+/// What follows a [`Body::Instrument`], which voids the contract and the table told before it.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum ProductBody {
+    /// The contract, and the number of rows that follow.
+    Contract {
+        contract: Contract,
+        tick_rows: u8,
+    },
+    Tick(TickRow),
+}
+
+impl ProductBody {
+    /// The messages that tell a product; none if nothing is set in it.
+    pub fn all(product: &Product) -> impl Iterator<Item = Self> {
+        let (contract, rows) = (product.contract, product.ticks.rows());
+        let is_set = contract != Contract::default() || !rows.is_empty();
+        let first = is_set.then_some(Self::Contract { contract, tick_rows: rows.len() as u8 });
+        first.into_iter().chain(rows.iter().copied().map(Self::Tick))
+    }
+}
+
+/// Decodes a message about a product; `None` for any other.
+#[must_use]
+pub fn decode_product(channel: FeedChannel, bytes: &[u8]) -> Option<ProductMessage> {
+    wide::decode_product(bytes).filter(|_| channel == FeedChannel::Wide)
+}
+
+/// Decodes a message of a channel; `None` if it is unknown, or one for [`decode_product`].
 #[must_use]
 pub fn decode(channel: FeedChannel, bytes: &[u8]) -> Option<Message> {
     match channel {

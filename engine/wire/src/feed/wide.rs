@@ -1,15 +1,15 @@
 //! The codec of the feed's wide channel, which carries the instruments that do not fit ITCH.
 //! A message is SBE's message header and a root block, without a SOFH frame.
 //!
-//! Source: templates 200 to 213 of `schema/gavel.xml`.
+//! Source: templates 200 to 215 of `schema/gavel.xml`.
 
-use super::{Body, Buffer, Message, OrderRef};
-use crate::frame::SCHEMA_ID;
+use super::{Body, Buffer, Message, OrderRef, ProductBody, ProductMessage};
+use crate::frame::{PRODUCTS_VERSION, SCHEMA_ID};
 use crate::template::Template;
 use crate::template::feed::{
-    FeedCross, FeedHiddenTrade, FeedImbalance, FeedInstrument, FeedOrderAdded, FeedOrderCrossed,
-    FeedOrderDeleted, FeedOrderExecuted, FeedOrderReduced, FeedOrderReplaced, FeedSnapshotEnd,
-    FeedSystemEvent, FeedTradeBroken, FeedTradingAction, Lead,
+    FeedContract, FeedCross, FeedHiddenTrade, FeedImbalance, FeedInstrument, FeedOrderAdded,
+    FeedOrderCrossed, FeedOrderDeleted, FeedOrderExecuted, FeedOrderReduced, FeedOrderReplaced,
+    FeedSnapshotEnd, FeedSystemEvent, FeedTickRule, FeedTradeBroken, FeedTradingAction, Lead,
 };
 use gavel_types::{
     CrossType, ImbalanceSide, Name, Price, Qty, Side, SystemEventCode, TradingState, TrdMatchId,
@@ -65,7 +65,7 @@ macro_rules! codec {
             let lead = Lead { transact_time, security_id };
             match message.body {
                 $(Body::$variant $values => {
-                    put(&$template { lead, $($field: $value.write()),+ }, out)
+                    put(VERSION, &$template { lead, $($field: $value.write()),+ }, out)
                 })+
             }
         }
@@ -117,11 +117,11 @@ codec! {
     SnapshotEnd { next } FeedSnapshotEnd { next_seq_no: next };
 }
 
-/// The version of the schema in the headers of the feed's messages.
+/// The version of the schema in the header of a [`Message`].
 const VERSION: u16 = 3;
 
-fn put<T: Template>(block: &T, out: &mut Buffer) -> usize {
-    let header: Header = [size_of::<T>() as u16, T::ID, SCHEMA_ID, VERSION].map(U16::new);
+fn put<T: Template>(version: u16, block: &T, out: &mut Buffer) -> usize {
+    let header: Header = [size_of::<T>() as u16, T::ID, SCHEMA_ID, version].map(U16::new);
     let (head, rest) = out.split_at_mut(size_of::<Header>());
     head.copy_from_slice(header.as_bytes());
     rest[..size_of::<T>()].copy_from_slice(block.as_bytes());
@@ -132,9 +132,45 @@ fn put<T: Template>(block: &T, out: &mut Buffer) -> usize {
 /// appended are skipped.
 #[must_use]
 pub fn decode(bytes: &[u8]) -> Option<Message> {
+    let (template, lead, block) = split(bytes)?;
+    let (time_ns, instrument) = (lead.transact_time.get(), lead.security_id.get());
+    Some(Message { time_ns, instrument, body: body(template, block)? })
+}
+
+fn split(bytes: &[u8]) -> Option<(u16, &Lead, &[u8])> {
     let ([block_bytes, template, schema, _], rest) = Header::read_from_prefix(bytes).ok()?;
     let block = rest.get(..block_bytes.get().into()).filter(|_| schema.get() == SCHEMA_ID)?;
     let (lead, _) = Lead::ref_from_prefix(block).ok()?;
+    Some((template.get(), lead, block))
+}
+
+/// Encodes a message about a product, and returns its length.
+pub fn encode_product(message: &ProductMessage, out: &mut Buffer) -> usize {
+    let (transact_time, security_id) = (message.time_ns.into(), message.instrument.into());
+    let lead = Lead { transact_time, security_id };
+    match message.body {
+        ProductBody::Contract { contract, tick_rows } => {
+            let block = FeedContract { lead, contract: contract.into(), no_tick_rules: tick_rows };
+            put(PRODUCTS_VERSION, &block, out)
+        }
+        ProductBody::Tick(row) => {
+            put(PRODUCTS_VERSION, &FeedTickRule { lead, rule: row.into() }, out)
+        }
+    }
+}
+
+pub(super) fn decode_product(bytes: &[u8]) -> Option<ProductMessage> {
+    let (template, lead, block) = split(bytes)?;
+    let body = match template {
+        FeedContract::ID => {
+            let (it, _) = FeedContract::ref_from_prefix(block).ok()?;
+            ProductBody::Contract { contract: it.contract.into(), tick_rows: it.no_tick_rules }
+        }
+        FeedTickRule::ID => {
+            ProductBody::Tick(FeedTickRule::ref_from_prefix(block).ok()?.0.rule.into())
+        }
+        _ => return None,
+    };
     let (time_ns, instrument) = (lead.transact_time.get(), lead.security_id.get());
-    Some(Message { time_ns, instrument, body: body(template.get(), block)? })
+    Some(ProductMessage { time_ns, instrument, body })
 }

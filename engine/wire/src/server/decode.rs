@@ -131,7 +131,7 @@ fn negotiation_answer<'a>(frame: &Frame<'a>) -> Result<ServerMessage<'a>, Decode
 }
 
 /// Takes a group with entries of type `E` from the front of `bytes`.
-fn group<'a, E: wire::Block>(
+pub(super) fn group<'a, E: wire::Block>(
     frame: &Frame<'a>,
     bytes: &mut &'a [u8],
     entries_max: usize,
@@ -150,7 +150,7 @@ fn group<'a, E: wire::Block>(
     Ok(Entries { bytes: taken, entry_bytes })
 }
 
-fn nothing_left(frame: &Frame<'_>, bytes: &[u8]) -> Result<(), DecodeFault> {
+pub(super) fn nothing_left(frame: &Frame<'_>, bytes: &[u8]) -> Result<(), DecodeFault> {
     if bytes.is_empty() || frame.is_newer() {
         Ok(())
     } else {
@@ -158,7 +158,7 @@ fn nothing_left(frame: &Frame<'_>, bytes: &[u8]) -> Result<(), DecodeFault> {
     }
 }
 
-fn view_with_groups<'a, T: Template>(frame: &Frame<'a>) -> Result<&'a T, DecodeFault> {
+pub(super) fn view_with_groups<'a, T: Template>(frame: &Frame<'a>) -> Result<&'a T, DecodeFault> {
     frame.view_with_groups().map_err(|_| DecodeFault::Size { template: frame.template })
 }
 

@@ -79,6 +79,7 @@ fn encode_any(parts: &[Report], common: Common, out: &mut [u8]) -> usize {
         }
         ReportBody::Steering(body) => steering(common, body, out),
         ReportBody::Instrument(_)
+        | ReportBody::Product(_)
         | ReportBody::InstrumentsEnd(_)
         | ReportBody::Bust(_)
         | ReportBody::Memo(_)
@@ -362,15 +363,23 @@ pub fn establishment_reject(
 
 fn put_with_runs<T: Template>(block: &T, runs: &[TermRun], out: &mut [u8]) -> usize {
     let runs = &runs[runs.len().saturating_sub(TERM_RUNS_MAX)..];
-    let whole_bytes = put_with_groups(block, group_bytes::<TermRunEntry>(runs.len()), out);
+    let entry = |run: &TermRun| TermRunEntry {
+        run_term: run.term.0.into(),
+        first_index: run.first_index.0.into(),
+    };
+    put_with_group(block, runs.iter().map(entry), out)
+}
+
+/// Writes a frame that has one group, and returns its length.
+pub(super) fn put_with_group<T: Template, Entry: wire::Block>(
+    block: &T,
+    entries: impl ExactSizeIterator<Item = Entry>,
+    out: &mut [u8],
+) -> usize {
+    let whole_bytes = put_with_groups(block, group_bytes::<Entry>(entries.len()), out);
     let mut groups = GroupWriter { out, at: PREAMBLE_BYTES + size_of::<T>() };
-    groups.begin::<TermRunEntry>(runs.len());
-    for run in runs {
-        groups.push(&TermRunEntry {
-            run_term: run.term.0.into(),
-            first_index: run.first_index.0.into(),
-        });
-    }
+    groups.begin::<Entry>(entries.len());
+    entries.for_each(|entry| groups.push(&entry));
     whole_bytes
 }
 

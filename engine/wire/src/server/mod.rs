@@ -20,7 +20,7 @@ pub use encode::{
     intake_status, negotiation_reject, negotiation_response, new_leader, redirect, reenvelope,
     restamp, retransmission, retransmit_reject, sequence, terminate,
 };
-pub use notice::{NoticeBody, TRADE_CANCEL, decode_notice, is_notice};
+pub use notice::{NoticeBody, TRADE_CANCEL, decode_notice, decode_product, is_notice};
 pub use retell::{RETOLD_GROWTH_MAX, retell};
 
 use crate::frame::PREAMBLE_BYTES;

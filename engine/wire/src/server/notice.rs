@@ -6,16 +6,20 @@
 //! BusinessMessageReject with RefSeqNum 0, whose RefMsgType is the notice's template. That happens
 //! only if it resumes a session which a newer client has used.
 
-use super::decode::{known, view};
+use super::decode::{group, known, nothing_left, view, view_with_groups};
+use super::encode::put_with_group;
 use crate::client::DecodeFault;
-use crate::frame::{FIRM_ORDERS_VERSION, Frame, NOTICES_VERSION, block_prefix_mut, put, put_as};
+use crate::frame::{
+    FIRM_ORDERS_VERSION, Frame, NOTICES_VERSION, PRODUCTS_VERSION, block_prefix_mut, put, put_as,
+    set_version,
+};
 use crate::numbers::{Numbered, Numbers};
-use crate::template::{self as wire, Common, Template};
+use crate::template::{self as wire, Common, Template, TickRule};
 use gavel_types::{
     Account, BusinessReject, BusinessRejectReason, ClOrdId, ExecBust, ExecId, InstrumentNotice,
-    InstrumentsEnd, Listing, Memo, Name, Nanos, OpenOrder, OpenOrdersEnd, OrderId, Price, Qty,
-    Report, ReportBody, SeqNo, SessionUuid, Side, StpInstruction, SymbolId, TimeInForce,
-    TradingPhase, TrdMatchId,
+    InstrumentsEnd, Listing, Memo, Name, Nanos, OpenOrder, OpenOrdersEnd, OrderId, Price, Product,
+    Qty, Report, ReportBody, SeqNo, SessionUuid, Side, StpInstruction, SymbolId, TICK_ROWS_MAX,
+    TickRow, TickTable, TimeInForce, TradingPhase, TrdMatchId,
 };
 
 /// ExecType (FIX tag 150) of a bust.
@@ -77,8 +81,33 @@ pub fn decode_notice(frame: &Frame<'_>) -> Result<NoticeBody, DecodeFault> {
     }
 }
 
+/// The contract and the tick table in a SecurityDefinition; `None` for any other frame. The table
+/// comes without its name.
+#[must_use]
+pub fn decode_product(frame: &Frame<'_>) -> Option<Product> {
+    (frame.template == wire::SecurityDefinition::ID).then(|| Some(definition(frame).ok()?.1))?
+}
+
+fn definition(frame: &Frame<'_>) -> Result<(wire::SecurityDefinition, Product), DecodeFault> {
+    if frame.version < PRODUCTS_VERSION {
+        let fault = DecodeFault::Size { template: frame.template };
+        return Ok((frame.view_grown().map_err(|_| fault)?, Product::default()));
+    }
+    let block: &wire::SecurityDefinition = view_with_groups(frame)?;
+    let (mut bytes, mut rows) = (frame.groups, [TickRow::default(); TICK_ROWS_MAX]);
+    let rules = group::<TickRule>(frame, &mut bytes, TICK_ROWS_MAX)?.iter::<TickRule>();
+    nothing_left(frame, bytes)?;
+    let rows = &mut rows[..rules.len()];
+    rows.iter_mut().zip(rules).for_each(|(row, rule)| *row = rule.into());
+    let ticks = match rows {
+        [] => TickTable::default(),
+        _ => known(TickTable::new("", rows).ok(), frame, "TickRules")?,
+    };
+    Ok((*block, Product { contract: block.contract.into(), ticks }))
+}
+
 fn instrument(frame: &Frame<'_>) -> Result<InstrumentNotice, DecodeFault> {
-    let block: &wire::SecurityDefinition = view(frame)?;
+    let (block, _) = definition(frame)?;
     let stp = StpInstruction::from_number(block.smp_instruction, Numbers::Standard);
     let phase = TradingPhase::from_code(block.security_trading_status);
     Ok(InstrumentNotice {
@@ -167,6 +196,7 @@ pub(super) fn replace(frame: &mut [u8], template: u16) -> usize {
 pub(super) fn encode(common: Common, parts: &[Report], out: &mut [u8]) -> usize {
     match parts[0].parse().expect("the caller has parsed the report") {
         ReportBody::Instrument(it) => {
+            let Product { contract, ticks } = Product::from_parts(parts);
             let block = wire::SecurityDefinition {
                 common,
                 security_id: it.symbol.0.into(),
@@ -181,8 +211,12 @@ pub(super) fn encode(common: Common, parts: &[Report], out: &mut [u8]) -> usize 
                 smp_instruction: it.stp.number(Numbers::Standard),
                 security_trading_status: it.phase.code(),
                 security_status: it.listing.number(Numbers::Standard),
+                contract: contract.into(),
             };
-            put_as(NOTICES_VERSION, &block, out)
+            let bytes =
+                put_with_group(&block, ticks.rows().iter().copied().map(TickRule::from), out);
+            set_version(out, PRODUCTS_VERSION);
+            bytes
         }
         ReportBody::InstrumentsEnd(it) => {
             let (security_req_id, tot_no_related_sym) = (it.request_id.into(), it.count.into());

@@ -8,11 +8,12 @@
 //! Invariants: a round trip gives the same bytes, except for the acknowledgement rule, which has
 //! one value in versions 0 and 1. A frame that already has the wanted numbering is otherwise
 //! unchanged. A notice becomes its stand-in (notice.rs) for a client that cannot read it.
+//! A SecurityDefinition loses its contract and tick table for a client of version 3.
 //! Limits: [`RETOLD_GROWTH_MAX`].
 //! Not here: the numberings themselves (`numbers.rs`), each client's version (egress).
 
 use super::notice;
-use crate::frame::{PREAMBLE_BYTES, Preamble, block_prefix_mut};
+use crate::frame::{NOTICES_VERSION, PREAMBLE_BYTES, Preamble, block_prefix_mut};
 use crate::numbers::{Numbered, Numbers, exec_type_of_end, status_reason, status_reason_number};
 use crate::template::{self as wire, Block, Common, ExecutionReportRestated, Grown, Template};
 use gavel_types::{
@@ -44,6 +45,10 @@ pub fn retell(frame: &mut [u8], numbers: Numbers) -> usize {
     if notice::is_notice(template) {
         if numbers >= Numbers::read_by(head.version.get()) {
             return whole_bytes;
+        }
+        if (template, numbers) == (wire::SecurityDefinition::ID, Numbers::WithNotices) {
+            head.version = NOTICES_VERSION.into();
+            return resize::<wire::SecurityDefinition>(frame, numbers);
         }
         notice::replace(frame, template);
         return retell(frame, numbers);
@@ -105,7 +110,7 @@ fn renumber<T: Numbered>(number: &mut u8, from: Numbers, to: Numbers) {
     *number = T::from_number(*number, from).map_or(*number, |code| code.number(to));
 }
 
-/// Truncates or extends a block without groups to its length in the version of `numbers`.
+/// Truncates or extends a block to its length in the version of `numbers`, and drops any groups.
 fn resize<T: Grown>(frame: &mut [u8], numbers: Numbers) -> usize {
     let is_whole = numbers.version() >= T::GROWN_IN;
     let block_bytes = if is_whole { size_of::<T>() } else { T::FIRST_BYTES };

@@ -2,6 +2,7 @@
 
 use super::Parts;
 use crate::layout::Field;
+use gavel_types::{Contract, Name, Nanos, Price, Qty, TickRow};
 use zerocopy::little_endian::{I64, U16, U32, U64};
 use zerocopy::{FromBytes, Immutable, IntoBytes, KnownLayout, Unaligned};
 
@@ -83,5 +84,58 @@ block! {
         account: U32,
         side: u8,
         security_mark: U64,
+    }
+}
+block! {
+    /// An instrument's contract. A field that is not set is 0.
+    WireContract(40) {
+        expire_time: U64,
+        contract_multiplier: U64,
+        min_trade_vol: U64,
+        min_trade_value: U64,
+        currency: [u8; 8],
+    }
+}
+block! {
+    /// A row of a tick table.
+    TickRule(16) {
+        start_tick_price_range: I64,
+        tick_increment: I64,
+    }
+}
+
+impl From<Contract> for WireContract {
+    fn from(it: Contract) -> Self {
+        Self {
+            expire_time: it.expires.0.into(),
+            contract_multiplier: it.multiplier.into(),
+            min_trade_vol: it.qty_min.0.into(),
+            min_trade_value: it.value_min.into(),
+            currency: it.currency.0,
+        }
+    }
+}
+
+impl From<WireContract> for Contract {
+    fn from(it: WireContract) -> Self {
+        Self {
+            expires: Nanos(it.expire_time.get()),
+            multiplier: it.contract_multiplier.get(),
+            qty_min: Qty(it.min_trade_vol.get()),
+            value_min: it.min_trade_value.get(),
+            currency: Name(it.currency),
+        }
+    }
+}
+
+impl From<TickRow> for TickRule {
+    fn from(it: TickRow) -> Self {
+        Self { start_tick_price_range: it.from.0.into(), tick_increment: it.tick.0.into() }
+    }
+}
+
+impl From<TickRule> for TickRow {
+    fn from(it: TickRule) -> Self {
+        Self { from: Price(it.start_tick_price_range.get()), tick: Price(it.tick_increment.get()) }
     }
 }

@@ -1,6 +1,6 @@
 //! The wire layouts of the messages of the feed's wide channel.
 
-use super::{Parts, Template};
+use super::{Parts, Template, TickRule, WireContract};
 use crate::layout::{Field, TemplateLayout};
 use zerocopy::little_endian::{I64, U32, U64};
 use zerocopy::{FromBytes, Immutable, IntoBytes, KnownLayout, Unaligned};
@@ -107,5 +107,16 @@ templates! {
     213 FeedSnapshotEnd(20) {
         lead: Lead,
         next_seq_no: U64,
+    };
+    /// An instrument's contract, and how many rows of a tick table follow.
+    214 FeedContract(53) {
+        lead: Lead,
+        contract: WireContract,
+        no_tick_rules: u8,
+    };
+    /// The next row of an instrument's tick table.
+    215 FeedTickRule(28) {
+        lead: Lead,
+        rule: TickRule,
     };
 }

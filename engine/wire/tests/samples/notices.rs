@@ -23,6 +23,25 @@ pub(crate) fn selection(cursor: u64) -> OrderSelection {
     }
 }
 
+pub(crate) fn product() -> Product {
+    let rows = [(0, 5_000_000), (10_000_000_000, 20_000_000)]
+        .map(|(from, tick)| TickRow { from: Price(from), tick: Price(tick) });
+    let contract = Contract {
+        expires: Nanos(126),
+        multiplier: 250_000_000,
+        qty_min: Qty(562),
+        value_min: 5_000_000_000,
+        currency: Name::cut("EUR"),
+    };
+    Product { contract, ticks: TickTable::new("", &rows).unwrap() }
+}
+
+pub(crate) fn definition(instrument: &InstrumentNotice, product: &Product) -> Vec<u8> {
+    let parts =
+        Vec::from_iter(instrument.parts(product, stamp(), SessionSlot(3)).flat_map(numbered));
+    framed(MAX_SERVER_FRAME_BYTES, |out| server::encode_report(&parts, &ENVELOPE, out))
+}
+
 fn open_order() -> (&'static str, NoticeBody, Vec<u8>) {
     let order = OpenOrder {
         session: super::UUID,
@@ -90,7 +109,7 @@ pub(crate) fn all() -> Vec<(&'static str, NoticeBody, Vec<u8>)> {
         (
             "125_SecurityDefinition",
             NoticeBody::Instrument(instrument),
-            frame(Report::instrument(stamp, slot, &instrument)),
+            definition(&instrument, &product()),
         ),
         (
             "126_SecurityListEnd",
