@@ -1,6 +1,6 @@
-// The QuickFIX program of prices.py: `prices SETTINGS`. Built with Debian's QuickFIX, as C++14.
+// The QuickFIX program of prices.py: `prices SETTINGS SYMBOL`. Built as C++14.
 //
-// Every session subscribes to five levels of GVL1, and prints its name, its volume and its book
+// Every session subscribes to five levels of SYMBOL, and prints its name, its volume and its book
 // after each message. The session FIRM also sends each input line "TYPE TAG=VALUE|...", and prints
 // "answer" when it is accepted. Anything unexpected is printed after the word "wrong".
 
@@ -36,6 +36,7 @@ struct Book {
 
 struct Firm : FIX::NullApplication {
   std::map<std::string, Book> books;
+  const char* symbol;
 
   static std::string type(const FIX::Message& message) { return message.getHeader().getField(35); }
   static void wrong(const FIX::Message& message) { std::cout << "wrong " << message << std::endl; }
@@ -45,6 +46,16 @@ struct Firm : FIX::NullApplication {
     message.addGroup(entry);
   }
 
+  // Asks for the instrument's terms, so that the answer is validated too.
+  void ask(const FIX::SessionID& session, const char* type, int by_symbol) {
+    FIX::Message request;
+    request.getHeader().setField(35, type);
+    request.setField(320, type);
+    request.setField(by_symbol, "0");
+    request.setField(55, symbol);
+    FIX::Session::sendToTarget(request, session);
+  }
+
   void onLogon(const FIX::SessionID& session) override {
     FIX::Message request;
     request.getHeader().setField(35, "V");
@@ -52,7 +63,9 @@ struct Firm : FIX::NullApplication {
     request.setField(264, "5");
     request.setField(265, session.getSenderCompID().getValue() == "FULL" ? "0" : "1");
     for (auto value : {"0", "1", "2"}) add(request, 267, 269, value);
-    add(request, 146, 55, "GVL1");
+    add(request, 146, 55, symbol);
+    ask(session, "c", 321);
+    if (session.getBeginString().getValue() != "FIX.4.2") ask(session, "x", 559);
     FIX::Session::sendToTarget(request, session);
   }
   void toAdmin(FIX::Message& message, const FIX::SessionID&) override {
@@ -62,6 +75,7 @@ struct Firm : FIX::NullApplication {
     if (type(message) == "3" || type(message) == "5") wrong(message);
   }
   void fromApp(const FIX::Message& message, const FIX::SessionID& session) throw() override {
+    if (type(message) == "d" || type(message) == "y") return;
     if (type(message) == "W" || type(message) == "X") show(message, session.getSenderCompID());
     else if (type(message) != "8" || message.getField(150) == "8") wrong(message);
     else if (message.getField(150) != "F") std::cout << "answer" << std::endl;
@@ -82,9 +96,10 @@ struct Firm : FIX::NullApplication {
 };
 
 int main(int count, char** words) {
-  if (count != 2) return 2;
+  if (count != 3) return 2;
   std::cin.tie(nullptr);
   Firm firm;
+  firm.symbol = words[2];
   FIX::SessionSettings settings(words[1]);
   FIX::MemoryStoreFactory store;
   FIX::SocketInitiator initiator(firm, store, settings);

@@ -6,6 +6,7 @@ Usage: cargo build --release && benches/fix/prices.py [--every N] [--lines N] [-
 One session sends the day to three nodes. It and three others subscribe to five levels, in all
 versions of FIX and with validation. At every N-th book of the exchange the flow pauses until each
 session has that book and the day's volume. It prints one line of JSON.
+With --signed, a few orders in a contract with prices at and below zero take the place of the day.
 
 It needs g++, libquickfix-dev and zstd. Exit status 1 if a book differs or a message is rejected.
 """
@@ -32,13 +33,27 @@ SESSIONS = {
     "NEW": ("FIXT.1.1", "FIX50SP2"),
 }
 BOOKS = "lobster/AMZN_2012-06-21_34200000_57600000_orderbook_5.csv.zst"
+CONTRACT = (
+    "POWER --ticks rts11-1 --price-min=-500 --currency EUR --multiplier 0.25 --qty-min 2 "
+    "--expires 2099-01-01T00:00:00Z"
+)
+# Requests in that contract, and the volume and the book after each.
+SIGNED = [
+    ("D 54=1|38=5|40=2|44=-5.05", "0 B-50500:5"),
+    ("D 54=2|38=3|40=2|44=0", "0 B-50500:5 S0:3"),
+    ("G 41=0|54=1|38=5|40=2|44=-0.5", "0 B-5000:5 S0:3"),
+    ("D 54=2|38=2|40=4|44=-30|99=-20", "0 B-5000:5 S0:3"),
+    ("D 54=2|38=2|40=2|44=-9|59=7", "0 B-5000:5 S0:3"),
+    ("D 54=2|38=2|40=2|44=-1", "2 B-5000:3 S0:3"),
+    ("D 54=1|38=3|40=1", "5 B-5000:3"),
+]
 
 
 def shorten(dictionary: pathlib.Path) -> None:
     """Copies a dictionary without the unused messages, which QuickFIX is very slow to load."""
     tree = ElementTree.parse(dictionary)
     for messages in tree.findall("messages"):
-        messages[:] = [it for it in messages if it.get("msgtype") in list("01234589ABjWXY")]
+        messages[:] = [it for it in messages if it.get("msgtype") in list("01234589ABdjyWXY")]
     tree.write(dictionary.name)
 
 
@@ -62,9 +77,9 @@ def settings(dictionaries: pathlib.Path, nodes: list[Fields]) -> str:
 class Screens:
     """QuickFIX, and the volume and book that each of its sessions last printed."""
 
-    def __init__(self) -> None:
-        pipe = subprocess.PIPE
-        self.process = subprocess.Popen(["./prices", "cfg"], stdin=pipe, stdout=pipe, text=True)
+    def __init__(self, symbol: str) -> None:
+        pipe, line = subprocess.PIPE, ["./prices", "cfg", symbol]
+        self.process = subprocess.Popen(line, stdin=pipe, stdout=pipe, text=True)
         self.lines: queue.SimpleQueue[str] = queue.SimpleQueue()
         self.books = dict.fromkeys(SESSIONS, "")
         self.unanswered = self.messages = 0
@@ -126,6 +141,14 @@ def play(args: argparse.Namespace, screens: Screens) -> dict[str, int]:
     return {"requests": sent, "books_ok": books // args.every, "messages": screens.messages}
 
 
+def play_signed(screens: Screens) -> dict[str, int]:
+    screens.await_book("0")
+    for nth, (request, book) in enumerate(SIGNED):
+        screens.send(f"{request}|11={nth}|55=POWER|15=EUR|2964=101")
+        screens.await_book(book)
+    return {"books_ok": len(SIGNED), "messages": screens.messages}
+
+
 def main() -> None:
     def path(text: str) -> pathlib.Path:
         return pathlib.Path(text).resolve()
@@ -136,6 +159,7 @@ def main() -> None:
     parser.add_argument("--dir", default="/dev/shm", help="where the logs go")
     parser.add_argument("--every", type=int, default=10, help="books from one pause to the next")
     parser.add_argument("--lines", type=int, help="play only this many lines of the script")
+    parser.add_argument("--signed", action="store_true", help="trade at and below zero")
     args = parser.parse_args()
     dictionaries = args.data / "quickfix/dictionaries"
     if not dictionaries.is_dir():
@@ -145,9 +169,13 @@ def main() -> None:
         subprocess.run([*build, "-lquickfix", "-lpthread"], check=True)
         with cluster(args.bin / "gavel", 3, "--feed") as nodes:
             pathlib.Path("cfg").write_text(settings(dictionaries, nodes))
-            screens = Screens()
+            if args.signed:
+                admin = ",".join(node["admin"] for node in nodes)
+                words = f"venue instrument add {CONTRACT} --admin {admin}".split()
+                subprocess.run([args.bin / "gavel", *words], check=True, stdout=sys.stderr)
+            screens = Screens("POWER" if args.signed else "GVL1")
             try:
-                print(json.dumps(play(args, screens)))
+                print(json.dumps(play_signed(screens) if args.signed else play(args, screens)))
             finally:
                 screens.process.kill()
 

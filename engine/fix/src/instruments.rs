@@ -1,7 +1,7 @@
 //! The venue's instruments, by name and by id.
 
-use crate::codec::{Message, integer, tag};
-use gavel_types::{InstrumentNotice, SymbolId};
+use crate::codec::{Message, integer, tag, time_text};
+use gavel_types::{InstrumentNotice, Product, SymbolId};
 use std::collections::{BTreeMap, HashMap};
 
 /// The SecurityIDSource (22) of the venue's own ids.
@@ -17,24 +17,35 @@ pub struct Instruments {
 #[derive(Debug)]
 pub(crate) struct Instrument {
     pub(crate) notice: InstrumentNotice,
+    pub(crate) product: Product,
     /// Symbol (55): the name, or the id of an instrument without one.
     pub(crate) name: String,
 }
 
 impl Instrument {
-    pub(crate) fn new(notice: InstrumentNotice) -> Self {
+    pub(crate) fn new(notice: InstrumentNotice, product: &Product) -> Self {
         let name = match notice.name.as_str() {
             "" => notice.symbol.to_string(),
             name => name.replace(char::is_control, " "),
         };
-        Self { notice, name }
+        Self { notice, product: *product, name }
+    }
+
+    /// The contract's expiry as a UTCTimestamp.
+    pub(crate) fn expiry(&self) -> Option<String> {
+        Some(self.product.contract.expires).filter(|it| it.0 != 0).map(time_text)
     }
 }
 
 impl Instruments {
-    /// Adds an instrument, or replaces the one with its id.
+    /// Adds an instrument that has no contract and no tick table, or replaces the one with its id.
     pub fn insert(&mut self, notice: InstrumentNotice) {
-        let instrument = Instrument::new(notice);
+        self.insert_with(notice, &Product::default());
+    }
+
+    /// Adds an instrument, or replaces the one with its id.
+    pub fn insert_with(&mut self, notice: InstrumentNotice, product: &Product) {
+        let instrument = Instrument::new(notice, product);
         if let Some(old) = self.by_id.get(&notice.symbol)
             && self.by_name.get(old.name.as_bytes()) == Some(&notice.symbol)
         {

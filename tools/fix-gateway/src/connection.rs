@@ -223,7 +223,7 @@ impl Host for Firm<'_> {
 
     fn follow_instruments(&mut self, session: &mut Session, now: Now) {
         for notice in self.gateway.listing.changes(&mut self.instrument_changes) {
-            session.on_instrument(now, &notice);
+            session.on_instrument(now, &notice, &self.gateway.listing.instruments());
         }
     }
 

@@ -9,7 +9,9 @@ use crate::gateway::{Gateway, Trouble};
 use gavel_api::lock;
 use gavel_client::{Client, ClientError, DisconnectReason, Event, Follow, NoticeBody};
 use gavel_fix::Instruments;
-use gavel_types::{AckRule, EstablishmentRejectCode, InstrumentNotice, SessionUuid, SymbolId};
+use gavel_types::{
+    AckRule, EstablishmentRejectCode, InstrumentNotice, Product, SessionUuid, SymbolId,
+};
 use std::collections::{HashMap, VecDeque};
 use std::sync::atomic::{AtomicBool, Ordering::SeqCst};
 use std::sync::{Arc, Mutex, PoisonError, RwLock, RwLockReadGuard};
@@ -46,8 +48,11 @@ impl Listing {
         newest.range(newest.len().saturating_sub(new)..).copied().collect()
     }
 
-    fn insert(&self, notice: InstrumentNotice) {
-        self.instruments.write().unwrap_or_else(PoisonError::into_inner).insert(notice);
+    fn insert(&self, notice: InstrumentNotice, product: &Product) {
+        self.instruments
+            .write()
+            .unwrap_or_else(PoisonError::into_inner)
+            .insert_with(notice, product);
         let (count, newest) = &mut *lock(&self.changes);
         if newest.len() == CHANGES_KEPT {
             newest.pop_front();
@@ -102,7 +107,7 @@ fn await_keys(gateway: &Gateway, trouble: &mut Trouble) {
 fn subscribe(
     gateway: &Gateway,
     session: SessionUuid,
-    known: &mut HashMap<SymbolId, InstrumentNotice>,
+    known: &mut HashMap<SymbolId, (InstrumentNotice, Product)>,
     trouble: &mut Trouble,
 ) -> Result<(), String> {
     let listing = &gateway.listing;
@@ -135,10 +140,13 @@ fn subscribe(
             client.flush();
         }
         while let Some(notice) = client.take_notice() {
+            let product = notice.product;
             match notice.body {
-                NoticeBody::Instrument(new) if known.insert(new.symbol, new) != Some(new) => {
+                NoticeBody::Instrument(new)
+                    if known.insert(new.symbol, (new, product)) != Some((new, product)) =>
+                {
                     gateway.market.change(|it| it.on_redefined(&listing.instruments(), &new));
-                    listing.insert(new);
+                    listing.insert(new, &product);
                 }
                 NoticeBody::InstrumentsEnd(_) => listing.is_complete.store(true, SeqCst),
                 _ => {}

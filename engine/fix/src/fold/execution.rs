@@ -3,6 +3,7 @@
 use super::answers::put_order_id;
 use super::orders::Order;
 use super::reasons;
+use super::record::Terms;
 use crate::codec::{Put, Version, parties, tag};
 use gavel_types::{CancelReason, ExecBust, ExecId, ExecTrade, Nanos, OrdStatus, Price, Qty};
 
@@ -59,12 +60,18 @@ impl<'a> Execution<'a> {
             out.qty(tag::ORDER_QTY, state.qty, *scale);
         }
         if terms.ord_type != 0 {
-            out.code(tag::ORD_TYPE, terms.ord_type).code(tag::TIME_IN_FORCE, terms.time_in_force);
+            let (ord_type, time) = match (version, terms.ord_type, terms.time_in_force) {
+                (Version::Fix42, b'1', Terms::AT_CLOSE) => (b'5', b'0'),
+                (Version::Fix42, _, Terms::AT_CLOSE) => (b'B', b'0'),
+                (_, ord_type, time) => (ord_type, time),
+            };
+            out.code(tag::ORD_TYPE, ord_type).code(tag::TIME_IN_FORCE, time);
         }
-        for (tag, price) in [(tag::PRICE, state.price), (tag::STOP_PX, terms.stop_px)] {
-            if price != Price::NULL && price.0 != 0 {
-                out.price(tag, price);
-            }
+        if state.price != Price::NULL {
+            out.price(tag::PRICE, state.price);
+        }
+        if let Some(stop_px) = terms.stop_px.optional() {
+            out.price(tag::STOP_PX, stop_px);
         }
         if terms.expire_time.0 != 0 {
             out.time(tag::EXPIRE_TIME, terms.expire_time);
@@ -174,7 +181,11 @@ impl<'a> Execution<'a> {
                     Version::Fix44 => out.number(tag::EXEC_RESTATEMENT_REASON, 99),
                     Version::Fixt11 => out,
                 };
-                "Stop price reached"
+                match self.order.terms.time_in_force {
+                    Terms::AT_CLOSE => "Closing auction begun",
+                    0 => "Stop price reached, or closing auction begun",
+                    _ => "Stop price reached",
+                }
             }
             Event::Restated => {
                 out.number(tag::EXEC_RESTATEMENT_REASON, 5);

@@ -143,7 +143,8 @@ impl Order {
     /// AvgPx (6), rounded to the nearest billionth.
     pub(crate) fn avg_px(&self) -> Price {
         let qty = i128::from(self.traded_qty.0);
-        Price(self.traded_value.saturating_add(qty / 2).checked_div(qty).unwrap_or(0) as i64)
+        let half = self.traded_value.signum() * (qty / 2);
+        Price(self.traded_value.saturating_add(half).checked_div(qty).unwrap_or(0) as i64)
     }
 
     fn replace(&mut self, asked: &Asked<'_>) {

@@ -6,7 +6,7 @@
 use crate::codec::msg_type;
 use crate::copy::Scope;
 use crate::report::Memo;
-use gavel_types::{ExecId, Nanos, OrderId, Price, Qty};
+use gavel_types::{ExecId, Nanos, OrderId, Price, Qty, TimeInForce, exec_inst};
 
 const FIRST: u8 = 1;
 const LAST: u8 = 2;
@@ -428,7 +428,29 @@ item_of!(Particulars: digest sent_ms stp order_id);
 pub(crate) struct Terms {
     pub(crate) ord_type: u8,
     pub(crate) time_in_force: u8,
+    /// See [`Price::optional`].
     pub(crate) stop_px: Price,
     pub(crate) expire_time: Nanos,
 }
 item_of!(Terms: ord_type time_in_force stop_px expire_time);
+
+impl Terms {
+    /// The values of TimeInForce (59) that are Day with an ExecInst to the node.
+    pub(crate) const AT_OPEN: u8 = b'2';
+    pub(crate) const AT_CLOSE: u8 = b'7';
+
+    /// The bit of ExecInst for the order's auction, or 0.
+    pub(crate) fn auction(&self) -> u8 {
+        match self.time_in_force {
+            Self::AT_OPEN => exec_inst::AT_OPEN,
+            Self::AT_CLOSE => exec_inst::AT_CLOSE,
+            _ => 0,
+        }
+    }
+
+    /// The time in force that the order has at the node.
+    pub(crate) fn time_at_node(&self) -> Option<TimeInForce> {
+        TimeInForce::from_code(self.time_in_force)
+            .or((self.auction() != 0).then_some(TimeInForce::Day))
+    }
+}

@@ -70,7 +70,7 @@ pub(crate) struct View {
 
 impl View {
     pub(crate) fn new(terms: &Arc<Terms>, instrument: &Instrument, version: Version) -> Self {
-        let Instrument { notice, name } = instrument;
+        let Instrument { notice, name, .. } = instrument;
         Self {
             terms: Arc::clone(terms),
             symbol: notice.symbol,

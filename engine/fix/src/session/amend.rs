@@ -6,7 +6,7 @@ use crate::fold::reasons::order_rejected;
 use crate::fold::{Order, number_of};
 use gavel_types::{
     Account, CancelOrder, ClOrdId, MassAction, MassActionScope, MassActionType, OrdType, OrderId,
-    OrderRejectReason, Price, ReplaceOrder, Side, SymbolId, TimeInForce,
+    OrderRejectReason, Price, ReplaceOrder, Side, SymbolId,
 };
 use gavel_wire::client::Application;
 use std::borrow::Cow;
@@ -108,10 +108,12 @@ impl<'a> Draft<'a> {
         }
         let symbol = self.symbol_of(order)?;
         let qty = self.qty_of(tag::ORDER_QTY)?.ok_or_else(|| Refusal::missing("OrderQty (38)"))?;
-        let (ord_type, mut time_in_force) = self.read_terms()?;
-        let kept = live.and_then(|order| TimeInForce::from_code(order.terms.time_in_force));
-        if let Some(kept) = kept.filter(|_| self.message.get(tag::TIME_IN_FORCE).is_none()) {
-            (time_in_force, self.terms.time_in_force) = (kept, kept.code());
+        let (ord_type, mut time_in_force) = self.read_terms(symbol)?;
+        let is_named = self.message.get(tag::TIME_IN_FORCE).is_some() || self.terms.auction() != 0;
+        if let Some(Order { terms, .. }) = live.filter(|_| !is_named)
+            && let Some(kept) = terms.time_at_node()
+        {
+            (time_in_force, self.terms.time_in_force) = (kept, terms.time_in_force);
         }
         self.echo.text(tag::ACCOUNT, self.message.get(tag::ACCOUNT).unwrap_or_default());
         self.options()?;
@@ -145,7 +147,11 @@ impl<'a> Draft<'a> {
     fn check_unchanged(&self, order: &Order, kind: OrdType) -> Result<(), Refusal> {
         let refuse =
             |tag: &dyn Display| Err(Refusal::unsupported(format!("Tag {tag} cannot be replaced")));
-        if kind.code() != order.terms.ord_type && !(order.is_triggered && kind == OrdType::Limit) {
+        if self.terms.auction() != order.terms.auction() {
+            return refuse(&tag::TIME_IN_FORCE);
+        }
+        let was_stop = order.is_triggered && order.terms.auction() == 0;
+        if kind.code() != order.terms.ord_type && !(was_stop && kind == OrdType::Limit) {
             return refuse(&tag::ORD_TYPE);
         }
         let (asked, own) = (self.stp_digests(), order.origin.stp);

@@ -232,8 +232,8 @@ impl Draft<'_> {
         let symbol = self.symbol()?;
         self.particulars.stp = self.stp_digests();
         self.qty = self.qty_of(tag::ORDER_QTY)?.ok_or_else(|| Refusal::missing("OrderQty (38)"))?;
-        let (ord_type, time_in_force) = self.read_terms()?;
-        let stop_px = Some(self.terms.stop_px).filter(|price| price.0 != 0);
+        let (ord_type, time_in_force) = self.read_terms(symbol)?;
+        let stop_px = self.terms.stop_px.optional();
         if stop_px.is_none() && matches!(ord_type, OrdType::Stop | OrdType::StopLimit) {
             return Err(Refusal::missing("StopPx (99)"));
         }
@@ -263,7 +263,7 @@ impl Draft<'_> {
                 Some(100) => StpInstruction::Decrement,
                 Some(_) => StpInstruction::Allow,
             },
-            exec_inst,
+            exec_inst: exec_inst | self.terms.auction(),
             reserved: [0; 3],
             budget,
         };
@@ -275,6 +275,9 @@ impl Draft<'_> {
                     }
                     tag::EXPIRE_TIME if self.message.get(tag::EXPIRE_TIME).is_none() => {
                         "ExpireDate (432) needs TimeInForce (59) 6".into()
+                    }
+                    tag::EXEC_INST if exec_inst == 0 => {
+                        "A stop order cannot have TimeInForce (59) 2 or 7".into()
                     }
                     tag::DISPLAY_QTY => "This kind of order cannot be an iceberg".into(),
                     tag => format!("Tag {tag} does not go with this kind of order"),
@@ -349,21 +352,36 @@ impl Draft<'_> {
     }
 
     /// Reads OrdType, TimeInForce, StopPx and ExpireTime.
-    pub(super) fn read_terms(&mut self) -> Result<(OrdType, TimeInForce), Refusal> {
-        let ord_type = self.message.code(tag::ORD_TYPE).and_then(OrdType::from_code);
+    pub(super) fn read_terms(
+        &mut self,
+        symbol: SymbolId,
+    ) -> Result<(OrdType, TimeInForce), Refusal> {
+        self.check_currency(symbol)?;
+        let time = self.message.code(tag::TIME_IN_FORCE).unwrap_or(b'0');
+        // FIX 4.2 has no TimeInForce for the close, but an OrdType with and one without a limit.
+        let (ord_type, time_in_force) =
+            match (self.config.version, self.message.code(tag::ORD_TYPE), time) {
+                (Version::Fix42, Some(b'5'), b'0') => (Some(OrdType::Market), Terms::AT_CLOSE),
+                (Version::Fix42, Some(b'B'), b'0') => (Some(OrdType::Limit), Terms::AT_CLOSE),
+                (_, code, _) => (code.and_then(OrdType::from_code), time),
+            };
         let ord_type =
             ord_type.ok_or_else(|| Refusal::unsupported("OrdType (40) must be 1 to 4"))?;
-        let time = TimeInForce::from_code(self.message.code(tag::TIME_IN_FORCE).unwrap_or(b'0'));
-        let time =
-            time.ok_or_else(|| Refusal::unsupported("TimeInForce (59) must be 0, 1, 3, 4 or 6"))?;
-        let expire_time = self.expire_time()?;
-        self.terms = Terms {
-            ord_type: ord_type.code(),
-            time_in_force: time.code(),
-            stop_px: self.price_of(tag::STOP_PX)?.unwrap_or(Price(0)),
-            expire_time: Nanos(expire_time.map_or(0, |it| it.0.clamp(1, i64::MAX as u64))),
-        };
+        let terms = Terms { ord_type: ord_type.code(), time_in_force, ..Terms::default() };
+        let time = terms
+            .time_at_node()
+            .ok_or_else(|| Refusal::unsupported("TimeInForce (59) must be 0 to 4, 6 or 7"))?;
+        let expire_time = Nanos(self.expire_time()?.map_or(0, |it| it.0.clamp(1, i64::MAX as u64)));
+        self.terms = Terms { stop_px: self.stop_px(symbol, ord_type)?, expire_time, ..terms };
         Ok((ord_type, time))
+    }
+
+    /// Reads StopPx (99). Some engines send 0 for none, so that is a price only where it can be.
+    fn stop_px(&self, symbol: SymbolId, ord_type: OrdType) -> Result<Price, Refusal> {
+        let may_be_zero = matches!(ord_type, OrdType::Stop | OrdType::StopLimit)
+            && self.instruments.by_id(symbol).is_some_and(|it| it.notice.price_min <= Price(0));
+        let price = self.price_of(tag::STOP_PX)?.filter(|it| it.0 != 0 || may_be_zero);
+        Ok(price.map_or(Price(0), Price::explicit))
     }
 
     /// ExpireTime (126), or else the last millisecond of ExpireDate (432) in UTC.

@@ -12,6 +12,7 @@
 
 mod amend;
 mod copies;
+mod description;
 mod entry;
 mod evidence;
 mod greeting;
@@ -447,8 +448,8 @@ impl Session {
     }
 
     /// Tells the firm about a changed instrument, if it has subscribed to it.
-    pub fn on_instrument(&mut self, now: Now, notice: &InstrumentNotice) {
-        self.turn(now).into_iter().for_each(|mut turn| turn.on_instrument(notice));
+    pub fn on_instrument(&mut self, now: Now, notice: &InstrumentNotice, known: &Instruments) {
+        self.turn(now).into_iter().for_each(|mut turn| turn.on_instrument(notice, known));
     }
 
     /// Sends a News message.

@@ -181,7 +181,7 @@ impl Turn<'_> {
         if prices.has(&terms.id) || prices.ended.iter().any(|it| it.0.id == terms.id) {
             return Err(Rejection(Rejection::DUPLICATE_ID, "MDReqID (262) is in use".into()));
         }
-        if let Some((_, text)) = unhonoured(self.config, message) {
+        if let Some((_, text)) = unhonoured(self.config, known, message) {
             return Err(Rejection(Rejection::UNKNOWN_SYMBOL, text));
         }
         let instruments = instruments_of(message, known)?;

@@ -1,15 +1,19 @@
 //! Answers about instruments: definitions, lists and trading status, and news of their changes.
 
+use super::description::{put_definition, put_list_entry, put_name};
 use super::peer::Turn;
 use crate::Instruments;
 use crate::codec::{Message, Put, Version, msg_type, tag};
 use crate::fold::record::Entry;
 use crate::instruments::Instrument;
-use gavel_types::{InstrumentNotice, Listing, SymbolId, TradingPhase};
+use gavel_types::{InstrumentNotice, Listing, Product, SymbolId, TradingPhase};
 use std::collections::HashMap;
 
 /// The most instruments in one SecurityList.
 const LIST_LENGTH_MAX: usize = 50;
+
+/// As [`LIST_LENGTH_MAX`], if any has a tick table, which can take 1,500 bytes.
+const TABLES_LENGTH_MAX: usize = 5;
 
 /// The longest request id that a subscription keeps.
 const REQUEST_ID_BYTES_MAX: usize = 64;
@@ -47,9 +51,7 @@ impl Turn<'_> {
                     body.number(tag::TOT_NO_RELATED_SYM, found.len() as u64);
                 }
                 match instrument {
-                    Some(instrument) => {
-                        put_name(instrument, body).words(tag::TEXT, &rules(instrument))
-                    }
+                    Some(instrument) => put_definition(version, instrument, body),
                     None => body.text(tag::SYMBOL, message.get(tag::SYMBOL).unwrap_or_default()),
                 };
             });
@@ -86,7 +88,8 @@ impl Turn<'_> {
             self.peer.subscriptions.list = Some((id.into(), symbol));
         }
         self.count_listed(found.len());
-        let mut parts = found.chunks(LIST_LENGTH_MAX);
+        let has_tables = found.iter().any(|it| !it.product.ticks.rows().is_empty());
+        let mut parts = found.chunks(if has_tables { TABLES_LENGTH_MAX } else { LIST_LENGTH_MAX });
         let Some(last) = parts.next_back() else { return self.list(Some(message), id, Err(2)) };
         self.in_parts(|turn| {
             parts.for_each(|part| turn.list(Some(message), id, Ok((part, found.len(), false))));
@@ -111,33 +114,7 @@ impl Turn<'_> {
             body.number(tag::TOT_NO_RELATED_SYM, total as u64)
                 .flag(tag::LAST_FRAGMENT, is_last)
                 .number(tag::NO_RELATED_SYM, part.len() as u64);
-            for instrument in part {
-                let InstrumentNotice { tick, lot, qty_max, qty_scale, listing, .. } =
-                    instrument.notice;
-                put_name(instrument, body);
-                if version == Version::Fixt11 {
-                    let status = match listing {
-                        Listing::Listed => 1,
-                        Listing::Suspended => 9,
-                        Listing::Delisted => 5,
-                    };
-                    body.number(tag::SECURITY_STATUS, status)
-                        .price(tag::MIN_PRICE_INCREMENT, tick)
-                        .qty(tag::MIN_TRADE_VOL, lot, qty_scale);
-                    body.qty(tag::MAX_TRADE_VOL, qty_max, qty_scale).qty(
-                        tag::ROUND_LOT,
-                        lot,
-                        qty_scale,
-                    );
-                } else {
-                    body.qty(tag::ROUND_LOT, lot, qty_scale).qty(
-                        tag::MIN_TRADE_VOL,
-                        lot,
-                        qty_scale,
-                    );
-                    body.words(tag::TEXT, &rules(instrument));
-                }
-            }
+            part.iter().for_each(|instrument| put_list_entry(version, instrument, body));
         });
     }
 
@@ -191,7 +168,7 @@ impl Turn<'_> {
         });
     }
 
-    pub(super) fn on_instrument(&mut self, notice: &InstrumentNotice) {
+    pub(super) fn on_instrument(&mut self, notice: &InstrumentNotice, known: &Instruments) {
         let Subscriptions { status, list, .. } = &mut self.peer.subscriptions;
         let list = list.clone().filter(|(_, only)| only.is_none_or(|it| it == notice.symbol));
         let status = status.get_mut(&notice.symbol).and_then(|(id, phase, listing)| {
@@ -200,24 +177,11 @@ impl Turn<'_> {
             has_changed.then(|| id.clone())
         });
         if let Some((id, _)) = list {
-            self.list(None, &id, Ok((&[&Instrument::new(*notice)], 1, true)));
+            let product = known.by_id(notice.symbol).map(|it| it.product).unwrap_or_default();
+            self.list(None, &id, Ok((&[&Instrument::new(*notice, &product)], 1, true)));
         }
         if let Some(id) = status {
-            self.security_status(None, &id, &Instrument::new(*notice));
+            self.security_status(None, &id, &Instrument::new(*notice, &Product::default()));
         }
     }
-}
-
-fn put_name<'a>(instrument: &Instrument, body: &'a mut Vec<u8>) -> &'a mut Vec<u8> {
-    body.words(tag::SYMBOL, &instrument.name)
-        .number(tag::SECURITY_ID, instrument.notice.symbol.0.into())
-        .code(tag::SECURITY_ID_SOURCE, b'8')
-}
-
-/// The tick and the lot as text, for the messages that have no field for them.
-fn rules(instrument: &Instrument) -> String {
-    let (notice, mut lot) = (&instrument.notice, Vec::new());
-    lot.qty(0, notice.lot, notice.qty_scale);
-    let lot = String::from_utf8_lossy(&lot[2..lot.len() - 1]);
-    format!("tick {} lot {lot}", notice.tick.decimal())
 }

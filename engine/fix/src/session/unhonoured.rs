@@ -1,10 +1,12 @@
 //! The standard fields that would choose another instrument, or another way to trade, than the
-//! venue takes from the rest of a request. An instrument has only a name and an id here.
+//! venue takes from the rest of a request. Only a name or an id chooses an instrument here.
 
 use super::entry::{Draft, Refusal};
-use crate::Config;
-use crate::codec::{Message, Tag, decimal, msg_type};
+use crate::codec::{Message, PRICE_SCALE, Tag, decimal, integer, msg_type, tag};
+use crate::instruments::Instrument;
+use crate::{Config, Instruments};
 use gavel_types::OrderRejectReason::{self, UnknownSymbol, UnsupportedOrderCharacteristic};
+use gavel_types::SymbolId;
 
 /// The values of SecurityType (167) with which Symbol is the instrument's own name. With any other,
 /// it may be that of an underlying or an issuer.
@@ -22,7 +24,7 @@ fn objection(tag: Tag, value: &[u8]) -> Option<(&'static str, OrderRejectReason)
         205 => ("MaturityDay", UnknownSymbol),
         206 => ("OptAttribute", UnknownSymbol),
         223 => ("CouponRate", UnknownSymbol),
-        231 if decimal(value, 0) != Ok(1) => ("ContractMultiplier", UnknownSymbol),
+        231 => ("ContractMultiplier", UnknownSymbol),
         // ISO 10962: debt, futures, options, forwards, strategies, rights, swaps; preferred shares.
         461 if b"DFHJKORS".contains(value.first()?) || value.starts_with(b"EP") => {
             ("CFICode", UnknownSymbol)
@@ -36,14 +38,48 @@ fn objection(tag: Tag, value: &[u8]) -> Option<(&'static str, OrderRejectReason)
     })
 }
 
+/// True if the field repeats the instrument's own multiplier or maturity.
+fn describes(instrument: Option<&Instrument>, tag: Tag, value: &[u8]) -> bool {
+    let digits = match tag {
+        tag::CONTRACT_MULTIPLIER => {
+            return match instrument.map_or(0, |it| it.product.contract.multiplier) {
+                0 => decimal(value, 0) == Ok(1),
+                own => decimal(value, PRICE_SCALE) == Ok(own.into()),
+            };
+        }
+        tag::MATURITY_MONTH_YEAR => 0..6,
+        tag::MATURITY_DAY => 6..8,
+        tag::MATURITY_DATE => 0..8,
+        _ => return false,
+    };
+    let expiry = instrument.and_then(Instrument::expiry);
+    expiry.is_some_and(|it| integer(&it.as_bytes()[digits]) == integer(value))
+}
+
 /// The reason and the text for a reject, if a message has such a field.
 pub(super) fn unhonoured(
     config: &Config,
+    known: &Instruments,
+    message: &Message<'_>,
+) -> Option<(OrderRejectReason, String)> {
+    if message.kind() != msg_type::MARKET_DATA_REQUEST {
+        return first_objection(config, known, message);
+    }
+    let mut entries = message.fields.chunk_by(|_, next| next.tag != tag::SYMBOL);
+    entries.find_map(|fields| first_objection(config, known, &Message::of(message.bytes, fields)))
+}
+
+/// As [`unhonoured`], for fields that name one instrument at most.
+fn first_objection(
+    config: &Config,
+    known: &Instruments,
     message: &Message<'_>,
 ) -> Option<(OrderRejectReason, String)> {
     message.fields.iter().find_map(|field| {
-        let (name, reason) = objection(field.tag, message.value(field))
-            .filter(|_| !config.ignored_tags.contains(&field.tag))?;
+        let value = message.value(field);
+        let (name, reason) = objection(field.tag, value)
+            .filter(|_| !config.ignored_tags.contains(&field.tag))
+            .filter(|_| !describes(known.named_by(message), field.tag, value))?;
         let why = match reason {
             UnknownSymbol => "may choose another instrument: send the venue's Symbol alone",
             _ => "is not supported",
@@ -53,6 +89,20 @@ pub(super) fn unhonoured(
 }
 
 impl Draft<'_> {
+    /// Refuses an order or a replace whose Currency (15) contradicts its instrument's.
+    pub(super) fn check_currency(&self, symbol: SymbolId) -> Result<(), Refusal> {
+        let Some(asked) = self.message.get(tag::CURRENCY) else { return Ok(()) };
+        let known = self.instruments.by_id(symbol);
+        let own = known.map_or("", |it| it.product.contract.currency.as_str());
+        if own.is_empty()
+            || own.as_bytes() == asked
+            || self.config.ignored_tags.contains(&tag::CURRENCY)
+        {
+            return Ok(());
+        }
+        Err(Refusal::unsupported(format!("Currency (15) must be {own} for this instrument")))
+    }
+
     /// Refuses a request with such a field. A cancel and a status request name their order by its
     /// id, so these fields cannot change their meaning.
     pub(super) fn check_honoured(&self) -> Result<(), Refusal> {
@@ -61,7 +111,7 @@ impl Draft<'_> {
         {
             return Ok(());
         }
-        unhonoured(self.config, message)
+        unhonoured(self.config, self.instruments, message)
             .map_or(Ok(()), |(reason, text)| Err(Refusal::of(reason, text)))
     }
 }

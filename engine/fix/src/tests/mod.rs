@@ -12,6 +12,7 @@ mod identity;
 mod node;
 mod orders;
 mod prices;
+mod products;
 mod receipts;
 mod recovery;
 mod rollbacks;

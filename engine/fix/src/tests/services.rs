@@ -12,17 +12,21 @@ pub(super) fn instruments_are_described(rig: &mut Rig) {
     rig.send("c|320=B|321=0|55=MSFT").expect("35=d|323=6");
     rig.send("e|324=C|55=MSFT|263=0").expect("35=f|324=C|326=20");
     rig.send("e|324=D|55=AMZN|263=1").expect("35=f|324=D|55=AMZN|325=N|326=17");
-    rig.session.on_instrument(rig.now(), &amzn);
+    rig.session.on_instrument(rig.now(), &amzn, &rig.node.instruments);
     rig.expect_nothing();
     for (&phase, &listing) in TradingPhase::ALL.iter().zip(Listing::ALL.iter().cycle()) {
         for listing in [listing, Listing::Listed] {
-            rig.session.on_instrument(rig.now(), &InstrumentNotice { phase, listing, ..amzn });
+            rig.session.on_instrument(
+                rig.now(),
+                &InstrumentNotice { phase, listing, ..amzn },
+                &rig.node.instruments,
+            );
         }
         rig.expect("35=f|324=D|325=Y");
         rig.received.clear();
     }
     rig.send("e|324=D|55=AMZN|263=2");
-    rig.session.on_instrument(rig.now(), &amzn);
+    rig.session.on_instrument(rig.now(), &amzn, &rig.node.instruments);
     rig.expect_nothing();
     if rig.config.version == Version::Fix42 {
         return;
@@ -33,7 +37,11 @@ pub(super) fn instruments_are_described(rig: &mut Rig) {
     }
     rig.send("x|320=E|559=4|263=1").expect("35=y|320=E|560=0|393=60|893=N|146=50|55=AMZN|561=1");
     rig.expect("35=y|893=Y|146=10|55=51");
-    rig.session.on_instrument(rig.now(), &InstrumentNotice { listing: Listing::Delisted, ..amzn });
+    rig.session.on_instrument(
+        rig.now(),
+        &InstrumentNotice { listing: Listing::Delisted, ..amzn },
+        &rig.node.instruments,
+    );
     rig.expect("35=y|320=E|146=1|55=AMZN");
     rig.send("x|320=F|559=0|55=51").expect("35=y|146=1|48=51");
     rig.send("x|320=G|559=0|55=1").expect("35=y|560=2|146=");

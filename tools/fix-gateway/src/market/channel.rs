@@ -115,6 +115,7 @@ fn read(gateway: &Gateway, found: &Found, config: FeedConfig, trouble: &mut Trou
             FeedEvent::Message { number, message, trade, .. } => {
                 held.on_message(channel, number, (message, trade), books);
             }
+            FeedEvent::Product { number: Some(number), .. } => held.next = number + 1,
             FeedEvent::Joined { session, by_snapshot } => shared.change(|market| {
                 held.end_record();
                 std::mem::take(&mut held).release(channel, market);
