@@ -35,15 +35,18 @@ SPECIAL = {
     "Bytes32": ("Bytes32", 32),
     "Bytes64": ("Bytes64", 64),
     "Bytes88": ("Bytes88", 88),
+    "Currency": ("OptionalText8", 8),
     "Flag": ("Flag", 1),
     "YesNo": ("YesNo", 1),
 }
 # Fields, by tag, whose bytes are text.
 TEXT = {"55": "Text32"}
 # The name of the class for an entry of each repeating group.
-ENTRIES = {"TermRuns": "TermRun", "Bids": "Level", "Asks": "Level"}
+ENTRIES = {"TermRuns": "TermRun", "Bids": "Level", "Asks": "Level", "TickRules": "TickRule"}
 # Every report begins with this many fields, MsgSeqNum to PossResend.
 REPORT_FIELDS = 8
+# A node of the last release sends reports without the fields of this version of the schema.
+NEWER_FIELD = "field[@sinceVersion='4']"
 # The first template id of application messages, and of the feed's. Lower ids are the session
 # layer's.
 APPLICATION_FROM, FEED_FROM = 100, 200
@@ -172,6 +175,8 @@ class Module:
             self.declare("Report", "Message", "what every report begins with", head)
             fields = fields[REPORT_FIELDS:]
         body = [f"    TEMPLATE = {message.attrib['id']}"]
+        if base == "Report" and (newer := message.find(NEWER_FIELD)) is not None:
+            body.append(f"    OLDER_BYTES = {newer.attrib['offset']}")
         if base == "Application":
             tags = tuple(int(field.attrib["id"]) for field in message.findall("field"))
             line = f"    TAGS = {tags}"

@@ -51,6 +51,25 @@ def test_fields_have_the_values_that_the_node_wrote() -> None:
     assert (len(book.asks), book.poss_resend) == (2, False)
 
 
+def test_the_definition_of_an_older_node_has_no_contract() -> None:
+    old = GOLDEN.with_name("golden_version_3") / "125_SecurityDefinition.hex"
+    definition = decode(bytes.fromhex(old.read_text()))
+    assert (definition.symbol, definition.currency, definition.tick_rules) == ("BTC-€", None, ())
+
+
+def test_the_next_legal_price_follows_the_table_on_both_sides_of_zero() -> None:
+    definition = decode(FRAMES["125_SecurityDefinition"])
+    it = gavel.Instrument(1, dataclasses.replace(definition, start_tick_price_range=Decimal(-11)))
+    for price, below, above in [
+        ("10", "9.995", "10.02"),
+        ("-10", "-10.02", "-9.995"),
+        ("0.0000000001", "0", "0.005"),
+        ("-12", "None", "-11"),
+        ("9000", "8999.98", "None"),
+    ]:
+        assert (str(it.price_below(price)), str(it.price_above(price))) == (below, above)
+
+
 def test_prices_are_exact_under_any_decimal_context() -> None:
     with decimal.localcontext(decimal.Context(prec=2, traps=[decimal.Inexact])):
         for text in ("9223372036.854775806", "-0.5", "1E-9", "1200", "0"):

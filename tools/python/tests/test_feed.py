@@ -132,3 +132,36 @@ def test_books_are_current_outside_a_loop_and_follow_the_events_within(tmp_path:
             (len(book.bids()), len(feed.books.get("GVL1", book).bids())) for _ in feed.events(0)
         ]
         assert depths[-3:] == [(1, 1), (2, 2), (3, 3)]
+
+
+def test_a_contract_trades_at_and_below_zero_and_in_its_closing_auction(tmp_path: Path) -> None:
+    with (
+        venues.cluster(tmp_path, "--feed") as cluster,
+        gavel.Client(cluster.all("order")) as client,
+    ):
+
+        def operate(words: str) -> None:
+            venues.run("gavel", "venue", *words.split(), "--admin", cluster.all("admin"))
+
+        client.instrument("GVL1")
+        operate("instrument add POWER --ticks rts11-1 --price-min=-500 --currency EUR")
+        power = client.instrument("POWER")
+        with pytest.raises(gavel.RejectedError, match=r"tick 0\.05, from -500"):
+            client.request(power.order(m.Side.BUY, 1, "-5.01"))
+        stop = client.request(power.order(m.Side.BUY, 1, -9, stop_px=3))
+        client.request(gavel.replace(stop, stop_px=0))
+        for side, price in [(m.Side.BUY, 0), (m.Side.SELL, 0), (m.Side.SELL, -5)]:
+            client.request(power.order(side, 2, price, self_trade=m.SMPInstruction.ALLOW))
+        waiting = client.request(power.order(m.Side.BUY, 1, at_close=True))
+        assert client.request(gavel.replace(waiting, qty=2)).price is None
+        with Feed(**sources(cluster, "wide")) as feed:
+            operate("phase POWER closing-auction")
+            updates = (it for it in feed.events(venues.PATIENCE_S) if isinstance(it, Update))
+            book = next(it.book for it in updates if isinstance(it.message, m.FeedImbalance))
+            assert book is not None
+            assert book.contract is not None
+            assert (book.contract.currency, len(book.tick_rules)) == ("EUR", 19)
+            assert levels(book) == [[(-9, 1)], [(-5, 2)]]
+            operate("phase POWER closed")
+            # The last trade's price is the nearest of those at which both orders fill.
+            assert next(it.trade[:2] for it in updates if it.trade) == (Decimal(0), 2)

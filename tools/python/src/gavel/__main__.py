@@ -4,6 +4,7 @@ Exit status: 0 they traded, 1 they did not, 2 it could not be tried.
 """
 
 import argparse
+import math
 import sys
 from decimal import Decimal
 
@@ -40,12 +41,14 @@ def free_price(client: gavel.Client, instrument: gavel.Instrument) -> Decimal:
     """A price inside the spread, so that the two orders meet no other."""
     book = client.request(instrument.book(1), TIMEOUT_S)
     it = instrument.definition
-    tick = it.tick_increment if it else Decimal("0.01")
-    above = [level.md_entry_px + tick for level in book.bids]
-    below = [level.md_entry_px - tick for level in book.asks]
-    lowest = max([*above, it.start_tick_price_range if it else tick])
+    unit = it.tick_increment if it else Decimal("0.01")
+    above = [level.md_entry_px + unit for level in book.bids]
+    below = [level.md_entry_px - unit for level in book.asks]
+    lowest = max([*above, it.start_tick_price_range if it else unit])
     highest = min([*below, it.end_tick_price_range if it else Decimal("Infinity")])
-    price = min(max(USUAL_PRICE, lowest), highest) // tick * tick
+    price = min(max(USUAL_PRICE, lowest), highest)
+    tick = instrument.tick(price) if it else unit
+    price = math.floor(price / tick) * tick
     if price < lowest:
         price += tick
     if not lowest <= price <= highest:
@@ -56,7 +59,8 @@ def free_price(client: gavel.Client, instrument: gavel.Instrument) -> Decimal:
 def trade(client: gavel.Client, name: str | None) -> None:
     instrument = choose(client, name)
     it = instrument.definition
-    qty = min(LOTS, it.max_trade_vol // it.round_lot) * it.round_lot if it else LOTS
+    lots = max(LOTS, -(-(it.min_trade_vol or 0) // it.round_lot)) if it else LOTS
+    qty = min(lots, it.max_trade_vol // it.round_lot) * it.round_lot if it else LOTS
     price = free_price(client, instrument)
     shown = f"{instrument.units(qty):f}" if it else qty
     print(f"sending: buy and sell {shown} of {instrument.name!r} at {price.normalize():f}")

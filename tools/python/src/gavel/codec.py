@@ -192,6 +192,12 @@ _TEXT = Kind(
     lambda text: _padded(32, text.encode()),
 )
 
+_SHORT_TEXT = Kind(
+    "8s",
+    lambda raw: raw.rstrip(b"\0").decode(errors="replace") or None,
+    lambda text: _padded(8, (text or "").encode()),
+)
+
 U8 = Annotated[int, _unsigned("B")]
 U16 = Annotated[int, _unsigned("H")]
 U32 = Annotated[int, _unsigned("I")]
@@ -207,6 +213,7 @@ Bytes32 = Annotated[bytes, Kind("32s", None, functools.partial(_padded, 32))]
 Bytes64 = Annotated[bytes, Kind("64s", None, functools.partial(_padded, 64))]
 Bytes88 = Annotated[bytes, Kind("88s", None, functools.partial(_padded, 88))]
 Text32 = Annotated[str, _TEXT]
+OptionalText8 = Annotated[str | None, _SHORT_TEXT]
 Flag = Annotated[bool, Kind("B", bool, bool)]
 YesNo = Annotated[bool, Kind("c", lambda raw: raw == b"Y", lambda yes: b"Y" if yes else b"N")]
 
@@ -214,6 +221,9 @@ YesNo = Annotated[bool, Kind("c", lambda raw: raw == b"Y", lambda yes: b"Y" if y
 @dataclasses.dataclass(frozen=True, slots=True)
 class Block:
     """Fields of a fixed size: a message, or an entry of one of its groups."""
+
+    # The size in an older schema, which has no groups. The newer fields are null if they are zero.
+    OLDER_BYTES: ClassVar[int | None] = None
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
@@ -273,6 +283,9 @@ class _Layout:
 
     def read(self, body: bytes, at: int, size: int) -> Any:
         """The block of `size` bytes at `at`. What a newer schema has appended is skipped."""
+        if size == self.block.OLDER_BYTES and at + size == len(body):
+            body += bytes(self.struct.size - size + _GROUP.size * len(self.groups))
+            size = self.struct.size
         if size < self.struct.size or at + size > len(body):
             raise DecodeError(f"{self.block.__name__} is cut short")
         values = dict(zip(self.kinds, self.struct.unpack_from(body, at), strict=False))

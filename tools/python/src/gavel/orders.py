@@ -4,6 +4,7 @@ Which fields go together is for the venue to check. It names the reason in its r
 """
 
 import itertools
+import math
 import os
 import secrets
 import time
@@ -11,18 +12,19 @@ from collections.abc import Callable, Iterator
 from dataclasses import dataclass
 from datetime import datetime, timedelta, timezone
 from decimal import Decimal
+from fractions import Fraction
 from typing import Any, Protocol, SupportsIndex, TypeVar, overload
 
 from gavel import messages as m
+from gavel.codec import PRICE_DECIMALS, as_decimal, as_integer, to_decimal, to_mantissa
 from gavel.codec import Number as Number
-from gavel.codec import as_decimal, as_integer, to_decimal, to_mantissa
-from gavel.core.catalog import UNCHANGED, BookRequest, security_mark
+from gavel.core.catalog import UNCHANGED, BookRequest, security_mark, tick_at
 from gavel.process import is_worker
 
 T = TypeVar("T")
 
 # The bits of ExecInst.
-POST_ONLY, POST_ONLY_SLIDE, ALL_OR_NONE, REQUEUE = 1, 2, 4, 8
+POST_ONLY, POST_ONLY_SLIDE, ALL_OR_NONE, REQUEUE, AT_OPEN, AT_CLOSE = 1, 2, 4, 8, 16, 32
 
 _EPOCH = datetime(1970, 1, 1, tzinfo=timezone.utc)
 # The counter of ids by process id, so that the child of a fork begins its own.
@@ -88,10 +90,37 @@ class Instrument:
         """Converts a message's whole-number quantity to an amount such as 0.25."""
         return to_decimal(_named("qty", as_integer, qty), self._scale())
 
-    def _scale(self) -> int:
+    def tick(self, price: Number) -> Decimal:
+        """The tick of which this price must be a multiple."""
+        return tick_at(self._known("tick"), _named("price", as_decimal, price))
+
+    def price_above(self, price: Number) -> Decimal | None:
+        """The lowest legal price above `price`; None if there is none."""
+        return self._next_price(price, 1)
+
+    def price_below(self, price: Number) -> Decimal | None:
+        """The highest legal price below `price`; None if there is none."""
+        return self._next_price(price, -1)
+
+    def _next_price(self, price: Number, sign: int) -> Decimal | None:
+        # Ticks are the same on both sides of 0, so the way down is the mirror of the way up.
+        it = self._known("tick")
+        bounds = it.start_tick_price_range, it.end_tick_price_range
+        first, last = sorted(sign * to_mantissa(bound) for bound in bounds)
+        exact = sign * Fraction(_named("price", as_decimal, price)) * 10**PRICE_DECIMALS
+        found = max(math.floor(exact) + 1, first)
+        found += -found % to_mantissa(tick_at(it, to_decimal(found)))
+        return to_decimal(sign * found) if found <= last else None
+
+    def _known(self, term: str) -> m.SecurityDefinition:
         if self.definition is None:
-            raise ValueError(f"the unit of instrument {self.id} is unknown: use Client.instrument")
-        return self.definition.qty_scale
+            raise ValueError(
+                f"the {term} of instrument {self.id} is unknown: use Client.instrument"
+            )
+        return self.definition
+
+    def _scale(self) -> int:
+        return self._known("unit").qty_scale
 
     def _mark(self) -> int | None:
         return security_mark(self.definition) if self.definition else None
@@ -111,6 +140,8 @@ class Instrument:
         post_only: bool = False,
         post_only_slide: bool = False,
         all_or_none: bool = False,
+        at_open: bool = False,
+        at_close: bool = False,
         account: SupportsIndex = 0,
         self_trade: m.SMPInstruction = m.SMPInstruction.DEFAULT,
         smp_id: SupportsIndex | None = None,
@@ -123,6 +154,7 @@ class Instrument:
             ord_type = m.OrdType.STOP if price is None else m.OrdType.STOP_LIMIT
         usual = m.TimeInForce.DAY if expire_time is None else m.TimeInForce.GTD
         bits = {POST_ONLY: post_only, POST_ONLY_SLIDE: post_only_slide, ALL_OR_NONE: all_or_none}
+        bits |= {AT_OPEN: at_open, AT_CLOSE: at_close}
         return m.NewOrderSingle(
             cl_ord_id=_id(cl_ord_id),
             security_id=self.id,

@@ -2,8 +2,8 @@
 
 import dataclasses
 
-from gavel.codec import Application, Code
-from gavel.core.catalog import Catalog
+from gavel.codec import Application, Code, as_decimal
+from gavel.core.catalog import Catalog, tick_at
 from gavel.messages import Report
 
 # Symbol and QtyScale, for which a SecurityMark stands.
@@ -39,11 +39,17 @@ def explain(message: Application, answer: Report, reason: Code, catalog: Catalog
         cure = "Give a price that is a multiple of the tick"
         if it:
             lowest, highest = it.start_tick_price_range, it.end_tick_price_range
-            cure += f" {it.tick_increment:f}, from {lowest:f} to {highest:f}"
+            prices = [getattr(message, name, None) for name in ("price", "stop_px")]
+            ticks = [f"{tick_at(it, as_decimal(own)):f}" for own in prices if own is not None]
+            cure += (
+                f" {', for stop_px '.join(dict.fromkeys(ticks))}, from {lowest:f} to {highest:f}"
+            )
     elif reason.name in ("INCORRECT_QUANTITY", "ORDER_EXCEEDS_LIMIT"):
         cure = "Give a qty above 0 that is a multiple of the lot"
         if it:
             cure += f" {it.round_lot}, at most {it.max_trade_vol}"
+            cure += f", at least {it.min_trade_vol}" if it.min_trade_vol else ""
+            cure += f", worth at least {it.min_trade_value:f}" if it.min_trade_value else ""
     elif reason.name.startswith("RISK_"):
         cure = "Stay within that risk limit, or ask the venue to raise it"
     return f"{text}. {cure}" if cure else text

@@ -3,6 +3,7 @@
 import dataclasses
 from collections import OrderedDict
 from collections.abc import Iterable, Reversible
+from decimal import Decimal
 
 from gavel import messages as m
 from gavel.codec import Application
@@ -25,6 +26,11 @@ def name_mark(definition: m.SecurityDefinition) -> int:
 
 def security_mark(definition: m.SecurityDefinition) -> int:
     return name_mark(definition) + definition.qty_scale + 1
+
+
+def tick_at(definition: m.SecurityDefinition, price: Decimal) -> Decimal:
+    rules = [it for it in definition.tick_rules if it.start_tick_price_range <= price.copy_abs()]
+    return rules[-1].tick_increment if rules else definition.tick_increment
 
 
 @dataclasses.dataclass(frozen=True, slots=True, kw_only=True)

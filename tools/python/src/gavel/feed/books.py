@@ -92,6 +92,9 @@ class Book:
 
     def __init__(self, instrument: m.FeedInstrument) -> None:
         self.instrument = instrument
+        # Only the wide channel tells these, and only of an instrument that has them.
+        self.contract: m.FeedContract | None = None
+        self.tick_rules: tuple[m.FeedTickRule, ...] = ()
         self.clear()
 
     def clear(self) -> None:
@@ -170,7 +173,11 @@ class Book:
         if isinstance(message, m.FeedTradingAction):
             self.state = message.trading_state
         elif isinstance(message, m.FeedInstrument):
-            self.instrument = message
+            self.instrument, self.contract, self.tick_rules = message, None, ()
+        elif isinstance(message, m.FeedContract):
+            self.contract = message
+        elif isinstance(message, m.FeedTickRule) and message not in self.tick_rules:
+            self.tick_rules += (message,)
 
     def _save(self) -> dict[str, object]:
         """Returns the book's attributes, and goes on with copies of them."""

@@ -68,6 +68,7 @@ from gavel.messages.reports import (
     SecurityDefinition,
     SecurityListEnd,
     SteeringReport,
+    TickRule,
 )
 from gavel.messages.requests import (
     FirmCancelRequest,
@@ -110,6 +111,7 @@ from gavel.messages.session import (
     UnsequencedHeartbeat,
 )
 from gavel.messages.wide import (
+    FeedContract,
     FeedCross,
     FeedHiddenTrade,
     FeedImbalance,
@@ -122,6 +124,7 @@ from gavel.messages.wide import (
     FeedOrderReplaced,
     FeedSnapshotEnd,
     FeedSystemEvent,
+    FeedTickRule,
     FeedTradeBroken,
     FeedTradingAction,
 )
@@ -153,6 +156,7 @@ __all__ = [
     "ExecutionReportTrade",
     "ExecutionReportTradeCancel",
     "ExecutionReportTriggered",
+    "FeedContract",
     "FeedCross",
     "FeedHiddenTrade",
     "FeedImbalance",
@@ -165,6 +169,7 @@ __all__ = [
     "FeedOrderReplaced",
     "FeedSnapshotEnd",
     "FeedSystemEvent",
+    "FeedTickRule",
     "FeedTradeBroken",
     "FeedTradingAction",
     "FinishedReceiving",
@@ -235,6 +240,7 @@ __all__ = [
     "TermRun",
     "Terminate",
     "TerminationCode",
+    "TickRule",
     "TimeInForce",
     "TradingPhase",
     "TradingState",

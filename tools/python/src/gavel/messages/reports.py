@@ -14,7 +14,9 @@ from gavel.codec import (
     Bytes88,
     Flag,
     Message,
+    OptionalAmount,
     OptionalPrice,
+    OptionalText8,
     OptionalU64,
     Price,
     Text32,
@@ -281,13 +283,22 @@ class SteeringReport(Report):
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
+class TickRule(Block):
+    """An entry of a repeating group."""
+
+    start_tick_price_range: Price  # the tick holds for absolute prices from here to the next row's
+    tick_increment: Price
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
 class SecurityDefinition(Report):
     """An instrument as it is now: on request, and to subscribers at each change."""
 
     TEMPLATE = 125
+    OLDER_BYTES = 138
     security_id: U32
     symbol: Text32  # the instrument's name in UTF-8, padded with zeros
-    tick_increment: Price
+    tick_increment: Price  # with TickRules, the greatest common divisor of their ticks
     start_tick_price_range: Price
     end_tick_price_range: Price
     round_lot: U64
@@ -297,6 +308,13 @@ class SecurityDefinition(Report):
     smp_instruction: SMPInstruction
     security_trading_status: TradingPhase
     security_status: SecurityStatus
+    expire_time: OptionalU64 = None  # when the instrument closes for good
+    # a value is price times quantity times this; null: 1
+    contract_multiplier: OptionalAmount = None
+    min_trade_vol: OptionalU64 = None  # the least quantity of an order
+    min_trade_value: OptionalAmount = None  # the least value of an order
+    currency: OptionalText8 = None  # of prices and values
+    tick_rules: tuple[TickRule, ...] = ()
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

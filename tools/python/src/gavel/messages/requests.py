@@ -58,7 +58,9 @@ class NewOrderSingle(Application):
     side: Side
     ord_type: OrdType
     time_in_force: TimeInForce
-    exec_inst: U8  # bit set: 1 post-only; 2 post-only with a sliding price; 4 all or none
+    # bit set: 1 post-only; 2 post-only with a sliding price; 4 all or none; 16 for the opening
+    # auction only; 32 for the closing auction only
+    exec_inst: U8
     price: OptionalPrice = None  # null in a Market or Stop order
     order_qty: U64
     stop_px: OptionalPrice = None  # of Stop and StopLimit orders, else null
@@ -96,7 +98,7 @@ class OrderCancelReplaceRequest(Application):
     cl_ord_id: U64  # the order's new ClOrdID, not 0
     orig_cl_ord_id: OptionalU64 = None  # the order, if OrderID is null
     order_id: OptionalU64 = None  # the order, if not null
-    price: OptionalPrice = None  # null for an untriggered Stop
+    price: OptionalPrice = None  # null for an order without a limit
     order_qty: U64  # total quantity, including the filled quantity
     security_id: U32
     side: Side

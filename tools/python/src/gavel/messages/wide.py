@@ -5,7 +5,17 @@ generate.py writes this file from the schema. Do not edit it.
 
 from dataclasses import dataclass
 
-from gavel.codec import U8, U32, U64, Message, Price, Text32
+from gavel.codec import (
+    U8,
+    U32,
+    U64,
+    Message,
+    OptionalAmount,
+    OptionalText8,
+    OptionalU64,
+    Price,
+    Text32,
+)
 from gavel.messages.codes import CrossType, ImbalanceSide, Side, SystemEventCode, TradingState
 
 
@@ -171,3 +181,30 @@ class FeedSnapshotEnd(Message):
     transact_time: U64
     security_id: U32
     next_seq_no: U64
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class FeedContract(Message):
+    """Follows each FeedInstrument that has a contract or a tick table."""
+
+    TEMPLATE = 214
+    transact_time: U64
+    security_id: U32
+    expire_time: OptionalU64 = None  # when the instrument closes for good
+    # a value is price times quantity times this; null: 1
+    contract_multiplier: OptionalAmount = None
+    min_trade_vol: OptionalU64 = None  # the least quantity of an order
+    min_trade_value: OptionalAmount = None  # the least value of an order
+    currency: OptionalText8 = None  # of prices and values
+    no_tick_rules: U8  # so many FeedTickRule follow
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class FeedTickRule(Message):
+    """The next row of an instrument's tick table."""
+
+    TEMPLATE = 215
+    transact_time: U64
+    security_id: U32
+    start_tick_price_range: Price  # the tick holds for absolute prices from here to the next row's
+    tick_increment: Price
