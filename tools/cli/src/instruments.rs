@@ -5,7 +5,7 @@
 use crate::outcome;
 use anyhow::{Result, anyhow, ensure};
 use gavel_client::{Client, Event, Instruments, Notice, NoticeBody, Sequenced, SequencedBody};
-use gavel_types::{InstrumentNotice, Name, SymbolId};
+use gavel_types::{Contract, Decimal, InstrumentNotice, Name, SymbolId};
 use gavel_venue::{Amount, InForce};
 use std::time::Duration;
 
@@ -111,6 +111,20 @@ impl Listed {
         InForce::resolve(word, named, |id| self.find(id).is_some())
             .map_err(|why| anyhow!("{}{hint}", why.detail))
     }
+}
+
+/// Each term that is set in a contract, in words. `scale` is that of its quantities.
+pub(crate) fn contract_terms(contract: &Contract, scale: u8) -> Vec<String> {
+    let Contract { expires, multiplier, qty_min, value_min, currency } = *contract;
+    let currency = currency.as_str();
+    let terms = [
+        (!currency.is_empty()).then(|| format!("currency {}", gavel_text::printable(currency))),
+        (multiplier != 0).then(|| format!("multiplier {}", Decimal(multiplier.into()))),
+        (qty_min.0 != 0).then(|| format!("least quantity {}", Amount::new(qty_min.0, scale))),
+        (value_min != 0).then(|| format!("least value {}", Decimal(value_min.into()))),
+        (expires.0 != 0).then(|| format!("expires {}", gavel_venue::instant(expires))),
+    ];
+    terms.into_iter().flatten().collect()
 }
 
 #[cfg(test)]

@@ -1,7 +1,7 @@
 //! A book drawn as a price ladder: asks above, bids below, prices in the middle.
 
 use gavel_node::history::Amount;
-use gavel_types::{MdLevel, Price, Side};
+use gavel_types::{Decimal, MdLevel, Price, Side};
 
 /// One line of a ladder.
 pub(crate) struct Rung {
@@ -27,7 +27,10 @@ pub(crate) fn rungs(bids: &[MdLevel], asks: &[MdLevel], scale: u8) -> Vec<Rung> 
     };
     let middle = match (bids.first(), asks.first()) {
         (Some(bid), Some(ask)) if bid.price >= ask.price => " crossed ".into(),
-        (Some(bid), Some(ask)) => format!(" spread {} ", price(Price(ask.price.0 - bid.price.0))),
+        (Some(bid), Some(ask)) => {
+            let spread = Decimal(i128::from(ask.price.0) - i128::from(bid.price.0));
+            format!(" spread {spread:.decimals$} ")
+        }
         (None, None) => " empty ".into(),
         _ => String::new(),
     };

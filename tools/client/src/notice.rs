@@ -1,6 +1,6 @@
 //! *Notices*: reports of instruments, busts and memos, which a client gets only if it opts in.
 
-use gavel_types::{InstrumentQuery, ReportNo, Stamp, SymbolId};
+use gavel_types::{InstrumentQuery, Product, ReportNo, Stamp, SymbolId};
 use gavel_wire::client::Application;
 use gavel_wire::server::NoticeBody;
 
@@ -14,6 +14,8 @@ pub struct Notice {
     /// Index, term and time of the log record that produced the notice.
     pub stamp: Stamp,
     pub body: NoticeBody,
+    /// The contract and the tick table of an instrument; empty in other notices.
+    pub product: Product,
 }
 
 /// Builds a SecurityListRequest. Its answer is a notice for each instrument, and one for the end.

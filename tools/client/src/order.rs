@@ -10,7 +10,7 @@ use gavel_types::{
 };
 use gavel_wire::client::Application;
 
-/// A new order. Its time in force is Day by default; a market order never rests.
+/// A new order. Its time in force is Day by default.
 ///
 /// ```
 /// use gavel_client::{Application, Order};
@@ -57,7 +57,7 @@ impl Order {
         Self::new(cl_ord_id, symbol, side, qty, OrdType::Limit).with(|order| order.price = price)
     }
 
-    /// Trades at any price, now.
+    /// Trades at any price: at once, or in the auction that is collecting orders.
     #[must_use]
     pub fn market(cl_ord_id: ClOrdId, symbol: SymbolId, side: Side, qty: Qty) -> Self {
         Self::new(cl_ord_id, symbol, side, qty, OrdType::Market)
@@ -162,6 +162,18 @@ impl Order {
     #[must_use]
     pub fn all_or_none(self) -> Self {
         self.with(|order| order.exec_inst |= exec_inst::ALL_OR_NONE)
+    }
+
+    /// Trades only in the opening or volatility auction that is running, and expires after it.
+    #[must_use]
+    pub fn at_open(self) -> Self {
+        self.with(|order| order.exec_inst |= exec_inst::AT_OPEN)
+    }
+
+    /// Trades only in the day's closing auction. An earlier order is Triggered when that begins.
+    #[must_use]
+    pub fn at_close(self) -> Self {
+        self.with(|order| order.exec_inst |= exec_inst::AT_CLOSE)
     }
 
     /// Tag 2964: what happens if the order would trade with an order of the same owner.

@@ -3,7 +3,7 @@
 use super::{ReadArgs, words};
 use crate::outcome::Outcome;
 use anyhow::{Context, Result, ensure};
-use gavel_client::feed::{Body, Books, Contradiction, SessionName, decode};
+use gavel_client::feed::{Body, Books, Contradiction, SessionName, decode, decode_product};
 use gavel_command::feed::write_message;
 use gavel_types::FeedChannel;
 use gavel_types::SystemEventCode::StartOfSystemHours;
@@ -83,6 +83,13 @@ impl<'a> Output<'a> {
             return Ok(());
         }
         let channel = self.args.channel;
+        if let Some(message) = decode_product(channel, bytes) {
+            let id = message.instrument;
+            if self.args.symbol.is_some() && self.kept.values().all(|kept| *kept != id) {
+                return Ok(());
+            }
+            return self.put(number, bytes, |it| words::product_line(&message, it.instrument(id)));
+        }
         let message = decode(channel, bytes).with_context(|| {
             let other = FeedChannel::BOTH.into_iter().find(|it| decode(*it, bytes).is_some());
             let cure = other.map(|it| format!(": add --channel {}", it.name()));
@@ -116,12 +123,28 @@ impl<'a> Output<'a> {
             }
             self.has_symbol = true;
         }
-        if message.body == Body::System(StartOfSystemHours) && !self.has_symbol {
+        // Only a live snapshot shows the present. Any other source may list the instrument later.
+        let is_present = number.is_none() && self.args.path.is_none();
+        if message.body == Body::System(StartOfSystemHours) && !self.has_symbol && is_present {
             eprintln!("gavel: the {} channel does not list this instrument so far", channel.name());
         }
+        // ITCH files have no message for the end of a snapshot.
+        if self.file.is_some() && matches!(message.body, Body::SnapshotEnd { .. }) {
+            return Ok(());
+        }
+        self.put(number, bytes, |books| {
+            words::line(channel, &message, books.instrument(message.instrument), trade)
+        })
+    }
+
+    /// Writes a message's bytes to the file, or else prints its `line`.
+    fn put(
+        &mut self,
+        number: Option<u64>,
+        bytes: &[u8],
+        line: impl FnOnce(&Books) -> String,
+    ) -> Result<()> {
         match self.file.as_mut().zip(self.files.last_mut()) {
-            // ITCH files have no message for the end of a snapshot.
-            Some(_) if matches!(message.body, Body::SnapshotEnd { .. }) => return Ok(()),
             Some((file, (path, count))) => {
                 write_message(file, bytes)
                     .with_context(|| format!("cannot write {}", path.display()))?;
@@ -129,7 +152,7 @@ impl<'a> Output<'a> {
             }
             None => {
                 let number = number.map_or("-".into(), |number| number.to_string());
-                let line = words::line(channel, &message, instrument, trade);
+                let line = line(&self.books);
                 writeln!(self.text, "{number:>10} {line}")?;
             }
         }

@@ -56,7 +56,9 @@ pub(super) fn live(args: &ReadArgs, output: &mut Output<'_>) -> Result<()> {
                 }
                 (is_joined, is_ended, taken) = (true, false, output.begin(session, by_snapshot));
             }
-            FeedEvent::Message { number, bytes, .. } => taken = output.message(number, bytes),
+            FeedEvent::Message { number, bytes, .. } | FeedEvent::Product { number, bytes, .. } => {
+                taken = output.message(number, bytes)
+            }
             FeedEvent::Ended => (is_ended, ended_at) = (true, Instant::now()),
             _ => super::news_of_line(event).iter().for_each(|news| eprintln!("gavel: {news}")),
         });

@@ -1,7 +1,10 @@
 //! Formats a feed message as readable text, preceded by the letter of its ITCH message type.
 
+use crate::instruments::contract_terms;
 use crate::journal;
-use gavel_client::feed::{Body, CROSS_NUMBERS, Instrument, Message, Trade};
+use gavel_client::feed::{
+    Body, CROSS_NUMBERS, Instrument, Message, ProductBody, ProductMessage, Trade,
+};
 use gavel_node::history::Amount;
 use gavel_text::printable;
 use gavel_types::{
@@ -19,6 +22,20 @@ pub(super) fn line(
     let time = if channel == FeedChannel::Itch { &time[11..29] } else { &time };
     let (name, scale) = instrument.map_or(("", 0), |it| (it.name(), it.qty_scale));
     format!("{time} {:<8} {}", printable(name), body(message, scale, trade))
+}
+
+/// As [`line()`], for a message about a product. ITCH has no letter for it.
+pub(super) fn product_line(message: &ProductMessage, instrument: Option<&Instrument>) -> String {
+    let (name, scale) = instrument.map_or(("", 0), |it| (it.name(), it.qty_scale));
+    let text = match message.body {
+        ProductBody::Contract { contract, tick_rows } => {
+            let mut terms = contract_terms(&contract, scale);
+            terms.extend((tick_rows > 0).then(|| format!("a table of {tick_rows} ticks")));
+            terms.join(", ")
+        }
+        ProductBody::Tick(it) => format!("tick {} from {}", it.tick.decimal(), it.from.decimal()),
+    };
+    format!("{} {:<8} - {text}", journal::time(Nanos(message.time_ns)), printable(name))
 }
 
 fn body(message: &Message, scale: u8, trade: Option<Trade>) -> String {

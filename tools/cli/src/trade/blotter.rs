@@ -4,15 +4,15 @@
 //! Invariants: orders and positions follow from reports alone, so a resumed session has them too.
 //! An order keeps its number, which is its first ClOrdID, through every replace.
 
-use super::command::{Command, Terms};
+use super::command::{Command, Instruction, Terms};
 use crate::execution::{Execution, terms};
-use crate::instruments::Listed;
-use anyhow::{Context, Result, ensure};
+use crate::instruments::{Listed, contract_terms};
+use anyhow::{Context, Result, bail, ensure};
 use gavel_client::{Application, Event, MassCancel, NoticeBody, Order, Sequenced, SequencedBody};
 use gavel_types::{
-    Account, BusinessReject, BusinessRejectReason, CancelOrder, ClOrdId, ExecId, InstrumentNotice,
-    MassActionResponse, MdLevel, Name, Nanos, OrderId, OrderState, Price, Qty, ReplaceOrder,
-    ReportNo, SecurityMark, Side, SymbolId, TimeInForce, TrdMatchId,
+    Account, BusinessReject, BusinessRejectReason, CancelOrder, ClOrdId, Contract, ExecId,
+    InstrumentNotice, MassActionResponse, MdLevel, Name, Nanos, OrderId, OrderState, Price,
+    Product, Qty, ReplaceOrder, ReportNo, SecurityMark, Side, SymbolId, TimeInForce, TrdMatchId,
 };
 use gavel_venue::Amount;
 use std::collections::{BTreeMap, BTreeSet};
@@ -47,6 +47,8 @@ pub(super) struct Blotter {
     pub(super) chosen_scale: Option<u8>,
     /// The instruments as the node has last described them.
     pub(super) listed: Listed,
+    /// The products of the instruments that the session has used or asked for.
+    products: BTreeMap<SymbolId, Product>,
     /// The executions that a resumed session receives before the list of instruments, without
     /// which their quantities cannot be shown. `None` once the list has come.
     early: Option<Vec<(ReportNo, Nanos, Execution)>>,
@@ -78,6 +80,7 @@ impl Blotter {
             chosen_name: None,
             chosen_scale: None,
             listed: Listed::default(),
+            products: BTreeMap::new(),
             early: Some(Vec::new()),
             account,
             book: Err("waiting for the book".into()),
@@ -138,6 +141,31 @@ impl Blotter {
         self.orders.iter().map(line)
     }
 
+    /// Adds the chosen instrument's terms to the notices.
+    pub(super) fn describe_instrument(&mut self) {
+        let label = self.listed.label(self.symbol);
+        let Some(&it) = self.listed.find(self.symbol) else {
+            return self.note(Tone::Refusal, format!("the node lists no instrument {label}"));
+        };
+        let Product { contract, ticks } = self.product(it.symbol);
+        let [lot, most] = [it.lot, it.qty_max].map(|qty| Amount::new(qty.0, it.qty_scale));
+        let mut lines = vec![
+            format!("instrument {label}: {:?}, {:?}", it.listing, it.phase),
+            format!("prices from {} to {}", it.price_min.decimal(), it.price_max.decimal()),
+        ];
+        lines.extend(ticks.rows().is_empty().then(|| format!("tick {}", it.tick.decimal())));
+        for row in ticks.rows() {
+            lines.push(format!("tick {} from {}", row.tick.decimal(), row.from.decimal()));
+        }
+        lines.push(format!("lot {lot}, largest order {most}"));
+        lines.extend(contract_terms(&contract, it.qty_scale));
+        lines.into_iter().for_each(|line| self.note(Tone::Plain, line));
+    }
+
+    fn product(&self, symbol: SymbolId) -> Product {
+        self.products.get(&symbol).copied().unwrap_or_default()
+    }
+
     /// The message for a command, if it needs one.
     pub(super) fn message(&mut self, command: Command) -> Result<Option<Application>> {
         self.last_request += 1;
@@ -169,6 +197,7 @@ impl Blotter {
             | Command::FirmCancel(_)
             | Command::Book
             | Command::Orders
+            | Command::Instrument
             | Command::Help
             | Command::Quit => return Ok(None),
         }))
@@ -191,12 +220,25 @@ impl Blotter {
         let order = self.listed.find(self.symbol).map_or(order, |it| {
             order.marked(&InstrumentNotice { name: self.chosen_name.unwrap_or(it.name), ..*it })
         });
-        if terms.is_post_only { order.post_only() } else { order }
+        match terms.instruction {
+            None => order,
+            Some(Instruction::PostOnly) => order.post_only(),
+            Some(Instruction::AtOpen) => order.at_open(),
+            Some(Instruction::AtClose) => order.at_close(),
+        }
     }
 
     fn replace(&mut self, number: u64, terms: Terms, cl_ord_id: ClOrdId) -> Result<Application> {
         let order = self.live(number)?;
-        ensure!(!terms.is_post_only, "a replace cannot make an order post-only");
+        ensure!(
+            terms.instruction.is_none(),
+            "a replace cannot change post, open or close: leave it out"
+        );
+        let price = match (order.price, terms.price) {
+            (Price::NULL, None) => Price::NULL,
+            (Price::NULL, Some(_)) => bail!("#{number} has no limit: write market as its price"),
+            (_, price) => price.context("a replace needs a limit price")?,
+        };
         let known = self.times_in_force.get(&order.cl_ord_id).copied();
         let time_in_force = terms.time_in_force.or(known).with_context(|| {
             format!("#{number} is from an earlier run: add its time in force, day or gtc")
@@ -206,7 +248,7 @@ impl Blotter {
             cl_ord_id,
             orig_cl_ord_id: order.cl_ord_id,
             order_id: order.order_id,
-            price: terms.price.context("a replace needs a limit price")?,
+            price,
             qty: terms.qty,
             symbol: order.symbol,
             side: order.side,
@@ -240,7 +282,10 @@ impl Blotter {
     pub(super) fn on_notice(&mut self, notice: &gavel_client::Notice) {
         let bust = match notice.body {
             NoticeBody::Bust(bust) => bust,
-            NoticeBody::Instrument(new) => return self.listed.update(new),
+            NoticeBody::Instrument(new) => {
+                self.products.insert(new.symbol, notice.product);
+                return self.listed.update(new);
+            }
             _ => return,
         };
         let side = if bust.side == Side::Buy { "purchase" } else { "sale" };
@@ -331,11 +376,21 @@ impl Blotter {
         match (rejected.reason.as_deref(), self.listed.find(symbol)) {
             (Some("UnknownSymbol"), None) => " (see `gavel venue instrument`)".into(),
             (Some("InvalidPriceIncrement"), Some(it)) if rejected.order.is_some() => {
-                format!(" (the tick is {})", it.tick.decimal())
+                let price = rejected.order.map_or(it.price_min, |order| order.price);
+                let [low, high] = [it.price_min, it.price_max].map(Price::decimal);
+                let tick = it.tick_at(&self.product(symbol), price).decimal();
+                match (it.price_min..=it.price_max).contains(&price) {
+                    true => format!(" (the tick is {tick})"),
+                    false => format!(" (prices go from {low} to {high})"),
+                }
             }
             (Some("IncorrectQuantity"), Some(it)) if rejected.order.is_some() => {
                 let [lot, most] = [it.lot, it.qty_max].map(|qty| self.listed.amount(symbol, qty.0));
-                format!(" (the lot is {lot}, and the largest order {most})")
+                let Contract { qty_min, value_min, .. } = self.product(symbol).contract;
+                let least = Contract { qty_min, value_min, ..Contract::default() };
+                let mut terms = contract_terms(&least, it.qty_scale);
+                terms.insert(0, format!("the lot is {lot}, and the largest order {most}"));
+                format!(" ({})", terms.join("; "))
             }
             _ => String::new(),
         }

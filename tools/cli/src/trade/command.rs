@@ -4,7 +4,7 @@ use super::blotter::Blotter;
 use super::firm;
 use anyhow::{Context, Result, anyhow, bail, ensure};
 use gavel_client::FirmOrders;
-use gavel_config::parse_decimal;
+use gavel_config::parse_signed_decimal;
 use gavel_types::{Name, Price, Qty, Side, SymbolId, TimeInForce};
 
 /// Longest line, in bytes.
@@ -13,6 +13,7 @@ pub(super) const LINE_BYTES_MAX: usize = 1_024;
 pub(super) const HELP: &str = "\
 buy 10 @ 99.50 [day|gtc|ioc|fok] [post]   a limit order; sell likewise
 sell 10 @ market                          a market order
+buy 10 @ market open|close                for that auction only; limits too
 replace 1 20 @ 99.60 [day|gtc]            order #1 gets this total and price
 cancel 1, cancel all                      one order, or all of this session
 firm orders [ORDERID]                     the orders of all the firm's sessions
@@ -21,7 +22,7 @@ firm cancel all buy account 7 in BTC-USD  only those; firm orders likewise
 buy 0.5 units @ 97000                     in own units, as all answers are
 buy 50000000 @ 97000                      the same in smallest units (scale 8)
 symbol BTC-USD                            trade another symbol, by name or id
-book, orders, help, quit";
+book, orders, instrument, help, quit";
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Command {
@@ -35,6 +36,7 @@ pub(super) enum Command {
     Symbol(SymbolId, Option<Name<32>>),
     Book,
     Orders,
+    Instrument,
     Help,
     Quit,
 }
@@ -45,7 +47,14 @@ pub(super) struct Terms {
     /// None for a market order.
     pub(super) price: Option<Price>,
     pub(super) time_in_force: Option<TimeInForce>,
-    pub(super) is_post_only: bool,
+    pub(super) instruction: Option<Instruction>,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Instruction {
+    PostOnly,
+    AtOpen,
+    AtClose,
 }
 
 /// Parses one line. Returns None for an empty line or a comment.
@@ -85,6 +94,7 @@ pub(super) fn parse(line: &str, blotter: &Blotter) -> Result<Option<Command>> {
             Command::FirmCancel(firm::choice(&typed, &blotter.listed)?)
         }
         ["book"] => Command::Book,
+        ["instrument"] => Command::Instrument,
         ["orders"] => Command::Orders,
         ["help" | "?"] => Command::Help,
         ["quit" | "q" | "exit"] => Command::Quit,
@@ -125,22 +135,23 @@ fn terms(words: &[&str], scale: Option<u8>) -> Result<Terms> {
     };
     let price = match *price {
         "market" | "mkt" => None,
-        _ => Some(parse_decimal(price).map_err(|why| anyhow!("no price: {why}"))?),
+        _ => Some(parse_signed_decimal(price).map_err(|why| anyhow!("no price: {why}"))?),
     };
-    let mut terms = Terms { qty, price, time_in_force: None, is_post_only: false };
+    let mut terms = Terms { qty, price, time_in_force: None, instruction: None };
     for option in options {
-        let time_in_force = match *option {
-            "post" => {
-                terms.is_post_only = true;
-                continue;
-            }
-            "day" => TimeInForce::Day,
-            "gtc" => TimeInForce::Gtc,
-            "ioc" => TimeInForce::Ioc,
-            "fok" => TimeInForce::Fok,
-            _ => bail!("{option:?} is none of day, gtc, ioc, fok, post"),
+        let mut instruct = |new| terms.instruction.replace(new).is_none_or(|old| old == new);
+        let mut last = |time| terms.time_in_force.replace(time).is_none();
+        let is_alone = match *option {
+            "post" => instruct(Instruction::PostOnly),
+            "open" => instruct(Instruction::AtOpen) && last(TimeInForce::Day),
+            "close" => instruct(Instruction::AtClose) && last(TimeInForce::Day),
+            "day" => last(TimeInForce::Day),
+            "gtc" => last(TimeInForce::Gtc),
+            "ioc" => last(TimeInForce::Ioc),
+            "fok" => last(TimeInForce::Fok),
+            _ => bail!("{option:?} is none of day, gtc, ioc, fok, open, close, post"),
         };
-        ensure!(terms.time_in_force.replace(time_in_force).is_none(), "give one time in force");
+        ensure!(is_alone, "give one time in force; open and close go with no other option");
     }
     Ok(terms)
 }
@@ -177,7 +188,7 @@ mod tests {
     #[test]
     fn an_order_may_be_typed_in_several_ways() {
         let price = Some(Price(99_500_000_000));
-        let terms = Terms { qty: Qty(10), price, time_in_force: None, is_post_only: false };
+        let terms = Terms { qty: Qty(10), price, time_in_force: None, instruction: None };
         for line in ["buy 10 @ 99.50", "B 10@99.5\r\n", " buy\t10 at 99.5", "buy 10 99,5"] {
             assert_eq!(parse(line).unwrap(), Some(Command::New(Side::Buy, terms)), "{line}");
         }
@@ -196,7 +207,7 @@ mod tests {
     fn a_mistyped_order_is_refused() {
         let slips =
             ["10", "10 @", "1,000 @ 9", "10 @ 9,500", "1 000 @ 9", "-1 @ 9", "1 @ 9 gtc ioc"];
-        for slip in slips {
+        for slip in slips.into_iter().chain(["1 @ 9 open gtc", "1 @ 9 post close", "1 @ --5"]) {
             assert!(parse(&format!("buy {slip}")).is_err(), "{slip}");
         }
     }

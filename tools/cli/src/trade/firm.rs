@@ -5,7 +5,7 @@ use super::blotter::Tone;
 use crate::instruments::Listed;
 use anyhow::{Context, Result, bail, ensure};
 use gavel_client::{Event, FirmOrders, ListError};
-use gavel_types::{Account, OpenOrder, OrderId, Price, Side};
+use gavel_types::{Account, OpenOrder, OrderId, Price, Side, exec_inst};
 use gavel_venue::Amount;
 
 /// The RequestID of these commands.
@@ -71,7 +71,12 @@ fn line(order: &OpenOrder, listed: &Listed) -> String {
         .map(|it| (it != Price::NULL).then(|| it.decimal().to_string()));
     let price = price.unwrap_or_else(|| "market".into());
     let stop = stop.map(|it| format!(" stop {it}")).unwrap_or_default();
-    let (time, symbol) = (format!("{time_in_force:?}").to_lowercase(), listed.label(order.symbol));
+    let time = match order.exec_inst {
+        exec_inst::AT_OPEN => "open".into(),
+        exec_inst::AT_CLOSE => "close".into(),
+        _ => format!("{time_in_force:?}").to_lowercase(),
+    };
+    let symbol = listed.label(order.symbol);
     format!(
         "{order_id} {side} {qty} @ {price}{stop} {time}, {left} left, symbol {symbol}, account \
          {account}, ClOrdID {cl_ord_id} of session {session}"

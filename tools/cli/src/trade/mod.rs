@@ -176,7 +176,9 @@ impl<'a> Desk<'a> {
         let read = command::parse(line, &self.blotter);
         let symbol = match read {
             _ if self.blotter.listed.0.is_none() || !self.client.is_established() => return read,
-            Err(_) | Ok(Some(Command::New(..) | Command::Book)) => self.blotter.symbol,
+            Err(_) | Ok(Some(Command::New(..) | Command::Book | Command::Instrument)) => {
+                self.blotter.symbol
+            }
             Ok(Some(Command::Symbol(symbol, _))) => symbol,
             Ok(_) => return read,
         };
@@ -202,6 +204,7 @@ impl<'a> Desk<'a> {
         ensure!(self.client.is_established(), "not connected: nothing was sent");
         ensure!(self.client.room() >= 2, "the node is not answering: nothing was sent");
         match (command, self.blotter.message(command)?) {
+            (Command::Instrument, _) => self.blotter.describe_instrument(),
             (Command::FirmOrders(orders), _) => self.list_firm_orders(orders)?,
             (Command::FirmCancel(orders), _) => _ = self.client.cancel_firm_orders(orders)?,
             (_, Some(message)) => _ = self.client.submit(&message)?,

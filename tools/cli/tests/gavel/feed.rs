@@ -371,3 +371,22 @@ fn a_reader_keeps_a_renamed_instrument_on_the_wide_channel_and_warns_on_itch() {
     let ended = gavel(&venue.path(""), &["feed", "read", "data", "--symbol", "ACME"]);
     assert!(String::from_utf8_lossy(&ended.stderr).contains("delisted or renamed"), "{ended:?}");
 }
+
+#[test]
+fn a_contract_that_is_listed_during_the_session_is_read_with_its_terms_and_no_warning() {
+    let venue = venue_with_a_feed("");
+    let node = venue.node("data");
+    wait("the feed has begun", || read(&venue, "data --symbol ACME").0 == 0);
+    let terms = "--ticks rts11-1 --price-min=-500 --currency EUR";
+    venue.json(0, &format!("venue instrument add POWER {terms} --admin data"));
+    trade(node.addr(), "symbol POWER\nbuy 1 @ -5\n");
+    let line = "feed read data --channel wide --symbol POWER --out power";
+    let ended = gavel(&venue.path(""), &Vec::from_iter(line.split(' ')));
+    assert!(!String::from_utf8_lossy(&ended.stderr).contains("does not list"), "{ended:?}");
+    let lines = read(&venue, "power --channel wide").1;
+    assert_eq!(
+        lines[4..6],
+        ["POWER - currency EUR, a table of 19 ticks", "POWER - tick 0.0005 from 0"]
+    );
+    assert!(lines.last().unwrap().ends_with("rests: buy 1 @ -5"), "{lines:?}");
+}

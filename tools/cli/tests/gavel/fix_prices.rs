@@ -1,10 +1,11 @@
 //! Market data from real gateways, which find the feed of real nodes.
 
 use crate::feed::{cluster, venue_with_a_feed};
-use crate::fix::{one_node, run};
+use crate::fix::{PASSWORD, one_node, run};
 use crate::fix_firm::{Firm, Message};
 use crate::venue::{GAVEL, Venue, trade};
 use gavel_lab::gateways::PrivateGateways;
+use gavel_types::FeedChannel;
 
 fn subscribe(firm: &mut Firm, symbol: &str) -> Message {
     let terms = "263=1|264=0|265=1|267=3|269=0|269=1|269=2|146=1";
@@ -75,4 +76,29 @@ fn a_venue_without_a_feed_says_so() {
     let mut firm = Firm::new("FIRM");
     firm.log_on(gateways.0[0].fix, "");
     assert!(subscribe(&mut firm, "ACME").has("35=Y").get(58).ends_with("its feed is off"));
+}
+
+#[test]
+fn a_contract_below_zero_reaches_firms_drop_copies_and_subscribers() {
+    let venue = venue_with_a_feed("");
+    let cluster = cluster(&venue);
+    std::fs::write(venue.path("password"), "open sesame").unwrap();
+    run(&venue, "fix add COPY --drop-copy all --password-file password");
+    run(&venue, "venue instrument add POWER --ticks rts11-1 --price-min=-500 --currency EUR");
+    let gateways = PrivateGateways::start(GAVEL.as_ref(), &cluster, None).unwrap();
+    let [mut firm, mut copy] = ["FIRM", "COPY"].map(Firm::new);
+    firm.log_on(gateways.0[0].fix, "");
+    copy.log_on(gateways.0[1].fix, PASSWORD);
+    for terms in ["11=a|44=0|59=7", "11=b|44=-5|59=0"] {
+        firm.send("D", &format!("{terms}|55=POWER|54=1|38=1|40=2|15=EUR|60=20260101-00:00:00|"));
+        [&mut firm, &mut copy].into_iter().for_each(|it| _ = it.next().has("150=0").has(terms));
+    }
+    firm.send("x", "320=1|559=0|55=POWER|263=1|");
+    firm.next().has("35=y|15=EUR|562=1");
+    let subscriber = gavel_lab::feed::join(cluster.feed(FeedChannel::Wide).unwrap()).unwrap();
+    let product = subscriber.books().listed().find_map(|(_, it)| it.product()).unwrap();
+    assert_eq!((product.contract.currency.as_str(), product.ticks.rows().len()), ("EUR", 19));
+    run(&venue, "venue instrument change POWER --qty-min 3");
+    firm.next().has("35=y|562=3");
+    subscribe(&mut firm, "POWER").has("35=W|268=1|270=-5");
 }

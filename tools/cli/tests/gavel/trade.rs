@@ -69,3 +69,39 @@ fn a_rollback_ends_a_script_at_once_and_is_named() {
     assert!(ended.status.code() == Some(1) && said.contains("was rolled back"), "{said}");
     assert!(began.elapsed().as_secs() < 30);
 }
+
+#[test]
+fn a_trader_learns_a_contract_and_trades_it_at_and_below_zero() {
+    let venue = Venue::new();
+    let node = venue.node("data");
+    let terms = "--ticks rts11-1 --price-min=-500 --currency EUR --multiplier 0.25 --qty-min 2";
+    venue.json(0, &format!("venue instrument add POWER {terms} --admin data"));
+    let script = b"instrument\nbuy 2 @ -5\nsell 2 @ 0\nbook\nb 2 -5.01\nb 1 -5\nr 1 2 -0.5\n";
+    let (status, said) = trade_with(node.addr(), &["--symbol", "POWER"], script);
+    for part in [
+        "tick 0.05 from 5\n",
+        "currency EUR\nmultiplier 0.25\n",
+        "#2 new       sell 2 @ 0 ",
+        "spread 5.00",
+        "(the tick is 0.05)",
+        "; least quantity 2)",
+        "#1 replaced  buy 2 @ -0.5\n",
+    ] {
+        assert!(status == 1 && said.contains(part), "{part}: {said}");
+    }
+}
+
+#[test]
+fn an_auction_takes_market_orders_and_those_for_the_open_or_the_close() {
+    let venue = Venue::new();
+    let node = venue.node("data");
+    venue.json(0, "venue phase ACME opening-auction --admin data");
+    let script = "buy 1 @ market\nr 1 3 market\nsell 9 @ 5 at open\nbuy 2 market close\n\
+                  sell 1 market\ncancel 4\nfirm orders\n";
+    let said = trade(node.addr(), script);
+    assert!(said.contains("buy 3 @ market day") && said.contains("9 @ 5 open"), "{said}");
+    venue.json(0, "venue phase ACME continuous --admin data");
+    let resume = ["--session", said.split_whitespace().last().unwrap()];
+    let (_, said) = trade_with(node.addr(), &resume, b"orders\nr 3 2 5 day\n");
+    assert!(said.starts_with("#3 buy 2 @ market") && said.contains("#3 has no limit"), "{said}");
+}

@@ -2,8 +2,8 @@
 //!
 //! Invariants: a message that contradicts the books is refused.
 
-use gavel_types::{Name, Price, Qty, Side, TradingState, TrdMatchId};
-use gavel_wire::feed::{Body, Message, OrderRef};
+use gavel_types::{Name, Price, Product, Qty, Side, TickTable, TradingState, TrdMatchId};
+use gavel_wire::feed::{Body, Message, OrderRef, ProductBody, ProductMessage};
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 
 /// A displayed order.
@@ -32,6 +32,7 @@ pub struct Instrument {
     /// A quantity of 1 is 10^-scale units of the instrument.
     pub qty_scale: u8,
     pub state: TradingState,
+    product: Option<Box<Product>>,
     /// The bids and the asks.
     sides: [BTreeMap<Price, Level>; 2],
 }
@@ -40,6 +41,12 @@ impl Instrument {
     #[must_use]
     pub fn name(&self) -> &str {
         self.name.as_str()
+    }
+
+    /// The contract and the tick table, if there are any. Only the wide channel tells them.
+    #[must_use]
+    pub fn product(&self) -> Option<&Product> {
+        self.product.as_deref()
     }
 
     #[must_use]
@@ -124,6 +131,20 @@ impl Books {
         self.change(message).map_err(|what| Contradiction { what, message: *message })
     }
 
+    /// Applies a message about a product. One that does not fit is skipped, as it changes no order.
+    pub fn apply_product(&mut self, message: &ProductMessage) {
+        self.touched = [None; 2];
+        let Ok(instrument) = self.known(message.instrument) else { return };
+        let product = instrument.product.get_or_insert_default();
+        match message.body {
+            ProductBody::Contract { contract, .. } => product.contract = contract,
+            ProductBody::Tick(row) => {
+                let rows = [product.ticks.rows(), &[row]].concat();
+                product.ticks = TickTable::new("", &rows).unwrap_or(product.ticks);
+            }
+        }
+    }
+
     fn change(&mut self, message: &Message) -> Result<Option<Trade>, &'static str> {
         let instrument = message.instrument;
         let traded = |id, price, qty, aggressor| Trade { instrument, id, price, qty, aggressor };
@@ -134,8 +155,8 @@ impl Books {
                     Some(known) => (known.state, known.sides),
                     None => (TradingState::Halted, Default::default()),
                 };
-                self.instruments
-                    .insert(instrument, Instrument { name, lot, qty_scale, state, sides });
+                let new = Instrument { name, lot, qty_scale, state, product: None, sides };
+                self.instruments.insert(instrument, new);
             }
             Body::State(state) => self.known(instrument)?.state = state,
             Body::Added { order, side, qty, price } => {

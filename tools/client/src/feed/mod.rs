@@ -42,7 +42,9 @@ mod subscriber;
 pub use arbiter::{Arbiter, HELD_BYTES_MAX, Heard, Source};
 pub use books::{Books, Contradiction, Instrument, Level, Order, Trade};
 pub use gavel_wire::feed::mold::SessionName;
-pub use gavel_wire::feed::{Body, CROSS_NUMBERS, Message, OrderRef, decode};
+pub use gavel_wire::feed::{
+    Body, CROSS_NUMBERS, Message, OrderRef, ProductBody, ProductMessage, decode, decode_product,
+};
 pub use subscriber::Subscriber;
 
 use gavel_types::FeedChannel;
@@ -88,6 +90,8 @@ pub enum FeedEvent<'a> {
     /// A message, once and in order. A snapshot's messages have no number; its last one is
     /// [`Body::SnapshotEnd`].
     Message { number: Option<u64>, bytes: &'a [u8], message: Message, trade: Option<Trade> },
+    /// A message about a contract or a tick table. It is numbered among the others.
+    Product { number: Option<u64>, bytes: &'a [u8], message: ProductMessage },
     /// The session has ended. The subscriber goes on to the next one.
     Ended,
     /// This line has carried nothing of the session for 2.5 seconds, while another line has. The

@@ -5,7 +5,7 @@ use super::glimpse::{Glimpse, Progress};
 use super::{Arbiter, Books, FeedConfig, FeedCounts, FeedError, FeedEvent, Heard, Source};
 use gavel_types::{FeedChannel, Nanos, SystemEventCode};
 use gavel_wire::feed::mold::{Blocks, END_OF_SESSION, Header, SessionName};
-use gavel_wire::feed::{Body, decode};
+use gavel_wire::feed::{Body, decode, decode_product};
 use mio::net::UdpSocket;
 use mio::{Events, Interest, Poll, Token};
 use socket2::{Domain, Socket, Type};
@@ -444,7 +444,13 @@ fn deliver(
     (number, bytes): (Option<u64>, &[u8]),
     on_event: Handler<'_>,
 ) -> Result<bool, FeedError> {
-    let Some(message) = decode(channel, bytes) else { return Ok(false) };
+    let Some(message) = decode(channel, bytes) else {
+        if let Some(message) = decode_product(channel, bytes) {
+            books.apply_product(&message);
+            on_event(FeedEvent::Product { number, bytes, message }, books);
+        }
+        return Ok(false);
+    };
     let trade = books.apply(&message)?;
     on_event(FeedEvent::Message { number, bytes, message, trade }, books);
     Ok(message.body == Body::System(SystemEventCode::EndOfMessages))

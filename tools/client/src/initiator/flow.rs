@@ -123,7 +123,14 @@ impl Initiator {
         self.counters.delivered += 1;
         match notice.zip(self.notices.as_mut()) {
             Some((body, notices)) => {
-                notices.push_back(Notice { number: report.number, stamp: report.stamp, body })
+                let frame = split_server(frame).ok().flatten();
+                let product = frame.and_then(|it| server::decode_product(&it)).unwrap_or_default();
+                notices.push_back(Notice {
+                    number: report.number,
+                    stamp: report.stamp,
+                    body,
+                    product,
+                });
             }
             None => sink(Event::Report(*report)),
         }

@@ -12,7 +12,7 @@ use super::world::World;
 use crate::shared::check::{Sights, Verdict, Violation};
 use gavel_book::Book;
 use gavel_book::reference::ReferenceBook;
-use gavel_client::feed::{Arbiter, Books, SessionName, Source, decode};
+use gavel_client::feed::{Arbiter, Books, SessionName, Source, decode, decode_product};
 use gavel_contract::{FeedPlan, ForEachMessage, Lines, Machine, OrderMachine, Plan};
 use gavel_pipeline::{FeedHistory, Rerequest};
 use gavel_session::{FeedCheck, Sessioned};
@@ -296,6 +296,10 @@ impl Channel {
             return Ok(());
         }
         session.messages.push(made.bytes().to_vec());
+        if let Some(message) = decode_product(made.channel, made.bytes()) {
+            self.books.apply_product(&message);
+            return Ok(());
+        }
         let Some(message) = decode(made.channel, made.bytes()) else {
             return fail(format!("{made:?} is malformed"));
         };

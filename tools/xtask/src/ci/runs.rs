@@ -90,6 +90,8 @@ pub(super) const ROUTINE: &[Run] = &[
         ),
     ),
     run("generated-itch", readers!(generated)),
+    run("auction-day", "benches/auction_day.py --bin {RELEASE} {RELEASE}/auctions.itch"),
+    run("auction-itch", "cargo xtask itch {RELEASE}/auctions.itch"),
     run("day-4096", replay!(recorded, "--pipeline 4096")).needs(&[RECORDED_DAY]),
     run("failover", gavel!("lab drill failover --trials 5 --json")),
     run("venue", gavel!("lab drill venue --seconds 15 --json")),
@@ -143,6 +145,8 @@ pub(super) const LONG: &[Run] = &[
         .needs(&[ROOT, QUICKFIX_DATA]),
     run("quickfix-prices", "benches/fix/prices.py --bin {RELEASE}")
         .needs(&[RECORDED_DAY, QUICKFIX_DATA]),
+    run("quickfix-signed", "benches/fix/prices.py --bin {RELEASE} --signed")
+        .needs(&[QUICKFIX_DATA]),
     run("peer-rafts", "cargo run --release --locked --manifest-path benches/peers/Cargo.toml"),
     run(
         "peer-books",

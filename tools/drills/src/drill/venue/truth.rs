@@ -362,7 +362,8 @@ impl Truth {
             return self.owe(format!("{firm}-python"), Statement { subject, content });
         }
         let Some((_, copied)) = FIRMS.into_iter().find(|(name, _)| *name == firm) else { return };
-        if !is_fix && !matches!(body, ReportBody::OpenOrder(_) | ReportBody::OpenOrdersEnd(_)) {
+        let is_list = matches!(body, ReportBody::OpenOrder(_) | ReportBody::OpenOrdersEnd(_));
+        if !is_fix && !is_list && !matches!(body, ReportBody::Product(_)) {
             let (subject, stamp) = (format!("report {}", report.number), report.stamp);
             let content = format!("{stamp:?} {body:?}");
             self.owe(self.party(report.session), Statement { subject, content });

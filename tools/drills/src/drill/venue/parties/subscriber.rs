@@ -31,7 +31,8 @@ impl Listener {
     pub(super) fn poll(&mut self) -> Result<()> {
         let polled = self.subscriber.poll(Duration::ZERO, &mut |event, _| match event {
             FeedEvent::Joined { session, .. } => self.session = Some(session),
-            FeedEvent::Message { number: Some(number), bytes, .. } => {
+            FeedEvent::Message { number: Some(number), bytes, .. }
+            | FeedEvent::Product { number: Some(number), bytes, .. } => {
                 self.messages.extend(self.session.map(|it| (it, number, bytes.to_vec())));
             }
             _ => {}
