@@ -19,10 +19,13 @@ use crate::figures::{Times, mean_ns};
 use crate::workload::Tally;
 use anyhow::{Result, bail, ensure};
 use gavel_book::Book;
-use gavel_contract::{BookPlan, ForEach, Machine, OrderMachine, StepResult, SymbolSpec};
+use gavel_contract::{
+    Amendment, BookPlan, Discard, ForEach, Machine, OrderMachine, StepResult, SymbolSpec,
+};
 use gavel_types::limits::BURST;
 use gavel_types::{
-    LogRecord, OrderId, Price, Qty, Report, ReportBody, SessionSlot, StpInstruction, SymbolId,
+    BandAction, LogRecord, OrderId, Price, Product, Qty, Ranges, Report, ReportBody, SessionSlot,
+    SetBands, SetPhase, StpInstruction, SymbolId, TickRow, TickTable, TradingPhase, Width,
 };
 use records::Maker;
 use rustix::time::{ClockId, clock_gettime};
@@ -128,6 +131,33 @@ pub fn run<S: Sink>(prepared: &Prepared, plan: &BookPlan, how: How, sink: S) -> 
 /// If the book's reports are inconsistent.
 pub fn run_untimed(prepared: &Prepared, plan: &BookPlan, how: How, sink: impl Sink) -> Result<Run> {
     let mut running = Running { clock: || 0, ..Running::new(plan, how, prepared.uid_max(), sink) };
+    running.whole(&prepared.steps);
+    running.ended(0)
+}
+
+/// As [`run_untimed`], with a tick table and both ranges. They refuse nothing.
+///
+/// # Errors
+/// If the book's reports are inconsistent.
+pub fn run_guarded(prepared: &Prepared, plan: &BookPlan, how: How, sink: impl Sink) -> Result<Run> {
+    let mut running = Running { clock: || 0, ..Running::new(plan, how, prepared.uid_max(), sink) };
+    let rows = [(0, 1), (1 << 39, 2)].map(|it| TickRow { from: Price(it.0), tick: Price(it.1) });
+    let ticks = TickTable::new("bench", &rows).map_err(anyhow::Error::msg)?;
+    let (definition, product) = (plan.symbols[0].definition(), Product { ticks, ..<_>::default() });
+    let (request_id, symbol, reserved, none) = (0, SYMBOL, [0; 3], Price(0));
+    let (reference, phase) = (Price(prepared.ending.bid), TradingPhase::Continuous);
+    let (high, action, fixed) = (Price::NULL, BandAction::Reject, Width::of_millionths(100_000));
+    for amendment in [
+        Amendment::Specify { definition, product, cancels: false },
+        Amendment::Phase(SetPhase { request_id, reference, symbol, phase, reserved }),
+        Amendment::Bands(
+            SetBands { request_id, low: none, high, dynamic: none, symbol, action, reserved },
+            Ranges { fixed, dynamic_millionths: 20_000, ..Ranges::default() },
+        ),
+    ] {
+        ensure!(running.machine.check_amendment(&amendment, &mut <_>::default()).is_ok());
+        _ = running.machine.amend(running.maker.opening().stamp, &amendment, &mut Discard);
+    }
     running.whole(&prepared.steps);
     running.ended(0)
 }

@@ -14,11 +14,13 @@ use std::fs;
 use std::process::{Command, ExitCode};
 
 const BASELINE: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/instructions.json");
-const CASES: [&str; 6] = ["w1", "w2", "w2 --checks", "sparse", "w2 --session", "w2 --firms"];
+const CASES: [&str; 7] =
+    ["w1", "w2", "w2 --checks", "sparse", "w2 --session", "w2 --firms", "w2 --ranges"];
 const OPERATIONS: usize = 100_000;
 const GROWTH_MAX: f64 = 1.01;
-/// The most that an operation takes with firms, as a multiple of one without.
-const FIRMS_COST_MAX: f64 = 1.03;
+/// Two cases, and the most that the first takes as a multiple of the second.
+const COSTS_MAX: [(&str, &str, f64); 2] =
+    [("w2 --firms", "w2 --session", 1.03), ("w2 --ranges", "w2", 1.06)];
 
 /// Fails if matching takes over 1 % more instructions than its baseline, or makes a system call.
 #[derive(Debug, Parser)]
@@ -38,6 +40,9 @@ struct Args {
     /// Through the session layer, in a venue with firms.
     #[arg(long, hide = true)]
     firms: bool,
+    /// With a tick table and both ranges.
+    #[arg(long, hide = true)]
+    ranges: bool,
 }
 
 fn main() -> ExitCode {
@@ -51,12 +56,13 @@ fn main() -> ExitCode {
     }
 }
 
-fn run(shape: Shape, &Args { checks, session, firms, .. }: &Args) -> Result<bool> {
+fn run(shape: Shape, &Args { checks, session, firms, ranges, .. }: &Args) -> Result<bool> {
     let prepared = Prepared::new(&generate(shape, shape.seed(), OPERATIONS))?;
     let plan = matching::plan(&prepared, prepared.orders_max(), checks);
     let how = How { by_handle: false, expecting: Expecting::Always, ahead: 32, checks };
     let run = match session || firms {
         true => matching::run_in_session(&prepared, &plan, (how, firms), Ring::new(4_096))?,
+        false if ranges => matching::run_guarded(&prepared, &plan, how, Ring::new(4_096))?,
         false => matching::run_untimed(&prepared, &plan, how, Ring::new(4_096))?,
     };
     ensure!(run.ending == prepared.ending, "the workload ended with {}", run.ending);
@@ -85,10 +91,14 @@ fn compare(accepts: bool) -> Result<bool> {
         is_good &= passes;
     }
     let of = |case: &str| found[case].as_f64().context("a case is missing");
-    let cost = of("w2 --firms")? / of("w2 --session")?;
-    let passes = cost <= FIRMS_COST_MAX;
-    println!("firms take {cost:.3} times as many{}", if passes { "" } else { ": FAILED" });
-    is_good &= passes;
+    for (case, plain, most) in COSTS_MAX {
+        let cost = of(case)? / of(plain)?;
+        println!(
+            "{case} takes {cost:.3} times {plain}{}",
+            if cost <= most { "" } else { ": FAILED" }
+        );
+        is_good &= cost <= most;
+    }
     if accepts {
         fs::write(BASELINE, format!("{found:#}\n"))?;
     }
