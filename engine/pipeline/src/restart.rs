@@ -294,3 +294,58 @@ impl core::fmt::Display for StartRefusal {
 }
 
 impl core::error::Error for StartRefusal {}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::testing::{negotiate, plan};
+    use gavel_book::Book;
+    use gavel_contract::{Discard, Machine, StepResult, SymbolSpec};
+    use gavel_session::register::Draft;
+    use gavel_types::*;
+
+    #[test]
+    fn a_trial_of_new_limits_leaves_no_work_of_newer_rules() {
+        let (mut plan, symbol, zero) = (plan(), SymbolId(1), Price(0));
+        plan.book.symbols = vec![SymbolSpec {
+            symbol,
+            name: "A".into(),
+            tick: Price(1),
+            lot: Qty(1),
+            price_min: Price(1),
+            price_max: Price(9),
+            qty_max: Qty(9),
+            qty_scale: 0,
+            stp: StpInstruction::Allow,
+            protection: zero,
+        }];
+        let given = Given::of(&plan);
+        let limits = VenueLimits { orders_max: 8, ..given.limits() };
+        let regime = Regime { rules: RulesVersion::REGISTER, limits };
+        let start = AdminStart { incarnation: 1, configuration: 0, idle_expiry_ms: 0, regime };
+        // Newer rules would cancel this bid, which lies above the band.
+        let bid = NewOrder::limit(ClOrdId(1), symbol, Side::Buy, Qty(1), Price(9));
+        let (high, action, reserved) = (Price(5), BandAction::Reject, [0; 3]);
+        let band =
+            SetBands { request_id: 0, low: zero, high, dynamic: zero, symbol, action, reserved };
+        let mut commands = vec![
+            Command::admin_start(SessionSlot::NONE, SeqNo(0), &start),
+            negotiate(0),
+            Command::new_order(SessionSlot(0), SeqNo(1), &bid),
+        ];
+        commands.extend(Draft::default().bands(&band).commands(1, None, b""));
+        let mut machine = Sessioned::new(&plan.session, Book::new(&plan.book));
+        for (index, command) in (1..).map(Index).zip(commands) {
+            let stamp = Stamp { index, term: Term(1), time: Nanos(1) };
+            let mut progress = machine.apply(&LogRecord { stamp, command }, &mut Discard);
+            while progress == StepResult::Paused {
+                progress = machine.resume(&mut Discard);
+            }
+        }
+        let before = machine.machine().due();
+        try_limits(&given, &mut machine).unwrap();
+        assert_eq!((machine.machine().due(), *machine.regime()), (before, regime));
+        machine.govern(&given.regime()).and_then(|()| machine.govern(&regime)).unwrap();
+        assert_ne!(machine.machine().due(), before, "a trial under newer rules leaves work");
+    }
+}
