@@ -54,6 +54,7 @@ impl Book {
             (book.reference, book.last) = (rules.price(ticks), Price::NULL);
         }
         book.guards.anchor_at(None);
+        self.note_given_reference(place);
         self.rescale(place, [new.into(), old.into()]);
         self.recount();
         self.begin_mass_cancel(MassCancel::of_symbol(place))

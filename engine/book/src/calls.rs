@@ -13,7 +13,9 @@ use crate::reports::Emit;
 use crate::symbol::{Bands, BookIndex, SymbolBook};
 use gavel_contract::Outbox;
 use gavel_types::limits::AUCTION_DELAY_NS_MAX;
-use gavel_types::{BandAction, Event, Nanos, Price, Ranges, SymbolId, TradingPhase, Width};
+use gavel_types::{
+    BandAction, Event, Nanos, Price, Ranges, SymbolId, TradingPhase, TrdMatchId, Width,
+};
 use xxhash_rust::xxh3::xxh3_64;
 use zerocopy::{Immutable, IntoBytes, KnownLayout, TryFromBytes};
 
@@ -31,6 +33,31 @@ pub(crate) struct Guards {
     pub(crate) call_closes: bool,
     has_anchor: bool,
     reserved: [u8; 6],
+    pub(crate) notes: GuardNotes,
+}
+
+/// What operators need to know of a symbol's guards. No rule reads it, and no move carries it.
+#[derive(
+    Clone, Copy, Debug, Default, PartialEq, Eq, TryFromBytes, IntoBytes, Immutable, KnownLayout,
+)]
+#[repr(C)]
+pub struct GuardNotes {
+    given: Price,
+    given_after: u64,
+    /// When a price guard last ended a day without its auction (seconds since 1970); 0 for never.
+    pub dropped_at_s: u32,
+    has_given: bool,
+    /// True if the timed call follows another, whose uncross was held back.
+    pub is_overdue: bool,
+    reserved: [u8; 2],
+}
+
+impl GuardNotes {
+    /// The reference price that an operator or a split last set, and the venue's last trade then.
+    #[must_use]
+    pub fn given_reference(&self) -> Option<(Price, TrdMatchId)> {
+        self.has_given.then_some((self.given, TrdMatchId(self.given_after)))
+    }
 }
 
 impl Guards {
@@ -116,8 +143,39 @@ impl Book {
     }
 
     pub(crate) fn drop_call(&mut self, place: BookIndex) {
-        let guards = self.books[place.index()].guards;
+        let mut guards = self.books[place.index()].guards;
+        guards.notes.is_overdue = false;
         self.set_guards(place, Guards { call_ends: Nanos(0), call_closes: false, ..guards });
+    }
+
+    pub(crate) fn note_given_reference(&mut self, place: BookIndex) {
+        if self.is_bounded() {
+            let SymbolBook { guards: Guards { notes, .. }, reference, .. } =
+                &mut self.books[place.index()];
+            (notes.given, notes.given_after, notes.has_given) =
+                (*reference, self.counters.trd_match, true);
+        }
+    }
+
+    pub(crate) fn note_dropped_auction(&mut self, place: BookIndex) {
+        self.books[place.index()].guards.notes.dropped_at_s = (self.now.0 / 1_000_000_000) as u32;
+    }
+
+    /// The notes on a symbol's guards; empty ones for an unknown symbol.
+    #[must_use]
+    pub fn guard_notes(&self, symbol: SymbolId) -> GuardNotes {
+        self.book_of(symbol).map(|it| self.books[it.index()].guards.notes).unwrap_or_default()
+    }
+
+    /// The prices on which a symbol's ranges can be centred: the last trade's, the static range's
+    /// own, and the reference price.
+    #[must_use]
+    pub fn guard_prices(&self, symbol: SymbolId) -> [Option<Price>; 3] {
+        let Some(book) = self.book_of(symbol).map(|it| &self.books[it.index()]) else {
+            return [None; 3];
+        };
+        let known = |price: Price| (price != Price::NULL).then_some(price);
+        [known(book.last), book.guards.anchor(), known(book.reference)]
     }
 
     /// When the first timed call ends; `u64::MAX` if there is none.
@@ -177,6 +235,9 @@ impl Book {
         self.halted = Some(book.rules.symbol);
         if phase.is_collecting() {
             self.time_call(place, change.phase == TradingPhase::Closed);
+            self.books[place.index()].guards.notes.is_overdue = change.is_timed;
+        } else if phase == TradingPhase::Closed {
+            self.note_dropped_auction(place);
         }
         Some(phase)
     }

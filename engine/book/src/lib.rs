@@ -101,6 +101,7 @@ mod usage;
 mod verify;
 
 pub use book::Book;
+pub use calls::GuardNotes;
 pub use digest::LiveOrder;
 pub use ended::ENDED_MAX;
 pub use moves::{Export, moves_guards, moving_account};

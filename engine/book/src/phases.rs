@@ -267,9 +267,13 @@ impl Book {
         let keeps_call = next.phase == book.phase && !next.is_automatic();
         if book.guards.call_closes && next.phase != TradingPhase::Closed && !keeps_call {
             // The day of an extended closing auction ends before anything else begins.
+            let is_automatic = next.is_automatic();
             let change = Change { asked_at: self.now, ..Change::NONE };
             backlog.leaving =
                 Leaving { change, stage: Stage::Move, from: book.phase, ..Leaving::NONE };
+            if is_automatic {
+                self.note_dropped_auction(place);
+            }
             return self.drop_call(place);
         }
         let change = core::mem::replace(&mut backlog.waiting[0], Change::NONE);
@@ -284,8 +288,9 @@ impl Book {
             // The new reference price supersedes the last trade price.
             let turns = self.regime.rules >= RulesVersion::TRADING_DAYS;
             book.last = if turns { Price::NULL } else { book.last };
+            self.note_given_reference(place);
         }
-        let mut from = book.phase;
+        let mut from = self.books[place.index()].phase;
         if !keeps_call {
             self.drop_call(place);
         }

@@ -44,7 +44,7 @@ rows! {
         trd_match: u64,
         phase: TradingPhase,
         action: BandAction,
-        /// The first bytes of the [`Guards`], whose others are reserved. Older rules ignore them.
+        /// The first bytes of the [`Guards`], whose others do not move. Older rules ignore them.
         guards: [u8; 54],
     }
     SessionRow = 2 {
