@@ -1,10 +1,10 @@
-//! Findings about the venue: blocks on order entry, and halts.
+//! Findings about the venue: blocks on order entry, halts, and auctions that do not trade.
 
 use super::findings::Findings;
 use gavel_api::model::Severity::Warning;
 use gavel_api::model::{Scope, Status};
 
-/// Most kill switches or halted symbols named in a finding.
+/// Most kill switches or symbols named in a finding.
 const NAMED_MAX: usize = 3;
 
 pub(super) fn check(found: &mut Findings, status: &Status) {
@@ -42,14 +42,30 @@ pub(super) fn check(found: &mut Findings, status: &Status) {
         let action = format!("To release it, run `gavel venue kill-switch off --{flag}{target}`.");
         found.add(Warning, "kill_switch", summary, &action);
     }
-    if !venue.halted.is_empty() {
-        let mut names = venue.halted[..venue.halted.len().min(NAMED_MAX)].join(", ");
-        if let rest @ 1.. = venue.halted.len().saturating_sub(NAMED_MAX) {
-            names += &format!(" and {rest} more");
-        }
+    if let Some(names) = first_names(&venue.halted) {
         let summary = format!("Trading is halted in {names}.");
         let action = "A price band or an operator did that, and only an operator ends it: run \
                       `gavel venue phase SYMBOL continuous`.";
         found.add(Warning, "symbols_halted", summary, action);
     }
+    if let Some(names) = first_names(&venue.calls_overdue) {
+        let summary = format!("The auction keeps being extended in {names}.");
+        let action = "Its price is outside the extension range, or orders are stopped. To accept \
+                      the price, run `gavel venue phase SYMBOL continuous`.";
+        found.add(Warning, "call_overdue", summary, action);
+    }
+    if let Some(names) = first_names(&venue.auctions_dropped) {
+        let summary = format!("The day has ended without its closing auction in {names}.");
+        let action = "Its price was out of range, or orders were stopped. Check the closing price. \
+                      An extension needs two call lengths before the calendar's next day.";
+        found.add(Warning, "auction_dropped", summary, action);
+    }
+}
+
+fn first_names(all: &[String]) -> Option<String> {
+    let mut names = all[..all.len().min(NAMED_MAX)].join(", ");
+    if let rest @ 1.. = all.len().saturating_sub(NAMED_MAX) {
+        names += &format!(" and {rest} more");
+    }
+    (!all.is_empty()).then_some(names)
 }

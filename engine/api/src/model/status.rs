@@ -266,6 +266,12 @@ documents! {
         /// The names of the listed symbols that are halted.
         #[serde(default)]
         pub halted: Vec<String>,
+        /// The names of the symbols whose call was extended again.
+        #[serde(default)]
+        pub calls_overdue: Vec<String>,
+        /// The names of the symbols whose day has ended without its auction in the last hour.
+        #[serde(default)]
+        pub auctions_dropped: Vec<String>,
         /// Sessions with a connection.
         pub sessions_connected: usize,
         /// Known sessions without one.

@@ -158,6 +158,10 @@ pub struct Venue {
     pub blocked_firms: Vec<BlockedFirm>,
     /// The symbols.
     pub symbols: Vec<Symbol>,
+    /// The names of the symbols whose call was extended again.
+    pub calls_overdue: Vec<String>,
+    /// The names of the symbols whose day has ended without its auction in the last hour.
+    pub auctions_dropped: Vec<String>,
     /// The use of the tables that the executor keeps.
     pub tables: Vec<super::TableUse>,
     /// The use of the shares that are set for firms.

@@ -13,6 +13,8 @@ const DURATION_MIN: Duration = Duration::from_secs(5);
 
 /// Findings that no election or restart causes, which are therefore logged at once.
 const AT_ONCE: &[&str] = &[
+    "auction_dropped",
+    "call_overdue",
     "clock_ahead",
     "clock_behind",
     "disk_full",

@@ -238,6 +238,8 @@ impl Monitor {
             stopped: venue.stopped,
             kill_switches: venue.kill_switches(),
             halted: venue.halted(),
+            calls_overdue: venue.calls_overdue.clone(),
+            auctions_dropped: venue.auctions_dropped.clone(),
             sessions_connected: connected,
             sessions_disconnected: sessions.len() - connected,
             sessions_stopped: sessions.iter().filter(|session| session.stopped).count(),

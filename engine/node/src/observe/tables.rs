@@ -7,7 +7,7 @@
 use super::usage::{Counts, Tally};
 use super::values::definition;
 use gavel_api::model::{self, BlockedFirm, Limits, Member, Symbol, Venue};
-use gavel_book::{Book, Controls, SymbolSummary};
+use gavel_book::{Book, Controls, GuardNotes, SymbolSummary};
 use gavel_contract::OrderMachine;
 use gavel_link::{Reader, Writer, touched_ring};
 use gavel_session::{Session, Sessioned};
@@ -22,6 +22,8 @@ use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
 
 const ROWS_PER_CYCLE: usize = 4;
 const RING_SLOTS: usize = 512;
+/// For how long a day that has ended without its auction is a finding.
+const DROPPED_SHOWN_S: u64 = 3_600;
 const SCAN_INTERVAL_NS: u64 = 1_000_000_000;
 
 #[derive(Clone, Copy)]
@@ -38,7 +40,7 @@ enum Row {
     Scoped(ScopedLimits, u8),
     Firm(FirmId, FirmEntry, Controls, SharesEntry),
     /// The last field is the number of levels of its fullest ladder.
-    Symbol(SymbolSummary, DefineSymbol, u32),
+    Symbol(SymbolSummary, DefineSymbol, GuardNotes, u32),
     End {
         began: Nanos,
         venue: Controls,
@@ -152,7 +154,8 @@ impl Scanner {
             }
             Table::Symbols => book.symbol_summary(nth).and_then(|summary| {
                 let definition = book.symbol_settings(summary.symbol)?.definition;
-                Some(Row::Symbol(summary, definition, book.fullest_ladder(summary.symbol)))
+                let notes = book.guard_notes(summary.symbol);
+                Some(Row::Symbol(summary, definition, notes, book.fullest_ladder(summary.symbol)))
             }),
         };
         self.cursor = match (row, table) {
@@ -220,7 +223,10 @@ impl Tables {
                     let own = self.partial.scoped_limits.entry(limits.holder.account.0);
                     own.or_default().push(in_force.shown_scope(&limits, scale));
                 }
-                Row::Symbol(summary, rules, levels) => {
+                Row::Symbol(summary, rules, notes, levels) => {
+                    let name = || in_force.label(summary.symbol);
+                    self.partial.calls_overdue.extend(notes.is_overdue.then(name));
+                    self.partial.auctions_dropped.extend(has_just_dropped(&notes).then(name));
                     self.tally.add_symbol(summary.symbol, levels);
                     self.partial.symbols.push(symbol(&summary, &rules, in_force))
                 }
@@ -236,6 +242,11 @@ impl Tables {
             }
         }
     }
+}
+
+fn has_just_dropped(notes: &GuardNotes) -> bool {
+    let now_s = || std::time::UNIX_EPOCH.elapsed().unwrap_or_default().as_secs();
+    notes.dropped_at_s != 0 && now_s() < u64::from(notes.dropped_at_s) + DROPPED_SHOWN_S
 }
 
 fn symbol(summary: &SymbolSummary, rules: &DefineSymbol, in_force: &InForce) -> Symbol {
