@@ -140,10 +140,12 @@ row! {
         requires_keys: bool,
         sharing: Sharing,
         imbalances: Imbalances,
-        /// Must be zero.
-        reserved: u8,
+        /// For how many hours after its day's close a trade can be busted. No rule reads it.
+        bust_hours: u8,
         /// How many connections the firms share; 0 if the primary has one for every session.
         connections_max: u32,
+        /// `bust_hours` holds for the days that close after this time (seconds since 1970, UTC).
+        bust_from_s: u32,
     }
 }
 row! {

@@ -2,11 +2,12 @@
 //!
 //! Inputs -> outputs: a calendar's document and the host's tz database -> its turns.
 //! Invariants: a trading day has the date on which it begins or ends, and lasts at most 24 hours of
-//! local time. A time that daylight saving skips means the moment of the clock change; one that
+//! local time without its night. A time that daylight saving skips means the clock change; one that
 //! occurs twice means its first occurrence. So the turns are always in time order.
 //! Limits: [`BREAKS_MAX`], [`DATES_MAX`], [`SCHEDULE_DAYS`].
 
 mod logged;
+mod night;
 mod past;
 mod special;
 
@@ -44,6 +45,8 @@ pub(crate) struct Rules {
     pub(crate) document: Calendar,
     weekdays: u8,
     day: Day,
+    /// The phases of the night after `day`, counted from the same midnight.
+    night: Day,
     holidays: BTreeSet<Date>,
     half_days: BTreeMap<Date, Day>,
     special_days: BTreeMap<Date, Day>,
@@ -86,8 +89,10 @@ impl Rules {
             half_days: unless_empty(halves),
             ..Calendar::default()
         };
-        let special_days = BTreeMap::new();
-        Self { document, weekdays, day, holidays, half_days, special_days }.with_special_days(given)
+        let (night, special_days) = Default::default();
+        Self { document, weekdays, day, night, holidays, half_days, special_days }
+            .with_night(given)?
+            .with_special_days(given)
     }
 
     fn trades_on(&self, date: Date) -> bool {
@@ -116,11 +121,23 @@ impl Rules {
     fn phases(&self, day: TradingDay) -> impl Iterator<Item = (DateTime, TradingPhase)> {
         let date = date_of(day.0.into());
         let full = self.special_days.get(&date).unwrap_or(&self.day);
+        let night = self.eve_of(day).map(|eve| self.placed(eve, &self.day, &self.night));
+        let own = self.placed(date, full, self.half_days.get(&date).unwrap_or(full));
+        night.into_iter().flatten().chain(own)
+    }
+
+    /// The local times of `phases`, which count from the same midnight as the `full` day of `date`.
+    fn placed(
+        &self,
+        date: Date,
+        full: &Day,
+        phases: &Day,
+    ) -> impl Iterator<Item = (DateTime, TradingPhase)> {
         // Subtract a second, so that a day that ends at midnight does not count as passing
         // midnight.
         let midnights = (full[full.len() - 1].0 - 1) / DAY_S;
         let early_s = i64::from(self.document.dated_by_end.map_or(0, |_| midnights * DAY_S));
-        self.half_days.get(&date).unwrap_or(full).iter().map(move |&(after_s, phase)| {
+        phases.iter().map(move |&(after_s, phase)| {
             (DateTime::from(date) + SignedDuration::from_secs(i64::from(after_s) - early_s), phase)
         })
     }
@@ -174,9 +191,7 @@ fn day(given: &Calendar) -> Result<Day, Flaw> {
         ("begins", time("begins", &given.begins)?.or(Some(ends)), Continuous),
     ];
     for text in bounded("breaks", &given.breaks, BREAKS_MAX)? {
-        let both =
-            text.split_once(['-', '–']).and_then(|(a, b)| time_of_day(a).zip(time_of_day(b)));
-        let (from, to) = both.ok_or_else(|| {
+        let (from, to) = period(text).ok_or_else(|| {
             Flaw::new("breaks", format!("has {text:?}"), "Write a break as HH:MM-HH:MM")
         })?;
         times.extend([("breaks", Some(from), PreOpen), ("breaks", Some(to), Continuous)]);
@@ -200,6 +215,11 @@ fn day(given: &Calendar) -> Result<Day, Flaw> {
         day.push((at, phase));
     }
     Ok(day)
+}
+
+/// Parses `HH:MM-HH:MM`.
+fn period(text: &str) -> Option<(u32, u32)> {
+    text.split_once(['-', '–']).and_then(|(a, b)| time_of_day(a).zip(time_of_day(b)))
 }
 
 /// A day's breaks as a document spells them.
@@ -367,10 +387,27 @@ mod tests {
     }
 
     #[test]
+    fn a_night_counts_for_the_next_trading_day_also_over_holidays() {
+        let futures = "begins = '09:00'\nends = '15:00'\nnight = '21:00-2:30'\n\
+            night_auction = '20:55'\nholidays = [2026-01-19]";
+        for (eve, day) in [(9, 12), (12, 13), (16, 20)] {
+            let expected = format!(
+                "01-{eve:02}T20:55 OpeningAuction, 01-{eve:02}T21:00 Continuous, \
+                 01-{}T02:30 PreOpen, 01-{day}T09:00 Continuous, 01-{day}T15:00 Closed",
+                eve + 1
+            );
+            assert_eq!(turns(futures, &format!("2026-01-{day}")), expected);
+        }
+    }
+
+    #[test]
     fn a_calendar_that_cannot_be_kept_is_refused_by_its_key() {
         for (text, key) in [
             ("begins = '09:00'", "ends"),
             ("ends = '25:00'", "ends"),
+            ("ends = '17:00'\nnight = '21:00'", "night"),
+            ("ends = '17:00'\nnight_auction = '21:00'", "night_auction"),
+            ("begins = '09:00'\nends = '17:00'\nnight = '21:00-09:30'", "night"),
             ("ends = '17:00'\nzone = 'Europe/Atlantis'", "zone"),
             ("ends = '17:00'\nzone = '../../etc/passwd'", "zone"),
             ("begins = '09:00'\nopening_auction = '09:30'\nends = '17:00'", "ends"),

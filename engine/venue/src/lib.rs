@@ -38,7 +38,7 @@ pub use feed_day::{feed_day, feed_zone};
 pub use owners::{FIRM_SETTING, Owners};
 pub use plan::{
     COUNTING, Context, NAME_BYTES_MAX, Plan, Seed, SeedPlan, arrival, check_definition, closed,
-    plan, plan_ahead, plan_stop, renewal, shared_connections, tzdata_difference,
+    first_bust_day, plan, plan_ahead, plan_stop, renewal, shared_connections, tzdata_difference,
 };
 pub use product::{is_signed, product_terms, shown_product};
 pub use ranges::{CLOSE_IS_CUT, parse_width, seeding, shown_bands, with_bands};

@@ -6,6 +6,7 @@
 //! Not here: the machine's own check of a draft (gavel-session).
 
 mod adjustments;
+mod bust_hours;
 mod calendars;
 mod definitions;
 mod firms;
@@ -20,6 +21,7 @@ mod seed;
 mod shares;
 mod side_effects;
 
+pub use bust_hours::first_bust_day;
 pub use definitions::{check_definition, closed};
 pub use firms::COUNTING;
 pub use schedules::{renewal, tzdata_difference};
@@ -202,6 +204,7 @@ fn planned<'a>(
     planner.require_keys(settings.requires_keys.unwrap_or(venue.requires_keys() || has_first_key));
     planner.default_shares(&settings)?;
     planner.imbalances(&settings)?;
+    planner.bust_hours(&settings)?;
     planner.check_shares()?;
     planner.note_rights();
     Ok(planner)

@@ -42,6 +42,7 @@ pub fn show(venue: &InForce) -> VenueFile {
             .is_some_and(|it| it.sharing == Sharing::Off)
             .then_some(false),
         imbalances: (extent != Imbalances::Full).then(|| imbalances(extent).into()),
+        bust_hours: venue.settings.map(|it| u32::from(it.bust_hours)).filter(|it| *it != 0),
     };
     let of_symbol = |(settings, _): &(SymbolSettings, u32)| {
         let entry = venue.entry(settings.definition.symbol);

@@ -26,11 +26,15 @@ struct Venue {
 
 impl Venue {
     fn founded(configuration: &str, keys: &str) -> Self {
+        Self::founded_under(RulesVersion::CURRENT, configuration, keys)
+    }
+
+    fn founded_under(rules: RulesVersion, configuration: &str, keys: &str) -> Self {
         let settings = Settings::parse("node.toml", &format!("{SMALL}{configuration}")).unwrap();
         let machine = Sessioned::new(&settings.plan.session, Book::new(&settings.plan.book));
         let sessions_max = settings.plan.session.sessions_max;
         let limits = VenueLimits { sessions_max, ..settings.plan.book.limits() };
-        let regime = Regime { limits, rules: RulesVersion::CURRENT };
+        let regime = Regime { limits, rules };
         let start = AdminStart { incarnation: 1, configuration: 0, idle_expiry_ms: 0, regime };
         let mut venue = Self { machine, settings, last: Seed::default(), now: NOON };
         venue.log(Command::admin_start(SessionSlot::NONE, SeqNo(0), &start));

@@ -77,6 +77,8 @@ entries! {
         default_shares: bool,
         /// What the feed tells of a running auction: full (at first), displayed or off.
         imbalances: String,
+        /// For how many hours after its day's close a trade can be busted, up to 168; at first 0.
+        bust_hours: u32,
     }
 
     /// An instrument. Prices and quantities are decimals in its own units.
@@ -198,6 +200,10 @@ entries! {
         closing_auction: Scalar,
         /// When the day ends; a new calendar needs it.
         ends: Scalar,
+        /// A session after `ends` that counts for the next trading day, as HH:MM-HH:MM.
+        night: String,
+        /// When the night session's opening auction begins.
+        night_auction: Scalar,
         /// Dates (YYYY-MM-DD) that have no trading day.
         holidays: Vec<Scalar>,
         /// Dates that are added to the holidays.

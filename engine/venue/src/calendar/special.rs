@@ -2,7 +2,9 @@
 //!
 //! Invariants: such a day overlaps no other trading day.
 
-use super::{DATES_MAX, EPOCH, Rules, bounded, breaks_of, day, parse_date, spelt, unless_empty};
+use super::{
+    DATES_MAX, EPOCH, PAST_DAYS, Rules, bounded, breaks_of, day, parse_date, spelt, unless_empty,
+};
 use gavel_api::model::{Calendar, SpecialDay};
 use gavel_config::Flaw;
 use gavel_types::TradingDay;
@@ -66,7 +68,10 @@ impl Rules {
     }
 
     fn overlaps(&self, on: Date) -> bool {
-        let dates = [on.yesterday().ok(), Some(on), on.tomorrow().ok()].into_iter().flatten();
+        // The next trading day's night may begin many days before its date.
+        let later = std::iter::successors(on.tomorrow().ok(), |date| date.tomorrow().ok());
+        let next = later.take(PAST_DAYS as usize).find(|date| self.trades_on(*date));
+        let dates = [on.yesterday().ok(), Some(on), next].into_iter().flatten();
         let numbers = dates.filter(|date| self.trades_on(*date)).map(|it| (it - EPOCH).get_days());
         let days = numbers.filter_map(|number| number.try_into().ok().map(TradingDay));
         !days.flat_map(|day| self.phases(day)).is_sorted_by_key(|(local, _)| local)

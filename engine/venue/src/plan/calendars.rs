@@ -60,6 +60,9 @@ impl Planner<'_> {
             let what = "needs version 5 of the matching rules";
             return Err(Flaw::new("special_days", what, "Run `gavel cluster upgrade` first"));
         }
+        if rules.document.night.is_some() {
+            self.require_shares("night")?;
+        }
         let logged = match old.filter(|(old, _)| old.zone == rules.document.zone) {
             Some((old, turns)) => LoggedTurns::of(&Rules::parse(old)?, turns, now)?,
             None => {
@@ -71,7 +74,11 @@ impl Planner<'_> {
         let is_used = self.before.symbols.keys().any(|it| self.before.calendar_id(*it) == id);
         // Under older rules, an older build may lead next, and it would reopen the day then.
         let may_reopen = reopens || !is_used || !self.before.has_shares;
-        let (turns, remark) = succeed(was, new, now, may_reopen)?;
+        let (turns, mut remark) = succeed(was, new, now, may_reopen)?;
+        if self.before.has_shares && cuts_extensions(&turns, now) {
+            remark += " A day begins as a closing auction ends, so that cannot be extended: if its \
+                       price is out of range, it makes no trades.";
+        }
         let phase = phase_at(&turns, now);
         if is_same && phase == phase_at(was, now) {
             return Ok((id, false));
@@ -189,6 +196,12 @@ impl Planner<'_> {
     }
 }
 
+/// True if a coming day begins at the very end of a closing auction.
+fn cuts_extensions(turns: &[Turn], now: Nanos) -> bool {
+    let mut closes = turns.windows(3).filter(|it| it[0].phase == TradingPhase::ClosingAuction);
+    closes.any(|it| it[1].at() > now && it[1].at_s == it[2].at_s)
+}
+
 /// The schedule that follows `old`, and a remark on what becomes of a day that has closed.
 fn succeed(
     old: &[Turn],
@@ -211,6 +224,14 @@ fn succeed(
     }
     let next = |turns: &[Turn]| turns.iter().find(|it| it.at() > now).copied();
     let (wanted, kept) = (next(&new), after_past(old, new, now));
+    if let Some(day) =
+        day(&kept).filter(|it| Some(*it) > day(old) && is_open(old) && is_open(&kept))
+    {
+        return Ok((
+            kept,
+            format!(" Its trading day becomes {day} without a close: Day orders stay."),
+        ));
+    }
     let remark = match wanted == next(&kept) {
         true => "",
         false => " A day that has closed stays closed: the new hours hold from the next.",
@@ -233,6 +254,8 @@ fn overlay(old: Calendar, given: &Calendar) -> Calendar {
         breaks: given.breaks.or(old.breaks),
         closing_auction: given.closing_auction.or(old.closing_auction),
         ends: given.ends.or(old.ends),
+        night: given.night.or(old.night),
+        night_auction: given.night_auction.or(old.night_auction),
         holidays: Some(holidays.into_iter().collect()),
         half_days: given.half_days.or(old.half_days),
         special_days: given.special_days.or(old.special_days),

@@ -82,3 +82,59 @@ fn a_special_day_may_be_a_saturday_but_overlaps_no_other() {
     venue.edit(&night("2026-01-10")).unwrap();
     assert_eq!(venue.next_turns(), "01-05T17:00 01-10T20:00 01-11T10:00");
 }
+
+#[test]
+fn under_rules_4_longer_hours_reopen_the_day_and_newer_keys_are_refused() {
+    let mut venue = Venue::founded_under(RulesVersion::REGISTER, "", "");
+    let hours = "begins = '09:00'\nends = '11:00'";
+    venue.edit(&format!("{hours}\n[[instrument]]\nname = 'GVL1'\ncalendar = 'day'")).unwrap();
+    assert_eq!(venue.phase("GVL1"), Closed);
+    venue.edit("ends = '17:00'").unwrap();
+    assert_eq!(venue.phase("GVL1"), Continuous);
+    for keys in ["night = '21:00-23:00'", "[venue]\nbust_hours = 1"] {
+        assert!(venue.edit(keys).unwrap_err().contains("cluster upgrade"), "{keys}");
+    }
+}
+
+#[test]
+fn fridays_night_begins_monday_and_outlasts_edits_at_the_weekend() {
+    let mut venue = Venue::with_hours("begins = '09:00'\nends = '15:00'");
+    venue.edit("night = '21:00-02:30'").unwrap();
+    let late = "special_days = [{ date = 2026-01-09, begins = '14:00', ends = '22:00' }]";
+    assert!(venue.edit(late).unwrap_err().contains("overlaps"));
+    let after = |venue: &mut Venue, hours| {
+        venue.pass(hours);
+        venue.renews();
+        assert_eq!(crate::tzdata_difference(&venue.in_force(), venue.now), None);
+        let day = venue.machine.register().trading_day(CalendarId(1), venue.now);
+        (venue.phase("GVL1"), day.0 - TradingDay::utc(NOON).0)
+    };
+    let seen = [100, 6, 12].map(|hours| after(&mut venue, hours));
+    assert_eq!(seen, [(Closed, 4), (Continuous, 7), (TradingPhase::PreOpen, 7)]);
+    let said = venue.apply("[[calendar]]\nname = 'day'\nholidays = [2026-01-12]").unwrap();
+    assert!(said[0].contains("becomes 2026-01-13 without a close"), "{said:?}");
+    let seen = [48, 24, 6].map(|hours| after(&mut venue, hours));
+    assert_eq!(seen, [(TradingPhase::PreOpen, 8), (Continuous, 8), (Closed, 8)]);
+}
+
+#[test]
+fn a_closing_auction_without_time_for_an_extension_is_remarked_on() {
+    let mut venue = Venue::with_hours("ends = '00:00'");
+    assert!(venue.edit("closing_auction = '23:50'").unwrap().contains("cannot be extended"));
+    assert!(!venue.edit("begins = '00:10'").unwrap().contains("cannot be extended"));
+}
+
+#[test]
+fn a_day_takes_busts_for_the_set_hours_and_never_again() {
+    let mut venue = Venue::with_hours("begins = '09:00'\nends = '17:00'");
+    assert!(venue.apply("[venue]\nbust_hours = 169").unwrap_err().contains("168"));
+    // The day closes after 5 hours, and the next begins after 21.
+    for (set, passed, day) in
+        [(20, 24, 0), (21, 1, 0), (21, 1, 1), (168, 0, 1), (168, 99, 1), (0, 0, 4)]
+    {
+        venue.apply(&format!("[venue]\nbust_hours = {set}")).unwrap();
+        venue.pass(passed);
+        let first = crate::first_bust_day(venue.machine.register(), CalendarId(1), venue.now);
+        assert_eq!(first.0 - TradingDay::utc(NOON).0, day, "{set} {passed}");
+    }
+}

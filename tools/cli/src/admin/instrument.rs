@@ -206,6 +206,14 @@ pub(crate) struct CalendarArgs {
     /// When the day ends; a new calendar needs it.
     #[arg(long, value_name = "HH:MM")]
     ends: Option<String>,
+    /// A session after the day's end that counts for the next trading day.
+    #[arg(long, value_name = "HH:MM-HH:MM")]
+    #[serde(skip_serializing_if = "Option::is_none")]
+    night: Option<String>,
+    /// When the night session's opening auction begins.
+    #[arg(long, value_name = "HH:MM")]
+    #[serde(skip_serializing_if = "Option::is_none")]
+    night_auction: Option<String>,
     /// All dates on which no trading day begins.
     #[arg(long, value_name = "YYYY-MM-DD,...", value_delimiter = ',')]
     holidays: Option<Vec<String>>,

@@ -65,7 +65,7 @@ pub(crate) enum TradeVerb {
     },
     /// Print each instrument's open, high, low, close, volume and value, without busted trades.
     Summary(ExportArgs),
-    /// Bust a trade of the current trading day. It needs --reason, and cannot be undone.
+    /// Bust a trade in its day, or within bust_hours. It needs --reason, and cannot be undone.
     Bust {
         /// The trade's trade_id.
         trade: u64,

@@ -1,0 +1,46 @@
+//! A night session, which follows one trading day's close and counts for the next trading day.
+//!
+//! Invariants: a night lies between the usual day's end and its next beginning. From the night's
+//! end until its day's first phase, the day has a break.
+//! Limits: a day that is more than [`PAST_DAYS`] after the one before has no night.
+
+use super::{DAY_S, PAST_DAYS, Rules, clock, date_of, next_after, period, time};
+use gavel_api::model::Calendar;
+use gavel_config::Flaw;
+use gavel_types::TradingDay;
+use gavel_types::TradingPhase::{Continuous, OpeningAuction, PreOpen};
+use jiff::civil::Date;
+
+impl Rules {
+    pub(super) fn with_night(mut self, given: &Calendar) -> Result<Self, Flaw> {
+        let auction = time("night_auction", &given.night_auction)?;
+        let Some(text) = given.night.as_deref().filter(|text| !text.is_empty()) else {
+            let fix = "Give `night` too, or remove both";
+            return auction
+                .map_or(Ok(self), |_| Err(Flaw::new("night_auction", "has no night", fix)));
+        };
+        let (begins, ends) = period(text)
+            .ok_or_else(|| Flaw::new("night", format!("is {text:?}"), "Write it as HH:MM-HH:MM"))?;
+        let call = auction.map(|time| (time, OpeningAuction));
+        // The night may begin in the second in which the day ends.
+        let mut at = self.day[self.day.len() - 1].0 - 1;
+        for (time, phase) in call.into_iter().chain([(begins, Continuous), (ends, PreOpen)]) {
+            at = next_after(at, time);
+            self.night.push((at, phase));
+        }
+        if at >= self.day[0].0 + DAY_S {
+            let fix = "Keep the order ends, night_auction, night, and end it before the day begins";
+            return Err(Flaw::new("night", format!("is {text:?}, which overlaps the day"), fix));
+        }
+        self.document.night = Some(format!("{}-{}", clock(begins), clock(ends)));
+        self.document.night_auction = auction.map(|time| clock(time).into());
+        Ok(self)
+    }
+
+    /// The date of the trading day after whose close this day's night begins, if it has a night.
+    pub(super) fn eve_of(&self, day: TradingDay) -> Option<Date> {
+        self.night.first()?;
+        let earlier = (0..u32::from(day.0)).rev().take(PAST_DAYS as usize);
+        earlier.map(date_of).find(|date| self.trades_on(*date))
+    }
+}
