@@ -37,6 +37,8 @@ pub(crate) struct Service {
     pub(super) clock: SystemClock,
     /// Held by a stop that is planned without the shadow, from its plan to its commit.
     pub(super) stopping: Mutex<()>,
+    /// Held during a bust. It has the busts that the shadow may lack, each with its record.
+    pub(super) busting: Mutex<Vec<(gavel_types::TrdMatchId, gavel_types::Index)>>,
     pub(super) stops: Mutex<Stops>,
     /// The session in which symbols are changed, once there is one.
     pub(super) session: Mutex<Option<SessionUuid>>,
@@ -72,6 +74,7 @@ impl Service {
             clock,
             stopping: Mutex::default(),
             stops: Mutex::default(),
+            busting: Mutex::default(),
             session: Mutex::default(),
             export: Mutex::default(),
             rollback: Mutex::default(),

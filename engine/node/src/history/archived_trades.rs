@@ -9,11 +9,12 @@
 
 use super::cursors::NamedCursor;
 use super::namesakes::Namesakes;
-use super::request::select;
+use super::request::{all_turns, select};
 use super::selection::Selection;
 use super::totals::{Page, Position, Summary};
 use super::{FixOrders, Rows, Sides, TRADE_COLUMNS, identified_trades, parse_date};
 use crate::disk::stored::{History, Moment, Played, Player, Replayed, Span};
+use crate::venue::busts::{BustDays, CLOSE_BUST_NS};
 use anyhow::{Context, Result, anyhow, ensure};
 use gavel_api::model::{Export, TradeQuery};
 use gavel_book::Book;
@@ -62,7 +63,7 @@ struct Spooler<'a> {
     /// The restored snapshots that precede the requested day, which needs no record up to them.
     before_day: Vec<Index>,
     /// The hour of the last record. Once in each hour, `is_done` is set if the requested trading
-    /// day has ended for every instrument.
+    /// day takes no more busts.
     hour: u64,
     is_done: bool,
 }
@@ -108,11 +109,11 @@ impl Player for Spooler<'_> {
         if let Some(day) = self.day
             && std::mem::replace(&mut self.hour, now.0 / HOUR_NS) != now.0 / HOUR_NS
         {
-            let mut symbols = (0..).map_while(|nth| machine.machine().nth_symbol(nth));
+            let earlier = Nanos(now.0.saturating_sub(CLOSE_BUST_NS));
             // Go on for one more day in UTC: a later record may list an instrument in a time zone
             // where the requested day has not ended.
             self.is_done = TradingDay::utc(now).0 > day.0.saturating_add(1)
-                && symbols.all(|symbol| self.collector.day(machine, symbol, now) > day);
+                && BustDays::at(machine, earlier).are_after(day);
         }
         written.context("cannot write a temporary file: name a folder with room in TMPDIR")
     }
@@ -232,13 +233,20 @@ impl ArchivedTrades {
             "an archive has no day {text:?}: write YYYY-MM-DD or all"
         );
         let cursor = query.after.as_deref().and_then(NamedCursor::parse);
-        // A trading day begins less than two days before its date does in UTC.
+        // Without its night, a trading day begins less than two days before its date does in UTC.
         let eve =
             |day: TradingDay| (u64::from(day.0.saturating_sub(2)) * 24 * HOUR_NS).saturating_sub(1);
         let passed = last_passed(cursor.map_or(Cursor::START, |cursor| cursor.at));
-        let after = day.map_or(Moment::Index(passed), |day| Moment::Time(Nanos(eve(day))));
+        let mut after = day.map_or(Moment::Index(passed), |day| Moment::Time(Nanos(eve(day))));
         let mut spooler = Spooler::new(spool, day);
-        let played = spooler.replay(history, after, export)?;
+        let mut played = spooler.replay(history, after, export)?;
+        let turns = all_turns(&played.end.machine).filter(|turn| Some(turn.day) == day);
+        if let Some(night) = turns.filter(|it| it.at().0 <= eve(it.day)).map(|it| it.at()).min() {
+            let mut spool = spooler.spool.into_inner()?;
+            spool.rewind()?;
+            (spooler, after) = (Spooler::new(spool, day), Moment::Time(Nanos(night.0 - 1)));
+            played = spooler.replay(history, after, export)?;
+        }
         let (names, end) = (SymbolNames::new(&played.plan.book.symbols), &played.end);
         if let Some(cursor) = cursor {
             ensure!(
@@ -259,11 +267,8 @@ impl ArchivedTrades {
         let pruned_to = (is_pruned && after == Moment::BEGINNING).then_some(played.start);
         let after = pruned_to.map_or(after, |start| Moment::Index(start.index));
         let missing = missing(&played, after, passed, &spooler.before_day);
-        let Spooler { count, busts, mut collector, .. } = spooler;
-        let mut symbols = (0..).map_while(|nth| end.machine.machine().nth_symbol(nth));
-        let is_over = day.is_some_and(|day| {
-            symbols.all(|it| collector.day(&end.machine, it, end.last.time) > day)
-        });
+        let Spooler { count, busts, .. } = spooler;
+        let is_over = day.is_some_and(|it| BustDays::at(&end.machine, end.last.time).are_after(it));
         let ends_at = (!is_over).then_some(end.last);
         let (spool, rollbacks) = (BufReader::new(spool), end.machine.rollbacks().to_vec());
         let namesakes = Namesakes::of(&query, &selection);

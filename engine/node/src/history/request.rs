@@ -11,7 +11,7 @@ use gavel_book::Book;
 use gavel_contract::OrderMachine;
 use gavel_pipeline::trades::{Collector, SymbolNames};
 use gavel_session::Sessioned;
-use gavel_types::{FirmId, Index, Nanos, SymbolId, Table};
+use gavel_types::{CalendarId, FirmId, Index, Nanos, SymbolId, Table, TradingDay, Turn};
 use gavel_venue::InForce;
 
 /// Most ranges of missing trades that a message lists.
@@ -159,14 +159,27 @@ pub(crate) fn select(
         })?),
     };
     let has_bust_rows = query.has_bust_rows.unwrap_or(query.after.is_some());
-    Ok(Selection { days, symbol, firm, after, until, has_bust_rows, has_calendars })
+    Ok(Selection { days, symbol, firm, after, until, has_bust_rows, days_back: days_back(machine) })
+}
+
+/// [`Selection::days_back`]. Zones differ, a night comes before its date, and a bust after it.
+fn days_back(machine: &Sessioned<Book>) -> u16 {
+    let register = machine.register();
+    let leads = all_turns(machine).map(|it| it.day.0.saturating_sub(TradingDay::utc(it.at()).0));
+    let lead = leads.max().map_or(0, |days| if days > 1 { days + 1 } else { 1 });
+    lead + u16::from(register.settings().unwrap_or_default().bust_hours.div_ceil(24))
+}
+
+/// The turns of every calendar.
+pub(super) fn all_turns(machine: &Sessioned<Book>) -> impl Iterator<Item = Turn> {
+    let register = machine.register();
+    register.ids(Table::Schedule).flat_map(|id| register.schedule(CalendarId(id as u32)))
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
     use gavel_pipeline::trades::{Cursor, Gap};
-    use gavel_types::TradingDay;
 
     #[test]
     fn adjacent_chunks_of_a_lost_file_are_named_as_one_range() {

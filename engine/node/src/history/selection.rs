@@ -41,8 +41,8 @@ pub(crate) struct Selection {
     pub(crate) until: Index,
     /// If true, each bust gets a row of its own, and the busted trade's row is not marked.
     pub(crate) has_bust_rows: bool,
-    /// The venue has calendars, so a trade may belong to the day before that of an earlier trade.
-    pub(crate) has_calendars: bool,
+    /// By how many days the day of a trade or a bust may precede that of an earlier trade.
+    pub(crate) days_back: u16,
 }
 
 /// Trades that a selection may include, and that the store lacks.
@@ -112,7 +112,7 @@ impl Selection {
         self.symbol.inspect(|symbol| wanted.add_symbol(*symbol));
         self.firm.inspect(|firm| wanted.add_firm(*firm));
         let matters = |gap: &Gap| {
-            let first = TradingDay(gap.days[0].0.saturating_sub(self.has_calendars.into()));
+            let first = TradingDay(gap.days[0].0.saturating_sub(self.days_back));
             gap.from < end && first <= *days.end() && *days.start() <= gap.days[1]
         };
         let gaps = stored.gaps(self.after).into_iter().filter(matters);
@@ -172,7 +172,7 @@ mod tests {
             after: Cursor::START,
             until: Index(1),
             has_bust_rows: false,
-            has_calendars: true,
+            days_back: 1,
         };
         let blank = Trade::try_read_from_bytes(&[0; size_of::<Trade>()]).ok().unwrap();
         let of =

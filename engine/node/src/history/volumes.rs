@@ -34,15 +34,8 @@ impl Volumes {
             Days::All | Days::On(_) => None,
         };
         let (after, has_bust_rows) = (self.cursor.unwrap_or(Cursor::START), true);
-        let selection = Selection {
-            days,
-            symbol: None,
-            firm: None,
-            after,
-            until,
-            has_bust_rows,
-            has_calendars: true,
-        };
+        let selection =
+            Selection { days, symbol: None, firm: None, after, until, has_bust_rows, days_back: 1 };
         let scanned = selection.scan(store, COUNT_CHUNKS_MAX, |trade, is_bust| {
             let volume = self.by_symbol.entry(trade.symbol).or_default();
             if volume.day < trade.day {

@@ -1,20 +1,21 @@
 //! Busts a trade: finds it in the store, checks it, and logs its entry for the register.
 //!
-//! Invariants: the register lists each bust until its trading day ends, and the machine refuses to
+//! Invariants: the register lists each bust while its day takes busts, and the machine refuses to
 //! bust a listed trade again. A bust therefore needs no check of the register's revision.
 //! The entries of earlier days are removed with the next bust, or when the register is half full.
 
+use super::reprice::Centres;
 use crate::admin::service::Service;
-use crate::history::request::{current_days, lacks};
+use crate::history::request::lacks;
 use crate::history::selection::Missing;
 use crate::history::{Amount, date};
-use crate::venue::busts::without_earlier_days;
+use crate::venue::busts::{BustDays, without_earlier_days};
 use gavel_admin::Caller;
-use gavel_api::Problem;
 use gavel_api::model::{Applied, Consistency};
+use gavel_api::{Problem, lock};
 use gavel_book::Book;
 use gavel_contract::Clock;
-use gavel_pipeline::trades::{Collector, Cursor, StoredTrades, Trade};
+use gavel_pipeline::trades::{Cursor, StoredTrades, Trade};
 use gavel_session::Sessioned;
 use gavel_session::register::{ChangeRefusal, Draft};
 use gavel_types::{Nanos, TrdMatchId};
@@ -29,14 +30,27 @@ impl Service {
         self.registrar.require_register()?;
         self.registrar.catch_up(Consistency::Linearizable)?;
         let trade = self.find_unbusted(TrdMatchId(id))?;
+        let mut recent = lock(&self.busting);
         let now = self.clock.now().utc;
-        let draft = self.registrar.ask_at_once(move |machine, _| draft(machine, &trade, now))??;
+        let (draft, centres, stored, applied) =
+            self.registrar.ask_at_once(move |machine, stored| {
+                let centres =
+                    machine.has_shares().then(|| Centres::of(machine.machine(), trade.symbol));
+                (draft(machine, &trade, now), centres, stored.cloned(), machine.applied())
+            })?;
+        recent.retain(|(_, index)| *index > applied);
+        let mut draft = draft?;
         let mut summary = format!(
             "Trade {id} is busted: {} {} at {}.",
             Amount::new(trade.qty.0, trade.qty_scale),
             trade.symbol_name.as_str(),
             trade.price.decimal()
         );
+        if let Some(centres) = centres {
+            let unseen = Vec::from_iter(recent.iter().map(|(id, _)| *id));
+            summary +=
+                &centres.correct(&trade, (&mut self.trade_store(stored)?, &unseen), &mut draft);
+        }
         if self.start.settings.feed.is_some() && self.registrar.in_force().is_former(trade.symbol) {
             summary += " The feed no longer knows its instrument: tell the subscribers yourself.";
         }
@@ -45,6 +59,7 @@ impl Service {
         }
         let receipt = self.registrar.commit(&draft, None, &caller.note(&summary))?;
         receipt.outcome.map_err(refused)?;
+        recent.push((trade.id, receipt.stamp.index));
         Ok(Applied { index: Some(receipt.stamp.index.0), ..Applied::new(true, summary) })
     }
 
@@ -62,7 +77,7 @@ impl Service {
             return Err(busted_already(id));
         }
         let cure = "`gavel status` shows whether this node is fetching it. Otherwise hand over \
-                    to a node that has it: `gavel cluster transfer`. If its trading day has \
+                    to a node that has it: `gavel cluster transfer`. If the time for busts has \
                     ended, no node can bust it. Correct it in clearing then.";
         let found = store.stored.find(id, &mut store.files, &mut store.codec).map_err(|why| {
             let mut extents = store.stored.pieces(Cursor::START).map(|piece| piece.extent());
@@ -79,10 +94,8 @@ impl Service {
             Problem::not_found(format!("There is no trade {id}. `gavel venue trades` lists them."))
         })?;
         let now = self.clock.now().utc;
-        let days = self
-            .registrar
-            .ask_at_once(move |machine, _| current_days(machine, None, now).range())?;
-        if gap.days[1] < *days.start() {
+        let day = gap.days[1];
+        if self.registrar.ask_at_once(move |it, _| BustDays::at(it, now).are_after(day))? {
             let detail =
                 format!("The trading day of trade {id} has ended. Correct it in clearing.");
             return Err(Problem::conflict("day_ended", detail));
@@ -96,12 +109,14 @@ fn draft(machine: &Sessioned<Book>, trade: &Trade, now: Nanos) -> Result<Draft, 
     if machine.register().bust(trade.id).is_some() {
         return Err(busted_already(trade.id));
     }
-    let today = Collector::default().day(machine, trade.symbol, now);
-    if trade.day < today {
-        let (id, then, today) = (trade.id, date(trade.day), date(today));
+    let mut days = BustDays::at(machine, now);
+    let first = days.first(trade.symbol);
+    let is_of_close = trade.aggressor().is_none() && days.is_of_recent_close(&trade.bust_entry());
+    if trade.day < first && !is_of_close {
+        let (id, then, first) = (trade.id, date(trade.day), date(first));
         let detail = format!(
-            "Trade {id} is of {then}, and only trades of the current trading day, {today}, can be \
-             busted. Correct it in clearing."
+            "Trade {id} is of {then}, and only trades from the trading day {first} on can be \
+             busted. Correct it in clearing. The venue's `bust_hours` gives later days more time."
         );
         return Err(Problem::conflict("day_ended", detail));
     }

@@ -9,6 +9,7 @@ mod move_settings;
 mod old_rules;
 mod preview;
 mod register;
+mod reprice;
 mod settings;
 mod storage;
 mod symbol_move;

@@ -222,9 +222,8 @@ impl Service {
             }
             _ => return Ok(start_of(days, at, &mut store, until)),
         };
-        let (days, symbol, has_bust_rows, has_calendars) = (Days::All, None, true, false);
-        let selection =
-            Selection { days, symbol, firm, after, until, has_bust_rows, has_calendars };
+        let (days, symbol, has_bust_rows, days_back) = (Days::All, None, true, 0);
+        let selection = Selection { days, symbol, firm, after, until, has_bust_rows, days_back };
         let (mut fills, mut room) = (Vec::new(), PAGE_TRADES_MAX);
         let scanned = selection.scan(&mut store, PAGE_CHUNKS_MAX, |trade, is_bust| {
             fills.extend(fills_of(trade, firm, is_bust));
