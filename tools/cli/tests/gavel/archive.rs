@@ -278,6 +278,24 @@ fn the_bust_of_a_trade_before_the_cursor_is_the_same_row_as_at_a_node() {
 }
 
 #[test]
+fn a_day_has_the_trades_of_its_night_although_that_was_a_week_before() {
+    let venue = venue("");
+    let mut node = venue.node("data");
+    let first = crate::closes::now_s() - 3 * 3_600;
+    let [begins, ends, from, to] = [0, 1, 2, 4].map(|it| crate::closes::clock(first + it * 3_600));
+    let weekday = gavel_config::WEEKDAYS[(first as usize / 86_400 + 3) % 7];
+    let hours = format!("--begins {begins} --ends {ends} --night {from}-{to} --weekdays {weekday}");
+    venue.json(0, &format!("venue calendar set c {hours} --admin data"));
+    venue.json(0, "venue instrument change ACME --calendar c --admin data");
+    trade(node.addr(), "sell 1 @ 5\nbuy 1 @ 5\n");
+    let at_node = text(&venue, "venue trades --admin data");
+    let day = &columns(&at_node, "day")[0];
+    assert!(*day > columns(&at_node, "time")[0], "{at_node}");
+    node.stop().unwrap();
+    assert_eq!(text(&venue, &format!("venue trades --day {day} --archive archive")), at_node);
+}
+
+#[test]
 fn an_archive_does_not_call_a_newer_history_undone() {
     let venue = venue("");
     let mut node = venue.node("data");

@@ -4,8 +4,10 @@
 mod admin;
 mod archive;
 mod backup;
+mod busts;
 mod cases;
 mod clean_stop;
+mod closes;
 mod cluster;
 mod consent;
 mod disks;
