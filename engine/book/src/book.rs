@@ -17,6 +17,7 @@ use crate::digest::StateDigest;
 use crate::ended::Ended;
 use crate::leap;
 use crate::levels::Levels;
+use crate::onsets::Onsets;
 use crate::orders::Orders;
 use crate::pages::Pages;
 use crate::prefetch::PrefetchThresholds;
@@ -80,6 +81,7 @@ pub struct Book {
     /// The symbol whose phase a price guard changed last, until the session layer takes it. It is
     /// not saved.
     pub(crate) halted: Option<SymbolId>,
+    pub(crate) onsets: Onsets,
     /// The rules of the current record's refit or sift.
     pub(crate) coming_rules: Option<Rules>,
     /// In a symbol with ranges, the last trade's price before the order on the fast path.
@@ -145,6 +147,7 @@ impl Book {
             uncross_at: [OrderId(0); 2],
             calls: VecDeque::with_capacity(plan.limits().symbols_max as usize),
             halted: None,
+            onsets: Onsets::default(),
             coming_rules: None,
             last_before: Price::NULL,
             counters: Counters::default(),

@@ -8,6 +8,7 @@
 
 use crate::book::{Book, Step};
 use crate::moves::Custody;
+use crate::onsets::{Cause, Onset};
 use crate::phases::{Change, phase_event};
 use crate::reports::Emit;
 use crate::symbol::{Bands, BookIndex, SymbolBook};
@@ -112,15 +113,29 @@ impl SymbolBook {
     /// The lowest and the highest price that both the dynamic and the static range allow now.
     #[inline]
     pub(crate) fn ranges(&self) -> (i64, i64) {
+        let [dynamic, fixed] = self.each_range();
+        (dynamic.0.max(fixed.0), dynamic.1.min(fixed.1))
+    }
+
+    #[inline]
+    fn each_range(&self) -> [(i64, i64); 2] {
         let (ranges, reference) = (&self.guards.ranges, Some(self.reference));
         let dynamic = self.range(ranges.dynamic(self.bands.dynamic), self.market());
         let middle = self.guards.anchor().or(reference.filter(|it| *it != Price::NULL));
-        let fixed = self.range(ranges.fixed, middle);
-        (dynamic.0.max(fixed.0), dynamic.1.min(fixed.1))
+        [dynamic, self.range(ranges.fixed, middle)]
     }
 }
 
 impl Book {
+    /// The edges of a symbol's dynamic, static and extension range now, for those that hold.
+    #[must_use]
+    pub fn price_ranges(&self, symbol: SymbolId) -> Option<[Option<[Price; 2]>; 3]> {
+        let book = &self.books[self.book_of(symbol)?.index()];
+        let [dynamic, fixed] = book.each_range();
+        let all = [dynamic, fixed, book.range(book.guards.ranges.extension, book.market())];
+        Some(all.map(|it| (it != (i64::MIN, i64::MAX)).then_some([Price(it.0), Price(it.1)])))
+    }
+
     /// Replaces a symbol's ranges and timed call.
     pub(crate) fn set_guards(&mut self, place: BookIndex, guards: Guards) {
         let book = &mut self.books[place.index()];
@@ -187,6 +202,7 @@ impl Book {
     pub(crate) fn interrupt(&mut self, place: BookIndex, emit: &mut Emit<'_, impl Outbox>) {
         let (book, phase) = (&mut self.books[place.index()], TradingPhase::OpeningAuction);
         (book.phase, self.halted) = (phase, Some(book.rules.symbol));
+        book.onsets.call = Some(Onset { time: self.now, cause: Cause::OrderPrice });
         self.time_call(place, false);
         self.publish_event(place, emit, Event { other: Event::INTERRUPTION, ..phase_event(phase) });
     }
@@ -233,7 +249,14 @@ impl Book {
             _ => book.phase,
         };
         self.halted = Some(book.rules.symbol);
+        let cause = if is_blocked && !halts { Cause::Blocked } else { Cause::AuctionPrice };
+        if phase == TradingPhase::Halt {
+            self.note_halt(place, Onset { time: self.now, cause });
+        }
         if phase.is_collecting() {
+            let call = &mut self.books[place.index()].onsets.call;
+            let since = if change.is_timed { call.map(|it| it.time) } else { Some(self.now) };
+            *call = since.map(|time| Onset { time, cause });
             self.time_call(place, change.phase == TradingPhase::Closed);
             self.books[place.index()].guards.notes.is_overdue = change.is_timed;
         } else if phase == TradingPhase::Closed {

@@ -9,6 +9,7 @@
 use crate::book::{Book, Step};
 use crate::checks::Then;
 use crate::cl_ord_ids::Vacancy;
+use crate::onsets::{Cause, Onset};
 use crate::order_kinds::is_supported;
 use crate::orders::{Extra, Order, Slot, flag};
 use crate::reports::Emit;
@@ -97,6 +98,7 @@ impl Book {
     /// Halts a symbol whose band was breached.
     pub(crate) fn halt(&mut self, book: BookIndex, emit: &mut Emit<'_, impl Outbox>) {
         self.halted = Some(self.books[book.index()].rules.symbol);
+        self.note_halt(book, Onset { time: self.now, cause: Cause::OrderPrice });
         self.move_to(book, TradingPhase::Halt, emit);
     }
 

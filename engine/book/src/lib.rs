@@ -61,6 +61,7 @@ mod mass;
 mod matching;
 mod meter;
 mod moves;
+mod onsets;
 mod open_orders;
 mod operator;
 mod order_kinds;
@@ -105,8 +106,9 @@ pub use calls::GuardNotes;
 pub use digest::LiveOrder;
 pub use ended::ENDED_MAX;
 pub use moves::{Export, moves_guards, moving_account};
+pub use onsets::{Cause, Onset, Onsets};
 pub use operator::{Controls, CountedPosition, Holder, Receipt, SymbolSettings, SymbolSummary};
-pub use order_terms::OrderTerms;
+pub use order_terms::{OrderPlace, OrderTerms};
 pub use usage::Usage;
 
 /// The wire template id of OrderStatusRequest, quoted in a BusinessMessageReject.

@@ -6,6 +6,7 @@
 //! Not here: kill switches and limits themselves (steering.rs), cancelling (mass.rs).
 
 use crate::book::{Book, Step};
+use crate::onsets::throw;
 use crate::reports::Emit;
 use crate::risk::Party;
 use crate::symbol::{Bands, BookIndex, resting};
@@ -93,9 +94,11 @@ impl Book {
         let OperatorCommand { request_id, target, scope, action, reserved, .. } = *command;
         let kill = Kill { request_id, target, scope, action: KillAction::Suspend, reserved };
         let outcome = match action {
-            OperatorAction::Stop | OperatorAction::Start => self.set_stopped(command),
-            OperatorAction::Kill => self.switch(&kill),
-            OperatorAction::Release => self.switch(&Kill { action: KillAction::Reinstate, ..kill }),
+            OperatorAction::Stop | OperatorAction::Start => self.set_stopped(command, emit.stamp()),
+            OperatorAction::Kill => self.switch(&kill, emit.stamp()),
+            OperatorAction::Release => {
+                self.switch(&Kill { action: KillAction::Reinstate, ..kill }, emit.stamp())
+            }
             OperatorAction::MassCancel => self.check_target(command),
             OperatorAction::SetLimits => as_set_risk(command).and_then(|risk| self.limit(&risk)),
         };
@@ -139,14 +142,20 @@ impl Book {
         }
     }
 
-    fn set_stopped(&mut self, command: &OperatorCommand) -> Result<(), SteeringResult> {
+    fn set_stopped(
+        &mut self,
+        command: &OperatorCommand,
+        stamp: Stamp,
+    ) -> Result<(), SteeringResult> {
         self.check_target(command)?;
-        let is_stopped = match command.scope {
-            KillScope::Venue => &mut self.risk.is_venue_stopped,
-            KillScope::Session => &mut self.risk.sessions[command.target as usize].is_stopped,
+        let is_on = command.action == OperatorAction::Stop;
+        match command.scope {
+            KillScope::Venue => {
+                throw(&mut self.risk.is_venue_stopped, is_on, &mut self.onsets.halt, stamp);
+            }
+            KillScope::Session => self.risk.sessions[command.target as usize].is_stopped = is_on,
             KillScope::Account | KillScope::Symbol => return Err(SteeringResult::ValueIncorrect),
-        };
-        *is_stopped = command.action == OperatorAction::Stop;
+        }
         self.risk.is_armed = true;
         Ok(())
     }

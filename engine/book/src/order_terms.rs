@@ -1,9 +1,11 @@
 //! The terms of an order that its execution reports do not repeat.
 
+use crate::auction_orders::Call;
 use crate::book::Book;
 use crate::orders::{Extra, flag};
 use gavel_types::{
-    Account, Nanos, NewOrder, OrderId, Price, Qty, ReplaceOrder, TimeInForce, exec_inst,
+    Account, Nanos, NewOrder, OrderId, Price, Qty, ReplaceOrder, SessionSlot, TimeInForce,
+    exec_inst,
 };
 
 /// What an order was entered with, as its replaces have changed it.
@@ -56,7 +58,38 @@ impl OrderTerms {
     }
 }
 
+/// How a live order stands in its book.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct OrderPlace {
+    /// The open quantity, and the displayed part of it.
+    pub open: Qty,
+    pub displayed: Qty,
+    /// True for a stop order that is not triggered yet.
+    pub awaits_trigger: bool,
+}
+
 impl Book {
+    #[must_use]
+    pub fn order_place(&self, id: OrderId) -> Option<OrderPlace> {
+        let slot = self.orders.find(id)?;
+        let order = self.orders.order(slot);
+        let awaits_trigger = order.is(flag::WAITS) && self.call_of(slot) == Call::None;
+        Some(OrderPlace { open: self.orders.open(slot), displayed: order.leaves, awaits_trigger })
+    }
+
+    /// True if the order would keep its time priority, should this replace be accepted.
+    #[must_use]
+    pub fn replace_keeps_place(&self, session: SessionSlot, asked: &ReplaceOrder) -> bool {
+        let slot = self.named(session, asked.order_id, asked.orig_cl_ord_id);
+        slot.is_some_and(|slot| self.keeps_place(slot, self.orders.order(slot), asked))
+    }
+
+    /// True if an iceberg keeps its time priority when it refills in continuous trading.
+    #[must_use]
+    pub fn refill_keeps_place(&self) -> bool {
+        self.conventions.iceberg_keeps_place
+    }
+
     /// The terms of a live order.
     #[must_use]
     pub fn order_terms(&self, id: OrderId) -> Option<OrderTerms> {

@@ -10,6 +10,7 @@ mod stages;
 
 use crate::backlog::{ASKED_CHANGES_MAX, CHANGES_MAX, STEERED_CHANGES_MAX};
 use crate::book::{Book, Step, Task};
+use crate::onsets::Onset;
 use crate::orders::{Slot, flag};
 use crate::reports::{Emit, Steered};
 use crate::session_orders::about;
@@ -190,6 +191,9 @@ impl Book {
                 SteeringResult::NoRoom
             }
             Some(book) => {
+                if phase == TradingPhase::Halt {
+                    self.note_halt(book, Onset::by_operator(emit.stamp()));
+                }
                 let change = Change { request_id, reference, phase, is_by_hours, ..Change::NONE };
                 return self.queue_change(book, Change { answer_to: session, ..change });
             }

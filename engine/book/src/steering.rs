@@ -10,6 +10,7 @@
 use crate::book::{Book, Step, Task};
 use crate::mass::MassCancel;
 use crate::moves::Custody;
+use crate::onsets::throw;
 use crate::reports::{Emit, Steered};
 use crate::risk::Limits;
 use crate::rules::Rules;
@@ -18,7 +19,7 @@ use gavel_contract::{OrderMachine, Outbox, SymbolSpec};
 use gavel_types::limits::ACCOUNT_SWITCHES_MAX;
 use gavel_types::{
     Account, CommandKind, DefineSymbol, Kill, KillAction, KillScope, Price, Product, Qty, Ranges,
-    RiskScope, RulesVersion, SessionSlot, SetBands, SetRisk, SteeringResult, SymbolId,
+    RiskScope, RulesVersion, SessionSlot, SetBands, SetRisk, Stamp, SteeringResult, SymbolId,
     TradingPhase,
 };
 
@@ -187,7 +188,7 @@ impl Book {
     ) -> Step {
         let (command, request_id) = (CommandKind::Kill, asked.request_id);
         let steered = Steered { session, command, request_id };
-        if let Err(result) = self.switch(asked) {
+        if let Err(result) = self.switch(asked, emit.stamp()) {
             emit.steered(steered, result, 0);
             return Step::Done;
         }
@@ -199,10 +200,12 @@ impl Book {
         Step::Done
     }
 
-    pub(crate) fn switch(&mut self, asked: &Kill) -> Result<(), SteeringResult> {
+    pub(crate) fn switch(&mut self, asked: &Kill, stamp: Stamp) -> Result<(), SteeringResult> {
         let is_on = asked.action != KillAction::Reinstate;
         match asked.scope {
-            KillScope::Venue => self.risk.is_venue_killed = is_on,
+            KillScope::Venue => {
+                throw(&mut self.risk.is_venue_killed, is_on, &mut self.onsets.kill, stamp);
+            }
             KillScope::Account => {
                 let has_spare = self.regime.rules >= RulesVersion::SWITCHES_FIND_ROOM;
                 let spare = if has_spare && is_on { ACCOUNT_SWITCHES_MAX } else { 0 };
@@ -219,7 +222,8 @@ impl Book {
             KillScope::Symbol => {
                 let book = self.book_of(SymbolId(asked.target));
                 let book = book.ok_or(SteeringResult::UnknownSymbol)?;
-                self.books[book.index()].is_killed = is_on;
+                let book = &mut self.books[book.index()];
+                throw(&mut book.is_killed, is_on, &mut book.onsets.kill, stamp);
             }
         }
         self.risk.is_armed = true;

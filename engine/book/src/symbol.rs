@@ -9,6 +9,7 @@ use crate::grid::BOTTOM;
 use crate::ladder::{First, Ladder};
 use crate::levels::{LevelId, Levels};
 use crate::moves::Custody;
+use crate::onsets::Onsets;
 use crate::pages::Pages;
 use crate::rules::Rules;
 use alloc::vec;
@@ -126,6 +127,7 @@ pub(crate) struct SymbolBook {
     pub(crate) icebergs: u32,
     /// The number of queued auction orders that are not dormant.
     pub(crate) auction_orders: u32,
+    pub(crate) onsets: Onsets,
 }
 
 /// The bytes at the start of a [`SymbolBook`] that the fast path reads.
@@ -174,6 +176,7 @@ impl SymbolBook {
             window: Window::default(),
             former_window: Window::default(),
             auction_orders: 0,
+            onsets: Onsets::default(),
             is_killed: false,
             uncrossed_in: phase,
             custody: Custody::Own,
