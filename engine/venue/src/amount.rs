@@ -25,6 +25,22 @@ impl Amount {
         Self { units: i128::from(price.0) * i128::from(qty.0), decimals: PRICE_DECIMALS + scale }
     }
 
+    /// A contract's multiplier, which is stored in units of 10^-9, and as 0 for one.
+    #[must_use]
+    pub fn multiplier(stored: u64) -> Self {
+        if stored == 0 { Self::new(1, 0) } else { Self::new(stored, PRICE_DECIMALS).trimmed() }
+    }
+
+    /// The product; `None` if its digits do not fit 128 bits.
+    #[must_use]
+    pub fn times(self, other: Self) -> Option<Self> {
+        let product = |it: Self| {
+            let decimals = it.decimals.checked_add(other.decimals)?;
+            Some(Self { units: it.units.checked_mul(other.units)?, decimals })
+        };
+        product(self).or_else(|| product(self.trimmed()))
+    }
+
     /// The sum; `None` if its digits do not fit 128 bits.
     #[must_use]
     pub fn plus(self, other: Self) -> Option<Self> {
@@ -83,5 +99,8 @@ mod tests {
         let most = Amount::value(Price(i64::MAX), Qty(u64::MAX), 0);
         assert_eq!(most.to_string(), "170141183460469231704017187605.319778305");
         assert_eq!(text(most.plus(most)), None);
+        let quarter = Amount::multiplier(250_000_000);
+        assert_eq!(text(round.times(quarter)).unwrap(), "22500000000");
+        assert_eq!(text(most.times(quarter)), None);
     }
 }

@@ -44,6 +44,9 @@ pub const TRADE_COLUMNS: &[&str] = &[
     "sell_parties",
     "sell_capacity",
     "sell_short_sale",
+    "multiplier",
+    "value",
+    "currency",
 ];
 
 /// The identities of a trade's buying and selling order, if they came by FIX.
@@ -123,7 +126,7 @@ impl Rows {
     ) {
         use Cell::{Empty, Name, Plain};
         let [buyer, seller] = &trade.sides;
-        let none = Identity::default();
+        let (none, value) = (Identity::default(), value(trade));
         let [buy, sell] = sides.each_ref().map(|it| it.as_deref().unwrap_or(&none));
         self.row(&[
             Plain(&trade.id),
@@ -157,8 +160,17 @@ impl Rows {
             Name(&sell.parties),
             Name(&sell.capacity),
             Name(sell.short_sale()),
+            Plain(&Amount::multiplier(trade.multiplier)),
+            value.as_ref().map_or(Empty, |it| Plain(it)),
+            Name(trade.currency.as_str()),
         ]);
     }
+}
+
+/// Price times quantity times multiplier, with its sign; `None` if that does not fit 128 bits.
+pub(super) fn value(trade: &Trade) -> Option<Amount> {
+    Amount::value(trade.price, trade.qty, trade.qty_scale)
+        .times(Amount::multiplier(trade.multiplier))
 }
 
 /// A name as a field of CSV. An apostrophe goes wherever a spreadsheet could see a formula

@@ -2,8 +2,10 @@
 //!
 //! Invariants: memory holds one page of sums and the names, however many trades and accounts there
 //! are. On all pages of positions, a firm or an instrument has its name at its newest summed trade.
+//! No sum mixes currencies: an instrument that has changed its currency has a row for each.
 
 use super::Cell::{self, Name, Plain};
+use super::rows::value;
 use super::{Amount, RowFormat, Rows, date};
 use gavel_pipeline::trades::{Cursor, Trade};
 use gavel_types::{Account, FirmId, Price, SymbolId, TradingDay};
@@ -21,18 +23,32 @@ const POSITION_COLUMNS: &[&str] = &[
     "bought_value",
     "sold_value",
     "symbol_id",
+    "currency",
 ];
-const SUMMARY_COLUMNS: &[&str] =
-    &["day", "symbol", "open", "high", "low", "close", "volume", "value", "trades", "symbol_id"];
+const SUMMARY_COLUMNS: &[&str] = &[
+    "day",
+    "symbol",
+    "open",
+    "high",
+    "low",
+    "close",
+    "volume",
+    "value",
+    "trades",
+    "symbol_id",
+    "currency",
+];
 
 /// Packs three ids into a row's sort key, with the first id in the highest bits.
 fn key(ids: [u32; 3]) -> u128 {
     ids.into_iter().fold(0, |key, id| key << 32 | u128::from(id))
 }
 
-/// One page of sums: the first `limit` rows, in key order, whose key is at least `from`.
+type Currency = gavel_types::Name<8>;
+
+/// One page of sums: the rows of the first `limit` keys that are at least `from`.
 pub(crate) struct Page<T> {
-    rows: BTreeMap<u128, T>,
+    rows: BTreeMap<u128, Vec<(Currency, T)>>,
     /// The instruments of all pages, by id.
     symbols: FxHashMap<u32, gavel_types::Name<64>>,
     /// The firms of all pages, by id, each with the position of its newest trade.
@@ -49,16 +65,21 @@ impl<T> Page<T> {
         Self { rows: BTreeMap::new(), symbols, firms, from, limit, next: None }
     }
 
-    /// The row with this key; `None` if it belongs to another page.
-    fn row(&mut self, key: u128, new: impl FnOnce() -> T) -> Option<&mut T> {
+    /// The row with this key and currency; `None` if it belongs to another page.
+    fn row(&mut self, key: u128, currency: Currency, new: impl FnOnce() -> T) -> Option<&mut T> {
         if key < self.from || self.next.is_some_and(|next| key >= next) {
             return None;
         }
-        self.rows.entry(key).or_insert_with(new);
+        self.rows.entry(key).or_insert_with(|| Vec::with_capacity(1));
         if self.rows.len() > self.limit {
             self.next = self.rows.pop_last().map(|(key, _)| key);
         }
-        self.rows.get_mut(&key)
+        let rows = self.rows.get_mut(&key)?;
+        let at = rows.iter().position(|it| it.0 == currency).unwrap_or(rows.len());
+        if at == rows.len() {
+            rows.push((currency, new()));
+        }
+        Some(&mut rows[at].1)
     }
 }
 
@@ -71,9 +92,9 @@ struct Sum {
 
 impl Sum {
     /// Adds a trade. Returns `None` if a sum does not fit 128 bits.
-    fn add(&mut self, Trade { price, qty, qty_scale, .. }: &Trade) -> Option<()> {
-        self.qty = self.qty.plus(Amount::new(qty.0, *qty_scale))?;
-        self.value = self.value.plus(Amount::value(*price, *qty, *qty_scale))?;
+    fn add(&mut self, trade: &Trade) -> Option<()> {
+        self.qty = self.qty.plus(Amount::new(trade.qty.0, trade.qty_scale))?;
+        self.value = self.value.plus(value(trade)?)?;
         Some(())
     }
 }
@@ -96,7 +117,7 @@ impl Page<Position> {
             let (firm, symbol) = (side.firm, trade.symbol);
             self.firms.insert(firm.0, (trade.cursor(), trade.firm_names[nth]));
             let new = || Position { firm, account, symbol, sums: Default::default() };
-            if let Some(row) = self.row(key([firm.0, account.0, symbol.0]), new) {
+            if let Some(row) = self.row(key([firm.0, account.0, symbol.0]), trade.currency, new) {
                 row.sums[nth].add(trade)?;
             }
         }
@@ -124,7 +145,8 @@ impl Page<Position> {
     pub(crate) fn text(&self, format: RowFormat) -> Option<String> {
         let mut rows = Rows::new(format, POSITION_COLUMNS);
         let firms = self.firm_names();
-        for Position { firm, account, symbol, sums: [bought, sold] } in self.rows.values() {
+        for (currency, position) in self.rows.values().flatten() {
+            let Position { firm, account, symbol, sums: [bought, sold] } = position;
             rows.row(&[
                 Name(firms[&firm.0].as_str()),
                 Cell::account(account),
@@ -135,6 +157,7 @@ impl Page<Position> {
                 Plain(&bought.value),
                 Plain(&sold.value),
                 Plain(symbol),
+                Name(currency.as_str()),
             ]);
         }
         Some(rows.text)
@@ -157,7 +180,9 @@ impl Page<Summary> {
         let Trade { day, symbol, symbol_name: name, price, .. } = *trade;
         let new =
             || Summary { day, symbol, name, prices: [price; 4], sum: Sum::default(), trades: 0 };
-        let Some(row) = self.row(key([0, day.0.into(), symbol.0]), new) else { return Some(()) };
+        let Some(row) = self.row(key([0, day.0.into(), symbol.0]), trade.currency, new) else {
+            return Some(());
+        };
         let [open, high, low, _] = row.prices;
         (row.name, row.prices) = (name, [open, high.max(price), low.min(price), price]);
         row.trades += 1;
@@ -166,7 +191,8 @@ impl Page<Summary> {
 
     pub(crate) fn text(&self, format: RowFormat) -> String {
         let mut rows = Rows::new(format, SUMMARY_COLUMNS);
-        for Summary { day, symbol, name, prices, sum, trades } in self.rows.values() {
+        for (currency, summary) in self.rows.values().flatten() {
+            let Summary { day, symbol, name, prices, sum, trades } = summary;
             let [open, high, low, close] = prices.map(Price::decimal);
             rows.row(&[
                 Plain(&date(*day)),
@@ -179,6 +205,7 @@ impl Page<Summary> {
                 Plain(&sum.value),
                 Plain(trades),
                 Plain(symbol),
+                Name(currency.as_str()),
             ]);
         }
         rows.text
@@ -215,10 +242,12 @@ mod tests {
         while let Some(first) = from {
             let mut page = Page::new(first, 4);
             for key in (0..110).map(|n| n * 7 % 11) {
-                page.row(key, || 0).into_iter().for_each(|count| *count += 1);
+                if let Some(count) = page.row(key, Currency::default(), || 0) {
+                    *count += 1;
+                }
             }
             from = page.next;
-            all.extend(page.rows);
+            all.extend(page.rows.into_iter().map(|(key, rows)| (key, rows[0].1)));
         }
         assert_eq!(all, (0..11).map(|key| (key, 10)).collect::<Vec<_>>());
     }

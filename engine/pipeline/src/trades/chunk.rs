@@ -19,6 +19,12 @@ pub(super) const HEAD_BYTES: usize = size_of::<Head>();
 const MAGIC: [u8; 4] = *b"GVT\x01";
 /// In version 1 the rows are packed with the codec, in version 2 as differences.
 const MAGIC_DELTAS: [u8; 4] = *b"GVT\x02";
+/// Version 3 is as 2, with whole rows. It is used only if a row has a multiplier or a currency.
+const MAGIC_CONTRACTS: [u8; 4] = *b"GVT\x03";
+/// The length of a row in versions 1 and 2.
+const SHORT_ROW_BYTES: usize = offset_of!(Trade, multiplier);
+
+const _: () = assert!(SHORT_ROW_BYTES == 392);
 
 /// A position in the sequence of trades and busts, with a summary of those up to it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, FromBytes, IntoBytes, Immutable, KnownLayout)]
@@ -126,11 +132,13 @@ impl Head {
         codec: &mut impl Codec,
     ) -> (Self, Vec<u8>) {
         let mut packed = Vec::new();
-        let magic = if as_deltas {
-            pack_deltas(rows, &mut packed);
-            MAGIC_DELTAS
+        let has_contracts = rows.iter().any(|it| it.multiplier != 0 || it.currency.0 != [0; 8]);
+        let magic = if as_deltas || has_contracts {
+            pack_deltas(rows, has_contracts, &mut packed);
+            if has_contracts { MAGIC_CONTRACTS } else { MAGIC_DELTAS }
         } else {
-            codec.pack(rows.as_bytes(), &mut packed);
+            let short: Vec<_> = rows.iter().map(|it| &it.as_bytes()[..SHORT_ROW_BYTES]).collect();
+            codec.pack(&short.concat(), &mut packed);
             MAGIC
         };
         let (packed_bytes, body_crc) = (packed.len() as u32, crc32c::crc32c(&packed));
@@ -141,24 +149,32 @@ impl Head {
 
     /// The rows of this head's chunk; `None` if `packed` is not its body.
     pub(super) fn unpack(&self, packed: &[u8], codec: &mut impl Codec) -> Option<Vec<Trade>> {
-        let (raw_bytes, mut raw) = (usize::from(self.rows) * size_of::<Trade>(), Vec::new());
+        let row_bytes =
+            if self.magic == MAGIC_CONTRACTS { size_of::<Trade>() } else { SHORT_ROW_BYTES };
+        let (raw_bytes, mut raw) = (usize::from(self.rows) * row_bytes, Vec::new());
         if crc32c::crc32c(packed) != self.body_crc {
             return None;
         }
         match self.magic {
-            MAGIC_DELTAS => {
+            MAGIC_DELTAS | MAGIC_CONTRACTS => {
                 raw.resize(raw_bytes, 0);
                 Unpacker::default().unpack(packed, &mut raw)?;
             }
             _ => codec.unpack(packed, raw_bytes, &mut raw).ok()?,
         }
-        raw.chunks(size_of::<Trade>()).map(|row| Trade::try_read_from_bytes(row).ok()).collect()
+        let mut whole = [0; size_of::<Trade>()];
+        let read = |row: &[u8]| {
+            whole[..row_bytes].copy_from_slice(row.get(..row_bytes)?);
+            Trade::try_read_from_bytes(&whole).ok()
+        };
+        raw.chunks(row_bytes).map(read).collect()
     }
 
     /// Parses a head; `None` if its length, magic or checksum is wrong.
     pub(super) fn read(bytes: &[u8]) -> Option<Self> {
         let head = Self::read_from_bytes(bytes).ok()?;
-        ([MAGIC, MAGIC_DELTAS].contains(&head.magic) && head.crc == head.checksum()).then_some(head)
+        let is_known = [MAGIC, MAGIC_DELTAS, MAGIC_CONTRACTS].contains(&head.magic);
+        (is_known && head.crc == head.checksum()).then_some(head)
     }
 
     fn checksum(&self) -> u32 {
@@ -184,7 +200,7 @@ impl ChunkHead for Head {
 
 /// Packs a row's numbers against the other rows', a side against those of its session, and a name
 /// against those of its id, so that a chunk has each name about once.
-fn pack_deltas(rows: &[Trade], into: &mut Vec<u8>) {
+fn pack_deltas(rows: &[Trade], has_contracts: bool, into: &mut Vec<u8>) {
     const SESSIONS: usize = 47;
     const SYMBOLS: usize = 47;
     const FIRMS: usize = 31;
@@ -200,6 +216,9 @@ fn pack_deltas(rows: &[Trade], into: &mut Vec<u8>) {
         packer.put(2 + SESSIONS + row.symbol.0 as usize % SYMBOLS, &row.symbol_name.0);
         for (side, name) in row.sides.iter().zip(&row.firm_names) {
             packer.put(2 + SESSIONS + SYMBOLS + side.firm.0 as usize % FIRMS, &name.0);
+        }
+        if has_contracts {
+            packer.put(2 + SESSIONS + SYMBOLS + FIRMS, &bytes[SHORT_ROW_BYTES..]);
         }
     }
     packer.packed().clone_into(into);

@@ -13,7 +13,7 @@ use gavel_contract::{Machine, OrderMachine, Outbox, StepResult, SymbolSpec};
 use gavel_session::Sessioned;
 use gavel_types::limits::BURST;
 use gavel_types::{
-    Account, Body, BustEntry, BustSide, CalendarId, CommandKind, DefineSymbol, ExecTrade,
+    Account, Body, BustEntry, BustSide, CalendarId, CommandKind, Contract, DefineSymbol, ExecTrade,
     LogRecord, Name, Nanos, Qty, Report, ReportBody, SessionSlot, Side, Stamp, SymbolId, Table,
     TradingDay, TrdMatchId, VenueStep,
 };
@@ -69,9 +69,9 @@ pub struct Collector {
     fills: Vec<Fill>,
     /// The trades that the record may bust, ascending. None of them was busted before.
     busts: Vec<TrdMatchId>,
-    /// The quantity scale, before the current record, of each symbol that the record may redefine.
-    /// A new scale cancels all orders, so the record's trades have the old one.
-    scales_before: BTreeMap<SymbolId, u8>,
+    /// The units, before the current record, of each symbol that the record may redefine.
+    /// Other units cancel all orders, so the record's trades have the old ones.
+    units_before: BTreeMap<SymbolId, (u8, Contract)>,
     days: BTreeMap<CalendarId, KnownDay>,
     /// If the record fires turns: each calendar's trading day before it. The auction that a turn
     /// ends belongs to that day, even if the next one has begun.
@@ -145,7 +145,7 @@ impl Collector {
         self.busts.clear();
         (self.stamp, self.earlier) = (Some(record.stamp), 0);
         let kinds = [CommandKind::Venue, CommandKind::DefineSymbol].map(CommandKind::code);
-        let has_notes = !self.scales_before.is_empty() || !self.days_before.is_empty();
+        let has_notes = !self.units_before.is_empty() || !self.days_before.is_empty();
         if has_notes
             || kinds.contains(&record.command.kind)
             || machine.turned_before(record.stamp.time).is_some()
@@ -154,10 +154,10 @@ impl Collector {
         }
     }
 
-    /// Replaces the notes on the days, scales and busts that a record may change.
+    /// Replaces the notes on the days, units and busts that a record may change.
     #[cold]
     fn note_state_before<M: OrderMachine>(&mut self, machine: &Sessioned<M>, record: &LogRecord) {
-        self.scales_before.clear();
+        self.units_before.clear();
         self.days_before.clear();
         if machine.turned_before(record.stamp.time).is_some() {
             let calendars = machine.register().ids(Table::Schedule).map(|id| CalendarId(id as u32));
@@ -165,16 +165,16 @@ impl Collector {
             self.days_before.extend(calendars.filter_map(day));
         }
         let book = machine.machine();
-        let scale = |symbol| Some((symbol, book.symbol_state(symbol)?.definition.qty_scale));
+        let before = |symbol| Some((symbol, units(book, symbol)?));
         match record.command.parse() {
-            Ok(Body::DefineSymbol(new)) => self.scales_before.extend(scale(new.symbol)),
+            Ok(Body::DefineSymbol(new)) => self.units_before.extend(before(new.symbol)),
             Ok(Body::Venue(step)) if step.step == VenueStep::Commit => {
                 let register = machine.register();
                 for step in register.staged_steps() {
                     match step.step {
                         VenueStep::Define | VenueStep::Redefine | VenueStep::Specify => {
-                            self.scales_before
-                                .extend(step.read().and_then(|it: DefineSymbol| scale(it.symbol)));
+                            self.units_before
+                                .extend(step.read().and_then(|it: DefineSymbol| before(it.symbol)));
                         }
                         VenueStep::Put if step.table == Table::Bust.code() => {
                             self.busts.push(TrdMatchId(step.id));
@@ -251,7 +251,7 @@ impl Collector {
         Trade { aggressor, cum_qty, leaves_qty, ..named }
     }
 
-    /// Builds a [`Trade`], adding the instrument's and the firms' names and the quantity scale.
+    /// Builds a [`Trade`], adding the instrument's and the firms' names and the units.
     fn named<M: OrderMachine>(
         &self,
         machine: &Sessioned<M>,
@@ -260,7 +260,9 @@ impl Collector {
         BustEntry { time, price, qty, symbol, day, qty_scale, .. }: BustEntry,
         sides: [BustSide; 2],
     ) -> Trade {
-        let scale = || Some(machine.machine().symbol_state(symbol)?.definition.qty_scale);
+        let known = self.units_before.get(&symbol).copied();
+        let known = known.or_else(|| units(machine.machine(), symbol));
+        let (qty_scale, contract) = known.unwrap_or((qty_scale, Contract::default()));
         let firm_name = |side: BustSide| {
             machine.register().firm(side.firm).map_or(Name([0; 64]), |firm| firm.name)
         };
@@ -276,12 +278,14 @@ impl Collector {
             symbol,
             nth: 0,
             day,
-            qty_scale: self.scales_before.get(&symbol).copied().or_else(scale).unwrap_or(qty_scale),
+            qty_scale,
             aggressor: 0,
             is_bust: false,
             reserved: [0; 3],
             symbol_name: self.names.of(machine, symbol),
             firm_names: sides.map(firm_name),
+            multiplier: contract.multiplier,
+            currency: contract.currency,
         }
     }
 
@@ -314,6 +318,12 @@ impl Collector {
         let symbols = (0..).map_while(|nth| machine.machine().nth_symbol(nth));
         symbols.map(|symbol| days.day(machine, symbol, now)).min().unwrap_or(TradingDay::utc(now))
     }
+}
+
+/// A symbol's *units*: the scale of its quantities, and its contract.
+fn units(book: &impl OrderMachine, symbol: SymbolId) -> Option<(u8, Contract)> {
+    let contract = book.product(symbol).map(|it| it.contract).unwrap_or_default();
+    Some((book.symbol_state(symbol)?.definition.qty_scale, contract))
 }
 
 #[cfg(test)]

@@ -63,9 +63,13 @@ pub struct Trade {
     pub symbol_name: Name<64>,
     /// The buyer's and the seller's firm; empty for an account of no firm.
     pub firm_names: [Name<64>; 2],
+    /// The contract's multiplier in units of 10^-9; 0 for one.
+    pub multiplier: u64,
+    /// The contract's currency; empty for none.
+    pub currency: Name<8>,
 }
 
-const _: () = assert!(size_of::<Trade>() == 392);
+const _: () = assert!(size_of::<Trade>() == 408);
 
 impl Trade {
     #[must_use]

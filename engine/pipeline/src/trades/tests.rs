@@ -101,6 +101,19 @@ fn after_any_crash_a_start_from_either_snapshot_has_every_trade_once() {
 }
 
 #[test]
+fn rows_keep_the_released_layout_until_one_has_a_contract() {
+    let sealed = |rows: &[Trade]| {
+        let (_, whole) = chunk::Head::of(chunk::Mark::START, rows).sealed(rows, false, &mut Plain);
+        let (head, body) = whole.split_at(chunk::HEAD_BYTES);
+        assert_eq!(chunk::Head::read(head).unwrap().unpack(body, &mut Plain).unwrap(), rows);
+        (head[7], body.len())
+    };
+    assert_eq!(sealed(&[trade(1), trade(2)]), (1, 2 * 392));
+    let future = Trade { multiplier: 25, currency: Name::cut("EUR"), ..trade(2) };
+    assert_eq!(sealed(&[trade(1), future, trade(3)]).0, 3);
+}
+
+#[test]
 fn trades_cost_one_write_a_chunk_and_no_sync() {
     let mut bench = Bench::new(LARGE);
     let before = bench.disk.file_calls();
@@ -134,7 +147,7 @@ fn the_oldest_files_go_at_the_bound_and_are_a_gap() {
 
 #[test]
 fn a_flipped_bit_anywhere_is_told_as_missing_trades() {
-    for offset_bytes in (0..1_100 * size_of::<Trade>() as u64).step_by(9_973).chain(0..280) {
+    for offset_bytes in (0..1_100 * 392_u64).step_by(9_973).chain(0..280) {
         let mut bench = Bench::new(LARGE);
         bench.trade_until(1_100);
         assert!(bench.settle() && bench.disk.flip_file_bit(FileName::Trades(1), offset_bytes, 3));
