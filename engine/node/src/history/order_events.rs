@@ -5,11 +5,13 @@
 //! ```
 //!
 //! Invariants: a row depends only on the log up to its record, not on where the replay began.
+//! Only a priority time from before the look-back may be missing.
 //! Limits: memory holds the live orders, a bounded text cache, and [`BATCHES`] batches of events.
 //! Source: Commission Delegated Regulation (EU) 2017/580, Annex, table 2.
 
 mod fix;
 mod line;
+mod priorities;
 mod spool;
 mod text;
 mod tracker;
@@ -18,7 +20,10 @@ use crate::disk::stored::{History, Played, Span};
 use anyhow::{Context, Result, anyhow};
 use gavel_book::OrderTerms;
 use gavel_fix::Identified;
-use gavel_types::{Index, Nanos, OrderState, Price, Qty, StpInstruction, TradingPhase, TrdMatchId};
+use gavel_types::{
+    Body, CommandKind, Index, LogRecord, Nanos, OrderState, Price, Qty, StpInstruction,
+    TradingPhase, TrdMatchId,
+};
 use std::io::Write;
 use std::sync::mpsc;
 use tracker::Tracker;
@@ -50,6 +55,11 @@ struct Event {
     /// to cancel or replace.
     terms: Option<OrderTerms>,
     detail: Detail,
+    /// Whether the order can trade after the event; `None` for a refused request.
+    is_active: Option<bool>,
+    priority_time: Option<Nanos>,
+    /// In a call: the auction's price and volume after the event's record, and the volume's scale.
+    indicative: Option<(Price, Qty, u8)>,
     /// What a FIX session adds. For a refusal by its gateway, `order` has only the two ids.
     fix: Option<Box<Identified>>,
 }
@@ -92,16 +102,22 @@ struct Batch {
     forgets_labels: bool,
 }
 
-/// Writes a header and the events of a span. Returns the number of events, too.
+/// Writes a header and the events of a span. Returns the number of events, too. Priority times are
+/// searched for in the `look_back_days` before the span.
 ///
 /// # Errors
 /// If the history cannot be read, or the output cannot be written.
-pub fn export(history: &History, span: Span, out: impl Write + Send) -> Result<(Played, u64)> {
+pub fn export(
+    history: &History,
+    span: Span,
+    look_back_days: u16,
+    out: impl Write + Send,
+) -> Result<(Played, u64)> {
     let ((full_in, full), (empty_in, empty)) = (mpsc::sync_channel(BATCHES), mpsc::channel());
     std::thread::scope(|scope| {
         let write = move || text::write(&full, &empty_in, out);
         let writer = std::thread::Builder::new().spawn_scoped(scope, write)?;
-        let mut tracker = Tracker::new(history, full_in, empty);
+        let mut tracker = Tracker::new(history, look_back_days, full_in, empty);
         let played = history.replay(span, &mut tracker);
         let sent = tracker.finish();
         // If the writer has failed, the tracker has failed because of it, so report the writer's
@@ -111,4 +127,10 @@ pub fn export(history: &History, span: Span, out: impl Write + Send) -> Result<(
         let events = written.context("cannot write the events")?;
         Ok((sent.and(played)?, events))
     })
+}
+
+/// True for a step of a symbol's move, which brings orders or takes them away without a report.
+fn moves_orders(record: &LogRecord) -> bool {
+    record.command.kind == CommandKind::Move.code()
+        && matches!(record.command.parse(), Ok(Body::Move(it)) if !it.step.is_row())
 }

@@ -21,9 +21,12 @@ pub(crate) struct OrdersArgs {
     /// Write the rows to this new file, and print a summary.
     #[arg(long, value_name = "FILE")]
     out: Option<PathBuf>,
+    /// Search this far before the period for the priority times of older orders.
+    #[arg(long, value_name = "DAYS", default_value_t = 7)]
+    look_back: u16,
 }
 
-pub(crate) fn run(OrdersArgs { source, period, out }: &OrdersArgs) -> Result<Outcome> {
+pub(crate) fn run(OrdersArgs { source, period, out, look_back }: &OrdersArgs) -> Result<Outcome> {
     ensure!(!source.json || out.is_some(), "--json prints a summary: add --out FILE for the rows");
     let (history, span, began) = (source.history()?, period.span()?, Instant::now());
     let file = match out {
@@ -33,7 +36,7 @@ pub(crate) fn run(OrdersArgs { source, period, out }: &OrdersArgs) -> Result<Out
         // Bypass `Stdout`, whose line buffering would scan all the output for line ends.
         None => std::io::stdout().as_fd().try_clone_to_owned()?.into(),
     };
-    let (played, events) = match export(&history, span, file) {
+    let (played, events) = match export(&history, span, *look_back, file) {
         Err(error) if is_closed_pipe(&error) => return Ok(Outcome::Success),
         exported => exported.inspect_err(|_| {
             // Remove the partial file, which could be mistaken for a complete export.

@@ -3,6 +3,7 @@
 use super::line::Line;
 use crate::history::csv_name;
 use gavel_fix::{Identified, Identity, Refused};
+use gavel_types::exec_inst;
 
 /// Appends a firm's text and a comma.
 pub(super) fn text(line: &mut Line<'_>, text: &str) {
@@ -10,14 +11,23 @@ pub(super) fn text(line: &mut Line<'_>, text: &str) {
     line.raw(b",");
 }
 
-/// Appends the columns from `fix_account` on, and the line feed.
-pub(super) fn end(line: &mut Line<'_>, fix: Option<&Identified>) {
-    let Some(Identified { order, request, refused }) = fix else { return line.raw(b",,,,,\n") };
+/// Appends the columns from `fix_account` to `text`.
+pub(super) fn texts(line: &mut Line<'_>, fix: Option<&Identified>) {
+    let Some(Identified { order, request, refused }) = fix else { return line.raw(b",,,,,,") };
     let texts = order.as_ref().map(|it| [&it.account, &it.parties, &it.capacity, it.short_sale()]);
     texts.unwrap_or_default().into_iter().for_each(|it| text(line, it));
     text(line, request.as_deref().unwrap_or_default());
-    line.raw(csv_name(refused.as_ref().map_or("", |it| &it.text)).as_bytes());
-    line.raw(b"\n");
+    text(line, refused.as_ref().map_or("", |it| &it.text));
+}
+
+/// The auction that a refused order's TimeInForce names, as a bit of ExecInst, or 0.
+pub(super) fn refused_auction(refused: &Refused) -> u8 {
+    let [_, validity, ..] = if refused.is_order() { refused.terms() } else { return 0 };
+    match &*validity {
+        "2" => exec_inst::AT_OPEN,
+        "7" => exec_inst::AT_CLOSE,
+        _ => 0,
+    }
 }
 
 /// Appends the columns from `side` to `liquidity` of a request that a gateway has refused.
@@ -31,7 +41,7 @@ pub(super) fn refused_terms(line: &mut Line<'_>, refused: &Refused, order: &Iden
     let [kind, validity, price, stop_price, qty] = terms.unwrap_or_default();
     let validity = match &*validity {
         "" if kind.is_empty() => "",
-        "" | "0" => "DAVY",
+        "" | "0" | "2" | "7" => "DAVY",
         "1" => "GTCV",
         "3" => "IOCV",
         "4" => "FOKV",

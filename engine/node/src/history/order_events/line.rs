@@ -6,6 +6,7 @@
 use gavel_types::{Nanos, Price, Qty};
 
 const EIGHT_DIGITS: u64 = 100_000_000;
+const DAY_S: u64 = 86_400;
 const BILLION: u64 = 1_000_000_000;
 /// The character `0` in each byte.
 const ZEROS: u64 = u64::from_le_bytes([b'0'; 8]);
@@ -28,11 +29,17 @@ pub(super) struct Second(Option<(u64, [u8; SECOND_BYTES])>);
 
 impl Second {
     fn of(&mut self, second: u64) -> &[u8; SECOND_BYTES] {
-        self.0.take_if(|(known, _)| *known != second);
-        let (_, text) = self.0.get_or_insert_with(|| {
+        self.0.take_if(|(known, _)| *known / DAY_S != second / DAY_S);
+        let (known, text) = self.0.get_or_insert_with(|| {
             let text = format!("{:.9}", gavel_text::utc(second * 1_000_000_000));
             (second, *text.as_bytes().first_chunk().expect("a time has its date"))
         });
+        if std::mem::replace(known, second) != second {
+            for (at, part) in [(11, second / 3_600 % 24), (14, second / 60 % 60), (17, second % 60)]
+            {
+                (text[at], text[at + 1]) = (b'0' + part as u8 / 10, b'0' + part as u8 % 10);
+            }
+        }
         text
     }
 }

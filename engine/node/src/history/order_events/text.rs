@@ -6,7 +6,7 @@ use gavel_book::OrderTerms;
 use gavel_config::STP_NAMES;
 use gavel_types::{
     BusinessRejectReason, CancelReason, CancelRejectReason, OrderRejectReason, Price, Qty, Side,
-    TimeInForce, TradingPhase,
+    TimeInForce, TradingPhase, exec_inst,
 };
 use std::fmt::Debug;
 use std::io::{self, Write};
@@ -15,7 +15,8 @@ use std::sync::mpsc::{Receiver, Sender};
 const HEADER: &str = "time,record,nth,event,reason,firm,account,key,session,symbol,symbol_id,phase,\
     order_id,cl_ord_id,side,order_type,validity,expire_time,price,stop_price,qty,leaves_qty,\
     cum_qty,display_qty,passive_only,all_or_none,stp_id,min_qty,stp,trade_id,trade_price,\
-    trade_qty,liquidity,fix_account,parties,capacity,short_sale,fix_request_id,text\n";
+    trade_qty,liquidity,fix_account,parties,capacity,short_sale,fix_request_id,text,status,\
+    priority_time,auction,indicative_price,indicative_qty\n";
 /// The commas of the columns from `order_type` to `stp_id`.
 const NO_TERMS: &[u8; 12] = b",,,,,,,,,,,,";
 /// The buffered rows are written out once they take this many bytes.
@@ -36,6 +37,7 @@ pub(super) fn write(
         columns.labels.append(&mut batch.labels);
         for event in &batch.events {
             columns.row(&mut line, event);
+            columns.end(&mut line, event);
             if line.end >= WRITE_BYTES {
                 out.write_all(&line.bytes[..std::mem::take(&mut line.end)])?;
             }
@@ -75,6 +77,7 @@ struct Columns {
     phases: Words,
     now: Second,
     expiry: Second,
+    priority: Second,
 }
 
 impl Columns {
@@ -88,9 +91,11 @@ impl Columns {
             phases: Words::new(TradingPhase::from_code),
             now: Second::default(),
             expiry: Second::default(),
+            priority: Second::default(),
         }
     }
 
+    /// Appends the columns up to `text`.
     fn row(&mut self, line: &mut Line<'_>, event: &Event) {
         line.time(event.time, &mut self.now);
         line.number(event.index.0);
@@ -121,7 +126,7 @@ impl Columns {
         }
         if let Some((refused, identity)) = refused.zip(identity) {
             fix::refused_terms(line, refused, identity);
-            return fix::end(line, event.fix.as_deref());
+            return fix::texts(line, event.fix.as_deref());
         }
         line.code(if event.order.side == Side::Buy { b"BUYI" } else { b"SELL" });
         match &event.terms {
@@ -129,7 +134,29 @@ impl Columns {
             None => line.raw(NO_TERMS),
         }
         detail(line, event);
-        fix::end(line, event.fix.as_deref());
+        fix::texts(line, event.fix.as_deref());
+    }
+
+    /// Appends the columns from `status` on, and the line feed.
+    fn end(&mut self, line: &mut Line<'_>, event: &Event) {
+        match event.is_active {
+            Some(is_active) => line.code(if is_active { b"ACTI" } else { b"INAC" }),
+            None => line.raw(b","),
+        }
+        match event.priority_time {
+            Some(time) => line.time(time, &mut self.priority),
+            None => line.raw(b","),
+        }
+        let refused = event.fix.as_ref().and_then(|it| it.refused.as_deref());
+        match refused.map(fix::refused_auction).or(event.terms.map(|it| it.auction)) {
+            Some(exec_inst::AT_OPEN) => line.raw(b"open,"),
+            Some(exec_inst::AT_CLOSE) => line.raw(b"close,"),
+            _ => line.raw(b","),
+        }
+        let (price, qty, scale) = event.indicative.unwrap_or((Price::NULL, Qty(0), 0));
+        line.price(price);
+        optional_qty(line, qty, scale);
+        line.bytes[line.end - 1] = b'\n';
     }
 
     fn terms(

@@ -1,20 +1,21 @@
 //! Turns reports into events. A report does not repeat its order's account and terms, so they are
 //! kept for each live order.
 
+use super::priorities::{Priorities, Priority};
 use super::spool::Spool;
-use super::{BATCH_EVENTS, Batch, Detail, Event, LABELS_MAX, Reason};
+use super::{BATCH_EVENTS, Batch, Detail, Event, LABELS_MAX, Reason, moves_orders};
 use crate::disk::stored::{History, Player, Replayed};
 use crate::history::{FixOrders, csv_name};
 use anyhow::{Result, anyhow};
 use gavel_book::{Book, OrderTerms};
-use gavel_contract::{Machine, OrderMachine, Plan};
+use gavel_contract::{ForEach, Machine, OrderMachine, Plan, SymbolState};
 use gavel_fix::{Identified, Refused};
 use gavel_pipeline::trades::SymbolNames;
 use gavel_session::Sessioned;
 use gavel_types::{
-    Account, Body, CancelReason, CancelReject, CommandKind, LogRecord, NewOrder, OrdStatus,
-    OrderId, OrderState, Price, Qty, Report, ReportBody, SessionSlot, Side, SymbolId, TradingPhase,
-    TrdMatchId,
+    Account, Body, CancelReason, CancelReject, LogRecord, NewOrder, OrdStatus, OrderId, OrderState,
+    Price, Qty, Report, ReportBody, SessionSlot, Side, SymbolId, TradingPhase, TrdMatchId,
+    exec_inst,
 };
 use rustc_hash::FxHashMap;
 use std::collections::HashMap;
@@ -22,8 +23,15 @@ use std::sync::mpsc::{Receiver, SyncSender};
 
 type State = Sessioned<Book>;
 
+const DAY_NS: u64 = 86_400_000_000_000;
+
 pub(super) struct Tracker<'a> {
+    history: &'a History,
+    look_back_days: u16,
     fix: FixOrders<'a>,
+    priorities: Priorities,
+    /// The indicative price and volume that were last computed in the present record.
+    indicative: Option<(SymbolId, Option<(Price, Qty)>)>,
     /// The instruments by name, once a refused FIX request has needed them.
     by_name: Option<HashMap<String, SymbolId>>,
     /// The terms of each live order, and the scale of its quantities.
@@ -56,14 +64,24 @@ struct Step {
 impl Player for Tracker<'_> {
     fn restored(&mut self, state: &Replayed) {
         self.fix.restored(state);
+        self.priorities.restored(state);
     }
 
     fn pass(&mut self, record: &LogRecord, machine: &mut State) -> Result<()> {
-        self.fix.pass(record, machine)
+        self.fix.before(record, machine);
+        self.priorities.before(record, machine.machine());
+        let read = |report: Report| {
+            self.fix.read(&report);
+            self.priorities.read(record, &report);
+        };
+        machine.apply_whole(record, &mut ForEach(read));
+        self.priorities.after(record, machine.machine());
+        Ok(())
     }
 
     fn begin(&mut self, machine: &State, plan: &Plan) -> Result<()> {
         self.fix.complete(machine);
+        self.priorities.complete(self.history, u64::from(self.look_back_days) * DAY_NS);
         self.names = SymbolNames::new(&plan.book.symbols);
         self.read_book(machine.machine());
         self.send(true)
@@ -72,6 +90,8 @@ impl Player for Tracker<'_> {
     fn play(&mut self, record: &LogRecord, machine: &mut State) -> Result<()> {
         let mut reports = std::mem::take(&mut self.reports);
         self.fix.before(record, machine);
+        self.priorities.before(record, machine.machine());
+        self.indicative = None;
         let symbol = match record.command.parse() {
             Ok(Body::NewOrder(order)) => Some(order.symbol),
             Ok(Body::Replace(order)) => Some(order.symbol),
@@ -88,14 +108,14 @@ impl Player for Tracker<'_> {
         }
         let mut nth = 0;
         reports.drain(|report| {
-            let fix = self.fix.read(report);
+            let (fix, priority) = (self.fix.read(report), self.priorities.read(record, report));
             let step = match fix.as_ref().and_then(|it| it.refused.as_ref()) {
                 Some(refused) => Some(self.refusal(refused, machine)),
                 None => self.step(record, report),
             };
             let Some(step) = step else { return Ok(()) };
             nth += 1;
-            self.add((record, nth), report.session, (&step, fix), machine);
+            self.add((record, nth), report.session, (&step, fix, priority), machine);
             let has_many = self.parties.len() + self.instruments.len() >= LABELS_MAX;
             if has_many || self.batch.events.len() >= BATCH_EVENTS {
                 self.send(has_many)?;
@@ -103,10 +123,8 @@ impl Player for Tracker<'_> {
             Ok(())
         })?;
         self.reports = reports;
-        // A symbol that moves brings its orders, or takes them away, without a report.
-        if record.command.kind == CommandKind::Move.code()
-            && matches!(record.command.parse(), Ok(Body::Move(it)) if !it.step.is_row())
-        {
+        self.priorities.after(record, machine.machine());
+        if moves_orders(record) {
             self.read_book(machine.machine());
             self.send(true)?;
         }
@@ -117,11 +135,16 @@ impl Player for Tracker<'_> {
 impl<'a> Tracker<'a> {
     pub(super) fn new(
         history: &'a History,
+        look_back_days: u16,
         full: SyncSender<Batch>,
         empty: Receiver<Batch>,
     ) -> Self {
         Self {
+            history,
+            look_back_days,
             fix: FixOrders::new(history),
+            priorities: Priorities::default(),
+            indicative: None,
             by_name: None,
             live: FxHashMap::default(),
             parties: HashMap::new(),
@@ -219,7 +242,7 @@ impl<'a> Tracker<'a> {
         &mut self,
         (record, nth): (&LogRecord, u32),
         slot: SessionSlot,
-        (step, fix): (&Step, Option<Identified>),
+        (step, fix, priority): (&Step, Option<Identified>, Option<Priority>),
         machine: &State,
     ) {
         let Step { code, order, reason, mut detail } = *step;
@@ -249,6 +272,16 @@ impl<'a> Tracker<'a> {
         };
         let account = known.map_or(Account(0), |(terms, _)| terms.account);
         let (party, instrument) = self.labels(machine, slot, account, order.symbol);
+        let is_for_close = known.is_some_and(|(terms, _)| terms.auction == exec_inst::AT_CLOSE);
+        let phase = match is_for_close && code == b"TRIG" {
+            true => Some(TradingPhase::ClosingAuction),
+            false => state.and_then(|state| self.phase_of(step, state.phase, book)),
+        };
+        let has_its_phase = match phase {
+            None | Some(TradingPhase::Halt | TradingPhase::Closed) => false,
+            Some(phase) => !is_for_close || phase == TradingPhase::ClosingAuction,
+        };
+        let indicative = state.and_then(|state| self.indicative(&state, book));
         self.batch.events.push(Event {
             time: record.stamp.time,
             index: record.stamp.index,
@@ -257,13 +290,24 @@ impl<'a> Tracker<'a> {
             reason,
             party,
             instrument,
-            phase: state.and_then(|state| self.phase_of(step, state.phase, book)),
+            phase,
             qty_scale: known.map_or(0, |(_, scale)| scale),
             order,
             terms: known.map(|(terms, _)| terms),
             detail,
+            is_active: priority.map(|it| has_its_phase && !has_ended && !it.place.awaits_trigger),
+            priority_time: priority.and_then(|it| it.time),
+            indicative,
             fix: fix.map(Box::new),
         });
+    }
+
+    fn indicative(&mut self, state: &SymbolState, book: &Book) -> Option<(Price, Qty, u8)> {
+        let symbol = state.phase.is_collecting().then_some(state.definition.symbol)?;
+        self.indicative.take_if(|(known, _)| *known != symbol);
+        let find = || (symbol, book.indicative(symbol, true).map(|it| (it.price, it.paired)));
+        let (price, qty) = self.indicative.get_or_insert_with(find).1?;
+        Some((price, qty, state.definition.qty_scale))
     }
 
     /// The phase in which a step happened. `after` is its instrument's after the whole record.
