@@ -22,7 +22,8 @@ impl ListQuery {
 }
 
 documents! {
-    /// Instruments: the halted ones first, then by their number of trades.
+    /// Instruments: the interrupted ones first, then by their number of trades.
+    #[derive(Default)]
     pub struct Market {
         /// The last record of the log that the answer reflects.
         pub index: u64,
@@ -34,6 +35,96 @@ documents! {
         pub volumes_complete: bool,
         /// The book that `depth_of` names.
         pub depth: Option<Depth>,
+        /// The instrument that `depth_of` names.
+        pub chosen: Option<MarketLine>,
+        /// That instrument's latest trades of the day, newest first.
+        #[serde(default)]
+        pub chosen_trades: Vec<MarketTrade>,
+        /// The latest trades of all instruments, newest first.
+        #[serde(default)]
+        pub latest_trades: Vec<MarketTrade>,
+        /// The node's time (RFC 3339, UTC).
+        #[serde(default)]
+        pub time: String,
+        /// The calendars that instruments follow, the most used first.
+        #[serde(default)]
+        pub calendars: Vec<MarketDay>,
+        /// The number of instruments by the kind of their first interruption, or else their phase.
+        #[serde(default)]
+        pub states: std::collections::BTreeMap<String, usize>,
+        /// The stop and the kill switch of the whole venue, if they are set.
+        #[serde(default)]
+        pub interruptions: Vec<Interruption>,
+    }
+
+    /// Where a calendar stands.
+    pub struct MarketDay {
+        /// The calendar's name; null for the instruments that have no calendar.
+        pub calendar: Option<String>,
+        /// The current trading day.
+        pub day: String,
+        /// The calendar's phase.
+        pub phase: Option<String>,
+        /// The phase of its next turn.
+        pub next_phase: Option<String>,
+        /// The time of that turn (RFC 3339, UTC).
+        pub next_time: Option<String>,
+    }
+
+    /// Something that keeps an instrument or the venue from trading as its calendar says.
+    pub struct Interruption {
+        /// halted, killed, timed_call, moving, suspended or stopped.
+        pub kind: String,
+        /// operator, order_price, auction_price or blocked; null if this node does not know.
+        pub cause: Option<String>,
+        /// When it began (RFC 3339, UTC); null if this node does not know.
+        pub since: Option<String>,
+        /// The operator, while the audit trail has the change.
+        pub user: Option<String>,
+        /// The reason that the operator gave.
+        pub reason: Option<String>,
+    }
+
+    /// A trade without its parties.
+    pub struct MarketTrade {
+        /// Tag 880.
+        pub trade_id: String,
+        /// RFC 3339, UTC.
+        pub time: String,
+        /// The instrument's present name.
+        pub symbol: String,
+        /// The price.
+        pub price: String,
+        /// The quantity.
+        pub qty: String,
+        /// buy or sell; null in an auction.
+        pub aggressor: Option<String>,
+        /// The trade was busted.
+        pub busted: bool,
+    }
+
+    /// The prices that a guard allows now.
+    pub struct PriceRange {
+        /// dynamic, static, extension or band.
+        pub kind: String,
+        /// The lowest price, if there is one.
+        pub low: Option<String>,
+        /// The highest price, if there is one.
+        pub high: Option<String>,
+        /// The auction's price is outside.
+        pub breached: bool,
+    }
+
+    /// What an auction would do if it ended now. The quantities leave out icebergs' reserves.
+    pub struct AuctionQuote {
+        /// The price.
+        pub price: String,
+        /// The quantity that would trade.
+        pub paired: String,
+        /// The quantity that would be left at that price.
+        pub imbalance: String,
+        /// buy or sell; null without an imbalance.
+        pub side: Option<String>,
     }
 
     /// An instrument's prices.
@@ -52,12 +143,31 @@ documents! {
         pub bid: Option<Quote>,
         /// The best ask.
         pub ask: Option<Quote>,
-        /// The price of the last trade, even if that was busted.
+        /// The price of the last trade, as the price guards know it.
         pub last: Option<String>,
         /// The quantity traded on the current trading day, without busted trades.
         pub volume: String,
         /// The number of those trades.
         pub trades: u64,
+        /// The currency of its prices.
+        pub currency: Option<String>,
+        /// The name of its calendar.
+        pub calendar: Option<String>,
+        /// The reference price.
+        pub reference: Option<String>,
+        /// `last` less `reference`.
+        pub change: Option<String>,
+        /// The price guards that hold.
+        #[serde(default)]
+        pub ranges: Vec<PriceRange>,
+        /// The auction of a call or a halt, if anything would trade.
+        pub auction: Option<AuctionQuote>,
+        /// What interrupts it, the most urgent first.
+        #[serde(default)]
+        pub interruptions: Vec<Interruption>,
+        /// Up to 128 of the day's trades, each as milliseconds since 1970 and a price.
+        #[serde(default)]
+        pub chart: Vec<(u64, String)>,
     }
 
     /// A price level.

@@ -4,24 +4,19 @@
 //! nothing, and needs no other node. Volumes are counted only while somebody asks for them.
 //! Limits: [`POSITIONS_SHOWN_MAX`].
 
+mod interruptions;
+mod page;
+
 use crate::admin::service::Service;
 use crate::history::Amount;
-use crate::history::request::{current_days, find_symbol};
-use crate::history::selection::Days;
-use crate::history::volumes::Volume;
 use crate::observe::values::position_max;
-use gavel_api::model::{
-    Depth, Exposure, FirmExposure, FirmPosition, ListQuery, Market, MarketLine, Quote,
-};
-use gavel_api::{Problem, lock};
-use gavel_book::{Book, CountedPosition, Holder, SymbolSummary};
-use gavel_contract::{Clock, OrderMachine};
+use gavel_api::Problem;
+use gavel_api::model::{Depth, Exposure, FirmExposure, FirmPosition, ListQuery, Quote};
+use gavel_book::{Book, CountedPosition, Holder};
+use gavel_contract::OrderMachine;
 use gavel_pipeline::trades::SymbolNames;
 use gavel_session::Sessioned;
-use gavel_types::{
-    FirmId, Listing, MdLevel, Name, Price, Qty, Side, SymbolId, Table, TradingPhase,
-};
-use gavel_venue::snake_case;
+use gavel_types::{FirmId, MdLevel, Price, Qty, Side, SymbolId, Table};
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -32,54 +27,7 @@ const POSITIONS_SHOWN_MAX: usize = 3;
 const DEPTH_LEVELS: usize = 10;
 const NO_LEVEL: MdLevel = MdLevel { price: Price(0), qty: Qty(0) };
 
-/// The figures of one instrument, as copied on the shadow's thread. The caller's thread formats
-/// them.
-struct Line {
-    summary: SymbolSummary,
-    name: Name<64>,
-    listing: Listing,
-    scale: u8,
-    /// The best bid and the best ask.
-    best: [Option<MdLevel>; 2],
-    last: Option<Price>,
-}
-
 impl Service {
-    pub(in crate::admin) fn read_market(&self, query: &ListQuery) -> Result<Market, Problem> {
-        let (now, names) = (self.clock.now().utc, Arc::clone(&self.symbol_names));
-        let depth_of = query.depth_of.clone();
-        let (index, mut lines, days, depth, stored) =
-            self.registrar.ask_with_trades(move |machine, stored| {
-                let lines: Vec<_> = (0..).map_while(|nth| line(machine, &names, nth)).collect();
-                let depth = depth_of.map(|name| depth(machine, &names, &name)).transpose();
-                (machine.applied(), lines, current_days(machine, None, now), depth, stored.cloned())
-            })?;
-        let mut volumes = lock(&self.volumes);
-        let store = self.trade_store(stored);
-        let volumes_complete =
-            store.is_ok_and(|mut it| volumes.count(&mut it, days.clone(), index));
-        let volume = |line: &Line| {
-            let symbol = line.summary.symbol;
-            let is_current =
-                |it: &&Volume| matches!(&days, Days::Current(all) if it.day >= all[&symbol]);
-            volumes.by_symbol.get(&symbol).filter(is_current).copied().unwrap_or_default()
-        };
-        lines.retain(|line| query.matches(line.name.as_str()));
-        lines.sort_by_cached_key(|line| {
-            let is_halted = line.summary.phase == TradingPhase::Halt;
-            (line.listing.code(), !is_halted, Reverse(volume(line).trades), line.name.0)
-        });
-        let page = lines.iter().skip(query.offset).take(query.limit);
-        let instruments = page.map(|line| line.shown(volume(line))).collect();
-        Ok(Market {
-            index: index.0,
-            total: lines.len(),
-            instruments,
-            volumes_complete,
-            depth: depth?,
-        })
-    }
-
     pub(in crate::admin) fn read_exposure(&self, query: &ListQuery) -> Result<Exposure, Problem> {
         let names = Arc::clone(&self.symbol_names);
         let (index, mut firms) =
@@ -105,51 +53,13 @@ fn quote(level: &MdLevel, scale: u8) -> Quote {
     Quote { price: level.price.decimal().to_string(), qty }
 }
 
-fn line(machine: &Sessioned<Book>, names: &SymbolNames, nth: usize) -> Option<Line> {
-    let book = machine.machine();
-    let summary = book.symbol_summary(nth)?;
-    let symbol = summary.symbol;
-    let best = [Side::Buy, Side::Sell].map(|side| {
-        let mut top = [NO_LEVEL];
-        (book.depth(symbol, side, &mut top) == Some(1)).then_some(top[0])
-    });
-    let (name, listing) = (names.of(machine, symbol), machine.register().listing(symbol));
-    Some(Line {
-        summary,
-        name,
-        listing,
-        scale: scale(machine, symbol),
-        best,
-        last: book.last_price(symbol),
-    })
-}
-
-impl Line {
-    fn shown(&self, volume: Volume) -> MarketLine {
-        let [bid, ask] = self.best.map(|level| level.map(|level| quote(&level, self.scale)));
-        MarketLine {
-            id: self.summary.symbol.0,
-            name: self.name.as_str().into(),
-            phase: snake_case(&self.summary.phase),
-            listing: snake_case(&self.listing),
-            killed: self.summary.is_killed,
-            bid,
-            ask,
-            last: self.last.map(|price| price.decimal().to_string()),
-            volume: volume.qty.to_string(),
-            trades: volume.trades,
-        }
-    }
-}
-
-fn depth(machine: &Sessioned<Book>, names: &SymbolNames, name: &str) -> Result<Depth, Problem> {
-    let symbol = find_symbol(machine, names, name)?;
+fn depth(machine: &Sessioned<Book>, names: &SymbolNames, symbol: SymbolId) -> Depth {
     let [bids, asks] = [Side::Buy, Side::Sell].map(|side| {
         let mut levels = [NO_LEVEL; DEPTH_LEVELS];
         let count = machine.machine().depth(symbol, side, &mut levels).unwrap_or(0);
         levels[..count].iter().map(|level| quote(level, scale(machine, symbol))).collect()
     });
-    Ok(Depth { name: names.of(machine, symbol).as_str().into(), bids, asks })
+    Depth { name: names.of(machine, symbol).as_str().into(), bids, asks }
 }
 
 /// The largest size that a position can reach if all its buy orders, or all its sell orders, fill.

@@ -6,6 +6,7 @@ mod certificates;
 mod feed;
 mod foreign;
 mod hosts;
+mod market;
 mod requests;
 mod roles;
 mod shares;
