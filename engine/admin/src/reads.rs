@@ -15,6 +15,7 @@ use serde::Serialize;
 use sha2::{Digest, Sha256};
 
 const PAGE: &str = include_str!("status.html");
+const SCRIPT: &str = concat!(include_str!("status.js"), include_str!("market.js"));
 const DEFAULT_DEPTH: u8 = 10;
 
 /// Defines response objects with one field each, so that more fields can be added later.
@@ -54,14 +55,14 @@ pub(crate) fn probe(api: &Api, call: &Call, kind: ProbeKind) -> Reply {
 
 /// Serves the status page, with a content security policy that allows only the page's own script.
 pub(crate) fn page(_: &Api, _: &Call) -> Result<Reply, Problem> {
-    let script = PAGE.split_once("<script>").and_then(|(_, rest)| rest.split_once("</script>"));
-    let digest = Sha256::digest(script.expect("the page has a script").0);
+    let page = PAGE.replacen("<script>", &format!("<script>{SCRIPT}"), 1);
+    let digest = Sha256::digest(SCRIPT);
     let policy = format!(
         "default-src 'none'; script-src 'sha256-{}'; style-src 'unsafe-inline'; \
          connect-src 'self'; img-src data:; frame-ancestors 'none'",
         base64::engine::general_purpose::STANDARD.encode(digest)
     );
-    let reply = Reply::new(200, "text/html; charset=utf-8", PAGE.into());
+    let reply = Reply::new(200, "text/html; charset=utf-8", page.into_bytes());
     Ok(reply.with("content-security-policy", policy))
 }
 

@@ -119,6 +119,7 @@ fn the_status_page_is_live_fits_a_phone_and_shows_names_as_text() {
     order_for(&mut client, (1, 7), Side::Sell, 4, 5);
     order_for(&mut client, (2, 0), Side::Buy, 4, 2);
     order_for(&mut client, (3, 7), Side::Buy, 2, 1);
+    python.env("PYTHONPATH", concat!(env!("CARGO_MANIFEST_DIR"), "/../../tools/python/src"));
     python.arg(Path::new(HERE).join("status_page.py")).arg(chromium);
-    succeeds(python.args([&url(&place), HOSTILE]));
+    succeeds(python.args([&url(&place), &node.address.to_string(), HOSTILE]));
 }

@@ -1,12 +1,16 @@
-"""Drives the status page in Chromium. Arguments: Chromium, the node's URL, symbol 1's name."""
+"""Drives the status page in Chromium.
+
+Arguments: Chromium, the node's URL, its order address, symbol 1's name.
+"""
 
 import http.server
 import sys
 import threading
 
-from playwright.sync_api import expect, sync_playwright
+import gavel
+from playwright.sync_api import Page, expect, sync_playwright
 
-CHROMIUM, URL, SYMBOL = sys.argv[1:]
+CHROMIUM, URL, ORDERS, SYMBOL = sys.argv[1:]
 TIMEOUT_MS = 90_000
 
 
@@ -21,10 +25,16 @@ class OtherSite(http.server.BaseHTTPRequestHandler):
         self.wfile.write(form.encode())
 
 
+def change(page: Page, method: str, path: str, **body: object) -> None:
+    answer = page.request.fetch(f"{URL}/admin/{path}", method=method, data=body or None)
+    assert answer.ok, answer.text()
+
+
 def check_market(page):
     shown = SYMBOL.replace("\x1b", "\\u001b")
     busiest = page.locator("#instruments tr").nth(1).locator("td")
-    expect(busiest).to_have_text([shown, "continuous", "2 × 1", "4 × 3", "4", "2", "1"])
+    cells = [shown, "Continuous", "4", *"––––", "2× 1", "4× 3", "21 trade", ""]
+    expect(busiest).to_have_text(cells)
     page.locator("#instruments button").first.click()
     expect(page.locator("#book")).to_have_text(f"Book of {shown}")
     expect(page.locator("#depth td")).to_have_text(["1", "2", "4", "3"])
@@ -38,9 +48,50 @@ def check_market(page):
     page.click("#instruments button")
     expect(page.locator("#book")).to_have_text("Book of S13")
     page.fill("#instruments-search", "")
-    assert page.request.post(f"{URL}/admin/symbols/S13/phase", data={"phase": "halt"}).ok
+    change(page, "POST", "symbols/S13/phase?reason=%3Cimg%20src%3Dx%3E", phase="halt")
     expect(page.locator("#findings")).to_contain_text("Trading is halted in S13.")
-    expect(page.locator("#instruments tr").nth(1)).to_contain_text("S13halt")
+    expect(page.locator("#instruments tr").nth(1)).to_contain_text("S13Halted since")
+    expect(page.locator("#facts")).to_contain_text(": <img src=x>")
+
+
+def check_auction_below_zero(page: Page) -> None:
+    change(page, "POST", "instruments", name="POWER", tick="0.5", price_min="-5000")
+    change(page, "POST", "symbols/POWER/phase", phase="continuous", reference="-1000")
+    change(page, "PATCH", "symbols/POWER/bands", dynamic="5.2", action="auction", call_seconds=900)
+    with gavel.Client(ORDERS) as client:
+        power = client.instrument("POWER")
+        for qty, price in (2, "-999.5"), (5, "0"):
+            client.request(power.order(gavel.Side.SELL, 2, price))
+            client.request(power.order(gavel.Side.BUY, qty, price))
+    cells = ["POWER", "Volatility auction since", "-999.5", "+0.5", "-1,000.0"]
+    cells += ["dynamic -1,004.5 to -994.5", "0.0 × 23 more to buy"]
+    row = page.locator("#instruments tr").nth(2)
+    expect(row.locator("td")).to_contain_text(cells)
+    expect(row).not_to_contain_text("%")
+    row.locator("button").click()
+    chart = page.locator("#chart svg")
+    expect(chart).to_have_attribute("aria-label", "Prices from -1000 to -999.5")
+    change(page, "POST", "trades/2/bust?reason=wrong")
+    expect(page.locator("#latest tr").nth(1)).to_contain_text("POWER-999.52busted")
+    expect(chart).to_have_count(0)
+
+
+def check_day_and_tabs(page: Page) -> None:
+    week = ["mon", "tue", "wed", "thu", "fri", "sat", "sun"]
+    change(page, "PATCH", "calendars/always", ends="00:00", weekdays=week)
+    change(page, "POST", "instruments", name="COIN", tick="1", calendar="always")
+    expect(page.locator("#days")).to_contain_text("Trading day · always")
+    expect(page.locator("#days")).to_contain_text("00:00:00 UTC, in")
+    change(page, "POST", "stop_accepting_orders?reason=drill")
+    expect(page.locator("#blocks")).to_contain_text("Orders stopped since")
+    expect(page.locator("#blocks")).to_contain_text(": drill")
+    change(page, "POST", "start_accepting_orders")
+    expect(page.locator("#blocks")).to_be_empty()
+    expect(page.locator("#rings")).to_be_hidden()
+    page.click("#system-tab")
+    expect(page.locator("#rings")).to_be_visible()
+    expect(page.locator("#instruments")).to_be_hidden()
+    page.click("#market-tab")
 
 
 def check_page(page):
@@ -51,6 +102,8 @@ def check_page(page):
     expect(page.locator("#lead")).to_have_text("This single node is the primary.")
 
     check_market(page)
+    check_auction_below_zero(page)
+    check_day_and_tabs(page)
     assert page.request.post(f"{URL}/admin/kill_switch", data={"scope": "symbol", "target": 1}).ok
     expect(page.locator("#findings")).to_contain_text(SYMBOL)
     expect(page.locator("#findings")).to_contain_text("gavel venue kill-switch off")
