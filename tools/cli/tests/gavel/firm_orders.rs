@@ -6,7 +6,7 @@ use gavel_client::{Client, ClientConfig, Event, FirmOrders, Order, Sequenced, Se
 use gavel_types::{ClOrdId, Price, Qty, SessionUuid, Side, SymbolId};
 use std::net::SocketAddr;
 
-fn start(node: SocketAddr, session: u8, reads_notices: bool) -> Client {
+pub(crate) fn start(node: SocketAddr, session: u8, reads_notices: bool) -> Client {
     let mut client = Client::connect(ClientConfig::new(node, SessionUuid([session; 16]))).unwrap();
     if reads_notices {
         client.read_notices();
@@ -16,7 +16,7 @@ fn start(node: SocketAddr, session: u8, reads_notices: bool) -> Client {
 }
 
 /// Waits for all answers, and returns the ClOrdID of each cancel that has come meanwhile.
-fn settle(client: &mut Client) -> Vec<u64> {
+pub(crate) fn settle(client: &mut Client) -> Vec<u64> {
     let mut canceled = Vec::new();
     let mut sink = |event: Event<'_>| {
         if let Event::Report(Sequenced { body: SequencedBody::Canceled(it), .. }) = event {

@@ -40,6 +40,7 @@ mod secrets;
 mod service;
 mod snapshot;
 mod steer;
+mod supervision;
 mod trade;
 mod trades;
 mod units;
