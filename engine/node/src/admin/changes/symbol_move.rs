@@ -189,6 +189,8 @@ fn refusal(why: MoveRefusal, command: &MoveCommand, symbol: &str) -> Problem {
     use MoveRefusal as No;
     let session = command.session;
     let unlimited = "has risk limits at the source and none at the target. Set them there.";
+    let uncounted = "has risk limits or a counted position at the source, and none at the target. \
+        Set its limits there, or else any position with `gavel venue set-position`.";
     let (code, detail) = match why {
         No::Unsupported => return old_rules(),
         No::OutOfTurn => ("changed", "The freeze has ended.".into()),
@@ -207,7 +209,7 @@ fn refusal(why: MoveRefusal, command: &MoveCommand, symbol: &str) -> Problem {
             let name = command.value();
             ("duplicate_order", format!("Session {session} has another order {name} here."))
         }
-        No::AccountLimits(account) => ("no_limits", format!("Account {account} {unlimited}")),
+        No::AccountLimits(account) => ("no_limits", format!("Account {account} {uncounted}")),
         No::SessionLimits => ("no_limits", format!("Session {session} {unlimited}")),
     };
     Problem::conflict(code, detail)
